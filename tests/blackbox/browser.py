@@ -1,4 +1,7 @@
-"""A headless Chromium, driven as W3C's WebDriver protocol says: by JSON over HTTP."""
+"""A headless browser, driven as W3C's WebDriver protocol says: by JSON over HTTP.
+
+It is Chromium, or Firefox with RQLITE_BROWSER=firefox.
+"""
 
 import base64
 import json
@@ -11,16 +14,9 @@ from pathlib import Path
 
 from node import HOST, eventually, free_ports
 
-DRIVER = shutil.which("chromedriver")
-PROGRAM = shutil.which("chromium")
-
-# None of them asks a server that is not the test's.
-FLAGS = ("--headless", "--disable-gpu", "--disable-quic", "--no-first-run",
-         "--disable-background-networking", "--disable-component-update", "--disable-sync",
-         "--window-size=1280,900")
-
 ELEMENT = "element-6066-11e4-a52e-4f735466cecf"  # the name that the protocol gives a reference
-KEYS = {"Control": "\ue009", "Enter": "\ue007", "Escape": "\ue00c", "Tab": "\ue004", "ArrowDown": "\ue015"}
+KEYS = {"Control": "\ue009", "Shift": "\ue008", "Enter": "\ue007", "Escape": "\ue00c", "Tab": "\ue004",
+        "ArrowDown": "\ue015"}
 
 # The visible button or the like that a user would click to have `text`. What it counts may follow.
 CLICKABLE = """
@@ -33,37 +29,30 @@ return all.find((each) => words(each) === arguments[0])
 
 
 class Browser:
-    """`home` is an empty directory, in which downloads arrive, too."""
+    """What the protocol has for all browsers. `home` is an empty directory, in which downloads arrive, too.
+
+    A subclass names its `PROGRAMS` and adds what the protocol lacks: errors(), resize(), prefer() and
+    send_headers().
+    """
 
     def __init__(self, home):
         self.downloads = Path(home) / "downloads"
         [port] = free_ports(1)
         self._url = f"http://{HOST}:{port}"
-        with open(Path(home) / "chromedriver.log", "wb") as log:
-            self._driver = subprocess.Popen([DRIVER, f"--port={port}"], stdout=log, stderr=log)
+        with open(Path(home) / "driver.log", "wb") as log:
+            self._driver = subprocess.Popen([*self._driver_command(home), f"--port={port}"],
+                                            stdout=log, stderr=log)
         try:
-            self._begin(home)
+            eventually(self._is_up)
+            session = self._call("POST", "/session", capabilities={"alwaysMatch": self._capabilities(home)})
         except Exception:
             self._driver.kill()
             raise
-
-    def _begin(self, home):
-        eventually(self._is_up)
-        flags = [*FLAGS, f"--user-data-dir={home}/profile"]
-        if os.geteuid() == 0:
-            flags.append("--no-sandbox")  # Chromium's sandbox refuses to run as root
-        # For a refused request it would open a window that asks for a login, which nobody can close here.
-        options = {"binary": PROGRAM, "args": flags,
-                   "localState": {"auth.basic_over_http_enabled": False}}
-        wanted = {"browserName": "chrome", "goog:chromeOptions": options,
-                  "goog:loggingPrefs": {"browser": "ALL"}}
-        session = self._call("POST", "/session", capabilities={"alwaysMatch": wanted})
         self._url += f"/session/{session['sessionId']}"
-        self.devtools("Browser.setDownloadBehavior", behavior="allow", downloadPath=str(self.downloads))
 
     def stop(self):
         try:
-            self._call("DELETE", "")  # which ends Chromium
+            self._call("DELETE", "")  # which ends the browser
         finally:
             self._driver.terminate()
             self._driver.wait(30)
@@ -76,7 +65,8 @@ class Browser:
 
     def _call(self, method, path, **body):
         data = json.dumps(body).encode() if method == "POST" else None
-        request = urllib.request.Request(self._url + path, data, method=method)
+        request = urllib.request.Request(self._url + path, data, {"Content-Type": "application/json"},
+                                         method=method)
         try:
             with urllib.request.urlopen(request, timeout=60) as answer:
                 return json.load(answer)["value"]
@@ -109,7 +99,8 @@ class Browser:
 
     def text(self, selector="body"):
         """What can be read in the first such element."""
-        return self.run("return document.querySelector(arguments[0])?.innerText ?? ''", selector)
+        # A script also returns null if the browser asks for a login meanwhile.
+        return self.run("return document.querySelector(arguments[0])?.innerText", selector) or ""
 
     def texts(self, selector):
         return self.run("return [...document.querySelectorAll(arguments[0])].map((e) => e.innerText)",
@@ -127,7 +118,36 @@ class Browser:
         """What the body of a function in JavaScript returns."""
         return self._call("POST", "/execute/sync", script=script, args=arguments)
 
-    def devtools(self, command, **parameters):
+    def screenshot(self, path):
+        Path(path).write_bytes(base64.b64decode(self._call("GET", "/screenshot")))
+
+
+class Chromium(Browser):
+    PROGRAMS = ("chromium", "chromedriver")
+
+    # With them, it asks no server that is not the test's.
+    FLAGS = ("--headless", "--disable-gpu", "--disable-quic", "--no-first-run",
+             "--disable-background-networking", "--disable-component-update", "--disable-sync",
+             "--window-size=1280,900")
+
+    def __init__(self, home):
+        super().__init__(home)
+        self._devtools("Browser.setDownloadBehavior", behavior="allow", downloadPath=str(self.downloads))
+
+    def _driver_command(self, home):
+        return ["chromedriver"]
+
+    def _capabilities(self, home):
+        flags = [*self.FLAGS, f"--user-data-dir={home}/profile"]
+        if os.geteuid() == 0:
+            flags.append("--no-sandbox")  # Chromium's sandbox refuses to run as root
+        # For a refused request it would open a window that asks for a login, which nobody can close here.
+        options = {"binary": shutil.which("chromium"), "args": flags,
+                   "localState": {"auth.basic_over_http_enabled": False}}
+        return {"browserName": "chrome", "goog:chromeOptions": options,
+                "goog:loggingPrefs": {"browser": "ALL"}}
+
+    def _devtools(self, command, **parameters):
         return self._call("POST", "/goog/cdp/execute", cmd=command, params=parameters)
 
     def errors(self):
@@ -136,13 +156,81 @@ class Browser:
                 if entry["level"] == "SEVERE"]
 
     def resize(self, width, height, scale=1):
-        self.devtools("Emulation.setDeviceMetricsOverride", width=width, height=height,
-                      deviceScaleFactor=scale, mobile=width < 600)
+        self._devtools("Emulation.setDeviceMetricsOverride", width=width, height=height,
+                       deviceScaleFactor=scale, mobile=width < 600)
 
     def prefer(self, scheme):
         """Light or dark, as the system's setting."""
-        self.devtools("Emulation.setEmulatedMedia",
-                      features=[{"name": "prefers-color-scheme", "value": scheme}])
+        self._devtools("Emulation.setEmulatedMedia",
+                       features=[{"name": "prefers-color-scheme", "value": scheme}])
 
-    def screenshot(self, path):
-        Path(path).write_bytes(base64.b64decode(self._call("GET", "/screenshot")))
+    def send_headers(self, headers):
+        """Adds them to all requests, until the next call."""
+        self._devtools("Network.enable")
+        self._devtools("Network.setExtraHTTPHeaders", headers=headers)
+
+
+class Firefox(Browser):
+    PROGRAMS = ("firefox", "geckodriver")
+
+    # With them, it asks no server that is not the test's.
+    OFFLINE = {"network.dns.disabled": True, "network.trr.mode": 5,
+               "network.captive-portal-service.enabled": False, "network.connectivity-service.enabled": False,
+               "app.update.disabledForTesting": True, "extensions.update.enabled": False,
+               "media.gmp-manager.updateEnabled": False, "app.normandy.enabled": False,
+               "datareporting.healthreport.uploadEnabled": False,
+               "datareporting.policy.dataSubmissionEnabled": False, "dom.push.connection.enabled": False}
+
+    def _driver_command(self, home):
+        [port] = free_ports(1)
+        return ["geckodriver", "--allow-system-access", f"--profile-root={home}", f"--websocket-port={port}"]
+
+    def _capabilities(self, home):
+        preferences = {**self.OFFLINE, "browser.download.folderList": 2,
+                       "browser.download.dir": str(self.downloads),
+                       "browser.download.alwaysOpenPanel": False}
+        options = {"args": ["--headless", "--width=1400", "--height=1100"], "prefs": preferences}
+        # It cancels the window that asks for a login after a refused request.
+        return {"browserName": "firefox", "moz:firefoxOptions": options, "unhandledPromptBehavior": "dismiss"}
+
+    def _run_in_window(self, script, *arguments):
+        """Like run(), but in Firefox's own window around the page."""
+        self._call("POST", "/moz/context", context="chrome")
+        try:
+            return self.run(script, *arguments)
+        finally:
+            self._call("POST", "/moz/context", context="content")
+
+    def errors(self):
+        return self._run_in_window("""
+            const all = Services.console.getMessageArray();
+            Services.console.reset();
+            return all.filter((each) => each instanceof Ci.nsIScriptError && each.logLevel === each.error &&
+                                        each.sourceName.startsWith("http")).map((each) => each.message);""")
+
+    def resize(self, width, height, scale=1):
+        # The window itself cannot be as narrow as a phone.
+        self._run_in_window("""
+            const [width, height, scale] = arguments;
+            Object.assign(gBrowser.selectedBrowser.style, {width: `${width}px`, height: `${height}px`});
+            gBrowser.selectedBrowser.browsingContext.overrideDPPX = scale;""", width, height, scale)
+        eventually(lambda: self.run("return [innerWidth, innerHeight]") == [width, height])
+
+    def prefer(self, scheme):
+        self._run_in_window("gBrowser.selectedBrowser.browsingContext.prefersColorSchemeOverride"
+                            " = arguments[0]", scheme)
+        eventually(lambda: self.run(f"return matchMedia('(prefers-color-scheme: {scheme})').matches"))
+
+    def send_headers(self, headers):
+        self._run_in_window("""
+            const topic = "http-on-modify-request";
+            if (window.addHeaders) Services.obs.removeObserver(window.addHeaders, topic);
+            window.addHeaders = (request) => {
+              for (const [name, value] of Object.entries(arguments[0])) {
+                request.QueryInterface(Ci.nsIHttpChannel).setRequestHeader(name, value, false);
+              }
+            };
+            Services.obs.addObserver(window.addHeaders, topic);""", headers)
+
+
+CHOSEN_BROWSER = {"chromium": Chromium, "firefox": Firefox}[os.environ.get("RQLITE_BROWSER", "chromium")]

@@ -6,7 +6,7 @@ import pytest
 
 import sqlite_library  # noqa: F401  (before sqlite3)
 import sqlite3
-from browser import Browser
+from browser import CHOSEN_BROWSER
 from console import SHOP, database
 from disk import Ballast, HangingDisk, mount_small, unmount
 from guards import basic, user
@@ -167,7 +167,7 @@ def names(home):
 @pytest.fixture(scope="module")
 def browser():
     with tempfile.TemporaryDirectory(prefix="browser-") as home:
-        made = Browser(home)
+        made = CHOSEN_BROWSER(home)
         yield made
         made.stop()
 

@@ -1,15 +1,16 @@
 """What the tests of the web console have in common."""
 
 import functools
+import shutil
 
 import pytest
 
 import sqlite_library  # noqa: F401  (before sqlite3)
 import sqlite3
-from browser import DRIVER, PROGRAM
+from browser import CHOSEN_BROWSER
 
-NEEDS_BROWSER = pytest.mark.skipif(not (DRIVER and PROGRAM),
-                                   reason="Debian's packages chromium and chromium-driver are not installed")
+NEEDS_BROWSER = pytest.mark.skipif(not all(map(shutil.which, CHOSEN_BROWSER.PROGRAMS)),
+                                   reason=f"needs the programs {' and '.join(CHOSEN_BROWSER.PROGRAMS)}")
 
 SHOP = """
     CREATE TABLE customers(id INTEGER PRIMARY KEY, name TEXT NOT NULL DEFAULT 'nobody', age INTEGER);

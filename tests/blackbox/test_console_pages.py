@@ -110,6 +110,50 @@ def test_pages_fit_on_phone_screen(page):
     check_width(browser)
 
 
+def test_link_to_open_page_leaves_header_in_view(page):
+    browser = page()
+    browser.resize(390, 844)
+    browser.wait_for("Leader", "#state")
+    browser.click("Status")
+    assert browser.run("return scrollY") == 0
+
+
+def tab_to(browser, text, *modifiers):
+    """Presses Tab until the focus is on what has this text or label."""
+    for _ in range(40):
+        browser.press(*modifiers, "Tab")
+        focused = browser.run("const e = document.activeElement; return (e.labels?.[0] ?? e).innerText")
+        if focused.split()[:len(text.split())] == text.split():
+            return
+    raise AssertionError(f"Tab does not lead to {text}")
+
+
+@pytest.mark.parametrize("size", [(1280, 720), (390, 844)])
+def test_keyboard_alone_runs_query_and_drops_table(page, shared, size):
+    browser = page()
+    browser.resize(*size)
+    tab_to(browser, "Query", "Shift")
+    browser.press("Enter")
+    browser.wait_for("Query", "nav a[aria-current]")
+    tab_to(browser, "SQL statements")
+    for key in "select 42":
+        browser.press(key)
+    tab_to(browser, "Run")
+    browser.press("Enter")
+    browser.wait_for("42", "#result td")
+    tab_to(browser, "Schema", "Shift")
+    browser.press("Enter")
+    browser.wait_for("orders", "#objects")
+    tab_to(browser, "orders")
+    browser.press("Enter")
+    browser.wait_for("CREATE TABLE orders")
+    tab_to(browser, "Drop this table")
+    browser.press("Enter")
+    tab_to(browser, "Drop")
+    browser.press("Enter")
+    eventually(lambda: shared.client.value("SELECT count(*) FROM sqlite_master WHERE name = 'orders'") == 0)
+
+
 def test_colors_follow_system_preference_until_user_chooses(page):
     browser = page()
     scheme = "return getComputedStyle(document.body).backgroundColor"
@@ -178,6 +222,17 @@ def test_status_page_shows_lag_and_lost_majority(browser, make_member):
     soon(browser, lambda: not browser.text("#trouble") and browser.text("#state") in ("Leader", "Follower"))
 
 
+def test_state_is_no_answer_as_soon_as_any_request_fails(browser, start_node):
+    """The page asks for the metrics more often than for the status, so they fail first."""
+    node = start_node()
+    browser.open(f"http://{node.address}/console/")
+    browser.wait_for("Leader", "#state")
+    browser.wait_for("1, all reachable", "#figures")
+    node.kill()
+    browser.wait_for("does not answer", "#trouble")
+    assert browser.text("#state") == "No answer"
+
+
 @pytest.mark.parametrize("size", [(1280, 720), (390, 844)])
 def test_unreachable_node_is_shown_without_scrolling(browser, calm_trio, size):
     first, _, third = calm_trio
@@ -195,8 +250,7 @@ def test_unreachable_node_is_shown_without_scrolling(browser, calm_trio, size):
 
 def test_a_missing_permission_is_named(browser, start_guarded):
     node = start_guarded(user("ann", "ui", "query"))
-    browser.devtools("Network.enable")
-    browser.devtools("Network.setExtraHTTPHeaders", headers=basic("ann", "pw"))
+    browser.send_headers(basic("ann", "pw"))
     try:
         browser.open(f"http://{node.address}/console/")
         browser.wait_for("it needs the permission status", "#trouble")
@@ -214,7 +268,7 @@ def test_a_missing_permission_is_named(browser, start_guarded):
         browser.click("Show the plan")
         browser.wait_for("SCAN CONSTANT ROW", "#result")
     finally:
-        browser.devtools("Network.setExtraHTTPHeaders", headers={})
+        browser.send_headers({})
         browser.errors()  # the browser takes note of each refusal
 
 

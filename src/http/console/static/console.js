@@ -33,7 +33,7 @@ function startPages(open) {
       if (link.hash === `#${page}`) link.setAttribute("aria-current", "page");
       else link.removeAttribute("aria-current");
     }
-    scrollTo(0, 0);  // the browser went to the section, past the line that says what is wrong
+    scrollTo(0, 0);  // the browser does not go to a section that was hidden
     open[page]?.();
     if (page === "query" && parameters) {
       openLink(parameters);

@@ -42,18 +42,33 @@ function report(source, text) {
   place.hidden = !now;
 }
 
+let knownState = {text: "", kind: ""};
+const unanswered = new Set();  // the sources whose last request got no response
+
+// While any request finds the node silent, its last state is not shown as its present one.
+function showState(state = knownState) {
+  knownState = state;
+  const {text, kind} = unanswered.size ? {text: "No answer", kind: "bad"} : state;
+  if (byId("state").textContent !== text) byId("state").textContent = text;
+  byId("state").className = `badge ${kind}`;
+}
+
 // Repeats `work` for as long as the page is open, but not while nobody can see it.
 async function repeat(source, every, work) {
   for (;;) {
     if (!document.hidden) {
       try {
         await work();
+        unanswered.delete(source);
         report(source, null);
       } catch (error) {
+        if (error.status === 0) unanswered.add(source); else unanswered.delete(source);
         report(source, error.message + (error.status === 401 ? " Reload the page to log in again."
           : " This page tries again every few seconds."));
         // The browser would ask for another login each time.
         if (error.status === 401) return;
+      } finally {
+        showState();
       }
     }
     await pause(every);
@@ -83,11 +98,6 @@ function renew(place, ...children) {
   if (!same) place.replaceChildren(...children);
 }
 
-function showState(text, kind) {
-  byId("state").textContent = text;
-  byId("state").className = `badge ${kind}`;
-}
-
 function health() {
   const reachable = nodes.filter((node) => node.reachable).length;
   if (reachable === nodes.length) return nodes.length ? `${nodes.length}, all reachable` : "";
@@ -99,7 +109,7 @@ function showFigures() {
   const state = store.raft?.state ?? "Starting";
   byId("node-id").textContent = store.node_id ?? "";
   document.title = `${store.node_id ?? "rqlite"} – rqlite console`;
-  showState(state, {Leader: "good", Follower: "plain"}[state] ?? "bad");
+  showState({text: state, kind: {Leader: "good", Follower: "plain"}[state] ?? "bad"});
   const figures = {
     "Raft state": state, "Leader": store.leader?.addr || "none",
     "Version": build.version,
@@ -188,7 +198,7 @@ async function refreshStatus() {
     const wait = nodeStatus ? WAIT_MS : undefined;
     nodeStatus = JSON.parse(await ask("GET", "/status", {wait}));
   } catch (error) {
-    showState(error.status === 0 ? "No answer" : "Unknown", "bad");
+    knownState = {text: "Unknown", kind: "bad"};
     troubles.clear();  // nobody knows whether they last
     throw error;
   }
