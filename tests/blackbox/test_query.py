@@ -34,7 +34,7 @@ def test_result_without_rows_has_no_values(client):
         '{"results":[{"columns":["id","name","rank"],"types":["integer","text","integer"]}]}')
 
 
-def test_named_parameters(client):
+def test_query_binds_named_parameters(client):
     make_crew(client, "mira")
     client.must([INSERT_CREW, "odo", None])
     assert client.query([["SELECT * FROM crew WHERE name=:who", {"who": "odo"}]]).text == (
@@ -42,7 +42,7 @@ def test_named_parameters(client):
         '"values":[[2,"odo",null]]}]}')
 
 
-def test_associative_rows(client):
+def test_associative_query_returns_rows_as_objects(client):
     make_crew(client, "mira")
     client.must([INSERT_CREW, "odo", None])
     assert client.query(["SELECT * FROM crew"], "associative").text == (

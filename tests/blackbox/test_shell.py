@@ -161,7 +161,7 @@ def test_long_lines_and_other_encodings_are_read(script):
     ("line", "  id = 1\nname = fiona\n\n  id = 2\nname = NULL\n"),
     ("markdown", "| id | name |\n| --- | --- |\n| 1 | fiona |\n| 2 | NULL |\n"),
 ])
-def test_output_modes(script, mode, written):
+def test_mode_command_selects_output_format(script, mode, written):
     assert script(f".mode {mode}", ".mode", "SELECT * FROM foo") == f"{mode}\n{written}"
 
 

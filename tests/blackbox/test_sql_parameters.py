@@ -44,7 +44,7 @@ VALUES = [
 
 
 @pytest.mark.parametrize("json, storage, quoted", VALUES)
-def test_a_json_value_is_stored_as(client, json, storage, quoted):
+def test_json_type_of_parameter_decides_storage_class(client, json, storage, quoted):
     client.must("CREATE TABLE t(v)")
     client.execute('[["INSERT INTO t VALUES(?)", ' + json + "]]")
     assert client.rows("SELECT typeof(v), quote(v) FROM t") == [[storage, quoted]]

@@ -120,7 +120,7 @@ def test_qualify_columns_adds_table_names(client, sql, columns):
     ("'<a href=\"x\">&</a>'", '"\\u003ca href=\\"x\\"\\u003e\\u0026\\u003c/a\\u003e"'),
     ("x'e282'", '"\\ufffd\\ufffd"'),
 ])
-def test_a_value_is_sent_as(client, sql, json):
+def test_sql_value_is_encoded_as_json(client, sql, json):
     assert shown(client.query([f"SELECT {sql} AS v"])) == json
 
 
@@ -221,7 +221,7 @@ def test_a_declared_type_decides_how_a_value_is_sent(shared, declared, value, js
         "2021-10-22T19:39:32z", " 2021-10-22", "2021-10-22 ", "10000-01-01", "2021-1-02",
         "2021-10-22T19:39:32.", "2021-10-22 19", "2021-10-22x")),
 ])
-def test_a_text_in_a_date_column_is_sent_as(shared, text, json):
+def test_text_in_date_column_is_converted_unless_in_expression(shared, text, json):
     client = shared.client
     for declared in ("DATE", "datetime", "TimeStamp"):
         client.must("DROP TABLE IF EXISTS t", f"CREATE TABLE t(v {declared})",

@@ -150,7 +150,7 @@ def test_changes_of_objects_are_stored(library, engine):
 # Values.
 
 @pytest.mark.parametrize("value", INTEGERS)
-def test_big_integers(session, value):
+def test_big_integer_survives_round_trip(session, value):
     session.add(Author(name="a", books=[Book(title="b", isbn=value)]))
     session.commit()
     session.expire_all()
@@ -158,7 +158,7 @@ def test_big_integers(session, value):
 
 
 @pytest.mark.parametrize("value", TEXTS)
-def test_texts(session, value):
+def test_text_survives_round_trip(session, value):
     session.add(Author(name=value))
     session.commit()
     assert session.scalars(select(Author.name)).all() == [value]
@@ -193,7 +193,7 @@ def test_joins_aggregates_and_orders(library):
     (lambda: Book.tags.any(Tag.name == "birds"), ["The Raven"]),
     (lambda: Book.genre == Genre.POEMS, ["The Raven"]),
 ])
-def test_conditions(library, condition, titles):
+def test_where_condition_selects_matching_rows(library, condition, titles):
     assert library.scalars(select(Book.title).where(condition()).order_by(Book.title)).all() == titles
 
 

@@ -175,12 +175,12 @@ def test_rowcount_and_lastrowid(foo):
     assert foo.execute("DELETE FROM foo WHERE id=1").rowcount == 1
 
 
-def test_returning(foo):
+def test_insert_with_returning_returns_rows(foo):
     foo.execute("INSERT INTO foo(name) VALUES('a'), ('b') RETURNING id, name")
     assert foo.fetchall() == [(1, "a"), (2, "b")]
 
 
-def test_introspection(foo):
+def test_schema_queries_describe_table(foo):
     assert foo.execute("PRAGMA table_info(foo)").fetchall() == [
         (0, "id", "INTEGER", 1, None, 1), (1, "name", "TEXT", 0, None, 0)]
     assert foo.execute("SELECT type, name, tbl_name FROM sqlite_master").fetchall() == [
@@ -243,7 +243,7 @@ def test_every_consistency_level_sees_earlier_writes(foo, level):
     assert foo.execute("SELECT name FROM foo", consistency=level).fetchall() == [("a",)]
 
 
-def test_without_redirects(node):
+def test_connection_works_with_redirects_disabled(node):
     cursor = connect(node, max_redirects=0).cursor()
     cursor.execute("CREATE TABLE foo (id integer primary key)")
     assert count(cursor) == 0

@@ -117,7 +117,7 @@ def test_query_starting_with_with_is_a_read(cursor):
     assert cursor.fetchone() == [1]
 
 
-def test_returning(persons):
+def test_insert_with_returning_returns_rows(persons):
     result = persons.execute(PERSON + " RETURNING id, name", ("a", "Anna"))
     assert result.results == [[1, "Anna"]]
 
@@ -301,7 +301,7 @@ def test_many_asynchronous_writes_at_once(node):
     asyncio.run(main())
 
 
-def test_an_asynchronous_backup(node, tmp_path):
+def test_asynchronous_connection_saves_backup(node, tmp_path):
 
     class Sink(io.BytesIO):
         async def write(self, data):
