@@ -287,5 +287,28 @@ INSTANTIATE_TEST_SUITE_P(, SnapshotCrashTest,
                          ::testing::Values(Steps::kTwo, Steps::kTwoWithWritesBetween,
                                            Steps::kOneHeld, Steps::kMoves));
 
+// Without changed pages there is no intent, so only the last record names the new journal.
+TEST_F(SnapshotterTest, OldJournalStaysUntilARecordNamesTheNewOne) {
+  Status taken(Code::kFailed, "not tried");
+  for (std::uint64_t step = 0; !taken.ok(); step++) {
+    SCOPED_TRACE("crash after " + std::to_string(step) + " operations");
+    ASSERT_LT(step, 100u);
+    SimFileSystem files;
+    MachineOnDisk machine(files, {});
+    ASSERT_TRUE(machine.open().ok());
+    ASSERT_TRUE(machine.apply({{.sql = {"CREATE TABLE t(v)"}, .key = "a key"}}).ok());
+    ASSERT_TRUE(machine.snapshot().ok());
+    ASSERT_TRUE(machine.apply({{{"SELECT 1"}}}).ok());
+    machine.outcomes().drop_unsaved();  // so that the journal is written anew
+    files.freeze_after(step);
+    taken = machine.snapshot();
+    machine.close();
+    Random random(step);
+    files.crash(SimFileSystem::Crash::kProcess, random);
+    ASSERT_EQ(machine.open().text(), "");
+    EXPECT_NE(machine.kept().find("a key"), std::string::npos);
+  }
+}
+
 }  // namespace
 }  // namespace rqlite::snapshot
