@@ -217,6 +217,25 @@ TEST_F(SnapshotterTest, DatabaseMovesToNewFilesWhenAnotherProgramBlocksALargeWal
   EXPECT_EQ(machine.dump(), expected(entries));
 }
 
+TEST_F(SnapshotterTest, WritesDuringAMoveReachTheNewFiles) {
+  MachineOnDisk::Options options;
+  options.snapshots.wal_bytes_for_reads = options.snapshots.urgent_wal_bytes = 1;
+  options.snapshots.reads_end_within = 0s;
+  MachineOnDisk machine(files_, options);
+  ASSERT_TRUE(machine.open().ok());
+  ASSERT_TRUE(machine.apply(kCreate).ok());
+  auto reader = sqlite::Connection::open_reader(machine.paths().main(), false, machine.vfs_name());
+  ASSERT_TRUE(reader.ok());
+  ASSERT_TRUE((*reader)->execute("BEGIN; SELECT count(*) FROM t").ok());
+  ASSERT_TRUE(machine.apply(insert_row(1)).ok());
+  machine.clock().advance(1s);
+  ASSERT_TRUE(machine.machine().poll_snapshots().ok());  // one step: the files are copied
+  ASSERT_FALSE(machine.snapshotter().is_idle());
+  ASSERT_TRUE(machine.apply(insert_row(2)).ok());
+  EXPECT_EQ(machine.snapshotter().counters().moved, 1u);
+  EXPECT_EQ(machine.dump(), expected({kCreate, insert_row(1), insert_row(2)}));
+}
+
 TEST_F(SnapshotterTest, DatabaseStaysWhereItIsWithoutDiskSpaceForACopy) {
   MachineOnDisk::Options options = in_two_steps();
   options.snapshots.wal_bytes_for_reads = 100'000;
@@ -365,6 +384,23 @@ TEST(SnapshotterWalTest, DeletionByOtherProgramLosesNothing) {
     }
     EXPECT_EQ(machine.dump(), content);
   }
+}
+
+// An earlier WAL may have the same header, so its length has to tell them apart.
+TEST(SnapshotterWalTest, SecondNameIsUsedIfTheWalIsTooShort) {
+  SimFileSystem files;
+  MachineOnDisk::Options options = in_two_steps();
+  options.helper_is_slow = true;
+  MachineOnDisk machine(files, options);
+  ASSERT_TRUE(machine.open().ok());
+  ASSERT_TRUE(machine.apply_batch({kCreate, insert_row(1)}).ok());
+  const std::string content = machine.dump();
+  ASSERT_TRUE(machine.begin_snapshot().ok());
+  machine.close();  // after the helper has written the intent
+  const Bytes wal = *files.read_file(machine.paths().wal());
+  ASSERT_TRUE(files.replace_file(machine.paths().wal(), wal.substr(0, kWalHeaderBytes)).ok());
+  ASSERT_EQ(machine.open().text(), "");
+  EXPECT_EQ(machine.dump(), content);
 }
 
 }  // namespace
