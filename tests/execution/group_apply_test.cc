@@ -203,6 +203,19 @@ TEST(GroupApply, CommitOfShortWriteIsNotInterrupted) {
   EXPECT_EQ(machine.writer().state().counters.last_insert_rowid, 1200);
 }
 
+// The second group begins within an entry, reaches the next entry, and falls apart there.
+TEST(GroupApply, RequestThatRunsAgainHasTheTimeOfItsOwnEntry) {
+  SimFileSystem files;
+  MachineOnDisk machine(files, {.group_max = 2});
+  ASSERT_TRUE(machine.open().ok());
+  ASSERT_TRUE(machine.apply({{{"CREATE TABLE t(v)"}}}).ok());
+  const TestEntry three(3, {{"INSERT INTO t VALUES(unixepoch())"}});
+  ASSERT_TRUE(
+      machine.apply_batch({three, {{{"INSERT OR ROLLBACK INTO t(rowid) VALUES(1)"}}}}).ok());
+  EXPECT_EQ(machine.dump().substr(machine.dump().find("t:\n")),
+            "t:\n1700000002|\n1700000002|\n1700000002|\n");
+}
+
 TEST(GroupApply, OnlyEntriesThatWereShortAreExpectedToBeShort) {
   SimFileSystem files;
   MachineOnDisk machine(files, {});
