@@ -111,6 +111,23 @@ TEST_F(TrialTest, TransactionControlIsRefused) {
   }
 }
 
+TEST(Trial, LackOfRoomForItsChangedRowsDoesNotFailTheNextWrite) {
+  SimFileSystem files;
+  SimVfs vfs(files);
+  ASSERT_TRUE(files.make_directories("/data").ok());
+  sqlite::ChangeCapture capture({.store = {&files, "/data/rows", /*memory_max=*/0}});
+  const auto writer = Writer::open(
+      {.path = "/data/db", .connection = {.base_vfs = vfs.name()}, .capture = &capture}, {});
+  ASSERT_TRUE(writer.ok());
+  ASSERT_TRUE((*writer)->connection().execute("CREATE TABLE t(a)").ok());
+  const Bytes batch = request_of({"INSERT INTO t VALUES(1), (2)"});
+  const BytesView request = command::decode_command(batch)->requests.front();
+  files.set_capacity(files.used_bytes());
+  (void)Trial(**writer).run(request, {}, [] { return false; });
+  files.set_capacity(std::nullopt);
+  EXPECT_EQ((*writer)->connection().execute("INSERT INTO t VALUES(3)").text, "");
+}
+
 // A trial leaves no trace, wherever it times out.
 TEST(Trial, LeavesEverythingAsItWas) {
   for (const std::uint64_t seed : seeds(15)) {
