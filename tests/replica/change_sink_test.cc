@@ -139,6 +139,37 @@ TEST(ChangeSinkTest, HearsOfALoadedDatabaseBeforeItsSnapshot) {
   EXPECT_LT(sink.before.at(load), load);
 }
 
+// Fails if an entry is reported as complete before its last part.
+class PartsInOrder final : public ChangeSink {
+ public:
+  Status add(const std::vector<EntryChanges>& changes, raft::Index through) override {
+    for (const EntryChanges& each : changes) {
+      EXPECT_GT(each.index, complete);
+      parts++;
+    }
+    complete = through;
+    return {};
+  }
+  Status sync() override { return {}; }
+  Status skip(raft::Index) override { return {}; }
+
+  raft::Index complete;
+  int parts = 0;
+};
+
+// Otherwise, this member might tell the leader that the entry has no more rows.
+TEST(ChangeSinkTest, EntryIsCompleteOnlyWithItsLastPart) {
+  SimFileSystem files;
+  PartsInOrder sink;
+  MachineOnDisk machine(files, {.changes = &sink});
+  ASSERT_TRUE(machine.open().ok());
+  ASSERT_TRUE(machine.apply({{{"CREATE TABLE t(x)"}}}).ok());
+  const std::vector<std::string> large(8, "INSERT INTO t VALUES(hex(zeroblob(300000)))");
+  ASSERT_TRUE(machine.apply({{large}}).ok());
+  EXPECT_GT(sink.parts, 2);
+  EXPECT_EQ(sink.complete.value(), machine.index() + 1);
+}
+
 TEST(ChangeSinkTest, ChangesAreWhatTheDatabaseKeeps) {
   for (const std::uint64_t seed : seeds(20)) {
     SCOPED_TRACE("seed " + std::to_string(seed));
