@@ -61,7 +61,7 @@ class MustRecoverTest : public ::testing::Test {
  protected:
   [[nodiscard]] std::optional<bool> decide() const {
     raft::Members parts;
-    parts.voters = {kA, kB, kC};
+    for (const auto& [id, member] : members_) parts.voters.push_back(id);
     return must_recover(peers_, Membership(members_, raft::encode_members(parts)), kA);
   }
 
@@ -82,6 +82,14 @@ TEST_F(MustRecoverTest, PeersThatAreTheMembersNeedNoRecoveryIfMostHaveTheirData)
 TEST_F(MustRecoverTest, PeersThatAreTheMembersNeedARecoveryIfMostHaveLostTheirData) {
   peers_[0].answers_as = raft::RaftId(9);
   peers_[2].answers_as = raft::RaftId(8);
+  EXPECT_EQ(decide(), true);
+}
+
+TEST_F(MustRecoverTest, HalfOfTheVotersAreNoMajority) {
+  members_.erase(kC);
+  peers_.erase(peers_.begin());
+  EXPECT_EQ(decide(), std::nullopt);
+  peers_.back().answers_as = raft::RaftId(9);
   EXPECT_EQ(decide(), true);
 }
 
