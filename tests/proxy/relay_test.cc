@@ -308,5 +308,19 @@ TEST_F(RelayTest, ATimeoutHereIsNotOneOfTheStatements) {
   EXPECT_EQ(request_->failure_.why.code(), Code::kUnavailable);
 }
 
+// Its first copy may be in the log, and only the origin keeps it from being applied twice.
+TEST_F(RelayTest, WriteThatRunsHereAfterAllKeepsItsOrigin) {
+  const command::Origin origin{.member = 3, .epoch = 7, .number = 5, .answered_below = 2};
+  std::string ran_as;
+  const auto run_here = [&](const net::Request&, const std::shared_ptr<net::Reply>&,
+                            const std::optional<command::Origin>& as,
+                            const ClientRequest::OnFailure&) {
+    if (as) ran_as = peer::to_text(*as);
+  };
+  HttpRequest request(relay_, {original_, nullptr, std::make_shared<ClientReply>(), run_here, {}});
+  request.run_here(origin, [](const Status&) {});
+  EXPECT_EQ(ran_as, peer::to_text(origin));
+}
+
 }  // namespace
 }  // namespace rqlite::proxy
