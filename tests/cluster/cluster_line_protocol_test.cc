@@ -16,6 +16,8 @@
 #include "fakes/fake_headers.h"
 #include "fakes/fake_reply.h"
 #include "fakes/temporary_folder.h"
+#include "net/client.h"
+#include "peer/peer_protocol.h"
 #include "replica/identity.h"
 #include "replica/store.h"
 #include "sqlite/maintenance.h"
@@ -113,6 +115,29 @@ class Member {
     ASSERT_NE(result.outcome, membership::MembersService::Joined::Outcome::kRefused) << result.text;
   }
   [[nodiscard]] replica::Store& store() { return *store_; }
+  [[nodiscard]] std::string pass() {
+    const net::HeaderFields headers = cluster_->headers();
+    return std::string(net::find_field(headers, peer::kClusterHeader).value_or(""));
+  }
+
+  // The response of the port for other members to a write that this member forwarded, with `pass`.
+  net::ClientResponse forward(const std::string& sql, const std::string& pass) {
+    const command::Origin origin{store_->raft_id().value(), 100, 1, 1};
+    net::Call call{.address = cluster_->options().raft_address,
+                   .method = "POST",
+                   .target = std::string(peer::kRequestPath) + "?level=1",
+                   .headers = {{std::string(peer::kClusterHeader), pass},
+                               {std::string(peer::kOriginHeader), peer::to_text(origin)}}};
+    command::RequestBuilder(call.body, {.unified = true}).begin_statement(sql);
+    std::promise<net::CallResult> answered;
+    net::Client client({});
+    client.fetch(std::move(call), 1 << 20,
+                 [&](net::CallResult result) { answered.set_value(std::move(result)); });
+    const net::CallResult result = answered.get_future().get();
+    client.close();
+    CHECK(result.response.ok());
+    return *result.response;
+  }
 
   // The response to one line.
   std::string ask(const std::string& sql) {
@@ -173,6 +198,24 @@ TEST(LineProtocolTest, LeaderRefusesTwoRequestsInOneMessage) {
   requests::Requests::answer(leader.store(), request, reply);
   ASSERT_TRUE(reply->response_);
   EXPECT_THAT(reply->response_->body, HasSubstr("the request cannot be read"));
+}
+
+TEST(LineProtocolTest, LeaderAppliesARepeatedWriteOnce) {
+  Member leader("a", true);
+  while (!leader.store().may_write().ok()) std::this_thread::yield();
+  EXPECT_EQ(leader.ask("CREATE TABLE t(a)"), "changed 0\n\n");
+  for (int copy = 0; copy < 2; copy++) {
+    EXPECT_EQ(leader.forward("INSERT INTO t VALUES(1)", leader.pass()).status, 200);
+  }
+  EXPECT_EQ(leader.ask("SELECT count(*) FROM t"), "1\n\n");
+}
+
+TEST(LineProtocolTest, LeaderRefusesAWriteWithoutTheSecret) {
+  Member leader("a", true);
+  while (!leader.store().may_write().ok()) std::this_thread::yield();
+  EXPECT_THAT(leader.forward("CREATE TABLE t(a)", leader.store().cluster_id()).body,
+              HasSubstr("does not show the secret"));
+  EXPECT_EQ(leader.ask("SELECT count(*) FROM sqlite_schema"), "0\n\n");
 }
 
 }  // namespace
