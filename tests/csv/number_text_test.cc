@@ -40,6 +40,7 @@ TEST(NumberTextTest, PeopleSeparateDecimalsAndThousands) {
 TEST(NumberTextTest, OtherNotationsAreNoNumbers) {
   EXPECT_EQ(read("1.5", ','), "no number");
   EXPECT_EQ(read("1.23,4", ','), "no number");
+  EXPECT_EQ(read("3.1415", ','), "no number");
   EXPECT_EQ(read("1234.567,5", ','), "no number");
   EXPECT_EQ(read("1,5,6", ','), "no number");
   EXPECT_EQ(read("5 EUR", ','), "no number");
