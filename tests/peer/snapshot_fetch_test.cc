@@ -214,8 +214,10 @@ TEST_F(SnapshotFetchTest, IncompleteJournalIsRefused) {
 TEST_F(SnapshotFetchTest, JournalWithWrongChecksumIsRefused) {
   keep({"first", "second"});
   sender_.offer_.record.state.journal.checksum++;
+  to_.begins_ = false;  // so that the fetch fails in any case, and the test does not wait in vain
   begin(sender_);
   EXPECT_EQ(failure_told(), "arrived=0&id=77");
+  EXPECT_EQ(sender_.reason(), "what is kept of requests is damaged");
   EXPECT_THAT(sender_.parts(), ElementsAre("file 1 from 0"));
 }
 
