@@ -2,7 +2,7 @@
 
 #include <xxhash.h>
 
-#include "sqlite/changed_rows.h"
+#include "sqlite/change_capture.h"
 
 namespace rqlite::cdc {
 namespace {

@@ -6,7 +6,7 @@
 
 #include "base/json_text.h"
 #include "base/log.h"
-#include "sqlite/changed_rows.h"
+#include "sqlite/change_capture.h"
 
 namespace rqlite::cdc {
 namespace {

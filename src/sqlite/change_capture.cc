@@ -8,7 +8,6 @@
 
 #include "base/base64.h"
 #include "base/json_text.h"
-#include "sqlite/changed_rows.h"
 
 // In src/sqlite/amalgamation/sqlite.c.
 extern "C" int rqlite_keeps_changes(sqlite3_stmt* statement);
@@ -31,6 +30,8 @@ namespace {
 constexpr int kRollbackTo = 3;
 // Enough to see where a row begins.
 constexpr std::size_t kRowBeginBytes = 16;
+// Between two rows; the comma is the second character.
+constexpr BytesView kBetween = "},{\"op\":\"";
 
 std::string_view bytes_of(const void* bytes, sqlite3_value* value) {
   return {static_cast<const char*>(bytes), static_cast<std::size_t>(sqlite3_value_bytes(value))};
@@ -218,6 +219,27 @@ void ChangeCapture::append_row(const char* name, const Shape& shape,
     }
   }
   to += '}';
+}
+
+std::uint64_t count_rows(BytesView rows) {
+  std::uint64_t count = rows.empty() ? 0 : 1;
+  for (std::size_t at = 0; (at = rows.find(kBetween, at)) != BytesView::npos; at++) count++;
+  return count;
+}
+
+std::size_t whole_rows(BytesView rows, std::size_t bytes) {
+  if (rows.size() <= bytes) return rows.size();
+  // The last row that fits ends at `bytes` or before.
+  std::size_t between = bytes == 0 ? BytesView::npos : rows.rfind(kBetween, bytes - 1);
+  if (between == BytesView::npos) between = rows.find(kBetween);
+  return between == BytesView::npos ? rows.size() : between + 1;
+}
+
+BytesView skip_rows(BytesView rows, std::uint64_t count) {
+  for (; count > 0 && !rows.empty(); count--) {
+    rows.remove_prefix(std::min(whole_rows(rows, 0) + 1, rows.size()));
+  }
+  return rows;
 }
 
 }  // namespace rqlite::sqlite

@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "sqlite/changed_rows.h"
+#include "sqlite/change_capture.h"
 
 namespace rqlite::simulation {
 namespace {
