@@ -13,6 +13,9 @@
 #include "http/local_node.h"
 
 namespace rqlite::http {
+
+using json::JsonTree;
+
 namespace {
 
 constexpr std::size_t kShown = 10;

@@ -12,7 +12,7 @@
 #include "base/mutex.h"
 #include "base/top_list.h"
 #include "execution/slow_log.h"
-#include "http/json_writer.h"
+#include "json/json_writer.h"
 #include "net/message.h"
 
 namespace rqlite::http {
@@ -55,7 +55,7 @@ class Activity {
   // Lists the request until it is answered.
   void list_if_running(const Head& head) EXCLUDES(mutex_);
   // The running requests and the slowest statements, as `GET /activity` shows them.
-  [[nodiscard]] JsonTree report() EXCLUDES(mutex_);
+  [[nodiscard]] json::JsonTree report() EXCLUDES(mutex_);
   // Ends a running read.
   enum class Stop { kDone, kImpossible, kUnknown };
   Stop stop(std::uint64_t id) EXCLUDES(mutex_);
@@ -91,8 +91,8 @@ void activity(LocalNode& node, net::Request request, std::shared_ptr<net::Reply>
 void slow_query(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply);
 
 // A list such as [{"table": "t", "rows": 5}].
-JsonTree counts_of(const std::vector<TopList::Entry>& entries, const std::string& name,
-                   const std::string& count);
+json::JsonTree counts_of(const std::vector<TopList::Entry>& entries, const std::string& name,
+                         const std::string& count);
 
 // The first statement in the body of a request, or in its parameter `q`, for people.
 std::string first_statement(const net::Request& request);

@@ -17,6 +17,9 @@
 #include "replica/store.h"
 
 namespace rqlite::http {
+
+using json::JsonTree;
+
 namespace {
 
 using cluster::Cluster;

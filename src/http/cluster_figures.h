@@ -4,8 +4,8 @@
 #include <vector>
 
 #include "cluster/cluster.h"
-#include "http/json_writer.h"
 #include "http/metrics.h"
+#include "json/json_writer.h"
 #include "replica/consensus.h"
 #include "replica/membership.h"
 
@@ -14,7 +14,7 @@ namespace rqlite::http {
 // The parts of /status, /debug/vars and /metrics about the cluster.
 
 // Adds `mux`, `http.cluster` and the reap timeouts in `store` to /status.
-void add_cluster_status(JsonTree& tree, cluster::Cluster& cluster);
+void add_cluster_status(json::JsonTree& tree, cluster::Cluster& cluster);
 
 // Adds the maps `cluster`, `proxy` and `mux` to /debug/vars, and the cluster's counters to `store`.
 void add_cluster_counts(CounterMaps& maps, cluster::Cluster& cluster);

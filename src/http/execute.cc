@@ -39,9 +39,9 @@ class ResultsReply final : public net::ResponseMaker {
  private:
   net::Response answer() {
     if (!result_.error.empty()) return failed_request(options_, result_.error);
-    ResultsJson json(options_.format);
+    json::ResultsJson json(options_.format);
     for (const command::StatementResult& each : result_.statements) json.add(each);
-    ResultsJson::Envelope envelope = options_.envelope();
+    json::ResultsJson::Envelope envelope = options_.envelope();
     if (options_.raft_index) envelope.raft_index = index_.value();
     return results_response(std::move(json).finish(envelope), served_by_);
   }
@@ -110,10 +110,10 @@ net::Response too_late(const Pending& pending, std::uint64_t number) {
 }
 
 net::Response accepted(const Pending& pending, std::uint64_t number) {
-  ResultsJson::Envelope envelope = pending.options.envelope();
+  json::ResultsJson::Envelope envelope = pending.options.envelope();
   envelope.sequence_number = number;
-  return with_number(net::Response::json(ResultsJson(pending.options.format).finish(envelope).json),
-                     number);
+  return with_number(
+      net::Response::json(json::ResultsJson(pending.options.format).finish(envelope).json), number);
 }
 
 // The response to a request that the queue refused. If the node is stopping, the client may retry.
@@ -133,15 +133,15 @@ class VerdictReply final : public net::ResponseMaker {
         result_(std::move(result)) {}
 
   net::Response make() override {
-    ResultsJson json(options_.format);
-    ResultsJson::Envelope envelope = options_.envelope();
+    json::ResultsJson json(options_.format);
+    json::ResultsJson::Envelope envelope = options_.envelope();
     envelope.sequence_number = number_;
     envelope.error = result_.error;
     if (options_.raft_index) envelope.raft_index = index_.value();
     if (all_results_ || !result_.ok()) {
       for (const command::StatementResult& each : result_.statements) json.add(each);
     }
-    ResultsJson::Text text = std::move(json).finish(envelope);
+    json::ResultsJson::Text text = std::move(json).finish(envelope);
     net::Response response = text.impossible.empty()
                                  ? net::Response::json(std::move(text.json))
                                  : net::Response::text(500, std::move(text.impossible));

@@ -57,7 +57,7 @@ Result<Bytes> rewrite_dump(const Bytes& sql, replica::Store& store) {
 // The response as if the text had run and failed with `error`.
 net::Response failed_text(const RequestOptions& options, const std::string& error,
                           const std::string& served_by) {
-  ResultsJson json(options.format);
+  json::ResultsJson json(options.format);
   command::StatementResult result;
   result.error = error;
   json.add(result);
@@ -100,7 +100,7 @@ void load_database(const RequestOptions& options, const std::shared_ptr<net::Rep
   answers.done = [options, &served_by, &node] {
     node.counters().add(StoreCounter::kLoads);
     net::Response response =
-        results_response(ResultsJson(options.format).finish(options.envelope()), served_by);
+        results_response(json::ResultsJson(options.format).finish(options.envelope()), served_by);
     response.content_type = options.content_type;
     return response;
   };

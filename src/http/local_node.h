@@ -12,9 +12,9 @@
 #include "execution/slow_log.h"
 #include "http/activity.h"
 #include "http/counters.h"
-#include "http/json_writer.h"
 #include "http/metrics.h"
 #include "http/upload.h"
+#include "json/json_writer.h"
 #include "net/message.h"
 
 namespace rqlite::cluster {
@@ -48,7 +48,7 @@ class LocalNode {
     execution::SlowLog slow_log = {};
     Identity identity;
     // Adds to `/status` what neither the store nor the queue knows.
-    std::function<void(JsonTree&)> process_status;
+    std::function<void(json::JsonTree&)> process_status;
     // The same for `/metrics` and `/debug/vars`.
     std::function<void(MetricsText&)> process_metrics;
     ProcessVars process_vars;

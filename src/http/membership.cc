@@ -17,13 +17,15 @@
 #include "base/text.h"
 #include "base/text_encoding.h"
 #include "cluster/cluster.h"
-#include "http/dates.h"
-#include "http/json_writer.h"
 #include "http/proxy_to_leader.h"
 #include "http/request_options.h"
+#include "json/dates.h"
+#include "json/json_writer.h"
 #include "replica/store.h"
 
 namespace rqlite::http {
+
+using json::JsonTree;
 
 namespace {
 
@@ -422,7 +424,7 @@ JsonTree scrub_status(replica::Store& store, cluster::Cluster& cluster) {
   tree["runs"] = JsonTree::number(report.runs);
   tree["unfinished_runs"] = JsonTree::number(report.failures);
   if (report.last) {
-    tree["last_ended"] = JsonTree::text(date_of_time(*report.last));
+    tree["last_ended"] = JsonTree::text(json::date_of_time(*report.last));
     tree["last_duration"] = JsonTree::text(format_duration(report.last_took));
   }
   add_findings(tree, report);

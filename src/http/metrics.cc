@@ -14,9 +14,9 @@
 #include "base/histogram.h"
 #include "cluster/cluster.h"
 #include "http/cluster_figures.h"
-#include "http/json_writer.h"
 #include "http/local_node.h"
 #include "http/membership.h"
+#include "json/json_writer.h"
 #include "queue/write_queue.h"
 #include "replica/store.h"
 

@@ -11,8 +11,8 @@
 #include "command/command.h"
 #include "command/request.h"
 #include "http/execute.h"
-#include "http/json_writer.h"
 #include "http/request_options.h"
+#include "json/json_writer.h"
 #include "net/connection_reply.h"
 #include "replica/store.h"
 #include "requests/run_here.h"
@@ -43,7 +43,7 @@ class QueryReply final : public execution::QuerySink {
         json_(options.format) {}
 
   void begin(bool may_block) override {
-    json_ = ResultsJson(options_.format);
+    json_ = json::ResultsJson(options_.format);
     may_block_ = may_block;
   }
   void columns(std::vector<std::string> names, std::vector<std::string> types) override {
@@ -82,15 +82,15 @@ class QueryReply final : public execution::QuerySink {
   }
 
  private:
-  [[nodiscard]] ResultsJson::Envelope envelope(raft::Index index) const {
-    ResultsJson::Envelope envelope = options_.envelope();
+  [[nodiscard]] json::ResultsJson::Envelope envelope(raft::Index index) const {
+    json::ResultsJson::Envelope envelope = options_.envelope();
     if (options_.raft_index) envelope.raft_index = index.value();
     return envelope;
   }
 
   // Sends the text so far. False: the client needs no more.
   bool send_piece() {
-    ResultsJson::Text text = json_.take();
+    json::ResultsJson::Text text = json_.take();
     if (stream_) return stream_->write(text.json);
     const bool possible = text.impossible.empty();
     net::Response response = results_response(std::move(text), served_by_);
@@ -103,7 +103,7 @@ class QueryReply final : public execution::QuerySink {
   }
 
   void finish_stream(const Status& status, raft::Index index) {
-    ResultsJson::Envelope last = envelope(index);
+    json::ResultsJson::Envelope last = envelope(index);
     if (!status.ok()) last.error = status.text();
     if (stream_->write(std::move(json_).finish(last).json)) stream_->finish();
   }
@@ -115,7 +115,7 @@ class QueryReply final : public execution::QuerySink {
   const std::shared_ptr<net::Reply> reply_;
   const std::string& served_by_;
   const OnRejected on_rejected_;
-  ResultsJson json_;
+  json::ResultsJson json_;
   bool may_block_ = false;
   std::shared_ptr<std::atomic<bool>> gone_;  // set when the client disconnects; null until leave()
   std::unique_ptr<net::BodyStream> stream_;  // once the response has begun

@@ -5,12 +5,15 @@
 
 #include "base/duration.h"
 #include "base/text.h"
-#include "http/json_writer.h"
 #include "http/request_options.h"
+#include "json/json_writer.h"
 #include "queue/write_queue.h"
 #include "replica/store.h"
 
 namespace rqlite::http {
+
+using json::JsonTree;
+
 namespace {
 
 using namespace std::chrono_literals;
@@ -44,13 +47,13 @@ net::Response state_of(const Question& asked, std::string_view state, Bytes resu
 net::Response failed(const Question& asked, BytesView kept) {
   const std::optional<command::RequestResult> result = command::decode_result(kept);
   if (!result) return net::Response::text(500, "the results of the request cannot be read");
-  ResultFormat format = asked.options.format;
+  json::ResultFormat format = asked.options.format;
   format.pretty = false;
-  ResultsJson json(format);
+  json::ResultsJson json(format);
   for (const command::StatementResult& each : result->statements) json.add(each);
-  ResultsJson::Envelope envelope;
+  json::ResultsJson::Envelope envelope;
   envelope.error = result->error;
-  ResultsJson::Text text = std::move(json).finish(envelope);
+  json::ResultsJson::Text text = std::move(json).finish(envelope);
   if (!text.impossible.empty()) return net::Response::text(500, std::move(text.impossible));
   // {"results":[...]} becomes ,"results":[...]
   text.json.front() = ',';

@@ -2,8 +2,8 @@
 
 #include <memory>
 
-#include "http/json_writer.h"
 #include "http/local_node.h"
+#include "json/json_writer.h"
 #include "net/message.h"
 #include "queue/write_queue.h"
 
@@ -14,6 +14,6 @@ namespace rqlite::http {
 void queue_state(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply);
 
 // The figures that `/db/queue` and `/status` share.
-JsonTree queue_figures(const queue::Report& report, const queue::Batcher::Limits& limits);
+json::JsonTree queue_figures(const queue::Report& report, const queue::Batcher::Limits& limits);
 
 }  // namespace rqlite::http

@@ -9,9 +9,11 @@ namespace rqlite::http {
 namespace {
 
 // net::Parameters refuses other values.
-ErrorForm error_form_of(const net::Parameters& parameters) {
+json::ErrorForm error_form_of(const net::Parameters& parameters) {
   const std::string_view form = parameters.text("errors", "");
-  return form == "v1" ? ErrorForm::kText : form == "v2" ? ErrorForm::kObject : ErrorForm::kBoth;
+  return form == "v1"   ? json::ErrorForm::kText
+         : form == "v2" ? json::ErrorForm::kObject
+                        : json::ErrorForm::kBoth;
 }
 
 }  // namespace
@@ -26,8 +28,8 @@ RequestOptions::RequestOptions(const net::Parameters& parameters, Counters& to_c
       started(std::chrono::steady_clock::now()),
       counters(&to_count_in) {}
 
-ResultsJson::Envelope RequestOptions::envelope() const {
-  ResultsJson::Envelope envelope;
+json::ResultsJson::Envelope RequestOptions::envelope() const {
+  json::ResultsJson::Envelope envelope;
   if (flags.timings) {
     envelope.seconds =
         std::chrono::duration<double>(std::chrono::steady_clock::now() - started).count();
@@ -71,9 +73,9 @@ Result<requests::Statements> parse_json_body(net::Request& request, command::Req
 }
 
 net::Response failed_request(const RequestOptions& options, const std::string& error) {
-  ResultsJson::Envelope envelope = options.envelope();
+  json::ResultsJson::Envelope envelope = options.envelope();
   envelope.error = error;
-  return net::Response::json(ResultsJson(options.format).finish(envelope).json);
+  return net::Response::json(json::ResultsJson(options.format).finish(envelope).json);
 }
 
 net::Response retry_later(std::string why) {
@@ -133,7 +135,7 @@ net::Response queue_wait_timeout(std::uint64_t number) {
   return with_number(std::move(response), number);
 }
 
-net::Response results_response(ResultsJson::Text text, const std::string& served_by) {
+net::Response results_response(json::ResultsJson::Text text, const std::string& served_by) {
   net::Response response = text.impossible.empty()
                                ? net::Response::json(std::move(text.json))
                                : net::Response::text(500, std::move(text.impossible));

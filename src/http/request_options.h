@@ -9,8 +9,8 @@
 #include "base/bytes.h"
 #include "base/clock.h"
 #include "http/counters.h"
-#include "http/results_json.h"
 #include "http/statements_body.h"
+#include "json/results_json.h"
 #include "net/message.h"
 
 namespace rqlite::http {
@@ -23,7 +23,7 @@ struct RequestOptions {
   // `to_count_in` must outlive the request.
   RequestOptions(const net::Parameters& parameters, Counters& to_count_in);
 
-  ResultFormat format;
+  json::ResultFormat format;
   command::RequestFlags flags;
   bool raft_index;
   TimePoint started;
@@ -31,7 +31,7 @@ struct RequestOptions {
   Counters* counters;
 
   // The envelope of a response, with the time since `started` if the client asked for timings.
-  [[nodiscard]] ResultsJson::Envelope envelope() const;
+  [[nodiscard]] json::ResultsJson::Envelope envelope() const;
 };
 
 // The request's Idempotency-Key; empty if it has none. The error is the text for the client.
@@ -80,6 +80,6 @@ net::Response with_number(net::Response response, std::uint64_t number);
 net::Response queue_wait_timeout(std::uint64_t number);
 
 // The response with the results, or the reason why there are none.
-net::Response results_response(ResultsJson::Text text, const std::string& served_by);
+net::Response results_response(json::ResultsJson::Text text, const std::string& served_by);
 
 }  // namespace rqlite::http

@@ -12,16 +12,18 @@
 #include "cluster/cluster.h"
 #include "http/activity.h"
 #include "http/cluster_figures.h"
-#include "http/dates.h"
-#include "http/json_writer.h"
 #include "http/membership.h"
 #include "http/queue_state.h"
+#include "json/dates.h"
+#include "json/json_writer.h"
 #include "queue/write_queue.h"
 #include "replica/store.h"
 #include "sqlite/extensions.h"
 #include "sqlite/maintenance.h"
 
 namespace rqlite::http {
+
+using json::JsonTree;
 
 namespace {
 
@@ -157,7 +159,7 @@ JsonTree sqlite_status(replica::Store& store, const replica::Store::Report& repo
   // Writes are in the WAL until a snapshot moves them.
   const auto modified =
       std::max(modified_at(store.paths().main()), modified_at(store.paths().wal()));
-  if (modified) tree["last_modified"] = JsonTree::text(date_of_time(*modified));
+  if (modified) tree["last_modified"] = JsonTree::text(json::date_of_time(*modified));
   for (const auto& [name, value] : report.writer_settings) {
     tree["pragmas"]["rw"][name] = JsonTree::text(value);
   }
@@ -199,9 +201,9 @@ void add_maintenance(JsonTree& tree, const replica::Maintenance::Report& report)
     if (!report[task].is_on) continue;
     const std::string name = name_of(task);
     JsonTree& times = tree["auto_" + name];
-    times["next_" + name + "_after"] = JsonTree::text(date_of_time(report[task].next));
+    times["next_" + name + "_after"] = JsonTree::text(json::date_of_time(report[task].next));
     if (report[task].last) {
-      times["last_" + name] = JsonTree::text(date_of_time(*report[task].last));
+      times["last_" + name] = JsonTree::text(json::date_of_time(*report[task].last));
     }
   }
 }
@@ -237,10 +239,10 @@ JsonTree store_status(replica::Store& store) {
   tree["fsm_term"] = JsonTree::number(report.applied_term.value());
   tree["db_applied_index"] = JsonTree::number(report.last_write.value());
   if (report.applied_at != WallTime()) {
-    tree["fsm_update_time"] = JsonTree::text(date_of_time(report.applied_at));
+    tree["fsm_update_time"] = JsonTree::text(json::date_of_time(report.applied_at));
   }
   if (report.appended_at != WallTime()) {
-    tree["leader_appended_at_time"] = JsonTree::text(date_of_time(report.appended_at));
+    tree["leader_appended_at_time"] = JsonTree::text(json::date_of_time(report.appended_at));
   }
   tree["strong_read_term"] = JsonTree::number(report.reads.strong_term.value());
   // These are the flags; raft.config has the values in effect.
@@ -346,7 +348,7 @@ JsonTree disco_status(const discovery::DiscoReport& report) {
   }
   if (!report.last_error.empty()) tree["last_error"] = JsonTree::text(report.last_error);
   if (report.last_contact) {
-    tree["last_contact"] = JsonTree::text(date_of_time(*report.last_contact));
+    tree["last_contact"] = JsonTree::text(json::date_of_time(*report.last_contact));
   }
   if (!report.last_addresses.empty()) {
     std::vector<JsonTree> addresses;
@@ -370,7 +372,7 @@ void status(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> r
     tree["extensions"]["names"] = list_of(sqlite::names_of(store->options().connection.extensions));
   }
   if (const auto at = node.last_backup())
-    tree["last_backup_time"] = JsonTree::text(date_of_time(*at));
+    tree["last_backup_time"] = JsonTree::text(json::date_of_time(*at));
   if (const auto writers = node.activity().writers(); !writers.empty()) {
     tree["http"]["writers"] = counts_of(writers, "client", "requests");
   }

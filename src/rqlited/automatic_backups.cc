@@ -46,21 +46,21 @@ std::shared_ptr<backup::BackupService> AutomaticBackups::service() const {
   return service_;
 }
 
-void AutomaticBackups::add_to(http::JsonTree& tree) const {
+void AutomaticBackups::add_to(json::JsonTree& tree) const {
   const auto running = service();
   if (!running) return;
   const backup::UploadReport report = running->report();
-  http::JsonTree& backups = tree["auto_backups"];
-  backups["upload_destination"] = http::JsonTree::text(text_of(running->config().place));
-  backups["upload_interval"] = http::JsonTree::text(format_duration(running->config().interval));
-  backups["last_upload_time"] = http::JsonTree::text(
+  json::JsonTree& backups = tree["auto_backups"];
+  backups["upload_destination"] = json::JsonTree::text(text_of(running->config().place));
+  backups["upload_interval"] = json::JsonTree::text(format_duration(running->config().interval));
+  backups["last_upload_time"] = json::JsonTree::text(
       report.uploads == 0 ? "0001-01-01T00:00:00Z" : backup::format_time(report.last_at));
-  backups["last_upload_duration"] = http::JsonTree::text(format_duration(report.last_took));
-  backups["last_index"] = http::JsonTree::text(std::to_string(report.last_index));
+  backups["last_upload_duration"] = json::JsonTree::text(format_duration(report.last_took));
+  backups["last_index"] = json::JsonTree::text(std::to_string(report.last_index));
   if (const auto last = running->verification()) {
-    backups["last_verification_time"] = http::JsonTree::text(backup::format_time(last->at));
+    backups["last_verification_time"] = json::JsonTree::text(backup::format_time(last->at));
     backups["last_verification"] =
-        http::JsonTree::text(last->outcome.ok() ? "a restore works" : last->outcome.text());
+        json::JsonTree::text(last->outcome.ok() ? "a restore works" : last->outcome.text());
   }
 }
 

@@ -7,8 +7,8 @@
 #include "base/mutex.h"
 #include "base/pause.h"
 #include "base/status.h"
-#include "http/json_writer.h"
 #include "http/metrics.h"
+#include "json/json_writer.h"
 #include "rqlited/options.h"
 
 namespace rqlite::replica {
@@ -30,7 +30,7 @@ class AutomaticBackups {
   void stop();
 
   // For /status, /metrics and /debug/vars.
-  void add_to(http::JsonTree& tree) const EXCLUDES(mutex_);
+  void add_to(json::JsonTree& tree) const EXCLUDES(mutex_);
   void add_to(http::MetricsText& text) const EXCLUDES(mutex_);
   void add_to(http::CounterMaps& maps) const EXCLUDES(mutex_);
 

@@ -52,24 +52,24 @@ void CapturedChanges::on_members(const replica::Membership& members) {
   service_->voters_changed();
 }
 
-void CapturedChanges::add_to(http::JsonTree& tree) const {
+void CapturedChanges::add_to(json::JsonTree& tree) const {
   if (!service_) return;
   const cdc::Service::Report report = service_->report();
-  http::JsonTree& cdc = tree["cdc"];
-  cdc["node_id"] = http::JsonTree::text(report.node_id);
-  cdc["dir"] = http::JsonTree::text(report.directory);
-  cdc["highwater_mark"] = http::JsonTree::number(report.delivered);
-  cdc["is_leader"] = http::JsonTree::boolean(report.leads);
-  cdc["sink"] = http::JsonTree::text(report.endpoint);
-  cdc["fifo"]["has_next"] = http::JsonTree::boolean(report.length > 0);
-  cdc["fifo"]["length"] = http::JsonTree::number(report.length);
+  json::JsonTree& cdc = tree["cdc"];
+  cdc["node_id"] = json::JsonTree::text(report.node_id);
+  cdc["dir"] = json::JsonTree::text(report.directory);
+  cdc["highwater_mark"] = json::JsonTree::number(report.delivered);
+  cdc["is_leader"] = json::JsonTree::boolean(report.leads);
+  cdc["sink"] = json::JsonTree::text(report.endpoint);
+  cdc["fifo"]["has_next"] = json::JsonTree::boolean(report.length > 0);
+  cdc["fifo"]["length"] = json::JsonTree::number(report.length);
   if (report.awaited) {
-    cdc["awaits_voter"]["from"] = http::JsonTree::number(report.awaited->after.next().value());
-    cdc["awaits_voter"]["to"] = http::JsonTree::number(report.awaited->to.value());
+    cdc["awaits_voter"]["from"] = json::JsonTree::number(report.awaited->after.next().value());
+    cdc["awaits_voter"]["to"] = json::JsonTree::number(report.awaited->to.value());
   }
-  if (!report.service_id.empty()) cdc["service_id"] = http::JsonTree::text(report.service_id);
+  if (!report.service_id.empty()) cdc["service_id"] = json::JsonTree::text(report.service_id);
   for (const char* name : {"enabled", "registered"}) {
-    tree["store"]["cdc"][name] = http::JsonTree::boolean(true);
+    tree["store"]["cdc"][name] = json::JsonTree::boolean(true);
   }
 }
 

@@ -6,8 +6,8 @@
 #include "base/clock.h"
 #include "base/status.h"
 #include "cdc/service.h"
-#include "http/json_writer.h"
 #include "http/metrics.h"
+#include "json/json_writer.h"
 #include "replica/membership.h"
 #include "replica/store.h"
 #include "rqlited/options.h"
@@ -33,7 +33,7 @@ class CapturedChanges {
   void on_members(const replica::Membership& members);
 
   // For /status, /metrics and /debug/vars.
-  void add_to(http::JsonTree& tree) const;
+  void add_to(json::JsonTree& tree) const;
   void add_to(http::MetricsText& text) const;
   void add_to(http::CounterMaps& maps) const;
 

@@ -35,14 +35,14 @@ void ExportedMetrics::send_last() {
   if (exporter_) exporter_->send_last();
 }
 
-void ExportedMetrics::add_to(http::JsonTree& tree) const {
+void ExportedMetrics::add_to(json::JsonTree& tree) const {
   if (options_.otlp_endpoint.empty()) return;
-  http::JsonTree& metrics = tree["otlp_metrics"];
-  metrics["endpoint"] = http::JsonTree::text(options_.otlp_endpoint);
-  metrics["interval"] = http::JsonTree::text(format_duration(options_.otlp_metrics_interval));
-  metrics["insecure"] = http::JsonTree::boolean(options_.otlp_insecure);
-  metrics["no_verify"] = http::JsonTree::boolean(options_.otlp_no_verify);
-  metrics["running"] = http::JsonTree::boolean(is_running_);
+  json::JsonTree& metrics = tree["otlp_metrics"];
+  metrics["endpoint"] = json::JsonTree::text(options_.otlp_endpoint);
+  metrics["interval"] = json::JsonTree::text(format_duration(options_.otlp_metrics_interval));
+  metrics["insecure"] = json::JsonTree::boolean(options_.otlp_insecure);
+  metrics["no_verify"] = json::JsonTree::boolean(options_.otlp_no_verify);
+  metrics["running"] = json::JsonTree::boolean(is_running_);
 }
 
 }  // namespace rqlite::rqlited

@@ -5,8 +5,8 @@
 #include <memory>
 
 #include "base/clock.h"
-#include "http/json_writer.h"
 #include "http/metrics.h"
+#include "json/json_writer.h"
 #include "otlp/exporter.h"
 #include "rqlited/options.h"
 
@@ -28,7 +28,7 @@ class ExportedMetrics {
   void send_last();
 
   // For /status.
-  void add_to(http::JsonTree& tree) const;
+  void add_to(json::JsonTree& tree) const;
 
  private:
   const Options& options_;

@@ -9,8 +9,8 @@
 #include "base/log.h"
 #include "base/random.h"
 #include "cluster/cluster.h"
-#include "http/json_writer.h"
 #include "http/status.h"
+#include "json/json_writer.h"
 #include "queue/write_queue.h"
 #include "replica/identity.h"
 #include "replica/peers_recovery.h"
@@ -83,16 +83,16 @@ Status Node::start(const std::function<bool()>& stop_is_wanted) {
   api.queue_requests_are_atomic = options_.queue_tx;
   api.slow_log = slow_log_of(options_);
   auto process = std::make_shared<const ProcessStatus>(clock_);
-  api.process_status = [this, process](http::JsonTree& tree) {
+  api.process_status = [this, process](json::JsonTree& tree) {
     process->add_to(tree);
     tree["network"] = network_status();
-    tree["cluster"]["addr"] = http::JsonTree::text(options_.raft_adv_addr);
-    tree["cluster"]["api_addr"] = http::JsonTree::text(options_.http_adv_addr);
-    tree["cluster"]["https"] = http::JsonTree::text(tls_ ? "true" : "false");
-    tree["http"]["bind_addr"] = http::JsonTree::text(server_->address());
-    tree["http"]["auth"] = http::JsonTree::text(options_.auth.empty() ? "disabled" : "enabled");
+    tree["cluster"]["addr"] = json::JsonTree::text(options_.raft_adv_addr);
+    tree["cluster"]["api_addr"] = json::JsonTree::text(options_.http_adv_addr);
+    tree["cluster"]["https"] = json::JsonTree::text(tls_ ? "true" : "false");
+    tree["http"]["bind_addr"] = json::JsonTree::text(server_->address());
+    tree["http"]["auth"] = json::JsonTree::text(options_.auth.empty() ? "disabled" : "enabled");
     if (!options_.http_allow_origin.empty()) {
-      tree["http"]["allow_origin"] = http::JsonTree::text(options_.http_allow_origin);
+      tree["http"]["allow_origin"] = json::JsonTree::text(options_.http_allow_origin);
     }
     http::add_tls_status(tree["http"]["tls"], tls_.get());
     if (discovery_) tree["disco"] = http::disco_status(discovery_->report());

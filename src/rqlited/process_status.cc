@@ -26,14 +26,14 @@
 
 #include "base/duration.h"
 #include "base/file_system.h"
-#include "http/dates.h"
-#include "http/json_writer.h"
+#include "json/dates.h"
+#include "json/json_writer.h"
 #include "rqlited/version.h"
 
 namespace rqlite::rqlited {
 namespace {
 
-using http::JsonTree;
+using json::JsonTree;
 
 std::string executable() {
   char path[4096];
@@ -179,8 +179,8 @@ void ProcessStatus::add_to(JsonTree& tree) const {
   build["compiler_command"] = JsonTree::text(compiler());
   build["compiler_toolchain"] = JsonTree::text(compiler());
   JsonTree& node = tree["node"];
-  node["start_time"] = JsonTree::text(http::date_of_time(started_at_));
-  node["current_time"] = JsonTree::text(http::date_of_time(clock_.wall_now()));
+  node["start_time"] = JsonTree::text(json::date_of_time(started_at_));
+  node["current_time"] = JsonTree::text(json::date_of_time(clock_.wall_now()));
   node["uptime"] = JsonTree::text(format_duration(clock_.now() - started_));
   JsonTree& os = tree["os"];
   char host[256] = "";

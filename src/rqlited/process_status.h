@@ -4,8 +4,8 @@
 #include <vector>
 
 #include "base/clock.h"
-#include "http/json_writer.h"
 #include "http/metrics.h"
+#include "json/json_writer.h"
 
 namespace rqlite::rqlited {
 
@@ -15,7 +15,7 @@ class ProcessStatus {
  public:
   explicit ProcessStatus(const Clock& clock);
 
-  void add_to(http::JsonTree& tree) const;
+  void add_to(json::JsonTree& tree) const;
   void add_to(http::MetricsText& text) const;
   void add_to(http::DebugVars& vars) const;
 
@@ -30,6 +30,6 @@ class ProcessStatus {
 const char* architecture();
 
 // The member `network` of `/status`: this machine's interfaces and their addresses, or an error.
-http::JsonTree network_status();
+json::JsonTree network_status();
 
 }  // namespace rqlite::rqlited

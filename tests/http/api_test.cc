@@ -41,19 +41,19 @@ class ApiTest : public ::testing::Test {
   bool passed_on_ = false;
   FakeClock clock_;
   FakeHeaders headers_;
-  Api api_{
-      {.http_address = "localhost:4001",
-       .raft_address = "localhost:4002",
-       .allowed_origin = "",
-       .queue_requests_are_atomic = false,
-       .copies = "",
-       .identity = {.api_url = "http://localhost:4001", .version = "v1"},
-       .process_status = [](JsonTree& tree) { tree["build"]["version"] = JsonTree::text("v1"); },
-       .process_metrics = [](MetricsText& text) { text.gauge("up", "Whether it runs.", 1); },
-       .process_vars = {.counters = [](CounterMaps&) {},
-                        .values = [](DebugVars& vars) { vars["cmdline"] = "[]"; }}},
-      nullptr,
-      clock_};
+  Api api_{{.http_address = "localhost:4001",
+            .raft_address = "localhost:4002",
+            .allowed_origin = "",
+            .queue_requests_are_atomic = false,
+            .copies = "",
+            .identity = {.api_url = "http://localhost:4001", .version = "v1"},
+            .process_status =
+                [](json::JsonTree& tree) { tree["build"]["version"] = json::JsonTree::text("v1"); },
+            .process_metrics = [](MetricsText& text) { text.gauge("up", "Whether it runs.", 1); },
+            .process_vars = {.counters = [](CounterMaps&) {},
+                             .values = [](DebugVars& vars) { vars["cmdline"] = "[]"; }}},
+           nullptr,
+           clock_};
   net::Response response_;
 };
 

@@ -1,4 +1,4 @@
-#include "http/results_json.h"
+#include "json/results_json.h"
 
 #include <algorithm>
 #include <numeric>
@@ -6,9 +6,9 @@
 #include <utility>
 
 #include "command/result.h"
-#include "http/json_writer.h"
+#include "json/json_writer.h"
 
-namespace rqlite::http {
+namespace rqlite::json {
 namespace {
 
 void append_string_array(Bytes& to, const std::vector<std::string>& strings) {
@@ -282,4 +282,4 @@ ResultsJson::Text ResultsJson::finish(const Envelope& envelope) && {
   return text;
 }
 
-}  // namespace rqlite::http
+}  // namespace rqlite::json

@@ -9,11 +9,11 @@
 #include "base/bytes.h"
 #include "base/status.h"
 #include "command/result.h"
-#include "http/json_writer.h"
+#include "json/json_writer.h"
 #include "sqlite/error.h"
 #include "sqlite/statement.h"
 
-namespace rqlite::http {
+namespace rqlite::json {
 
 // How a failed result reports its error: as a text (`error`), as an object with SQLite's codes
 // (`error_v2`), or both.
@@ -97,4 +97,4 @@ class ResultsJson {
   std::string row_impossible_;  // of a value that fails the response, unless the rows are dropped
 };
 
-}  // namespace rqlite::http
+}  // namespace rqlite::json

@@ -1,4 +1,4 @@
-#include "http/results_json.h"
+#include "json/results_json.h"
 
 #include <gtest/gtest.h>
 
@@ -6,7 +6,7 @@
 #include <limits>
 #include <string>
 
-namespace rqlite::http {
+namespace rqlite::json {
 namespace {
 
 using namespace std::string_literals;
@@ -467,4 +467,4 @@ TEST(ValueJsonTest, InfiniteNumbersCannotBeShown) {
 }
 
 }  // namespace
-}  // namespace rqlite::http
+}  // namespace rqlite::json

@@ -1,4 +1,4 @@
-#include "http/dates.h"
+#include "json/dates.h"
 
 #include <fmt/format.h>
 
@@ -7,7 +7,7 @@
 
 #include "base/text.h"
 
-namespace rqlite::http {
+namespace rqlite::json {
 namespace {
 
 constexpr std::string_view kUnreadable = "0001-01-01T00:00:00Z";
@@ -190,4 +190,4 @@ std::string date_of_time(WallTime time) {
   return fmt::format("{}.{:09}Z", date, nanos);
 }
 
-}  // namespace rqlite::http
+}  // namespace rqlite::json

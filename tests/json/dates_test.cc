@@ -1,10 +1,10 @@
-#include "http/dates.h"
+#include "json/dates.h"
 
 #include <gtest/gtest.h>
 
 #include <string>
 
-namespace rqlite::http {
+namespace rqlite::json {
 namespace {
 
 constexpr const char* kUnreadable = "0001-01-01T00:00:00Z";
@@ -131,4 +131,4 @@ TEST(DateOfTimeTest, IsInUtcAndToTheNanosecond) {
 }
 
 }  // namespace
-}  // namespace rqlite::http
+}  // namespace rqlite::json

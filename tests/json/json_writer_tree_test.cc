@@ -1,8 +1,8 @@
 #include <gtest/gtest.h>
 
-#include "http/json_writer.h"
+#include "json/json_writer.h"
 
-namespace rqlite::http {
+namespace rqlite::json {
 namespace {
 
 JsonTree sample() {
@@ -56,4 +56,4 @@ TEST(JsonTreeTest, PathEndsAtNonObject) {
 }
 
 }  // namespace
-}  // namespace rqlite::http
+}  // namespace rqlite::json

@@ -1,13 +1,13 @@
-#include "http/json_writer.h"
+#include "json/json_writer.h"
 
 #include <algorithm>
 #include <cmath>
 #include <utility>
 
 #include "base/base64.h"
-#include "http/dates.h"
+#include "json/dates.h"
 
-namespace rqlite::http {
+namespace rqlite::json {
 namespace {
 
 bool is_text_like(std::string_view type) {
@@ -223,4 +223,4 @@ Status ColumnFormat::append(Bytes& to, const sqlite::ValueView& value, bool blob
   return {};
 }
 
-}  // namespace rqlite::http
+}  // namespace rqlite::json

@@ -8,7 +8,7 @@
 #include "base/clock.h"
 #include "base/result.h"
 
-namespace rqlite::http {
+namespace rqlite::json {
 
 // How values of columns declared DATE, DATETIME or TIMESTAMP are shown: RFC 3339.
 
@@ -22,4 +22,4 @@ Result<std::string> date_of_text(std::string_view text);
 // Formats a time of this server, in UTC with nanoseconds.
 std::string date_of_time(WallTime time);
 
-}  // namespace rqlite::http
+}  // namespace rqlite::json

@@ -13,7 +13,7 @@
 #include "base/status.h"
 #include "sqlite/statement.h"
 
-namespace rqlite::http {
+namespace rqlite::json {
 
 // Writes JSON exactly as clients of the API expect it.
 
@@ -77,4 +77,4 @@ class ColumnFormat {
   bool shows_blobs_as_text_;
 };
 
-}  // namespace rqlite::http
+}  // namespace rqlite::json
