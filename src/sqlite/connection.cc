@@ -17,6 +17,7 @@
 extern "C" void rqlite_set_changes(sqlite3* database, sqlite3_int64 changes);
 extern "C" std::uint64_t rqlite_wal_frames(sqlite3* database);
 extern "C" int rqlite_has_deferred_violations(sqlite3* database);
+extern "C" int rqlite_savepoints(sqlite3* database);
 extern "C" std::uint32_t rqlite_commits(sqlite3* database);
 extern "C" int rqlite_is_open_elsewhere(sqlite3* database);
 
@@ -366,6 +367,12 @@ Error Connection::roll_back() {
 
 bool Connection::is_autocommit() const { return sqlite3_get_autocommit(database_) != 0; }
 
+bool Connection::has_written() const {
+  return sqlite3_txn_state(database_, "main") == SQLITE_TXN_WRITE;
+}
+
+int Connection::open_savepoints() const { return rqlite_savepoints(database_); }
+
 bool Connection::has_deferred_violations() const {
   return rqlite_has_deferred_violations(database_) != 0;
 }
@@ -384,7 +391,6 @@ ChangeCounters Connection::counters() const {
 }
 
 void Connection::restore_counters(const ChangeCounters& wanted) {
-  CHECK(is_autocommit());
   rqlite_set_changes(database_, wanted.changes);
   sqlite3_set_last_insert_rowid(database_, wanted.last_insert_rowid);
   total_changes_before_ = wanted.total_changes - sqlite3_total_changes64(database_);

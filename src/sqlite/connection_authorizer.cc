@@ -57,7 +57,25 @@ bool leaves_session_alone(std::string_view name) {
   return false;
 }
 
+// Whether members with equal rows may have different values in the column.
+bool is_local_column(std::string_view table, std::string_view column) {
+  if (informs_planner(table)) return equal_ignoring_case(column, "rootpage");
+  return tells_of_process(table) || tells_of_layout(table) ||
+         contains({"pragma_compile_options", "pragma_integrity_check", "pragma_quick_check",
+                   "pragma_schema_version", "pragma_max_page_count", "pragma_query_only"},
+                  table);
+}
+
 }  // namespace
+
+int Connection::authorize_pragma(std::string_view name, bool has_value) {
+  if (is_forbidden_pragma(name, has_value)) return SQLITE_DENY;
+  const bool is_setting = has_value && !leaves_session_alone(name);
+  if (is_setting && settings_ignored_) return SQLITE_IGNORE;
+  session_changed_ |= is_setting;
+  setting_changed_ |= is_setting;
+  return SQLITE_OK;
+}
 
 int Connection::authorize(int action, const char* first, const char* second, const char* schema) {
   if (internal_) return SQLITE_OK;
@@ -69,20 +87,20 @@ int Connection::authorize(int action, const char* first, const char* second, con
     case SQLITE_TRANSACTION:
       // An extension function may run SQL, but must not end the transaction that others share with
       // it. VACUUM has its own transactions.
-      return is_nested() && !vacuum_allowed_ ? SQLITE_DENY : SQLITE_OK;
+      return (transaction_guarded_ || is_nested()) && !vacuum_allowed_ ? SQLITE_DENY : SQLITE_OK;
     case SQLITE_SAVEPOINT:
       return is_nested() && equal_ignoring_case(second, kRequestSavepoint) ? SQLITE_DENY
                                                                            : SQLITE_OK;
     case SQLITE_FUNCTION:
+      local_read_ |= contains({"sqlite_compileoption_get", "sqlite_compileoption_used"}, second);
       return reaches_into_process(second) ? SQLITE_DENY : SQLITE_OK;
     case SQLITE_READ:
+      local_read_ |= is_local_column(first, second == nullptr ? "" : second);
       if (tells_of_process(first)) reads_own_ = "what only this connection knows";
       if (layout_hidden_ && tells_of_layout(first)) reads_own_ = "what differs between members";
       return SQLITE_OK;
     case SQLITE_PRAGMA:
-      if (is_forbidden_pragma(first, second != nullptr)) return SQLITE_DENY;
-      if (second != nullptr && !leaves_session_alone(first)) session_changed_ = true;
-      return SQLITE_OK;
+      return authorize_pragma(first, second != nullptr);
     case SQLITE_CREATE_TEMP_INDEX:
     case SQLITE_CREATE_TEMP_TABLE:
     case SQLITE_CREATE_TEMP_TRIGGER:

@@ -31,6 +31,14 @@ struct ErrorCodes {
   friend bool operator==(const ErrorCodes&, const ErrorCodes&) = default;
 };
 
+// Codes of errors that the server reports as SQLite would.
+inline constexpr ErrorCodes kGenericError{1};
+inline constexpr ErrorCodes kBusyError{5};
+inline constexpr ErrorCodes kReadOnlyError{8};
+inline constexpr ErrorCodes kNotAuthorizedError{23};
+inline constexpr ErrorCodes kParameterError{25};
+inline constexpr ErrorCodes kForeignKeyError{787};
+
 struct Error {
   Fault fault = Fault::kNone;
   std::string text;  // SQLite's message, without code or prefix

@@ -9,6 +9,7 @@
 
 #include "base/text.h"
 #include "sql/scanner.h"
+#include "sql/statements.h"
 #include "sqlite/connection.h"
 
 namespace rqlite::sqlite {
@@ -242,6 +243,28 @@ std::string pragma_name(std::string_view sql) {
   while (scanner.next() == ";") {
   }
   return read_pragma(scanner).name;
+}
+
+std::optional<bool> foreign_keys_set_by(std::string_view statement) {
+  static constexpr std::array<std::string_view, 3> kOn{"on", "yes", "true"};
+  sql::Scanner scanner(statement);
+  if (!equal_ignoring_case(scanner.next(), "pragma")) return std::nullopt;
+  const Pragma pragma = read_pragma(scanner);
+  if (!pragma.has_value || !equal_ignoring_case(pragma.name, "foreign_keys")) return std::nullopt;
+  // SQLite takes a word that it does not know for off.
+  return contains(kOn, pragma.value) || to_number(pragma.value).value_or(0) != 0;
+}
+
+bool ends_with_local_report(std::string_view sql) {
+  static constexpr std::array<std::string_view, 10> kOfContent{
+      "table_info",  "table_xinfo",      "table_list",        "index_list",   "index_info",
+      "index_xinfo", "foreign_key_list", "foreign_key_check", "user_version", "application_id"};
+  std::string_view last;
+  sql::StatementReader reader(sql);
+  while (const auto next = reader.next()) last = next->text;
+  const Keyword keyword = first_keyword(last);
+  if (keyword == Keyword::kPragma) return !contains(kOfContent, pragma_name(last));
+  return is_answered_when_prepared(keyword);
 }
 
 bool is_forbidden_pragma(std::string_view name, bool has_value) {

@@ -81,6 +81,13 @@ bool take_out_settings(std::string& sql);
 // first keyword is kPragma or kOptimize.
 std::string pragma_name(std::string_view sql);
 
+// The value that the statement gives to PRAGMA foreign_keys; nullopt if it is another statement.
+std::optional<bool> foreign_keys_set_by(std::string_view statement);
+
+// Whether the last statement of `sql` is an EXPLAIN or a PRAGMA whose result depends on more than
+// the schema and the rows.
+bool ends_with_local_report(std::string_view sql);
+
 // Whether clients must not run this PRAGMA, by its name as written and whether it sets a value.
 bool is_forbidden_pragma(std::string_view name, bool has_value);
 

@@ -52,6 +52,7 @@ class StatementCache {
     Statement statement;
     bool writes_virtual_table = false;  // known after the first run
     RunLength length;
+    bool reads_local = false;  // see Connection::take_local_read(); known only on a branch
   };
 
   StatementCache() : StatementCache(Limits{}) {}
