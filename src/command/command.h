@@ -20,6 +20,7 @@ struct Header {
   // From level 2 on: whether foreign keys are enforced, unless a client has said otherwise. At
   // level 1, each member decides by its own flag.
   bool foreign_keys = false;
+  std::uint64_t index = 0;  // of the entry, once it is in the log; not encoded
 };
 
 // The place of a batch in the stream of its write queue. Its requests have the numbers `first`,

@@ -2,6 +2,6 @@
 
 namespace rqlite::command {
 
-const std::uint32_t kLevelMax = 2;
+const std::uint32_t kLevelMax = kThirdLevel;
 
 }  // namespace rqlite::command

@@ -24,6 +24,10 @@ inline constexpr std::uint32_t kFirstLevel = 1;
 //   - The cluster has a secret, which its members show to each other.
 inline constexpr std::uint32_t kSecondLevel = 2;
 
+// From this level on, requests may have the flags `native` and `replayed`, and a session of their
+// own (request.h).
+inline constexpr std::uint32_t kThirdLevel = 3;
+
 // The highest level that this release supports. Defined in a file of its own, so that tests can
 // link the same program with the next level (tests/blackbox/next_level.cc).
 extern const std::uint32_t kLevelMax;

@@ -11,7 +11,7 @@ namespace {
 
 // Field numbers are never reused, because snapshots contain them.
 struct ResultField {
-  enum : protozero::pbf_tag_type { kError = 1, kStatement = 2 };
+  enum : protozero::pbf_tag_type { kError = 1, kStatement = 2, kConflict = 3 };
 };
 struct ResultStatementField {
   enum : protozero::pbf_tag_type {
@@ -178,6 +178,7 @@ Bytes encode_result(const RequestResult& result, bool local_errors) {
   Bytes encoded;
   protozero::pbf_writer writer(encoded);
   if (!result.error.empty()) writer.add_string(ResultField::kError, result.error);
+  if (result.conflict) writer.add_uint64(ResultField::kConflict, *result.conflict);
   for (const StatementResult& each : result.statements) {
     protozero::pbf_writer statement(writer, ResultField::kStatement);
     encode_statement(statement, each, local_errors);
@@ -193,6 +194,9 @@ std::optional<RequestResult> decode_result(BytesView encoded) {
       switch (reader.tag_and_type()) {
         case bytes(ResultField::kError):
           result.error = reader.get_string();
+          break;
+        case number(ResultField::kConflict):
+          result.conflict = reader.get_uint64();
           break;
         case bytes(ResultField::kStatement):
           result.statements.push_back(decode_statement(reader.get_message()));

@@ -62,6 +62,9 @@ struct RequestResult {
   std::vector<StatementResult> statements;
   std::string error;
   Key key = Key::kFirst;
+  // With `error`, of a replayed request: the first statement, from 0, that gave another result.
+  // Their number if it was the commit.
+  std::optional<std::uint64_t> conflict = std::nullopt;
 
   // Whether the request and all its statements succeeded.
   [[nodiscard]] bool ok() const;

@@ -4,6 +4,7 @@
 #include <chrono>
 
 #include "command/command.h"
+#include "execution/description.h"
 #include "execution/slowest_statements.h"
 #include "execution/statement_runner.h"
 
@@ -25,6 +26,32 @@ constexpr int kShortStatements = 32;
 constexpr int kShortWatches = 5;  // each after a number of steps
 constexpr std::size_t kShortBytes = 32 * 1024;
 constexpr std::chrono::microseconds kShortTimeMax{2000};
+
+// Shows a request its own session while this object exists.
+class SessionScope {
+ public:
+  SessionScope(sqlite::Connection& connection, const command::Session& session)
+      : connection_(connection) {
+    connection_.restore_counters({session.last_insert_rowid, session.changes, 0});
+    connection_.set_foreign_keys(session.foreign_keys.value_or(foreign_keys_));
+  }
+  ~SessionScope() {
+    connection_.restore_counters({});
+    connection_.set_foreign_keys(foreign_keys_);
+  }
+  SessionScope(const SessionScope&) = delete;
+  SessionScope& operator=(const SessionScope&) = delete;
+
+ private:
+  sqlite::Connection& connection_;
+  const bool foreign_keys_ = connection_.foreign_keys();
+};
+
+Error bind_for_query(Statement& statement, const std::vector<command::Parameter>& parameters,
+                     std::size_t& used, command::RequestFlags flags) {
+  if (flags.native) return bind_exactly(statement, parameters);
+  return bind_parameters(statement, parameters, used, Shortage::kTellsRest);
+}
 
 }  // namespace
 
@@ -87,6 +114,10 @@ Status QueryRunner::run_request(const Query& query, QuerySink& sink) {
     return {Code::kInvalid, "the request is malformed"};
   }
   command::RequestReader reader(decoded->requests.front());
+  command::RequestFlags flags = reader.flags();
+  flags.qualify_columns = query.qualify_columns;
+  std::optional<SessionScope> session;
+  if (flags.has_own_session()) session.emplace(connection_, reader.session());
   counts_ = {};
   const bool unified = reader.flags().unified;
   std::uint64_t& count = unified ? counts_.requests : counts_.queries;
@@ -112,7 +143,7 @@ Status QueryRunner::run_request(const Query& query, QuerySink& sink) {
       sink.failed(kTimedOut, {});
       continue;
     }
-    Error error = run_text(reader.sql(), reader.parameters(), query.qualify_columns, sink);
+    Error error = run_text(reader.sql(), reader.parameters(), flags, sink);
     // The alarm interrupts without calling expired(), and uses its own clock.
     if (error.fault == Fault::kInterrupt && !watch.expired()) {
       (must_be_short_ ? too_long_ : timed_out_) = true;
@@ -123,7 +154,10 @@ Status QueryRunner::run_request(const Query& query, QuerySink& sink) {
     }
     if (too_long_) break;
     // SQLite only does what this server wants.
-    if (error.fault == Fault::kReadOnly) error = {error.fault, kWouldWrite};
+    if (error.fault == Fault::kReadOnly) {
+      error = {error.fault, kWouldWrite};
+      if (flags.native) error.codes = sqlite::kReadOnlyError;
+    }
     if (error.fault == Fault::kInterrupt) error = {error.fault, kTimedOut};
     begins_last = !was_open && !connection_.is_autocommit();
     const Nanos all = clock_.now() - start;
@@ -148,7 +182,11 @@ Status QueryRunner::run_request(const Query& query, QuerySink& sink) {
 }
 
 Error QueryRunner::run_text(BytesView sql, const std::vector<command::Parameter>& parameters,
-                            bool qualify, QuerySink& sink) {
+                            command::RequestFlags flags, QuerySink& sink) {
+  if (flags.describes) {
+    too_long_ = must_be_short_ && sql.size() > kShortBytes;
+    return too_long_ ? Error() : describe(connection_, sql, sink);
+  }
   std::size_t used = 0;
   Error error;
   sqlite::StatementCache::Entry* cached = cache_.find(sql);
@@ -170,8 +208,8 @@ Error QueryRunner::run_text(BytesView sql, const std::vector<command::Parameter>
       sink.columns({}, {});
       return {};
     }
-    error = bind_parameters(cached->statement, parameters, used, Shortage::kTellsRest);
-    if (error.ok()) error = run_last(cached->statement, cached->shape.first, qualify, sink);
+    error = bind_for_query(cached->statement, parameters, used, flags);
+    if (error.ok()) error = run_last(cached->statement, cached->shape.first, flags, sink);
     cached->statement.reset();
     cached->statement.clear_bindings();
     if (must_be_short_) {
@@ -197,9 +235,9 @@ Error QueryRunner::run_text(BytesView sql, const std::vector<command::Parameter>
       }
       continue;
     }
-    error = bind_parameters(statement, parameters, used, Shortage::kTellsRest);
+    error = bind_for_query(statement, parameters, used, flags);
     if (!error.ok()) return error;
-    if (last) return run_last(statement, keyword, qualify, sink);
+    if (last) return run_last(statement, keyword, flags, sink);
   }
 }
 
@@ -208,8 +246,8 @@ bool QueryRunner::is_too_large(std::span<const sqlite::ValueView> row) {
   return bytes_ > kShortBytes;
 }
 
-Error QueryRunner::run_last(Statement& statement, sqlite::Keyword keyword, bool qualify,
-                            QuerySink& sink) {
+Error QueryRunner::run_last(Statement& statement, sqlite::Keyword keyword,
+                            command::RequestFlags flags, QuerySink& sink) {
   // A read-only connection rejects writes itself, and more precisely than SQLite's test for
   // statements, which also reports harmless ones as writes: a DROP TABLE IF EXISTS without a table,
   // or the EXPLAIN of an INSERT. Only VACUUM INTO would create a file.
@@ -224,7 +262,7 @@ Error QueryRunner::run_last(Statement& statement, sqlite::Keyword keyword, bool 
   if (step == Statement::Step::kError) return error;
   std::vector<std::string> names;
   std::vector<std::string> types;
-  describe_columns(statement, step == Statement::Step::kRow, qualify, names, types);
+  describe_columns(statement, step == Statement::Step::kRow, flags, names, types);
   row_.resize(names.size());
   sink.columns(std::move(names), std::move(types));
   while (step == Statement::Step::kRow) {

@@ -45,7 +45,7 @@ class QueryRunner {
 
   // Runs one statement's text, and passes only its columns and rows to `sink`.
   sqlite::Error run_text(BytesView sql, const std::vector<command::Parameter>& parameters,
-                         bool qualify, QuerySink& sink);
+                         command::RequestFlags flags, QuerySink& sink);
 
  private:
   class Watch;
@@ -53,8 +53,8 @@ class QueryRunner {
   Status run_request(const Query& query, QuerySink& sink);
   // Adds the row to the short read's result.
   bool is_too_large(std::span<const sqlite::ValueView> row);
-  sqlite::Error run_last(sqlite::Statement& statement, sqlite::Keyword keyword, bool qualify,
-                         QuerySink& sink);
+  sqlite::Error run_last(sqlite::Statement& statement, sqlite::Keyword keyword,
+                         command::RequestFlags flags, QuerySink& sink);
 
   sqlite::Connection& connection_;
   sqlite::StatementCache& cache_;

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <map>
 #include <memory>
 #include <utility>
 
@@ -130,13 +131,60 @@ Error bind_parameters(Statement& statement, std::span<const Parameter> parameter
   return {};
 }
 
-void describe_columns(const Statement& statement, bool first_row, bool qualify,
+Error bind_exactly(Statement& statement, std::span<const Parameter> parameters) {
+  const auto refusal = [](std::string text) {
+    return Error{
+        .fault = Fault::kStatement, .text = std::move(text), .codes = sqlite::kParameterError};
+  };
+  const auto wanted = static_cast<std::size_t>(statement.parameter_count());
+  const auto positional = static_cast<std::size_t>(
+      std::ranges::count_if(parameters, [](const Parameter& each) { return each.name.empty(); }));
+  const bool any_named = positional < parameters.size();
+  if (positional > wanted || (positional < wanted && !any_named)) {
+    return refusal(
+        fmt::format("the statement has {} parameters, and got {} values", wanted, positional));
+  }
+  // The values by name, and whether a parameter has taken them.
+  std::map<BytesView, std::pair<const sqlite::ValueView*, bool>> named;
+  int index = 0;
+  for (const Parameter& each : parameters) {
+    if (!each.name.empty()) {
+      named[each.name] = {&each.value, false};
+    } else if (Error error = statement.bind(++index, each.value); !error.ok()) {
+      return error;
+    }
+  }
+  for (std::size_t i = 1; any_named && i <= wanted; i++) {
+    // Numbers that "?5" passes over have no names, either.
+    const std::string_view name = statement.parameter_name(static_cast<int>(i));
+    if (name.empty()) continue;
+    auto value = named.find(name);
+    if (value == named.end()) value = named.find(name.substr(1));
+    if (value == named.end()) {
+      if (i <= positional) continue;
+      return refusal(fmt::format("no value for the parameter {}", name));
+    }
+    value->second.second = true;
+    if (Error error = statement.bind(static_cast<int>(i), *value->second.first); !error.ok()) {
+      return error;
+    }
+  }
+  for (const auto& [name, value] : named) {
+    if (!value.second) return refusal(fmt::format("the statement has no parameter {}", name));
+  }
+  return {};
+}
+
+void describe_columns(const Statement& statement, bool first_row, command::RequestFlags flags,
                       std::vector<std::string>& columns, std::vector<std::string>& types) {
   const int count = statement.column_count();
   for (int i = 0; i < count; i++) {
-    columns.push_back(qualify ? statement.qualified_column_name(i) : statement.column_name(i));
-    std::string type = to_lower(statement.declared_type(i));
-    if (type.empty() && first_row) type = type_of(statement.column(i));
+    columns.push_back(flags.qualify_columns ? statement.qualified_column_name(i)
+                                            : statement.column_name(i));
+    std::string type = statement.declared_type(i);
+    if (!flags.native) {
+      type = type.empty() && first_row ? type_of(statement.column(i)) : to_lower(type);
+    }
     types.push_back(std::move(type));
   }
 }
@@ -175,15 +223,17 @@ Fault StatementRunner::run(BytesView sql, const std::vector<Parameter>& paramete
                            StatementResult& result) {
   // A small statement takes little longer than asking for the time.
   const TimePoint start = ended_ ? *ended_ : clock_.now();
+  flags_ = flags;
+  ran_as_query_ = false;
   // Only a text that writes has more than one place to go on from.
-  Error error = flags.unified && from.offset == 0
-                    ? run_unified(sql, parameters, flags.qualify_columns, result)
-                    : run_all(sql, parameters, from, result);
+  Error error = flags.unified && from.offset == 0 ? run_unified(sql, parameters, result)
+                                                  : run_all(sql, parameters, from, result);
   ended_ = clock_.now();
   const Nanos took = *ended_ - start;
-  if (took >= kSlow) tell_of_slow(sql, took);
-  SlowestStatements::of_process().note("write", sql, took, *ended_);
-  if (slow_log_.is_slow(took)) slow_log_.add("write", sql, parameters, took);
+  if (took >= kSlow && !is_on_branch_) tell_of_slow(sql, took);
+  const char* const kind = is_on_branch_ && ran_as_query_ ? "read" : "write";
+  SlowestStatements::of_process().note(kind, sql, took, *ended_);
+  if (slow_log_.is_slow(took)) slow_log_.add(kind, sql, parameters, took);
   if (sqlite::StatementCache::Entry* cached = cache_.find(sql)) {
     cached->length.note_run(took);
   }
@@ -201,7 +251,7 @@ Fault StatementRunner::run(BytesView sql, const std::vector<Parameter>& paramete
 }
 
 Error StatementRunner::run_unified(BytesView sql, const std::vector<Parameter>& parameters,
-                                   bool qualify, StatementResult& result) {
+                                   StatementResult& result) {
   const sqlite::StatementCache::Entry* cached = cache_.find(sql);
   const bool was_prepared = cached != nullptr && cached->statement.has_value();
   const bool autocommit = connection_.is_autocommit();
@@ -210,14 +260,15 @@ Error StatementRunner::run_unified(BytesView sql, const std::vector<Parameter>& 
     error = forget_used_tables();
     if (!error.ok()) return error;
   }
-  const bool reads = kind_of_first(connection_, &cache_, sql, error) == StatementKind::kRead;
+  ran_as_query_ =
+      flags_.describes || kind_of_first(connection_, &cache_, sql, error) == StatementKind::kRead;
   failed_to_compile_ = !error.ok();
   if (failed_to_compile_) return error;
-  if (reads) {
+  if (ran_as_query_) {
     result.rows = std::make_unique<command::Rows>();
     RowsCollector rows(*result.rows);
     QueryRunner query(connection_, cache_, clock_, QueryRunner::Writes::kRefused);
-    error = query.run_text(sql, parameters, qualify, rows);
+    error = query.run_text(sql, parameters, flags_, rows);
     if (error.ok() && rows.too_many()) error = {Fault::kStatement, kTooManyRows};
   } else {
     error = run_all(sql, parameters, {}, result);
@@ -297,7 +348,8 @@ bool StatementRunner::take_virtual_table_written() {
 Error StatementRunner::run_one(Statement& statement, sqlite::Keyword keyword,
                                std::span<const Parameter> parameters, std::size_t& used,
                                StatementResult& result) {
-  Error error = bind_parameters(statement, parameters, used, Shortage::kTellsAll);
+  Error error = flags_.native ? bind_exactly(statement, parameters)
+                              : bind_parameters(statement, parameters, used, Shortage::kTellsAll);
   if (!error.ok()) return error;
   const bool autocommit = connection_.is_autocommit();
   // VACUUM attaches a file, which is forbidden to all other statements.
@@ -321,19 +373,20 @@ Error StatementRunner::run_one(Statement& statement, sqlite::Keyword keyword,
     result.error = std::exchange(error, {}).text;
     result.is_local = true;
   }
-  const bool returning = first != Statement::Step::kError && keyword == sqlite::Keyword::kOther &&
-                         statement.column_count() > 0 && !statement.is_read_only();
+  const bool changes_rows = keyword == sqlite::Keyword::kOther && !statement.is_read_only();
+  const bool returning = first != Statement::Step::kError && statement.column_count() > 0 &&
+                         (changes_rows || flags_.native);
   if (returning) {
     result.rows = std::make_unique<command::Rows>();
-    describe_columns(statement, first == Statement::Step::kRow, false, result.rows->columns,
-                     result.rows->types);
+    describe_columns(statement, first == Statement::Step::kRow, {.native = flags_.native},
+                     result.rows->columns, result.rows->types);
     if (first == Statement::Step::kRow) error = collect_rows(statement, result);
   }
   statement.reset();
   half_done_ = half_done_ || (error.fault == Fault::kStatement && !error.is_constraint &&
                               !statement.is_read_only());
   if (!error.ok()) return error;
-  if (!returning) {
+  if (flags_.native ? changes_rows : !returning) {
     result.last_insert_id = connection_.last_insert_rowid();
     result.rows_affected = connection_.changes();
   }

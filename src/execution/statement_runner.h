@@ -50,6 +50,12 @@ class StatementRunner {
   // Whether the last text of a unified request failed because its first statement does not compile.
   [[nodiscard]] bool failed_to_compile() const { return failed_to_compile_; }
 
+  // Whether the last text of a unified request ran as a query.
+  [[nodiscard]] bool ran_as_query() const { return ran_as_query_; }
+
+  // The connection is that of a branch, for which no other write waits.
+  void runs_on_branch() { is_on_branch_ = true; }
+
   // Whether a statement since the last call wrote to a virtual table.
   bool take_virtual_table_written();
 
@@ -59,7 +65,7 @@ class StatementRunner {
 
  private:
   sqlite::Error run_unified(BytesView sql, const std::vector<command::Parameter>& parameters,
-                            bool qualify, command::StatementResult& result);
+                            command::StatementResult& result);
   sqlite::Error forget_used_tables();
   sqlite::Error run_all(BytesView sql, std::span<const command::Parameter> parameters, Place at,
                         command::StatementResult& result);
@@ -73,6 +79,9 @@ class StatementRunner {
   const SlowLog slow_log_;
   const Clock& clock_;
   const std::function<void(const Place&)> between_;
+  command::RequestFlags flags_;  // of the text that runs
+  bool is_on_branch_ = false;
+  bool ran_as_query_ = false;
   bool virtual_table_written_ = false;
   bool failed_to_compile_ = false;
   bool half_done_ = false;
@@ -95,9 +104,15 @@ sqlite::Error bind_parameters(sqlite::Statement& statement,
                               std::span<const command::Parameter> parameters, std::size_t& used,
                               Shortage shortage);
 
+// The same for a native request. Each parameter needs one value, and each value a parameter. A name
+// may have its prefix.
+sqlite::Error bind_exactly(sqlite::Statement& statement,
+                           std::span<const command::Parameter> parameters);
+
 // Returns the names and types of a result, after the first step. `first_row`: whether there is a
 // row, whose values give the types of columns without a declared one.
-void describe_columns(const sqlite::Statement& statement, bool first_row, bool qualify,
-                      std::vector<std::string>& columns, std::vector<std::string>& types);
+void describe_columns(const sqlite::Statement& statement, bool first_row,
+                      command::RequestFlags flags, std::vector<std::string>& columns,
+                      std::vector<std::string>& types);
 
 }  // namespace rqlite::execution

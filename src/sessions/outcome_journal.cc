@@ -36,6 +36,8 @@ BytesView view_of(protozero::data_view view) { return {view.data(), view.size()}
 }  // namespace
 
 Fingerprint fingerprint_of(BytesView statements, command::RequestFlags flags) {
+  // A transaction that a client begins again has other statements, because it reads other rows.
+  if (flags.replayed) statements = "a transaction";
   // All flags that affect the effect or the answer, so not `timings`.
   const XXH64_hash_t seed =
       (flags.transaction ? 1u : 0u) | (flags.unified ? 2u : 0u) | (flags.qualify_columns ? 4u : 0u);

@@ -1,0 +1,89 @@
+#include "execution/replay.h"
+
+#include <xxhash.h>
+
+#include <map>
+#include <string_view>
+#include <vector>
+
+namespace rqlite::execution {
+namespace {
+
+// Gives each table's new rows the rowids of the first run, in order. Further rows, which only a
+// trigger or a statement with another result can have, get SQLite's own.
+class RecordedRowids final : public sqlite::RowidSource {
+ public:
+  explicit RecordedRowids(const std::vector<command::RowidRun>& runs) {
+    for (auto run = runs.rbegin(); run != runs.rend(); ++run) {
+      if (run->count > 0) left_[run->table].push_back({run->first, run->count});
+    }
+  }
+
+  std::int64_t choose(std::string_view table, std::int64_t own) override {
+    const auto found = left_.find(table);
+    if (found == left_.end() || found->second.empty()) return own;
+    Run& run = found->second.back();
+    const std::int64_t rowid = run.first;
+    if (--run.count == 0 || rowid == INT64_MAX) {
+      found->second.pop_back();
+    } else {
+      run.first++;
+    }
+    return rowid;
+  }
+
+ private:
+  struct Run {
+    std::int64_t first;
+    std::uint64_t count;
+  };
+  std::map<std::string_view, std::vector<Run>> left_;  // the next one last
+};
+
+}  // namespace
+
+std::uint64_t digest_of(const command::StatementResult& result) {
+  std::uint64_t digest = 0;
+  const auto add = [&digest](BytesView bytes) {
+    digest = XXH3_64bits_withSeed(bytes.data(), bytes.size(), digest);
+  };
+  Bytes numbers;
+  append_number(numbers, result.last_insert_id);
+  append_number(numbers, result.rows_affected);
+  append_number(numbers, std::int64_t{result.codes.extended});
+  add(numbers);
+  add(result.error);
+  if (!result.rows || !result.error.empty()) return digest;
+  for (const std::string& name : result.rows->columns) add(name);
+  for (const std::string& type : result.rows->types) add(type);
+  add(result.rows->values);
+  return digest;
+}
+
+sqlite::Fault TransactionRunner::run(const command::RequestReader& reader,
+                                     command::RequestFlags flags, std::uint64_t number,
+                                     sqlite::RowidSource& rowids,
+                                     command::StatementResult& result) {
+  writer_.begin_entry(
+      {.unix_milliseconds = moment_.unix_milliseconds, .seed = moment_.seed + number});
+  const sqlite::RowidScope scope(rowids);
+  return runner_.run(reader.sql(), reader.parameters(), flags, {}, result);
+}
+
+sqlite::Fault TransactionRunner::run_again(const command::RequestReader& reader,
+                                           std::uint64_t number, command::StatementResult& result) {
+  RecordedRowids rowids(reader.trace().rowids);
+  return run(reader,
+             {.unified = true,
+              .qualify_columns = reader.trace().qualify_columns,
+              .native = reader.flags().native},
+             number, rowids, result);
+}
+
+bool TransactionRunner::agrees(const command::RequestReader& reader,
+                               const command::StatementResult& result) const {
+  const std::optional<std::uint64_t>& digest = reader.trace().digest;
+  return !writer_.connection().is_autocommit() && (!digest || *digest == digest_of(result));
+}
+
+}  // namespace rqlite::execution

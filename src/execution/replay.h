@@ -1,0 +1,46 @@
+#pragma once
+
+#include <cstdint>
+
+#include "command/request.h"
+#include "command/result.h"
+#include "execution/statement_runner.h"
+#include "execution/writer.h"
+#include "sqlite/error.h"
+#include "sqlite/rowids.h"
+
+namespace rqlite::execution {
+
+// A transaction over several requests runs twice: on a branch, where its client sees the results,
+// and then on every member, from the log. This file has what both runs must do alike.
+
+// A hash of all that a client is told of a statement, except for its time.
+std::uint64_t digest_of(const command::StatementResult& result);
+
+// Runs the statements of one transaction, each with its own random numbers.
+class TransactionRunner {
+ public:
+  // `runner` is one for `writer`. Both must outlive *this.
+  TransactionRunner(Writer& writer, StatementRunner& runner, const command::Moment& moment)
+      : writer_(writer), runner_(runner), moment_(moment) {}
+
+  // Runs the current statement of `reader` as the transaction's statement `number`, from 0. Returns
+  // as StatementRunner::run().
+  sqlite::Fault run(const command::RequestReader& reader, command::RequestFlags flags,
+                    std::uint64_t number, sqlite::RowidSource& rowids,
+                    command::StatementResult& result);
+
+  // The same for a statement of a replayed request, with the rowids that it had.
+  sqlite::Fault run_again(const command::RequestReader& reader, std::uint64_t number,
+                          command::StatementResult& result);
+  // Whether that has given the result of the first run, and left the transaction open.
+  [[nodiscard]] bool agrees(const command::RequestReader& reader,
+                            const command::StatementResult& result) const;
+
+ private:
+  Writer& writer_;
+  StatementRunner& runner_;
+  const command::Moment moment_;
+};
+
+}  // namespace rqlite::execution
