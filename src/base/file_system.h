@@ -18,7 +18,7 @@
 
 namespace rqlite {
 
-// An open file. Not thread-safe, except that syncs may run during reads and writes.
+// An open file. Not thread-safe, except that reads and syncs may run beside all other calls.
 class File {
  public:
   virtual ~File() = default;

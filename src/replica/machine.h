@@ -109,6 +109,9 @@ class Machine {
   // The writing connection, for use between batches.
   [[nodiscard]] execution::Writer& writer() { return writer_; }
 
+  // A view of all that is applied, between batches.
+  Result<std::unique_ptr<snapshot::View>> take_view() { return snapshotter_.take_view(now_.index); }
+
   // Does the snapshot work that is due. Precondition: the last apply() or resume() returned ok.
   Status poll_snapshots();
   [[nodiscard]] TimePoint snapshots_due() const { return snapshotter_.due(); }

@@ -40,6 +40,13 @@ void Store::on_writer(WriterJob job) {
   });
 }
 
+void Store::take_view(OnView then) {
+  apply_thread_->run_between([then = std::move(then)](Machine* machine) {
+    if (machine == nullptr) return then(Status(Code::kUnavailable, "store not ready"));
+    then(machine->take_view());
+  });
+}
+
 Status Store::may_replace_database() {
   RETURN_IF_ERROR(proposer_->may_write());
   // Wait until the entries of an earlier run are applied.

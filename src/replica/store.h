@@ -226,6 +226,10 @@ class Store final : public BatchSink,
   // Runs a short job on the apply thread between two batches, with its connection.
   using WriterJob = std::function<void(Result<execution::Writer*>)>;
   void on_writer(WriterJob job);
+  // Calls `then` with a view of all that is applied, on the apply thread between two batches.
+  using OnView = std::function<void(Result<std::unique_ptr<snapshot::View>>)>;
+  void take_view(OnView then);
+  [[nodiscard]] std::uint64_t past_bytes() const { return snapshotter_->past_bytes(); }
   // A reader for a short job on the calling thread, if one is free.
   std::optional<execution::ReaderPool::Reader> try_reader() { return readers_->try_take(); }
   // An unused path in the data directory, for a file that a restart deletes.

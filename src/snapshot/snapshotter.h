@@ -22,6 +22,7 @@
 #include "snapshot/database_files.h"
 #include "snapshot/frozen_main.h"
 #include "snapshot/merged_copy.h"
+#include "snapshot/past.h"
 #include "snapshot/snapshot_record.h"
 #include "sqlite/connection.h"
 
@@ -93,6 +94,7 @@ class Snapshotter {
     // than a second, for which SQLite would block the writer.
     std::uint64_t wal_bytes_kept = 16 << 20;
     std::uint64_t wal_bytes_freed_at_once = 4 << 20;
+    std::uint64_t past_bytes_max = 256 << 20;  // see Past
   };
 
   // The outcome of a requested snapshot: ok, kUnavailable (because of readers), kDiskFull, or
@@ -172,6 +174,12 @@ class Snapshotter {
   // keep their views of the old database. Any error is final: the state in memory may then be a mix
   // of old and new, which only a restart resolves.
   Status install(const ReceivedSnapshot& received);
+
+  // A view of the database, which has all entries up to `index`. It is lost when the database moves
+  // to other files. Call it between two groups of entries.
+  Result<std::unique_ptr<View>> take_view(raft::Index index);
+  // The memory that all views take. From any thread.
+  [[nodiscard]] std::uint64_t past_bytes() const { return past_->kept_bytes(); }
 
   [[nodiscard]] const SnapshotRecord& last() const { return last_; }
   // No snapshot is in progress.
@@ -280,11 +288,12 @@ class Snapshotter {
   std::uint64_t page_bytes_ = 4096;
 
   Counters counters_;
+  const std::shared_ptr<Past> past_;  // shared with its views
 
   // Used only on the apply thread, except that the helper syncs the files.
   std::shared_ptr<File> main_file_;
   MainFileReaders readers_;
-  std::unique_ptr<File> wal_file_;
+  std::shared_ptr<File> wal_file_;
   std::uint64_t wal_file_bytes_ = 0;  // at most its size after the last snapshot
   TimePoint shrinks_next_;
   std::unique_ptr<sqlite::Connection> guard_;

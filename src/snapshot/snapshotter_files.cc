@@ -62,6 +62,7 @@ Status Snapshotter::exchange(SnapshotRecord record, const command::Replacement& 
 
   // The point of no return: after a crash, the next start completes the replacement.
   deps_.keep_out(true);
+  past_->close("the database's files were replaced");
   deps_.writer.close();
   leave_old_files();
   Status status = put_in_place(deps_.files, paths_, file.file);
