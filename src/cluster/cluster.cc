@@ -111,8 +111,12 @@ void Cluster::open(replica::Store& store, std::uint64_t epoch) {
   proxy::LeaderProxy::Dependencies& dependencies = *this;
   leader_proxy_ = std::make_unique<proxy::LeaderProxy>(dependencies, *origin_numbers_,
                                                        counters_.proxy, clock_, options_.proxy);
-  requests_ = std::make_unique<requests::Requests>(store, *leader_proxy_, client_,
-                                                   [this] { return headers(); });
+  requests_ = std::make_unique<requests::Requests>(
+      store, *leader_proxy_, client_, [this] { return headers(); }, clock_);
+  transactions_ = std::make_unique<transactions::Transactions>(
+      transactions::Transactions::Node{store, *requests_, *leader_proxy_, client_,
+                                       [this] { return headers(); }, clock_},
+      options_.transactions);
   scrubber_ = std::make_unique<Scrubber>(
       *own_, client_, clock_, [this] { return headers(); }, Scrubber::Options());
   if (changes_ != nullptr) {
@@ -127,6 +131,7 @@ void Cluster::open(replica::Store& store, std::uint64_t epoch) {
 }
 
 void Cluster::close() {
+  if (transactions_) transactions_->host().close();
   // Streams first: the port must not wait for them.
   transport_.close();
   if (changes_of_members_) {

@@ -36,6 +36,7 @@
 #include "replica/membership.h"
 #include "requests/requests.h"
 #include "sessions/forwarded_writes.h"
+#include "transactions/transactions.h"
 
 namespace rqlite::replica {
 class Store;
@@ -62,6 +63,7 @@ class Cluster final : private peer::RaftTransport::Listener,
     net::Client::Options client;
     membership::MembersService::Options members;
     proxy::LeaderProxy::Options proxy;
+    transactions::Host::Limits transactions;
     command::Release release;      // the store adds the level of its data
     bool packs_snapshots = false;  // compresses snapshots to and from this node
     // Tells whether the login in the request's headers has the permission. Called on a thread of
@@ -154,6 +156,7 @@ class Cluster final : private peer::RaftTransport::Listener,
   [[nodiscard]] proxy::LeaderProxy& leader_proxy() { return *leader_proxy_; }
   [[nodiscard]] proxy::Relay& relay() { return relay_; }
   [[nodiscard]] requests::Requests& requests() { return *requests_; }
+  [[nodiscard]] transactions::Transactions& transactions() { return *transactions_; }
 
  private:
   friend class PeerPort;
@@ -218,6 +221,7 @@ class Cluster final : private peer::RaftTransport::Listener,
   std::unique_ptr<ChangesOfMembers> changes_of_members_;
   std::unique_ptr<proxy::LeaderBatchSink> batch_sink_;
   std::unique_ptr<requests::Requests> requests_;
+  std::unique_ptr<transactions::Transactions> transactions_;
 
   std::atomic<bool> writes_ended_{false};
 

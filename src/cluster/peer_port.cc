@@ -89,6 +89,7 @@ const PeerPort::Route* PeerPort::find_route(const std::string& path) {
       {peer::kSnapshotDonePath, "POST", false, &PeerPort::snapshot_done},
       {peer::kBatchPath, "POST", false, &PeerPort::batch},
       {peer::kRequestPath, "POST", false, &PeerPort::request},
+      {peer::kTransactionPath, "POST", false, &PeerPort::transaction},
       {peer::kAppliedPath, "GET", false, &PeerPort::applied},
       {kDigestPath, "GET", false, &PeerPort::digest},
       {kDamagePath, "POST", false, &PeerPort::damage},
@@ -331,7 +332,12 @@ void PeerPort::batch(net::Request request, std::shared_ptr<net::Reply> reply) {
 
 void PeerPort::request(net::Request request, std::shared_ptr<net::Reply> reply) {
   cluster_.counters().received[proxy::RequestKind::kRequest]++;
-  requests::Requests::answer(*cluster_.store_.load(), std::move(request), std::move(reply));
+  cluster_.requests().answer(std::move(request), std::move(reply));
+}
+
+void PeerPort::transaction(net::Request request, std::shared_ptr<net::Reply> reply) {
+  cluster_.counters().received[proxy::RequestKind::kRequest]++;
+  cluster_.transactions().answer(request, std::move(reply));
 }
 
 void PeerPort::applied(net::Request request, std::shared_ptr<net::Reply> reply) {

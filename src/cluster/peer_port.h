@@ -47,6 +47,7 @@ class PeerPort final : public net::Handler {
   void snapshot_done(net::Request request, std::shared_ptr<net::Reply> reply);
   void batch(net::Request request, std::shared_ptr<net::Reply> reply);
   void request(net::Request request, std::shared_ptr<net::Reply> reply);
+  void transaction(net::Request request, std::shared_ptr<net::Reply> reply);
   void applied(net::Request request, std::shared_ptr<net::Reply> reply);
   void digest(net::Request request, std::shared_ptr<net::Reply> reply);
   void damage(net::Request request, std::shared_ptr<net::Reply> reply);

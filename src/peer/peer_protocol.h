@@ -62,8 +62,11 @@ inline constexpr std::string_view kPartPath = "/peer/2/snapshot/part";  // GET: 
 // POST, with the reason if it did not arrive
 inline constexpr std::string_view kSnapshotDonePath = "/peer/2/snapshot/done";
 inline constexpr std::string_view kBatchPath = "/peer/2/batch";  // POST a batch: BatchResults
-// POST one request, with its command::Origin and its execution::Level as a number: BatchResults
+// POST one request, with its command::Origin and the fields of requests::Requests::Terms as
+// numbers: BatchResults
 inline constexpr std::string_view kRequestPath = "/peer/2/request";
+// POST a transactions::Call: its Reply
+inline constexpr std::string_view kTransactionPath = "/peer/2/transaction";
 // GET, of a leader: BatchResults without results, once it has applied everything up to "index"
 inline constexpr std::string_view kAppliedPath = "/peer/2/applied";
 // Prefix of the path of a client request that another node passes on.

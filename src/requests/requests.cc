@@ -1,5 +1,7 @@
 #include "requests/requests.h"
 
+#include <fmt/format.h>
+
 #include <string>
 #include <utility>
 #include <vector>
@@ -20,7 +22,8 @@ constexpr std::size_t kResultBytesMax = 256 << 20;
 // Collects the results of a query.
 class QueryResult final : public execution::QuerySink {
  public:
-  explicit QueryResult(Requests::Then then) : then_(std::move(then)) {}
+  QueryResult(const Clock& clock, Nanos timeout, Requests::Then then)
+      : clock_(clock), deadline_(later(clock.now(), timeout)), then_(std::move(then)) {}
 
   void begin(bool) override {
     result_ = {};
@@ -49,6 +52,7 @@ class QueryResult final : public execution::QuerySink {
     result.codes = codes;
     result.rows = std::make_unique<command::Rows>();
   }
+  bool is_wanted() override { return clock_.now() < deadline_; }
   void finished(const Status& status, raft::Index index) override {
     if (bytes_ > kRowsBytesMax) return then_(Status(Code::kTooLarge, "the result is too large"));
     if (!status.ok()) return then_(status);
@@ -56,6 +60,8 @@ class QueryResult final : public execution::QuerySink {
   }
 
  private:
+  const Clock& clock_;
+  const TimePoint deadline_;
   const Requests::Then then_;
   command::RequestResult result_;
   std::unique_ptr<command::Rows> rows_;  // of the current statement
@@ -77,9 +83,10 @@ class WriteResult final : public replica::WriteCallback {
 // Gets the whole result at once.
 class WholeResult final : public Client {
  public:
-  explicit WholeResult(Requests::Then then) : then_(std::move(then)) {}
+  WholeResult(const Clock& clock, Nanos timeout, Requests::Then then)
+      : clock_(clock), timeout_(timeout), then_(std::move(then)) {}
   std::unique_ptr<execution::QuerySink> reads() override {
-    return std::make_unique<QueryResult>(then_);
+    return whole_result(clock_, timeout_, then_);
   }
   std::unique_ptr<replica::WriteCallback> writes() override {
     return std::make_unique<WriteResult>(then_);
@@ -87,21 +94,13 @@ class WholeResult final : public Client {
   void post(std::function<void()> work) override { work(); }
 
  private:
+  const Clock& clock_;
+  const Nanos timeout_;
   const Requests::Then then_;
 };
 
-execution::Query query_of(Bytes request, execution::Level level) {
-  execution::Query query;
-  query.request = std::move(request);
-  query.level = level;
-  return query;
-}
-
-// Whether `bytes`, which come from another node, are one well-formed request.
-bool is_one_request(BytesView bytes) {
-  std::size_t requests = 0;
-  command::any_request(bytes, [&requests](BytesView) { return ++requests > 1; });
-  return requests == 1 && command::is_batch(bytes);
+command::RequestFlags flags_of(BytesView request) {
+  return command::RequestReader(command::first_request(request)).flags();
 }
 
 // What the leader answers to a request.
@@ -123,15 +122,16 @@ Result<Requests::Response> response_in(const net::CallResult& result) {
 // A request on its way to the leader.
 class Requests::OnLeader final : public proxy::ClientRequest {
  public:
-  OnLeader(Requests& requests, Bytes request, execution::Level level, Then then)
-      : requests_(requests), request_(std::move(request)), level_(level), then_(std::move(then)) {}
+  OnLeader(Requests& requests, Bytes request, const Terms& terms, Then then)
+      : requests_(requests), request_(std::move(request)), terms_(terms), then_(std::move(then)) {}
 
   net::CallHandle send(const replica::Leader& to, const proxy::Copy& copy,
                        std::shared_ptr<proxy::RelayedRequest> relayed) override {
     net::Call call{.address = to.member.raft_address,
                    .method = "POST",
-                   .target = std::string(peer::kRequestPath) +
-                             "?level=" + std::to_string(static_cast<int>(level_)),
+                   .target = fmt::format("{}?level={}&reads_only={:d}&nanoseconds={}",
+                                         peer::kRequestPath, static_cast<int>(terms_.level),
+                                         terms_.reads_only, terms_.timeout.count()),
                    .headers = requests_.headers_(),
                    .body = request_,
                    .timeout = copy.timeout,
@@ -151,55 +151,90 @@ class Requests::OnLeader final : public proxy::ClientRequest {
         });
   }
   void run_here(const std::optional<command::Origin>& origin, OnFailure rejected) override {
-    auto client = std::make_shared<WholeResult>(
-        [then = then_, rejected = std::move(rejected)](Result<Response> outcome) {
-          if (!outcome.ok()) return rejected(outcome.error());
-          then(std::move(outcome));
-        });
-    requests::run_here(requests_.store_, query_of(request_, level_), origin, std::move(client));
+    requests_.run_here(request_, terms_, origin,
+                       [then = then_, rejected = std::move(rejected)](Result<Response> outcome) {
+                         if (!outcome.ok()) return rejected(outcome.error());
+                         then(std::move(outcome));
+                       });
   }
   void fail(const Status& why) override { then_(why); }
 
  private:
   Requests& requests_;
   const Bytes request_;
-  const execution::Level level_;
+  const Terms terms_;
   const Then then_;
 };
 
 Requests::Requests(replica::Store& store, proxy::LeaderProxy& leader, net::Client& client,
-                   std::function<net::HeaderFields()> headers)
-    : store_(store), leader_(leader), client_(client), headers_(std::move(headers)) {}
+                   std::function<net::HeaderFields()> headers, const Clock& clock)
+    : store_(store),
+      leader_(leader),
+      client_(client),
+      headers_(std::move(headers)),
+      clock_(clock) {}
 
 void Requests::run(Bytes request, const Terms& terms, Then then) {
+  const command::RequestFlags flags = flags_of(request);
+  if (flags.has_own_session()) {
+    if (Status status = has_third_level(store_); !status.ok()) return then(status);
+  }
+  const bool is_here = (store_.leads_on() && !flags.replayed) || !leader_.expects_leader();
+  if (is_here) return run_here(std::move(request), terms, std::nullopt, std::move(then));
   auto run_on_leader = [this, request, terms, then] {
     leader_.forward(proxy::RequestKind::kRequest,
                     {.repeat = proxy::Repeat::kWrite, .timeout = terms.timeout},
-                    std::make_unique<OnLeader>(*this, request, terms.level, then));
+                    std::make_unique<OnLeader>(*this, request, terms, then));
   };
-  const bool is_here = store_.leads_on() || !leader_.expects_leader();
-  if (!is_here && terms.level != execution::Level::kNone) return run_on_leader();
-  run_here(store_, query_of(std::move(request), terms.level), std::nullopt,
-           std::make_shared<WholeResult>(std::move(then)),
-           is_here ? std::function<void()>() : std::move(run_on_leader));
+  if (terms.level != execution::Level::kNone) return run_on_leader();
+  run_here(std::move(request), terms, std::nullopt, std::move(then), std::move(run_on_leader));
 }
 
-void Requests::answer(replica::Store& store, net::Request request,
-                      std::shared_ptr<net::Reply> reply) {
+void Requests::run_here(Bytes request, const Terms& terms,
+                        const std::optional<command::Origin>& origin, Then then,
+                        std::function<void()> elsewhere) {
+  const command::RequestFlags flags = flags_of(request);
+  auto client = std::make_shared<WholeResult>(clock_, terms.timeout, std::move(then));
+  if (flags.replayed) {
+    return store_.write_request(std::move(request), {.origin = origin}, client->writes());
+  }
+  execution::Query query;
+  query.request = std::move(request);
+  query.level = terms.level;
+  if (terms.reads_only || flags.describes) return store_.query(std::move(query), client->reads());
+  requests::run_here(store_, std::move(query), origin, std::move(client), std::move(elsewhere));
+}
+
+void Requests::answer(net::Request request, std::shared_ptr<net::Reply> reply) {
   const std::optional<command::Origin> origin = peer::origin_of(request);
-  const std::int64_t level = request.parameters.number("level", -1);
+  const net::Parameters& parameters = request.parameters;
+  const std::int64_t level = parameters.number("level", -1);
   if (!origin || level < 0 || level > static_cast<int>(execution::Level::kStrong) ||
-      !is_one_request(request.body)) {
+      !command::is_one_request(request.body)) {
     return reply->send(peer::failure({Code::kInvalid, "the request cannot be read"}));
   }
-  auto client = std::make_shared<WholeResult>([reply](Result<Response> outcome) {
+  const Terms terms{static_cast<execution::Level>(level),
+                    Nanos(parameters.number("nanoseconds", Terms().timeout.count())),
+                    parameters.number("reads_only", 0) != 0};
+  run_here(std::move(request.body), terms, origin, [reply](Result<Response> outcome) {
     if (!outcome.ok()) return reply->send(peer::failure_as_leader(outcome.error()));
     peer::BatchResults results{outcome->index, {}};
     results.results.push_back(std::move(outcome->result));
     reply->send({200, "application/octet-stream", {}, encode(results)});
   });
-  run_here(store, query_of(std::move(request.body), static_cast<execution::Level>(level)), origin,
-           std::move(client));
+}
+
+std::unique_ptr<execution::QuerySink> whole_result(const Clock& clock, Nanos timeout,
+                                                   Requests::Then then) {
+  return std::make_unique<QueryResult>(clock, timeout, std::move(then));
+}
+
+Status has_third_level(const replica::Store& store) {
+  if (store.level() >= command::kThirdLevel) return {};
+  return {Code::kUnavailable,
+          fmt::format("this request needs cluster level {}, and the cluster has level {}. It rises "
+                      "by itself when all members run this release or a later one",
+                      command::kThirdLevel, store.level())};
 }
 
 }  // namespace rqlite::requests

@@ -29,7 +29,8 @@ class Requests {
  public:
   struct Terms {
     execution::Level level = execution::Level::kWeak;  // of a request that only reads
-    Nanos timeout{std::chrono::seconds(30)};           // of the response
+    Nanos timeout{std::chrono::seconds(30)};           // of the response, and of a read
+    bool reads_only = false;                           // a statement that writes fails
   };
   struct Response {
     raft::Index index;  // of the log entry; 0: there was none
@@ -40,23 +41,35 @@ class Requests {
 
   // All must outlive it. `headers` makes those of requests to other members.
   Requests(replica::Store& store, proxy::LeaderProxy& leader, net::Client& client,
-           std::function<net::HeaderFields()> headers);
+           std::function<net::HeaderFields()> headers, const Clock& clock);
 
   // Runs one request: as a query if all its statements only read, otherwise as a write. The result
-  // may have 64 MiB. Calls `then` once, on any thread; it must not block.
+  // may have 64 MiB. Calls `then` once, on any thread; it must not block. A replayed request is
+  // sent again until its outcome is known, even if this node loses its leadership meanwhile.
   void run(Bytes request, const Terms& terms, Then then);
 
   // Answers another node's run(), on the thread of the inter-node port.
-  static void answer(replica::Store& store, net::Request request,
-                     std::shared_ptr<net::Reply> reply);
+  void answer(net::Request request, std::shared_ptr<net::Reply> reply);
 
  private:
   class OnLeader;
+
+  // `elsewhere`: as for requests::run_here().
+  void run_here(Bytes request, const Terms& terms, const std::optional<command::Origin>& origin,
+                Then then, std::function<void()> elsewhere = nullptr);
 
   replica::Store& store_;
   proxy::LeaderProxy& leader_;
   net::Client& client_;
   const std::function<net::HeaderFields()> headers_;
+  const Clock& clock_;
 };
+
+// Collects the results of a query, which is ended after `timeout`. The clock must outlive it.
+std::unique_ptr<execution::QuerySink> whole_result(const Clock& clock, Nanos timeout,
+                                                   Requests::Then then);
+
+// Ok if all members know native and replayed requests; otherwise kUnavailable, with the remedy.
+Status has_third_level(const replica::Store& store);
 
 }  // namespace rqlite::requests

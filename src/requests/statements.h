@@ -34,6 +34,7 @@ class StatementsWriter {
       : texts_(texts), builder_(std::in_place, written_.encoded, flags, key) {}
 
   // As the methods of command::RequestBuilder.
+  void set_session(const command::Session& session) { builder_->set_session(session); }
   void begin_statement(BytesView sql);
   void add_value(const sqlite::ValueView& value) { builder_->add_value(value); }
   void add_name(BytesView name) { builder_->add_name(name); }

@@ -1,0 +1,249 @@
+#include "transactions/branch.h"
+
+#include <algorithm>
+#include <chrono>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "execution/replay.h"
+#include "sql/control.h"
+#include "sqlite/sql_text.h"
+
+namespace rqlite::transactions {
+namespace {
+
+using command::RequestReader;
+using command::StatementResult;
+using sqlite::Fault;
+
+constexpr std::chrono::microseconds kShortReadMax{500};
+constexpr int kBranchWatchSteps = 200;
+constexpr std::uint64_t kLightBytesMax = 1 << 20;
+
+constexpr const char* kTooLarge = "the transaction is too large";
+constexpr const char* kControlRefused =
+    "BEGIN, COMMIT and ROLLBACK cannot be statements of a transaction";
+
+// Notes the rowids that another source chooses.
+class RowidRecorder final : public sqlite::RowidSource {
+ public:
+  RowidRecorder(sqlite::RowidSource& source, std::vector<command::RowidRun>& runs)
+      : source_(source), runs_(runs) {}
+
+  std::int64_t choose(std::string_view table, std::int64_t own) override {
+    const std::int64_t rowid = source_.choose(table, own);
+    // With triggers, the rows of several tables come in turns.
+    const auto last = std::find_if(runs_.rbegin(), runs_.rend(),
+                                   [table](const auto& run) { return run.table == table; });
+    if (last != runs_.rend() && static_cast<std::uint64_t>(last->first) + last->count ==
+                                    static_cast<std::uint64_t>(rowid)) {
+      last->count++;
+    } else {
+      runs_.push_back({std::string(table), rowid, 1});
+    }
+    return rowid;
+  }
+
+ private:
+  sqlite::RowidSource& source_;
+  std::vector<command::RowidRun>& runs_;
+};
+
+// Watches the statements of a connection while it exists.
+class WatchScope {
+ public:
+  WatchScope(sqlite::Connection& connection, const Branch::Watch& watch) : connection_(connection) {
+    connection_.watch(watch.is_over, watch.at_most);
+  }
+  ~WatchScope() { connection_.end_watch(); }
+  WatchScope(const WatchScope&) = delete;
+  WatchScope& operator=(const WatchScope&) = delete;
+
+ private:
+  sqlite::Connection& connection_;
+};
+
+}  // namespace
+
+Branch::Branch(const Options& options, const Clock& clock)
+    : options_(options),
+      clock_(clock),
+      vfs_(options.connection.base_vfs, options.written_bytes_max) {}
+
+Branch::~Branch() = default;
+
+Status Branch::connect() {
+  writer_.reset();
+  sqlite::ConnectionSettings settings = options_.connection;
+  settings.base_vfs = vfs_.name();
+  Result<std::unique_ptr<execution::Writer>> opened =
+      execution::Writer::open({.path = sqlite::BranchVfs::kPath,
+                               .connection = settings,
+                               .slow_log = options_.slow_log,
+                               .watch_steps = kBranchWatchSteps,
+                               .clock = clock_},
+                              {});
+  if (!opened.ok()) return opened.error();
+  writer_ = std::move(*opened);
+  writer_->set_up_for({.level = command::kThirdLevel, .foreign_keys = settings.foreign_keys});
+  schema_generation_ = view_->state().schema_generation;
+  reads_only_ = false;
+  // There may be hundreds of branches. No result depends on the size of the cache.
+  return sqlite::status_of(writer_->connection().execute("PRAGMA cache_size=-2000"), "begin");
+}
+
+Result<bool> Branch::begin(std::unique_ptr<snapshot::View> view, Record& record, bool reads_only,
+                           const Watch& watch) {
+  view_ = std::move(view);
+  const snapshot::View::State& state = view_->state();
+  vfs_.show(view_.get());
+  is_broken_ = true;
+  // SQLite would not notice new statistics, or other files with the same header.
+  if (!writer_ || schema_generation_ != state.schema_generation) {
+    if (Status status = connect(); !status.ok()) return why_ended(Fault::kStorage, status.text());
+  }
+  command::Session session = record.session();
+  session.foreign_keys = session.foreign_keys.value_or(state.foreign_keys);
+  writer_->begin_own_session(session, /*is_guarded=*/true);
+  sqlite::Connection& connection = writer_->connection();
+  sqlite::Error error;
+  if (std::exchange(reads_only_, reads_only) != reads_only) {
+    error = connection.execute(reads_only ? "PRAGMA query_only=ON" : "PRAGMA query_only=OFF");
+  }
+  if (error.ok()) error = connection.refresh_schema();
+  if (error.ok()) error = connection.execute_prepared("BEGIN");
+  if (!error.ok()) return why_ended(error.fault, error.text);
+
+  const WatchScope watched(connection, watch);
+  execution::StatementRunner runner = new_runner();
+  execution::TransactionRunner transaction(*writer_, runner, record.moment());
+  std::uint64_t number = 0;
+  Status status;
+  const bool differs = record.any([&](const RequestReader& reader) {
+    StatementResult result;
+    const Fault fault = transaction.run_again(reader, number++, result);
+    (void)was_local(reader.sql());
+    if (fault != Fault::kNone) status = why_ended(fault, result.error);
+    return !status.ok() || !transaction.agrees(reader, result);
+  });
+  if (!status.ok()) return status;
+  is_broken_ = false;
+  if (!differs) record.set_view(state.index.value(), state.foreign_keys);
+  return !differs;
+}
+
+execution::StatementRunner Branch::new_runner() {
+  execution::StatementRunner runner(writer_->connection(), writer_->cache(), options_.slow_log,
+                                    clock_, nullptr);
+  runner.runs_on_branch();
+  return runner;
+}
+
+Status Branch::run(BytesView request, Record& record, sqlite::RowidSource& rowids,
+                   const Watch& watch, command::RequestResult& result) {
+  const WatchScope watched(writer_->connection(), watch);
+  RequestReader reader(command::first_request(request));
+  std::size_t rows_bytes = 0;
+  is_broken_ = true;
+  while (!connection().is_autocommit() && reader.next()) {
+    if (reader.sql().empty()) continue;  // as in other requests
+    if (watch.is_over()) return why_ended(Fault::kInterrupt, "");
+    StatementResult& each = result.statements.emplace_back();
+    RETURN_IF_ERROR(run_statement(reader, record, rowids, each));
+    if (each.rows) rows_bytes += each.rows->values.size();
+    if (rows_bytes > options_.rows_bytes_max) return {Code::kTooLarge, "its result is too large"};
+    if (record.bytes() > options_.record_bytes_max) return {Code::kTooLarge, kTooLarge};
+  }
+  is_broken_ = false;
+  return {};
+}
+
+bool Branch::run_if_short(BytesView request, Record& record, sqlite::RowidSource& rowids,
+                          command::RequestResult& result) {
+  RequestReader reader(command::first_request(request));
+  if (command::statements_in(request) != 1 || !reader.next()) return false;
+  const sqlite::StatementCache::Entry* cached = writer_->cache().find(reader.sql());
+  if (cached == nullptr || cached->shape.first != sqlite::Keyword::kOther ||
+      !cached->statement.has_value() || !cached->statement.is_read_only() ||
+      !cached->statement.has_short_steps() || cached->length.is_long()) {
+    return false;
+  }
+  // To interrupt a read leaves the transaction as it is. Other errors come again in run().
+  const TimePoint deadline = clock_.now() + kShortReadMax;
+  const WatchScope watched(writer_->connection(),
+                           {[this, deadline] { return clock_.now() > deadline; }});
+  StatementResult each;
+  if (!run_statement(reader, record, rowids, each).ok()) return false;
+  result.statements.push_back(std::move(each));
+  return true;
+}
+
+Status Branch::run_statement(const RequestReader& reader, Record& record,
+                             sqlite::RowidSource& rowids, StatementResult& result) {
+  const command::RequestFlags flags{.timings = reader.flags().timings,
+                                    .unified = true,
+                                    .qualify_columns = reader.flags().qualify_columns,
+                                    .native = record.is_native(),
+                                    .describes = reader.flags().describes};
+  if (!flags.describes && sql::begins_or_ends_transaction(reader.sql())) {
+    result.error = kControlRefused;
+    result.codes = sqlite::kNotAuthorizedError;
+    return {};
+  }
+  command::Trace trace{.qualify_columns = flags.qualify_columns};
+  RowidRecorder recorder(rowids, trace.rowids);
+  execution::StatementRunner runner = new_runner();
+  const Fault fault = execution::TransactionRunner(*writer_, runner, record.moment())
+                          .run(reader, flags, record.size(), recorder, result);
+  const bool is_local = was_local(reader.sql()) && runner.ran_as_query();
+  const bool changes_setting = writer_->connection().take_setting_changed();
+  if (fault != Fault::kNone) return why_ended(fault, result.error);
+  // A member may have this text prepared for another request, and would not ask the authorizer.
+  const bool is_refused = runner.failed_to_compile() && result.codes == sqlite::kNotAuthorizedError;
+  // What differs between members must never decide whether they commit.
+  if (flags.describes || is_refused || (is_local && !changes_setting)) return {};
+  if (!is_local) trace.digest = execution::digest_of(result);
+  const sqlite::SqlShape shape = sqlite::shape_of(reader.sql());
+  trace.only_reads =
+      runner.ran_as_query() && shape.single && shape.first == sqlite::Keyword::kOther;
+  record.add(reader, trace);
+  return {};
+}
+
+bool Branch::was_local(BytesView sql) {
+  const bool is_local = writer_->connection().take_local_read();
+  sqlite::StatementCache::Entry* cached = writer_->cache().find(sql);
+  if (cached == nullptr || !cached->shape.single) {
+    return is_local || sqlite::ends_with_local_report(sql);
+  }
+  // SQLite reports it only while it prepares a statement.
+  return cached->reads_local |= is_local;
+}
+
+Status Branch::why_ended(Fault fault, const std::string& text) const {
+  if (const char* why = view_->why_lost()) return {Code::kUnavailable, why};
+  if (fault == Fault::kInterrupt) return {Code::kDeadline, "its statements took too long"};
+  if (fault == Fault::kDiskFull) return {Code::kTooLarge, kTooLarge};
+  return {Code::kUnavailable, text};
+}
+
+bool Branch::is_light() const {
+  return !is_broken_ && vfs_.bytes() <= kLightBytesMax && !connection().session_changed() &&
+         !connection().schema_changed();
+}
+
+bool Branch::end() {
+  const bool is_reusable = is_light() && writer_->connection().roll_back().ok();
+  if (is_reusable) {
+    writer_->end_own_session();
+  } else {
+    writer_.reset();
+  }
+  vfs_.show(nullptr);
+  view_.reset();
+  return is_reusable;
+}
+
+}  // namespace rqlite::transactions

@@ -1,0 +1,92 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+
+#include "base/bytes.h"
+#include "base/clock.h"
+#include "base/result.h"
+#include "command/result.h"
+#include "execution/slow_log.h"
+#include "execution/statement_runner.h"
+#include "execution/writer.h"
+#include "snapshot/past.h"
+#include "sqlite/branch_vfs.h"
+#include "sqlite/rowids.h"
+#include "transactions/record.h"
+
+namespace rqlite::transactions {
+
+// An SQLite transaction on a private copy of the database. Its connection is a Writer like the one
+// that applies the log, with the same clock, random numbers, functions and rules. So a statement
+// gives the same result here as there, on the same rows.
+//
+// A branch serves one transaction after the other, and keeps its schema and statements in between.
+//
+// Threads: one at a time. Failure: after an error, the transaction cannot go on; call end().
+class Branch {
+ public:
+  struct Options {
+    sqlite::ConnectionSettings connection = {};
+    execution::SlowLog slow_log = {};
+    std::uint64_t written_bytes_max = 64 << 20;  // beyond the connection's cache
+    std::size_t record_bytes_max = 64 << 20;     // every member holds the entry in memory
+    std::size_t rows_bytes_max = 64 << 20;       // of one request's results
+  };
+  // Stops statements that take too long: they fail with kDeadline.
+  struct Watch {
+    std::function<bool()> is_over;
+    Nanos at_most = Nanos::max();
+  };
+
+  // Both must outlive *this.
+  Branch(const Options& options, const Clock& clock);
+  ~Branch();
+  Branch(const Branch&) = delete;
+  Branch& operator=(const Branch&) = delete;
+
+  // Begins a transaction on `view`, and runs the statements of `record` again, if there are any.
+  // Returns whether they gave the same results; then `record` continues from this view.
+  Result<bool> begin(std::unique_ptr<snapshot::View> view, Record& record, bool reads_only,
+                     const Watch& watch);
+
+  // Runs the statements of `request`, and adds those to `record` that members must run again. Stops
+  // after a statement that ends the transaction.
+  Status run(BytesView request, Record& record, sqlite::RowidSource& rowids, const Watch& watch,
+             command::RequestResult& result);
+  // The same for a thread that serves other clients. Returns false, and changes nothing, unless
+  // `request` is one read that ends in a moment.
+  bool run_if_short(BytesView request, Record& record, sqlite::RowidSource& rowids,
+                    command::RequestResult& result);
+
+  // Precondition for these two: begin() has succeeded, and end() was not called since.
+  [[nodiscard]] const snapshot::View& view() const { return *view_; }
+  [[nodiscard]] const sqlite::Connection& connection() const { return writer_->connection(); }
+
+  // Rolls back and releases the view. Returns whether the branch can serve another transaction.
+  bool end();
+  // Whether that takes only a moment.
+  [[nodiscard]] bool is_light() const;
+
+ private:
+  Status connect();
+  Status run_statement(const command::RequestReader& reader, Record& record,
+                       sqlite::RowidSource& rowids, command::StatementResult& result);
+  // Whether the result of the read that has just run may differ between members.
+  bool was_local(BytesView sql);
+  [[nodiscard]] execution::StatementRunner new_runner();
+  [[nodiscard]] Status why_ended(sqlite::Fault fault, const std::string& text) const;
+
+  const Options& options_;
+  const Clock& clock_;
+  std::unique_ptr<snapshot::View> view_;
+  sqlite::BranchVfs vfs_;
+  std::unique_ptr<execution::Writer> writer_;  // null until the first transaction
+  std::uint64_t schema_generation_ = 0;        // of the view that `writer_` was opened on
+  bool reads_only_ = false;                    // `writer_` is set up so
+  bool is_broken_ = false;
+};
+
+}  // namespace rqlite::transactions

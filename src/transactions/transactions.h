@@ -1,0 +1,61 @@
+#pragma once
+
+#include <functional>
+#include <memory>
+
+#include "base/clock.h"
+#include "net/client.h"
+#include "net/message.h"
+#include "proxy/leader_proxy.h"
+#include "requests/requests.h"
+#include "transactions/call.h"
+#include "transactions/host.h"
+
+namespace rqlite::replica {
+class Store;
+}
+
+namespace rqlite::transactions {
+
+// Brings clients' calls to the host of their transaction, from any node and for every protocol.
+//
+// A transaction begins on the leader, whose view is the newest; with level none, on this node. It
+// stays there when another node becomes the leader.
+//
+// Thread-safe.
+class Transactions final : private Host::Dependencies {
+ public:
+  // The other parts of this node, which must outlive *this.
+  struct Node {
+    replica::Store& store;
+    requests::Requests& requests;
+    proxy::LeaderProxy& leader;
+    net::Client& client;
+    std::function<net::HeaderFields()> headers;  // of requests to other members
+    const Clock& clock;
+  };
+  Transactions(Node node, const Host::Limits& limits);
+
+  // As Host::call(). kUnknown: the response of the host was lost.
+  void call(Call call, Then then);
+  // Answers another node's call(), on the thread of the inter-node port.
+  void answer(const net::Request& request, std::shared_ptr<net::Reply> reply);
+
+  [[nodiscard]] Host& host() { return host_; }
+
+ private:
+  class BeginOnLeader;
+
+  [[nodiscard]] net::Call call_to(const std::string& address, const Call& call) const;
+
+  void take_view(execution::Level level, OnView then) override;
+  raft::Index applied_index() override;
+  void run(std::function<void(const Status&)> work) override;
+  void commit(Bytes request, requests::Requests::Then then) override;
+  bool later(Nanos delay, std::function<void()> work) override;
+
+  const Node node_;
+  Host host_;
+};
+
+}  // namespace rqlite::transactions
