@@ -57,4 +57,9 @@ std::optional<Bytes> decode_base64(std::string_view text) {
   return bytes;
 }
 
+std::optional<Bytes> decode_base64_leniently(std::string_view text) {
+  if (text.size() % 4 == 0 || text.ends_with('=')) return decode_base64(text);
+  return decode_base64(Bytes(text).append(4 - text.size() % 4, '='));
+}
+
 }  // namespace rqlite

@@ -14,4 +14,7 @@ void append_base64(Bytes& to, BytesView bytes);
 // the unused bits.
 std::optional<Bytes> decode_base64(std::string_view text);
 
+// The same, but the padding may be missing.
+std::optional<Bytes> decode_base64_leniently(std::string_view text);
+
 }  // namespace rqlite

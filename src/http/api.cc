@@ -9,6 +9,7 @@
 #include "http/backup.h"
 #include "http/console.h"
 #include "http/execute.h"
+#include "http/libsql.h"
 #include "http/load.h"
 #include "http/membership.h"
 #include "http/metrics.h"
@@ -16,6 +17,7 @@
 #include "http/queue_state.h"
 #include "http/request_options.h"
 #include "http/status.h"
+#include "http/transaction.h"
 #include "peer/peer_protocol.h"
 
 namespace rqlite::http {
@@ -45,7 +47,7 @@ bool Api::Route::allows(std::string_view method) const {
 
 std::optional<net::Response> Api::find_route(net::Request& request, const Route*& route) const {
   using enum logins::Permission;
-  static const std::array<Route, 26> kRoutes{{
+  static const std::array<Route, 36> kRoutes{{
       {"/db/execute", true, "POST", {kExecute}, net::kJsonType, Counter::kExecutions, execute},
       {"/db/query", true, "GET POST", {kQuery}, net::kJsonType, Counter::kQueries, query},
       {"/db/request",
@@ -55,6 +57,14 @@ std::optional<net::Response> Api::find_route(net::Request& request, const Route*
        net::kJsonType,
        Counter::kRequests,
        unified},
+      {"/db/transaction", false, "POST", {kQuery, kExecute}, net::kJsonType, {}, transaction},
+      {"/db/transaction/",
+       true,
+       "POST DELETE",
+       {kQuery, kExecute},
+       net::kJsonType,
+       {},
+       transaction},
       {"/db/queue", false, "GET", {kExecute}, net::kJsonType, {}, queue_state},
       {"/db/backup", true, "GET", {kBackup}, {}, Counter::kBackups, backup},
       {"/db/load", true, "POST", {kLoad}, {}, Counter::kLoads, load},
@@ -74,6 +84,14 @@ std::optional<net::Response> Api::find_route(net::Request& request, const Route*
       {"/licenses", false, "GET", {kStatus}, net::kTextType, {}, licenses},
       {"/debug/vars", false, {}, {kStatus}, net::kJsonType, {}, debug_vars},
       {"/debug/pprof", true, {}, {kStatus}, {}, {}, profile},
+      {"/v1/execute", false, "POST", {kQuery}, {}, {}, libsql},
+      {"/v1/batch", false, "POST", {kQuery}, {}, {}, libsql},
+      {"/v2/pipeline", false, "POST", {kQuery}, {}, {}, libsql},
+      {"/v3/pipeline", false, "POST", {kQuery}, {}, {}, libsql},
+      {"/v3/cursor", false, "POST", {kQuery}, {}, {}, libsql},
+      {"/v2", false, "GET", {}, {}, {}, libsql_probe},
+      {"/v3", false, "GET", {}, {}, {}, libsql_probe},
+      {"/health", false, "GET", {}, {}, {}, libsql_probe},
       {"/", false, {}, {}, {}, {}, root},
       {"", false, {}, {}, {}, {}, root},
       {"/console", false, {}, {}, {}, {}, console_root},
@@ -104,7 +122,10 @@ namespace {
 // another one.
 std::optional<logins::Login> login_of(const net::Request& request) {
   const std::vector<std::string_view> values = request.headers->values("Authorization");
-  return values.size() == 1 ? logins::parse_basic_auth(values.front()) : std::nullopt;
+  if (values.size() != 1) return std::nullopt;
+  std::optional<logins::Login> login = logins::parse_basic_auth(values.front());
+  if (!login && is_for_libsql(request)) login = logins::parse_bearer_token(values.front());
+  return login;
 }
 
 }  // namespace
@@ -113,18 +134,27 @@ Api::Api(LocalNode::Options options, std::shared_ptr<const logins::Credentials> 
          const Clock& clock)
     : origins_(options.allowed_origin),
       gate_(std::move(credentials)),
-      node_(std::move(options), clock) {}
+      node_(std::move(options), *this, clock) {}
 
 void Api::may(const net::Request& request, logins::Permissions needed,
-              std::function<void(bool)> then) {
+              std::function<void(bool)> then, logins::Gate::Need need) {
   if (!gate_.asks_for_credentials()) return then(true);
   std::optional<logins::Login> login = login_of(request);
-  const logins::Credentials::Verdict verdict = gate_.check(request.client, login, needed);
+  const logins::Credentials::Verdict verdict = gate_.check(request.client, login, needed, need);
   if (verdict != logins::Credentials::Verdict::kNeedsHashing) {
     return then(verdict == logins::Credentials::Verdict::kAllowed);
   }
-  if (gate_.verify(request.client, *login, needed, then) != logins::Gate::Outcome::kWaits)
+  if (gate_.verify(request.client, *login, needed, then, need) != logins::Gate::Outcome::kWaits)
     then(false);
+}
+
+std::string Api::user_of(const net::Request& request) {
+  if (!gate_.asks_for_credentials()) return "";
+  return login_of(request).value_or(logins::Login()).user;
+}
+
+void Api::may_write(const net::Request& request, std::function<void(bool)> then) {
+  may(request, {logins::Permission::kExecute}, std::move(then), logins::Gate::Need::kOptional);
 }
 
 namespace {
@@ -191,7 +221,7 @@ void Api::decided(const Route& route, bool allowed, const std::string& user, net
     return reply->send(std::move(*answer));
   }
   if (!request.is_forwarded) reply = note(route, user, request, std::move(reply));
-  if (!route.path.starts_with("/db/")) {
+  if (!route.path.starts_with("/db/") && route.answer != libsql) {
     return route.answer(node_, std::move(request), std::move(reply));
   }
   const Activity::Head head(request, user, reply);
@@ -225,6 +255,7 @@ std::optional<net::Response> Api::judge(const Route& route, bool allowed, std::s
   if (route.counter) node_.counters().add(*route.counter);
   if (!route.needed.empty()) node_.counters().add(allowed ? Counter::kAuthOk : Counter::kAuthFail);
   if (!allowed && is_forwarded) return remote_refusal(route);
+  if (!allowed && route.answer == libsql) return libsql_unauthorized();
   if (!allowed) return net::Response::bare(401, route.preset_type);
   if (!route.allows(method)) return net::Response::bare(405, route.preset_type);
   return std::nullopt;

@@ -19,7 +19,7 @@ namespace rqlite::http {
 // it.
 //
 // Threads: handle() and admit() run on the HTTP threads, the others on any.
-class Api final : public net::Handler {
+class Api final : public net::Handler, private LocalNode::Users {
  public:
   // `credentials`: the users and their permissions. Null: everyone may do everything.
   Api(LocalNode::Options options, std::shared_ptr<const logins::Credentials> credentials,
@@ -38,13 +38,18 @@ class Api final : public net::Handler {
   std::vector<std::string> take_refusals(TimePoint now) { return gate_.take_refusals(now); }
   // Calls `then` with whether the request's login grants all of `needed`, at once or later on a
   // thread of the API. Thread-safe.
-  void may(const net::Request& request, logins::Permissions needed, std::function<void(bool)> then);
+  void may(const net::Request& request, logins::Permissions needed, std::function<void(bool)> then,
+           logins::Gate::Need need = logins::Gate::Need::kRequired);
 
   void handle(net::Request request, std::shared_ptr<net::Reply> reply) override;
   void admit(net::Request head, std::function<void(Admission)> then) override;
 
  private:
   struct Route;
+
+  std::string user_of(const net::Request& request) override;
+  void may_write(const net::Request& request, std::function<void(bool)> then) override;
+
   // Parses the parameters and finds the route. Returns a response if the request ends here.
   std::optional<net::Response> find_route(net::Request& request, const Route*& route) const;
 

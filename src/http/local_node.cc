@@ -7,8 +7,11 @@
 
 namespace rqlite::http {
 
-LocalNode::LocalNode(Options options, const Clock& clock)
-    : options_(std::move(options)), clock_(clock), activity_(clock, options_.slow_log) {}
+LocalNode::LocalNode(Options options, Users& users, const Clock& clock)
+    : options_(std::move(options)),
+      users_(users),
+      clock_(clock),
+      activity_(clock, options_.slow_log) {}
 
 void LocalNode::open(replica::Store& store, queue::WriteQueue& queue, cluster::Cluster& cluster) {
   cluster_ = &cluster;

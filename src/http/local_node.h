@@ -54,8 +54,18 @@ class LocalNode {
     ProcessVars process_vars;
   };
 
-  // The clock must outlive *this.
-  LocalNode(Options options, const Clock& clock);
+  // Who sends a request, for the routes that need more than the check of their permissions.
+  class Users {
+   public:
+    virtual ~Users() = default;
+    // Empty without a login, and if the node asks for none.
+    [[nodiscard]] virtual std::string user_of(const net::Request& request) = 0;
+    // Calls `then` with whether the request may write, at once or later on any thread.
+    virtual void may_write(const net::Request& request, std::function<void(bool)> then) = 0;
+  };
+
+  // `users` and the clock must outlive *this.
+  LocalNode(Options options, Users& users, const Clock& clock);
 
   // Serves requests from these parts from now on. They must outlive the requests.
   void open(replica::Store& store, queue::WriteQueue& queue, cluster::Cluster& cluster);
@@ -70,6 +80,7 @@ class LocalNode {
 
   [[nodiscard]] const Options& options() const { return options_; }
   [[nodiscard]] const Clock& clock() const { return clock_; }
+  [[nodiscard]] Users& users() const { return users_; }
   [[nodiscard]] Counters& counters() { return counters_; }
   [[nodiscard]] Activity& activity() { return activity_; }
   // This node's address for clients or, if another node forwarded the request, for other nodes.
@@ -89,6 +100,7 @@ class LocalNode {
 
  private:
   const Options options_;
+  Users& users_;
   const Clock& clock_;
   Counters counters_;
   Activity activity_;

@@ -16,6 +16,7 @@
 #include "http/cluster_figures.h"
 #include "http/local_node.h"
 #include "http/membership.h"
+#include "http/transaction.h"
 #include "json/json_writer.h"
 #include "queue/write_queue.h"
 #include "replica/store.h"
@@ -207,6 +208,7 @@ Bytes metrics_text(LocalNode& node, const Matches& matches) {
                "Size of SQLite's write-ahead log, which grows while a read blocks snapshots.",
                metric_value(bytes_in(store->paths().wal())));
     add_queue_metrics(text, *node.queue());
+    add_transaction_metrics(text, node);
   }
   return std::move(text).take();
 }

@@ -121,20 +121,10 @@ class QueryReply final : public execution::QuerySink {
   std::unique_ptr<net::BodyStream> stream_;  // once the response has begun
 };
 
-execution::Level level_of(std::string_view text, replica::Store& store) {
-  const std::string lower = to_lower(text);
-  if (lower == "none") return execution::Level::kNone;
-  if (lower == "linearizable") return execution::Level::kLinearizable;
-  if (lower == "strong") return execution::Level::kStrong;
-  // Read-only members exist to serve reads.
-  if (lower == "auto" && is_read_only_copy(store)) return execution::Level::kNone;
-  return execution::Level::kWeak;
-}
-
 // A query with the options of a request, but without its statements.
 execution::Query query_of(const net::Parameters& parameters, replica::Store& store) {
   execution::Query query;
-  query.level = level_of(parameters.text("level", "weak"), store);
+  query.level = level_of(parameters, store);
   query.freshness = parameters.duration("freshness", {});
   query.freshness_is_strict = parameters.has("freshness_strict");
   query.timeout = parameters.duration("db_timeout", {});
@@ -229,6 +219,16 @@ void unified_on_leader(LocalNode& node, net::Request& request, std::shared_ptr<n
 }
 
 }  // namespace
+
+execution::Level level_of(const net::Parameters& parameters, replica::Store& store) {
+  const std::string lower = to_lower(parameters.text("level", "weak"));
+  if (lower == "none") return execution::Level::kNone;
+  if (lower == "linearizable") return execution::Level::kLinearizable;
+  if (lower == "strong") return execution::Level::kStrong;
+  // Read-only members exist to serve reads.
+  if (lower == "auto" && is_read_only_copy(store)) return execution::Level::kNone;
+  return execution::Level::kWeak;
+}
 
 void query(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply) {
   replica::Store* store = node.store();

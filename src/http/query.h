@@ -2,6 +2,7 @@
 
 #include <memory>
 
+#include "execution/query.h"
 #include "http/local_node.h"
 #include "net/message.h"
 
@@ -18,5 +19,8 @@ void unified(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> 
 // here, so each stays as it is, or comes with its error if SQLite cannot parse it. With the
 // parameter `split`, takes texts apart into their statements.
 void analyze_sql(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply);
+
+// The consistency level that the parameter `level` asks for.
+execution::Level level_of(const net::Parameters& parameters, replica::Store& store);
 
 }  // namespace rqlite::http

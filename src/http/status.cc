@@ -14,6 +14,7 @@
 #include "http/cluster_figures.h"
 #include "http/membership.h"
 #include "http/queue_state.h"
+#include "http/transaction.h"
 #include "json/dates.h"
 #include "json/json_writer.h"
 #include "queue/write_queue.h"
@@ -368,6 +369,7 @@ void status(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> r
     add_cluster_status(tree, *node.cluster());
     tree["store"]["scrub"] = scrub_status(*store, *node.cluster());
     tree["http"]["queue"]["_default"] = queue_status(*node.queue());
+    tree["transactions"] = transactions_status(node);
     tree["extensions"]["dir"] = JsonTree::text(store->paths().extensions());
     tree["extensions"]["names"] = list_of(sqlite::names_of(store->options().connection.extensions));
   }

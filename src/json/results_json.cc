@@ -199,7 +199,7 @@ void ResultsJson::append_value(std::size_t column, const sqlite::ValueView& valu
   const Status status = columns_[column].append(json_, value, format_.blob_array);
   if (status.ok()) return;
   json_ += "null";
-  if (status.code() == Code::kInvalid || taken_) {
+  if (status.code() == Code::kInvalid || keeps_results_) {
     row_error_ = status.text();
   } else if (row_impossible_.empty()) {
     row_impossible_ = status.text();
@@ -241,7 +241,7 @@ Bytes ResultsJson::shaped(Bytes compact) {
 ResultsJson::Text ResultsJson::take() {
   Text text;
   text.impossible = impossible_.empty() && open_ ? row_impossible_ : impossible_;
-  taken_ = true;
+  keeps_results_ = true;
   start_taken_ = true;
   // Keep the last byte: the next append depends on it.
   const char last = json_.back();
@@ -255,7 +255,7 @@ ResultsJson::Text ResultsJson::take() {
 
 ResultsJson::Text ResultsJson::finish(const Envelope& envelope) && {
   Text text;
-  if (!envelope.error.empty() && !taken_) {
+  if (!envelope.error.empty() && !keeps_results_) {
     json_ = "{\"results\":[";
   } else {
     text.impossible = std::move(impossible_);
@@ -264,6 +264,10 @@ ResultsJson::Text ResultsJson::finish(const Envelope& envelope) && {
   if (!envelope.error.empty()) {
     json_ += ",\"error\":";
     append_json_string(json_, envelope.error);
+  }
+  if (!envelope.transaction.empty()) {
+    json_ += ",\"transaction\":";
+    append_json_string(json_, envelope.transaction);
   }
   if (envelope.seconds && *envelope.seconds != 0) {
     json_ += ",\"time\":";

@@ -33,6 +33,10 @@ class ResultsJson {
  public:
   explicit ResultsJson(ResultFormat format) : format_(format) {}
 
+  // Call it first. Errors then follow the results instead of replacing them, and a value that
+  // cannot be written fails only its statement.
+  void keep_results() { keeps_results_ = true; }
+
   // Adds a whole result.
   void add(const command::StatementResult& result);
 
@@ -48,6 +52,7 @@ class ResultsJson {
     std::optional<double> seconds;
     std::optional<std::uint64_t> sequence_number;
     std::uint64_t raft_index = 0;  // left out if 0
+    std::string transaction = {};  // its name, while it is open
   };
   // The text, or the reason why a value cannot be written as JSON.
   struct Text {
@@ -58,8 +63,7 @@ class ResultsJson {
   // The bytes that wait for take() or finish().
   [[nodiscard]] std::size_t size() const { return json_.size(); }
   // Takes the text so far, to send it while the rest is read; not inside add(). From then on,
-  // errors no longer replace results but follow them, and a value that cannot be written fails its
-  // statement.
+  // it is as after keep_results().
   Text take();
   // The rest of the text, or all of it without take().
   Text finish(const Envelope& envelope) &&;
@@ -80,7 +84,7 @@ class ResultsJson {
   ResultFormat format_;
   Bytes json_ = "{\"results\":[";
   bool any_ = false;
-  bool taken_ = false;  // take() was called
+  bool keeps_results_ = false;
   std::string impossible_;
   JsonIndenter indenter_;
 

@@ -17,7 +17,7 @@ void Gate::replace(std::shared_ptr<const Credentials> credentials) {
 }
 
 Credentials::Verdict Gate::check(const std::string& client, const std::optional<Login>& login,
-                                 Permissions needed) {
+                                 Permissions needed, Need need) {
   if (!has_file_) return Credentials::Verdict::kAllowed;
   std::shared_ptr<const Credentials> credentials;
   {
@@ -25,20 +25,22 @@ Credentials::Verdict Gate::check(const std::string& client, const std::optional<
     credentials = credentials_;
   }
   const Credentials::Verdict verdict = credentials->check(login, needed);
-  if (verdict == Credentials::Verdict::kDenied && login) refused_.add(login->user, client);
+  if (verdict == Credentials::Verdict::kDenied && login && need == Need::kRequired) {
+    refused_.add(login->user, client);
+  }
   return verdict;
 }
 
 Gate::Outcome Gate::verify(const std::string& client, const Login& login, Permissions needed,
-                           std::function<void(bool)> then) {
-  auto check = [this, client, login, needed, then = std::move(then)] {
+                           std::function<void(bool)> then, Need need) {
+  auto check = [this, client, login, needed, need, then = std::move(then)] {
     std::shared_ptr<const Credentials> credentials;
     {
       const MutexLock lock(mutex_);
       credentials = credentials_;
     }
     const bool allowed = credentials->verify(login, needed);
-    if (!allowed) refused_.add(login.user, client);
+    if (!allowed && need == Need::kRequired) refused_.add(login.user, client);
     then(allowed);
   };
   const MutexLock lock(mutex_);

@@ -33,16 +33,19 @@ class Gate {
   // asks_for_credentials().
   void replace(std::shared_ptr<const Credentials> credentials) EXCLUDES(mutex_);
 
+  // Whether a denial refuses the request, and is logged, or only limits what it can do.
+  enum class Need { kRequired, kOptional };
+
   // Takes microseconds. `client` is the address that the request came from.
   [[nodiscard]] Credentials::Verdict check(const std::string& client,
-                                           const std::optional<Login>& login, Permissions needed)
-      EXCLUDES(mutex_);
+                                           const std::optional<Login>& login, Permissions needed,
+                                           Need need = Need::kRequired) EXCLUDES(mutex_);
 
   // Decides what check() could not: calls `then` once, on the gate's thread, with whether the
   // request is allowed. `then` must not block. It is not called if the outcome is an error.
   enum class Outcome { kWaits, kTooManyWait, kClientHasTooMany };
   Outcome verify(const std::string& client, const Login& login, Permissions needed,
-                 std::function<void(bool)> then) EXCLUDES(mutex_);
+                 std::function<void(bool)> then, Need need = Need::kRequired) EXCLUDES(mutex_);
 
   // Returns what the log should say now about refused requests with a login.
   std::vector<std::string> take_refusals(TimePoint now) { return refused_.take(now); }

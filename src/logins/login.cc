@@ -7,17 +7,32 @@ namespace rqlite::logins {
 
 namespace {
 
-constexpr std::string_view kScheme = "basic ";
+// What follows `scheme` in `header`.
+std::optional<std::string_view> after_scheme(std::string_view header, std::string_view scheme) {
+  if (!equal_ignoring_case(header.substr(0, scheme.size()), scheme)) return std::nullopt;
+  return header.substr(scheme.size());
+}
 
-}  // namespace
-
-std::optional<Login> parse_basic_auth(std::string_view header) {
-  if (!equal_ignoring_case(header.substr(0, kScheme.size()), kScheme)) return std::nullopt;
-  const std::optional<std::string> pair = decode_base64(header.substr(kScheme.size()));
+std::optional<Login> login_in(const std::optional<std::string>& pair) {
   if (!pair) return std::nullopt;
   const std::size_t colon = pair->find(':');
   if (colon == std::string::npos || colon == 0) return std::nullopt;
   return Login{pair->substr(0, colon), pair->substr(colon + 1)};
+}
+
+}  // namespace
+
+std::optional<Login> parse_basic_auth(std::string_view header) {
+  const std::optional<std::string_view> encoded = after_scheme(header, "basic ");
+  return encoded ? login_in(decode_base64(*encoded)) : std::nullopt;
+}
+
+std::optional<Login> parse_bearer_token(std::string_view header) {
+  const std::optional<std::string_view> token = after_scheme(header, "bearer ");
+  if (!token) return std::nullopt;
+  // Base64 has no colon.
+  const bool is_encoded = token->find(':') == std::string_view::npos;
+  return login_in(is_encoded ? decode_base64_leniently(*token) : std::string(*token));
 }
 
 }  // namespace rqlite::logins

@@ -17,4 +17,8 @@ struct Login {
 // contain colons. Any other form, or an empty user name, counts as no login.
 std::optional<Login> parse_basic_auth(std::string_view header);
 
+// Parses "Bearer " and a token, as libSQL's clients send it: user:password, as it is or in base64.
+// Any other form counts as no login.
+std::optional<Login> parse_bearer_token(std::string_view header);
+
 }  // namespace rqlite::logins

@@ -80,6 +80,10 @@ void declare_flags(Flags& flags, Options& options) {
   flags.add("write-timeout", &options.write_timeout,
             "Longest time for a write that might never end, such as one with a recursive query; 0 "
             "means no limit");
+  flags.add("transaction-idle", &options.transaction_idle,
+            "Roll back a transaction over several requests that has had none for this long");
+  flags.add("transaction-timeout", &options.transaction_timeout,
+            "Roll back a transaction over several requests that has been open for this long");
   flags.add("slow-query", &options.slow_query,
             "Log statements that take at least this long; 0 means none");
   flags.add("slow-query-parameters", &options.slow_query_parameters,

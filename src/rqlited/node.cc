@@ -287,6 +287,8 @@ Status Node::open_cluster(const OpenFiles& shares) {
   // A leader may spend this long on a failed leadership transfer before it serves requests again.
   cluster.proxy.retry.patience = std::max<std::chrono::nanoseconds>(cluster.proxy.retry.patience,
                                                                     2 * election_timeout(options_));
+  cluster.transactions.idle_max = options_.transaction_idle;
+  cluster.transactions.age_max = options_.transaction_timeout;
   cluster.members.connect_timeout =
       std::min<Options::Duration>(2s, options_.cluster_connect_timeout);
   cluster.members.transfer_timeout = election_timeout(options_);

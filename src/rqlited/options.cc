@@ -249,6 +249,11 @@ std::optional<std::string> validate(const Options& options) {
   if (options.write_timeout < Options::Duration::zero()) {
     return "-write-timeout must not be negative";
   }
+  if (options.transaction_idle <= Options::Duration::zero())
+    return "-transaction-idle must be positive";
+  if (options.transaction_timeout <= Options::Duration::zero()) {
+    return "-transaction-timeout must be positive";
+  }
   if (options.slow_query < Options::Duration::zero()) return "-slow-query must not be negative";
   if (options.auto_vacuum_int < Options::Duration::zero()) {
     return "-auto-vacuum-int must not be negative";

@@ -134,7 +134,9 @@ def table_of_the_manual(heading):
 def test_documentation_has_all_routes_and_permissions():
     described = {}
     for endpoints, permissions, _ in table_of_the_manual("Endpoints"):
-        for method, path in re.findall(r"`(?:([A-Z]+) )?(/[^`?]*)", endpoints):
+        for method, path in re.findall(r"`(?:([A-Z]+) )?(/[^`?<]*)", endpoints):
+            if permissions == "none":
+                continue
             described.setdefault(path, (set(), set(re.findall(r"`([^`]+)`", permissions))))[0].add(method)
     in_code = {}
     for route in routes_of_the_program():

@@ -20,7 +20,7 @@ FOREIGN = {
     "zlib.h": ("src/base/", "src/sqlite/"),
     "crypt.h": ("src/logins/",),
     "simdjson": ("src/base/", "src/discovery/", "src/membership/", "src/logins/", "src/http/", "src/output/",
-                 "src/shell/", "src/bench/"),
+                 "src/shell/", "src/bench/", "src/hrana/"),
     "resolv.h": ("src/discovery/",),
     "arpa/nameser.h": ("src/discovery/",),
 }

@@ -1,0 +1,67 @@
+#include "http/libsql.h"
+
+#include <string>
+#include <utility>
+
+#include "cluster/cluster.h"
+#include "hrana/pipeline.h"
+#include "http/request_options.h"
+
+namespace rqlite::http {
+namespace {
+
+class ClusterDatabase final : public hrana::Database {
+ public:
+  ClusterDatabase(cluster::Cluster& cluster, std::shared_ptr<net::Reply> reply)
+      : cluster_(cluster), reply_(std::move(reply)) {}
+
+  void run(Bytes request, bool reads_only, requests::Requests::Then then) override {
+    cluster_.requests().run(std::move(request), {.reads_only = reads_only}, std::move(then));
+  }
+  void call(transactions::Call call, transactions::Then then) override {
+    cluster_.transactions().call(std::move(call), std::move(then));
+  }
+  void post(std::function<void()> work) override { reply_->post(std::move(work)); }
+
+ private:
+  cluster::Cluster& cluster_;
+  const std::shared_ptr<net::Reply> reply_;
+};
+
+net::Response libsql_failure(int status, std::string message, std::string code) {
+  return hrana::response_of(hrana::Failure{status, {std::move(message), std::move(code)}});
+}
+
+}  // namespace
+
+bool is_for_libsql(const net::Request& request) { return hrana::form_at(request.path).has_value(); }
+
+net::Response libsql_unauthorized() {
+  return libsql_failure(401, "the token must be user:password of a user who may query",
+                        "UNAUTHORIZED");
+}
+
+void libsql(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply) {
+  if (!request.headers->values("X-Turso-Encryption-Key").empty()) {
+    return reply->send(libsql_failure(
+        400, "this server does not encrypt its data with a client's key", "PROTO_ERROR"));
+  }
+  const Status serves = node.store() == nullptr ? Status(Code::kUnavailable, "store not open")
+                                                : node.cluster()->takes_writes();
+  if (!serves.ok()) return reply->send(libsql_failure(503, serves.text(), "SERVER_UNAVAILABLE"));
+  const auto body = std::make_shared<Bytes>(std::move(request.body));
+  node.users().may_write(request, [&node, reply, body, user = node.users().user_of(request),
+                                   form = *hrana::form_at(request.path)](bool may_write) {
+    reply->post([&node, reply, body, user, form, may_write] {
+      hrana::answer(std::make_shared<ClusterDatabase>(*node.cluster(), reply),
+                    {user, may_write, node.options().copies}, std::move(*body), form,
+                    [reply](net::Response response) { reply->send(std::move(response)); });
+    });
+  });
+}
+
+void libsql_probe(LocalNode& node, net::Request, std::shared_ptr<net::Reply> reply) {
+  reply->send(node.store() == nullptr ? not_open_yet() : net::Response::bare(200));
+}
+
+}  // namespace rqlite::http
