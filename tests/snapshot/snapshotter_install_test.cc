@@ -91,7 +91,8 @@ TEST_F(ReceivedSnapshotTest, SnapshotReplacesEntriesWithoutDiskSpace) {
   ASSERT_TRUE(begin(receiver).ok());
   files.set_capacity(0);
   Status status;
-  while (status.ok()) status = receiver.apply(insert_row(7));  // the WAL has some space left
+  // The WAL has some space left.
+  for (int i = 0; i < 1000 && status.ok(); i++) status = receiver.apply(insert_row(7));
   ASSERT_EQ(status.code(), Code::kDiskFull);
   files.set_capacity(std::nullopt);
   ASSERT_TRUE(receiver.install(sent_).ok());
