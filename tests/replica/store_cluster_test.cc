@@ -96,13 +96,19 @@ class StoreClusterTest : public ::testing::Test {
     return change(leader, raft::ChangeKind::kAddVoter, entry_of(peer));
   }
 
+  // Fails the test, before it counts as hanging, if the writer is never answered.
+  static Status answer_of(std::future<Status>& status) {
+    if (status.wait_for(25s) == std::future_status::ready) return status.get();
+    ADD_FAILURE() << "a write got no answer";
+    return {Code::kFailed, "no answer"};
+  }
   static Status write(Store& store, const std::string& sql) {
     Bytes batch;
     command::RequestBuilder(batch, {}).begin_statement(sql);
     std::promise<Status> promise;
     std::future<Status> status = promise.get_future();
     store.write(std::move(batch), std::make_unique<PromisedStatus>(std::move(promise)));
-    return status.get();
+    return answer_of(status);
   }
   // Retries with the next leader if needed: a slow machine may have elections in between.
   void create_table() {
@@ -124,20 +130,19 @@ class StoreClusterTest : public ::testing::Test {
     }
     return path;
   }
-  static Status load(Peer& peer, int rows) {
-    std::promise<Status> promise;
-    std::future<Status> status = promise.get_future();
-    peer.store->replace_database(make_database(peer, rows),
-                                 std::make_unique<PromisedStatus>(std::move(promise)));
-    return status.get();
-  }
+  Status load(Peer& peer, int rows) { return send_database(peer, rows, &Store::replace_database); }
   // The same as the backup with which the cluster begins.
-  static Status restore(Peer& peer, int rows) {
+  Status restore(Peer& peer, int rows) { return send_database(peer, rows, &Store::restore); }
+  Status send_database(Peer& peer, int rows, decltype(&Store::restore) send) {
     std::promise<Status> promise;
     std::future<Status> status = promise.get_future();
-    peer.store->restore(make_database(peer, rows),
-                        std::make_unique<PromisedStatus>(std::move(promise)));
-    return status.get();
+    const auto sent =
+        std::async(std::launch::async, send, peer.store.get(), make_database(peer, rows),
+                   std::make_unique<PromisedStatus>(std::move(promise)));
+    Status answer = answer_of(status);
+    // An isolated leader that still sends gives up when it hears of the next one.
+    if (HasFailure()) wire_.connect(peer.store->raft_id(), &peer);
+    return answer;
   }
   // Three members found a cluster that awaits a backup.
   void found_awaiting_backup() {
