@@ -16,7 +16,13 @@ class Route(NamedTuple):
     path: str
     needed: list
     preset: str | None  # the type of its refusals
+    refusal: bytes = b""  # the body of its 401
 
+
+# libSQL's clients show the body, and JavaScript's reads it only with exactly this type.
+LIBSQL_PATHS = ["/v1/execute", "/v1/batch", "/v2/pipeline", "/v3/pipeline", "/v3/cursor"]
+LIBSQL_REFUSAL = (b'{"message":"the token must be user:password of a user who may query",'
+                  b'"code":"UNAUTHORIZED","error":true}')
 
 # For each method of a route at least one request, which somebody who may do it would be answered.
 ROUTES = [
@@ -25,6 +31,10 @@ ROUTES = [
     Route("GET", "/db/query?q=SELECT%201", ["query"], JSON),
     Route("POST", "/db/query", ["query"], JSON),
     Route("POST", "/db/request", ["query", "execute"], JSON),
+    Route("POST", "/db/transaction", ["query", "execute"], JSON),
+    Route("POST", "/db/transaction/name/commit", ["query", "execute"], JSON),
+    Route("DELETE", "/db/transaction/name", ["query", "execute"], JSON),
+    *[Route("POST", path, ["query"], "application/json", LIBSQL_REFUSAL) for path in LIBSQL_PATHS],
     Route("GET", "/db/backup", ["backup"], None),
     Route("GET", "/db/queue", ["execute"], JSON),
     Route("GET", "/db/queue?sequence_number=1&wait", ["execute"], JSON),
@@ -55,8 +65,8 @@ ROUTES = [
     Route("HEAD", "/console/static/console.js", ["ui"], None),
 ]
 
-# What everybody may ask: where the console is.
-OPEN_PATHS = ["/", "", "/console"]
+# What everybody may ask: where the console is, and the probes of libSQL's clients.
+OPEN_PATHS = ["/", "", "/console", "/v2", "/v3", "/health"]
 
 
 class ProgramRoute(NamedTuple):

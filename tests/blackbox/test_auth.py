@@ -26,13 +26,13 @@ def guarded(start_guarded):
 # Who may do what.
 
 def test_each_route_asks_for_its_own_permission_and_no_other(guarded):
-    for method, path, needed, preset in ROUTES:
+    for method, path, needed, preset, refusal in ROUTES:
         for name in [*ALL, "nobody"]:
             reply = ask(guarded, method, path, basic(name, "pw"))
             assert (reply.status != 401) == (needed == [name]), (path, name, reply.status)
             if reply.status == 401:
-                assert reply.body == b""
-                assert reply.headers["Content-Length"] == (None if method == "HEAD" else "0")
+                assert reply.body == refusal
+                assert reply.headers["Content-Length"] == (None if method == "HEAD" else str(len(refusal)))
                 assert reply.headers["Content-Type"] == preset
         assert ask(guarded, method, path).status == 401
         assert ask(guarded, method, path, basic("root", "pw")).status != 401

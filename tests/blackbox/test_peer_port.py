@@ -19,7 +19,7 @@ from node import eventually
 WORDS = b"this node is of another cluster"
 # Of a node that is behind in the cluster's level, and so may run another SQLite.
 STREAM = {"Connection": "Upgrade", "Upgrade": "rqlite-raft", "Rqlite-From": "00000000000000aa",
-          "Rqlite-Address": "127.0.0.1:1", "Rqlite-Release": "2 0 3.40.1"}
+          "Rqlite-Address": "127.0.0.1:1", "Rqlite-Release": "3 0 3.40.1"}
 CLOSED = [
     ("GET", "/peer/2/meta", None, {}),
     ("GET", "/peer/2/stream", None, STREAM),
@@ -29,6 +29,7 @@ CLOSED = [
     ("POST", "/peer/2/batch?epoch=1&first=1", b"\x00" * 10, {"Rqlite-From": "00000000000000aa"}),
     ("POST", "/peer/2/batch?epoch=1&first=1", b"\x00" * 3_000_000, {}),
     ("GET", "/peer/2/applied?index=1", None, {}),
+    ("POST", "/peer/2/transaction", b"\x00" * 10, {}),
     ("POST", "/peer/2/forward/db/execute", json.dumps([[INSERT, 1]]).encode(), {}),
     ("POST", "/peer/2/forward/db/execute?queue&wait", json.dumps([[INSERT, 1]]).encode(), {}),
     ("POST", "/peer/2/forward/db/execute", json.dumps([[INSERT, "x" * 3_000_000]]).encode(), {}),
@@ -395,7 +396,8 @@ def raft_id(node):
 @pytest.mark.parametrize("release, why", [
     ("1", b"says which release its sender runs"),
     ("0 0 3.40.1", b"it needs a later one"),
-    ("2 2 3.40.1", b"all members need the same")])
+    ("2 2 3.40.1", b"it needs a later one"),
+    ("3 3 3.40.1", b"all members need the same")])
 def test_stream_of_incompatible_release_is_refused(trio, release, why):
     headers = cluster_of(trio[0]) | STREAM | {"Rqlite-To": raft_id(trio[0]), "Rqlite-Release": release}
     status, text = ask(trio[0], "GET", "/peer/2/stream", None, headers)

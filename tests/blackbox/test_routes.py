@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from guards import routes_of_the_program
+from guards import LIBSQL_PATHS, routes_of_the_program
 from node import ROOT
 
 JSON = "application/json; charset=utf-8"
@@ -23,6 +23,13 @@ ROUTES = [
     ("/db/execute", "POST", JSON, ["/db/executeX", "/db/execute/x"], ["/DB/execute"]),
     ("/db/query", "GET POST", JSON, ["/db/queryX"], []),
     ("/db/request", "POST", JSON, ["/db/request/x"], []),
+    ("/db/transaction", "POST", JSON, [], ["/db/transactionX", "/db/transaction/"]),
+    ("/db/transaction/", "POST DELETE", JSON, ["/db/transaction/x", "/db/transaction/x/commit"],
+     ["/db/transaction/x/", "/db/transaction/x/commitX", "/db/transaction//commit"]),
+    *[(path, "POST", None, [], [path + "/", path + "X"]) for path in LIBSQL_PATHS],
+    ("/v2", "GET", None, [], ["/v2/", "/v1", "/v1/jobs"]),
+    ("/v3", "GET", None, [], ["/v3-protobuf"]),
+    ("/health", "GET", None, [], ["/healthX"]),
     ("/db/backup", "GET", None, ["/db/backup/x"], []),
     ("/db/load", "POST", None, ["/db/load/x"], []),
     ("/db/sql", "GET POST", JSON, ["/db/sqlX"], []),

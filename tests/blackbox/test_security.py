@@ -160,8 +160,8 @@ def test_request_without_permission_gets_no_data_and_changes_nothing(guarded, da
             for who in without(route.needed):
                 for body in bodies(route.path, database) if method == route.method else [b""]:
                     reply = ask(guarded, method, route.path, who, body)
-                    wanted = 200 if method == "OPTIONS" else 401
-                    assert (reply.status, reply.body) == (wanted, b""), (method, route, who)
+                    wanted = {"OPTIONS": (200, b""), "HEAD": (401, b"")}.get(method, (401, route.refusal))
+                    assert (reply.status, reply.body) == wanted, (method, route, who)
                     assert "X-Rqlite-Served-By" not in reply.headers
                     asked += 1
     assert asked > 1000
@@ -206,7 +206,7 @@ def test_alternative_path_spellings_do_not_bypass_permissions(guarded):
             received = exchange(guarded, request)
             assert statuses(received)[0] in (400, 401, 404), (target, received)
             _, _, content = received.partition(b"\r\n\r\n")
-            assert content in (b"", b"400 Bad Request"), (target, received)
+            assert content in (b"", route.refusal, b"400 Bad Request"), (target, received)
     assert state(guarded, ROOT) == before
 
 
@@ -260,6 +260,7 @@ BODIES = [b"", b" ", b"[", b"{", b"]", b'"', b"nul", b"\x00", b"\xff\xfe", b'["'
 # A lone byte-order mark is an empty text.
 SENSE = {("/db/load", b""), ("/db/load", b" "), ("/db/load", b"\x00"), ("/db/load", b"\xff\xfe"),
          ("/db/execute?queue", b'["\\ud800"]'), ("/db/execute?queue", b'["\xff"]'),
+         ("/db/transaction", b""), ("/db/transaction", b" "),
          ("/leader", b""), ("/leader", b'{"a": 1}')}
 
 
