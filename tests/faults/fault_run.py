@@ -6,6 +6,7 @@ import random
 import time
 
 from clients import Clients
+from cluster import LEADER_WITHIN
 
 SECONDS = float(os.environ.get("FAULT_SECONDS", "6"))
 SEED = os.environ.get("FAULT_SEED")
@@ -22,6 +23,7 @@ class FaultRun:
     # What clients cannot have failed at all the time.
     must_have_done = ("read ok", "write ok", "swap ok", "lists ok", "plain ok", "queued ok", "keyed ok",
                       "glance ok")
+    leader_within = LEADER_WITHIN
 
     def __init__(self, cluster, home, faults, seed, seconds=SECONDS, clients=None, **load):
         self.cluster = cluster
@@ -38,6 +40,7 @@ class FaultRun:
         print(f"FAULT_SEED={self._seed} FAULT_SECONDS={self._seconds:g}")
         try:
             self.clients.use(self.cluster.places())
+            self.before_faults()
             until = time.monotonic() + self._seconds
             while time.monotonic() < until:
                 self._round()
@@ -46,18 +49,24 @@ class FaultRun:
             self.clients.close()
             print(self.cluster.log())
 
+    def before_faults(self):
+        """The clients have begun."""
+
+    def next_fault(self):
+        return self._chance.choice(self._faults)
+
     def _round(self):
         """One to three faults that overlap; then all is well for a while."""
         chance, cluster = self._chance, self.cluster
         for _ in range(chance.choice([1, 1, 2, 3])):
-            fault = chance.choice(self._faults)
+            fault = self.next_fault()
             cluster.note(fault(cluster, chance))
             time.sleep(chance.uniform(0, 1.5))
         time.sleep(chance.uniform(0, 2.5))
         cluster.heal()
         cluster.note("healed")
         began = time.monotonic()
-        leader = cluster.leader()
+        leader = cluster.leader(self.leader_within)
         self.leaderless.append(time.monotonic() - began)
         cluster.note(f"{leader.id} leads after {self.leaderless[-1]:.2f} s")
         time.sleep(chance.uniform(0, 1.5))
