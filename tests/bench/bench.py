@@ -95,13 +95,13 @@ def wrk(port, script, connections, seconds):
 
 
 class Node:
-    def __init__(self, binary, directory, join=None, within=30):
+    def __init__(self, binary, directory, join=None, within=30, flags=()):
         """A voter of the cluster that the node `join` is of, or of one of its own."""
         self.port = free_port()
         self.raft_address = f"127.0.0.1:{free_port()}"
         self.process = subprocess.Popen(
             [binary, "-http-addr", f"127.0.0.1:{self.port}", "-raft-addr", self.raft_address,
-             *(["-join", join.raft_address] if join else []), directory],
+             *(["-join", join.raft_address] if join else []), *flags, directory],
             stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
         deadline = time.time() + within
         while time.time() < deadline:
@@ -149,14 +149,15 @@ class Node:
 class Cluster:
     """Nodes with their data in a folder here. At the end of a `with`, they are killed, and it is deleted."""
 
-    def __init__(self, binary):
+    def __init__(self, binary, flags=()):
         self._binary = binary
+        self._flags = flags
         self.folder = tempfile.mkdtemp(prefix="bench-", dir=".")
         self.nodes = []  # the first founded the cluster, and leads it
 
     def add(self, within=30):
         directory = os.path.join(self.folder, f"node{len(self.nodes)}")
-        node = Node(self._binary, directory, self.nodes[0] if self.nodes else None, within)
+        node = Node(self._binary, directory, self.nodes[0] if self.nodes else None, within, self._flags)
         self.nodes.append(node)
         return node
 
