@@ -60,6 +60,17 @@ def a_locked_tls_node():
 
 
 @contextlib.contextmanager
+def a_locked_follower(*flags):
+    """A follower of three nodes that only those in CREDENTIALS may use."""
+    with credentials() as file, contextlib.ExitStack() as nodes:
+        flags = ("-auth", file, *flags)
+        leader = nodes.enter_context(a_node(*flags))
+        for _ in range(2):
+            follower = nodes.enter_context(a_node(*flags, "-join", leader.raft_address, "-join-as", "mary"))
+        yield follower
+
+
+@contextlib.contextmanager
 def credentials():
     """The path of a file with CREDENTIALS."""
     with tempfile.NamedTemporaryFile("w", suffix=".json") as file:

@@ -1,0 +1,19 @@
+// Where the node is that with_servers.py started.
+
+export const url = process.env.LIBSQL_URL
+export const authToken = process.env.LIBSQL_TOKEN || undefined
+
+export const pause = (ms) => new Promise((done) => setTimeout(done, ms))
+
+/** Waits until the node has rolled back every transaction that is open now. */
+export const outwaitTransactions = () => pause(Number(process.env.LIBSQL_IDLE) * 1000 + 1200)
+
+/** A function whose calls all return once it has had `count` of them. */
+export function barrier(count) {
+  let open
+  const opened = new Promise((done) => { open = done })
+  return () => {
+    if (--count === 0) open()
+    return opened
+  }
+}

@@ -1,0 +1,51 @@
+"""Usage: with_servers.py command [argument...]
+
+Runs the command twice at once, each with an empty database: against one open node, and through a
+follower of three nodes that want a password. Fails if either run does. All nodes check foreign keys,
+as libSQL does. The command's environment has:
+
+  LIBSQL_URL    http://host:port
+  LIBSQL_TOKEN  user:password, or nothing for the open node
+  LIBSQL_IDLE   the seconds after which a transaction without requests is rolled back
+"""
+
+import contextlib
+import os
+import signal
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
+
+from nodes import a_locked_follower, a_node  # noqa: E402  (found by the line above)
+
+IDLE = 2
+FLAGS = ("-fk", "-transaction-idle", f"{IDLE}s")
+SERVERS = [("one node", a_node, ""), ("through a follower", a_locked_follower, "mary:secret2")]
+
+
+def main(command):
+    # An end from outside is an exception, so that the nodes end with us.
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(128 + signal.SIGTERM))
+    with contextlib.ExitStack() as stack:
+        places = {name: {"LIBSQL_URL": f"http://{stack.enter_context(start(*FLAGS)).address}",
+                         "LIBSQL_TOKEN": token, "LIBSQL_IDLE": str(IDLE)} for name, start, token in SERVERS}
+        runs = []
+        for name, place in places.items():
+            output = stack.enter_context(tempfile.TemporaryFile("w+"))
+            process = subprocess.Popen(command, env=os.environ | place, stdout=output, stderr=output)
+            stack.callback(process.kill)
+            runs.append((name, process, output))
+        for name, process, output in runs:
+            process.wait()
+            output.seek(0)
+            print(f"-- {name}\n{output.read()}", end="", flush=True)
+        return int(any(process.returncode for _, process, _ in runs))
+
+
+if __name__ == "__main__":
+    if len(sys.argv) < 2:
+        sys.exit(__doc__)
+    sys.exit(main(sys.argv[1:]))
