@@ -115,6 +115,7 @@ class Member {
     ASSERT_NE(result.outcome, membership::MembersService::Joined::Outcome::kRefused) << result.text;
   }
   [[nodiscard]] replica::Store& store() { return *store_; }
+  [[nodiscard]] requests::Requests& requests() { return cluster_->requests(); }
   [[nodiscard]] std::string pass() {
     const net::HeaderFields headers = cluster_->headers();
     return std::string(net::find_field(headers, peer::kClusterHeader).value_or(""));
@@ -195,7 +196,7 @@ TEST(LineProtocolTest, LeaderRefusesTwoRequestsInOneMessage) {
   request.headers = &headers;
   request.body = batch;
   const auto reply = std::make_shared<FakeReply>();
-  requests::Requests::answer(leader.store(), request, reply);
+  leader.requests().answer(request, reply);
   ASSERT_TRUE(reply->response_);
   EXPECT_THAT(reply->response_->body, HasSubstr("the request cannot be read"));
 }
