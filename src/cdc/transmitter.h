@@ -120,7 +120,7 @@ class Transmitter {
   TimePoint next_growth_{};                 // of bytes_max_
   raft::Index passed_;  // up to here nothing more is to be sent, though not all was accepted
   Position part_;     // of an entry that is sent in several requests; only `part` and `rows` count
-  raft::Index seen_;  // the first change that waits for company, and since when
+  raft::Index seen_;  // the first change that waits for its batch to fill, and since when
   TimePoint seen_at_{};
   TimePoint next_try_{};
   TimePoint next_announcement_{};

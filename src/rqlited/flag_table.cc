@@ -23,7 +23,7 @@ void declare_flags(Flags& flags, Options& options) {
   flags.add("http-ca-cert", &options.http_ca_cert,
             "PEM file with the CAs of clients' certificates. If not set, the system's");
   flags.add("http-verify-client", &options.http_verify_client,
-            "Refuse HTTPS clients without a good certificate");
+            "Refuse HTTPS clients without a trusted certificate");
   flags.add("http-verify-common-name", &options.http_verify_common_name,
             "Common name that the certificate of a HTTPS client must have");
   flags.add("raft-addr", &options.raft_addr, "Raft address to bind, host:port");
@@ -37,7 +37,7 @@ void declare_flags(Flags& flags, Options& options) {
             "PEM file with the CAs of other nodes' certificates. If not set, the system's");
   flags.add("node-no-verify", &options.node_no_verify, "Accept any certificate from other nodes");
   flags.add("node-verify-client", &options.node_verify_client,
-            "Refuse nodes that call without a good certificate");
+            "Refuse nodes that connect without a trusted certificate");
   flags.add("node-verify-server-name", &options.node_verify_server_name,
             "Name that other nodes' certificates must be for. If not set, the host that is called");
   flags.add("node-verify-common-name", &options.node_verify_common_name,
@@ -155,7 +155,7 @@ void declare_flags(Flags& flags, Options& options) {
             "Time between two exports of metrics");
   flags.add("otlp-insecure", &options.otlp_insecure, "Send metrics without TLS");
   flags.add("otlp-no-verify", &options.otlp_no_verify,
-            "Send metrics to a collector whose certificate is not good");
+            "Do not verify the certificate of the collector");
   flags.add("otlp-ca-cert", &options.otlp_ca_cert,
             "PEM file with the CAs of the collector's certificate. If not set, the system's");
   flags.add("otlp-cert", &options.otlp_cert,
