@@ -160,12 +160,22 @@ class Machine {
   Status take_batch();
   // The error of a batch that `status` has stopped.
   [[nodiscard]] Status stopped(const Status& status) const;
+
+  // machine_tasks.cc has the methods from here to replace_database_by().
+  struct TaskTraits {
+    bool begins_batch = false;
+    bool may_write = false;  // to the database
+  };
+  [[nodiscard]] static TaskTraits traits_of(const command::Task& task);
   // Does what the batch's task does to files, if it has such a task.
   Status change_files();
+  // Does the rest of the task, once the batch's requests are applied.
+  void finish_task();
   Status take_piece(const command::Piece& piece);
   Status replace_database(const command::Replacement& replacement);
   // Puts the file in place, which every member has.
   Status replace_database_by(const command::Replacement& replacement);
+
   // Takes a snapshot of exactly the applied state, as this release must not apply more. Never ok.
   Status make_way();
   // Passes the changed rows of the finished batch on, if somebody wants them.

@@ -13,7 +13,8 @@ namespace {
 // every member.
 bool is_forwardable(BytesView batch, const command::Origin& origin) {
   const std::optional<command::Command> decoded = command::decode_command(batch);
-  if (!decoded || decoded->requests.size() != 1 || decoded->place || decoded->origin) return false;
+  if (!decoded || decoded->has_task() || decoded->place || decoded->origin) return false;
+  if (decoded->requests.size() != 1) return false;
   command::RequestReader reader(decoded->requests.front());
   while (reader.next()) continue;
   return reader.ok() && origin.answered_below <= origin.number;
