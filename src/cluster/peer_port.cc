@@ -203,21 +203,21 @@ void PeerPort::join(net::Request request, std::shared_ptr<net::Reply> reply) {
   auto let_in = [this, own, wish = *wish, reply](bool may) {
     if (!may) return reply->send(net::Response{401, net::kTextType, {}, "unauthorized"});
     cluster_.members().join(wish, [own, reply](const membership::MembersService::Joined& joined) {
-      using Outcome = membership::MembersService::Joined::Outcome;
+      using Decision = membership::MembersService::Joined::Decision;
       auto answer = [&](int status) {
         reply->send(
             net::Response{status, net::kTextType, {{peer::kClusterHeader, own}}, joined.text});
       };
       switch (joined.outcome) {
-        case Outcome::kMember:
+        case Decision::kMember:
           return answer(200);
-        case Outcome::kCatchingUp:
+        case Decision::kCatchingUp:
           return answer(202);
-        case Outcome::kNotLeader:
+        case Decision::kNotLeader:
           return answer(421);
-        case Outcome::kRemoved:
+        case Decision::kRemoved:
           return answer(410);
-        case Outcome::kRefused:
+        case Decision::kRefused:
           return answer(409);
       }
     });

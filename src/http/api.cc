@@ -144,7 +144,7 @@ void Api::may(const net::Request& request, logins::Permissions needed,
   if (verdict != logins::Credentials::Verdict::kNeedsHashing) {
     return then(verdict == logins::Credentials::Verdict::kAllowed);
   }
-  if (gate_.verify(request.client, *login, needed, then, need) != logins::Gate::Outcome::kWaits)
+  if (gate_.verify(request.client, *login, needed, then, need) != logins::Gate::Queueing::kWaits)
     then(false);
 }
 
@@ -189,10 +189,10 @@ void Api::handle(net::Request request, std::shared_ptr<net::Reply> reply) {
 namespace {
 
 // The answer for a request whose password is not checked now; nullopt if it waits for that.
-std::optional<net::Response> too_many(logins::Gate::Outcome outcome) {
-  if (outcome == logins::Gate::Outcome::kWaits) return std::nullopt;
+std::optional<net::Response> too_many(logins::Gate::Queueing outcome) {
+  if (outcome == logins::Gate::Queueing::kWaits) return std::nullopt;
   net::Response response = retry_later("too many passwords wait to be checked");
-  if (outcome == logins::Gate::Outcome::kClientHasTooMany) response.status = 429;
+  if (outcome == logins::Gate::Queueing::kClientHasTooMany) response.status = 429;
   return response;
 }
 
@@ -204,7 +204,7 @@ void Api::handle_when_hashed(const Route& route, std::optional<logins::Login> lo
   const std::shared_ptr<const net::Headers> headers = request.headers->keep();
   const auto waiting = std::make_shared<net::Request>(std::move(request));
   waiting->headers = headers.get();
-  const logins::Gate::Outcome outcome =
+  const logins::Gate::Queueing outcome =
       gate_.verify(waiting->client, *login, route.needed,
                    [this, &route, headers, waiting, reply, user = login->user](bool allowed) {
                      reply->post([this, &route, headers, waiting, reply, user, allowed] {

@@ -31,8 +31,8 @@ Credentials::Verdict Gate::check(const std::string& client, const std::optional<
   return verdict;
 }
 
-Gate::Outcome Gate::verify(const std::string& client, const Login& login, Permissions needed,
-                           std::function<void(bool)> then, Need need) {
+Gate::Queueing Gate::verify(const std::string& client, const Login& login, Permissions needed,
+                            std::function<void(bool)> then, Need need) {
   auto check = [this, client, login, needed, need, then = std::move(then)] {
     std::shared_ptr<const Credentials> credentials;
     {
@@ -44,19 +44,19 @@ Gate::Outcome Gate::verify(const std::string& client, const Login& login, Permis
     then(allowed);
   };
   const MutexLock lock(mutex_);
-  if (!hasher_) return Outcome::kTooManyWait;
+  if (!hasher_) return Queueing::kTooManyWait;
   switch (waiting_.push({client, login.user, login.password}, std::move(check))) {
-    case HashQueue::Outcome::kNew:
+    case HashQueue::Placement::kNew:
       hasher_->post([this] { hash_next(); });
-      return Outcome::kWaits;
-    case HashQueue::Outcome::kJoined:
-      return Outcome::kWaits;
-    case HashQueue::Outcome::kFull:
-      return Outcome::kTooManyWait;
-    case HashQueue::Outcome::kClientHasTooMany:
-      return Outcome::kClientHasTooMany;
+      return Queueing::kWaits;
+    case HashQueue::Placement::kJoined:
+      return Queueing::kWaits;
+    case HashQueue::Placement::kFull:
+      return Queueing::kTooManyWait;
+    case HashQueue::Placement::kClientHasTooMany:
+      return Queueing::kClientHasTooMany;
   }
-  return Outcome::kTooManyWait;
+  return Queueing::kTooManyWait;
 }
 
 void Gate::hash_next() {

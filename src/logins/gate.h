@@ -43,9 +43,9 @@ class Gate {
 
   // Decides what check() could not: calls `then` once, on the gate's thread, with whether the
   // request is allowed. `then` must not block. It is not called if the outcome is an error.
-  enum class Outcome { kWaits, kTooManyWait, kClientHasTooMany };
-  Outcome verify(const std::string& client, const Login& login, Permissions needed,
-                 std::function<void(bool)> then, Need need = Need::kRequired) EXCLUDES(mutex_);
+  enum class Queueing { kWaits, kTooManyWait, kClientHasTooMany };
+  Queueing verify(const std::string& client, const Login& login, Permissions needed,
+                  std::function<void(bool)> then, Need need = Need::kRequired) EXCLUDES(mutex_);
 
   // Returns what the log should say now about refused requests with a login.
   std::vector<std::string> take_refusals(TimePoint now) { return refused_.take(now); }

@@ -6,7 +6,7 @@
 
 namespace rqlite::logins {
 
-HashQueue::Outcome HashQueue::push(Attempt attempt, std::function<void()> check) {
+HashQueue::Placement HashQueue::push(Attempt attempt, std::function<void()> check) {
   std::size_t requests = 0;
   std::size_t of_client = 0;
   std::size_t passwords = 0;
@@ -24,16 +24,16 @@ HashQueue::Outcome HashQueue::push(Attempt attempt, std::function<void()> check)
     added.turn_of_user = each.turn_of_user;
     if (each.attempt == added.attempt) equal = &each;
   }
-  if (requests >= limits_.requests) return Outcome::kFull;
-  if (of_client >= limits_.requests_of_client) return Outcome::kClientHasTooMany;
+  if (requests >= limits_.requests) return Placement::kFull;
+  if (of_client >= limits_.requests_of_client) return Placement::kClientHasTooMany;
   if (equal != nullptr) {
     equal->checks.push_back(std::move(check));
-    return Outcome::kJoined;
+    return Placement::kJoined;
   }
-  if (passwords >= limits_.passwords_of_client) return Outcome::kClientHasTooMany;
+  if (passwords >= limits_.passwords_of_client) return Placement::kClientHasTooMany;
   added.checks.push_back(std::move(check));
   waiting_.push_back(std::move(added));
-  return Outcome::kNew;
+  return Placement::kNew;
 }
 
 std::vector<std::function<void()>> HashQueue::next() {

@@ -29,7 +29,7 @@ class HashQueue {
     std::size_t requests_of_client = 64;   // of these
     std::size_t passwords_of_client = 16;  // for the same user
   };
-  enum class Outcome {
+  enum class Placement {
     kNew,     // next() will return it in a turn of its own
     kJoined,  // next() will return it together with an equal attempt
     kFull,
@@ -40,7 +40,7 @@ class HashQueue {
   explicit HashQueue(Limits limits) : limits_(limits) {}
 
   // `check` is what to do when it is the attempt's turn. Drops it if the outcome is an error.
-  Outcome push(Attempt attempt, std::function<void()> check);
+  Placement push(Attempt attempt, std::function<void()> check);
 
   // Removes and returns the checks of the attempt whose turn it is. Empty: none waits.
   std::vector<std::function<void()>> next();

@@ -9,7 +9,7 @@ namespace rqlite::membership {
 namespace {
 
 Admission::Answer refused(std::string why) {
-  return {Admission::Answer::Outcome::kRefused, std::move(why)};
+  return {Admission::Answer::Decision::kRefused, std::move(why)};
 }
 
 std::string kind_of(bool votes) { return votes ? "voter" : "non-voter"; }
@@ -18,9 +18,9 @@ std::string kind_of(bool votes) { return votes ? "voter" : "non-voter"; }
 
 std::optional<Admission::Answer> Admission::decide(JoinProbe& probe) {
   const std::optional<replica::Leader> leader = membership_log_.leader();
-  if (!leader) return Answer{Answer::Outcome::kNotLeader, ""};
-  if (!leader->is_self) return Answer{Answer::Outcome::kNotLeader, leader->member.raft_address};
-  if (!changer_.leads().ok()) return Answer{Answer::Outcome::kNotLeader, ""};
+  if (!leader) return Answer{Answer::Decision::kNotLeader, ""};
+  if (!leader->is_self) return Answer{Answer::Decision::kNotLeader, leader->member.raft_address};
+  if (!changer_.leads().ok()) return Answer{Answer::Decision::kNotLeader, ""};
   if (const Status status =
           command::check_release(probe.request().identity.release, membership_log_.release());
       !status.ok()) {
@@ -56,15 +56,15 @@ std::optional<Admission::Answer> Admission::decide_known(JoinProbe& probe,
     counters_.joins++;
     log("store", "node with ID {}, at {}, joined successfully as {}", member.node_id,
         member.raft_address, kind_of(entry.votes));
-    return Answer{Answer::Outcome::kMember, ""};
+    return Answer{Answer::Decision::kMember, ""};
   }
   if (entry.votes || (!entry.member.wants_vote && caught_up_.contains(who.raft_id))) {
     // A node that was told to ask again has just joined: its request was not ignored.
     if (told_to_wait_.erase(who.raft_id) == 0) counters_.ignored_joins++;
-    return Answer{Answer::Outcome::kMember, ""};
+    return Answer{Answer::Decision::kMember, ""};
   }
   told_to_wait_.insert(who.raft_id);
-  return Answer{Answer::Outcome::kCatchingUp, ""};
+  return Answer{Answer::Decision::kCatchingUp, ""};
 }
 
 std::optional<Admission::Answer> Admission::decide_new(JoinProbe& probe,
@@ -118,15 +118,16 @@ std::optional<Admission::Answer> Admission::decide_new(JoinProbe& probe,
         request.raft_address);
   }
   told_to_wait_.insert(who.raft_id);
-  return Answer{Answer::Outcome::kCatchingUp, ""};
+  return Answer{Answer::Decision::kCatchingUp, ""};
 }
 
 // A node gives up its data when it hears kRemoved, so the answer must be certain. A deposed leader,
 // or one that has not applied all entries committed before its term, could be wrong.
 Admission::Answer Admission::decide_removed(const peer::NodeIdentity& who) {
-  if (!changer_.confirm().ok()) return {Answer::Outcome::kNotLeader, ""};
-  if (membership_log_.membership().contains(who.raft_id)) return {Answer::Outcome::kCatchingUp, ""};
-  return {Answer::Outcome::kRemoved, "this node was removed from the cluster"};
+  if (!changer_.confirm().ok()) return {Answer::Decision::kNotLeader, ""};
+  if (membership_log_.membership().contains(who.raft_id))
+    return {Answer::Decision::kCatchingUp, ""};
+  return {Answer::Decision::kRemoved, "this node was removed from the cluster"};
 }
 
 // Only one of two processes with the same data may be the member: they do not know of each other,

@@ -18,13 +18,13 @@ namespace rqlite::membership {
 class Admission {
  public:
   struct Answer {
-    enum class Outcome {
+    enum class Decision {
       kMember,      // is a member now
       kCatchingUp,  // will be a member: ask again
       kNotLeader,   // another node decides
       kRemoved,     // was a member; has to come back as a new node
       kRefused,
-    } outcome = Outcome::kRefused;
+    } outcome = Decision::kRefused;
     std::string text;  // the reason, or the leader's address if known
   };
 

@@ -182,8 +182,8 @@ std::vector<FoundingRound::Reply> Founder::ask(const std::vector<FoundingRound::
   return replies;
 }
 
-FoundingRound::Outcome Founder::round(const std::vector<std::string>& addresses,
-                                      const RoundOptions& options) {
+FoundingRound::Ending Founder::round(const std::vector<std::string>& addresses,
+                                     const RoundOptions& options) {
   {
     MutexLock lock(mutex_);
     addresses_ = addresses;
@@ -201,7 +201,7 @@ FoundingRound::Outcome Founder::round(const std::vector<std::string>& addresses,
           options_.expect);
     }
   }
-  if (!round.calls().empty()) return FoundingRound::Outcome::kWaits;  // stopped before the end
+  if (!round.calls().empty()) return FoundingRound::Ending::kWaits;  // stopped before the end
   patience_ = round.waits_for_another() ? patience_ + 1 : 0;
   say(round, addresses);
   return round.outcome();
@@ -217,14 +217,14 @@ void Founder::say(const FoundingRound& round, const std::vector<std::string>& ad
         fmt::join(addresses, " "), address, why);
   }
   switch (round.outcome()) {
-    case FoundingRound::Outcome::kWaits:
-    case FoundingRound::Outcome::kDropped:
+    case FoundingRound::Ending::kWaits:
+    case FoundingRound::Ending::kDropped:
       if (std::exchange(said_, round.why()) != said_ && !said_.empty()) {
         log("cluster-bootstrap", "cannot found a cluster yet: {}", said_);
       }
       return;
-    case FoundingRound::Outcome::kCluster:
-    case FoundingRound::Outcome::kFounded:
+    case FoundingRound::Ending::kCluster:
+    case FoundingRound::Ending::kFounded:
       return;
   }
 }

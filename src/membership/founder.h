@@ -61,8 +61,8 @@ class Founder {
     net::HeaderFields login;  // shows the others that this node may join
     std::function<bool()> stop_is_wanted;
   };
-  FoundingRound::Outcome round(const std::vector<std::string>& addresses,
-                               const RoundOptions& options) EXCLUDES(mutex_);
+  FoundingRound::Ending round(const std::vector<std::string>& addresses,
+                              const RoundOptions& options) EXCLUDES(mutex_);
 
  private:
   Founder(Options options, FileSystem& files, std::string path, net::Client& client)

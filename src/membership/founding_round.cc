@@ -58,8 +58,8 @@ void FoundingRound::take(const std::vector<Reply>& replies) {
     case Phase::kAccept:
       return take_accepts(replies);
     case Phase::kLearn:
-      if (verdict_ == Verdict::kFound) return end(Outcome::kFounded, "");
-      return end(Outcome::kDropped, objection_);
+      if (verdict_ == Verdict::kFound) return end(Ending::kFounded, "");
+      return end(Ending::kDropped, objection_);
     case Phase::kOver:
       CHECK(false);
   }
@@ -88,10 +88,10 @@ bool FoundingRound::is_of_cluster() const {
 
 void FoundingRound::decide() {
   const auto own = views_.find(self_.id);
-  if (own == views_.end()) return end(Outcome::kWaits, "this node does not answer itself");
-  if (!own->second.cluster_id.empty()) return end(Outcome::kCluster, "");
+  if (own == views_.end()) return end(Ending::kWaits, "this node does not answer itself");
+  if (!own->second.cluster_id.empty()) return end(Ending::kCluster, "");
   if (own->second.attempt) return resume(*own->second.attempt);
-  if (is_of_cluster()) return end(Outcome::kCluster, "a node is of a cluster already");
+  if (is_of_cluster()) return end(Ending::kCluster, "a node is of a cluster already");
   begin();
 }
 
@@ -160,7 +160,7 @@ std::size_t FoundingRound::silent_nodes() const {
 }
 
 void FoundingRound::begin() {
-  if (self_.expect == 0) return end(Outcome::kWaits, "this node only joins");
+  if (self_.expect == 0) return end(Ending::kWaits, "this node only joins");
   const std::size_t needed = std::max<std::size_t>(self_.expect, whole_list() / 2 + 1);
   std::vector<const FounderView*> parties = candidates();
   const auto bound = std::erase_if(parties, [](const FounderView* each) { return each->attempt; });
@@ -195,7 +195,7 @@ void FoundingRound::explain_too_few(std::size_t there, std::size_t needed) {
     text += fmt::format(", node {} expects {} nodes and this one {}", view.identity.node_id,
                         view.expect, self_.expect);
   }
-  end(Outcome::kWaits, std::move(text));
+  end(Ending::kWaits, std::move(text));
 }
 
 void FoundingRound::prepare(Attempt attempt) {
@@ -263,7 +263,7 @@ void FoundingRound::take_promises(const std::vector<Reply>& replies) {
   }
   if (granted.size() < attempt_->majority()) {
     if (another_acts) return wait_for_another("another node is founding a cluster");
-    return end(Outcome::kWaits,
+    return end(Ending::kWaits,
                fmt::format("{} of {} nodes that were to found a cluster answer; if the others were "
                            "emptied meanwhile, this node's data directory has to be emptied, too",
                            granted.size(), attempt_->parties.size()));
@@ -297,7 +297,7 @@ void FoundingRound::tell(Verdict verdict) {
   call_parties(FoundingRequest::Kind::kLearn, verdict, parties());
 }
 
-void FoundingRound::end(Outcome outcome, std::string why) {
+void FoundingRound::end(Ending outcome, std::string why) {
   phase_ = Phase::kOver;
   calls_.clear();
   outcome_ = outcome;
@@ -306,7 +306,7 @@ void FoundingRound::end(Outcome outcome, std::string why) {
 
 void FoundingRound::wait_for_another(std::string why) {
   waits_for_another_ = true;
-  end(Outcome::kWaits, std::move(why));
+  end(Ending::kWaits, std::move(why));
 }
 
 }  // namespace rqlite::membership

@@ -64,7 +64,7 @@ class FoundingRound {
     std::optional<FoundingVote::Answer> vote;
     std::string failure;  // why there is neither
   };
-  enum class Outcome {
+  enum class Ending {
     kWaits,    // for other nodes, or a later round
     kCluster,  // a node has a cluster, which this one should join
     kDropped,
@@ -80,7 +80,7 @@ class FoundingRound {
   // In the order of the calls.
   void take(const std::vector<Reply>& replies);
 
-  [[nodiscard]] Outcome outcome() const { return outcome_; }
+  [[nodiscard]] Ending outcome() const { return outcome_; }
   // Whether another node is expected to act.
   [[nodiscard]] bool waits_for_another() const { return waits_for_another_; }
   // What it waits for, as text for the log.
@@ -114,7 +114,7 @@ class FoundingRound {
   [[nodiscard]] std::set<raft::RaftId> parties() const;
   void call_parties(FoundingRequest::Kind kind, Verdict verdict,
                     const std::set<raft::RaftId>& which);
-  void end(Outcome outcome, std::string why);
+  void end(Ending outcome, std::string why);
   void wait_for_another(std::string why);
 
   const Self self_;
@@ -131,7 +131,7 @@ class FoundingRound {
   Ballot ballot_;
   Verdict verdict_ = Verdict::kDrop;
   std::string objection_;  // why a party made no promise
-  Outcome outcome_ = Outcome::kWaits;
+  Ending outcome_ = Ending::kWaits;
   bool waits_for_another_ = false;
   std::string why_;
 };

@@ -22,7 +22,7 @@ constexpr int kRequestsMax = 10;   // to follow redirects to the leader
 constexpr auto kAskAgain = 100ms;  // while the leader waits for this node to catch up
 constexpr std::size_t kJoinAnswerBytesMax = 64 << 10;
 
-using Joined = Joiner::Result::Outcome;
+using Joined = Joiner::Result::Kind;
 
 constexpr Nanos kBeforeTheFirst = 1ms;
 
@@ -65,33 +65,32 @@ bool Joiner::pause(Nanos time) {
 Joiner::Result Joiner::join(const std::vector<std::string>& addresses) {
   for (int round = 1;; round++) {
     Result result = join_once(addresses);
-    if (result.outcome != Result::Outcome::kFailed) return result;
+    if (result.outcome != Result::Kind::kFailed) return result;
     if (round >= options_.attempts) {
       log("cluster-join", "failed to join cluster at [{}], after {} attempt(s)",
           fmt::join(addresses, " "), round);
-      return {Result::Outcome::kFailed, "", "failed to join cluster"};
+      return {Result::Kind::kFailed, "", "failed to join cluster"};
     }
     log("cluster-join", "failed to join cluster at [{}], sleeping {} before retry",
         fmt::join(addresses, " "), format_duration(options_.interval));
-    if (!pause(options_.interval))
-      return {Result::Outcome::kStopped, "", "join operation canceled"};
+    if (!pause(options_.interval)) return {Result::Kind::kStopped, "", "join operation canceled"};
   }
 }
 
 Joiner::Result Joiner::join_once(const std::vector<std::string>& addresses) {
   for (const std::string& address : addresses) {
     Result result = ask(address);
-    if (result.outcome == Result::Outcome::kJoined) {
+    if (result.outcome == Result::Kind::kJoined) {
       log("cluster-join", "successfully joined cluster at {}", address);
     }
-    if (result.outcome != Result::Outcome::kFailed) return result;
+    if (result.outcome != Result::Kind::kFailed) return result;
     log("cluster-join", "failed to join via node at {}: {}", address, result.text);
     if (options_.takes_part()) {
       log("cluster-join", "this node is a member already, and its cluster has a leader");
-      return {Result::Outcome::kJoined, address, ""};
+      return {Result::Kind::kJoined, address, ""};
     }
   }
-  return {Result::Outcome::kFailed, "", "failed to join cluster"};
+  return {Result::Kind::kFailed, "", "failed to join cluster"};
 }
 
 Joiner::Result Joiner::ask(const std::string& address) {
@@ -112,7 +111,7 @@ Joiner::Result Joiner::ask(const std::string& address) {
                       .front());
     if (options_.stop_is_wanted()) break;
     if (!result.response.ok())
-      return {Result::Outcome::kFailed, address, result.response.error().text()};
+      return {Result::Kind::kFailed, address, result.response.error().text()};
     const std::string text = peer::message_in(result.response->body);
     const auto cluster = net::find_field(result.response->headers, peer::kClusterHeader);
     if (cluster && !cluster->empty()) {
@@ -120,7 +119,7 @@ Joiner::Result Joiner::ask(const std::string& address) {
     }
     switch (result.response->status) {
       case 200:
-        return {Result::Outcome::kJoined, address, ""};
+        return {Result::Kind::kJoined, address, ""};
       case 202:
         // Accepted, and catching up, however long that takes.
         requests = 0;
@@ -128,9 +127,9 @@ Joiner::Result Joiner::ask(const std::string& address) {
         (void)pause(kAskAgain);
         continue;
       case 421:
-        if (text.empty()) return {Result::Outcome::kFailed, address, "no leader"};
+        if (text.empty()) return {Result::Kind::kFailed, address, "no leader"};
         if (requests >= kRequestsMax)
-          return {Result::Outcome::kFailed, address, "max redirects exceeded"};
+          return {Result::Kind::kFailed, address, "max redirects exceeded"};
         at = text;
         continue;
       case 410:
@@ -138,19 +137,19 @@ Joiner::Result Joiner::ask(const std::string& address) {
         // was removed before it had any data.
         if (cluster.value_or("").empty() ||
             (!request.cluster_id.empty() && cluster != request.cluster_id)) {
-          return {Result::Outcome::kFailed, address, "another cluster says: " + text};
+          return {Result::Kind::kFailed, address, "another cluster says: " + text};
         }
-        return {Result::Outcome::kRemoved, address, text};
+        return {Result::Kind::kRemoved, address, text};
       case 404:
-        return {Result::Outcome::kFailed, address, peer::kOtherRelease};
+        return {Result::Kind::kFailed, address, peer::kOtherRelease};
       case 401:
-        return {Result::Outcome::kFailed, address,
+        return {Result::Kind::kFailed, address,
                 text + (options_.is_named ? "" : " (did you forget to set -join-as?)")};
       default:
-        return {Result::Outcome::kFailed, address, text};
+        return {Result::Kind::kFailed, address, text};
     }
   }
-  return {Result::Outcome::kStopped, address, "join operation canceled"};
+  return {Result::Kind::kStopped, address, "join operation canceled"};
 }
 
 Status BootLoop::run() {

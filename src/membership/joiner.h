@@ -54,7 +54,7 @@ class Joiner {
         make_request_(std::move(make_request)) {}
 
   struct Result {
-    enum class Outcome { kJoined, kFailed, kRemoved, kStopped } outcome = Outcome::kFailed;
+    enum class Kind { kJoined, kFailed, kRemoved, kStopped } outcome = Kind::kFailed;
     std::string address;  // that was asked first
     std::string text;     // the reason for a failure
   };

@@ -24,7 +24,7 @@ bool is_voter(const replica::Membership::Entry& entry) {
 }
 
 std::function<void()> refusal(const std::function<void(const MembersService::Joined&)>& then) {
-  return [then] { then({MembersService::Joined::Outcome::kRefused, stopping().text()}); };
+  return [then] { then({MembersService::Joined::Decision::kRefused, stopping().text()}); };
 }
 
 }  // namespace
@@ -224,11 +224,11 @@ void MembersService::decide(const std::shared_ptr<JoinProbe>& probe,
   detector_.keep_only(membership_log_.membership());
   // First, because a new member answers at the address that the membership has for this node.
   if (const Status known = make_itself_known(); known.code() == Code::kInvalid) {
-    return then({Joined::Outcome::kRefused, known.text()});
+    return then({Joined::Decision::kRefused, known.text()});
   }
   if (const auto answer = admission_.decide(*probe)) return then(*answer);
   if (probes_ == kProbesMax) {
-    return then({Joined::Outcome::kRefused, "too many nodes want to join at the same time"});
+    return then({Joined::Decision::kRefused, "too many nodes want to join at the same time"});
   }
   probes_++;
   // Runs on the client's thread. If this service is gone by then, `jobs` is closed and refuses.

@@ -39,7 +39,7 @@ class Pipeline {
   };
 
   // The results of a batch.
-  struct Outcome {
+  struct BatchOutcome {
     raft::Index index;
     std::vector<command::RequestResult> results;
   };
@@ -47,7 +47,7 @@ class Pipeline {
   // A batch that was applied.
   struct CompletedBatch {
     std::vector<Request> requests;
-    Outcome outcome;
+    BatchOutcome outcome;
     std::chrono::nanoseconds took{};  // since it was added
   };
 
@@ -67,11 +67,11 @@ class Pipeline {
   void committed(std::uint64_t first, std::uint64_t attempt);
   // This node has applied the batch, so it is committed. It stays until the leader has applied it
   // too, because a client that reads from the leader might miss it.
-  void applied_here(std::uint64_t first, Outcome outcome);
+  void applied_here(std::uint64_t first, BatchOutcome outcome);
   // The leader has applied the batch, with the results `told`: removes and returns it. Nullopt if
   // it was removed before. Results that this node saw itself take precedence, because a repeated
   // batch may get less complete ones.
-  [[nodiscard]] std::optional<CompletedBatch> applied(std::uint64_t first, Outcome told,
+  [[nodiscard]] std::optional<CompletedBatch> applied(std::uint64_t first, BatchOutcome told,
                                                       TimePoint now);
   // The attempt failed, or its outcome is unknown. Returns true if the batch can never be stored,
   // and was now replaced by requests that only fail.
@@ -108,15 +108,15 @@ class Pipeline {
     // attempt does not count.
     bool in_vain = false;
     bool committed = false;
-    std::optional<Outcome> here;  // set if this node has applied it
-    bool asks = false;            // the last attempt only asked whether the leader has, too
-    bool in_doubt = false;        // an earlier attempt may have stored it
-    bool refused = false;         // its requests only fail
+    std::optional<BatchOutcome> here;  // set if this node has applied it
+    bool asks = false;                 // the last attempt only asked whether the leader has, too
+    bool in_doubt = false;             // an earlier attempt may have stored it
+    bool refused = false;              // its requests only fail
 
     [[nodiscard]] std::uint64_t last() const { return first + requests.size() - 1; }
   };
   std::deque<InFlightBatch>::iterator find(std::uint64_t first);
-  CompletedBatch complete(std::deque<InFlightBatch>::iterator flight, Outcome outcome,
+  CompletedBatch complete(std::deque<InFlightBatch>::iterator flight, BatchOutcome outcome,
                           TimePoint now);
   void note_progress();
 

@@ -64,7 +64,7 @@ Result<std::unique_ptr<Discovery>> Discovery::open(const Options& options, raft:
 namespace {
 
 using namespace std::chrono_literals;
-using Joined = membership::Joiner::Result::Outcome;
+using Joined = membership::Joiner::Result::Kind;
 
 // For probing an address where any server may listen.
 constexpr auto kProbeTimeout = 2s;

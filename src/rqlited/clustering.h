@@ -124,7 +124,7 @@ class Clustering {
   Status register_with_store();
   membership::Joiner joiner(membership::Joiner::Options joining);
   // Records a removal or a join. A join counts once this node's own membership shows it.
-  void note(membership::Joiner::Result::Outcome outcome);
+  void note(membership::Joiner::Result::Kind outcome);
 
   const Dependencies deps_;
   Pause pause_;

@@ -91,7 +91,7 @@ class ForwardedWrites {
 
   // Restores what positions() and records() returned. Ignores records that are no longer kept.
   void restore(const std::vector<SenderPosition>& positions);
-  void restore(OutcomeRecord record, const Outcome& outcome);
+  void restore(OutcomeRecord record, const KeptOutcome& outcome);
 
  private:
   struct Kept {

@@ -45,11 +45,11 @@ Fingerprint fingerprint_of(BytesView statements, command::RequestFlags flags) {
   return {hash.low64, hash.high64};
 }
 
-OutcomeRecord make_record(const Outcome& outcome) {
+OutcomeRecord make_record(const KeptOutcome& outcome) {
   Bytes bytes;
   protozero::pbf_writer writer(bytes);
-  if (outcome.kind != Outcome::Kind::kKeyed) {
-    const bool queued = outcome.kind == Outcome::Kind::kQueued;
+  if (outcome.kind != KeptOutcome::Kind::kKeyed) {
+    const bool queued = outcome.kind == KeptOutcome::Kind::kQueued;
     writer.add_fixed64(queued ? OutcomeField::kQueueOf : OutcomeField::kSender,
                        outcome.member.value());
     writer.add_fixed64(OutcomeField::kEpoch, outcome.epoch);
@@ -68,10 +68,10 @@ OutcomeRecord make_record(const Outcome& outcome) {
   return std::make_shared<const Bytes>(std::move(bytes));
 }
 
-std::optional<Outcome> read_record(BytesView bytes) {
+std::optional<KeptOutcome> read_record(BytesView bytes) {
   using protozero::pbf_wire_type;
   using protozero::tag_and_type;
-  Outcome outcome;
+  KeptOutcome outcome;
   try {
     protozero::pbf_reader reader(bytes.data(), bytes.size());
     while (reader.next()) {
@@ -87,8 +87,8 @@ std::optional<Outcome> read_record(BytesView bytes) {
           break;
         case tag_and_type(OutcomeField::kSender, pbf_wire_type::fixed64):
         case tag_and_type(OutcomeField::kQueueOf, pbf_wire_type::fixed64):
-          outcome.kind = reader.tag() == OutcomeField::kSender ? Outcome::Kind::kForwarded
-                                                               : Outcome::Kind::kQueued;
+          outcome.kind = reader.tag() == OutcomeField::kSender ? KeptOutcome::Kind::kForwarded
+                                                               : KeptOutcome::Kind::kQueued;
           outcome.member = raft::RaftId(reader.get_fixed64());
           break;
         case tag_and_type(OutcomeField::kKeyUse, pbf_wire_type::varint): {
@@ -116,7 +116,7 @@ std::optional<Outcome> read_record(BytesView bytes) {
   } catch (const protozero::exception&) {
     return std::nullopt;
   }
-  const bool is_keyed = outcome.kind == Outcome::Kind::kKeyed;
+  const bool is_keyed = outcome.kind == KeptOutcome::Kind::kKeyed;
   if (is_keyed == outcome.key.empty() || is_keyed != (outcome.member == raft::RaftId())) {
     return std::nullopt;
   }

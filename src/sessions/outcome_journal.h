@@ -27,7 +27,7 @@ Fingerprint fingerprint_of(BytesView statements, command::RequestFlags flags);
 
 // The outcome of one request, kept for later queries: a queued request that failed, a write that a
 // member forwarded, or the first request with an idempotency key. A view into a record.
-struct Outcome {
+struct KeptOutcome {
   enum class Kind { kQueued, kForwarded, kKeyed } kind = Kind::kKeyed;
   // Of a queued request that failed, and of a forwarded write:
   raft::RaftId member;
@@ -46,9 +46,9 @@ struct Outcome {
 // snapshot can write it while more are added.
 using OutcomeRecord = std::shared_ptr<const Bytes>;
 
-OutcomeRecord make_record(const Outcome& outcome);
+OutcomeRecord make_record(const KeptOutcome& outcome);
 // Returns nullopt if `bytes` is not a record. The outcome is valid as long as the bytes.
-std::optional<Outcome> read_record(BytesView bytes);
+std::optional<KeptOutcome> read_record(BytesView bytes);
 
 // The part of `result` to keep: all of it or, if larger than `bytes_max`, only the error.
 Bytes kept_result(const command::RequestResult& result, std::size_t bytes_max);

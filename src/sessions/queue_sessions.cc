@@ -88,8 +88,8 @@ std::vector<OutcomeRecord> QueueSessions::applied(
   for (std::size_t i = 0; i < results.size(); i++) {
     if (!results[i].failed_everywhere()) continue;
     const Bytes result = kept_result(results[i], kResultBytesMax);
-    Outcome outcome;
-    outcome.kind = Outcome::Kind::kQueued;
+    KeptOutcome outcome;
+    outcome.kind = KeptOutcome::Kind::kQueued;
     outcome.member = raft::RaftId(place.member);
     outcome.epoch = place.epoch;
     outcome.number = place.first + i;
@@ -162,7 +162,7 @@ QueueSessions::Verdict QueueSessions::verdict(const Stream& stream, std::uint64_
   if (failure == stream.failures.end() || failure->number != number) {
     return {Verdict::State::kApplied, {}};
   }
-  const std::optional<Outcome> outcome = read_record(*failure->record);
+  const std::optional<KeptOutcome> outcome = read_record(*failure->record);
   CHECK(outcome.has_value());
   return {Verdict::State::kFailed, Bytes(outcome->result)};
 }
@@ -184,7 +184,7 @@ std::vector<QueueSessions::FailedRequest> QueueSessions::last_failures(std::stri
   newest.resize(std::min(count, newest.size()));
   std::vector<FailedRequest> failures;
   for (const Failure* each : newest) {
-    const std::optional<Outcome> outcome = read_record(*each->record);
+    const std::optional<KeptOutcome> outcome = read_record(*each->record);
     CHECK(outcome.has_value());
     failures.push_back({each->number, Bytes(outcome->result)});
   }
@@ -233,7 +233,7 @@ void QueueSessions::restore(const std::vector<StreamPosition>& positions) {
   }
 }
 
-void QueueSessions::restore(OutcomeRecord record, const Outcome& outcome) {
+void QueueSessions::restore(OutcomeRecord record, const KeptOutcome& outcome) {
   Stream* stream = find(outcome.member, outcome.epoch);
   if (stream == nullptr || outcome.number < stream->failures_from) return;
   keep(*stream, {outcome.number, std::move(record)});

@@ -89,7 +89,7 @@ class QueueSessions {
   // Restores what positions() and records() returned; call members_changed() in between. Ignores
   // records that are no longer kept.
   void restore(const std::vector<StreamPosition>& positions);
-  void restore(OutcomeRecord record, const Outcome& outcome);
+  void restore(OutcomeRecord record, const KeptOutcome& outcome);
 
  private:
   struct Failure {

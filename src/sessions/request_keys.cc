@@ -13,7 +13,7 @@ std::optional<RequestResult> RequestKeys::find(BytesView key,
                                                const Fingerprint& fingerprint) const {
   const auto found = by_key_.find(key);
   if (found == by_key_.end()) return std::nullopt;
-  const Outcome& outcome = found->second->outcome;
+  const KeptOutcome& outcome = found->second->outcome;
   if (outcome.fingerprint != fingerprint) {
     RequestResult reused;
     reused.key = RequestResult::Key::kReused;
@@ -28,7 +28,7 @@ std::optional<RequestResult> RequestKeys::find(BytesView key,
 
 void RequestKeys::add(BytesView key, const Fingerprint& fingerprint, const RequestResult& result) {
   const Bytes encoded = kept_result(result, limits_.result_bytes);
-  Outcome outcome;
+  KeptOutcome outcome;
   outcome.key = key;
   outcome.fingerprint = fingerprint;
   outcome.result = encoded;
@@ -100,7 +100,7 @@ void RequestKeys::clear() {
   bytes_ = added_ = 0;
 }
 
-void RequestKeys::restore(OutcomeRecord record, const Outcome& outcome) {
+void RequestKeys::restore(OutcomeRecord record, const KeptOutcome& outcome) {
   keep({std::move(record), outcome});
   evicted_.clear();
 }

@@ -47,12 +47,12 @@ class RequestKeys {
   // Removes all keys.
   void clear();
   // Restores one of the records that records() returned.
-  void restore(OutcomeRecord record, const Outcome& outcome);
+  void restore(OutcomeRecord record, const KeptOutcome& outcome);
 
  private:
   struct Kept {
     OutcomeRecord record;
-    Outcome outcome;  // views into the record
+    KeptOutcome outcome;  // views into the record
   };
   void keep(Kept kept);
 

@@ -112,7 +112,8 @@ class Member {
     std::promise<membership::MembersService::Joined> joined;
     cluster_->members().join(request, [&](const auto& result) { joined.set_value(result); });
     const auto result = joined.get_future().get();
-    ASSERT_NE(result.outcome, membership::MembersService::Joined::Outcome::kRefused) << result.text;
+    ASSERT_NE(result.outcome, membership::MembersService::Joined::Decision::kRefused)
+        << result.text;
   }
   [[nodiscard]] replica::Store& store() { return *store_; }
   [[nodiscard]] requests::Requests& requests() { return cluster_->requests(); }

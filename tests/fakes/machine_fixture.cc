@@ -468,7 +468,7 @@ std::string MachineOnDisk::kept() {
                         incoming->term.to_string());
   }
   for (const sessions::OutcomeRecord& record : outcomes_->records()) {
-    const sessions::Outcome outcome = sessions::read_record(*record).value();
+    const sessions::KeptOutcome outcome = sessions::read_record(*record).value();
     text += fmt::format("{}{}: {} bytes, {}\n", outcome.key, outcome.number, outcome.result.size(),
                         outcome.fingerprint.low + outcome.member.value());
   }

@@ -32,7 +32,7 @@ class GateTest : public ::testing::Test {
     std::promise<bool> found;
     EXPECT_EQ(
         gate.verify("10.0.0.1", login, needed, [&](bool allowed) { found.set_value(allowed); }),
-        Gate::Outcome::kWaits);
+        Gate::Queueing::kWaits);
     return found.get_future().get();
   }
 };
@@ -75,7 +75,7 @@ TEST_F(GateTest, NumberOfWaitingHashesIsLimited) {
   Gate gate(users({{"bob", kHashOfSecret, {kQuery}}}));
   std::promise<void> may_go;
   const std::shared_future<void> go = may_go.get_future().share();
-  std::map<Gate::Outcome, int> outcomes;
+  std::map<Gate::Queueing, int> outcomes;
   for (const char* client : {"a", "b", "c", "d", "e", "f"}) {
     for (int i = 0; i < 100; i++) {
       outcomes[gate.verify(client, {"bob", "secret"}, {kQuery}, [go](bool) { go.wait(); })]++;
@@ -83,11 +83,11 @@ TEST_F(GateTest, NumberOfWaitingHashesIsLimited) {
   }
   may_go.set_value();
   const logins::HashQueue::Limits limits;
-  const auto waits = static_cast<std::size_t>(outcomes[Gate::Outcome::kWaits]);
+  const auto waits = static_cast<std::size_t>(outcomes[Gate::Queueing::kWaits]);
   EXPECT_GE(waits, limits.requests);
   EXPECT_LE(waits, limits.requests + limits.requests_of_client) << "those that had their turn";
-  EXPECT_GT(outcomes[Gate::Outcome::kClientHasTooMany], 0);
-  EXPECT_GT(outcomes[Gate::Outcome::kTooManyWait], 0);
+  EXPECT_GT(outcomes[Gate::Queueing::kClientHasTooMany], 0);
+  EXPECT_GT(outcomes[Gate::Queueing::kTooManyWait], 0);
 }
 
 TEST_F(GateTest, RefusedLoginsAreForTheLog) {
@@ -114,7 +114,7 @@ TEST_F(GateTest, ClosedGateCallsNobodyAndRefusesAll) {
                             told++;
                             go.wait();
                           }),
-              Gate::Outcome::kWaits);
+              Gate::Queueing::kWaits);
   }
   while (told == 0) std::this_thread::yield();
   may_go.set_value();
@@ -122,7 +122,7 @@ TEST_F(GateTest, ClosedGateCallsNobodyAndRefusesAll) {
   EXPECT_GE(told, 1);
   EXPECT_EQ(held.use_count(), 1);
   EXPECT_EQ(gate.verify("a", {"bob", "secret"}, {kQuery}, [&](bool) { told++; }),
-            Gate::Outcome::kTooManyWait);
+            Gate::Queueing::kTooManyWait);
 }
 
 }  // namespace

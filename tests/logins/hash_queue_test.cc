@@ -7,12 +7,12 @@
 namespace rqlite::logins {
 namespace {
 
-using enum HashQueue::Outcome;
+using enum HashQueue::Placement;
 
 // Attempts are written as "client user password".
 class HashQueueTest : public ::testing::Test {
  protected:
-  HashQueue::Outcome push(const std::string& text) {
+  HashQueue::Placement push(const std::string& text) {
     const std::size_t user = text.find(' ') + 1;
     const std::size_t password = text.find(' ', user) + 1;
     return queue_.push(

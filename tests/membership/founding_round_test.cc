@@ -95,7 +95,7 @@ TEST_F(FoundingRoundTest, ThreeExpectedNodesBootstrapCluster) {
   EXPECT_EQ(verdict_of(round), Verdict::kFound);
   EXPECT_EQ(round.calls().size(), 3u);
   grant(round, 0);
-  EXPECT_EQ(round.outcome(), FoundingRound::Outcome::kFounded);
+  EXPECT_EQ(round.outcome(), FoundingRound::Ending::kFounded);
 }
 
 TEST_F(FoundingRoundTest, RestoreFlagOfOneNodeAppliesToCluster) {
@@ -116,7 +116,7 @@ TEST_F(FoundingRoundTest, NodeOfEarlierReleasePreventsBootstrapWithBackup) {
   EXPECT_EQ(verdict_of(round), Verdict::kDrop);
   grant(round, 2);
   grant(round, 0);
-  EXPECT_EQ(round.outcome(), FoundingRound::Outcome::kDropped);
+  EXPECT_EQ(round.outcome(), FoundingRound::Ending::kDropped);
   EXPECT_EQ(round.why(),
             "the node at host:3 does not agree: the request cannot be read; to begin with a "
             "backup, all nodes must run this release");
@@ -133,7 +133,7 @@ TEST_F(FoundingRoundTest, TooFewNodesWait) {
   there_are(2, 3);
   const FoundingRound round = look(all_three);
   EXPECT_TRUE(round.calls().empty());
-  EXPECT_EQ(round.outcome(), FoundingRound::Outcome::kWaits);
+  EXPECT_EQ(round.outcome(), FoundingRound::Ending::kWaits);
   EXPECT_EQ(round.why(), "2 of 3 nodes that it takes are there");
   EXPECT_EQ(round.silent().at("host:3"), "connection refused");
 }
@@ -224,13 +224,13 @@ TEST_F(FoundingRoundTest, NodeWithLowestIdProposesAndOthersWait) {
 TEST_F(FoundingRoundTest, ExistingClusterPreventsBootstrap) {
   there_are(3, 3);
   node(3).cluster_id = "theirs";
-  EXPECT_EQ(look(all_three).outcome(), FoundingRound::Outcome::kCluster);
+  EXPECT_EQ(look(all_three).outcome(), FoundingRound::Ending::kCluster);
 }
 
 TEST_F(FoundingRoundTest, MemberDoesNotBootstrap) {
   there_are(3, 3);
   node(1).cluster_id = "its own";
-  EXPECT_EQ(look(all_three).outcome(), FoundingRound::Outcome::kCluster);
+  EXPECT_EQ(look(all_three).outcome(), FoundingRound::Ending::kCluster);
 }
 
 TEST_F(FoundingRoundTest, ReadOnlyAndJoiningNodesDoNotCount) {
@@ -289,7 +289,7 @@ TEST_F(FoundingRoundTest, AttemptIsDroppedUnlessAllMembersVoted) {
   grant(round, 2);
   EXPECT_EQ(verdict_of(round), Verdict::kDrop);
   grant(round, 3);
-  EXPECT_EQ(round.outcome(), FoundingRound::Outcome::kDropped);
+  EXPECT_EQ(round.outcome(), FoundingRound::Ending::kDropped);
 }
 
 TEST_F(FoundingRoundTest, NothingIsDecidedWithoutMajority) {
@@ -298,12 +298,12 @@ TEST_F(FoundingRoundTest, NothingIsDecidedWithoutMajority) {
   grant(round, 1);
   grant(round, 1);
   EXPECT_TRUE(round.calls().empty());
-  EXPECT_EQ(round.outcome(), FoundingRound::Outcome::kWaits);
+  EXPECT_EQ(round.outcome(), FoundingRound::Ending::kWaits);
   FoundingRound again = look(all_three);
   grant(again, 1);
   grant(again, 3);
   grant(again, 1);
-  EXPECT_EQ(again.outcome(), FoundingRound::Outcome::kWaits);
+  EXPECT_EQ(again.outcome(), FoundingRound::Ending::kWaits);
 }
 
 // A node may have learned that the cluster is founded.

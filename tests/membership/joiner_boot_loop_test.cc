@@ -13,7 +13,7 @@ namespace {
 
 using namespace std::chrono_literals;
 using Addresses = std::vector<std::string>;
-using Joined = Joiner::Result::Outcome;
+using Joined = Joiner::Result::Kind;
 
 class BootLoopTest : public ::testing::Test {
  protected:

@@ -18,7 +18,7 @@ namespace {
 using namespace std::chrono_literals;
 using ::testing::HasSubstr;
 using ::testing::SizeIs;
-using JoinOutcome = Joiner::Result::Outcome;
+using JoinOutcome = Joiner::Result::Kind;
 
 // Answers with the responses in order, then repeats the last one.
 peer::PeerStandIn::Answer answers(std::vector<net::Response> responses) {

@@ -360,15 +360,15 @@ class MembersServiceTest : public testing::Test {
 
   static std::string text_of(const MembersService::Joined& joined) {
     switch (joined.outcome) {
-      case MembersService::Joined::Outcome::kMember:
+      case MembersService::Joined::Decision::kMember:
         return "member";
-      case MembersService::Joined::Outcome::kCatchingUp:
+      case MembersService::Joined::Decision::kCatchingUp:
         return "catching up";
-      case MembersService::Joined::Outcome::kNotLeader:
+      case MembersService::Joined::Decision::kNotLeader:
         return "not leader: " + joined.text;
-      case MembersService::Joined::Outcome::kRemoved:
+      case MembersService::Joined::Decision::kRemoved:
         return "removed: " + joined.text;
-      case MembersService::Joined::Outcome::kRefused:
+      case MembersService::Joined::Decision::kRefused:
         return "refused: " + joined.text;
     }
     return "";

@@ -17,7 +17,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
-struct Outcome {
+struct WriteOutcome {
   Status status;
   command::RequestResult result;
   std::uint64_t index = 0;
@@ -25,9 +25,9 @@ struct Outcome {
 
 class PromisedWrite final : public WriteCallback {
  public:
-  explicit PromisedWrite(std::promise<Outcome> to) : to_(std::move(to)) {}
+  explicit PromisedWrite(std::promise<WriteOutcome> to) : to_(std::move(to)) {}
   void applied(raft::Index index, std::vector<command::RequestResult> results) override {
-    Outcome outcome;
+    WriteOutcome outcome;
     outcome.index = index.value();
     if (!results.empty()) outcome.result = std::move(results.front());
     to_.set_value(std::move(outcome));
@@ -35,7 +35,7 @@ class PromisedWrite final : public WriteCallback {
   void failed(const Status& why) override { to_.set_value({why, {}, 0}); }
 
  private:
-  std::promise<Outcome> to_;
+  std::promise<WriteOutcome> to_;
 };
 
 // Collects one integer: the first value of the last row.
@@ -135,18 +135,19 @@ class StoreTest : public ::testing::Test {
     command::RequestBuilder(batch, {}).begin_statement(sql);
     return batch;
   }
-  std::future<Outcome> start_write(const std::string& sql) {
+  std::future<WriteOutcome> start_write(const std::string& sql) {
     Bytes batch = batch_of(sql);
-    std::promise<Outcome> promise;
-    std::future<Outcome> outcome = promise.get_future();
+    std::promise<WriteOutcome> promise;
+    std::future<WriteOutcome> outcome = promise.get_future();
     store_->write(std::move(batch), std::make_unique<PromisedWrite>(std::move(promise)));
     return outcome;
   }
-  Outcome write(const std::string& sql) { return start_write(sql).get(); }
+  WriteOutcome write(const std::string& sql) { return start_write(sql).get(); }
   // Writes as if forwarded by another member; `timeout` 0: none.
-  Outcome forward(Bytes batch, const command::Origin& origin, std::chrono::nanoseconds timeout) {
-    std::promise<Outcome> promise;
-    std::future<Outcome> outcome = promise.get_future();
+  WriteOutcome forward(Bytes batch, const command::Origin& origin,
+                       std::chrono::nanoseconds timeout) {
+    std::promise<WriteOutcome> promise;
+    std::future<WriteOutcome> outcome = promise.get_future();
     store_->write_request(std::move(batch), {.origin = origin, .timeout = timeout},
                           std::make_unique<PromisedWrite>(std::move(promise)));
     return outcome.get();
@@ -250,9 +251,9 @@ TEST_F(StoreTest, AForwardedWriteIsAppliedOnceHoweverItComesAgain) {
   ASSERT_TRUE(write("CREATE TABLE t(id INTEGER PRIMARY KEY, v)").status.ok());
   const command::Origin origin{store_->raft_id().value(), 100, 1, 1};
   const Bytes batch = batch_of("INSERT INTO t(v) VALUES(1)");
-  const Outcome first = forward(batch, origin, 0s);
+  const WriteOutcome first = forward(batch, origin, 0s);
   ASSERT_TRUE(first.status.ok()) << first.status.text();
-  const auto is_first = [&](const Outcome& outcome) {
+  const auto is_first = [&](const WriteOutcome& outcome) {
     return outcome.status.ok() && outcome.index == first.index &&
            outcome.result.statements.size() == 1 &&
            outcome.result.statements[0].last_insert_id == 1;
@@ -281,13 +282,13 @@ TEST_F(StoreTest, ACopyOfABatchHearsWhatItsKeysAndItsFailuresWere) {
   const auto queued = [this](const std::string& sql, BytesView key, std::uint64_t number) {
     Bytes batch;
     command::RequestBuilder(batch, {}, key).begin_statement(sql);
-    std::promise<Outcome> promise;
-    std::future<Outcome> outcome = promise.get_future();
+    std::promise<WriteOutcome> promise;
+    std::future<WriteOutcome> outcome = promise.get_future();
     store_->write(std::move(batch), 1, number, std::make_unique<PromisedWrite>(std::move(promise)));
     return outcome.get();
   };
   for (int copy = 0; copy < 3; copy++) {
-    const Outcome keyed = queued("INSERT INTO t(v) VALUES(1)", "key", 1);
+    const WriteOutcome keyed = queued("INSERT INTO t(v) VALUES(1)", "key", 1);
     ASSERT_EQ(keyed.result.statements.size(), 1u) << copy;
     EXPECT_EQ(keyed.result.statements[0].last_insert_id, 1);
     EXPECT_EQ(keyed.result.key, command::RequestResult::Key::kFirst);
@@ -295,7 +296,7 @@ TEST_F(StoreTest, ACopyOfABatchHearsWhatItsKeysAndItsFailuresWere) {
               command::RequestResult::Key::kReused);
     EXPECT_EQ(queued("INSERT INTO nowhere VALUES(1)", "", 3).result.statements.at(0).error,
               "no such table: nowhere");
-    const Outcome plain = queued("INSERT INTO t(v) VALUES(3)", "", 4);
+    const WriteOutcome plain = queued("INSERT INTO t(v) VALUES(3)", "", 4);
     EXPECT_TRUE(plain.status.ok() && plain.result.ok());
     EXPECT_EQ(plain.result.statements.size(), copy == 0 ? 1u : 0u);  // it is not kept
     if (copy == 1) restart(10s);
@@ -307,8 +308,8 @@ TEST_F(StoreTest, ForgottenResultIsNotReportedAsSuccess) {
   const auto queued = [this](int requests) {
     Bytes batch;
     for (int i = 0; i < requests; i++) batch += batch_of("INSERT INTO nowhere VALUES(1)");
-    std::promise<Outcome> promise;
-    std::future<Outcome> outcome = promise.get_future();
+    std::promise<WriteOutcome> promise;
+    std::future<WriteOutcome> outcome = promise.get_future();
     store_->write(std::move(batch), 1, 1, std::make_unique<PromisedWrite>(std::move(promise)));
     return outcome.get().result;
   };
@@ -319,8 +320,8 @@ TEST_F(StoreTest, ForgottenResultIsNotReportedAsSuccess) {
 TEST_F(StoreTest, ABatchOfAnEarlierStartIsNotAppliedAfterOneOfALater) {
   ASSERT_TRUE(write("CREATE TABLE t(v)").status.ok());
   const auto queued = [this](std::uint64_t epoch, std::uint64_t number) {
-    std::promise<Outcome> promise;
-    std::future<Outcome> outcome = promise.get_future();
+    std::promise<WriteOutcome> promise;
+    std::future<WriteOutcome> outcome = promise.get_future();
     store_->write(batch_of("INSERT INTO t VALUES(1)"), epoch, number,
                   std::make_unique<PromisedWrite>(std::move(promise)));
     return outcome.get().status.code();
@@ -368,7 +369,7 @@ TEST_F(StoreTest, AFailedSyncStopsTheNodeAndLosesNothing) {
   ASSERT_TRUE(write("CREATE TABLE t(v)").status.ok());
   ASSERT_TRUE(write("INSERT INTO t VALUES(1)").status.ok());
   files_.fail_sync_after(0);
-  const Outcome outcome = write("INSERT INTO t VALUES(2)");
+  const WriteOutcome outcome = write("INSERT INTO t VALUES(2)");
   EXPECT_FALSE(outcome.status.ok());
   EXPECT_EQ(failure_.get_future().get().code(), Code::kFailed);
   EXPECT_EQ(write("INSERT INTO t VALUES(3)").status.code(), Code::kFailed);
@@ -390,7 +391,7 @@ TEST_F(StoreTest, AFullDiskRefusesWritesAndServesReadsUntilThereIsRoom) {
   int unknown = 0;
   Status refused;
   while (refused.ok()) {
-    const Outcome outcome = write("INSERT INTO t VALUES(hex(zeroblob(2000)))");
+    const WriteOutcome outcome = write("INSERT INTO t VALUES(hex(zeroblob(2000)))");
     if (outcome.status.ok()) stored++;
     if (outcome.status.code() == Code::kUnknown) {
       unknown++;
@@ -427,7 +428,7 @@ TEST_F(StoreTest, ClosesInTheMidstOfASnapshot) {
 
 TEST_F(StoreTest, SnapshotsGoOnBesideWritesAndReaders) {
   ASSERT_TRUE(write("CREATE TABLE t(v)").status.ok());
-  std::vector<std::future<Outcome>> writes;
+  std::vector<std::future<WriteOutcome>> writes;
   for (int round = 0; round < 10; round++) {
     for (int i = 0; i < 50; i++) {
       writes.push_back(start_write("INSERT INTO t VALUES(hex(randomblob(1000)))"));
@@ -441,7 +442,7 @@ TEST_F(StoreTest, SnapshotsGoOnBesideWritesAndReaders) {
     const Status status = taken.get();
     EXPECT_TRUE(status.ok() || status.code() == Code::kUnavailable) << status.text();
   }
-  for (std::future<Outcome>& each : writes) EXPECT_TRUE(each.get().status.ok());
+  for (std::future<WriteOutcome>& each : writes) EXPECT_TRUE(each.get().status.ok());
   restart(0s);
   EXPECT_EQ(read("SELECT count(*) FROM t", execution::Level::kStrong), "500");
 }

@@ -262,8 +262,8 @@ TEST_F(ForwardedWritesTest, RecordsFromBeforeAMemberWasForgottenAreIgnored) {
 }
 
 TEST_F(ForwardedWritesTest, InvalidRecordIsRefused) {
-  Outcome outcome;
-  outcome.kind = Outcome::Kind::kForwarded;
+  KeptOutcome outcome;
+  outcome.kind = KeptOutcome::Kind::kForwarded;
   outcome.member = raft::RaftId(3);
   outcome.epoch = 100;
   outcome.number = 7;
@@ -271,7 +271,7 @@ TEST_F(ForwardedWritesTest, InvalidRecordIsRefused) {
   outcome.key_use = RequestResult::Key::kReplayed;
   outcome.result = "r";
   const Bytes record = *make_record(outcome);
-  const std::optional<Outcome> read = read_record(record);
+  const std::optional<KeptOutcome> read = read_record(record);
   ASSERT_TRUE(read.has_value());
   EXPECT_EQ(read->kind, outcome.kind);
   EXPECT_EQ(read->member, outcome.member);
