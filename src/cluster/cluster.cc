@@ -112,9 +112,9 @@ void Cluster::open(replica::Store& store, std::uint64_t epoch) {
   leader_proxy_ = std::make_unique<proxy::LeaderProxy>(dependencies, *origin_numbers_,
                                                        counters_.proxy, clock_, options_.proxy);
   requests_ = std::make_unique<requests::Requests>(
-      store, *leader_proxy_, client_, [this] { return headers(); }, clock_);
+      store, store, *leader_proxy_, client_, [this] { return headers(); }, clock_);
   transactions_ = std::make_unique<transactions::Transactions>(
-      transactions::Transactions::Node{store, *requests_, *leader_proxy_, client_,
+      transactions::Transactions::Node{store, store, *requests_, *leader_proxy_, client_,
                                        [this] { return headers(); }, clock_},
       options_.transactions);
   scrubber_ = std::make_unique<Scrubber>(

@@ -166,7 +166,7 @@ net::Response not_open_to_nodes() { return peer::failure({Code::kUnavailable, "s
 }  // namespace
 
 void Api::handle(net::Request request, std::shared_ptr<net::Reply> reply) {
-  if (request.is_forwarded && node_.store() == nullptr) return reply->send(not_open_to_nodes());
+  if (request.is_forwarded && !node_.is_open()) return reply->send(not_open_to_nodes());
   const Route* route = nullptr;
   if (std::optional<net::Response> answer = find_route(request, route)) {
     return reply->send(std::move(*answer));
@@ -262,7 +262,7 @@ std::optional<net::Response> Api::judge(const Route& route, bool allowed, std::s
 }
 
 void Api::admit(net::Request head, std::function<void(Admission)> then) {
-  if (head.is_forwarded && node_.store() == nullptr) return then({not_open_to_nodes(), nullptr});
+  if (head.is_forwarded && !node_.is_open()) return then({not_open_to_nodes(), nullptr});
   const Route* found = nullptr;
   if (std::optional<net::Response> answer = find_route(head, found))
     return then({std::move(answer), nullptr});

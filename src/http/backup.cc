@@ -11,7 +11,9 @@
 #include "http/proxy_to_leader.h"
 #include "http/request_options.h"
 #include "net/connection_reply.h"
-#include "replica/store.h"
+#include "replica/cluster_member.h"
+#include "replica/data_directory.h"
+#include "replica/database.h"
 #include "sqlite/dump.h"
 #include "sqlite/maintenance.h"
 
@@ -145,9 +147,10 @@ Status send_file(Source& file, BackupReply& to) {
                         });
 }
 
-Status send_vacuumed(replica::Store& store, sqlite::Connection& connection, BackupReply& to) {
+Status send_vacuumed(replica::DataDirectory& directory, sqlite::Connection& connection,
+                     BackupReply& to) {
   const Result<std::unique_ptr<File>> copy =
-      sqlite::vacuumed_copy(connection, store.files(), store.scratch_path());
+      sqlite::vacuumed_copy(connection, directory.files(), directory.scratch_path());
   return copy.ok() ? send_file(**copy, to) : copy.error();
 }
 
@@ -159,17 +162,17 @@ void backup_here(LocalNode& node, const net::Request& request, std::shared_ptr<n
   if (options.vacuum && options.format != Format::kBinary) {
     return reply->send(net::Response::text(400, "invalid backup format"));
   }
-  replica::Store* store = node.store();
-  if (store == nullptr) return reply->send(not_open_yet());
-  if (on_rejected && !store->is_leader()) return on_rejected({Code::kNotLeader, "not leader"});
+  if (!node.is_open()) return reply->send(not_open_yet());
+  replica::ClusterMember& member = node.member();
+  if (on_rejected && !member.is_leader()) return on_rejected({Code::kNotLeader, "not leader"});
   // A backup of the empty database could replace a good one.
-  if (const Status data = store->has_data(); !data.ok()) {
+  if (const Status data = member.has_data(); !data.ok()) {
     return on_rejected ? on_rejected(data) : reply->send(retry_later(data.text()));
   }
   // A new leader may not have applied yet what its predecessor acknowledged.
-  if (on_rejected && !store->is_ready())
+  if (on_rejected && !member.is_ready())
     return on_rejected({Code::kUnavailable, "store not ready"});
-  if (!request.parameters.has("noleader") && !store->has_leader()) {
+  if (!request.parameters.has("noleader") && !member.has_leader()) {
     return reply->send(leader_not_found(node.counters()));
   }
   const bool sql = options.format == Format::kSql;
@@ -180,14 +183,15 @@ void backup_here(LocalNode& node, const net::Request& request, std::shared_ptr<n
                                             node.note_backup();
                                           });
   if (sql || vacuum) {
-    return store->on_reader([store, sql, to](const Result<execution::ReaderPool::Reader>& reader) {
-      if (!reader.ok()) return to->finish(reader.error());
-      if (!sql) return to->finish(send_vacuumed(*store, reader->connection(), *to));
-      to->finish(sqlite::write_dump(reader->connection(), to->options().tables,
-                                    [&](std::string_view piece) { return to->write(piece); }));
-    });
+    return node.database().on_reader(
+        [&node, sql, to](const Result<execution::ReaderPool::Reader>& reader) {
+          if (!reader.ok()) return to->finish(reader.error());
+          if (!sql) return to->finish(send_vacuumed(node.directory(), reader->connection(), *to));
+          to->finish(sqlite::write_dump(reader->connection(), to->options().tables,
+                                        [&](std::string_view piece) { return to->write(piece); }));
+        });
   }
-  const auto send = [store, to](Result<std::unique_ptr<snapshot::FrozenMain>> frozen) {
+  const auto send = [&node, to](Result<std::unique_ptr<snapshot::FrozenMain>> frozen) {
     if (!frozen.ok()) {
       // The backup has already waited. Unlike kUnavailable, kFull does not make a forwarding node
       // retry.
@@ -197,11 +201,11 @@ void backup_here(LocalNode& node, const net::Request& request, std::shared_ptr<n
     }
     // Sending is as slow as the client, so it leaves the apply thread.
     const std::shared_ptr<snapshot::FrozenMain> file = std::move(*frozen);
-    store->on_reader([file, to](const Result<execution::ReaderPool::Reader>& reader) {
+    node.database().on_reader([file, to](const Result<execution::ReaderPool::Reader>& reader) {
       to->finish(reader.ok() ? send_file(*file, *to) : reader.error());
     });
   };
-  store->freeze(kPatience, snapshot::MainFileReader::kBackup, send);
+  node.directory().freeze(kPatience, snapshot::MainFileReader::kBackup, send);
 }
 
 }  // namespace
@@ -227,11 +231,11 @@ void backup(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> r
 }
 
 void snapshot(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply) {
-  if (node.store() == nullptr) return reply->send(not_open_yet());
+  if (!node.is_open()) return reply->send(not_open_yet());
   const std::int64_t trailing = request.parameters.number("trailing_logs", 0);
   std::optional<std::uint64_t> kept;
   if (trailing > 0) kept = static_cast<std::uint64_t>(trailing);
-  node.store()->snapshot(kept, [&node, reply](const snapshot::Snapshotter::Outcome& outcome) {
+  node.directory().snapshot(kept, [&node, reply](const snapshot::Snapshotter::Outcome& outcome) {
     if (!outcome.status.ok()) {
       node.counters().add(StoreCounter::kUserSnapshotsFailed);
       return reply->send(net::Response::text(500, outcome.status.text()));
@@ -242,7 +246,7 @@ void snapshot(LocalNode& node, net::Request request, std::shared_ptr<net::Reply>
 }
 
 void reap(LocalNode& node, net::Request, std::shared_ptr<net::Reply> reply) {
-  if (node.store() == nullptr) return reply->send(not_open_yet());
+  if (!node.is_open()) return reply->send(not_open_yet());
   reply->send(net::Response::json("{\"snapshots_reaped\":0,\"wals_checkpointed\":0}\n"));
 }
 

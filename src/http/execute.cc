@@ -9,7 +9,7 @@
 #include "cluster/cluster.h"
 #include "http/request_options.h"
 #include "queue/write_queue.h"
-#include "replica/store.h"
+#include "replica/database.h"
 
 namespace rqlite::http {
 namespace {
@@ -270,9 +270,9 @@ void execute_here(LocalNode& node, net::Request& request, std::shared_ptr<net::R
   if (const std::string why = requests::refusal(*parsed, node.options().copies); !why.empty()) {
     return reply->send(failed_request(options, why));
   }
-  if (node.store() == nullptr) return reply->send(not_open_yet(options));
+  if (!node.is_open()) return reply->send(not_open_yet(options));
   const std::optional<command::Origin> origin = origin_of(forwarded);
-  node.store()->write_request(
+  node.database().write_request(
       std::move(parsed->encoded),
       {.origin = origin, .timeout = request.parameters.duration("db_timeout", {})},
       make_write_reply(options, std::move(reply), node.served_by(request), std::move(forwarded)));
@@ -300,10 +300,10 @@ void execute_queued(LocalNode& node, net::Request& request, std::shared_ptr<net:
   } else {
     encoded = std::move(parsed->encoded);
   }
-  if (node.store() == nullptr) return reply->send(not_open_yet());
+  if (!node.is_open()) return reply->send(not_open_yet());
 
   auto pending = std::make_shared<Pending>(options, parameters, std::move(reply));
-  if (parameters.has("noleader") || node.store()->may_write().code() != Code::kNoLeader) {
+  if (parameters.has("noleader") || node.database().may_write().code() != Code::kNoLeader) {
     return push(pending, std::move(encoded), *node.queue(), node.clock());
   }
   // During an election the request waits, like all writes, and is not accepted yet.

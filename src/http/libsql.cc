@@ -46,8 +46,8 @@ void libsql(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> r
     return reply->send(libsql_failure(
         400, "this server does not encrypt its data with a client's key", "PROTO_ERROR"));
   }
-  const Status serves = node.store() == nullptr ? Status(Code::kUnavailable, "store not open")
-                                                : node.cluster()->takes_writes();
+  const Status serves = node.is_open() ? node.cluster()->takes_writes()
+                                       : Status(Code::kUnavailable, "store not open");
   if (!serves.ok()) return reply->send(libsql_failure(503, serves.text(), "SERVER_UNAVAILABLE"));
   const auto body = std::make_shared<Bytes>(std::move(request.body));
   node.users().may_write(request, [&node, reply, body, user = node.users().user_of(request),
@@ -61,7 +61,7 @@ void libsql(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> r
 }
 
 void libsql_probe(LocalNode& node, net::Request, std::shared_ptr<net::Reply> reply) {
-  reply->send(node.store() == nullptr ? not_open_yet() : net::Response::bare(200));
+  reply->send(node.is_open() ? net::Response::bare(200) : not_open_yet());
 }
 
 }  // namespace rqlite::http

@@ -10,7 +10,9 @@
 #include "http/proxy_to_leader.h"
 #include "http/request_options.h"
 #include "http/upload.h"
-#include "replica/store.h"
+#include "replica/cluster_member.h"
+#include "replica/data_directory.h"
+#include "replica/database.h"
 #include "sqlite/script.h"
 
 namespace rqlite::http {
@@ -42,13 +44,14 @@ Status make_readable(Bytes& sql, bool any_bytes) {
   return {};
 }
 
-Result<Bytes> rewrite_dump(const Bytes& sql, replica::Store& store) {
-  const std::string path = store.scratch_path();
+Result<Bytes> rewrite_dump(const Bytes& sql, LocalNode& node) {
+  replica::DataDirectory& directory = node.directory();
+  const std::string path = directory.scratch_path();
   // SQLite would let other users read a file that it creates.
-  RETURN_IF_ERROR(store.files().open(path, FileSystem::Open::kCreateOrTruncate).status());
+  RETURN_IF_ERROR(directory.files().open(path, FileSystem::Open::kCreateOrTruncate).status());
   Result<Bytes> rewritten =
-      sqlite::rewrite_shell_dump(sql, path, store.options().connection.extensions);
-  if (const Status removed = store.files().remove(path); !removed.ok()) {
+      sqlite::rewrite_shell_dump(sql, path, node.database().connection_settings().extensions);
+  if (const Status removed = directory.files().remove(path); !removed.ok()) {
     log("http", "cannot remove a temporary database: {}", removed.text());
   }
   return rewritten;
@@ -111,8 +114,8 @@ void load_database(const RequestOptions& options, const std::shared_ptr<net::Rep
   };
   const Result<std::string> path = body.take_file();
   if (!path.ok()) return reply->send(answers.failed(path.error()));
-  node.store()->replace_database(*path,
-                                 std::make_unique<ReplacementReply>(reply, std::move(answers)));
+  node.directory().replace_database(*path,
+                                    std::make_unique<ReplacementReply>(reply, std::move(answers)));
 }
 
 // Blocks.
@@ -125,7 +128,7 @@ void load_text(const RequestOptions& options, const std::shared_ptr<net::Reply>&
   }
   sqlite::wrap_in_transaction(*sql);
   if (sqlite::writes_schema(*sql)) {
-    sql = rewrite_dump(*sql, *node.store());
+    sql = rewrite_dump(*sql, node);
     if (!sql.ok()) return reply->send(failed_text(options, sql.error().text(), served_by));
   }
   requests::Statements parsed = StatementsParser::of_text(*sql, options.flags);
@@ -133,7 +136,7 @@ void load_text(const RequestOptions& options, const std::shared_ptr<net::Reply>&
   if (const std::string why = requests::refusal(parsed, node.options().copies); !why.empty()) {
     return reply->send(failed_request(options, why));
   }
-  node.store()->write(std::move(parsed.encoded), make_write_reply(options, reply, served_by));
+  node.database().write(std::move(parsed.encoded), make_write_reply(options, reply, served_by));
 }
 
 // Answers on this node.
@@ -148,7 +151,7 @@ void load_here(LocalNode& node, const net::Request& request, std::shared_ptr<net
   const std::string& served_by = node.served_by(request);
   const bool any_bytes = parameters.has("not_utf8");
   // The rest blocks on files.
-  node.store()->on_reader([=, &node, &served_by](const Result<execution::ReaderPool::Reader>&) {
+  node.database().on_reader([=, &node, &served_by](const Result<execution::ReaderPool::Reader>&) {
     if (!body->is_database()) return load_text(options, reply, node, *body, served_by, any_bytes);
     load_database(options, reply, node, *body, served_by);
   });
@@ -200,14 +203,13 @@ void boot(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> rep
   if (refuses_write(node, *reply)) return;
   std::shared_ptr<Upload> body = upload_of(node, request);
   if (!body) return reply->send(not_open_yet());
-  replica::Store* store = node.store();
   if (body->size() < kSmallestDatabase) return reply->send(net::Response::text(503, "EOF"));
   if (!body->is_database()) return reply->send(net::Response::text(400, "invalid SQLite data"));
-  if (store->membership().entries().size() > 1) {
+  if (node.member().membership().entries().size() > 1) {
     return reply->send(
-        net::Response::text(503, store->is_leader() ? "not single-node" : "not leader"));
+        net::Response::text(503, node.member().is_leader() ? "not single-node" : "not leader"));
   }
-  store->on_reader([=, &node](const Result<execution::ReaderPool::Reader>&) {
+  node.database().on_reader([=, &node](const Result<execution::ReaderPool::Reader>&) {
     ReplacementReply::Answers answers;
     answers.done = [&node] {
       node.counters().add(StoreCounter::kBoots);
@@ -219,7 +221,8 @@ void boot(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> rep
     };
     const Result<std::string> path = body->take_file();
     if (!path.ok()) return reply->send(answers.failed(path.error()));
-    store->replace_database(*path, std::make_unique<ReplacementReply>(reply, std::move(answers)));
+    node.directory().replace_database(
+        *path, std::make_unique<ReplacementReply>(reply, std::move(answers)));
   });
 }
 

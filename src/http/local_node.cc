@@ -16,13 +16,15 @@ LocalNode::LocalNode(Options options, Users& users, const Clock& clock)
 void LocalNode::open(replica::Store& store, queue::WriteQueue& queue, cluster::Cluster& cluster) {
   cluster_ = &cluster;
   queue_ = &queue;
-  store_ = &store;  // last: see store()
+  database_ = &store;
+  member_ = &store;
+  directory_ = &store;
+  store_ = &store;  // last: see is_open()
 }
 
 std::shared_ptr<Upload> LocalNode::new_upload() {
-  replica::Store* store = store_;
-  if (store == nullptr) return nullptr;
-  return std::make_shared<Upload>(uploads_, store->files(), store->scratch_path());
+  if (!is_open()) return nullptr;
+  return std::make_shared<Upload>(uploads_, directory().files(), directory().scratch_path());
 }
 
 void LocalNode::note_backup() {

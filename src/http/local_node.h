@@ -24,8 +24,11 @@ namespace rqlite::queue {
 class WriteQueue;
 }
 namespace rqlite::replica {
+class ClusterMember;
+class Database;
+class DataDirectory;
 class Store;
-}
+}  // namespace rqlite::replica
 
 namespace rqlite::http {
 
@@ -69,7 +72,12 @@ class LocalNode {
 
   // Serves requests from these parts from now on. They must outlive the requests.
   void open(replica::Store& store, queue::WriteQueue& queue, cluster::Cluster& cluster);
-  // Null until the store is open. From then on, queue() and cluster() are there, too.
+  [[nodiscard]] bool is_open() const { return store_ != nullptr; }
+  // The three sides of the store. Precondition: is_open().
+  [[nodiscard]] replica::Database& database() const { return *database_; }
+  [[nodiscard]] replica::ClusterMember& member() const { return *member_; }
+  [[nodiscard]] replica::DataDirectory& directory() const { return *directory_; }
+  // The whole store, for the routes that report on all of it. These three are null until open().
   [[nodiscard]] replica::Store* store() const { return store_; }
   [[nodiscard]] queue::WriteQueue* queue() const { return queue_; }
   [[nodiscard]] cluster::Cluster* cluster() const { return cluster_; }
@@ -107,6 +115,9 @@ class LocalNode {
   std::atomic<std::int64_t> last_backup_{0};  // nanoseconds since 1970; 0: none
   Worker uploads_{"uploads"};
   std::atomic<replica::Store*> store_{nullptr};
+  std::atomic<replica::Database*> database_{nullptr};
+  std::atomic<replica::ClusterMember*> member_{nullptr};
+  std::atomic<replica::DataDirectory*> directory_{nullptr};
   std::atomic<queue::WriteQueue*> queue_{nullptr};
   std::atomic<cluster::Cluster*> cluster_{nullptr};
   std::atomic<cluster::Cluster*> shown_cluster_{nullptr};

@@ -21,7 +21,7 @@
 #include "http/request_options.h"
 #include "json/dates.h"
 #include "json/json_writer.h"
-#include "replica/store.h"
+#include "replica/cluster_member.h"
 
 namespace rqlite::http {
 
@@ -31,18 +31,28 @@ namespace {
 
 using namespace std::chrono_literals;
 
-bool is_member(const replica::Store::Report& report, const std::string& node_id) {
-  return report.cluster.membership.find_node(node_id).has_value();
+// The members and their leader, as this node knows them at the start of a request.
+struct Roster {
+  raft::RaftId leader;  // RaftId(): none
+  replica::Membership members;
+};
+
+Roster roster_of(const LocalNode& node) {
+  return {.leader = node.member().leader_id(), .members = node.member().membership()};
 }
 
-bool is_voter(const replica::Store::Report& report, const std::string& node_id) {
-  const replica::Membership& members = report.cluster.membership;
+bool is_member(const Roster& roster, const std::string& node_id) {
+  return roster.members.find_node(node_id).has_value();
+}
+
+bool is_voter(const Roster& roster, const std::string& node_id) {
+  const replica::Membership& members = roster.members;
   const std::optional<raft::RaftId> id = members.find_node(node_id);
   return id && members.find(*id)->votes;
 }
 
-bool leads(const replica::Store::Report& report, const std::string& node_id) {
-  const replica::Membership::Entry* leader = report.cluster.membership.find(report.raft.leader);
+bool leads(const Roster& roster, const std::string& node_id) {
+  const replica::Membership::Entry* leader = roster.members.find(roster.leader);
   return leader != nullptr && leader->member.node_id == node_id;
 }
 
@@ -107,7 +117,7 @@ class Roll : public std::enable_shared_from_this<Roll> {
       const raft::RaftId id = member.first;
       const replica::Membership::Entry& entry = member.second;
       const Clock::time_point began = Clock::now();
-      if (id == node.store()->raft_id()) {
+      if (id == node.member().raft_id()) {
         cluster.counters().meta_local++;
         const LocalNode::Identity& self = node.options().identity;
         Result<peer::NodeMeta> own = peer::NodeMeta{self.api_url, self.version, {}};
@@ -240,26 +250,25 @@ bool command_leader(LocalNode& node, net::Request& request,
 // Precondition: this node leads, or there is no leader.
 void step_down(LocalNode& node, const net::Request& request, const Result<std::string>& id,
                std::shared_ptr<net::Reply> reply) {
-  replica::Store* store = node.store();
-  if (store == nullptr) return reply->send(net::Response::text(503, "stepdown: store not open"));
-  const replica::Store::Report report = store->report();
+  if (!node.is_open()) return reply->send(net::Response::text(503, "stepdown: store not open"));
+  const Roster roster = roster_of(node);
   if (!id->empty()) {
-    if (leads(report, *id)) {
+    if (leads(roster, *id)) {
       return reply->send(
           net::Response::text(500, "stepdown: cannot step down to the current Leader"));
     }
-    if (!is_member(report, *id)) {
+    if (!is_member(roster, *id)) {
       return reply->send(net::Response::text(500, "stepdown: node not found in cluster"));
     }
-    if (!is_voter(report, *id)) {
+    if (!is_voter(roster, *id)) {
       return reply->send(
           net::Response::text(500, "stepdown: cannot step down to a non-voting node"));
     }
   }
   const bool wait = request.parameters.has("wait");
   const std::string& served_by = node.served_by(request);
-  if (report.cluster.membership.entries().size() > 1) {
-    if (report.raft.leader == raft::RaftId()) return reply->send(leader_not_found(node.counters()));
+  if (roster.members.entries().size() > 1) {
+    if (roster.leader == raft::RaftId()) return reply->send(leader_not_found(node.counters()));
     node.cluster()->members().hand_over(*id, [reply, wait, served_by](const Status& status) {
       if (!wait) return;
       if (status.ok()) return reply->send(done(served_by, net::kJsonType));
@@ -270,7 +279,7 @@ void step_down(LocalNode& node, const net::Request& request, const Result<std::s
   }
   // This node is alone and cannot hand over, but only a client that waits is told.
   if (!wait) return reply->send(done(served_by, net::kJsonType));
-  if (report.raft.leader == raft::RaftId()) return reply->send(leader_not_found(node.counters()));
+  if (roster.leader == raft::RaftId()) return reply->send(leader_not_found(node.counters()));
   reply->send(net::Response::text(500, "stepdown: cannot find peer"));
 }
 
@@ -280,8 +289,8 @@ void remove_here(LocalNode& node, const net::Request& request, std::shared_ptr<n
                  OnRejected on_rejected) {
   const Result<std::string> id = read_node_to_remove(request.body);
   if (!id.ok()) return reply->send(net::Response::bare(400));
-  if (node.store() == nullptr) return reply->send(not_open_yet());
-  const bool is_known = is_member(node.store()->report(), *id);
+  if (!node.is_open()) return reply->send(not_open_yet());
+  const bool is_known = is_member(roster_of(node), *id);
   const auto removed = [id = *id, is_known, &served_by = node.served_by(request)] {
     net::Response response = done(served_by, {});
     if (is_known) return response;
@@ -299,29 +308,27 @@ void remove_here(LocalNode& node, const net::Request& request, std::shared_ptr<n
 
 void show_leader(LocalNode& node, const net::Request& request, std::shared_ptr<net::Reply> reply) {
   const auto none = [&reply] { reply->send(net::Response::text(503, "leader not found")); };
-  if (node.store() == nullptr) return none();
-  const replica::Store::Report report = node.store()->report();
-  if (!report.cluster.membership.contains(report.raft.leader)) return none();
+  if (!node.is_open()) return none();
+  const Roster roster = roster_of(node);
+  if (!roster.members.contains(roster.leader)) return none();
   const net::Parameters& parameters = request.parameters;
   auto then = [reply, pretty = parameters.has("pretty")](const Nodes& nodes) {
     reply->send(answer(pretty, nodes.begin()->second));
   };
-  std::make_shared<Roll>(report.cluster.membership.only(report.raft.leader), report.raft.leader,
-                         std::move(then))
+  std::make_shared<Roll>(roster.members.only(roster.leader), roster.leader, std::move(then))
       ->call(node, parameters.duration("timeout", kDefaultTimeout));
 }
 
 }  // namespace
 
 void nodes(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply) {
-  if (node.store() == nullptr) {
+  if (!node.is_open()) {
     return reply->send(net::Response::text(503, "store nodes: store not open"));
   }
   const net::Parameters& parameters = request.parameters;
-  const replica::Store::Report report = node.store()->report();
+  const Roster roster = roster_of(node);
   const bool all = parameters.has("nonvoters");
-  const replica::Membership members =
-      all ? report.cluster.membership : report.cluster.membership.voting();
+  const replica::Membership members = all ? roster.members : roster.members.voting();
   auto then = [reply = std::move(reply), pretty = parameters.has("pretty"),
                list = parameters.text("ver", "") == "2"](Nodes nodes) {
     JsonTree tree;
@@ -334,7 +341,7 @@ void nodes(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> re
     }
     reply->send(answer(pretty, tree));
   };
-  std::make_shared<Roll>(members, report.raft.leader, std::move(then))
+  std::make_shared<Roll>(members, roster.leader, std::move(then))
       ->call(node, parameters.duration("timeout", kDefaultTimeout));
 }
 
@@ -394,8 +401,8 @@ void add_findings(JsonTree& tree, const cluster::Scrubber::Report& report) {
 
 void scrub(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply) {
   if (command_leader(node, request, reply, "")) return;
-  if (node.store() == nullptr) return reply->send(not_open_yet());
-  if (!node.store()->has_leader()) return reply->send(leader_not_found(node.counters()));
+  if (!node.is_open()) return reply->send(not_open_yet());
+  if (!node.member().has_leader()) return reply->send(leader_not_found(node.counters()));
   const auto answer = [reply, served_by = node.served_by(request)](const JsonTree& found) {
     net::Response response = net::Response::json(found.to_json());
     response.headers.emplace_back("X-Rqlite-Served-By", served_by);
@@ -416,9 +423,8 @@ void scrub(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> re
   if (!waits) answer(JsonTree());
 }
 
-JsonTree scrub_status(replica::Store& store, cluster::Cluster& cluster) {
+JsonTree scrub_status(const replica::Damage::Report& damage, cluster::Cluster& cluster) {
   const cluster::Scrubber::Report report = cluster.report().scrub;
-  const replica::Damage::Report damage = store.report().damage;
   JsonTree tree;
   tree["running"] = JsonTree::boolean(report.is_running);
   tree["runs"] = JsonTree::number(report.runs);

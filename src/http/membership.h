@@ -38,7 +38,7 @@ void scrub(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> re
 
 // The section of /status about scrubs: those that this node led, and damage found in its own
 // database.
-json::JsonTree scrub_status(replica::Store& store, cluster::Cluster& cluster);
+json::JsonTree scrub_status(const replica::Damage::Report& damage, cluster::Cluster& cluster);
 
 // Adds the damage found in this node's database to /metrics.
 void add_damage_metrics(MetricsText& text, const replica::Damage::Report& damage);

@@ -8,7 +8,7 @@
 #include "cluster/cluster.h"
 #include "http/request_options.h"
 #include "peer/peer_protocol.h"
-#include "replica/store.h"
+#include "replica/cluster_member.h"
 
 namespace rqlite::http {
 namespace {
@@ -45,14 +45,13 @@ void redirect(const ProxiedRequest& proxied, const replica::Leader& leader) {
 
 bool proxy_to_leader(ProxiedRequest proxied) {
   LocalNode& node = proxied.node;
-  replica::Store* store = node.store();
   const net::Request& request = proxied.request;
   const proxy::Repeat repeat = proxied.repeat;
-  if (store == nullptr || request.is_forwarded) return false;
+  if (!node.is_open() || request.is_forwarded) return false;
   // A leader, too, carries out an operator's command through the proxy: if it stops leading, the
   // proxy finds the next one.
-  if (repeat != Repeat::kCommand && store->leads_on()) return false;
-  const std::optional<replica::Leader> leader = store->leader();
+  if (repeat != Repeat::kCommand && node.member().leads_on()) return false;
+  const std::optional<replica::Leader> leader = node.member().leader();
   const bool this_leads = leader && leader->is_self;
   const bool another_leads = leader && !leader->is_self;
   if (request.parameters.has("redirect") && !this_leads) {
@@ -131,7 +130,7 @@ void write_on_leader(LocalNode& node, net::Request request, std::shared_ptr<net:
 }
 
 bool refuses_write(const LocalNode& node, net::Reply& reply) {
-  if (node.store() == nullptr) return false;
+  if (!node.is_open()) return false;
   const Status takes = node.cluster()->takes_writes();
   if (!takes.ok()) reply.send(net::Response::text(503, takes.text()));
   return !takes.ok();

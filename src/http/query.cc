@@ -14,7 +14,8 @@
 #include "http/request_options.h"
 #include "json/json_writer.h"
 #include "net/connection_reply.h"
-#include "replica/store.h"
+#include "replica/cluster_member.h"
+#include "replica/database.h"
 #include "requests/run_here.h"
 #include "sql/statements.h"
 #include "sqlite/sql_text.h"
@@ -25,11 +26,11 @@ namespace {
 
 // Whether this node is a read-only member that has the cluster's data. A node that was removed,
 // that is joining, or whose database is being replaced may lack any part of it, for any time.
-bool is_read_only_copy(replica::Store& store) {
-  const replica::Membership membership = store.membership();
-  const replica::Membership::Entry* self = membership.find(store.raft_id());
-  return self != nullptr && !self->votes && !self->member.wants_vote && !store.is_joining() &&
-         !store.is_damaged();
+bool is_read_only_copy(replica::ClusterMember& member) {
+  const replica::Membership membership = member.membership();
+  const replica::Membership::Entry* self = membership.find(member.raft_id());
+  return self != nullptr && !self->votes && !self->member.wants_vote && !member.is_joining() &&
+         !member.is_damaged();
 }
 
 class QueryReply final : public execution::QuerySink {
@@ -122,9 +123,9 @@ class QueryReply final : public execution::QuerySink {
 };
 
 // A query with the options of a request, but without its statements.
-execution::Query query_of(const net::Parameters& parameters, replica::Store& store) {
+execution::Query query_of(const net::Parameters& parameters, replica::ClusterMember& member) {
   execution::Query query;
-  query.level = level_of(parameters, store);
+  query.level = level_of(parameters, member);
   query.freshness = parameters.duration("freshness", {});
   query.freshness_is_strict = parameters.has("freshness_strict");
   query.timeout = parameters.duration("db_timeout", {});
@@ -151,12 +152,12 @@ void query_here(LocalNode& node, net::Request& request, std::shared_ptr<net::Rep
   node.counters().add(Counter::kQueryStatements, parsed->count);
   if (parsed->count == 0) return reply->send(net::Response::text(400, "no statements"));
   if (!parsed->forbidden.empty()) return reply->send(failed_request(options, parsed->forbidden));
-  if (node.store() == nullptr) return reply->send(not_open_yet(options));
-  execution::Query query = query_of(parameters, *node.store());
+  if (!node.is_open()) return reply->send(not_open_yet(options));
+  execution::Query query = query_of(parameters, node.member());
   query.request = std::move(parsed->encoded);
-  node.store()->query(std::move(query), std::make_unique<QueryReply>(options, std::move(reply),
-                                                                     node.served_by(request),
-                                                                     std::move(on_rejected)));
+  node.database().query(std::move(query), std::make_unique<QueryReply>(options, std::move(reply),
+                                                                       node.served_by(request),
+                                                                       std::move(on_rejected)));
 }
 
 // The client of a request that may read or write.
@@ -202,12 +203,11 @@ void unified_here(LocalNode& node, net::Request& request, std::shared_ptr<net::R
   if (const std::string why = requests::refusal(*parsed, node.options().copies); !why.empty()) {
     return reply->send(failed_request(options, why));
   }
-  replica::Store* store = node.store();
-  if (store == nullptr) return reply->send(not_open_yet(options));
-  execution::Query query = query_of(request.parameters, *store);
+  if (!node.is_open()) return reply->send(not_open_yet(options));
+  execution::Query query = query_of(request.parameters, node.member());
   query.request = std::move(parsed->encoded);
   const std::optional<command::Origin> origin = origin_of(forwarded);
-  requests::run_here(*store, std::move(query), origin,
+  requests::run_here(node.database(), std::move(query), origin,
                      std::make_shared<UnifiedClient>(options, std::move(reply),
                                                      node.served_by(request), std::move(forwarded)),
                      std::move(elsewhere));
@@ -220,24 +220,23 @@ void unified_on_leader(LocalNode& node, net::Request& request, std::shared_ptr<n
 
 }  // namespace
 
-execution::Level level_of(const net::Parameters& parameters, replica::Store& store) {
+execution::Level level_of(const net::Parameters& parameters, replica::ClusterMember& member) {
   const std::string lower = to_lower(parameters.text("level", "weak"));
   if (lower == "none") return execution::Level::kNone;
   if (lower == "linearizable") return execution::Level::kLinearizable;
   if (lower == "strong") return execution::Level::kStrong;
   // Read-only members exist to serve reads.
-  if (lower == "auto" && is_read_only_copy(store)) return execution::Level::kNone;
+  if (lower == "auto" && is_read_only_copy(member)) return execution::Level::kNone;
   return execution::Level::kWeak;
 }
 
 void query(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply) {
-  replica::Store* store = node.store();
   const auto run_here = [&node](net::Request request_, std::shared_ptr<net::Reply> reply_,
                                 const std::optional<command::Origin>&, OnRejected on_rejected) {
     query_here(node, request_, std::move(reply_), std::move(on_rejected));
   };
-  if (store != nullptr && !store->leads_on()) {
-    const execution::Query query = query_of(request.parameters, *store);
+  if (node.is_open() && !node.member().leads_on()) {
+    const execution::Query query = query_of(request.parameters, node.member());
     const RequestOptions options(request.parameters, node.counters());
     const auto within = query.level == execution::Level::kLinearizable
                             ? query.linearizable_timeout
@@ -261,10 +260,9 @@ void query(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> re
 void unified(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply) {
   // Also if it only reads: clients can use /db/query.
   if (refuses_write(node, *reply)) return;
-  replica::Store* store = node.store();
-  const bool for_leader = store != nullptr && !store->leads_on();
-  const bool reads_here =
-      store == nullptr || query_of(request.parameters, *store).level == execution::Level::kNone;
+  const bool for_leader = node.is_open() && !node.member().leads_on();
+  const bool reads_here = !node.is_open() || query_of(request.parameters, node.member()).level ==
+                                                 execution::Level::kNone;
   if (for_leader && !reads_here) {
     return write_on_leader(node, std::move(request), std::move(reply), unified_on_leader);
   }
@@ -346,8 +344,8 @@ void analyze_sql(LocalNode& node, net::Request request, std::shared_ptr<net::Rep
           : parse_json_body(request, options.flags, {}, requests::Texts::kAsSent);
   if (!parsed.ok()) return reply->send(net::Response::text(400, parsed.error().text()));
   if (parsed->count == 0) return reply->send(net::Response::text(400, "no statements"));
-  if (node.store() == nullptr) return reply->send(not_open_yet());
-  node.store()->on_reader(
+  if (!node.is_open()) return reply->send(not_open_yet());
+  node.database().on_reader(
       [options, reply, splits = parameters.has("split"),
        encoded = std::move(parsed->encoded)](const Result<execution::ReaderPool::Reader>& reader) {
         if (!reader.ok()) return reply->send(net::Response::text(503, reader.error().text()));

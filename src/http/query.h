@@ -21,6 +21,6 @@ void unified(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> 
 void analyze_sql(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply);
 
 // The consistency level that the parameter `level` asks for.
-execution::Level level_of(const net::Parameters& parameters, replica::Store& store);
+execution::Level level_of(const net::Parameters& parameters, replica::ClusterMember& member);
 
 }  // namespace rqlite::http

@@ -8,7 +8,8 @@
 #include "http/request_options.h"
 #include "json/json_writer.h"
 #include "queue/write_queue.h"
-#include "replica/store.h"
+#include "replica/cluster_member.h"
+#include "replica/database.h"
 
 namespace rqlite::http {
 
@@ -29,7 +30,8 @@ constexpr BytesView kAskOfNode =
 struct Question {
   RequestOptions options;
   std::shared_ptr<net::Reply> reply;
-  replica::Store* store;
+  replica::Database* database;
+  replica::ClusterMember* member;
   queue::WriteQueue* queue;
   std::optional<std::string> node_id;  // of the queue's node; nullopt: this node
   std::uint64_t number = 0;
@@ -64,8 +66,8 @@ net::Response failed(const Question& asked, BytesView kept) {
 // The result that this node's store knows, or else the state `otherwise`.
 net::Response verdict(const Question& asked, std::string_view otherwise = "unknown") {
   const sessions::QueueSessions::Verdict verdict =
-      asked.node_id ? asked.store->verdict(*asked.node_id, asked.number)
-                    : asked.store->verdict(asked.number);
+      asked.node_id ? asked.database->verdict(*asked.node_id, asked.number)
+                    : asked.database->verdict(asked.number);
   switch (verdict.state) {
     case State::kApplied:
       return state_of(asked, "applied");
@@ -74,7 +76,7 @@ net::Response verdict(const Question& asked, std::string_view otherwise = "unkno
     case State::kUnknown:
       break;
   }
-  const bool may_be_elsewhere = !asked.node_id && asked.store->membership().entries().size() > 1;
+  const bool may_be_elsewhere = !asked.node_id && asked.member->membership().entries().size() > 1;
   const bool is_unknown = otherwise == "unknown";
   return state_of(asked, otherwise, Bytes(is_unknown && may_be_elsewhere ? kAskOfNode : ""));
 }
@@ -92,7 +94,7 @@ net::Response answer_question(const Question& asked) {
       return state_of(asked, "persisted");
     case Progress::kSettled:
       // The leader has applied it, but this node may not have yet.
-      if (asked.store->applied_index() < asked.queue->applied_index()) {
+      if (asked.database->applied_index() < asked.queue->applied_index()) {
         return verdict(asked, "persisted");
       }
       break;
@@ -105,9 +107,10 @@ net::Response answer_question(const Question& asked) {
 // Runs when the queue has settled the request, or shuts down.
 void answer_settled(const std::shared_ptr<Question>& asked, std::chrono::nanoseconds patience) {
   if (progress(*asked) != Progress::kSettled) return asked->reply->send(answer_question(*asked));
-  asked->store->when_applied(asked->queue->applied_index(), patience, [asked](const Status& here) {
-    asked->reply->send(here.ok() ? verdict(*asked) : state_of(*asked, "persisted"));
-  });
+  asked->database->when_applied(
+      asked->queue->applied_index(), patience, [asked](const Status& here) {
+        asked->reply->send(here.ok() ? verdict(*asked) : state_of(*asked, "persisted"));
+      });
 }
 
 void answer_when_settled(std::shared_ptr<Question> asked, std::chrono::nanoseconds timeout) {
@@ -150,8 +153,7 @@ JsonTree last_failures(const std::vector<sessions::QueueSessions::FailedRequest>
   return JsonTree::array(std::move(list));
 }
 
-net::Response whole_queue(const net::Request& request, replica::Store& store,
-                          queue::WriteQueue& queue) {
+net::Response whole_queue(const net::Request& request, LocalNode& node, queue::WriteQueue& queue) {
   const queue::Report report = queue.report();
   JsonTree tree = queue_figures(report, queue.limits());
   tree["capacity"] = JsonTree::number(queue.limits().capacity);
@@ -159,7 +161,7 @@ net::Response whole_queue(const net::Request& request, replica::Store& store,
   tree["accepted"] = JsonTree::number(report.accepted);
   tree["persisted"] = JsonTree::number(report.persisted);
   tree["oldest_age"] = JsonTree::text(format_duration(report.oldest_age));
-  const auto failures = store.last_failures(store.node_id(), kLastFailures);
+  const auto failures = node.database().last_failures(node.member().node_id(), kLastFailures);
   if (!failures.empty()) tree["last_failures"] = last_failures(failures);
   Bytes json = tree.to_json();
   if (request.parameters.has("pretty")) json = indent_json(json);
@@ -182,19 +184,19 @@ JsonTree queue_figures(const queue::Report& report, const queue::Batcher::Limits
 }
 
 void queue_state(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply) {
-  replica::Store* store = node.store();
-  if (store == nullptr) return reply->send(not_open_yet());
+  if (!node.is_open()) return reply->send(not_open_yet());
   const net::Parameters& parameters = request.parameters;
   if (!parameters.has("sequence_number")) {
-    return reply->send(whole_queue(request, *store, *node.queue()));
+    return reply->send(whole_queue(request, node, *node.queue()));
   }
   const std::string_view text = parameters.text("sequence_number", "");
   std::optional<std::string> node_id;
   if (parameters.has("node")) node_id = parameters.text("node", "");
-  if (node_id == store->options().node_id || node_id == store->node_id()) node_id.reset();
+  replica::ClusterMember& member = node.member();
+  if (node_id == member.configured_node_id() || node_id == member.node_id()) node_id.reset();
   auto asked = std::make_shared<Question>(Question{RequestOptions(parameters, node.counters()),
-                                                   std::move(reply), store, node.queue(),
-                                                   std::move(node_id)});
+                                                   std::move(reply), &node.database(), &member,
+                                                   node.queue(), std::move(node_id)});
   const std::optional<std::uint64_t> number = to_number(text);
   if (!number) {
     return asked->reply->send(net::Response::text(400, "sequence_number is not a number"));

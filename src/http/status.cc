@@ -367,7 +367,7 @@ void status(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> r
   } else {
     tree["store"] = store_status(*store);
     add_cluster_status(tree, *node.cluster());
-    tree["store"]["scrub"] = scrub_status(*store, *node.cluster());
+    tree["store"]["scrub"] = scrub_status(store->report().damage, *node.cluster());
     tree["http"]["queue"]["_default"] = queue_status(*node.queue());
     tree["transactions"] = transactions_status(node);
     tree["extensions"]["dir"] = JsonTree::text(store->paths().extensions());

@@ -14,7 +14,7 @@
 #include "http/proxy_to_leader.h"
 #include "http/query.h"
 #include "http/request_options.h"
-#include "replica/store.h"
+#include "replica/database.h"
 
 namespace rqlite::http {
 namespace {
@@ -49,7 +49,7 @@ Status read_call(LocalNode& node, net::Request& request, Call& call) {
     if (parameters.has(name))
       return invalid(fmt::format("a transaction has no parameter '{}'", name));
   }
-  call.begin = {.level = level_of(parameters, *node.store()),
+  call.begin = {.level = level_of(parameters, node.member()),
                 .reads_only = parameters.has("read_only")};
   call.timeout = parameters.duration("db_timeout", {});
   Result<std::string> key = idempotency_key(request);
@@ -138,7 +138,7 @@ void transaction(LocalNode& node, net::Request request, std::shared_ptr<net::Rep
   std::optional<Call> call = call_at(request);
   if (!call) return reply->send(net::Response::bare(404));
   const RequestOptions options(request.parameters, node.counters());
-  if (node.store() == nullptr) return reply->send(not_open_yet(options));
+  if (!node.is_open()) return reply->send(not_open_yet(options));
   if (refuses_write(node, *reply)) return;
   if (const Status read = read_call(node, request, *call); !read.ok()) {
     return reply->send(transaction_error(options, 400, read.text()));
@@ -160,7 +160,7 @@ json::JsonTree transactions_status(LocalNode& node) {
   JsonTree tree;
   tree["open"] = JsonTree::number(report.open);
   tree["oldest"] = JsonTree::text(format_duration(report.oldest));
-  tree["kept_bytes"] = JsonTree::number(node.store()->past_bytes());
+  tree["kept_bytes"] = JsonTree::number(node.database().past_bytes());
   tree["waits"] = JsonTree::number(report.waits);
   for (const auto& [name, count] : endings_in(report))
     tree["ended"][name] = JsonTree::number(count);
@@ -175,7 +175,7 @@ void add_transaction_metrics(MetricsText& text, LocalNode& node) {
   text.gauge("rqlite_transactions_oldest_seconds", "Age of the oldest of them.",
              metric_value(report.oldest));
   text.gauge("rqlite_transactions_kept_bytes", "Memory for overwritten pages that they still need.",
-             metric_value(node.store()->past_bytes()));
+             metric_value(node.database().past_bytes()));
   text.counter("rqlite_transactions_waits_total", "Times that a transaction waited for its turn.",
                metric_value(report.waits));
   text.counter("rqlite_transactions_ended_total",

@@ -9,8 +9,8 @@
 #include "base/check.h"
 #include "base/log.h"
 #include "peer/fetch_all.h"
+#include "replica/cluster_member.h"
 #include "replica/identity.h"
-#include "replica/store.h"
 
 namespace rqlite::membership {
 namespace {
@@ -60,7 +60,7 @@ bool Founder::is_bound() {
   return vote_.state().attempt.has_value();
 }
 
-void Founder::start(replica::Store& store) {
+void Founder::start(replica::ClusterMember& store) {
   store_ = &store;
   MutexLock lock(mutex_);
   if (vote_.state().is_founded) found(false);
@@ -78,7 +78,7 @@ void Founder::answer(FoundingRequest request, std::function<void(Result<Bytes>)>
 }
 
 Result<Bytes> Founder::answer_now(const FoundingRequest& request, bool begins) {
-  replica::Store* store = store_;
+  replica::ClusterMember* store = store_;
   if (store == nullptr) return Status(Code::kUnavailable, "store not open");
   MutexLock lock(mutex_);
   const std::string own_cluster = store->cluster_id();
@@ -136,7 +136,7 @@ Status Founder::keep(const FoundingVote& vote) {
 }
 
 void Founder::found(bool begins) {
-  replica::Store* store = store_;
+  replica::ClusterMember* store = store_;
   const std::map<raft::RaftId, snapshot::Member> members = vote_.state().attempt->members();
   if (store == nullptr || !store->waits() || !members.contains(options_.identity.raft_id)) return;
   log("cluster-bootstrap", "cluster bootstrap successful, servers: {}",

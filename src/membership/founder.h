@@ -20,7 +20,7 @@
 #include "net/client.h"
 
 namespace rqlite::replica {
-class Store;
+class ClusterMember;
 }  // namespace rqlite::replica
 
 namespace rqlite::membership {
@@ -49,7 +49,7 @@ class Founder {
   // Whether this node is bound to found a cluster with certain others, or has done so.
   [[nodiscard]] bool is_bound() EXCLUDES(mutex_);
   // Begins to answer. If the vote says that the cluster is founded, this node becomes its member.
-  void start(replica::Store& store);
+  void start(replica::ClusterMember& store);
   // Answers pending requests first. The store must exist until this returns.
   void stop();
 
@@ -85,7 +85,7 @@ class Founder {
   FileSystem& files_;
   const std::string path_;
   net::Client& client_;
-  std::atomic<replica::Store*> store_{nullptr};
+  std::atomic<replica::ClusterMember*> store_{nullptr};
 
   // Used by the thread that calls round().
   int patience_ = 0;

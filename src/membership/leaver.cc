@@ -9,7 +9,7 @@
 #include "membership/members_service.h"
 #include "net/client.h"
 #include "peer/peer_protocol.h"
-#include "replica/store.h"
+#include "replica/cluster_member.h"
 
 namespace rqlite::membership {
 namespace {
@@ -89,12 +89,12 @@ void LeaveLoop::wait_until_seen() {
 
 Status Leaver::leave() {
   using Leader = replica::Leader;
-  const auto is_member = [this] { return store_.membership().contains(store_.raft_id()); };
+  const auto is_member = [this] { return self_.membership().contains(self_.raft_id()); };
   const auto find_leader = [this, is_member]() -> std::optional<Leader> {
-    if (const std::optional<Leader> leader = store_.leader()) return leader;
+    if (const std::optional<Leader> leader = self_.leader()) return leader;
     if (is_member()) return std::nullopt;
-    const std::optional<Leader> heir = store_.heir();
-    if (heir) store_.pass_over(heir->id);
+    const std::optional<Leader> heir = self_.heir();
+    if (heir) self_.pass_over(heir->id);
     return heir;
   };
   LeaveLoop::Dependencies deps{find_leader,
@@ -109,14 +109,14 @@ Status Leaver::leave() {
 Status Leaver::ask_self(Nanos timeout) {
   auto done = std::make_shared<std::promise<Status>>();
   std::future<Status> result = done->get_future();
-  members_.remove(store_.node_id(), [done](const Status& status) { done->set_value(status); });
+  members_.remove(self_.node_id(), [done](const Status& status) { done->set_value(status); });
   if (result.wait_for(timeout) == std::future_status::ready) return result.get();
   return {Code::kDeadline, "the removal takes too long"};
 }
 
 Status Leaver::ask(const std::string& leader, Nanos timeout) {
   JsonMembers body;
-  body.add("id", store_.node_id());
+  body.add("id", self_.node_id());
   net::Call call{.address = leader,
                  .method = "DELETE",
                  .target = std::string(peer::kForwardPath) + "/remove",

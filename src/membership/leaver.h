@@ -14,7 +14,7 @@ namespace rqlite::net {
 class Client;
 }  // namespace rqlite::net
 namespace rqlite::replica {
-class Store;
+class ClusterMember;
 }  // namespace rqlite::replica
 
 namespace rqlite::membership {
@@ -73,9 +73,9 @@ class Leaver {
   };
 
   // All must outlive it. `sleeper` is never woken.
-  Leaver(replica::Store& store, MembersService& members, net::Client& client, const Clock& clock,
-         Sleeper& sleeper, Options options)
-      : store_(store),
+  Leaver(replica::ClusterMember& self, MembersService& members, net::Client& client,
+         const Clock& clock, Sleeper& sleeper, Options options)
+      : self_(self),
         members_(members),
         client_(client),
         clock_(clock),
@@ -89,7 +89,7 @@ class Leaver {
   Status ask_self(Nanos timeout);
   Status ask(const std::string& leader, Nanos timeout);
 
-  replica::Store& store_;
+  replica::ClusterMember& self_;
   MembersService& members_;
   net::Client& client_;
   const Clock& clock_;

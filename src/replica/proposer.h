@@ -24,7 +24,7 @@ namespace rqlite::replica {
 class Machine;
 
 // Proposes writes as commands for the log, with the time and the random seed that all replicas use
-// to execute them. Store documents the methods' guarantees.
+// to execute them. Database documents the methods' guarantees.
 //
 // Thread-safe; nothing blocks.
 class Proposer {

@@ -130,7 +130,7 @@ class Replacer {
   };
 
   // Takes ownership of the file at `path`, even on failure. From any thread, and blocks. Failure:
-  // as Store::replace_database().
+  // as DataDirectory::replace_database().
   void replace(const std::string& path, bool has_other_members,
                std::unique_ptr<WriteCallback> callback, Target target = Target::kAnyDatabase);
 

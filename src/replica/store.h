@@ -8,6 +8,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -25,9 +26,12 @@
 #include "replica/applied_index.h"
 #include "replica/apply_thread.h"
 #include "replica/change_sink.h"
+#include "replica/cluster_member.h"
 #include "replica/cluster_view.h"
 #include "replica/consensus.h"
 #include "replica/damage.h"
+#include "replica/data_directory.h"
+#include "replica/database.h"
 #include "replica/machine.h"
 #include "replica/maintenance.h"
 #include "replica/membership.h"
@@ -50,9 +54,16 @@ namespace rqlite::replica {
 // The replicated database of one node. Writes go through consensus into the log and then into
 // SQLite. Reads see as much as their level requires.
 //
+// Code that serves requests sees it through its public bases, which document their methods. The
+// other methods are for the code that opens the store, connects it to other members, or reports on
+// all of it.
+//
 // Threads: any, except for close(). Callbacks run on the store's threads and must not block.
 // Failure: a storage error ends the store, and Options::on_failure is called once.
-class Store final : public BatchSink,
+class Store final : public Database,
+                    public ClusterMember,
+                    public DataDirectory,
+                    public BatchSink,
                     private Applier::Listener,
                     private Reads::Log,
                     private Replacer::Log {
@@ -113,9 +124,94 @@ class Store final : public BatchSink,
   Store(const Store&) = delete;
   Store& operator=(const Store&) = delete;
 
-  // The cluster's level, and whether it has a secret. raise_level() proposes a higher one, on
-  // behalf of `release`, and a secret if there is none.
-  [[nodiscard]] std::uint32_t level() const { return view_.level(); }
+  // Database
+  [[nodiscard]] Status may_write() override {
+    Status status = proposer_->may_write();
+    return status.ok() ? has_data() : status;
+  }
+  void write(Bytes batch, std::unique_ptr<WriteCallback> callback) override {
+    if (refuses(batch, *callback)) return;
+    proposer_->write(std::move(batch), std::nullopt, std::move(callback));
+  }
+  void write_request(Bytes request, const WriteOptions& options,
+                     std::unique_ptr<WriteCallback> callback) override {
+    if (refuses(request, *callback)) return;
+    proposer_->write_request(std::move(request), options, std::move(callback));
+  }
+  void query(execution::Query query, std::unique_ptr<execution::QuerySink> sink) override;
+  void find_out_if_reads(BytesView batch, std::function<void(bool reads)> then) override {
+    execution::find_out_if_reads(*readers_, batch, std::move(then));
+  }
+  void on_reader(execution::ReaderPool::Job job) override { readers_->submit(std::move(job)); }
+  void take_view(OnView then) override;
+  [[nodiscard]] std::uint64_t past_bytes() const override { return snapshotter_->past_bytes(); }
+  [[nodiscard]] raft::Index applied_index() override { return applied_.value(); }
+  void when_applied(raft::Index index, std::chrono::nanoseconds timeout,
+                    std::function<void(const Status&)> then) override {
+    applied_.when(index, later(clock_.now(), timeout), std::move(then));
+  }
+  [[nodiscard]] sessions::QueueSessions::Verdict verdict(std::uint64_t number) override;
+  [[nodiscard]] sessions::QueueSessions::Verdict verdict(std::string_view node_id,
+                                                         std::uint64_t number) override {
+    return outcomes_.verdict(node_id, number);
+  }
+  [[nodiscard]] std::vector<sessions::QueueSessions::FailedRequest> last_failures(
+      std::string_view node_id, std::size_t count) override {
+    return outcomes_.last_failures(node_id, count);
+  }
+  [[nodiscard]] const sqlite::ConnectionSettings& connection_settings() const override {
+    return options_.connection;
+  }
+  [[nodiscard]] const execution::SlowLog& slow_log() const override { return options_.slow_log; }
+
+  // ClusterMember
+  [[nodiscard]] raft::RaftId raft_id() const override { return raft_id_; }
+  [[nodiscard]] std::string node_id() override;
+  [[nodiscard]] const std::string& configured_node_id() const override { return options_.node_id; }
+  [[nodiscard]] std::string cluster_id() override { return view_.cluster_id(); }
+  void found(const std::string& cluster_id, const std::map<raft::RaftId, snapshot::Member>& members,
+             bool begins, bool awaits_backup) override;
+  [[nodiscard]] Membership membership() override { return view_.membership(); }
+  [[nodiscard]] std::uint32_t level() const override { return view_.level(); }
+  [[nodiscard]] bool is_leader() const override { return view_.is_leader(); }
+  [[nodiscard]] bool leads_on() const override {
+    return is_leader() && !view_.hands_over() && !is_damaged();
+  }
+  [[nodiscard]] bool has_leader() override { return view_.has_leader(); }
+  [[nodiscard]] std::optional<Leader> leader() override { return view_.leader(); }
+  [[nodiscard]] raft::RaftId leader_id() override { return consensus_->status().leader; }
+  [[nodiscard]] std::optional<Leader> heir() override { return view_.heir(); }
+  void pass_over(raft::RaftId heir) override { view_.pass_over(heir); }
+  [[nodiscard]] bool is_ready() override {
+    return !awaits_backup() && view_.is_ready(applied_.value());
+  }
+  [[nodiscard]] Status has_data() override { return view_.has_data(); }
+  [[nodiscard]] bool is_joining() const override { return view_.is_joining(); }
+  [[nodiscard]] bool is_damaged() const override { return damage_.is_known(); }
+
+  // DataDirectory
+  [[nodiscard]] FileSystem& files() override { return files_; }
+  [[nodiscard]] std::string scratch_path() override {
+    return paths_.scratch() + "/" + std::to_string(++scratch_files_);
+  }
+  void snapshot(std::optional<std::uint64_t> trailing,
+                snapshot::Snapshotter::Callback done) override EXCLUDES(mutex_);
+  void freeze(std::chrono::nanoseconds patience, snapshot::MainFileReader reader,
+              snapshot::FreezeCallback done) override;
+  void replace_database(const std::string& path, std::unique_ptr<WriteCallback> callback) override {
+    replace(path, Replacer::Target::kAnyDatabase, std::move(callback));
+  }
+
+  // BatchSink, for this node's write queue
+  void write(Bytes batch, std::uint64_t epoch, std::uint64_t first,
+             std::unique_ptr<WriteCallback> callback) override;
+  void confirm(raft::Index index, std::unique_ptr<WriteCallback> callback) override;
+  void listen(BatchListener* listener) override {
+    if (machine_) machine_->listen(listener);  // a closed store has no results
+  }
+
+  // Whether the cluster has a secret. raise_level() proposes a higher level, on behalf of
+  // `release`, and a secret if there is none.
   [[nodiscard]] bool has_secret() const { return view_.has_secret(); }
   void raise_level(std::uint32_t level, const std::string& release,
                    std::unique_ptr<WriteCallback> callback);
@@ -132,45 +228,15 @@ class Store final : public BatchSink,
   // this node. As a follower it requests a snapshot that replaces all its data, and serves only
   // reads of level none until then.
   void replace_damaged(std::vector<std::string> tables);
-  [[nodiscard]] bool is_damaged() const { return damage_.is_known(); }
 
-  // Proposes encoded requests (command/request.h) as one log entry, and applies it. An empty batch
-  // changes nothing, but has its place in the order.
-  void write(Bytes batch, std::unique_ptr<WriteCallback> callback) {
-    if (refuses(batch, *callback)) return;
-    proposer_->write(std::move(batch), std::nullopt, std::move(callback));
-  }
-
-  // The same for one request. kInvalid: `request` is not exactly one.
-  void write_request(Bytes request, const WriteOptions& options,
-                     std::unique_ptr<WriteCallback> callback) {
-    if (refuses(request, *callback)) return;
-    proposer_->write_request(std::move(request), options, std::move(callback));
-  }
-
-  // The same for a batch of any member's write queue, at `place` in its stream.
+  // As Database::write(), for a batch of any member's write queue, at `place` in its stream.
   void write(Bytes batch, const command::StreamPlace& place,
              std::unique_ptr<WriteCallback> callback) {
     if (refuses(batch, *callback)) return;
     proposer_->write(std::move(batch), place, std::move(callback));
   }
-  // For this node's write queue.
-  void write(Bytes batch, std::uint64_t epoch, std::uint64_t first,
-             std::unique_ptr<WriteCallback> callback) override;
-  void confirm(raft::Index index, std::unique_ptr<WriteCallback> callback) override;
-  void listen(BatchListener* listener) override {
-    if (machine_) machine_->listen(listener);  // a closed store has no results
-  }
 
-  // Replaces the database by the file at `path`, which must be on the data directory's file system.
-  // Takes ownership of the file, even on failure. Blocks while the file is checked, synced, and
-  // sent through the log if there are other members. Failure: kInvalid, with a text for the client,
-  // if the file is not a valid database; kUnavailable if another file is being sent.
-  void replace_database(const std::string& path, std::unique_ptr<WriteCallback> callback) {
-    replace(path, Replacer::Target::kAnyDatabase, std::move(callback));
-  }
-
-  // Why this node cannot do that now; ok: it can.
+  // Why replace_database() would fail now; ok: this node can begin.
   [[nodiscard]] Status may_replace_database();
 
   // A cluster can be founded to begin with a backup. Until a database has replaced the empty one,
@@ -184,99 +250,30 @@ class Store final : public BatchSink,
     proposer_->put(command::Replacement{.file = 0, .bytes = 0, .is_awaited = true},
                    std::move(callback));
   }
-  // Ok, or why there is no data yet. explain_wait() adds what this node does about it.
-  [[nodiscard]] Status has_data() { return view_.has_data(); }
+  // Adds to the error of has_data() what this node does about it.
   void explain_wait(std::string text) { view_.explain_wait(std::move(text)); }
 
-  // Calls `then`, on this thread or one of the store's, with whether the request's statements only
-  // read. If one does not compile, the answer is false.
-  void find_out_if_reads(BytesView batch, std::function<void(bool reads)> then) {
-    execution::find_out_if_reads(*readers_, batch, std::move(then));
-  }
-
-  // The outcome of request `number` of this node's queue.
-  [[nodiscard]] sessions::QueueSessions::Verdict verdict(std::uint64_t number);
-  // The same for the queue of the node that is, or was, known to the cluster as `node_id`.
-  [[nodiscard]] sessions::QueueSessions::Verdict verdict(std::string_view node_id,
-                                                         std::uint64_t number) {
-    return outcomes_.verdict(node_id, number);
-  }
-
-  // The latest failed requests of that node's queue.
-  [[nodiscard]] std::vector<sessions::QueueSessions::FailedRequest> last_failures(
-      std::string_view node_id, std::size_t count) {
-    return outcomes_.last_failures(node_id, count);
-  }
-
-  // Runs a query; a short one of level none or weak runs on the calling thread.
-  void query(execution::Query query, std::unique_ptr<execution::QuerySink> sink);
-
-  // Takes a snapshot of everything applied. `done` is called on the apply thread, or immediately
-  // with the reason if applying is stalled. In a cluster, `trailing` entries before it stay in the
-  // log; nullopt: the default.
-  void snapshot(std::optional<std::uint64_t> trailing, snapshot::Snapshotter::Callback done)
-      EXCLUDES(mutex_);
-
-  // Provides the main file with everything applied, as FrozenMain describes. `done` is called on
-  // the apply thread, or immediately with the reason if applying is stalled.
-  void freeze(std::chrono::nanoseconds patience, snapshot::MainFileReader reader,
-              snapshot::FreezeCallback done);
-  // Runs a long job on a pool thread, with its connection.
-  void on_reader(execution::ReaderPool::Job job) { readers_->submit(std::move(job)); }
   // Runs a short job on the apply thread between two batches, with its connection.
   using WriterJob = std::function<void(Result<execution::Writer*>)>;
   void on_writer(WriterJob job);
-  // Calls `then` with a view of all that is applied, on the apply thread between two batches.
-  using OnView = std::function<void(Result<std::unique_ptr<snapshot::View>>)>;
-  void take_view(OnView then);
-  [[nodiscard]] std::uint64_t past_bytes() const { return snapshotter_->past_bytes(); }
   // A reader for a short job on the calling thread, if one is free.
   std::optional<execution::ReaderPool::Reader> try_reader() { return readers_->try_take(); }
-  // An unused path in the data directory, for a file that a restart deletes.
-  [[nodiscard]] std::string scratch_path() {
-    return paths_.scratch() + "/" + std::to_string(++scratch_files_);
-  }
-  [[nodiscard]] FileSystem& files() { return files_; }
 
-  // Makes a waiting store a founding member of a cluster. All founders must get the same arguments,
-  // except for `begins`: that node starts an election immediately. `awaits_backup`: the cluster
-  // begins with a backup. Precondition: `members` contains this node.
-  void found(const std::string& cluster_id, const std::map<raft::RaftId, snapshot::Member>& members,
-             bool begins, bool awaits_backup = false);
   // Reports that this node is a member and up to date; before, a store that waited is not ready.
   // Voters notice this by themselves.
   void joined() { view_.joined(); }
-  [[nodiscard]] bool is_joining() const { return view_.is_joining(); }
-  // Whether this node waits to become a member of a cluster.
-  [[nodiscard]] bool waits() { return view_.cluster_id().empty(); }
 
   // On the leader, changes the members, one change at a time. `done` is called on a store thread:
   // ok once the change is applied here; kUnknown if it may still happen.
   using Done = std::function<void(const Status&)>;
   void change_members(raft::ChangeKind kind, const MembershipChange& change, Done done);
-  [[nodiscard]] Membership membership() { return view_.membership(); }
   // Whether `id` belongs to a removed member; see ClusterView.
   [[nodiscard]] bool was_member(raft::RaftId id) { return view_.was_member(id); }
   [[nodiscard]] bool has_just_left(raft::RaftId id) { return view_.has_just_left(id); }
-  // This node's id as its cluster knows it; its own setting while it is not a member.
-  [[nodiscard]] std::string node_id();
-  // The leader as far as this node knows, with its entry in the membership.
-  [[nodiscard]] std::optional<Leader> leader() { return view_.leader(); }
-  // See ClusterView.
-  [[nodiscard]] std::optional<Leader> heir() { return view_.heir(); }
-  void pass_over(raft::RaftId heir) { view_.pass_over(heir); }
 
   // This leader transfers leadership because it is to be removed. With
   // Options::shuts_down_on_removal, its Raft counts as stopped after the removal.
   void leaves_as_leader() { leaves_as_leader_ = true; }
-
-  // Whether this node believes that it leads. Does not lock.
-  [[nodiscard]] bool is_leader() const { return view_.is_leader(); }
-  // Whether this node leads and will continue to. During a leadership transfer it accepts neither
-  // writes nor strong reads.
-  [[nodiscard]] bool leads_on() const {
-    return is_leader() && !view_.hands_over() && !is_damaged();
-  }
 
   // For the transport between members.
   [[nodiscard]] Consensus& consensus() EXCLUDES(mutex_);
@@ -299,23 +296,7 @@ class Store final : public BatchSink,
     return set_aside_.read(file, offset, to, size);
   }
 
-  // Why this node cannot take writes now: ok, kNotLeader, kNoLeader, kUnavailable or kDiskFull.
-  [[nodiscard]] Status may_write() {
-    Status status = proposer_->may_write();
-    return status.ok() ? has_data() : status;
-  }
   [[nodiscard]] WriteTrials::Room room();
-  [[nodiscard]] bool has_leader() { return view_.has_leader(); }
-  // Whether the cluster has its data and a leader is known; if it is this node, also whether all
-  // acknowledged writes are applied.
-  [[nodiscard]] bool is_ready() { return !awaits_backup() && view_.is_ready(applied_.value()); }
-  // The last index that is applied here.
-  [[nodiscard]] raft::Index applied_index() { return applied_.value(); }
-  // Calls `then` once everything up to `index` is applied here, or with kDeadline after `timeout`.
-  void when_applied(raft::Index index, std::chrono::nanoseconds timeout,
-                    std::function<void(const Status&)> then) {
-    applied_.when(index, later(clock_.now(), timeout), std::move(then));
-  }
 
   struct Report {
     raft::Core::Status raft;
@@ -355,9 +336,6 @@ class Store final : public BatchSink,
   [[nodiscard]] Report report() EXCLUDES(mutex_);
   [[nodiscard]] const Options& options() const { return options_; }
   [[nodiscard]] const snapshot::DatabaseFiles& paths() const { return paths_; }
-  [[nodiscard]] raft::RaftId raft_id() const { return raft_id_; }
-  // Empty while this node waits for a cluster.
-  [[nodiscard]] std::string cluster_id() { return view_.cluster_id(); }
 
   // Refuses new requests, finishes accepted ones, takes a last snapshot if anything has changed,
   // and stops. Waits at most `patience` for the snapshot.

@@ -9,7 +9,8 @@
 #include "command/request.h"
 #include "peer/peer_protocol.h"
 #include "proxy/leader_batch_sink.h"
-#include "replica/store.h"
+#include "replica/cluster_member.h"
+#include "replica/database.h"
 #include "requests/run_here.h"
 
 namespace rqlite::requests {
@@ -166,9 +167,11 @@ class Requests::OnLeader final : public proxy::ClientRequest {
   const Then then_;
 };
 
-Requests::Requests(replica::Store& store, proxy::LeaderProxy& leader, net::Client& client,
+Requests::Requests(replica::Database& database, const replica::ClusterMember& self,
+                   proxy::LeaderProxy& leader, net::Client& client,
                    std::function<net::HeaderFields()> headers, const Clock& clock)
-    : store_(store),
+    : database_(database),
+      self_(self),
       leader_(leader),
       client_(client),
       headers_(std::move(headers)),
@@ -177,9 +180,9 @@ Requests::Requests(replica::Store& store, proxy::LeaderProxy& leader, net::Clien
 void Requests::run(Bytes request, const Terms& terms, Then then) {
   const command::RequestFlags flags = flags_of(request);
   if (flags.has_own_session()) {
-    if (Status status = has_third_level(store_); !status.ok()) return then(status);
+    if (Status status = has_third_level(self_); !status.ok()) return then(status);
   }
-  const bool is_here = (store_.leads_on() && !flags.replayed) || !leader_.expects_leader();
+  const bool is_here = (self_.leads_on() && !flags.replayed) || !leader_.expects_leader();
   if (is_here) return run_here(std::move(request), terms, std::nullopt, std::move(then));
   auto run_on_leader = [this, request, terms, then] {
     leader_.forward(proxy::RequestKind::kRequest,
@@ -196,13 +199,14 @@ void Requests::run_here(Bytes request, const Terms& terms,
   const command::RequestFlags flags = flags_of(request);
   auto client = std::make_shared<WholeResult>(clock_, terms.timeout, std::move(then));
   if (flags.replayed) {
-    return store_.write_request(std::move(request), {.origin = origin}, client->writes());
+    return database_.write_request(std::move(request), {.origin = origin}, client->writes());
   }
   execution::Query query;
   query.request = std::move(request);
   query.level = terms.level;
-  if (terms.reads_only || flags.describes) return store_.query(std::move(query), client->reads());
-  requests::run_here(store_, std::move(query), origin, std::move(client), std::move(elsewhere));
+  if (terms.reads_only || flags.describes)
+    return database_.query(std::move(query), client->reads());
+  requests::run_here(database_, std::move(query), origin, std::move(client), std::move(elsewhere));
 }
 
 void Requests::answer(net::Request request, std::shared_ptr<net::Reply> reply) {
@@ -229,12 +233,12 @@ std::unique_ptr<execution::QuerySink> whole_result(const Clock& clock, Nanos tim
   return std::make_unique<QueryResult>(clock, timeout, std::move(then));
 }
 
-Status has_third_level(const replica::Store& store) {
-  if (store.level() >= command::kThirdLevel) return {};
+Status has_third_level(const replica::ClusterMember& self) {
+  if (self.level() >= command::kThirdLevel) return {};
   return {Code::kUnavailable,
           fmt::format("this request needs cluster level {}, and the cluster has level {}. It rises "
                       "by itself when all members run this release or a later one",
-                      command::kThirdLevel, store.level())};
+                      command::kThirdLevel, self.level())};
 }
 
 }  // namespace rqlite::requests

@@ -16,8 +16,9 @@
 #include "replica/cluster_view.h"
 
 namespace rqlite::replica {
-class Store;
-}
+class ClusterMember;
+class Database;
+}  // namespace rqlite::replica
 
 namespace rqlite::requests {
 
@@ -40,7 +41,8 @@ class Requests {
   using Then = std::function<void(Result<Response>)>;
 
   // All must outlive it. `headers` makes those of requests to other members.
-  Requests(replica::Store& store, proxy::LeaderProxy& leader, net::Client& client,
+  Requests(replica::Database& database, const replica::ClusterMember& self,
+           proxy::LeaderProxy& leader, net::Client& client,
            std::function<net::HeaderFields()> headers, const Clock& clock);
 
   // Runs one request: as a query if all its statements only read, otherwise as a write. The result
@@ -58,7 +60,8 @@ class Requests {
   void run_here(Bytes request, const Terms& terms, const std::optional<command::Origin>& origin,
                 Then then, std::function<void()> elsewhere = nullptr);
 
-  replica::Store& store_;
+  replica::Database& database_;
+  const replica::ClusterMember& self_;
   proxy::LeaderProxy& leader_;
   net::Client& client_;
   const std::function<net::HeaderFields()> headers_;
@@ -70,6 +73,6 @@ std::unique_ptr<execution::QuerySink> whole_result(const Clock& clock, Nanos tim
                                                    Requests::Then then);
 
 // Ok if all members know native and replayed requests; otherwise kUnavailable, with the remedy.
-Status has_third_level(const replica::Store& store);
+Status has_third_level(const replica::ClusterMember& self);
 
 }  // namespace rqlite::requests

@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "command/request.h"
-#include "replica/store.h"
+#include "replica/database.h"
 
 namespace rqlite::requests {
 namespace {
@@ -15,21 +15,21 @@ bool is_transaction(BytesView batch) {
 
 }  // namespace
 
-void run_here(replica::Store& store, execution::Query query,
+void run_here(replica::Database& database, execution::Query query,
               const std::optional<command::Origin>& origin, std::shared_ptr<Client> client,
               std::function<void()> elsewhere) {
   const replica::WriteOptions options{.origin = origin, .timeout = query.timeout};
   // In a transaction, a failed strong read ends the transaction. A query would go on.
   if (query.level == execution::Level::kStrong && is_transaction(query.request)) {
-    return store.write_request(std::move(query.request), options, client->writes());
+    return database.write_request(std::move(query.request), options, client->writes());
   }
   const auto waiting = std::make_shared<execution::Query>(std::move(query));
-  store.find_out_if_reads(waiting->request, [=, &store](bool reads) {
+  database.find_out_if_reads(waiting->request, [=, &database](bool reads) {
     if (!reads && elsewhere) return elsewhere();
     if (!reads) {
-      return store.write_request(std::move(waiting->request), options, client->writes());
+      return database.write_request(std::move(waiting->request), options, client->writes());
     }
-    client->post([=, &store] { store.query(std::move(*waiting), client->reads()); });
+    client->post([=, &database] { database.query(std::move(*waiting), client->reads()); });
   });
 }
 

@@ -9,7 +9,7 @@
 #include "replica/write.h"
 
 namespace rqlite::replica {
-class Store;
+class Database;
 }
 
 namespace rqlite::requests {
@@ -28,7 +28,7 @@ class Client {
 // Runs a request on this node: as a query if all its statements only read, otherwise as a write.
 // `origin`: as in replica::WriteOptions. If `elsewhere` is set, it is called, on any thread, in
 // place of a write here.
-void run_here(replica::Store& store, execution::Query query,
+void run_here(replica::Database& database, execution::Query query,
               const std::optional<command::Origin>& origin, std::shared_ptr<Client> client,
               std::function<void()> elsewhere = nullptr);
 

@@ -12,7 +12,7 @@
 
 #include "base/log.h"
 #include "queue/write_queue.h"
-#include "replica/store.h"
+#include "replica/cluster_member.h"
 
 namespace rqlite::rqlited {
 
@@ -67,7 +67,7 @@ void say_what_is_kept(const std::string& folder) {
       folder);
 }
 
-void say_ready(const Options& options, bool is_encrypted, replica::Store& store) {
+void say_ready(const Options& options, bool is_encrypted, replica::ClusterMember& self) {
   std::string host;
   std::string port;
   split_address(options.http_adv_addr, host, port);
@@ -77,8 +77,8 @@ void say_ready(const Options& options, bool is_encrypted, replica::Store& store)
       is_encrypted ? "-s https " : "", host, port);
   log("rqlited", "visit the rqlite console for this node at {}://{}/console/",
       is_encrypted ? "https" : "http", address);
-  const std::string known_as = store.node_id();
-  if (options.join_text.empty() && known_as != options.node_id && store.membership().voters() > 1) {
+  const std::string known_as = self.node_id();
+  if (options.join_text.empty() && known_as != options.node_id && self.membership().voters() > 1) {
     log("rqlited",
         "the cluster still knows this node as {}: start it with -join to rename it to {}", known_as,
         options.node_id);

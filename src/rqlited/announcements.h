@@ -9,7 +9,7 @@
 #include "rqlited/options.h"
 
 namespace rqlite::replica {
-class Store;
+class ClusterMember;
 }  // namespace rqlite::replica
 
 namespace rqlite::rqlited {
@@ -48,7 +48,7 @@ void say_what_is_there(const std::string& directory, bool is_new);
 // `folder`: holds data from before this node was removed from its cluster. Empty: there is none.
 void say_what_is_kept(const std::string& folder);
 // Where clients can reach the node.
-void say_ready(const Options& options, bool is_encrypted, replica::Store& store);
+void say_ready(const Options& options, bool is_encrypted, replica::ClusterMember& self);
 // What is left in the queue after a stop.
 void say_what_is_left(const queue::WriteQueue::Left& left);
 

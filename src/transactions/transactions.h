@@ -12,8 +12,9 @@
 #include "transactions/host.h"
 
 namespace rqlite::replica {
-class Store;
-}
+class ClusterMember;
+class Database;
+}  // namespace rqlite::replica
 
 namespace rqlite::transactions {
 
@@ -27,7 +28,8 @@ class Transactions final : private Host::Dependencies {
  public:
   // The other parts of this node, which must outlive *this.
   struct Node {
-    replica::Store& store;
+    replica::Database& database;
+    replica::ClusterMember& self;
     requests::Requests& requests;
     proxy::LeaderProxy& leader;
     net::Client& client;

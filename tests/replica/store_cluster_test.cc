@@ -235,7 +235,8 @@ TEST_F(StoreClusterTest, FoundersBeginTogether) {
     Peer& peer = make(name);
     founders.emplace(peer.store->raft_id(), entry_of(peer).member);
   }
-  for (Peer& peer : peers_) peer.store->found("a cluster", founders, &peer == &peers_.back());
+  for (Peer& peer : peers_)
+    peer.store->found("a cluster", founders, &peer == &peers_.back(), false);
   create_table();
   for (Peer& peer : peers_) {
     wait_until([&] { return peer.store->leader().has_value(); });
@@ -252,14 +253,14 @@ TEST_F(StoreClusterTest, AFounderMayHaveVotedForAnotherOneBefore) {
     founders.emplace(peer.store->raft_id(), entry_of(peer).member);
   }
   Store& first = *peers_.front().store;
-  first.found("a cluster", founders, true);
+  first.found("a cluster", founders, true, false);
   for (Peer& peer : peers_) {
     wait_until([&] { return peer.store->report().raft.term > raft::Term(1); });
   }
   wire_.disconnect(first.raft_id());
   for (Peer& peer : peers_) {
     if (peer.store.get() != &first) {
-      peer.store->found("a cluster", founders, &peer == &peers_.back());
+      peer.store->found("a cluster", founders, &peer == &peers_.back(), false);
     }
   }
   Store& last = *peers_.back().store;
