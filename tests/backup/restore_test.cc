@@ -113,7 +113,7 @@ TEST_F(RestoreTest, WaitsUntilItCanSeeTheBackups) {
   EXPECT_EQ(fetch({}, true), "not found");
 }
 
-TEST_F(RestoreTest, AFileOfAutoBackupIsEnough) {
+TEST_F(RestoreTest, TimestampConfigFindsNamedOrElseNewestBackup) {
   const auto with_timestamp = [this] { return fetch({}, true); };
   EXPECT_EQ(with_timestamp(), "not found");
   storage_.objects = {{"20260101000000_db", "first"}, {"20260102000000_db", "second"}};

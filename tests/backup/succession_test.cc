@@ -84,7 +84,7 @@ TEST(OriginsTest, SurviveARestart) {
   EXPECT_FALSE(add_origin(files, "/origins", {8, ""}).ok());
 }
 
-TEST(OriginsTest, ADamagedFileHasNone) {
+TEST(OriginsTest, DamagedFileYieldsNoOrigins) {
   SimFileSystem files;
   EXPECT_TRUE(files.replace_file("/origins", "\nx y\n-1 c\n").ok());
   EXPECT_THAT(read_origins(files, "/origins"), IsEmpty());

@@ -109,7 +109,7 @@ TEST_F(UploaderTest, OnlyTheLeaderStores) {
   EXPECT_THAT(storage_.objects, IsEmpty());
 }
 
-TEST_F(UploaderTest, AnEarlierRunMayHaveStoredIt) {
+TEST_F(UploaderTest, BackupStoredByAnEarlierRunIsNotUploadedAgain) {
   storage_.last = backup_of({5, "c"});
   uploader_->check();
   uploader_->check();

@@ -50,7 +50,7 @@ TEST(EnvironmentTest, BracesThatHoldNoNameVanish) {
   EXPECT_EQ(expand("<${HOST"), "<HOST");
 }
 
-TEST(EnvironmentTest, TheProcessHasOne) {
+TEST(EnvironmentTest, ProcessEnvironmentFindsOnlyVariablesThatAreSet) {
   EXPECT_TRUE(process_environment()("PATH").has_value());
   EXPECT_FALSE(process_environment()("RQLITE_NOBODY_SETS_THIS").has_value());
 }

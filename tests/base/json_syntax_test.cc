@@ -70,7 +70,7 @@ TEST(JsonSyntaxTest, DepthTakesNoStack) {
   EXPECT_EQ(wrong_in(open), "line 1, column 65537: the text ends too soon");
 }
 
-TEST(JsonSyntaxTest, AParsersOwnReasonIsForWhatIsJson) {
+TEST(JsonSyntaxTest, ParsersReasonIsReportedOnlyForValidSyntax) {
   EXPECT_EQ(json_error("[1", "too deep").text(),
             "invalid JSON: line 1, column 3: the text ends too soon");
   EXPECT_EQ(json_error("[1]", "too deep").text(), "invalid JSON: too deep");

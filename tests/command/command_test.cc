@@ -83,7 +83,7 @@ TEST(CommandTest, CarriesAPieceOfAFile) {
   EXPECT_TRUE(task_of<Piece>(last)->bytes.empty());
 }
 
-TEST(CommandTest, APieceIsNoReplacementAndOfNoRequest) {
+TEST(CommandTest, PieceWithRequestOrReplacementIsRejected) {
   const Bytes piece = encode_command(Piece{8, 0, "content"}, {1, 2});
   EXPECT_FALSE(decode_command(batch_with("a") + piece));
   EXPECT_FALSE(decode_command(piece + encode_command(Replacement{8, 7}, {1, 2})));

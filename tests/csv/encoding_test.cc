@@ -53,7 +53,7 @@ TEST(EncodingTest, NamesAreKnownAsProgramsWriteThem) {
   EXPECT_EQ(encoding_named(""), std::nullopt);
 }
 
-TEST(EncodingTest, TheSystemConvertsAllThatHaveNames) {
+TEST(EncodingTest, EveryNamedEncodingCanBeDecoded) {
   std::string names = encoding_names() + ", ";
   for (std::size_t end = 0; (end = names.find(", ")) != std::string::npos;
        names.erase(0, end + 2)) {

@@ -7,7 +7,7 @@
 namespace rqlite::csv {
 namespace {
 
-TEST(SeparatorTest, TheOneThatSplitsAllRowsAlikeWins) {
+TEST(SeparatorTest, SeparatorThatSplitsAllRowsAlikeWins) {
   EXPECT_EQ(detect_separator("id,name\n1,a\n"), ',');
   EXPECT_EQ(detect_separator("id;name\n1;a\n"), ';');
   EXPECT_EQ(detect_separator("id\tname\n1\ta\n"), '\t');

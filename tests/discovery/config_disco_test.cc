@@ -22,7 +22,7 @@ class DiscoConfigTest : public testing::Test {
   SimFileSystem files_;
 };
 
-TEST_F(DiscoConfigTest, AFileOfThatNameIsRead) {
+TEST_F(DiscoConfigTest, ConfigThatNamesAFileIsReadFromIt) {
   ASSERT_TRUE(files_.make_directories("/etc").ok());
   ASSERT_TRUE(files_.replace_file("/etc/disco.json", R"({"port": $PORT})").ok());
   EXPECT_EQ(*read("/etc/disco.json"), R"({"port": 4002})");

@@ -277,7 +277,7 @@ TEST_F(QueryRunnerTest, LongTextsAreNotShort) {
   EXPECT_EQ(run_short({"SELECT 1 /*" + std::string(20'000, 'x') + "*/"}), "long");
 }
 
-TEST_F(QueryRunnerTest, AnErrorIsShort) {
+TEST_F(QueryRunnerTest, FailingStatementsFinishAsAShortRead) {
   EXPECT_EQ(run_short({"SELECT * FROM nowhere", "DELETE FROM t"}),
             "short  error: no such table: nowhere;  error: attempt to change database via query "
             "operation");

@@ -10,7 +10,7 @@ std::string show(const Result<std::string>& id) {
   return id.ok() ? "'" + *id + "'" : id.error().text();
 }
 
-TEST(NodeIdBodyTest, TheNodeToRemoveStandsAlone) {
+TEST(NodeIdBodyTest, RemovalBodyMustContainOnlyAnId) {
   EXPECT_EQ(show(read_node_to_remove(R"({"id":"a"})")), "'a'");
   EXPECT_EQ(show(read_node_to_remove(" {\"id\" : null} \n")), "''");
   EXPECT_EQ(show(read_node_to_remove(R"({"id":"a","id":"b"})")), "'b'");

@@ -21,7 +21,7 @@ DiscoReport report_in(DiscoMode mode) {
   return report;
 }
 
-TEST(DiscoStatusTest, AStoreHasItsIntervals) {
+TEST(DiscoStatusTest, KeyValueModesReportTheirIntervals) {
   EXPECT_EQ(disco_status(report_in(DiscoMode::kConsul)).to_json(),
             R"({"mode":"consul-kv","register_interval":3000000000,"report_interval":10000000000})");
   DiscoReport report = report_in(DiscoMode::kEtcd);

@@ -122,7 +122,7 @@ TEST_F(AssociativeTest, AnEmptyWriteIsRowsThatAreNull) {
 
 // Errors.
 
-TEST_F(ResultsJsonTest, AnErrorStandsAlone) {
+TEST_F(ResultsJsonTest, FailedStatementHasOnlyAnErrorField) {
   EXPECT_EQ(only(error(R"(near "x": syntax error)")), R"({"error":"near \"x\": syntax error"})");
 }
 TEST_F(AssociativeTest, AFailedWriteIsOnlyItsError) {
@@ -208,7 +208,7 @@ TEST_F(AssociativeTest, RowsAreObjectsWithSortedNames) {
       R"({"types":{"Z":"","id":"integer","name":"text"},)"
       R"("rows":[{"Z":null,"id":1,"name":"mira"}]})");
 }
-TEST_F(AssociativeTest, OfEqualNamesTheLastColumnCounts) {
+TEST_F(AssociativeTest, LastOfColumnsWithEqualNamesWins) {
   EXPECT_EQ(
       only(rows_of({"a", "b", "a"}, {"integer", "text", "real"},
                    {ValueView::of_integer(1), ValueView::of_text("x"), ValueView::of_real(2.5)})),

@@ -59,7 +59,7 @@ TEST(CredentialsFileTest, EntriesAreIndependent) {
   }
 }
 
-TEST(CredentialsFileTest, AnEmptyPasswordIsOne) {
+TEST(CredentialsFileTest, EmptyPasswordIsAccepted) {
   EXPECT_EQ(parse_one(R"([{"username": "bob", "password": ""}])").password, "");
 }
 

@@ -54,7 +54,7 @@ TEST_F(OutflowTest, FinishDeliversRest) {
   EXPECT_EQ(take(), "5 finished");
 }
 
-TEST_F(OutflowTest, TheFirstEndCounts) {
+TEST_F(OutflowTest, AbandonAfterFinishHasNoEffect) {
   outflow_.finish();
   outflow_.abandon();
   EXPECT_EQ(take(), "0 finished");

@@ -59,7 +59,7 @@ TEST(HeadLinesTest, PartialHeadIsCounted) {
   }
 }
 
-TEST(HeadLinesTest, ABodyIsNoHead) {
+TEST(HeadLinesTest, LinesOfTheBodyAreLeftUnchanged) {
   expect("POST / HTTP/1.1\nHost: a\n\na\nb HTTP/1.7\n\n",
          "POST / HTTP/1.1\r\nHost: a\r\n\r\na\nb HTTP/1.7\n\n");
 }

@@ -80,7 +80,7 @@ TEST(ParametersTest, ValuesAreCheckedInTheOrderThatClientsKnow) {
   EXPECT_EQ(error("q"), "query parameter not set");
 }
 
-TEST(ParametersTest, TheFormOfErrorsIsOneOfTwo) {
+TEST(ParametersTest, ErrorsParameterMustBeV1OrV2) {
   EXPECT_EQ(error("errors=v1"), "");
   EXPECT_EQ(error("errors=v2"), "");
   EXPECT_EQ(error("errors=v3"), "errors must be v1 or v2");

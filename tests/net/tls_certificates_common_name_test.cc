@@ -22,7 +22,7 @@ TEST_F(CommonNameTest, IsReadUnchanged) {
   EXPECT_EQ(name_among({"Zoë"}), "Zoë");
 }
 
-TEST_F(CommonNameTest, TheLastOfSeveralIsTheOne) {
+TEST_F(CommonNameTest, LastOfSeveralCommonNamesIsUsed) {
   EXPECT_EQ(name_among({"everybody", "fiona"}), "fiona");
 }
 

@@ -202,7 +202,7 @@ TEST_F(TlsDialerTest, TheIssuerMustBeTrusted) {
   EXPECT_EQ(dial(trusting("/its-own"), "a", pair), "ok");
 }
 
-TEST_F(TlsDialerTest, ACertificateHasItsTime) {
+TEST_F(TlsDialerTest, ExpiredCertificateIsRefused) {
   EXPECT_THAT(dial(trusting("/ca"), "a", authority_.issue({"a"}, 60s, "DNS:a")),
               MatchesRegex(std::string(kRefused) +
                            "certificate has expired or is not yet valid: current time "

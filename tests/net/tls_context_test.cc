@@ -314,7 +314,7 @@ TEST_F(TlsContextTest, AKeyOfAnotherCertificateIsAnError) {
   EXPECT_EQ(problem(), "the key in /key does not belong to the certificate in /cert");
 }
 
-TEST_F(TlsContextTest, AnAuthorityThatIsNoneIsAnErrorEvenIfNobodyIsVerified) {
+TEST_F(TlsContextTest, InvalidAuthorityIsAnErrorEvenWithoutVerification) {
   TlsContext::Options options;
   options.ca_file = "/ca";
   put("/ca", "garbage");

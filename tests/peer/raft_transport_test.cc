@@ -237,7 +237,7 @@ TEST_F(RaftTransportTest, EntriesHaveAStreamOfTheirOwn) {
   EXPECT_EQ(here_.peer().connects, 2u);
 }
 
-TEST_F(RaftTransportTest, AnEmptyMessageIsOneToo) {
+TEST_F(RaftTransportTest, EmptyMessageIsDelivered) {
   connect();
   here_->send(kThere, MessageKind::kSign, "");
   EXPECT_EQ(there_.told().next(), "1 m ");

@@ -298,7 +298,7 @@ TEST_F(RelayTest, ARequestThatNoNodeAcceptsIsNotExecuted) {
   EXPECT_EQ(request_->failure_.why.code(), Code::kUnavailable);
 }
 
-TEST_F(RelayTest, ATimeoutHereIsNotOneOfTheStatements) {
+TEST_F(RelayTest, RelayTimeoutIsNotReportedAsStatementTimeout) {
   const net::RawPeer peer;
   timeout_ = 50ms;
   (void)send(peer.address());

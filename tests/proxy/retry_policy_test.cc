@@ -82,7 +82,7 @@ TEST_F(RetryPolicyTest, ACommandMovesOnToTheNextLeaderButAOneTimeRequestDoesNot)
   }
 }
 
-TEST_F(RetryPolicyTest, AOneTimeRequestIsNotForThisNode) {
+TEST_F(RetryPolicyTest, OneTimeRequestFailsIfThisNodeLeads) {
   RetryPolicy policy = this->policy(Repeat::kOnce);
   EXPECT_EQ(policy.begin(node(kSelf), start_).action, kFail);
 }

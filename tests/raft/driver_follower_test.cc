@@ -277,7 +277,7 @@ TEST_F(DriverFollowerTest, AVoteIsOfItsTerm) {
   EXPECT_EQ(driver->status().vote, RaftId(3));
 }
 
-TEST_F(DriverFollowerTest, AFailedRestoreEndsIt) {
+TEST_F(DriverFollowerTest, FailedRestoreStopsTheDriver) {
   begin();
   machine.restore_fails = {Code::kDiskFull, "no room"};
   PeerMessage message = from(2, Type::kSnapshot, 2);

@@ -119,7 +119,7 @@ TEST(MessageTest, PeekReturnsSenderAndReceiver) {
   EXPECT_EQ(content->to, RaftId(1));
 }
 
-TEST(MessageTest, ASnapshotTakesAnothersPlace) {
+TEST(MessageTest, SnapshotInAMessageCanBeReplaced) {
   PeerMessage message = append_of({});
   message.type = PeerMessage::Type::kSnapshot;
   message.index = Index(12);

@@ -152,7 +152,7 @@ TEST(FreshStartTest, OldDataIsKeptUntilNewDataExists) {
 }
 
 // The process may die at any step: the next start continues.
-TEST(FreshStartTest, ACrashAtEveryStepLeavesOneOfTheTwo) {
+TEST(FreshStartTest, CrashAtEveryStepLeavesOldOrFreshDirectory) {
   std::uint64_t steps = 0;
   {
     SimFileSystem files;

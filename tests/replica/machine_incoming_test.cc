@@ -115,7 +115,7 @@ TEST_F(IncomingDatabaseTest, EndsWithTheTermOfItsLeader) {
   EXPECT_FALSE(is_loaded());
 }
 
-TEST_F(IncomingDatabaseTest, ASnapshotAndARestartInBetweenDoNotHarmIt) {
+TEST_F(IncomingDatabaseTest, TransferSurvivesSnapshotAndRestart) {
   EXPECT_EQ(answer_to(piece_of(kSql, 9, 1, 3)), "");
   EXPECT_EQ(answer_to(piece_of(kSql, 9, 2, 3)), "");
   ASSERT_TRUE(machine_.snapshot().ok());
@@ -176,7 +176,7 @@ TEST_F(IncomingDatabaseTest, FullDiskDelaysPieceWithoutLoss) {
   EXPECT_TRUE(is_loaded());
 }
 
-TEST_F(IncomingDatabaseTest, ASnapshotOfAnotherMemberEndsIt) {
+TEST_F(IncomingDatabaseTest, SnapshotOfAnotherMemberEndsTheTransfer) {
   ASSERT_TRUE(machine_.snapshot().ok());
   const MachineOnDisk::Sent sent = machine_.send();
   EXPECT_EQ(answer_to(piece_of(kSql, 9, 1, 3)), "");

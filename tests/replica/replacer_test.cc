@@ -91,7 +91,7 @@ TEST_F(ReplacerTest, SingleNodeSendsNoPieces) {
   EXPECT_TRUE(aside().empty());
 }
 
-TEST_F(ReplacerTest, APieceThatFailsEndsItBeforeAnythingIsReplaced) {
+TEST_F(ReplacerTest, FailedPieceEndsTheLoadBeforeAnythingIsReplaced) {
   log_.piece_fails = {Code::kUnknown, "leadership lost"};
   EXPECT_EQ(replace(true).code(), Code::kUnavailable);
   EXPECT_TRUE(log_.replacements.empty());

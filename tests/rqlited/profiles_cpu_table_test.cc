@@ -27,7 +27,7 @@ TEST(CpuTableTest, NothingIsNegativeOrDividedByZero) {
             std::string::npos);
 }
 
-TEST(CpuTableTest, OfThisProcessHasThisThread) {
+TEST(CpuTableTest, TableOfThisProcessListsTheCallingThread) {
   EXPECT_NE(cpu_table_of_this_process(1s).find("rqlited_test"), std::string::npos);
 }
 

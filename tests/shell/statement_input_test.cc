@@ -15,7 +15,7 @@ TEST(TypedStatementTest, AWholeLineIsSentAtOnce) {
   EXPECT_FALSE(statement.add("  ", false)) << "there is nothing to send";
 }
 
-TEST(TypedStatementTest, AnUnfinishedOneGoesOnUntilASemicolonOrAnEmptyLine) {
+TEST(TypedStatementTest, UnfinishedStatementContinuesUntilSemicolonOrEmptyLine) {
   TypedStatement statement;
   EXPECT_FALSE(statement.add("SELECT *", false));
   EXPECT_FALSE(statement.add("FROM foo", false));

@@ -210,7 +210,7 @@ TEST_F(DumpTest, RowsThatAreNotUtf8LeaveTheTextUtf8) {
   expect_reload_equals(database_);
 }
 
-TEST_F(DumpTest, OfSomeTablesOnlyWhatBelongsToThem) {
+TEST_F(DumpTest, FilteredDumpHasOnlyIndexesAndTriggersOfItsTables) {
   run("CREATE TABLE a(x); CREATE TABLE b(y); CREATE VIEW v AS SELECT * FROM b;"
       "CREATE INDEX ai ON a(x); CREATE INDEX bi ON b(y);"
       "CREATE TRIGGER at AFTER INSERT ON a BEGIN SELECT 1; END;"
@@ -359,7 +359,7 @@ TEST_F(DumpTest, ASinkThatRefusesIsNotAskedAgainAndItsReasonIsTheResult) {
   }
 }
 
-TEST_F(DumpTest, AnInterruptEndsIt) {
+TEST_F(DumpTest, InterruptEndsTheDump) {
   run("CREATE TABLE a(x); INSERT INTO a VALUES(zeroblob(500000)), ('x')");
   const Status status = write_dump(database_.reader(), {}, [&](std::string_view) {
     database_.reader().interrupt();

@@ -97,7 +97,7 @@ TEST_F(ExtensionsTest, AFunctionThatRunsSqlCannotEndATransactionOfOthers) {
   EXPECT_EQ(write("ROLLBACK; SELECT count(*) FROM t"), "0");
 }
 
-TEST_F(ExtensionsTest, AStatementThatSqlitePreparesAnewIsNoFunction) {
+TEST_F(ExtensionsTest, TransactionControlStillRunsAfterSqliteReprepares) {
   Error error;
   std::vector<Statement> control;
   for (std::string_view sql : {"BEGIN", "SAVEPOINT request", "RELEASE request", "COMMIT"}) {
@@ -135,7 +135,7 @@ TEST_F(ExtensionsTest, ConnectionsCloseWhateverStatementsAnExtensionKeeps) {
   writer_.reset();
 }
 
-TEST_F(ExtensionsTest, AFileThatNeedsThemIsSound) {
+TEST_F(ExtensionsTest, FileThatNeedsExtensionsPassesTheCheckWithThem) {
   EXPECT_EQ(write("CREATE TABLE t(x COLLATE backwards, y AS (rot13(x)) STORED);"
                   "CREATE INDEX i ON t(rot13(x)); INSERT INTO t(x) VALUES('ab')"),
             "");

@@ -58,7 +58,7 @@ class OptimizeTest : public ::testing::Test {
   std::unique_ptr<Connection> writer_;
 };
 
-TEST_F(OptimizeTest, AnEmptyDatabaseWantsNothing) { EXPECT_EQ(wanted(), Statements()); }
+TEST_F(OptimizeTest, EmptyDatabaseNeedsNoAnalyze) { EXPECT_EQ(wanted(), Statements()); }
 
 TEST_F(OptimizeTest, TablesThatWereNeverAnalyzedWantIt) {
   make_table("t", 1000);
@@ -85,7 +85,7 @@ TEST_F(OptimizeTest, NamedStatementsRunAndSuffice) {
   EXPECT_EQ(wanted(), Statements());
 }
 
-TEST_F(OptimizeTest, ATableThatHasGrownMuchWantsItAgain) {
+TEST_F(OptimizeTest, TableThatHasGrownMuchNeedsAnalyzeAgain) {
   make_table("t", 100);
   make_table("u", 100);
   run("ANALYZE");
@@ -94,7 +94,7 @@ TEST_F(OptimizeTest, ATableThatHasGrownMuchWantsItAgain) {
   EXPECT_EQ(wanted(), Statements{"ANALYZE \"main\".\"t\""});
 }
 
-TEST_F(OptimizeTest, AnIndexThatIsNewWantsIt) {
+TEST_F(OptimizeTest, NewIndexNeedsAnalyze) {
   make_table("t", 1000);
   run("ANALYZE; CREATE INDEX second ON t(b)");
   EXPECT_EQ(wanted(), Statements{"ANALYZE \"main\".\"t\""});

@@ -139,7 +139,7 @@ TEST(ForbiddenTest, PragmasThatBelongToTheServer) {
   }
 }
 
-TEST(TakeOutSettingsTest, TheServersOwnAreAskedForInstead) {
+TEST(TakeOutSettingsTest, PragmasThatSetServerSettingsBecomeQueries) {
   const auto taken_out = [](std::string sql) {
     const bool has_settings = check_text(sql).has_settings;
     EXPECT_EQ(take_out_settings(sql), has_settings) << sql;
