@@ -190,11 +190,14 @@ TEST(CommandTest, RequestWithUnknownFieldIsRefused) {
     while (reader.next()) continue;
     return reader.ok();
   };
-  EXPECT_TRUE(is_read([](auto& to) { to.add_uint32(1, 15); }, true));
-  EXPECT_FALSE(is_read([](auto& to) { to.add_uint32(1, 16); }, true));
+  EXPECT_TRUE(is_read([](auto& to) { to.add_uint32(1, 127); }, true));
+  EXPECT_FALSE(is_read([](auto& to) { to.add_uint32(1, 128); }, true));
   EXPECT_FALSE(is_read([](auto& to) { to.add_string(9, "new"); }, true));
   EXPECT_FALSE(is_read([](auto& to) { to.add_string(9, "new"); }, false));
   EXPECT_FALSE(is_read([](auto& to) { protozero::pbf_writer(to, 2).add_string(9, "new"); }, false));
+  EXPECT_FALSE(is_read([](auto& to) { to.add_uint32(12, 1); }, true));
+  EXPECT_FALSE(is_read([](auto& to) { to.add_bool(9, true); }, false));
+  EXPECT_FALSE(is_read([](auto& to) { protozero::pbf_writer(to, 2).add_uint32(9, 4); }, false));
 }
 
 TEST(CommandTest, TruncatedCommandIsRefused) {

@@ -8,6 +8,7 @@
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   const std::string_view header(reinterpret_cast<const char*>(data), size);
+  if (const auto bearer = rqlite::logins::parse_bearer_token(header)) CHECK(!bearer->user.empty());
   const auto login = rqlite::logins::parse_basic_auth(header);
   if (!login) return 0;
   CHECK(!login->user.empty() && login->user.find(':') == std::string::npos);

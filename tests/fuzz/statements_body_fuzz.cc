@@ -23,6 +23,6 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     while (reader.next()) statements++;
     CHECK(reader.ok());
   }
-  CHECK(statements == parsed->statements);
+  CHECK(statements == parsed->count);
   return 0;
 }

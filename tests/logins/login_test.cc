@@ -130,5 +130,17 @@ TEST(BasicAuthTest, EachLoginHasOneEncoding) {
   EXPECT_GT(logins, 1000);
 }
 
+TEST(LoginTest, BearerTokenIsUserAndPasswordInClearOrInBase64) {
+  for (const char* header : {"Bearer bob:a b:c", "bearer Ym9iOmEgYjpj"}) {
+    const Login login = parse_bearer_token(header).value_or(Login());
+    EXPECT_EQ(login.user + "/" + login.password, "bob/a b:c") << header;
+  }
+  EXPECT_EQ(parse_bearer_token("Bearer YTpiYw").value_or(Login()).password, "bc");
+  for (const char* header :
+       {"Bearer", "Bearer ", "Bearer None", "Bearer :x", "Bearer a.b.c", "Basic YTpi"}) {
+    EXPECT_FALSE(parse_bearer_token(header)) << header;
+  }
+}
+
 }  // namespace
 }  // namespace rqlite::logins
