@@ -33,7 +33,8 @@ void OwnPass::set(const std::string& cluster_id, const std::string& secret) {
 
 void OwnPass::learn(std::string_view shown) {
   MutexLock lock(mutex_);
-  if (!peer::secret_in(shown).empty()) learned_ = shown;
+  // A node that joins needs the cluster's id, even if there is no secret yet.
+  if (!peer::secret_in(shown).empty() || peer::secret_in(learned_).empty()) learned_ = shown;
 }
 
 std::string OwnPass::text() {

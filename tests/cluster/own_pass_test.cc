@@ -54,5 +54,14 @@ TEST_F(OwnPassTest, NewMemberShowsWhatTheFirstOneHasShown) {
   EXPECT_EQ(pass_.text(), "another");
 }
 
+TEST_F(OwnPassTest, NewMemberOfClusterWithoutSecretShowsItsId) {
+  pass_.set("", "");
+  pass_.learn("cluster");
+  EXPECT_EQ(pass_.text(), "cluster");
+  pass_.learn("cluster secret");
+  pass_.learn("cluster");
+  EXPECT_EQ(pass_.text(), "cluster secret");
+}
+
 }  // namespace
 }  // namespace rqlite::cluster
