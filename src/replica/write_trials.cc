@@ -28,6 +28,9 @@ constexpr auto kLookAtRoomEvery = 100ms;
 // Allows for a statement that makes a small database many times larger.
 constexpr std::uint64_t kRoomForStatement = 64 << 20;
 constexpr auto kLimitedFor = 10s;
+// A transaction's statements ran in less time on its branch, but other writes may have changed
+// that.
+constexpr Nanos kReplayTimeMax = 10s;
 constexpr std::size_t kLimitedMax = 4096;
 constexpr std::size_t kLoggedBytesMax = 300;
 
@@ -153,7 +156,9 @@ Status WriteTrials::run(Machine& machine, const command::Header& header, Bytes& 
     if ((!needs_room && !needs_limit) || machine.has_applied(request)) continue;
     execution::Trial trial(machine.writer());
     if (needs_room) trial.look_for_room();
-    const TimePoint deadline = needs_limit ? later(clock_.now(), time_max_) : TimePoint::max();
+    const bool is_replayed = command::RequestReader(request).flags().replayed;
+    const Nanos time_max = is_replayed ? std::min(time_max_, kReplayTimeMax) : time_max_;
+    const TimePoint deadline = needs_limit ? later(clock_.now(), time_max) : TimePoint::max();
     const auto ran =
         trial.run(request, header, [&] { return clock_.now() >= deadline || !why_ended().ok(); });
     RETURN_IF_ERROR(why_ended());
@@ -168,7 +173,7 @@ Status WriteTrials::run(Machine& machine, const command::Header& header, Bytes& 
     is_changed = true;
     // Clients are told "execute timeout".
     log("store", "a write is not stored, because it has run for {}: {}",
-        format_duration(std::chrono::round<std::chrono::milliseconds>(time_max_)),
+        format_duration(std::chrono::round<std::chrono::milliseconds>(time_max)),
         text_at(request, **ran));
   }
   if (!is_changed) return {};

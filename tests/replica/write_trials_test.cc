@@ -63,6 +63,26 @@ TEST_F(WriteTrialsTest, EndlessRequestIsLeftOutOfItsBatch) {
   EXPECT_TRUE(trials_.needs_trial(batch_of({kEndless})));
 }
 
+TEST_F(WriteTrialsTest, EndlessTransactionWithSavepointsIsGivenUpAfterSeconds) {
+  WriteTrials patient(clock_, [] { return WriteTrials::Room(); }, 10min);
+  Bytes batch;
+  {
+    command::RequestBuilder request(batch,
+                                    {.transaction = true, .unified = true, .replayed = true});
+    for (const char* sql : {"SAVEPOINT s", kShort, "ROLLBACK TO s", kEndless})
+      request.begin_statement(sql);
+  }
+  const TimePoint start = clock_.now();
+  const auto tick = [this] {
+    clock_.advance(1s);
+    return Status();
+  };
+  ASSERT_TRUE(patient.run(member_.machine(), {}, batch, tick).ok());
+  EXPECT_LT(clock_.now() - start, 20s);
+  EXPECT_EQ(command::RequestReader(command::first_request(batch)).runs_max(), 0);
+  EXPECT_TRUE(member_.writer().connection().is_autocommit());
+}
+
 TEST_F(WriteTrialsTest, WriteWhosePlanHasALimitIsTriedOnceInAWhile) {
   EXPECT_FALSE(trials_.needs_trial(batch_of({kShort, "DELETE FROM t"})));
   Bytes batch = batch_of({kCopy});
