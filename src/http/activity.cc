@@ -61,10 +61,18 @@ class Watched {
 
 // The statement at the start of a body.
 Bytes first_sql(Bytes start) {
-  const std::size_t quote = start.find_first_not_of(" \t\r\n[");
+  std::size_t quote = start.find_first_not_of(" \t\r\n[");
   const bool is_list = start.find('[') < quote;
-  if (!is_list || quote == Bytes::npos || start[quote] != '"') return start;
-  // The first string is the first statement. Its parameters, which may be personal data, follow.
+  if (!is_list && quote != Bytes::npos && start[quote] == '{') {
+    // Of libSQL's clients. Its baton, which is a secret, may come first.
+    constexpr std::string_view kField = "\"sql\"";
+    const std::size_t field = start.find(kField);
+    quote = field == Bytes::npos ? field : start.find_first_not_of(": ", field + kField.size());
+    if (quote == Bytes::npos || start[quote] != '"') return "";
+  } else if (!is_list || quote == Bytes::npos || start[quote] != '"') {
+    return start;
+  }
+  // This string is the first statement. Its parameters, which may be personal data, follow.
   start += missing_end(start, "");
   Bytes sql;
   (void)decode_json_string(&start[quote + 1], sql);  // if an escape is invalid, up to there

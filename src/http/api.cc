@@ -149,8 +149,9 @@ void Api::may(const net::Request& request, logins::Permissions needed,
 }
 
 std::string Api::user_of(const net::Request& request) {
-  if (!gate_.asks_for_credentials()) return "";
-  return login_of(request).value_or(logins::Login()).user;
+  const std::optional<logins::Login> login =
+      gate_.asks_for_credentials() ? login_of(request) : std::nullopt;
+  return login ? logins::fingerprint_of(*login) : "";
 }
 
 void Api::may_write(const net::Request& request, std::function<void(bool)> then) {

@@ -61,7 +61,9 @@ class LocalNode {
   class Users {
    public:
     virtual ~Users() = default;
-    // Empty without a login, and if the node asks for none.
+    // A text that only requests with the same name and password have. The name alone would not do:
+    // the user `*` also lets a request with a wrong password in. Empty without a login, and if the
+    // node asks for none.
     [[nodiscard]] virtual std::string user_of(const net::Request& request) = 0;
     // Calls `then` with whether the request may write, at once or later on any thread.
     virtual void may_write(const net::Request& request, std::function<void(bool)> then) = 0;

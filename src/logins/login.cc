@@ -1,5 +1,7 @@
 #include "logins/login.h"
 
+#include <openssl/sha.h>
+
 #include "base/base64.h"
 #include "base/text.h"
 
@@ -33,6 +35,14 @@ std::optional<Login> parse_bearer_token(std::string_view header) {
   // Base64 has no colon.
   const bool is_encoded = token->find(':') == std::string_view::npos;
   return login_in(is_encoded ? decode_base64_leniently(*token) : std::string(*token));
+}
+
+std::string fingerprint_of(const Login& login) {
+  const std::string pair = login.user + ":" + login.password;
+  std::string digest(SHA256_DIGEST_LENGTH, '\0');
+  SHA256(reinterpret_cast<const unsigned char*>(pair.data()), pair.size(),
+         reinterpret_cast<unsigned char*>(digest.data()));
+  return digest;
 }
 
 }  // namespace rqlite::logins

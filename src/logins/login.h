@@ -21,4 +21,7 @@ std::optional<Login> parse_basic_auth(std::string_view header);
 // Any other form counts as no login.
 std::optional<Login> parse_bearer_token(std::string_view header);
 
+// A text that is the same on all nodes, and differs for another name or password.
+std::string fingerprint_of(const Login& login);
+
 }  // namespace rqlite::logins
