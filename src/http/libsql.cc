@@ -1,5 +1,6 @@
 #include "http/libsql.h"
 
+#include <atomic>
 #include <string>
 #include <utility>
 
@@ -13,10 +14,18 @@ namespace {
 class ClusterDatabase final : public hrana::Database {
  public:
   ClusterDatabase(cluster::Cluster& cluster, std::shared_ptr<net::Reply> reply)
-      : cluster_(cluster), reply_(std::move(reply)) {}
+      : cluster_(cluster), reply_(std::move(reply)) {
+    reply_->on_gone([is_gone = is_gone_] { *is_gone = true; });
+  }
 
   void run(Bytes request, bool reads_only, requests::Requests::Then then) override {
-    cluster_.requests().run(std::move(request), {.reads_only = reads_only}, std::move(then));
+    auto is_wanted = [reply = reply_, is_gone = is_gone_] {
+      reply->stop_switch().connect();
+      return !*is_gone && !reply->stop_switch().is_on();
+    };
+    cluster_.requests().run(std::move(request),
+                            {.reads_only = reads_only, .is_wanted = std::move(is_wanted)},
+                            std::move(then));
   }
   void call(transactions::Call call, transactions::Then then) override {
     cluster_.transactions().call(std::move(call), std::move(then));
@@ -26,6 +35,7 @@ class ClusterDatabase final : public hrana::Database {
  private:
   cluster::Cluster& cluster_;
   const std::shared_ptr<net::Reply> reply_;
+  const std::shared_ptr<std::atomic<bool>> is_gone_ = std::make_shared<std::atomic<bool>>(false);
 };
 
 net::Response libsql_failure(int status, std::string message, std::string code) {

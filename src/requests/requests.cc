@@ -23,8 +23,8 @@ constexpr std::size_t kResultBytesMax = 256 << 20;
 // Collects the results of a query.
 class QueryResult final : public execution::QuerySink {
  public:
-  QueryResult(const Clock& clock, Nanos timeout, Requests::Then then)
-      : clock_(clock), deadline_(later(clock.now(), timeout)), then_(std::move(then)) {}
+  QueryResult(Requests::Then then, std::function<bool()> is_wanted)
+      : then_(std::move(then)), is_wanted_(std::move(is_wanted)) {}
 
   void begin(bool) override {
     result_ = {};
@@ -53,7 +53,7 @@ class QueryResult final : public execution::QuerySink {
     result.codes = codes;
     result.rows = std::make_unique<command::Rows>();
   }
-  bool is_wanted() override { return clock_.now() < deadline_; }
+  bool is_wanted() override { return !is_wanted_ || is_wanted_(); }
   void finished(const Status& status, raft::Index index) override {
     if (bytes_ > kRowsBytesMax) return then_(Status(Code::kTooLarge, "the result is too large"));
     if (!status.ok()) return then_(status);
@@ -61,9 +61,8 @@ class QueryResult final : public execution::QuerySink {
   }
 
  private:
-  const Clock& clock_;
-  const TimePoint deadline_;
   const Requests::Then then_;
+  const std::function<bool()> is_wanted_;
   command::RequestResult result_;
   std::unique_ptr<command::Rows> rows_;  // of the current statement
   std::size_t bytes_ = 0;
@@ -84,20 +83,17 @@ class WriteResult final : public replica::WriteCallback {
 // Gets the whole result at once.
 class WholeResult final : public Client {
  public:
-  WholeResult(const Clock& clock, Nanos timeout, Requests::Then then)
-      : clock_(clock), timeout_(timeout), then_(std::move(then)) {}
-  std::unique_ptr<execution::QuerySink> reads() override {
-    return whole_result(clock_, timeout_, then_);
-  }
+  WholeResult(Requests::Then then, std::function<bool()> is_wanted)
+      : then_(std::move(then)), is_wanted_(std::move(is_wanted)) {}
+  std::unique_ptr<execution::QuerySink> reads() override { return whole_result(then_, is_wanted_); }
   std::unique_ptr<replica::WriteCallback> writes() override {
     return std::make_unique<WriteResult>(then_);
   }
   void post(std::function<void()> work) override { work(); }
 
  private:
-  const Clock& clock_;
-  const Nanos timeout_;
   const Requests::Then then_;
+  const std::function<bool()> is_wanted_;
 };
 
 command::RequestFlags flags_of(BytesView request) {
@@ -197,7 +193,11 @@ void Requests::run_here(Bytes request, const Terms& terms,
                         const std::optional<command::Origin>& origin, Then then,
                         std::function<void()> elsewhere) {
   const command::RequestFlags flags = flags_of(request);
-  auto client = std::make_shared<WholeResult>(clock_, terms.timeout, std::move(then));
+  auto client = std::make_shared<WholeResult>(
+      std::move(then),
+      [this, deadline = later(clock_.now(), terms.timeout), is_wanted = terms.is_wanted] {
+        return clock_.now() < deadline && (!is_wanted || is_wanted());
+      });
   if (flags.replayed) {
     return database_.write_request(std::move(request), {.origin = origin}, client->writes());
   }
@@ -228,9 +228,9 @@ void Requests::answer(net::Request request, std::shared_ptr<net::Reply> reply) {
   });
 }
 
-std::unique_ptr<execution::QuerySink> whole_result(const Clock& clock, Nanos timeout,
-                                                   Requests::Then then) {
-  return std::make_unique<QueryResult>(clock, timeout, std::move(then));
+std::unique_ptr<execution::QuerySink> whole_result(Requests::Then then,
+                                                   std::function<bool()> is_wanted) {
+  return std::make_unique<QueryResult>(std::move(then), std::move(is_wanted));
 }
 
 Status has_third_level(const replica::ClusterMember& self) {

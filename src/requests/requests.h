@@ -32,6 +32,8 @@ class Requests {
     execution::Level level = execution::Level::kWeak;  // of a request that only reads
     Nanos timeout{std::chrono::seconds(30)};           // of the response, and of a read
     bool reads_only = false;                           // a statement that writes fails
+    // If set, a read on this node calls it now and then, on any thread, and ends after false.
+    std::function<bool()> is_wanted = nullptr;
   };
   struct Response {
     raft::Index index;  // of the log entry; 0: there was none
@@ -68,9 +70,9 @@ class Requests {
   const Clock& clock_;
 };
 
-// Collects the results of a query, which is ended after `timeout`. The clock must outlive it.
-std::unique_ptr<execution::QuerySink> whole_result(const Clock& clock, Nanos timeout,
-                                                   Requests::Then then);
+// Collects the results of a query. `is_wanted`: as in Terms.
+std::unique_ptr<execution::QuerySink> whole_result(Requests::Then then,
+                                                   std::function<bool()> is_wanted = nullptr);
 
 // Ok if all members know native and replayed requests; otherwise kUnavailable, with the remedy.
 Status has_third_level(const replica::ClusterMember& self);

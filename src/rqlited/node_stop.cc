@@ -81,6 +81,7 @@ bool Node::stop(bool leaves) {
   say_what_is_left(left);
   const bool all_stored = left.nothing();
   api_->close();
+  cluster_->transactions().host().close();  // commits that are under way go on
   const std::chrono::nanoseconds patience = all_stored ? kAnswerPatience : kLastAnswerPatience;
   cluster_->leader_proxy().end_after(patience);
   server_->stop(patience + kLastWordsPatience);
