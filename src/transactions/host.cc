@@ -280,13 +280,16 @@ void Host::commit(const Open& transaction) {
                  {State::kUnknown, "the transaction may or may not be committed: " + why.text()});
     }
     const command::RequestResult& result = response->result;
-    transaction->result.key = result.key;
     if (result.conflict) return end(transaction, learn_from(*transaction, *result.conflict));
+    if (result.key == command::RequestResult::Key::kReused) {
+      transaction->result.error = result.error;
+      return end(transaction, {State::kRolledBack, {}, {}, result.key});
+    }
     if (!result.ok()) return abort(transaction, invalid(result.error));
     // These are not the results of the transaction that was committed with this key.
     if (result.key == command::RequestResult::Key::kReplayed)
       transaction->result.statements.clear();
-    end(transaction, {State::kCommitted, {}, response->index});
+    end(transaction, {State::kCommitted, {}, response->index, result.key});
   };
   deps_.commit(transaction->record.to_request(transaction->call.key), std::move(then));
 }
@@ -340,6 +343,7 @@ void Host::end(const Open& transaction, const Ending& ending, const Status& refu
   }
   for (const Open& each : next) take_turns(each);
   const auto reply = [&](command::RequestResult result) {
+    result.key = ending.key;
     return Reply{ending.state, ending.why, {}, std::move(result), ending.index};
   };
   for (const Then& then : repeated_commits) then(reply({}));

@@ -13,13 +13,17 @@ Reply Outcomes::reply_to(const Call& call) const {
   if (found == by_name_.end() || found->second.user != call.user) {
     return {.why = "there is no such transaction: it has ended, or its node has restarted"};
   }
-  const auto& [state, why, index] = found->second.ending;
+  const auto& [state, why, index, key] = found->second.ending;
   if (state == State::kRolledBack) {
     if (call.end == Call::End::kRollBack) return {.state = state};
     return {.why = "the transaction was rolled back"};
   }
   // Only a commit may have come before, with the same statements.
-  if (call.end == Call::End::kCommit) return {.state = state, .why = why, .index = index};
+  if (call.end == Call::End::kCommit)
+    return {.state = state,
+            .why = why,
+            .result = {.statements = {}, .error = {}, .key = key},
+            .index = index};
   return {.why = state == State::kCommitted ? "the transaction is committed" : why};
 }
 

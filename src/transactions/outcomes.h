@@ -18,6 +18,7 @@ struct Ending {
   State state = State::kGone;
   std::string why = {};
   raft::Index index = {};
+  command::RequestResult::Key key = command::RequestResult::Key::kFirst;
 };
 
 // Remembers how transactions have ended, for clients that come too late or have lost a response.

@@ -364,6 +364,23 @@ TEST_F(HostTest, KeyIsUsedUpByCommitButNotByConflict) {
   EXPECT_EQ(node.write({kReadFirst}), "101");
 }
 
+TEST_F(HostTest, CommitSaysHowItsKeyWasUsedAlsoWhenAskedAgain) {
+  using Key = command::RequestResult::Key;
+  Bytes keyed;
+  command::RequestBuilder(keyed, {}, "plain").begin_statement("SELECT 1");
+  node.apply(keyed);
+  Call commit{.name = node.begin({"DELETE FROM t"}), .end = Call::End::kCommit, .key = "plain"};
+  const Reply refused = node.call(commit);
+  EXPECT_EQ(refused.state, State::kRolledBack);
+  EXPECT_EQ(refused.result.key, Key::kReused);
+  commit.key = "k";
+  for (const Key expected : {Key::kFirst, Key::kReplayed}) {
+    commit.name = node.begin({"DELETE FROM t"});
+    node.call(commit);
+    EXPECT_EQ(node.call(commit).result.key, expected);
+  }
+}
+
 TEST_F(HostTest, ClosedHostCommitsNothing) {
   const std::string name = node.begin({"DELETE FROM t"});
   node.host->close();
