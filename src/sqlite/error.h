@@ -43,8 +43,7 @@ struct Error {
   Fault fault = Fault::kNone;
   std::string text;  // SQLite's message, without code or prefix
   // A constraint was violated. The statement's changes are undone, except with OR FAIL. After other
-  // errors inside a transaction, part of the statement's changes may remain (such as those before a
-  // second row of the wrong type for a STRICT table).
+  // errors inside a transaction, SQLite does not promise that.
   bool is_constraint = false;
   ErrorCodes codes = {};
 
