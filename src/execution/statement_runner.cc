@@ -24,9 +24,6 @@ using sqlite::Statement;
 
 namespace {
 
-// The largest result of a statement in a log entry. Every member holds it in memory while it
-// applies the entry. Queries, whose results go only to the client, have no such limit.
-constexpr std::size_t kRowsBytesMax = 256 << 20;
 // A statement that blocks other writes for this long is logged.
 constexpr std::chrono::seconds kSlow{1};
 
@@ -36,9 +33,6 @@ void tell_of_slow(BytesView sql, std::chrono::nanoseconds took) {
       format_duration(std::chrono::ceil<std::chrono::milliseconds>(took)),
       one_line(sql, kBytesMax));
 }
-
-constexpr const char* kTooManyRows =
-    "too many rows for a request that writes: read them with a query";
 
 // Beyond ASCII, SQLite allows every character in a name.
 bool begins_with_letter(std::string_view name) {
@@ -66,7 +60,7 @@ std::string type_of(const sqlite::ValueView& value) {
 // Collects the rows of a read in a unified request.
 class RowsCollector final : public QuerySink {
  public:
-  explicit RowsCollector(command::Rows& rows) : rows_(rows) {}
+  RowsCollector(command::Rows& rows, std::size_t bytes_max) : rows_(rows), bytes_max_(bytes_max) {}
 
   void begin(bool) override {}
   void columns(std::vector<std::string> names, std::vector<std::string> types) override {
@@ -82,10 +76,11 @@ class RowsCollector final : public QuerySink {
   void failed(std::string, sqlite::ErrorCodes) override {}
   void finished(const Status&, raft::Index) override {}
 
-  [[nodiscard]] bool too_many() const { return rows_.values.size() > kRowsBytesMax; }
+  [[nodiscard]] bool too_many() const { return rows_.values.size() > bytes_max_; }
 
  private:
   command::Rows& rows_;
+  const std::size_t bytes_max_;
 };
 
 }  // namespace
@@ -266,10 +261,10 @@ Error StatementRunner::run_unified(BytesView sql, const std::vector<Parameter>& 
   if (failed_to_compile_) return error;
   if (ran_as_query_) {
     result.rows = std::make_unique<command::Rows>();
-    RowsCollector rows(*result.rows);
+    RowsCollector rows(*result.rows, rows_bytes_max_);
     QueryRunner query(connection_, cache_, clock_, QueryRunner::Writes::kRefused);
     error = query.run_text(sql, parameters, flags_, rows);
-    if (error.ok() && rows.too_many()) error = {Fault::kStatement, kTooManyRows};
+    if (error.ok() && rows.too_many()) error = too_many_rows();
   } else {
     error = run_all(sql, parameters, {}, result);
     // A write that fails after its first row is not a failed read.
@@ -340,6 +335,11 @@ Error StatementRunner::forget_used_tables() {
   return error.ok() ? connection_.refresh_schema() : error;
 }
 
+Error StatementRunner::too_many_rows() {
+  had_too_many_rows_ = true;
+  return {Fault::kStatement, "too many rows for a request that writes: read them with a query"};
+}
+
 bool StatementRunner::take_virtual_table_written() {
   const bool uncached = connection_.take_virtual_table_written();
   return std::exchange(virtual_table_written_, false) || uncached;
@@ -400,9 +400,9 @@ Error StatementRunner::collect_rows(Statement& statement, StatementResult& resul
     for (int i = 0; i < columns; i++) result.rows->add(statement.column(i));
     result.rows->count++;
     // All changes were made before the first row. An interrupt undoes them.
-    if (result.rows->values.size() > kRowsBytesMax) connection_.interrupt();
+    if (result.rows->values.size() > rows_bytes_max_) connection_.interrupt();
   } while (statement.step(error) == Statement::Step::kRow);
-  if (result.rows->values.size() > kRowsBytesMax) return {Fault::kStatement, kTooManyRows};
+  if (result.rows->values.size() > rows_bytes_max_) return too_many_rows();
   return error;
 }
 

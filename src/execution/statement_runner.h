@@ -53,8 +53,13 @@ class StatementRunner {
   // Whether the last text of a unified request ran as a query.
   [[nodiscard]] bool ran_as_query() const { return ran_as_query_; }
 
-  // The connection is that of a branch, for which no other write waits.
-  void runs_on_branch() { is_on_branch_ = true; }
+  // The connection is that of a branch, for which no other write waits. A statement fails if its
+  // rows exceed `rows_bytes_max`.
+  void runs_on_branch(std::size_t rows_bytes_max) {
+    is_on_branch_ = true;
+    rows_bytes_max_ = rows_bytes_max;
+  }
+  [[nodiscard]] bool had_too_many_rows() const { return had_too_many_rows_; }
 
   // Whether a statement since the last call wrote to a virtual table.
   bool take_virtual_table_written();
@@ -67,6 +72,7 @@ class StatementRunner {
   sqlite::Error run_unified(BytesView sql, const std::vector<command::Parameter>& parameters,
                             command::StatementResult& result);
   sqlite::Error forget_used_tables();
+  sqlite::Error too_many_rows();
   sqlite::Error run_all(BytesView sql, std::span<const command::Parameter> parameters, Place at,
                         command::StatementResult& result);
   sqlite::Error run_one(sqlite::Statement& statement, sqlite::Keyword keyword,
@@ -80,6 +86,10 @@ class StatementRunner {
   const Clock& clock_;
   const std::function<void(const Place&)> between_;
   command::RequestFlags flags_;  // of the text that runs
+  // Every member holds a result in memory while it applies the entry. Queries, whose results go
+  // only to the client, have no such limit.
+  std::size_t rows_bytes_max_ = 256 << 20;
+  bool had_too_many_rows_ = false;
   bool is_on_branch_ = false;
   bool ran_as_query_ = false;
   bool virtual_table_written_ = false;

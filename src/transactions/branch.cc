@@ -23,6 +23,7 @@ constexpr int kBranchWatchSteps = 200;
 constexpr std::uint64_t kLightBytesMax = 1 << 20;
 
 constexpr const char* kTooLarge = "the transaction is too large";
+constexpr const char* kResultTooLarge = "its result is too large";
 constexpr const char* kControlRefused =
     "BEGIN, COMMIT and ROLLBACK cannot be statements of a transaction";
 
@@ -137,7 +138,7 @@ Result<bool> Branch::begin(std::unique_ptr<snapshot::View> view, Record& record,
 execution::StatementRunner Branch::new_runner() {
   execution::StatementRunner runner(writer_->connection(), writer_->cache(), options_.slow_log,
                                     clock_, nullptr);
-  runner.runs_on_branch();
+  runner.runs_on_branch(options_.rows_bytes_max);
   return runner;
 }
 
@@ -153,7 +154,7 @@ Status Branch::run(BytesView request, Record& record, sqlite::RowidSource& rowid
     StatementResult& each = result.statements.emplace_back();
     RETURN_IF_ERROR(run_statement(reader, record, rowids, each));
     if (each.rows) rows_bytes += each.rows->values.size();
-    if (rows_bytes > options_.rows_bytes_max) return {Code::kTooLarge, "its result is too large"};
+    if (rows_bytes > options_.rows_bytes_max) return {Code::kTooLarge, kResultTooLarge};
     if (record.bytes() > options_.record_bytes_max) return {Code::kTooLarge, kTooLarge};
   }
   is_broken_ = false;
@@ -200,6 +201,7 @@ Status Branch::run_statement(const RequestReader& reader, Record& record,
   const bool is_local = was_local(reader.sql()) && runner.ran_as_query();
   const bool changes_setting = writer_->connection().take_setting_changed();
   if (fault != Fault::kNone) return why_ended(fault, result.error);
+  if (runner.had_too_many_rows()) return {Code::kTooLarge, kResultTooLarge};
   // A member may have this text prepared for another request, and would not ask the authorizer.
   const bool is_refused = runner.failed_to_compile() && result.codes == sqlite::kNotAuthorizedError;
   // What differs between members must never decide whether they commit.

@@ -137,7 +137,11 @@ TEST(BranchTest, LargeEntryOrResultEndsTransaction) {
   HostedMachine node({.branches = {.record_bytes_max = 1000, .rows_bytes_max = 1000}});
   EXPECT_THAT(node.run(node.begin(), {"SELECT 1 --" + std::string(1000, 'x')}),
               HasSubstr("transaction is too large"));
-  EXPECT_THAT(node.run(node.begin(), {"SELECT zeroblob(1001)"}), HasSubstr("result is too large"));
+  for (const Texts& texts :
+       {Texts{"SELECT zeroblob(600)", "SELECT zeroblob(600)"},
+        Texts{"WITH c(i) AS (SELECT 1 UNION ALL SELECT i FROM c) SELECT i FROM c"}}) {
+    EXPECT_THAT(node.run(node.begin(), texts), HasSubstr("result is too large"));
+  }
 }
 
 TEST(BranchTest, EntryIsAppliedOnceAfterFullDisk) {
