@@ -41,9 +41,10 @@ void Store::on_writer(WriterJob job) {
 }
 
 void Store::take_view(OnView then) {
-  apply_thread_->run_between([then = std::move(then)](Machine* machine) {
-    if (machine == nullptr) return then(Status(Code::kUnavailable, "store not ready"));
-    then(machine->take_view());
+  apply_thread_->run_between([this, then = std::move(then)](Machine* machine) {
+    if (machine != nullptr) return then(machine->take_view());
+    const Status why = apply_thread_->stalled();
+    then(why.code() == Code::kDiskFull ? why : Status(Code::kUnavailable, "store not ready"));
   });
 }
 

@@ -163,7 +163,7 @@ class Requests::OnLeader final : public proxy::ClientRequest {
   const Then then_;
 };
 
-Requests::Requests(replica::Database& database, const replica::ClusterMember& self,
+Requests::Requests(replica::Database& database, replica::ClusterMember& self,
                    proxy::LeaderProxy& leader, net::Client& client,
                    std::function<net::HeaderFields()> headers, const Clock& clock)
     : database_(database),
@@ -233,8 +233,9 @@ std::unique_ptr<execution::QuerySink> whole_result(Requests::Then then,
   return std::make_unique<QueryResult>(std::move(then), std::move(is_wanted));
 }
 
-Status has_third_level(const replica::ClusterMember& self) {
+Status has_third_level(replica::ClusterMember& self) {
   if (self.level() >= command::kThirdLevel) return {};
+  if (self.waits()) return {Code::kNoLeader, "leader not found"};
   return {Code::kUnavailable,
           fmt::format("this request needs cluster level {}, and the cluster has level {}. It rises "
                       "by itself when all members run this release or a later one",

@@ -43,9 +43,8 @@ class Requests {
   using Then = std::function<void(Result<Response>)>;
 
   // All must outlive it. `headers` makes those of requests to other members.
-  Requests(replica::Database& database, const replica::ClusterMember& self,
-           proxy::LeaderProxy& leader, net::Client& client,
-           std::function<net::HeaderFields()> headers, const Clock& clock);
+  Requests(replica::Database& database, replica::ClusterMember& self, proxy::LeaderProxy& leader,
+           net::Client& client, std::function<net::HeaderFields()> headers, const Clock& clock);
 
   // Runs one request: as a query if all its statements only read, otherwise as a write. The result
   // may have 64 MiB. Calls `then` once, on any thread; it must not block. A replayed request is
@@ -63,7 +62,7 @@ class Requests {
                 Then then, std::function<void()> elsewhere = nullptr);
 
   replica::Database& database_;
-  const replica::ClusterMember& self_;
+  replica::ClusterMember& self_;
   proxy::LeaderProxy& leader_;
   net::Client& client_;
   const std::function<net::HeaderFields()> headers_;
@@ -74,7 +73,8 @@ class Requests {
 std::unique_ptr<execution::QuerySink> whole_result(Requests::Then then,
                                                    std::function<bool()> is_wanted = nullptr);
 
-// Ok if all members know native and replayed requests; otherwise kUnavailable, with the remedy.
-Status has_third_level(const replica::ClusterMember& self);
+// Ok if all members know native and replayed requests; otherwise kUnavailable, with the remedy, or
+// kNoLeader.
+Status has_third_level(replica::ClusterMember& self);
 
 }  // namespace rqlite::requests
