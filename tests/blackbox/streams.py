@@ -4,6 +4,7 @@ import base64
 import json
 
 from client import target
+from node import eventually
 
 ENDLESS = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) SELECT max(i) FROM n"
 
@@ -48,6 +49,11 @@ def open_transactions(node):
 
 def running(node):
     return node.client.send("GET", "/activity").json["running"]
+
+
+def stop(node, request):
+    """A request is listed shortly before it can be stopped."""
+    eventually(lambda: node.client.send("POST", f"/activity?stop={request['id']}").status == 200)
 
 
 def encoded(value):

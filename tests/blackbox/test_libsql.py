@@ -3,6 +3,7 @@
 import base64
 import json
 import math
+import signal
 
 import pytest
 
@@ -10,8 +11,9 @@ from conftest import start_trio
 from guards import basic, user
 from members import CALM, INSERT, TABLE
 from node import eventually
+from queues import in_background
 from streams import (ENDLESS, Stream, atomic, batch, bearer, encoded, execute, ok, open_transactions,
-                     statement)
+                     running, statement, stop)
 from test_auth import BCRYPT_OF_SECRET
 from test_scrub import NOTHING, scrub
 from test_transactions import FAMILY, MIGRATION, VALUES
@@ -264,6 +266,45 @@ def test_script_stops_at_first_error_and_keeps_what_was_committed(stream):
     assert stream.is_autocommit() and stored(stream) == ["ONE"]
 
 
+# Statements that do not end.
+
+def endless_read(*before):
+    return {"requests": [*map(execute, before), execute(f"{ENDLESS} WHERE i <> ?", "secret")]}
+
+
+def begin_endless(node, *before):
+    """The thread of the request, and the list of its reply."""
+    waiting = in_background(lambda: node.new_client().send("POST", "/v2/pipeline", endless_read(*before)))
+    eventually(lambda: running(node))
+    return waiting
+
+
+def test_endless_read_is_listed_without_arguments_and_can_be_stopped(stream):
+    thread, replies = begin_endless(stream.node)
+    [request] = running(stream.node)
+    assert request["sql"] == f"{ENDLESS} WHERE i <> ?"
+    stop(stream.node, request)
+    thread.join(20)  # shorter than its time limit
+    assert replies[0].results[0]["type"] == "error"
+
+
+def test_endless_read_ends_when_its_client_disconnects(stream):
+    body = json.dumps(endless_read())
+    with stream.node.connect() as connection:
+        connection.sendall(f"POST /v2/pipeline HTTP/1.1\r\nHost: {stream.node.address}\r\n"
+                           f"Content-Length: {len(body)}\r\n\r\n{body}".encode())
+        eventually(lambda: running(stream.node))
+    eventually(lambda: not running(stream.node))  # sooner than its time limit
+
+
+def test_sigterm_interrupts_endless_read_in_transaction(node):
+    thread, replies = begin_endless(node, "BEGIN")
+    node.signal(signal.SIGTERM)
+    thread.join()
+    assert failure(replies[0])[0] in (400, 503) and "too long" not in replies[0].text
+    assert node.wait() == 0
+
+
 def test_endless_write_with_write_timeout_fails_and_stores_nothing(start_node):
     stream = Stream(start_node("-write-timeout", "300ms"))
     eventually(lambda: stream.ask(execute(TABLE))["type"] == "ok")
@@ -382,7 +423,7 @@ def test_user_without_execute_writes_nothing(start_guarded):
             reader.must(VALUES, ending)
         assert reader.outcomes(atomic(VALUES, TWO))[1:3] == ["ok", "SQLITE_READONLY"]
         assert reader.code(script(TWO)) == "SQLITE_READONLY"
-    for login in (bearer("reader:secret"), bearer("ops2:pw"), None):
+    for login in (bearer("reader:secret"), bearer("ops2:pw"), bearer("writer:wrong"), None):
         other = Stream(node, login)
         other.baton = writer.baton
         assert failure(other.send(execute("COMMIT"))) == (400, "STREAM_EXPIRED"), login

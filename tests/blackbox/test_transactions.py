@@ -2,6 +2,7 @@
 
 import re
 import shutil
+import signal
 import subprocess
 
 import pytest
@@ -208,6 +209,30 @@ def test_endless_statement_delays_no_write_and_ends_with_rollback(bank):
     assert bank.client.column(VALUES) == ["beside"]
 
 
+def test_sigterm_interrupts_endless_statement_and_stores_nothing(node):
+    node.client.must(TABLE)
+    Transaction(node, [INSERT, "idle"])
+    _, thread, replies = begin_endless(node)
+    node.signal(signal.SIGTERM)
+    thread.join()
+    assert is_gone(replies[0]) and "too long" not in replies[0].text
+    assert node.wait() == 0
+    node.start()
+    assert node.client.rows(VALUES) == []
+
+
+def test_commit_whose_read_has_become_endless_fails_and_other_writes_go_on(start_node):
+    node = start_node("-write-timeout", "1s")
+    node.client.must(TABLE, "CREATE TABLE tree(id, parent)", "INSERT INTO tree VALUES(1, NULL)")
+    transaction = Transaction(
+        node, "WITH RECURSIVE up(id) AS (SELECT 1 UNION ALL SELECT parent FROM tree JOIN up USING(id)) "
+              "SELECT count(*) FROM up", [INSERT, "lost"])
+    node.client.must("UPDATE tree SET parent = 1")
+    assert is_gone(transaction.commit(), "timeout")
+    node.client.must([INSERT, "next"])
+    assert node.client.column(VALUES) == ["next"]
+
+
 @pytest.mark.parametrize("flag", ["-transaction-idle", "-transaction-timeout"])
 def test_expired_transaction_returns_404_that_names_flag(start_node, flag):
     node = start_node(flag, "500ms")
@@ -253,10 +278,18 @@ def test_commit_with_used_key_stores_nothing(bank):
     for replayed in (None, "true"):
         transaction = Transaction(bank)
         [[balance]] = transaction.rows(BALANCE)
-        reply = transaction.commit(["UPDATE accounts SET balance=?", balance - 10],
-                                   headers={"Idempotency-Key": "payment"})
-        assert (reply.status, reply.headers["Idempotency-Replayed"]) == (200, replayed)
-        assert not (replayed and reply.results)
+        for _ in range(2):
+            reply = transaction.commit(["UPDATE accounts SET balance=?", balance - 10],
+                                       headers={"Idempotency-Key": "payment"})
+            assert (reply.status, reply.headers["Idempotency-Replayed"]) == (200, replayed)
+            assert not (replayed and reply.results)
+    assert bank.client.value(BALANCE) == 90
+
+
+def test_commit_with_key_of_other_request_returns_422(bank):
+    assert bank.client.keyed("taken", [PAY]).status == 200
+    reply = Transaction(bank, PAY).commit(headers={"Idempotency-Key": "taken"})
+    assert reply.status == 422 and "another request" in reply.text
     assert bank.client.value(BALANCE) == 90
 
 
@@ -350,6 +383,13 @@ def test_other_user_cannot_use_transaction(start_guarded):
         assert is_gone(transaction.send(method, action, headers=basic("root", "pw")), "no such")
         assert transaction.send(method, action, headers=basic("ann", "wrong")).status == 401
     assert ask(node, "POST", "/db/transaction", {"Authorization": "Bearer ann:pw"}).status == 401
+    assert transaction.commit().status == 200
+
+
+def test_wrong_password_does_not_reach_transaction_though_everybody_may_write(start_guarded):
+    node = start_guarded(user("ann"), {"username": "*", "perms": ["query", "execute"]})
+    transaction = Transaction(node, TABLE, headers=basic("ann", "pw"))
+    assert is_gone(transaction.commit(headers=basic("ann", "wrong")), "no such")
     assert transaction.commit().status == 200
 
 
