@@ -26,11 +26,11 @@ queue::WriteQueue::Limits any_limits(Random& random) {
 
 }  // namespace
 
-// A client's insert on its way to the leader.
+// A client's write on its way to the leader.
 class SimApi::Write final : public proxy::ClientRequest {
  public:
-  Write(SimApi& api, Bytes request, Done done)
-      : api_(api), request_(std::move(request)), done_(std::move(done)) {}
+  Write(SimApi& api, Bytes request, requests::Requests::Then then)
+      : api_(api), request_(std::move(request)), then_(std::move(then)) {}
 
   net::CallHandle send(const replica::Leader& to, const proxy::Copy& copy,
                        std::shared_ptr<proxy::RelayedRequest> relayed) override {
@@ -43,9 +43,9 @@ class SimApi::Write final : public proxy::ClientRequest {
     const auto ms = std::chrono::duration_cast<std::chrono::milliseconds>(copy.timeout).count();
     SimCalls& calls = api_.node_.calls();
     const std::uint64_t call = calls.call(
-        to.id, static_cast<std::uint64_t>(ms), propose, [this, relayed](const SimCalls::End& end) {
+        to.id, static_cast<std::uint64_t>(ms), propose, [this, relayed](SimCalls::End end) {
           if (!end.status.ok()) return relayed->failed({end.status, end.lost_connection, end.sent});
-          confirm(end.results);
+          confirm(end.index, std::move(end.results));
         });
     return net::CallHandle(
         [&calls, call] { calls.later(0, [&calls, call] { calls.give_up(call); }); });
@@ -58,17 +58,16 @@ class SimApi::Write final : public proxy::ClientRequest {
     });
   }
   void fail(const Status& why) override {
-    end({why.code() == Code::kUnknown ? Code::kUnknown : Code::kUnavailable, why.text()});
+    end(Status(why.code() == Code::kUnknown ? Code::kUnknown : Code::kUnavailable, why.text()));
   }
 
  private:
   // Answers on the member that runs the write. `rejected` keeps the write alive.
   class AnswerHere final : public replica::WriteCallback {
    public:
-    AnswerHere(Write& insert, OnFailure rejected)
-        : write_(insert), rejected_(std::move(rejected)) {}
-    void applied(raft::Index, std::vector<command::RequestResult> results) override {
-      write_.confirm(results);
+    AnswerHere(Write& write, OnFailure rejected) : write_(write), rejected_(std::move(rejected)) {}
+    void applied(raft::Index index, std::vector<command::RequestResult> results) override {
+      write_.confirm(index, std::move(results));
     }
     void failed(const Status& why) override { rejected_(why); }
 
@@ -80,21 +79,18 @@ class SimApi::Write final : public proxy::ClientRequest {
   static Bytes encode(SimWorld& world, const Bytes& request, const command::Origin& origin) {
     return command::encode_command(Bytes(request), world.header(), origin);
   }
-  // Answers the client if these are the results of its insert.
-  void confirm(const std::vector<command::RequestResult>& results) {
-    const bool is_of_insert = results.size() == 1 && results[0].statements.size() == 1 &&
-                              results[0].statements[0].rows_affected == 1;
-    if (!is_of_insert) api_.world_.checker.fail("a client gets the answer of another write");
-    end({});
+  void confirm(raft::Index index, std::vector<command::RequestResult> results) {
+    if (results.size() != 1) return api_.world_.checker.fail("a write gets not one result");
+    end(requests::Requests::Response{index, std::move(results.front())});
   }
   // Only the first answer reaches the client.
-  void end(const Status& status) {
-    if (const Done done = std::exchange(done_, nullptr)) done(status);
+  void end(Result<requests::Requests::Response> response) {
+    if (const auto then = std::exchange(then_, nullptr)) then(std::move(response));
   }
 
   SimApi& api_;
   const Bytes request_;
-  Done done_;
+  requests::Requests::Then then_;
 };
 
 SimApi::SimApi(SimNode& node, SimWorld& world, queue::SequenceNumbers numbers)
@@ -117,10 +113,21 @@ void SimApi::work() {
 }
 
 void SimApi::write(Bytes request, Done done) {
+  forward(std::move(request), [&world = world_, done = std::move(done)](
+                                  const Result<requests::Requests::Response>& response) {
+    if (!response.ok()) return done(response.error());
+    const std::vector<command::StatementResult>& results = response->result.statements;
+    const bool is_of_insert = results.size() == 1 && results[0].rows_affected == 1;
+    if (!is_of_insert) world.checker.fail("a client gets the answer of another write");
+    done({});
+  });
+}
+
+void SimApi::forward(Bytes request, requests::Requests::Then then) {
   proxy_.forward(
       proxy::RequestKind::kExecute,
       {.repeat = proxy::Repeat::kWrite, .timeout = std::chrono::milliseconds(kTimeoutMs)},
-      std::make_unique<Write>(*this, std::move(request), std::move(done)));
+      std::make_unique<Write>(*this, std::move(request), std::move(then)));
 }
 
 std::optional<replica::Leader> SimApi::leader() { return node_.database().view().leader(); }

@@ -9,6 +9,7 @@
 #include "proxy/leader_proxy.h"
 #include "queue/write_queue.h"
 #include "replica/write.h"
+#include "requests/requests.h"
 #include "sessions/forwarded_writes.h"
 #include "simulation/sim_calls.h"
 #include "simulation/sim_world.h"
@@ -26,10 +27,12 @@ class SimApi final : private proxy::LeaderProxy::Dependencies, private replica::
   // Ends the queue. Precondition: the member has ended, but its database is still there.
   void close();
 
-  // Writes through the leader. `done` gets what the client is told: ok, kUnknown if the write may
-  // be stored, or why it is not.
+  // Inserts a row through the leader. `done` gets what the client is told: ok, kUnknown if the
+  // write may be stored, or why it is not.
   using Done = std::function<void(const Status&)>;
   void write(Bytes request, Done done);
+  // The same for any request, with its result.
+  void forward(Bytes request, requests::Requests::Then then);
   [[nodiscard]] queue::WriteQueue& queue() { return *queue_; }
 
   void leader_changed() { proxy_.leader_changed(); }

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "command/request.h"
+#include "simulation/bank.h"
 
 namespace rqlite::simulation {
 namespace {
@@ -39,12 +40,13 @@ std::vector<std::uint64_t> rows_of(const std::string& content) {
 
 }  // namespace
 
-const std::vector<std::string>& SimClients::schema() {
-  static const std::vector<std::string> kSchema = {
+std::vector<std::string> SimClients::schema(bool has_transactions) {
+  std::vector<std::string> sql = {
       "CREATE TABLE IF NOT EXISTS w(id INTEGER PRIMARY KEY AUTOINCREMENT, client, seq, r)",
       // Keeps reads short: long ones move to a thread, whose pace no seed decides.
       "CREATE INDEX IF NOT EXISTS ws ON w(seq)"};
-  return kSchema;
+  if (has_transactions) sql.insert(sql.end(), bank::schema().begin(), bank::schema().end());
+  return sql;
 }
 
 class SimClients::QueueWaiter final : public queue::Waiter {
@@ -91,6 +93,8 @@ void SimClients::set_active(bool active) {
 }
 
 void SimClients::work() {
+  // Some transactions must have no other write between their view and their commit.
+  const double eagerness = world_.has_transactions ? 0.001 : 0.05;
   for (std::uint64_t client = 0; client < current_.size(); client++) {
     const Shared& write = current_[client];
     if (write && write->outcome == Outcome::kWaits) {
@@ -98,7 +102,7 @@ void SimClients::work() {
       write->outcome = Outcome::kUnknown;
       world_.figures.unknown++;
     }
-    if (active_ && world_.random.chance(0.05)) begin(client);
+    if (active_ && world_.random.chance(eagerness)) begin(client);
   }
 }
 

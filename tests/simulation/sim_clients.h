@@ -22,8 +22,8 @@ namespace rqlite::simulation {
 // were sent.
 class SimClients {
  public:
-  // Creates the table.
-  static const std::vector<std::string>& schema();
+  // Creates the table, and with transactions those of the bank.
+  static std::vector<std::string> schema(bool has_transactions);
 
   // All must outlive it.
   SimClients(SimWorld& world, const std::vector<std::unique_ptr<SimNode>>& members);

@@ -20,9 +20,9 @@ constexpr std::uint64_t kSpareNodes = 2;
 }  // namespace
 
 SimCluster::SimCluster(std::uint64_t seed, Load load, const LeftOut& left_out)
-    : world_(seed),
+    : world_(seed, load == Load::kTransactions),
       statements_(seed),
-      load_(load),
+      writes_anything_(load == Load::kAnything || (load == Load::kTransactions && seed % 4 == 0)),
       storm_(seed, world_, nodes_, operator_, left_out) {
   const std::uint64_t members = 1 + 2 * world_.random.below(3);
   snapshot::SnapshotRecord founded;
@@ -93,18 +93,17 @@ void SimCluster::propose(SimNode& to, const replica::TestEntry& entry,
 
 void SimCluster::create_tables() {
   if (world_.awaits_backup) return;  // which has them
-  bool created = false;
-  for (int i = 0; i < 20 && !created; i++) {
+  for (int i = 0; i < 20 && world_.tables_index == 0; i++) {
     if (SimNode* node = leader_of(nodes_)) {
-      propose(*node, {{.sql = SimClients::schema()}},
-              std::make_unique<replica::Barrier>([&created](const Status& status, raft::Index) {
-                created = created || status.ok();
+      propose(*node, {{.sql = SimClients::schema(world_.has_transactions)}},
+              std::make_unique<replica::Barrier>([this](const Status& status, raft::Index index) {
+                if (status.ok() && world_.tables_index == 0) world_.tables_index = index.value();
               }));
     }
     advance(500);
   }
-  if (!created) return world_.checker.fail("the table cannot be created");
-  if (SimNode* node = leader_of(nodes_); node != nullptr && load_ == Load::kAnything) {
+  if (world_.tables_index == 0) return world_.checker.fail("the table cannot be created");
+  if (SimNode* node = leader_of(nodes_); node != nullptr && writes_anything_) {
     propose(*node, replica::RandomStatements::schema(), nullptr);
   }
   advance(100);
@@ -112,12 +111,14 @@ void SimCluster::create_tables() {
 
 void SimCluster::storm() {
   clients_.set_active(true);
+  tellers_.set_active(world_.has_transactions);
   storm_.begin();
   for (int step = 0; step < SimStorm::kSteps && ok(); step++) {
     storm_.run(step);
     advance(5 + world_.random.below(60));
   }
   clients_.set_active(false);
+  tellers_.set_active(false);
 }
 
 void SimCluster::calm() {
@@ -151,6 +152,7 @@ void SimCluster::advance(std::uint64_t ms) {
     read();
     write_anything();
     clients_.work();
+    tellers_.work();
     for (const auto& node : nodes_) {
       if (node->runs()) node->settle();
     }
@@ -158,7 +160,8 @@ void SimCluster::advance(std::uint64_t ms) {
 }
 
 void SimCluster::read() {
-  if (!clients_.last_stored() || !world_.random.chance(0.1)) return;
+  const double eagerness = world_.has_transactions ? 0.005 : 0.1;
+  if (!clients_.last_stored() || !world_.random.chance(eagerness)) return;
   SimNode* from = world_.random.chance(0.2) ? &any() : leader_of(nodes_);
   if (from == nullptr || !from->runs()) return;
   const bool strong = world_.random.chance(0.2);
@@ -168,7 +171,7 @@ void SimCluster::read() {
 
 void SimCluster::write_anything() {
   SimNode* node = leader_of(nodes_);
-  if (load_ != Load::kAnything || !clients_.are_active() || node == nullptr) return;
+  if (!writes_anything_ || !clients_.are_active() || node == nullptr) return;
   if (world_.random.chance(0.03)) {
     const replica::TestEntry entry = statements_.entry();
     // Members stay the same here.
@@ -197,12 +200,17 @@ void SimCluster::judge() {
                     node->id().value(), node->runs() ? node->database().index().value() : 0,
                     leads->id().value(), leads->database().index().value()));
   }
-  std::vector<std::string> contents;
+  std::vector<bank::Database> databases(1);
   for (const auto& [index, load] : world_.loads) {
-    if (load.is_effective) contents.push_back(load.before);
+    if (!load.is_effective) continue;
+    databases.back().content = load.before;
+    databases.push_back({.since = index});
   }
-  contents.push_back(text);
+  databases.back().content = text;
+  std::vector<std::string> contents;
+  for (const bank::Database& each : databases) contents.push_back(each.content);
   clients_.judge(contents);
+  if (world_.has_transactions) tellers_.judge(databases);
 }
 
 }  // namespace rqlite::simulation

@@ -11,6 +11,7 @@
 #include "simulation/sim_node.h"
 #include "simulation/sim_operator.h"
 #include "simulation/sim_storm.h"
+#include "simulation/sim_tellers.h"
 #include "simulation/sim_world.h"
 
 namespace rqlite::simulation {
@@ -20,13 +21,13 @@ namespace rqlite::simulation {
 // cluster, and then a calm in which it must recover. One thread, simulated time,
 // disks and network; everything follows from the seed.
 //
-// Promises: those of SimClients; a linearizable read finds what was acknowledged before it; members
-// with the same entries have the same content.
+// Promises: those of SimClients and SimTellers; a linearizable read finds what was acknowledged
+// before it; members with the same entries have the same content.
 class SimCluster {
  public:
   // kAnything: clients also send random statements, with long results that are kept for repeated
-  // requests.
-  enum class Load { kInserts, kAnything };
+  // requests. kTransactions: few inserts, and every fourth history has random statements.
+  enum class Load { kInserts, kAnything, kTransactions };
   // `left_out` must outlive it.
   SimCluster(std::uint64_t seed, Load load, const LeftOut& left_out);
 
@@ -56,9 +57,10 @@ class SimCluster {
 
   SimWorld world_;
   replica::RandomStatements statements_;
-  const Load load_;
+  const bool writes_anything_;
   std::vector<std::unique_ptr<SimNode>> nodes_;
   SimClients clients_{world_, nodes_};
+  SimTellers tellers_{world_, nodes_};
   SimOperator operator_{world_, nodes_, clients_};
   SimStorm storm_;
 };

@@ -142,6 +142,14 @@ Status SimDatabase::open_files(const snapshot::SnapshotRecord& record) {
   options.interval = std::chrono::milliseconds(100 + random.below(2000));
   options.held_bytes_max = random.chance(0.5) ? 0 : 1 << 20;
   options.held_outcomes_bytes_max = random.below(2000);
+  if (world_.has_transactions) {
+    // Many views see a checkpoint. Some are lost, and the WAL's file is cut under others.
+    options.entries_max = 5 + random.below(30);
+    options.interval = std::chrono::milliseconds(20 + random.below(300));
+    options.past_bytes_max = random.below(random.chance(0.5) ? 30'000 : 1'000'000);
+    if (random.chance(0.5)) options.wal_bytes_kept = random.below(100'000);
+    options.wal_bytes_freed_at_once = 10'000 + random.below(500'000);
+  }
   auto snapshotter = snapshot::Snapshotter::open(
       {files_, helper_, copier_, *writer_, *slot_, outcomes_, *journal_, world_.clock,
        [this] { applier_->expect_work(); },
@@ -159,6 +167,13 @@ raft::Snapshot SimDatabase::snapshot() const { return raft_snapshot(snapshotter_
 std::string SimDatabase::text() {
   const Respite respite(files_);
   return replica::dump_database(paths_.main(), vfs_);
+}
+
+void SimDatabase::take_view(std::function<void(Result<std::unique_ptr<snapshot::View>>)> then) {
+  applier_->run_between([then = std::move(then)](replica::Machine* machine) {
+    if (machine == nullptr) return then(Status(Code::kUnavailable, "store not ready"));
+    then(machine->take_view());
+  });
 }
 
 void SimDatabase::finish_helper() {

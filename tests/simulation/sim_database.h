@@ -81,6 +81,9 @@ class SimDatabase final : public raft::StateMachine, private replica::Applier::L
   // The entries up to `last` were in the log at the start.
   void replays_until(raft::Index last) { replays_until_ = last; }
 
+  // Takes a view between two batches.
+  void take_view(std::function<void(Result<std::unique_ptr<snapshot::View>>)> then);
+
   // Does some of what waits. An error ends the member.
   Status work();
 

@@ -144,6 +144,7 @@ Status SimNode::open() {
   if (!numbers.ok()) return numbers.error();
   calls_ = std::make_unique<SimCalls>(id_, life_, world_);
   api_ = std::make_unique<SimApi>(*this, world_, std::move(*numbers));
+  if (world_.has_transactions) host_ = std::make_unique<SimHost>(*this, world_, vfs_.name());
   loader_ = std::make_unique<SimLoader>(*this, world_, database_->set_aside(), files_,
                                         database_->paths());
   database_->replays_until(driver_->status().last);
@@ -165,6 +166,8 @@ void SimNode::close() {
   posted_.clear();  // reads that were refused just now
   reads_.reset();
   api_.reset();
+  if (host_) host_->count_waits();
+  host_.reset();
   loader_.reset();
 }
 

@@ -20,13 +20,14 @@
 #include "simulation/sim_api.h"
 #include "simulation/sim_calls.h"
 #include "simulation/sim_database.h"
+#include "simulation/sim_host.h"
 #include "simulation/sim_loader.h"
 
 namespace rqlite::simulation {
 
 // A simulated member with everything below HTTP but its threads: driver, core, log, state machine,
-// reads, write queue and proxy, on a disk in memory that survives crashes. It runs from start() to
-// its next crash or stop.
+// reads, write queue, proxy and transactions, on a disk in memory that survives crashes. It runs
+// from start() to its next crash or stop.
 class SimNode final : public raft::Transport, private replica::Reads::Log {
  public:
   // `founded` is its first snapshot: the founding members, or nothing. `world` must outlive it.
@@ -82,6 +83,9 @@ class SimNode final : public raft::Transport, private replica::Reads::Log {
   [[nodiscard]] SimDatabase& database() { return *database_; }
   [[nodiscard]] SimCalls& calls() { return *calls_; }
   [[nodiscard]] SimApi& api() { return *api_; }
+  [[nodiscard]] replica::Reads& reads() { return *reads_; }
+  // Precondition: the cluster has transactions.
+  [[nodiscard]] SimHost& transactions() { return *host_; }
 
   void send(raft::RaftId to, raft::MessageKind kind, BytesView message) override;
 
@@ -131,6 +135,7 @@ class SimNode final : public raft::Transport, private replica::Reads::Log {
   std::unique_ptr<raft::Driver> driver_;
   std::unique_ptr<SimCalls> calls_;
   std::unique_ptr<SimApi> api_;
+  std::unique_ptr<SimHost> host_;
   std::unique_ptr<SimLoader> loader_;
   std::optional<raft::RaftId> leader_;  // that the API knows
 };

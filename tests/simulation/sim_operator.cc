@@ -12,16 +12,19 @@
 namespace rqlite::simulation {
 namespace {
 
+Bytes empty_database(bool has_transactions) {
+  std::string sql;
+  for (const std::string& each : SimClients::schema(has_transactions)) sql += each + ";";
+  const replica::TestEntry schema = replica::RandomStatements::schema();
+  for (const std::string& each : schema.front().sql) sql += each + ";";
+  return replica::image_of(sql);
+}
+
 // What clients expect to find.
-const Bytes& database_to_load() {
-  static const Bytes file = [] {
-    std::string sql;
-    for (const std::string& each : SimClients::schema()) sql += each + ";";
-    const replica::TestEntry schema = replica::RandomStatements::schema();
-    for (const std::string& each : schema.front().sql) sql += each + ";";
-    return replica::image_of(sql);
-  }();
-  return file;
+const Bytes& database_to_load(const SimWorld& world) {
+  static const Bytes without_bank = empty_database(false);
+  static const Bytes with_bank = empty_database(true);
+  return world.has_transactions ? with_bank : without_bank;
 }
 
 }  // namespace
@@ -32,7 +35,7 @@ void SimOperator::act(Random& random) {
   if (random.chance(0.1)) load_backup(*leader);
   if (random.chance(0.005)) {
     world_.note(fmt::format("{} loads a database", leader->id().value()));
-    leader->load(database_to_load(), false);
+    leader->load(database_to_load(world_), false);
   }
   if (random.chance(0.03)) add_member(*leader);
   if (random.chance(0.01)) remove_member(random, *leader);
@@ -51,7 +54,7 @@ void SimOperator::finish() {
 }
 
 void SimOperator::load_backup(SimNode& leader) {
-  if (leader.database().awaits_backup()) leader.load(database_to_load(), true);
+  if (leader.database().awaits_backup()) leader.load(database_to_load(world_), true);
 }
 
 void SimOperator::add_member(SimNode& leader) {

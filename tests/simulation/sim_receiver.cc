@@ -13,6 +13,8 @@ constexpr std::string_view kContinues = "\"continues\":true";
 constexpr std::string_view kEvents = ",\"events\":[";
 constexpr std::string_view kInsert = "{\"op\":\"INSERT\",\"table\":\"w\",";
 constexpr std::string_view kSeq = "\"seq\":";
+constexpr std::string_view kCommitRow = "{\"op\":\"INSERT\",\"table\":\"commits\",";
+constexpr std::string_view kNumber = "\"number\":";
 
 std::uint64_t number_at(BytesView text, std::size_t at) {
   return std::stoull(std::string(text.substr(at, 20)));
@@ -58,6 +60,7 @@ std::string SimReceiver::take(std::uint64_t index, std::uint64_t from, BytesView
     if (entry.is_whole) return fmt::format("entry {} has more rows than before", index);
     entry.rows.push_back(row);
     if (row.starts_with(kInsert)) inserts_[number_at(row, row.find(kSeq) + kSeq.size())]++;
+    if (row.starts_with(kCommitRow)) commits_[number_at(row, row.find(kNumber) + kNumber.size())]++;
   }
   if (!continues && from != entry.rows.size()) {
     return fmt::format("entry {} has fewer rows than before", index);
@@ -69,6 +72,11 @@ std::string SimReceiver::take(std::uint64_t index, std::uint64_t from, BytesView
 int SimReceiver::inserts(std::uint64_t seq) const {
   const auto found = inserts_.find(seq);
   return found == inserts_.end() ? 0 : found->second;
+}
+
+int SimReceiver::commits(std::uint64_t number) const {
+  const auto found = commits_.find(number);
+  return found == commits_.end() ? 0 : found->second;
 }
 
 }  // namespace rqlite::simulation

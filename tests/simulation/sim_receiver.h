@@ -19,6 +19,8 @@ class SimReceiver {
   std::string take(BytesView body);
   // How often the row `seq` was inserted into the table w.
   [[nodiscard]] int inserts(std::uint64_t seq) const;
+  // Likewise for the transaction `number`, and the table commits.
+  [[nodiscard]] int commits(std::uint64_t number) const;
 
  private:
   struct Entry {
@@ -31,6 +33,7 @@ class SimReceiver {
 
   std::map<std::uint64_t, Entry> entries_;
   std::map<std::uint64_t, int> inserts_;  // by seq
+  std::map<std::uint64_t, int> commits_;  // by number
 };
 
 }  // namespace rqlite::simulation

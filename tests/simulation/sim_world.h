@@ -30,7 +30,8 @@ inline snapshot::Member sim_member(raft::RaftId id) {
 // What all members of a simulated cluster share. Everything that is left to chance comes from its
 // random numbers, so a history follows from the seed.
 struct SimWorld {
-  explicit SimWorld(std::uint64_t seed) : random(seed), captures_changes(seed % 3 == 0) {}
+  SimWorld(std::uint64_t seed, bool with_transactions)
+      : random(seed), captures_changes(seed % 3 == 0), has_transactions(with_transactions) {}
 
   // A snapshot as another member gets it.
   struct Content {
@@ -70,6 +71,19 @@ struct SimWorld {
     std::uint64_t scrubbed = 0;          // parts of the database that two members have compared
     std::uint64_t opened_elsewhere = 0;  // databases, by another program
     std::uint64_t deliveries = 0;        // requests with captured changes
+
+    struct Transactions {
+      std::uint64_t commits = 0;
+      std::uint64_t audits = 0;  // commits that had only read
+      std::uint64_t rollbacks = 0;
+      std::uint64_t conflicts = 0;
+      std::uint64_t waits = 0;    // for a turn
+      std::uint64_t moved = 0;    // to a later view
+      std::uint64_t expired = 0;  // while their client slept
+      std::uint64_t lost = 0;     // with their view
+      std::uint64_t unknown = 0;  // outcomes of commits
+    };
+    Transactions transactions;
   };
 
   // Notes what has gone wrong, to explain a history that fails.
@@ -99,9 +113,11 @@ struct SimWorld {
   std::uint64_t load_ms = 0;                                   // when a member last began with one
   std::map<std::uint64_t, execution::ContentDigest> scrubbed;  // by index
   Bytes next_to_scrub;
+  std::uint64_t tables_index = 0;  // has created the tables, unless a backup brings them
   // What kind of cluster this is.
   const bool awaits_backup = random.chance(0.2);
   const bool captures_changes;  // not left to chance, so that a few histories are enough
+  const bool has_transactions;
   SimReceiver receiver;
   std::map<std::pair<raft::RaftId, std::uint64_t>, std::shared_ptr<const Content>> snapshots;
 };

@@ -42,6 +42,19 @@ std::string explain(std::uint64_t seed, SimCluster::Load load, const std::string
                      seed, kLeaveOut, to_text(left_out));
 }
 
+void add_transactions(const SimWorld::Figures::Transactions& figures,
+                      std::map<std::string, std::uint64_t>& sum) {
+  sum["transactions committed"] += figures.commits;
+  sum["transactions that only read"] += figures.audits;
+  sum["transactions rolled back"] += figures.rollbacks;
+  sum["transactions in conflict"] += figures.conflicts;
+  sum["transactions that waited"] += figures.waits;
+  sum["transactions that moved"] += figures.moved;
+  sum["transactions expired"] += figures.expired;
+  sum["transactions without view"] += figures.lost;
+  sum["transactions unknown"] += figures.unknown;
+}
+
 void run_histories(SimCluster::Load load, std::uint64_t count) {
   const LeftOut left_out = left_out_by_environment();
   const std::vector<std::uint64_t> all = seeds(count);
@@ -79,12 +92,15 @@ void run_histories(SimCluster::Load load, std::uint64_t count) {
     sum["scrubbed"] += figures.scrubbed;
     sum["opened elsewhere"] += figures.opened_elsewhere;
     sum["deliveries"] += figures.deliveries;
+    if (load == SimCluster::Load::kTransactions) add_transactions(figures.transactions, sum);
   }
   // A simulation in which nothing happens proves nothing. A few histories, as with sanitizers, may
   // lack rare events, and a higher bound would fail by chance.
   constexpr std::size_t kFew = 10;
-  const std::size_t wanted = left_out.empty() && all.size() > kFew ? 1 : 0;
+  constexpr std::size_t kFewWithTransactions = 4;
   for (const auto& [name, times] : sum) {
+    const std::size_t few = name.starts_with("transactions") ? kFewWithTransactions : kFew;
+    const std::size_t wanted = left_out.empty() && all.size() > few ? 1 : 0;
     fmt::print("{}: {}\n", name, times);
     EXPECT_GE(times, wanted) << name;
   }
@@ -98,15 +114,25 @@ TEST(SimulationTest, MembersStayEqualWithAnyStatementsWhateverFails) {
   run_histories(SimCluster::Load::kAnything, 15);
 }
 
-TEST(SimulationTest, TheSameSeedGivesTheSameHistory) {
-  for (const std::uint64_t seed : seeds(3)) {
+TEST(SimulationTest, TransactionsAreSerializableWhateverFails) {
+  run_histories(SimCluster::Load::kTransactions, 5);
+}
+
+void run_twice(SimCluster::Load load, std::uint64_t count) {
+  for (const std::uint64_t seed : seeds(count)) {
     const LeftOut nothing;
-    SimCluster one(seed, SimCluster::Load::kAnything, nothing);
-    SimCluster other(seed, SimCluster::Load::kAnything, nothing);
+    SimCluster one(seed, load, nothing);
+    SimCluster other(seed, load, nothing);
     ASSERT_EQ(one.run(), other.run());
     EXPECT_EQ(one.story(), other.story());
-    EXPECT_EQ(one.digest(), other.digest());
+    EXPECT_EQ(one.digest(), other.digest()) << "seed " << seed;
   }
+}
+
+TEST(SimulationTest, TheSameSeedGivesTheSameHistory) { run_twice(SimCluster::Load::kAnything, 3); }
+
+TEST(SimulationTest, TheSameSeedGivesTheSameTransactions) {
+  run_twice(SimCluster::Load::kTransactions, 1);
 }
 
 }  // namespace

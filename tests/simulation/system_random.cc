@@ -18,8 +18,10 @@ thread_local std::optional<Random> seeded;
 
 }  // namespace
 
-SeededSystemRandom::SeededSystemRandom(std::uint64_t seed) { seeded.emplace(seed); }
-SeededSystemRandom::~SeededSystemRandom() { seeded.reset(); }
+SeededSystemRandom::SeededSystemRandom(std::uint64_t seed) : outer_(seeded) {
+  seeded.emplace(seed);
+}
+SeededSystemRandom::~SeededSystemRandom() { seeded = outer_; }
 
 }  // namespace rqlite::simulation
 
