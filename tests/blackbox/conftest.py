@@ -1,4 +1,5 @@
 import json
+import signal
 import tempfile
 from pathlib import Path
 
@@ -16,6 +17,10 @@ from node import Node, eventually
 from queues import BATCHES, INSERT, LOG, SLOW, Stuck, in_background
 from shell import NAMES, Script
 from storages import S3, Backups
+
+# A script that starts the tests in the background makes them ignore SIGINT, and the programs under
+# test would inherit that.
+signal.signal(signal.SIGINT, signal.default_int_handler)
 
 
 def empty_database():

@@ -194,10 +194,11 @@ def test_interrupted_import_says_how_to_resume(script, tmp_path):
             said = shell.communicate(timeout=30)[0]
             return shell.returncode, said
 
-    status, said = interrupt()
-    while status == 0:  # on a busy machine, the whole import may run before this test does
+    for _ in range(20):  # on a busy machine, the whole import may run before this test does
         script("DELETE FROM t")
         status, said = interrupt()
+        if status != 0:
+            break
     assert status == -signal.SIGINT
     assert "ERR! interrupted; " in said
     assert 0 < count("SELECT count(*) FROM t") < rows
