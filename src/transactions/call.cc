@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/random.h"
+#include "peer/fields.h"
 #include "peer/peer_protocol.h"
 
 namespace rqlite::transactions {
@@ -40,13 +41,6 @@ struct ReplyField {
   };
 };
 
-constexpr std::uint32_t varint_field(protozero::pbf_tag_type tag) {
-  return protozero::tag_and_type(tag, protozero::pbf_wire_type::varint);
-}
-constexpr std::uint32_t bytes_field(protozero::pbf_tag_type tag) {
-  return protozero::tag_and_type(tag, protozero::pbf_wire_type::length_delimited);
-}
-
 template <typename Enum>
 Enum read_enum(protozero::pbf_reader& reader, Enum last) {
   const std::uint64_t value = reader.get_uint64();
@@ -60,59 +54,60 @@ Bytes read_request(protozero::pbf_reader& reader) {
   return request;
 }
 
-void read_field(protozero::pbf_reader& reader, Call& call) {
+bool read_field(protozero::pbf_reader& reader, Call& call) {
   switch (reader.tag_and_type()) {
-    case bytes_field(CallField::kName):
+    case peer::text(CallField::kName):
       call.name = reader.get_string();
       break;
-    case varint_field(CallField::kLevel):
+    case peer::varint(CallField::kLevel):
       call.begin.level = read_enum(reader, execution::Level::kStrong);
       break;
-    case varint_field(CallField::kReadsOnly):
+    case peer::varint(CallField::kReadsOnly):
       call.begin.reads_only = reader.get_uint64() != 0;
       break;
-    case bytes_field(CallField::kSettings): {
+    case peer::text(CallField::kSettings): {
       const Bytes request = read_request(reader);
       const command::RequestReader settings(command::first_request(request));
       call.begin.native = settings.flags().native;
       call.begin.session = settings.session();
       break;
     }
-    case bytes_field(CallField::kUser):
+    case peer::text(CallField::kUser):
       call.user = reader.get_string();
       break;
-    case varint_field(CallField::kNumber):
+    case peer::varint(CallField::kNumber):
       call.number = reader.get_uint64();
       break;
-    case bytes_field(CallField::kRequest):
+    case peer::text(CallField::kRequest):
       call.request = read_request(reader);
       break;
-    case varint_field(CallField::kTimeout):
+    case peer::varint(CallField::kTimeout):
       call.timeout = Nanos(reader.get_int64());
       break;
-    case varint_field(CallField::kEnd):
+    case peer::varint(CallField::kEnd):
       call.end = read_enum(reader, Call::End::kRollBack);
       break;
-    case bytes_field(CallField::kKey):
+    case peer::text(CallField::kKey):
       call.key = reader.get_string();
       break;
     default:
-      throw protozero::exception();
+      return false;
   }
+  return true;
 }
 
-void read_field(protozero::pbf_reader& reader, Reply& reply) {
+bool read_field(protozero::pbf_reader& reader, Reply& reply) {
   switch (reader.tag_and_type()) {
-    case varint_field(ReplyField::kState):
+    case peer::varint(ReplyField::kState):
       reply.state = read_enum(reader, State::kUnknown);
       break;
-    case bytes_field(ReplyField::kWhy):
+    case peer::text(ReplyField::kWhy):
       reply.why = reader.get_string();
       break;
-    case bytes_field(ReplyField::kName):
+    case peer::text(ReplyField::kName):
       reply.name = reader.get_string();
       break;
-    case bytes_field(ReplyField::kResults): {
+    case peer::text(ReplyField::kResults): {
       const protozero::data_view view = reader.get_view();
       auto results = peer::decode_batch_results({view.data(), view.size()});
       if (!results || results->results.size() != 1) throw protozero::exception();
@@ -120,23 +115,20 @@ void read_field(protozero::pbf_reader& reader, Reply& reply) {
       reply.result = std::move(results->results.front());
       break;
     }
-    case varint_field(ReplyField::kSavepoints):
+    case peer::varint(ReplyField::kSavepoints):
       reply.savepoints = reader.get_uint32();
       break;
     default:
-      throw protozero::exception();
+      return false;
   }
+  return true;
 }
 
 template <typename Message>
 std::optional<Message> decode_message(BytesView bytes) {
   Message message;
-  try {
-    protozero::pbf_reader reader(bytes.data(), bytes.size());
-    while (reader.next()) read_field(reader, message);
-  } catch (const protozero::exception&) {
-    return std::nullopt;
-  }
+  const auto field = [&message](protozero::pbf_reader& from) { return read_field(from, message); };
+  if (!peer::read_fields(bytes, field)) return std::nullopt;
   return message;
 }
 
