@@ -3,6 +3,7 @@
 #include <deque>
 #include <functional>
 #include <string>
+#include <utility>
 
 #include "base/mutex.h"
 #include "base/thread.h"
@@ -44,6 +45,47 @@ class Worker final : public Executor {
   bool stopping_ GUARDED_BY(mutex_) = false;
 
   Thread thread_;
+};
+
+// Lets a thread do work itself for which it would otherwise wake another one. A wake-up takes
+// longer than a short write.
+//
+// The thread creates an OwnWork around code that may offer work, and calls run() afterwards, when
+// it holds no lock. So only a thread that may block accepts work. Others can still learn that they
+// were offered some.
+class OwnWork {
+ public:
+  explicit OwnWork(bool accepts) : accepts_(accepts), outer_(std::exchange(current(), this)) {}
+  ~OwnWork() { run(); }
+  OwnWork(const OwnWork&) = delete;
+  OwnWork& operator=(const OwnWork&) = delete;
+
+  // Returns whether the calling thread will do `work`. It accepts one piece at most.
+  [[nodiscard]] static bool offer(std::function<void()> work) {
+    OwnWork* const own = current();
+    if (own == nullptr || std::exchange(own->was_offered_, true) || !own->accepts_) return false;
+    own->work_ = std::move(work);
+    return true;
+  }
+
+  [[nodiscard]] bool was_offered() const { return was_offered_; }
+  [[nodiscard]] bool has_work() const { return work_ != nullptr; }
+  // Does the work, if there is any, and accepts no more.
+  void run() {
+    if (current() == this) current() = outer_;
+    if (work_) std::exchange(work_, nullptr)();
+  }
+
+ private:
+  static OwnWork*& current() {
+    thread_local OwnWork* innermost = nullptr;
+    return innermost;
+  }
+
+  const bool accepts_;
+  OwnWork* const outer_;
+  bool was_offered_ = false;
+  std::function<void()> work_;
 };
 
 }  // namespace rqlite

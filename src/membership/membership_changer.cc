@@ -4,7 +4,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/awaited.h"
+#include "base/pause.h"
 
 namespace rqlite::membership {
 namespace {

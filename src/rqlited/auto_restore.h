@@ -8,7 +8,6 @@
 #include <string>
 
 #include "backup/config.h"
-#include "base/awaited.h"
 #include "base/clock.h"
 #include "base/pause.h"
 #include "base/status.h"

@@ -5,8 +5,8 @@
 #include <optional>
 #include <utility>
 
-#include "base/awaited.h"
 #include "base/file_system.h"
+#include "base/pause.h"
 #include "base/thread.h"
 #include "replica/store.h"
 #include "sqlite/file_check.h"
