@@ -12,6 +12,7 @@
 #include <chrono>
 #include <cstdio>
 #include <filesystem>
+#include <thread>
 #include <utility>
 
 #include "base/file_system.h"
@@ -115,15 +116,22 @@ class PosixFile final : public File {
 
   Status sync_data_in_pieces() override {
     constexpr off_t kPiece = 1 << 20;
+    constexpr std::chrono::microseconds kWrittenPiece{100};  // a clean one takes less
     struct stat about{};
     if (::fstat(fd_, &about) != 0) return fail("fstat");
+    // A disk that is never idle lets other syncs wait for many pieces. So a long sync leaves it
+    // half of the time.
+    const auto pauses_from = std::chrono::steady_clock::now() + std::chrono::milliseconds(30);
     for (off_t at = 0; at < about.st_size; at += kPiece) {
+      const auto began = std::chrono::steady_clock::now();
       constexpr unsigned kWriteAndWait =
           SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER;
       // The kernel reports each error only once, perhaps to this call.
       if (::sync_file_range(fd_, at, kPiece, kWriteAndWait) != 0) {
         return failed_sync("sync_file_range " + path_, errno);
       }
+      const auto took = std::chrono::steady_clock::now() - began;
+      if (began >= pauses_from && took >= kWrittenPiece) std::this_thread::sleep_for(took);
     }
     return sync_data();
   }

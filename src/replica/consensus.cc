@@ -37,7 +37,7 @@ Ticks in_ticks(nanoseconds heartbeat, nanoseconds election, nanoseconds lease, n
 }
 
 Result<std::unique_ptr<Consensus>> Consensus::start(Options options, FileSystem& files,
-                                                    Executor& helper, raft::Transport& transport,
+                                                    raft::Transport& transport,
                                                     raft::StateMachine& machine,
                                                     const snapshot::SnapshotRecord& record) {
   std::unique_ptr<Consensus> made(new Consensus(std::move(options), files));
@@ -57,8 +57,9 @@ Result<std::unique_ptr<Consensus>> Consensus::start(Options options, FileSystem&
   LastWriteBefore last_write(record.index, builder);
   raft::SegmentLog::Recovered recovered;
   Result<std::unique_ptr<raft::SegmentLog>> log = raft::SegmentLog::open(
-      files, helper, {.directory = with.log_directory, .segment_bytes = with.log_segment_bytes},
-      snapshot, last_write, recovered);
+      files, made->segment_maker_,
+      {.directory = with.log_directory, .segment_bytes = with.log_segment_bytes}, snapshot,
+      last_write, recovered);
   if (!log.ok()) return log.error();
   made->log_ = std::move(*log);
   if (!recovered.torn.empty()) {

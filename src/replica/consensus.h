@@ -66,7 +66,7 @@ class Consensus {
   // Opens the log that follows the snapshot `record` and replays its entries into `machine`. All
   // must outlive it.
   static Result<std::unique_ptr<Consensus>> start(Options options, FileSystem& files,
-                                                  Executor& helper, raft::Transport& transport,
+                                                  raft::Transport& transport,
                                                   raft::StateMachine& machine,
                                                   const snapshot::SnapshotRecord& record);
   ~Consensus();
@@ -131,6 +131,8 @@ class Consensus {
 
   const Options options_;
   FileSystem& files_;
+  // Makes spare segments. The Raft thread may wait for it, so it has no other work.
+  Worker segment_maker_{"log-segments"};
   raft::Index last_write_before_start_;
   raft::Index log_end_at_start_;
   std::unique_ptr<raft::SegmentLog> log_;

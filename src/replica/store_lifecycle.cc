@@ -247,7 +247,7 @@ Status Store::start_consensus(const snapshot::SnapshotRecord& record) {
   // Its threads may call back before consensus_ is set below. Then consensus() waits for this lock.
   MutexLock lock(mutex_);
   Result<std::unique_ptr<Consensus>> consensus =
-      Consensus::start(std::move(options), files_, helper_, transport, *apply_thread_, record);
+      Consensus::start(std::move(options), files_, transport, *apply_thread_, record);
   if (!consensus.ok()) return blame_snapshot_slot(consensus.error());
   consensus_ = std::move(*consensus);
   machine_->started_after_write(record.index, consensus_->last_write_before_start());

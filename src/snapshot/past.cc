@@ -119,7 +119,7 @@ void Past::before_write(DatabaseFile file, std::uint64_t offset, std::uint64_t s
 }
 
 void Past::keep(DatabaseFile file, std::uint64_t begin, std::uint64_t end) {
-  // Only this thread makes the need grow.
+  // The need does not grow meanwhile: a new view is not harmed by this write.
   const std::atomic<std::uint64_t>& needed = needed_bytes_[slot_of(file)];
   for (std::uint64_t at = begin; at < std::min(end, needed.load());) {
     const std::uint64_t block = at - at % kBlockBytes;
@@ -138,7 +138,7 @@ void Past::keep_block(DatabaseFile file, std::uint64_t offset) {
     const std::uint64_t covered = copies == copies_.end() ? 0 : copies->second.back()->until;
     if (covered >= part.newest_in_need) return;
   }
-  // Without the lock: only this thread adds views and copies, or changes the file.
+  // Without the lock: only this thread changes the file, or adds copies of its blocks.
   auto copy = std::make_unique<Copy>();
   copy->until = part.newest_in_need;
   const bool is_read = read_or_zero(*part.file, offset, copy->bytes.data(), kBlockBytes);

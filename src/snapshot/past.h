@@ -67,7 +67,8 @@ class View final : public sqlite::DatabaseImage {
 // Without views, a write costs one atomic read. Bound: the oldest views are lost when the blocks
 // exceed `kept_bytes_max`. Failure: views are lost, too, if a block cannot be read.
 //
-// Threads: that of the writer, except for views and kept_bytes().
+// Threads: that of the writer, except for views and kept_bytes(). A checkpoint may run on another
+// thread: it alone changes the main file, and a view taken meanwhile has all that it copies.
 class Past final : public sqlite::FileWatcher, public std::enable_shared_from_this<Past> {
  public:
   explicit Past(std::uint64_t kept_bytes_max) : kept_bytes_max_(kept_bytes_max) {}

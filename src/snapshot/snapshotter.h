@@ -32,20 +32,20 @@ namespace rqlite::snapshot {
 // the log up to N can be deleted. The main file is the snapshot; there is no other copy.
 //
 // Between snapshots all changes are in SQLite's WAL, which is not synced and is discarded when the
-// node restarts. A snapshot takes two steps. The first moves nearly everything and hardly blocks
+// node restarts. A snapshot takes two steps. The first moves nearly everything and does not block
 // the writer. The second moves the small rest and makes the main file the database at one index:
 //
 //   phase            state                                                     ends with
 //   kIdle            the record is complete at S, and the main file is at S    begin()
 //   kSavingOutcomes  as kIdle; the helper writes many unsaved outcomes of      begin()
 //                    requests to the journal
-//   kSyncingWal      a guard transaction reads the WAL at N, so the WAL        copy(): the
-//                    cannot restart, and no checkpoint can pass N. The helper  checkpoint, which
-//                    syncs the WAL up to N, then writes the intent for N.      the intent now
-//                    Writes continue                                           permits
-//   kSyncingMain     the main file has the pages of N, except those that       finish(), or
-//                    changed again since: SQLite copies only the newest        begin() if many
-//                    version of a page. The helper syncs. Writes continue      writes came since
+//   kSyncingWal      a guard transaction reads the WAL at N, so the WAL        copy(), which the
+//                    cannot restart, and no checkpoint can pass N. The helper  intent now permits
+//                    syncs the WAL up to N, then writes the intent for N.
+//                    Writes continue
+//   kCopying         the helper copies the pages of N into the main file and   finish(), or
+//                    syncs it. Pages that changed again are left out: SQLite   begin() if many
+//                    copies only the newest version. Writes continue           writes came since
 //
 // From the first step until the record is complete again, the guard reads the WAL, so the WAL
 // cannot restart: while the record is an intent, recovery needs the frames that the intent counts.
@@ -211,9 +211,9 @@ class Snapshotter {
   [[nodiscard]] const Counters& counters() const { return counters_; }
 
  private:
-  enum class Phase { kIdle, kSavingOutcomes, kSyncingWal, kSyncingMain, kMoving };
+  enum class Phase { kIdle, kSavingOutcomes, kSyncingWal, kCopying, kMoving };
 
-  // The first step is repeated while writes outrun it, but at most this often.
+  // The first step is repeated while it gains on the writes, and this often if it does not.
   static constexpr int kRoundsMax = 4;
 
   Snapshotter(Dependencies deps, const DatabaseFiles& paths, Options options, SnapshotRecord last,
@@ -222,17 +222,17 @@ class Snapshotter {
   [[nodiscard]] bool is_wanted(const Applied& applied) const;
   // Whether a wanted snapshot is due only to the WAL's size.
   [[nodiscard]] bool is_for_wal(const Applied& applied) const;
-  // Copies what it can of the WAL into the main file. Precondition: the intent is for this WAL.
-  Result<sqlite::Connection::Checkpoint> checkpoint();
+  // Copies the intent's frames into the main file. kUnavailable: readers are in the way. Like
+  // sync(), it runs on the apply thread, or on the helper's while the helper has a job.
+  Status checkpoint();
   void count(const sqlite::Connection::Checkpoint& done);
   // Records that writes were blocked for `time`.
   void held_for(Nanos time);
-  // Runs on the apply thread, or on the helper's while the helper has a job.
   Status sync(File& file, Status (File::*how)());
   [[nodiscard]] std::uint64_t wal_bytes_now() const;
   [[nodiscard]] bool wal_has_news() const;
   Status begin(const Applied& applied);
-  Status copy();
+  void copy();
   Status finish(const Applied& applied);
   // A snapshot is complete, for which the writer was blocked since `start`.
   void note_taken(TimePoint start);
@@ -273,7 +273,7 @@ class Snapshotter {
   void run_on_helper(std::function<Status()> work) EXCLUDES(mutex_) {
     run_on(deps_.helper, std::move(work));
   }
-  // Opens the guard's connection and the database's files, which must exist.
+  // Opens this object's connections and the database's files, which must exist.
   Status open_files();
   void wait_for_helper() EXCLUDES(mutex_);
   // Makes the guard read at the end of the WAL. Writer blocked, so that no write comes in between.
@@ -290,12 +290,14 @@ class Snapshotter {
   Counters counters_;
   const std::shared_ptr<Past> past_;  // shared with its views
 
-  // Used only on the apply thread, except that the helper syncs the files.
+  // Used only on the apply thread, except that the helper checkpoints and syncs the files.
   std::shared_ptr<File> main_file_;
   MainFileReaders readers_;
   std::shared_ptr<File> wal_file_;
   std::uint64_t wal_file_bytes_ = 0;  // at most its size after the last snapshot
   TimePoint shrinks_next_;
+  sqlite::EntryVfs checkpoint_vfs_{base_vfs_};
+  std::unique_ptr<sqlite::Connection> checkpointer_;  // runs no statements
   std::unique_ptr<sqlite::Connection> guard_;
   bool guarding_ = false;
   // Replaced databases that another program still has open. When it closes one, SQLite there
@@ -312,7 +314,8 @@ class Snapshotter {
   SnapshotRecord last_;              // complete
   SnapshotRecord intent_;            // of the snapshot in progress
   std::uint64_t log_bytes_ = 0;      // applied since last_ began
-  int rounds_ = 0;                   // runs of the first step in this snapshot
+  int rounds_ = 0;                   // runs of the first step in this snapshot, without gain
+  std::uint64_t round_bytes_ = 0;    // what the last one had to move
   TimePoint began_;                  // when this snapshot began
   bool for_wal_ = false;             // it was taken only because of the WAL's size
   std::uint64_t copied_bytes_ = 0;   // of the WAL, already in the main file

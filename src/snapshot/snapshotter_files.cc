@@ -77,6 +77,7 @@ Status Snapshotter::exchange(SnapshotRecord record, const command::Replacement& 
 }
 
 void Snapshotter::leave_old_files() {
+  checkpointer_.reset();
   if (guard_->is_open_elsewhere()) left_.push_back({std::move(main_file_), std::move(guard_)});
   guard_.reset();
   main_file_.reset();

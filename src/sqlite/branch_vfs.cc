@@ -22,6 +22,8 @@ constexpr int kRegionBytes = 32768;
 constexpr std::uint32_t kFramesPerRegion = 4096;
 constexpr std::uint32_t kFramesOfHeader = 34;
 constexpr std::size_t kFrameCountAt = 16;
+// How many frames are in the main file; moved there by amalgamation/CMakeLists.txt.
+constexpr std::size_t kCopiedCountAt = 132;
 
 std::atomic<std::uint64_t> next_branch{1};
 
@@ -105,7 +107,12 @@ std::optional<WalIndex> copy_wal_index(sqlite3* writer) {
     const int code = file->pMethods->xShmMap(file, static_cast<int>(i), kRegionBytes, 0, &region);
     if (code != SQLITE_OK || region == nullptr) return std::nullopt;
     index.regions.append(static_cast<const char*>(const_cast<void*>(region)), kRegionBytes);
+    if (i > 0) continue;
     std::memcpy(&index.frames, &index.regions[kFrameCountAt], sizeof index.frames);
+    // A checkpoint on another thread may change this number, so read it in one piece.
+    const std::uint32_t copied =
+        static_cast<const volatile std::uint32_t*>(region)[kCopiedCountAt / sizeof copied];
+    std::memcpy(&index.regions[kCopiedCountAt], &copied, sizeof copied);
   }
   return index;
 }

@@ -182,6 +182,7 @@ void Connection::cut_wal() {
   sqlite3_file_control(database_, "main", SQLITE_FCNTL_JOURNAL_POINTER, &wal);
   if (wal == nullptr || wal->pMethods == nullptr) return;
   if (wal->pMethods->xFileSize(wal, &bytes) != SQLITE_OK || bytes <= kMuch) return;
+  if (vfs_->wal_end() < bytes) return;
   const Result<std::uint64_t> page = page_bytes();
   if (!page.ok()) return;
   // The WAL has a header, and one for each frame: SQLite's "WAL-mode File Format", 4.1.
@@ -464,15 +465,20 @@ std::int64_t Connection::schema_version() {
   return version;
 }
 
+Error Connection::end_stray_read() {
+  // The next statement that reads ends it.
+  return sqlite3_txn_state(database_, nullptr) == SQLITE_TXN_NONE ? Error() : refresh_schema();
+}
+
 Result<Connection::Checkpoint> Connection::checkpoint_passive() {
-  // After a write to a virtual table, a conflict clause's ROLLBACK leaves a read transaction open
-  // that no statement here began. The next statement that reads ends it.
-  if (is_autocommit() && sqlite3_txn_state(database_, nullptr) != SQLITE_TXN_NONE) {
-    if (const Error error = refresh_schema(); !error.ok()) return status_of(error, "checkpoint");
-  }
   Checkpoint result{0, 0};
-  const int code = sqlite3_wal_checkpoint_v2(database_, nullptr, SQLITE_CHECKPOINT_PASSIVE,
-                                             &result.wal_frames, &result.copied_frames);
+  int code = SQLITE_OK;
+  // It does not begin while another connection is writing the header of the WAL's index.
+  for (int waited_ms = 0; waited_ms < 100; waited_ms += sqlite3_sleep(1)) {
+    code = sqlite3_wal_checkpoint_v2(database_, nullptr, SQLITE_CHECKPOINT_PASSIVE,
+                                     &result.wal_frames, &result.copied_frames);
+    if (code != SQLITE_BUSY || result.wal_frames >= 0) break;
+  }
   const Error error = error_of(code);
   // A lock held by another connection is the usual reason for a partial checkpoint.
   if (!error.ok() && error.fault != Fault::kBusy) return status_of(error, "checkpoint");

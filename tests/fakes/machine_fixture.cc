@@ -420,6 +420,8 @@ Status MachineOnDisk::snapshot() {
   });
   for (int i = 0; !ended; i++) {
     if (i == kRoundsMax) return {Code::kFailed, "the snapshot does not end"};
+    // The snapshot before this one may have failed, after which the next attempt waits.
+    if (i > 0 && snapshotter_->is_idle()) clock_.advance(std::chrono::milliseconds(100));
     RETURN_IF_ERROR(poll());
     helper_.run_one();
   }

@@ -1,0 +1,89 @@
+// What a snapshot leaves to its helper, so that writes go on.
+#include <gtest/gtest.h>
+
+#include "snapshot/snapshotter_fixture.h"
+
+namespace rqlite::snapshot {
+namespace {
+
+TestEntry insert_bytes(int bytes) {
+  return {{{"INSERT INTO t(b) VALUES(randomblob(" + std::to_string(bytes) + "))"}}};
+}
+
+class SnapshotHelperTest : public SnapshotterTest {
+ protected:
+  static MachineOnDisk::Options options() {
+    MachineOnDisk::Options options;
+    options.snapshots.held_bytes_max = 50'000;
+    options.snapshots.wal_bytes_kept = 50'000;
+    options.snapshots.wal_bytes_freed_at_once = 100'000;
+    options.helper_is_slow = true;
+    return options;
+  }
+  void SetUp() override {
+    ASSERT_TRUE(machine_.open().ok());
+    apply(kCreate);
+  }
+  void apply(const TestEntry& entry) {
+    ASSERT_TRUE(machine_.apply(entries_.emplace_back(entry)).ok());
+  }
+  const Snapshotter::Counters& counters() { return machine_.snapshotter().counters(); }
+
+  // Lets the snapshot in progress end. Returns the frames that were copied while writes waited.
+  std::uint64_t frames_moved_without_helper() {
+    std::uint64_t frames = 0;
+    while (!machine_.snapshotter().is_idle()) {
+      machine_.run_helper();
+      const std::uint64_t before = counters().moved_frames;
+      EXPECT_TRUE(machine_.poll().ok());
+      frames += counters().moved_frames - before;
+    }
+    return frames;
+  }
+
+  MachineOnDisk machine_{files_, options()};
+  std::vector<TestEntry> entries_;
+};
+
+TEST_F(SnapshotHelperTest, TheHelperCopiesALargeChange) {
+  apply(insert_bytes(2'000'000));
+  ASSERT_TRUE(machine_.begin_snapshot().ok());
+  apply(insert_row(1));
+  EXPECT_LT(frames_moved_without_helper(), 10u);
+  EXPECT_GT(counters().moved_frames, 480u);
+  machine_.close();
+  ASSERT_TRUE(machine_.open().ok());
+  EXPECT_EQ(machine_.dump(), expected(entries_));
+}
+
+TEST_F(SnapshotHelperTest, TheFirstStepIsRepeatedWhileItGainsOnTheWrites) {
+  apply(insert_bytes(13'000'000));
+  ASSERT_TRUE(machine_.begin_snapshot().ok());
+  // The helper runs one job after each entry, and a first step has two.
+  for (int bytes = 5'000'000; bytes > 50'000; bytes = bytes * 2 / 5) {
+    apply(insert_bytes(bytes));
+    apply(insert_row(bytes));
+    ASSERT_EQ(counters().taken, 0u) << bytes;
+  }
+  EXPECT_LT(frames_moved_without_helper(), 13u);
+  EXPECT_EQ(counters().taken, 1u);
+}
+
+TEST_F(SnapshotHelperTest, ASnapshotEndsEvenIfWritesOutrunIt) {
+  apply(insert_bytes(100'000));
+  ASSERT_TRUE(machine_.begin_snapshot().ok());
+  for (int i = 0; i < 12; i++) apply(insert_bytes(100'000));
+  EXPECT_EQ(counters().taken, 1u);
+}
+
+TEST_F(SnapshotHelperTest, ARollbackDoesNotFreeALargeWalAtOnce) {
+  apply(insert_bytes(3'000'000));
+  ASSERT_TRUE(machine_.snapshot().ok());
+  apply(insert_row(1));
+  execution::Writer& writer = machine_.writer();
+  ASSERT_TRUE(writer.put_back(writer.mark()).ok());
+  EXPECT_GT(wal_bytes(), 2'500'000u);
+}
+
+}  // namespace
+}  // namespace rqlite::snapshot
