@@ -52,7 +52,7 @@ void Outflow::close() {
   {
     MutexLock lock(mutex_);
     closed_ = true;
-    waiting_ = {};
+    Bytes().swap(waiting_);
   }
   changed_.notify_all();
 }
@@ -66,7 +66,14 @@ class OutflowStream final : public BodyStream {
  public:
   explicit OutflowStream(std::shared_ptr<Outflow> outflow) : outflow_(std::move(outflow)) {}
   ~OutflowStream() override { outflow_->abandon(); }
-  bool write(BytesView piece) override { return outflow_->write(piece); }
+  bool write(BytesView piece) override {
+    // In slices, because the connection's thread copies each.
+    constexpr std::size_t kSliceBytes = 4 * Outflow::kPieceBytes;
+    for (; piece.size() > kSliceBytes; piece.remove_prefix(kSliceBytes)) {
+      if (!outflow_->write(piece.substr(0, kSliceBytes))) return false;
+    }
+    return outflow_->write(piece);
+  }
   void finish() override { outflow_->finish(); }
 
  private:
@@ -76,7 +83,9 @@ class OutflowStream final : public BodyStream {
 }  // namespace
 
 ConnectionReply::ConnectionReply(std::shared_ptr<Connection> connection)
-    : executor_(connection->executor()), connection_(std::move(connection)) {}
+    : executor_(connection->executor()),
+      large_executor_(connection->large_executor()),
+      connection_(std::move(connection)) {}
 
 ConnectionReply::~ConnectionReply() {
   if (connection_) send(Response::text(503, "shutting down"));
@@ -136,6 +145,10 @@ void ConnectionReply::upgrade(std::string protocol,
 }
 
 void ConnectionReply::post(std::function<void()> work) { asio::post(executor_, std::move(work)); }
+
+void ConnectionReply::post_long(std::function<void()> work) {
+  asio::post(large_executor_, std::move(work));
+}
 
 void ConnectionReply::send_after(std::chrono::nanoseconds delay, LateResponse make) {
   if (sent_) return;

@@ -75,6 +75,7 @@ class ConnectionReply final : public Reply, public std::enable_shared_from_this<
   void upgrade(std::string protocol, std::vector<std::pair<std::string_view, std::string>> headers,
                Takeover then) override;
   void post(std::function<void()> work) override;
+  void post_long(std::function<void()> work) override;
   void send_after(std::chrono::nanoseconds delay, LateResponse make) override;
   void on_gone(std::function<void()> gone) override;
 
@@ -82,6 +83,7 @@ class ConnectionReply final : public Reply, public std::enable_shared_from_this<
 
  private:
   const boost::asio::any_io_executor executor_;
+  const boost::asio::any_io_executor large_executor_;
   std::shared_ptr<Connection> connection_;  // until the response is passed on
   std::atomic<bool> sent_{false};
 };

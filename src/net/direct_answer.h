@@ -19,7 +19,9 @@ class DirectAnswer {
  public:
   // How many connections of a thread have asked for permission since one got it. They share this.
   using Asked = std::atomic<int>;
-  explicit DirectAnswer(Asked& asked) : asked_(asked) {}
+  explicit DirectAnswer(Asked& asked) : asked_(&asked) {}
+  // The connection moves to another thread. Precondition: the permission is withdrawn.
+  void share_with(Asked& asked) { asked_ = &asked; }
 
   // On the connection's thread: from now on any thread may use the socket for one response, until
   // withdraw(). Returns false if another connection has asked before.
@@ -36,8 +38,8 @@ class DirectAnswer {
  private:
   enum class State { kForbidden, kAllowed, kSent };
 
-  Asked& asked_;
-  Mutex mutex_;  // held while another thread uses the socket
+  Asked* asked_;  // other threads use it only with the permission
+  Mutex mutex_;   // held while another thread uses the socket
   State state_ GUARDED_BY(mutex_) = State::kForbidden;
 };
 

@@ -13,6 +13,7 @@
 
 #include "base/check.h"
 #include "base/mutex.h"
+#include "base/worker.h"
 #include "net/socket.h"
 
 namespace rqlite::net {
@@ -191,7 +192,9 @@ void FrameStream::Impl::read() {
   reader_wants_room_ = false;
   std::size_t bytes = 0;
   const Socket::Attempt last = fill(bytes);
+  OwnWork work(options_.accepts_work && last.outcome == Outcome::kWantsRead);
   hand_out({buffer_.get(), bytes});
+  work.run();
   if (closed_) return;
   bool writer_goes_on = false;
   {

@@ -218,6 +218,11 @@ std::optional<Request> RequestReader::head() const {
   return request;
 }
 
+bool RequestReader::is_large() const {
+  if (!has_head_ || passes_on_) return false;
+  return parser_->content_length().value_or(parser_->get().body().size()) > limits_.large_bytes;
+}
+
 bool RequestReader::keeps_alive() const {
   if (has_connection_option(fields(), "close")) return false;
   return !is_http_1_0() || has_connection_option(fields(), "keep-alive");
@@ -266,16 +271,7 @@ void RequestReader::drop() {
 
 bool RequestReader::charge() {
   const std::size_t size = parser_->get().body().size() + buffer_.size();
-  if (size < kUnchargedBytes || size <= charged_) return true;
-  const std::size_t more = size - charged_;
-  if (received_bytes_.fetch_add(more) + more > limits_.all_bytes_max) {
-    received_bytes_ -= more;
-    return false;
-  }
-  charged_ = size;
-  return true;
+  return size < kUnchargedBytes || share_.try_hold(size);
 }
-
-void RequestReader::give_back() { received_bytes_ -= std::exchange(charged_, 0); }
 
 }  // namespace rqlite::net

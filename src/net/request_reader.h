@@ -1,6 +1,5 @@
 #pragma once
 
-#include <atomic>
 #include <boost/asio/buffer.hpp>
 #include <boost/beast/core/flat_buffer.hpp>
 #include <boost/beast/http/message.hpp>
@@ -10,6 +9,7 @@
 #include <string_view>
 
 #include "base/bytes.h"
+#include "base/memory_budget.h"
 #include "net/beast_message.h"
 #include "net/header_fields.h"
 #include "net/message.h"
@@ -22,11 +22,9 @@ namespace rqlite::net {
 // next() how far the request is. Not thread-safe.
 class RequestReader {
  public:
-  // `received_bytes` counts the request bytes held by all connections. The destructor, at the
-  // latest, subtracts what this reader has added.
-  RequestReader(const ServerLimits& limits, std::atomic<std::size_t>& received_bytes)
-      : limits_(limits), received_bytes_(received_bytes) {}
-  ~RequestReader() { give_back(); }
+  // The bytes of a request count towards `budget` until give_back().
+  RequestReader(const ServerLimits& limits, MemoryBudget& budget)
+      : limits_(limits), share_(budget) {}
   RequestReader(const RequestReader&) = delete;
   RequestReader& operator=(const RequestReader&) = delete;
 
@@ -64,6 +62,8 @@ class RequestReader {
 
   // Whether the head is complete.
   [[nodiscard]] bool has_head() const { return has_head_; }
+  // Whether the body stays in memory and exceeds ServerLimits::large_bytes, or is going to.
+  [[nodiscard]] bool is_large() const;
   // The request without body and headers; nullopt if its path is invalid.
   [[nodiscard]] std::optional<Request> head() const;
   [[nodiscard]] const boost::beast::http::fields& fields() const { return parser_->get(); }
@@ -88,8 +88,7 @@ class RequestReader {
   Bytes take_rest();
   // Discards all received bytes that were not taken.
   void drop();
-  // Subtracts the bytes of the request from `received_bytes`.
-  void give_back();
+  void give_back() { share_.release(); }
 
  private:
   using Parser = boost::beast::http::request_parser<GrowingBody>;
@@ -106,12 +105,11 @@ class RequestReader {
   Event end_whole();
   Event refuse(const Refusal& refusal);
   Event refuse_for(const boost::system::error_code& error);
-  // Adds the bytes of the request to `received_bytes`. Returns false if the total exceeds the
-  // limit.
+  // Returns false if the budget has no room for the bytes of the request.
   bool charge();
 
   const ServerLimits& limits_;
-  std::atomic<std::size_t>& received_bytes_;
+  MemoryBudget::Share share_;
   boost::beast::flat_buffer buffer_;
   std::optional<Parser> parser_;
   HeadLines head_lines_;
@@ -122,7 +120,6 @@ class RequestReader {
   bool passed_all_ = false;  // all of the body was taken
   bool refused_ = false;
   Refusal refusal_ = kBadRequest;
-  std::size_t charged_ = 0;  // this reader's part of received_bytes_
 };
 
 }  // namespace rqlite::net

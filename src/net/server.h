@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/memory_budget.h"
 #include "base/result.h"
 #include "net/message.h"
 
@@ -20,7 +21,7 @@ struct ServerLimits {
   std::size_t header_bytes_max = 1 << 20;
   std::size_t header_lines_max = 1024;     // each takes more memory than its bytes
   std::size_t body_bytes_max = 256 << 20;  // of one request
-  std::size_t all_bytes_max = 1024 << 20;  // of all requests that are being received
+  std::size_t large_bytes = 256 << 10;     // a larger body is not handled beside small ones
   // Includes upgraded connections until they are moved elsewhere. At the limit, a new connection
   // replaces one on its thread that waits for a request, so that unused connections keep no client
   // out: first those that have never sent one, then those without a login, and of each kind the one
@@ -36,7 +37,9 @@ struct ServerLimits {
 
 // An HTTP/1.1 server for one port, with or without TLS.
 //
-// Threads: the server has `Options::threads` threads, and each connection stays on one of them.
+// Threads: the connections share `Options::threads` threads. As many again handle large requests,
+// and one serves a client that writes alone. A request stays on one thread from the call of the
+// handler to the response.
 // Call all methods from the same thread, except report(), which is thread-safe. Shutdown: stop()
 // waits until the received requests are answered. join() ends the threads, which until then still
 // run posted work and upgraded connections.
@@ -49,6 +52,8 @@ class Server {
     std::string thread_name = "http";  // followed by -1, -2 and so on
     ServerLimits limits;
     TlsContext* tls = nullptr;  // null: no TLS; must outlive the server
+    // For bodies in memory; beyond it, requests get a 503. Null: no limit. Must outlive the server.
+    MemoryBudget* budget = nullptr;
     // Headers of every routed response.
     std::vector<std::pair<std::string, std::string>> headers;
   };

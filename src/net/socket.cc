@@ -4,6 +4,7 @@
 #include <netinet/tcp.h>
 #include <sys/socket.h>
 #include <sys/uio.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <array>
@@ -22,16 +23,24 @@ constexpr std::size_t kPiecesMax = 8;
 
 }  // namespace
 
-std::unique_ptr<Socket> Socket::move_to(asio::io_context& io) && {
+bool Socket::rebind(asio::io_context& io) {
   Error error;
   const asio::ip::tcp protocol = tcp_.local_endpoint(error).protocol();
-  if (error) return nullptr;
+  if (error) return false;
   const int handle = tcp_.release(error);
-  if (error) return nullptr;
-  auto moved = std::make_unique<Socket>(asio::ip::tcp::socket(io, protocol, handle));
-  moved->tls_ = std::move(tls_);
+  if (error) return false;
+  tcp_ = asio::ip::tcp::socket(io);
+  tcp_.assign(protocol, handle, error);
+  if (!error) return true;
+  tls_ = nullptr;
+  ::close(handle);
+  return false;
+}
+
+std::unique_ptr<Socket> Socket::move_to(asio::io_context& io) && {
+  if (!rebind(io)) return nullptr;
   companion_ = nullptr;
-  return moved;
+  return std::make_unique<Socket>(std::move(*this));
 }
 
 std::string Socket::client_address() const {
@@ -46,6 +55,11 @@ std::string Socket::client_address() const {
 void Socket::send_without_delay() {
   Error ignored;
   tcp_.set_option(asio::ip::tcp::no_delay(true), ignored);
+}
+
+void Socket::keep_little_unsent() {
+  constexpr int kUnsentBytes = 128 * 1024;
+  set_option(IPPROTO_TCP, TCP_NOTSENT_LOWAT, kUnsentBytes);
 }
 
 void Socket::keep_alive() {
@@ -170,6 +184,11 @@ bool Socket::is_quiet() {
 
 void Socket::say_end_now() {
   if (tls_ && tcp_.is_open()) (void)tls_->say_end();
+}
+
+void Socket::cancel() {
+  Error ignored;
+  tcp_.cancel(ignored);
 }
 
 void Socket::close() {

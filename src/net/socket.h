@@ -39,11 +39,17 @@ class Socket {
   // flight. Returns null if the system refuses.
   [[nodiscard]] std::unique_ptr<Socket> move_to(boost::asio::io_context& io) &&;
 
+  // The same in place, with the companion. If this returns false, the socket can only be closed.
+  [[nodiscard]] bool rebind(boost::asio::io_context& io);
+
   [[nodiscard]] boost::asio::any_io_executor executor() { return tcp_.get_executor(); }
   [[nodiscard]] int native_handle() { return tcp_.native_handle(); }
   // "address:port", or a placeholder if the client is gone.
   [[nodiscard]] std::string client_address() const;
   void send_without_delay();
+  // Makes the system accept little more than it can send at once. Otherwise it takes megabytes for
+  // a client that does not read.
+  void keep_little_unsent();
   // Breaks the connection if nothing was heard from the other side for this long, give or take a
   // second or two, even if nothing was sent to it.
   void notice_silence(std::chrono::seconds longest);
@@ -146,6 +152,8 @@ class Socket {
   // Sends the end of the TLS stream to a client that waits for nothing, if that is possible at
   // once.
   void say_end_now();
+  // Operations in flight end with operation_aborted.
+  void cancel();
   // Operations in flight end with an error.
   void close();
 

@@ -25,6 +25,7 @@ class FakeReply : public net::Reply {
     ADD_FAILURE() << "nobody asked for an upgrade";
   }
   void post(std::function<void()> work) override { work(); }
+  void post_long(std::function<void()> work) override { work(); }
   void send_after(std::chrono::nanoseconds, LateResponse) override {}
   void on_gone(std::function<void()>) override {}
 

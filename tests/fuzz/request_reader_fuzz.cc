@@ -22,7 +22,6 @@ ServerLimits limits() {
   limits.header_bytes_max = 4000;
   limits.header_lines_max = 50;
   limits.body_bytes_max = 10'000;
-  limits.all_bytes_max = 200'000;
   return limits;
 }
 
@@ -70,10 +69,11 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   if (size == 0) return 0;
   std::string_view bytes(reinterpret_cast<const char*>(data + 1), size - 1);
   const std::size_t piece = 1 + data[0] / 2;
-  std::atomic<std::size_t> received = 0;
+  constexpr std::size_t kBudgetBytes = 200'000;
+  MemoryBudget budget(kBudgetBytes);
   {
     const ServerLimits bounds = limits();
-    RequestReader reader(bounds, received);
+    RequestReader reader(bounds, budget);
     reader.begin();
     bool goes_on = true;
     while (goes_on && !bytes.empty()) {
@@ -83,9 +83,9 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
       bytes.remove_prefix(count);
       reader.received(count);
       goes_on = go_on(reader, data[0] % 2 == 1);
-      CHECK(received <= bounds.all_bytes_max);
+      CHECK(budget.report().bytes <= kBudgetBytes);
     }
   }
-  CHECK(received == 0);
+  CHECK(budget.report().bytes == 0);
   return 0;
 }

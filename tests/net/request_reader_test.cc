@@ -19,8 +19,7 @@ class RequestReaderTest : public ::testing::Test {
   RequestReaderTest() {
     limits_.header_bytes_max = 2000;
     limits_.body_bytes_max = 300'000;
-    limits_.all_bytes_max = 500'000;
-    reader_.emplace(limits_, received_bytes_);
+    reader_.emplace(limits_, budget_);
     reader_->begin();
   }
 
@@ -40,7 +39,7 @@ class RequestReaderTest : public ::testing::Test {
   }
 
   ServerLimits limits_;
-  std::atomic<std::size_t> received_bytes_ = 0;
+  MemoryBudget budget_{500'000};
   std::optional<RequestReader> reader_;
 };
 
@@ -56,7 +55,7 @@ TEST_F(RequestReaderTest, ARequestMayComeByteByByte) {
 
 TEST_F(RequestReaderTest, AnAbsoluteTargetIsThePathInIt) {
   for (const char* target : {"http://h/a?x", "HTTP://h/a?x", "https://h:1/a?x"}) {
-    reader_.emplace(limits_, received_bytes_);
+    reader_.emplace(limits_, budget_);
     reader_->begin();
     ASSERT_EQ(receive("GET " + std::string(target) + " HTTP/1.1\r\nHost: h\r\n\r\n"),
               Event::kWhole);
@@ -105,12 +104,12 @@ TEST_F(RequestReaderTest, ABodyThatIsPassedOnComesInPiecesAndHasNoBound) {
   EXPECT_EQ(event, Event::kWhole);
   EXPECT_EQ(passed, 700'000u);
   EXPECT_EQ(reader_->take().body(), "");
-  EXPECT_EQ(received_bytes_, 0u);
+  EXPECT_EQ(budget_.report().bytes, 0u);
 }
 
 TEST_F(RequestReaderTest, EachConnectionFieldCounts) {
   const auto keeps_alive = [&](const char* version, const std::string& fields) {
-    reader_.emplace(limits_, received_bytes_);
+    reader_.emplace(limits_, budget_);
     reader_->begin();
     EXPECT_EQ(receive("GET / HTTP/" + std::string(version) + "\r\nHost: h\r\n" + fields + "\r\n"),
               Event::kWhole);
@@ -130,7 +129,7 @@ TEST_F(RequestReaderTest, OldClientsExpectNothing) {
       Event::kHead);
   EXPECT_TRUE(reader_->expects_continue());
   for (const char* what : {"100-continue", "magic"}) {
-    reader_.emplace(limits_, received_bytes_);
+    reader_.emplace(limits_, budget_);
     reader_->begin();
     EXPECT_EQ(receive("POST / HTTP/1.0\r\nExpect: " + std::string(what) +
                       "\r\nContent-Length: 1\r\n\r\n"),
@@ -152,28 +151,29 @@ TEST_F(RequestReaderTest, HeldBytesAreCountedUntilReleased) {
   ASSERT_EQ(receive("POST / HTTP/1.1\r\nHost: h\r\nContent-Length: 250000\r\n\r\n"), Event::kHead);
   ASSERT_TRUE(reader_->keep_body());
   EXPECT_EQ(receive(std::string(249'999, 'x'), 100'000), Event::kNeedsMore);
-  EXPECT_EQ(received_bytes_, 249'999u);
+  EXPECT_EQ(budget_.report().bytes, 249'999u);
   ASSERT_EQ(receive("x"), Event::kWhole);
   reader_->give_back();
-  EXPECT_EQ(received_bytes_, 0u);
+  EXPECT_EQ(budget_.report().bytes, 0u);
 }
 
 TEST_F(RequestReaderTest, DestructorReleasesHeldBytes) {
   ASSERT_EQ(receive("POST / HTTP/1.1\r\nHost: h\r\nContent-Length: 250000\r\n\r\n"), Event::kHead);
   ASSERT_TRUE(reader_->keep_body());
   EXPECT_EQ(receive(std::string(200'000, 'x')), Event::kNeedsMore);
-  EXPECT_EQ(received_bytes_, 200'000u);
+  EXPECT_EQ(budget_.report().bytes, 200'000u);
   reader_.reset();
-  EXPECT_EQ(received_bytes_, 0u);
+  EXPECT_EQ(budget_.report().bytes, 0u);
 }
 
 TEST_F(RequestReaderTest, TooMuchOfAllRequestsTogetherIsRefused) {
-  received_bytes_ = 400'000;
+  MemoryBudget::Share others(budget_);
+  others.hold(400'000);
   ASSERT_EQ(receive("POST / HTTP/1.1\r\nHost: h\r\nContent-Length: 250000\r\n\r\n"), Event::kHead);
   ASSERT_TRUE(reader_->keep_body());
   EXPECT_EQ(receive(std::string(200'000, 'x')), Event::kRefused);
   EXPECT_EQ(reader_->refusal().status, 503);
-  EXPECT_EQ(received_bytes_, 400'000u);
+  EXPECT_EQ(budget_.report().bytes, 400'000u);
 }
 
 TEST_F(RequestReaderTest, ABodyThatIsAnnouncedTooLargeIsRefusedUnlessItIsPassedOn) {

@@ -3,10 +3,13 @@
 #include <arpa/inet.h>
 #include <gtest/gtest.h>
 #include <netinet/in.h>
+#include <pthread.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include <array>
 #include <deque>
+#include <future>
 #include <memory>
 #include <optional>
 #include <string>
@@ -15,6 +18,7 @@
 
 #include "base/clock.h"
 #include "base/mutex.h"
+#include "base/worker.h"
 #include "fakes/sim_file_system.h"
 #include "net/installed_certificate.h"
 #include "net/server.h"
@@ -36,6 +40,7 @@ class ShortResponse final : public ResponseMaker {
 
 // Answers with the request itself; for "/fields" with its content type and fields X, for
 // "/upgrade%3f" with the requested protocol. Leaves "/hold" to the test, and never answers "/drop".
+// For "/thread", see name_thread().
 class EchoHandler final : public Handler {
  public:
   void handle(Request request, std::shared_ptr<Reply> reply) override {
@@ -48,6 +53,7 @@ class EchoHandler final : public Handler {
       return;
     }
     if (request.path == "/drop") return;
+    if (request.path.starts_with("/thread")) return name_thread(request, reply);
     if (request.path == "/fields") {
       std::string text = request.content_type;
       for (const std::string_view value : request.headers->values("X"))
@@ -110,7 +116,32 @@ class EchoHandler final : public Handler {
     return gone_;
   }
 
+  // Blocks until a thread is blocked in name_thread(), and lets it go on.
+  void await_blocked() { blocked_.get_future().wait(); }
+  void unblock() { unblocked_.set_value(); }
+
  private:
+  // Answers with the name of the thread that does so, and the size of the body. "/thread/offer"
+  // offers that as work first. With "?block", the thread blocks until unblock().
+  void name_thread(const Request& request, const std::shared_ptr<Reply>& reply) {
+    const auto answer = [this, reply, blocks = request.raw_query == "block",
+                         bytes = request.body.size()](const char* how) {
+      if (blocks) {
+        blocked_.set_value();
+        unblocked_.get_future().wait();
+      }
+      std::array<char, 16> name{};
+      pthread_getname_np(pthread_self(), name.data(), name.size());
+      reply->send(
+          std::make_unique<ShortResponse>(how + (name.data() + (" " + std::to_string(bytes)))));
+    };
+    if (request.path != "/thread/offer" || !OwnWork::offer([answer] { answer("own work on "); })) {
+      answer("");
+    }
+  }
+
+  std::promise<void> blocked_;
+  std::promise<void> unblocked_;
   Mutex mutex_;
   CondVar changed_;
   std::deque<std::shared_ptr<Reply>> held_ GUARDED_BY(mutex_);
@@ -203,12 +234,14 @@ inline std::string name_of(const ::testing::TestParamInfo<Transport>& info) {
 // A server on a port of its own.
 class AServerTest : public ::testing::Test {
  protected:
-  AServerTest(Transport transport, ServerLimits limits) {
+  AServerTest(Transport transport, ServerLimits limits, std::size_t budget_bytes = SIZE_MAX)
+      : budget_(budget_bytes) {
     Server::Options options;
     if (transport == Transport::kTls) options.tls = open_tls();
     options.host = "127.0.0.1";
     options.port = "0";
     options.limits = limits;
+    options.budget = &budget_;
     options.headers = {{"X-Rqlite-Version", "v1"}};
     Result<std::unique_ptr<Server>> server = Server::listen(std::move(options), handler_);
     EXPECT_TRUE(server.ok()) << server.status().text();
@@ -245,13 +278,15 @@ class AServerTest : public ::testing::Test {
   const SystemClock clock_;
   SimFileSystem disk_;
   std::unique_ptr<TlsContext> tls_;
+  MemoryBudget budget_;
   EchoHandler handler_;
   std::unique_ptr<Server> server_;
 };
 
 class ServerTest : public AServerTest, public ::testing::WithParamInterface<Transport> {
  protected:
-  explicit ServerTest(ServerLimits limits = {}) : AServerTest(GetParam(), limits) {}
+  explicit ServerTest(ServerLimits limits = {}, std::size_t budget_bytes = SIZE_MAX)
+      : AServerTest(GetParam(), limits, budget_bytes) {}
 };
 
 }  // namespace rqlite::net

@@ -143,12 +143,14 @@ TEST_P(StreamTest, AllOfALongBodyArrives) {
 TEST_P(StreamTest, PipelinedRequestIsAnsweredAfterStream) {
   RawClient client = connect();
   client.send((std::string(kHold) + kHold + kLast));
+  std::future<std::string> read =
+      std::async(std::launch::async, [&client] { return client.read_all(); });
   for (int i = 0; i < 2; i++) {
     const std::unique_ptr<BodyStream> stream = begin();
     EXPECT_TRUE(stream->write(std::string(200'000, 'x')));
     stream->finish();
   }
-  const std::string answers = client.read_all();
+  const std::string answers = read.get();
   EXPECT_THAT(answers, EndsWith("GET /x? \n"));
   std::size_t ends = 0;
   for (std::size_t at = 0; (at = answers.find("\r\n0\r\n\r\nHTTP/1.1 200", at)) != answers.npos;

@@ -215,13 +215,13 @@ class LimitedServerTest : public ServerTest {
       : ServerTest({.header_bytes_max = header_bytes_max,
                     .header_lines_max = 100,
                     .body_bytes_max = 300'000,
-                    .all_bytes_max = 400'000,
                     .connections_max = 100,
                     .handshake_timeout = 10s,
                     .header_timeout = 20s,
                     .body_timeout = 30s,
                     .idle_timeout = 300s,
-                    .write_timeout = 60s}) {}
+                    .write_timeout = 60s},
+                   /*budget_bytes=*/400'000) {}
 };
 
 INSTANTIATE_TEST_SUITE_P(, LimitedServerTest, ::testing::Values(Transport::kPlain, Transport::kTls),

@@ -36,6 +36,7 @@ class ClientReply final : public net::Reply {
     ADD_FAILURE();
   }
   void post(std::function<void()> work) override { work(); }
+  void post_long(std::function<void()> work) override { work(); }
   void send_after(std::chrono::nanoseconds, LateResponse) override {}
   void on_gone(std::function<void()>) override {}
 
