@@ -28,6 +28,7 @@ net::FrameStream::Options stream_options() {
   options.frame_bytes_max = kFrameBytesMax;
   // Older messages are useless: Raft has sent them again, or newer ones.
   options.silence_max = 2s;
+  options.accepts_work = true;  // the turn for a lone message: see raft::DriverThread
   return options;
 }
 

@@ -156,7 +156,7 @@ class Core {
   // The first entry from which on all entry data is in memory.
   [[nodiscard]] Index tail_first() const;
   // Returns entries [low, high): at least one, then as many as fit. The views are valid until the
-  // next call of entries(). Precondition: the entries are in memory.
+  // next call of entries() or ready(). Precondition: the entries are in memory.
   std::vector<EntryView> entries(Index low, Index high, std::uint64_t bytes_max);
 
   // Entries [low, high) that a peer needs and that are only on disk: at least one, then as many as

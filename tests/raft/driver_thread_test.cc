@@ -6,6 +6,7 @@
 #include <future>
 #include <thread>
 
+#include "base/worker.h"
 #include "fakes/fake_clock.h"
 #include "raft/driver_fixture.h"
 #include "raft/leader_fixture.h"
@@ -26,6 +27,7 @@ class DriverThreadTest : public ::testing::Test, protected DriverFixture {
       const Index last = entries.back().index;
       machine.apply(std::move(entries));
       thread->applied(last);
+      if (on_apply) on_apply();
     }
     Status restore(const Snapshot&) override { return {}; }
     void snapshot_wanted() override {}
@@ -37,6 +39,7 @@ class DriverThreadTest : public ::testing::Test, protected DriverFixture {
     FakeMachine machine;
     DriverThread* thread = nullptr;
     std::promise<void> leads;
+    std::function<void()> on_apply;
   };
 
   void SetUp() override {
@@ -60,6 +63,7 @@ class DriverThreadTest : public ::testing::Test, protected DriverFixture {
       threads.emplace_back([this, &each, count] {
         for (int i = 0; i < count; i++) {
           each.push_back(std::make_shared<Outcome>());
+          const OwnWork work(/*accepts=*/i % 2 == 0);
           thread_->propose(make_proposal("x", each.back()));
         }
       });
@@ -182,6 +186,77 @@ TEST_F(DriverThreadTest, ReportsAFailedDiskOnce) {
   thread_->stop();
   EXPECT_EQ(failures_, 1);
   for (const auto& each : all) ASSERT_EQ(each->codes.size(), 1u);
+}
+
+class OfferedTurnTest : public DriverThreadTest {
+ protected:
+  // Proposes while the Raft thread sleeps, which it does with a deadline of the next tick.
+  std::shared_ptr<Outcome> propose(Bytes data) {
+    const auto outcome = std::make_shared<Outcome>();
+    clock_.await_sleeper(clock_.now() + options_.tick);
+    thread_->propose(make_proposal(std::move(data), outcome));
+    return outcome;
+  }
+  // Blocks until the Raft thread has done all that it was given so far.
+  void settle() {
+    for (int i = 0; i < 2; i++) {
+      std::promise<void> done;
+      thread_->call([&done](Driver&) { done.set_value(); });
+      done.get_future().wait();
+    }
+  }
+};
+
+TEST_F(OfferedTurnTest, TheThreadThatProposesAloneStoresAndAppliesItsEntry) {
+  OwnWork work(/*accepts=*/true);
+  const auto outcome = propose("x");
+  ASSERT_TRUE(work.has_work());
+  const std::uint64_t syncs = log->syncs();
+  work.run();
+  EXPECT_EQ(outcome->codes, Codes{Code::kOk});
+  EXPECT_EQ(log->syncs(), syncs + 1);
+}
+
+TEST_F(OfferedTurnTest, ALargeProposalIsLeftToTheRaftThread) {
+  const OwnWork work(/*accepts=*/true);
+  const auto outcome = propose(Bytes(5000, 'x'));
+  EXPECT_FALSE(work.was_offered());
+  settle();
+  EXPECT_EQ(outcome->codes, Codes{Code::kOk});
+}
+
+TEST_F(OfferedTurnTest, AnEntryIsStoredOnceIfTheRaftThreadTakesTheTurnFirst) {
+  OwnWork work(/*accepts=*/true);
+  const auto outcome = propose("x");
+  settle();
+  const Index last = thread_->status().last;
+  work.run();
+  settle();
+  EXPECT_EQ(outcome->codes, Codes{Code::kOk});
+  EXPECT_EQ(thread_->status().last, last);
+}
+
+TEST_F(OfferedTurnTest, AStopBeforeTheTurnFailsTheProposalOnce) {
+  OwnWork work(/*accepts=*/true);
+  const auto outcome = propose("x");
+  thread_->stop();
+  work.run();
+  EXPECT_EQ(outcome->codes, Codes{Code::kUnavailable});
+}
+
+TEST_F(OfferedTurnTest, WhatArrivesDuringTheTurnIsHandledWithoutAnotherEvent) {
+  const auto second = std::make_shared<Outcome>();
+  std::promise<void> both_applied;
+  int applied = 0;
+  OwnWork work(/*accepts=*/true);
+  propose("x");
+  machine_.on_apply = [&] {
+    ++applied == 1 ? thread_->propose(make_proposal("y", second)) : both_applied.set_value();
+  };
+  work.run();
+  both_applied.get_future().wait();
+  EXPECT_EQ(second->codes, Codes{Code::kOk});
+  thread_->stop();
 }
 
 class CommitNewsTest : public LeaderFixture {};

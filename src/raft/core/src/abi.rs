@@ -216,6 +216,13 @@ pub struct ReadyBuffers {
 
 // Because of raw pointers, the views are neither Default nor Send; one thread owns the core.
 impl ReadyBuffers {
+    /// Frees what may be large. On an idle node, it would stay until the next write.
+    pub fn release(&mut self) {
+        self.entries.clear();
+        self.committed.clear();
+        self.encoded.clear();
+    }
+
     pub fn fill(
         &mut self,
         ready: &mut Ready,

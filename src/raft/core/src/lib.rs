@@ -315,6 +315,8 @@ pub unsafe extern "C" fn raft_core_report_snapshot(core: *mut Core, id: u64, arr
 pub unsafe extern "C" fn raft_core_ready(core: *mut Core, out: *mut ReadyView) -> bool {
     let core = &mut *core;
     if !core.node.has_ready() {
+        core.ready.release();
+        core.listed.clear();
         return false;
     }
     let mut ready = core.node.ready();

@@ -1,0 +1,110 @@
+"""A client that writes alone gets a thread that stores and applies its writes, too."""
+
+import concurrent.futures
+import contextlib
+import http.client
+import itertools
+import pathlib
+import sqlite3
+import time
+
+from members import CALM, INSERT, TABLE
+from node import eventually
+
+
+def write_alone(node, numbers):
+    """Inserts numbers until that thread writes to files."""
+    status, = [task / "io" for task in pathlib.Path(f"/proc/{node.process.pid}/task").iterdir()
+               if task_name(task) == "http-solo"]
+
+    def has_written():
+        node.client.must([INSERT, next(numbers)])
+        return written(status) > 20 * 4096
+
+    eventually(has_written, every=0)
+
+
+def task_name(task):
+    with contextlib.suppress(OSError):
+        return (task / "comm").read_text().strip()
+
+
+def written(status):
+    return int(dict(line.split(": ") for line in status.read_text().splitlines())["wchar"])
+
+
+def stored(node):
+    return [int(v) for v in node.new_client().column("SELECT v FROM t ORDER BY id")]
+
+
+def test_acknowledged_writes_are_there_once_after_a_kill(start_node):
+    node = start_node("-raft-snap", "50", "-raft-snap-int", "20ms")
+    node.client.must(TABLE)
+    numbers = itertools.count()
+    write_alone(node, numbers)
+    with concurrent.futures.ThreadPoolExecutor() as pool, contextlib.suppress(OSError, http.client.HTTPException):
+        for last in numbers:
+            if last % 500 == 499:
+                pool.submit(node.process.kill)
+            node.client.must([INSERT, last])
+    node.kill()
+    node.start()
+    assert stored(node) in (list(range(last)), list(range(last + 1)))
+
+
+def test_others_see_each_write_at_once(node):
+    node.client.must(TABLE)
+    numbers = itertools.count()
+    write_alone(node, numbers)
+    other = node.new_client()
+    with contextlib.closing(sqlite3.connect(f"file:{node.data}/db.sqlite?mode=ro", uri=True)) as program:
+        for number in itertools.islice(numbers, 300):
+            node.client.must([INSERT, number])
+            assert other.value("SELECT count(*) FROM t") == number + 1
+            assert program.execute("SELECT count(*) FROM t").fetchall() == [(number + 1,)]
+            if number % 50 == 0:
+                assert other.send("POST", "/snapshot").status == 200
+
+
+def test_others_are_served_while_its_disk_hangs(make_member, home, hanging_disk):
+    node = make_member(*CALM, "-raft-apply-timeout", "1s", directory=home / "disk" / "node")
+    node.start()
+    node.client.must(TABLE)
+    numbers = itertools.count()
+    write_alone(node, numbers)
+    last = next(numbers)
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        hanging_disk.hang()
+        try:
+            lone = pool.submit(node.client.must, [INSERT, last])
+            time.sleep(0.3)  # until it is being written
+            other = node.new_client(timeout=10)
+            assert other.send("GET", "/readyz").status == 200
+            assert other.execute([[INSERT, -1]]).json["error"] == "timed out enqueuing operation"
+        finally:
+            hanging_disk.go_on()
+        lone.result()
+    assert stored(node) == list(range(last + 1))
+
+
+def test_members_join_and_the_leader_changes_meanwhile(make_member):
+    node = make_member()
+    node.start()
+    node.client.must(TABLE)
+    numbers = itertools.count()
+    write_alone(node, numbers)
+
+    def change_the_cluster():
+        others = [make_member(first=node) for _ in range(2)]
+        for other in others:
+            other.start()
+        eventually(lambda: node.new_client().send("POST", "/leader?wait").status == 200)
+        return others
+
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        changed = pool.submit(change_the_cluster)
+        while not changed.done():
+            node.client.must([INSERT, next(numbers)])
+    count = next(numbers)
+    for member in [node, *changed.result()]:
+        assert stored(member) == list(range(count))
