@@ -26,6 +26,9 @@ namespace {
 
 // A statement that blocks other writes for this long is logged.
 constexpr std::chrono::seconds kSlow{1};
+// So many repeats of a statement that takes less than this are timed together.
+constexpr int kUntimedMax = 16;
+constexpr std::chrono::microseconds kTiny{3};
 
 void tell_of_slow(BytesView sql, std::chrono::nanoseconds took) {
   constexpr std::size_t kBytesMax = 200;
@@ -216,21 +219,21 @@ StatementKind kind_of_first(sqlite::Connection& connection, sqlite::StatementCac
 Fault StatementRunner::run(BytesView sql, const std::vector<Parameter>& parameters,
                            command::RequestFlags flags, const Place& from,
                            StatementResult& result) {
-  // A small statement takes little longer than asking for the time.
-  const TimePoint start = ended_ ? *ended_ : clock_.now();
+  const bool is_repeat = !tiny_sql_.empty() && sql == tiny_sql_;
+  if (!is_repeat) time_repeats();
+  if (!timed_until_) timed_until_ = clock_.now();
   flags_ = flags;
   ran_as_query_ = false;
   // Only a text that writes has more than one place to go on from.
   Error error = flags.unified && from.offset == 0 ? run_unified(sql, parameters, result)
                                                   : run_all(sql, parameters, from, result);
-  ended_ = clock_.now();
-  const Nanos took = *ended_ - start;
-  if (took >= kSlow && !is_on_branch_) tell_of_slow(sql, took);
-  const char* const kind = is_on_branch_ && ran_as_query_ ? "read" : "write";
-  SlowestStatements::of_process().note(kind, sql, took, *ended_);
-  if (slow_log_.is_slow(took)) slow_log_.add(kind, sql, parameters, took);
-  if (sqlite::StatementCache::Entry* cached = cache_.find(sql)) {
-    cached->length.note_run(took);
+  Nanos took{};
+  if (++untimed_ == kUntimedMax || !is_repeat || flags.timings || slow_log_.is_on()) {
+    const int runs = untimed_;
+    took = note_time(sql, runs);
+    if (slow_log_.is_slow(took)) slow_log_.add(kind(), sql, parameters, took);
+    const bool is_tiny = took < runs * kTiny && !flags.timings && !slow_log_.is_on();
+    if (!is_tiny || !is_repeat) tiny_sql_ = is_tiny ? sql : BytesView();
   }
   if (!error.ok()) {
     const bool read = flags.unified && result.rows != nullptr;
@@ -243,6 +246,22 @@ Fault StatementRunner::run(BytesView sql, const std::vector<Parameter>& paramete
     result.seconds = std::chrono::duration<double>(took).count();
   }
   return Fault::kNone;
+}
+
+Nanos StatementRunner::note_time(BytesView sql, int runs) {
+  const TimePoint now = clock_.now();
+  const Nanos took = now - *std::exchange(timed_until_, now);
+  untimed_ = 0;
+  if (took >= kSlow && !is_on_branch_) tell_of_slow(sql, took);
+  SlowestStatements::of_process().note(kind(), sql, took, now);
+  if (sqlite::StatementCache::Entry* cached = cache_.find(sql)) {
+    cached->length.note_run(took / runs);
+  }
+  return took;
+}
+
+void StatementRunner::time_repeats() {
+  if (untimed_ > 0) (void)note_time(tiny_sql_, untimed_);
 }
 
 Error StatementRunner::run_unified(BytesView sql, const std::vector<Parameter>& parameters,

@@ -47,6 +47,9 @@ class StatementRunner {
                     command::RequestFlags flags, const Place& from,
                     command::StatementResult& result);
 
+  // Call this after the last text, for the statistics: repeats of one may not be timed yet.
+  void time_repeats();
+
   // Whether the last text of a unified request failed because its first statement does not compile.
   [[nodiscard]] bool failed_to_compile() const { return failed_to_compile_; }
 
@@ -69,6 +72,11 @@ class StatementRunner {
   bool take_half_done() { return std::exchange(half_done_, false); }
 
  private:
+  // Notes how long the `runs` of `sql` since the last call took together, and returns that.
+  Nanos note_time(BytesView sql, int runs);
+  [[nodiscard]] const char* kind() const {
+    return is_on_branch_ && ran_as_query_ ? "read" : "write";
+  }
   sqlite::Error run_unified(BytesView sql, const std::vector<command::Parameter>& parameters,
                             command::StatementResult& result);
   sqlite::Error forget_used_tables();
@@ -95,7 +103,11 @@ class StatementRunner {
   bool virtual_table_written_ = false;
   bool failed_to_compile_ = false;
   bool half_done_ = false;
-  std::optional<TimePoint> ended_;  // when the last statement did
+  // Asking for the time takes a good part of a tiny statement's. So the repeats of one are timed
+  // together, unless a client or the slow log wants the time of each.
+  std::optional<TimePoint> timed_until_;
+  Bytes tiny_sql_;  // of the last statement, if that was tiny
+  int untimed_ = 0;
 };
 
 // The kind of the first statement of `sql`: a read, a write, or a write that returns rows. kNone,
