@@ -80,6 +80,7 @@ Status Scrubber::run() {
   {
     MutexLock lock(mutex_);
     report_.is_running = true;
+    report_.parts = 0;
     report_.damaged.clear();
     report_.disputed.clear();
     report_.findings.clear();
@@ -87,14 +88,15 @@ Status Scrubber::run() {
   }
   Status status;
   Bytes from;
-  do {
+  while (status.ok()) {
     const TimePoint part_began = clock_.now();
     status = read_part(from);
+    if (!status.ok() || from.empty()) break;
     const Nanos took = clock_.now() - part_began;
     if (!pause_->sleep(std::max<Nanos>(options_.part_interval, kPauseShare * took))) {
       status = membership::stopping();
     }
-  } while (status.ok() && !from.empty());
+  }
   const bool is_whole = status.ok();
   if (is_whole) status = conclude();
   MutexLock lock(mutex_);
@@ -119,6 +121,8 @@ Status Scrubber::read_part(Bytes& from) {
       const ScrubVerdict verdict = compare(digests, node_.raft_id());
       note(verdict);
       from = verdict.next;
+      MutexLock lock(mutex_);
+      report_.parts++;
       return {};
     }
     status = own.error();

@@ -59,6 +59,7 @@ class Scrubber {
   // The results of the runs.
   struct Report {
     bool is_running = false;
+    std::uint64_t parts = 0;  // compared by the current run, or by the last one
     std::uint64_t runs = 0;
     std::uint64_t failures = 0;    // of these: not finished
     std::optional<WallTime> last;  // when the last run ended

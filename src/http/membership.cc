@@ -427,6 +427,7 @@ JsonTree scrub_status(const replica::Damage::Report& damage, cluster::Cluster& c
   const cluster::Scrubber::Report report = cluster.report().scrub;
   JsonTree tree;
   tree["running"] = JsonTree::boolean(report.is_running);
+  tree["parts_compared"] = JsonTree::number(report.parts);
   tree["runs"] = JsonTree::number(report.runs);
   tree["unfinished_runs"] = JsonTree::number(report.failures);
   if (report.last) {
