@@ -167,6 +167,16 @@ bool RequestResult::ok() const {
                      [](const StatementResult& each) { return each.error.empty(); });
 }
 
+bool RequestResult::is_large() const {
+  constexpr std::size_t kLargeBytes = 256 << 10;
+  constexpr std::size_t kStatementBytes = 32;
+  std::size_t bytes = kStatementBytes * statements.size();
+  for (auto each = statements.begin(); each != statements.end() && bytes <= kLargeBytes; ++each) {
+    if (each->rows) bytes += each->rows->values.size();
+  }
+  return bytes > kLargeBytes;
+}
+
 bool RequestResult::failed_everywhere() const {
   return !error.empty() ||
          std::any_of(statements.begin(), statements.end(), [](const StatementResult& each) {

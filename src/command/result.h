@@ -68,6 +68,8 @@ struct RequestResult {
 
   // Whether the request and all its statements succeeded.
   [[nodiscard]] bool ok() const;
+  // Whether it takes so long to format that other clients must not wait for it.
+  [[nodiscard]] bool is_large() const;
   // Whether it failed on all members.
   [[nodiscard]] bool failed_everywhere() const;
 };

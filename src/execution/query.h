@@ -55,6 +55,8 @@ class QuerySink {
   virtual void failed(std::string error, sqlite::ErrorCodes codes) = 0;
   // Called on the client's thread: the read continues on another one, and may take long.
   virtual void leave() {}
+  // The bytes that it keeps of the results until finished().
+  [[nodiscard]] virtual std::size_t kept_bytes() const { return 0; }
   // Whether the client still waits for the result. Called by the reading thread while it reads.
   virtual bool is_wanted() { return true; }
   // Runs `work` on the client's thread, after its queued work; a short read continues there.

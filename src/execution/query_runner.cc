@@ -1,12 +1,14 @@
 #include "execution/query_runner.h"
 
 #include <algorithm>
+#include <bit>
 #include <chrono>
 
 #include "command/command.h"
 #include "execution/description.h"
 #include "execution/slowest_statements.h"
 #include "execution/statement_runner.h"
+#include "sqlite/allocation_guard.h"
 
 namespace rqlite::execution {
 
@@ -26,6 +28,8 @@ constexpr int kShortStatements = 32;
 constexpr int kShortWatches = 5;  // each after a number of steps
 constexpr std::size_t kShortBytes = 32 * 1024;
 constexpr std::chrono::microseconds kShortTimeMax{2000};
+// A result up to this size can be kept in memory until its client takes it.
+constexpr std::size_t kSmallBytes = 256 * 1024;
 
 // Shows a request its own session while this object exists.
 class SessionScope {
@@ -63,8 +67,12 @@ class QueryRunner::Watch {
     if (runner.deadline_ != TimePoint::max()) at_most = runner.deadline_ - start_;
     if (runner.must_be_short_) at_most = std::min<Nanos>(at_most, kShortTimeMax);
     runner.connection_.watch([this] { return expired(); }, at_most);
+    runner.watch_ = this;
   }
-  ~Watch() { runner_.connection_.end_watch(); }
+  ~Watch() {
+    runner_.connection_.end_watch();
+    runner_.watch_ = nullptr;
+  }
   Watch(const Watch&) = delete;
   Watch& operator=(const Watch&) = delete;
 
@@ -84,27 +92,46 @@ class QueryRunner::Watch {
   QueryRunner& runner_;
   const TimePoint start_ = runner_.clock_.now();
   int count_ = 0;
+  const sqlite::AllocationGuard guard_{
+      [this](std::size_t bytes) { return runner_.reserve(bytes); }};
 };
 
-Status QueryRunner::run(const Query& query, TimePoint deadline, QuerySink& sink) {
+Status QueryRunner::run(const Query& query, TimePoint deadline, QuerySink& sink,
+                        MemoryBudget::Share* memory) {
   must_be_short_ = false;
-  deadline_ = deadline;
-  sink_ = &sink;
-  sink.begin(true);
-  return run_request(query, sink);
+  bytes_max_.reset();
+  memory_ = memory;
+  return run_request(query, deadline, sink);
+}
+
+bool QueryRunner::run_if_small(const Query& query, TimePoint deadline, QuerySink& sink,
+                               Status& status) {
+  must_be_short_ = false;
+  bytes_max_ = kSmallBytes;
+  status = run_request(query, deadline, sink);
+  return !too_long_;
 }
 
 bool QueryRunner::run_if_short(const Query& query, TimePoint deadline, QuerySink& sink,
                                Status& status) {
   must_be_short_ = true;
-  deadline_ = deadline;
-  sink_ = &sink;
-  sink.begin(false);
-  status = run_request(query, sink);
+  bytes_max_ = kShortBytes;
+  status = run_request(query, deadline, sink);
   return !too_long_;
 }
 
-Status QueryRunner::run_request(const Query& query, QuerySink& sink) {
+bool QueryRunner::reserve(std::size_t bytes) {
+  const auto gives_up = [this] { return watch_->expired(); };
+  if (bytes_max_ || (memory_ != nullptr && !memory_->wait_to_hold(bytes, gives_up))) {
+    lacks_memory_ = true;
+  }
+  return !lacks_memory_;
+}
+
+Status QueryRunner::run_request(const Query& query, TimePoint deadline, QuerySink& sink) {
+  deadline_ = deadline;
+  sink_ = &sink;
+  sink.begin(/*may_block=*/!bytes_max_);
   // Nothing has run yet, so the whole request is too late.
   if (deadline_ != TimePoint::max() && clock_.now() >= deadline_) {
     return {Code::kDeadline, "context deadline exceeded"};
@@ -144,6 +171,11 @@ Status QueryRunner::run_request(const Query& query, QuerySink& sink) {
       continue;
     }
     Error error = run_text(reader.sql(), reader.parameters(), flags, sink);
+    if (lacks_memory_ && bytes_max_) {
+      too_long_ = true;
+      break;
+    }
+    if (lacks_memory_) error = {Fault::kInterrupt, kTimedOut};  // it has given up waiting
     // The alarm interrupts without calling expired(), and uses its own clock.
     if (error.fault == Fault::kInterrupt && !watch.expired()) {
       (must_be_short_ ? too_long_ : timed_out_) = true;
@@ -213,7 +245,8 @@ Error QueryRunner::run_text(BytesView sql, const std::vector<command::Parameter>
     cached->statement.reset();
     cached->statement.clear_bindings();
     if (must_be_short_) {
-      cached->length.note_run(too_long_ || clock_.now() - start > sqlite::RunLength::kLong);
+      const bool is_late = clock_.now() - start > sqlite::RunLength::kLong;
+      cached->length.note_run(too_long_ || lacks_memory_ || is_late);
     }
     return error;
   }
@@ -243,7 +276,7 @@ Error QueryRunner::run_text(BytesView sql, const std::vector<command::Parameter>
 
 bool QueryRunner::is_too_large(std::span<const sqlite::ValueView> row) {
   for (const sqlite::ValueView& value : row) bytes_ += sizeof(std::int64_t) + value.bytes.size();
-  return bytes_ > kShortBytes;
+  return bytes_ > *bytes_max_;
 }
 
 Error QueryRunner::run_last(Statement& statement, sqlite::Keyword keyword,
@@ -267,12 +300,16 @@ Error QueryRunner::run_last(Statement& statement, sqlite::Keyword keyword,
   sink.columns(std::move(names), std::move(types));
   while (step == Statement::Step::kRow) {
     statement.read_row(row_);
-    if (must_be_short_ && is_too_large(row_)) {
+    if (lacks_memory_) return {};
+    if (bytes_max_ && is_too_large(row_)) {
       too_long_ = true;
       return {};
     }
     unwanted_ = !sink.row(row_);
     if (unwanted_) return {};
+    if (const std::size_t kept = sink.kept_bytes(); kept >= sqlite::AllocationGuard::kLargeBytes) {
+      if (!reserve(std::bit_ceil(kept))) return {};  // in few steps
+    }
     step = statement.step(error);
   }
   return error;

@@ -1,9 +1,11 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <span>
 
 #include "base/clock.h"
+#include "base/memory_budget.h"
 #include "command/request.h"
 #include "execution/database_counts.h"
 #include "execution/query.h"
@@ -33,11 +35,17 @@ class QueryRunner {
         slow_log_(slow_log) {}
 
   // Makes all calls to `sink` but finished(), and returns the status for that. Statements that
-  // still run at `deadline` fail. Connection::end() ends the query.
-  Status run(const Query& query, TimePoint deadline, QuerySink& sink);
+  // still run at `deadline` fail. Connection::end() ends the query. The read waits until `memory`,
+  // if there is one, holds its largest value and what `sink` keeps.
+  Status run(const Query& query, TimePoint deadline, QuerySink& sink,
+             MemoryBudget::Share* memory = nullptr);
 
-  // The same for a very short read with a small result. Returns false if the read turned out to be
-  // too long, or is known to be: `sink` must discard what it got.
+  // The same for a read that waits neither for memory nor for its client. Returns false if it would
+  // have to: `sink` must discard what it got.
+  bool run_if_small(const Query& query, TimePoint deadline, QuerySink& sink, Status& status);
+
+  // The same for a very short read with a very small result. Returns false, too, if the read turned
+  // out to be too long, or is known to be.
   bool run_if_short(const Query& query, TimePoint deadline, QuerySink& sink, Status& status);
 
   // The counts of the last run.
@@ -50,8 +58,10 @@ class QueryRunner {
  private:
   class Watch;
 
-  Status run_request(const Query& query, QuerySink& sink);
-  // Adds the row to the short read's result.
+  Status run_request(const Query& query, TimePoint deadline, QuerySink& sink);
+  // Returns whether the read may have so many bytes, after waiting for them if it may wait.
+  bool reserve(std::size_t bytes);
+  // Adds the row to the result of a read that must be small.
   bool is_too_large(std::span<const sqlite::ValueView> row);
   sqlite::Error run_last(sqlite::Statement& statement, sqlite::Keyword keyword,
                          command::RequestFlags flags, QuerySink& sink);
@@ -64,8 +74,12 @@ class QueryRunner {
   std::vector<sqlite::ValueView> row_;
 
   bool must_be_short_ = false;
-  bool too_long_ = false;  // set if it is too long
-  std::size_t bytes_ = 0;  // of the values that a short read has read
+  std::optional<std::size_t> bytes_max_;  // of the values, if the read must be small
+  std::size_t bytes_ = 0;                 // of the values that such a read has read
+  bool too_long_ = false;                 // or too large
+  MemoryBudget::Share* memory_ = nullptr;
+  bool lacks_memory_ = false;  // reserve() has failed
+  Watch* watch_ = nullptr;     // of the current query
   TimePoint deadline_ = TimePoint::max();
   bool timed_out_ = false;
   const char* stopped_ = nullptr;  // why

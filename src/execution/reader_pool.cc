@@ -1,5 +1,6 @@
 #include "execution/reader_pool.h"
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -53,6 +54,7 @@ void ReaderPool::close() {
       if (seat->connected) seat->connection->end(kClosed);
     }
     waiting = std::exchange(jobs_, {});
+    for (Job& job : std::exchange(large_jobs_, {})) waiting.push_back(std::move(job));
     all.splice(all.end(), ended_);
   }
   changed_.notify_all();
@@ -95,7 +97,20 @@ std::optional<ReaderPool::Reader> ReaderPool::try_take() {
   return Reader(this, std::move(seat));
 }
 
-void ReaderPool::submit(Job job) {
+bool ReaderPool::has_room_for_large() const {
+  const std::size_t all = options_.connections_max;
+  return large_ == 0 || large_ < all - std::max<std::size_t>(all / 8, 1);
+}
+
+bool ReaderPool::try_large(Seat& seat) {
+  MutexLock lock(mutex_);
+  if (seat.is_large) return true;
+  if (!large_jobs_.empty() || !has_room_for_large()) return false;
+  large_++;
+  return seat.is_large = true;
+}
+
+void ReaderPool::enqueue(Job job, bool is_large) {
   Threads ended;
   Status refused;
   {
@@ -103,10 +118,13 @@ void ReaderPool::submit(Job job) {
     if (closed_) {
       refused = closed();
     } else {
-      const bool enough = idle_ > jobs_.size() || threads_.size() >= options_.connections_max;
+      // A large read that waits gets the thread of the one that it waits for.
+      const std::size_t ahead = jobs_.size() + (has_room_for_large() ? large_jobs_.size() : 0);
+      const bool enough = idle_ > ahead || threads_.size() >= options_.connections_max ||
+                          (is_large && !has_room_for_large() && !threads_.empty());
       // If the system cannot start another thread, the existing ones take the job in turn.
       if (enough || start_thread() || !threads_.empty()) {
-        jobs_.push_back(std::move(job));
+        (is_large ? large_jobs_ : jobs_).push_back(std::move(job));
       } else {
         refused = {Code::kUnavailable, "no thread can be started to read"};
       }
@@ -172,7 +190,7 @@ std::pair<ReaderPool::Job, std::unique_ptr<ReaderPool::Seat>> ReaderPool::next(
   MutexLock lock(mutex_);
   idle_++;
   while (true) {
-    if (!jobs_.empty()) {
+    if (has_jobs()) {
       if (has_seat()) break;
       changed_.wait(mutex_);
     } else {
@@ -181,15 +199,19 @@ std::pair<ReaderPool::Job, std::unique_ptr<ReaderPool::Seat>> ReaderPool::next(
     }
   }
   idle_--;
-  if (jobs_.empty()) {
+  if (!has_jobs()) {
     unused = take_idle(options_.clock.now());
     ended_.splice(ended_.end(), threads_, self);
     changed_.notify_all();
     return {};
   }
-  Job job = std::move(jobs_.front());
-  jobs_.pop_front();
-  return {std::move(job), take_seat()};
+  std::unique_ptr<Seat> seat = take_seat();
+  seat->is_large = !large_jobs_.empty() && has_room_for_large();
+  if (seat->is_large) large_++;
+  std::deque<Job>& jobs = seat->is_large ? large_jobs_ : jobs_;
+  Job job = std::move(jobs.front());
+  jobs.pop_front();
+  return {std::move(job), std::move(seat)};
 }
 
 std::unique_ptr<ReaderPool::Seat> ReaderPool::take_seat() {
@@ -240,11 +262,12 @@ void ReaderPool::give_back(std::unique_ptr<Seat> seat) {
     MutexLock lock(mutex_);
     std::erase(in_use_, seat.get());
     seat->connected = false;
+    if (std::exchange(seat->is_large, false)) large_--;
     if (seat->connection) seat->connection->allow();
     // Even if closed: close() waits for it and takes it from there.
     if (seat->connection && seat->generation == generation_) free_.push_back(std::move(seat));
     unused = take_idle(now);
-    awaited = closed_ || !jobs_.empty();
+    awaited = closed_ || has_jobs();
   }
   if (awaited) changed_.notify_all();
 }

@@ -14,6 +14,7 @@
 
 #include "base/bytes.h"
 #include "base/clock.h"
+#include "base/memory_budget.h"
 #include "base/mutex.h"
 #include "base/result.h"
 #include "base/thread.h"
@@ -27,6 +28,9 @@ namespace rqlite::execution {
 // threads that use them. Both grow with the number of concurrent reads, up to a limit. Idle ones
 // are closed.
 //
+// A large read may wait for its client, or for memory, for a long time. So large reads do not get
+// the last eighth of the connections, and small ones get through.
+//
 // Threads: any. Stop: close().
 class ReaderPool {
  public:
@@ -36,6 +40,7 @@ class ReaderPool {
     std::size_t connections_max = 256;
     std::chrono::seconds idle_max{30};
     SlowLog slow_log = {};
+    MemoryBudget* budget = nullptr;  // for large values; null: no limit
     sqlite::Alarm& alarm = sqlite::AlarmThread::instance();
     const Clock& clock = system_clock();
   };
@@ -48,6 +53,7 @@ class ReaderPool {
     TimePoint used;                    // when it was returned
     TimePoint taken;
     bool connected = false;        // in use, and `connection` may be ended
+    bool is_large = false;         // in use by a large read
     std::uint64_t generation = 0;  // of the database file
   };
 
@@ -64,6 +70,8 @@ class ReaderPool {
     [[nodiscard]] sqlite::StatementCache& cache() const { return seat_->cache; }
     // Makes statements compile with the current schema from now on.
     void forget_stale_statements() const;
+    // Makes this the reader of a large read. False: there are too many; use submit_large().
+    [[nodiscard]] bool try_large() const { return pool_->try_large(*seat_); }
 
    private:
     friend class ReaderPool;
@@ -83,11 +91,17 @@ class ReaderPool {
 
   [[nodiscard]] const SlowLog& slow_log() const { return options_.slow_log; }
 
+  [[nodiscard]] MemoryBudget& budget() {
+    return options_.budget != nullptr ? *options_.budget : no_limit_;
+  }
+
   // Returns a reader for a short read on the calling thread, if one is free.
   std::optional<Reader> try_take() EXCLUDES(mutex_);
 
   // Runs `job` on a pool thread, once a thread and a connection are free.
-  void submit(Job job) EXCLUDES(mutex_);
+  void submit(Job job) EXCLUDES(mutex_) { enqueue(std::move(job), false); }
+  // The same for a large read, which may have to wait for others of its kind.
+  void submit_large(Job job) EXCLUDES(mutex_) { enqueue(std::move(job), true); }
 
   // Sets the PRAGMA foreign_keys that later reads see: the writer's setting.
   void set_foreign_keys(bool on) { foreign_keys_ = on; }
@@ -112,6 +126,12 @@ class ReaderPool {
  private:
   using Threads = std::list<Thread>;
 
+  void enqueue(Job job, bool is_large) EXCLUDES(mutex_);
+  bool try_large(Seat& seat) EXCLUDES(mutex_);
+  [[nodiscard]] bool has_room_for_large() const REQUIRES(mutex_);
+  [[nodiscard]] bool has_jobs() const REQUIRES(mutex_) {
+    return !jobs_.empty() || (!large_jobs_.empty() && has_room_for_large());
+  }
   // Returns false if the system cannot start another thread.
   bool start_thread() REQUIRES(mutex_);
   void run(Threads::iterator self) EXCLUDES(mutex_);
@@ -131,10 +151,13 @@ class ReaderPool {
 
   const Options options_;
   std::atomic<bool> foreign_keys_;
+  MemoryBudget no_limit_;
 
   Mutex mutex_;
-  CondVar changed_;  // jobs_, free_, in_use_, connecting_, ended_ or closed_ changed
+  CondVar changed_;  // the jobs, free_, in_use_, connecting_, ended_ or closed_ changed
   std::deque<Job> jobs_ GUARDED_BY(mutex_);
+  std::deque<Job> large_jobs_ GUARDED_BY(mutex_);
+  std::size_t large_ GUARDED_BY(mutex_) = 0;                   // seats in use by large reads
   std::deque<std::unique_ptr<Seat>> free_ GUARDED_BY(mutex_);  // most recently used last
   std::vector<Seat*> in_use_ GUARDED_BY(mutex_);
   std::size_t connecting_ GUARDED_BY(mutex_) = 0;  // seats in use without a connection yet

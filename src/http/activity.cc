@@ -223,4 +223,14 @@ std::string first_statement(const net::Request& request) {
   return execution::one_line(first_sql(Bytes(request.body, 0, 4 * kSqlBytesMax)), kSqlBytesMax);
 }
 
+void add_memory_metrics(MetricsText& text, const MemoryBudget::Report& report) {
+  text.gauge("rqlite_large_requests_bytes", "Size of the large requests and results in memory.",
+             static_cast<double>(report.bytes));
+  text.counter("rqlite_large_requests_refused_total",
+               "Requests that got a 503, because -request-memory was used up.",
+               static_cast<double>(report.refusals));
+  text.counter("rqlite_large_requests_waits_total", "Times that a read waited for that memory.",
+               static_cast<double>(report.waits));
+}
+
 }  // namespace rqlite::http

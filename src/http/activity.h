@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "base/clock.h"
+#include "base/memory_budget.h"
 #include "base/mutex.h"
 #include "base/top_list.h"
 #include "execution/slow_log.h"
@@ -18,6 +19,7 @@
 namespace rqlite::http {
 
 class LocalNode;
+class MetricsText;
 
 // Who causes the load: counts writes by user and client address, lists the requests that run, and
 // logs those that take long. Each node knows its own clients, and the nodes that forward to it.
@@ -89,6 +91,9 @@ class Activity {
 void activity(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply);
 // GET and POST /slow-query: shows or sets the threshold of the slow log.
 void slow_query(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply);
+
+// What large requests and results hold of their memory.
+void add_memory_metrics(MetricsText& text, const MemoryBudget::Report& report);
 
 // A list such as [{"table": "t", "rows": 5}].
 json::JsonTree counts_of(const std::vector<TopList::Entry>& entries, const std::string& name,

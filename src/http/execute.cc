@@ -16,7 +16,15 @@ namespace {
 
 using namespace std::chrono_literals;
 
-// The response to a write, made on the connection's thread.
+// Has the response made where it delays nobody.
+void send_made(const std::shared_ptr<net::Reply>& reply, bool is_large,
+               std::unique_ptr<net::ResponseMaker> maker) {
+  if (!is_large) return reply->send(std::move(maker));
+  reply->post_long(
+      [reply, maker = std::shared_ptr(std::move(maker))] { reply->send(maker->make()); });
+}
+
+// The response to a write.
 class ResultsReply final : public net::ResponseMaker {
  public:
   ResultsReply(RequestOptions options, const std::string& served_by, raft::Index index,
@@ -64,7 +72,9 @@ class WriteReply final : public replica::WriteCallback {
   void applied(raft::Index index, std::vector<command::RequestResult> results) override {
     const std::chrono::duration<double> took = std::chrono::steady_clock::now() - options_.started;
     options_.counters->write_seconds.add(took.count());
-    reply_->send(
+    const bool is_large = results.front().is_large();
+    send_made(
+        reply_, is_large,
         std::make_unique<ResultsReply>(options_, served_by_, index, std::move(results.front())));
   }
   void failed(const Status& why) override {
@@ -162,8 +172,10 @@ class Verdict final : public queue::Waiter {
   explicit Verdict(std::shared_ptr<Pending> pending) : pending_(std::move(pending)) {}
 
   void applied(std::uint64_t number, raft::Index index, command::RequestResult result) override {
-    pending_->reply->send(std::make_unique<VerdictReply>(pending_->options, pending_->all_results,
-                                                         number, index, std::move(result)));
+    const bool is_large = result.is_large();
+    send_made(pending_->reply, is_large,
+              std::make_unique<VerdictReply>(pending_->options, pending_->all_results, number,
+                                             index, std::move(result)));
   }
   void failed(std::uint64_t number, const Status& why) override {
     pending_->reply->send(with_number(refused(pending_->options, why), number));

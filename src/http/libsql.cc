@@ -25,14 +25,25 @@ class ClusterDatabase final : public hrana::Database {
     };
     cluster_.requests().run(std::move(request),
                             {.reads_only = reads_only, .is_wanted = std::move(is_wanted)},
-                            std::move(then));
+                            noting_size(std::move(then)));
   }
   void call(transactions::Call call, transactions::Then then) override {
-    cluster_.transactions().call(std::move(call), std::move(then));
+    cluster_.transactions().call(std::move(call), noting_size(std::move(then)));
   }
-  void post(std::function<void()> work) override { reply_->post(std::move(work)); }
+  void post(std::function<void()> work) override {
+    is_large_ ? reply_->post_long(std::move(work)) : reply_->post(std::move(work));
+  }
 
  private:
+  template <typename Outcome>
+  std::function<void(Result<Outcome>)> noting_size(std::function<void(Result<Outcome>)> then) {
+    return [this, then = std::move(then)](Result<Outcome> outcome) {
+      if (outcome.ok() && outcome->result.is_large()) is_large_ = true;
+      then(std::move(outcome));
+    };
+  }
+
+  std::atomic<bool> is_large_{false};  // a result, so the rest of the request is long work
   cluster::Cluster& cluster_;
   const std::shared_ptr<net::Reply> reply_;
   const std::shared_ptr<std::atomic<bool>> is_gone_ = std::make_shared<std::atomic<bool>>(false);

@@ -93,14 +93,12 @@ class QueryReply final : public execution::QuerySink {
   bool send_piece() {
     json::ResultsJson::Text text = json_.take();
     if (stream_) return stream_->write(text.json);
-    const bool possible = text.impossible.empty();
-    net::Response response = results_response(std::move(text), served_by_);
-    if (possible) {
-      stream_ = reply_->begin(std::move(response));
-    } else {
-      reply_->send(std::move(response));
+    if (!text.impossible.empty()) {
+      reply_->send(results_response(std::move(text), served_by_));
+      return false;
     }
-    return possible;
+    stream_ = reply_->begin(results_response({}, served_by_));
+    return stream_->write(text.json);
   }
 
   void finish_stream(const Status& status, raft::Index index) {

@@ -67,7 +67,11 @@ Result<requests::Statements> parse_body(net::Request& request, command::RequestF
 
 Result<requests::Statements> parse_json_body(net::Request& request, command::RequestFlags flags,
                                              BytesView key, requests::Texts texts) {
-  // Reuses its buffers, so each thread has its own.
+  // A parser keeps its buffers for the next body, which must not be large ones.
+  constexpr std::size_t kReusedBytesMax = 1 << 20;
+  if (request.body.size() > kReusedBytesMax) {
+    return StatementsParser().parse_json(request.body, flags, key, texts);
+  }
   thread_local StatementsParser parser;
   return parser.parse_json(request.body, flags, key, texts);
 }

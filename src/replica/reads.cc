@@ -108,19 +108,32 @@ void Reads::run_in_pool(execution::Query query, std::unique_ptr<execution::Query
   const Waiting read = std::make_shared<Waiting::element_type>(std::move(query), std::move(sink));
   const TimePoint deadline = deadline_in(read->first.timeout);
   read->second->leave();
-  readers_.submit([this, read, index, deadline](Result<execution::ReaderPool::Reader> taken) {
-    if (!taken.ok()) return read->second->finished(taken.error(), {});
+  readers_.submit(job_for(read, index, deadline));
+}
+
+execution::ReaderPool::Job Reads::job_for(const Waiting& read, raft::Index index,
+                                          TimePoint deadline) {
+  return [this, read, index, deadline](Result<execution::ReaderPool::Reader> taken) {
+    const auto& [query, sink] = *read;
+    if (!taken.ok()) return sink->finished(taken.error(), {});
+    MemoryBudget::Share memory(readers_.budget());
     Status status;
     {
       // Return the reader before the client gets its answer and sends the next query.
       const execution::ReaderPool::Reader reader = std::move(*taken);
       execution::QueryRunner runner(reader.connection(), reader.cache(), clock_,
                                     execution::QueryRunner::Writes::kFail, readers_.slow_log());
-      status = runner.run(read->first, deadline, *read->second);
+      // Any read may turn out to be large. Only if there are too many does it matter which are.
+      if (reader.try_large()) {
+        status = runner.run(query, deadline, *sink, &memory);
+      } else if (!runner.run_if_small(query, deadline, *sink, status)) {
+        sink->begin(/*may_block=*/false);  // it holds nothing while it waits
+        return readers_.submit_large(job_for(read, index, deadline));
+      }
       tally_.add(runner.counts());
     }
-    read->second->finished(status, index);
-  });
+    sink->finished(status, index);
+  };
 }
 
 void Reads::run_on_caller(const Waiting& read, raft::Index index) {

@@ -107,6 +107,7 @@ class Reads {
                   raft::Index index);
   // The same on the client's thread, or in the pool if the sink's post() fails.
   void run_on_caller(const Waiting& read, raft::Index index);
+  execution::ReaderPool::Job job_for(const Waiting& read, raft::Index index, TimePoint deadline);
 
   Log& log_;
   ClusterView& view_;

@@ -75,6 +75,7 @@ class Store final : public Database,
     sqlite::ConnectionSettings connection = {};
     Nanos write_time_max{0};  // see WriteTrials
     std::size_t read_connections_max = 256;
+    MemoryBudget* budget = nullptr;  // for reads of large values; null: no limit
     execution::SlowLog slow_log = {};
     snapshot::Snapshotter::Options snapshots;
     Maintenance::Options maintenance;

@@ -148,6 +148,7 @@ Status Store::start() {
                                      .connection = options_.connection,
                                      .connections_max = options_.read_connections_max,
                                      .slow_log = options_.slow_log,
+                                     .budget = options_.budget,
                                      .clock = clock_});
   readers_->set_foreign_keys(writer_foreign_keys_);
   scrub_reader_ = std::make_unique<execution::ScrubReader>(*readers_);

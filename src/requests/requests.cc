@@ -53,6 +53,7 @@ class QueryResult final : public execution::QuerySink {
     result.codes = codes;
     result.rows = std::make_unique<command::Rows>();
   }
+  [[nodiscard]] std::size_t kept_bytes() const override { return bytes_; }
   bool is_wanted() override { return !is_wanted_ || is_wanted_(); }
   void finished(const Status& status, raft::Index index) override {
     if (bytes_ > kRowsBytesMax) return then_(Status(Code::kTooLarge, "the result is too large"));

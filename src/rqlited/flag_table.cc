@@ -73,6 +73,9 @@ void declare_flags(Flags& flags, Options& options) {
   flags.add("fk", &options.foreign_keys, "Enable SQLite foreign key constraints");
   flags.add("db-max-ro-conns", &options.read_connections_max,
             "Most reads at the same time; 0 means no limit");
+  flags.add("request-memory", &options.request_memory,
+            "Bytes of memory for all large requests and results together; 0 means half of the "
+            "memory, at most 4 GiB");
   flags.add(
       "cdc-config", &options.cdc_config,
       "Where to send the rows that clients change: a URL, stdout, or the path of a JSON file. "

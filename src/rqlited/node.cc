@@ -55,7 +55,16 @@ std::size_t http_threads() {
 constexpr std::size_t kPeerConnectionsMax =
     kOtherNodes * (kSharesOfLeader * proxy::LeaderProxy::Options().at_once + kOtherConnections);
 
+// A request is in memory about so many times: as it came, parsed, encoded, and in the log.
+constexpr std::size_t kCopiesOfRequest = 4;
+constexpr std::uint64_t kRequestMemoryMax = std::uint64_t{4} << 30;  // unless a flag says more
+
 }  // namespace
+
+std::size_t Node::request_bytes_max(const Options& options) {
+  const std::uint64_t usual = std::min(usable_memory_bytes() / 2, kRequestMemoryMax);
+  return (options.request_memory > 0 ? options.request_memory : usual) / kCopiesOfRequest;
+}
 
 Status Node::start(const std::function<bool()>& stop_is_wanted) {
   sqlite::use_utc_as_localtime();
@@ -112,6 +121,7 @@ Status Node::start(const std::function<bool()>& stop_is_wanted) {
     text.counter("rqlite_http_turned_away_total",
                  "Connections that were closed, or closed for others, because there were too many.",
                  static_cast<double>(report.turned_away));
+    http::add_memory_metrics(text, budget_.report());
     backups_.add_to(text);
     changes_.add_to(text);
   };
@@ -140,6 +150,7 @@ Status Node::start(const std::function<bool()>& stop_is_wanted) {
   http.tls = tls_.get();
   split_address(options_.http_addr, http.host, http.port);
   http.threads = http_threads();
+  http.budget = &budget_;
   http.limits.connections_max = std::min(http.limits.connections_max, shares.clients);
   http.headers = http_headers(options_);
   Result<std::unique_ptr<net::Server>> server = net::Server::listen(std::move(http), *api_);
@@ -277,6 +288,8 @@ Status Node::open_cluster(const OpenFiles& shares) {
   split_address(options_.raft_addr, cluster.port.host, cluster.port.port);
   cluster.port.tls = node_tls_.accepting.get();
   cluster.port.thread_name = "peer";
+  cluster.port.budget = &budget_;
+  cluster.port.limits.large_bytes = 2 << 20;  // more than a batch of queued writes
   cluster.port.limits.connections_max = std::min(kPeerConnectionsMax, shares.peers);
   cluster.port.limits.idle_timeout = 30s;
   cluster.client.tls = node_tls_.dialing.get();
@@ -370,6 +383,7 @@ Status Node::open_store(std::size_t readers) {
   if (!store.ok()) return store.error();
   store->connection.extensions = extensions_;
   store->read_connections_max = readers;
+  store->budget = &budget_;
   store->level_max = level_max();
   store->on_failure = [](const Status& why) { fail_hard(why); };
   // With a backup, Clustering founds the cluster.

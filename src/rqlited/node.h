@@ -10,6 +10,7 @@
 
 #include "base/clock.h"
 #include "base/file_system.h"
+#include "base/memory_budget.h"
 #include "cluster/cluster.h"
 #include "http/api.h"
 #include "logins/credentials.h"
@@ -98,8 +99,12 @@ class Node {
   Status put_away_if_removed();
   void forget_put_away();
 
+  // The bytes of requests and results that fit into the memory for them.
+  static std::size_t request_bytes_max(const Options& options);
+
   const Options options_;
   const SystemClock clock_;
+  MemoryBudget budget_{request_bytes_max(options_)};
 
   std::optional<Profiles> profiles_;
   std::optional<UsersFile> users_file_;

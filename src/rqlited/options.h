@@ -54,6 +54,7 @@ struct Options {
 
   bool foreign_keys = false;
   std::int64_t read_connections_max = 256;
+  std::uint64_t request_memory = 0;
   std::string extensions_path;  // separated by commas
   std::string vacuum_into_dir;  // where VACUUM INTO may write; empty: nowhere
   std::string auto_backup;      // path of a JSON file; empty: no backups

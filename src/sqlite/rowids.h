@@ -3,6 +3,10 @@
 #include <cstdint>
 #include <string_view>
 
+// In src/sqlite/amalgamation/sqlite.c.
+extern "C" void rqlite_set_rowid_source(void* source,
+                                        long long (*choose)(void*, const char*, long long));
+
 namespace rqlite::sqlite {
 
 // Chooses the rowids of new rows in place of SQLite: for every form of INSERT, also in triggers and
@@ -18,8 +22,12 @@ class RowidSource {
 // While this object exists, all statements on this thread ask `source`. Scopes do not nest.
 class RowidScope {
  public:
-  explicit RowidScope(RowidSource& source);
-  ~RowidScope();
+  explicit RowidScope(RowidSource& source) {
+    rqlite_set_rowid_source(&source, [](void* self, const char* table, long long own) -> long long {
+      return static_cast<RowidSource*>(self)->choose(table, own);
+    });
+  }
+  ~RowidScope() { rqlite_set_rowid_source(nullptr, nullptr); }
   RowidScope(const RowidScope&) = delete;
   RowidScope& operator=(const RowidScope&) = delete;
 };

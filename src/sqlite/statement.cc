@@ -125,14 +125,15 @@ void Statement::read_column(int column, ValueView& to) const {
     case SQLITE_TEXT: {
       const auto* text = reinterpret_cast<const char*>(sqlite3_value_text(value));
       to.type = ValueType::kText;
-      to.bytes = {text, static_cast<std::size_t>(sqlite3_value_bytes(value))};
+      // Null: there is no memory, and the next step fails.
+      if (text != nullptr) to.bytes = {text, static_cast<std::size_t>(sqlite3_value_bytes(value))};
       return;
     }
     case SQLITE_BLOB: {
       const auto* blob = static_cast<const char*>(sqlite3_value_blob(value));
       const auto size = static_cast<std::size_t>(sqlite3_value_bytes(value));
       to.type = ValueType::kBlob;
-      to.bytes = size == 0 ? BytesView("") : BytesView(blob, size);
+      to.bytes = blob == nullptr ? BytesView("") : BytesView(blob, size);
       return;
     }
     default:

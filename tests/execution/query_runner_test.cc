@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include <thread>
+
 #include "execution/statement_runner.h"
 #include "execution/value_text.h"
 #include "fakes/fake_clock.h"
@@ -305,6 +307,58 @@ TEST_F(QueryRunnerTest, LongStatementIsNotTriedAsShortForAWhile) {
   int more = 0;
   while (run_short_query(of(2)) == "long") more++;
   EXPECT_GT(more, tries);
+}
+
+TEST_F(QueryRunnerTest, AShortReadDoesNotLoadALargeValue) {
+  ASSERT_TRUE(writer_->execute("INSERT INTO t VALUES(3, hex(zeroblob(1000000)))").ok());
+  // Their results are small. Without memory, printf() would return NULL.
+  for (const std::string sql : {"SELECT substr(b, 1, 1) FROM t WHERE a = 3",
+                                "SELECT length(printf('%.*c', 2000000, 'x'))"}) {
+    EXPECT_EQ(run_short({sql}), "long") << sql;
+    EXPECT_EQ(run({sql}).find("error"), std::string::npos) << sql;
+  }
+  EXPECT_EQ(run_short({"SELECT zeroblob(2000000)"}), "long");
+  EXPECT_EQ(run_short({"SELECT 1 AS one"}), "short one/integer: 1");
+}
+
+TEST_F(QueryRunnerTest, ASmallReadMayTakeLongButNotMuchMemory) {
+  const auto is_small = [this](const std::string& sql) {
+    TextSink sink(UINT64_MAX, clock_, 1s);
+    Status status;
+    return QueryRunner(*reader_, cache_, clock_)
+        .run_if_small(query_of({sql}), deadline_, sink, status);
+  };
+  const std::string rows = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT ";
+  EXPECT_TRUE(is_small(rows + "10000) SELECT i FROM n"));
+  EXPECT_FALSE(is_small(rows + "100000) SELECT i FROM n"));
+  EXPECT_FALSE(is_small("SELECT length(randomblob(2000000))"));
+}
+
+TEST_F(QueryRunnerTest, AReadHoldsMemoryForItsLargestValue) {
+  MemoryBudget budget(10'000'000);
+  MemoryBudget::Share memory(budget);
+  TextSink sink(UINT64_MAX, clock_, 0s);
+  const Query query = query_of({"SELECT length(randomblob(3000000)) AS n"});
+  EXPECT_TRUE(QueryRunner(*reader_, cache_, clock_).run(query, deadline_, sink, &memory).ok());
+  EXPECT_EQ(sink.text, "n/integer: 3000000");
+  EXPECT_EQ(budget.report().bytes / 1000, 3000u);
+}
+
+TEST_F(QueryRunnerTest, AReadThatWaitsForMemoryEndsWithItsConnection) {
+  MemoryBudget budget(10'000'000);
+  MemoryBudget::Share others(budget);
+  ASSERT_TRUE(others.wait_to_hold(9'000'000, [] { return true; }));
+  std::thread ends([&] {
+    while (budget.report().waits == 0) std::this_thread::yield();
+    reader_->end("it was ended");
+  });
+  MemoryBudget::Share memory(budget);
+  TextSink sink(UINT64_MAX, clock_, 0s);
+  const Query query = query_of({"SELECT zeroblob(3000000)"});
+  EXPECT_EQ(QueryRunner(*reader_, cache_, clock_).run(query, deadline_, sink, &memory).text(),
+            "it was ended");
+  ends.join();
+  EXPECT_EQ(budget.report().bytes, 9'000'000u);
 }
 
 }  // namespace

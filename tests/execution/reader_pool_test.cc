@@ -239,5 +239,38 @@ TEST_F(ReaderPoolTest, CloseInterruptsReadsAndWaitsForThem) {
   closing.join();
 }
 
+TEST_F(ReaderPoolTest, LargeReadsLeaveConnectionsToSmallOnes) {
+  open(16);
+  std::vector<std::optional<ReaderPool::Reader>> large;
+  for (int i = 0; i < 14; i++) ASSERT_TRUE(large.emplace_back(pool_->try_take())->try_large());
+  EXPECT_FALSE(pool_->try_take()->try_large());
+  std::promise<bool> waited;
+  pool_->submit_large([&](const Result<ReaderPool::Reader>& reader) {
+    waited.set_value(reader.ok() && reader->try_large());
+  });
+  std::future<bool> ran = waited.get_future();
+  EXPECT_TRUE(submit().get().ok());
+  EXPECT_EQ(ran.wait_for(0s), std::future_status::timeout);
+  large.pop_back();
+  EXPECT_TRUE(ran.get());
+}
+
+TEST_F(ReaderPoolTest, TheOnlyConnectionServesLargeReadsToo) {
+  open(1);
+  EXPECT_TRUE(pool_->try_take()->try_large());
+}
+
+TEST_F(ReaderPoolTest, CloseFailsLargeReadsThatWait) {
+  std::optional<ReaderPool::Reader> large = pool_->try_take();
+  ASSERT_TRUE(large->try_large());
+  Status status;
+  pool_->submit_large([&](const Result<ReaderPool::Reader>& reader) {
+    status = reader.status();
+    large.reset();
+  });
+  pool_.reset();
+  EXPECT_EQ(status.text(), "store not open");
+}
+
 }  // namespace
 }  // namespace rqlite::execution

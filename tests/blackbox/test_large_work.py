@@ -1,0 +1,99 @@
+"""Large requests and results beside small ones. scripts/bench large measures how long those take."""
+
+import concurrent.futures
+import contextlib
+import http.client
+import json
+import urllib.parse
+
+import pytest
+
+import exposition
+from node import eventually
+
+ROWS = "WITH RECURSIVE n(i) AS (VALUES(1) UNION ALL SELECT i + 1 FROM n LIMIT {}) SELECT {} FROM n"
+MEGABYTE = 1_000_000
+
+
+def metric(node, name):
+    return exposition.parse(node.new_client().send("GET", "/metrics").text)[name].value()
+
+
+def ask_without_reading(node, sql):
+    connection = node.connect()
+    connection.sendall(f"GET /db/query?q={urllib.parse.quote(sql)} HTTP/1.1\r\nHost: h\r\n"
+                       "Connection: close\r\n\r\n".encode())
+    return connection
+
+
+def read_rows(connection):
+    response = http.client.HTTPResponse(connection)
+    response.begin()
+    return json.load(response)["results"][0]["values"]
+
+
+def test_small_reads_get_past_clients_that_read_nothing(start_node):
+    node = start_node("-db-max-ro-conns", "4")
+    node.client.must("CREATE TABLE t(v)", "INSERT INTO t VALUES(7)")
+    with contextlib.ExitStack() as stack:
+        stalled = [stack.enter_context(ask_without_reading(node, ROWS.format(20_000, "hex(zeroblob(200))")))
+                   for _ in range(10)]
+        client = node.new_client(timeout=20)
+        for _ in range(20):
+            assert client.value("SELECT v FROM t") == 7
+            assert client.value(ROWS.format(20_000, "count(*)")) == 20_000
+            assert client.send("POST", "/db/transaction", ["SELECT v FROM t"]).results[0]["values"] == [[7]]
+        # None of them has lost anything.
+        with concurrent.futures.ThreadPoolExecutor(len(stalled)) as pool:
+            for rows in pool.map(read_rows, stalled):
+                assert rows == [["0" * 400]] * 20_000
+
+
+def test_large_work_waits_or_is_refused_while_the_memory_is_used_up(start_node):
+    node = start_node("-request-memory", str(40 * MEGABYTE))
+    node.client.must("CREATE TABLE t(v)")
+    insert = [["INSERT INTO t VALUES(?)", "x" * 3 * MEGABYTE]]
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        with ask_without_reading(node, f"SELECT zeroblob({9 * MEGABYTE})"):
+            eventually(lambda: metric(node, "rqlite_large_requests_bytes") >= 9 * MEGABYTE)
+            assert node.new_client().execute(insert).status == 503
+            assert metric(node, "rqlite_large_requests_refused_total") == 1
+            large = f"SELECT length(randomblob({5 * MEGABYTE}))"
+            assert node.client.query([large], db_timeout="50ms").results == [{"error": "query timeout"}]
+            waiting = pool.submit(node.new_client().value, large)
+            eventually(lambda: metric(node, "rqlite_large_requests_waits_total") == 2)
+            node.client.must("INSERT INTO t VALUES('small')")
+            assert not waiting.done()
+        assert waiting.result() == 5 * MEGABYTE
+    eventually(lambda: metric(node, "rqlite_large_requests_bytes") == 0)
+    node.client.must(*insert)
+    assert node.client.column("SELECT length(v) FROM t") == [5, 3 * MEGABYTE]
+
+
+def test_a_request_that_comes_alone_may_exceed_the_memory(start_node):
+    node = start_node("-request-memory", "1000")
+    node.client.must("CREATE TABLE t(v)", ["INSERT INTO t VALUES(?)", "x" * 2 * MEGABYTE])
+    assert node.client.value("SELECT v FROM t") == "x" * 2 * MEGABYTE
+    assert node.client.value("SELECT count(*) FROM t WHERE v = ?", "x" * 2 * MEGABYTE) == 1
+
+
+def test_memory_is_free_again_after_a_large_request(node):
+    node.client.must("CREATE TABLE t(n, v)")
+    before = node.resident_bytes()
+    node.client.must(*[["INSERT INTO t VALUES(?, ?)", i, "x" * 10_000] for i in range(8000)])
+    eventually(lambda: node.resident_bytes() < before + 50 * MEGABYTE)
+
+
+@pytest.mark.parametrize("flags", [(), ("queue", "wait", "results")])
+def test_a_small_write_returns_many_rows(client, flags):
+    client.must("CREATE TABLE t(v)")
+    reply = client.execute([f"INSERT INTO t {ROWS.format(50_000, 'i')} RETURNING v"], *flags)
+    assert reply.results[0]["values"] == [[i] for i in range(1, 50_001)]
+
+
+def test_large_results_in_a_transaction_and_for_libsql(client):
+    sql = ROWS.format(50_000, "i")
+    assert len(client.send("POST", "/db/transaction", [sql]).results[0]["values"]) == 50_000
+    steps = [{"type": "execute", "stmt": {"sql": each}} for each in (sql, "SELECT 1", sql)]
+    reply = client.send("POST", "/v2/pipeline", json.dumps({"requests": steps}))
+    assert [len(each["response"]["result"]["rows"]) for each in reply.json["results"]] == [50_000, 1, 50_000]
