@@ -161,6 +161,8 @@ def test_changes_are_kept_while_receiver_is_down(start_node, tmp_path):
         node.client.must(["INSERT INTO t VALUES(?)", 30])
         entries = back.wait_for(31)
         assert [event["after"]["n"] for entry in entries for event in entry["events"]] == list(range(31))
+        # Until the node has the receiver's response, it must send them again.
+        eventually(lambda: node.client.status("cdc.fifo.length") == 0)
         assert node.restart()
         node.client.must(["INSERT INTO t VALUES(?)", 31])
         assert back.wait_for(32)[-1]["events"][0]["after"] == {"n": 31}
