@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "base/text_encoding.h"
+#include "sql/many_digits.h"
 
 namespace rqlite::sqlite {
 namespace {
@@ -34,37 +35,6 @@ std::string exact_real(double value) {
     text += fmt::format("{}{:.1f}", sign, std::ldexp(1.0, std::min(left, kStep)));
   }
   return text + ")";
-}
-
-// Writes `value`, which is finite and not zero, with 21 digits like SQLite 3.40, which the first
-// release used. So a dump of the same content has the same text in every release, and dumps can be
-// compared. The last of these digits depend on how that version rounded.
-std::string many_digits(double value) {
-  constexpr int kDigits = 21;
-  long double rest = std::fabs(static_cast<long double>(value));
-  long double scale = 1;
-  int exponent = 0;
-  for (const auto& [power, step] : {std::pair(1e100, 100), {1e10, 10}, {10.0, 1}}) {
-    for (; rest >= power * scale; exponent += step) scale *= power;
-  }
-  rest /= scale;
-  for (; rest < 1e-8; exponent -= 8) rest *= 1e8;
-  for (; rest < 1; exponent--) rest *= 10;
-  rest += 0.5 * 1e-10 * 1e-10;
-  if (rest >= 10) {
-    rest *= 0.1;
-    exponent++;
-  }
-  std::string digits;
-  for (int i = 0; i < kDigits; i++) {
-    const int digit = static_cast<int>(rest);
-    digits += static_cast<char>('0' + digit);
-    rest = (rest - digit) * 10;
-  }
-  while (digits.size() > 2 && digits.back() == '0') digits.pop_back();
-  return fmt::format("{}{}.{}e{}{:02}", value < 0 ? "-" : "", digits[0],
-                     std::string_view(digits).substr(1), exponent < 0 ? '-' : '+',
-                     std::abs(exponent));
 }
 
 // Puts `text` between two `quote` characters, and doubles those in it.
@@ -126,7 +96,7 @@ void SqlWriter::real(double value) {
         "FROM (SELECT printf('%!.15g', ?1) AS few)";
     digits_ = connection_.prepare(sql, true, error);
   }
-  const std::string many = value == 0 ? "0.0" : many_digits(value);
+  const std::string many = value == 0 ? "0.0" : sql::many_digits(value);
   if (error.ok()) error = digits_.bind(1, ValueView::of_real(value));
   if (error.ok()) error = digits_.bind(2, ValueView::of_text(many));
   if (error.ok() && digits_.step(error) == Statement::Step::kRow) {
