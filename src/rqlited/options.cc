@@ -11,6 +11,7 @@
 #include "base/flags.h"
 #include "base/text.h"
 #include "rqlited/flag_table.h"
+#include "rqlited/process_status.h"
 #include "rqlited/settings.h"
 
 namespace rqlite::rqlited {
@@ -146,6 +147,10 @@ std::optional<std::string> validate(const Options& options) {
   std::string host;
   std::string port;
   if (options.data_directory.empty()) return "data directory path is required";
+  if (!options.extensions().empty() && is_static_program()) {
+    return "-extensions-path cannot be used: this is the static build of rqlited, which cannot "
+           "load extensions. All other packages can; they need glibc 2.28 or newer";
+  }
   for (const std::string& path : options.extensions()) {
     const Result<FileSystem::Kind> kind = posix_file_system().kind(path);
     if (kind.ok() && *kind == FileSystem::Kind::kNothing) {

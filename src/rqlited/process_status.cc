@@ -3,12 +3,14 @@
 #include <arpa/inet.h>
 #include <fmt/format.h>
 #include <ifaddrs.h>
+#include <link.h>
 #include <malloc.h>
 #include <net/if.h>
 #include <netpacket/packet.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <bit>
 #include <cerrno>
@@ -171,6 +173,20 @@ const char* architecture() {
 #else
   return "unknown";
 #endif
+}
+
+bool is_static_program() {
+  // Other programs name the loader that provides their libraries. The first object is the program.
+  bool has_loader = false;
+  dl_iterate_phdr(
+      [](dl_phdr_info* program, std::size_t, void* result) {
+        *static_cast<bool*>(result) =
+            std::any_of(program->dlpi_phdr, program->dlpi_phdr + program->dlpi_phnum,
+                        [](const auto& segment) { return segment.p_type == PT_INTERP; });
+        return 1;
+      },
+      &has_loader);
+  return !has_loader;
 }
 
 ProcessStatus::ProcessStatus(const Clock& clock)

@@ -33,6 +33,9 @@ std::uint64_t usable_memory_bytes();
 // The processor architecture as rqlite spells it: amd64, arm64.
 const char* architecture();
 
+// Whether the C library is a part of this program. It cannot load shared libraries then.
+bool is_static_program();
+
 // The member `network` of `/status`: this machine's interfaces and their addresses, or an error.
 json::JsonTree network_status();
 
