@@ -1,5 +1,6 @@
 #include "rqlited/start_checks.h"
 
+#include <fcntl.h>
 #include <fmt/format.h>
 #include <unistd.h>
 
@@ -54,7 +55,11 @@ std::string start(const LaterRelease& later) {
   arguments.push_back(nullptr);
   unsetenv(kVariable);
   // Otherwise the ports and the data directory would stay in use.
-  close_range(3, ~0U, CLOSE_RANGE_CLOEXEC);
+  if (close_range(3, ~0U, CLOSE_RANGE_CLOEXEC) != 0) {
+    // Linux before 5.11 takes one at a time. Most numbers are not open, which does no harm.
+    const auto end = static_cast<int>(sysconf(_SC_OPEN_MAX));
+    for (int descriptor = 3; descriptor < end; descriptor++) fcntl(descriptor, F_SETFD, FD_CLOEXEC);
+  }
   execv(later.program.c_str(), arguments.data());
   return std::strerror(errno);
 }
