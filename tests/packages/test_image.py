@@ -1,0 +1,48 @@
+"""The image as a container runs it: by its entrypoint, with a root file system that cannot be written."""
+
+import json
+import subprocess
+from pathlib import Path
+
+import pytest
+
+from installations import built, install_image
+from members import Nodes, Member
+from systems import ARCHITECTURES, EMULATOR, run
+
+
+@pytest.mark.parametrize("architecture", ARCHITECTURES)
+def test_entrypoint_starts_a_node(architecture: str, tmp_path: Path, nodes: Nodes) -> None:
+    built("image", architecture)
+    system = install_image(tmp_path, architecture).system
+    process = json.loads((tmp_path / "image/config.json").read_text())["process"]
+    assert process["args"] == ["docker-entrypoint.sh", "run"]
+    assert (process["user"]["uid"], process["user"]["gid"]) == (1000, 1000)
+    volume = system.root / "rqlite/file"
+    assert volume.stat().st_uid == 1000
+    assert (system.root / "etc/ssl/certs/ca-certificates.crt").read_text().count("BEGIN CERT") > 100
+    # Its own name is in /etc/hosts, as whatever runs containers sees to.
+    (system.root / "etc/hosts").write_text(f"127.0.0.1 localhost {run('hostname')}")
+    if system.emulator:
+        for name in ("rqlited", "rqlite", "wget", "hostname", "tr", "touch"):
+            system.emulate(name, f"/bin/{name}", shell=f"{EMULATOR} /bin/sh")
+        system.emulate("docker-entrypoint.sh", "/bin/sh /bin/docker-entrypoint.sh", f"{EMULATOR} /bin/sh")
+    run("mount", "-t", "tmpfs", "-o", "uid=1000,gid=1000", "volume", volume)
+    run("mount", "-o", "remount,bind,ro", system.root)
+    refused = subprocess.run([*system.entry(), "touch", "/tmp/x"], capture_output=True, check=False)
+    assert b"Read-only file system" in refused.stderr
+
+    nodes.append(node := Member(tmp_path / "node"))
+    node.arguments = lambda: ["run"]
+    node.wrapper = system.entry(f"HTTP_ADDR={node.address}", f"HTTP_ADV_ADDR={node.address}",
+                                f"RAFT_ADDR={node.raft_address}", f"RAFT_ADV_ADDR={node.raft_address}")
+    node.program = "docker-entrypoint.sh"
+    node.start()
+    # As a health check in a compose file does.
+    system.run("docker-entrypoint.sh", "wget", "-q", "--spider", f"localhost:{node.port}/readyz")
+    answer = system.run("wget", "-qO-", "--post-data", '["CREATE TABLE t AS SELECT 1 a"]',
+                        f"{node.address}/db/execute?queue&wait")
+    assert answer.startswith('{"results":[],"sequence_number":')
+    assert system.run("rqlite", "-p", node.port, "--command", ".ready") == "ready\n"
+    assert node.stop() == 0
+    assert (volume / "data/db.sqlite").exists()
