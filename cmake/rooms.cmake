@@ -1,5 +1,8 @@
 add_custom_target(unit_tests)
 
+# Their tests start no thread, so the thread sanitizer leaves them out. tests/house checks that.
+set(RQLITE_TESTS_WITHOUT_THREADS command csv hrana http json output requests shell snapshot sql)
+
 # rqlite_test(<name> [<library>...])
 #
 # Makes of tests/<name>/*.cc the program <name>_test, which `ctest` runs and the target unit_tests builds.
@@ -15,6 +18,9 @@ function(rqlite_test name)
   endif()
   target_include_directories(${name}_test PRIVATE ${CMAKE_SOURCE_DIR}/tests)
   target_link_libraries(${name}_test PRIVATE ${ARGN} fakes GTest::gtest GTest::gmock GTest::gtest_main)
+  if(RQLITE_SANITIZE STREQUAL "thread" AND name IN_LIST RQLITE_TESTS_WITHOUT_THREADS)
+    return()
+  endif()
   add_test(NAME ${name}_test COMMAND ${name}_test)
   add_dependencies(unit_tests ${name}_test)
   set_tests_properties(${name}_test PROPERTIES TIMEOUT 900)

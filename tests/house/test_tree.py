@@ -43,6 +43,13 @@ def test_source_files_and_folders_are_small():
     assert not full, f"more than 45 files: {full}"
 
 
+def test_thread_sanitizer_leaves_out_only_tests_without_threads():
+    rooms = re.search(r"set\(RQLITE_TESTS_WITHOUT_THREADS ([\w ]+)\)", (ROOT / "cmake/rooms.cmake").read_text())
+    tests = [name for name in FILES if re.match(rf"tests/({rooms[1].replace(' ', '|')})/.*\.(h|cc)$", name)]
+    hits = found(r"std::(j?thread|async)|\b(Thread|Worker|ReaderPool|WriteQueue)\b|Server::listen|Store::open", tests)
+    assert tests and not hits, "\n".join(hits)
+
+
 def test_build_files_contain_no_hosts():
     build = [name for name in FILES
              if re.match(r"(scripts|\.ci|cmake)/|(.*/)?(CMake\w+\.\w+|Cargo\.toml)$", name)]
