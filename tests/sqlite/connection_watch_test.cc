@@ -33,6 +33,19 @@ TEST_F(WatchTest, InterruptedSchemaReadIsRepeated) {
   }
 }
 
+TEST_F(WatchTest, InterruptWhilePreparingIsNoErrorOfTheStatement) {
+  apply("CREATE TABLE t(a, b)");
+  replica_.reader().ask_every(1);
+  Fault fault = Fault::kInterrupt;
+  for (int allowed = 0; fault == Fault::kInterrupt; allowed++) {
+    int left = allowed;
+    replica_.reader().watch([&left] { return left-- <= 0; });
+    fault = replica_.reader().execute("SELECT a, sum(a) OVER (ORDER BY a) FROM t").fault;
+    replica_.reader().end_watch();
+  }
+  EXPECT_EQ(fault, Fault::kNone);
+}
+
 // Whether the transaction is stored decides whether its writes are applied again.
 TEST_F(WatchTest, InterruptedCommitSaysWhetherItTookEffect) {
   apply("CREATE TABLE t(v)");
