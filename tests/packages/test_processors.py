@@ -16,6 +16,7 @@ import pytest
 
 from installations import Installation
 from members import CALM, Member, Nodes
+from node import eventually
 from random_sql import SCHEMA, RandomSql
 
 STATEMENTS = int(os.environ.get("RQLITE_ORACLE_STATEMENTS", 4000))
@@ -135,7 +136,10 @@ def test_cluster_of_one_amd64_and_two_arm64_members_stays_equal(start: StartNode
                 for number, request in enumerate(itertools.chain(random_requests(), edge_requests()))]
     assert statuses.count(200) > 0.9 * len(statuses)  # JSON has no infinity, for example
     nodes[1].client.must("INSERT INTO edge VALUES(random()), (randomblob(20)), (julianday('now'))")
-    nodes.wait_until_equal()
+    # Under emulation, members apply the log far more slowly than the leader.
+    index = first.client.status("store.raft.applied_index")
+    eventually(lambda: all(node.client.status("store.raft.applied_index") >= index for node in nodes),
+               within=600, every=0.5)
     reply = first.client.send("POST", "/scrub?wait")
     assert reply.json == {"differing": {}, "disputed": [], "damaged": {}, "left_out": []}
     assert [node.client.status("store.scrub.replacements") for node in nodes] == [0, 0, 0]
