@@ -117,6 +117,7 @@ class PosixFile final : public File {
   Status sync_data_in_pieces() override {
     constexpr off_t kPiece = 1 << 20;
     constexpr std::chrono::microseconds kWrittenPiece{100};  // a clean one takes less
+    constexpr std::chrono::milliseconds kPauseMax{50};
     struct stat about{};
     if (::fstat(fd_, &about) != 0) return fail("fstat");
     // A disk that is never idle lets other syncs wait for many pieces. So a long sync leaves it
@@ -131,7 +132,8 @@ class PosixFile final : public File {
         return failed_sync("sync_file_range " + path_, errno);
       }
       const auto took = std::chrono::steady_clock::now() - began;
-      if (began >= pauses_from && took >= kWrittenPiece) std::this_thread::sleep_for(took);
+      if (began < pauses_from || took < kWrittenPiece) continue;
+      std::this_thread::sleep_for(std::min<std::chrono::nanoseconds>(took, kPauseMax));
     }
     return sync_data();
   }
