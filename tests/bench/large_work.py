@@ -58,7 +58,8 @@ class SmallRequests:
 
     def __str__(self):
         p99 = statistics.quantiles(self._times, n=100, method="inclusive")[98]
-        return f"{len(self._times)} requests, p99 {p99 * 1000:.1f} ms, slowest {max(self._times) * 1000:.0f} ms"
+        slowest = max(self._times)
+        return f"{len(self._times)} requests, p99 {p99 * 1000:.1f} ms, slowest {slowest * 1000:.0f} ms"
 
 
 def send(node, method, path, body=b""):
@@ -135,7 +136,8 @@ def body(node, _):
             read_all(send(node, "POST", "/db/execute", large))
     time.sleep(5)
     print(f"reads beside requests of {len(large) / 1e6:.0f} MB: {reads}")
-    print(f"memory: {before} MB before, at most {node.memory_mb('VmHWM')} MB, {node.memory_mb()} MB after 5 s")
+    print(f"memory: {before} MB before, at most {node.memory_mb('VmHWM')} MB, "
+          f"{node.memory_mb()} MB after 5 s")
 
 
 def row(node, _):

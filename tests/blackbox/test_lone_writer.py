@@ -42,7 +42,8 @@ def test_acknowledged_writes_are_there_once_after_a_kill(start_node):
     node.client.must(TABLE)
     numbers = itertools.count()
     write_alone(node, numbers)
-    with concurrent.futures.ThreadPoolExecutor() as pool, contextlib.suppress(OSError, http.client.HTTPException):
+    until_killed = contextlib.suppress(OSError, http.client.HTTPException)
+    with concurrent.futures.ThreadPoolExecutor() as pool, until_killed:
         for last in numbers:
             if last % 500 == 499:
                 pool.submit(node.process.kill)

@@ -70,7 +70,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   std::string_view bytes(reinterpret_cast<const char*>(data + 1), size - 1);
   const std::size_t piece = 1 + data[0] / 2;
   constexpr std::size_t kBudgetBytes = 200'000;
-  MemoryBudget budget(kBudgetBytes);
+  rqlite::MemoryBudget budget(kBudgetBytes);
   {
     const ServerLimits bounds = limits();
     RequestReader reader(bounds, budget);

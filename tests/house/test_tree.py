@@ -44,9 +44,11 @@ def test_source_files_and_folders_are_small():
 
 
 def test_thread_sanitizer_leaves_out_only_tests_without_threads():
-    rooms = re.search(r"set\(RQLITE_TESTS_WITHOUT_THREADS ([\w ]+)\)", (ROOT / "cmake/rooms.cmake").read_text())
+    cmake = (ROOT / "cmake/rooms.cmake").read_text()
+    rooms = re.search(r"set\(RQLITE_TESTS_WITHOUT_THREADS ([\w ]+)\)", cmake)
     tests = [name for name in FILES if re.match(rf"tests/({rooms[1].replace(' ', '|')})/.*\.(h|cc)$", name)]
-    hits = found(r"std::(j?thread|async)|\b(Thread|Worker|ReaderPool|WriteQueue)\b|Server::listen|Store::open", tests)
+    starts = r"std::(j?thread|async)|\b(Thread|Worker|ReaderPool|WriteQueue)\b|Server::listen|Store::open"
+    hits = found(starts, tests)
     assert tests and not hits, "\n".join(hits)
 
 
