@@ -76,4 +76,9 @@ inline std::string without_line_end(std::string text) {
   return text;
 }
 
+// Bytes beyond ASCII are not, whether `char` has a sign or not.
+[[nodiscard]] inline bool is_ascii_control(char c) {
+  return static_cast<unsigned char>(c) < ' ' || c == 0x7f;
+}
+
 }  // namespace rqlite

@@ -331,9 +331,7 @@ Status failure_of_leader(int status, const net::HeaderFields& headers, BytesView
 std::string message_in(BytesView body) {
   std::string text = without_line_end(std::string(body));
   // The response may not come from a node.
-  std::replace_if(
-      text.begin(), text.end(),
-      [](char c) { return static_cast<unsigned char>(c) < 0x20 || c == 0x7f; }, ' ');
+  std::replace_if(text.begin(), text.end(), is_ascii_control, ' ');
   return text;
 }
 

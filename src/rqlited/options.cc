@@ -42,8 +42,7 @@ bool is_unspecified(const std::string& host) { return host == "0.0.0.0" || host 
 
 // Whether a header with this value stays one line.
 bool is_header_value(const std::string& text) {
-  return std::none_of(text.begin(), text.end(),
-                      [](char c) { return static_cast<unsigned char>(c) < 0x20 || c == 0x7f; });
+  return std::none_of(text.begin(), text.end(), is_ascii_control);
 }
 
 bool begins_with_http(std::string text) {
