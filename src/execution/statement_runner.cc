@@ -228,11 +228,12 @@ Fault StatementRunner::run(BytesView sql, const std::vector<Parameter>& paramete
   Error error = flags.unified && from.offset == 0 ? run_unified(sql, parameters, result)
                                                   : run_all(sql, parameters, from, result);
   Nanos took{};
-  if (++untimed_ == kUntimedMax || !is_repeat || flags.timings || slow_log_.is_on()) {
+  const bool times_each = flags.timings || slow_log_.is_on();
+  if (++untimed_ == kUntimedMax || !is_repeat || times_each) {
     const int runs = untimed_;
     took = note_time(sql, runs);
     if (slow_log_.is_slow(took)) slow_log_.add(kind(), sql, parameters, took);
-    const bool is_tiny = took < runs * kTiny && !flags.timings && !slow_log_.is_on();
+    const bool is_tiny = took < runs * kTiny && !times_each;
     if (!is_tiny || !is_repeat) tiny_sql_ = is_tiny ? sql : BytesView();
   }
   if (!error.ok()) {

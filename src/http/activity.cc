@@ -225,12 +225,12 @@ std::string first_statement(const net::Request& request) {
 
 void add_memory_metrics(MetricsText& text, const MemoryBudget::Report& report) {
   text.gauge("rqlite_large_requests_bytes", "Size of the large requests and results in memory.",
-             static_cast<double>(report.bytes));
+             metric_value(report.bytes));
   text.counter("rqlite_large_requests_refused_total",
                "Requests that got a 503, because -request-memory was used up.",
-               static_cast<double>(report.refusals));
+               metric_value(report.refusals));
   text.counter("rqlite_large_requests_waits_total", "Times that a read waited for that memory.",
-               static_cast<double>(report.waits));
+               metric_value(report.waits));
 }
 
 }  // namespace rqlite::http
