@@ -36,7 +36,7 @@ foreach(program IN LISTS programs)
     -L${gcc_libraries} -L${libraries} LINKER:-Map=bin/static/${program}.map)
   add_dependencies(programs ${program}_static)
 
-  # The linker takes the first C library that it finds. In that one, threads and the rest are apart.
+  # The linker finds glibc 2.28 first. That version has libresolv, libpthread, libdl and librt as separate files.
   target_link_options(${program} PRIVATE --sysroot=${old_glibc} -B${gcc_libraries} -B${old_glibc}/usr/lib64
     -L${gcc_libraries} -L${old_glibc}/usr/lib64 -L${libraries} LINKER:-Map=bin/${program}.map)
   target_link_libraries(${program} PRIVATE old_glibc system_certificates -lresolv -lpthread -ldl -lrt)

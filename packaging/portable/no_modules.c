@@ -4,7 +4,7 @@
 #include <iconv.h>
 #include <nss.h>
 
-// Names come from /etc/hosts and DNS, whatever /etc/nsswitch.conf says. These sources are built in.
+// The program ignores /etc/nsswitch.conf, and uses only the sources that are built in: files and DNS.
 __attribute__((constructor(101))) static void use_built_in_name_services(void) {
   __nss_configure_lookup("hosts", "files dns");
   __nss_configure_lookup("services", "files");

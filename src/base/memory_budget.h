@@ -12,8 +12,8 @@ namespace rqlite {
 
 // Limits the bytes that large requests and results hold together. Each holds a Share.
 //
-// Two exceptions keep work going, whatever the limit. A share that is alone always fits. And of the
-// shares that can wait, one always runs: what the others hold may be released only after it.
+// Two exceptions prevent a deadlock. A share that is alone always fits. And one caller of
+// wait_to_hold() always proceeds, because other shares may be released only when it has finished.
 //
 // Thread-safe. Must outlive its shares.
 class MemoryBudget {

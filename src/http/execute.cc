@@ -16,7 +16,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
-// Has the response made where it delays nobody.
+// Sends the response. A large one is formatted on another thread, so other clients do not wait.
 void send_made(const std::shared_ptr<net::Reply>& reply, bool is_large,
                std::unique_ptr<net::ResponseMaker> maker) {
   if (!is_large) return reply->send(std::move(maker));

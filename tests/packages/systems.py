@@ -56,7 +56,7 @@ class System:
         return run(*self.entry("DEBIAN_FRONTEND=noninteractive", user=user), *command)
 
     def emulate(self, name: str, command: str, shell: str = "/bin/sh") -> None:
-        """Whoever calls `name` inside gets the command, under emulation."""
+        """Adds a script `name` to the system, which runs the command under emulation."""
         script = self.root / "emulation" / name
         script.write_text(f'#!{shell}\nexec {EMULATOR} {command} "$@"\n')
         script.chmod(0o755)

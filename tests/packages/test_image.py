@@ -21,7 +21,7 @@ def test_entrypoint_starts_a_node(architecture: str, tmp_path: Path, nodes: Node
     volume = system.root / "rqlite/file"
     assert volume.stat().st_uid == 1000
     assert (system.root / "etc/ssl/certs/ca-certificates.crt").read_text().count("BEGIN CERT") > 100
-    # Its own name is in /etc/hosts, as whatever runs containers sees to.
+    # A container runtime writes the container's host name to /etc/hosts.
     (system.root / "etc/hosts").write_text(f"127.0.0.1 localhost {run('hostname')}")
     if system.emulator:
         for name in ("rqlited", "rqlite", "wget", "hostname", "tr", "touch"):
