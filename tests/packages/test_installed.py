@@ -129,7 +129,8 @@ def test_shell_converts_text_unless_it_is_static(installed: Installation, node: 
     if installed.is_static:
         assert "Save the file as UTF-8" in done.stdout
     else:
-        assert node.client.column("SELECT name FROM towns") == ["Łódź"], done
+        assert "1 row imported" in done.stdout, (done.returncode, done.stdout, done.stderr)
+        assert node.client.column("SELECT name FROM towns") == ["Łódź"]
 
 
 def test_load_generator_writes(installed: Installation, node: Member) -> None:
