@@ -36,14 +36,20 @@ TEST_F(WatchTest, InterruptedSchemaReadIsRepeated) {
 TEST_F(WatchTest, InterruptWhilePreparingIsNoErrorOfTheStatement) {
   apply("CREATE TABLE t(a, b)");
   replica_.reader().ask_every(1);
-  Fault fault = Fault::kInterrupt;
-  for (int allowed = 0; fault == Fault::kInterrupt; allowed++) {
-    int left = allowed;
-    replica_.reader().watch([&left] { return left-- <= 0; });
-    fault = replica_.reader().execute("SELECT a, sum(a) OVER (ORDER BY a) FROM t").fault;
-    replica_.reader().end_watch();
+  // A virtual table declares its columns at its first use.
+  for (const char* sql :
+       {"SELECT a, sum(a) OVER (ORDER BY a) FROM t", "SELECT name FROM pragma_table_xinfo('t')",
+        "SELECT value FROM json_each('[1]')",
+        "WITH c AS (SELECT a FROM t UNION SELECT b FROM t) SELECT * FROM c, c AS d"}) {
+    Fault fault = Fault::kInterrupt;
+    for (int allowed = 0; fault == Fault::kInterrupt; allowed++) {
+      int left = allowed;
+      replica_.reader().watch([&left] { return left-- <= 0; });
+      fault = replica_.reader().execute(sql).fault;
+      replica_.reader().end_watch();
+    }
+    EXPECT_EQ(fault, Fault::kNone) << sql;
   }
-  EXPECT_EQ(fault, Fault::kNone);
 }
 
 // Whether the transaction is stored decides whether its writes are applied again.
