@@ -28,8 +28,8 @@ void ClusterView::core_started(const raft::Core::Status& status) {
 
 void ClusterView::core_changed(const raft::Core::Status& status) {
   const bool leads = status.role == raft::Role::kLeader;
-  is_leader_ = leads;
-  hands_over_ = leads && status.transferring;
+  const Lead as_leader = status.transferring ? Lead::kHandsOver : Lead::kLeadsOn;
+  lead_ = leads ? as_leader : Lead::kNone;
   MutexLock lock(mutex_);
   if (status.leader != core_.leader) {
     leader_changes_++;

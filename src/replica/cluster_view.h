@@ -64,9 +64,11 @@ class ClusterView {
 
   [[nodiscard]] bool is_joining() const { return joining_; }
   // Does not lock.
-  [[nodiscard]] bool is_leader() const { return is_leader_; }
+  [[nodiscard]] bool is_leader() const { return lead_ != Lead::kNone; }
   // Whether this leader refuses writes because it is transferring leadership. Does not lock.
-  [[nodiscard]] bool hands_over() const { return hands_over_; }
+  [[nodiscard]] bool hands_over() const { return lead_ == Lead::kHandsOver; }
+  // Whether this node leads and does not hand over. Does not lock.
+  [[nodiscard]] bool leads_on() const { return lead_ == Lead::kLeadsOn; }
   // Ok, kNotLeader or kNoLeader.
   [[nodiscard]] Status leads() EXCLUDES(mutex_);
   [[nodiscard]] bool has_leader() EXCLUDES(mutex_);
@@ -113,14 +115,16 @@ class ClusterView {
   [[nodiscard]] News news() EXCLUDES(mutex_);
 
  private:
+  // One value, so that no thread sees a leader whose transfer has just ended as one that leads on.
+  enum class Lead { kNone, kLeadsOn, kHandsOver };
+
   [[nodiscard]] std::optional<Leader> known_leader() const REQUIRES(mutex_);
   [[nodiscard]] std::optional<Leader> next_heir() const REQUIRES(mutex_);
   [[nodiscard]] bool is_removed() const REQUIRES(mutex_);
   [[nodiscard]] bool is_former(raft::RaftId id) const REQUIRES(mutex_);
 
   const Clock& clock_;
-  std::atomic<bool> is_leader_{false};
-  std::atomic<bool> hands_over_{false};
+  std::atomic<Lead> lead_{Lead::kNone};
   std::atomic<bool> joining_{false};
   std::atomic<bool> awaits_backup_{false};
   std::atomic<std::uint32_t> level_{command::kFirstLevel};

@@ -175,9 +175,7 @@ class Store final : public Database,
   [[nodiscard]] Membership membership() override { return view_.membership(); }
   [[nodiscard]] std::uint32_t level() const override { return view_.level(); }
   [[nodiscard]] bool is_leader() const override { return view_.is_leader(); }
-  [[nodiscard]] bool leads_on() const override {
-    return is_leader() && !view_.hands_over() && !is_damaged();
-  }
+  [[nodiscard]] bool leads_on() const override { return view_.leads_on() && !is_damaged(); }
   [[nodiscard]] bool has_leader() override { return view_.has_leader(); }
   [[nodiscard]] std::optional<Leader> leader() override { return view_.leader(); }
   [[nodiscard]] raft::RaftId leader_id() override { return consensus_->status().leader; }
