@@ -12,13 +12,16 @@ from test_cluster_figures import value
 from writers import INSERT, TABLE, Ledger, Writers, plain
 
 ROW = "x" * 100_000
+LEADS_NO_MORE = ("not leader", "leader not found", "leadership lost while committing log")
 
 
 def refusal_of(client, ledger, key):
     """Writes it; what the refusal says, or None."""
     ledger.attempt(key)
     reply = client.execute([[INSERT, key]])
-    if reply.status != 200 or "error" in reply.text:
+    if reply.status != 200:
+        return reply.text.strip()
+    if "error" in reply.text:
         return reply.json["error"]
     ledger.acknowledge(key)
     return None
@@ -47,10 +50,10 @@ def another_leads(full, others):
 
 
 def write_until_another_leads(full, others, ledger):
-    """Whoever writes waits for that, but for those who came before it was decided."""
+    """Writes wait for the next leader. One that came before the transfer was decided is refused."""
     for n in range(2000):
         refusal = refusal_of(full.client, ledger, f"full/{n}/{ROW}")
-        assert refusal is None or "disk is full" in refusal
+        assert refusal is None or "disk is full" in refusal or refusal in LEADS_NO_MORE
         if new := another_leads(full, others):
             return new
     raise AssertionError("the disk is never full")
