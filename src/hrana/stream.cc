@@ -29,7 +29,7 @@ bool is_change(std::string_view sql, const command::StatementResult& result) {
          (word == "with" && (!result.rows || result.rows_affected > 0));
 }
 
-// Makes a callback that continues on the request's thread.
+// Makes a callback that continues through Database::post().
 template <typename Value>
 std::function<void(Value)> posted(Database& database, std::function<void(Value)> then) {
   return [&database, then = std::move(then)](Value value) {

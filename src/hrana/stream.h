@@ -27,7 +27,7 @@ class Database {
   // As in requests::Requests and transactions::Transactions. Both call back on any thread.
   virtual void run(Bytes request, bool reads_only, requests::Requests::Then then) = 0;
   virtual void call(transactions::Call call, transactions::Then then) = 0;
-  // Runs `work` on the request's thread, not on this stack.
+  // Runs `work` later, on a thread that serves the request: after a large result, on another one.
   virtual void post(std::function<void()> work) = 0;
 };
 
@@ -42,8 +42,8 @@ struct Client {
 // its view with its first statement. So no statement runs outside a transaction whose BEGIN has
 // failed.
 //
-// Threads: that of the request. One call at a time, whose callback comes later, through
-// Database::post(). The stream and the arguments must exist until then.
+// Threads: one at a time, which Database::post() chooses. One call at a time, whose callback comes
+// later, through post(). The stream and the arguments must exist until then.
 class Stream {
  public:
   // One SQL statement.

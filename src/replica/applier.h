@@ -28,7 +28,8 @@ namespace rqlite::replica {
 // stalled() returns the reason.
 //
 // Threads: work() is called by one thread, apply() and begin_install() by the Raft thread, and the
-// others by any.
+// others by any. "The Raft thread" is the one that runs the current round, which may be a
+// connection's (raft/driver_thread.h).
 class Applier {
  public:
   // Receives events on the thread that applies entries, unless noted otherwise. Must not block.
