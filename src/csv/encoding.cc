@@ -144,8 +144,9 @@ Status TextDecoder::decode_windows1252(BytesView piece, Bytes& to) {
 Status TextDecoder::decode_with_system(BytesView piece, Bytes& to) {
   if (!converter_) {
     return {Code::kFailed,
-            fmt::format("this system lacks the table of {}. Save the file as UTF-8, or install the "
-                        "tables, on Fedora and Red Hat with the package glibc-gconv-extra",
+            fmt::format("the table of {} cannot be loaded. Save the file as UTF-8. Or use a shell "
+                        "that is not static, on Fedora and Red Hat with the package "
+                        "glibc-gconv-extra",
                         name_of(encoding_))};
   }
   char* from = const_cast<char*>(piece.data());  // iconv() only reads it
