@@ -5,8 +5,6 @@ import shutil
 import tempfile
 from pathlib import Path
 
-import pytest
-
 from members import Member
 from node import ROOT
 from systems import ARCHITECTURES, USER, System, Word, run
@@ -19,11 +17,9 @@ PATTERNS = {"deb": "rqlite_*_{architecture}.deb", "rpm": "rqlite-*.{processor}.r
 
 
 def built(kind: str, architecture: str = "amd64") -> Path:
-    """Skips the test if there is no such file."""
     pattern = PATTERNS[kind].format(architecture=architecture, processor=ARCHITECTURES[architecture])
     files = list(DIST.glob(pattern))
-    if not files:
-        pytest.skip(f"there is no {pattern} in dist/")
+    assert files, f"there is no {pattern} in dist/: build it, or leave its tests out with -k"
     assert len(files) == 1, f"dist/ has several versions: {files}"
     return files[0]
 
