@@ -35,9 +35,11 @@ Bytes encode_header(const Segment& segment) {
 }
 
 Status write_zeros(File& file, std::uint64_t from, std::uint64_t to) {
-  const Bytes zeros(1 << 20, '\0');
+  // Linux caches a file in units as large as the writes that made it. Each later write and sync
+  // then visits all blocks of its unit, however few have changed.
+  const Bytes zeros(16 << 10, '\0');
   while (from < to) {
-    const std::size_t step = std::min<std::uint64_t>(zeros.size(), to - from);
+    const std::size_t step = std::min<std::uint64_t>(zeros.size() - from % zeros.size(), to - from);
     RETURN_IF_ERROR(file.write(from, BytesView(zeros).substr(0, step)));
     from += step;
   }
