@@ -310,7 +310,7 @@ bool decode_json_string(const char* from, Bytes& to) {
   while (true) {
     const char* start = from;
     while (*from != '"' && *from != '\\') from++;
-    to.append(start, from);
+    to.append(start, static_cast<std::size_t>(from - start));
     if (*from == '"') return true;
     from++;
     const char escape = *from++;

@@ -120,15 +120,15 @@ class StatementsParser::Impl {
   }
 
   bool parse_top(ondemand::document& document, StatementsWriter& to);
-  bool parse_statement(ondemand::value element, StatementsWriter& to);
-  bool parse_sql(ondemand::value value, StatementsWriter& to);
-  bool parse_parameter(ondemand::value value, StatementsWriter& to);
+  bool parse_statement(ondemand::value& element, StatementsWriter& to);
+  bool parse_sql(ondemand::value& value, StatementsWriter& to);
+  bool parse_parameter(ondemand::value& value, StatementsWriter& to);
   bool parse_object(ondemand::object object, StatementsWriter& to);
-  bool parse_value(ondemand::value value, Value& to);
+  bool parse_value(ondemand::value& value, Value& to);
   bool parse_number(std::string_view token, Value& to);
   bool parse_bytes(ondemand::array array, Value& to);
   bool parse_byte(ondemand::value value, Bytes& to);
-  bool parse_string(ondemand::value value, Bytes& to);
+  bool parse_string(ondemand::value& value, Bytes& to);
   bool is_null(ondemand::value value);
   bool is_scalar(ondemand::value value, json_type type);
 
@@ -189,7 +189,7 @@ bool StatementsParser::Impl::parse_top(ondemand::document& document, StatementsW
   return true;
 }
 
-bool StatementsParser::Impl::parse_statement(ondemand::value element, StatementsWriter& to) {
+bool StatementsParser::Impl::parse_statement(ondemand::value& element, StatementsWriter& to) {
   json_type type;
   if (element.type().get(type) != simdjson::SUCCESS) return syntax();
   if (type == json_type::string) return parse_sql(element, to);
@@ -215,13 +215,13 @@ bool StatementsParser::Impl::parse_statement(ondemand::value element, Statements
   return first ? fail(kInvalidRequest) : true;
 }
 
-bool StatementsParser::Impl::parse_sql(ondemand::value value, StatementsWriter& to) {
+bool StatementsParser::Impl::parse_sql(ondemand::value& value, StatementsWriter& to) {
   if (!parse_string(value, text_)) return false;
   to.begin_statement(text_);
   return true;
 }
 
-bool StatementsParser::Impl::parse_parameter(ondemand::value value, StatementsWriter& to) {
+bool StatementsParser::Impl::parse_parameter(ondemand::value& value, StatementsWriter& to) {
   json_type type;
   if (value.type().get(type) != simdjson::SUCCESS) return syntax();
   if (type == json_type::object) {
@@ -254,7 +254,7 @@ bool StatementsParser::Impl::parse_object(ondemand::object object, StatementsWri
   return true;
 }
 
-bool StatementsParser::Impl::parse_value(ondemand::value value, Value& to) {
+bool StatementsParser::Impl::parse_value(ondemand::value& value, Value& to) {
   json_type type;
   if (value.type().get(type) != simdjson::SUCCESS) return syntax();
   switch (type) {
@@ -340,7 +340,7 @@ bool StatementsParser::Impl::parse_byte(ondemand::value value, Bytes& to) {
   return true;
 }
 
-bool StatementsParser::Impl::parse_string(ondemand::value value, Bytes& to) {
+bool StatementsParser::Impl::parse_string(ondemand::value& value, Bytes& to) {
   ondemand::raw_json_string raw;
   if (value.get_raw_json_string().get(raw) != simdjson::SUCCESS) return syntax();
   return decode_json_string(raw.raw(), to) ? true : syntax();
