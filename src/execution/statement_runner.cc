@@ -217,7 +217,7 @@ StatementKind kind_of_first(sqlite::Connection& connection, sqlite::StatementCac
 }
 
 Fault StatementRunner::run(BytesView sql, const std::vector<Parameter>& parameters,
-                           command::RequestFlags flags, const Place& from,
+                           const command::RequestFlags& flags, const Place& from,
                            StatementResult& result) {
   const bool is_repeat = !tiny_sql_.empty() && sql == tiny_sql_;
   if (!is_repeat) time_repeats();
@@ -308,9 +308,10 @@ Error StatementRunner::run_unified(BytesView sql, const std::vector<Parameter>& 
   return error;
 }
 
-Error StatementRunner::run_all(BytesView sql, std::span<const Parameter> parameters, Place at,
-                               StatementResult& result) {
+Error StatementRunner::run_all(BytesView sql, std::span<const Parameter> parameters,
+                               const Place& from, StatementResult& result) {
   Error error;
+  std::size_t used = from.used;
   sqlite::StatementCache::Entry* cached = cache_.find(sql);
   if (cached != nullptr && cached->shape.single) {
     if (!cached->statement.has_value()) {
@@ -320,14 +321,14 @@ Error StatementRunner::run_all(BytesView sql, std::span<const Parameter> paramet
     }
     // Blanks and comments do nothing, and have an empty result.
     if (!cached->statement.has_value()) return {};
-    error = run_one(cached->statement, cached->shape.first, parameters, at.used, result);
+    error = run_one(cached->statement, cached->shape.first, parameters, used, result);
     cached->statement.clear_bindings();
     // SQLite reports this only while it prepares a statement, so keep it with the statement.
     cached->writes_virtual_table |= connection_.take_virtual_table_written();
     virtual_table_written_ |= cached->writes_virtual_table;
     return error;
   }
-  std::string_view rest = sql.substr(at.offset);
+  std::string_view rest = sql.substr(from.offset);
   while (!rest.empty()) {
     const std::string_view before = rest;
     const sqlite::Keyword keyword = sqlite::first_keyword(rest);
@@ -340,11 +341,10 @@ Error StatementRunner::run_all(BytesView sql, std::span<const Parameter> paramet
       if (rest.size() == before.size() || rest.empty()) break;
       continue;
     }
-    error = run_one(statement, keyword, parameters, at.used, result);
+    error = run_one(statement, keyword, parameters, used, result);
     if (!error.ok()) return error;
     if (rest.find_first_not_of(" \t\r\n\f") == std::string_view::npos) break;
-    at.offset = sql.size() - rest.size();
-    if (between_) between_(at);
+    if (between_) between_({sql.size() - rest.size(), used});
   }
   return {};
 }

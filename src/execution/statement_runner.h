@@ -44,7 +44,7 @@ class StatementRunner {
   // Runs the text from `from` on. kNone: the statement ran, or failed through its own fault;
   // `result` has the error. Anything else is an error of this node, whose text is in `result`.
   sqlite::Fault run(BytesView sql, const std::vector<command::Parameter>& parameters,
-                    command::RequestFlags flags, const Place& from,
+                    const command::RequestFlags& flags, const Place& from,
                     command::StatementResult& result);
 
   // Call this after the last text, for the statistics: repeats of one may not be timed yet.
@@ -81,8 +81,8 @@ class StatementRunner {
                             command::StatementResult& result);
   sqlite::Error forget_used_tables();
   sqlite::Error too_many_rows();
-  sqlite::Error run_all(BytesView sql, std::span<const command::Parameter> parameters, Place at,
-                        command::StatementResult& result);
+  sqlite::Error run_all(BytesView sql, std::span<const command::Parameter> parameters,
+                        const Place& from, command::StatementResult& result);
   sqlite::Error run_one(sqlite::Statement& statement, sqlite::Keyword keyword,
                         std::span<const command::Parameter> parameters, std::size_t& used,
                         command::StatementResult& result);

@@ -16,9 +16,7 @@ void RunLength::note_run(bool was_long) {
   }
 }
 
-StatementCache::Entry* StatementCache::find(std::string_view sql) {
-  // Bulk requests repeat one text, so check the last one first.
-  if (!entries_.empty() && entries_.front().sql == sql) return &entries_.front();
+StatementCache::Entry* StatementCache::find_or_add(std::string_view sql) {
   if (const auto found = by_sql_.find(sql); found != by_sql_.end()) {
     entries_.splice(entries_.begin(), entries_, found->second);
     return &entries_.front();

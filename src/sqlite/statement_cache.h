@@ -60,7 +60,10 @@ class StatementCache {
 
   // Returns the entry for `sql`, valid until the next call; null if the text is not cached because
   // it is too long or answered when prepared.
-  Entry* find(std::string_view sql);
+  Entry* find(std::string_view sql) {
+    // Bulk requests repeat one text, so check the last one first.
+    return !entries_.empty() && entries_.front().sql == sql ? &entries_.front() : find_or_add(sql);
+  }
 
   // Makes all statements be prepared again before they run.
   void forget_prepared();
@@ -71,6 +74,7 @@ class StatementCache {
  private:
   using Entries = std::list<Entry>;
 
+  Entry* find_or_add(std::string_view sql);
   // Memory use grows with the text; SQLite only reports it for statements already prepared.
   static std::size_t cost(std::string_view sql) { return 2048 + 16 * sql.size(); }
 

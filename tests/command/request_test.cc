@@ -250,6 +250,22 @@ TEST(RequestTest, StatementsAreCountedAcrossRequests) {
   EXPECT_LE(statements_in(BytesView(batch).substr(0, batch.size() - 3)), 4u);
 }
 
+TEST(RequestTest, ReaderCountsTheStatementsThatAreLeft) {
+  Bytes batch;
+  {
+    RequestBuilder builder(batch, {});
+    for (const char* sql : {"A", "B", "C"}) builder.begin_statement(sql);
+  }
+  const BytesView request = first_request(batch);
+  RequestReader reader(request);
+  EXPECT_EQ(reader.count_up_to(10), 3u);
+  EXPECT_EQ(reader.count_up_to(2), 2u);
+  ASSERT_TRUE(reader.next());
+  EXPECT_EQ(reader.sql(), "A");
+  EXPECT_EQ(reader.count_up_to(10), 2u);
+  EXPECT_EQ(RequestReader(request.substr(0, request.size() - 1)).count_up_to(10), 2u);
+}
+
 TEST(RequestRandomTest, BatchesOfAnyRequestsComeBack) {
   for (const std::uint64_t seed : seeds(2000)) {
     SCOPED_TRACE("seed " + std::to_string(seed));
