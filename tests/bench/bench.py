@@ -2,9 +2,10 @@
 
 Usage: bench.py RQLITED LIMITS [--seconds 5] [--rounds 3] [--nodes 1] [--only NAME,...]
 With several nodes all of them share this machine, and the load goes to the one that leads.
-Needs wrk, perf and PostgreSQL. Each figure is the median of its rounds; rows are counted in the
-database afterwards, so that what was acknowledged and not stored would show."""
+Needs wrk, perf and PostgreSQL. Each figure and each ratio is the median of its rounds; rows are counted
+in the database afterwards, so that what was acknowledged and not stored would show."""
 import argparse
+import collections
 import contextlib
 import glob
 import json
@@ -48,11 +49,13 @@ end
 
 SCAN = 'wrk.path = "/db/query?level=none&q=SELECT%20*%20FROM%20scan"\n'
 
+LONE_LIMIT = "1 / (no-op round trip + fdatasync)"
+
 # name: (script, connections, rows in a request, the limit it is held against)
 WORKLOADS = {
     "queued": (INSERT % "/db/execute?queue", 64, 1, "no-op POST"),
     "queued+wait": (INSERT % "/db/execute?queue&wait", 16, 1, None),
-    "durable, 1 connection": (INSERT % "/db/execute", 1, 1, "1 / (no-op round trip + fdatasync)"),
+    "durable, 1 connection": (INSERT % "/db/execute", 1, 1, LONE_LIMIT),
     "durable, 64 connections": (INSERT % "/db/execute", 64, 1, None),
     "bulk of 1000": (BULK % "/db/execute", 4, 1000, "SQLite in process"),
     "bulk of 1000, transaction": (BULK % "/db/execute?transaction", 4, 1000, "SQLite in process"),
@@ -65,9 +68,9 @@ WORKLOADS = {
 
 
 def choose(text):
-    """The workloads that `text` names, with commas between them and in some names."""
-    chosen = [name for name in WORKLOADS if f",{name}," in f",{text},"]
-    if len(",".join(chosen)) != len(text):
+    """The workloads that `text` names, with commas between them. In a name, a blank follows a comma."""
+    chosen = re.split(",(?! )", text)
+    if not set(chosen) <= set(WORKLOADS):
         sys.exit(f"unknown workload in '{text}'; there are: {'; '.join(WORKLOADS)}")
     return chosen
 
@@ -179,23 +182,34 @@ def create_tables(node):
                       for i in range(rows)], "?transaction")
 
 
-def measure_limits(program, root, seconds):
-    def rate(what):
-        return float(subprocess.run([program, what, os.path.join(root, what), str(seconds)],
-                                    capture_output=True, text=True, check=True).stdout)
-    limits = {"fdatasync": rate("fdatasync"), "SQLite in process": rate("sqlite")}
-    port = free_port()
-    server = subprocess.Popen([program, "http", str(port)])
-    try:
-        time.sleep(0.3)
-        limits["no-op POST"] = wrk(port, INSERT % "/", 64, seconds)["rate"]
-        limits["no-op GET"] = wrk(port, POINT % "none", 64, seconds)["rate"]
-        lock_step = wrk(port, INSERT % "/", 1, seconds)["rate"]
-    finally:
-        server.kill()
-    limits["no-op round trip"] = lock_step
-    limits["1 / (no-op round trip + fdatasync)"] = 1 / (1 / lock_step + 1 / limits["fdatasync"])
-    return limits
+class Limits:
+    """What the machine can do. Its speed drifts, so a limit is measured beside each round of a workload."""
+
+    def __init__(self, program, folder, seconds):
+        self._program = program
+        self._folder = folder
+        self._seconds = seconds
+        self._port = free_port()
+        self._server = subprocess.Popen([program, "http", str(self._port)])
+
+    def stop(self):
+        self._server.kill()
+
+    def rate(self, limit):
+        return {
+            "no-op POST": lambda: self._no_op(INSERT % "/", 64),
+            "no-op GET": lambda: self._no_op(POINT % "none", 64),
+            "SQLite in process": lambda: self._in_process("sqlite"),
+            LONE_LIMIT: lambda: 1 / (1 / self._no_op(INSERT % "/", 1) + 1 / self._in_process("fdatasync")),
+        }[limit]()
+
+    def _no_op(self, script, connections):
+        return wrk(self._port, script, connections, self._seconds)["rate"]
+
+    def _in_process(self, what):
+        with tempfile.TemporaryDirectory(dir=self._folder) as folder:
+            return float(subprocess.run([self._program, what, os.path.join(folder, what), str(self._seconds)],
+                                        capture_output=True, text=True, check=True).stdout)
 
 
 def per_request(node, script, connections, seconds):
@@ -231,6 +245,10 @@ def run(node, script, connections, rows, seconds, drain):
     return result
 
 
+def median_ratio(rounds, rates):
+    return statistics.median(each["rate"] / rate for each, rate in zip(rounds, rates))
+
+
 def main():
     parser = argparse.ArgumentParser()
     parser.add_argument("rqlited")
@@ -243,9 +261,8 @@ def main():
     only = choose(args.only)
     with contextlib.ExitStack() as at_end:
         cluster = at_end.enter_context(Cluster(args.rqlited))
-        limits = measure_limits(args.limits, cluster.folder, min(args.seconds, 3))
-        for name, rate in limits.items():
-            print(f"limit: {name:36} {rate:10.0f}/s", flush=True)
+        limits = Limits(args.limits, cluster.folder, min(args.seconds, 3))
+        at_end.callback(limits.stop)
         for _ in range(args.nodes):
             cluster.add()
         node = cluster.nodes[0]
@@ -257,14 +274,16 @@ def main():
             at_end.callback(peer.stop)
         for name in only:
             script, connections, rows, limit = WORKLOADS[name]
-            rounds, others = [], []
+            rounds, others = [], collections.defaultdict(list)
             for _ in range(args.rounds):
                 rounds.append(run(node, script, connections, rows, args.seconds, name == "queued"))
+                if limit:
+                    others[limit].append(limits.rate(limit))
                 if peer and name in postgres.WORKLOADS:
-                    others.append(peer.rate(name, connections, args.seconds))
+                    others["PostgreSQL"].append(peer.rate(name, connections, args.seconds))
             rate = statistics.median(r["rate"] for r in rounds)
-            ratios = [f"{rate / limits[limit]:.2f} of {limit}"] if limit else []
-            ratios += [f"{rate / statistics.median(others):.2f} of PostgreSQL"] if others else []
+            ratios = [f"{median_ratio(rounds, rates):.2f} of {other} ({statistics.median(rates):.0f}/s)"
+                      for other, rates in others.items()]
             print(f"{name:28} {rate:10.0f}/s  p50 {rounds[-1]['50']:>8}  p99 {rounds[-1]['99']:>8}  "
                   f"{per_request(node, script, connections, 1)}  {', '.join(ratios)}", flush=True)
         print(f"memory: {idle} MB idle, {node.memory_mb()} MB after the load")
