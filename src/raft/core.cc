@@ -105,16 +105,17 @@ void Core::tick() { raft_core_tick(core_); }
 
 void Core::campaign() { raft_core_campaign(core_); }
 
-bool Core::owes_commit() const { return raft_core_owes_commit(core_); }
+bool Core::owes_update() const { return raft_core_owes_update(core_); }
 
-void Core::tell_commit() { raft_core_tell_commit(core_); }
+void Core::send_update() { raft_core_send_update(core_); }
 
-std::optional<Index> Core::propose(const std::vector<BytesView>& data) {
+std::optional<Index> Core::propose(const std::vector<BytesView>& data, Standby standby) {
   CHECK(!data.empty());
   std::vector<RaftSlice> slices;
   slices.reserve(data.size());
   for (const BytesView each : data) slices.push_back(slice(each));
-  return index_or_refused(raft_core_propose(core_, slices.data(), slices.size()));
+  return index_or_refused(
+      raft_core_propose(core_, slices.data(), slices.size(), standby == Standby::kAllowed));
 }
 
 std::optional<Index> Core::propose_change(ChangeKind kind, RaftId id, BytesView context) {

@@ -90,7 +90,7 @@ void Driver::propose_together(std::vector<std::unique_ptr<Proposal>> proposals) 
   data.reserve(proposals.size());
   for (const auto& each : proposals) data.push_back(each->data());
   std::optional<Index> index;
-  if (may_propose().ok()) index = core_.propose(data);
+  if (may_propose().ok()) index = core_.propose(data, standby_);
   if (!index) {
     const Status why = why_refused();
     for (const auto& each : proposals) each->failed(why);
@@ -192,8 +192,8 @@ void Driver::campaign() {
   if (failed_.ok()) core_.campaign();
 }
 
-void Driver::tell_commit() {
-  if (owes_commit()) core_.tell_commit();
+void Driver::send_update() {
+  if (owes_update()) core_.send_update();
 }
 
 void Driver::transfer(RaftId to) {

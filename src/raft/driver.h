@@ -80,8 +80,10 @@ class Driver {
   void step(BytesView message);
   void tick();
   void campaign();
-  // Tells followers what is committed, if owes_commit().
-  void tell_commit();
+  // Brings followers up to date, if owes_update().
+  void send_update();
+  // For the proposals from now on.
+  void set_standby(Standby standby) { standby_ = standby; }
   void transfer(RaftId to);
   // Asks the leader for a snapshot because this follower's state is unusable. Gives up if it cannot
   // ask within a few heartbeats. Once it has asked, it stores no entries until the snapshot is
@@ -113,8 +115,8 @@ class Driver {
   // Whether the events since the last round carry enough bytes to make a round due.
   [[nodiscard]] bool round_is_full() const { return round_bytes_ >= options_.round_bytes_max; }
 
-  // Whether followers only hear with the next entries or heartbeat what this leader has committed.
-  [[nodiscard]] bool owes_commit() const { return failed_.ok() && core_.owes_commit(); }
+  // Whether followers lack entries or the commit index, and only get them with the next entries.
+  [[nodiscard]] bool owes_update() const { return failed_.ok() && core_.owes_update(); }
 
   // Whether committed entries wait until the state machine has applied earlier ones.
   [[nodiscard]] bool holding_back() const { return handed_ < committed_; }
@@ -199,6 +201,7 @@ class Driver {
   Core::Status noticed_;  // last reported to the state machine
   ReadRounds reads_;
   std::vector<std::unique_ptr<Proposal>> gathered_;  // with log space reserved
+  Standby standby_ = Standby::kNone;
   PendingProposals pending_;
   std::size_t round_entries_ = 0;
   std::size_t round_bytes_ = 0;

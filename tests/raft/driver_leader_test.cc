@@ -86,14 +86,14 @@ TEST_F(DriverLeaderTest, FollowersHearWhatIsCommittedOnRequestAndWithEachHeartbe
   begin();
   (void)propose("x");
   ASSERT_TRUE(round().ok());
-  EXPECT_FALSE(driver->owes_commit());
+  EXPECT_FALSE(driver->owes_update());
   acknowledge(3);
   transport.sent.clear();
   ASSERT_TRUE(round().ok());
   EXPECT_TRUE(transport.sent.empty());
-  EXPECT_TRUE(driver->owes_commit());
-  driver->tell_commit();
-  EXPECT_FALSE(driver->owes_commit());
+  EXPECT_TRUE(driver->owes_update());
+  driver->send_update();
+  EXPECT_FALSE(driver->owes_update());
   ASSERT_TRUE(round().ok());
   ASSERT_EQ(transport.of(Type::kAppend).size(), 2u);
   for (const auto& each : transport.of(Type::kAppend)) EXPECT_EQ(each.message.commit, Index(3));
@@ -114,7 +114,7 @@ TEST_F(DriverLeaderTest, TheNextEntryTellsWhatIsCommitted) {
   transport.sent.clear();
   (void)propose("y");
   ASSERT_TRUE(round().ok());
-  EXPECT_FALSE(driver->owes_commit());
+  EXPECT_FALSE(driver->owes_update());
   ASSERT_EQ(transport.of(Type::kAppend).size(), 2u);
   for (const auto& each : transport.of(Type::kAppend)) EXPECT_EQ(each.message.commit, Index(3));
 }

@@ -88,7 +88,7 @@ class DriverThreadTest : public ::testing::Test, protected DriverFixture {
   }
 
   FakeClock clock_;
-  DriverThread::Options options_{10ms, 1ms, 0ns, clock_};
+  DriverThread::Options options_{10ms, {.delay = 1ms}, 0ns, clock_};
   Machine machine_;
   std::atomic<int> failures_ = 0;
   std::promise<void> failed_;
@@ -272,11 +272,48 @@ TEST_F(CommitNewsTest, FollowersHearWhatIsCommittedWithoutFurtherEntries) {
     (each.message.commit == Index(3) ? told : proposed).set_value();
   };
   // Without ticks, there are no heartbeats.
-  DriverThread thread(*driver, executor, {.tick = 24h, .commit_delay = 1ms}, [](const Status&) {});
+  DriverThread thread(*driver, executor, {.tick = 24h, .updates = {.delay = 1ms}},
+                      [](const Status&) {});
   thread.propose(make_proposal("x", std::make_shared<Outcome>()));
   proposed.get_future().wait();
   thread.deliver(encode_message(stored));
   told.get_future().wait();
+}
+
+TEST_F(CommitNewsTest, AFollowerThatStandsByGetsTheEntryForWhichTheOtherIsSilent) {
+  begin();
+  std::promise<void> proposed;
+  std::promise<void> quick_one_has_it;
+  std::promise<void> other_has_it;
+  std::atomic<bool> is_late = false;
+  transport.on_send = [&](const FakeTransport::Sent& each) {
+    if (each.message.entries.empty()) return;
+    if (each.message.entries.back().data == "first") {
+      if (each.to == RaftId(2)) proposed.set_value();
+    } else if (each.to == RaftId(2)) {
+      quick_one_has_it.set_value();
+    } else {
+      EXPECT_TRUE(is_late);
+      other_has_it.set_value();
+    }
+  };
+  FakeClock clock;
+  DriverThread thread(*driver, executor,
+                      {.tick = 24h, .updates = {.delay = 1ms, .standby_max = 10ms}, .clock = clock},
+                      [](const Status&) {});
+  PeerMessage stored = from(2, PeerMessage::Type::kAppendResponse, thread.status().term.value());
+  stored.index = Index(3);
+  thread.propose(make_proposal("first", std::make_shared<Outcome>()));
+  proposed.get_future().wait();
+  thread.deliver(encode_message(stored));
+  thread.propose(make_proposal("second", std::make_shared<Outcome>()));
+  quick_one_has_it.get_future().wait();
+  std::promise<void> round_is_over;
+  ASSERT_TRUE(thread.call([&](Driver&) { round_is_over.set_value(); }));
+  round_is_over.get_future().wait();
+  is_late = true;
+  clock.advance(1ms);
+  other_has_it.get_future().wait();
 }
 
 }  // namespace

@@ -202,6 +202,7 @@ void SimMember::report(const SnapshotReport& report) {
 std::uint64_t SimMember::propose(std::size_t size) {
   auto proposal = std::make_unique<SimProposal>(parts_.checker, size);
   const std::uint64_t number = proposal->number();
+  driver().set_standby(parts_.random.chance(0.8) ? Standby::kAllowed : Standby::kNone);
   driver().propose(std::move(proposal));
   return number;
 }
@@ -267,8 +268,8 @@ void SimMember::run_round() {
   leads_since_.reset();
   if (leads()) leads_since_ = driver_->status().term;
   if (driver_->holding_back()) parts_.figures.held_back++;
-  if (driver_->owes_commit() && parts_.random.chance(0.3)) {
-    driver_->tell_commit();
+  if (driver_->owes_update() && parts_.random.chance(0.3)) {
+    driver_->send_update();
     busy_ = true;
   }
   parts_.checker.stands(id_, driver_->status(), model_.acknowledged());

@@ -247,6 +247,7 @@ void SimNode::report(const raft::SnapshotReport& report) {
 }
 
 void SimNode::propose(Bytes command, std::unique_ptr<replica::WriteCallback> then) {
+  driver().set_standby(world_.random.chance(0.8) ? raft::Standby::kAllowed : raft::Standby::kNone);
   driver().propose(std::make_unique<replica::WriteProposal>(std::move(command), std::move(then)));
 }
 
@@ -349,8 +350,8 @@ void SimNode::take_in(const raft::Parcel& parcel) {
 void SimNode::round() {
   busy_ = false;
   if (Status status = driver_->round(); !status.ok()) return died_of(status);
-  if (driver_->owes_commit() && world_.random.chance(0.3)) {
-    driver_->tell_commit();
+  if (driver_->owes_update() && world_.random.chance(0.3)) {
+    driver_->send_update();
     busy_ = true;
   }
   world_.checker.stands(id_, driver_->status(), model_.acknowledged());
