@@ -42,8 +42,10 @@ class File {
   virtual Status sync_data() = 0;
 
   // Like sync_data(), but for much data that is not urgent: writes it in pieces, so that other
-  // syncs can run in between.
-  virtual Status sync_data_in_pieces() { return sync_data(); }
+  // syncs can run in between. What lies outside the two offsets is written at once, at the end.
+  virtual Status sync_data_in_pieces(std::uint64_t /*begin*/, std::uint64_t /*end*/) {
+    return sync_data();
+  }
 
   // Makes this empty file a copy of `other` that shares its blocks. Later writes to one file do not
   // change the other. Most file systems do not support this; then it fails.
@@ -52,6 +54,7 @@ class File {
   }
 
   Status write(std::uint64_t offset, BytesView bytes);
+  Status sync_data_in_pieces() { return sync_data_in_pieces(0, UINT64_MAX); }
 };
 
 // If two stamps of a file differ, the file has changed. The reverse is not certain: a second change

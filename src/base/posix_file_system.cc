@@ -114,8 +114,8 @@ class PosixFile final : public File {
     return result == 0 ? Status() : failed_sync("fdatasync " + path_, error);
   }
 
-  Status sync_data_in_pieces() override {
-    constexpr off_t kPiece = 1 << 20;
+  Status sync_data_in_pieces(std::uint64_t begin, std::uint64_t end) override {
+    constexpr std::uint64_t kPiece = 1 << 20;
     constexpr std::chrono::microseconds kWrittenPiece{100};  // a clean one takes less
     constexpr std::chrono::milliseconds kPauseMax{50};
     struct stat about{};
@@ -123,12 +123,13 @@ class PosixFile final : public File {
     // A disk that is never idle lets other syncs wait for many pieces. So a long sync leaves it
     // half of the time.
     const auto pauses_from = std::chrono::steady_clock::now() + std::chrono::milliseconds(30);
-    for (off_t at = 0; at < about.st_size; at += kPiece) {
+    end = std::min(end, static_cast<std::uint64_t>(about.st_size));
+    for (std::uint64_t at = begin; at < end; at += kPiece) {
       const auto began = std::chrono::steady_clock::now();
       constexpr unsigned kWriteAndWait =
           SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER;
       // The kernel reports each error only once, perhaps to this call.
-      if (::sync_file_range(fd_, at, kPiece, kWriteAndWait) != 0) {
+      if (::sync_file_range(fd_, static_cast<off_t>(at), kPiece, kWriteAndWait) != 0) {
         return failed_sync("sync_file_range " + path_, errno);
       }
       const auto took = std::chrono::steady_clock::now() - began;

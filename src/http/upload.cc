@@ -69,7 +69,10 @@ Status Upload::append(BytesView piece) {
   }
   RETURN_IF_ERROR(file_->write(size_, piece));
   size_ += piece.size();
-  return {};
+  // A database has to be synced in the end. If it piled up in the system's cache until then, the
+  // system might write it all at once, and syncs of the log would wait behind it.
+  if (!is_database() || size_ - synced_ < kUnsyncedBytesMax) return {};
+  return file_->sync_data_in_pieces(std::exchange(synced_, size_), size_);
 }
 
 void Upload::read(std::uint64_t offset, std::function<void(Result<Bytes>)> then) {

@@ -22,6 +22,8 @@ class Upload final : public net::BodySink, public std::enable_shared_from_this<U
  public:
   // The largest body that stays in memory.
   static constexpr std::size_t kMemoryBytes = 1 << 20;
+  // Of a database.
+  static constexpr std::size_t kUnsyncedBytesMax = 8 << 20;
 
   // No file may exist at `path`. `worker` and `files` must outlive *this.
   Upload(Executor& worker, FileSystem& files, std::string path)
@@ -57,6 +59,7 @@ class Upload final : public net::BodySink, public std::enable_shared_from_this<U
   Bytes head_;  // all of it, while there is no file
   std::unique_ptr<File> file_;
   std::uint64_t size_ = 0;
+  std::uint64_t synced_ = 0;
 };
 
 // Sends a complete upload to another node, at its pace and with at most one piece in memory. To be

@@ -48,13 +48,17 @@ Status MergedCopy::begin(File& main, File& wal, std::uint64_t frames) {
 
 Status MergedCopy::add(File& wal, std::uint64_t frames) {
   const std::uint64_t frame_bytes = kFrameHeaderBytes + page_bytes_;
-  RETURN_IF_ERROR(read_in_pieces(
-      wal, kWalHeaderBytes + frames_ * frame_bytes, kWalHeaderBytes + frames * frame_bytes,
-      kFramesAtOnce * frame_bytes, "the write-ahead log",
-      [this](std::uint64_t, BytesView piece) { return write_pages(piece); }));
+  const std::uint64_t begin = kWalHeaderBytes + frames_ * frame_bytes;
+  const auto add_piece = [this, begin](std::uint64_t offset, BytesView piece) {
+    // Piece by piece, for the reason that write_behind.h gives.
+    if (offset != begin) RETURN_IF_ERROR(file_->sync_data());
+    return write_pages(piece);
+  };
+  RETURN_IF_ERROR(read_in_pieces(wal, begin, kWalHeaderBytes + frames * frame_bytes,
+                                 kFramesAtOnce * frame_bytes, "the write-ahead log", add_piece));
   frames_ = frames;
   if (pages_ > 0) RETURN_IF_ERROR(file_->truncate(pages_ * page_bytes_));
-  return file_->sync_data_in_pieces();
+  return file_->sync_data();
 }
 
 Status MergedCopy::write_pages(BytesView frames) {

@@ -24,6 +24,7 @@
 #include "snapshot/merged_copy.h"
 #include "snapshot/past.h"
 #include "snapshot/snapshot_record.h"
+#include "snapshot/write_behind.h"
 #include "sqlite/connection.h"
 
 namespace rqlite::snapshot {
@@ -91,9 +92,13 @@ class Snapshotter {
     // Up to this many bytes of outcomes, too.
     std::uint64_t held_outcomes_bytes_max = 128 << 10;
     // When the WAL restarts, its file is reduced to this size, in pieces: freeing 1 GB takes more
-    // than a second, for which SQLite would block the writer.
-    std::uint64_t wal_bytes_kept = 16 << 20;
+    // than a second, for which SQLite would block the writer. It is above `urgent_wal_bytes`,
+    // because the WAL grows on during a snapshot.
+    std::uint64_t wal_bytes_kept = 24 << 20;
     std::uint64_t wal_bytes_freed_at_once = 4 << 20;
+    // See WriteBehind. Only a large statement, or a long read, lets the WAL get this far.
+    std::uint64_t unsynced_wal_bytes_max = 32 << 20;
+    std::uint64_t unsynced_main_bytes_max = 8 << 20;
     std::uint64_t past_bytes_max = 256 << 20;  // see Past
   };
 
@@ -224,11 +229,11 @@ class Snapshotter {
   [[nodiscard]] bool is_for_wal(const Applied& applied) const;
   // Copies the intent's frames into the main file. kUnavailable: readers are in the way. Like
   // sync(), it runs on the apply thread, or on the helper's while the helper has a job.
-  Status checkpoint();
+  Status checkpoint(sqlite::FileWatcher& watcher);
   void count(const sqlite::Connection::Checkpoint& done);
   // Records that writes were blocked for `time`.
   void held_for(Nanos time);
-  Status sync(File& file, Status (File::*how)());
+  Status sync(WriteBehind& file, Status (WriteBehind::*how)());
   [[nodiscard]] std::uint64_t wal_bytes_now() const;
   [[nodiscard]] bool wal_has_news() const;
   Status begin(const Applied& applied);
@@ -294,6 +299,9 @@ class Snapshotter {
   std::shared_ptr<File> main_file_;
   MainFileReaders readers_;
   std::shared_ptr<File> wal_file_;
+  InlineExecutor at_once_;  // a checkpoint waits for its syncs, so it never outruns the disk
+  WriteBehind main_syncs_;
+  WriteBehind wal_syncs_;
   std::uint64_t wal_file_bytes_ = 0;  // at most its size after the last snapshot
   TimePoint shrinks_next_;
   sqlite::EntryVfs checkpoint_vfs_{base_vfs_};

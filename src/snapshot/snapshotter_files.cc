@@ -78,6 +78,8 @@ Status Snapshotter::exchange(SnapshotRecord record, const command::Replacement& 
 
 void Snapshotter::leave_old_files() {
   checkpointer_.reset();
+  main_syncs_.close();
+  wal_syncs_.close();
   if (guard_->is_open_elsewhere()) left_.push_back({std::move(main_file_), std::move(guard_)});
   guard_.reset();
   main_file_.reset();

@@ -68,6 +68,9 @@ class SimFile final : public File {
   Status sync_data() override {
     MutexLock lock(system_.mutex_);
     RETURN_IF_ERROR(system_.step("fdatasync " + path_, true));
+    std::uint64_t bytes = 0;
+    for (const SimFileSystem::Write& write : inode_->unsynced) bytes += write.bytes.size();
+    system_.most_bytes_in_a_sync_ = std::max(system_.most_bytes_in_a_sync_, bytes);
     inode_->durable = inode_->now;
     inode_->unsynced.clear();
     return {};
@@ -144,6 +147,11 @@ void SimFileSystem::fail_sync_after(std::uint64_t count) {
 std::optional<std::uint64_t> SimFileSystem::fail_read_after(std::optional<std::uint64_t> count) {
   MutexLock lock(mutex_);
   return std::exchange(reads_to_failure_, count);
+}
+
+std::uint64_t SimFileSystem::most_bytes_in_a_sync() {
+  MutexLock lock(mutex_);
+  return most_bytes_in_a_sync_;
 }
 
 std::uint64_t SimFileSystem::operations() {

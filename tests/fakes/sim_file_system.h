@@ -46,6 +46,8 @@ class SimFileSystem final : public FileSystem {
   std::optional<std::uint64_t> fail_read_after(std::optional<std::uint64_t> count);
   // The number of modifying operations so far.
   [[nodiscard]] std::uint64_t operations();
+  // The most bytes that were written to a file between two of its syncs.
+  [[nodiscard]] std::uint64_t most_bytes_in_a_sync();
   // Sets the time for the stamps of files that change from now on. It does not advance by itself.
   void set_time(WallTime now);
   // Limits the total size of all files; nullopt for no limit.
@@ -109,6 +111,7 @@ class SimFileSystem final : public FileSystem {
   std::set<std::string> directories_ GUARDED_BY(mutex_);
   std::optional<std::uint64_t> capacity_ GUARDED_BY(mutex_);
   std::uint64_t operations_ GUARDED_BY(mutex_) = 0;
+  std::uint64_t most_bytes_in_a_sync_ GUARDED_BY(mutex_) = 0;
   std::optional<std::uint64_t> frozen_from_ GUARDED_BY(mutex_);
   std::optional<std::uint64_t> fail_at_ GUARDED_BY(mutex_);
   int fail_with_ GUARDED_BY(mutex_) = 0;

@@ -56,6 +56,17 @@ TEST_F(UploadSourceTest, GivesAllOfItPieceByPiece) {
   EXPECT_EQ(got, body);
 }
 
+TEST_F(UploadSourceTest, OnlyADatabaseIsSyncedWhileItArrives) {
+  for (const bool is_database : {false, true}) {
+    const auto body = upload(is_database ? "SQLite format 3" : "CREATE TABLE t(v);");
+    for (int i = 0; i < 20; i++) {
+      body->write(Bytes(1 << 20, ' '), [](const Status& status) { EXPECT_TRUE(status.ok()); });
+    }
+    worker_.run();
+    EXPECT_EQ(files_.most_bytes_in_a_sync() >> 20, is_database ? 8u : 0u);
+  }
+}
+
 // The receiving leader dies while the next piece is read.
 TEST_F(UploadSourceTest, SourceLivesUntilRequestedPieceIsRead) {
   auto source = source_of(upload(Bytes(2 * Upload::kMemoryBytes, 'x')));

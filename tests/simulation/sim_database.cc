@@ -142,6 +142,8 @@ Status SimDatabase::open_files(const snapshot::SnapshotRecord& record) {
   options.interval = std::chrono::milliseconds(100 + random.below(2000));
   options.held_bytes_max = random.chance(0.5) ? 0 : 1 << 20;
   options.held_outcomes_bytes_max = random.below(2000);
+  options.unsynced_wal_bytes_max = 1 + random.below(1'000'000);
+  options.unsynced_main_bytes_max = 1 + random.below(100'000);
   if (world_.has_transactions) {
     // Many views see a checkpoint. Some are lost, and the WAL's file is cut under others.
     options.entries_max = 5 + random.below(30);

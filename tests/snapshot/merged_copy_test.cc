@@ -61,6 +61,12 @@ class MergedCopyTest : public ::testing::Test {
   MergedCopy copy_{files_, kCopy, 4096};
 };
 
+TEST_F(MergedCopyTest, IsSyncedPieceByPiece) {
+  run("INSERT INTO t(v) VALUES(zeroblob(5000000))");
+  ASSERT_TRUE(copy_.begin(*main_, *wal_, frames()).ok());
+  EXPECT_EQ(files_.most_bytes_in_a_sync(), 1u << 20);
+}
+
 TEST_F(MergedCopyTest, HasTheContentOfTheMainFileAndTheWal) {
   run(kInsert);
   ASSERT_TRUE(copy_.begin(*main_, *wal_, frames()).ok());

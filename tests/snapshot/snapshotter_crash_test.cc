@@ -31,6 +31,10 @@ class SnapshotCrashTest : public ::testing::TestWithParam<Steps> {
       options.snapshots.held_outcomes_bytes_max = 0;
     }
     options.helper_is_slow = GetParam() == Steps::kTwoWithWritesBetween;
+    if (GetParam() == Steps::kTwo) {
+      options.snapshots.unsynced_wal_bytes_max = 20'000;
+      options.snapshots.unsynced_main_bytes_max = 8'000;
+    }
     options.rewrite_journal_from = 100;
     if (GetParam() == Steps::kMoves) {
       options.snapshots.urgent_wal_bytes = 1;

@@ -85,5 +85,37 @@ TEST_F(SnapshotHelperTest, ARollbackDoesNotFreeALargeWalAtOnce) {
   EXPECT_GT(wal_bytes(), 2'500'000u);
 }
 
+class LargeChangeTest : public SnapshotterTest {
+ protected:
+  static constexpr std::uint64_t kUnsyncedMax = 200'000;
+
+  void SetUp() override {
+    ASSERT_TRUE(machine_.open().ok());
+    ASSERT_TRUE(machine_.apply(kCreate).ok());
+  }
+  static MachineOnDisk::Options options() {
+    MachineOnDisk::Options options;
+    options.snapshots.unsynced_wal_bytes_max = kUnsyncedMax;
+    options.snapshots.unsynced_main_bytes_max = kUnsyncedMax;
+    return options;
+  }
+
+  MachineOnDisk machine_{files_, options()};
+};
+
+TEST_F(LargeChangeTest, ItIsSyncedWhileItIsWrittenAndWhileItIsCopied) {
+  ASSERT_TRUE(machine_.apply(insert_bytes(3'000'000)).ok());
+  ASSERT_TRUE(machine_.snapshot().ok());
+  EXPECT_GT(files_.most_bytes_in_a_sync(), kUnsyncedMax / 2);
+  EXPECT_LE(files_.most_bytes_in_a_sync(), kUnsyncedMax + 5'000);
+}
+
+TEST_F(LargeChangeTest, NoSnapshotBuildsOnAWalWhoseSyncHasFailed) {
+  files_.fail_sync_after(0);
+  ASSERT_TRUE(machine_.apply(insert_bytes(3'000'000)).ok());
+  EXPECT_EQ(machine_.snapshot().code(), Code::kFailed);
+  EXPECT_EQ(machine_.snapshotter().counters().checkpoints, 0u);
+}
+
 }  // namespace
 }  // namespace rqlite::snapshot
