@@ -310,24 +310,34 @@ Error StatementRunner::run_unified(BytesView sql, const std::vector<Parameter>& 
 
 Error StatementRunner::run_all(BytesView sql, std::span<const Parameter> parameters,
                                const Place& from, StatementResult& result) {
+  sqlite::StatementCache::Entry* cached = cache_.find(sql);
+  if (cached == nullptr || !cached->shape.single)
+    return run_uncached(sql, parameters, from, result);
+  if (!cached->statement.has_value()) {
+    Error error;
+    std::string_view rest = cached->sql;
+    cached->statement = connection_.prepare(rest, true, error);
+    // Blanks and comments do nothing, and have an empty result.
+    if (!error.ok() || !cached->statement.has_value()) return error;
+  }
+  return run_cached(*cached, parameters, from.used, result);
+}
+
+Error StatementRunner::run_cached(sqlite::StatementCache::Entry& cached,
+                                  std::span<const Parameter> parameters, std::size_t used,
+                                  StatementResult& result) {
+  Error error = run_one(cached.statement, cached.shape.first, parameters, used, result);
+  cached.statement.clear_bindings();
+  // SQLite reports this only while it prepares a statement, so keep it with the statement.
+  cached.writes_virtual_table |= connection_.take_virtual_table_written();
+  virtual_table_written_ |= cached.writes_virtual_table;
+  return error;
+}
+
+Error StatementRunner::run_uncached(BytesView sql, std::span<const Parameter> parameters,
+                                    const Place& from, StatementResult& result) {
   Error error;
   std::size_t used = from.used;
-  sqlite::StatementCache::Entry* cached = cache_.find(sql);
-  if (cached != nullptr && cached->shape.single) {
-    if (!cached->statement.has_value()) {
-      std::string_view rest = cached->sql;
-      cached->statement = connection_.prepare(rest, true, error);
-      if (!error.ok()) return error;
-    }
-    // Blanks and comments do nothing, and have an empty result.
-    if (!cached->statement.has_value()) return {};
-    error = run_one(cached->statement, cached->shape.first, parameters, used, result);
-    cached->statement.clear_bindings();
-    // SQLite reports this only while it prepares a statement, so keep it with the statement.
-    cached->writes_virtual_table |= connection_.take_virtual_table_written();
-    virtual_table_written_ |= cached->writes_virtual_table;
-    return error;
-  }
   std::string_view rest = sql.substr(from.offset);
   while (!rest.empty()) {
     const std::string_view before = rest;
@@ -405,12 +415,11 @@ Error StatementRunner::run_one(Statement& statement, sqlite::Keyword keyword,
   statement.reset();
   half_done_ = half_done_ || (error.fault == Fault::kStatement && !error.is_constraint &&
                               !statement.is_read_only());
-  if (!error.ok()) return error;
-  if (flags_.native ? changes_rows : !returning) {
+  if (error.ok() && (flags_.native ? changes_rows : !returning)) {
     result.last_insert_id = connection_.last_insert_rowid();
     result.rows_affected = connection_.changes();
   }
-  return {};
+  return error;
 }
 
 Error StatementRunner::collect_rows(Statement& statement, StatementResult& result) {

@@ -83,6 +83,11 @@ class StatementRunner {
   sqlite::Error too_many_rows();
   sqlite::Error run_all(BytesView sql, std::span<const command::Parameter> parameters,
                         const Place& from, command::StatementResult& result);
+  sqlite::Error run_cached(sqlite::StatementCache::Entry& cached,
+                           std::span<const command::Parameter> parameters, std::size_t used,
+                           command::StatementResult& result);
+  sqlite::Error run_uncached(BytesView sql, std::span<const command::Parameter> parameters,
+                             const Place& from, command::StatementResult& result);
   sqlite::Error run_one(sqlite::Statement& statement, sqlite::Keyword keyword,
                         std::span<const command::Parameter> parameters, std::size_t& used,
                         command::StatementResult& result);
