@@ -115,7 +115,7 @@ void Cluster::open(replica::Store& store, std::uint64_t epoch) {
       store, store, *leader_proxy_, client_, [this] { return headers(); }, clock_);
   transactions_ = std::make_unique<transactions::Transactions>(
       transactions::Transactions::Node{store, store, *requests_, *leader_proxy_, client_,
-                                       [this] { return headers(); }, clock_},
+                                       [this] { return headers(); }, clock_, options_.port.budget},
       options_.transactions);
   scrubber_ = std::make_unique<Scrubber>(
       *own_, client_, clock_, [this] { return headers(); }, Scrubber::Options());

@@ -136,6 +136,10 @@ int Connection::authorize(int action, const char* first, const char* second, con
   }
 }
 
+int Connection::limit_values(int bytes_max) {
+  return sqlite3_limit(database_, SQLITE_LIMIT_LENGTH, bytes_max);
+}
+
 bool Connection::is_nested() const {
   if (stepping_ == nullptr) return false;
   // On the first step of a statement, SQLite may prepare it again. Statements that control

@@ -35,6 +35,7 @@ struct ErrorCodes {
 inline constexpr ErrorCodes kGenericError{1};
 inline constexpr ErrorCodes kBusyError{5};
 inline constexpr ErrorCodes kReadOnlyError{8};
+inline constexpr ErrorCodes kTooBigError{18};
 inline constexpr ErrorCodes kNotAuthorizedError{23};
 inline constexpr ErrorCodes kParameterError{25};
 inline constexpr ErrorCodes kForeignKeyError{787};

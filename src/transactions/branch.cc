@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -9,6 +10,7 @@
 
 #include "execution/replay.h"
 #include "sql/control.h"
+#include "sqlite/allocation_guard.h"
 #include "sqlite/sql_text.h"
 
 namespace rqlite::transactions {
@@ -19,6 +21,7 @@ using command::StatementResult;
 using sqlite::Fault;
 
 constexpr std::chrono::microseconds kShortReadMax{500};
+constexpr int kShortValueBytesMax = 64 << 10;
 constexpr int kBranchWatchSteps = 200;
 constexpr std::uint64_t kLightBytesMax = 1 << 20;
 
@@ -64,6 +67,30 @@ class WatchScope {
 
  private:
   sqlite::Connection& connection_;
+};
+
+// While it exists, large values on this thread wait for their share of a budget.
+class MemoryScope {
+ public:
+  MemoryScope(MemoryBudget* budget, const Branch::Watch& watch) {
+    if (budget == nullptr) return;
+    share_.emplace(*budget);
+    guard_.emplace([this, &watch](std::size_t bytes) {
+      has_given_up_ = has_given_up_ || !share_->wait_to_hold(bytes, watch.is_over);
+      return !has_given_up_;
+    });
+  }
+
+  // After an error, the last statement's result is worthless, and SQLite may have rolled back.
+  [[nodiscard]] Status status() const {
+    if (!has_given_up_) return {};
+    return {Code::kDeadline, "its statements waited too long for memory (-request-memory)"};
+  }
+
+ private:
+  std::optional<MemoryBudget::Share> share_;
+  std::optional<sqlite::AllocationGuard> guard_;
+  bool has_given_up_ = false;
 };
 
 }  // namespace
@@ -118,6 +145,7 @@ Result<bool> Branch::begin(std::unique_ptr<snapshot::View> view, Record& record,
   if (!error.ok()) return why_ended(error.fault, error.text);
 
   const WatchScope watched(connection, watch);
+  MemoryScope memory(options_.budget, watch);
   execution::StatementRunner runner = new_runner();
   execution::TransactionRunner transaction(*writer_, runner, record.moment());
   std::uint64_t number = 0;
@@ -126,7 +154,8 @@ Result<bool> Branch::begin(std::unique_ptr<snapshot::View> view, Record& record,
     StatementResult result;
     const Fault fault = transaction.run_again(reader, number++, result);
     (void)was_local(reader.sql());
-    if (fault != Fault::kNone) status = why_ended(fault, result.error);
+    status = memory.status();
+    if (status.ok() && fault != Fault::kNone) status = why_ended(fault, result.error);
     return !status.ok() || !transaction.agrees(reader, result);
   });
   if (!status.ok()) return status;
@@ -145,6 +174,7 @@ execution::StatementRunner Branch::new_runner() {
 Status Branch::run(BytesView request, Record& record, sqlite::RowidSource& rowids,
                    const Watch& watch, command::RequestResult& result) {
   const WatchScope watched(writer_->connection(), watch);
+  MemoryScope memory(options_.budget, watch);
   RequestReader reader(command::first_request(request));
   std::size_t rows_bytes = 0;
   is_broken_ = true;
@@ -152,7 +182,9 @@ Status Branch::run(BytesView request, Record& record, sqlite::RowidSource& rowid
     if (reader.sql().empty()) continue;  // as in other requests
     if (watch.is_over()) return why_ended(Fault::kInterrupt, "");
     StatementResult& each = result.statements.emplace_back();
-    RETURN_IF_ERROR(run_statement(reader, record, rowids, each));
+    const Status status = run_statement(reader, record, rowids, Values::kAny, each);
+    RETURN_IF_ERROR(memory.status());
+    RETURN_IF_ERROR(status);
     if (each.rows) rows_bytes += each.rows->values.size();
     if (rows_bytes > options_.rows_bytes_max) return {Code::kTooLarge, kResultTooLarge};
     if (record.bytes() > options_.record_bytes_max) return {Code::kTooLarge, kTooLarge};
@@ -176,13 +208,16 @@ bool Branch::run_if_short(BytesView request, Record& record, sqlite::RowidSource
   const WatchScope watched(writer_->connection(),
                            {[this, deadline] { return clock_.now() > deadline; }});
   StatementResult each;
-  if (!run_statement(reader, record, rowids, each).ok()) return false;
-  result.statements.push_back(std::move(each));
-  return true;
+  // SQLite loads a value in one step, which the watch cannot interrupt.
+  const int usual_limit = writer_->connection().limit_values(kShortValueBytesMax);
+  const Status status = run_statement(reader, record, rowids, Values::kOnlySmall, each);
+  writer_->connection().limit_values(usual_limit);
+  if (status.ok()) result.statements.push_back(std::move(each));
+  return status.ok();
 }
 
 Status Branch::run_statement(const RequestReader& reader, Record& record,
-                             sqlite::RowidSource& rowids, StatementResult& result) {
+                             sqlite::RowidSource& rowids, Values values, StatementResult& result) {
   const command::RequestFlags flags{.timings = reader.flags().timings,
                                     .unified = true,
                                     .qualify_columns = reader.flags().qualify_columns,
@@ -201,7 +236,8 @@ Status Branch::run_statement(const RequestReader& reader, Record& record,
   const bool is_local = was_local(reader.sql()) && runner.ran_as_query();
   const bool changes_setting = writer_->connection().take_setting_changed();
   if (fault != Fault::kNone) return why_ended(fault, result.error);
-  if (runner.had_too_many_rows()) return {Code::kTooLarge, kResultTooLarge};
+  const bool is_too_big = values == Values::kOnlySmall && result.codes == sqlite::kTooBigError;
+  if (is_too_big || runner.had_too_many_rows()) return {Code::kTooLarge, kResultTooLarge};
   // A member may have this text prepared for another request, and would not ask the authorizer.
   const bool is_refused = runner.failed_to_compile() && result.codes == sqlite::kNotAuthorizedError;
   // What differs between members must never decide whether they commit.

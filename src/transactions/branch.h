@@ -7,6 +7,7 @@
 
 #include "base/bytes.h"
 #include "base/clock.h"
+#include "base/memory_budget.h"
 #include "base/result.h"
 #include "command/result.h"
 #include "execution/slow_log.h"
@@ -31,11 +32,12 @@ class Branch {
   struct Options {
     sqlite::ConnectionSettings connection = {};
     execution::SlowLog slow_log = {};
+    MemoryBudget* budget = nullptr;              // for large values; null: no limit
     std::uint64_t written_bytes_max = 64 << 20;  // beyond the connection's cache
     std::size_t record_bytes_max = 64 << 20;     // every member holds the entry in memory
     std::size_t rows_bytes_max = 64 << 20;       // of one request's results
   };
-  // Stops statements that take too long: they fail with kDeadline.
+  // Stops statements that take too long, or wait too long for memory: they fail with kDeadline.
   struct Watch {
     std::function<bool()> is_over;
     Nanos at_most = Nanos::max();
@@ -71,9 +73,12 @@ class Branch {
   [[nodiscard]] bool is_light() const;
 
  private:
+  enum class Values { kAny, kOnlySmall };
+
   Status connect();
   Status run_statement(const command::RequestReader& reader, Record& record,
-                       sqlite::RowidSource& rowids, command::StatementResult& result);
+                       sqlite::RowidSource& rowids, Values values,
+                       command::StatementResult& result);
   // Whether the result of the read that has just run may differ between members.
   bool was_local(BytesView sql);
   [[nodiscard]] execution::StatementRunner new_runner();

@@ -35,6 +35,7 @@ class Transactions final : private Host::Dependencies {
     net::Client& client;
     std::function<net::HeaderFields()> headers;  // of requests to other members
     const Clock& clock;
+    MemoryBudget* budget = nullptr;  // for large values; null: no limit
   };
   Transactions(Node node, const Host::Limits& limits);
 

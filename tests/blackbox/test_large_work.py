@@ -10,6 +10,7 @@ import pytest
 
 import exposition
 from node import eventually
+from streams import Transaction
 
 ROWS = "WITH RECURSIVE n(i) AS (VALUES(1) UNION ALL SELECT i + 1 FROM n LIMIT {}) SELECT {} FROM n"
 MEGABYTE = 1_000_000
@@ -68,6 +69,23 @@ def test_large_work_waits_or_is_refused_while_the_memory_is_used_up(start_node):
     eventually(lambda: metric(node, "rqlite_large_requests_bytes") == 0)
     node.client.must(*insert)
     assert node.client.column("SELECT length(v) FROM t") == [5, 3 * MEGABYTE]
+
+
+def test_a_large_value_in_a_transaction_waits_for_memory(start_node):
+    node = start_node("-request-memory", str(40 * MEGABYTE))
+    node.client.must("CREATE TABLE t(v)")
+    large = [f"INSERT INTO t VALUES(randomblob({5 * MEGABYTE}))"]
+    impatient, patient = Transaction(node), Transaction(node)
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        with ask_without_reading(node, f"SELECT zeroblob({9 * MEGABYTE})"):
+            eventually(lambda: metric(node, "rqlite_large_requests_bytes") >= 9 * MEGABYTE)
+            assert "waited too long for memory" in impatient.run(*large, db_timeout="50ms").text
+            waiting = pool.submit(patient.commit, *large)
+            eventually(lambda: metric(node, "rqlite_large_requests_waits_total") == 2)
+            assert not waiting.done()
+        assert waiting.result().status == 200
+    assert node.client.column("SELECT length(v) FROM t") == [5 * MEGABYTE]
+    eventually(lambda: metric(node, "rqlite_large_requests_bytes") == 0)
 
 
 def test_a_request_that_comes_alone_may_exceed_the_memory(start_node):

@@ -144,6 +144,26 @@ TEST(BranchTest, LargeEntryOrResultEndsTransaction) {
   }
 }
 
+TEST(BranchTest, ReadOfALargeValueLeavesTheCallersThreadAndKeepsTheTransaction) {
+  HostedMachine node({});
+  node.write({"CREATE TABLE t(v)", "INSERT INTO t VALUES('small')"});
+  const Texts read = {"SELECT v FROM t"};
+  const std::string name = node.begin(read);
+  const std::string large(100'000, '0');
+  node.held.emplace();
+  EXPECT_EQ(node.run(name, read), "small");
+  node.held.reset();
+  node.run(name, {"UPDATE t SET v = hex(zeroblob(50000))"});
+  node.held.emplace();
+  const auto reply = node.start({.name = name, .request = request_of(read)});
+  ASSERT_FALSE(reply->has_value());
+  std::exchange(node.held, std::nullopt)->front()();
+  EXPECT_EQ(values_in((**reply)->result), large);
+  node.write({" "});  // so that the reads run again
+  EXPECT_EQ(node.commit(name).state, State::kCommitted);
+  EXPECT_EQ(node.write(read), large);
+}
+
 TEST(BranchTest, EntryIsAppliedOnceAfterFullDisk) {
   for (const char* first : {"SELECT 1", "SAVEPOINT alone"}) {
     HostedMachine node({});
