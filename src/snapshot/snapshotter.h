@@ -24,6 +24,7 @@
 #include "snapshot/merged_copy.h"
 #include "snapshot/past.h"
 #include "snapshot/snapshot_record.h"
+#include "snapshot/wal_shrinker.h"
 #include "snapshot/write_behind.h"
 #include "sqlite/connection.h"
 
@@ -91,9 +92,8 @@ class Snapshotter {
     std::uint64_t held_bytes_max = 1 << 20;
     // Up to this many bytes of outcomes, too.
     std::uint64_t held_outcomes_bytes_max = 128 << 10;
-    // When the WAL restarts, its file is reduced to this size, in pieces: freeing 1 GB takes more
-    // than a second, for which SQLite would block the writer. It is above `urgent_wal_bytes`,
-    // because the WAL grows on during a snapshot.
+    // When the WAL restarts, its file is reduced to this size; see WalShrinker. It is above
+    // `urgent_wal_bytes`, because the WAL grows on during a snapshot.
     std::uint64_t wal_bytes_kept = 24 << 20;
     std::uint64_t wal_bytes_freed_at_once = 4 << 20;
     // See WriteBehind. Only a large statement, or a long read, lets the WAL get this far.
@@ -302,8 +302,7 @@ class Snapshotter {
   InlineExecutor at_once_;  // a checkpoint waits for its syncs, so it never outruns the disk
   WriteBehind main_syncs_;
   WriteBehind wal_syncs_;
-  std::uint64_t wal_file_bytes_ = 0;  // at most its size after the last snapshot
-  TimePoint shrinks_next_;
+  WalShrinker shrinker_{{options_.wal_bytes_kept, options_.wal_bytes_freed_at_once}};
   sqlite::EntryVfs checkpoint_vfs_{base_vfs_};
   std::unique_ptr<sqlite::Connection> checkpointer_;  // runs no statements
   std::unique_ptr<sqlite::Connection> guard_;

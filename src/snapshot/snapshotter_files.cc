@@ -89,7 +89,8 @@ void Snapshotter::leave_old_files() {
 Status Snapshotter::taken_over(SnapshotRecord record, bool replaced) {
   if (replaced) counters_.exchanged++;
   last_ = std::move(record);
-  log_bytes_ = copied_bytes_ = wal_file_bytes_ = 0;
+  log_bytes_ = copied_bytes_ = 0;
+  shrinker_.set_file_bytes(0);
   moved_commits_ = deps_.writer.connection().wal_position().commits;
   over_limit_since_.reset();
   deps_.on_taken(last_, replaced);

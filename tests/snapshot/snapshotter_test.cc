@@ -108,7 +108,8 @@ TEST_F(SnapshotterTest, ALargeWalShrinksInPiecesOnceItRestarted) {
   ASSERT_TRUE(machine.poll().ok());
   EXPECT_EQ(wal_bytes(), large);  // a reader may still need all of it
   ASSERT_TRUE(machine.apply(entries.emplace_back(insert_row(100))).ok());
-  EXPECT_EQ(wal_bytes(), large - 100'000);
+  EXPECT_EQ(wal_bytes(), large - 100'000 / 32);
+  machine.clock().advance(1s);  // without a write
   for (int i = 0; i < 10; i++) {
     EXPECT_LE(machine.snapshotter().due(), machine.clock().now() + 50ms);
     machine.clock().advance(50ms);
