@@ -19,7 +19,7 @@ class WalShrinker {
  public:
   struct Options {
     std::uint64_t bytes_kept = 0;
-    std::uint64_t piece_bytes = 0;  // while nobody writes
+    std::uint64_t piece_bytes = 0;  // while no client writes
   };
   struct Wal {
     std::uint64_t used_bytes = 0;

@@ -149,7 +149,7 @@ TEST_F(DriverStandbyTest, LeadershipGoesToAFollowerThatStoodBy) {
   EXPECT_EQ(transport.of(Type::kTimeoutNow).front().to, RaftId(2));
 }
 
-TEST_F(DriverStandbyTest, NobodyStandsByInALaterTerm) {
+TEST_F(DriverStandbyTest, NoFollowerStandsByInALaterTerm) {
   begin_with({1, 2, 3}, {3, 2});
   (void)write("a");
   deliver(from(3, Type::kHeartbeat, term() + 1));
