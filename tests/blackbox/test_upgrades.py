@@ -1,6 +1,7 @@
 """From one release to the next: what released versions stored, and members of two releases beside each
 other."""
 
+import fcntl
 import hashlib
 import http.client
 import json
@@ -28,7 +29,8 @@ def unpack(archive, directory):
 @pytest.mark.parametrize("release", RELEASED, ids=lambda path: path.name)
 def test_new_release_opens_data_of_killed_node(release, make_node):
     expected = json.loads((release / "expected.json").read_text())
-    node = make_node("-node-id", "n1", "-fk")
+    # The stored schedule is overdue, and ANALYZE would add its statistics to the dump.
+    node = make_node("-node-id", "n1", "-fk", "-auto-optimize-int", "0")
     unpack(release / "crashed.tar.xz", node.data)
     node.start()
     client = node.client
@@ -46,13 +48,30 @@ def test_new_release_opens_data_of_killed_node(release, make_node):
 
 
 @pytest.mark.parametrize("release", RELEASED, ids=lambda path: path.name)
-def test_new_release_opens_data_of_stopped_cluster(release, home):
+def test_new_release_does_maintenance_that_is_overdue(release, make_node):
+    node = make_node("-node-id", "n1", "-fk")
+    unpack(release / "crashed.tar.xz", node.data)
+    node.start()
+    eventually(lambda: "sqlite_stat1" in node.client.column("SELECT name FROM sqlite_schema"))
+    assert ["log"] in node.client.rows("SELECT tbl FROM sqlite_stat1")
+
+
+@pytest.fixture
+def stored_ports():
+    """The ports of tests/released/make. All stored clusters have the same, so tests take turns."""
+    with open(ROOT / "tests/released/make", "rb") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        yield {number: (9410 + number, 9420 + number) for number in (1, 2, 3)}
+
+
+@pytest.mark.parametrize("release", RELEASED, ids=lambda path: path.name)
+def test_new_release_opens_data_of_stopped_cluster(release, home, stored_ports):
     unpack(release / "cluster.tar.xz", home / "cluster")
     nodes = Nodes()
     try:
-        for number in (1, 2, 3):
+        for number, ports in stored_ports.items():
             node = Member(home / "cluster" / f"n{number}", "-node-id", f"n{number}")
-            node.settle_at("127.0.0.1", 9410 + number, 9420 + number)  # as in tests/released/make
+            node.settle_at("127.0.0.1", *ports)
             node.launch()
             nodes.append(node)
         leader = nodes.leader()
