@@ -208,10 +208,7 @@ bool Branch::run_if_short(BytesView request, Record& record, sqlite::RowidSource
   const WatchScope watched(writer_->connection(),
                            {[this, deadline] { return clock_.now() > deadline; }});
   StatementResult each;
-  // SQLite loads a value in one step, which the watch cannot interrupt.
-  const int usual_limit = writer_->connection().limit_values(kShortValueBytesMax);
   const Status status = run_statement(reader, record, rowids, Values::kOnlySmall, each);
-  writer_->connection().limit_values(usual_limit);
   if (status.ok()) result.statements.push_back(std::move(each));
   return status.ok();
 }
@@ -231,8 +228,13 @@ Status Branch::run_statement(const RequestReader& reader, Record& record,
   command::Trace trace{.qualify_columns = flags.qualify_columns};
   RowidRecorder recorder(rowids, trace.rowids);
   execution::StatementRunner runner = new_runner();
+  // SQLite loads a value in one step, which no watch can interrupt.
+  std::optional<int> usual_limit;
+  if (values == Values::kOnlySmall)
+    usual_limit = writer_->connection().limit_values(kShortValueBytesMax);
   const Fault fault = execution::TransactionRunner(*writer_, runner, record.moment())
                           .run(reader, flags, record.size(), recorder, result);
+  if (usual_limit) writer_->connection().limit_values(*usual_limit);
   const bool is_local = was_local(reader.sql()) && runner.ran_as_query();
   const bool changes_setting = writer_->connection().take_setting_changed();
   if (fault != Fault::kNone) return why_ended(fault, result.error);
