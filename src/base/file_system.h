@@ -41,6 +41,10 @@ class File {
   // the content on the disk is unknown, and the caller must not rely on a retry.
   virtual Status sync_data() = 0;
 
+  // Makes the disk begin to write this range, and does not wait for it. Promises nothing:
+  // sync_data() only has less left to do, and reports the errors.
+  virtual void begin_sync(std::uint64_t /*offset*/, std::uint64_t /*size*/) {}
+
   // Like sync_data(), but for much data that is not urgent: writes it in pieces, so that other
   // syncs can run in between. What lies outside the two offsets is written at once, at the end.
   virtual Status sync_data_in_pieces(std::uint64_t /*begin*/, std::uint64_t /*end*/) {

@@ -114,6 +114,12 @@ class PosixFile final : public File {
     return result == 0 ? Status() : failed_sync("fdatasync " + path_, error);
   }
 
+  void begin_sync(std::uint64_t offset, std::uint64_t size) override {
+    // Without the flags that wait, this call leaves errors of the disk to fdatasync().
+    (void)::sync_file_range(fd_, static_cast<off_t>(offset), static_cast<off_t>(size),
+                            SYNC_FILE_RANGE_WRITE);
+  }
+
   Status sync_data_in_pieces(std::uint64_t begin, std::uint64_t end) override {
     constexpr std::uint64_t kPiece = 1 << 20;
     constexpr std::chrono::microseconds kWrittenPiece{100};  // a clean one takes less

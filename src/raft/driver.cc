@@ -3,15 +3,13 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/check.h"
 #include "base/result.h"
 #include "raft/message.h"
 #include "raft/rollback.h"
 
 namespace rqlite::raft {
 namespace {
-
-// The memory that an entry takes beside its data while it waits to be applied.
-constexpr std::size_t kHandedOverheadBytes = 128;
 
 Status no_leader() { return {Code::kNoLeader, "leader not found"}; }
 Status not_leader() { return {Code::kNotLeader, "not leader"}; }
@@ -221,16 +219,6 @@ void Driver::report_snapshot(RaftId id, bool arrived) {
   if (failed_.ok()) core_.report_snapshot(id, arrived);
 }
 
-void Driver::applied(Index index) {
-  // Entries that a snapshot has replaced in the meantime need no report.
-  if (!failed_.ok() || index <= core_.status().applied) return;
-  while (!unapplied_.empty() && unapplied_.front().index <= index) {
-    unapplied_bytes_ -= unapplied_.front().bytes;
-    unapplied_.pop_front();
-  }
-  core_.applied(index);
-}
-
 void Driver::snapshot_taken(const Snapshot& snapshot, Index release) {
   if (!failed_.ok()) return;
   core_.set_snapshot(snapshot);
@@ -283,6 +271,7 @@ Status Driver::round() {
   }
   round_entries_ = 0;
   round_bytes_ = 0;
+  CHECK(!failed_.ok() || handed_ <= committed_);  // the core agrees with commits_by_itself()
   if (failed_.ok()) hand_out({});
   while (failed_.ok()) {
     const std::optional<Core::Fetch> fetch = core_.take_fetch();
@@ -344,7 +333,8 @@ Status Driver::persist(const Core::Ready& ready) {
   if (!begins && ready.entries.empty() && !may_commit_change(ready)) return {};
   const std::optional<HardState> news =
       state_ == written_ ? std::nullopt : std::optional<HardState>(state_);
-  RETURN_IF_ERROR(log_.append(news, ready.entries));
+  RETURN_IF_ERROR(commits_by_itself(ready.entries) ? append_and_apply(news, ready.entries.front())
+                                                   : log_.append(news, ready.entries));
   written_ = state_;
   return {};
 }
@@ -371,52 +361,6 @@ void Driver::send(const std::vector<Core::Outgoing>& messages) {
   }
 }
 
-void Driver::take_committed(const std::vector<EntryView>& entries, Index data_from) {
-  if (entries.empty()) return;
-  for (const EntryView& entry : entries) {
-    if (entry.kind != EntryKind::kChange) continue;
-    Core::Change change = core_.apply_change(entry.data);
-    members_ = decode_members(change.conf_state);
-    changes_.emplace(entry.index, std::move(change));
-  }
-  committed_ = entries.back().index;
-  const bool all_have_data = entries.front().index >= data_from;
-  hand_out(all_have_data ? entries : std::vector<EntryView>());
-}
-
-void Driver::hand_out(const std::vector<EntryView>& at_hand) {
-  std::vector<Committed> batch;
-  auto give = [&](const EntryView& entry) {
-    const std::size_t bytes = entry.data.size() + kHandedOverheadBytes;
-    unapplied_.push_back({entry.index, bytes});
-    unapplied_bytes_ += bytes;
-    handed_ = entry.index;
-    batch.push_back(to_committed(entry));
-  };
-  for (const EntryView& entry : at_hand) {
-    if (entry.index != handed_.next() || unapplied_bytes_ >= options_.unapplied_bytes_max) break;
-    give(entry);
-  }
-  // Entries that did not fit earlier are read from memory or from disk.
-  while (handed_ < committed_ && unapplied_bytes_ < options_.unapplied_bytes_max) {
-    const Index next = handed_.next();
-    const Index tail = core_.tail_first();
-    const std::size_t room = options_.unapplied_bytes_max - unapplied_bytes_;
-    if (next < tail) {
-      if (std::exchange(is_reading_committed_, true)) break;
-      const Core::Fetch fetch{next, std::min(tail, committed_.next()),
-                              std::min(room, options_.round_bytes_max), 0};
-      read_beside(fetch, [this](const Entries& entries) {
-        is_reading_committed_ = false;
-        hand_out(entries);
-      });
-      break;
-    }
-    for (const EntryView& entry : core_.entries(next, committed_.next(), room)) give(entry);
-  }
-  if (!batch.empty()) machine_.apply(std::move(batch));
-}
-
 void Driver::read_beside(const Core::Fetch& fetch, std::function<void(const Entries&)> then) {
   struct Found {
     std::vector<Bytes> data;
@@ -436,23 +380,6 @@ void Driver::read_beside(const Core::Fetch& fetch, std::function<void(const Entr
       if (driver.failed_.ok()) then(found->entries);
     });
   });
-}
-
-Committed Driver::to_committed(const EntryView& entry) {
-  Committed committed{.index = entry.index,
-                      .term = entry.term,
-                      .kind = entry.kind,
-                      .proposal = pending_.take(entry),
-                      .data = {},
-                      .conf_state = {},
-                      .context = {}};
-  if (!committed.proposal) committed.data = Bytes(entry.data);
-  if (const auto change = changes_.find(entry.index); change != changes_.end()) {
-    committed.conf_state = std::move(change->second.conf_state);
-    committed.context = std::move(change->second.context);
-    changes_.erase(change);
-  }
-  return committed;
 }
 
 void Driver::notice_status() {

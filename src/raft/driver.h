@@ -27,6 +27,8 @@ namespace rqlite::raft {
 //  - The messages of a Ready are sent at once unless it has a new term or vote; its persisted
 //    messages are sent only after its entries and hard state are durable: handle()
 //  - The entries of a Ready are durable before the core is told so: handle()
+//  - An entry takes effect only once it is committed. The only voter need not wait for the core to
+//    say so: commits_by_itself()
 //  - The commit index is durable with any entry that follows it: persist()
 //  - The commit index is also durable before another member can learn that a membership change is
 //    committed, so messages that may say so wait for the write: handle()
@@ -169,14 +171,22 @@ class Driver {
   Status persist(const Core::Ready& ready);
   Status install(const Snapshot& snapshot);
   void send(const std::vector<Core::Outgoing>& messages);
-  void take_committed(const std::vector<EntryView>& entries, Index data_from);
-  // Passes committed entries to the state machine, up to the limit on unapplied bytes.
-  void hand_out(const std::vector<EntryView>& at_hand);
   // Reads entries on `Beside::reader`, then calls `then` on the driver's thread.
   using Entries = std::vector<EntryView>;
   void read_beside(const Core::Fetch& fetch, std::function<void(const Entries&)> then);
-  Committed to_committed(const EntryView& entry);
   void notice_status();
+
+  // driver_apply.cc has the methods from here on, and applied().
+  void take_committed(const std::vector<EntryView>& entries, Index data_from);
+  // Passes committed entries to the state machine, up to the limit on unapplied bytes.
+  void hand_out(const std::vector<EntryView>& at_hand);
+  // Counts the next entry as passed on, and returns it with its proposal.
+  Committed hand(const EntryView& entry);
+  // Whether `entries` is a single one that is committed as soon as it is durable here, and is the
+  // next for the state machine.
+  [[nodiscard]] bool commits_by_itself(const std::vector<EntryView>& entries) const;
+  // Appends such an entry, and lets the state machine work on it while the disk writes.
+  Status append_and_apply(const std::optional<HardState>& hard_state, const EntryView& entry);
 
   const Options options_;
   Beside beside_;
@@ -207,7 +217,7 @@ class Driver {
   std::size_t round_bytes_ = 0;
 
   Index committed_;  // the last entry that the core reported as committed
-  Index handed_;     // the last entry passed to the state machine
+  Index handed_;     // the last entry passed to the state machine; in a round, it may be ahead
   bool is_reading_committed_ = false;
   std::deque<Handed> unapplied_;
   std::size_t unapplied_bytes_ = 0;

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <vector>
 
@@ -43,8 +44,11 @@ struct Committed {
   [[nodiscard]] BytesView payload() const { return proposal ? proposal->data() : data; }
 };
 
+// Waits until an entry that the disk still writes is durable. Later calls return the same at once.
+using Sync = std::function<Status()>;
+
 // The state machine that the log drives. All calls come from the driver's thread and must not
-// block, except restore().
+// block, except in restore() and in a Sync.
 class StateMachine {
  public:
   virtual ~StateMachine() = default;
@@ -53,6 +57,14 @@ class StateMachine {
   // with Driver::applied(). The driver limits the bytes of entries that are passed on but not
   // reported to Options::unapplied_bytes_max, which one entry may exceed.
   virtual void apply(std::vector<Committed> entries) = 0;
+
+  // Offers the next entry while the disk still writes it. This member is the only voter, so the
+  // entry is committed once `sync` has returned ok. Until then nothing of it may show, and after an
+  // error nothing ever: its proposal then fails with kUnknown. Returns true if it took the entry,
+  // as apply() would, and has called `sync`. Otherwise apply() gets it once it is durable.
+  [[nodiscard]] virtual bool apply_early(Committed& /*entry*/, const Sync& /*sync*/) {
+    return false;
+  }
 
   // Replaces everything, durably, with the content described by `snapshot`, which is already on
   // this node. Entries passed to apply() before are void. An error stops the driver.

@@ -1,6 +1,7 @@
 #include "replica/applier.h"
 
 #include <algorithm>
+#include <functional>
 #include <iterator>
 #include <utility>
 
@@ -37,13 +38,15 @@ Applier::Applier(Machine& machine, AppliedIndex& applied, const Clock& clock, Li
       applied_(applied),
       clock_(clock),
       listener_(listener),
-      look_every_(look_every) {}
+      look_every_(look_every),
+      snapshots_due_(machine.snapshots_due()) {}
 
 bool Applier::apply(std::vector<raft::Committed> entries) {
   for (raft::Committed& entry : entries) {
     if (entry.proposal) entry.proposal->committed();
   }
-  if (apply_here(entries)) return has_work();
+  if (entries.size() == 1 && apply_here(entries.front(), [] { return Status(); }))
+    return has_work();
   {
     MutexLock lock(mutex_);
     if (failed_.ok() && !ended_) {
@@ -59,28 +62,47 @@ bool Applier::apply(std::vector<raft::Committed> entries) {
   return false;
 }
 
-bool Applier::apply_here(std::vector<raft::Committed>& entries) {
-  if (entries.size() != 1 || listener_.is_raft_busy() || !machine_mutex_.try_lock()) return false;
+bool Applier::apply_early(raft::Committed& entry, const raft::Sync& sync) {
+  raft::Proposal* untold = entry.proposal.get();  // the machine keeps it until after the sync
+  return apply_here(entry, [&sync, &untold] {
+    Status status = sync();
+    if (status.ok() && untold != nullptr) std::exchange(untold, nullptr)->committed();
+    return status;
+  });
+}
+
+bool Applier::apply_here(raft::Committed& entry, const raft::Sync& sync) {
+  if (listener_.is_raft_busy() || !machine_mutex_.try_lock()) return false;
   MutexLock machine(machine_mutex_, std::adopt_lock);
   {
     // What waits comes first.
     MutexLock lock(mutex_);
     const bool has_work = !waiting_.empty() || unfinished_ || expects_work_;
     if (has_work || stopping_ || ended_ || !failed_.ok()) return false;
+    is_lent_ = true;
   }
-  if (!machine_.is_short(entries.front())) return false;
-  const TimePoint began = clock_.now();
-  const TimePoint due = machine_.snapshots_due();
-  const Status status = machine_.apply_short(
-      std::move(entries.front()), [this, began] { return clock_.now() - began > kShortMax; });
-  if (status.ok()) {
-    note_applied(began);
-    if (machine_.snapshots_due() < due) expect_work();  // work() takes the snapshot
-    return true;
-  }
+  const bool is_short = machine_.is_short(entry);
+  const Status status = is_short ? apply_short(std::move(entry), sync) : Status();
   MutexLock lock(mutex_);
-  unfinished_ = status;
-  return true;
+  is_lent_ = false;
+  if (!status.ok()) unfinished_ = status;
+  return is_short;
+}
+
+Status Applier::apply_short(raft::Committed entry, const raft::Sync& sync) {
+  TimePoint began = clock_.now();
+  const TimePoint due = machine_.snapshots_due();
+  const auto is_late = [this, &began] { return clock_.now() - began > kShortMax; };
+  const auto sync_untimed = [this, &began, &sync] {
+    const TimePoint before = clock_.now();
+    Status status = sync();
+    began += clock_.now() - before;
+    return status;
+  };
+  RETURN_IF_ERROR(machine_.apply_short(std::move(entry), is_late, std::cref(sync_untimed)));
+  note_applied(began);
+  if (machine_.snapshots_due() < due) expect_work();  // work() takes the snapshot
+  return {};
 }
 
 void Applier::note_applied(TimePoint began) {
@@ -90,6 +112,7 @@ void Applier::note_applied(TimePoint began) {
 
 bool Applier::has_work() {
   MutexLock lock(mutex_);
+  if (is_lent_) return false;
   if (stopping_ || installing_) return true;
   return stalled_.ok() && (!waiting_.empty() || unfinished_ || expects_work_);
 }
@@ -102,20 +125,36 @@ void Applier::expect_work() {
 TimePoint Applier::due() {
   // Poll for expired deadlines only while there are waiters.
   const Nanos pause = applied_.anybody_waits() ? Nanos(kExpiryStep) : look_every_;
-  MutexLock machine(machine_mutex_);
-  const TimePoint due = std::min(clock_.now() + pause, machine_.snapshots_due());
+  const TimePoint look = clock_.now() + pause;
   MutexLock lock(mutex_);
-  return stalled_.ok() ? due : retry_at_;
+  if (!stalled_.ok()) return retry_at_;
+  // Work that waits for the machine begins as soon as the Raft thread returns it.
+  return expects_work_ ? look : std::min(look, snapshots_due_);
+}
+
+bool Applier::claim_machine() {
+  MutexLock lock(mutex_);
+  expects_work_ = true;
+  return !is_lent_;
+}
+
+void Applier::expire_waiting() {
+  applied_.expire(clock_.now());
+  listener_.expire_waiting();
 }
 
 bool Applier::work() {
+  if (!claim_machine()) {
+    expire_waiting();
+    return true;
+  }
   MutexLock machine(machine_mutex_);
   if (end_if_done()) {
     run_jobs(nullptr);
     return false;
   }
   Status status = apply_waiting();
-  applied_.expire(clock_.now());
+  expire_waiting();
   listener_.on_look();
   const bool installs = is_asked_to_install();
   if (is_held_up(status) && !installs && !is_stopping()) return true;
@@ -123,7 +162,11 @@ bool Applier::work() {
   if (installs && (status.ok() || is_held_up(status))) status = install();
   if (status.ok()) run_jobs(&machine_);
   if (status.ok()) status = machine_.poll_snapshots();
-  if (status.ok()) return true;
+  if (status.ok()) {
+    MutexLock lock(mutex_);
+    snapshots_due_ = machine_.snapshots_due();
+    return true;
+  }
   // Stopping does not wait for disk space: the remaining entries are in the log.
   is_held_up(status) && is_stopping() ? leave(status) : fail(status);
   run_jobs(nullptr);

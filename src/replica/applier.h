@@ -20,16 +20,16 @@ namespace rqlite::replica {
 //
 // A write that comes alone: if its statements were short so far, the Raft thread applies it itself,
 // because waking the apply thread would take longer. If it takes long after all, the apply thread
-// does it again.
+// does it again. On the only voter, the statements run while the disk writes the entry.
 //
 // Batching: entries that arrive while a batch is applied form the next batch; there is no timer.
 // Bound: the driver limits the entries that are handed over but not yet applied. Full disk: work()
 // retries until there is space, and the node stays up. Waiting writers fail with kUnknown, and
 // stalled() returns the reason.
 //
-// Threads: work() is called by one thread, apply() and begin_install() by the Raft thread, and the
-// others by any. "The Raft thread" is the one that runs the current round, which may be a
-// connection's (raft/driver_thread.h).
+// Threads: work() is called by one thread, apply(), apply_early() and begin_install() by the Raft
+// thread, and the others by any. "The Raft thread" is the one that runs the current round, which
+// may be a connection's (raft/driver_thread.h).
 class Applier {
  public:
   // Receives events on the thread that applies entries, unless noted otherwise. Must not block.
@@ -39,6 +39,8 @@ class Applier {
     virtual void on_applied(raft::Index index) = 0;
     // Called at least every `look_every`, unless a batch takes longer. On the apply thread.
     virtual void on_look() = 0;
+    // The same, but also while the Raft thread has the machine and waits for the disk.
+    virtual void expire_waiting() = 0;
     // Whether something urgent waits for the Raft thread. On the Raft thread.
     [[nodiscard]] virtual bool is_raft_busy() = 0;
     // On the Raft thread.
@@ -49,20 +51,23 @@ class Applier {
     virtual void on_failure(const Status& why) = 0;
   };
 
-  // All must outlive *this. Only work() and apply() may use `machine` until work() has ended.
+  // All must outlive *this. Only the applier may use `machine` until work() has ended.
   Applier(Machine& machine, AppliedIndex& applied, const Clock& clock, Listener& listener,
           Nanos look_every);
 
   // Takes the next entries. Applies a single one at once, if it is short. Returns whether work()
   // must be called now.
   [[nodiscard]] bool apply(std::vector<raft::Committed> entries) EXCLUDES(machine_mutex_, mutex_);
+  // See raft::StateMachine. Takes the entry only if it is short. Ask has_work() afterwards.
+  [[nodiscard]] bool apply_early(raft::Committed& entry, const raft::Sync& sync)
+      EXCLUDES(machine_mutex_, mutex_);
 
   // Does what there is to do. Returns false once this was stopped or has failed: the last call.
   bool work() EXCLUDES(machine_mutex_, mutex_);
   // Whether work() must be called now.
   [[nodiscard]] bool has_work() EXCLUDES(mutex_);
   // When work() must be called next even if has_work() is false until then.
-  [[nodiscard]] TimePoint due() EXCLUDES(machine_mutex_, mutex_);
+  [[nodiscard]] TimePoint due() EXCLUDES(mutex_);
   // There is something to do that only the machine or the listener knows.
   void expect_work() EXCLUDES(mutex_);
 
@@ -89,8 +94,14 @@ class Applier {
   void stop() EXCLUDES(mutex_);
 
  private:
-  // Applies a single entry on the Raft thread, or returns false if work() must do it.
-  bool apply_here(std::vector<raft::Committed>& entries) EXCLUDES(machine_mutex_, mutex_);
+  // Applies an entry on the Raft thread, or returns false if work() must do it.
+  bool apply_here(raft::Committed& entry, const raft::Sync& sync) EXCLUDES(machine_mutex_, mutex_);
+  // The same, once the Raft thread has the machine. An error means that work() must finish it.
+  Status apply_short(raft::Committed entry, const raft::Sync& sync) REQUIRES(machine_mutex_)
+      EXCLUDES(mutex_);
+  // Keeps the Raft thread from taking the machine. Returns false if it has it already.
+  bool claim_machine() EXCLUDES(mutex_);
+  void expire_waiting();
   // Applies the entries that wait. A temporary error means that they still do.
   Status apply_waiting() REQUIRES(machine_mutex_) EXCLUDES(mutex_);
   // Notes that the disk is full, and tells those who wait.
@@ -126,6 +137,9 @@ class Applier {
   std::optional<Status> unfinished_ GUARDED_BY(mutex_);
   std::vector<Job> jobs_ GUARDED_BY(mutex_);
   bool expects_work_ GUARDED_BY(mutex_) = false;
+  // The Raft thread has the machine. work() does not wait for it, because the disk may hang.
+  bool is_lent_ GUARDED_BY(mutex_) = false;
+  TimePoint snapshots_due_ GUARDED_BY(mutex_);  // the machine's, as of the last work()
   bool stopping_ GUARDED_BY(mutex_) = false;
   bool ended_ GUARDED_BY(mutex_) = false;
   Status stalled_ GUARDED_BY(mutex_);

@@ -28,6 +28,12 @@ void ApplyThread::apply(std::vector<raft::Committed> entries) {
   if (applier_.apply(std::move(entries))) notify();
 }
 
+bool ApplyThread::apply_early(raft::Committed& entry, const raft::Sync& sync) {
+  const bool took_it = applier_.apply_early(entry, sync);
+  if (applier_.has_work()) notify();
+  return took_it;
+}
+
 Status ApplyThread::restore(const raft::Snapshot& snapshot) {
   RETURN_IF_ERROR(applier_.begin_install(snapshot));
   notify();

@@ -18,6 +18,7 @@ class ApplyThread final : public raft::StateMachine {
   ~ApplyThread() override;
 
   void apply(std::vector<raft::Committed> entries) override;
+  [[nodiscard]] bool apply_early(raft::Committed& entry, const raft::Sync& sync) override;
   // Blocks until the snapshot is installed that was passed to Applier::expect().
   Status restore(const raft::Snapshot& snapshot) override EXCLUDES(mutex_);
   void snapshot_wanted() override { listener_.on_snapshot_wanted(); }

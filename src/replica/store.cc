@@ -316,15 +316,18 @@ void Store::tell_news() {
   }
 }
 
+Consensus* Store::consensus_if_open() {
+  MutexLock lock(mutex_);
+  return consensus_.get();
+}
+
+void Store::expire_waiting() {
+  if (Consensus* consensus = consensus_if_open()) consensus->expire_proposals();
+}
+
 void Store::on_look() {
-  Consensus* consensus = nullptr;
-  {
-    MutexLock lock(mutex_);
-    consensus = consensus_.get();
-  }
-  // Null while the store is opening.
+  Consensus* consensus = consensus_if_open();
   if (consensus == nullptr) return;
-  consensus->expire_proposals();
   wal_watch_.look(snapshotter_->counters().blocked);
   if (is_damaged()) repair(*consensus);
   if (is_leader()) replacer_.give_up_orphan(machine_->now().state.incoming);

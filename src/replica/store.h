@@ -377,6 +377,9 @@ class Store final : public Database,
   void on_applied(raft::Index index) override;
   void on_status(const raft::Core::Status& status) override EXCLUDES(mutex_);
   void on_look() override;
+  void expire_waiting() override;
+  // Null while the store is opening.
+  Consensus* consensus_if_open() EXCLUDES(mutex_);
   bool is_raft_busy() override;
   // Requests a snapshot to replace a damaged database.
   void repair(Consensus& consensus);

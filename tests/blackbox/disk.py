@@ -25,13 +25,15 @@ def unmount(directory):
 class HangingDisk:
     """A disk of its own, mounted there, on which nothing is written while it hangs."""
 
-    def __init__(self, directory, mebibytes=200):
+    def __init__(self, directory, mebibytes=200, has_journal=True):
         self._directory = directory
         image = directory.with_suffix(".img")
         with open(image, "wb") as file:
             file.truncate(mebibytes * MEBI)
         directory.mkdir()
-        for command in (["mkfs.ext4", "-q", image], ["mount", "-o", "loop", image, directory]):
+        features = "has_journal" if has_journal else "^has_journal"
+        for command in (["mkfs.ext4", "-q", "-O", features, image],
+                        ["mount", "-o", "loop", image, directory]):
             done = subprocess.run(command, capture_output=True, text=True, check=False)
             if done.returncode != 0:
                 pytest.skip(f"a disk in a file needs the right to mount: {done.stderr.strip()}")

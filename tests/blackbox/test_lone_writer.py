@@ -8,6 +8,9 @@ import pathlib
 import sqlite3
 import time
 
+import pytest
+
+from disk import HangingDisk, unmount
 from members import CALM, INSERT, TABLE
 from node import eventually
 
@@ -67,8 +70,10 @@ def test_others_see_each_write_at_once(node):
                 assert other.send("POST", "/snapshot").status == 200
 
 
-def test_others_are_served_while_its_disk_hangs(make_member, home, hanging_disk):
-    node = make_member(*CALM, "-raft-apply-timeout", "1s", directory=home / "disk" / "node")
+@contextlib.contextmanager
+def lone_write_that_hangs(make_member, directory, hanging_disk):
+    """Gives another client of the node, and the number of rows before that write."""
+    node = make_member(*CALM, "-raft-apply-timeout", "1s", directory=directory / "node")
     node.start()
     node.client.must(TABLE)
     numbers = itertools.count()
@@ -79,13 +84,33 @@ def test_others_are_served_while_its_disk_hangs(make_member, home, hanging_disk)
         try:
             lone = pool.submit(node.client.must, [INSERT, last])
             time.sleep(0.3)  # until it is being written
-            other = node.new_client(timeout=10)
-            assert other.send("GET", "/readyz").status == 200
-            assert other.execute([[INSERT, -1]]).json["error"] == "timed out enqueuing operation"
+            yield node.new_client(timeout=10), last
+            assert not lone.done()
         finally:
             hanging_disk.go_on()
         lone.result()
     assert stored(node) == list(range(last + 1))
+
+
+@pytest.fixture
+def cached_disk(home, hanging_disk):
+    """A disk in a file on `hanging_disk`. It takes writes into its cache, so only syncs hang."""
+    directory = home / "disk" / "cached"
+    HangingDisk(directory, mebibytes=150, has_journal=False)  # reads would wait for a journal
+    yield directory
+    unmount(directory)
+
+
+def test_others_are_served_while_its_disk_hangs(make_member, home, hanging_disk):
+    with lone_write_that_hangs(make_member, home / "disk", hanging_disk) as (other, _):
+        assert other.send("GET", "/readyz").status == 200
+        assert other.execute([[INSERT, -1]]).json["error"] == "timed out enqueuing operation"
+
+
+def test_others_see_no_write_before_it_is_durable(make_member, cached_disk, hanging_disk):
+    with lone_write_that_hangs(make_member, cached_disk, hanging_disk) as (other, rows):
+        assert other.value("SELECT count(*) FROM t") == rows
+        assert other.execute([[INSERT, -1]]).json["error"] == "timed out enqueuing operation"
 
 
 def test_members_join_and_the_leader_changes_meanwhile(make_member):

@@ -399,7 +399,8 @@ Status MachineOnDisk::apply_batch(const std::vector<TestEntry>& entries) {
 }
 
 Status MachineOnDisk::apply_as_short(std::vector<raft::Committed> entry) {
-  const Status tried = machine_->apply_short(std::move(entry.front()), options_.is_late);
+  const Status tried =
+      machine_->apply_short(std::move(entry.front()), options_.is_late, [] { return Status(); });
   return tried.code() == Code::kUnavailable ? machine_->resume() : tried;
 }
 

@@ -34,6 +34,8 @@ class RaftChecker {
   void writes(RaftId member, bool leads, const LogContent& log, std::span<const EntryView> entries);
   // The state of `member` after a round.
   void stands(RaftId member, const Core::Status& status, const LogContent& log);
+  // `member`, which is in the term `now`, takes this entry for committed.
+  void commits(RaftId member, Term now, Index index, Term term);
   // `member` was restarted.
   void starts(RaftId member) { commits_.erase(member); }
 
@@ -96,7 +98,6 @@ class RaftChecker {
 
   static std::uint64_t hash(const EntryView& entry);
   Place& place(Index index);
-  void commits(RaftId member, Term now, Index index, Term term);
   void comes_to_lead(RaftId member, Term term, const LogContent& log);
 
   std::string breach_;

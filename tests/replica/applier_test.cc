@@ -23,16 +23,20 @@ class ApplierTest : public ::testing::Test, private Applier::Listener {
     applier_.emplace(member_.machine(), applied_, clock_, listener, 1s);
   }
 
-  // Hands the entry over, and notes how its writer was told of it.
-  void apply(std::uint64_t index, const TestEntry& entry) {
-    std::vector<raft::Committed> entries(1);
-    entries.front().index = raft::Index(index);
-    entries.front().term = raft::Term(1);
-    entries.front().kind = raft::EntryKind::kNormal;
-    entries.front().proposal = std::make_unique<WriteProposal>(
+  // An entry that notes how its writer was told of it.
+  raft::Committed entry_at(std::uint64_t index, const TestEntry& entry) {
+    raft::Committed made;
+    made.index = raft::Index(index);
+    made.term = raft::Term(1);
+    made.proposal = std::make_unique<WriteProposal>(
         command_of(entry, index),
         std::make_unique<Barrier>(
             [this](const Status& told, raft::Index) { told_.push_back(told.code()); }));
+    return made;
+  }
+  void apply(std::uint64_t index, const TestEntry& entry) {
+    std::vector<raft::Committed> entries;
+    entries.push_back(entry_at(index, entry));
     (void)applier_->apply(std::move(entries));
   }
   void fill_disk() { files_.set_capacity(files_.used_bytes()); }
@@ -63,14 +67,17 @@ class ApplierTest : public ::testing::Test, private Applier::Listener {
   std::optional<Applier> applier_;
   std::vector<Code> told_;    // of each write
   bool is_raft_busy_ = true;  // so that work() applies all entries
+  int expiries_ = 0;
+  bool may_fail_ = false;
 
  private:
   void on_applied(raft::Index) override {}
   void on_look() override {}
+  void expire_waiting() override { expiries_++; }
   bool is_raft_busy() override { return is_raft_busy_; }
   void on_status(const raft::Core::Status&) override {}
   void on_snapshot_wanted() override {}
-  void on_failure(const Status& why) override { ADD_FAILURE() << why.text(); }
+  void on_failure(const Status& why) override { EXPECT_TRUE(may_fail_) << why.text(); }
 };
 
 TEST_F(ApplierTest, EntriesWaitForDiskSpaceInOrder) {
@@ -124,6 +131,101 @@ TEST_F(ApplierTest, StopDoesNotWaitForDiskSpace) {
   EXPECT_FALSE(applier_->work());
   apply(4, kInsertApplied);
   EXPECT_EQ(told_, (std::vector{Code::kUnknown, Code::kUnknown}));
+}
+
+const TestEntry kShortWrite = {{.sql = {"INSERT INTO t(v) VALUES(1)"}}};
+const TestEntry kWriteOfNothing = {{.sql = {"DELETE FROM t WHERE id = 0"}}};
+
+// The applier has run both statements, so it knows that they are short. The next entry is 5.
+class EarlyApplyTest : public ApplierTest {
+ protected:
+  void SetUp() override {
+    ApplierTest::SetUp();
+    apply(3, kShortWrite);
+    apply(4, kWriteOfNothing);
+    ASSERT_TRUE(applier_->work());
+    before_ = member_.dump();
+    told_.clear();
+    is_raft_busy_ = false;
+  }
+  // `meanwhile` runs while the disk syncs the entry, and says how that ends.
+  bool apply_early(const TestEntry& entry, const std::function<Status()>& meanwhile) {
+    raft::Committed next = entry_at(5, entry);
+    std::optional<Status> synced;
+    const bool took_it = applier_->apply_early(next, [&] {
+      if (!synced) synced = meanwhile();
+      return *synced;
+    });
+    EXPECT_EQ(synced.has_value(), took_it);
+    EXPECT_EQ(next.proposal == nullptr, took_it);
+    return took_it;
+  }
+
+  std::string before_;
+};
+
+TEST_F(EarlyApplyTest, WriteRunsBeforeSyncAndShowsAfterIt) {
+  const std::uint64_t operations = files_.operations();
+  ASSERT_TRUE(apply_early(kShortWrite, [&] {
+    EXPECT_GT(files_.operations(), operations);  // on the WAL
+    EXPECT_EQ(member_.dump(), before_);
+    EXPECT_TRUE(told_.empty());
+    return Status();
+  }));
+  EXPECT_EQ(told_, std::vector{Code::kOk});
+  EXPECT_NE(member_.dump(), before_);
+  EXPECT_FALSE(applier_->has_work());
+}
+
+TEST_F(EarlyApplyTest, WriteThatChangesNothingIsAnsweredAfterSync) {
+  ASSERT_TRUE(apply_early(kWriteOfNothing, [&] {
+    EXPECT_TRUE(told_.empty());
+    return Status();
+  }));
+  EXPECT_EQ(told_, std::vector{Code::kOk});
+}
+
+// Any other error with this code would be retried.
+TEST_F(EarlyApplyTest, WriteNeverShowsAfterFailedSync) {
+  may_fail_ = true;
+  ASSERT_TRUE(apply_early(kShortWrite, [] { return Status(Code::kDiskFull, "no room"); }));
+  EXPECT_FALSE(applier_->work());
+  EXPECT_EQ(told_, std::vector{Code::kUnknown});
+  EXPECT_EQ(member_.dump(), before_);
+}
+
+TEST_F(EarlyApplyTest, WriteThatFindsDiskFullIsAppliedLater) {
+  fill_disk();
+  ASSERT_TRUE(apply_early(kShortWrite, [] { return Status(); }));
+  EXPECT_EQ(member_.dump(), before_);
+  make_room();
+  ASSERT_TRUE(applier_->work());
+  EXPECT_EQ(told_, std::vector{Code::kOk});
+  EXPECT_EQ(member_.machine().now().index, raft::Index(5));
+}
+
+TEST_F(EarlyApplyTest, WriteOfUnknownLengthIsLeftAlone) {
+  EXPECT_FALSE(apply_early(kInsertApplied, [] { return Status(); }));
+}
+
+TEST_F(EarlyApplyTest, DeadlinesExpireAndJobsWaitWhileDiskHangs) {
+  bool has_run = false;
+  ASSERT_TRUE(apply_early(kShortWrite, [&] {
+    applier_->run_between([&](Machine*) { has_run = true; });
+    clock_.advance(1h);
+    const int expiries = expiries_;
+    EXPECT_TRUE(applier_->work());
+    EXPECT_EQ(expiries_, expiries + 1);
+    EXPECT_FALSE(has_run);
+    // The apply thread sleeps.
+    EXPECT_FALSE(applier_->has_work());
+    EXPECT_GT(applier_->due(), clock_.now());
+    return Status();
+  }));
+  EXPECT_LT(applier_->last_took(), 1h);
+  ASSERT_TRUE(applier_->has_work());
+  ASSERT_TRUE(applier_->work());
+  EXPECT_TRUE(has_run);
 }
 
 }  // namespace

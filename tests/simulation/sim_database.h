@@ -105,6 +105,7 @@ class SimDatabase final : public raft::StateMachine, private replica::Applier::L
   void stage(std::shared_ptr<const SimWorld::Content> content) { staged_ = std::move(content); }
 
   void apply(std::vector<raft::Committed> entries) override;
+  bool apply_early(raft::Committed& entry, const raft::Sync& sync) override;
   Status restore(const raft::Snapshot& snapshot) override;
   void snapshot_wanted() override;
   [[nodiscard]] Status stalled() override { return applier_->stalled(); }
@@ -115,6 +116,7 @@ class SimDatabase final : public raft::StateMachine, private replica::Applier::L
   Status open_changes(const snapshot::SnapshotRecord& record);
   void on_applied(raft::Index) override {}
   void on_look() override {}
+  void expire_waiting() override {}
   bool is_raft_busy() override { return world_.random.chance(0.3); }
   void on_status(const raft::Core::Status&) override {}
   void on_snapshot_wanted() override {}
@@ -122,6 +124,8 @@ class SimDatabase final : public raft::StateMachine, private replica::Applier::L
 
   // Passes committed entries on to the applier, in batches of random size.
   void pass_on();
+  // Calls `apply`, in which short writes now and then take too long.
+  void in_a_hurry(const std::function<void()>& apply);
   // Takes the next ones that wait. A batch ends at each index at which members compare their
   // content, and around a load.
   std::vector<raft::Committed> next_batch();

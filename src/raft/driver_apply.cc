@@ -1,0 +1,128 @@
+// The driver's methods that pass entries to the state machine.
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "base/check.h"
+#include "base/result.h"
+#include "raft/driver.h"
+
+namespace rqlite::raft {
+namespace {
+
+// The memory that an entry takes beside its data while it waits to be applied.
+constexpr std::size_t kHandedOverheadBytes = 128;
+
+}  // namespace
+
+void Driver::take_committed(const std::vector<EntryView>& entries, Index data_from) {
+  if (entries.empty()) return;
+  for (const EntryView& entry : entries) {
+    if (entry.kind != EntryKind::kChange) continue;
+    Core::Change change = core_.apply_change(entry.data);
+    members_ = decode_members(change.conf_state);
+    changes_.emplace(entry.index, std::move(change));
+  }
+  committed_ = entries.back().index;
+  const bool all_have_data = entries.front().index >= data_from;
+  hand_out(all_have_data ? entries : std::vector<EntryView>());
+}
+
+void Driver::hand_out(const std::vector<EntryView>& at_hand) {
+  std::vector<Committed> batch;
+  for (const EntryView& entry : at_hand) {
+    if (entry.index != handed_.next() || unapplied_bytes_ >= options_.unapplied_bytes_max) break;
+    batch.push_back(hand(entry));
+  }
+  // Entries that did not fit earlier are read from memory or from disk.
+  while (handed_ < committed_ && unapplied_bytes_ < options_.unapplied_bytes_max) {
+    const Index next = handed_.next();
+    const Index tail = core_.tail_first();
+    const std::size_t room = options_.unapplied_bytes_max - unapplied_bytes_;
+    if (next < tail) {
+      if (std::exchange(is_reading_committed_, true)) break;
+      const Core::Fetch fetch{next, std::min(tail, committed_.next()),
+                              std::min(room, options_.round_bytes_max), 0};
+      read_beside(fetch, [this](const Entries& entries) {
+        is_reading_committed_ = false;
+        hand_out(entries);
+      });
+      break;
+    }
+    for (const EntryView& entry : core_.entries(next, committed_.next(), room)) {
+      batch.push_back(hand(entry));
+    }
+  }
+  if (!batch.empty()) machine_.apply(std::move(batch));
+}
+
+Committed Driver::hand(const EntryView& entry) {
+  const std::size_t bytes = entry.data.size() + kHandedOverheadBytes;
+  unapplied_.push_back({entry.index, bytes});
+  unapplied_bytes_ += bytes;
+  handed_ = entry.index;
+  Committed committed{.index = entry.index,
+                      .term = entry.term,
+                      .kind = entry.kind,
+                      .proposal = pending_.take(entry),
+                      .data = {},
+                      .conf_state = {},
+                      .context = {}};
+  if (!committed.proposal) committed.data = Bytes(entry.data);
+  if (const auto change = changes_.find(entry.index); change != changes_.end()) {
+    committed.conf_state = std::move(change->second.conf_state);
+    committed.context = std::move(change->second.context);
+    changes_.erase(change);
+  }
+  return committed;
+}
+
+bool Driver::commits_by_itself(const std::vector<EntryView>& entries) const {
+  if (entries.size() != 1 || members_.voters.size() != 1) return false;
+  const EntryView& entry = entries.front();
+  // The empty entry with which a term begins comes before the state machine has heard of the term.
+  if (entry.kind != EntryKind::kNormal || entry.data.empty()) return false;
+  // All entries before it are passed on, so no change of members is under way.
+  if (entry.index != handed_.next() || unapplied_bytes_ >= options_.unapplied_bytes_max) {
+    return false;
+  }
+  const Core::Status status = core_.status();
+  return status.role == Role::kLeader && status.term == entry.term &&
+         members_.is_voter(options_.id);
+}
+
+Status Driver::append_and_apply(const std::optional<HardState>& hard_state,
+                                const EntryView& entry) {
+  RETURN_IF_ERROR(log_.begin_append(hard_state, entry));
+  std::optional<Status> synced;
+  const Sync sync = [this, &synced] {
+    if (!synced) synced = log_.finish_append();
+    return *synced;
+  };
+  std::vector<Committed> batch;
+  Committed& next = batch.emplace_back(hand(entry));
+  if (machine_.apply_early(next, sync)) {
+    CHECK(synced.has_value());
+    return *synced;
+  }
+  Status status = sync();
+  if (status.ok()) {
+    machine_.apply(std::move(batch));
+  } else if (next.proposal) {
+    next.proposal->failed({Code::kUnknown, status.text()});
+  }
+  return status;
+}
+
+void Driver::applied(Index index) {
+  // Entries that a snapshot has replaced in the meantime need no report.
+  if (!failed_.ok() || index <= core_.status().applied) return;
+  while (!unapplied_.empty() && unapplied_.front().index <= index) {
+    unapplied_bytes_ -= unapplied_.front().bytes;
+    unapplied_.pop_front();
+  }
+  core_.applied(index);
+}
+
+}  // namespace rqlite::raft
