@@ -45,8 +45,8 @@ bool Applier::apply(std::vector<raft::Committed> entries) {
   for (raft::Committed& entry : entries) {
     if (entry.proposal) entry.proposal->committed();
   }
-  if (entries.size() == 1 && apply_here(entries.front(), [] { return Status(); }))
-    return has_work();
+  const auto synced_already = [] { return Status(); };
+  if (entries.size() == 1 && apply_here(entries.front(), synced_already)) return has_work();
   {
     MutexLock lock(mutex_);
     if (failed_.ok() && !ended_) {
