@@ -18,7 +18,7 @@ import bench
 # The first that matches any function of a stack counts. A room is that of the innermost function with one.
 PARTS = [
     ("TCP", re.compile(r"(__libc_)?(__)?(send|sendmsg|recv|recvmsg|epoll_wait|epoll_ctl)$")),
-    ("log file", re.compile(r"(fdatasync|pwritev64)$")),
+    ("log file", re.compile(r"(fdatasync|pwritev64|sync_file_range)$")),
     ("SQLite", re.compile(r"sqlite3_")),
     ("thread switches", re.compile(r"pthread_cond_|__lll_lock_|__futex_|eventfd_write|__write$")),
 ]
