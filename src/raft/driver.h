@@ -180,6 +180,8 @@ class Driver {
   void take_committed(const std::vector<EntryView>& entries, Index data_from);
   // Passes committed entries to the state machine, up to the limit on unapplied bytes.
   void hand_out(const std::vector<EntryView>& at_hand);
+  // Whether `entry` is the next for the state machine, and the limit leaves room for it.
+  [[nodiscard]] bool may_hand(const EntryView& entry) const;
   // Counts the next entry as passed on, and returns it with its proposal.
   Committed hand(const EntryView& entry);
   // Whether `entries` is a single one that is committed as soon as it is durable here, and is the

@@ -32,7 +32,7 @@ void Driver::take_committed(const std::vector<EntryView>& entries, Index data_fr
 void Driver::hand_out(const std::vector<EntryView>& at_hand) {
   std::vector<Committed> batch;
   for (const EntryView& entry : at_hand) {
-    if (entry.index != handed_.next() || unapplied_bytes_ >= options_.unapplied_bytes_max) break;
+    if (!may_hand(entry)) break;
     batch.push_back(hand(entry));
   }
   // Entries that did not fit earlier are read from memory or from disk.
@@ -55,6 +55,10 @@ void Driver::hand_out(const std::vector<EntryView>& at_hand) {
     }
   }
   if (!batch.empty()) machine_.apply(std::move(batch));
+}
+
+bool Driver::may_hand(const EntryView& entry) const {
+  return entry.index == handed_.next() && unapplied_bytes_ < options_.unapplied_bytes_max;
 }
 
 Committed Driver::hand(const EntryView& entry) {
@@ -84,9 +88,7 @@ bool Driver::commits_by_itself(const std::vector<EntryView>& entries) const {
   // The empty entry with which a term begins comes before the state machine has heard of the term.
   if (entry.kind != EntryKind::kNormal || entry.data.empty()) return false;
   // All entries before it are passed on, so no change of members is under way.
-  if (entry.index != handed_.next() || unapplied_bytes_ >= options_.unapplied_bytes_max) {
-    return false;
-  }
+  if (!may_hand(entry)) return false;
   const Core::Status status = core_.status();
   return status.role == Role::kLeader && status.term == entry.term &&
          members_.is_voter(options_.id);
