@@ -11,6 +11,7 @@ import pytest
 
 from members import TABLE, Member, Nodes
 from node import ROOT, RQLITED, eventually
+from test_maintenance import await_runs
 from writers import TABLE as WRITTEN
 from writers import Ledger, Writers, numbered, plain, queued
 
@@ -52,7 +53,7 @@ def test_new_release_does_maintenance_that_is_overdue(release, make_node):
     node = make_node("-node-id", "n1", "-fk")
     unpack(release / "crashed.tar.xz", node.data)
     node.start()
-    eventually(lambda: "sqlite_stat1" in node.client.column("SELECT name FROM sqlite_schema"))
+    await_runs(node, "optimize")
     assert ["log"] in node.client.rows("SELECT tbl FROM sqlite_stat1")
 
 
