@@ -26,21 +26,22 @@ std::string name_of(const net::Request& request, std::string_view user) {
   return user.empty() ? request.client : fmt::format("{} at {}", user, request.client);
 }
 
-// Exists for as long as a request is being answered.
+// Exists for as long as a request is being answered. That ends after the client has its answer, so
+// it keeps its threshold: the client's next request may have changed that of the slow log.
 class Watched {
  public:
-  Watched(const Clock& clock, execution::SlowLog slow_log, const net::Request& request,
-          std::string_view user, std::shared_ptr<net::Reply> reply)
+  Watched(const Clock& clock, Nanos threshold, const net::Request& request, std::string_view user,
+          std::shared_ptr<net::Reply> reply)
       : reply_(std::move(reply)),
         clock_(clock),
-        slow_log_(slow_log),
+        threshold_(threshold),
         began_(clock.now()),
         what_(request.method + " " + request.path),
         who_(name_of(request, user)),
         statement_(first_statement(request)) {}
   ~Watched() {
     const Nanos took = clock_.now() - began_;
-    if (!slow_log_.is_slow(took)) return;
+    if (took < threshold_) return;
     log("http", "slow request, {}: {} by {}{}{}",
         format_duration(std::chrono::round<std::chrono::microseconds>(took)), what_, who_,
         statement_.empty() ? "" : ": ", statement_);
@@ -52,7 +53,7 @@ class Watched {
  private:
   const std::shared_ptr<net::Reply> reply_;
   const Clock& clock_;
-  const execution::SlowLog slow_log_;
+  const Nanos threshold_;
   const TimePoint began_;
   const std::string what_;
   const std::string who_;
@@ -91,9 +92,10 @@ void Activity::note_write(const net::Request& request, std::string_view user) {
 
 std::shared_ptr<net::Reply> Activity::watch(const net::Request& request, std::string_view user,
                                             std::shared_ptr<net::Reply> reply) const {
-  if (!slow_log_.is_on()) return reply;
+  const Nanos threshold = slow_log_.threshold();
+  if (threshold <= Nanos::zero()) return reply;
   const auto watched =
-      std::make_shared<Watched>(clock_, slow_log_, request, user, std::move(reply));
+      std::make_shared<Watched>(clock_, threshold, request, user, std::move(reply));
   return {watched, watched->reply()};
 }
 

@@ -10,6 +10,10 @@ from queues import SLOW, in_background
 ENDLESS = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) SELECT max(i) FROM n"
 
 
+def running(node):
+    return node.client.send("GET", "/activity").json["running"]
+
+
 def test_status_names_tables_and_clients_with_most_writes(node):
     node.client.must(TABLE, "CREATE TABLE u(a)")
     node.client.must("INSERT INTO u VALUES(1), (2), (3)", "INSERT INTO t(v) VALUES(1)")
@@ -29,15 +33,23 @@ def test_slow_log_names_users_and_can_be_turned_on_and_off(start_guarded):
     send("POST", "/db/execute", [["CREATE TABLE t(v)"]])
     assert send("POST", "/slow-query?threshold=0s").status == 200
     send("POST", "/db/execute", [["DROP TABLE t"]])
+    for wrong in ("", "?threshold=5", "?threshold=-1s"):
+        assert send("POST", "/slow-query" + wrong).status == 400
+    assert node.stop() == 0  # a request is logged after its answer
     log = node.log()
     assert "POST /db/execute by bob at 127.0.0.1: CREATE TABLE t(v)" in log
     assert "slow write" in log and "DROP TABLE" not in log
-    for wrong in ("", "?threshold=5", "?threshold=-1s"):
-        assert send("POST", "/slow-query" + wrong).status == 400
 
 
-def running(node):
-    return node.client.send("GET", "/activity").json["running"]
+def test_a_request_keeps_the_threshold_of_its_arrival(start_node):
+    node = start_node("-slow-query", "1ns")
+    path = "/db/query?q=" + quote(ENDLESS)
+    reader = in_background(lambda: node.new_client().send("GET", path))[0]
+    [read] = eventually(lambda: running(node))
+    assert node.client.send("POST", "/slow-query?threshold=0s").status == 200
+    assert node.client.send("POST", f"/activity?stop={read['id']}").status == 200
+    reader.join()
+    eventually(lambda: f"GET /db/query by 127.0.0.1: {ENDLESS}" in node.log())
 
 
 def test_a_running_read_is_listed_and_can_be_stopped(node):
