@@ -103,10 +103,19 @@ void RequestReader::look_at_head(std::size_t seen) {
   buffer_.commit(asio::buffer_copy(buffer_.prepare(fixed->size()), asio::buffer(*fixed)));
 }
 
+asio::const_buffer RequestReader::parsable() const {
+  const asio::const_buffer bytes = buffer_.data();
+  if (head_lines_.lines() > 0) return bytes;
+  // A part of the first line would be refused if it is a version that HeadLines has yet to replace,
+  // or half of an empty line. The first byte is enough to refuse another protocol, such as TLS.
+  const std::string_view text(static_cast<const char*>(bytes.data()), bytes.size());
+  return asio::buffer(bytes, text == "\r" ? 0 : 1);
+}
+
 boost::system::error_code RequestReader::feed() {
   boost::system::error_code error;
   try {
-    buffer_.consume(parser_->put(buffer_.data(), error));
+    buffer_.consume(parser_->put(parsable(), error));
   } catch (const std::length_error&) {
     // Beast throws this for a header of more than 64 KiB.
     error = Error::header_limit;

@@ -97,7 +97,9 @@ class RequestReader {
   bool skip_empty_lines();
   // Checks the bytes of the buffer after the first `seen`, before the parser gets them.
   void look_at_head(std::size_t seen);
-  // Passes the received bytes to the parser, which stops once after the head.
+  // The received bytes that the parser may see.
+  [[nodiscard]] boost::asio::const_buffer parsable() const;
+  // Passes them to the parser, which stops once after the head.
   boost::system::error_code feed();
   // Checks the complete head, and refuses the request if it is invalid.
   void check_head();

@@ -1,11 +1,14 @@
 // What a client sends, in pieces of the size that the first byte says, with bodies that stay or are
-// passed on as its lowest bit says; the bounds hold, and what was counted is given back.
+// passed on as its lowest bit says; the bounds hold, what was counted is given back, and the same
+// requests are accepted as if all had arrived at once.
 #include <algorithm>
-#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 #include "base/check.h"
 #include "net/request_reader.h"
@@ -25,8 +28,22 @@ ServerLimits limits() {
   return limits;
 }
 
+// What a handler gets to see.
+struct Seen {
+  std::vector<std::string> requests;
+  std::string pieces;  // of the body that is being passed on
+};
+
+std::string text_of(const Request& head, const RequestReader::Message& message) {
+  std::string text = head.method + " " + head.path + "?" + head.raw_query + "\n";
+  for (const auto& field : message) {
+    text += std::string(field.name_string()) + ": " + std::string(field.value()) + "\n";
+  }
+  return text + "\n" + message.body();
+}
+
 // False: the connection would end.
-bool go_on(RequestReader& reader, bool pass_on) {
+bool go_on(RequestReader& reader, bool pass_on, Seen& seen) {
   while (true) {
     switch (reader.next()) {
       case Event::kNeedsMore:
@@ -41,7 +58,7 @@ bool go_on(RequestReader& reader, bool pass_on) {
         }
         break;
       case Event::kPiece:
-        (void)reader.take_piece();
+        seen.pieces += reader.take_piece();
         break;
       case Event::kWhole: {
         const std::optional<Request> head = reader.head();
@@ -50,6 +67,7 @@ bool go_on(RequestReader& reader, bool pass_on) {
         const RequestReader::Message message = reader.take();
         // A read may bring a whole body, and what it brings is bounded.
         CHECK(!pass_on || message.body().size() <= 256 * 1024);
+        seen.requests.push_back(text_of(*head, message) + std::exchange(seen.pieces, {}));
         reader.give_back();
         reader.begin();
         if (!reader.has_more()) return true;
@@ -63,14 +81,10 @@ bool go_on(RequestReader& reader, bool pass_on) {
   }
 }
 
-}  // namespace
-
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
-  if (size == 0) return 0;
-  std::string_view bytes(reinterpret_cast<const char*>(data + 1), size - 1);
-  const std::size_t piece = 1 + data[0] / 2;
+std::vector<std::string> accepted(std::string_view bytes, std::size_t piece, bool pass_on) {
   constexpr std::size_t kBudgetBytes = 200'000;
   rqlite::MemoryBudget budget(kBudgetBytes);
+  Seen seen;
   {
     const ServerLimits bounds = limits();
     RequestReader reader(bounds, budget);
@@ -82,10 +96,22 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
       bytes.copy(static_cast<char*>(room.data()), count);
       bytes.remove_prefix(count);
       reader.received(count);
-      goes_on = go_on(reader, data[0] % 2 == 1);
+      goes_on = go_on(reader, pass_on, seen);
       CHECK(budget.report().bytes <= kBudgetBytes);
     }
   }
   CHECK(budget.report().bytes == 0);
+  return std::move(seen.requests);
+}
+
+}  // namespace
+
+extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+  if (size == 0) return 0;
+  const std::string_view bytes(reinterpret_cast<const char*>(data + 1), size - 1);
+  const bool pass_on = data[0] % 2 == 1;
+  const std::vector<std::string> in_pieces = accepted(bytes, 1 + data[0] / 2, pass_on);
+  // Near a limit, one read more or less decides.
+  if (size < limits().header_bytes_max / 2) CHECK(in_pieces == accepted(bytes, size, pass_on));
   return 0;
 }

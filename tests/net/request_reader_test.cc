@@ -53,6 +53,28 @@ TEST_F(RequestReaderTest, ARequestMayComeByteByByte) {
   EXPECT_FALSE(reader_->is_http_1_0());
 }
 
+TEST_F(RequestReaderTest, RequestIsAcceptedWhereverItIsSplit) {
+  for (const std::string_view request : {
+           "GET /a HTTP/1.1\r\nHost: h\r\n\r\n",
+           "GET /a HTTP/1.2\r\nHost: h\r\n\r\n",
+           "GET /a HTTP/1.9\nHost: h\n\n",
+           "GET /a HTTP/1.0\n\n",
+           "\r\n\n\r\nGET /a HTTP/1.1\r\nHost: h\n\r\n",
+       }) {
+    for (std::size_t second = 1; second < request.size(); second++) {
+      for (std::size_t third = second; third < request.size(); third++) {
+        SCOPED_TRACE(::testing::Message() << request << "split at " << second << " and " << third);
+        reader_.emplace(limits_, budget_);
+        reader_->begin();
+        ASSERT_EQ(receive(request.substr(0, second)), Event::kNeedsMore);
+        ASSERT_EQ(receive(request.substr(second, third - second)), Event::kNeedsMore);
+        ASSERT_EQ(receive(request.substr(third)), Event::kWhole);
+        EXPECT_EQ(reader_->head()->path, "/a");
+      }
+    }
+  }
+}
+
 TEST_F(RequestReaderTest, AnAbsoluteTargetIsThePathInIt) {
   for (const char* target : {"http://h/a?x", "HTTP://h/a?x", "https://h:1/a?x"}) {
     reader_.emplace(limits_, budget_);
@@ -197,7 +219,8 @@ INSTANTIATE_TEST_SUITE_P(
                   417),
         std::pair("POST / HTTP/1.1\r\nHost: h\r\nTransfer-Encoding: gzip, chunked\r\n\r\n", 501),
         std::pair("POST / HTTP/1.0\r\nTransfer-Encoding: chunked\r\n\r\n", 400),
-        std::pair("GET / HTTP/3.0\r\nHost: h\r\n\r\n", 505)));
+        std::pair("\x16\x03\x01", 400),  // a TLS handshake, which has no line to wait for
+        std::pair("\rGET", 400), std::pair("GET / HTTP/3.0\r\nHost: h\r\n\r\n", 505)));
 
 TEST_P(RefusalTest, MalformedRequestIsRefused) {
   const auto& [request, status] = GetParam();
