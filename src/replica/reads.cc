@@ -132,6 +132,8 @@ execution::ReaderPool::Job Reads::job_for(const Waiting& read, raft::Index index
       }
       tally_.add(runner.counts());
     }
+    // The same for the memory, or that query could be refused. Rows in the sink still need it.
+    if (sink->kept_bytes() == 0) memory.release();
     sink->finished(status, index);
   };
 }

@@ -91,8 +91,9 @@ def test_a_large_value_in_a_transaction_waits_for_memory(start_node):
 def test_a_request_that_comes_alone_may_exceed_the_memory(start_node):
     node = start_node("-request-memory", "1000")
     node.client.must("CREATE TABLE t(v)", ["INSERT INTO t VALUES(?)", "x" * 2 * MEGABYTE])
-    assert node.client.value("SELECT v FROM t") == "x" * 2 * MEGABYTE
-    assert node.client.value("SELECT count(*) FROM t WHERE v = ?", "x" * 2 * MEGABYTE) == 1
+    for _ in range(10):  # an answered request is not in the way of the next
+        assert node.client.value("SELECT v FROM t") == "x" * 2 * MEGABYTE
+        assert node.client.value("SELECT count(*) FROM t WHERE v = ?", "x" * 2 * MEGABYTE) == 1
 
 
 def test_memory_is_free_again_after_a_large_request(node):
