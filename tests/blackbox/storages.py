@@ -102,7 +102,9 @@ def wait_for(node, name, part="uploader", count=1):
 def wait_until_stored(node):
     """Until a backup has everything that the node had when this was called."""
     index = node.client.status("store.db_applied_index")
-    eventually(lambda: int(node.client.status("auto_backups.last_index") or 0) >= index)
+    # Backups have a low priority, so a large one takes long on a busy machine.
+    eventually(lambda: int(node.client.status("auto_backups.last_index") or 0) >= index,
+               within=120, every=0.02)
 
 
 def seconds_of(action):

@@ -47,8 +47,10 @@ def open_transactions(node):
     return node.client.send("GET", "/status?key=transactions", headers=node.login).json["open"]
 
 
-def running(node):
-    return node.client.send("GET", "/activity").json["running"]
+def running(node, sql=ENDLESS):
+    """The listed requests whose statement starts so. Earlier ones may outlast their answers there."""
+    listed = node.client.send("GET", "/activity").json["running"]
+    return [request for request in listed if request["sql"].startswith(sql)]
 
 
 def stop(node, request):

@@ -6,12 +6,7 @@ from guards import basic, user
 from members import TABLE
 from node import eventually
 from queues import SLOW, in_background
-
-ENDLESS = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) SELECT max(i) FROM n"
-
-
-def running(node):
-    return node.client.send("GET", "/activity").json["running"]
+from streams import ENDLESS, running, stop
 
 
 def test_status_names_tables_and_clients_with_most_writes(node):
@@ -47,7 +42,7 @@ def test_a_request_keeps_the_threshold_of_its_arrival(start_node):
     reader = in_background(lambda: node.new_client().send("GET", path))[0]
     [read] = eventually(lambda: running(node))
     assert node.client.send("POST", "/slow-query?threshold=0s").status == 200
-    assert node.client.send("POST", f"/activity?stop={read['id']}").status == 200
+    stop(node, read)
     reader.join()
     eventually(lambda: f"GET /db/query by 127.0.0.1: {ENDLESS}" in node.log())
 
@@ -57,7 +52,7 @@ def test_a_running_read_is_listed_and_can_be_stopped(node):
     reader, replies = in_background(lambda: node.new_client().send("GET", path))
     [read] = eventually(lambda: running(node))
     assert (read["sql"], read["client"], read["user"], read["forwarded"]) == (ENDLESS, "127.0.0.1", "", False)
-    assert node.client.send("POST", f"/activity?stop={read['id']}").status == 200
+    stop(node, read)
     reader.join()
     assert [reply.results[0]["error"] for reply in replies] == ["the statement was stopped"]
     eventually(lambda: not running(node))
@@ -68,7 +63,7 @@ def test_a_running_write_cannot_be_stopped(node):
     node.client.must("CREATE TABLE log(line)")
     slower = SLOW.replace("2000000", "100000000")
     writer = in_background(lambda: node.new_client().execute([slower]))[0]
-    [write] = eventually(lambda: running(node))
+    [write] = eventually(lambda: running(node, slower))
     reply = node.client.send("POST", f"/activity?stop={write['id']}")
     assert reply.status == 409 and "only a read" in reply.text
     node.kill()
@@ -82,7 +77,7 @@ def test_a_forwarded_read_is_stopped_on_the_leader(calm_trio):
     [forwarded] = eventually(lambda: running(follower))
     assert (read["forwarded"], forwarded["forwarded"]) == (True, False)
     assert follower.client.send("POST", f"/activity?stop={forwarded['id']}").status == 409
-    assert leader.client.send("POST", f"/activity?stop={read['id']}").status == 200
+    stop(leader, read)
     reader.join()
     assert replies[0].results[0]["error"] == "the statement was stopped"
 

@@ -16,9 +16,9 @@ from members import INSERT, TABLE
 from node import eventually
 
 
-def test_writes_and_reads_through_any_node(trio):
-    leader = trio.leader()
-    for count, node in enumerate(trio, 1):
+def test_writes_and_reads_through_any_node(calm_trio):
+    leader = calm_trio.leader()
+    for count, node in enumerate(calm_trio, 1):
         reply = node.client.execute([[INSERT, count]])
         assert reply.results == [{"last_insert_id": count, "rows_affected": 1}]
         served_by = node.address if node is leader else leader.raft_address
@@ -28,8 +28,8 @@ def test_writes_and_reads_through_any_node(trio):
         reply = node.client.send("POST", "/db/request", [[INSERT, count], "SELECT 1"])
         assert reply.results[1]["values"] == [[1]]
         node.client.must(["DELETE FROM t WHERE id > ?", count])
-    reply = trio[1].client.query(["SELECT 1"], level="none")
-    assert reply.headers["X-Rqlite-Served-By"] == trio[1].address
+    reply = calm_trio[1].client.query(["SELECT 1"], level="none")
+    assert reply.headers["X-Rqlite-Served-By"] == calm_trio[1].address
 
 
 def test_unified_request_that_writes_runs_on_leader_at_each_level(make_member):
@@ -50,19 +50,20 @@ def test_unified_request_that_writes_runs_on_leader_at_each_level(make_member):
         assert reply.headers["X-Rqlite-Served-By"] == node.address
 
 
-def test_invalid_request_gets_its_error_from_any_node(trio):
-    for node in trio:
+def test_invalid_request_gets_its_error_from_any_node(calm_trio):
+    for node in calm_trio:
         assert node.client.send("POST", "/db/execute", "[").status == 400
         reply = node.client.execute(["NONSENSE"])
         assert 'near "NONSENSE": syntax error' in reply.results[0]["error"]
 
 
-def test_write_over_db_timeout_gets_same_error_from_any_node(trio):
+def test_write_over_db_timeout_gets_same_error_from_any_node(calm_trio):
     slow = ("INSERT INTO t(v) WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n "
             "WHERE i < 100000000) SELECT max(i) FROM n")
-    answers = {node.client.execute([slow], db_timeout="50ms").text for node in trio}
-    assert len(answers) == 1
-    assert trio[0].rows() == 0
+    # Time enough to begin: a request whose time ends before its first statement has another error.
+    answers = {node.client.execute([slow], db_timeout="500ms").text for node in calm_trio}
+    assert answers == {'{"results":[{"error":"execute timeout"}]}'}
+    assert calm_trio[0].rows() == 0
 
 
 def test_request_to_unresponsive_member_ends_at_its_timeout(trio):
@@ -104,15 +105,15 @@ def test_queue_state_on_other_node_says_how_to_ask(calm_trio):
     assert json.loads(named.text)["state"] == "applied"
 
 
-def test_queued_writes_through_any_node(trio):
-    for node in trio:
+def test_queued_writes_through_any_node(calm_trio):
+    for node in calm_trio:
         reply = node.client.queue([[INSERT, 1]], "wait")
         assert reply.status == 200 and reply.number > 0
         failed = node.client.queue([["INSERT INTO nowhere VALUES(1)"]], "wait")
         assert "no such table" in failed.results[0]["error"]
-    assert trio[0].rows("strong") == 3
-    trio.wait_until_equal()
-    for node in trio:
+    assert calm_trio[0].rows("strong") == 3
+    calm_trio.wait_until_equal()
+    for node in calm_trio:
         assert node.rows() == 3
 
 
@@ -147,8 +148,8 @@ def test_write_applied_by_followers_queue_is_readable_on_leader(calm_trio):
 NEWEST = "SELECT DISTINCT v FROM t WHERE id > (SELECT max(id) FROM t) - 5000 AND v = ?"
 
 
-def test_redirect_parameter_returns_301_to_leader(trio):
-    leader, follower = trio.leader(), trio.followers()[0]
+def test_redirect_parameter_returns_301_to_leader(calm_trio):
+    leader, follower = calm_trio.leader(), calm_trio.followers()[0]
     reply = follower.client.execute([[INSERT, 1]], "redirect")
     assert (reply.status, reply.body) == (301, b"")
     assert reply.headers["Location"] == f"http://{leader.address}/db/execute?redirect&errors=v1"
@@ -172,8 +173,8 @@ FOR_THE_LEADER = [
 ]
 
 
-def test_redirect_works_on_every_forwarded_route(trio):
-    leader, follower = trio.leader(), trio.followers()[0]
+def test_redirect_works_on_every_forwarded_route(calm_trio):
+    leader, follower = calm_trio.leader(), calm_trio.followers()[0]
     for method, target, body, preset in FOR_THE_LEADER:
         reply = follower.client.send(method, target, body)
         assert (reply.status, reply.body, reply.headers.get("Content-Type"),
@@ -208,26 +209,26 @@ def test_redirect_to_unresponsive_leader_fails_at_timeout(calm_trio):
         leader.signal(signal.SIGCONT)
 
 
-def test_a_backup_comes_from_the_leader(trio):
+def test_a_backup_comes_from_the_leader(calm_trio):
     for v in range(500):
-        trio[0].client.must([INSERT, "x" * 1000])
-    for node in trio:
+        calm_trio[0].client.must([INSERT, "x" * 1000])
+    for node in calm_trio:
         reply = node.client.send("GET", "/db/backup")
         assert reply.status == 200 and reply.body.startswith(b"SQLite format 3\0")
         assert len(reply.body) > 500_000
 
 
-def test_large_results_are_forwarded_unchanged(trio):
-    follower = trio.followers()[0]
-    trio[0].client.must(["INSERT INTO t(v) WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT "
-                         "i + 1 FROM n WHERE i < 20000) SELECT hex(zeroblob(50)) FROM n"])
-    here = trio[0].client.query(["SELECT * FROM t"])
+def test_large_results_are_forwarded_unchanged(calm_trio):
+    follower = calm_trio.followers()[0]
+    calm_trio[0].client.must(["INSERT INTO t(v) WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT "
+                              "i + 1 FROM n WHERE i < 20000) SELECT hex(zeroblob(50)) FROM n"])
+    here = calm_trio[0].client.query(["SELECT * FROM t"])
     there = follower.client.query(["SELECT * FROM t"])
     assert len(here.body) > 1_000_000 and there.body == here.body
 
 
-def test_readyz_sync_on_follower_reports_ok(trio):
-    follower = trio.followers()[0]
+def test_readyz_sync_on_follower_reports_ok(calm_trio):
+    follower = calm_trio.followers()[0]
     reply = follower.client.send("GET", "/readyz?sync")
     assert reply.text == "[+]node ok\n[+]leader ok\n[+]store ok\n[+]sync ok\n[+]db ok"
 

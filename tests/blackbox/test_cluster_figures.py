@@ -71,8 +71,8 @@ def test_all_counters_exist_from_start(make_member):
     assert (store["num_restores_start"], store["num_restores_start_skipped"]) == (0, 1)
 
 
-def test_status_shows_inter_node_port(trio):
-    leader, follower = trio.leader(), trio.followers()[0]
+def test_status_shows_inter_node_port(calm_trio):
+    leader, follower = calm_trio.leader(), calm_trio.followers()[0]
     assert leader.client.status("mux") == {
         "addr": leader.raft_address, "handlers": "HTTP/1.1", "timeout": "30s", "tls": "disabled"}
     assert follower.client.status("http.cluster.timeout") == "30s"
@@ -116,10 +116,10 @@ def test_snapshot_name_has_term_index_and_time(make_member):
     assert node.client.status("store.snapshot_store")["snapshots"] == [name]
 
 
-def test_leader_append_time_is_equal_on_all_nodes(trio):
-    trio[0].client.must([INSERT, 1])
-    trio.wait_until_equal()
-    assert len({node.client.status("store.leader_appended_at_time") for node in trio}) == 1
+def test_leader_append_time_is_equal_on_all_nodes(calm_trio):
+    calm_trio[0].client.must([INSERT, 1])
+    calm_trio.wait_until_equal()
+    assert len({node.client.status("store.leader_appended_at_time") for node in calm_trio}) == 1
 
 
 def test_status_shows_index_of_last_membership_change(calm_trio, make_member):
@@ -365,19 +365,19 @@ def test_lag_of_members_is_shown(trio):
     eventually(lambda: value(leader, "rqlite_peer_lag_entries", node=name) == 0)
 
 
-def test_leader_shows_connections_to_members(trio):
-    leader, follower = trio.leader(), trio.followers()[0]
+def test_leader_shows_connections_to_members(calm_trio):
+    leader, follower = calm_trio.leader(), calm_trio.followers()[0]
     name = follower.flags[1]
     now = metrics(leader)
     assert {dict(each.labels)["node"] for each in now["rqlite_peer_connected"].samples} == {
-        node.flags[1] for node in trio if node is not leader}
+        node.flags[1] for node in calm_trio if node is not leader}
     assert now["rqlite_peer_connected"].value(node=name) == 1
     assert 0 < now["rqlite_peer_round_trip_seconds"].value(node=name) < 1
     assert 0 <= now["rqlite_peer_last_contact_seconds"].value(node=name) < 5
     sent = now["rqlite_peer_sent_bytes_total"].value(node=name)
     received = now["rqlite_peer_received_messages_total"].value(node=name)
     leader.client.must([INSERT, "x" * 100_000])
-    trio.wait_until_equal()
+    calm_trio.wait_until_equal()
     now = metrics(leader)
     assert now["rqlite_peer_sent_bytes_total"].value(node=name) > sent + 100_000
     assert now["rqlite_peer_received_messages_total"].value(node=name) > received

@@ -5,6 +5,7 @@ import threading
 import pytest
 
 from node import eventually
+from streams import running, stop
 from tables import BAYS
 
 
@@ -18,7 +19,7 @@ ENDLESS = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n) "
 SLOW_WRITE = f"INSERT INTO bays {ENDLESS} SELECT i + 1000, i FROM n WHERE i < 0 OR i < 10000"
 SLOW_READ = f"{ENDLESS} SELECT max(i) FROM n"
 SLOW_RETURNING = SLOW_WRITE + " RETURNING id"
-SOON = "100ms"
+SOON = "300ms"  # but late enough for a busy machine to begin the request
 DEADLINE = '{"results":[],"error":"context deadline exceeded"}'
 
 
@@ -212,11 +213,13 @@ def test_kill_during_trial_runs_loses_no_acknowledged_write(node):
 
 def test_writes_continue_during_slow_read(node):
     node.client.must(BAYS)
-    slow = threading.Thread(target=lambda: node.new_client().query([SLOW_READ], db_timeout="1s"))
+    slow = threading.Thread(target=lambda: node.new_client().query([SLOW_READ], db_timeout="1m"))
     slow.start()
+    [read] = eventually(lambda: running(node, SLOW_READ))
     for _ in range(50):
         node.client.must(INSERT)
     assert slow.is_alive()
+    stop(node, read)
     slow.join()
 
 

@@ -204,7 +204,7 @@ def test_request_admitted_before_its_body_is_counted_once(node):
 
 
 def test_queued_writes_are_counted(start_queue):
-    client = start_queue().client
+    client = start_queue("-write-queue-timeout", "1m").client
     body = [["INSERT INTO log(line) VALUES(?)", "a"]] * 3
 
     def send():

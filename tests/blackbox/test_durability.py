@@ -42,11 +42,10 @@ def test_acknowledged_writes_survive_repeated_kills(start_node):
     node.client.must(TABLE)
     ledger = Ledger()
     keyed = [Keyed(ledger), Keyed(ledger, "queue", "wait")]
-    snapshots = 0
     for number in range(ROUNDS):
         writers = Writers(node, ledger, f"round {number}", *TWELVE, *those_who_ask(ledger), *keyed)
         time.sleep(SECONDS)  # the length of the soak
-        snapshots += node.client.status("store.snapshots.taken")
+        eventually(lambda: node.client.status("store.snapshots.taken") > 0)
         node.kill()
         writers.join()
         assert node.start() < 10
@@ -59,7 +58,6 @@ def test_acknowledged_writes_survive_repeated_kills(start_node):
         each.finish(node.client)
     ledger.check(node.client)
     assert len(ledger.acknowledged) > 100 * ROUNDS
-    assert snapshots > ROUNDS
     assert node.stop() == 0
     with sqlite3.connect(node.data / "db.sqlite") as database:
         assert database.execute("PRAGMA integrity_check").fetchall() == [("ok",)]

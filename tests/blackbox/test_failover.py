@@ -30,8 +30,8 @@ def test_write_without_majority_is_not_acknowledged(trio):
     for node in trio.followers():
         node.kill()
     reply = leader.client.execute([[INSERT, 1]])
-    assert reply.json == {"results": [], "error": "leadership lost while committing log"} or \
-        (reply.status, reply.text) == (503, "leader not found\n")
+    assert (reply.status, reply.text) == (503, "leader not found\n") or \
+        reply.json == {"results": [], "error": "leadership lost while committing log"}
     eventually(lambda: leader.leader_address() == "")
     assert leader.client.execute([[INSERT, 1]]).status == 503
     assert leader.client.send("GET", "/readyz").status == 503
@@ -66,17 +66,17 @@ def test_members_restart_without_node_named_in_join_flag(trio):
     assert trio[2].rows("strong") == 2
 
 
-def test_leadership_is_transferred_to_named_node(trio):
+def test_leadership_is_transferred_to_named_node(calm_trio):
     for target in ("2", "3", "1"):
-        for node in trio:
+        for node in calm_trio:
             reply = node.client.send("POST", "/leader?wait", {"id": target},
                                      {"Content-Type": "application/json"})
             if reply.status == 200:
                 break
             assert "cannot step down to the current Leader" in reply.text
-        assert eventually(lambda: trio.leader() is trio[int(target) - 1])
-        trio[0].client.must([INSERT, 1])
-    assert trio[0].rows("strong") == 3
+        assert eventually(lambda: calm_trio.leader() is calm_trio[int(target) - 1])
+        calm_trio[0].client.must([INSERT, 1])
+    assert calm_trio[0].rows("strong") == 3
 
 
 def test_leadership_transfer_through_follower_without_wait(calm_trio):
@@ -102,9 +102,12 @@ def test_no_leader_is_shown_without_majority(trio):
     leader, (follower, other) = trio.leader(), trio.followers()
     leader.kill()
     other.kill()
-    eventually(lambda: follower.leader_address() == "")
-    reply = follower.client.send("GET", "/leader")
-    assert (reply.status, reply.text) == (503, "leader not found\n")
+
+    def shows_none():
+        reply = follower.client.send("GET", "/leader")
+        return (reply.status, reply.text, follower.leader_address()) == (503, "leader not found\n", "")
+
+    eventually(shows_none)
 
 
 def test_isolated_node_does_not_raise_term(trio):
@@ -167,16 +170,16 @@ def served_rows(node):
         return None
 
 
-def test_leadership_transfer_between_members_without_prior_connection(trio, make_member):
+def test_leadership_transfer_between_members_without_prior_connection(calm_trio, make_member):
     """Followers have nothing to say to each other, until one of them asks for votes."""
-    fourth = make_member(first=trio[0])
+    fourth = make_member(*CALM, first=calm_trio[0])
     fourth.start()
-    trio.wait_until_equal()
+    calm_trio.wait_until_equal()
     for target in ("4", "2", "3", "1"):
-        reply = trio.leader().client.send("POST", "/leader?wait", {"id": target},
-                                          {"Content-Type": "application/json"})
+        reply = calm_trio.leader().client.send("POST", "/leader?wait", {"id": target},
+                                               {"Content-Type": "application/json"})
         assert reply.status == 200, (target, reply.text)
-        assert trio.leader() is trio[int(target) - 1]
+        assert calm_trio.leader() is calm_trio[int(target) - 1]
 
 
 def test_stopping_leader_transfers_leadership(trio):

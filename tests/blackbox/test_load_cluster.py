@@ -25,15 +25,15 @@ def check_equal(nodes):
     assert len({dump(node) for node in nodes}) == 1
 
 
-def test_sql_text_goes_through_any_node(trio):
-    for node in trio:
+def test_sql_text_goes_through_any_node(calm_trio):
+    for node in calm_trio:
         reply = node.client.send("POST", "/db/load", "INSERT INTO t(v) VALUES(1), (2)")
         assert reply.status == 200 and reply.json["results"][0]["rows_affected"] == 2
         assert reply.headers["Content-Type"] == "text/plain; charset=utf-8"
         assert reply.headers["X-Rqlite-Served-By"] == (
-            node.address if node is trio.leader() else trio.leader().raft_address)
-    check_equal(trio)
-    assert trio[0].rows("strong") == 6
+            node.address if node is calm_trio.leader() else calm_trio.leader().raft_address)
+    check_equal(calm_trio)
+    assert calm_trio[0].rows("strong") == 6
 
 
 def test_large_sql_text_is_streamed_to_leader(calm_trio):
@@ -45,17 +45,17 @@ def test_large_sql_text_is_streamed_to_leader(calm_trio):
     assert calm_trio[0].rows("strong") == 20
 
 
-def test_sql_text_error_is_equal_on_all_nodes(trio):
-    for node in trio:
+def test_sql_text_error_is_equal_on_all_nodes(calm_trio):
+    for node in calm_trio:
         reply = node.client.send("POST", "/db/load?errors=v1", "INSERT INTO nosuch VALUES(1)")
         assert reply.status == 200 and reply.json["results"] == [{"error": "no such table: nosuch"}]
 
 
-def test_redirect_parameter_returns_301_to_leader(trio):
-    follower = trio.followers()[0]
+def test_redirect_parameter_returns_301_to_leader(calm_trio):
+    follower = calm_trio.followers()[0]
     reply = follower.client.send("POST", "/db/load?redirect&pretty", "SELECT 1")
     assert reply.status == 301
-    assert reply.headers["Location"] == f"http://{trio.leader().address}/db/load?redirect&pretty"
+    assert reply.headers["Location"] == f"http://{calm_trio.leader().address}/db/load?redirect&pretty"
 
 
 def test_leader_checks_permission_to_load(make_member, home):
@@ -73,18 +73,18 @@ def test_leader_checks_permission_to_load(make_member, home):
     assert first.rows("strong") == 0
 
 
-def test_boot_is_refused_in_cluster(trio, home):
+def test_boot_is_refused_in_cluster(calm_trio, home):
     content = database(home, "CREATE TABLE other(n)")
-    for node in trio:
+    for node in calm_trio:
         reply = node.client.send("POST", "/boot", content)
-        text = "not single-node" if node is trio.leader() else "not leader"
+        text = "not single-node" if node is calm_trio.leader() else "not leader"
         assert (reply.status, reply.text.strip()) == (503, text)
-    assert trio[0].rows("strong") == 0
+    assert calm_trio[0].rows("strong") == 0
 
 
 @pytest.mark.parametrize("body", [b"SQLite format", b""])
-def test_almost_empty_bodies_are_accepted(trio, body):
-    for node in trio:
+def test_almost_empty_bodies_are_accepted(calm_trio, body):
+    for node in calm_trio:
         assert node.client.send("POST", "/db/load", body).status == 200
 
 
@@ -110,13 +110,13 @@ def test_database_file_is_loaded_through_any_node(trio, home):
         assert not list((node.data / "aside").iterdir())
 
 
-def test_damaged_database_file_is_refused_by_any_node(trio, home):
+def test_damaged_database_file_is_refused_by_any_node(calm_trio, home):
     damaged = bytearray(database(home, *rows_of(100)))
     damaged[5000:9000] = b"\1" * 4000
-    for node in trio:
+    for node in calm_trio:
         reply = node.client.send("POST", "/db/load", bytes(damaged))
         assert reply.status in (400, 500) and reply.text, reply.status
-    assert trio[0].rows("strong") == 0
+    assert calm_trio[0].rows("strong") == 0
 
 
 def test_late_and_returning_members_get_loaded_database(trio, home, make_member):

@@ -60,10 +60,10 @@ def test_write_from_allowed_or_own_origin_succeeds(start_node):
     assert count(client) == 4
 
 
-def test_follower_checks_origin_before_forwarding(trio):
-    client = trio.followers()[0].client
+def test_follower_checks_origin_before_forwarding(calm_trio):
+    client = calm_trio.followers()[0].client
     assert write(client, BROWSERS["in clear"]).status == 403
-    own = {"Origin": f"http://{trio.followers()[0].address}"}
+    own = {"Origin": f"http://{calm_trio.followers()[0].address}"}
     assert client.send("POST", "/db/execute", ["SELECT 1"], own).results == [{}]
 
 

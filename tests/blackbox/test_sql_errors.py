@@ -143,7 +143,7 @@ def test_errors_parameter_selects_error_format(crowded):
              "error_v2": {"message": 'near "blah": syntax error',
                           "sqlite": {"code": 1, "extended_code": 1}}}]
     timeout = crowded.execute(["INSERT INTO again(n) WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL "
-                               "SELECT i + 1 FROM n) SELECT max(i) FROM n"], db_timeout="1ms", errors="v2")
+                               "SELECT i + 1 FROM n) SELECT max(i) FROM n"], db_timeout="300ms", errors="v2")
     assert timeout.results == [{"error_v2": {"message": "execute timeout"}}]
     wrong = crowded.execute(["SELECT 1"], errors="v9")
     assert (wrong.status, wrong.text) == (400, "errors must be v1 or v2\n")

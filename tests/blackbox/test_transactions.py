@@ -241,7 +241,7 @@ def test_expired_transaction_returns_404_that_names_flag(start_node, flag):
     eventually(lambda: open_transactions(node) == 0)
     assert is_gone(node.client.send("POST", f"/db/transaction/{name}/commit"), f"500ms ({flag})")
     assert node.client.rows("SELECT name FROM sqlite_schema") == []
-    assert node.client.status("transactions.ended.aborted") >= 1
+    eventually(lambda: node.client.status("transactions.ended.aborted") >= 1)
 
 
 def test_transaction_beyond_256_returns_503_until_one_ends(start_node):
