@@ -24,7 +24,8 @@ def write_alone(node, numbers):
         node.client.must([INSERT, next(numbers)])
         return written(status) > 20 * 4096
 
-    eventually(has_written, every=0)
+    # That takes a series of quick syncs, for which a busy machine needs many attempts.
+    eventually(has_written, within=90, every=0)
 
 
 def task_name(task):

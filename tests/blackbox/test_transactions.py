@@ -439,6 +439,7 @@ def test_transaction_through_all_nodes_survives_change_of_leader_and_members_agr
 
 def test_concurrent_increments_through_all_nodes_lose_nothing(cluster):
     cluster[0].client.must(*ACCOUNTS)
+    cluster.wait_until_equal()  # for the level none
     ids = []
 
     def increment(node, level):
