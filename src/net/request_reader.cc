@@ -25,10 +25,14 @@ constexpr std::size_t kUnchargedBytes = 64 * 1024;
 constexpr RequestReader::Refusal kHeadTooLarge{431, "Request Header Fields Too Large",
                                                "431 Request Header Fields Too Large"};
 
+std::string_view text_in(const beast::flat_buffer& buffer) {
+  const asio::const_buffer bytes = buffer.data();
+  return {static_cast<const char*>(bytes.data()), bytes.size()};
+}
+
 // Whether the received request line ends in an HTTP version, supported or not.
 bool names_a_version(const beast::flat_buffer& received) {
-  const asio::const_buffer bytes = received.data();
-  const std::string_view text(static_cast<const char*>(bytes.data()), bytes.size());
+  const std::string_view text = text_in(received);
   const std::string_view line = text.substr(0, text.find_first_of("\r\n"));
   const std::size_t start = line.rfind(" HTTP/");
   if (start == std::string_view::npos || line.size() != start + 9) return false;
@@ -61,13 +65,12 @@ void RequestReader::begin() {
 }
 
 bool RequestReader::skip_empty_lines() {
-  const asio::const_buffer bytes = buffer_.data();
-  std::string_view text(static_cast<const char*>(bytes.data()), bytes.size());
+  std::string_view text = text_in(buffer_);
   while (text.starts_with("\r\n") || text.starts_with('\n')) {
     text.remove_prefix(text[0] == '\r' ? 2 : 1);
   }
-  if (text.size() == bytes.size()) return false;
-  buffer_.consume(bytes.size() - text.size());
+  if (text.size() == buffer_.size()) return false;
+  buffer_.consume(buffer_.size() - text.size());
   head_lines_ = {};
   return true;
 }
@@ -108,8 +111,7 @@ asio::const_buffer RequestReader::parsable() const {
   if (head_lines_.lines() > 0) return bytes;
   // A part of the first line would be refused if it is a version that HeadLines has yet to replace,
   // or half of an empty line. The first byte is enough to refuse another protocol, such as TLS.
-  const std::string_view text(static_cast<const char*>(bytes.data()), bytes.size());
-  return asio::buffer(bytes, text == "\r" ? 0 : 1);
+  return asio::buffer(bytes, text_in(buffer_) == "\r" ? 0 : 1);
 }
 
 boost::system::error_code RequestReader::feed() {
@@ -265,8 +267,7 @@ RequestReader::Message RequestReader::take() {
 }
 
 Bytes RequestReader::take_rest() {
-  const asio::const_buffer rest = buffer_.data();
-  Bytes bytes(static_cast<const char*>(rest.data()), rest.size());
+  Bytes bytes(text_in(buffer_));
   buffer_ = {};
   return bytes;
 }
