@@ -55,7 +55,7 @@ def test_a_running_read_is_listed_and_can_be_stopped(node):
     stop(node, read)
     reader.join()
     assert [reply.results[0]["error"] for reply in replies] == ["the statement was stopped"]
-    eventually(lambda: not running(node))
+    eventually(lambda: not running(node, ""))
     assert node.client.send("POST", f"/activity?stop={read['id']}").status == 404
 
 

@@ -294,7 +294,7 @@ def test_endless_read_ends_when_its_client_disconnects(stream):
         connection.sendall(f"POST /v2/pipeline HTTP/1.1\r\nHost: {stream.node.address}\r\n"
                            f"Content-Length: {len(body)}\r\n\r\n{body}".encode())
         eventually(lambda: running(stream.node))
-    eventually(lambda: not running(stream.node))  # sooner than its time limit
+    eventually(lambda: not running(stream.node, ""))  # sooner than its time limit
 
 
 def test_sigterm_interrupts_endless_read_in_transaction(node):
