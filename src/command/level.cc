@@ -2,6 +2,6 @@
 
 namespace rqlite::command {
 
-const std::uint32_t kLevelMax = kThirdLevel;
+const std::uint32_t kLevelMax = kFourthLevel;
 
 }  // namespace rqlite::command

@@ -28,6 +28,9 @@ inline constexpr std::uint32_t kSecondLevel = 2;
 // own (request.h).
 inline constexpr std::uint32_t kThirdLevel = 3;
 
+// From this level on, entries follow the rules that docs/upgrading.md lists for it.
+inline constexpr std::uint32_t kFourthLevel = 4;
+
 // The highest level that this release supports. Defined in a file of its own, so that tests can
 // link the same program with the next level (tests/blackbox/next_level.cc).
 extern const std::uint32_t kLevelMax;

@@ -17,7 +17,7 @@ from writers import Ledger, Writers, numbered, plain, queued
 
 RELEASED = sorted(path for path in (ROOT / "tests/released").iterdir() if path.is_dir())
 NEXT = RQLITED + "_next"  # supports one cluster level more
-LEVEL, NEXT_LEVEL = 3, 4
+LEVEL, NEXT_LEVEL = 4, 5
 
 
 def unpack(archive, directory):
