@@ -55,13 +55,18 @@ class Worker final : public Executor {
 // were offered some.
 class OwnWork {
  public:
+  // How long the thread can spare. kBrief: others wait for it, so the work may sync a file but must
+  // run no SQL. kUnlimited: the thread has nothing to do but to wait for the outcome of the work.
+  enum class Time { kBrief, kUnlimited };
+  using Work = std::function<void(Time)>;
+
   explicit OwnWork(bool accepts) : accepts_(accepts), outer_(std::exchange(current(), this)) {}
   ~OwnWork() { run(); }
   OwnWork(const OwnWork&) = delete;
   OwnWork& operator=(const OwnWork&) = delete;
 
   // Returns whether the calling thread will do `work`. It accepts one piece at most.
-  [[nodiscard]] static bool offer(std::function<void()> work) {
+  [[nodiscard]] static bool offer(Work work) {
     OwnWork* const own = current();
     if (own == nullptr || std::exchange(own->was_offered_, true) || !own->accepts_) return false;
     own->work_ = std::move(work);
@@ -71,9 +76,9 @@ class OwnWork {
   [[nodiscard]] bool was_offered() const { return was_offered_; }
   [[nodiscard]] bool has_work() const { return work_ != nullptr; }
   // Does the work, if there is any, and accepts no more.
-  void run() {
+  void run(Time time = Time::kBrief) {
     if (current() == this) current() = outer_;
-    if (work_) std::exchange(work_, nullptr)();
+    if (work_) std::exchange(work_, nullptr)(time);
   }
 
  private:
@@ -85,7 +90,7 @@ class OwnWork {
   const bool accepts_;
   OwnWork* const outer_;
   bool was_offered_ = false;
-  std::function<void()> work_;
+  Work work_;
 };
 
 }  // namespace rqlite

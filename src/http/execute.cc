@@ -1,6 +1,5 @@
 #include "http/execute.h"
 
-#include <algorithm>
 #include <atomic>
 #include <chrono>
 #include <utility>
@@ -36,12 +35,6 @@ class ResultsReply final : public net::ResponseMaker {
     if (response.status == 200) response.content_type = options_.content_type;
     note_key(response, result_);
     return response;
-  }
-  [[nodiscard]] bool is_short() const override {
-    constexpr std::size_t kStatementsMax = 4;
-    return result_.statements.size() <= kStatementsMax &&
-           std::all_of(result_.statements.begin(), result_.statements.end(),
-                       [](const command::StatementResult& each) { return !each.rows; });
   }
 
  private:

@@ -104,12 +104,9 @@ void ConnectionReply::send(Response response) {
 
 void ConnectionReply::send(std::unique_ptr<ResponseMaker> maker) {
   if (sent_.exchange(true)) return;
-  const std::shared_ptr<Connection> connection = std::move(connection_);
-  if (maker->is_short() && connection->takes_direct_answer()) {
-    return connection->answer_directly(maker->make());
-  }
-  asio::post(executor_,
-             [connection, maker = std::move(maker)] { connection->respond(maker->make()); });
+  asio::post(executor_, [connection = std::move(connection_), maker = std::move(maker)] {
+    connection->respond(maker->make());
+  });
 }
 
 std::unique_ptr<BodyStream> ConnectionReply::begin(Response head) {

@@ -83,8 +83,6 @@ class ResponseMaker {
  public:
   virtual ~ResponseMaker() = default;
   virtual Response make() = 0;
-  // Whether that takes so little time that the thread which sends the response may do it, too.
-  [[nodiscard]] virtual bool is_short() const { return false; }
 };
 
 // Streams the body of a response. Used by one thread at a time, which must not be an HTTP thread,

@@ -109,13 +109,12 @@ bool Core::owes_update() const { return raft_core_owes_update(core_); }
 
 void Core::send_update() { raft_core_send_update(core_); }
 
-std::optional<Index> Core::propose(const std::vector<BytesView>& data, Standby standby) {
+std::optional<Index> Core::propose(const std::vector<BytesView>& data) {
   CHECK(!data.empty());
   std::vector<RaftSlice> slices;
   slices.reserve(data.size());
   for (const BytesView each : data) slices.push_back(slice(each));
-  return index_or_refused(
-      raft_core_propose(core_, slices.data(), slices.size(), standby == Standby::kAllowed));
+  return index_or_refused(raft_core_propose(core_, slices.data(), slices.size()));
 }
 
 std::optional<Index> Core::propose_change(ChangeKind kind, RaftId id, BytesView context) {

@@ -17,9 +17,6 @@ enum class Role : std::uint8_t { kFollower, kPreCandidate, kCandidate, kLeader }
 
 enum class ChangeKind : std::uint8_t { kAddVoter, kRemove, kAddLearner };
 
-// Whether followers that a lone entry does not need for its majority may get it later.
-enum class Standby : std::uint8_t { kNone, kAllowed };
-
 // The most verbose level that raft-rs logs.
 enum class LogLevel : std::uint8_t { kError, kWarn, kInfo, kDebug };
 
@@ -114,17 +111,15 @@ class Core {
   // Proposes one or more consecutive entries, sent to each member in one message. Returns the index
   // of the first, or nullopt if all were refused because this node is not the leader, is
   // transferring leadership, or has too many uncommitted bytes.
-  std::optional<Index> propose(const std::vector<BytesView>& data,
-                               Standby standby = Standby::kNone);
+  std::optional<Index> propose(const std::vector<BytesView>& data);
   // Like propose(), for one membership change. While an earlier change is not applied yet, the
   // index goes to an empty entry of kind kNormal, and the membership stays as it is.
   std::optional<Index> propose_change(ChangeKind kind, RaftId id, BytesView context);
 
-  // Whether followers stand by, or this leader has committed entries and no message on its way says
-  // so. If no further proposal comes, the caller must call send_update() soon.
+  // Whether this leader has committed entries and no message on its way says so. If no further
+  // proposal comes, the caller must call send_update() soon.
   [[nodiscard]] bool owes_update() const;
-  // Sends all followers the entries that they lack, and the commit index. Precondition:
-  // owes_update().
+  // Sends all followers the commit index. Precondition: owes_update().
   void send_update();
 
   // Returns false if the message cannot be parsed or was refused.

@@ -114,8 +114,7 @@ RaftCore* raft_core_start(RaftBuilder* builder, RaftHardState hard_state);
 void raft_core_free(RaftCore* core);
 void raft_core_tick(RaftCore* core);
 void raft_core_campaign(RaftCore* core);
-std::uint64_t raft_core_propose(RaftCore* core, const RaftSlice* data, std::size_t count,
-                                bool allows_standby);
+std::uint64_t raft_core_propose(RaftCore* core, const RaftSlice* data, std::size_t count);
 bool raft_core_owes_update(const RaftCore* core);
 void raft_core_send_update(RaftCore* core);
 std::uint64_t raft_core_propose_change(RaftCore* core, std::uint8_t kind, std::uint64_t id,

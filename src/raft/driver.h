@@ -27,8 +27,6 @@ namespace rqlite::raft {
 //  - The messages of a Ready are sent at once unless it has a new term or vote; its persisted
 //    messages are sent only after its entries and hard state are durable: handle()
 //  - The entries of a Ready are durable before the core is told so: handle()
-//  - An entry takes effect only once it is committed. The only voter need not wait for the core to
-//    say so: commits_by_itself()
 //  - The commit index is durable with any entry that follows it: persist()
 //  - The commit index is also durable before another member can learn that a membership change is
 //    committed, so messages that may say so wait for the write: handle()
@@ -82,10 +80,8 @@ class Driver {
   void step(BytesView message);
   void tick();
   void campaign();
-  // Brings followers up to date, if owes_update().
+  // Sends followers the commit index, if owes_update().
   void send_update();
-  // For the proposals from now on.
-  void set_standby(Standby standby) { standby_ = standby; }
   void transfer(RaftId to);
   // Asks the leader for a snapshot because this follower's state is unusable. Gives up if it cannot
   // ask within a few heartbeats. Once it has asked, it stores no entries until the snapshot is
@@ -117,7 +113,7 @@ class Driver {
   // Whether the events since the last round carry enough bytes to make a round due.
   [[nodiscard]] bool round_is_full() const { return round_bytes_ >= options_.round_bytes_max; }
 
-  // Whether followers lack entries or the commit index, and only get them with the next entries.
+  // Whether followers lack the commit index, and only get it with the next entries.
   [[nodiscard]] bool owes_update() const { return failed_.ok() && core_.owes_update(); }
 
   // Whether committed entries wait until the state machine has applied earlier ones.
@@ -137,6 +133,7 @@ class Driver {
   [[nodiscard]] Core::Status status() const;
   [[nodiscard]] Index matched(RaftId peer) const { return core_.matched(peer); }
   [[nodiscard]] const Members& members() const { return members_; }
+  [[nodiscard]] StateMachine& machine() const { return machine_; }
   // Whether this member knows that it was removed.
   [[nodiscard]] bool removed() const {
     return !members_.voters.empty() && !members_.contains(options_.id);
@@ -184,11 +181,6 @@ class Driver {
   [[nodiscard]] bool may_hand(const EntryView& entry) const;
   // Counts the next entry as passed on, and returns it with its proposal.
   Committed hand(const EntryView& entry);
-  // Whether `entries` is a single one that is committed as soon as it is durable here, and is the
-  // next for the state machine.
-  [[nodiscard]] bool commits_by_itself(const std::vector<EntryView>& entries) const;
-  // Appends such an entry, and lets the state machine work on it while the disk writes.
-  Status append_and_apply(const std::optional<HardState>& hard_state, const EntryView& entry);
 
   const Options options_;
   Beside beside_;
@@ -213,13 +205,12 @@ class Driver {
   Core::Status noticed_;  // last reported to the state machine
   ReadRounds reads_;
   std::vector<std::unique_ptr<Proposal>> gathered_;  // with log space reserved
-  Standby standby_ = Standby::kNone;
   PendingProposals pending_;
   std::size_t round_entries_ = 0;
   std::size_t round_bytes_ = 0;
 
   Index committed_;  // the last entry that the core reported as committed
-  Index handed_;     // the last entry passed to the state machine; in a round, it may be ahead
+  Index handed_;     // the last entry passed to the state machine
   bool is_reading_committed_ = false;
   std::deque<Handed> unapplied_;
   std::size_t unapplied_bytes_ = 0;

@@ -1,11 +1,8 @@
 // The driver's methods that pass entries to the state machine.
 
 #include <algorithm>
-#include <optional>
 #include <utility>
 
-#include "base/check.h"
-#include "base/result.h"
 #include "raft/driver.h"
 
 namespace rqlite::raft {
@@ -80,41 +77,6 @@ Committed Driver::hand(const EntryView& entry) {
     changes_.erase(change);
   }
   return committed;
-}
-
-bool Driver::commits_by_itself(const std::vector<EntryView>& entries) const {
-  if (entries.size() != 1 || members_.voters.size() != 1) return false;
-  const EntryView& entry = entries.front();
-  // The empty entry with which a term begins comes before the state machine has heard of the term.
-  if (entry.kind != EntryKind::kNormal || entry.data.empty()) return false;
-  // All entries before it are passed on, so no change of members is under way.
-  if (!may_hand(entry)) return false;
-  const Core::Status status = core_.status();
-  return status.role == Role::kLeader && status.term == entry.term &&
-         members_.is_voter(options_.id);
-}
-
-Status Driver::append_and_apply(const std::optional<HardState>& hard_state,
-                                const EntryView& entry) {
-  RETURN_IF_ERROR(log_.begin_append(hard_state, entry));
-  std::optional<Status> synced;
-  const Sync sync = [this, &synced] {
-    if (!synced) synced = log_.finish_append();
-    return *synced;
-  };
-  std::vector<Committed> batch;
-  Committed& next = batch.emplace_back(hand(entry));
-  if (machine_.apply_early(next, sync)) {
-    CHECK(synced.has_value());
-    return *synced;
-  }
-  Status status = sync();
-  if (status.ok()) {
-    machine_.apply(std::move(batch));
-  } else if (next.proposal) {
-    next.proposal->failed({Code::kUnknown, status.text()});
-  }
-  return status;
 }
 
 void Driver::applied(Index index) {

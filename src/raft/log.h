@@ -42,12 +42,6 @@ class Log {
   virtual Status append(const std::optional<HardState>& hard_state,
                         std::span<const EntryView> entries) = 0;
 
-  // The same in two steps, between which the disk works and the caller may, too. Nothing else may
-  // be called in between, and `entry` must stay valid.
-  virtual Status begin_append(const std::optional<HardState>& hard_state,
-                              const EntryView& entry) = 0;
-  virtual Status finish_append() = 0;
-
   // Returns a function that reads entries [low, high). It may run on any thread, even while the log
   // changes. It passes at least one entry to `sink`, then as many as take up `bytes_max` on disk.
   // The views are valid only during the call. Precondition: the log holds the entries.

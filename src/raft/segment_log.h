@@ -50,8 +50,6 @@ class SegmentLog final : public Log {
   bool has_room() override;
   Status append(const std::optional<HardState>& hard_state,
                 std::span<const EntryView> entries) override;
-  Status begin_append(const std::optional<HardState>& hard_state, const EntryView& entry) override;
-  Status finish_append() override { return sync_batch(); }
   Reader reader(Index low, Index high, std::size_t bytes_max) override;
   void release(Index index) override;
   [[nodiscard]] Index first_within(std::uint64_t bytes) const override;
@@ -71,8 +69,6 @@ class SegmentLog final : public Log {
 
   // Writes the first records of this process's run.
   Status begin_run();
-  // Adds the records of an append to the batch.
-  Status add_all(const std::optional<HardState>& hard_state, std::span<const EntryView> entries);
   // Adds a record to the batch that flush() writes. If it does not fit, first continues in the next
   // segment. A large payload must stay valid until flush().
   Status add(RecordType type, Index index, Term term, BytesView payload);
@@ -82,9 +78,6 @@ class SegmentLog final : public Log {
   [[nodiscard]] bool fits(std::uint64_t bytes) const;
   // Writes the batch, durably.
   Status flush();
-  // Its two steps.
-  Status write_batch();
-  Status sync_batch();
   // Seals the last segment, durably, and continues in the next, with room for `bytes` and more.
   Status roll(std::uint64_t bytes);
 

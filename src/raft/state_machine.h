@@ -1,7 +1,7 @@
 #pragma once
 
-#include <functional>
 #include <memory>
+#include <thread>
 #include <vector>
 
 #include "base/bytes.h"
@@ -28,6 +28,12 @@ class Proposal {
   // The proposal will not reach the state machine. kUnknown: its entry may still be committed and
   // applied, without the proposal. Any other code: it never will be.
   virtual void failed(const Status& why) = 0;
+
+  // Whether the calling thread created it.
+  [[nodiscard]] bool is_of_this_thread() const { return creator_ == std::this_thread::get_id(); }
+
+ private:
+  const std::thread::id creator_ = std::this_thread::get_id();
 };
 
 // A committed entry on its way to the state machine.
@@ -44,11 +50,8 @@ struct Committed {
   [[nodiscard]] BytesView payload() const { return proposal ? proposal->data() : data; }
 };
 
-// Waits until an entry that the disk still writes is durable. Later calls return the same at once.
-using Sync = std::function<Status()>;
-
-// The state machine that the log drives. All calls come from the driver's thread and must not
-// block, except in restore() and in a Sync.
+// The state machine that the log drives. All calls but apply_inline() come from the driver's thread
+// and must not block, except in restore().
 class StateMachine {
  public:
   virtual ~StateMachine() = default;
@@ -58,13 +61,13 @@ class StateMachine {
   // reported to Options::unapplied_bytes_max, which one entry may exceed.
   virtual void apply(std::vector<Committed> entries) = 0;
 
-  // Offers the next entry while the disk still writes it. This member is the only voter, so the
-  // entry is committed once `sync` has returned ok. Until then nothing of it may show, and after an
-  // error nothing ever: its proposal then fails with kUnknown. Returns true if it took the entry,
-  // as apply() would, and has called `sync`. Otherwise apply() gets it once it is durable.
-  [[nodiscard]] virtual bool apply_early(Committed& /*entry*/, const Sync& /*sync*/) {
-    return false;
-  }
+  // Inline commit: the calling thread is about to run the round for its own proposal, and offers to
+  // apply that entry in place of the background. If this returns true, the thread must call
+  // apply_inline() once it has released the turn.
+  [[nodiscard]] virtual bool accept_inline() { return false; }
+  // Waits a moment for the entry to be committed, and applies it, however long that takes. Leaves
+  // it to the background if it comes later, or together with other entries.
+  virtual void apply_inline() {}
 
   // Replaces everything, durably, with the content described by `snapshot`, which is already on
   // this node. Entries passed to apply() before are void. An error stops the driver.

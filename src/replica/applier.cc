@@ -1,7 +1,6 @@
 #include "replica/applier.h"
 
 #include <algorithm>
-#include <functional>
 #include <iterator>
 #include <utility>
 
@@ -14,8 +13,6 @@ using namespace std::chrono_literals;
 
 // Between two retries while the disk is full.
 constexpr auto kPause = 200ms;
-// How long the Raft thread may apply an entry.
-constexpr auto kShortMax = 2ms;
 // How late an expired deadline may be noticed.
 constexpr auto kExpiryStep = 50ms;
 
@@ -45,8 +42,6 @@ bool Applier::apply(std::vector<raft::Committed> entries) {
   for (raft::Committed& entry : entries) {
     if (entry.proposal) entry.proposal->committed();
   }
-  const auto synced_already = [] { return Status(); };
-  if (entries.size() == 1 && apply_here(entries.front(), synced_already)) return has_work();
   {
     MutexLock lock(mutex_);
     if (failed_.ok() && !ended_) {
@@ -62,47 +57,29 @@ bool Applier::apply(std::vector<raft::Committed> entries) {
   return false;
 }
 
-bool Applier::apply_early(raft::Committed& entry, const raft::Sync& sync) {
-  raft::Proposal* untold = entry.proposal.get();  // the machine keeps it until after the sync
-  return apply_here(entry, [&sync, &untold] {
-    Status status = sync();
-    if (status.ok() && untold != nullptr) std::exchange(untold, nullptr)->committed();
-    return status;
-  });
-}
-
-bool Applier::apply_here(raft::Committed& entry, const raft::Sync& sync) {
-  if (listener_.is_raft_busy() || !machine_mutex_.try_lock()) return false;
+void Applier::apply_inline() {
+  if (!machine_mutex_.try_lock()) return;
   MutexLock machine(machine_mutex_, std::adopt_lock);
+  std::vector<raft::Committed> entry;
   {
-    // What waits comes first.
     MutexLock lock(mutex_);
-    const bool has_work = !waiting_.empty() || unfinished_ || expects_work_;
-    if (has_work || stopping_ || ended_ || !failed_.ok()) return false;
+    if (waiting_.size() != 1 || unfinished_ || expects_work_ || stopping_) return;
+    // This thread's client must not wait for the entry of another.
+    const raft::Proposal* proposal = waiting_.front().proposal.get();
+    if (proposal == nullptr || !proposal->is_of_this_thread()) return;
+    entry = std::exchange(waiting_, {});
     is_lent_ = true;
   }
-  const bool is_short = machine_.is_short(entry);
-  const Status status = is_short ? apply_short(std::move(entry), sync) : Status();
+  const TimePoint began = clock_.now();
+  const TimePoint due = machine_.snapshots_due();
+  const Status status = machine_.apply(std::move(entry));
+  if (status.ok()) note_applied(began);
+  const bool needs_snapshot = machine_.snapshots_due() < due;
   MutexLock lock(mutex_);
   is_lent_ = false;
+  // work() retries or reports what has failed, and takes snapshots.
   if (!status.ok()) unfinished_ = status;
-  return is_short;
-}
-
-Status Applier::apply_short(raft::Committed entry, const raft::Sync& sync) {
-  TimePoint began = clock_.now();
-  const TimePoint due = machine_.snapshots_due();
-  const auto is_late = [this, &began] { return clock_.now() - began > kShortMax; };
-  const auto sync_untimed = [this, &began, &sync] {
-    const TimePoint before = clock_.now();
-    Status status = sync();
-    began += clock_.now() - before;
-    return status;
-  };
-  RETURN_IF_ERROR(machine_.apply_short(std::move(entry), is_late, std::cref(sync_untimed)));
-  note_applied(began);
-  if (machine_.snapshots_due() < due) expect_work();  // work() takes the snapshot
-  return {};
+  if (needs_snapshot) expects_work_ = true;
 }
 
 void Applier::note_applied(TimePoint began) {
@@ -128,8 +105,8 @@ TimePoint Applier::due() {
   const TimePoint look = clock_.now() + pause;
   MutexLock lock(mutex_);
   if (!stalled_.ok()) return retry_at_;
-  // Work that waits for the machine begins as soon as the Raft thread returns it.
-  return expects_work_ ? look : std::min(look, snapshots_due_);
+  // Work that waits for the machine begins as soon as apply_inline() returns it.
+  return expects_work_ || is_lent_ ? look : std::min(look, snapshots_due_);
 }
 
 bool Applier::claim_machine() {

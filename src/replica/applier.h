@@ -18,18 +18,17 @@ namespace rqlite::replica {
 // Applies committed entries to the machine, in steps that another class calls: the apply thread, or
 // a simulation.
 //
-// A write that comes alone: if its statements were short so far, the Raft thread applies it itself,
-// because waking the apply thread would take longer. If it takes long after all, the apply thread
-// does it again. On the only voter, the statements run while the disk writes the entry.
+// Inline commit: a thread that has proposed a write may apply it with apply_inline(), in place of
+// work(), because waking the apply thread would take longer.
 //
 // Batching: entries that arrive while a batch is applied form the next batch; there is no timer.
 // Bound: the driver limits the entries that are handed over but not yet applied. Full disk: work()
 // retries until there is space, and the node stays up. Waiting writers fail with kUnknown, and
 // stalled() returns the reason.
 //
-// Threads: work() is called by one thread, apply(), apply_early() and begin_install() by the Raft
-// thread, and the others by any. "The Raft thread" is the one that runs the current round, which
-// may be a connection's (raft/driver_thread.h).
+// Threads: work() is called by one thread, apply() and begin_install() by the Raft thread, and the
+// others by any. "The Raft thread" is the one that runs the current round, which may be a
+// connection's (raft/driver_thread.h). It never runs SQL.
 class Applier {
  public:
   // Receives events on the thread that applies entries, unless noted otherwise. Must not block.
@@ -39,10 +38,8 @@ class Applier {
     virtual void on_applied(raft::Index index) = 0;
     // Called at least every `look_every`, unless a batch takes longer. On the apply thread.
     virtual void on_look() = 0;
-    // The same, but also while the Raft thread has the machine and waits for the disk.
+    // The same, but also while apply_inline() has the machine.
     virtual void expire_waiting() = 0;
-    // Whether something urgent waits for the Raft thread. On the Raft thread.
-    [[nodiscard]] virtual bool is_raft_busy() = 0;
     // On the Raft thread.
     virtual void on_status(const raft::Core::Status& status) = 0;
     // A follower needs a snapshot newer than the last one. On the Raft thread.
@@ -55,12 +52,11 @@ class Applier {
   Applier(Machine& machine, AppliedIndex& applied, const Clock& clock, Listener& listener,
           Nanos look_every);
 
-  // Takes the next entries. Applies a single one at once, if it is short. Returns whether work()
-  // must be called now.
-  [[nodiscard]] bool apply(std::vector<raft::Committed> entries) EXCLUDES(machine_mutex_, mutex_);
-  // See raft::StateMachine. Takes the entry only if it is short. Ask has_work() afterwards.
-  [[nodiscard]] bool apply_early(raft::Committed& entry, const raft::Sync& sync)
-      EXCLUDES(machine_mutex_, mutex_);
+  // Takes the next entries. Returns whether work() or apply_inline() must be called now.
+  [[nodiscard]] bool apply(std::vector<raft::Committed> entries) EXCLUDES(mutex_);
+  // If nothing waits but one entry that the calling thread has proposed, applies it to its end. Ask
+  // has_work() afterwards.
+  void apply_inline() EXCLUDES(machine_mutex_, mutex_);
 
   // Does what there is to do. Returns false once this was stopped or has failed: the last call.
   bool work() EXCLUDES(machine_mutex_, mutex_);
@@ -94,12 +90,7 @@ class Applier {
   void stop() EXCLUDES(mutex_);
 
  private:
-  // Applies an entry on the Raft thread, or returns false if work() must do it.
-  bool apply_here(raft::Committed& entry, const raft::Sync& sync) EXCLUDES(machine_mutex_, mutex_);
-  // The same, once the Raft thread has the machine. An error means that work() must finish it.
-  Status apply_short(raft::Committed entry, const raft::Sync& sync) REQUIRES(machine_mutex_)
-      EXCLUDES(mutex_);
-  // Keeps the Raft thread from taking the machine. Returns false if it has it already.
+  // Keeps apply_inline() from taking the machine. Returns false if it has it already.
   bool claim_machine() EXCLUDES(mutex_);
   void expire_waiting();
   // Applies the entries that wait. A temporary error means that they still do.
@@ -119,7 +110,7 @@ class Applier {
   void leave(const Status& why) REQUIRES(machine_mutex_) EXCLUDES(mutex_);
   void fail(const Status& why) REQUIRES(machine_mutex_) EXCLUDES(mutex_);
 
-  // Held by work(). The Raft thread only tries to take it.
+  // Held by work(). apply_inline() only tries to take it.
   Mutex machine_mutex_;
   Machine& machine_ GUARDED_BY(machine_mutex_);
   AppliedIndex& applied_;
@@ -137,7 +128,7 @@ class Applier {
   std::optional<Status> unfinished_ GUARDED_BY(mutex_);
   std::vector<Job> jobs_ GUARDED_BY(mutex_);
   bool expects_work_ GUARDED_BY(mutex_) = false;
-  // The Raft thread has the machine. work() does not wait for it, because the disk may hang.
+  // apply_inline() has the machine. work() does not wait for it, because the entry may take long.
   bool is_lent_ GUARDED_BY(mutex_) = false;
   TimePoint snapshots_due_ GUARDED_BY(mutex_);  // the machine's, as of the last work()
   bool stopping_ GUARDED_BY(mutex_) = false;

@@ -22,8 +22,6 @@ std::uint64_t rounded_up(nanoseconds time, nanoseconds tick) {
 // Time for the next write of a client that waits for each: its entry then tells followers what is
 // committed, and saves half of the messages.
 constexpr nanoseconds kUpdateDelay = std::chrono::milliseconds(1);
-// How far followers may fall behind such a client, so that they handle its writes in batches.
-constexpr nanoseconds kStandbyMax = std::chrono::milliseconds(10);
 // How often a leader with a full disk asks the same member to take over.
 constexpr auto kHandoverPause = std::chrono::seconds(10);
 // The default timeout of clients.
@@ -78,11 +76,10 @@ Result<std::unique_ptr<Consensus>> Consensus::start(Options options, FileSystem&
   driver.on_stuck = with.on_stuck;
   made->driver_ = std::make_unique<raft::Driver>(driver, *made->core_, *made->log_, transport,
                                                  machine, record.conf_state);
-  const raft::UpdateSchedule::Options updates{std::min(kUpdateDelay, with.commit_timeout),
-                                              std::min(kStandbyMax, with.commit_timeout)};
+  const nanoseconds update_delay = std::min(kUpdateDelay, with.commit_timeout);
   made->thread_ = std::make_unique<raft::DriverThread>(
       *made->driver_, made->reader_,
-      raft::DriverThread::Options{ticks.tick, updates, with.apply_timeout}, with.on_failure);
+      raft::DriverThread::Options{ticks.tick, update_delay, with.apply_timeout}, with.on_failure);
   return made;
 }
 

@@ -80,8 +80,6 @@ class Consensus {
                       std::unique_ptr<raft::Proposal> proposal);
   void read(std::vector<std::unique_ptr<raft::Read>> reads) { thread_->read(std::move(reads)); }
   void applied(raft::Index index) { thread_->applied(index); }
-  // Whether something urgent waits for the next round.
-  [[nodiscard]] bool is_busy() { return thread_->is_busy(); }
   // Truncates the log. In a cluster, the last `trailing` entries before the snapshot stay for
   // followers that are slightly behind.
   void snapshot_taken(const snapshot::SnapshotRecord& record, std::uint64_t trailing);

@@ -90,13 +90,6 @@ class Machine {
   // of an unfinished batch stay with the machine until resume() completes it.
   Status apply(std::vector<raft::Committed> entries);
   Status resume();
-  // Whether `entry`, which must follow the last one, is likely to be applied in a moment.
-  [[nodiscard]] bool is_short(const raft::Committed& entry);
-  // Like apply(), but stops when `is_late` returns true, with kUnavailable. resume() does the rest.
-  // The entry need not be durable yet: nothing of it shows before `sync` has returned ok, which is
-  // called in any case. Its errors are final.
-  Status apply_short(raft::Committed entry, const std::function<bool()>& is_late,
-                     const raft::Sync& sync);
   // Drops unfinished entries, and replaces the state with another member's snapshot. Any error is
   // final.
   Status install(const snapshot::ReceivedSnapshot& received);

@@ -366,8 +366,6 @@ WriteTrials::Room Store::room() {
   return room;
 }
 
-bool Store::is_raft_busy() { return consensus().is_busy(); }
-
 void Store::on_snapshot_wanted() {
   if (takes_wanted_snapshot_.exchange(true)) return;  // asked for again until there is one
   // Asks for the file, too, so that a slow reader of the last snapshot has to make way.

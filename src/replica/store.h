@@ -380,7 +380,6 @@ class Store final : public Database,
   void expire_waiting() override;
   // Null while the store is opening.
   Consensus* consensus_if_open() EXCLUDES(mutex_);
-  bool is_raft_busy() override;
   // Requests a snapshot to replace a damaged database.
   void repair(Consensus& consensus);
   void on_snapshot_wanted() override;

@@ -67,9 +67,7 @@ TEST_P(GroupApplyTest, GroupedEqualsUngrouped) {
     MachineOnDisk::Options alone = options();
     alone.group_max = 0;
     MachineOnDisk lone(lone_files, alone);
-    MachineOnDisk::Options grouped = options();
-    grouped.is_late = [&random] { return random.chance(0.5); };
-    MachineOnDisk group(group_files, grouped);
+    MachineOnDisk group(group_files, options());
     ASSERT_TRUE(lone.open().ok());
     ASSERT_TRUE(group.open().ok());
     for (std::size_t at = 0; at < entries.size();) {
@@ -167,42 +165,6 @@ TEST(GroupApply, UnfinishedTransactionIsRolledBackAndFailsItsRequest) {
   EXPECT_EQ(machine.dump().substr(machine.dump().find("t:\n")), "t:\n2|\n");
 }
 
-// The statement takes many steps, and is interrupted after the first ones.
-TEST(GroupApply, InterruptedShortEntryIsAppliedAgain) {
-  SimFileSystem files;
-  int asked = 0;
-  MachineOnDisk::Options options;
-  options.is_late = [&asked] { return ++asked > 0; };
-  MachineOnDisk machine(files, options);
-  ASSERT_TRUE(machine.open().ok());
-  ASSERT_TRUE(machine.apply({{{"CREATE TABLE t(v)"}}}).ok());
-  ASSERT_TRUE(machine
-                  .apply({{{"INSERT INTO t VALUES(0)",
-                            "INSERT INTO t WITH RECURSIVE c(x) AS (SELECT 1 UNION ALL SELECT x + 1 "
-                            "FROM c WHERE x < 1000) SELECT x FROM c"}}})
-                  .ok());
-  EXPECT_EQ(asked, 1);
-  ASSERT_EQ(machine.results[0][0].statements.size(), 2u);
-  EXPECT_EQ(machine.results[0][0].statements[1].rows_affected, 1000);
-  EXPECT_EQ(machine.writer().state().counters.total_changes, 1001);
-}
-
-// After enough steps, SQLite would also ask at the end of a COMMIT, when it has taken effect.
-TEST(GroupApply, CommitOfShortWriteIsNotInterrupted) {
-  SimFileSystem files;
-  MachineOnDisk::Options options;
-  execution::Writer* writer = nullptr;
-  options.is_late = [&writer] { return writer->connection().is_autocommit(); };
-  MachineOnDisk machine(files, options);
-  ASSERT_TRUE(machine.open().ok());
-  writer = &machine.writer();
-  ASSERT_TRUE(machine.apply({{{"CREATE TABLE t(v)"}}}).ok());
-  for (int i = 0; i < 1200; i++) {
-    ASSERT_TRUE(machine.apply({{{"INSERT INTO t VALUES(1)"}}}).ok());
-  }
-  EXPECT_EQ(machine.writer().state().counters.last_insert_rowid, 1200);
-}
-
 // The second group begins within an entry, reaches the next entry, and falls apart there.
 TEST(GroupApply, RequestThatRunsAgainHasTheTimeOfItsOwnEntry) {
   SimFileSystem files;
@@ -214,26 +176,6 @@ TEST(GroupApply, RequestThatRunsAgainHasTheTimeOfItsOwnEntry) {
       machine.apply_batch({three, {{{"INSERT OR ROLLBACK INTO t(rowid) VALUES(1)"}}}}).ok());
   EXPECT_EQ(machine.dump().substr(machine.dump().find("t:\n")),
             "t:\n1700000002|\n1700000002|\n1700000002|\n");
-}
-
-TEST(GroupApply, OnlyEntriesThatWereShortAreExpectedToBeShort) {
-  SimFileSystem files;
-  MachineOnDisk machine(files, {});
-  ASSERT_TRUE(machine.open().ok());
-  ASSERT_TRUE(machine.apply({{{"CREATE TABLE t(v)"}}}).ok());
-  const TestEntry entry = {{{"INSERT INTO t VALUES(1)"}}};
-  const auto is_short = [&] {
-    return machine.machine().is_short({.index = raft::Index(machine.index() + 2),
-                                       .term = raft::Term(1),
-                                       .kind = raft::EntryKind::kNormal,
-                                       .proposal = nullptr,
-                                       .data = command_of(entry, machine.index() + 1),
-                                       .conf_state = {},
-                                       .context = {}});
-  };
-  EXPECT_FALSE(is_short());
-  ASSERT_TRUE(machine.apply(entry).ok());
-  EXPECT_TRUE(is_short());
 }
 
 // Children without a parent were added while foreign keys were off. When the parent is added,

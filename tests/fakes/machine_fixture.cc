@@ -349,17 +349,6 @@ void MachineOnDisk::close() {
   slot_.reset();
 }
 
-namespace {
-
-// Whether the entry has nothing but requests.
-bool is_plain(BytesView payload) {
-  const std::optional<command::Command> command = command::decode_command(payload);
-  return command &&
-         (!command->has_task() || std::holds_alternative<command::ScrubStep>(command->task));
-}
-
-}  // namespace
-
 Status MachineOnDisk::apply(const TestEntry& entry) { return apply_batch({entry}); }
 
 Status MachineOnDisk::apply_batch(const std::vector<TestEntry>& entries) {
@@ -390,18 +379,9 @@ Status MachineOnDisk::apply_batch(const std::vector<TestEntry>& entries) {
     }
     batch.push_back(std::move(committed));
   }
-  const bool as_short = options_.is_late && batch.size() == 1 &&
-                        batch.front().kind == raft::EntryKind::kNormal &&
-                        is_plain(batch.front().payload());
-  RETURN_IF_ERROR(as_short ? apply_as_short(std::move(batch)) : machine_->apply(std::move(batch)));
+  RETURN_IF_ERROR(machine_->apply(std::move(batch)));
   helper_.run_one();
   return poll();
-}
-
-Status MachineOnDisk::apply_as_short(std::vector<raft::Committed> entry) {
-  const Status tried =
-      machine_->apply_short(std::move(entry.front()), options_.is_late, [] { return Status(); });
-  return tried.code() == Code::kUnavailable ? machine_->resume() : tried;
 }
 
 Status MachineOnDisk::poll() {

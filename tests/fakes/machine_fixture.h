@@ -102,8 +102,6 @@ class MachineOnDisk {
     ChangeSink* changes = nullptr;  // gets the changed rows
     std::uint64_t rewrite_journal_from = sessions::OutcomeJournal::kRewriteFrom;
     bool helper_is_slow = false;  // it runs one job after each entry, or while snapshot() waits
-    // If set, each lone write is first tried as a short one, as the Raft thread does.
-    std::function<bool()> is_late = nullptr;
   };
   MachineOnDisk(SimFileSystem& files, Options options)
       : files_(files), vfs_(files), options_(options), helper_(options.helper_is_slow) {
@@ -178,7 +176,6 @@ class MachineOnDisk {
   SlowExecutor helper_;
   InlineExecutor copier_;
   Status put_aside_file(BytesView content, std::uint64_t number);
-  Status apply_as_short(std::vector<raft::Committed> entry);
 
   std::optional<SlotFile> slot_;
   std::unique_ptr<sessions::ClientSessions> outcomes_;

@@ -100,6 +100,23 @@ TEST_P(LanesTest, OthersAreAnsweredWhileTheSoloLaneWorks) {
   EXPECT_EQ(answer_to(lone), "own work on http-solo 0");
 }
 
+TEST_P(LanesTest, StopDoesNotWaitForTheWorkOfTheSoloLane) {
+  RawClient lone = connect();
+  go_solo(lone);
+  lone.send(post("/thread/offer?block") + post("/thread"));
+  handler_.await_blocked();
+  server_->stop(0s);
+  handler_.unblock();
+  EXPECT_EQ(lone.read_all(), "");
+}
+
+TEST_P(LanesTest, ARequestWithATimerGetsOnlyBriefWork) {
+  RawClient lone = connect();
+  go_solo(lone);
+  EXPECT_EQ(round_trip(lone, post("/thread/offer?timer")), "brief work on http-solo 0");
+  EXPECT_EQ(round_trip(lone, post("/thread/offer")), "own work on http-solo 0");
+}
+
 TEST_P(LanesTest, OffersMustComeInARow) {
   RawClient client = connect();
   for (int i = 1; i < 4 * kInARow; i++) {

@@ -27,17 +27,6 @@
 
 namespace rqlite::net {
 
-// A response that any thread may make.
-class ShortResponse final : public ResponseMaker {
- public:
-  explicit ShortResponse(std::string text) : text_(std::move(text)) {}
-  Response make() override { return Response::text(200, text_); }
-  [[nodiscard]] bool is_short() const override { return true; }
-
- private:
-  const std::string text_;
-};
-
 // Answers with the request itself; for "/fields" with its content type and fields X, for
 // "/upgrade%3f" with the requested protocol. Leaves "/hold" to the test, and never answers "/drop".
 // For "/thread", see name_thread().
@@ -122,7 +111,8 @@ class EchoHandler final : public Handler {
 
  private:
   // Answers with the name of the thread that does so, and the size of the body. "/thread/offer"
-  // offers that as work first. With "?block", the thread blocks until unblock().
+  // offers that as work first. With "?block", the thread blocks until unblock(). With "?timer",
+  // the request has a timeout.
   void name_thread(const Request& request, const std::shared_ptr<Reply>& reply) {
     const auto answer = [this, reply, blocks = request.raw_query == "block",
                          bytes = request.body.size()](const char* how) {
@@ -132,12 +122,15 @@ class EchoHandler final : public Handler {
       }
       std::array<char, 16> name{};
       pthread_getname_np(pthread_self(), name.data(), name.size());
-      reply->send(
-          std::make_unique<ShortResponse>(how + (name.data() + (" " + std::to_string(bytes)))));
+      reply->send(Response::text(200, how + (name.data() + (" " + std::to_string(bytes)))));
     };
-    if (request.path != "/thread/offer" || !OwnWork::offer([answer] { answer("own work on "); })) {
-      answer("");
+    if (request.raw_query == "timer") {
+      reply->send_after(std::chrono::hours(1), [] { return std::nullopt; });
     }
+    const auto work = [answer](OwnWork::Time time) {
+      answer(time == OwnWork::Time::kUnlimited ? "own work on " : "brief work on ");
+    };
+    if (request.path != "/thread/offer" || !OwnWork::offer(work)) answer("");
   }
 
   std::promise<void> blocked_;

@@ -72,19 +72,6 @@ void FakeMachine::apply(std::vector<Committed> entries) {
   }
 }
 
-bool FakeMachine::apply_early(Committed& entry, const Sync& sync) {
-  offered.emplace_back(entry.payload());
-  if (!applies_early) return false;
-  std::vector<Committed> batch;
-  batch.push_back(std::move(entry));
-  if (const Status status = sync(); status.ok()) {
-    apply(std::move(batch));
-  } else {
-    batch.front().proposal->failed({Code::kUnknown, status.text()});
-  }
-  return true;
-}
-
 Status FakeMachine::restore(const Snapshot& snapshot) {
   if (restore_fails.ok()) restored.push_back(snapshot);
   return restore_fails;

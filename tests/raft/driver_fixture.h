@@ -49,7 +49,6 @@ class FakeTransport final : public Transport {
 class FakeMachine final : public StateMachine {
  public:
   void apply(std::vector<Committed> entries) override;
-  bool apply_early(Committed& entry, const Sync& sync) override;
   Status restore(const Snapshot& snapshot) override;
   void snapshot_wanted() override { snapshots_wanted++; }
   [[nodiscard]] Status stalled() override { return stalled_; }
@@ -66,8 +65,6 @@ class FakeMachine final : public StateMachine {
   };
   std::vector<Handed> handed;
   std::vector<std::size_t> batches;  // number of entries in each call
-  std::vector<Bytes> offered;        // to apply_early()
-  bool applies_early = false;
   std::vector<Snapshot> restored;
   Status restore_fails;
   Status stalled_;

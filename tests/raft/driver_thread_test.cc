@@ -29,6 +29,8 @@ class DriverThreadTest : public ::testing::Test, protected DriverFixture {
       thread->applied(last);
       if (on_apply) on_apply();
     }
+    bool accept_inline() override { return true; }
+    void apply_inline() override { on_inline(); }
     Status restore(const Snapshot&) override { return {}; }
     void snapshot_wanted() override {}
     [[nodiscard]] Status stalled() override { return {}; }
@@ -40,6 +42,7 @@ class DriverThreadTest : public ::testing::Test, protected DriverFixture {
     DriverThread* thread = nullptr;
     std::promise<void> leads;
     std::function<void()> on_apply;
+    std::function<void()> on_inline = [] { ADD_FAILURE() << "an inline commit began"; };
   };
 
   void SetUp() override {
@@ -88,7 +91,7 @@ class DriverThreadTest : public ::testing::Test, protected DriverFixture {
   }
 
   FakeClock clock_;
-  DriverThread::Options options_{10ms, {.delay = 1ms}, 0ns, clock_};
+  DriverThread::Options options_{10ms, 1ms, 0ns, clock_};
   Machine machine_;
   std::atomic<int> failures_ = 0;
   std::promise<void> failed_;
@@ -207,7 +210,7 @@ class OfferedTurnTest : public DriverThreadTest {
   }
 };
 
-TEST_F(OfferedTurnTest, TheThreadThatProposesAloneStoresAndAppliesItsEntry) {
+TEST_F(OfferedTurnTest, TheThreadThatProposesAloneStoresItsEntry) {
   OwnWork work(/*accepts=*/true);
   const auto outcome = propose("x");
   ASSERT_TRUE(work.has_work());
@@ -215,6 +218,20 @@ TEST_F(OfferedTurnTest, TheThreadThatProposesAloneStoresAndAppliesItsEntry) {
   work.run();
   EXPECT_EQ(outcome->codes, Codes{Code::kOk});
   EXPECT_EQ(log->syncs(), syncs + 1);
+}
+
+TEST_F(OfferedTurnTest, RoundsGoOnWhileAnEntryIsAppliedInline) {
+  OwnWork work(/*accepts=*/true);
+  propose("x");
+  const auto second = std::make_shared<Outcome>();
+  machine_.on_inline = [&] {
+    EXPECT_EQ(machine_.machine.data(), "x");
+    thread_->propose(make_proposal("y", second));
+    settle();
+    thread_->stop();
+  };
+  work.run(OwnWork::Time::kUnlimited);
+  EXPECT_EQ(second->codes, Codes{Code::kOk});
 }
 
 TEST_F(OfferedTurnTest, ALargeProposalIsLeftToTheRaftThread) {
@@ -240,7 +257,7 @@ TEST_F(OfferedTurnTest, AStopBeforeTheTurnFailsTheProposalOnce) {
   OwnWork work(/*accepts=*/true);
   const auto outcome = propose("x");
   thread_->stop();
-  work.run();
+  work.run(OwnWork::Time::kUnlimited);
   EXPECT_EQ(outcome->codes, Codes{Code::kUnavailable});
 }
 
@@ -272,48 +289,11 @@ TEST_F(CommitNewsTest, FollowersHearWhatIsCommittedWithoutFurtherEntries) {
     (each.message.commit == Index(3) ? told : proposed).set_value();
   };
   // Without ticks, there are no heartbeats.
-  DriverThread thread(*driver, executor, {.tick = 24h, .updates = {.delay = 1ms}},
-                      [](const Status&) {});
+  DriverThread thread(*driver, executor, {.tick = 24h, .update_delay = 1ms}, [](const Status&) {});
   thread.propose(make_proposal("x", std::make_shared<Outcome>()));
   proposed.get_future().wait();
   thread.deliver(encode_message(stored));
   told.get_future().wait();
-}
-
-TEST_F(CommitNewsTest, AFollowerThatStandsByGetsTheEntryForWhichTheOtherIsSilent) {
-  begin();
-  std::promise<void> proposed;
-  std::promise<void> quick_one_has_it;
-  std::promise<void> other_has_it;
-  std::atomic<bool> is_late = false;
-  transport.on_send = [&](const FakeTransport::Sent& each) {
-    if (each.message.entries.empty()) return;
-    if (each.message.entries.back().data == "first") {
-      if (each.to == RaftId(2)) proposed.set_value();
-    } else if (each.to == RaftId(2)) {
-      quick_one_has_it.set_value();
-    } else {
-      EXPECT_TRUE(is_late);
-      other_has_it.set_value();
-    }
-  };
-  FakeClock clock;
-  DriverThread thread(*driver, executor,
-                      {.tick = 24h, .updates = {.delay = 1ms, .standby_max = 10ms}, .clock = clock},
-                      [](const Status&) {});
-  PeerMessage stored = from(2, PeerMessage::Type::kAppendResponse, thread.status().term.value());
-  stored.index = Index(3);
-  thread.propose(make_proposal("first", std::make_shared<Outcome>()));
-  proposed.get_future().wait();
-  thread.deliver(encode_message(stored));
-  thread.propose(make_proposal("second", std::make_shared<Outcome>()));
-  quick_one_has_it.get_future().wait();
-  std::promise<void> round_is_over;
-  ASSERT_TRUE(thread.call([&](Driver&) { round_is_over.set_value(); }));
-  round_is_over.get_future().wait();
-  is_late = true;
-  clock.advance(1ms);
-  other_has_it.get_future().wait();
 }
 
 }  // namespace

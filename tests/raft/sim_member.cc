@@ -202,7 +202,6 @@ void SimMember::report(const SnapshotReport& report) {
 std::uint64_t SimMember::propose(std::size_t size) {
   auto proposal = std::make_unique<SimProposal>(parts_.checker, size);
   const std::uint64_t number = proposal->number();
-  driver().set_standby(parts_.random.chance(0.8) ? Standby::kAllowed : Standby::kNone);
   driver().propose(std::move(proposal));
   return number;
 }

@@ -30,15 +30,11 @@ class WatchedLog final : public Log {
   Status append(const std::optional<HardState>& hard_state,
                 std::span<const EntryView> entries) override {
     model_.append(hard_state, entries);
-    return settle_append(log_.append(hard_state, entries), entries);
+    const Status status = log_.append(hard_state, entries);
+    // Entries that were lost before they were durable do not count, unless other members have them.
+    if (status.ok()) checker_.writes(member_, leads_, model_.acknowledged(), entries);
+    return settle(status);
   }
-  Status begin_append(const std::optional<HardState>& hard_state, const EntryView& entry) override {
-    begun_ = entry;
-    model_.append(hard_state, {&entry, 1});
-    const Status status = log_.begin_append(hard_state, entry);
-    return status.ok() ? status : settle(status);
-  }
-  Status finish_append() override { return settle_append(log_.finish_append(), {&begun_, 1}); }
   Reader reader(Index low, Index high, std::size_t bytes_max) override {
     reads++;
     return log_.reader(low, high, bytes_max);
@@ -53,11 +49,6 @@ class WatchedLog final : public Log {
   }
 
  private:
-  Status settle_append(const Status& status, std::span<const EntryView> entries) {
-    // Entries that were lost before they were durable do not count, unless other members have them.
-    if (status.ok()) checker_.writes(member_, leads_, model_.acknowledged(), entries);
-    return settle(status);
-  }
   Status settle(Status status) {
     failed_ = !status.ok();
     if (status.ok()) model_.acknowledge();
@@ -68,7 +59,6 @@ class WatchedLog final : public Log {
   Log& log_;
   LogModel& model_;
   RaftChecker& checker_;
-  EntryView begun_;
   bool leads_ = false;
   bool failed_ = false;
 };

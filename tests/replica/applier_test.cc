@@ -2,8 +2,12 @@
 
 #include <gtest/gtest.h>
 
+#include <future>
+#include <thread>
+
 #include "fakes/fake_clock.h"
 #include "fakes/machine_fixture.h"
+#include "replica/apply_thread.h"
 
 namespace rqlite::replica {
 namespace {
@@ -19,8 +23,7 @@ class ApplierTest : public ::testing::Test, private Applier::Listener {
   void SetUp() override {
     ASSERT_TRUE(member_.open().ok());
     ASSERT_TRUE(member_.apply(kCreateApplied).ok());
-    Applier::Listener& listener = *this;
-    applier_.emplace(member_.machine(), applied_, clock_, listener, 1s);
+    applier_.emplace(member_.machine(), applied_, clock_, listener(), 1s);
   }
 
   // An entry that notes how its writer was told of it.
@@ -30,15 +33,21 @@ class ApplierTest : public ::testing::Test, private Applier::Listener {
     made.term = raft::Term(1);
     made.proposal = std::make_unique<WriteProposal>(
         command_of(entry, index),
-        std::make_unique<Barrier>(
-            [this](const Status& told, raft::Index) { told_.push_back(told.code()); }));
+        std::make_unique<Barrier>([this](const Status& told, raft::Index) {
+          told_.push_back(told.code());
+          on_told_();
+        }));
     return made;
   }
-  void apply(std::uint64_t index, const TestEntry& entry) {
+  std::vector<raft::Committed> batch_at(std::uint64_t index, const TestEntry& entry) {
     std::vector<raft::Committed> entries;
     entries.push_back(entry_at(index, entry));
-    (void)applier_->apply(std::move(entries));
+    return entries;
   }
+  void apply(std::uint64_t index, const TestEntry& entry) {
+    (void)applier_->apply(batch_at(index, entry));
+  }
+  Applier::Listener& listener() { return *this; }
   void fill_disk() { files_.set_capacity(files_.used_bytes()); }
   void make_room() { files_.set_capacity(std::nullopt); }
 
@@ -65,19 +74,17 @@ class ApplierTest : public ::testing::Test, private Applier::Listener {
   MachineOnDisk member_{files_, {}};
   AppliedIndex applied_;
   std::optional<Applier> applier_;
-  std::vector<Code> told_;    // of each write
-  bool is_raft_busy_ = true;  // so that work() applies all entries
+  std::vector<Code> told_;  // of each write
   int expiries_ = 0;
-  bool may_fail_ = false;
+  std::function<void()> on_told_ = [] {};
 
  private:
   void on_applied(raft::Index) override {}
   void on_look() override {}
   void expire_waiting() override { expiries_++; }
-  bool is_raft_busy() override { return is_raft_busy_; }
   void on_status(const raft::Core::Status&) override {}
   void on_snapshot_wanted() override {}
-  void on_failure(const Status& why) override { EXPECT_TRUE(may_fail_) << why.text(); }
+  void on_failure(const Status& why) override { ADD_FAILURE() << why.text(); }
 };
 
 TEST_F(ApplierTest, EntriesWaitForDiskSpaceInOrder) {
@@ -86,10 +93,9 @@ TEST_F(ApplierTest, EntriesWaitForDiskSpaceInOrder) {
   (void)applier_->work();
   EXPECT_EQ(applier_->stalled().code(), Code::kDiskFull);
   EXPECT_EQ(told_, std::vector{Code::kUnknown});
-  // Not even a short write on the Raft thread overtakes.
-  is_raft_busy_ = false;
   apply(4, kInsertApplied);
   make_room();
+  applier_->apply_inline();  // which must not overtake
   clock_.advance(1s);
   (void)applier_->work();
   (void)applier_->work();
@@ -133,99 +139,91 @@ TEST_F(ApplierTest, StopDoesNotWaitForDiskSpace) {
   EXPECT_EQ(told_, (std::vector{Code::kUnknown, Code::kUnknown}));
 }
 
-const TestEntry kShortWrite = {{.sql = {"INSERT INTO t(v) VALUES(1)"}}};
-const TestEntry kWriteOfNothing = {{.sql = {"DELETE FROM t WHERE id = 0"}}};
-
-// The applier has run both statements, so it knows that they are short. The next entry is 5.
-class EarlyApplyTest : public ApplierTest {
- protected:
-  void SetUp() override {
-    ApplierTest::SetUp();
-    apply(3, kShortWrite);
-    apply(4, kWriteOfNothing);
-    ASSERT_TRUE(applier_->work());
-    before_ = member_.dump();
-    told_.clear();
-    is_raft_busy_ = false;
-  }
-  // `meanwhile` runs while the disk syncs the entry, and says how that ends.
-  bool apply_early(const TestEntry& entry, const std::function<Status()>& meanwhile) {
-    raft::Committed next = entry_at(5, entry);
-    std::optional<Status> synced;
-    const bool took_it = applier_->apply_early(next, [&] {
-      if (!synced) synced = meanwhile();
-      return *synced;
-    });
-    EXPECT_EQ(synced.has_value(), took_it);
-    EXPECT_EQ(next.proposal == nullptr, took_it);
-    return took_it;
-  }
-
-  std::string before_;
-};
-
-TEST_F(EarlyApplyTest, WriteRunsBeforeSyncAndShowsAfterIt) {
-  const std::uint64_t operations = files_.operations();
-  ASSERT_TRUE(apply_early(kShortWrite, [&] {
-    EXPECT_GT(files_.operations(), operations);  // on the WAL
-    EXPECT_EQ(member_.dump(), before_);
-    EXPECT_TRUE(told_.empty());
-    return Status();
-  }));
-  EXPECT_EQ(told_, std::vector{Code::kOk});
-  EXPECT_NE(member_.dump(), before_);
-  EXPECT_FALSE(applier_->has_work());
-}
-
-TEST_F(EarlyApplyTest, WriteThatChangesNothingIsAnsweredAfterSync) {
-  ASSERT_TRUE(apply_early(kWriteOfNothing, [&] {
-    EXPECT_TRUE(told_.empty());
-    return Status();
-  }));
+TEST_F(ApplierTest, ThreadAppliesItsOwnEntryInline) {
+  apply(3, kInsertApplied);
+  applier_->apply_inline();
   EXPECT_EQ(told_, std::vector{Code::kOk});
 }
 
-// Any other error with this code would be retried.
-TEST_F(EarlyApplyTest, WriteNeverShowsAfterFailedSync) {
-  may_fail_ = true;
-  ASSERT_TRUE(apply_early(kShortWrite, [] { return Status(Code::kDiskFull, "no room"); }));
-  EXPECT_FALSE(applier_->work());
-  EXPECT_EQ(told_, std::vector{Code::kUnknown});
-  EXPECT_EQ(member_.dump(), before_);
+TEST_F(ApplierTest, EntryOfAnotherThreadIsNotAppliedInline) {
+  std::thread([this] { apply(3, kInsertApplied); }).join();
+  applier_->apply_inline();
+  apply(4, kInsertApplied);
+  applier_->apply_inline();
+  EXPECT_TRUE(told_.empty());
+  EXPECT_TRUE(applier_->has_work());
 }
 
-TEST_F(EarlyApplyTest, WriteThatFindsDiskFullIsAppliedLater) {
+TEST_F(ApplierTest, InlineEntryThatFindsDiskFullIsAppliedLater) {
   fill_disk();
-  ASSERT_TRUE(apply_early(kShortWrite, [] { return Status(); }));
-  EXPECT_EQ(member_.dump(), before_);
+  apply(3, kInsertApplied);
+  applier_->apply_inline();
   make_room();
+  ASSERT_TRUE(applier_->has_work());
   ASSERT_TRUE(applier_->work());
   EXPECT_EQ(told_, std::vector{Code::kOk});
-  EXPECT_EQ(member_.machine().now().index, raft::Index(5));
+  EXPECT_EQ(member_.machine().now().index, raft::Index(3));
 }
 
-TEST_F(EarlyApplyTest, WriteOfUnknownLengthIsLeftAlone) {
-  EXPECT_FALSE(apply_early(kInsertApplied, [] { return Status(); }));
-}
-
-TEST_F(EarlyApplyTest, DeadlinesExpireAndJobsWaitWhileDiskHangs) {
+TEST_F(ApplierTest, DeadlinesExpireAndJobsWaitWhileAnEntryIsAppliedInline) {
   bool has_run = false;
-  ASSERT_TRUE(apply_early(kShortWrite, [&] {
+  on_told_ = [&] {
     applier_->run_between([&](Machine*) { has_run = true; });
     clock_.advance(1h);
-    const int expiries = expiries_;
     EXPECT_TRUE(applier_->work());
-    EXPECT_EQ(expiries_, expiries + 1);
+    EXPECT_EQ(expiries_, 1);
     EXPECT_FALSE(has_run);
     // The apply thread sleeps.
     EXPECT_FALSE(applier_->has_work());
     EXPECT_GT(applier_->due(), clock_.now());
-    return Status();
-  }));
-  EXPECT_LT(applier_->last_took(), 1h);
+  };
+  apply(3, kInsertApplied);
+  applier_->apply_inline();
   ASSERT_TRUE(applier_->has_work());
   ASSERT_TRUE(applier_->work());
   EXPECT_TRUE(has_run);
+}
+
+class InlineCommitTest : public ApplierTest {
+ protected:
+  void SetUp() override {
+    ApplierTest::SetUp();
+    on_told_ = [this] { applied_on_.set_value(std::this_thread::get_id()); };
+    thread_.emplace(*applier_, clock_, listener());
+    ASSERT_TRUE(thread_->accept_inline());
+  }
+
+  std::promise<std::thread::id> applied_on_;
+  std::optional<ApplyThread> thread_;
+};
+
+TEST_F(InlineCommitTest, OnlyOneRunsAtATime) {
+  EXPECT_FALSE(thread_->accept_inline());
+  thread_->apply(batch_at(3, kInsertApplied));
+  thread_->apply_inline();
+  applied_on_.get_future().wait();
+}
+
+TEST_F(InlineCommitTest, CommitOnAnotherThreadEndsTheWait) {
+  std::thread raft([this, entries = batch_at(3, kInsertApplied)]() mutable {
+    clock_.await_sleeper(clock_.now() + 2ms);
+    thread_->apply(std::move(entries));
+  });
+  thread_->apply_inline();
+  raft.join();
+  applied_on_.get_future().wait();
+  EXPECT_EQ(told_, std::vector{Code::kOk});
+}
+
+TEST_F(InlineCommitTest, ApplyThreadTakesAnEntryThatIsCommittedLate) {
+  std::thread time([this] {
+    clock_.await_sleeper(clock_.now() + 2ms);
+    clock_.advance(2ms);
+  });
+  thread_->apply_inline();
+  time.join();
+  thread_->apply(batch_at(3, kInsertApplied));
+  EXPECT_NE(applied_on_.get_future().get(), std::this_thread::get_id());
 }
 
 }  // namespace

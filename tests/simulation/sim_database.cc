@@ -95,7 +95,7 @@ Status SimDatabase::open(const snapshot::SnapshotRecord& founded) {
           .changes = changes_ ? &changes_->queue() : nullptr,
           .changes_bytes_max = 300});
   replica::Applier::Listener& listener = *this;
-  applier_ = std::make_unique<replica::Applier>(*machine_, applied_, work_clock_, listener,
+  applier_ = std::make_unique<replica::Applier>(*machine_, applied_, world_.clock, listener,
                                                 std::chrono::milliseconds(100));
   view_.begin(id_, record->index == raft::Index());
   on_members({record->index, record->term, record->conf_state, record->state});
@@ -186,34 +186,6 @@ void SimDatabase::apply(std::vector<raft::Committed> entries) {
   for (raft::Committed& each : entries) waiting_.push_back(std::move(each));
 }
 
-bool SimDatabase::apply_early(raft::Committed& entry, const raft::Sync& sync) {
-  if (!waiting_.empty()) return false;
-  raft::Committed copy;  // without the proposal
-  copy.index = entry.index;
-  copy.term = entry.term;
-  copy.data = Bytes(entry.payload());
-  const std::uint32_t commits = writer_->connection().commits();
-  bool has_synced = false;
-  const raft::Sync watched_sync = [&] {
-    if (std::exchange(has_synced, true)) return sync();
-    if (writer_->connection().commits() != commits || applied_.value() >= copy.index) {
-      world_.checker.fail(fmt::format("entry {} shows before it is durable", copy.index.value()));
-    }
-    if (world_.random.chance(0.2)) (void)applier_->work();  // as the apply thread may
-    RETURN_IF_ERROR(sync());
-    world_.checker.commits(id_, copy.term, copy.index, copy.term);
-    note(copy, command::decode_command(copy.data));
-    passed_on_ = copy.index;
-    must_arrive_ = passed_on_.value() % kCompareEvery == 0;
-    world_.figures.entries++;
-    world_.figures.applied_early++;
-    return Status();
-  };
-  bool took_it = false;
-  in_a_hurry([&] { took_it = applier_->apply_early(entry, watched_sync); });
-  return took_it;
-}
-
 void SimDatabase::snapshot_wanted() {
   snapshotter_->request([](const snapshot::Snapshotter::Outcome&) {});
 }
@@ -223,15 +195,8 @@ void SimDatabase::pass_on() {
     std::vector<raft::Committed> batch = next_batch();
     if (batch.empty()) return;
     world_.figures.entries += batch.size();
-    in_a_hurry([&] { (void)applier_->apply(std::move(batch)); });
+    if (applier_->apply(std::move(batch)) && world_.random.chance(0.7)) applier_->apply_inline();
   }
-}
-
-void SimDatabase::in_a_hurry(const std::function<void()>& apply) {
-  work_clock_.hurry(world_.random.chance(0.3) ? 2 + world_.random.below(80) : 0);
-  apply();
-  if (work_clock_.is_up()) world_.figures.interrupted++;
-  work_clock_.hurry(0);
 }
 
 std::vector<raft::Committed> SimDatabase::next_batch() {

@@ -34,30 +34,6 @@
 
 namespace rqlite::simulation {
 
-// The clock of an applier: now and then, time flies while the Raft thread applies a short write.
-class SimWorkClock final : public Clock {
- public:
-  explicit SimWorkClock(const Clock& clock) : clock_(clock) {}
-
-  // The time of the next write is up when it is asked for the `questions`-th time; 0: never.
-  void hurry(std::uint64_t questions) {
-    questions_left_ = questions;
-    is_up_ = false;
-  }
-  [[nodiscard]] bool is_up() const { return is_up_; }
-
-  [[nodiscard]] TimePoint now() const override {
-    if (questions_left_ > 0 && --questions_left_ == 0) is_up_ = true;
-    return clock_.now() + (is_up_ ? std::chrono::milliseconds(5) : std::chrono::milliseconds(0));
-  }
-  [[nodiscard]] WallTime wall_now() const override { return clock_.wall_now(); }
-
- private:
-  const Clock& clock_;
-  mutable std::uint64_t questions_left_ = 0;
-  mutable bool is_up_ = false;
-};
-
 // The real state machine of a simulated member: SQLite, snapshots and sessions on a simulated disk.
 // work() does what the apply thread does, but only now and then.
 class SimDatabase final : public raft::StateMachine, private replica::Applier::Listener {
@@ -105,7 +81,6 @@ class SimDatabase final : public raft::StateMachine, private replica::Applier::L
   void stage(std::shared_ptr<const SimWorld::Content> content) { staged_ = std::move(content); }
 
   void apply(std::vector<raft::Committed> entries) override;
-  bool apply_early(raft::Committed& entry, const raft::Sync& sync) override;
   Status restore(const raft::Snapshot& snapshot) override;
   void snapshot_wanted() override;
   [[nodiscard]] Status stalled() override { return applier_->stalled(); }
@@ -117,15 +92,12 @@ class SimDatabase final : public raft::StateMachine, private replica::Applier::L
   void on_applied(raft::Index) override {}
   void on_look() override {}
   void expire_waiting() override {}
-  bool is_raft_busy() override { return world_.random.chance(0.3); }
   void on_status(const raft::Core::Status&) override {}
   void on_snapshot_wanted() override {}
   void on_failure(const Status& why) override { failure_ = why; }
 
   // Passes committed entries on to the applier, in batches of random size.
   void pass_on();
-  // Calls `apply`, in which short writes now and then take too long.
-  void in_a_hurry(const std::function<void()>& apply);
   // Takes the next ones that wait. A batch ends at each index at which members compare their
   // content, and around a load.
   std::vector<raft::Committed> next_batch();
@@ -166,7 +138,6 @@ class SimDatabase final : public raft::StateMachine, private replica::Applier::L
   std::unique_ptr<execution::ReaderPool> readers_;
   std::unique_ptr<snapshot::Snapshotter> snapshotter_;
   std::unique_ptr<replica::Machine> machine_;
-  SimWorkClock work_clock_{world_.clock};
   std::unique_ptr<replica::Applier> applier_;
 
   std::deque<raft::Committed> waiting_;

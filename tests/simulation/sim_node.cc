@@ -247,7 +247,6 @@ void SimNode::report(const raft::SnapshotReport& report) {
 }
 
 void SimNode::propose(Bytes command, std::unique_ptr<replica::WriteCallback> then) {
-  driver().set_standby(world_.random.chance(0.8) ? raft::Standby::kAllowed : raft::Standby::kNone);
   driver().propose(std::make_unique<replica::WriteProposal>(std::move(command), std::move(then)));
 }
 

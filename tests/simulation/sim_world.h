@@ -48,14 +48,12 @@ struct SimWorld {
   };
 
   struct Figures {
-    std::uint64_t seconds = 0;        // of the simulated clock
-    std::uint64_t entries = 0;        // applied by all members
-    std::uint64_t applied_early = 0;  // while the disk wrote them
-    std::uint64_t interrupted = 0;    // short writes that took too long
-    std::uint64_t stalls = 0;         // members that waited for disk space
-    std::uint64_t snapshots = 0;      // taken
-    std::uint64_t installed = 0;      // of other members
-    std::uint64_t compared = 0;       // contents of two members at the same index
+    std::uint64_t seconds = 0;    // of the simulated clock
+    std::uint64_t entries = 0;    // applied by all members
+    std::uint64_t stalls = 0;     // members that waited for disk space
+    std::uint64_t snapshots = 0;  // taken
+    std::uint64_t installed = 0;  // of other members
+    std::uint64_t compared = 0;   // contents of two members at the same index
     std::uint64_t starts = 0;
     std::uint64_t stops = 0;           // that told clients
     std::uint64_t deaths_by_disk = 0;  // crashes during an operation

@@ -71,8 +71,6 @@ void run_histories(SimCluster::Load load, std::uint64_t count) {
     sum["histories"]++;
     sum["simulated seconds"] += figures.seconds;
     sum["entries"] += figures.entries;
-    sum["applied early"] += figures.applied_early;
-    sum["interrupted"] += figures.interrupted;
     sum["stalls"] += figures.stalls;
     sum["snapshots"] += figures.snapshots;
     sum["installed"] += figures.installed;

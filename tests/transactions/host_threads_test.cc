@@ -70,7 +70,7 @@ class HostThreadsTest : public ::testing::Test, private Host::Dependencies {
     commit(request_of({sql}), [&](const Result<requests::Requests::Response>& response) {
       done.set_value(response.ok() && response->result.ok());
     });
-    work.run();
+    work.run(OwnWork::Time::kUnlimited);
     EXPECT_TRUE(done.get_future().get()) << sql;
   }
   Reply call(const std::string& name, const Texts& texts, Call::End end = Call::End::kNone) {

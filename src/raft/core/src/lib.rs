@@ -9,7 +9,6 @@ mod abi;
 mod election;
 mod logger;
 mod replacement;
-mod standby;
 mod storage;
 mod window;
 
@@ -23,7 +22,6 @@ use protobuf::Message as _;
 use raft::prelude::*;
 use raft::{SnapshotStatus, StateRole};
 use replacement::Replacement;
-use standby::Standby;
 use storage::LogTail;
 use window::Window;
 
@@ -41,7 +39,6 @@ pub struct Core {
     takeover: Takeover,
     replacement: Replacement,
     window: Window,
-    standby: Standby,
     /// Index of the last entry of the Ready that is being persisted.
     writing_to: u64,
     /// The commit index that all followers were sent last.
@@ -57,7 +54,6 @@ impl Core {
     /// Runs after every call that may have changed the node's role, term or timer.
     fn settle(&mut self) {
         self.timeout.settle(&mut self.node.raft);
-        self.standby.settle(&mut self.node.raft, &self.window);
     }
 }
 
@@ -126,7 +122,6 @@ pub unsafe extern "C" fn raft_core_start(b: *mut Builder, hard_state: HardStateV
         takeover: Takeover::new(c.election_ticks),
         replacement: Replacement::new(c.heartbeat_ticks),
         window: Window::new(c.inflight_bytes_max, c.inflight_messages_max as usize),
-        standby: Standby::default(),
         writing_to,
         told_commit: 0,
         ready: ReadyBuffers::default(),
@@ -168,20 +163,14 @@ pub unsafe extern "C" fn raft_core_campaign(core: *mut Core) {
 
 /// Proposes `count` consecutive entries, at least one, in one message. Returns the index of the
 /// first one, or 0 if all were refused: this node does not lead, is transferring its leadership, or
-/// has too much uncommitted data. `allows_standby`: see standby.rs.
+/// has too much uncommitted data.
 #[no_mangle]
-pub unsafe extern "C" fn raft_core_propose(
-    core: *mut Core,
-    data: *const Slice,
-    count: usize,
-    allows_standby: bool,
-) -> u64 {
+pub unsafe extern "C" fn raft_core_propose(core: *mut Core, data: *const Slice, count: usize) -> u64 {
     let core = &mut *core;
     let raft = &mut core.node.raft;
     if raft.state != StateRole::Leader {
         return 0;
     }
-    core.standby.choose(raft, &core.window, allows_standby && count == 1);
     let mut message = Message::default();
     message.set_msg_type(MessageType::MsgPropose);
     message.from = raft.id;
@@ -190,37 +179,30 @@ pub unsafe extern "C" fn raft_core_propose(
         entry.data = each.to_vec().into();
         message.mut_entries().push(entry);
     }
-    let earlier_messages = raft.msgs.len();
     if raft.step(message).is_err() {
         return 0;
     }
-    if core.standby.has_waiting() {
-        standby::keep_commit(&mut raft.msgs[earlier_messages..], core.told_commit);
-    } else {
-        core.told_commit = raft.raft_log.committed;
-    }
+    core.told_commit = raft.raft_log.committed;
     raft.raft_log.last_index() - count as u64 + 1
 }
 
-/// Whether followers stand by, or this leader has committed entries and no message on its way says so.
-/// Followers hear the latter with the next entries, and with each heartbeat. To send it at once would
+/// Whether this leader has committed entries and no message on its way says so.
+/// Followers hear it with the next entries, and with each heartbeat. To send it at once would
 /// double the messages of a write that comes alone.
 #[no_mangle]
 pub unsafe extern "C" fn raft_core_owes_update(core: *const Core) -> bool {
     let raft = &(*core).node.raft;
     let commit = raft.raft_log.committed;
-    let owes_commit = raft.state == StateRole::Leader
+    raft.state == StateRole::Leader
         && (*core).told_commit < commit
-        && raft.prs().iter().any(|(id, peer)| *id != raft.id && peer.committed_index < commit);
-    owes_commit || (*core).standby.has_waiting()
+        && raft.prs().iter().any(|(id, peer)| *id != raft.id && peer.committed_index < commit)
 }
 
-/// Sends followers what they lack, and the commit index. Precondition: raft_core_owes_update().
+/// Sends followers the commit index. Precondition: raft_core_owes_update().
 #[no_mangle]
 pub unsafe extern "C" fn raft_core_send_update(core: *mut Core) {
     let core = &mut *core;
     core.told_commit = core.node.raft.raft_log.committed;
-    core.standby.end(&mut core.node.raft, &core.window);
     core.node.raft.bcast_append();
 }
 
@@ -285,7 +267,6 @@ pub unsafe extern "C" fn raft_core_step(core: *mut Core, message: Slice) -> bool
     if core.replacement.holds_back(&m) {
         return false;
     }
-    core.standby.hear(&core.node.raft, &m);
     let asked = Takeover::asks(&m).then(|| m.clone());
     let done = election::may_stand(&mut core.node, |node| node.step(m)).is_ok();
     if let Some(request) = asked {

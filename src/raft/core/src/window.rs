@@ -33,16 +33,6 @@ impl Window {
         flight.bytes += bytes;
     }
 
-    /// Keeps all entries from a follower, until `reopen` at the latest.
-    pub fn close(&self, raft: &mut Raft<LogTail>, id: u64) {
-        raft.adjust_max_inflight_msgs(id, 0);
-    }
-
-    pub fn reopen(&self, raft: &mut Raft<LogTail>, id: u64) {
-        let Some(progress) = raft.mut_prs().get_mut(id) else { return };
-        limit(progress, self.flights.get(&id).is_some_and(|flight| flight.is_full), self.messages_max);
-    }
-
     /// Call this after all messages of a Ready. A follower whose window is full gets one message
     /// for each that it acknowledges.
     pub fn settle(&mut self, raft: &mut Raft<LogTail>) {
@@ -64,13 +54,9 @@ impl Window {
             let is_full = flight.bytes >= bytes_max;
             if is_full != flight.is_full {
                 flight.is_full = is_full;
-                limit(progress, is_full, messages_max);
+                progress.ins.set_cap(if is_full { progress.ins.count().max(1) } else { messages_max });
             }
             !flight.sent.is_empty()
         });
     }
-}
-
-fn limit(progress: &mut Progress, is_full: bool, messages_max: usize) {
-    progress.ins.set_cap(if is_full { progress.ins.count().max(1) } else { messages_max });
 }
