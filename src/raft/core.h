@@ -133,8 +133,8 @@ class Core {
   void report_unreachable(RaftId id);
   void report_snapshot(RaftId id, bool arrived);
 
-  // Returns nullopt if there is nothing to do. The caller must handle a Ready and report it with
-  // persisted() before the next call.
+  // Returns nullopt if there is nothing to do. The caller must handle a Ready, which includes
+  // apply_change() for its committed changes, and report it with persisted() before the next call.
   std::optional<Ready> ready();
   void persisted(std::uint64_t ready_number);
 

@@ -31,7 +31,8 @@ namespace rqlite::raft {
 //  - The commit index is also durable before another member can learn that a membership change is
 //    committed, so messages that may say so wait for the write: handle()
 //  - Entries leave the log only once they are applied and covered by a snapshot: snapshot_taken()
-//  - Membership changes take effect in order, as their entries are committed: take_committed()
+//  - Membership changes take effect in order, as their entries are committed: take_committed().
+//    So an election never waits for the state machine
 //  - A removed member no longer leads but still votes. Members that do not know yet that the
 //    removal is committed may need its vote or its commit index to elect a leader: status()
 //  - The outcome of sending a snapshot is always reported: see Transport

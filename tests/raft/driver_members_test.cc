@@ -99,24 +99,45 @@ TEST_F(DriverMembersTest, ARemovalThatIsFarBehindWhatIsAppliedIsAppliedToo) {
 }
 
 // Otherwise its leader would accept no writes until the transfer times out.
-TEST_F(DriverMembersTest, StartsElectionAfterMembershipChangeIsApplied) {
+TEST_F(DriverMembersTest, TakesOverOnceTheCoreHasTheMembershipChange) {
   for (const bool is_too_late : {false, true}) {
     DriverFixture member;
     member.voters = {1, 2, 3};
+    member.applies = false;
     ASSERT_TRUE(member.start().ok());
     member.deliver(change_of_members(member, kAddLearner4));
-    member.applies = false;
-    ASSERT_TRUE(member.round().ok());
-    ASSERT_EQ(member.machine.handed.size(), 1u);
     member.deliver(member.from(2, Type::kTimeoutNow, 2));
-    ASSERT_TRUE(member.round().ok());
     EXPECT_EQ(member.driver->status().role, Role::kFollower);
     if (is_too_late) member.deliver(member.from(3, Type::kHeartbeat, 3));
-    member.applies = true;
     ASSERT_TRUE(member.round().ok());
     EXPECT_EQ(member.driver->status().role, is_too_late ? Role::kFollower : Role::kCandidate);
     EXPECT_EQ(member.driver->status().term, Term(3));
   }
+}
+
+// The state machine never finishes an entry, so it never gets to the change of members.
+TEST_F(DriverMembersTest, MemberWithEndlessEntryIsElectedByTheNewMembersAfterRestart) {
+  begin_to_lead({1, 2});
+  applies = false;
+  driver_options.unapplied_bytes_max = 1;
+  (void)propose("endless");
+  (void)propose_change(ChangeKind::kAddVoter, 3);
+  ASSERT_TRUE(round().ok());
+  acknowledge(4);
+  ASSERT_TRUE(round().ok());
+  ASSERT_TRUE(restart().ok());
+  for (std::uint64_t i = 0; i < 2 * core_options.election_ticks; i++) {
+    driver->tick();
+    ASSERT_TRUE(round().ok());
+  }
+  ASSERT_EQ(driver->status().role, Role::kPreCandidate);
+  const std::uint64_t next_term = driver->status().term.value() + 1;
+  for (const Type vote : {Type::kPreVoteResponse, Type::kVoteResponse}) {
+    deliver(from(3, vote, next_term));
+    ASSERT_TRUE(round().ok());
+  }
+  EXPECT_EQ(driver->status().role, Role::kLeader);
+  EXPECT_EQ(driver->status().applied, Index(1));
 }
 
 // A leader hands over before it is removed, but it may become leader again in between.
@@ -162,17 +183,11 @@ TEST_F(DriverMembersTest, RemainingMemberLeadsAloneAfterRestart) {
 TEST_F(DriverMembersTest, ExpiredTransferRequestStartsNoElection) {
   begin();
   deliver(change_of_members(*this, kAddLearner4));
-  applies = false;
-  ASSERT_TRUE(round().ok());
   deliver(from(2, Type::kTimeoutNow, 2));
-  PeerMessage heartbeat = from(2, Type::kHeartbeat, 2);
-  heartbeat.commit = Index(2);
   for (std::uint64_t i = 0; i < core_options.election_ticks; i++) {
     driver->tick();
-    deliver(heartbeat);
-    ASSERT_TRUE(round().ok());
+    deliver_heartbeat(2, 2, 2);
   }
-  applies = true;
   ASSERT_TRUE(round().ok());
   EXPECT_EQ(driver->status().role, Role::kFollower);
   EXPECT_EQ(driver->status().term, Term(2));

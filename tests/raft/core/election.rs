@@ -55,7 +55,17 @@ fn a_leader_without_a_majority_steps_down_after_its_lease() {
 fn a_long_log_without_changes_of_members_allows_an_election() {
     let entries: Vec<Entry> = (2..100).map(|index| entry(index, 1)).collect();
     let mut node = node(log(&[1], &[], &entries), 1, 99);
-    may_stand(&mut node, |node| node.campaign()).expect("an election");
+    may_stand(&mut node, 0, |node| node.campaign()).expect("an election");
+    assert_eq!(node.raft.state, StateRole::Leader);
+    assert_eq!(node.raft.raft_log.applied, 1);
+}
+
+#[test]
+fn an_election_waits_for_the_configuration_but_not_for_the_state_machine() {
+    let mut node = node(log(&[1], &[], &[entry(2, 1), change(3, 1), change(4, 1)]), 1, 4);
+    may_stand(&mut node, 3, |node| node.campaign()).expect("no error");
+    assert_eq!(node.raft.state, StateRole::Follower);
+    may_stand(&mut node, 4, |node| node.campaign()).expect("an election");
     assert_eq!(node.raft.state, StateRole::Leader);
     assert_eq!(node.raft.raft_log.applied, 1);
 }
@@ -70,10 +80,10 @@ fn a_request_to_take_over_waits_until_a_change_of_members_is_applied() {
     let _ = node.step(request.clone());
     takeover.stepped(&node.raft, request);
     assert_eq!(node.raft.state, StateRole::Follower);
-    takeover.applied(&mut node);
+    takeover.retry(&mut node);
     assert_eq!(node.raft.state, StateRole::Follower);
     node.advance_apply_to(2);
-    takeover.applied(&mut node);
+    takeover.retry(&mut node);
     assert_eq!(node.raft.state, StateRole::Candidate);
 }
 
@@ -87,7 +97,7 @@ fn a_request_to_take_over_expires() {
         takeover.tick();
     }
     node.advance_apply_to(2);
-    takeover.applied(&mut node);
+    takeover.retry(&mut node);
     assert_eq!(node.raft.state, StateRole::Follower);
 }
 

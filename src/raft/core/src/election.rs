@@ -47,16 +47,22 @@ impl ElectionTimeout {
     }
 }
 
-/// Elections with a long log after the last snapshot.
+/// Elections while the state machine is far behind, or never finishes an entry.
 ///
-/// raft-rs refuses to start an election while a committed membership change is not applied. To find
-/// one, it reads all entries that are committed but not applied: gigabytes, after a crash during a
-/// long backup. The log tail knows where the changes are. So during a call that may start an
-/// election, raft-rs is told that everything before the next change is applied.
-pub fn may_stand<T>(node: &mut RawNode<LogTail>, call: impl FnOnce(&mut RawNode<LogTail>) -> T) -> T {
+/// raft-rs refuses to start an election while a committed membership change is not applied, because
+/// it would count the votes of the wrong members. To find one, it reads all entries that are
+/// committed but not applied. But the core applies a change to its own configuration as soon as it
+/// gives out the entry, without the state machine, and the log tail knows where later changes are.
+/// So during a call that may start an election, raft-rs is told that everything before the next
+/// such change is applied. `configured_to`: the configuration has all changes up to this entry.
+pub fn may_stand<T>(
+    node: &mut RawNode<LogTail>,
+    configured_to: u64,
+    call: impl FnOnce(&mut RawNode<LogTail>) -> T,
+) -> T {
     let log = &node.raft.raft_log;
     let (applied, committed) = (log.applied, log.committed);
-    let unchanged_to = node.store().unchanged_after(applied).min(committed);
+    let unchanged_to = node.store().unchanged_after(applied.max(configured_to)).min(committed);
     // A leader starts no election, and needs the applied index for other reasons.
     if node.raft.state == StateRole::Leader || unchanged_to <= applied {
         return call(node);
@@ -96,9 +102,9 @@ impl Lease {
     }
 }
 
-/// Keeps a request to take over leadership while a committed membership change is not applied here.
-/// raft-rs would drop it, and the leader that sent it would wait for an election timeout in vain,
-/// without accepting writes.
+/// Keeps a request to take over leadership while the configuration lacks a committed membership
+/// change. raft-rs would drop it, and the leader that sent it would wait for an election timeout in
+/// vain, without accepting writes.
 pub struct Takeover {
     /// The sender gives up after this time.
     patience_ticks: u64,
@@ -125,8 +131,8 @@ impl Takeover {
         self.waiting = self.waiting.take().map(|(request, age)| (request, age + 1)).filter(|(_, age)| *age < patience);
     }
 
-    /// Call this after entries were applied.
-    pub fn applied(&mut self, node: &mut RawNode<LogTail>) {
+    /// Call this after the configuration may have caught up.
+    pub fn retry(&mut self, node: &mut RawNode<LogTail>) {
         self.waiting = self.waiting.take().filter(|(request, _)| {
             Self::stands(&node.raft, request)
                 && node.step(request.clone()).is_ok()

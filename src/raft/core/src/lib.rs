@@ -41,6 +41,10 @@ pub struct Core {
     window: Window,
     /// Index of the last entry of the Ready that is being persisted.
     writing_to: u64,
+    /// The last committed entry that a Ready has given out.
+    given_out: u64,
+    /// The same, once the caller has handled that Ready and so has applied its membership changes.
+    configured_to: u64,
     /// The commit index that all followers were sent last.
     told_commit: u64,
     ready: ReadyBuffers,
@@ -123,6 +127,8 @@ pub unsafe extern "C" fn raft_core_start(b: *mut Builder, hard_state: HardStateV
         replacement: Replacement::new(c.heartbeat_ticks),
         window: Window::new(c.inflight_bytes_max, c.inflight_messages_max as usize),
         writing_to,
+        given_out: 0,
+        configured_to: 0,
         told_commit: 0,
         ready: ReadyBuffers::default(),
         scratch: vec![],
@@ -141,7 +147,7 @@ pub unsafe extern "C" fn raft_core_free(core: *mut Core) {
 #[no_mangle]
 pub unsafe extern "C" fn raft_core_tick(core: *mut Core) {
     let core = &mut *core;
-    election::may_stand(&mut core.node, |node| node.tick());
+    election::may_stand(&mut core.node, core.configured_to, |node| node.tick());
     core.lease.look(&mut core.node.raft);
     core.takeover.tick();
     core.replacement.tick();
@@ -156,8 +162,8 @@ pub unsafe extern "C" fn raft_core_campaign(core: *mut Core) {
     if !core.node.raft.promotable() {
         return;
     }
-    // Refused only while a membership change is not applied; the timeout triggers a retry.
-    let _ = election::may_stand(&mut core.node, |node| node.campaign());
+    // Refused only while the configuration lacks a committed change; the timeout triggers a retry.
+    let _ = election::may_stand(&mut core.node, core.configured_to, |node| node.campaign());
     core.settle();
 }
 
@@ -268,7 +274,7 @@ pub unsafe extern "C" fn raft_core_step(core: *mut Core, message: Slice) -> bool
         return false;
     }
     let asked = Takeover::asks(&m).then(|| m.clone());
-    let done = election::may_stand(&mut core.node, |node| node.step(m)).is_ok();
+    let done = election::may_stand(&mut core.node, core.configured_to, |node| node.step(m)).is_ok();
     if let Some(request) = asked {
         core.takeover.stepped(&core.node.raft, request);
     }
@@ -321,6 +327,7 @@ pub unsafe extern "C" fn raft_core_ready(core: *mut Core, out: *mut ReadyView) -
     let data_from = core.node.store().tail_first();
     if let Some(last) = ready.committed_entries().last() {
         core.node.store().given_out(last.index);
+        core.given_out = last.index;
     }
     if !ready.snapshot().is_empty() {
         core.node.store().restore(ready.snapshot().clone());
@@ -338,23 +345,24 @@ pub unsafe extern "C" fn raft_core_ready(core: *mut Core, out: *mut ReadyView) -
     true
 }
 
-/// Reports that the Ready with this number, and all before it, are durable.
+/// Reports that the Ready with this number, and all before it, are durable, and that their
+/// committed membership changes were passed to raft_core_apply_change.
 #[no_mangle]
 pub unsafe extern "C" fn raft_core_persisted(core: *mut Core, number: u64) {
     let core = &mut *core;
     core.node.store().persisted(core.writing_to);
     core.node.on_persist_ready(number);
+    core.configured_to = core.given_out;
+    let takeover = &mut core.takeover;
+    election::may_stand(&mut core.node, core.configured_to, |node| takeover.retry(node));
     core.settle();
 }
 
 /// Reports that all committed entries up to `index` are applied.
 #[no_mangle]
 pub unsafe extern "C" fn raft_core_applied(core: *mut Core, index: u64) {
-    let core = &mut *core;
-    core.node.advance_apply_to(index);
-    let takeover = &mut core.takeover;
-    election::may_stand(&mut core.node, |node| takeover.applied(node));
-    core.settle();
+    (*core).node.advance_apply_to(index);
+    (*core).settle();
 }
 
 /// Sets the snapshot for followers that the log cannot serve.
