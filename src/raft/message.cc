@@ -22,8 +22,9 @@ enum MessageField : protozero::pbf_tag_type {
   kCommitField = 8,
   kSnapshotField = 9,
   kLastField = 16,  // the highest field number of raft-rs
-  // Our own field, which raft-rs skips: the sender has no room.
-  kNoRoomField = 1000,
+  // Our own fields, which raft-rs skips.
+  kNoRoomField = 1000,        // the sender has no room
+  kLeaderCommitField = 1001,  // of a heartbeat
 };
 enum EntryField : protozero::pbf_tag_type { kEntryTermField = 2, kEntryIndexField = 3 };
 enum SnapshotField : protozero::pbf_tag_type { kDataField = 1, kMetadataField = 2 };
@@ -39,6 +40,7 @@ constexpr std::uint64_t kTimeoutNowType = 14;  // MsgTimeoutNow
 
 constexpr auto kType = tag_and_type(kTypeField, pbf_wire_type::varint);
 constexpr auto kNoRoom = tag_and_type(kNoRoomField, pbf_wire_type::varint);
+constexpr auto kLeaderCommit = tag_and_type(kLeaderCommitField, pbf_wire_type::varint);
 constexpr auto kTo = tag_and_type(kToField, pbf_wire_type::varint);
 constexpr auto kFrom = tag_and_type(kFromField, pbf_wire_type::varint);
 constexpr auto kTerm = tag_and_type(kTermField, pbf_wire_type::varint);
@@ -136,6 +138,9 @@ std::optional<MessageContent> peek_message(BytesView message) {
         case kNoRoom:
           content.has_room = !reader.get_bool();
           break;
+        case kLeaderCommit:
+          content.leader_commit = Index(reader.get_uint64());
+          break;
         case kFrom:
           content.from = RaftId(reader.get_uint64());
           break;
@@ -191,6 +196,12 @@ std::vector<EntryId> entries_of(BytesView message) {
 Bytes without_room(BytesView message) {
   Bytes bytes(message);
   protozero::pbf_writer(bytes).add_bool(kNoRoomField, true);
+  return bytes;
+}
+
+Bytes with_leader_commit(BytesView heartbeat, Index commit) {
+  Bytes bytes(heartbeat);
+  protozero::pbf_writer(bytes).add_uint64(kLeaderCommitField, commit.value());
   return bytes;
 }
 

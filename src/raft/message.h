@@ -28,6 +28,8 @@ struct MessageContent {
   // What the sender knows to be committed; in a heartbeat, only as far as it knows the receiver's
   // log.
   Index commit;
+  // The leader's commit index, if a heartbeat has it: see with_leader_commit(). Otherwise 0.
+  Index leader_commit;
   std::size_t entries = 0;
   std::size_t entry_bytes = 0;  // at least the size of their data
   std::optional<Snapshot> snapshot;
@@ -43,6 +45,10 @@ std::vector<EntryId> entries_of(BytesView message);
 
 // Marks `message` as coming from a sender without room. Cores ignore the mark.
 Bytes without_room(BytesView message);
+
+// Adds the leader's own commit index to a heartbeat, so that a follower that lacks entries knows
+// how far it is behind. Cores ignore it, as do members of releases that do not know it.
+Bytes with_leader_commit(BytesView heartbeat, Index commit);
 
 // Replaces the snapshot in `message`: the content that is sent with it may be newer than the
 // snapshot that the sender's core knew. Precondition: peek_message() found a snapshot.

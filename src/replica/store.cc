@@ -167,7 +167,8 @@ void Store::hear(raft::RaftId from, BytesView message) {
   const std::optional<raft::MessageContent> content = raft::peek_message(message);
   // Only leaders send these.
   if (!content || !(content->is_append || content->is_heartbeat || content->snapshot)) return;
-  const raft::Index commit = content->snapshot ? content->snapshot->index : content->commit;
+  const raft::Index commit = content->snapshot ? content->snapshot->index
+                                               : std::max(content->commit, content->leader_commit);
   staleness_.heard(commit, applied_.value(), clock_.now());
 }
 

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "raft/message.h"
+
 namespace rqlite::raft {
 namespace {
 
@@ -51,7 +53,8 @@ std::unique_ptr<Proposal> make_proposal(Bytes data, std::shared_ptr<Outcome> out
 }
 
 void FakeTransport::send(RaftId to, MessageKind kind, BytesView message) {
-  sent.push_back({to, kind, decode_message(message), files_.operations()});
+  sent.push_back({to, kind, decode_message(message), files_.operations(),
+                  peek_message(message).value_or(MessageContent()).leader_commit});
   if (on_send) on_send(sent.back());
 }
 

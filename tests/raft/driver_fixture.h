@@ -35,6 +35,7 @@ class FakeTransport final : public Transport {
     MessageKind kind;
     PeerMessage message;
     std::uint64_t operations;  // disk operations before it was sent
+    Index leader_commit;       // see MessageContent
   };
   std::vector<Sent> sent;
   std::function<void(const Sent&)> on_send;

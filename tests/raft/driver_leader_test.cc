@@ -105,6 +105,23 @@ TEST_F(DriverLeaderTest, FollowersHearWhatIsCommittedOnRequestAndWithEachHeartbe
   for (const auto& each : transport.of(Type::kHeartbeat)) EXPECT_EQ(each.message.commit, Index(3));
 }
 
+TEST_F(DriverLeaderTest, HeartbeatTellsAFollowerThatLacksEntriesWhatIsCommitted) {
+  begin();
+  (void)propose("x");
+  ASSERT_TRUE(round().ok());
+  PeerMessage stored = from(2, Type::kAppendResponse, term());
+  stored.index = Index(3);
+  deliver(stored);
+  transport.sent.clear();
+  driver->tick();
+  ASSERT_TRUE(round().ok());
+  ASSERT_EQ(transport.of(Type::kHeartbeat).size(), 2u);
+  for (const auto& each : transport.of(Type::kHeartbeat)) {
+    EXPECT_EQ(each.message.commit, Index(each.to == RaftId(2) ? 3 : 2));
+    EXPECT_EQ(each.leader_commit, Index(3));
+  }
+}
+
 TEST_F(DriverLeaderTest, TheNextEntryTellsWhatIsCommitted) {
   begin();
   (void)propose("x");
