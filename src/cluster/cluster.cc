@@ -37,6 +37,13 @@ void answer_meta(const net::CallResult& result, const Cluster::OnMeta& then) {
   then(std::move(*meta));
 }
 
+// The entry of `member` if it is the only voter; otherwise null.
+const replica::Membership::Entry* only_voter(const replica::Membership& members,
+                                             raft::RaftId member) {
+  const replica::Membership::Entry* entry = members.find(member);
+  return entry != nullptr && entry->votes && members.voters() == 1 ? entry : nullptr;
+}
+
 }  // namespace
 
 Result<std::unique_ptr<Cluster>> Cluster::listen(Options options, net::Handler& forwarded,
@@ -216,11 +223,8 @@ void Cluster::note_contact(peer::SnapshotFetch::Contact contact) {
 
 Status Cluster::meet(raft::RaftId member, std::string_view starts) {
   const replica::Store::Report report = store_.load()->report();
-  const replica::Membership& members = report.cluster.membership;
-  const replica::Membership::Entry* entry = members.find(member);
-  if (entry == nullptr || !entry->votes || members.voters() > 1) {
-    return starts_.meet(member, starts, std::nullopt);
-  }
+  const replica::Membership::Entry* entry = only_voter(report.cluster.membership, member);
+  if (entry == nullptr) return starts_.meet(member, starts, std::nullopt);
   Status status = starts_.meet(member, starts,
                                peer::OnlyVoter{report.cluster.members_index, report.raft.commit});
   MutexLock lock(mutex_);
@@ -229,6 +233,14 @@ Status Cluster::meet(raft::RaftId member, std::string_view starts) {
          entry->member.raft_address, status.text());
   }
   return status;
+}
+
+Status Cluster::save_meeting(raft::RaftId member) {
+  replica::Store& store = *store_.load();
+  const Status status = starts_.save(store.cluster_id());
+  // The starts of other members are not checked, so the next look may save them.
+  const replica::Membership members = store.membership();
+  return only_voter(members, member) == nullptr ? Status() : status;
 }
 
 std::string Cluster::voter_refusal() {

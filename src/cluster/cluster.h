@@ -177,6 +177,9 @@ class Cluster final : private peer::RaftTransport::Listener,
   void note_contact(peer::SnapshotFetch::Contact contact) EXCLUDES(mutex_);
   // Checks the starts of a member that opens a stream.
   Status meet(raft::RaftId member, std::string_view starts) EXCLUDES(mutex_);
+  // Makes durable what meet() has noted. Blocks. An error means that the member's entries must not
+  // be taken.
+  Status save_meeting(raft::RaftId member);
   [[nodiscard]] peer::NodeMeta meta();
   [[nodiscard]] net::Call call_for_meta(const std::string& address,
                                         std::chrono::nanoseconds timeout);

@@ -269,12 +269,20 @@ void PeerPort::stream(net::Request request, std::shared_ptr<net::Reply> reply) {
     return reply->send(bad(met.text()));
   }
   cluster_.note_contact({*from, text_of(peer::kAddressHeader), text_of(peer::kClusterHeader)});
-  reply->upgrade(
-      std::string(peer::kStreamProtocol), {},
-      [this, from = *from, lane = request.parameters.has("log") ? Lane::kLog : Lane::kSigns](
-          std::unique_ptr<net::Socket> socket, const Bytes& received) {
-        cluster_.raft_transport().accept(from, lane, std::move(socket), received);
-      });
+  const Lane lane = request.parameters.has("log") ? Lane::kLog : Lane::kSigns;
+  const auto accept = [this, reply, from = *from, lane] {
+    reply->upgrade(std::string(peer::kStreamProtocol), {},
+                   [this, from, lane](std::unique_ptr<net::Socket> socket, const Bytes& received) {
+                     cluster_.raft_transport().accept(from, lane, std::move(socket), received);
+                   });
+  };
+  if (cluster_.starts().is_saved()) return accept();
+  reply->post_long([this, reply, accept, from = *from, lane] {
+    const Status saved = cluster_.save_meeting(from);
+    // A node whose disk is full still needs heartbeats, to know its leader.
+    if (saved.ok() || lane == Lane::kSigns) return accept();
+    reply->send(peer::failure(saved));
+  });
 }
 
 void PeerPort::snapshot(net::Request request, std::shared_ptr<net::Reply> reply) {

@@ -125,23 +125,32 @@ Status Starts::meet(raft::RaftId member, std::string_view text,
   }
   if (seen != seen_.end() && seen->second == last) return {};
   seen_[member] = last;
-  is_saved_ = false;
+  changes_++;
   return {};
 }
 
+bool Starts::is_saved() {
+  MutexLock lock(mutex_);
+  return saved_changes_ == changes_;
+}
+
 Status Starts::save(const std::string& cluster_id) {
+  MutexLock file(file_mutex_);
   Bytes text;
+  std::uint64_t changes = 0;
   {
     MutexLock lock(mutex_);
-    if (is_saved_) return {};
-    cluster_id_ = cluster_id;
-    is_saved_ = true;
+    // A node meets members before it has joined their cluster.
+    if (!seen_.empty() && cluster_id_.empty() && !cluster_id.empty()) changes_++;
+    if (saved_changes_ == changes_) return {};
+    if (!cluster_id.empty()) cluster_id_ = cluster_id;
+    changes = changes_;
     text = encode();
   }
-  const Status status = files_->replace_file(path_, text);
+  RETURN_IF_ERROR(files_->replace_file(path_, text));
   MutexLock lock(mutex_);
-  is_saved_ = is_saved_ && status.ok();
-  return status;
+  saved_changes_ = changes;
+  return {};
 }
 
 Bytes Starts::encode() const {

@@ -72,7 +72,7 @@ bool has_gone_on(const StartHistory& history, const SeenStart& seen, const OnlyV
 // The file has one line for the cluster's id, one for this node's starts, and one for each member:
 // its Raft id, count and id, in hexadecimal.
 //
-// Thread-safe. begin() and save() wait for the disk, without a lock; the others do not.
+// Thread-safe. begin() and save() wait for the disk; the others do not, and do not wait for them.
 class Starts {
  public:
   // Reads the file at `path`, and adds a start, durably. Forgets everything if the file is of
@@ -90,9 +90,12 @@ class Starts {
   // Several voters recognize old data by themselves (raft/rollback.h).
   Status meet(raft::RaftId member, std::string_view text, const std::optional<OnlyVoter>& voter)
       EXCLUDES(mutex_);
+  // Whether all that meet() has noted is durable. Until then, this node must not take the member's
+  // entries: after a crash, they would look like entries that the member has lost.
+  [[nodiscard]] bool is_saved() EXCLUDES(mutex_);
   // Makes durable what meet() has noted. `cluster_id`: as for begin(), when it may not have been
-  // known yet. One thread, after begin().
-  Status save(const std::string& cluster_id) EXCLUDES(mutex_);
+  // known yet. After begin().
+  Status save(const std::string& cluster_id) EXCLUDES(file_mutex_, mutex_);
 
  private:
   [[nodiscard]] Bytes encode() const REQUIRES(mutex_);
@@ -103,11 +106,13 @@ class Starts {
   std::string path_;
   std::atomic<bool> has_begun_{false};
 
+  Mutex file_mutex_;  // held while save() writes; taken before mutex_
   Mutex mutex_;
   std::string cluster_id_ GUARDED_BY(mutex_);
   StartHistory own_ GUARDED_BY(mutex_);
   std::map<raft::RaftId, SeenStart> seen_ GUARDED_BY(mutex_);
-  bool is_saved_ GUARDED_BY(mutex_) = true;
+  std::uint64_t changes_ GUARDED_BY(mutex_) = 0;  // since begin()
+  std::uint64_t saved_changes_ GUARDED_BY(mutex_) = 0;
 };
 
 }  // namespace rqlite::peer

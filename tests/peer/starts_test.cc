@@ -104,12 +104,28 @@ TEST_F(StartsTest, RecoveredClusterForgetsEarlierStarts) {
     ASSERT_TRUE(
         starts.begin(files_, "/data/starts", "", {1, raft::Index(1)}).ok());  // it has yet to join
     EXPECT_TRUE(starts.meet(kMember, own_, kVoter).ok());
+    ASSERT_TRUE(starts.save("").ok());
     ASSERT_TRUE(starts.save("c").ok());
   }
   Starts starts;
   ASSERT_TRUE(starts.begin(files_, "/data/starts", "recovered", {2, raft::Index(2)}).ok());
   EXPECT_EQ(starts.own(), "1:2-2,");
   EXPECT_TRUE(starts.meet(kMember, copy_, kVoter).ok());
+}
+
+TEST_F(StartsTest, MeetingCountsAsSavedOnlyOnceItIsDurable) {
+  Starts starts;
+  ASSERT_TRUE(starts.begin(files_, "/data/starts", "c", {1, raft::Index(1)}).ok());
+  EXPECT_TRUE(starts.is_saved());
+  ASSERT_TRUE(starts.meet(kMember, own_, kVoter).ok());
+  ASSERT_TRUE(starts.meet(kMember, own_, kVoter).ok());  // its second stream
+  EXPECT_FALSE(starts.is_saved());
+  files_.fail_sync_after(0);
+  EXPECT_FALSE(starts.save("c").ok());
+  EXPECT_FALSE(starts.is_saved());
+  ASSERT_TRUE(starts.save("c").ok());
+  ASSERT_TRUE(starts.meet(kMember, own_, kVoter).ok());
+  EXPECT_TRUE(starts.is_saved());
 }
 
 }  // namespace
