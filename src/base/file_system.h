@@ -41,9 +41,10 @@ class File {
   // the content on the disk is unknown, and the caller must not rely on a retry.
   virtual Status sync_data() = 0;
 
-  // Makes the disk begin to write this range, and does not wait for it. Promises nothing:
-  // sync_data() only has less left to do, and reports the errors.
-  virtual void begin_sync(std::uint64_t /*offset*/, std::uint64_t /*size*/) {}
+  // Writes `bytes`, which were read at `offset`, once more, so that the next sync covers them.
+  // After a failed sync, even of an earlier process, Linux keeps the pages readable but takes them
+  // for written. Keeps the time of the last modification where that is possible.
+  virtual Status write_again(std::uint64_t offset, BytesView bytes) { return write(offset, bytes); }
 
   // Like sync_data(), but for much data that is not urgent: writes it in pieces, so that other
   // syncs can run in between. What lies outside the two offsets is written at once, at the end.

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
 #include <chrono>
 #include <cstdio>
@@ -114,10 +115,14 @@ class PosixFile final : public File {
     return result == 0 ? Status() : failed_sync("fdatasync " + path_, error);
   }
 
-  void begin_sync(std::uint64_t offset, std::uint64_t size) override {
-    // Without the flags that wait, this call leaves errors of the disk to fdatasync().
-    (void)::sync_file_range(fd_, static_cast<off_t>(offset), static_cast<off_t>(size),
-                            SYNC_FILE_RANGE_WRITE);
+  Status write_again(std::uint64_t offset, BytesView bytes) override {
+    struct stat before{};
+    if (::fstat(fd_, &before) != 0) return fail("stat");
+    RETURN_IF_ERROR(write(offset, bytes));
+    // Only the file's owner may do this. The time is merely shown to users.
+    const std::array<timespec, 2> times{before.st_atim, before.st_mtim};
+    (void)::futimens(fd_, times.data());
+    return {};
   }
 
   Status sync_data_in_pieces(std::uint64_t begin, std::uint64_t end) override {

@@ -73,8 +73,11 @@ Result<SlotFile> SlotFile::open(FileSystem& files, const std::string& path, Byte
   Result<std::unique_ptr<File>> file = files.open(path, FileSystem::Open::kExisting);
   if (!file.ok()) return file.error();
   slots.file_ = std::move(*file);
-  // If only the process has crashed, this value may not be on the disk yet. The next value
-  // overwrites the other slot, so this one and the file's name must be durable first.
+  // If the process has crashed or its last sync has failed, this value may not be on the disk yet.
+  // The next value overwrites the other slot, so this one and the file's name must be durable
+  // first.
+  RETURN_IF_ERROR(slots.file_->write_again(slots.sequence_ % 2 * slots.slot_bytes_,
+                                           encode(slots.sequence_, slots.value_)));
   RETURN_IF_ERROR(slots.file_->sync_data());
   RETURN_IF_ERROR(files.sync_directory(parent_directory(path)));
   return slots;

@@ -19,7 +19,8 @@ namespace rqlite {
 class SlotFile {
  public:
   // Opens the file. If there is none, creates it durably with `initial` as its value. kFailed if
-  // neither slot can be read: the value is lost, which only damage can cause.
+  // neither slot can be read: the value is lost, which only damage can cause. Writes the value
+  // again, so no other process may have the file open.
   static Result<SlotFile> open(FileSystem& files, const std::string& path, BytesView initial);
 
   [[nodiscard]] const Bytes& value() const { return value_; }

@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -23,7 +24,7 @@ struct RecoveredLog {
 };
 
 // Reads and checks the log's segments after a start. On disk it only removes drafts of segments,
-// restores the size of truncated segments, and syncs what it read before run() returns ok.
+// restores the size of truncated segments, and makes what it read durable before run() returns ok.
 class LogRecovery {
  public:
   // A process may die after it made a leader's snapshot durable and before it restarted the log
@@ -74,6 +75,13 @@ class LogRecovery {
   Index last_;  // the log's last entry by the records so far, before or after the snapshot
   std::optional<Term> term_at_snapshot_;  // of the log's own entry there, if it was read
   bool void_ = false;
+  // The last batch that was read. Its sync may have failed: those of all earlier ones have not.
+  struct Batch {
+    std::shared_ptr<File> file;
+    std::uint64_t offset;
+    Bytes bytes;
+  };
+  std::optional<Batch> last_batch_;
 };
 
 // Advice for a node whose data cannot be used; the last sentences of the error message.

@@ -2,8 +2,13 @@
 
 #include <gtest/gtest.h>
 
+#include <chrono>
+#include <filesystem>
+
+#include "base/failing_sync_disk.h"
 #include "fakes/seeds.h"
 #include "fakes/sim_file_system.h"
+#include "fakes/temporary_folder.h"
 
 namespace rqlite {
 namespace {
@@ -55,6 +60,30 @@ TEST_F(SlotFileTest, IsMadeForALargeValue) {
   const Bytes large(100'000, 'x');
   ASSERT_TRUE(SlotFile::open(files_, kPath, large).ok());
   EXPECT_EQ(value(), large);
+}
+
+TEST_F(SlotFileTest, ValueThatIsReadAfterAFailedSyncSurvivesAPowerCut) {
+  FailingSyncDisk disk(files_);
+  for (const char* next : {"in one slot", "in the other"}) {
+    Result<SlotFile> file = SlotFile::open(disk, kPath, "initial");
+    ASSERT_TRUE(file.ok());
+    disk.fail_next_sync();
+    ASSERT_FALSE(file->replace(next).ok());
+    ASSERT_EQ(SlotFile::open(disk, kPath, "initial")->value(), next);
+    disk.lose_power();
+    EXPECT_EQ(value(), next);
+  }
+}
+
+// The time of the snapshot record is that of the last snapshot.
+TEST_F(SlotFileTest, OpeningKeepsTheModificationTime) {
+  const TemporaryFolder folder("slot");
+  const std::string path = folder.path() + "/slot";
+  ASSERT_TRUE(SlotFile::open(posix_file_system(), path, "initial").ok());
+  const auto earlier = std::filesystem::last_write_time(path) - std::chrono::hours(1);
+  std::filesystem::last_write_time(path, earlier);
+  ASSERT_TRUE(SlotFile::open(posix_file_system(), path, "initial").ok());
+  EXPECT_TRUE(std::filesystem::last_write_time(path) == earlier);
 }
 
 // After any power cut, the file has one of the last two values.

@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "base/failing_sync_disk.h"
 #include "fakes/seeds.h"
 #include "raft/log_fixture.h"
 
@@ -358,6 +359,48 @@ TEST_F(LogRecoveryTest, RecoveredEntriesAreDurable) {
     const Status status = each.open_after(SimFileSystem::Crash::kPower, random);
     ASSERT_TRUE(status.ok()) << status.text();
     ASSERT_EQ(each.complaint, "");
+  }
+}
+
+// The sync that fails is that of entries, or for some counts that of a segment's seal.
+TEST(LogRecoveryAfterFailedSyncTest, LaterEntriesSurviveAPowerCut) {
+  class Ignored final : public LogReplay {
+   public:
+    void entry(const EntryView&) override {}
+    void restart() override {}
+  };
+  const Bytes data(2000, 'x');
+  for (std::uint64_t before = 0; before < 12; before++) {
+    SimFileSystem files;
+    FailingSyncDisk disk(files);
+    InlineExecutor executor;
+    Ignored replay;
+    SegmentLog::Recovered recovered;
+    const auto open = [&] {
+      return SegmentLog::open(disk, executor, {.directory = "/log", .segment_bytes = 16 << 10},
+                              Snapshot(), replay, recovered);
+    };
+    const auto append = [&](SegmentLog& log, Index index) {
+      const EntryView entry{index, Term(1), EntryKind::kNormal, data};
+      return log.append(std::nullopt, {&entry, 1});
+    };
+    {
+      const auto log = open();
+      ASSERT_TRUE(log.ok());
+      for (std::uint64_t i = 1; i <= before; i++) ASSERT_TRUE(append(**log, Index(i)).ok());
+      disk.fail_next_sync();
+      ASSERT_FALSE(append(**log, Index(before + 1)).ok());
+    }
+    Index acknowledged;
+    {
+      const auto log = open();
+      ASSERT_TRUE(log.ok());
+      acknowledged = recovered.last.next();
+      ASSERT_TRUE(append(**log, acknowledged).ok());
+    }
+    disk.lose_power();
+    EXPECT_EQ(open().status().text(), "") << before;
+    EXPECT_EQ(recovered.last, acknowledged) << before;
   }
 }
 
