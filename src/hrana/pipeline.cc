@@ -86,7 +86,9 @@ class PipelineRun final : public std::enable_shared_from_this<PipelineRun> {
       if (!result().error && begin_step()) return;
       finish_request();
     }
-    if (stream_.failure()) return respond_(response_of(*stream_.failure()));
+    if (const std::optional<Failure>& failure = stream_.failure()) {
+      return respond_(response_of(may_commit() ? stream_.failure_of_commit() : *failure));
+    }
     if (!is_closed_) result_.baton = baton_of(stream_.state());
     respond_(response_of(result_, form_));
   }
@@ -96,6 +98,31 @@ class PipelineRun final : public std::enable_shared_from_this<PipelineRun> {
 
   Request& request() { return requests_[current_]; }
   RequestResult& result() { return result_.results.back(); }
+
+  // Whether any text of the HTTP request could commit the stream's transaction.
+  bool may_commit() {
+    const auto commits = [this](const Text& text) {
+      const SqlOrError sql = text_of(text);
+      const auto* script = std::get_if<std::string_view>(&sql);
+      // A text that is yet to be stored has both an id and its SQL.
+      sql::StatementReader reader(text.sql            ? std::string_view(*text.sql)
+                                  : script != nullptr ? *script
+                                                      : "");
+      while (const auto next = reader.next()) {
+        const sql::Control control = sql::control_of(next->text);
+        if (control == sql::Control::kCommit) return true;
+        if (control == sql::Control::kRelease && stream_.state().transaction.is_savepoint)
+          return true;
+      }
+      return false;
+    };
+    return std::ranges::any_of(requests_, [&commits](const Request& each) {
+      return commits(each.text) ||
+             std::ranges::any_of(each.steps, commits, [](const Step& step) -> const Text& {
+               return step.statement.text;
+             });
+    });
+  }
 
   // Returns whether go_on() will be called later; likewise the next two.
   bool begin_request() {

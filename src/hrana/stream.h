@@ -55,7 +55,10 @@ class Stream {
 
   // `database` must outlive *this.
   Stream(Database& database, Client client, StreamState state)
-      : database_(database), client_(std::move(client)), state_(std::move(state)) {}
+      : database_(database),
+        client_(std::move(client)),
+        state_(std::move(state)),
+        continued_(state_.transaction.name) {}
 
   void execute(const Statement& statement, Then then);
   // The rows of the result are a description (execution/description.h).
@@ -76,6 +79,9 @@ class Stream {
   [[nodiscard]] StreamState& state() { return state_; }
   // If set, the stream has ended, and the last result means nothing.
   [[nodiscard]] const std::optional<Failure>& failure() const { return failure_; }
+  // The failure to report if the HTTP request commits. It may be a copy of one that has done so.
+  // Precondition: failure() is set.
+  [[nodiscard]] Failure failure_of_commit() const;
 
  private:
   using Mode = StreamState::Mode;
@@ -104,12 +110,14 @@ class Stream {
   StepResult not_served(const Status& why);
   // Ends the stream.
   StepResult fail(int status, Error error);
-  StepResult transaction_is_gone(std::string why);
+  StepResult transaction_is_gone(std::string why, transactions::Stored stored);
 
   Database& database_;
   const Client client_;
   StreamState state_;
+  const std::string continued_;  // the transaction that was open before this HTTP request
   std::optional<Failure> failure_;
+  bool is_in_doubt_ = false;       // that transaction is gone, and nobody knows how it has ended
   bool may_have_written_ = false;  // during this HTTP request, for good
 };
 

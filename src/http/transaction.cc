@@ -102,6 +102,14 @@ net::Response response_to(Call::End wanted, const Result<transactions::Reply>& r
     return transaction_error(options, status, reply.error().text());
   }
   const int status = status_of(*reply, wanted);
+  if (wanted == Call::End::kCommit && reply->state == State::kGone &&
+      reply->stored == transactions::Stored::kUnknown) {
+    // Only the client knows whether this is its first commit, after which it can safely begin
+    // again.
+    return transaction_error(
+        options, status,
+        reply->why + ". If a commit was sent before this one, its outcome is unknown");
+  }
   if (!reply->why.empty()) return transaction_error(options, status, reply->why);
   json::ResultsJson results(options.format);
   // The client must learn the name of its transaction, even if JSON cannot hold a value.

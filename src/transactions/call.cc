@@ -38,6 +38,7 @@ struct ReplyField {
     kName = 3,
     kResults = 4,  // peer::BatchResults, with the index and one result
     kSavepoints = 5,
+    kStored = 6,
   };
 };
 
@@ -118,6 +119,9 @@ bool read_field(protozero::pbf_reader& reader, Reply& reply) {
     case peer::varint(ReplyField::kSavepoints):
       reply.savepoints = reader.get_uint32();
       break;
+    case peer::varint(ReplyField::kStored):
+      reply.stored = read_enum(reader, Stored::kYes);
+      break;
     default:
       return false;
   }
@@ -177,6 +181,9 @@ Bytes encode(Reply reply) {
   to.add_string(ReplyField::kName, reply.name);
   to.add_bytes(ReplyField::kResults, peer::encode(results));
   to.add_uint32(ReplyField::kSavepoints, reply.savepoints);
+  if (reply.stored != Stored::kUnknown) {
+    to.add_uint32(ReplyField::kStored, static_cast<std::uint32_t>(reply.stored));
+  }
   return encoded;
 }
 

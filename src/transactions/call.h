@@ -49,6 +49,13 @@ enum class State : std::uint8_t {
   kUnknown,     // it may have been committed, or still be
 };
 
+// What is known of the changes of a transaction that is gone.
+enum class Stored : std::uint8_t {
+  kUnknown,  // no node that remembers it has answered, so an earlier call may have committed it
+  kNo,
+  kYes,
+};
+
 struct Reply {
   State state = State::kGone;
   std::string why = {};  // for the client, with the last three states
@@ -57,6 +64,8 @@ struct Reply {
   // Of the transaction's log entry, or of the last entry in its view.
   raft::Index index = {};
   std::uint32_t savepoints = 0;  // that are open
+  Stored stored =
+      Stored::kUnknown;  // with State::kGone. Between nodes, others need cluster level 4
 };
 
 // An error means that the call did nothing, except for kUnknown.

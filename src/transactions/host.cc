@@ -18,6 +18,7 @@ using namespace std::chrono_literals;
 
 constexpr auto kSweepEvery = 200ms;
 constexpr std::size_t kShownSqlBytes = 200;
+constexpr const char* kServesAnother = "the transaction serves another request";
 // Only the first statements of a call wait for turns, so that its wait is bounded.
 constexpr std::size_t kTurnsPerCall = 16;
 
@@ -39,7 +40,13 @@ Ending aborted(const Status& why) {
 }  // namespace
 
 struct Host::Transaction {
-  enum class Phase { kIdle, kServing, kCommitting };
+  enum class Phase {
+    kIdle,
+    kServing,        // a call that does not commit
+    kServingCommit,  // the statements of a call that does
+    kCommitting,     // its record is on the way to the log
+  };
+  using Waiting = std::vector<std::pair<Call::End, Then>>;
 
   Transaction(Turns::Id id_, std::string name_, const Call& first, const Clock& clock,
               RowidAllocator& allocator)
@@ -65,7 +72,7 @@ struct Host::Transaction {
   Phase phase = Phase::kIdle;
   std::uint64_t calls = 0;
   std::uint64_t waits = 0;
-  std::vector<Then> repeated_commits;
+  Waiting behind_commit;
   std::atomic<bool> is_rolled_back{false};  // while it served another call
 
   // Used by the one thread that serves the call, or with the lock while the transaction is idle.
@@ -123,20 +130,20 @@ std::variant<Host::Open, Result<Reply>> Host::admit(Call& call, Then& then) {
     Result<Open> begun = begin(call);
     if (!begun.ok()) return begun.error();
     transaction = std::move(*begun);
-  } else if (const auto found = open_.find(call.name);
-             found != open_.end() && found->second->user == call.user) {
+  } else if (const auto found = open_.find(call.name); found != open_.end()) {
+    if (found->second->user != call.user) return no_such_transaction(Stored::kNo);
     transaction = found->second;
   } else {
     return outcomes_.reply_to(call);
   }
   const bool rolls_back = call.end == Call::End::kRollBack;
-  if (transaction->phase == Phase::kCommitting) {
-    if (call.end != Call::End::kCommit) return invalid("the transaction is being committed");
-    transaction->repeated_commits.push_back(std::move(then));
+  if (transaction->phase == Phase::kCommitting ||
+      (transaction->phase == Phase::kServingCommit && !rolls_back)) {
+    transaction->behind_commit.emplace_back(call.end, std::move(then));
     return nullptr;
   }
-  if (transaction->phase == Phase::kServing) {
-    if (!rolls_back) return invalid("the transaction serves another request");
+  if (transaction->phase != Phase::kIdle) {
+    if (!rolls_back) return invalid(kServesAnother);
     transaction->is_rolled_back = true;
     return Reply{.state = State::kRolledBack};
   }
@@ -144,7 +151,7 @@ std::variant<Host::Open, Result<Reply>> Host::admit(Call& call, Then& then) {
     return invalid("the transaction has served a later request than the one before this");
   }
   transaction->calls++;
-  transaction->phase = Phase::kServing;
+  transaction->phase = call.end == Call::End::kCommit ? Phase::kServingCommit : Phase::kServing;
   return transaction;
 }
 
@@ -249,6 +256,7 @@ void Host::conclude(const Open& transaction) {
   const bool is_open = wanted != Call::End::kRollBack && !connection.is_autocommit();
   Reply reply{.state = State::kOpen, .name = transaction->name, .index = index};
   Then then;
+  Transaction::Waiting behind_commit;
   bool goes_on = false;
   {
     MutexLock lock(mutex_);
@@ -258,12 +266,19 @@ void Host::conclude(const Open& transaction) {
       reply.result = std::exchange(result, {});
       reply.savepoints = static_cast<std::uint32_t>(connection.open_savepoints());
       then = std::exchange(transaction->then, nullptr);
+      behind_commit.swap(transaction->behind_commit);
       transaction->call = {};
       transaction->idle_since = clock_.now();
       transaction->phase = Transaction::Phase::kIdle;
     }
   }
   if (!goes_on) return end(transaction, {State::kRolledBack});
+  for (const auto& [its_end, waiter] : behind_commit) {
+    // The commit has failed and left the transaction open. A copy of it runs nothing again.
+    Reply same{.state = State::kOpen, .name = reply.name, .index = index};
+    same.result.error = reply.result.error;
+    its_end == Call::End::kCommit ? waiter(std::move(same)) : waiter(invalid(kServesAnother));
+  }
   if (!commits) return then(std::move(reply));
   // It has only read, and its view is one moment.
   if (!connection.has_written()) return end(transaction, {State::kCommitted, {}, index});
@@ -323,7 +338,7 @@ void Host::end(const Open& transaction, const Ending& ending, const Status& refu
   if (transaction->branch) release(std::move(transaction->branch));
   transaction->rowids.reset();
   std::vector<Open> next;
-  std::vector<Then> repeated_commits;
+  Transaction::Waiting behind_commit;
   {
     MutexLock lock(mutex_);
     const TimePoint now = clock_.now();
@@ -339,18 +354,14 @@ void Host::end(const Open& transaction, const Ending& ending, const Status& refu
     for (const Turns::Id id : turns_.leave(transaction->id, now)) {
       next.push_back(std::move(waiting_.extract(id).mapped()));
     }
-    repeated_commits.swap(transaction->repeated_commits);
+    behind_commit.swap(transaction->behind_commit);
   }
   for (const Open& each : next) take_turns(each);
-  const auto reply = [&](command::RequestResult result) {
-    result.key = ending.key;
-    return Reply{ending.state, ending.why, {}, std::move(result), ending.index};
-  };
-  for (const Then& then : repeated_commits) then(reply({}));
+  for (const auto& [wanted, then] : behind_commit) then(ending.reply_to_later(wanted));
   const Then then = std::exchange(transaction->then, nullptr);
   if (!then) return;  // it has expired between two calls
   if (!refusal.ok()) return then(refusal);
-  then(reply(std::move(transaction->result)));
+  then(ending.reply(std::move(transaction->result)));
 }
 
 void Host::release(std::unique_ptr<Branch> branch) {

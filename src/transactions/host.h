@@ -31,6 +31,9 @@ namespace rqlite::transactions {
 //   conclude()    replies, or has commit() put the record into the log
 //   end()         releases all that the transaction has, and remembers its outcome
 //
+// A call that meets a commit waits for its outcome, so no reply denies a commit that is stored
+// later. Only a rollback does not wait while the commit's statements run: it prevents the commit.
+//
 // No write, snapshot or thread waits for a client. Bounds: Limits.
 //
 // Thread-safe. Each call gets one reply, on any thread; its callback must not block.
@@ -90,7 +93,7 @@ class Host {
 
   Result<Open> begin(const Call& call) REQUIRES(mutex_);
   // Makes the call the one that its transaction serves, or returns its reply. Null: the call waits
-  // for the reply to another one.
+  // for the outcome of a commit.
   std::variant<Open, Result<Reply>> admit(Call& call, Then& then) EXCLUDES(mutex_);
 
   void take_turns(const Open& transaction) EXCLUDES(mutex_);

@@ -19,7 +19,15 @@ struct Ending {
   std::string why = {};
   raft::Index index = {};
   command::RequestResult::Key key = command::RequestResult::Key::kFirst;
+
+  // The reply to the call that has ended the transaction, with the results of its statements.
+  [[nodiscard]] Reply reply(command::RequestResult result) const;
+  // The reply to a call that came after that one.
+  [[nodiscard]] Reply reply_to_later(Call::End wanted) const;
 };
+
+// The reply to a call for a transaction of another user, or for one that this node does not know.
+Reply no_such_transaction(Stored stored);
 
 // Remembers how transactions have ended, for clients that come too late or have lost a response.
 // Not thread-safe.

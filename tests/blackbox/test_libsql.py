@@ -385,7 +385,8 @@ def test_stream_survives_restart_unless_it_has_transaction(node):
     writer.must("BEGIN", ONE)
     node.restart()
     assert pooled.result(by_id(1))["rows"] == [[encoded(2)]] and pooled.code(ORPHAN) == "SQLITE_CONSTRAINT"
-    assert failure(writer.send(execute("COMMIT"))) == (400, "STREAM_EXPIRED")
+    assert failure(writer.send(execute(TWO))) == (400, "STREAM_EXPIRED")
+    assert failure(writer.send(execute("COMMIT"))) == (400, "OUTCOME_UNKNOWN")
     assert stored(pooled) == ["two"]
 
 
@@ -447,13 +448,15 @@ def test_stream_moves_between_nodes_and_ends_only_with_node_of_its_transaction(m
     assert first.client.send("POST", "/leader?wait", {"id": "2"},
                              {"Content-Type": "application/json"}).status == 200
     assert cluster.leader() is second
-    stream.node = third
+    stream.node, late = third, Stream(third)
+    late.baton = stream.baton
     stream.must("COMMIT")
+    assert failure(late.send(execute(ONE), execute("COMMIT"))) == (400, "TRANSACTION_COMMITTED")
     assert stored(stream) == ["one", "two"]
     assert scrub(second).items() >= NOTHING.items()
 
     stream.must("BEGIN", "DELETE FROM t")
     assert second.stop() == 0
-    assert failure(stream.send(execute("COMMIT"))) == (400, "STREAM_EXPIRED")
+    assert failure(stream.send(execute("COMMIT"))) == (400, "OUTCOME_UNKNOWN")
     cluster.leader()
     assert stored(stream) == ["one", "two"]

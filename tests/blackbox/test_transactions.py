@@ -466,7 +466,7 @@ def test_transaction_of_killed_or_stopped_node_returns_404_and_stores_nothing(cl
     third.kill()
     assert is_gone(of_follower.commit(via=first), "cannot be reached")
     third.start()
-    assert is_gone(of_follower.commit(via=first), "restarted")
+    assert is_gone(of_follower.commit(via=first), "restarted. If a commit was sent before")
     assert first.stop() == 0
     assert is_gone(of_leader.commit(), "cannot be reached")
     cluster.leader()

@@ -85,6 +85,47 @@ TEST_F(PipelineTest, WriteWithoutAnswerHasUnknownOutcome) {
   EXPECT_THAT(execute({"BEGIN", "a", "COMMIT"}), HasSubstr("OUTCOME_UNKNOWN"));
 }
 
+TEST_F(PipelineTest, RepeatedRequestGetsOutcomeOfItsCommit) {
+  execute({"BEGIN", "a"});
+  for (const auto& [state, code] : {std::pair(State::kCommitted, "TRANSACTION_COMMITTED"),
+                                    {State::kUnknown, "OUTCOME_UNKNOWN"},
+                                    {State::kConflict, "STREAM_EXPIRED"},
+                                    {State::kGone, "STREAM_EXPIRED"}}) {
+    database->ended = {state, "why"};
+    EXPECT_THAT(execute({"b", "COMMIT", "c"}), HasSubstr(code));
+    EXPECT_EQ(database->asked.back(), "step b");
+  }
+  EXPECT_THAT(execute({"COMMIT"}), HasSubstr("STREAM_EXPIRED"));
+}
+
+TEST_F(PipelineTest, RollbackAfterLostCommitFailsAndCloseDoesNot) {
+  execute({"BEGIN", "a"});
+  const std::string open = baton;
+  for (const auto& [state, words] :
+       {std::pair(State::kCommitted, "is committed"), {State::kUnknown, "OUTCOME_UNKNOWN"}}) {
+    database->ended = {state, "why"};
+    EXPECT_THAT(execute({"ROLLBACK"}), HasSubstr(words));
+    baton = open;
+    EXPECT_THAT(send(R"({"type":"close"})"), Not(HasSubstr("error")));
+    baton = open;
+  }
+}
+
+TEST_F(PipelineTest, ForgottenTransactionHasUnknownOutcomeOnlyIfRequestCommitsIt) {
+  send(R"({"type":"store_sql","sql_id":1,"sql":"END"})");
+  execute({"SAVEPOINT s"});
+  database->is_forgotten = true;
+  EXPECT_THAT(execute({"b"}), HasSubstr("STREAM_EXPIRED"));
+  const std::string step = R"({"type":"execute","stmt":{"sql":"b"}},)";
+  for (const std::string& response :
+       {execute({"COMMIT"}), execute({"b", "COMMIT"}), execute({"RELEASE s"}), script("b; COMMIT"),
+        send(step + R"({"type":"execute","stmt":{"sql_id":1}})")}) {
+    EXPECT_THAT(response, HasSubstr("OUTCOME_UNKNOWN"));
+  }
+  baton = "null";
+  EXPECT_THAT(execute({"BEGIN", "a", "b", "COMMIT"}), HasSubstr("STREAM_EXPIRED"));
+}
+
 TEST_F(PipelineTest, ConflictIsBusyAndOneRollbackSucceedsAfterIt) {
   database->commits_end = State::kConflict;
   EXPECT_THAT(execute({"BEGIN", "a", "COMMIT"}), HasSubstr("SQLITE_BUSY"));

@@ -3,12 +3,14 @@
 #include <deque>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "base/check.h"
 #include "hrana/pipeline.h"
+#include "transactions/outcomes.h"
 
 namespace rqlite::hrana {
 
@@ -48,6 +50,12 @@ class ScriptedDatabase final : public Database,
     if (call.end == End::kCommit) reply.state = commits_end;
     if (call.end == End::kRollBack) reply.state = transactions::State::kRolledBack;
     if (call.end == End::kNone && !call.name.empty()) reply.state = steps_end;
+    if (!call.name.empty() && ended) {
+      return then(ended->reply_to_later(call.end));
+    }
+    if (!call.name.empty() && is_forgotten) {
+      return then(transactions::no_such_transaction(transactions::Stored::kUnknown));
+    }
     reply.savepoints = asked.back().find("RELEASE") == std::string::npos ? 1 : 0;
     then(std::move(reply));
   }
@@ -58,6 +66,9 @@ class ScriptedDatabase final : public Database,
   Status begins_fail;
   transactions::State steps_end = transactions::State::kOpen;
   transactions::State commits_end = transactions::State::kCommitted;
+  // If set, the transaction has ended before each call that names it.
+  std::optional<transactions::Ending> ended;
+  bool is_forgotten = false;
 
  private:
   command::RequestResult note(std::string what, BytesView request) {

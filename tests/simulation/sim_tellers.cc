@@ -302,8 +302,14 @@ void SimTellers::on_hasty_reply(Teller& teller, const Result<Reply>& reply) {
   // The transaction serves the other call.
   if (!reply.ok()) return;
   if (reply->state == State::kOpen) return fail(teller, "is open after its end");
-  // To a rollback, this says only that it came too late.
-  if (reply->state != State::kGone) note_end(teller, *reply);
+  if (reply->state != State::kGone) return note_end(teller, *reply);
+  if (reply->stored == transactions::Stored::kUnknown) return;
+  const bool is_stored = reply->stored == transactions::Stored::kYes;
+  // The reply to the commit itself has the index of the entry.
+  if (!is_stored) note_end(teller, *reply);
+  if (is_stored && teller.told.value_or(Outcome::kStored) != Outcome::kStored) {
+    fail(teller, "is told two outcomes");
+  }
 }
 
 void SimTellers::note_results(Teller& teller, const Reply& reply) {

@@ -35,13 +35,14 @@ TEST(CallTest, CallWithUnknownFieldOrTwoRequestsIsRefused) {
 }
 
 TEST(CallTest, ReplySurvivesEncoding) {
-  Reply sent{State::kConflict, "why", "name", {}, raft::Index(9), 2};
+  Reply sent{State::kConflict, "why", "name", {}, raft::Index(9), 2, Stored::kYes};
   sent.result.statements.emplace_back().error = "failed";
   const Reply got = decode_reply(encode(std::move(sent))).value_or(Reply());
   EXPECT_EQ(got.state, State::kConflict);
   EXPECT_EQ(got.why + got.name + values_in(got.result), "whynamefailed");
   EXPECT_EQ(got.index, raft::Index(9));
   EXPECT_EQ(got.savepoints, 2);
+  EXPECT_EQ(got.stored, Stored::kYes);
 }
 
 }  // namespace

@@ -317,23 +317,62 @@ TEST_F(HostTest, RepeatedCommitRunsNothingTwice) {
   node.held.emplace();
   const auto first = node.start(commit);
   const auto during = node.start(commit);
-  EXPECT_THAT(node.call({.name = name, .end = Call::End::kRollBack}).why,
-              HasSubstr("being committed"));
+  const auto rollback = node.start({.name = name, .end = Call::End::kRollBack});
   release_held();
+  EXPECT_EQ((**rollback)->stored, Stored::kYes);
   EXPECT_EQ((**first)->state, State::kCommitted);
   EXPECT_EQ((**during)->index, (**first)->index);
   EXPECT_EQ(node.commit(name, {"UPDATE t SET n = n + 1"}).index, (**first)->index);
   EXPECT_EQ(node.write({kReadFirst}), "11");
   node.pass(Outcomes::kKeptFor + 1s);
   EXPECT_EQ(node.commit(name).state, State::kGone);
+  EXPECT_EQ(node.commit(name).stored, Stored::kUnknown);
+}
+
+TEST_F(HostTest, CallsDuringStatementsOfCommitGetItsOutcome) {
+  const Bytes update = request_of({"UPDATE t SET n = n + 1"});
+  const Call commit{.name = node.begin(), .request = update, .end = Call::End::kCommit};
+  node.held.emplace();
+  node.start(commit);
+  const auto copy = node.start(commit);
+  const auto other = node.start({.name = commit.name, .request = update});
+  ASSERT_FALSE(copy->has_value() || other->has_value());
+  release_held();
+  EXPECT_EQ((**copy)->state, State::kCommitted);
+  EXPECT_EQ((**other)->stored, Stored::kYes);
+  EXPECT_EQ(node.write({kReadFirst}), "11");
+}
+
+TEST_F(HostTest, CopyOfCommitWhoseStatementFailsRunsNothingAgain) {
+  const Call commit{.name = node.begin(),
+                    .request = request_of({"UPDATE t SET n = n + 1", "nonsense"}),
+                    .end = Call::End::kCommit};
+  node.held.emplace();
+  node.start(commit);
+  const auto copy = node.start(commit);
+  const auto other = node.start({.name = commit.name});
+  release_held();
+  ASSERT_TRUE((*copy)->ok());
+  EXPECT_EQ((**copy)->state, State::kOpen);
+  EXPECT_EQ((*other)->error().code(), Code::kInvalid);
+  EXPECT_EQ(node.run(commit.name, {kReadFirst}), "11");
 }
 
 TEST_F(HostTest, RollbackStopsRunningCallAndOthersAreRefused) {
   const std::string name = node.begin();
   node.held.emplace();
+  const auto running = node.start({.name = name, .request = request_of({"DELETE FROM t"})});
+  EXPECT_THAT(node.run(name, {"SELECT 1"}), HasSubstr("serves another request"));
+  EXPECT_EQ(node.call({.name = name, .end = Call::End::kRollBack}).state, State::kRolledBack);
+  release_held();
+  EXPECT_EQ((**running)->state, State::kRolledBack);
+}
+
+TEST_F(HostTest, RollbackDuringStatementsOfCommitPreventsIt) {
+  const std::string name = node.begin();
+  node.held.emplace();
   const auto running = node.start(
       {.name = name, .request = request_of({"DELETE FROM t"}), .end = Call::End::kCommit});
-  EXPECT_THAT(node.run(name, {"SELECT 1"}), HasSubstr("serves another request"));
   EXPECT_EQ(node.call({.name = name, .end = Call::End::kRollBack}).state, State::kRolledBack);
   release_held();
   EXPECT_EQ((**running)->state, State::kRolledBack);
@@ -347,6 +386,8 @@ TEST_F(HostTest, CommitWithoutAnswerIsUnknownAndRefusedOneIsGone) {
     const std::string name = node.begin({"DELETE FROM t"});
     EXPECT_EQ(node.commit(name).state, state);
     EXPECT_EQ(node.commit(name).state, state);
+    EXPECT_EQ(node.call({.name = name}).state, state);
+    EXPECT_EQ(node.call({.name = name, .end = Call::End::kRollBack}).state, state);
   }
 }
 
