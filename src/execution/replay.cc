@@ -3,8 +3,13 @@
 #include <xxhash.h>
 
 #include <map>
+#include <set>
+#include <string>
 #include <string_view>
 #include <vector>
+
+#include "command/level.h"
+#include "sql/scanner.h"
 
 namespace rqlite::execution {
 namespace {
@@ -32,12 +37,36 @@ class RecordedRowids final : public sqlite::RowidSource {
     return rowid;
   }
 
+  void note_taken(std::string_view table, std::int64_t own) override {
+    substitutes_[std::string(table)].insert(own);
+  }
+
+  // Sets `found` if a row has a rowid that SQLite chose because the recorded one was taken. No row
+  // had such a rowid before the statement.
+  sqlite::Error find_substitute(sqlite::Connection& connection, bool& found) const {
+    sqlite::Error error;
+    for (const auto& [table, rowids] : substitutes_) {
+      const std::string text =
+          "SELECT 1 FROM main." + sql::quoted_name(table) + " WHERE _rowid_ = ?";
+      std::string_view rest = text;
+      sqlite::Statement lookup = connection.prepare(rest, false, error);
+      for (const std::int64_t rowid : rowids) {
+        if (error.ok()) error = lookup.bind(1, sqlite::ValueView::of_integer(rowid));
+        if (error.ok()) found = lookup.step(error) == sqlite::Statement::Step::kRow;
+        if (found || !error.ok()) return error;
+        lookup.reset();
+      }
+    }
+    return error;
+  }
+
  private:
   struct Run {
     std::int64_t first;
     std::uint64_t count;
   };
   std::map<std::string_view, std::vector<Run>> left_;  // the next one last
+  std::map<std::string, std::set<std::int64_t>> substitutes_;
 };
 
 }  // namespace
@@ -73,17 +102,26 @@ sqlite::Fault TransactionRunner::run(const command::RequestReader& reader,
 sqlite::Fault TransactionRunner::run_again(const command::RequestReader& reader,
                                            std::uint64_t number, command::StatementResult& result) {
   RecordedRowids rowids(reader.trace().rowids);
-  return run(reader,
-             {.unified = true,
-              .qualify_columns = reader.trace().qualify_columns,
-              .native = reader.flags().native},
-             number, rowids, result);
+  has_other_rowid_ = false;
+  const sqlite::Fault fault = run(reader,
+                                  {.unified = true,
+                                   .qualify_columns = reader.trace().qualify_columns,
+                                   .native = reader.flags().native},
+                                  number, rowids, result);
+  if (fault != sqlite::Fault::kNone || writer_.level() < command::kFourthLevel) return fault;
+  sqlite::Error error = rowids.find_substitute(writer_.connection(), has_other_rowid_);
+  // A later statement of the same text may have dropped or renamed the table.
+  if (error.fault == sqlite::Fault::kStatement) has_other_rowid_ = true;
+  if (error.ok() || has_other_rowid_) return sqlite::Fault::kNone;
+  result.error = std::move(error.text);
+  return error.fault;
 }
 
 bool TransactionRunner::agrees(const command::RequestReader& reader,
                                const command::StatementResult& result) const {
   const std::optional<std::uint64_t>& digest = reader.trace().digest;
-  return !writer_.connection().is_autocommit() && (!digest || *digest == digest_of(result));
+  return !writer_.connection().is_autocommit() && !has_other_rowid_ &&
+         (!digest || *digest == digest_of(result));
 }
 
 }  // namespace rqlite::execution

@@ -33,7 +33,8 @@ class TransactionRunner {
   // The same for a statement of a replayed request, with the rowids that it had.
   sqlite::Fault run_again(const command::RequestReader& reader, std::uint64_t number,
                           command::StatementResult& result);
-  // Whether that has given the result of the first run, and left the transaction open.
+  // Whether that has given the result of the first run, and left the transaction open. From
+  // level 4 on, its new rows must also have the rowids of the first run.
   [[nodiscard]] bool agrees(const command::RequestReader& reader,
                             const command::StatementResult& result) const;
 
@@ -41,6 +42,7 @@ class TransactionRunner {
   Writer& writer_;
   StatementRunner& runner_;
   const command::Moment moment_;
+  bool has_other_rowid_ = false;  // a row of the last run_again()
 };
 
 }  // namespace rqlite::execution

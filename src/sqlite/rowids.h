@@ -5,7 +5,8 @@
 
 // In src/sqlite/amalgamation/sqlite.c.
 extern "C" void rqlite_set_rowid_source(void* source,
-                                        long long (*choose)(void*, const char*, long long));
+                                        long long (*choose)(void*, const char*, long long),
+                                        void (*note_taken)(void*, const char*, long long));
 
 namespace rqlite::sqlite {
 
@@ -17,17 +18,25 @@ class RowidSource {
   // `own` is SQLite's choice, which is greater than all rowids of `table`. SQLite keeps it if a row
   // has the result.
   virtual std::int64_t choose(std::string_view table, std::int64_t own) = 0;
+  // A row has the result of the last choose(), so SQLite keeps `own`. It may insert no row with it,
+  // for example in an upsert.
+  virtual void note_taken(std::string_view /*table*/, std::int64_t /*own*/) {}
 };
 
 // While this object exists, all statements on this thread ask `source`. Scopes do not nest.
 class RowidScope {
  public:
   explicit RowidScope(RowidSource& source) {
-    rqlite_set_rowid_source(&source, [](void* self, const char* table, long long own) -> long long {
-      return static_cast<RowidSource*>(self)->choose(table, own);
-    });
+    rqlite_set_rowid_source(
+        &source,
+        [](void* self, const char* table, long long own) -> long long {
+          return static_cast<RowidSource*>(self)->choose(table, own);
+        },
+        [](void* self, const char* table, long long own) {
+          static_cast<RowidSource*>(self)->note_taken(table, own);
+        });
   }
-  ~RowidScope() { rqlite_set_rowid_source(nullptr, nullptr); }
+  ~RowidScope() { rqlite_set_rowid_source(nullptr, nullptr, nullptr); }
   RowidScope(const RowidScope&) = delete;
   RowidScope& operator=(const RowidScope&) = delete;
 };

@@ -115,7 +115,6 @@ Status Branch::connect() {
                               {});
   if (!opened.ok()) return opened.error();
   writer_ = std::move(*opened);
-  writer_->set_up_for({.level = command::kThirdLevel, .foreign_keys = settings.foreign_keys});
   schema_generation_ = view_->state().schema_generation;
   reads_only_ = false;
   // There may be hundreds of branches. No result depends on the size of the cache.
@@ -132,6 +131,8 @@ Result<bool> Branch::begin(std::unique_ptr<snapshot::View> view, Record& record,
   if (!writer_ || schema_generation_ != state.schema_generation) {
     if (Status status = connect(); !status.ok()) return why_ended(Fault::kStorage, status.text());
   }
+  writer_->set_up_for(
+      {.level = options_.level(), .foreign_keys = options_.connection.foreign_keys});
   command::Session session = record.session();
   session.foreign_keys = session.foreign_keys.value_or(state.foreign_keys);
   writer_->begin_own_session(session, /*is_guarded=*/true);

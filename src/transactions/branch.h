@@ -9,6 +9,7 @@
 #include "base/clock.h"
 #include "base/memory_budget.h"
 #include "base/result.h"
+#include "command/level.h"
 #include "command/result.h"
 #include "execution/slow_log.h"
 #include "execution/statement_runner.h"
@@ -32,6 +33,8 @@ class Branch {
   struct Options {
     sqlite::ConnectionSettings connection = {};
     execution::SlowLog slow_log = {};
+    // The cluster's level, whose rules the members will follow at the commit. Any thread calls it.
+    std::function<std::uint32_t()> level = [] { return command::kLevelMax; };
     MemoryBudget* budget = nullptr;              // for large values; null: no limit
     std::uint64_t written_bytes_max = 64 << 20;  // beyond the connection's cache
     std::size_t record_bytes_max = 64 << 20;     // every member holds the entry in memory

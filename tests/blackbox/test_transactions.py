@@ -79,6 +79,12 @@ def test_changed_read_returns_409_and_names_statement(bank):
     assert (bank.client.value(BALANCE), bank.client.rows(VALUES)) == (90, [])
 
 
+def test_taken_id_that_is_not_the_last_one_returns_409(bank):
+    transaction = Transaction(bank, "INSERT INTO accounts(balance) VALUES(1), (2), (3)")
+    bank.client.must("INSERT INTO accounts VALUES(8, 0), (100, 0)")
+    assert transaction.commit().status == 409
+
+
 @pytest.mark.parametrize("method, action", [("DELETE", ""), ("POST", "/rollback")])
 def test_rollback_stores_nothing_and_can_be_repeated(bank, method, action):
     transaction = Transaction(bank, PAY)

@@ -232,6 +232,33 @@ TEST_F(HostTest, TakenIdIsConflictAndNextTransactionLeavesRoom) {
   EXPECT_EQ(node.write({"SELECT id FROM t"}), "1 2 3 4 20");
 }
 
+TEST_F(HostTest, TakenIdOfAnyRowIsConflictFromFourthLevelOn) {
+  for (const auto& [level, expected] : {std::pair(command::kThirdLevel, State::kCommitted),
+                                        {command::kFourthLevel, State::kConflict}}) {
+    HostedMachine other({});
+    other.level = level;
+    other.write({"CREATE TABLE t(n)", "CREATE TABLE audit(n)",
+                 "CREATE TRIGGER note AFTER DELETE ON t BEGIN INSERT INTO audit VALUES(0); END",
+                 "INSERT INTO t VALUES(0)"});
+    // The first of three ids is taken, and the last one, which the result shows, is not.
+    const std::string rows = other.begin({"INSERT INTO t VALUES(1), (2), (3)"});
+    const std::string trigger = other.begin({"DELETE FROM t WHERE n = 0"});
+    other.write({"INSERT INTO t(rowid) VALUES(2), (100)", "INSERT INTO audit VALUES(1)"});
+    EXPECT_EQ(other.commit(rows).state, expected);
+    EXPECT_EQ(other.commit(trigger).state, expected);
+  }
+}
+
+TEST_F(HostTest, TakenIdThatNoRowUsesIsNoConflict) {
+  node.write({"CREATE TABLE u(k UNIQUE, n)", "INSERT INTO u VALUES('a', 1)"});
+  const std::string name =
+      node.begin({"INSERT INTO u VALUES('a', 1) ON CONFLICT DO UPDATE SET n = n + 1",
+                  "INSERT OR IGNORE INTO u VALUES('a', 0)"});
+  node.write({"INSERT INTO u VALUES('b', 5)"});
+  EXPECT_EQ(node.commit(name).state, State::kCommitted);
+  EXPECT_EQ(node.write({"SELECT n FROM u"}), "2 5");
+}
+
 TEST_F(HostTest, WaiterForTurnSeesChangeOfHolder) {
   have_conflict();
   const std::string holder = node.begin({kReadFirst});

@@ -47,7 +47,7 @@ inline std::string values_in(const command::RequestResult& result) {
 // Applies `requests` as the machine's next entries, in one batch.
 inline Status apply_requests(replica::MachineOnDisk& machine, const std::vector<Bytes>& requests,
                              std::vector<command::RequestResult>& results,
-                             bool foreign_keys = false) {
+                             bool foreign_keys = false, std::uint32_t level = command::kLevelMax) {
   class Collect final : public replica::WriteCallback {
    public:
     explicit Collect(std::vector<command::RequestResult>& to) : to_(to) {}
@@ -66,7 +66,7 @@ inline Status apply_requests(replica::MachineOnDisk& machine, const std::vector<
     const command::Header header{
         .unix_milliseconds = 1000 * static_cast<std::int64_t>(index.value()),
         .seed = index.value(),
-        .level = command::kThirdLevel,
+        .level = level,
         .foreign_keys = foreign_keys};
     batch.push_back(
         {.index = index,
@@ -103,7 +103,7 @@ class HostedMachine final : private Host::Dependencies {
   command::RequestResult apply(const Bytes& request) {
     log.push_back(request);
     std::vector<command::RequestResult> applied;
-    EXPECT_EQ(apply_requests(machine, {request}, applied, foreign_keys_).text(), "");
+    EXPECT_EQ(apply_requests(machine, {request}, applied, foreign_keys_, level).text(), "");
     applied.resize(1);
     results.push_back(replica::text_of(applied.front()));
     return std::move(applied.front());
@@ -156,6 +156,7 @@ class HostedMachine final : private Host::Dependencies {
   // If set, commits and the work for other threads wait here.
   std::optional<std::deque<std::function<void()>>> held;
   Status commits_fail;
+  std::uint32_t level = command::kLevelMax;  // of the next entries
 
  private:
   void hold(std::function<void()> work) {
