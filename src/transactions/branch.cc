@@ -30,14 +30,15 @@ constexpr const char* kResultTooLarge = "its result is too large";
 constexpr const char* kControlRefused =
     "BEGIN, COMMIT and ROLLBACK cannot be statements of a transaction";
 
-// Notes the rowids that another source chooses.
+// Notes the rowids of new rows. Another source chooses them in the tables that others share.
 class RowidRecorder final : public sqlite::RowidSource {
  public:
-  RowidRecorder(sqlite::RowidSource& source, std::vector<command::RowidRun>& runs)
-      : source_(source), runs_(runs) {}
+  RowidRecorder(sqlite::RowidSource& source, const CommittedTables& shared,
+                std::vector<command::RowidRun>& runs)
+      : source_(source), shared_(shared), runs_(runs) {}
 
   std::int64_t choose(std::string_view table, std::int64_t own) override {
-    const std::int64_t rowid = source_.choose(table, own);
+    const std::int64_t rowid = shared_.contains(table) ? source_.choose(table, own) : own;
     // With triggers, the rows of several tables come in turns.
     const auto last = std::find_if(runs_.rbegin(), runs_.rend(),
                                    [table](const auto& run) { return run.table == table; });
@@ -52,6 +53,7 @@ class RowidRecorder final : public sqlite::RowidSource {
 
  private:
   sqlite::RowidSource& source_;
+  const CommittedTables& shared_;
   std::vector<command::RowidRun>& runs_;
 };
 
@@ -117,6 +119,7 @@ Status Branch::connect() {
   writer_ = std::move(*opened);
   schema_generation_ = view_->state().schema_generation;
   reads_only_ = false;
+  RETURN_IF_ERROR(sqlite::status_of(tables_.read(writer_->connection()), "begin"));
   // There may be hundreds of branches. No result depends on the size of the cache.
   return sqlite::status_of(writer_->connection().execute("PRAGMA cache_size=-2000"), "begin");
 }
@@ -157,6 +160,7 @@ Result<bool> Branch::begin(std::unique_ptr<snapshot::View> view, Record& record,
     (void)was_local(reader.sql());
     status = memory.status();
     if (status.ok() && fault != Fault::kNone) status = why_ended(fault, result.error);
+    if (status.ok()) status = note_dropped_tables(reader.sql());
     return !status.ok() || !transaction.agrees(reader, result);
   });
   if (!status.ok()) return status;
@@ -227,7 +231,7 @@ Status Branch::run_statement(const RequestReader& reader, Record& record,
     return {};
   }
   command::Trace trace{.qualify_columns = flags.qualify_columns};
-  RowidRecorder recorder(rowids, trace.rowids);
+  RowidRecorder recorder(rowids, tables_, trace.rowids);
   execution::StatementRunner runner = new_runner();
   // SQLite loads a value in one step, which no watch can interrupt.
   std::optional<int> usual_limit;
@@ -239,6 +243,7 @@ Status Branch::run_statement(const RequestReader& reader, Record& record,
   const bool is_local = was_local(reader.sql()) && runner.ran_as_query();
   const bool changes_setting = writer_->connection().take_setting_changed();
   if (fault != Fault::kNone) return why_ended(fault, result.error);
+  RETURN_IF_ERROR(note_dropped_tables(reader.sql()));
   const bool is_too_big = values == Values::kOnlySmall && result.codes == sqlite::kTooBigError;
   if (is_too_big || runner.had_too_many_rows()) return {Code::kTooLarge, kResultTooLarge};
   // A member may have this text prepared for another request, and would not ask the authorizer.
@@ -251,6 +256,14 @@ Status Branch::run_statement(const RequestReader& reader, Record& record,
       runner.ran_as_query() && shape.single && shape.first == sqlite::Keyword::kOther;
   record.add(reader, trace);
   return {};
+}
+
+Status Branch::note_dropped_tables(BytesView sql) {
+  if (!connection().schema_changed()) return {};
+  const sqlite::SqlShape shape = sqlite::shape_of(sql);
+  if (shape.single && shape.first != sqlite::Keyword::kDefinition) return {};
+  const sqlite::Error error = tables_.forget_dropped(writer_->connection());
+  return error.ok() ? Status() : why_ended(error.fault, error.text);
 }
 
 bool Branch::was_local(BytesView sql) {

@@ -17,6 +17,7 @@
 #include "snapshot/past.h"
 #include "sqlite/branch_vfs.h"
 #include "sqlite/rowids.h"
+#include "transactions/committed_tables.h"
 #include "transactions/record.h"
 
 namespace rqlite::transactions {
@@ -82,6 +83,8 @@ class Branch {
   Status run_statement(const command::RequestReader& reader, Record& record,
                        sqlite::RowidSource& rowids, Values values,
                        command::StatementResult& result);
+  // Call this after each text that has run.
+  Status note_dropped_tables(BytesView sql);
   // Whether the result of the read that has just run may differ between members.
   bool was_local(BytesView sql);
   [[nodiscard]] execution::StatementRunner new_runner();
@@ -93,7 +96,8 @@ class Branch {
   sqlite::BranchVfs vfs_;
   std::unique_ptr<execution::Writer> writer_;  // null until the first transaction
   std::uint64_t schema_generation_ = 0;        // of the view that `writer_` was opened on
-  bool reads_only_ = false;                    // `writer_` is set up so
+  CommittedTables tables_;
+  bool reads_only_ = false;  // `writer_` is set up so
   bool is_broken_ = false;
 };
 

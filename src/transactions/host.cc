@@ -336,6 +336,8 @@ void Host::abort(const Open& transaction, const Status& why) {
 
 void Host::end(const Open& transaction, const Ending& ending, const Status& refusal) {
   if (transaction->branch) release(std::move(transaction->branch));
+  const bool may_be_stored = ending.state == State::kCommitted || ending.state == State::kUnknown;
+  if (may_be_stored && transaction->rowids) transaction->rowids->keep();
   transaction->rowids.reset();
   std::vector<Open> next;
   Transaction::Waiting behind_commit;

@@ -222,6 +222,22 @@ TEST_F(HostTest, LoneClientGetsIdsOfSqlite) {
             "|3||3|4");
 }
 
+TEST_F(HostTest, LargeIdThatIsNotCommittedMovesNoSequence) {
+  node.write({"CREATE TABLE a(id INTEGER PRIMARY KEY AUTOINCREMENT)"});
+  const std::string insert = "INSERT INTO a VALUES(NULL)";
+  node.begin({"INSERT INTO a VALUES(1 << 62)", insert});
+  EXPECT_EQ(node.commit(node.begin(), {insert}).state, State::kCommitted);
+  EXPECT_EQ(node.write({"SELECT seq FROM sqlite_sequence"}), "1");
+}
+
+TEST_F(HostTest, NewTableBeginsWithFirstIdWhateverOthersDoUnderItsName) {
+  const Texts migration = {"DROP TABLE t", "CREATE TABLE t(n)", "CREATE TABLE u(n)",
+                           "INSERT INTO t VALUES(0) RETURNING rowid",
+                           "INSERT INTO u VALUES(0) RETURNING rowid"};
+  EXPECT_EQ(node.run(node.begin(), migration), "|||1|1");
+  EXPECT_EQ(node.run(node.begin(), migration), "|||1|1");
+}
+
 TEST_F(HostTest, TakenIdIsConflictAndNextTransactionLeavesRoom) {
   const std::string insert = "INSERT INTO t(n) VALUES(0)";
   for (const State expected : {State::kConflict, State::kCommitted}) {
