@@ -10,6 +10,7 @@
 
 #include "execution/replay.h"
 #include "sql/control.h"
+#include "sql/statements.h"
 #include "sqlite/allocation_guard.h"
 #include "sqlite/sql_text.h"
 
@@ -157,7 +158,7 @@ Result<bool> Branch::begin(std::unique_ptr<snapshot::View> view, Record& record,
   const bool differs = record.any([&](const RequestReader& reader) {
     StatementResult result;
     const Fault fault = transaction.run_again(reader, number++, result);
-    (void)was_local(reader.sql());
+    (void)may_be_local(reader.sql());
     status = memory.status();
     if (status.ok() && fault != Fault::kNone) status = why_ended(fault, result.error);
     if (status.ok()) status = note_dropped_tables(reader.sql());
@@ -240,7 +241,7 @@ Status Branch::run_statement(const RequestReader& reader, Record& record,
   const Fault fault = execution::TransactionRunner(*writer_, runner, record.moment())
                           .run(reader, flags, record.size(), recorder, result);
   if (usual_limit) writer_->connection().limit_values(*usual_limit);
-  const bool is_local = was_local(reader.sql()) && runner.ran_as_query();
+  const bool is_suspect = may_be_local(reader.sql()) && runner.ran_as_query();
   const bool changes_setting = writer_->connection().take_setting_changed();
   if (fault != Fault::kNone) return why_ended(fault, result.error);
   RETURN_IF_ERROR(note_dropped_tables(reader.sql()));
@@ -248,10 +249,14 @@ Status Branch::run_statement(const RequestReader& reader, Record& record,
   if (is_too_big || runner.had_too_many_rows()) return {Code::kTooLarge, kResultTooLarge};
   // A member may have this text prepared for another request, and would not ask the authorizer.
   const bool is_refused = runner.failed_to_compile() && result.codes == sqlite::kNotAuthorizedError;
+  if (flags.describes || is_refused) return {};
   // What differs between members must never decide whether they commit.
-  if (flags.describes || is_refused || (is_local && !changes_setting)) return {};
-  if (!is_local) trace.digest = execution::digest_of(result);
+  const Result<bool> is_local = is_suspect ? has_local_result(reader.sql()) : Result<bool>(false);
+  if (!is_local.ok()) return is_local.error();
   const sqlite::SqlShape shape = sqlite::shape_of(reader.sql());
+  // Only a single read certainly has no effect on later statements.
+  if (*is_local && shape.single && !changes_setting) return {};
+  if (!*is_local) trace.digest = execution::digest_of(result);
   trace.only_reads =
       runner.ran_as_query() && shape.single && shape.first == sqlite::Keyword::kOther;
   record.add(reader, trace);
@@ -266,7 +271,7 @@ Status Branch::note_dropped_tables(BytesView sql) {
   return error.ok() ? Status() : why_ended(error.fault, error.text);
 }
 
-bool Branch::was_local(BytesView sql) {
+bool Branch::may_be_local(BytesView sql) {
   const bool is_local = writer_->connection().take_local_read();
   sqlite::StatementCache::Entry* cached = writer_->cache().find(sql);
   if (cached == nullptr || !cached->shape.single) {
@@ -274,6 +279,21 @@ bool Branch::was_local(BytesView sql) {
   }
   // SQLite reports it only while it prepares a statement.
   return cached->reads_local |= is_local;
+}
+
+Result<bool> Branch::has_local_result(BytesView sql) {
+  std::string_view last;
+  sql::StatementReader reader(sql);
+  while (const auto next = reader.next()) last = next->text;
+  if (sqlite::is_answered_when_prepared(sqlite::first_keyword(last))) {
+    return sqlite::ends_with_local_report(last);
+  }
+  // It is no PRAGMA, so preparing it again has no effect.
+  sqlite::Error error;
+  (void)writer_->connection().prepare(last, false, error);
+  const bool is_local = writer_->connection().take_local_read();
+  if (!error.ok() && error.fault != Fault::kStatement) return why_ended(error.fault, error.text);
+  return is_local;
 }
 
 Status Branch::why_ended(Fault fault, const std::string& text) const {

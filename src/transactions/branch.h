@@ -85,8 +85,10 @@ class Branch {
                        command::StatementResult& result);
   // Call this after each text that has run.
   Status note_dropped_tables(BytesView sql);
-  // Whether the result of the read that has just run may differ between members.
-  bool was_local(BytesView sql);
+  // Whether the text that has just run may have read what differs between members.
+  bool may_be_local(BytesView sql);
+  // Whether its result, which is that of its last statement, may therefore differ.
+  Result<bool> has_local_result(BytesView sql);
   [[nodiscard]] execution::StatementRunner new_runner();
   [[nodiscard]] Status why_ended(sqlite::Fault fault, const std::string& text) const;
 

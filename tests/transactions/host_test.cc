@@ -172,6 +172,16 @@ TEST_F(HostTest, ReadsThatDifferBetweenMembersDoNotDecide) {
   EXPECT_EQ(node.commit(name, {"DELETE FROM t"}).state, State::kCommitted);
 }
 
+TEST_F(HostTest, TextThatBeginsWithLocalReadKeepsEffectAndResultOfItsLastStatement) {
+  const std::string local = "SELECT * FROM sqlite_schema; ";
+  const std::string undone = node.begin({"SAVEPOINT s", "DELETE FROM t", local + "ROLLBACK TO s"});
+  EXPECT_EQ(node.commit(undone).state, State::kCommitted);
+  EXPECT_EQ(node.write({"SELECT count(*) FROM t"}), "2");
+  const std::string reader = node.begin({local + kReadFirst});
+  node.write({"UPDATE t SET n = 0"});
+  EXPECT_EQ(node.commit(reader, {"UPDATE t SET n = 11"}).state, State::kConflict);
+}
+
 TEST_F(HostTest, ReadsOfSchemaAndOfFullTextTablesDecide) {
   node.write({"CREATE VIRTUAL TABLE f USING fts5(x)"});
   const std::string search = node.begin({"SELECT x FROM f('a')", "DELETE FROM t"});
