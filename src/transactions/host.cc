@@ -213,24 +213,32 @@ void Host::run(const Open& transaction, std::unique_ptr<snapshot::View> view) {
   auto next_view = std::make_shared<std::unique_ptr<snapshot::View>>(std::move(view));
   deps_.run([this, transaction, next_view](Status status) {
     Transaction& it = *transaction;
-    const TimePoint start = clock_.now();
-    Nanos at_most =
-        std::min(limits_.running_max - it.running, limits_.age_max - (start - it.began));
-    if (it.call.timeout > 0s) at_most = std::min(at_most, it.call.timeout);
-    const auto is_over = [this, &it, deadline = later(start, at_most)] {
-      return is_closed_ || it.is_rolled_back || clock_.now() >= deadline;
-    };
-    const Branch::Watch watch{is_over, at_most};
-    if (status.ok() && *next_view) status = move_to(it, std::move(*next_view), watch);
+    // The client has not asked for a move, so that takes none of its statements' time.
+    if (status.ok() && *next_view) {
+      status = move_to(it, std::move(*next_view), watch_for(it, limits_.running_max));
+    }
     const TimePoint moved = clock_.now();
-    if (status.ok())
-      status = it.branch->run(it.call.request, it.record, *it.rowids, watch, it.result);
+    Nanos at_most = limits_.running_max - it.running;
+    if (it.call.timeout > 0s) at_most = std::min(at_most, it.call.timeout);
+    if (status.ok()) {
+      status =
+          it.branch->run(it.call.request, it.record, *it.rowids, watch_for(it, at_most), it.result);
+    }
     it.idle_since = clock_.now();
     it.running += it.idle_since - moved;
     if (status.ok()) return conclude(transaction);
     const Status why = check(it, it.idle_since);
     abort(transaction, why.ok() ? status : why);
   });
+}
+
+Branch::Watch Host::watch_for(const Transaction& transaction, Nanos at_most) const {
+  const TimePoint now = clock_.now();
+  at_most = std::min(at_most, limits_.age_max - (now - transaction.began));
+  const auto is_over = [this, &transaction, deadline = later(now, at_most)] {
+    return is_closed_ || transaction.is_rolled_back || clock_.now() >= deadline;
+  };
+  return {is_over, at_most};
 }
 
 Status Host::move_to(Transaction& transaction, std::unique_ptr<snapshot::View> view,

@@ -101,6 +101,8 @@ class Host {
   void take_view(const Open& transaction);
   // With a view, the transaction moves to it first.
   void run(const Open& transaction, std::unique_ptr<snapshot::View> view);
+  // For statements that begin now.
+  [[nodiscard]] Branch::Watch watch_for(const Transaction& transaction, Nanos at_most) const;
   Status move_to(Transaction& transaction, std::unique_ptr<snapshot::View> view,
                  const Branch::Watch& watch);
   void conclude(const Open& transaction) EXCLUDES(mutex_);

@@ -307,6 +307,24 @@ TEST_F(HostTest, WaiterKeepsItsViewIfEarlierResultsHaveChanged) {
   EXPECT_EQ(node.commit(waiter, {"DELETE FROM t"}).state, State::kConflict);
 }
 
+TEST_F(HostTest, MoveToNewViewTakesNoTimeOfCall) {
+  // A branch asks for the level whenever it gets a view.
+  std::function<void()> on_view = [] {};
+  HostedMachine slow({.branches = {.level = [&on_view] {
+                        on_view();
+                        return command::kLevelMax;
+                      }}});
+  on_view = [&slow] { slow.machine.clock().advance(1s); };
+  slow.write({"CREATE TABLE t AS SELECT 1 id, 10 n"});
+  const std::string name = slow.begin();
+  const std::string loser = slow.begin({kReadFirst});
+  slow.write({"UPDATE t SET n = 11"});
+  ASSERT_EQ(slow.commit(loser, {"DELETE FROM t"}).state, State::kConflict);
+  const Reply reply =
+      slow.call({.name = name, .request = request_of({kReadFirst}), .timeout = 100ms});
+  EXPECT_EQ(reply.why + values_in(reply.result), "11");
+}
+
 TEST_F(HostTest, SleepingHolderDelaysOneTransactionBriefly) {
   have_conflict();
   node.begin({kReadFirst});
