@@ -170,6 +170,7 @@ json::JsonTree transactions_status(LocalNode& node) {
   JsonTree tree;
   tree["open"] = JsonTree::number(report.open);
   tree["oldest"] = JsonTree::text(format_duration(report.oldest));
+  tree["held_bytes"] = JsonTree::number(report.held_bytes);
   tree["kept_bytes"] = JsonTree::number(node.database().past_bytes());
   tree["waits"] = JsonTree::number(report.waits);
   for (const auto& [name, count] : endings_in(report))
@@ -184,6 +185,8 @@ void add_transaction_metrics(MetricsText& text, LocalNode& node) {
              metric_value(report.open));
   text.gauge("rqlite_transactions_oldest_seconds", "Age of the oldest of them.",
              metric_value(report.oldest));
+  text.gauge("rqlite_transactions_held_bytes", "Memory and temporary files that they hold.",
+             metric_value(report.held_bytes));
   text.gauge("rqlite_transactions_kept_bytes", "Memory for overwritten pages that they still need.",
              metric_value(node.database().past_bytes()));
   text.counter("rqlite_transactions_waits_total", "Times that a transaction waited for its turn.",

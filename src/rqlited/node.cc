@@ -302,6 +302,8 @@ Status Node::open_cluster(const OpenFiles& shares) {
                                                                     2 * election_timeout(options_));
   cluster.transactions.idle_max = options_.transaction_idle;
   cluster.transactions.age_max = options_.transaction_timeout;
+  cluster.transactions.bytes_max = std::max<std::uint64_t>(
+      transactions::Host::Limits::kBytesMin, request_bytes_max(options_) * kCopiesOfRequest / 2);
   cluster.members.connect_timeout =
       std::min<Options::Duration>(2s, options_.cluster_connect_timeout);
   cluster.members.transfer_timeout = election_timeout(options_);

@@ -2,6 +2,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 
@@ -42,9 +43,13 @@ class BranchVfs {
   // The path to open. No file has this name.
   static constexpr const char* kPath = "branch";
 
-  // Writes beyond `written_bytes_max` fail with SQLITE_FULL. Temporary files are those of the VFS
-  // `base`; null is the default one.
-  BranchVfs(const char* base, std::uint64_t written_bytes_max);
+  // Hears the new size of all temporary files together, and may refuse a larger one. SQLite's
+  // sorting threads call it too, but never two threads at once.
+  using MayHold = std::function<bool(std::uint64_t bytes)>;
+
+  // Writes beyond `written_bytes_max`, and those that `may_hold` refuses, fail with SQLITE_FULL.
+  // Temporary files are those of the VFS `base`; null is the default one.
+  BranchVfs(const char* base, std::uint64_t written_bytes_max, MayHold may_hold);
   ~BranchVfs();
   BranchVfs(const BranchVfs&) = delete;
   BranchVfs& operator=(const BranchVfs&) = delete;
@@ -61,6 +66,15 @@ class BranchVfs {
 
   // Its memory for written pages and for the index.
   [[nodiscard]] std::uint64_t bytes() const;
+  // The memory of its connection's page caches, and that of its schema and prepared statements.
+  // The second takes as long to count as they are large.
+  [[nodiscard]] std::uint64_t cache_bytes() const;
+  [[nodiscard]] std::uint64_t compiled_bytes() const;
+
+  // Until the connection closes, it ignores the PRAGMAs that would keep more in memory: SQLite does
+  // not report the memory of sorters, journals and intermediate tables. Such a PRAGMA has no rows,
+  // and one column without a name.
+  void pin_memory_settings();
 
  private:
   struct State;

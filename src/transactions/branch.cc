@@ -25,6 +25,10 @@ constexpr std::chrono::microseconds kShortReadMax{500};
 constexpr int kShortValueBytesMax = 64 << 10;
 constexpr int kBranchWatchSteps = 200;
 constexpr std::uint64_t kLightBytesMax = 1 << 20;
+// Counting the schema and the prepared statements takes long, so a branch does it after this much
+// SQL. A short text counts as one of the least size.
+constexpr std::size_t kUncountedSqlBytesMax = 16 << 10;
+constexpr std::size_t kSqlBytesMin = 256;
 
 constexpr const char* kTooLarge = "the transaction is too large";
 constexpr const char* kResultTooLarge = "its result is too large";
@@ -98,10 +102,16 @@ class MemoryScope {
 
 }  // namespace
 
-Branch::Branch(const Options& options, const Clock& clock)
+Branch::Branch(const Options& options, Budget& budget, const Clock& clock)
     : options_(options),
       clock_(clock),
-      vfs_(options.connection.base_vfs, options.written_bytes_max) {}
+      memory_(budget),
+      temporary_files_(budget),
+      vfs_(options.connection.base_vfs, options.written_bytes_max, [this](std::uint64_t bytes) {
+        if (temporary_files_.resize(bytes)) return true;
+        excess_ = kOverBudget;
+        return false;
+      }) {}
 
 Branch::~Branch() = default;
 
@@ -122,7 +132,10 @@ Status Branch::connect() {
   reads_only_ = false;
   RETURN_IF_ERROR(sqlite::status_of(tables_.read(writer_->connection()), "begin"));
   // There may be hundreds of branches. No result depends on the size of the cache.
-  return sqlite::status_of(writer_->connection().execute("PRAGMA cache_size=-2000"), "begin");
+  const sqlite::Error error = writer_->connection().execute("PRAGMA cache_size=-2000");
+  vfs_.pin_memory_settings();
+  compiled_bytes_ = vfs_.compiled_bytes();
+  return sqlite::status_of(error, "begin");
 }
 
 Result<bool> Branch::begin(std::unique_ptr<snapshot::View> view, Record& record, bool reads_only,
@@ -149,7 +162,8 @@ Result<bool> Branch::begin(std::unique_ptr<snapshot::View> view, Record& record,
   if (error.ok()) error = connection.execute_prepared("BEGIN");
   if (!error.ok()) return why_ended(error.fault, error.text);
 
-  const WatchScope watched(connection, watch);
+  if (!fits()) return why_ended(Fault::kNone, "");
+  const WatchScope watched(connection, with_size_limit(watch));
   MemoryScope memory(options_.budget, watch);
   execution::StatementRunner runner = new_runner();
   execution::TransactionRunner transaction(*writer_, runner, record.moment());
@@ -162,6 +176,7 @@ Result<bool> Branch::begin(std::unique_ptr<snapshot::View> view, Record& record,
     status = memory.status();
     if (status.ok() && fault != Fault::kNone) status = why_ended(fault, result.error);
     if (status.ok()) status = note_dropped_tables(reader.sql());
+    if (status.ok()) status = check_size(reader.sql());
     return !status.ok() || !transaction.agrees(reader, result);
   });
   if (!status.ok()) return status;
@@ -179,7 +194,7 @@ execution::StatementRunner Branch::new_runner() {
 
 Status Branch::run(BytesView request, Record& record, sqlite::RowidSource& rowids,
                    const Watch& watch, command::RequestResult& result) {
-  const WatchScope watched(writer_->connection(), watch);
+  const WatchScope watched(writer_->connection(), with_size_limit(watch));
   MemoryScope memory(options_.budget, watch);
   RequestReader reader(command::first_request(request));
   std::size_t rows_bytes = 0;
@@ -245,6 +260,7 @@ Status Branch::run_statement(const RequestReader& reader, Record& record,
   const bool changes_setting = writer_->connection().take_setting_changed();
   if (fault != Fault::kNone) return why_ended(fault, result.error);
   RETURN_IF_ERROR(note_dropped_tables(reader.sql()));
+  RETURN_IF_ERROR(check_size(reader.sql()));
   const bool is_too_big = values == Values::kOnlySmall && result.codes == sqlite::kTooBigError;
   if (is_too_big || runner.had_too_many_rows()) return {Code::kTooLarge, kResultTooLarge};
   // A member may have this text prepared for another request, and would not ask the authorizer.
@@ -254,6 +270,11 @@ Status Branch::run_statement(const RequestReader& reader, Record& record,
   const Result<bool> is_local = is_suspect ? has_local_result(reader.sql()) : Result<bool>(false);
   if (!is_local.ok()) return is_local.error();
   const sqlite::SqlShape shape = sqlite::shape_of(reader.sql());
+  // A PRAGMA that `vfs_` ignores gets the result that it has elsewhere.
+  if (*is_local && result.rows && result.rows->count == 0 && result.rows->columns.size() == 1 &&
+      result.rows->columns.front().empty()) {
+    *result.rows = {};
+  }
   // Only a single read certainly has no effect on later statements.
   if (*is_local && shape.single && !changes_setting) return {};
   if (!*is_local) trace.digest = execution::digest_of(result);
@@ -296,7 +317,32 @@ Result<bool> Branch::has_local_result(BytesView sql) {
   return is_local;
 }
 
+bool Branch::fits() {
+  // Only the cache of temporary tables can grow so much: PRAGMA temp.cache_size passes no file.
+  const std::uint64_t caches = vfs_.cache_bytes();
+  if (caches > options_.written_bytes_max) {
+    excess_ = kTooLarge;
+  } else if (!memory_.resize(caches + compiled_bytes_ + vfs_.bytes() + view_->wal_index().size())) {
+    excess_ = kOverBudget;
+  }
+  return excess_ == nullptr;
+}
+
+Status Branch::check_size(BytesView sql) {
+  uncounted_sql_bytes_ += std::max(sql.size(), kSqlBytesMin);
+  if (uncounted_sql_bytes_ >= kUncountedSqlBytesMax) {
+    uncounted_sql_bytes_ = 0;
+    compiled_bytes_ = vfs_.compiled_bytes();
+  }
+  return fits() ? Status() : why_ended(Fault::kNone, "");
+}
+
+Branch::Watch Branch::with_size_limit(const Watch& watch) {
+  return {[this, &watch] { return !fits() || watch.is_over(); }, watch.at_most};
+}
+
 Status Branch::why_ended(Fault fault, const std::string& text) const {
+  if (const char* excess = excess_) return {Code::kTooLarge, excess};
   if (const char* why = view_->why_lost()) return {Code::kUnavailable, why};
   if (fault == Fault::kInterrupt) return {Code::kDeadline, "its statements took too long"};
   if (fault == Fault::kDiskFull) return {Code::kTooLarge, kTooLarge};
@@ -304,8 +350,8 @@ Status Branch::why_ended(Fault fault, const std::string& text) const {
 }
 
 bool Branch::is_light() const {
-  return !is_broken_ && vfs_.bytes() <= kLightBytesMax && !connection().session_changed() &&
-         !connection().schema_changed();
+  return !is_broken_ && excess_ == nullptr && vfs_.bytes() <= kLightBytesMax &&
+         !connection().session_changed() && !connection().schema_changed();
 }
 
 bool Branch::end() {
@@ -317,6 +363,7 @@ bool Branch::end() {
   }
   vfs_.show(nullptr);
   view_.reset();
+  memory_.release();
   return is_reusable;
 }
 

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -17,6 +18,7 @@
 #include "snapshot/past.h"
 #include "sqlite/branch_vfs.h"
 #include "sqlite/rowids.h"
+#include "transactions/budget.h"
 #include "transactions/committed_tables.h"
 #include "transactions/record.h"
 
@@ -27,6 +29,9 @@ namespace rqlite::transactions {
 // gives the same result here as there, on the same rows.
 //
 // A branch serves one transaction after the other, and keeps its schema and statements in between.
+//
+// Bounds: Options, and a budget that all branches share for their caches, pages and temporary
+// files.
 //
 // Threads: one at a time. Failure: after an error, the transaction cannot go on; call end().
 class Branch {
@@ -47,8 +52,8 @@ class Branch {
     Nanos at_most = Nanos::max();
   };
 
-  // Both must outlive *this.
-  Branch(const Options& options, const Clock& clock);
+  // All must outlive *this.
+  Branch(const Options& options, Budget& budget, const Clock& clock);
   ~Branch();
   Branch(const Branch&) = delete;
   Branch& operator=(const Branch&) = delete;
@@ -89,11 +94,22 @@ class Branch {
   bool may_be_local(BytesView sql);
   // Whether its result, which is that of its last statement, may therefore differ.
   Result<bool> has_local_result(BytesView sql);
+  // Counts the branch's memory in the budget. Returns false once the branch has exceeded a limit.
+  bool fits();
+  // The same after a text has run.
+  Status check_size(BytesView sql);
+  // `watch`, which also stops statements when the branch no longer fits().
+  [[nodiscard]] Watch with_size_limit(const Watch& watch);
   [[nodiscard]] execution::StatementRunner new_runner();
   [[nodiscard]] Status why_ended(sqlite::Fault fault, const std::string& text) const;
 
   const Options& options_;
   const Clock& clock_;
+  Budget::Share memory_;
+  Budget::Share temporary_files_;             // only `vfs_` uses it
+  std::atomic<const char*> excess_{nullptr};  // which limit the branch has exceeded
+  std::uint64_t compiled_bytes_ = 0;          // when they were last counted
+  std::size_t uncounted_sql_bytes_ = 0;       // of the texts since then
   std::unique_ptr<snapshot::View> view_;
   sqlite::BranchVfs vfs_;
   std::unique_ptr<execution::Writer> writer_;  // null until the first transaction

@@ -19,9 +19,9 @@ class BranchPool {
   static constexpr std::size_t kIdleMax = 64;
   static constexpr std::chrono::seconds kIdleFor{30};
 
-  // The clock must outlive *this, and *this all its branches.
-  BranchPool(Branch::Options options, const Clock& clock)
-      : options_(std::move(options)), clock_(clock) {}
+  // The budget and the clock must outlive *this, and *this all its branches.
+  BranchPool(Branch::Options options, Budget& budget, const Clock& clock)
+      : options_(std::move(options)), budget_(budget), clock_(clock) {}
 
   std::unique_ptr<Branch> take() EXCLUDES(mutex_);
   // Ends the branch's transaction, which takes a while unless it is_light().
@@ -31,6 +31,7 @@ class BranchPool {
 
  private:
   const Branch::Options options_;
+  Budget& budget_;
   const Clock& clock_;
 
   Mutex mutex_;

@@ -49,7 +49,7 @@ struct Host::Transaction {
   using Waiting = std::vector<std::pair<Call::End, Then>>;
 
   Transaction(Turns::Id id_, std::string name_, const Call& first, const Clock& clock,
-              RowidAllocator& allocator)
+              RowidAllocator& allocator, Budget& budget)
       : id(id_),
         name(std::move(name_)),
         user(first.user),
@@ -60,6 +60,7 @@ struct Host::Transaction {
                     clock.wall_now().time_since_epoch())
                     .count(),
                 random_from_system()}),
+        record_bytes(budget),
         rowids(std::in_place, allocator) {}
 
   const Turns::Id id;
@@ -77,6 +78,7 @@ struct Host::Transaction {
 
   // Used by the one thread that serves the call, or with the lock while the transaction is idle.
   Record record;
+  Budget::Share record_bytes;
   std::optional<RowidAllocator::Share> rowids;
   std::unique_ptr<Branch> branch;  // null before the first view, and from the commit on
   TimePoint idle_since = began;
@@ -94,7 +96,8 @@ Host::Host(raft::RaftId self, Dependencies& dependencies, const Limits& limits,
       deps_(dependencies),
       limits_(limits),
       clock_(clock),
-      branches_(std::move(branches), clock) {}
+      budget_(limits.bytes_max),
+      branches_(std::move(branches), budget_, clock) {}
 
 Host::~Host() = default;
 
@@ -117,7 +120,7 @@ Result<Host::Open> Host::begin(const Call& call) {
     return Status(Code::kFull, fmt::format("{} transactions are open already", open_.size()));
   }
   auto transaction =
-      std::make_shared<Transaction>(next_id_++, make_name(self_), call, clock_, rowids_);
+      std::make_shared<Transaction>(next_id_++, make_name(self_), call, clock_, rowids_, budget_);
   open_.emplace(transaction->name, transaction);
   return transaction;
 }
@@ -253,6 +256,9 @@ Status Host::move_to(Transaction& transaction, std::unique_ptr<snapshot::View> v
 }
 
 void Host::conclude(const Open& transaction) {
+  if (!transaction->record_bytes.resize(transaction->record.bytes())) {
+    return abort(transaction, {Code::kTooLarge, kOverBudget});
+  }
   const sqlite::Connection& connection = transaction->branch->connection();
   const raft::Index index = transaction->branch->view().state().index;
   command::RequestResult& result = transaction->result;
@@ -347,6 +353,7 @@ void Host::end(const Open& transaction, const Ending& ending, const Status& refu
   const bool may_be_stored = ending.state == State::kCommitted || ending.state == State::kUnknown;
   if (may_be_stored && transaction->rowids) transaction->rowids->keep();
   transaction->rowids.reset();
+  transaction->record_bytes.release();
   std::vector<Open> next;
   Transaction::Waiting behind_commit;
   {
@@ -429,6 +436,7 @@ Host::Report Host::report() {
   MutexLock lock(mutex_);
   Report report = counts_;
   report.open = open_.size();
+  report.held_bytes = budget_.bytes();
   const TimePoint now = clock_.now();
   for (const auto& [name, transaction] : open_) {
     report.oldest = std::max(report.oldest, now - transaction->began);

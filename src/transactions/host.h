@@ -16,6 +16,7 @@
 #include "requests/requests.h"
 #include "snapshot/past.h"
 #include "transactions/branch_pool.h"
+#include "transactions/budget.h"
 #include "transactions/call.h"
 #include "transactions/outcomes.h"
 #include "transactions/rowid_allocator.h"
@@ -56,7 +57,11 @@ class Host {
   };
 
   struct Limits {
+    // The three quarters that large transactions may have fit one at the limits of Branch::Options.
+    static constexpr std::uint64_t kBytesMin = 192 << 20;
+
     std::size_t open_max = 256;
+    std::uint64_t bytes_max = kBytesMin;          // of all transactions: see Budget
     Nanos idle_max{std::chrono::seconds(10)};     // between two calls
     Nanos age_max{std::chrono::seconds(60)};      // the older a view, the more pages are kept
     Nanos running_max{std::chrono::seconds(10)};  // of all statements: other writes wait as long
@@ -77,6 +82,7 @@ class Host {
   struct Report {
     std::size_t open = 0;
     Nanos oldest{0};
+    std::uint64_t held_bytes = 0;  // of the budget
     // Transactions that have ended, by how.
     std::uint64_t committed = 0;
     std::uint64_t rolled_back = 0;
@@ -124,6 +130,7 @@ class Host {
   Dependencies& deps_;
   const Limits limits_;
   const Clock& clock_;
+  Budget budget_;
   BranchPool branches_;
   RowidAllocator rowids_;
   std::atomic<bool> is_closed_{false};

@@ -261,6 +261,16 @@ def test_transaction_beyond_256_returns_503_until_one_ends(start_node):
     assert node.stop() == 0
 
 
+def test_temporary_table_beyond_budget_ends_transaction_and_larger_flag_allows_it(start_node):
+    fill = ("CREATE TEMP TABLE z AS WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n "
+            "WHERE i < 180) SELECT zeroblob(900000) FROM n")
+    small, large = [Transaction(start_node("-request-memory", str(size)), "PRAGMA temp_store=MEMORY")
+                    for size in (64 << 20, 1 << 30)]
+    assert is_gone(small.run(fill), "-request-memory")
+    large.must(fill)
+    assert large.client.status("transactions.held_bytes") > 160e6
+
+
 # Other features of a node.
 
 def test_status_and_metrics_count_outcomes(node):
@@ -270,7 +280,7 @@ def test_status_and_metrics_count_outcomes(node):
             slow.run(ENDLESS, db_timeout="1ms").status] == [200, 409, 200, 404]
     ended = {"committed": 1, "conflict": 1, "rolled_back": 1, "aborted": 1, "unknown": 0}
     status = node.client.status("transactions")
-    assert sorted(status) == ["ended", "kept_bytes", "oldest", "open", "waits"]
+    assert sorted(status) == ["ended", "held_bytes", "kept_bytes", "oldest", "open", "waits"]
     assert (status["open"], status["ended"]) == (1, ended)
     metrics = parse(node.client.send("GET", "/metrics").text)
     assert {name: metrics["rqlite_transactions_ended_total"].value(outcome=name) for name in ended} == ended

@@ -133,6 +133,58 @@ TEST(BranchTest, PagesBeyondCacheAreKeptUpToLimit) {
   EXPECT_EQ(node.run(node.begin(), {kSumOfRows}), "4000 4000 4000000");
 }
 
+TEST(BranchTest, NoPragmaLiftsLimitOnPages) {
+  HostedMachine node({.branches = {.written_bytes_max = 4 << 20}});
+  node.write({kCreateRows});
+  for (const char* first : {"PRAGMA cache_size=-1000000", "PRAGMA main.cache_spill=OFF",
+                            "DELETE FROM t; PRAGMA Cache_Size(99999); SELECT 1",
+                            "CREATE TEMP TABLE t(n, filler); PRAGMA temp.cache_size=99999"}) {
+    EXPECT_THAT(node.run(node.begin({first}), {insert_rows(8000)}),
+                HasSubstr("the transaction is too large"))
+        << first;
+  }
+}
+
+TEST(BranchTest, IgnoredPragmaHasUsualResultAndCausesNoConflict) {
+  HostedMachine node({});
+  const std::string name = node.begin();
+  const Reply reply =
+      node.call({.name = name, .request = request_of({"PRAGMA temp_store=MEMORY"})});
+  EXPECT_TRUE(reply.result.statements.at(0).rows->columns.empty());
+  EXPECT_EQ(node.run(name, {"PRAGMA temp_store", "CREATE TABLE t(a); PRAGMA cache_size=9"}), "0|");
+  EXPECT_EQ(node.commit(name).state, State::kCommitted);
+}
+
+TEST(BranchTest, TemporaryFilesCountWhateverTempStoreSays) {
+  HostedMachine node({.limits = {.bytes_max = 8 << 20}});
+  const std::string sort =
+      "WITH RECURSIVE c(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM c WHERE i < 9000) "
+      "SELECT count(*) FROM (SELECT DISTINCT randomblob(1000) FROM c)";
+  for (const char* first :
+       {"SELECT 1", "PRAGMA temp_store=MEMORY", "PRAGMA temp.temp_store=MEMORY"}) {
+    for (const std::string& large : {insert_rows(12'000), sort}) {
+      const std::string name = node.begin({first, "CREATE TEMP TABLE t(n, filler)"});
+      EXPECT_THAT(node.run(name, {large}), HasSubstr("-request-memory")) << first << large;
+      EXPECT_EQ(node.host->report().held_bytes, 0);
+    }
+  }
+}
+
+TEST(BranchTest, TransactionsShareOneBudgetAndSmallOnesGoOn) {
+  const std::string long_text = "SELECT 1 --" + std::string(7 << 20, 'x');
+  for (const std::string& large : {insert_rows(7000), long_text}) {
+    HostedMachine node({.limits = {.bytes_max = 16 << 20}});
+    node.write({kCreateRows});
+    const std::string first = node.begin({large});
+    ASSERT_NE(first, "");
+    EXPECT_THAT(node.run(node.begin(), {large}), HasSubstr("-request-memory"));
+    EXPECT_EQ(node.commit(node.begin({insert_rows(10)})).state, State::kCommitted);
+    node.call({.name = first, .end = Call::End::kRollBack});
+    EXPECT_EQ(node.commit(node.begin({large})).state, State::kCommitted);
+    EXPECT_EQ(node.host->report().held_bytes, 0);
+  }
+}
+
 TEST(BranchTest, LargeEntryOrResultEndsTransaction) {
   HostedMachine node({.branches = {.record_bytes_max = 1000, .rows_bytes_max = 1000}});
   EXPECT_THAT(node.run(node.begin(), {"SELECT 1 --" + std::string(1000, 'x')}),

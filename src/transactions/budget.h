@@ -1,0 +1,58 @@
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+
+namespace rqlite::transactions {
+
+// Limits the bytes that the transactions of a node hold together, in memory and in temporary files.
+// Nobody waits for them, because an idle transaction may keep its bytes for long: the share that
+// would exceed the limit is refused. Large shares leave the last quarter to small ones, so that
+// they cannot stop all other transactions.
+//
+// Thread-safe. Must outlive its shares.
+class Budget {
+ public:
+  static constexpr std::uint64_t kSmallBytesMax = 4 << 20;
+
+  explicit Budget(std::uint64_t bytes_max) : bytes_max_(bytes_max) {}
+
+  // For one thread at a time.
+  class Share {
+   public:
+    explicit Share(Budget& budget) : budget_(budget) {}
+    ~Share() { release(); }
+    Share(const Share&) = delete;
+    Share& operator=(const Share&) = delete;
+
+    // Holds `bytes` from now on. Returns false, and changes nothing, if it cannot grow so much.
+    [[nodiscard]] bool resize(std::uint64_t bytes) {
+      if (bytes == bytes_) return true;
+      const std::uint64_t max = budget_.bytes_max_;
+      const std::uint64_t limit = bytes <= kSmallBytesMax ? max : max - max / 4;
+      std::uint64_t all = budget_.bytes_;
+      do {
+        if (bytes > bytes_ && all - bytes_ + bytes > limit) return false;
+      } while (!budget_.bytes_.compare_exchange_weak(all, all - bytes_ + bytes));
+      bytes_ = bytes;
+      return true;
+    }
+    void release() { (void)resize(0); }
+
+   private:
+    Budget& budget_;
+    std::uint64_t bytes_ = 0;
+  };
+
+  [[nodiscard]] std::uint64_t bytes() const { return bytes_; }
+
+ private:
+  const std::uint64_t bytes_max_;
+  std::atomic<std::uint64_t> bytes_{0};
+};
+
+// Why a transaction ends whose share was refused.
+inline constexpr const char* kOverBudget =
+    "the open transactions of its node need too much memory and temporary space (-request-memory)";
+
+}  // namespace rqlite::transactions
