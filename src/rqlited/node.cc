@@ -300,6 +300,7 @@ Status Node::open_cluster(const OpenFiles& shares) {
   // A leader may spend this long on a failed leadership transfer before it serves requests again.
   cluster.proxy.retry.patience = std::max<std::chrono::nanoseconds>(cluster.proxy.retry.patience,
                                                                     2 * election_timeout(options_));
+  cluster.transactions.has_users = !options_.auth.empty();
   cluster.transactions.idle_max = options_.transaction_idle;
   cluster.transactions.age_max = options_.transaction_timeout;
   cluster.transactions.bytes_max = std::max<std::uint64_t>(

@@ -21,6 +21,9 @@ constexpr std::size_t kShownSqlBytes = 200;
 constexpr const char* kServesAnother = "the transaction serves another request";
 // Only the first statements of a call wait for turns, so that its wait is bounded.
 constexpr std::size_t kTurnsPerCall = 16;
+// A user may have so many transactions for each free place. Alone, it gets 7/8 of all places, and
+// the next user 7/8 of the rest.
+constexpr std::size_t kOwnPerFreePlace = 7;
 
 std::vector<Turns::Key> keys_of(BytesView request) {
   std::vector<Turns::Key> keys;
@@ -118,6 +121,13 @@ void Host::call(Call call, Then then) {
 Result<Host::Open> Host::begin(const Call& call) {
   if (open_.size() >= limits_.open_max) {
     return Status(Code::kFull, fmt::format("{} transactions are open already", open_.size()));
+  }
+  if (limits_.has_users) {
+    const auto own = static_cast<std::size_t>(std::ranges::count_if(
+        open_, [&call](const auto& each) { return each.second->user == call.user; }));
+    if (own >= kOwnPerFreePlace * (limits_.open_max - open_.size())) {
+      return Status(Code::kFull, fmt::format("{} transactions of this user are open already", own));
+    }
   }
   auto transaction =
       std::make_shared<Transaction>(next_id_++, make_name(self_), call, clock_, rowids_, budget_);

@@ -61,6 +61,7 @@ class Host {
     static constexpr std::uint64_t kBytesMin = 192 << 20;
 
     std::size_t open_max = 256;
+    bool has_users = false;  // then none of them gets all places, nor do anonymous clients
     std::uint64_t bytes_max = kBytesMin;          // of all transactions: see Budget
     Nanos idle_max{std::chrono::seconds(10)};     // between two calls
     Nanos age_max{std::chrono::seconds(60)};      // the older a view, the more pages are kept

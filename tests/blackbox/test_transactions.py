@@ -402,6 +402,13 @@ def test_other_user_cannot_use_transaction(start_guarded):
     assert transaction.commit().status == 200
 
 
+def test_user_with_224_transactions_gets_503_and_other_user_begins_one(start_guarded):
+    node = start_guarded(user("ann", "all"), user("bob", "all"))
+    statuses = [ask(node, "POST", "/db/transaction", basic("ann", "pw")).status for _ in range(225)]
+    assert statuses == [200] * 224 + [503]
+    assert Transaction(node, TABLE, headers=basic("bob", "pw")).commit().status == 200
+
+
 def test_wrong_password_does_not_reach_transaction_though_everybody_may_write(start_guarded):
     node = start_guarded(user("ann"), {"username": "*", "perms": ["query", "execute"]})
     transaction = Transaction(node, TABLE, headers=basic("ann", "pw"))

@@ -364,6 +364,15 @@ TEST_F(HostTest, TooManyOpenTransactionsAreRefusedUntilOneEnds) {
   EXPECT_NE(node.begin(), "");
 }
 
+TEST_F(HostTest, NoUserGetsAllPlaces) {
+  HostedMachine guarded({.limits = {.open_max = 64, .has_users = true}});
+  for (const auto& [user, expected] : {std::pair("", 56), {"ann", 7}, {"bob", 1}}) {
+    int begun = 0;
+    while (guarded.call({.user = user}).state == State::kOpen) begun++;
+    EXPECT_EQ(begun, expected);
+  }
+}
+
 TEST_F(HostTest, OtherUserFindsNeitherTransactionNorOutcome) {
   const std::string name = node.call({.user = "ann"}).name;
   const Call of_bob{.name = name, .user = "bob", .end = Call::End::kCommit};
