@@ -481,6 +481,17 @@ def test_concurrent_increments_through_all_nodes_lose_nothing(cluster):
     assert cluster[0].client.column("SELECT id FROM t ORDER BY id") == sorted(ids)
 
 
+def test_commit_whose_node_is_killed_after_it_has_arrived_returns_504(cluster):
+    first, _, third = cluster
+    transaction = Transaction(third, level="none")
+    thread, replies = in_background(
+        lambda: transaction.commit("CREATE TABLE large AS SELECT zeroblob(3000000)", ENDLESS, via=first))
+    eventually(lambda: third.client.status("transactions.held_bytes") > 2e6)
+    third.kill()
+    thread.join()
+    assert replies[0].status == 504
+
+
 def test_transaction_of_killed_or_stopped_node_returns_404_and_stores_nothing(cluster):
     first, second, third = cluster
     of_follower = Transaction(third, [INSERT, "killed"], level="none")

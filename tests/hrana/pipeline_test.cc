@@ -78,6 +78,15 @@ TEST_F(PipelineTest, ClientIsNotInvitedToRepeatRequestThatHasWritten) {
   EXPECT_EQ(status, 503);
 }
 
+TEST_F(PipelineTest, RequestThatFindsNoLeaderAfterItsCommitNeverGets503) {
+  database->runs_fail = {Code::kNoLeader, "leader not found"};
+  for (const State outcome : {State::kCommitted, State::kUnknown}) {
+    database->commits_end = outcome;
+    EXPECT_THAT(execute({"BEGIN", "a", "COMMIT", "b"}), HasSubstr("SERVER_UNAVAILABLE"));
+    EXPECT_EQ(status, 200);
+  }
+}
+
 TEST_F(PipelineTest, WriteWithoutAnswerHasUnknownOutcome) {
   database->runs_fail = {Code::kUnknown, "leadership lost"};
   EXPECT_THAT(execute({"a"}), HasSubstr("OUTCOME_UNKNOWN"));

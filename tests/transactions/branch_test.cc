@@ -76,6 +76,22 @@ TEST(BranchTest, ViewOfLongWalHasAllFrames) {
   EXPECT_EQ(node.run(node.begin(), {kSumOfRows}), "20000 200010000 20000000");
 }
 
+// The index's header takes the place of some frames, so its first region ends after 4,062.
+TEST(BranchTest, ViewAfterEachFrameAroundEndOfFirstIndexRegionHasThatFrame) {
+  HostedMachine::Options options;
+  options.machine.snapshots.wal_bytes_max = 0;
+  HostedMachine node(options);
+  node.write({kCreateRows, insert_rows(16'100), "CREATE TABLE last AS SELECT 0 n"});
+  const auto frames = [&node] { return node.machine.writer().connection().wal_position().frames; };
+  ASSERT_LT(frames(), 4060);
+  for (std::uint32_t next = frames() + 1; next < 4100; next++) {
+    node.write({"UPDATE last SET n = " + std::to_string(next)});
+    ASSERT_EQ(frames(), next);
+    const Reply reply = node.commit(node.begin(), {"SELECT n FROM last"});
+    ASSERT_EQ(reply.why + values_in(reply.result), std::to_string(next));
+  }
+}
+
 TEST(BranchTest, OldestViewIsLostWhenTooMuchIsKept) {
   HostedMachine::Options options;
   options.machine.snapshots.past_bytes_max = 50'000;
