@@ -9,6 +9,9 @@
 #include "sqlite/connection.h"
 #include "sqlite/sql_text.h"
 
+// In src/sqlite/amalgamation/sqlite.c.
+extern "C" const char* rqlite_provider_of(sqlite3* database, const char* table, const char* schema);
+
 namespace rqlite::sqlite {
 namespace {
 
@@ -94,11 +97,14 @@ int Connection::authorize(int action, const char* first, const char* second, con
     case SQLITE_FUNCTION:
       local_read_ |= contains({"sqlite_compileoption_get", "sqlite_compileoption_used"}, second);
       return reaches_into_process(second) ? SQLITE_DENY : SQLITE_OK;
-    case SQLITE_READ:
-      local_read_ |= is_local_column(first, second == nullptr ? "" : second);
-      if (tells_of_process(first)) reads_own_ = "what only this connection knows";
-      if (layout_hidden_ && tells_of_layout(first)) reads_own_ = "what differs between members";
+    case SQLITE_READ: {
+      const char* provider = rqlite_provider_of(database_, first, schema);
+      local_read_ |= is_local_column(provider, second == nullptr ? "" : second);
+      const char* table = judges_by_name_ ? first : provider;
+      if (tells_of_process(table)) reads_own_ = "what only this connection knows";
+      if (layout_hidden_ && tells_of_layout(table)) reads_own_ = "what differs between members";
       return SQLITE_OK;
+    }
     case SQLITE_PRAGMA:
       return authorize_pragma(first, second != nullptr);
     case SQLITE_CREATE_TEMP_INDEX:

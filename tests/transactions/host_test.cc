@@ -182,6 +182,27 @@ TEST_F(HostTest, TextThatBeginsWithLocalReadKeepsEffectAndResultOfItsLastStateme
   EXPECT_EQ(node.commit(reader, {"UPDATE t SET n = 11"}).state, State::kConflict);
 }
 
+TEST_F(HostTest, TableOrViewWithNameOfBuiltInOneIsOrdinary) {
+  node.commit(node.begin({"SELECT count(*) FROM dbstat"}));
+  node.write({"CREATE TABLE dbstat AS SELECT 1 n",
+              "CREATE VIEW pragma_page_count AS SELECT n FROM dbstat"});
+  for (const char* read :
+       {"SELECT n FROM dbstat", "SELECT count(*) FROM dbstat", "SELECT * FROM pragma_page_count"}) {
+    const std::string name = node.begin({read});
+    ASSERT_EQ(node.write({"INSERT INTO dbstat SELECT n FROM dbstat"}), "");
+    EXPECT_EQ(node.commit(name, {"UPDATE dbstat SET n = n + 1"}).state, State::kConflict) << read;
+  }
+  node.level = command::kThirdLevel;
+  EXPECT_THAT(node.write({"UPDATE dbstat SET n = n + 1"}), HasSubstr("cannot read"));
+}
+
+TEST_F(HostTest, BuiltInTableWithOtherNameDoesNotDecide) {
+  node.write({"CREATE VIRTUAL TABLE pages USING dbstat"});
+  const std::string name = node.begin({"SELECT count(*) FROM pages"});
+  node.write({"CREATE TABLE large AS SELECT zeroblob(100000)"});
+  EXPECT_EQ(node.commit(name, {"DELETE FROM t"}).state, State::kCommitted);
+}
+
 TEST_F(HostTest, ReadsOfSchemaAndOfFullTextTablesDecide) {
   node.write({"CREATE VIRTUAL TABLE f USING fts5(x)"});
   const std::string search = node.begin({"SELECT x FROM f('a')", "DELETE FROM t"});
