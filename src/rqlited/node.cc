@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/log.h"
+#include "base/memory_limit.h"
 #include "base/random.h"
 #include "cluster/cluster.h"
 #include "http/status.h"
@@ -62,7 +63,7 @@ constexpr std::uint64_t kRequestMemoryMax = std::uint64_t{4} << 30;  // unless a
 }  // namespace
 
 std::size_t Node::request_bytes_max(const Options& options) {
-  const std::uint64_t usual = std::min(usable_memory_bytes() / 2, kRequestMemoryMax);
+  const std::uint64_t usual = std::min(memory_limit() / 2, kRequestMemoryMax);
   return (options.request_memory > 0 ? options.request_memory : usual) / kCopiesOfRequest;
 }
 

@@ -157,14 +157,6 @@ void add(Interface& to, const ifaddrs& each) {
 
 }  // namespace
 
-std::uint64_t usable_memory_bytes() {
-  const auto installed = static_cast<std::uint64_t>(sysconf(_SC_PHYS_PAGES)) *
-                         static_cast<std::uint64_t>(sysconf(_SC_PAGESIZE));
-  std::uint64_t limit = 0;  // the file says "max" if there is none
-  std::ifstream("/sys/fs/cgroup/memory.max") >> limit;
-  return limit > 0 ? std::min(limit, installed) : installed;
-}
-
 const char* architecture() {
 #if defined(__x86_64__)
   return "amd64";

@@ -1,6 +1,5 @@
 #pragma once
 
-#include <cstdint>
 #include <string>
 #include <vector>
 
@@ -26,9 +25,6 @@ class ProcessStatus {
   WallTime started_at_;
   std::vector<std::string> arguments_;
 };
-
-// The memory that this process may use: the machine's, or less if its container has a limit.
-std::uint64_t usable_memory_bytes();
 
 // The processor architecture as rqlite spells it: amd64, arm64.
 const char* architecture();

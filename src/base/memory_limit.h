@@ -1,0 +1,11 @@
+#pragma once
+
+#include <cstdint>
+
+namespace rqlite {
+
+// The bytes of memory that this process may use: the least of the machine's memory, the container's
+// limit, RLIMIT_DATA and RLIMIT_AS. Reads a file at each call, so callers keep the result.
+std::uint64_t memory_limit();
+
+}  // namespace rqlite
