@@ -186,7 +186,8 @@ bool StatementsParser::Impl::parse_top(ondemand::document& document, StatementsW
     if (element.get(value) != simdjson::SUCCESS) return syntax();
     if (!parse_statement(value, to)) return false;
   }
-  return true;
+  const bool is_at_end = document.current_location().error() == simdjson::OUT_OF_BOUNDS;
+  return is_at_end || syntax();
 }
 
 bool StatementsParser::Impl::parse_statement(ondemand::value& element, StatementsWriter& to) {
@@ -379,14 +380,6 @@ Result<Statements> StatementsParser::parse_json(Bytes& body, command::RequestFla
     }
   }
   Result<Statements> parsed = impl_->parse(body, flags, key);
-  if (impl_->bad_syntax_) {
-    // Clients may send text after the list. It is ignored, even if it is not JSON.
-    const std::size_t end = end_of_list(body);
-    if (end < body.size()) {
-      body.resize(end);
-      parsed = impl_->parse(body, flags, key);
-    }
-  }
   if (impl_->bad_utf8_) {
     // Replace bytes that are not UTF-8, as clients expect.
     body = replace_invalid_utf8(body);
@@ -402,14 +395,13 @@ Result<Statements> StatementsParser::parse_json(Bytes& body, command::RequestFla
       body.resize(size);
     }
   }
-  // Programs send one line, and know the short error from rqlite. People write several lines, and
-  // need the place of the error.
   const BytesView text = trimmed(body, kJsonBlanks);
-  if (parsed.ok() || !impl_->bad_syntax_ || !text.starts_with('[') ||
-      text.find_first_of("\r\n") == BytesView::npos) {
-    return parsed;
-  }
-  const Status found = check_json(body, {.only_first = true, .any_text = true});
+  if (parsed.ok() || !impl_->bad_syntax_ || !text.starts_with('[')) return parsed;
+  // Programs send one line, and know the short error from rqlite. People write several lines, and
+  // need the place of the error. So does whoever sends text after the list, which rqlite ignores.
+  const bool is_one_line = text.find_first_of("\r\n") == BytesView::npos;
+  if (is_one_line && !check_json(text, {.only_first = true, .any_text = true}).ok()) return parsed;
+  const Status found = check_json(body, {.any_text = true});
   return found.ok() ? parsed : found.with_context(kInvalidJson);
 }
 

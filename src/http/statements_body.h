@@ -16,7 +16,7 @@ class StatementsParser {
   ~StatementsParser();
 
   // Parses a JSON list of statements, each a string or a list of a string and its parameters, in
-  // any encoding of base/text_encoding.h. Ignores text after the list; an empty list is no error.
+  // any encoding of base/text_encoding.h. Only whitespace may follow the list, which may be empty.
   // Other bodies fail with kInvalid and the text for the client. May change `body`. `key`, if not
   // empty, is the request's idempotency key.
   Result<requests::Statements> parse_json(Bytes& body, command::RequestFlags flags,

@@ -260,9 +260,13 @@ def test_refused_body_executes_nothing(client):
     assert client.column("SELECT count(*) FROM sqlite_master") == [0]
 
 
-@pytest.mark.parametrize("rest", [" and more", "]", ' ["SELECT 1"]', ' "open', "\n", "\0"])
-def test_bytes_after_list_of_statements_are_ignored(client, rest):
-    assert client.execute('["CREATE TABLE t(n)"]' + rest).text == '{"results":[{}]}'
+@pytest.mark.parametrize("path", ["/db/execute", "/db/execute?queue", "/db/execute?queue&wait",
+                                  "/db/request", "/db/query", "/db/transaction", "/db/sql"])
+def test_text_after_list_of_statements_is_refused(client, path):
+    for rest in [" and more", '\n["SELECT 1"]']:
+        reply = client.send("POST", path, '["CREATE TABLE t(n)"]' + rest)
+        assert reply.status == 400 and "text behind the end" in reply.text
+    assert client.column("SELECT count(*) FROM sqlite_master") == [0]
 
 
 def test_empty_statement_has_no_result_and_blank_one_has(client):

@@ -61,9 +61,15 @@ TEST_F(StatementsBodyTest, InvalidUtf8IsReplaced) {
   EXPECT_EQ(parse(R"(["\ud800"])"), "[\ufffd]");
 }
 
-TEST_F(StatementsBodyTest, TextAfterListIsIgnored) {
-  for (const char* behind : {" ", "\n", "]", "x", "[1]", "{\"a\":", "\"open", "\xff", "\0"}) {
-    EXPECT_EQ(parse(R"(["a",["b","]"]])"s + behind), "[a][b, ']']") << behind;
+TEST_F(StatementsBodyTest, OnlyWhitespaceMayFollowTheList) {
+  EXPECT_EQ(parse("[\"a\",[\"b\",\"]\"]] \t\r\n"), "[a][b, ']']");
+  for (const std::string list : {"[]", R"(["a"])", R"(["a",["b","]"]])"}) {
+    for (const std::string& behind : {"]"s, "x"s, "[1]"s, "\n[\"c\"]"s, ",[\"c\"]"s, "[]"s, "["s,
+                                      "{\"a\":"s, "\"open"s, "\xff"s, "\0"s}) {
+      const std::string text = parse(list + behind);
+      EXPECT_TRUE(text.starts_with("error: invalid JSON body: line ")) << text;
+      EXPECT_TRUE(text.ends_with("text behind the end of the JSON value")) << text;
+    }
   }
 }
 
