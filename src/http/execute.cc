@@ -171,7 +171,10 @@ class Verdict final : public queue::Waiter {
                                              index, std::move(result)));
   }
   void failed(std::uint64_t number, const Status& why) override {
-    pending_->reply->send(with_number(refused(pending_->options, why), number));
+    // Many clients read only the status. The body is the same as for an unknown outcome.
+    net::Response response = refused(pending_->options, why);
+    if (why.code() != Code::kUnknown) response = as_retry_later(std::move(response));
+    pending_->reply->send(with_number(std::move(response), number));
   }
 
  private:

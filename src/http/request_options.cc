@@ -82,19 +82,20 @@ net::Response failed_request(const RequestOptions& options, const std::string& e
   return net::Response::json(json::ResultsJson(options.format).finish(envelope).json);
 }
 
-net::Response retry_later(std::string why) {
-  net::Response response = net::Response::text(503, std::move(why));
+net::Response as_retry_later(net::Response response) {
+  response.status = 503;
   response.headers.emplace_back("Retry-After", "1");
   return response;
+}
+
+net::Response retry_later(std::string why) {
+  return as_retry_later(net::Response::text(503, std::move(why)));
 }
 
 net::Response not_open_yet() { return retry_later("store not open"); }
 
 net::Response not_open_yet(const RequestOptions& options) {
-  net::Response response = failed_request(options, "store not open");
-  response.status = 503;
-  response.headers.emplace_back("Retry-After", "1");
-  return response;
+  return as_retry_later(failed_request(options, "store not open"));
 }
 
 net::Response leader_not_found(Counters& counters) {

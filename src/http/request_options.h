@@ -56,6 +56,8 @@ net::Response failed_request(const RequestOptions& options, const std::string& e
 // 503 for a request that was not begun and may succeed soon. Retry-After tells clients and proxies
 // when to retry.
 net::Response retry_later(std::string why);
+// The same with the body of `response`.
+net::Response as_retry_later(net::Response response);
 
 // The same while the node starts.
 net::Response not_open_yet();

@@ -301,8 +301,8 @@ def check_told(node, numbers, told):
     stored, the others are not."""
     for index, (thread, replies) in enumerate(told):
         thread.join()
-        assert replies[0].status == 200
-        assert replies[0].json["error"] == (IN_DOUBT if index < BATCHES else NOT_STORED)
+        assert (replies[0].status, replies[0].headers["Retry-After"], replies[0].json["error"]) == (
+            (200, None, IN_DOUBT) if index < BATCHES else (503, "1", NOT_STORED))
         assert replies[0].headers["X-Rqlite-Sequence-Number"] == str(numbers[index])
     assert left_in_doubt(node) == [BATCHES, numbers[0], numbers[BATCHES - 1]]
     assert left_behind(node) == [len(numbers) - BATCHES, numbers[BATCHES], numbers[-1]]
