@@ -130,6 +130,14 @@ def test_program_keeps_replaced_database_open(node):
     check(node, 10)
 
 
+def test_killed_new_node_does_not_warn_of_another_program(node):
+    node.client.must("CREATE TABLE t(a)")
+    for _ in range(2):
+        node.kill()
+        node.start()
+    assert "was written to after this node's last snapshot" not in node.log()
+
+
 def test_changed_database_of_stopped_node_is_logged_at_its_start(node):
     begin(node)
     node.stop()
