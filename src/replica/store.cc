@@ -329,7 +329,7 @@ void Store::expire_waiting() {
 void Store::on_look() {
   Consensus* consensus = consensus_if_open();
   if (consensus == nullptr) return;
-  wal_watch_.look(snapshotter_->counters().blocked);
+  wal_watch_.look(snapshotter_->counters().blocked + snapshotter_->counters().missed_restarts);
   if (is_damaged()) repair(*consensus);
   if (is_leader()) replacer_.give_up_orphan(machine_->now().state.incoming);
 }

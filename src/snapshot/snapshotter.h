@@ -61,6 +61,9 @@ namespace rqlite::snapshot {
 // stays valid, because a WAL with frames that are not copied cannot restart. The snapshot is
 // retried later.
 //
+// Even after a complete snapshot, the WAL restarts only if nobody reads it at the next write. Reads
+// that overlap can prevent that for ever, so the size of the WAL counts in both cases.
+//
 // Reads of this node end when the WAL gets too large. Those of other processes do not, so the
 // database moves to new files, and these processes keep the old ones:
 //
@@ -83,8 +86,8 @@ class Snapshotter {
     // These start a snapshot without waiting for the interval: a restart would replay too much.
     std::uint64_t urgent_wal_bytes = 16 << 20;
     std::uint64_t urgent_log_bytes = 64 << 20;
-    // At this size of the WAL, reads that block a snapshot are ended: otherwise the WAL would grow
-    // for as long as they run.
+    // At this size of the WAL, reads that block a snapshot or the WAL's restart are ended:
+    // otherwise the WAL would grow for as long as they run.
     std::uint64_t wal_bytes_for_reads = std::uint64_t{1} << 30;
     // What still blocks snapshots after this time is a read of another process.
     std::chrono::nanoseconds reads_end_within{std::chrono::seconds(5)};
@@ -194,6 +197,8 @@ class Snapshotter {
   struct Counters {
     std::atomic<std::uint64_t> taken{0};
     std::atomic<std::uint64_t> blocked{0};  // attempts blocked by readers or a full disk
+    // Snapshots that found that readers had kept the WAL from restarting after the one before.
+    std::atomic<std::uint64_t> missed_restarts{0};
     std::atomic<std::int64_t> longest_hold_ns{0};
     std::atomic<std::uint64_t> full_disks{0};       // attempts that found no space
     std::atomic<std::uint64_t> taken_for_wal{0};    // taken only because of the WAL's size
@@ -255,8 +260,8 @@ class Snapshotter {
   void leave_old_files();
   // Makes `record`, of new files, the last snapshot. `replaced`: as for OnTaken.
   Status taken_over(SnapshotRecord record, bool replaced);
-  // Readers have blocked a snapshot. If the WAL is too large, ends those of this process, and later
-  // decides to leave the files to those of others.
+  // Readers have blocked a snapshot, or the WAL's restart. If the WAL is too large, ends those of
+  // this process, and later decides to leave the files to those of others.
   void end_or_leave_reads();
   Status begin_move();
   Status go_on_moving(const Applied& applied);
@@ -327,6 +332,8 @@ class Snapshotter {
   bool for_wal_ = false;             // it was taken only because of the WAL's size
   std::uint64_t copied_bytes_ = 0;   // of the WAL, already in the main file
   std::uint64_t moved_commits_ = 0;  // WAL position when all of it was copied
+  Bytes moved_wal_header_;           // of the WAL at that time; a restart changes it
+  bool missed_restart_ = false;      // that was the same WAL as the time before
   Bytes counted_wal_header_;         // the WAL whose first counted_frames_ are in moved_frames
   std::uint64_t counted_frames_ = 0;
   Nanos syncing_{};  // sync time in this snapshot; the helper adds to it

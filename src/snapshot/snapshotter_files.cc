@@ -92,6 +92,8 @@ Status Snapshotter::taken_over(SnapshotRecord record, bool replaced) {
   log_bytes_ = copied_bytes_ = 0;
   shrinker_.set_file_bytes(0);
   moved_commits_ = deps_.writer.connection().wal_position().commits;
+  moved_wal_header_.clear();
+  missed_restart_ = false;
   over_limit_since_.reset();
   deps_.on_taken(last_, replaced);
   return deps_.journal.drop_old();

@@ -18,7 +18,8 @@ class WalWatch {
   WalWatch(FileSystem& files, const DatabaseFiles& paths, std::uint64_t wal_bytes_max)
       : files_(files), paths_(paths), step_bytes_(wal_bytes_max / 4), next_bytes_(step_bytes_) {}
 
-  // Call this at intervals. `blocked`: how many attempts at a snapshot readers have blocked so far.
+  // Call this at intervals. `blocked`: how often readers have blocked a snapshot or a restart of
+  // the WAL so far.
   void look(std::uint64_t blocked);
 
  private:

@@ -218,6 +218,50 @@ TEST_F(SnapshotterTest, DatabaseMovesToNewFilesWhenAnotherProgramBlocksALargeWal
   EXPECT_EQ(machine.dump(), expected(entries));
 }
 
+// The reader always has the newest version, so every snapshot succeeds. But at each write it still
+// reads the WAL, which therefore never restarts.
+TEST_F(SnapshotterTest, WalIsLimitedAlthoughSnapshotsSucceed) {
+  MachineOnDisk::Options options;
+  options.snapshots.wal_bytes_for_reads = 100'000;
+  MachineOnDisk machine(files_, options);
+  ASSERT_TRUE(machine.open().ok());
+  std::vector<TestEntry> entries = {kCreate};
+  ASSERT_TRUE(machine.apply(kCreate).ok());
+  auto reader = sqlite::Connection::open_reader(machine.paths().main(), false, machine.vfs_name());
+  ASSERT_TRUE(reader.ok());
+  const Snapshotter::Counters& counters = machine.snapshotter().counters();
+  for (int i = 0; i < 40 && counters.moved == 0; i++) {
+    ASSERT_TRUE(machine.apply(entries.emplace_back(insert_row(i))).ok());
+    ASSERT_TRUE((*reader)->roll_back().ok());
+    ASSERT_TRUE((*reader)->execute("BEGIN; SELECT count(*) FROM t").ok());
+    ASSERT_TRUE(machine.snapshot().ok());
+    machine.clock().advance(1s);
+  }
+  EXPECT_EQ(counters.blocked, 0u);
+  EXPECT_GT(machine.reads_ended(), 0);
+  EXPECT_EQ(counters.moved, 1u);
+  EXPECT_LT(wal_bytes(), 100'000u);
+  (*reader).reset();
+  machine.close();
+  ASSERT_TRUE(machine.open().ok());
+  EXPECT_EQ(machine.dump(), expected(entries));
+}
+
+TEST_F(SnapshotterTest, LargeWalThatRestartsEndsNoReads) {
+  MachineOnDisk::Options options;
+  options.snapshots.wal_bytes_for_reads = 1;
+  options.snapshots.reads_end_within = 0s;
+  MachineOnDisk machine(files_, options);
+  ASSERT_TRUE(machine.open().ok());
+  ASSERT_TRUE(machine.apply(kCreate).ok());
+  for (int i = 0; i < 5; i++) {
+    ASSERT_TRUE(machine.apply(insert_row(i)).ok());
+    ASSERT_TRUE(machine.snapshot().ok());
+  }
+  EXPECT_EQ(machine.reads_ended(), 0);
+  EXPECT_EQ(machine.snapshotter().counters().moved, 0u);
+}
+
 TEST_F(SnapshotterTest, WritesDuringAMoveReachTheNewFiles) {
   MachineOnDisk::Options options;
   options.snapshots.wal_bytes_for_reads = options.snapshots.urgent_wal_bytes = 1;
