@@ -1,9 +1,11 @@
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <set>
 #include <utility>
 
 #include "base/mutex.h"
@@ -11,6 +13,10 @@
 namespace rqlite {
 
 // Limits the bytes that large requests and results hold together. Each holds a Share.
+//
+// Requests do not wait: try_hold() refuses them. Results may stay for as long as a slow client
+// reads, so they never take the last eighth away from requests. Callers of wait_to_hold() are
+// served in the order of their first call.
 //
 // Two exceptions prevent a deadlock. A share that is alone always fits. And one caller of
 // wait_to_hold() always proceeds, because other shares may be released only when it has finished.
@@ -28,14 +34,18 @@ class MemoryBudget {
     Share(const Share&) = delete;
     Share& operator=(const Share&) = delete;
 
-    // Returns false, and changes nothing, if there is no room for `bytes` in all.
-    [[nodiscard]] bool try_hold(std::size_t bytes) {
+    // For a request. Returns false, and changes nothing, if there is no room for `bytes` in all.
+    // If the same request has other shares, of up to `own_bytes`, it is still alone beside them.
+    [[nodiscard]] bool try_hold(std::size_t bytes, std::size_t own_bytes = 0) {
       if (bytes <= bytes_) return true;
       MutexLock lock(budget_.mutex_);
-      if (!has_room(bytes) && budget_.report_.bytes > bytes_) {
+      const bool is_alone = budget_.report_.bytes - bytes_ <= own_bytes;
+      if (!is_alone && !budget_.fits(bytes - bytes_, budget_.taken_from_requests())) {
         budget_.report_.refusals++;
         return false;
       }
+      request_bytes_ += bytes - bytes_;
+      budget_.request_bytes_ += bytes - bytes_;
       grow(bytes);
       return true;
     }
@@ -44,7 +54,10 @@ class MemoryBudget {
     [[nodiscard]] bool wait_to_hold(std::size_t bytes, const std::function<bool()>& gives_up) {
       if (bytes <= bytes_) return true;
       for (bool is_first = true; !hold_soon(bytes, is_first); is_first = false) {
-        if (gives_up()) return false;
+        if (!gives_up()) continue;
+        MutexLock lock(budget_.mutex_);
+        leave_line();
+        return false;
       }
       return true;
     }
@@ -57,20 +70,18 @@ class MemoryBudget {
     }
 
     void release() {
+      ticket_ = 0;
       if (bytes_ == 0) return;
       MutexLock lock(budget_.mutex_);
       budget_.report_.bytes -= std::exchange(bytes_, 0);
+      budget_.request_bytes_ -= std::exchange(request_bytes_, 0);
       set_running(false);
-      budget_.released_.notify_all();
+      budget_.changed_.notify_all();
     }
 
    private:
     static constexpr std::chrono::milliseconds kAskEvery{20};
 
-    [[nodiscard]] bool has_room(std::size_t bytes) const REQUIRES(budget_.mutex_) {
-      const std::size_t others = budget_.report_.bytes - bytes_;
-      return bytes <= budget_.bytes_max_ && others <= budget_.bytes_max_ - bytes;
-    }
     void grow(std::size_t bytes) REQUIRES(budget_.mutex_) {
       budget_.report_.bytes += bytes - bytes_;
       bytes_ = bytes;
@@ -78,23 +89,36 @@ class MemoryBudget {
     void set_running(bool runs) REQUIRES(budget_.mutex_) {
       budget_.running_ += int{runs} - int{std::exchange(runs_, runs)};
     }
+    [[nodiscard]] bool may_proceed(std::size_t bytes) const REQUIRES(budget_.mutex_) {
+      return *budget_.line_.begin() == ticket_ &&
+             (budget_.running_ == 0 || budget_.fits(bytes - bytes_, budget_.report_.bytes));
+    }
+    void leave_line() REQUIRES(budget_.mutex_) {
+      budget_.line_.erase(ticket_);
+      budget_.changed_.notify_all();
+    }
     // Waits for a moment at most.
     bool hold_soon(std::size_t bytes, bool is_first) {
       MutexLock lock(budget_.mutex_);
+      if (ticket_ == 0) ticket_ = ++budget_.tickets_;
+      budget_.line_.insert(ticket_);
       set_running(false);
-      if (!has_room(bytes) && budget_.running_ > 0) {
+      if (!may_proceed(bytes)) {
         if (is_first) budget_.report_.waits++;
-        budget_.released_.wait_until(budget_.mutex_, std::chrono::steady_clock::now() + kAskEvery);
-        if (!has_room(bytes) && budget_.running_ > 0) return false;
+        budget_.changed_.wait_until(budget_.mutex_, std::chrono::steady_clock::now() + kAskEvery);
+        if (!may_proceed(bytes)) return false;
       }
       grow(bytes);
       set_running(true);
+      leave_line();
       return true;
     }
 
     MemoryBudget& budget_;
     std::size_t bytes_ = 0;
-    bool runs_ = false;  // its last wait_to_hold() has succeeded
+    std::size_t request_bytes_ = 0;  // the part of them that try_hold() has added
+    std::uint64_t ticket_ = 0;       // its place in the line, until release(); 0: none yet
+    bool runs_ = false;              // its last wait_to_hold() has succeeded
   };
 
   struct Report {
@@ -108,11 +132,22 @@ class MemoryBudget {
   }
 
  private:
+  [[nodiscard]] bool fits(std::size_t more, std::size_t taken) const {
+    return more <= bytes_max_ && taken <= bytes_max_ - more;
+  }
+  // The bytes that a further request cannot have.
+  [[nodiscard]] std::size_t taken_from_requests() const REQUIRES(mutex_) {
+    return request_bytes_ + std::min(report_.bytes - request_bytes_, bytes_max_ - bytes_max_ / 8);
+  }
+
   const std::size_t bytes_max_;
   mutable Mutex mutex_;
-  CondVar released_;
+  CondVar changed_;  // a share was released, or has left the line
   Report report_ GUARDED_BY(mutex_);
-  int running_ GUARDED_BY(mutex_) = 0;  // shares with runs_
+  std::size_t request_bytes_ GUARDED_BY(mutex_) = 0;  // of all shares
+  int running_ GUARDED_BY(mutex_) = 0;                // shares with runs_
+  std::uint64_t tickets_ GUARDED_BY(mutex_) = 0;      // given out so far
+  std::set<std::uint64_t> line_ GUARDED_BY(mutex_);   // tickets of the shares that wait
 };
 
 }  // namespace rqlite

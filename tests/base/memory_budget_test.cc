@@ -86,5 +86,51 @@ TEST(MemoryBudgetTest, SharesThatAllNeedMoreGoOnOneAtATime) {
   EXPECT_EQ(budget.report().bytes, 0u);
 }
 
+TEST(MemoryBudgetTest, ALaterShareDoesNotPassOneThatWaits) {
+  MemoryBudget budget(100);
+  Share running(budget);
+  ASSERT_TRUE(running.wait_to_hold(30, never));
+  Share large(budget);
+  EXPECT_TRUE(large.wait_to_hold(90, [&] {
+    EXPECT_FALSE(Share(budget).wait_to_hold(30, [] { return true; }));
+    EXPECT_TRUE(running.wait_to_hold(40, [] { return true; })) << "it came first";
+    running.release();
+    return false;
+  }));
+}
+
+TEST(MemoryBudgetTest, AShareThatGivesUpLeavesTheLine) {
+  MemoryBudget budget(100);
+  Share running(budget);
+  ASSERT_TRUE(running.wait_to_hold(30, never));
+  Share large(budget);
+  ASSERT_FALSE(large.wait_to_hold(90, [] { return true; }));
+  EXPECT_TRUE(Share(budget).wait_to_hold(30, [] { return true; }));
+}
+
+TEST(MemoryBudgetTest, ResultsLeaveAnEighthToRequests) {
+  MemoryBudget budget(80);
+  Share read(budget);
+  Share response(budget);
+  ASSERT_TRUE(read.wait_to_hold(500, never));
+  response.hold(500);
+  Share first(budget);
+  Share second(budget);
+  EXPECT_TRUE(first.try_hold(6));
+  EXPECT_FALSE(second.try_hold(5));
+  first.release();
+  EXPECT_TRUE(second.try_hold(10));
+}
+
+TEST(MemoryBudgetTest, ARequestIsAloneBesideItsOwnShare) {
+  MemoryBudget budget(100);
+  Share body(budget);
+  ASSERT_TRUE(body.try_hold(60));
+  EXPECT_TRUE(Share(budget).try_hold(500, 60));
+  Share other(budget);
+  other.hold(1);
+  EXPECT_FALSE(Share(budget).try_hold(500, 60));
+}
+
 }  // namespace
 }  // namespace rqlite

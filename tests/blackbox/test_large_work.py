@@ -63,12 +63,12 @@ def test_large_work_waits_or_is_refused_while_the_memory_is_used_up(start_node):
             assert node.client.query([large], db_timeout="50ms").results == [{"error": "query timeout"}]
             waiting = pool.submit(node.new_client().value, large)
             eventually(lambda: metric(node, "rqlite_large_requests_waits_total") == 2)
-            node.client.must("INSERT INTO t VALUES('small')")
+            node.client.must(["INSERT INTO t VALUES(?)", "x" * 300_000])
             assert not waiting.done()
         assert waiting.result() == 5 * MEGABYTE
     eventually(lambda: metric(node, "rqlite_large_requests_bytes") == 0)
     node.client.must(*insert)
-    assert node.client.column("SELECT length(v) FROM t") == [5, 3 * MEGABYTE]
+    assert node.client.column("SELECT length(v) FROM t") == [300_000, 3 * MEGABYTE]
 
 
 def test_a_large_value_in_a_transaction_waits_for_memory(start_node):
