@@ -275,7 +275,7 @@ void execute_here(LocalNode& node, net::Request& request, std::shared_ptr<net::R
   if (!parsed.ok()) return reply->send(net::Response::text(400, parsed.error().text()));
   node.counters().add(Counter::kExecuteStatements, parsed->count);
   if (parsed->count == 0) return reply->send(net::Response::text(400, "no statements"));
-  if (const std::string why = requests::refusal(*parsed, node.options().copies); !why.empty()) {
+  if (const std::string why = node.refusal(*parsed); !why.empty()) {
     return reply->send(failed_request(options, why));
   }
   if (!node.is_open()) return reply->send(not_open_yet(options));
@@ -302,7 +302,7 @@ void execute_queued(LocalNode& node, net::Request& request, std::shared_ptr<net:
     }
   } else if (!parsed.ok()) {
     return reply->send(net::Response::text(400, parsed.error().text()));
-  } else if (const std::string why = requests::refusal(*parsed, node.options().copies);
+  } else if (const std::string why = node.refusal(*parsed);
              !why.empty()) {
     return reply->send(failed_request(options, why));
   } else {

@@ -133,7 +133,7 @@ void load_text(const RequestOptions& options, const std::shared_ptr<net::Reply>&
   }
   requests::Statements parsed = StatementsParser::of_text(*sql, options.flags);
   sql = Bytes();  // the encoded request has a copy
-  if (const std::string why = requests::refusal(parsed, node.options().copies); !why.empty()) {
+  if (const std::string why = node.refusal(parsed); !why.empty()) {
     return reply->send(failed_request(options, why));
   }
   node.database().write(std::move(parsed.encoded), make_write_reply(options, reply, served_by));

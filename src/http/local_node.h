@@ -16,6 +16,7 @@
 #include "http/upload.h"
 #include "json/json_writer.h"
 #include "net/message.h"
+#include "requests/statements.h"
 
 namespace rqlite::cluster {
 class Cluster;
@@ -48,6 +49,7 @@ class LocalNode {
     std::string allowed_origin;              // -http-allow-origin: see OriginPolicy
     bool queue_requests_are_atomic = false;  // -write-queue-tx
     std::string copies;                      // -vacuum-into-dir: see refusal()
+    std::string data_directory = {};
     execution::SlowLog slow_log = {};
     Identity identity;
     // Adds to `/status` what neither the store nor the queue knows.
@@ -96,6 +98,11 @@ class LocalNode {
   // This node's address for clients or, if another node forwarded the request, for other nodes.
   [[nodiscard]] const std::string& served_by(const net::Request& request) const {
     return request.is_forwarded ? options_.raft_address : options_.http_address;
+  }
+
+  // Why the statements must not be written, as text for the client; empty if they may.
+  [[nodiscard]] std::string refusal(const requests::Statements& statements) const {
+    return requests::refusal(statements, options_.copies, options_.data_directory);
   }
 
   // Receives a body that may be too large for memory. Null: the store is not open.

@@ -198,7 +198,7 @@ void unified_here(LocalNode& node, net::Request& request, std::shared_ptr<net::R
   if (!parsed.ok()) return reply->send(net::Response::text(400, parsed.error().text()));
   node.counters().add(Counter::kRequestStatements, parsed->count);
   if (parsed->count == 0) return reply->send(net::Response::text(400, "no statements"));
-  if (const std::string why = requests::refusal(*parsed, node.options().copies); !why.empty()) {
+  if (const std::string why = node.refusal(*parsed); !why.empty()) {
     return reply->send(failed_request(options, why));
   }
   if (!node.is_open()) return reply->send(not_open_yet(options));

@@ -1,13 +1,38 @@
 #include "requests/statements.h"
 
 #include <algorithm>
+#include <array>
+#include <filesystem>
 #include <iterator>
 #include <string_view>
+#include <system_error>
 #include <utility>
 
+#include "sqlite/copy_target.h"
 #include "sqlite/sql_text.h"
 
 namespace rqlite::requests {
+namespace {
+
+// Whether VACUUM INTO may write `path` without a folder that the operator has named. No program
+// takes a file with such a name for its configuration, its keys or a script.
+Status check_backup_path(const std::string& path, const std::string& data_directory) {
+  static constexpr std::array<std::string_view, 5> kEndings{".db", ".sqlite", ".sqlite3", ".bak",
+                                                            ".backup"};
+  if (path.empty()) return invalid("the path must be plain text, not an expression or a parameter");
+  // SQLite would cut a URI at its `?` or `#`, and decode the rest.
+  if (path.starts_with("file:")) return invalid("the path must not be a URI");
+  if (std::ranges::none_of(kEndings, [&path](auto ending) { return path.ends_with(ending); })) {
+    return invalid("the name must end in .db, .sqlite, .sqlite3, .bak or .backup");
+  }
+  RETURN_IF_ERROR(sqlite::check_copy_target(path, data_directory));
+  // SQLite would fill an empty file. A file with content fails only its statement, when that runs:
+  // this request may be a repetition of the one that wrote it.
+  std::error_code is_missing;
+  return std::filesystem::file_size(path, is_missing) == 0 ? invalid("the file exists") : Status();
+}
+
+}  // namespace
 
 void StatementsWriter::begin_statement(BytesView sql) {
   if (written_.count++ == 0 || sql != last_sql_) {
@@ -30,9 +55,17 @@ Statements StatementsWriter::finish() {
   return std::move(written_);
 }
 
-std::string refusal(const Statements& statements, const std::string& copies) {
+std::string refusal(const Statements& statements, const std::string& copies,
+                    const std::string& data_directory) {
   if (!statements.forbidden.empty()) return statements.forbidden;
   if (statements.copies.empty()) return "";
+  if (copies.empty() && !data_directory.empty()) {
+    for (const std::string& path : statements.copies) {
+      const Status status = check_backup_path(path, data_directory);
+      if (!status.ok()) return "VACUUM INTO without the flag -vacuum-into-dir: " + status.text();
+    }
+    return "";
+  }
   if (copies.empty()) {
     return "VACUUM INTO needs a folder for its files, which the flag -vacuum-into-dir of the "
            "server names";

@@ -98,8 +98,8 @@ void declare_flags(Flags& flags, Options& options) {
             "Least time between two looks for tables to ANALYZE; 0 means never");
   flags.add(
       "vacuum-into-dir", &options.vacuum_into_dir,
-      "Folder for the files of VACUUM INTO, the same on all nodes. If not set, the statement is "
-      "refused");
+      "Folder for the files of VACUUM INTO, the same on all nodes. If not set, it creates only "
+      "files with names like *.db and *.bak");
   flags.add("auto-backup", &options.auto_backup,
             "JSON file that says where and how often the leader stores backups. If not set, there "
             "are none");

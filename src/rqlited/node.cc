@@ -127,6 +127,7 @@ Status Node::start(const std::function<bool()>& stop_is_wanted) {
     changes_.add_to(text);
   };
   api.copies = options_.vacuum_into_dir;
+  api.data_directory = options_.data_directory;
   api.identity = {(options_.http_cert.empty() ? "http://" : "https://") + options_.http_adv_addr,
                   kVersion};
   api.process_vars.counters = [this](http::CounterMaps& maps) {

@@ -90,6 +90,13 @@ def test_vacuum_into_writes_only_to_configured_folder(start_node, home, flag):
     node.start()
 
 
+def test_vacuum_into_without_flag_writes_backups_outside_of_the_data(node, home):
+    for number, path in enumerate(["/db/execute", "/db/execute?queue&wait", "/db/request"]):
+        for file, is_allowed in [(home / f"{number}.sqlite", True), (node.data / "raft.db", False)]:
+            reply = node.client.send("POST", path, [f"VACUUM INTO '{file}'"])
+            assert ("error" not in reply.text, file.exists()) == (is_allowed, is_allowed)
+
+
 # Whoever has no permission.
 
 @pytest.fixture
