@@ -58,10 +58,13 @@ Batch Batcher::take() {
 
 std::size_t Batcher::prefix_that_fits() const {
   std::size_t bytes = 0;
+  std::size_t statements = 0;
   std::size_t count = 0;
   for (const Waiting& each : waiting_) {
     bytes += each.request.encoded.size();
-    if (count > 0 && bytes > limits_.batch_bytes_max) break;
+    statements += each.request.statements;
+    const bool fits = bytes <= limits_.batch_bytes_max && statements <= limits_.batch_statements_max;
+    if (count > 0 && !fits) break;
     count++;
   }
   return count;

@@ -26,6 +26,7 @@ class Pipeline {
   struct Limits {
     std::size_t batches = 4;
     std::size_t bytes = 16 << 20;  // with this many in flight, no batch is added
+    std::size_t statements = 1 << 19;  // likewise, because their results take memory
   };
 
   // A batch to be sent.
@@ -112,6 +113,7 @@ class Pipeline {
     bool asks = false;                 // the last attempt only asked whether the leader has, too
     bool in_doubt = false;             // an earlier attempt may have stored it
     bool refused = false;              // its requests only fail
+    std::size_t statements = 0;
 
     [[nodiscard]] std::uint64_t last() const { return first + requests.size() - 1; }
   };

@@ -238,5 +238,15 @@ TEST(BatcherRandomTest, KeepsOrderAndBounds) {
   }
 }
 
+TEST(BatcherStatementsTest, BatchEndsBeforeItHasTooManyStatements) {
+  Batcher batcher({.batch_statements_max = 10});
+  for (const std::size_t statements : {4u, 6u, 1u, 50u, 1u}) {
+    batcher.push({1, "x", nullptr, statements}, TimePoint());
+  }
+  for (const std::size_t requests : {2u, 1u, 1u, 1u}) {
+    EXPECT_EQ(batcher.take().requests.size(), requests);
+  }
+}
+
 }  // namespace
 }  // namespace rqlite::queue

@@ -238,5 +238,16 @@ TEST_F(PipelineTest, RefusedReplacementIsResentAfterPause) {
   EXPECT_EQ(pause(), 20ms);
 }
 
+TEST(PipelineStatementsTest, NoBatchFollowsOneWithManyStatements) {
+  for (const std::size_t statements : {9u, 10u}) {
+    Pipeline pipeline({.statements = 10});
+    std::vector<Request> requests;
+    requests.push_back({1, "x", nullptr, statements});
+    pipeline.add(std::move(requests), TimePoint(), TimePoint());
+    ASSERT_TRUE(pipeline.next_to_send(TimePoint()).has_value());
+    EXPECT_EQ(pipeline.has_room(), statements < 10);
+  }
+}
+
 }  // namespace
 }  // namespace rqlite::queue
