@@ -8,4 +8,8 @@ namespace rqlite {
 // limit, RLIMIT_DATA and RLIMIT_AS. Reads a file at each call, so callers keep the result.
 std::uint64_t memory_limit();
 
+// Whether that limit is one of the two rlimits. They also count memory that is allocated and never
+// touched, such as the spare capacity of a buffer.
+bool memory_limit_counts_untouched();
+
 }  // namespace rqlite

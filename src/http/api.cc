@@ -5,6 +5,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/text.h"
 #include "http/activity.h"
 #include "http/backup.h"
 #include "http/console.h"
@@ -18,6 +19,7 @@
 #include "http/request_options.h"
 #include "http/status.h"
 #include "http/transaction.h"
+#include "net/server.h"
 #include "peer/peer_protocol.h"
 
 namespace rqlite::http {
@@ -221,6 +223,9 @@ void Api::decided(const Route& route, bool allowed, const std::string& user, net
           judge(route, allowed, request.method, request.is_forwarded)) {
     return reply->send(std::move(*answer));
   }
+  if (const Status held = hold_memory(route, request, reply); !held.ok()) {
+    return reply->send(refused(RequestOptions(request.parameters, node_.counters()), held));
+  }
   if (!request.is_forwarded) reply = note(route, user, request, std::move(reply));
   if (!route.path.starts_with("/db/") && route.answer != libsql) {
     return route.answer(node_, std::move(request), std::move(reply));
@@ -228,6 +233,42 @@ void Api::decided(const Route& route, bool allowed, const std::string& user, net
   const Activity::Head head(request, user, reply);
   route.answer(node_, std::move(request), std::move(reply));
   node_.activity().list_if_running(head);
+}
+
+std::optional<RequestCost> Api::cost_of(const Route& route, const net::Request& head) const {
+  using enum RequestCost::Form;
+  const bool is_get = head.method == "GET";
+  const bool is_text = is_get || has_text_body(head);
+  if (route.answer == execute) return node_.cost(is_text ? kSql : kList, /*may_write=*/true);
+  if (route.answer == query) return node_.cost(is_text ? kSql : kList, /*may_write=*/false);
+  if (route.answer == analyze_sql) return node_.cost(is_get ? kSql : kList, /*may_write=*/false);
+  if (route.answer == libsql) return node_.cost(kHrana, /*may_write=*/true);
+  if (route.answer != unified && route.answer != transaction) return std::nullopt;
+  return node_.cost(kList, /*may_write=*/true);
+}
+
+Status Api::hold_memory(const Route& route, const net::Request& request,
+                        std::shared_ptr<net::Reply>& reply) const {
+  const BytesView text =
+      request.method == "GET" ? request.parameters.text("q", "") : BytesView(request.body);
+  if (text.size() < RequestCost::kSmallBytes) return {};
+  const std::optional<RequestCost> cost = cost_of(route, request);
+  if (!cost) return {};
+  RETURN_IF_ERROR(node_.memory().check(cost->of_size(text.size())));
+  return node_.memory().admit(cost->of(text), request.body.size(), reply);
+}
+
+std::optional<net::Response> Api::refuse_by_size(const Route& route,
+                                                 const net::Request& head) const {
+  const std::vector<std::string_view> lengths = head.headers->values("Content-Length");
+  const std::uint64_t bytes = lengths.empty() ? 0 : to_number(lengths.front()).value_or(0);
+  // The server refuses a larger body itself.
+  if (bytes < RequestCost::kSmallBytes || bytes > net::ServerLimits().body_bytes_max) {
+    return std::nullopt;
+  }
+  const std::optional<RequestCost> cost = cost_of(route, head);
+  const Status fits = cost ? node_.memory().check(cost->of_size(bytes)) : Status();
+  return fits.ok() ? std::nullopt : std::optional(net::Response::text(413, fits.text()));
 }
 
 std::shared_ptr<net::Reply> Api::note(const Route& route, const std::string& user,
@@ -268,17 +309,20 @@ void Api::admit(net::Request head, std::function<void(Admission)> then) {
   if (std::optional<net::Response> answer = find_route(head, found))
     return then({std::move(answer), nullptr});
   const Route& route = *found;
+  const std::optional<net::Response> too_large = refuse_by_size(route, head);
   std::optional<logins::Login> login = login_of(head);
   switch (gate_.check(head.client, login, route.needed)) {
     case logins::Credentials::Verdict::kAllowed:
-      return then(admission(route, true, head.method, head.is_forwarded));
+      return then(admission(route, true, head.method, head.is_forwarded, too_large));
     case logins::Credentials::Verdict::kDenied:
-      return then(admission(route, false, head.method, head.is_forwarded));
+      return then(admission(route, false, head.method, head.is_forwarded, too_large));
     case logins::Credentials::Verdict::kNeedsHashing:
       break;
   }
-  auto tell = [this, &route, method = head.method, is_forwarded = head.is_forwarded,
-               then](bool allowed) { then(admission(route, allowed, method, is_forwarded)); };
+  auto tell = [this, &route, method = head.method, is_forwarded = head.is_forwarded, too_large,
+               then](bool allowed) {
+    then(admission(route, allowed, method, is_forwarded, too_large));
+  };
   if (std::optional<net::Response> answer =
           too_many(gate_.verify(head.client, *login, route.needed, tell))) {
     then({std::move(answer), nullptr});
@@ -286,10 +330,11 @@ void Api::admit(net::Request head, std::function<void(Admission)> then) {
 }
 
 net::Handler::Admission Api::admission(const Route& route, bool allowed, std::string_view method,
-                                       bool is_forwarded) {
+                                       bool is_forwarded, std::optional<net::Response> too_large) {
   // handle() counts admitted requests when they are complete.
   if (!allowed || !route.allows(method))
     return {judge(route, allowed, method, is_forwarded), nullptr};
+  if (too_large) return {std::move(too_large), nullptr};
   const bool takes_file = route.answer == load || route.answer == boot;
   return {std::nullopt, takes_file ? node_.new_upload() : nullptr};
 }

@@ -59,12 +59,23 @@ class Api final : public net::Handler, private LocalNode::Users {
   // Counts the request. Returns a refusal if its login or its method is not allowed.
   std::optional<net::Response> judge(const Route& route, bool allowed, std::string_view method,
                                      bool is_forwarded);
+  // What the route's statements take; nullopt if its body has none, or goes to a file.
+  [[nodiscard]] std::optional<RequestCost> cost_of(const Route& route,
+                                                   const net::Request& head) const;
+  // As RequestMemory::admit(), for the statements of the request.
+  Status hold_memory(const Route& route, const net::Request& request,
+                     std::shared_ptr<net::Reply>& reply) const;
+  // Refuses a request whose announced size alone is too much, before its body takes memory.
+  [[nodiscard]] std::optional<net::Response> refuse_by_size(const Route& route,
+                                                            const net::Request& head) const;
   // Notes who sends the request; returns the reply to use for it.
   std::shared_ptr<net::Reply> note(const Route& route, const std::string& user,
                                    const net::Request& request, std::shared_ptr<net::Reply> reply);
   // The refusal of a forwarded request, which the forwarding node had allowed.
   static net::Response remote_refusal(const Route& route);
-  Admission admission(const Route& route, bool allowed, std::string_view method, bool is_forwarded);
+  // `too_large` is the refusal for a request that is allowed.
+  Admission admission(const Route& route, bool allowed, std::string_view method, bool is_forwarded,
+                      std::optional<net::Response> too_large);
   void handle_when_hashed(const Route& route, std::optional<logins::Login> login,
                           net::Request request, std::shared_ptr<net::Reply> reply);
 

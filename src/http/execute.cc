@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "cluster/cluster.h"
+#include "http/request_memory.h"
 #include "http/request_options.h"
 #include "queue/write_queue.h"
 #include "replica/database.h"
@@ -40,11 +41,10 @@ class ResultsReply final : public net::ResponseMaker {
  private:
   net::Response answer() {
     if (!result_.error.empty()) return failed_request(options_, result_.error);
-    json::ResultsJson json(options_.format);
-    for (const command::StatementResult& each : result_.statements) json.add(each);
     json::ResultsJson::Envelope envelope = options_.envelope();
     if (options_.raft_index) envelope.raft_index = index_.value();
-    return results_response(std::move(json).finish(envelope), served_by_);
+    return results_response(
+        format_within(options_.memory_bytes_max, options_.format, result_, envelope), served_by_);
   }
 
   const RequestOptions options_;
@@ -136,15 +136,14 @@ class VerdictReply final : public net::ResponseMaker {
         result_(std::move(result)) {}
 
   net::Response make() override {
-    json::ResultsJson json(options_.format);
     json::ResultsJson::Envelope envelope = options_.envelope();
     envelope.sequence_number = number_;
     envelope.error = result_.error;
     if (options_.raft_index) envelope.raft_index = index_.value();
-    if (all_results_ || !result_.ok()) {
-      for (const command::StatementResult& each : result_.statements) json.add(each);
-    }
-    json::ResultsJson::Text text = std::move(json).finish(envelope);
+    const bool has_results = result_.error.empty() && (all_results_ || !result_.ok());
+    json::ResultsJson::Text text =
+        has_results ? format_within(options_.memory_bytes_max, options_.format, result_, envelope)
+                    : json::ResultsJson(options_.format).finish(envelope);
     net::Response response = text.impossible.empty()
                                  ? net::Response::json(std::move(text.json))
                                  : net::Response::text(500, std::move(text.impossible));
@@ -268,7 +267,7 @@ namespace {
 
 void execute_here(LocalNode& node, net::Request& request, std::shared_ptr<net::Reply> reply,
                   std::optional<ForwardedWrite> forwarded) {
-  const RequestOptions options(request.parameters, node.counters());
+  const RequestOptions options(request.parameters, node);
   const Result<std::string> key = idempotency_key(request);
   if (!key.ok()) return reply->send(net::Response::text(400, key.error().text()));
   Result<requests::Statements> parsed = parse_body(request, options.flags, *key);
@@ -288,7 +287,7 @@ void execute_here(LocalNode& node, net::Request& request, std::shared_ptr<net::R
 
 void execute_queued(LocalNode& node, net::Request& request, std::shared_ptr<net::Reply> reply) {
   const net::Parameters& parameters = request.parameters;
-  RequestOptions options(parameters, node.counters());
+  RequestOptions options(parameters, node);
   options.flags.transaction = options.flags.transaction || node.options().queue_requests_are_atomic;
   node.counters().add(Counter::kQueuedExecutions);
   const Result<std::string> key = idempotency_key(request);
@@ -302,8 +301,7 @@ void execute_queued(LocalNode& node, net::Request& request, std::shared_ptr<net:
     }
   } else if (!parsed.ok()) {
     return reply->send(net::Response::text(400, parsed.error().text()));
-  } else if (const std::string why = node.refusal(*parsed);
-             !why.empty()) {
+  } else if (const std::string why = node.refusal(*parsed); !why.empty()) {
     return reply->send(failed_request(options, why));
   } else {
     encoded = std::move(parsed->encoded);

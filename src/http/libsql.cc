@@ -13,12 +13,19 @@ namespace {
 
 class ClusterDatabase final : public hrana::Database {
  public:
-  ClusterDatabase(cluster::Cluster& cluster, std::shared_ptr<net::Reply> reply)
-      : cluster_(cluster), reply_(std::move(reply)) {
+  ClusterDatabase(const LocalNode& node, std::shared_ptr<net::Reply> reply)
+      : node_(node), cluster_(*node.cluster()), reply_(std::move(reply)) {
     reply_->on_gone([is_gone = is_gone_] { *is_gone = true; });
   }
 
   void run(Bytes request, bool reads_only, requests::Requests::Then then) override {
+    // Its steps may name stored texts, which the body does not show.
+    if (request.size() >= RequestCost::kSmallBytes) {
+      const RequestCost cost = node_.cost(RequestCost::Form::kSql, /*may_write=*/!reads_only);
+      if (const Status fits = node_.memory().check(cost.of_size(request.size())); !fits.ok()) {
+        return then(invalid(fits.text()));
+      }
+    }
     auto is_wanted = [reply = reply_, is_gone = is_gone_] {
       reply->stop_switch().connect();
       return !*is_gone && !reply->stop_switch().is_on();
@@ -44,6 +51,7 @@ class ClusterDatabase final : public hrana::Database {
   }
 
   std::atomic<bool> is_large_{false};  // a result, so the rest of the request is long work
+  const LocalNode& node_;
   cluster::Cluster& cluster_;
   const std::shared_ptr<net::Reply> reply_;
   const std::shared_ptr<std::atomic<bool>> is_gone_ = std::make_shared<std::atomic<bool>>(false);
@@ -74,7 +82,7 @@ void libsql(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> r
   node.users().may_write(request, [&node, reply, body, user = node.users().user_of(request),
                                    form = *hrana::form_at(request.path)](bool may_write) {
     reply->post([&node, reply, body, user, form, may_write] {
-      hrana::answer(std::make_shared<ClusterDatabase>(*node.cluster(), reply),
+      hrana::answer(std::make_shared<ClusterDatabase>(node, reply),
                     {user, may_write, node.options().copies}, std::move(*body), form,
                     [reply](net::Response response) { reply->send(std::move(response)); });
     });

@@ -119,13 +119,21 @@ void load_database(const RequestOptions& options, const std::shared_ptr<net::Rep
 }
 
 // Blocks.
-void load_text(const RequestOptions& options, const std::shared_ptr<net::Reply>& reply,
-               LocalNode& node, Upload& body, const std::string& served_by, bool any_bytes) {
+void load_text(const RequestOptions& options, std::shared_ptr<net::Reply> reply, LocalNode& node,
+               Upload& body, const std::string& served_by, bool any_bytes) {
+  // In two steps: the text must fit before it is read from its file. content() refuses a longer
+  // one.
+  const RequestCost cost = node.cost(RequestCost::Form::kSql, /*may_write=*/true);
+  const std::uint64_t least = body.size() > kTextBytesMax ? 0 : cost.of_size(body.size());
+  Status held = node.memory().admit(least, 0, reply);
+  if (!held.ok()) return reply->send(refused(options, held));
   Result<Bytes> sql = body.content(kTextBytesMax);
   if (!sql.ok()) return reply->send(refused(options, sql.error()));
   if (const Status status = make_readable(*sql, any_bytes); !status.ok()) {
     return reply->send(net::Response::text(400, status.text()));
   }
+  held = node.memory().admit(cost.of(*sql), least / RequestMemory::kCopies, reply);
+  if (!held.ok()) return reply->send(refused(options, held));
   sqlite::wrap_in_transaction(*sql);
   if (sqlite::writes_schema(*sql)) {
     sql = rewrite_dump(*sql, node);
@@ -143,7 +151,7 @@ void load_text(const RequestOptions& options, const std::shared_ptr<net::Reply>&
 void load_here(LocalNode& node, const net::Request& request, std::shared_ptr<net::Reply> reply,
                std::shared_ptr<Upload> body) {
   const net::Parameters& parameters = request.parameters;
-  RequestOptions options(parameters, node.counters());
+  RequestOptions options(parameters, node);
   options.format = {.pretty = options.format.pretty, .errors = options.format.errors};
   options.flags = {.timings = parameters.has("timings")};
   options.raft_index = false;

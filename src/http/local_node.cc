@@ -22,6 +22,11 @@ void LocalNode::open(replica::Store& store, queue::WriteQueue& queue, cluster::C
   store_ = &store;  // last: see is_open()
 }
 
+RequestCost LocalNode::cost(RequestCost::Form form, bool may_write) const {
+  const std::size_t members = may_write && is_open() ? member().membership().entries().size() : 0;
+  return {form, members > 0 ? members - 1 : 0, options_.memory.counts_untouched};
+}
+
 std::shared_ptr<Upload> LocalNode::new_upload() {
   if (!is_open()) return nullptr;
   return std::make_shared<Upload>(uploads_, directory().files(), directory().scratch_path());

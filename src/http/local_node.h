@@ -13,6 +13,8 @@
 #include "http/activity.h"
 #include "http/counters.h"
 #include "http/metrics.h"
+#include "http/request_cost.h"
+#include "http/request_memory.h"
 #include "http/upload.h"
 #include "json/json_writer.h"
 #include "net/message.h"
@@ -50,6 +52,7 @@ class LocalNode {
     bool queue_requests_are_atomic = false;  // -write-queue-tx
     std::string copies;                      // -vacuum-into-dir: see refusal()
     std::string data_directory = {};
+    RequestMemory::Options memory = {};
     execution::SlowLog slow_log = {};
     Identity identity;
     // Adds to `/status` what neither the store nor the queue knows.
@@ -100,6 +103,10 @@ class LocalNode {
     return request.is_forwarded ? options_.raft_address : options_.http_address;
   }
 
+  [[nodiscard]] const RequestMemory& memory() const { return memory_; }
+  // What a request of this form takes here, with the present members.
+  [[nodiscard]] RequestCost cost(RequestCost::Form form, bool may_write) const;
+
   // Why the statements must not be written, as text for the client; empty if they may.
   [[nodiscard]] std::string refusal(const requests::Statements& statements) const {
     return requests::refusal(statements, options_.copies, options_.data_directory);
@@ -119,6 +126,7 @@ class LocalNode {
   const Options options_;
   Users& users_;
   const Clock& clock_;
+  const RequestMemory memory_{options_.memory};
   Counters counters_;
   Activity activity_;
   std::atomic<std::int64_t> last_backup_{0};  // nanoseconds since 1970; 0: none

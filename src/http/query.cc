@@ -188,7 +188,7 @@ class UnifiedClient final : public requests::Client {
 // goes to this node's store.
 void unified_here(LocalNode& node, net::Request& request, std::shared_ptr<net::Reply> reply,
                   std::optional<ForwardedWrite> forwarded, std::function<void()> elsewhere) {
-  const RequestOptions options(request.parameters, node.counters());
+  const RequestOptions options(request.parameters, node);
   const Result<std::string> key = idempotency_key(request);
   if (!key.ok()) return reply->send(net::Response::text(400, key.error().text()));
   command::RequestFlags flags = options.flags;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/text_encoding.h"
+#include "http/local_node.h"
 
 namespace rqlite::http {
 namespace {
@@ -27,6 +28,11 @@ RequestOptions::RequestOptions(const net::Parameters& parameters, Counters& to_c
       raft_index(parameters.has("raft_index")),
       started(std::chrono::steady_clock::now()),
       counters(&to_count_in) {}
+
+RequestOptions::RequestOptions(const net::Parameters& parameters, LocalNode& node)
+    : RequestOptions(parameters, node.counters()) {
+  memory_bytes_max = node.memory().options().bytes_max;
+}
 
 json::ResultsJson::Envelope RequestOptions::envelope() const {
   json::ResultsJson::Envelope envelope;
@@ -58,7 +64,7 @@ void note_key(net::Response& response, const command::RequestResult& result) {
 
 Result<requests::Statements> parse_body(net::Request& request, command::RequestFlags flags,
                                         BytesView key) {
-  if (request.content_type.starts_with("text/plain")) {
+  if (has_text_body(request)) {
     RETURN_IF_ERROR(decode_text(request.body));
     return StatementsParser::of_text(request.body, flags, key);
   }

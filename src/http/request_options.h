@@ -15,6 +15,8 @@
 
 namespace rqlite::http {
 
+class LocalNode;
+
 // The timeout of requests that may set one and do not.
 inline constexpr std::chrono::seconds kDefaultTimeout{30};
 
@@ -22,6 +24,8 @@ inline constexpr std::chrono::seconds kDefaultTimeout{30};
 struct RequestOptions {
   // `to_count_in` must outlive the request.
   RequestOptions(const net::Parameters& parameters, Counters& to_count_in);
+  // The same for a request that may write, with the node's limit on memory.
+  RequestOptions(const net::Parameters& parameters, LocalNode& node);
 
   json::ResultFormat format;
   command::RequestFlags flags;
@@ -29,6 +33,7 @@ struct RequestOptions {
   TimePoint started;
   std::string_view content_type = net::kJsonType;  // of the results; a constant
   Counters* counters;
+  std::uint64_t memory_bytes_max = UINT64_MAX;  // for the results of a write and their text
 
   // The envelope of a response, with the time since `started` if the client asked for timings.
   [[nodiscard]] json::ResultsJson::Envelope envelope() const;
@@ -36,6 +41,11 @@ struct RequestOptions {
 
 // The request's Idempotency-Key; empty if it has none. The error is the text for the client.
 Result<std::string> idempotency_key(const net::Request& request);
+
+// Whether the body is one SQL text, for the routes that take that.
+inline bool has_text_body(const net::Request& request) {
+  return request.content_type.starts_with("text/plain");
+}
 
 // Parses the statements in `request`'s body: one text if it is text/plain, otherwise a JSON list.
 // `key`, if not empty, is the request's idempotency key.

@@ -62,18 +62,26 @@ void ResultsJson::append_time(double seconds) {
   append_json_real(json_, seconds);
 }
 
-void ResultsJson::add(const command::StatementResult& result) {
-  if (result.rows && !result.error.empty()) return fail_rows(result.error, result.codes);
-  if (result.rows) {
+bool ResultsJson::add(const command::StatementResult& result, std::size_t bytes_max) {
+  if (!result.rows) {
+    add_without_rows(result);
+  } else if (!result.error.empty()) {
+    fail_rows(result.error, result.codes);
+  } else {
     begin_rows(result.rows->columns, result.rows->types);
     command::ValuesReader values(result.rows->values);
     std::vector<sqlite::ValueView> row(names_.size());
     for (std::uint64_t i = 0; i < result.rows->count; i++) {
       for (sqlite::ValueView& value : row) value = values.next();
       add_row(row);
+      if (size() > bytes_max) return false;
     }
-    return end_rows(result.seconds);
+    end_rows(result.seconds);
   }
+  return size() <= bytes_max;
+}
+
+void ResultsJson::add_without_rows(const command::StatementResult& result) {
   begin_result();
   json_ += '{';
   if (!result.error.empty()) {

@@ -38,7 +38,9 @@ class ResultsJson {
   void keep_results() { keeps_results_ = true; }
 
   // Adds a whole result.
-  void add(const command::StatementResult& result);
+  void add(const command::StatementResult& result) { (void)add(result, SIZE_MAX); }
+  // The same, but returns false as soon as size() exceeds `bytes_max`. The text is then of no use.
+  [[nodiscard]] bool add(const command::StatementResult& result, std::size_t bytes_max);
 
   // Adds a result row by row: begin_rows(), the rows, then end_rows() or fail_rows(). fail_rows()
   // drops the rows, and may be called without begin_rows().
@@ -71,6 +73,7 @@ class ResultsJson {
  private:
   [[nodiscard]] Bytes shaped(Bytes compact);
   void begin_result();
+  void add_without_rows(const command::StatementResult& result);
   void add_array_row(std::span<const sqlite::ValueView> values);
   // The same for a row of numbers and short texts, which most are. Growing the text for each value
   // takes longer than writing the values. Returns false, and does nothing, if the row is not plain.

@@ -63,7 +63,8 @@ std::size_t Batcher::prefix_that_fits() const {
   for (const Waiting& each : waiting_) {
     bytes += each.request.encoded.size();
     statements += each.request.statements;
-    const bool fits = bytes <= limits_.batch_bytes_max && statements <= limits_.batch_statements_max;
+    const bool fits =
+        bytes <= limits_.batch_bytes_max && statements <= limits_.batch_statements_max;
     if (count > 0 && !fits) break;
     count++;
   }

@@ -59,7 +59,8 @@ class Batcher {
     std::size_t bytes_max = 64 << 20;       // encoded bytes allowed to wait, and in one request
     std::size_t batch_size = 128;           // a batch of this size is due
     std::size_t batch_bytes_max = 4 << 20;  // encoded bytes in one batch
-    // Every member holds the results of a batch in memory, and each is larger than a short statement.
+    // Every member holds the results of a batch in memory, and each is larger than a short
+    // statement.
     std::size_t batch_statements_max = 1 << 18;
     // How long a request waits for a batch to fill; 0: until it is full.
     std::chrono::nanoseconds timeout{std::chrono::milliseconds(50)};

@@ -25,7 +25,7 @@ class Pipeline {
  public:
   struct Limits {
     std::size_t batches = 4;
-    std::size_t bytes = 16 << 20;  // with this many in flight, no batch is added
+    std::size_t bytes = 16 << 20;      // with this many in flight, no batch is added
     std::size_t statements = 1 << 19;  // likewise, because their results take memory
   };
 

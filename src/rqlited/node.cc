@@ -56,15 +56,13 @@ std::size_t http_threads() {
 constexpr std::size_t kPeerConnectionsMax =
     kOtherNodes * (kSharesOfLeader * proxy::LeaderProxy::Options().at_once + kOtherConnections);
 
-// A request is in memory about so many times: as it came, parsed, encoded, and in the log.
-constexpr std::size_t kCopiesOfRequest = 4;
 constexpr std::uint64_t kRequestMemoryMax = std::uint64_t{4} << 30;  // unless a flag says more
 
 }  // namespace
 
 std::size_t Node::request_bytes_max(const Options& options) {
   const std::uint64_t usual = std::min(memory_limit() / 2, kRequestMemoryMax);
-  return (options.request_memory > 0 ? options.request_memory : usual) / kCopiesOfRequest;
+  return (options.request_memory > 0 ? options.request_memory : usual) / http::RequestMemory::kCopies;
 }
 
 Status Node::start(const std::function<bool()>& stop_is_wanted) {
@@ -128,6 +126,9 @@ Status Node::start(const std::function<bool()>& stop_is_wanted) {
   };
   api.copies = options_.vacuum_into_dir;
   api.data_directory = options_.data_directory;
+  // A request that is alone leaves a quarter to caches, stacks and small requests.
+  api.memory = {&budget_, std::max(options_.request_memory, memory_limit() / 4 * 3),
+                memory_limit_counts_untouched()};
   api.identity = {(options_.http_cert.empty() ? "http://" : "https://") + options_.http_adv_addr,
                   kVersion};
   api.process_vars.counters = [this](http::CounterMaps& maps) {

@@ -20,6 +20,7 @@ TEST(MemoryLimitTest, IsAtMostEachResourceLimit) {
     const rlimit lower{before - 4096, original.rlim_max};
     ASSERT_EQ(setrlimit(resource, &lower), 0);
     const std::uint64_t limited = memory_limit();
+    EXPECT_TRUE(memory_limit_counts_untouched());
     ASSERT_EQ(setrlimit(resource, &original), 0);
     EXPECT_EQ(limited, before - 4096);
   }

@@ -96,6 +96,28 @@ def test_a_request_that_comes_alone_may_exceed_the_memory(start_node):
         assert node.client.value("SELECT count(*) FROM t WHERE v = ?", "x" * 2 * MEGABYTE) == 1
 
 
+def test_request_that_would_exhaust_the_memory_is_refused_on_every_route(make_node):
+    node = make_node()
+    node.wrapper = ["sh", "-c", f'ulimit -d {1 << 20} && exec "$0" "$@"']  # 1 GiB
+    node.start()
+    node.client.must("CREATE TABLE t(v)")
+    many = 5_000_000
+    statements = "[" + '";",' * many + '";"]'
+    parameters = '[["SELECT ?"' + ",1" * 2 * many + "]]"
+    for path, body in [("/db/execute", statements), ("/db/execute?queue", statements),
+                       ("/db/request", statements), ("/db/query", parameters),
+                       ("/db/transaction", parameters),
+                       ("/db/load", "DELETE FROM t WHERE v IN(1" + ",1" * many + ")"),
+                       ("/v1/batch", '{"batch":{"steps":[' + "{}," * many + "{}]}}")]:
+        reply = node.client.send("POST", path, body)
+        assert reply.status == 413 and "the limit is 805 MB" in reply.text, path
+    with node.connect() as connection:  # without waiting for the body
+        connection.sendall(b"POST /db/execute HTTP/1.1\r\nHost: h\r\nContent-Length: 200000000\r\n\r\n")
+        assert connection.recv(12) == b"HTTP/1.1 413"
+    assert len(node.client.execute([";"] * 100_000).results) == 100_000
+    eventually(lambda: metric(node, "rqlite_large_requests_bytes") == 0)
+
+
 def test_memory_is_free_again_after_a_large_request(node):
     node.client.must("CREATE TABLE t(n, v)")
     before = node.resident_bytes()
