@@ -12,6 +12,7 @@
 #include "execution/slow_log.h"
 #include "http/activity.h"
 #include "http/counters.h"
+#include "http/disk_usage.h"
 #include "http/metrics.h"
 #include "http/request_cost.h"
 #include "http/request_memory.h"
@@ -114,9 +115,14 @@ class LocalNode {
 
   // Receives a body that may be too large for memory. Null: the store is not open.
   std::shared_ptr<Upload> new_upload();
-  // Blocks until all received pieces of bodies are in their files. If the server has stopped, no
-  // upload refers to it afterwards.
-  void finish_uploads() { uploads_.finish(); }
+  // Precondition for its refresh(): is_open().
+  [[nodiscard]] DiskMeter& disk() { return disk_; }
+  // Blocks until all received pieces of bodies are in their files, and the disk's usage is read. If
+  // the server has stopped, nothing refers to it or to the store afterwards.
+  void finish_disk_work() {
+    uploads_.finish();
+    disk_reader_.finish();
+  }
 
   // The end of the last successful /db/backup.
   void note_backup();
@@ -138,6 +144,9 @@ class LocalNode {
   std::atomic<queue::WriteQueue*> queue_{nullptr};
   std::atomic<cluster::Cluster*> cluster_{nullptr};
   std::atomic<cluster::Cluster*> shown_cluster_{nullptr};
+  Worker disk_reader_{"disk-usage"};
+  DiskMeter disk_{[this](bool with_details) { return read_disk_usage(*store_, with_details); },
+                  disk_reader_, clock_};
 };
 
 }  // namespace rqlite::http

@@ -199,14 +199,14 @@ Bytes metrics_text(LocalNode& node, const Matches& matches) {
     text.gauge(
         "rqlite_time_seconds", "This node's clock, in seconds since 1970.",
         std::chrono::duration<double>(std::chrono::system_clock::now().time_since_epoch()).count());
-    const Result<std::uint64_t> free = store->files().free_bytes(store->paths().directory);
-    if (free.ok()) {
+    const DiskUsage disk = node.disk().last();
+    if (disk.free_bytes) {
       text.gauge("rqlite_disk_free_bytes", "Room on the disk that has the data directory.",
-                 metric_value(*free));
+                 metric_value(*disk.free_bytes));
     }
     text.gauge("rqlite_wal_bytes",
                "Size of SQLite's write-ahead log, which grows while a read blocks snapshots.",
-               metric_value(bytes_in(store->paths().wal())));
+               metric_value(disk.wal_bytes));
     add_queue_metrics(text, *node.queue());
     add_transaction_metrics(text, node);
   }
@@ -223,19 +223,21 @@ Bytes metrics_text(LocalNode& node) { return metrics_text(node, std::nullopt); }
 
 void metrics(LocalNode& node, net::Request, std::shared_ptr<net::Reply> reply) {
   replica::Store* store = node.store();
-  if (store == nullptr || !store->is_leader()) {
-    return reply->send(metrics_response(metrics_text(node)));
-  }
-  // Only the Raft thread knows how far the other logs match.
-  std::vector<raft::RaftId> members;
-  const replica::Membership membership = store->membership();
-  for (const auto& [id, entry] : membership.entries()) members.push_back(id);
-  store->consensus().matches(std::move(members),
-                             [&node, reply](replica::Consensus::Matches matches) {
-                               reply->post([&node, reply, matches = std::move(matches)] {
-                                 reply->send(metrics_response(metrics_text(node, matches)));
-                               });
-                             });
+  if (store == nullptr) return reply->send(metrics_response(metrics_text(node)));
+  // Both the disk and the Raft thread, which syncs the log, may hang.
+  reply->send_after(DiskMeter::kPatience, [&node] { return metrics_response(metrics_text(node)); });
+  const auto answer = [&node, reply](const Matches& matches) {
+    reply->post(
+        [&node, reply, matches] { reply->send(metrics_response(metrics_text(node, matches))); });
+  };
+  node.disk().refresh(/*with_details=*/false, [store, answer] {
+    if (!store->is_leader()) return answer(std::nullopt);
+    // Only the Raft thread knows how far the other logs match.
+    std::vector<raft::RaftId> members;
+    const replica::Membership membership = store->membership();
+    for (const auto& [id, entry] : membership.entries()) members.push_back(id);
+    store->consensus().matches(std::move(members), answer);
+  });
 }
 
 namespace {

@@ -148,19 +148,16 @@ JsonTree connections(std::size_t max, std::size_t open, std::size_t in_use) {
   return tree;
 }
 
-JsonTree sqlite_status(replica::Store& store, const replica::Store::Report& report) {
+JsonTree sqlite_status(replica::Store& store, const replica::Store::Report& report,
+                       std::uint64_t wal_bytes, const DiskUsage::Details& disk) {
   JsonTree tree;
   tree["version"] = JsonTree::text(sqlite::library_version());
   tree["compile_options"] = list_of(sqlite::compile_options());
   tree["extensions"] = list_of(sqlite::names_of(store.options().connection.extensions));
   tree["path"] = JsonTree::text(store.paths().main());
-  const std::uint64_t main_bytes = bytes_in(store.paths().main());
-  tree["size"] = JsonTree::number(main_bytes);
-  tree["wal_size"] = JsonTree::number(bytes_in(store.paths().wal()));
-  // Writes are in the WAL until a snapshot moves them.
-  const auto modified =
-      std::max(modified_at(store.paths().main()), modified_at(store.paths().wal()));
-  if (modified) tree["last_modified"] = JsonTree::text(json::date_of_time(*modified));
+  tree["size"] = JsonTree::number(disk.main_bytes);
+  tree["wal_size"] = JsonTree::number(wal_bytes);
+  if (disk.modified) tree["last_modified"] = JsonTree::text(json::date_of_time(*disk.modified));
   for (const auto& [name, value] : report.writer_settings) {
     tree["pragmas"]["rw"][name] = JsonTree::text(value);
   }
@@ -168,10 +165,8 @@ JsonTree sqlite_status(replica::Store& store, const replica::Store::Report& repo
   pool["ro"] =
       connections(store.options().read_connections_max, report.readers.open, report.readers.in_use);
   pool["rw"] = connections(1, 1, 1);
-  // Without a free reader, leave out its figures.
-  std::optional<execution::ReaderPool::Reader> reader = store.try_reader();
-  if (!reader) return tree;
-  const sqlite::Figures figures = sqlite::read_figures(reader->connection());
+  if (!disk.figures) return tree;
+  const sqlite::Figures& figures = *disk.figures;
   std::int64_t bytes = 1;
   for (const auto& [name, value] : figures.memory) {
     tree["mem_stats"][name] = JsonTree::integer(value);
@@ -217,7 +212,8 @@ std::string snapshot_name(const replica::Store::Report& report) {
          std::to_string(taken.count());
 }
 
-JsonTree store_status(replica::Store& store) {
+JsonTree store_status(replica::Store& store, const DiskUsage& usage) {
+  const DiskUsage::Details disk = usage.details.value_or(DiskUsage::Details());
   const replica::Store::Report report = store.report();
   const replica::Store::Options& options = store.options();
   // Clients wait for a leader here and then rely on /readyz, so show it only when this node is
@@ -233,7 +229,7 @@ JsonTree store_status(replica::Store& store) {
   tree["level_max"] = JsonTree::number(options.level_max);
   tree["addr"] = JsonTree::text(options.raft_address);
   tree["dir"] = JsonTree::text(options.directory);
-  add_size(tree, "dir_size", bytes_in(options.directory));
+  add_size(tree, "dir_size", disk.directory_bytes);
   tree["leader"]["node_id"] = JsonTree::text(leader != nullptr ? leader->member.node_id : "");
   tree["leader"]["addr"] = JsonTree::text(leader != nullptr ? leader->member.raft_address : "");
   tree["fsm_index"] = JsonTree::number(report.last_command.value());
@@ -271,16 +267,16 @@ JsonTree store_status(replica::Store& store) {
   // The main file is the snapshot.
   JsonTree& snapshot = tree["snapshot_store"];
   snapshot["dir"] = JsonTree::text(options.directory);
-  snapshot["dir_size"] = JsonTree::number(bytes_in(store.paths().main()));
+  snapshot["dir_size"] = JsonTree::number(disk.main_bytes);
   snapshot["snapshots"] = JsonTree::array(report.snapshot_index == raft::Index()
                                               ? std::vector<JsonTree>()
                                               : std::vector{JsonTree::text(snapshot_name(report))});
   tree["nodes"] = node_list(report);
-  tree["sqlite3"] = sqlite_status(store, report);
+  tree["sqlite3"] = sqlite_status(store, report, usage.wal_bytes, disk);
   add_maintenance(tree, report.maintenance);
   tree["raft"] = raft_status(report, store.raft_id());
   tree["raft"]["config"] = raft_config(options);
-  add_size(tree["raft"], "log_size", bytes_in(store.paths().log()));
+  add_size(tree["raft"], "log_size", disk.log_bytes);
   return tree;
 }
 
@@ -293,44 +289,6 @@ JsonTree queue_status(queue::WriteQueue& queue) {
 }
 
 }  // namespace
-
-void add_tls_status(JsonTree& tree, const net::TlsContext* tls) {
-  tree["enabled"] = JsonTree::text(tls != nullptr ? "true" : "false");
-  if (tls == nullptr) return;
-  const net::TlsContext::Options& options = tls->options();
-  tree["ca_file"] = JsonTree::text(options.ca_file);
-  tree["cert_file"] = JsonTree::text(options.certificate_file);
-  tree["client_auth"] =
-      JsonTree::text(options.verify_client ? "RequireAndVerifyClientCert" : "NoClientCert");
-  tree["key_file"] = JsonTree::text(options.key_file);
-  tree["next_protos"] = JsonTree::array({JsonTree::text("http/1.1")});
-}
-
-void add_tls_metrics(MetricsText& text, const std::string& prefix, const std::string& who,
-                     const net::TlsContext& tls) {
-  const net::TlsContext::Report report = tls.report();
-  text.counter(prefix + "tls_handshakes_total", "TLS handshakes that " + who + " have begun.",
-               static_cast<double>(report.sessions));
-  text.counter(prefix + "tls_failed_handshakes_total", "TLS handshakes that failed.",
-               static_cast<double>(report.failed_handshakes));
-  text.counter(prefix + "tls_reloads_total",
-               "Times that a new certificate was taken from its files.",
-               static_cast<double>(report.reloads));
-  text.counter(prefix + "tls_failed_reloads_total",
-               "Times that the certificate's files could not be used.",
-               static_cast<double>(report.failed_reloads));
-  text.gauge(prefix + "tls_certificate_expiry_timestamp_seconds",
-             "End of the certificate's time, in seconds since 1970.",
-             std::chrono::duration<double>(report.expires.time_since_epoch()).count());
-}
-
-std::string describe(const net::TlsContext::Options& options) {
-  std::string text = "cert " + options.certificate_file + ", key " + options.key_file;
-  if (!options.ca_file.empty()) text += ", CA cert " + options.ca_file;
-  text += options.verify_client ? ", mutual TLS enabled" : ", mutual TLS disabled";
-  if (!options.common_name.empty()) text += ", required client CN \"" + options.common_name + "\"";
-  return text;
-}
 
 JsonTree disco_status(const discovery::DiscoReport& report) {
   JsonTree tree;
@@ -359,13 +317,15 @@ JsonTree disco_status(const discovery::DiscoReport& report) {
   return tree;
 }
 
-void status(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply) {
+namespace {
+
+net::Response status_response(LocalNode& node, const net::Parameters& parameters) {
   JsonTree tree;
   replica::Store* store = node.store();
   if (store == nullptr) {
     tree["store"]["open"] = JsonTree::boolean(false);
   } else {
-    tree["store"] = store_status(*store);
+    tree["store"] = store_status(*store, node.disk().last());
     add_cluster_status(tree, *node.cluster());
     tree["store"]["scrub"] = scrub_status(store->report().damage, *node.cluster());
     tree["http"]["queue"]["_default"] = queue_status(*node.queue());
@@ -379,17 +339,13 @@ void status(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> r
     tree["http"]["writers"] = counts_of(writers, "client", "requests");
   }
   node.options().process_status(tree);
-  const std::string_view key = request.parameters.text("key", "");
+  const std::string_view key = parameters.text("key", "");
   if (!key.empty()) {
-    return reply->send(
-        net::Response::json(without_secrets(tree.at(key).to_json(JsonTree::Records::kSorted))));
+    return net::Response::json(without_secrets(tree.at(key).to_json(JsonTree::Records::kSorted)));
   }
   Bytes json = without_secrets(tree.to_json());
-  if (request.parameters.has("pretty")) json = indent_json(json);
-  reply->send(net::Response::json(std::move(json)));
+  return net::Response::json(parameters.has("pretty") ? indent_json(json) : std::move(json));
 }
-
-namespace {
 
 using namespace std::chrono_literals;
 
@@ -465,6 +421,16 @@ void look_at_store(const net::Parameters& parameters, std::shared_ptr<net::Reply
 }
 
 }  // namespace
+
+void status(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply) {
+  const auto make = [&node, parameters = std::move(request.parameters)] {
+    return status_response(node, parameters);
+  };
+  if (!node.is_open()) return reply->send(make());
+  reply->send_after(DiskMeter::kPatience, make);
+  node.disk().refresh(/*with_details=*/true,
+                      [reply, make] { reply->post([reply, make] { reply->send(make()); }); });
+}
 
 void readiness(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply) {
   if (request.parameters.has("noleader")) return reply->send(lines(200, "[+]node ok"));

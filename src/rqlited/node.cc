@@ -11,6 +11,7 @@
 #include "base/random.h"
 #include "cluster/cluster.h"
 #include "http/status.h"
+#include "http/tls_status.h"
 #include "json/json_writer.h"
 #include "queue/write_queue.h"
 #include "replica/identity.h"
@@ -62,7 +63,8 @@ constexpr std::uint64_t kRequestMemoryMax = std::uint64_t{4} << 30;  // unless a
 
 std::size_t Node::request_bytes_max(const Options& options) {
   const std::uint64_t usual = std::min(memory_limit() / 2, kRequestMemoryMax);
-  return (options.request_memory > 0 ? options.request_memory : usual) / http::RequestMemory::kCopies;
+  return (options.request_memory > 0 ? options.request_memory : usual) /
+         http::RequestMemory::kCopies;
 }
 
 Status Node::start(const std::function<bool()>& stop_is_wanted) {

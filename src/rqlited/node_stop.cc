@@ -85,7 +85,7 @@ bool Node::stop(bool leaves) {
   const std::chrono::nanoseconds patience = all_stored ? kAnswerPatience : kLastAnswerPatience;
   cluster_->leader_proxy().end_after(patience);
   server_->stop(patience + kLastWordsPatience);
-  api_->node().finish_uploads();  // unfinished uploads refer to the server
+  api_->node().finish_disk_work();  // it refers to the server
   profiles_->write([this] { return http::metrics_text(api_->node()); });
   if (leaves && options_.raft_cluster_remove_shutdown && !leave() && has_started_) std::_Exit(1);
   if (options_.raft_shutdown_stepdown) hand_over();

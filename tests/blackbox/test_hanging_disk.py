@@ -17,6 +17,8 @@ def test_writes_time_out_while_disk_hangs(make_member, home, hanging_disk):
             time.sleep(0.3)  # until it is being written
             assert (node.client.execute([[INSERT, "second"]]).json ==
                     {"results": [], "error": "timed out enqueuing operation"})
+            for path in "/metrics", "/status":
+                assert node.new_client(timeout=10).send("GET", path).status == 200
         finally:
             hanging_disk.go_on()
         assert first.result().results == [{"last_insert_id": 1, "rows_affected": 1}]
