@@ -26,6 +26,9 @@ struct CommandField {
     kForeignKeys = 18,
     kIsAwaited = 19,
     kSecret = 20,
+    kSteps = 21,
+    kDiskBytes = 22,
+    kMemoryBytes = 23,
   };
 };
 
@@ -51,6 +54,10 @@ Bytes encode_command(Bytes batch, const Header& header, const std::optional<Stre
   writer.add_fixed64(CommandField::kSeed, header.seed);
   if (header.level > kFirstLevel) writer.add_uint32(CommandField::kLevel, header.level);
   if (header.foreign_keys) writer.add_bool(CommandField::kForeignKeys, true);
+  const sqlite::Budget& budget = header.budget;
+  if (budget.steps != 0) writer.add_uint64(CommandField::kSteps, budget.steps);
+  if (budget.disk_bytes != 0) writer.add_uint64(CommandField::kDiskBytes, budget.disk_bytes);
+  if (budget.memory_bytes != 0) writer.add_uint64(CommandField::kMemoryBytes, budget.memory_bytes);
   if (place) {
     writer.add_fixed64(CommandField::kEpoch, place->epoch);
     writer.add_fixed64(CommandField::kFirst, place->first);
@@ -167,6 +174,15 @@ std::optional<Command> decode_command(BytesView bytes) {
           break;
         case protozero::tag_and_type(CommandField::kForeignKeys, protozero::pbf_wire_type::varint):
           command.header.foreign_keys = reader.get_bool();
+          break;
+        case protozero::tag_and_type(CommandField::kSteps, protozero::pbf_wire_type::varint):
+          command.header.budget.steps = reader.get_uint64();
+          break;
+        case protozero::tag_and_type(CommandField::kDiskBytes, protozero::pbf_wire_type::varint):
+          command.header.budget.disk_bytes = reader.get_uint64();
+          break;
+        case protozero::tag_and_type(CommandField::kMemoryBytes, protozero::pbf_wire_type::varint):
+          command.header.budget.memory_bytes = reader.get_uint64();
           break;
         case protozero::tag_and_type(CommandField::kRaise, protozero::pbf_wire_type::varint):
           if (!raise) raise.emplace();

@@ -9,6 +9,7 @@
 #include "base/bytes.h"
 #include "command/level.h"
 #include "command/request.h"
+#include "sqlite/budget.h"
 
 namespace rqlite::command {
 
@@ -20,7 +21,8 @@ struct Header {
   // From level 2 on: whether foreign keys are enforced, unless a client has said otherwise. At
   // level 1, each member decides by its own flag.
   bool foreign_keys = false;
-  std::uint64_t index = 0;  // of the entry, once it is in the log; not encoded
+  sqlite::Budget budget = {};  // of each request, from level 4 on
+  std::uint64_t index = 0;     // of the entry, once it is in the log; not encoded
 };
 
 // The place of a batch in the stream of its write queue. Its requests have the numbers `first`,
@@ -30,6 +32,8 @@ struct StreamPlace {
   std::uint64_t member = 0;  // Raft id of the queue's member
   std::uint64_t epoch = 0;   // the number of the stream's first request
   std::uint64_t first = 0;
+
+  friend bool operator==(const StreamPlace&, const StreamPlace&) = default;
 };
 
 // Identifies a write that a member forwarded to the leader and may send again. The state machine
@@ -95,6 +99,10 @@ struct ScrubStep {
 //  17 uint32  } and how many bytes of rows it reads
 //  18 bool    foreign_keys, if true
 //  19 bool    the file is the backup that a new cluster awaits; with field 7
+//  20 string  the cluster's secret; with field 14
+//  21 uint64  steps         } the budget of each request;
+//  22 uint64  disk_bytes    } absent: no limit
+//  23 uint64  memory_bytes  }
 //
 // Fields 6, 14 and 16 come without requests. A command with neither is a barrier that a read can
 // wait for; it changes nothing. Field numbers are never reused, because old logs contain them. An

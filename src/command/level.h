@@ -28,7 +28,13 @@ inline constexpr std::uint32_t kSecondLevel = 2;
 // own (request.h).
 inline constexpr std::uint32_t kThirdLevel = 3;
 
-// From this level on, entries follow the rules that docs/upgrading.md lists for it.
+// From this level on:
+//   - An entry has a budget for each of its requests (Header::budget).
+//   - A replayed request says how many steps it took on its branch, and gets a multiple of them.
+//   - A statement that does not compile ends the transaction of a unified request.
+//   - A new row of a replayed request that does not get its rowid is a conflict.
+//   - What a table is, and not its name, decides whether a write may read it.
+//   - PRAGMA optimize and FTS5's counters ignore what the connection has done before.
 inline constexpr std::uint32_t kFourthLevel = 4;
 
 // The highest level that this release supports. Defined in a file of its own, so that tests can

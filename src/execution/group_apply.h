@@ -1,7 +1,6 @@
 #pragma once
 
 #include <cstddef>
-#include <functional>
 #include <utility>
 #include <vector>
 
@@ -19,7 +18,7 @@ namespace rqlite::execution {
 // alone. Results and content always equal those of running each request alone. A request whose
 // idempotency key is known does not run again.
 //
-// Threads: the apply thread only.
+// Threads: one at a time.
 class GroupApply {
  public:
   // An entry's command, whose bytes must stay valid until run() returns ok, and its results.
@@ -35,10 +34,15 @@ class GroupApply {
   // A longer transaction saves no more time, and delays its first client.
   static constexpr std::size_t kGroupMax = 4096;
 
-  // At most `group_max` requests share a transaction; 0: all run alone. `writer` and `outcomes`
-  // must outlive *this.
-  GroupApply(Writer& writer, sessions::ClientSessions& outcomes, std::size_t group_max = kGroupMax)
-      : writer_(writer), outcomes_(outcomes), group_max_(group_max), runner_(writer) {}
+  // No result depends on these. Tests prove that by setting them differently on each member.
+  struct Options {
+    std::size_t group_max = kGroupMax;  // requests that share a transaction; 0: all run alone
+    bool reconnects = false;  // before each entry that begins with a request that runs alone
+  };
+
+  // `writer` and `outcomes` must outlive *this.
+  GroupApply(Writer& writer, sessions::ClientSessions& outcomes, const Options& options)
+      : writer_(writer), outcomes_(outcomes), options_(options), runner_(writer) {}
 
   // Sets the next entries. Precondition: the previous ones are finished.
   void start(std::vector<Work> work);
@@ -48,13 +52,6 @@ class GroupApply {
   // applied, and only a restart, which replays the log, repairs that.
   Status run();
   [[nodiscard]] bool can_retry() const { return can_retry_; }
-
-  // Whether the command is likely to be short, going by the last runs of its statements.
-  [[nodiscard]] bool is_short(const command::Command& command);
-  // Like run(), but gives up when `is_late` returns true, or if a request must run alone. Then it
-  // returns kUnavailable, and the unfinished entries have changed nothing. Precondition: is_short()
-  // for each of them.
-  Status run_if_short(const std::function<bool()>& is_late);
 
   // Drops unfinished entries. Only committed changes stay in the database.
   void abandon();
@@ -87,6 +84,7 @@ class GroupApply {
   [[nodiscard]] bool fits(const Item& item) {
     return is_groupable(item) && (!item.has_request || writer_.is_set_up_for(header_of(item)));
   }
+  Status run_items();
   Status run_group();
   Status run_alone(std::size_t end);
   Status give_up(const Writer::Mark& mark, const Status& why);
@@ -104,13 +102,12 @@ class GroupApply {
 
   Writer& writer_;
   sessions::ClientSessions& outcomes_;
-  const std::size_t group_max_;
+  const Options options_;
   RequestRunner runner_;
   std::vector<Work> work_;
   std::vector<Item> items_;
   std::size_t next_ = 0;  // the first item that is not committed
   bool can_retry_ = true;
-  const std::function<bool()>* is_late_ = nullptr;  // null: there is no hurry
   // Where the captured rows of each entry end; not committed yet.
   std::vector<std::pair<std::size_t, std::size_t>> captured_;  // an index in work_, and the place
   std::size_t committed_changes_ = 0;                          // the size of the committed ones

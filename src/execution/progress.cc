@@ -33,8 +33,7 @@ Status Progress::go_back() {
     return {Code::kFailed, "part of a statement is committed"};
   }
   writer_.forget_captured_after(captured_);
-  writer_.go_back(mark_);
-  return {};
+  return writer_.go_back(mark_);
 }
 
 std::string Progress::stored() const {

@@ -250,7 +250,7 @@ Status ReaderPool::connect(Seat& seat) {
 
 void ReaderPool::give_back(std::unique_ptr<Seat> seat) {
   // Settings that a read changed must not outlive it.
-  if (seat->connection && seat->connection->take_session_changed()) {
+  if (seat->connection && seat->connection->session_changed()) {
     seat->cache.clear();
     seat->connection.reset();
   }

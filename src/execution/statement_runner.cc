@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "base/duration.h"
+#include "base/file_system.h"
 #include "base/log.h"
 #include "base/text.h"
 #include "execution/query_runner.h"
@@ -224,6 +225,7 @@ Fault StatementRunner::run(BytesView sql, const std::vector<Parameter>& paramete
   if (!timed_until_) timed_until_ = clock_.now();
   flags_ = flags;
   ran_as_query_ = false;
+  cache_.forget_prepared_unless(connection_.compile_stamp());
   // Only a text that writes has more than one place to go on from.
   Error error = flags.unified && from.offset == 0 ? run_unified(sql, parameters, result)
                                                   : run_all(sql, parameters, from, result);
@@ -281,7 +283,7 @@ Error StatementRunner::run_unified(BytesView sql, const std::vector<Parameter>& 
   if (failed_to_compile_) return error;
   if (ran_as_query_) {
     result.rows = std::make_unique<command::Rows>();
-    RowsCollector rows(*result.rows, rows_bytes_max_);
+    RowsCollector rows(*result.rows, rows_bytes_max());
     QueryRunner query(connection_, cache_, clock_, QueryRunner::Writes::kRefused);
     error = query.run_text(sql, parameters, flags_, rows);
     if (error.ok() && rows.too_many()) error = too_many_rows();
@@ -359,7 +361,8 @@ Error StatementRunner::run_uncached(BytesView sql, std::span<const Parameter> pa
   return {};
 }
 
-// PRAGMA optimize considers the tables that this connection has used, which differ between members.
+// Below level 4, PRAGMA optimize considers the tables that this connection has used, which differ
+// between members.
 Error StatementRunner::forget_used_tables() {
   Error error = connection_.forget_schema();
   return error.ok() ? connection_.refresh_schema() : error;
@@ -367,7 +370,16 @@ Error StatementRunner::forget_used_tables() {
 
 Error StatementRunner::too_many_rows() {
   had_too_many_rows_ = true;
-  return {Fault::kStatement, "too many rows for a request that writes: read them with a query"};
+  std::string text = "too many rows for a request that writes: read them with a query";
+  if (rows_bytes_max() < rows_bytes_max_) {
+    text += fmt::format(". The memory sets a limit of {} for the rows of a request",
+                        format_bytes(connection_.meter().budget().result_bytes()));
+  }
+  return {Fault::kStatement, std::move(text)};
+}
+
+std::size_t StatementRunner::rows_bytes_max() const {
+  return std::min<std::uint64_t>(rows_bytes_max_, connection_.meter().result_bytes_left());
 }
 
 bool StatementRunner::take_virtual_table_written() {
@@ -424,14 +436,15 @@ Error StatementRunner::run_one(Statement& statement, sqlite::Keyword keyword,
 
 Error StatementRunner::collect_rows(Statement& statement, StatementResult& result) {
   const auto columns = static_cast<int>(result.rows->columns.size());
+  const std::size_t bytes_max = rows_bytes_max();
   Error error;
   do {
     for (int i = 0; i < columns; i++) result.rows->add(statement.column(i));
     result.rows->count++;
     // All changes were made before the first row. An interrupt undoes them.
-    if (result.rows->values.size() > rows_bytes_max_) connection_.interrupt();
+    if (result.rows->values.size() > bytes_max) connection_.interrupt();
   } while (statement.step(error) == Statement::Step::kRow);
-  if (result.rows->values.size() > rows_bytes_max_) return too_many_rows();
+  if (result.rows->values.size() > bytes_max) return too_many_rows();
   return error;
 }
 

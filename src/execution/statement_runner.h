@@ -81,6 +81,8 @@ class StatementRunner {
                             command::StatementResult& result);
   sqlite::Error forget_used_tables();
   sqlite::Error too_many_rows();
+  // For the next statement.
+  [[nodiscard]] std::size_t rows_bytes_max() const;
   sqlite::Error run_all(BytesView sql, std::span<const command::Parameter> parameters,
                         const Place& from, command::StatementResult& result);
   sqlite::Error run_cached(sqlite::StatementCache::Entry& cached,

@@ -11,6 +11,7 @@
 #include "base/log.h"
 #include "execution/slowest_statements.h"
 #include "http/local_node.h"
+#include "replica/store.h"
 
 namespace rqlite::http {
 
@@ -81,6 +82,14 @@ Bytes first_sql(Bytes start) {
 }
 
 JsonTree seconds(Nanos time) { return JsonTree::real(std::chrono::duration<double>(time).count()); }
+
+void add_applying(JsonTree& report, const replica::Store::Applying& request) {
+  if (!request) return;
+  JsonTree& tree = report["applying"];
+  tree["request"] = JsonTree::text(request->name());
+  tree["sql"] = JsonTree::text(request->sql);
+  tree["seconds"] = seconds(request->time);
+}
 
 }  // namespace
 
@@ -183,7 +192,9 @@ JsonTree counts_of(const std::vector<TopList::Entry>& entries, const std::string
 void activity(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply) {
   Activity& activity = node.activity();
   if (request.method == "GET") {
-    return reply->send(net::Response::json(activity.report().to_json()));
+    JsonTree report = activity.report();
+    if (replica::Store* store = node.store()) add_applying(report, store->applying());
+    return reply->send(net::Response::json(report.to_json()));
   }
   const std::int64_t id = request.parameters.number("stop", 0);
   if (id <= 0) return reply->send(net::Response::text(400, "the parameter stop needs an id"));

@@ -30,7 +30,6 @@ class HoldingMaker final : public net::ResponseMaker {
     share_.reset();
     return response;
   }
-  [[nodiscard]] bool is_short() const override { return maker_->is_short(); }
 
  private:
   std::unique_ptr<MemoryBudget::Share> share_;

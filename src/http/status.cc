@@ -1,5 +1,7 @@
 #include "http/status.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <chrono>
 #include <optional>
@@ -445,6 +447,12 @@ void readiness(LocalNode& node, net::Request request, std::shared_ptr<net::Reply
   }
   if (const Status takes = cluster->takes_writes(); !takes.ok()) {
     return reply->send(lines(503, "[+]node ok\n[+]leader ok\n[+]store not ready: " + takes.text()));
+  }
+  if (const replica::Store::Applying stuck = store->stuck_request()) {
+    return reply->send(lines(
+        503, fmt::format("[+]node ok\n[+]leader ok\n[+]store not ready: request {} has run for {}",
+                         stuck->name(),
+                         format_duration(std::chrono::floor<std::chrono::seconds>(stuck->time)))));
   }
   if (leader->is_self) {
     return look_at_store(request.parameters, std::move(reply), *store, std::nullopt);

@@ -32,6 +32,7 @@ void fail_proposals(std::vector<raft::Committed>& entries, const Status& why) {
 Applier::Applier(Machine& machine, AppliedIndex& applied, const Clock& clock, Listener& listener,
                  Nanos look_every)
     : machine_(machine),
+      running_(machine.writer().running()),
       applied_(applied),
       clock_(clock),
       listener_(listener),
@@ -213,6 +214,8 @@ Status Applier::begin_install(const raft::Snapshot& snapshot) {
     }
     passed_over = std::exchange(waiting_, {});
     installing_ = std::exchange(expected_, std::nullopt);
+    // The Raft thread waits for the installation, and must not wait for a long request.
+    running_.interrupt();
   }
   fail_proposals(passed_over, {Code::kUnknown, "leadership lost while committing log"});
   return {};
@@ -235,6 +238,7 @@ Status Applier::install() {
   {
     MutexLock lock(mutex_);
     received = installing_;
+    running_.resume();
   }
   RETURN_IF_ERROR(machine_.install(*received));
   {

@@ -38,7 +38,7 @@ class Applier {
     virtual void on_applied(raft::Index index) = 0;
     // Called at least every `look_every`, unless a batch takes longer. On the apply thread.
     virtual void on_look() = 0;
-    // The same, but also while apply_inline() has the machine.
+    // See Applier::expire_waiting(). On any thread.
     virtual void expire_waiting() = 0;
     // On the Raft thread.
     virtual void on_status(const raft::Core::Status& status) = 0;
@@ -67,12 +67,16 @@ class Applier {
   // There is something to do that only the machine or the listener knows.
   void expect_work() EXCLUDES(mutex_);
 
+  // Fails the reads and proposals whose time is up. work() does it too, but not during a batch.
+  void expire_waiting();
+
   // Sets the received snapshot that begin_install() may take, or clears it with nullopt. Returns
   // the previous one if begin_install() did not take it.
   std::optional<snapshot::ReceivedSnapshot> expect(
       std::optional<snapshot::ReceivedSnapshot> received) EXCLUDES(mutex_);
   // Makes work() install the expected snapshot, in place of all entries that are not applied yet.
-  // No entry may come until installed() has said how that ended.
+  // A request that runs is interrupted. No entry may come until installed() has said how that
+  // ended.
   Status begin_install(const raft::Snapshot& snapshot) EXCLUDES(mutex_);
   // How the installation has ended; nullopt if it has not yet.
   [[nodiscard]] std::optional<Status> installed() EXCLUDES(mutex_);
@@ -92,7 +96,6 @@ class Applier {
  private:
   // Keeps apply_inline() from taking the machine. Returns false if it has it already.
   bool claim_machine() EXCLUDES(mutex_);
-  void expire_waiting();
   // Applies the entries that wait. A temporary error means that they still do.
   Status apply_waiting() REQUIRES(machine_mutex_) EXCLUDES(mutex_);
   // Notes that the disk is full, and tells those who wait.
@@ -113,6 +116,7 @@ class Applier {
   // Held by work(). apply_inline() only tries to take it.
   Mutex machine_mutex_;
   Machine& machine_ GUARDED_BY(machine_mutex_);
+  execution::RunningRequest& running_;
   AppliedIndex& applied_;
   const Clock& clock_;
   Listener& listener_;

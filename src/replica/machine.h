@@ -18,6 +18,7 @@
 #include "raft/state_machine.h"
 #include "replica/applied_index.h"
 #include "replica/change_sink.h"
+#include "replica/skipped_requests.h"
 #include "replica/write.h"
 #include "sessions/client_sessions.h"
 #include "snapshot/set_aside.h"
@@ -64,7 +65,7 @@ class Machine {
   using OnScrubStep = std::function<void(raft::Index index, const command::ScrubStep&)>;
 
   struct Options {
-    std::size_t group_max = execution::GroupApply::kGroupMax;  // as in GroupApply
+    execution::GroupApply::Options groups = {};
     // Cluster levels up to this one are accepted. One above kLevelMax needs a later release, to be
     // started afterwards.
     std::uint32_t level_max = command::kLevelMax;
@@ -75,6 +76,7 @@ class Machine {
     OnScrubStep on_scrub_step = {};
     ChangeSink* changes = nullptr;            // gets the changed rows; null: nobody wants them
     std::size_t changes_bytes_max = 1 << 20;  // in a part of an entry's rows
+    SkippedRequests skipped = {};             // only in a recovery, which makes a new cluster
   };
 
   // All must outlive *this. `self` is this node; `state` is `snapshotter`'s last record.
@@ -93,7 +95,7 @@ class Machine {
   // Drops unfinished entries, and replaces the state with another member's snapshot. Any error is
   // final.
   Status install(const snapshot::ReceivedSnapshot& received);
-  // Whether a forwarded write's outcome is known, so that a repetition needs no trial.
+  // Whether a forwarded write's outcome is known, so that a repetition needs no dry run.
   [[nodiscard]] bool has_applied(const command::Origin& origin) const {
     return outcomes_.forwarded().find(origin).has_value();
   }

@@ -339,7 +339,7 @@ void MaintenanceWork::plan(MaintenanceTask task, std::function<void(Result<Work>
       return then(run({"VACUUM"}));
     }
     case MaintenanceTask::kOptimize:
-      return store_.on_writer(
+      return store_.dry_run(
           [this, then = std::move(then)](const Result<execution::Writer*>& writer) {
             if (!writer.ok()) return then(writer.error());
             Result<std::vector<std::string>> statements = plan_analyses((*writer)->connection());
@@ -364,11 +364,11 @@ MaintenanceWork::Work MaintenanceWork::run(std::vector<std::string> statements) 
 
 // A member whose disk fills up during VACUUM would stall there, and all writes with it.
 Status MaintenanceWork::check_room_for_vacuum() {
-  const WriteTrials::Room room = store_.room();
-  if (room.free >= room.needed_for_vacuum()) return {};
+  const Resources now = store_.resources();
+  if (now.free_bytes >= now.bytes_for_vacuum()) return {};
   return {Code::kDiskFull,
-          fmt::format("it takes {} bytes of room in {}, where {} are free",
-                      room.needed_for_vacuum(), store_.paths().directory, room.free)};
+          fmt::format("it takes {} bytes of room in {}, where {} are free", now.bytes_for_vacuum(),
+                      store_.paths().directory, now.free_bytes)};
 }
 
 }  // namespace rqlite::replica

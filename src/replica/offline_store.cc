@@ -48,9 +48,9 @@ Status OfflineStore::open_database(const Clock& clock, const snapshot::SnapshotR
       paths_, at_once, record, options_.connection.base_vfs);
   if (!snapshotter.ok()) return snapshotter.error();
   snapshotter_ = std::move(*snapshotter);
-  machine_ =
-      std::make_unique<Machine>(*writer_, *snapshotter_, set_aside_, applied_, outcomes_, record,
-                                options_.raft_id, Machine::Options{.changes = options_.changes});
+  machine_ = std::make_unique<Machine>(
+      *writer_, *snapshotter_, set_aside_, applied_, outcomes_, record, options_.raft_id,
+      Machine::Options{.changes = options_.changes, .skipped = options_.skipped});
   return {};
 }
 

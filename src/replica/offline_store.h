@@ -37,6 +37,7 @@ class OfflineStore {
     // Get the changed rows, or null: nobody wants them.
     sqlite::ChangeCapture* capture = nullptr;
     ChangeSink* changes = nullptr;
+    SkippedRequests skipped = {};
   };
 
   // `slot` holds `record`, which is complete. All but `options` must outlive it.

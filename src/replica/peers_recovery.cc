@@ -60,8 +60,8 @@ Result<snapshot::Snapshotter::Applied> PeersRecovery::with_peers(
   std::sort(parts.voters.begin(), parts.voters.end());
   std::sort(parts.learners.begin(), parts.learners.end());
   state.conf_state = raft::encode_members(parts);
-  state.state.cluster_id =
-      recovered_cluster_id(state.state.cluster_id, state.index, state.term, members, parts);
+  state.state.cluster_id = recovered_cluster_id(state.state.cluster_id + options_.skipped.to_text(),
+                                                state.index, state.term, members, parts);
   state.state.members = std::move(members);
   state.state.incoming.reset();  // its sender no longer leads
   return state;
@@ -80,7 +80,7 @@ Status PeersRecovery::run(const snapshot::SnapshotRecord& record) {
   }
   Result<std::unique_ptr<OfflineStore>> opened =
       OfflineStore::open({options_.node.raft_id, options_.connection, options_.log_segment_bytes,
-                          options_.capture, options_.changes},
+                          options_.capture, options_.changes, options_.skipped},
                          files_, paths_, slot_, clock_, record);
   if (!opened.ok()) return opened.error();
   OfflineStore& replay = **opened;
@@ -89,6 +89,7 @@ Status PeersRecovery::run(const snapshot::SnapshotRecord& record) {
   const bool done = mark.ok() && replay.last() == record.index &&
                     *mark == mark_of(record.state.cluster_id, record.index);
   if (!done) {
+    RETURN_IF_ERROR(options_.skipped.check_range(record.index.value(), replay.last().value()));
     RETURN_IF_ERROR(replay.apply_all());
     const Result<snapshot::Snapshotter::Applied> as = with_peers(replay.applied());
     if (!as.ok()) return as.error();
@@ -100,6 +101,11 @@ Status PeersRecovery::run(const snapshot::SnapshotRecord& record) {
   }
   RETURN_IF_ERROR(replay.empty_log(replay.applied().index, replay.applied().term));
   RETURN_IF_ERROR(remember_recovered_peers(files_, paths_, options_.peers));
+  if (!options_.skipped.empty()) {
+    // Without the list of peers, this file would keep the node from starting.
+    RETURN_IF_ERROR(files_.remove(paths_.skipped_requests()));
+    RETURN_IF_ERROR(files_.sync_directory(paths_.raft()));
+  }
   RETURN_IF_ERROR(files_.rename(options_.file, options_.done_file));
   RETURN_IF_ERROR(files_.sync_directory(parent_directory(options_.file)));
   return files_.remove(paths_.recovery_mark());

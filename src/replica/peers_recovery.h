@@ -11,6 +11,7 @@
 #include "raft/types.h"
 #include "replica/change_sink.h"
 #include "replica/membership.h"
+#include "replica/skipped_requests.h"
 #include "snapshot/database_files.h"
 #include "snapshot/snapshot_record.h"
 #include "snapshot/snapshotter.h"
@@ -41,9 +42,9 @@ struct RecoveringNode {
 //
 // Each surviving node runs this by itself with the same list of members. The nodes form one cluster
 // only if their data was the same. So the new cluster id is derived from the old one, the last
-// entry and the members: logs of one cluster that end with the same index and term are equal. A
-// node with another log tail, or one that was not recovered, gets or keeps another id, and the
-// members refuse it.
+// entry, the skipped requests and the members: logs of one cluster that end with the same index and
+// term are equal. A node with another log tail, or one that was not recovered, gets or keeps
+// another id, and the members refuse it.
 //
 // A peer must be a known member, by node id or, if that has changed, by address. Others are left
 // out and have to join. So is a member at whose address another node answers: it has lost its data.
@@ -61,6 +62,7 @@ class PeersRecovery {
     std::uint64_t log_segment_bytes = 16 << 20;
     sqlite::ChangeCapture* capture = nullptr;  // these as in OfflineStore::Options
     ChangeSink* changes = nullptr;
+    SkippedRequests skipped = {};  // those of the file DatabaseFiles::skipped_requests()
   };
 
   // `slot` holds `record`, which is complete. All but `options` must outlive it.

@@ -1,13 +1,15 @@
 #include "replica/proposer.h"
 
+#include <chrono>
 #include <utility>
 
-#include "base/check.h"
-#include "execution/request_runner.h"
+#include "execution/dry_run.h"
 #include "replica/machine.h"
 
 namespace rqlite::replica {
 namespace {
+
+constexpr std::chrono::milliseconds kMeasureEvery{100};
 
 // Whether `batch`, from another node, is one well-formed request. A malformed entry would stop
 // every member.
@@ -25,14 +27,27 @@ Status not_forwardable() { return {Code::kInvalid, "what was forwarded is not on
 }  // namespace
 
 Proposer::Proposer(Consensus& consensus, ApplyThread& apply_thread, ClusterView& view,
-                   WriteTrials& trials, const Clock& clock, bool foreign_keys)
+                   std::function<Resources()> measure, const Clock& clock, bool foreign_keys)
     : consensus_(consensus),
       apply_thread_(apply_thread),
       view_(view),
-      trials_(trials),
+      measure_(std::move(measure)),
       clock_(clock),
       foreign_keys_(foreign_keys),
+      resources_(measure_()),
       seeds_(random_from_system()) {}
+
+Resources Proposer::resources() {
+  const TimePoint now = clock_.now();
+  {
+    MutexLock lock(mutex_);
+    if (now < measure_at_) return resources_;
+    measure_at_ = now + kMeasureEvery;
+  }
+  const Resources measured = measure_();
+  MutexLock lock(mutex_);
+  return resources_ = measured;
+}
 
 command::Header Proposer::make_header() {
   command::Header header;
@@ -48,73 +63,79 @@ command::Header Proposer::make_header() {
   return header;
 }
 
+command::Header Proposer::make_header(const Resources& resources, BytesView batch) {
+  command::Header header = make_header();
+  if (header.level >= command::kFourthLevel && !batch.empty()) {
+    header.budget = resources.budget_for(batch.size());
+  }
+  return header;
+}
+
 void Proposer::write(Bytes batch, const std::optional<command::StreamPlace>& place,
                      std::unique_ptr<WriteCallback> callback) {
-  if (trials_.needs_trial(batch))
-    return write_after_trial(std::move(batch), place, {}, std::move(callback));
-  propose(command::encode_command(std::move(batch), make_header(), place), std::move(callback));
+  submit({std::move(batch), place, std::nullopt, TimePoint::max(), std::move(callback)});
 }
 
 void Proposer::write_request(Bytes request, const WriteOptions& options,
                              std::unique_ptr<WriteCallback> callback) {
   const auto& [origin, timeout] = options;
   if (origin && !is_forwardable(request, *origin)) return callback->failed(not_forwardable());
-  if (timeout <= Nanos(0)) {
-    if (trials_.needs_trial(request)) {
-      return write_after_trial(std::move(request), {}, origin, std::move(callback));
-    }
-    const command::Header header = make_header();
-    return propose(origin ? command::encode_command(std::move(request), header, *origin)
-                          : command::encode_command(std::move(request), header),
-                   std::move(callback));
+  const TimePoint deadline = timeout > Nanos(0) ? later(clock_.now(), timeout) : TimePoint::max();
+  submit({std::move(request), std::nullopt, origin, deadline, std::move(callback)});
+}
+
+void Proposer::submit(Write write) {
+  const Resources now = resources();
+  if (write.batch.empty() || (write.deadline == TimePoint::max() && !now.is_short_of_space())) {
+    const command::Header header = make_header(now, write.batch);
+    return propose(std::move(write), header);
   }
-  const TimePoint deadline = later(clock_.now(), timeout);
-  auto leave_out_what_is_slow = [this, deadline](Machine& machine, const command::Header& header,
-                                                 Bytes& tried) -> Status {
-    const std::optional<command::Command> decoded = command::decode_command(tried);
-    CHECK(decoded && decoded->requests.size() == 1);
-    if (machine.has_applied(decoded->requests.front())) return {};
-    execution::Trial trial(machine.writer());
-    const Result<std::optional<std::uint64_t>> ran = trial.run(
-        decoded->requests.front(), header, [this, deadline] { return clock_.now() >= deadline; },
-        deadline - clock_.now());
-    if (!ran.ok()) return ran.error();
-    if (*ran) tried = command::limited_to(tried, **ran);
-    return {};
-  };
-  try_first(std::move(request), {}, origin, std::move(callback), std::move(leave_out_what_is_slow));
+  // Only the leader proposes, so only it needs the dry run.
+  if (Status status = may_write(); !status.ok()) return write.callback->failed(status);
+  // Shared because std::function copies the job, which runs once.
+  auto waiting = std::make_shared<Write>(std::move(write));
+  apply_thread_.run_between([this, waiting](Machine* machine) {
+    if (machine == nullptr) {
+      return waiting->callback->failed({Code::kUnavailable, "store not ready"});
+    }
+    const Resources then = resources();
+    const command::Header header = make_header(then, waiting->batch);
+    const Status status = dry_run(*machine, header, then, *waiting);
+    if (!status.ok()) return waiting->callback->failed(status);
+    propose(std::move(*waiting), header);
+  });
 }
 
-void Proposer::try_first(Bytes batch, const std::optional<command::StreamPlace>& place,
-                         const std::optional<command::Origin>& origin,
-                         std::unique_ptr<WriteCallback> callback, Attempt attempt) {
-  // Only the leader proposes, so only it needs the trial.
-  if (Status status = may_write(); !status.ok()) return callback->failed(status);
-  auto tried = std::make_shared<std::pair<Bytes, std::unique_ptr<WriteCallback>>>(
-      std::move(batch), std::move(callback));
-  apply_thread_.run_between(
-      [this, tried, place, origin, attempt = std::move(attempt)](Machine* machine) {
-        auto& [requests, waiting] = *tried;
-        if (machine == nullptr) return waiting->failed({Code::kUnavailable, "store not ready"});
-        const command::Header header = make_header();
-        // Do not run a repetition: its outcome would say nothing about the first copy.
-        if (!origin || !machine->has_applied(*origin)) {
-          const Status status = attempt(*machine, header, requests);
-          if (!status.ok()) return waiting->failed(status);
-        }
-        propose(origin ? command::encode_command(std::move(requests), header, *origin)
-                       : command::encode_command(std::move(requests), header, place),
-                std::move(waiting));
-      });
+Status Proposer::dry_run(Machine& machine, const command::Header& header,
+                         const Resources& resources, Write& write) {
+  // Do not run a repetition: its outcome would say nothing about the first copy.
+  if (write.origin && machine.has_applied(*write.origin)) return {};
+  if (write.deadline != TimePoint::max()) {
+    RETURN_IF_ERROR(leave_out_what_is_slow(machine, header, write));
+  }
+  if (!resources.is_short_of_space()) return {};
+  return space_check_.run(machine, header, resources, write.place, write.batch,
+                          [this] { return view_.leads(); });
 }
 
-void Proposer::write_after_trial(Bytes batch, const std::optional<command::StreamPlace>& place,
-                                 const std::optional<command::Origin>& origin,
-                                 std::unique_ptr<WriteCallback> callback) {
-  try_first(std::move(batch), place, origin, std::move(callback),
-            [this](Machine& machine, const command::Header& header, Bytes& requests) {
-              return trials_.run(machine, header, requests, [this] { return view_.leads(); });
-            });
+Status Proposer::leave_out_what_is_slow(Machine& machine, const command::Header& header,
+                                        Write& write) {
+  const BytesView request = command::first_request(write.batch);
+  if (machine.has_applied(request)) return {};
+  const Result<execution::Writer*> writer = machine.writer().for_dry_runs();
+  if (!writer.ok()) return writer.error();
+  const Result<std::optional<std::uint64_t>> ran = execution::DryRun(**writer).count_in_time(
+      request, header, [&] { return clock_.now() >= write.deadline; },
+      write.deadline - clock_.now());
+  if (!ran.ok()) return ran.error();
+  if (*ran) write.batch = command::limited_to(write.batch, **ran);
+  return {};
+}
+
+void Proposer::propose(Write write, const command::Header& header) {
+  propose(write.origin ? command::encode_command(std::move(write.batch), header, *write.origin)
+                       : command::encode_command(std::move(write.batch), header, write.place),
+          std::move(write.callback));
 }
 
 void Proposer::put(const command::Piece& piece, std::unique_ptr<WriteCallback> callback) {

@@ -16,26 +16,28 @@
 #include "replica/apply_thread.h"
 #include "replica/cluster_view.h"
 #include "replica/consensus.h"
+#include "replica/resources.h"
+#include "replica/space_check.h"
 #include "replica/write.h"
-#include "replica/write_trials.h"
 
 namespace rqlite::replica {
 
 class Machine;
 
-// Proposes writes as commands for the log, with the time and the random seed that all replicas use
-// to execute them. Database documents the methods' guarantees.
+// Proposes writes as commands for the log, with the time, the random seed and the budget that all
+// replicas use to execute them. Database documents the methods' guarantees.
 //
 // Thread-safe; nothing blocks.
 class Proposer {
  public:
   // All must outlive *this. `foreign_keys`: whether this node enforces foreign keys as the leader.
-  Proposer(Consensus& consensus, ApplyThread& apply_thread, ClusterView& view, WriteTrials& trials,
-           const Clock& clock, bool foreign_keys);
+  // `measure` is called from any thread, at most ten times a second.
+  Proposer(Consensus& consensus, ApplyThread& apply_thread, ClusterView& view,
+           std::function<Resources()> measure, const Clock& clock, bool foreign_keys);
 
   void write(Bytes batch, const std::optional<command::StreamPlace>& place,
              std::unique_ptr<WriteCallback> callback);
-  // With a timeout, runs a trial first, to find the statements that are too slow.
+  // With a timeout, makes a dry run first, to find the statements that are too slow.
   void write_request(Bytes request, const WriteOptions& options,
                      std::unique_ptr<WriteCallback> callback);
   // The pieces of a new database, and finally the entry that installs it.
@@ -54,30 +56,42 @@ class Proposer {
   [[nodiscard]] std::uint64_t proposed_bytes() const { return proposed_bytes_; }
 
  private:
+  // Requests on their way into one entry.
+  struct Write {
+    Bytes batch;
+    std::optional<command::StreamPlace> place;
+    std::optional<command::Origin> origin;
+    TimePoint deadline = TimePoint::max();  // of its statements
+    std::unique_ptr<WriteCallback> callback;
+  };
+
+  [[nodiscard]] Resources resources() EXCLUDES(mutex_);
   [[nodiscard]] command::Header make_header() EXCLUDES(mutex_);
-  // Runs on the apply thread before `batch` is proposed, and may change it. If it fails, so does
-  // the write.
-  using Attempt = std::function<Status(Machine&, const command::Header&, Bytes& batch)>;
-  void try_first(Bytes batch, const std::optional<command::StreamPlace>& place,
-                 const std::optional<command::Origin>& origin,
-                 std::unique_ptr<WriteCallback> callback, Attempt attempt);
-  // Runs the trials that the batch needs first.
-  void write_after_trial(Bytes batch, const std::optional<command::StreamPlace>& place,
-                         const std::optional<command::Origin>& origin,
-                         std::unique_ptr<WriteCallback> callback);
+  // With the budget for a batch of requests.
+  [[nodiscard]] command::Header make_header(const Resources& resources, BytesView batch);
+  void submit(Write write);
+  // The dry runs of a write, between two batches. They may change it. If they fail, so does it.
+  Status dry_run(Machine& machine, const command::Header& header, const Resources& resources,
+                 Write& write);
+  Status leave_out_what_is_slow(Machine& machine, const command::Header& header, Write& write);
+  void propose(Write write, const command::Header& header);
   void propose(Bytes command, std::unique_ptr<WriteCallback> callback);
 
   Consensus& consensus_;
   ApplyThread& apply_thread_;
   ClusterView& view_;
-  WriteTrials& trials_;
+  const std::function<Resources()> measure_;
   const Clock& clock_;
 
   const bool foreign_keys_;
   std::atomic<std::uint64_t> proposed_{0};
   std::atomic<std::uint64_t> proposed_bytes_{0};
 
+  SpaceCheck space_check_;  // used between two batches
+
   Mutex mutex_;
+  Resources resources_ GUARDED_BY(mutex_);
+  TimePoint measure_at_ GUARDED_BY(mutex_);
   Random seeds_ GUARDED_BY(mutex_);
 };
 

@@ -33,10 +33,10 @@ Consensus& Store::consensus() {
   return *consensus_;
 }
 
-void Store::on_writer(WriterJob job) {
+void Store::dry_run(WriterJob job) {
   apply_thread_->run_between([job = std::move(job)](Machine* machine) {
     if (machine == nullptr) return job(Status(Code::kUnavailable, "store not ready"));
-    job(&machine->writer());
+    job(machine->writer().for_dry_runs());
   });
 }
 
@@ -357,14 +357,20 @@ void Store::repair(Consensus& consensus) {
   }
 }
 
-WriteTrials::Room Store::room() {
-  WriteTrials::Room room;
+Resources Store::resources() {
+  Resources now{.write_timeout = options_.write_timeout,
+                .steps_per_second = sqlite::steps_per_second(),
+                .memory_bytes = options_.memory_bytes ? options_.memory_bytes() : 0};
   for (const std::string& path : {paths_.main(), paths_.wal()}) {
-    if (const Result<FileStamp> stamp = files_.stamp(path); stamp.ok())
-      room.database += stamp->size;
+    const Result<FileStamp> stamp = files_.stamp(path);
+    if (stamp.ok()) now.database_bytes += stamp->size;
   }
-  if (const auto free = files_.free_bytes(paths_.directory); free.ok()) room.free = *free;
-  return room;
+  if (const auto free = files_.free_bytes(paths_.directory); free.ok()) now.free_bytes = *free;
+  if (file_bytes_max_ != UINT64_MAX) {
+    now.free_bytes =
+        std::min(now.free_bytes, file_bytes_max_ - std::min(file_bytes_max_, now.database_bytes));
+  }
+  return now;
 }
 
 void Store::on_snapshot_wanted() {

@@ -15,6 +15,7 @@
 #include "base/clock.h"
 #include "base/file_system.h"
 #include "base/mutex.h"
+#include "base/pause.h"
 #include "base/result.h"
 #include "base/slot_file.h"
 #include "base/worker.h"
@@ -25,6 +26,7 @@
 #include "raft/transport.h"
 #include "replica/applied_index.h"
 #include "replica/apply_thread.h"
+#include "replica/apply_watch.h"
 #include "replica/change_sink.h"
 #include "replica/cluster_member.h"
 #include "replica/cluster_view.h"
@@ -39,6 +41,7 @@
 #include "replica/proposer.h"
 #include "replica/reads.h"
 #include "replica/replacer.h"
+#include "replica/resources.h"
 #include "replica/staleness.h"
 #include "replica/write.h"
 #include "sessions/client_sessions.h"
@@ -73,7 +76,9 @@ class Store final : public Database,
     std::string node_id;
     std::string raft_address;  // where other members reach this node
     sqlite::ConnectionSettings connection = {};
-    Nanos write_time_max{0};  // see WriteTrials
+    Nanos write_timeout{0};  // as in Resources
+    // Its memory; null: no limit. Called from any thread, at most ten times a second.
+    std::function<std::uint64_t()> memory_bytes;
     std::size_t read_connections_max = 256;
     MemoryBudget* budget = nullptr;  // for reads of large values; null: no limit
     execution::SlowLog slow_log = {};
@@ -94,6 +99,7 @@ class Store final : public Database,
       std::vector<RecoveredPeer> peers;
       std::string file;  // as in PeersRecovery::Options
       std::string done_file;
+      SkippedRequests skipped = {};
     };
     std::optional<Recovery> recovery;
     // Gets the rows that all entries change; null: nobody wants them. Must outlive the store.
@@ -108,6 +114,9 @@ class Store final : public Database,
     raft::Transport* transport = nullptr;          // null: there are no other members
     std::uint32_t level_max = command::kLevelMax;  // as in Machine
     std::function<void(const Status&)> on_failure;
+    // Called during close(), on another thread, if a statement cannot be interrupted. close() does
+    // not return before it ends. The process may exit instead, as in a crash.
+    std::function<void()> on_unstoppable;
     // on_members is called with the cluster's id, its secret and the members, by open() and, on the
     // apply thread, when one of them changes. on_status is called on the Raft thread when the role,
     // term or leader changes.
@@ -252,9 +261,9 @@ class Store final : public Database,
   // Adds to the error of has_data() what this node does about it.
   void explain_wait(std::string text) { view_.explain_wait(std::move(text)); }
 
-  // Runs a short job on the apply thread between two batches, with its connection.
+  // Runs a short job on the apply thread between two batches, with Writer::for_dry_runs().
   using WriterJob = std::function<void(Result<execution::Writer*>)>;
-  void on_writer(WriterJob job);
+  void dry_run(WriterJob job);
   // A reader for a short job on the calling thread, if one is free.
   std::optional<execution::ReaderPool::Reader> try_reader() { return readers_->try_take(); }
 
@@ -295,7 +304,13 @@ class Store final : public Database,
     return set_aside_.read(file, offset, to, size);
   }
 
-  [[nodiscard]] WriteTrials::Room room();
+  [[nodiscard]] Resources resources();
+  // The request that is being applied, and the same if it has run for too long.
+  using Applying = std::optional<execution::RunningRequest::Report>;
+  [[nodiscard]] Applying applying() { return writer_->running().report(); }
+  [[nodiscard]] Applying stuck_request() { return apply_watch_->stuck(); }
+  // The node stops: from now on, long requests are interrupted. The next start applies them.
+  void begin_stop() { apply_watch_->begin_stop(); }
 
   struct Report {
     raft::Core::Status raft;
@@ -353,6 +368,10 @@ class Store final : public Database,
   // If the snapshot record is damaged, adds that to the error as its cause.
   [[nodiscard]] Status blame_snapshot_slot(const Status& why) const;
   Status clear_scratch();
+  // The body of `watch_thread_`.
+  void watch_applying();
+  // Waits until a snapshot has all that is applied, unless entries cannot be applied.
+  void take_last_snapshot(std::chrono::nanoseconds timeout);
   // Founds a cluster with this node as its only member, if the directory is empty.
   Status found_if_new();
   // Returns the snapshot that the store starts from.
@@ -424,9 +443,9 @@ class Store final : public Database,
   std::unique_ptr<Machine> machine_;
   std::unique_ptr<Applier> applier_;
   std::unique_ptr<ApplyThread> apply_thread_;
+  std::unique_ptr<ApplyWatch> apply_watch_;
   std::atomic<bool> leaves_as_leader_{false};
   std::unique_ptr<Consensus> consensus_;
-  std::unique_ptr<WriteTrials> trials_;
   std::unique_ptr<Proposer> proposer_;
   std::unique_ptr<execution::ReaderPool> readers_;
   std::unique_ptr<execution::ScrubReader> scrub_reader_;
@@ -444,6 +463,8 @@ class Store final : public Database,
 
   std::atomic<bool> takes_wanted_snapshot_{false};
   std::atomic<bool> failed_{false};
+  std::atomic<bool> is_closing_{false};
+  std::uint64_t file_bytes_max_ = UINT64_MAX;  // constant once it is open
   std::atomic<WallTime> applied_at_{};
   std::atomic<std::uint64_t> applied_term_{0};
   std::atomic<WallTime> appended_at_{};
@@ -456,6 +477,9 @@ class Store final : public Database,
   snapshot::SnapshotRecord last_snapshot_ GUARDED_BY(mutex_);
   std::optional<std::uint64_t> trailing_ GUARDED_BY(mutex_);  // of the requested snapshot
   WallTime last_snapshot_at_ GUARDED_BY(mutex_);
+
+  Pause watch_pause_{clock_};
+  Thread watch_thread_;
 };
 
 }  // namespace rqlite::replica

@@ -5,6 +5,7 @@
 #include <future>
 #include <utility>
 
+#include "base/file_size_limit.h"
 #include "base/file_system.h"
 #include "base/log.h"
 #include "command/command.h"
@@ -70,6 +71,9 @@ Status Store::start() {
     lock_.emplace(std::move(*lock));
   }
   RETURN_IF_ERROR(clear_scratch());
+  if (const Result<std::uint64_t> free = files_.free_bytes(paths_.directory); free.ok()) {
+    file_bytes_max_ = file_size_limit(paths_.scratch(), *free);
+  }
   RETURN_IF_ERROR(found_if_new());
   if (options_.changes != nullptr) {
     sqlite::ChangeCapture::Options capture = options_.capture;
@@ -143,6 +147,7 @@ Status Store::start() {
   applier_ = std::make_unique<Applier>(*machine_, applied_, clock_, listener,
                                        look_every(options_.consensus.apply_timeout));
   apply_thread_ = std::make_unique<ApplyThread>(*applier_, clock_, listener);
+  apply_watch_ = std::make_unique<ApplyWatch>(writer_->running(), clock_, options_.write_timeout);
   readers_ = std::make_unique<execution::ReaderPool>(
       execution::ReaderPool::Options{.path = paths_.main(),
                                      .connection = options_.connection,
@@ -157,7 +162,16 @@ Status Store::start() {
   RETURN_IF_ERROR(start_consensus(*record));
   maintenance_ = std::make_unique<Maintenance>(options_.maintenance, files_, paths_.maintenance(),
                                                clock_, maintenance_work_);
+  watch_thread_ = Thread("apply-watch", [this] { watch_applying(); });
   return {};
+}
+
+void Store::watch_applying() {
+  while (watch_pause_.sleep(ApplyWatch::kInterval)) {
+    applier_->expire_waiting();
+    const bool is_unstoppable = apply_watch_->look() == ApplyWatch::Finding::kIgnoresInterrupt;
+    if (is_unstoppable && is_closing_ && options_.on_unstoppable) options_.on_unstoppable();
+  }
 }
 
 Result<snapshot::SnapshotRecord> Store::recover() {
@@ -171,7 +185,8 @@ Result<snapshot::SnapshotRecord> Store::recover() {
                           .connection = options_.connection,
                           .log_segment_bytes = options_.consensus.log_segment_bytes,
                           .capture = capture_ ? &*capture_ : nullptr,
-                          .changes = options_.changes},
+                          .changes = options_.changes,
+                          .skipped = options_.recovery->skipped},
                          files_, paths_, *snapshot_slot_, clock_);
   if (Status status = recovery.run(*record); !status.ok()) {
     return status.with_context("failed to recover node");
@@ -252,10 +267,9 @@ Status Store::start_consensus(const snapshot::SnapshotRecord& record) {
   if (!consensus.ok()) return blame_snapshot_slot(consensus.error());
   consensus_ = std::move(*consensus);
   machine_->started_after_write(record.index, consensus_->last_write_before_start());
-  trials_ =
-      std::make_unique<WriteTrials>(clock_, [this] { return room(); }, options_.write_time_max);
-  proposer_ = std::make_unique<Proposer>(*consensus_, *apply_thread_, view_, *trials_, clock_,
-                                         options_.connection.foreign_keys);
+  proposer_ = std::make_unique<Proposer>(
+      *consensus_, *apply_thread_, view_, [this] { return resources(); }, clock_,
+      options_.connection.foreign_keys);
   const raft::Core::Status status = consensus_->status();
   view_.core_started(status);
   log_end_at_start_ = status.last.value();
@@ -268,20 +282,29 @@ Status Store::start_consensus(const snapshot::SnapshotRecord& record) {
   return {};
 }
 
+void Store::take_last_snapshot(std::chrono::nanoseconds timeout) {
+  if (!apply_thread_->stalled().ok()) return;
+  auto done = std::make_shared<std::promise<void>>();
+  const std::future<void> taken = done->get_future();
+  snapshotter_->request([done](const snapshot::Snapshotter::Outcome&) { done->set_value(); });
+  for (Nanos waited{0}; waited < timeout && apply_thread_->stalled().ok();
+       waited += ApplyWatch::kInterval) {
+    if (taken.wait_for(ApplyWatch::kInterval) == std::future_status::ready) return;
+  }
+}
+
 void Store::close(std::chrono::nanoseconds patience) {
   if (!apply_thread_ || !consensus_) return;
   if (maintenance_) maintenance_->stop();
-  trials_->stop();
+  is_closing_ = true;
+  begin_stop();
   consensus_->stop();  // it remains, to refuse requests from threads that still run
   reads_->stop();
-  if (patience > 0s && !failed_ && apply_thread_->stalled().ok()) {
-    // Optional: saves the next start from replaying the log.
-    auto done = std::make_shared<std::promise<void>>();
-    std::future<void> taken = done->get_future();
-    snapshotter_->request([done](const snapshot::Snapshotter::Outcome&) { done->set_value(); });
-    (void)taken.wait_for(patience);
-  }
+  // Optional: saves the next start from replaying the log.
+  if (patience > 0s && !failed_) take_last_snapshot(patience);
   apply_thread_->stop();
+  watch_pause_.stop();
+  watch_thread_.join();
   applied_.close({Code::kUnavailable, "store not open"});
   readers_->close();
   scrub_reader_->stop();

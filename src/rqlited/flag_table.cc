@@ -81,8 +81,7 @@ void declare_flags(Flags& flags, Options& options) {
       "Where to send the rows that clients change: a URL, stdout, or the path of a JSON file. "
       "If not set, nowhere");
   flags.add("write-timeout", &options.write_timeout,
-            "Longest time for a write that might never end, such as one with a recursive query; 0 "
-            "means no limit");
+            "Approximate time after which a write fails on all members; 0 means no limit");
   flags.add("transaction-idle", &options.transaction_idle,
             "Roll back a transaction over several requests that has had none for this long");
   flags.add("transaction-timeout", &options.transaction_timeout,

@@ -308,8 +308,9 @@ Status Node::open_cluster(const OpenFiles& shares) {
   cluster.transactions.has_users = !options_.auth.empty();
   cluster.transactions.idle_max = options_.transaction_idle;
   cluster.transactions.age_max = options_.transaction_timeout;
-  cluster.transactions.bytes_max = std::max<std::uint64_t>(
-      transactions::Host::Limits::kBytesMin, request_bytes_max(options_) * kCopiesOfRequest / 2);
+  cluster.transactions.bytes_max =
+      std::max<std::uint64_t>(transactions::Host::Limits::kBytesMin,
+                              request_bytes_max(options_) * http::RequestMemory::kCopies / 2);
   cluster.members.connect_timeout =
       std::min<Options::Duration>(2s, options_.cluster_connect_timeout);
   cluster.members.transfer_timeout = election_timeout(options_);
@@ -411,6 +412,11 @@ Status Node::open_store(std::size_t readers) {
   };
   store->scrub = [this](std::function<void(Status)> then) { cluster_->scrub(std::move(then)); };
   store->recovery = peers_.recovery;
+  store->memory_bytes = memory_limit;
+  store->on_unstoppable = [] {
+    log("rqlited", "exiting while a statement runs: the next start applies it again from the log");
+    std::_Exit(1);
+  };
   changes_.feed_from(*store);
   // The system's directory for temporary files may be full or read-only.
   sqlite::keep_temporary_files_in(snapshot::DatabaseFiles(options_.data_directory).scratch());

@@ -70,7 +70,7 @@ Result<replica::Store::Options> store_options(const Options& options) {
   store.node_id = options.node_id;
   store.raft_address = options.raft_adv_addr;
   store.connection.foreign_keys = options.foreign_keys;
-  store.write_time_max = options.write_timeout;
+  store.write_timeout = options.write_timeout;
   store.slow_log = slow_log_of(options);
   store.snapshots.entries_max = options.raft_snap == 0 ? 8192 : options.raft_snap;
   // An interval of zero disables this, too.

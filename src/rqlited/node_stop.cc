@@ -76,6 +76,7 @@ void Node::hand_over() {
 bool Node::stop(bool leaves) {
   backups_.stop();
   if (!queue_) return true;  // no request was accepted
+  store_->begin_stop();
   // Clients still get responses meanwhile, but the queue refuses new requests.
   const queue::WriteQueue::Left left = queue_->drain(options_.queue_drain_timeout);
   say_what_is_left(left);

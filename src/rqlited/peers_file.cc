@@ -97,6 +97,16 @@ Status cancel_recovery(PeersFile& file, FileSystem& files, const snapshot::Datab
   return {};
 }
 
+// Empty if the operator has written no such file.
+Result<replica::SkippedRequests> read_skipped_requests(FileSystem& files, const std::string& path) {
+  const Result<bool> exists = files.exists(path);
+  if (!exists.ok()) return exists.error();
+  if (!*exists) return replica::SkippedRequests();
+  const Result<Bytes> text = read_text_file(files, path);
+  if (!text.ok()) return text.error();
+  return replica::SkippedRequests::parse(*text);
+}
+
 }  // namespace
 
 Result<PeersFile> read_peers_file(FileSystem& files, const snapshot::DatabaseFiles& paths) {
@@ -104,8 +114,17 @@ Result<PeersFile> read_peers_file(FileSystem& files, const snapshot::DatabaseFil
   const std::string done_path = paths.raft() + "/peers.info";
   const Result<FileSystem::Kind> kind = files.kind(path);
   if (!kind.ok()) return kind.error();
+  Result<replica::SkippedRequests> skipped = read_skipped_requests(files, paths.skipped_requests());
+  if (!skipped.ok())
+    return skipped.error().with_context("failed to read " + paths.skipped_requests());
   PeersFile file;
   if (*kind == FileSystem::Kind::kNothing) {
+    if (!skipped->empty()) {
+      return Status(Code::kInvalid,
+                    fmt::format("{} needs {}: only a recovery can leave out a request, because "
+                                "the node then differs from the other members",
+                                paths.skipped_requests(), path));
+    }
     const Status forgotten = replica::forget_recovered_peers(files, paths);
     return forgotten.ok() ? Result<PeersFile>(file) : forgotten;
   }
@@ -126,7 +145,7 @@ Result<PeersFile> read_peers_file(FileSystem& files, const snapshot::DatabaseFil
     }
     return file;
   }
-  if (replica::remembers_recovered_peers(files, paths, *peers)) {
+  if (skipped->empty() && replica::remembers_recovered_peers(files, paths, *peers)) {
     log("store",
         "recovery skipped: since the last start without {}, this node has been recovered with "
         "these peers, or has joined them",
@@ -134,7 +153,7 @@ Result<PeersFile> read_peers_file(FileSystem& files, const snapshot::DatabaseFil
     const Status renamed = files.rename(path, done_path);
     return renamed.ok() ? Result<PeersFile>(file) : renamed;
   }
-  file.recovery = {std::move(*peers), path, done_path};
+  file.recovery = {std::move(*peers), path, done_path, std::move(*skipped)};
   return file;
 }
 
@@ -151,8 +170,11 @@ Status check_recovery(PeersFile& file, const Options& options, cluster::Cluster&
     Result<replica::LastMembers> read = replica::read_last_members(files, paths, self);
     if (read.ok()) known = std::move(*read);
   }
+  // A cluster that cannot apply a request may have all its members, and a leader.
+  const bool is_forced = !file.recovery->skipped.empty();
   const auto must = [&] {
-    return known ? replica::must_recover(peers, known->membership, self) : std::optional(true);
+    return known && !is_forced ? replica::must_recover(peers, known->membership, self)
+                               : std::optional(true);
   };
 
   const bool waits = options.bootstrap_expect > 0;
@@ -171,7 +193,8 @@ Status check_recovery(PeersFile& file, const Options& options, cluster::Cluster&
   if (!must().value_or(false)) {
     return cancel_recovery(file, files, paths, "the cluster consists of these peers already");
   }
-  if (known && has_leader(peers, known->cluster_id, options, cluster, clock, stop_is_wanted)) {
+  if (known && !is_forced &&
+      has_leader(peers, known->cluster_id, options, cluster, clock, stop_is_wanted)) {
     return cancel_recovery(file, files, paths,
                            "the cluster has a leader, through which its members can be changed");
   }

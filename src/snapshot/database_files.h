@@ -47,6 +47,8 @@ struct DatabaseFiles {
   [[nodiscard]] std::string recovery_mark() const { return directory + "/raft/recovery"; }
   // The peers of that recovery, while it is still being requested.
   [[nodiscard]] std::string recovered_peers() const { return directory + "/raft/recovered"; }
+  // An operator's list of requests that the next recovery leaves out.
+  [[nodiscard]] std::string skipped_requests() const { return directory + "/raft/skip"; }
   // Whose automatic backups those of the cluster may replace, beside its own.
   [[nodiscard]] std::string backup_origins() const { return directory + "/raft/backup-origins"; }
   // What this node has promised to the nodes with which it founds a cluster.

@@ -20,6 +20,9 @@ extern "C" int rqlite_has_deferred_violations(sqlite3* database);
 extern "C" int rqlite_savepoints(sqlite3* database);
 extern "C" std::uint32_t rqlite_commits(sqlite3* database);
 extern "C" int rqlite_is_open_elsewhere(sqlite3* database);
+extern "C" int rqlite_has_temporary_database(sqlite3* database);
+extern "C" unsigned long long rqlite_schema_stamp(sqlite3* database);
+extern "C" void rqlite_hide_history(sqlite3* database, int hidden);
 
 namespace rqlite::sqlite {
 namespace {
@@ -110,6 +113,7 @@ Connection::~Connection() {
 }
 
 Error Connection::set_up(bool writer, bool foreign_keys, const Extensions& extensions) {
+  meter_.emplace(database_);
   sqlite3_extended_result_codes(database_, 1);
   sqlite3_busy_timeout(database_, kBusyTimeoutMs);
   // Closing the last connection must not checkpoint: only snapshots do.
@@ -280,7 +284,8 @@ Statement Connection::prepare(std::string_view& sql, bool reused, Error& error) 
   }
   if (tail != nullptr) sql.remove_prefix(static_cast<std::size_t>(tail - sql.data()));
   Statement prepared(this, statement);
-  if (writes_ && reads_own_ != nullptr && vfs_ != nullptr) {
+  // A virtual table prepares statements that write when it is first used, even by a read.
+  if (writes_ && reads_own_ != nullptr && vfs_ != nullptr && !prepared.is_read_only()) {
     error = {Fault::kStatement, fmt::format("a statement that writes cannot read {}", reads_own_)};
     return {};
   }
@@ -397,7 +402,16 @@ void Connection::restore_counters(const ChangeCounters& wanted) {
   total_changes_before_ = wanted.total_changes - sqlite3_total_changes64(database_);
 }
 
-bool Connection::take_session_changed() { return std::exchange(session_changed_, false); }
+Connection::SessionChanges Connection::session_changes() const {
+  return {settings_changed_, rqlite_has_temporary_database(database_) != 0};
+}
+
+std::uint64_t Connection::compile_stamp() const {
+  constexpr int kSettingsShift = 48;  // above the counts of the schema
+  return rqlite_schema_stamp(database_) + (settings_changed_ << kSettingsShift);
+}
+
+void Connection::hide_history(bool hidden) { rqlite_hide_history(database_, hidden ? 1 : 0); }
 
 bool Connection::take_schema_changed() { return std::exchange(schema_changed_, false); }
 

@@ -75,7 +75,7 @@ int Connection::authorize_pragma(std::string_view name, bool has_value) {
   if (is_forbidden_pragma(name, has_value)) return SQLITE_DENY;
   const bool is_setting = has_value && !leaves_session_alone(name);
   if (is_setting && settings_ignored_) return SQLITE_IGNORE;
-  session_changed_ |= is_setting;
+  if (is_setting) settings_changed_++;
   setting_changed_ |= is_setting;
   return SQLITE_OK;
 }
@@ -107,14 +107,7 @@ int Connection::authorize(int action, const char* first, const char* second, con
     }
     case SQLITE_PRAGMA:
       return authorize_pragma(first, second != nullptr);
-    case SQLITE_CREATE_TEMP_INDEX:
-    case SQLITE_CREATE_TEMP_TABLE:
-    case SQLITE_CREATE_TEMP_TRIGGER:
-    case SQLITE_CREATE_TEMP_VIEW:
-      session_changed_ = true;
-      return SQLITE_OK;
     case SQLITE_CREATE_VTABLE:
-      if (schema != nullptr && std::string_view(schema) == "temp") session_changed_ = true;
       virtual_tables_.insert(to_lower(first));
       virtual_table_written_ = true;
       return SQLITE_OK;

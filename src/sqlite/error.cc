@@ -32,7 +32,7 @@ Fault fault_of(int extended, int system_error, bool cannot_write,
     case SQLITE_NOMEM:
       return rqlite_take_out_of_memory() != 0 ? Fault::kStorage : Fault::kStatement;
     case SQLITE_CORRUPT:
-      return extended == SQLITE_CORRUPT_VTAB ? Fault::kStatement : Fault::kStorage;
+      return extended == SQLITE_CORRUPT ? Fault::kStorage : Fault::kStatement;
     case SQLITE_NOTADB:
     case SQLITE_NOLFS:
       return Fault::kStorage;

@@ -65,6 +65,9 @@ struct Error {
 //   READONLY                            kStorage if the file cannot be written, else kReadOnly
 //   BUSY, PROTOCOL                      kBusy
 //   CORRUPT_VTAB                        kStatement: it is about a client's own shadow tables
+//   CORRUPT_INDEX, CORRUPT_SEQUENCE     kStatement: the pages are sound, but an index disagrees
+//                                       with its table, or sqlite_sequence has another form. SQL
+//                                       or a loaded database can cause that on every member
 //   other CORRUPT, NOTADB, NOLFS        kStorage
 //   INTERRUPT                           kInterrupt
 //   all others                          kStatement

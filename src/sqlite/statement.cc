@@ -9,6 +9,7 @@
 
 // In src/sqlite/amalgamation/sqlite.c.
 extern "C" int rqlite_has_short_steps(sqlite3_stmt* statement);
+extern "C" int rqlite_has_loop(sqlite3_stmt* statement);
 
 namespace rqlite::sqlite {
 
@@ -26,6 +27,8 @@ Statement& Statement::operator=(Statement&& other) noexcept {
 bool Statement::is_read_only() const { return sqlite3_stmt_readonly(statement_) != 0; }
 
 bool Statement::has_short_steps() const { return rqlite_has_short_steps(statement_) != 0; }
+
+bool Statement::has_loop() const { return rqlite_has_loop(statement_) != 0; }
 
 int Statement::parameter_count() const { return sqlite3_bind_parameter_count(statement_); }
 
@@ -66,6 +69,7 @@ Statement::Step Statement::step(Error& error) {
   const RandomnessScope randomness(connection_->vfs_ == nullptr ? nullptr : &connection_->random_);
   ChangeCapture* const capture = connection_->capture_;
   if (capture != nullptr) capture->before_step(statement_);
+  connection_->meter_->set_counting(!connection_->internal_);
   const int code = sqlite3_step(statement_);
   connection_->stepping_ = outer;
   if (capture != nullptr && code != SQLITE_ROW) {
@@ -74,6 +78,7 @@ Statement::Step Statement::step(Error& error) {
   if (code == SQLITE_ROW) return Step::kRow;
   if (code == SQLITE_DONE) return Step::kDone;
   error = connection_->error_of(code);
+  connection_->meter_->explain(error);
   return Step::kError;
 }
 

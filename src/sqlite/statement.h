@@ -47,6 +47,8 @@ class Statement {
   // Whether it can be interrupted soon at any time: no single step of it takes longer the more rows
   // there are. False if it must be prepared again first.
   [[nodiscard]] bool has_short_steps() const;
+  // Whether it, or a trigger or foreign key action of it, goes through rows.
+  [[nodiscard]] bool has_loop() const;
 
   // The highest parameter index, and the name of a parameter (from 1) with its prefix; empty if it
   // has no name.

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <chrono>
+#include <cstdint>
 #include <list>
 #include <string>
 #include <string_view>
@@ -68,6 +69,11 @@ class StatementCache {
   // Makes all statements be prepared again before they run.
   void forget_prepared();
 
+  // The same if `stamp` has changed since the last call; see Connection::compile_stamp().
+  void forget_prepared_unless(std::uint64_t stamp) {
+    if (std::exchange(stamp_, stamp) != stamp) forget_prepared();
+  }
+
   // Drops all statements. Call before closing the connection.
   void clear();
 
@@ -80,6 +86,7 @@ class StatementCache {
 
   const Limits limits_;
   std::size_t bytes_ = 0;
+  std::uint64_t stamp_ = 0;
   Entries entries_;  // most recently used first
   std::unordered_map<std::string_view, Entries::iterator> by_sql_;
 };

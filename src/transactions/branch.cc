@@ -163,6 +163,7 @@ Result<bool> Branch::begin(std::unique_ptr<snapshot::View> view, Record& record,
   if (!error.ok()) return why_ended(error.fault, error.text);
 
   if (!fits()) return why_ended(Fault::kNone, "");
+  connection.meter().start({.memory_bytes = options_.values_bytes_max});
   const WatchScope watched(connection, with_size_limit(watch));
   MemoryScope memory(options_.budget, watch);
   execution::StatementRunner runner = new_runner();
@@ -175,6 +176,7 @@ Result<bool> Branch::begin(std::unique_ptr<snapshot::View> view, Record& record,
     (void)may_be_local(reader.sql());
     status = memory.status();
     if (status.ok() && fault != Fault::kNone) status = why_ended(fault, result.error);
+    if (status.ok()) status = check_meter(result, record);
     if (status.ok()) status = note_dropped_tables(reader.sql());
     if (status.ok()) status = check_size(reader.sql());
     return !status.ok() || !transaction.agrees(reader, result);
@@ -259,6 +261,7 @@ Status Branch::run_statement(const RequestReader& reader, Record& record,
   const bool is_suspect = may_be_local(reader.sql()) && runner.ran_as_query();
   const bool changes_setting = writer_->connection().take_setting_changed();
   if (fault != Fault::kNone) return why_ended(fault, result.error);
+  RETURN_IF_ERROR(check_meter(result, record));
   RETURN_IF_ERROR(note_dropped_tables(reader.sql()));
   RETURN_IF_ERROR(check_size(reader.sql()));
   const bool is_too_big = values == Values::kOnlySmall && result.codes == sqlite::kTooBigError;
@@ -281,6 +284,19 @@ Status Branch::run_statement(const RequestReader& reader, Record& record,
   trace.only_reads =
       runner.ran_as_query() && shape.single && shape.first == sqlite::Keyword::kOther;
   record.add(reader, trace);
+  return {};
+}
+
+Status Branch::check_meter(const StatementResult& result, Record& record) {
+  const sqlite::Meter& meter = writer_->connection().meter();
+  if (writer_->level() >= command::kFourthLevel) record.set_steps(meter.steps_used());
+  // The members may have other limits than this node, so they would not agree with such an error.
+  const bool is_too_big = result.codes == sqlite::kTooBigError &&
+                          meter.budget().value_bytes() < sqlite::Budget::kValueBytesMax;
+  if (is_too_big) return {Code::kTooLarge, result.error};
+  if (meter.exceeded() != sqlite::Meter::Limit::kNone) {
+    return {Code::kTooLarge, meter.excess().text};
+  }
   return {};
 }
 

@@ -42,6 +42,7 @@ class Branch {
     // The cluster's level, whose rules the members will follow at the commit. Any thread calls it.
     std::function<std::uint32_t()> level = [] { return command::kLevelMax; };
     MemoryBudget* budget = nullptr;              // for large values; null: no limit
+    std::uint64_t values_bytes_max = 0;          // as sqlite::Budget::memory_bytes
     std::uint64_t written_bytes_max = 64 << 20;  // beyond the connection's cache
     std::size_t record_bytes_max = 64 << 20;     // every member holds the entry in memory
     std::size_t rows_bytes_max = 64 << 20;       // of one request's results
@@ -88,7 +89,8 @@ class Branch {
   Status run_statement(const command::RequestReader& reader, Record& record,
                        sqlite::RowidSource& rowids, Values values,
                        command::StatementResult& result);
-  // Call this after each text that has run.
+  // Call these after each text that has run.
+  Status check_meter(const command::StatementResult& result, Record& record);
   Status note_dropped_tables(BytesView sql);
   // Whether the text that has just run may have read what differs between members.
   bool may_be_local(BytesView sql);

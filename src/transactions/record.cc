@@ -32,6 +32,7 @@ Bytes Record::to_request(BytesView key) const {
     command::RequestBuilder request(encoded, flags(), key);
     request.set_session(session_);
     request.set_moment(moment_);
+    if (steps_) request.set_branch_steps(*steps_);
     any([&request](const command::RequestReader& statement) {
       copy_statement(statement, statement.trace(), request);
       return false;

@@ -2,6 +2,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 
 #include "base/bytes.h"
 #include "command/request.h"
@@ -20,6 +21,9 @@ class Record {
   // The transaction has a view with all entries up to `index`. The first view also decides about
   // foreign keys, unless the session does.
   void set_view(std::uint64_t index, bool foreign_keys);
+
+  // All its statements have taken so many steps. Only for a cluster of level 4 or higher.
+  void set_steps(std::uint64_t steps) { steps_ = steps; }
 
   [[nodiscard]] bool is_native() const { return native_; }
   [[nodiscard]] const command::Session& session() const { return session_; }
@@ -48,6 +52,7 @@ class Record {
   const bool native_;
   command::Session session_;
   command::Moment moment_;
+  std::optional<std::uint64_t> steps_;
   Bytes statements_;  // a batch with one request for each
   std::uint64_t size_ = 0;
 };

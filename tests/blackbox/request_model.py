@@ -170,7 +170,7 @@ class Model:
         try:
             reads = self.unified and self._is_read(self.database, sql)
         except Error as error:
-            return self._error(error, False), False
+            return self._error(error, False), True
         try:
             if reads:
                 return self._shown(self._query(self.database, sql, values)), False

@@ -54,7 +54,7 @@ def test_queued_write_larger_than_disk_space_waits_without_blocking_others(node,
 
 def test_vacuum_without_disk_space_fails(node, ballast):
     reply = node.client.execute(["/* tidy */ VACUUM"])
-    assert "VACUUM needs room for two copies of the database" in reply.text
+    assert "disk is full: the request exceeds its limit" in reply.text
     node.client.must("INSERT INTO t(v) VALUES('small')")
     ballast.drop()
     eventually(lambda: "error" not in node.client.execute(["VACUUM"]).text, every=0.3)

@@ -228,13 +228,13 @@ def test_sigterm_interrupts_endless_statement_and_stores_nothing(node):
 
 
 def test_commit_whose_read_has_become_endless_fails_and_other_writes_go_on(start_node):
-    node = start_node("-write-timeout", "1s")
+    node = start_node("-write-timeout", "200ms")
     node.client.must(TABLE, "CREATE TABLE tree(id, parent)", "INSERT INTO tree VALUES(1, NULL)")
     transaction = Transaction(
         node, "WITH RECURSIVE up(id) AS (SELECT 1 UNION ALL SELECT parent FROM tree JOIN up USING(id)) "
               "SELECT count(*) FROM up", [INSERT, "lost"])
     node.client.must("UPDATE tree SET parent = 1")
-    assert is_gone(transaction.commit(), "timeout")
+    assert transaction.commit().status == 409
     node.client.must([INSERT, "next"])
     assert node.client.column(VALUES) == ["next"]
 

@@ -25,7 +25,7 @@ class RequestApplier {
         {});
     EXPECT_TRUE(opened.ok()) << opened.status().text();
     writer_ = std::move(*opened);
-    groups_ = std::make_unique<GroupApply>(*writer_, outcomes_);
+    groups_ = std::make_unique<GroupApply>(*writer_, outcomes_, GroupApply::Options());
   }
 
   // Applies an entry with one request. Returns its result: "ok" or the error of each statement, or

@@ -269,7 +269,7 @@ Bytes batch_of(const TestEntry& entry) {
   return batch;
 }
 
-Bytes command_of(const TestEntry& entry, std::uint64_t index) {
+Bytes command_of(const TestEntry& entry, std::uint64_t index, bool foreign_keys) {
   if (change_of(entry, {}) || is_new_term(entry)) return {};
   if (std::optional<Bytes> piece = command_of_piece(entry)) return *std::move(piece);
   if (entry.size() == 1 && entry[0].sql.front() == kLevelRises) {
@@ -281,9 +281,14 @@ Bytes command_of(const TestEntry& entry, std::uint64_t index) {
                                    {.unix_milliseconds = 1, .seed = index});
   }
   // CURRENT_TIMESTAMP shows seconds, so entries are one apart.
-  const command::Header header = {
+  command::Header header = {
       .unix_milliseconds = 1'700'000'000'000 + 1000 * static_cast<std::int64_t>(index),
       .seed = index * 7919};
+  if (!entry.empty() && entry[0].budget != sqlite::Budget()) {
+    header.level = command::kLevelMax;
+    header.foreign_keys = foreign_keys;
+    header.budget = entry[0].budget;
+  }
   if (!entry.empty() && entry[0].origin) {
     return command::encode_command(batch_of(entry), header, *entry[0].origin);
   }
@@ -330,11 +335,11 @@ Status MachineOnDisk::open() {
     RETURN_IF_ERROR(files_.make_directories(folder));
   }
   set_aside_ = std::make_unique<snapshot::SetAside>(files_, paths_, vfs_.name(), no_extensions_);
-  machine_ = std::make_unique<Machine>(*writer_, *snapshotter_, *set_aside_, *applied_, *outcomes_,
-                                       *record, raft::RaftId(1),
-                                       Machine::Options{.group_max = options_.group_max,
-                                                        .level_max = options_.level_max,
-                                                        .changes = options_.changes});
+  machine_ = std::make_unique<Machine>(
+      *writer_, *snapshotter_, *set_aside_, *applied_, *outcomes_, *record, raft::RaftId(1),
+      Machine::Options{.groups = {options_.group_max, options_.reconnects},
+                       .level_max = options_.level_max,
+                       .changes = options_.changes});
   return {};
 }
 
@@ -374,8 +379,9 @@ Status MachineOnDisk::apply_batch(const std::vector<TestEntry>& entries) {
       committed.conf_state = conf_state;
       committed.context = std::move(change->context);
     } else {
-      committed.proposal = std::make_unique<WriteProposal>(
-          command_of(entry, next), std::make_unique<Collect>(results[batch.size()]));
+      committed.proposal =
+          std::make_unique<WriteProposal>(command_of(entry, next, options_.foreign_keys),
+                                          std::make_unique<Collect>(results[batch.size()]));
     }
     batch.push_back(std::move(committed));
   }

@@ -53,6 +53,8 @@ struct TestRequest {
   // The origin of an entry's only request, if it was forwarded. Otherwise the entry is a write
   // queue's.
   std::optional<command::Origin> origin = {};
+  // Of an entry's first request. With one, the entry has the highest level; otherwise the first.
+  sqlite::Budget budget = {};
 };
 using TestEntry = std::vector<TestRequest>;
 // The same write as forwarded by `origin`.
@@ -87,7 +89,7 @@ Bytes batch_of(const TestEntry& entry);
 
 // The entry's command, with a time and a seed derived from its index. Unless forwarded, it comes
 // from a write queue, with a stream of its own that starts at first_number().
-Bytes command_of(const TestEntry& entry, std::uint64_t index);
+Bytes command_of(const TestEntry& entry, std::uint64_t index, bool foreign_keys = false);
 constexpr std::uint64_t first_number(std::uint64_t index) { return 1000 * index; }
 
 // The state machine of one node on a simulated disk, without threads and consensus: the test is the
@@ -98,6 +100,7 @@ class MachineOnDisk {
     bool foreign_keys = false;
     snapshot::Snapshotter::Options snapshots = {};
     std::size_t group_max = execution::GroupApply::kGroupMax;
+    bool reconnects = false;
     std::uint32_t level_max = command::kLevelMax;
     ChangeSink* changes = nullptr;  // gets the changed rows
     std::uint64_t rewrite_journal_from = sessions::OutcomeJournal::kRewriteFrom;

@@ -26,6 +26,14 @@ TestEntry RandomStatements::schema() {
       "CREATE VIRTUAL TABLE words USING fts5(w)",
       "CREATE TABLE strict(i INTEGER, t TEXT UNIQUE) STRICT",
       "INSERT INTO parent(id) VALUES(1), (2), (3)",
+      "CREATE VIEW numbers AS WITH c(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM c) SELECT i FROM "
+      "c",
+      "CREATE TABLE circles(a)",
+      "CREATE TRIGGER cr AFTER INSERT ON circles BEGIN SELECT count(*) FROM numbers; END",
+      "CREATE VIRTUAL TABLE older USING fts4(w)",
+      "CREATE VIRTUAL TABLE boxes USING rtree(id, low, high)",
+      "CREATE VIEW seen AS SELECT * FROM (SELECT 0 AS a)",
+      "CREATE TABLE stack(a)",
       "CREATE TABLE x(id INTEGER PRIMARY KEY, k, v)",
       "CREATE TABLE y(id INTEGER PRIMARY KEY, k, v)",
       "CREATE INDEX xk ON x(k)",
@@ -185,6 +193,72 @@ std::string RandomStatements::odd() {
   }
 }
 
+std::string RandomStatements::remembered() {
+  static constexpr std::array<const char*, 10> kSettings{
+      "case_sensitive_like=1", "reverse_unordered_selects=1",
+      "automatic_index=0",     "temp_store=MEMORY",
+      "analysis_limit=3",      "ignore_check_constraints=1",
+      "legacy_alter_table=1",  "trusted_schema=0",
+      "cache_size=5",          "count_changes=1"};
+  const std::string setting = std::string("PRAGMA ") + kSettings[random_.below(kSettings.size())];
+  const std::string view = "CREATE VIEW seen AS SELECT * FROM (SELECT " + number(9) + " AS a)";
+  const std::vector<std::string> all = {
+      setting,
+      setting + "; " + insert(),
+      "EXPLAIN " + setting + "; SELECT 1",
+      setting + "; PRAGMA optimize",
+      "INSERT INTO log SELECT id, v FROM x WHERE v LIKE 'X1%' LIMIT 2",
+      "INSERT INTO log SELECT a, 'seen' FROM seen",
+      "SELECT * FROM seen",
+      "DROP VIEW IF EXISTS seen",
+      view,
+      "DROP VIEW IF EXISTS seen; " + view,
+      "SAVEPOINT v; DROP VIEW IF EXISTS seen; " + view + "; ROLLBACK TO v; RELEASE v",
+      "CREATE TEMP VIEW seen AS SELECT 'temporary' AS a",
+      "CREATE TABLE temp.stack(a)",
+      "CREATE TRIGGER temp.tt AFTER INSERT ON t BEGIN INSERT INTO log VALUES(0, 'tt'); END",
+      "CREATE TRIGGER st AFTER DELETE ON stack BEGIN INSERT INTO log VALUES(old.a, 'st'); END",
+      "DROP TRIGGER IF EXISTS st",
+      "SELECT name FROM sqlite_temp_master",
+      "INSERT OR IGNORE INTO stack(a) VALUES(" + number(20) + "), (" + number(20) + ")",
+      "DELETE FROM stack ORDER BY a LIMIT 1",
+      "DROP TABLE stack; CREATE TABLE stack(a PRIMARY KEY) WITHOUT ROWID",
+      "DROP TABLE stack; CREATE TABLE stack(a)",
+      "ALTER TABLE stack ADD COLUMN c" + number(3),
+      "ALTER TABLE stack RENAME TO pile; ALTER TABLE pile RENAME TO stack",
+      "INSERT INTO log SELECT words, rank FROM words('word*') ORDER BY rank LIMIT 2",
+      "INSERT INTO words(words, rank) VALUES('rank', 'bm25(" + number(9) + ")')",
+      "INSERT INTO words(words, rank) VALUES('automerge', " + number(4) + ")",
+      "INSERT INTO words(words) VALUES('optimize')",
+      "INSERT INTO older VALUES('word" + number(9) + "')",
+      "INSERT INTO older(older) VALUES('automerge=" + number(4) + "')",
+      "INSERT INTO log SELECT docid, offsets(older) FROM older WHERE w MATCH 'word*' LIMIT 2",
+      "INSERT INTO boxes VALUES(NULL, " + number(9) + ", 10)",
+      "INSERT INTO log SELECT id, low FROM boxes WHERE low > " + number(9) + " LIMIT 2",
+  };
+  return all[random_.below(all.size())];
+}
+
+std::string RandomStatements::endless() {
+  static constexpr std::array<const char*, 8> kAll{
+      "SELECT count(*) FROM numbers",
+      "INSERT INTO circles VALUES(1)",
+      "INSERT INTO log SELECT i, random() FROM numbers",
+      "INSERT INTO log SELECT i, zeroblob(5000) FROM numbers",
+      "INSERT INTO log SELECT i, 0 FROM numbers ORDER BY -i",
+      "INSERT INTO words SELECT 'word' || i FROM numbers",
+      "CREATE TEMP TABLE all_numbers AS SELECT i FROM numbers",
+      "INSERT INTO log SELECT 0, json_group_array(hex(zeroblob(2000))) FROM numbers"};
+  return kAll[random_.below(kAll.size())];
+}
+
+sqlite::Budget RandomStatements::budget() {
+  const auto up_to = [this](std::uint64_t tight, std::uint64_t ample) {
+    return random_.chance(0.1) ? 100 + random_.below(tight) : ample + random_.below(ample);
+  };
+  return {up_to(2000, 100'000), up_to(2000, 200'000), up_to(2000, 100'000)};
+}
+
 std::string RandomStatements::read() {
   switch (random_.below(14)) {
     case 0:
@@ -239,9 +313,11 @@ std::string RandomStatements::unified() {
 
 std::string RandomStatements::statement() {
   const std::uint64_t kind = random_.below(100);
-  if (kind < 50) return insert();
-  if (kind < 65) return foreign_key();
-  if (kind < 82) return planned();
+  if (kind < 36) return insert();
+  if (kind < 48) return foreign_key();
+  if (kind < 62) return planned();
+  if (kind < 81) return remembered();
+  if (kind < 84) return endless();
   if (kind < 94) return odd();
   return control();
 }
@@ -266,6 +342,7 @@ TestEntry RandomStatements::entry() {
     return forwarded_[forwarded_.size() - 1 - random_.below(newest)];
   }
   TestEntry entry = entry_of_requests();
+  entry.front().budget = budget();
   if (random_.chance(0.3)) {
     entry.resize(1);
     entry = forwarded(std::move(entry), origin());

@@ -12,7 +12,9 @@ namespace rqlite::replica {
 // clauses, RAISE(ROLLBACK), deferred foreign keys, VACUUM, PRAGMAs, SQL with its own transaction,
 // temporary and virtual tables, indexes and statistics, counters, idempotency keys, repeated
 // forwarded writes while members come and go, and failing statements. Also for statements of
-// unified requests that are hard to classify as a read, a write or an error.
+// unified requests that are hard to classify as a read, a write or an error. And for what a
+// connection might remember: settings, views, triggers and temporary objects that come and go. Some
+// statements never end, so each entry has a budget, which is often too small for the others too.
 class RandomStatements {
  public:
   explicit RandomStatements(std::uint64_t seed) : random_(seed) {}
@@ -32,6 +34,10 @@ class RandomStatements {
   std::string planned();
   std::string control();
   std::string odd();
+  // Leaves something on a connection, or shows what is left there.
+  std::string remembered();
+  std::string endless();
+  sqlite::Budget budget();
   std::string read();
   std::string unified();
   command::Origin origin();

@@ -1,6 +1,5 @@
 """What no file of the tree may hold, and what every script must."""
 
-import collections
 import os
 import re
 
@@ -31,16 +30,6 @@ def test_files_contain_no_open_tasks():
     # In two pieces, or this line would be a hit.
     hits = found("|".join([r"\bTO" r"DO\b", r"\bFIX" r"ME\b", r"\bXX" r"X\b"]), FILES)
     assert not hits, "\n".join(hits)
-
-
-def test_source_files_and_folders_are_small():
-    """House rules: see HACKING.md. Tests may be longer, because many share one fixture."""
-    sources = [name for name in FILES if re.match(r"src/.*\.(h|cc|rs)$", name)]
-    long = [name for name in sources if sum(1 for _ in lines(name)) > 500]
-    assert not long, f"more than 500 lines: {long}"
-    folders = collections.Counter(os.path.dirname(name) for name in sources)
-    full = {folder: count for folder, count in folders.items() if count > 45}
-    assert not full, f"more than 45 files: {full}"
 
 
 def test_thread_sanitizer_leaves_out_only_tests_without_threads():

@@ -88,7 +88,9 @@ std::string SimCluster::story() const {
 
 void SimCluster::propose(SimNode& to, const replica::TestEntry& entry,
                          std::unique_ptr<replica::WriteCallback> then) {
-  to.propose(command::encode_command(replica::batch_of(entry), world_.header()), std::move(then));
+  command::Header header = world_.header();
+  if (entry.front().budget != sqlite::Budget()) header.budget = entry.front().budget;
+  to.propose(command::encode_command(replica::batch_of(entry), header), std::move(then));
 }
 
 void SimCluster::create_tables() {

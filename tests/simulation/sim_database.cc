@@ -48,6 +48,12 @@ class Respite {
   const std::optional<std::uint64_t> allocations_;
 };
 
+// One member runs each request alone, and each entry on a new connection.
+execution::GroupApply::Options groups_of(raft::RaftId id) {
+  if (id != raft::RaftId(2)) return {};
+  return {.group_max = 0, .reconnects = true};
+}
+
 raft::Snapshot raft_snapshot(const snapshot::SnapshotRecord& record) {
   return {record.index, record.term, record.conf_state, encode_snapshot_record(record)};
 }
@@ -88,6 +94,7 @@ Status SimDatabase::open(const snapshot::SnapshotRecord& founded) {
   machine_ = std::make_unique<replica::Machine>(
       *writer_, *snapshotter_, set_aside_, applied_, outcomes_, *record, id_,
       replica::Machine::Options{
+          .groups = groups_of(id_),
           .on_members = [this](const snapshot::Snapshotter::Applied& now) { on_members(now); },
           .on_batch = [this] { on_batch(); },
           .on_scrub_step = [this](raft::Index at,
@@ -116,11 +123,9 @@ Status SimDatabase::open_changes(const snapshot::SnapshotRecord& record) {
 
 Status SimDatabase::open_files(const snapshot::SnapshotRecord& record) {
   Random& random = world_.random;
-  // SQLite asks whether a short write takes too long at any of its steps.
   auto writer = execution::Writer::open({.path = paths_.main(),
                                          .connection = {.base_vfs = vfs_},
                                          .capture = capture_ ? &*capture_ : nullptr,
-                                         .watch_steps = 1 + static_cast<int>(random.below(20)),
                                          .clock = world_.clock},
                                         record.state.session);
   if (!writer.ok()) return writer.error();

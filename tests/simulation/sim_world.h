@@ -94,7 +94,8 @@ struct SimWorld {
   command::Header header() {
     return {.unix_milliseconds = 1'700'000'000'000 + static_cast<std::int64_t>(now_ms),
             .seed = checker.proposes(),
-            .level = command::kLevelMax};
+            .level = command::kLevelMax,
+            .budget = {.steps = 10'000'000, .disk_bytes = 10'000'000, .memory_bytes = 1'000'000}};
   }
 
   Random random;

@@ -92,15 +92,18 @@ TEST_F(ConnectionTest, TheSchemaCannotBeDamagedThroughSql) {
 
 TEST_F(ConnectionTest, NoticesWhatChangesTheSession) {
   apply("CREATE TABLE t(x)");
-  for (const char* sql :
-       {"CREATE TEMP TABLE a(x)", "CREATE TEMP VIEW b AS SELECT 1",
-        "CREATE TEMP TRIGGER c AFTER INSERT ON main.t BEGIN SELECT 1; END",
-        "CREATE INDEX temp.d ON a(x)", "PRAGMA case_sensitive_like=ON", "PRAGMA foreign_keys=ON",
-        "PRAGMA cache_size=100", "CREATE VIRTUAL TABLE temp.f USING fts5(x)"}) {
-    EXPECT_FALSE(writer().take_session_changed());
-    EXPECT_EQ(apply(sql), "") << sql;
-    EXPECT_TRUE(writer().session_changed()) << sql;
-    EXPECT_TRUE(writer().take_session_changed()) << sql;
+  for (const char* sql : {"CREATE TEMP TABLE a(x)", "CREATE TEMP VIEW b AS SELECT 1",
+                          "CREATE TEMP TRIGGER c AFTER INSERT ON main.t BEGIN SELECT 1; END",
+                          "CREATE TRIGGER temp.d AFTER INSERT ON t BEGIN SELECT 1; END",
+                          "SELECT * FROM sqlite_temp_master", "PRAGMA case_sensitive_like=ON",
+                          "PRAGMA foreign_keys=ON", "PRAGMA cache_size=100",
+                          "CREATE VIRTUAL TABLE temp.f USING fts5(x)"}) {
+    EntryVfs vfs;
+    const auto fresh = Connection::open_writer(replica_.path(), vfs, false);
+    ASSERT_TRUE(fresh.ok());
+    EXPECT_FALSE((*fresh)->session_changed());
+    EXPECT_EQ(run(**fresh, sql), "") << sql;
+    EXPECT_TRUE((*fresh)->session_changed()) << sql;
   }
 }
 
@@ -110,7 +113,7 @@ TEST_F(ConnectionTest, DatabaseChangesAreNoSessionChanges) {
         "PRAGMA application_id(3)", "PRAGMA table_info(t)", "PRAGMA foreign_keys",
         "PRAGMA integrity_check(1)", "CREATE VIEW v AS SELECT 1", "SELECT * FROM v ORDER BY 1"}) {
     apply(sql);
-    EXPECT_FALSE(writer().take_session_changed()) << sql;
+    EXPECT_FALSE(writer().session_changed()) << sql;
   }
 }
 

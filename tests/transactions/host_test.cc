@@ -64,6 +64,20 @@ TEST_F(HostTest, ChangedReadIsConflictAndStoresNothing) {
   EXPECT_EQ(node.write({"SELECT n FROM t"}), "99 20");
 }
 
+TEST_F(HostTest, CommitSaysHowManyStepsAllStatementsTook) {
+  const std::string count =
+      "WITH c(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM c LIMIT 1000) SELECT count(*) FROM c";
+  const auto steps_of = [this](Texts texts) {
+    texts.emplace_back("UPDATE t SET n = 0");
+    EXPECT_EQ(node.commit(node.begin(texts)).state, State::kCommitted);
+    return command::RequestReader(command::first_request(node.log.back())).branch_steps().value();
+  };
+  const std::uint64_t none = steps_of({});
+  const std::uint64_t once = steps_of({count}) - none;
+  EXPECT_GT(once, 1000);
+  EXPECT_EQ(steps_of({count, count}) - none, 2 * once);
+}
+
 TEST_F(HostTest, RelativeUpdatesHaveNoConflict) {
   const std::string one = node.begin({"UPDATE t SET n = n + 1"});
   const std::string two = node.begin({"UPDATE t SET n = n + 2"});

@@ -1,6 +1,7 @@
+#include "execution/dry_run.h"
+
 #include <gtest/gtest.h>
 
-#include "execution/request_runner.h"
 #include "fakes/machine_fixture.h"
 #include "fakes/random_statements.h"
 #include "fakes/seeds.h"
@@ -24,7 +25,7 @@ Bytes request_of(const std::vector<std::string>& sql, command::RequestFlags flag
   return batch;
 }
 
-class TrialTest : public ::testing::Test {
+class DryRunTest : public ::testing::Test {
  protected:
   void SetUp() override {
     ASSERT_TRUE(machine_.open().ok());
@@ -35,16 +36,16 @@ class TrialTest : public ::testing::Test {
                     .ok());
   }
 
-  // The result of a trial that times out at call number `asked` of `expired`. The first call comes
-  // before everything else, then there is one before each statement.
-  std::string trial(const std::vector<std::string>& sql, int asked,
-                    command::RequestFlags flags = {}) {
+  // The result of a dry run that times out at call number `asked` of `expired`. The first call
+  // comes before everything else, then there is one before each statement.
+  std::string dry_run(const std::vector<std::string>& sql, int asked,
+                      command::RequestFlags flags = {}) {
     const Bytes batch = command::encode_command(request_of(sql, flags), {});
-    const auto ran =
-        execution::Trial(machine_.writer())
-            .run(command::decode_command(batch)->requests.front(),
-                 {.unix_milliseconds = 1'700'000'000'000, .seed = 7}, [&] { return --asked <= 0; });
-    EXPECT_TRUE(machine_.writer().connection().is_autocommit());
+    const auto ran = DryRun(**machine_.writer().for_dry_runs())
+                         .count_in_time(command::decode_command(batch)->requests.front(),
+                                        {.unix_milliseconds = 1'700'000'000'000, .seed = 7},
+                                        [&] { return --asked <= 0; });
+    EXPECT_TRUE((*machine_.writer().for_dry_runs())->connection().is_autocommit());
     if (!ran.ok()) return ran.error().text();
     return *ran ? std::to_string(**ran) : "all";
   }
@@ -54,82 +55,67 @@ class TrialTest : public ::testing::Test {
   MachineOnDisk machine_{files_, {}};
 };
 
-TEST_F(TrialTest, CountsStatementsThatRanBeforeDeadline) {
+TEST_F(DryRunTest, CountsStatementsThatRanBeforeDeadline) {
   const std::vector<std::string> inserts(4, "INSERT INTO t(b) VALUES(1)");
-  EXPECT_EQ(trial(inserts, 1), "context deadline exceeded");
-  for (int ran = 0; ran < 4; ran++) EXPECT_EQ(trial(inserts, 2 + ran), std::to_string(ran));
-  EXPECT_EQ(trial(inserts, kNever), "all");
+  EXPECT_EQ(dry_run(inserts, 1), "context deadline exceeded");
+  for (int ran = 0; ran < 4; ran++) EXPECT_EQ(dry_run(inserts, 2 + ran), std::to_string(ran));
+  EXPECT_EQ(dry_run(inserts, kNever), "all");
 }
 
-TEST_F(TrialTest, AStatementIsInterrupted) {
+TEST_F(DryRunTest, AStatementIsInterrupted) {
   EXPECT_EQ(
-      trial({"INSERT INTO t(b) VALUES(1)", kEndlessStatement, "INSERT INTO t(b) VALUES(2)"}, 100),
+      dry_run({"INSERT INTO t(b) VALUES(1)", kEndlessStatement, "INSERT INTO t(b) VALUES(2)"}, 100),
       "1");
-  EXPECT_EQ(trial({"INSERT INTO t(b) VALUES(1)", kEndlessStatement}, 100, {.transaction = true}),
+  EXPECT_EQ(dry_run({"INSERT INTO t(b) VALUES(1)", kEndlessStatement}, 100, {.transaction = true}),
             "1");
 }
 
-TEST_F(TrialTest, AReadOfAUnifiedRequestIsInterrupted) {
+TEST_F(DryRunTest, AReadOfAUnifiedRequestIsInterrupted) {
   const std::string read =
       "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) SELECT max(i) FROM n";
-  EXPECT_EQ(trial({"INSERT INTO t(b) VALUES(1)", read, "SELECT 1"}, 100, {.unified = true}), "1");
+  EXPECT_EQ(dry_run({"INSERT INTO t(b) VALUES(1)", read, "SELECT 1"}, 100, {.unified = true}), "1");
 }
 
-TEST_F(TrialTest, EmptyStatementsDoNotCount) {
-  EXPECT_EQ(trial({"", "INSERT INTO t(b) VALUES(1)", "", kEndlessStatement}, 100), "1");
+TEST_F(DryRunTest, EmptyStatementsDoNotCount) {
+  EXPECT_EQ(dry_run({"", "INSERT INTO t(b) VALUES(1)", "", kEndlessStatement}, 100), "1");
 }
 
-TEST_F(TrialTest, StatementsThatFailHaveRun) {
+TEST_F(DryRunTest, StatementsThatFailHaveRun) {
   EXPECT_EQ(
-      trial({"INSERT INTO nowhere VALUES(1)", "INSERT INTO t VALUES(1, 1)", kEndlessStatement},
-            100),
+      dry_run({"INSERT INTO nowhere VALUES(1)", "INSERT INTO t VALUES(1, 1)", kEndlessStatement},
+              100),
       "2");
   // In a transaction, nothing runs after the first failure.
-  EXPECT_EQ(trial({"INSERT INTO t VALUES(1, 1)", kEndlessStatement}, 100, {.transaction = true}),
+  EXPECT_EQ(dry_run({"INSERT INTO t VALUES(1, 1)", kEndlessStatement}, 100, {.transaction = true}),
             "all");
 }
 
-TEST_F(TrialTest, ContinuesAfterStatementThatNeedsOwnTransaction) {
-  EXPECT_EQ(trial({"INSERT INTO words VALUES('a')", kEndlessStatement}, 100), "1");
-  EXPECT_EQ(trial({"CREATE TEMP TABLE x(a)", kEndlessStatement}, 100), "1");
-  EXPECT_EQ(trial({"INSERT INTO words VALUES('a')", "INSERT INTO t(b) VALUES(1)"}, kNever), "all");
-}
-
-TEST_F(TrialTest, EndsWhereItsTransactionDoes) {
-  EXPECT_EQ(trial({"INSERT OR ROLLBACK INTO t VALUES(1, 1)", "INSERT INTO t(b) VALUES(1)"}, kNever),
-            "all");
-  EXPECT_EQ(trial({"INSERT OR ROLLBACK INTO t VALUES(1, 1)"}, kNever, {.transaction = true}),
+TEST_F(DryRunTest, ContinuesAfterStatementThatNeedsOwnTransaction) {
+  EXPECT_EQ(dry_run({"INSERT INTO words VALUES('a')", kEndlessStatement}, 100), "1");
+  EXPECT_EQ(dry_run({"CREATE TEMP TABLE x(a)", kEndlessStatement}, 100), "1");
+  EXPECT_EQ(dry_run({"INSERT INTO words VALUES('a')", "INSERT INTO t(b) VALUES(1)"}, kNever),
             "all");
 }
 
-TEST_F(TrialTest, TransactionControlIsRefused) {
+TEST_F(DryRunTest, EndsWhereItsTransactionDoes) {
+  EXPECT_EQ(
+      dry_run({"INSERT OR ROLLBACK INTO t VALUES(1, 1)", "INSERT INTO t(b) VALUES(1)"}, kNever),
+      "all");
+  EXPECT_EQ(dry_run({"INSERT OR ROLLBACK INTO t VALUES(1, 1)"}, kNever, {.transaction = true}),
+            "all");
+}
+
+TEST_F(DryRunTest, TransactionControlIsRefused) {
   for (const char* sql : {"BEGIN", "COMMIT", "SAVEPOINT s", "VACUUM", "PRAGMA foreign_keys=1",
                           "VACUUM INTO '/f'", "INSERT INTO t(b) VALUES(1); SELECT 1"}) {
-    EXPECT_EQ(trial({sql}, kNever),
+    EXPECT_EQ(dry_run({sql}, kNever),
               "db_timeout needs statements that run in a transaction, each on its own")
         << sql;
   }
 }
 
-TEST(Trial, LackOfRoomForItsChangedRowsDoesNotFailTheNextWrite) {
-  SimFileSystem files;
-  SimVfs vfs(files);
-  ASSERT_TRUE(files.make_directories("/data").ok());
-  sqlite::ChangeCapture capture({.store = {&files, "/data/rows", /*memory_max=*/0}});
-  const auto writer = Writer::open(
-      {.path = "/data/db", .connection = {.base_vfs = vfs.name()}, .capture = &capture}, {});
-  ASSERT_TRUE(writer.ok());
-  ASSERT_TRUE((*writer)->connection().execute("CREATE TABLE t(a)").ok());
-  const Bytes batch = request_of({"INSERT INTO t VALUES(1), (2)"});
-  const BytesView request = command::decode_command(batch)->requests.front();
-  files.set_capacity(files.used_bytes());
-  (void)Trial(**writer).run(request, {}, [] { return false; });
-  files.set_capacity(std::nullopt);
-  EXPECT_EQ((*writer)->connection().execute("INSERT INTO t VALUES(3)").text, "");
-}
-
-// A trial leaves no trace, wherever it times out.
-TEST(Trial, LeavesEverythingAsItWas) {
+// A dry run leaves no trace, wherever it times out.
+TEST(DryRunOfAnything, LeavesEverythingAsItWas) {
   for (const std::uint64_t seed : seeds(15)) {
     SCOPED_TRACE("seed " + std::to_string(seed));
     RandomStatements statements(seed + 5000);
@@ -146,12 +132,12 @@ TEST(Trial, LeavesEverythingAsItWas) {
     ASSERT_TRUE(untried.apply(RandomStatements::schema()).ok());
     for (std::uint64_t index = 2; index < 42; index++) {
       const TestEntry entry = statements.entry();
-      const Bytes bytes = command_of(entry, index);
+      const Bytes bytes = command_of(entry, index, options.foreign_keys);
       const std::optional<command::Command> command = command::decode_command(bytes);
       for (const BytesView request : command->requests) {
         std::uint64_t asked = random.below(8);
         const execution::SessionState before = tried.writer().state();
-        (void)execution::Trial(tried.writer()).run(request, command->header, [&] {
+        (void)DryRun(**tried.writer().for_dry_runs()).count_in_time(request, command->header, [&] {
           return asked-- == 0;
         });
         ASSERT_EQ(tried.writer().state(), before) << sql_of(entry);

@@ -1,0 +1,226 @@
+// Counts what a request uses, inside of SQLite. meter.cmake puts the calls into SQLite's source, and
+// sqlite.c includes this file twice: before that source for the declarations, and after it.
+//
+// All members must stop a request at the same step. So a count depends only on the statement and on the
+// rows, never on a cache, the allocator, or the place of a row in the file. Any change of a number or a
+// rule in this file changes how entries are applied, and needs a cluster level.
+#ifndef SQLITE_VERSION
+
+#include "meter.h"
+
+// SQLite's modules fill their caches with short statements of their own, which only some members run. So
+// the first steps of a statement that another one runs are free.
+#define FREE_NESTED_STEPS 1024
+#define STEPS_BETWEEN_CHECKS 65536
+// So many bytes that an instruction reads or produces count as one more step.
+#define BYTES_PER_STEP 32
+#define SPEND_BYTES(steps, bytes) (*(steps) -= (bytes) / BYTES_PER_STEP)
+
+struct sqlite3;
+struct sqlite3_context;
+struct BtShared;
+struct MemPage;
+struct Vdbe;
+struct VdbeSorter;
+static const unsigned char kExtraSteps[256];
+static int64_t *steps_for(struct Vdbe *);
+static int64_t *more_steps(struct Vdbe *, int64_t *steps);
+static int64_t argument_bytes(const struct sqlite3_context *);
+static int64_t result_bytes(const struct sqlite3_context *);
+static int charge_row(struct BtShared *, int is_table, int64_t payload_bytes);
+static void refund_row(const struct MemPage *, int64_t payload_bytes);
+static int limits_memory(const struct sqlite3 *);
+static int64_t cache_bytes_max(const struct sqlite3 *);
+static void charge_sorter(struct VdbeSorter *, int64_t record_bytes);
+static void refund(struct sqlite3 *, int64_t *charged, int64_t bytes);
+
+#else
+
+// An instruction counts as one step, and as these further ones. They make the steps roughly proportional to
+// time, and rather too few than too many: a statement must not fail before its time is up.
+static const unsigned char kExtraSteps[256] = {
+  [OP_Column] = 2, [OP_Next] = 2, [OP_Prev] = 2, [OP_SorterNext] = 4, [OP_SorterData] = 2, [OP_RowData] = 4,
+  [OP_Rewind] = 4, [OP_Last] = 4, [OP_NewRowid] = 4, [OP_MakeRecord] = 6, [OP_Concat] = 4,
+  [OP_Function] = 4, [OP_PureFunc] = 4, [OP_AggStep] = 2, [OP_AggStep1] = 2, [OP_AggInverse] = 2,
+  [OP_SeekLT] = 8, [OP_SeekLE] = 8, [OP_SeekGE] = 8, [OP_SeekGT] = 8, [OP_SeekRowid] = 6, [OP_NotExists] = 6,
+  [OP_Found] = 8, [OP_NotFound] = 8, [OP_NoConflict] = 8,
+  [OP_Insert] = 24, [OP_IdxInsert] = 24, [OP_SorterInsert] = 12, [OP_Delete] = 24, [OP_IdxDelete] = 24,
+  [OP_OpenRead] = 8, [OP_OpenWrite] = 8, [OP_OpenEphemeral] = 32, [OP_OpenAutoindex] = 32,
+  [OP_SorterOpen] = 64, [OP_Program] = 8,
+  [OP_VFilter] = 32, [OP_VUpdate] = 64, [OP_VNext] = 4, [OP_VColumn] = 4,
+};
+
+// Whether the work that is being done counts. Members prepare statements and read the schema at different
+// times, and VACUUM INTO may fail on some of them.
+static int counts(const sqlite3 *db) {
+  return db->meter.is_on && !db->init.busy && db->pParse == 0 && (db->mDbFlags & DBFLAG_VacuumInto) == 0;
+}
+
+// Makes the next instruction fail.
+static void stop_meter(struct RqliteMeter *meter, enum RqliteMeterStop why) {
+  if (meter->stop == kRqliteMeterRuns) meter->stop = why;
+  meter->steps_to_check = -1;
+}
+
+// A program without a text reads a blob for a module, and stays open for as long as that likes.
+static int counts_steps(const Vdbe *program) { return counts(program->db) && program->zSql != 0; }
+
+// The counter from which a statement's next steps are taken.
+static int64_t *steps_for(Vdbe *program) {
+  sqlite3 *db = program->db;
+  return counts_steps(program) && db->nVdbeExec == 1 ? &db->meter.steps_to_check : &program->nFreeSteps;
+}
+
+static int64_t bytes_of_value(const Mem *value) {
+  return (value->flags & (MEM_Str | MEM_Blob)) != 0 ? value->n : 0;
+}
+
+static int64_t argument_bytes(const sqlite3_context *call) {
+  // A part of a blob takes no longer to find in a large one.
+  if (call->pFunc->xSFunc == substrFunc && (call->argv[0]->flags & MEM_Blob) != 0) return 0;
+  int64_t bytes = 0;
+  for (int i = 0; i < call->argc; i++) bytes += bytes_of_value(call->argv[i]);
+  return bytes;
+}
+
+static int64_t result_bytes(const sqlite3_context *call) { return bytes_of_value(call->pOut); }
+
+static int64_t memory_of_register(const Mem *value) {
+  if ((value->flags & MEM_Agg) != 0) {
+    void (*const step)(sqlite3_context *, int, sqlite3_value **) = value->u.pDef->xSFunc;
+    if (step == groupConcatStep) return ((const GroupConcatCtx *)value->z)->str.nChar;
+    if (step == jsonArrayStep || step == jsonObjectStep) return ((const JsonString *)value->z)->nUsed;
+    return 0;
+  }
+  if ((value->flags & (MEM_Static | MEM_Ephem)) != 0) return 0;
+  const int is_structure = (value->flags & MEM_Dyn) != 0 &&
+                           (value->xDel == sqlite3VdbeFrameMemDel || value->xDel == sqlite3RowSetDelete);
+  return is_structure ? 0 : bytes_of_value(value);
+}
+
+static int64_t memory_of_frame(const Mem *registers, int count, VdbeCursor **cursors, int cursor_count) {
+  // A sorter writes a run whenever the writer's cache is full, and holds a key of each while it merges.
+  const int64_t run_bytes = 16 << 20;
+  int64_t bytes = 0;
+  for (int i = 0; i < count; i++) bytes += memory_of_register(&registers[i]);
+  for (int i = 0; i < cursor_count; i++) {
+    if (cursors[i] == 0 || cursors[i]->eCurType != CURTYPE_SORTER || cursors[i]->uc.pSorter == 0) continue;
+    const VdbeSorter *sorter = cursors[i]->uc.pSorter;
+    bytes += sorter->nCharged / MAX(run_bytes, sorter->mxKeysize) * sorter->mxKeysize;
+  }
+  return bytes;
+}
+
+// The size of all values that a statement and its running triggers hold.
+static int64_t memory_of(const Vdbe *program) {
+  int64_t bytes = memory_of_frame(program->aMem, program->nMem, program->apCsr, program->nCursor);
+  for (const VdbeFrame *frame = program->pFrame; frame != 0; frame = frame->pParent) {
+    bytes += memory_of_frame(frame->aMem, frame->nMem, frame->apCsr, frame->nCursor);
+  }
+  return bytes;
+}
+
+// With a limit on memory, no PRAGMA can keep a request's pages, sorters or temporary tables out of files.
+// That changes no result.
+static int limits_memory(const sqlite3 *db) { return db->meter.memory_bytes_max != 0; }
+
+static int64_t cache_bytes_max(const sqlite3 *db) {
+  return limits_memory(db) ? MAX(db->meter.memory_bytes_max / 16, 16 << 20) : LARGEST_INT64;
+}
+
+static void limit_caches(sqlite3 *db) {
+  for (int i = 0; i < db->nDb; i++) {
+    if (db->aDb[i].pBt == 0) continue;
+    Pager *pager = sqlite3BtreePager(db->aDb[i].pBt);
+    const int pages_max = (int)MIN(cache_bytes_max(db) / pager->pageSize, 1 << 30);
+    if (numberOfCachePages(pager->pPCache) > pages_max) sqlite3PagerSetCachesize(pager, pages_max);
+    if (pager->pPCache->szSpill > pages_max) sqlite3PagerSetSpillsize(pager, pages_max);
+    pager->doNotSpill &= ~SPILLFLAG_OFF;
+  }
+}
+
+// Called when `steps` has fallen below zero. Returns the counter to go on with, or null to stop.
+static SQLITE_NOINLINE int64_t *more_steps(Vdbe *program, int64_t *steps) {
+  struct RqliteMeter *meter = &program->db->meter;
+  if (steps == &program->nFreeSteps) {
+    if (counts_steps(program)) return &meter->steps_to_check;
+    *steps = STEPS_BETWEEN_CHECKS;
+    return steps;
+  }
+  const int64_t left = meter->steps_after_check + meter->steps_to_check;
+  if (left < 0) stop_meter(meter, kRqliteMeterSteps);
+  if (limits_memory(program->db)) {
+    if (memory_of(program) > meter->memory_bytes_max) stop_meter(meter, kRqliteMeterMemory);
+    limit_caches(program->db);
+  }
+  if (meter->is_interrupted != 0 && meter->is_interrupted(meter->owner)) {
+    stop_meter(meter, kRqliteMeterInterrupted);
+  }
+  if (meter->stop != kRqliteMeterRuns) return 0;
+  meter->steps_to_check = MIN(left, STEPS_BETWEEN_CHECKS);
+  meter->steps_after_check = left - meter->steps_to_check;
+  return steps;
+}
+
+// The disk space for a row of a table or an index. It counts twice: a row is written to the WAL and then to
+// the database, and its page may be half empty.
+static int64_t disk_bytes_of_row(const BtShared *file, int is_table, int64_t payload_bytes) {
+  const int64_t cell_overhead = 8;
+  const int64_t overflow_bytes = file->usableSize - 4;
+  const int64_t local_max = is_table ? file->maxLeaf : file->maxLocal;
+  if (payload_bytes <= local_max) return 2 * (payload_bytes + cell_overhead);
+  // SQLite's "Database File Format", 1.6.
+  int64_t local = file->minLocal + (payload_bytes - file->minLocal) % overflow_bytes;
+  if (local > local_max) local = file->minLocal;
+  const int64_t pages = (payload_bytes - local + overflow_bytes - 1) / overflow_bytes;
+  return 2 * (local + cell_overhead + pages * file->pageSize);
+}
+
+// What the request has added to a file. A file that it has opened itself, such as the copy that VACUUM
+// makes, gives that back when it is closed.
+static int64_t *charged_to(BtShared *file) {
+  sqlite3 *db = file->db;
+  for (int i = 0; i < 2; i++) {
+    if (db->aDb[i].pBt != 0 && db->aDb[i].pBt->pBt == file) return &db->meter.database_bytes;
+  }
+  return &file->nCharged;
+}
+
+static int charge(struct RqliteMeter *meter, int64_t *charged, int64_t bytes) {
+  *charged += bytes;
+  meter->disk_bytes += bytes;
+  if (meter->disk_bytes <= meter->disk_bytes_max) return SQLITE_OK;
+  stop_meter(meter, kRqliteMeterDisk);
+  return SQLITE_INTERRUPT;
+}
+
+// No file gives back more than the request has added to it: a rollback may bring deleted rows back.
+static void refund(sqlite3 *db, int64_t *charged, int64_t bytes) {
+  bytes = MIN(bytes, *charged);
+  *charged -= bytes;
+  db->meter.disk_bytes -= bytes;
+}
+
+// Called before a row is written.
+static int charge_row(BtShared *file, int is_table, int64_t payload_bytes) {
+  sqlite3 *db = file->db;
+  if (!counts(db)) return SQLITE_OK;
+  SPEND_BYTES(&db->meter.steps_to_check, payload_bytes);
+  return charge(&db->meter, charged_to(file), disk_bytes_of_row(file, is_table, payload_bytes));
+}
+
+// Called for each cell that is deleted or overwritten.
+static void refund_row(const MemPage *page, int64_t payload_bytes) {
+  sqlite3 *db = page->pBt->db;
+  // The inner pages of a table have no rows.
+  if (!counts(db) || (page->intKey && !page->leaf)) return;
+  refund(db, charged_to(page->pBt), disk_bytes_of_row(page->pBt, page->intKey, payload_bytes));
+}
+
+static void charge_sorter(VdbeSorter *sorter, int64_t record_bytes) {
+  if (counts(sorter->db)) (void)charge(&sorter->db->meter, &sorter->nCharged, record_bytes + 2);
+}
+
+struct RqliteMeter *rqlite_meter(sqlite3 *database) { return &database->meter; }
+
+#endif

@@ -1,0 +1,119 @@
+# Puts the calls of meter.c into SQLite's source.
+
+replace_in_source("struct sqlite3 {\n" "struct sqlite3 {\n  struct RqliteMeter meter;\n")
+replace_in_source("struct Vdbe {\n" "struct Vdbe {\n  int64_t nFreeSteps;\n")
+replace_in_source("struct BtShared {\n" "struct BtShared {\n  int64_t nCharged;\n")
+replace_in_source("struct VdbeSorter {\n" "struct VdbeSorter {\n  int64_t nCharged;\n")
+
+# Steps. No check is made at a statement's first instructions, whose steps it gets back if SQLite then
+# prepares it again and begins anew. Nor at its last one, which may follow a commit.
+replace_in_source("  p->minWriteFileFormat = 255;
+  p->iStatement = 0;"
+  "  p->minWriteFileFormat = 255;
+  p->nFreeSteps = FREE_NESTED_STEPS;
+  p->iStatement = 0;")
+replace_in_source("  u32 colCacheCtr = 0;       /* Column cache counter */"
+  "  u32 colCacheCtr = 0;
+  int64_t *pSteps = steps_for(p);")
+replace_in_source("    nVmStep++;\n"
+  "    nVmStep++;
+    if( (*pSteps -= 1 + kExtraSteps[pOp->opcode])<0 ){
+      if( pOp->opcode!=OP_Init && pOp->opcode!=OP_Transaction && pOp->opcode!=OP_Halt
+       && (pSteps = more_steps(p, pSteps))==0 ){
+        rc = SQLITE_INTERRUPT;
+        goto abort_due_to_error;
+      }
+    }
+")
+replace_in_source("    p->changeCntOn = 0;
+  }
+  if( rc ) goto abort_due_to_error;"
+  "    p->changeCntOn = 0;
+    *pSteps += nVmStep;
+  }
+  if( rc ) goto abort_due_to_error;")
+
+# Instructions that take longer for larger values, or for more rows.
+replace_in_source("  (*pCtx->pFunc->xSFunc)(pCtx, pCtx->argc, pCtx->argv);/* IMP: R-24505-23230 */"
+  "  (*pCtx->pFunc->xSFunc)(pCtx, pCtx->argc, pCtx->argv);
+  SPEND_BYTES(pSteps, argument_bytes(pCtx) + result_bytes(pCtx));")
+replace_in_source("  (pCtx->pFunc->xSFunc)(pCtx,pCtx->argc,pCtx->argv); /* IMP: R-24505-23230 */"
+  "  (pCtx->pFunc->xSFunc)(pCtx,pCtx->argc,pCtx->argv);
+  SPEND_BYTES(pSteps, argument_bytes(pCtx));")
+replace_in_source("  if( encoding>SQLITE_UTF8 ) nByte &= ~1;
+  pOut->z[nByte]=0;"
+  "  SPEND_BYTES(pSteps, nByte);
+  if( encoding>SQLITE_UTF8 ) nByte &= ~1;
+  pOut->z[nByte]=0;")
+replace_in_source("    Deephemeralize(pOut);
+    if( (pOut->flags & MEM_Subtype)!=0 &&  (pOp->p5 & 0x0002)!=0 ){"
+  "    Deephemeralize(pOut);
+    if( (pOut->flags & (MEM_Str|MEM_Blob))!=0 ) SPEND_BYTES(pSteps, pOut->n);
+    if( (pOut->flags & MEM_Subtype)!=0 &&  (pOp->p5 & 0x0002)!=0 ){")
+replace_in_source("  Mem *pDest            /* Store the value into this register. */\n){"
+  "  Mem *pDest,\n  int64_t *pSteps\n){")
+replace_in_source("p->cacheCtr, colCacheCtr, pDest);" "p->cacheCtr, colCacheCtr, pDest, pSteps);")
+replace_in_source("      pBuf = pCache->pCValue = sqlite3RCStrNew( len+3 );"
+  "      SPEND_BYTES(pSteps, len);
+      pBuf = pCache->pCValue = sqlite3RCStrNew( len+3 );")
+replace_in_source("    rc = sqlite3VdbeMemFromBtree(pC->uc.pCursor, iOffset, len, pDest);"
+  "    SPEND_BYTES(pSteps, len);
+    rc = sqlite3VdbeMemFromBtree(pC->uc.pCursor, iOffset, len, pDest);")
+replace_in_source("    rc = sqlite3BtreeCount(db, pCrsr, &nEntry);"
+  "    rc = sqlite3BtreeCount(db, pCrsr, &nEntry);
+    SPEND_BYTES(pSteps, nEntry);")
+
+# SQLite checks the limit of a value only if its buffer is too small, which depends on the allocator.
+replace_in_source("  if( nByte+nZero<=pOut->szMalloc-OVERRUN ){"
+  "  SPEND_BYTES(pSteps, nByte);
+  if( nByte+nZero>db->aLimit[SQLITE_LIMIT_LENGTH] ) goto too_big;
+  if( nByte+nZero<=pOut->szMalloc-OVERRUN ){")
+replace_in_source("p->nAlloc = sqlite3DbMallocSize(p->db, zNew);"
+  "p->nAlloc = MIN((u32)sqlite3DbMallocSize(p->db, zNew), p->mxAlloc);")
+
+# Members read the schema at different times, so the limit of one request must not apply to that.
+replace_in_source("SQLITE_PRIVATE int sqlite3Init(sqlite3 *db, char **pzErrMsg){"
+  "static int readSchemas(sqlite3 *db, char **pzErrMsg);
+SQLITE_PRIVATE int sqlite3Init(sqlite3 *db, char **pzErrMsg){
+  const int limit = db->aLimit[SQLITE_LIMIT_LENGTH];
+  db->aLimit[SQLITE_LIMIT_LENGTH] = SQLITE_MAX_LENGTH;
+  const int rc = readSchemas(db, pzErrMsg);
+  db->aLimit[SQLITE_LIMIT_LENGTH] = limit;
+  return rc;
+}
+static int readSchemas(sqlite3 *db, char **pzErrMsg){")
+
+# Settings that would keep more in memory.
+replace_in_source("SQLITE_PRIVATE int sqlite3TempInMemory(const sqlite3 *db){"
+  "SQLITE_PRIVATE int sqlite3TempInMemory(const sqlite3 *db){
+  if( limits_memory(db) ) return 0;")
+replace_in_source("mxCache = MIN(mxCache, SQLITE_MAX_PMASZ);"
+  "mxCache = MIN(mxCache, MIN(SQLITE_MAX_PMASZ, cache_bytes_max(db)));")
+
+# Disk space.
+replace_in_source("  assert( (flags & (BTREE_SAVEPOSITION|BTREE_APPEND|BTREE_PREFORMAT))==flags );"
+  "  if( (flags & BTREE_PREFORMAT)==0 ){
+    rc = charge_row(pCur->pBt, pCur->pKeyInfo==0, pCur->pKeyInfo ? pX->nKey : (i64)pX->nData + pX->nZero);
+    if( rc ) return rc;
+  }")
+replace_in_source("  getCellInfo(pSrc);
+  if( pSrc->info.nPayload<0x80 ){"
+  "  getCellInfo(pSrc);
+  if( charge_row(pBt, pDest->pKeyInfo==0, pSrc->info.nPayload) ) return SQLITE_INTERRUPT;
+  if( pSrc->info.nPayload<0x80 ){")
+replace_in_source("  if( sInfo.nLocal!=sInfo.nPayload ){ "
+  "  refund_row(pPage, sInfo.nPayload); if( sInfo.nLocal!=sInfo.nPayload ){ ")
+replace_in_source("  if( pCur->info.nLocal==nTotal ){"
+  "  refund_row(pPage, nTotal);
+  if( pCur->info.nLocal==nTotal ){")
+replace_in_source("SQLITE_PRIVATE int sqlite3BtreeClose(Btree *p){
+  BtShared *pBt = p->pBt;"
+  "SQLITE_PRIVATE int sqlite3BtreeClose(Btree *p){
+  BtShared *pBt = p->pBt;
+  refund(p->db, &pBt->nCharged, pBt->nCharged);")
+replace_in_source("  pSorter->list.szPMA += nPMA;"
+  "  charge_sorter(pSorter, pVal->n);
+  pSorter->list.szPMA += nPMA;")
+replace_in_source("SQLITE_PRIVATE void sqlite3VdbeSorterReset(sqlite3 *db, VdbeSorter *pSorter){"
+  "SQLITE_PRIVATE void sqlite3VdbeSorterReset(sqlite3 *db, VdbeSorter *pSorter){
+  refund(db, &pSorter->nCharged, pSorter->nCharged);")

@@ -1,0 +1,34 @@
+// What the statements of one request may use, and have used. SQLite's connection contains it, and
+// meter.c keeps it up to date. C and C++ share this header.
+#pragma once
+
+#include <stdint.h>
+
+// Why a meter lets no more statements run.
+enum RqliteMeterStop {
+  kRqliteMeterRuns = 0,
+  kRqliteMeterSteps,
+  kRqliteMeterDisk,
+  kRqliteMeterMemory,
+  kRqliteMeterInterrupted,  // only on this node
+};
+
+struct RqliteMeter {
+  int is_on;  // a client's statement runs
+  enum RqliteMeterStop stop;
+
+  // The steps that are left are the sum of both. When the first is used up, the meter makes the
+  // checks that are too costly for each step, and refills it from the second.
+  int64_t steps_to_check;
+  int64_t steps_after_check;
+
+  int64_t disk_bytes_max;
+  int64_t disk_bytes;      // in all b-trees and sorters
+  int64_t database_bytes;  // the part of these in the main and the temporary database
+
+  int64_t memory_bytes_max;  // 0: no limit
+
+  // Asked at each check; may be null.
+  int (*is_interrupted)(const void* owner);
+  const void* owner;
+};

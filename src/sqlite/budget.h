@@ -1,0 +1,34 @@
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+
+namespace rqlite::sqlite {
+
+// What the statements of one request may use together. Every member counts alike (meter.h), so all
+// of them stop a request at the same step. Zero means no limit.
+struct Budget {
+  // Instructions of SQLite's virtual machine, weighted by their work.
+  std::uint64_t steps = 0;
+  // For new rows, less those that the request deletes again, and for sorters and temporary tables.
+  std::uint64_t disk_bytes = 0;
+  // For the values that a statement holds at one time.
+  std::uint64_t memory_bytes = 0;
+
+  // SQLite's own limit for a value or a row.
+  static constexpr std::uint64_t kValueBytesMax = 1'000'000'000;
+  // The limit also applies to texts that SQLite makes when it first uses a virtual table.
+  static constexpr std::uint64_t kValueBytesMin = 64 << 10;
+
+  // The most for all rows that a request returns, and for its largest value.
+  [[nodiscard]] std::uint64_t result_bytes() const {
+    return memory_bytes == 0 ? UINT64_MAX : memory_bytes / 2;
+  }
+  [[nodiscard]] std::uint64_t value_bytes() const {
+    return std::clamp(result_bytes(), kValueBytesMin, kValueBytesMax);
+  }
+
+  friend bool operator==(const Budget&, const Budget&) = default;
+};
+
+}  // namespace rqlite::sqlite

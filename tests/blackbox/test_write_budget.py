@@ -1,0 +1,143 @@
+"""A write that is endless, huge or fills the disk fails alike on all members, and the cluster goes on."""
+
+import shutil
+import threading
+
+import pytest
+
+from conftest import start_trio
+from members import CALM, INSERT, TABLE
+from node import eventually
+from recovery import forget_to_join, peers, put
+
+NUMBERS = "WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n)"
+ENDLESS = f"INSERT INTO t(v) {NUMBERS} SELECT i FROM n WHERE i < 0"
+
+
+def errors(reply):
+    return [each.get("error", "").partition(":")[0] for each in reply.results]
+
+
+def send_endless(node):
+    """Returns the name of the request, once the node applies it."""
+    def write():
+        try:
+            node.new_client().execute([ENDLESS])
+        except OSError:
+            pass
+
+    threading.Thread(target=write, daemon=True).start()
+    return name_of_endless(node)
+
+
+def name_of_endless(node):
+    def applying():
+        try:
+            found = node.client.send("GET", "/activity").json.get("applying", {})
+        except OSError:
+            return None
+        return found.get("sql") == ENDLESS and found["request"]
+    return eventually(applying)
+
+
+def test_writes_over_write_timeout_fail_on_any_node_and_in_queue(make_member):
+    trio = start_trio(make_member, "-write-timeout", "100ms", *CALM)
+    for node in trio[:2]:
+        reply = node.client.execute([[INSERT, 1], [ENDLESS], [INSERT, 2]])
+        assert errors(reply) == ["", "execute timeout", "execute timeout"]
+        assert "(-write-timeout)" in node.client.send("POST", "/db/execute?queue&wait", [ENDLESS]).text
+        node.client.must("INSERT INTO t(v) VALUES(3)")
+    trio.wait_until_equal()
+    for node in trio:
+        assert node.rows() == 4
+        assert f"steps (-write-timeout): {ENDLESS}" in node.log()
+    trio[2].kill()
+    trio[2].start()
+    trio.wait_until_equal()
+    assert trio[2].rows() == 4
+
+
+def test_write_that_would_fill_the_disk_fails_and_queue_goes_on(start_node, small_disk):
+    node = start_node(directory=small_disk / "node")
+    node.client.must(TABLE)
+    fill = f"INSERT INTO t(v) {NUMBERS} SELECT zeroblob(9000) FROM n"
+    assert "disk is full" in node.client.execute([fill]).text
+    assert "disk is full" in node.client.send("POST", "/db/execute?queue&wait", [fill]).text
+    assert "error" not in node.client.send("POST", "/db/execute?queue&wait", [[INSERT, 1]]).text
+    node.kill()
+    node.start()
+    assert node.client.rows("SELECT v FROM t") == [[1]]
+
+
+def test_value_that_would_exhaust_the_memory_fails(make_node):
+    node = make_node()
+    node.wrapper = ["prlimit", f"--data={2 << 30}"]
+    node.start()
+    node.client.must(TABLE)
+    huge = "INSERT INTO t(v) VALUES(length(hex(zeroblob(450000000))))"
+    assert "the memory sets a limit" in node.client.execute([huge]).text
+    assert "the memory sets a limit" in node.client.send("POST", "/db/transaction", [huge]).text
+    node.client.must([INSERT, 1])
+
+
+def test_node_names_long_write_and_stops_during_it(make_member):
+    node = make_member("-write-timeout", "0")
+    node.start()
+    node.client.must(TABLE)
+    name = send_endless(node)
+    eventually(lambda: f"other writes wait for request {name}, which has run for" in node.log())
+    assert node.rows("none") == 0
+    assert node.stop() == 0
+    assert f"interrupting request {name} to stop: {ENDLESS}" in node.log()
+
+
+def test_node_is_not_ready_while_a_write_outlasts_its_write_timeout(make_member):
+    leader = make_member("-write-timeout", "0", *CALM)
+    leader.start()
+    follower = make_member("-write-timeout", "1s", *CALM, first=leader)
+    follower.start()
+    leader.client.must(TABLE)
+    name = send_endless(leader)
+    eventually(lambda: f"request {name} has run for" in follower.client.send("GET", "/readyz").text)
+    assert not follower.is_ready()
+
+
+def test_recovery_leaves_out_request_that_no_member_can_apply(make_member):
+    trio = start_trio(make_member, "-write-timeout", "0")
+    trio.leader().client.must([INSERT, "before"])
+    name = send_endless(trio.leader())
+    for node in trio:
+        assert name_of_endless(node) == name
+    for node in trio:
+        node.kill()
+    survivor = trio[0]
+    skip = survivor.data / "raft" / "skip"
+    skip.write_text(name + "\n")
+    code, log = survivor.fail_to_start()
+    assert code == 1 and "only a recovery can leave out a request" in log
+    put(survivor, peers(survivor))
+    survivor.start()
+    assert f"leaving out request {name}" in survivor.log() and not skip.exists()
+    survivor.client.must([INSERT, "after"])
+    shutil.rmtree(trio[1].data)
+    forget_to_join(trio[1])
+    trio[1].flags += ("-join", survivor.raft_address)
+    trio[1].start()
+    eventually(lambda: trio[1].rows() == 2)
+
+
+@pytest.mark.parametrize("text, reason", [("4711", "does not name a request"),
+                                          ("4711.1", "the log ends with entry"),
+                                          ("1.1", "this node has applied it")])
+def test_wrong_name_of_a_request_to_leave_out_changes_nothing(make_member, text, reason):
+    node = make_member()
+    node.start()
+    node.client.must(TABLE, [INSERT, 1])
+    node.kill()
+    put(node, peers(node))
+    (node.data / "raft" / "skip").write_text(text)
+    code, log = node.fail_to_start()
+    assert code == 1 and reason in log
+    (node.data / "raft" / "skip").unlink()
+    node.start()
+    assert node.rows("strong") == 1

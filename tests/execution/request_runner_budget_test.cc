@@ -1,0 +1,229 @@
+// How requests end that exceed the budget of their entry.
+#include <fmt/format.h>
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <string>
+#include <vector>
+
+#include "execution/request_runner.h"
+#include "fakes/captured_log.h"
+#include "fakes/machine_fixture.h"
+
+namespace rqlite::execution {
+namespace {
+
+using replica::MachineOnDisk;
+using replica::TestEntry;
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+using ::testing::Not;
+
+constexpr sqlite::Budget kSmallBudget{
+    .steps = 2'000'000, .disk_bytes = 1'000'000, .memory_bytes = 2'000'000};
+constexpr const char* kOutOfSteps =
+    "execute timeout: the request exceeds its limit of 2000000 steps (-write-timeout)";
+constexpr const char* kOutOfDisk =
+    "disk is full: the request exceeds its limit of 1.0 MB of disk space";
+constexpr const char* kOutOfMemory =
+    "out of memory: the request exceeds its limit of 2.0 MB for values";
+
+// Its parameter: whether requests share transactions. The view `n` counts for ever.
+class BudgetTest : public ::testing::TestWithParam<bool> {
+ protected:
+  void SetUp() override {
+    ASSERT_TRUE(machine_.open().ok());
+    prepare({"CREATE TABLE t(a)",
+             "CREATE VIEW n AS WITH c(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM c) "
+             "SELECT i FROM c"});
+  }
+
+  void prepare(const std::vector<std::string>& sql) {
+    ASSERT_TRUE(machine_.apply({{.sql = sql}}).ok());
+    ASSERT_TRUE(machine_.results[0][0].ok()) << text_of_last();
+  }
+  // The errors of all statements of the entry, in order.
+  std::vector<std::string> errors(TestEntry entry, const sqlite::Budget& budget = kSmallBudget) {
+    entry.front().budget = budget;
+    EXPECT_EQ(machine_.apply(entry).text(), "");
+    std::vector<std::string> all;
+    for (const command::RequestResult& request : machine_.results[0]) {
+      if (!request.error.empty()) all.push_back(request.error);
+      for (const command::StatementResult& each : request.statements) all.push_back(each.error);
+    }
+    return all;
+  }
+  std::string error_of(const std::string& sql, const sqlite::Budget& budget = kSmallBudget) {
+    return errors({{.sql = {sql}, .unified = true}}, budget).at(0);
+  }
+  std::string text_of_last() const { return replica::text_of(machine_.results[0]); }
+  // The rows of t, such as "1|\n2|\n".
+  std::string rows() {
+    const std::string all = machine_.dump();
+    return all.substr(all.rfind("\nt:\n") + 4);
+  }
+
+  CapturedLog log_;
+  SimFileSystem files_;
+  MachineOnDisk machine_{files_, {.group_max = GetParam() ? GroupApply::kGroupMax : 0}};
+};
+
+INSTANTIATE_TEST_SUITE_P(Grouped, BudgetTest, ::testing::Bool());
+
+TEST_P(BudgetTest, EndlessStatementFailsWhereverItsLoopIs) {
+  prepare({"CREATE TABLE fires(a)",
+           "CREATE TRIGGER r AFTER INSERT ON fires BEGIN SELECT count(*) FROM n; END",
+           "CREATE VIEW no_rows AS SELECT i AS rowid, i FROM n WHERE i < 0",
+           "CREATE VIRTUAL TABLE f USING fts5(i, content=no_rows)"});
+  for (const char* sql : {"INSERT INTO t SELECT count(*) FROM n", "SELECT count(*) FROM n",
+                          "INSERT INTO fires VALUES(1)", "INSERT INTO f(f) VALUES('rebuild')",
+                          "CREATE TABLE u AS SELECT count(*) FROM n",
+                          "PRAGMA cache_size=10; SELECT count(*) FROM n"}) {
+    EXPECT_EQ(error_of(sql), kOutOfSteps) << sql;
+  }
+  EXPECT_EQ(error_of("INSERT INTO t VALUES(1)"), "");
+  EXPECT_EQ(rows(), "1|\n");
+}
+
+TEST_P(BudgetTest, TriggersWithoutLoopsAreBounded) {
+  std::vector<std::string> schema;
+  constexpr int kDepth = 60;
+  for (int i = 0; i <= kDepth; i++) {
+    schema.push_back(fmt::format("CREATE VIEW v{} AS SELECT 1 AS a", i));
+    const std::string twice =
+        fmt::format("INSERT INTO v{0} VALUES(1); INSERT INTO v{0} VALUES(2);", i + 1);
+    schema.push_back(fmt::format("CREATE TRIGGER r{0} INSTEAD OF INSERT ON v{0} BEGIN {1} END", i,
+                                 i < kDepth ? twice : "SELECT 1;"));
+  }
+  prepare(schema);
+  EXPECT_EQ(error_of("INSERT INTO v0 VALUES(1)"), kOutOfSteps);
+}
+
+TEST_P(BudgetTest, StepsWithLargeValuesCountMore) {
+  EXPECT_EQ(error_of("SELECT sum(length(randomblob(i % 2 + 10))) FROM (SELECT i FROM n LIMIT 500)"),
+            "");
+  EXPECT_EQ(
+      error_of("SELECT sum(length(randomblob(i % 2 + 500000))) FROM (SELECT i FROM n LIMIT 500)"),
+      kOutOfSteps);
+}
+
+TEST_P(BudgetTest, EarlierStatementsStayAndLaterOnesFailAndOtherRequestsGoOn) {
+  const std::vector<std::string> sql = {"INSERT INTO t VALUES(2)",
+                                        "INSERT INTO t SELECT i FROM n WHERE i < 9",
+                                        "INSERT INTO t VALUES(0)"};
+  EXPECT_THAT(errors({{{"INSERT INTO t VALUES(1)"}}, {sql}, {{"INSERT INTO t VALUES(3)"}}}),
+              ElementsAre("", "", kOutOfSteps, kOutOfSteps, ""));
+  EXPECT_EQ(rows(), "1|\n2|\n3|\n");
+  // The statement has run once, although it took its group with it.
+  EXPECT_THAT(log_.lines(), ElementsAre(HasSubstr("INSERT INTO t SELECT i FROM n WHERE i < 9")));
+}
+
+TEST_P(BudgetTest, TransactionIsRolledBackWhole) {
+  const std::string read = "SELECT count(*) FROM n";
+  EXPECT_THAT(errors({{.sql = {"INSERT INTO t VALUES(1)", read}, .transaction = true}}),
+              ElementsAre("", kOutOfSteps));
+  EXPECT_THAT(errors({{{"BEGIN", "INSERT INTO t VALUES(1)", read, "COMMIT"}}}),
+              ElementsAre("", "", kOutOfSteps, kOutOfSteps));
+  EXPECT_EQ(rows(), "");
+}
+
+TEST_P(BudgetTest, StatementsOfARequestShareItsBudget) {
+  const std::string part = "INSERT INTO t SELECT count(*) FROM (SELECT i FROM n LIMIT 5000)";
+  const std::vector<std::string> all = errors({{std::vector<std::string>(20, part)}});
+  EXPECT_EQ(all.front(), "");
+  EXPECT_EQ(all.back(), kOutOfSteps);
+  EXPECT_THAT(errors(TestEntry(20, {{part}})), ::testing::Each(""));
+}
+
+TEST_P(BudgetTest, AllThatTakesDiskSpaceCounts) {
+  prepare({"CREATE VIEW wide AS SELECT i || zeroblob(5000) AS v, hex(randomblob(2000)) FROM n"});
+  for (const char* sql :
+       {"INSERT INTO t SELECT zeroblob(9000) FROM n", "INSERT INTO t VALUES(zeroblob(900000))",
+        "CREATE TEMP TABLE u AS SELECT * FROM wide", "SELECT * FROM wide ORDER BY 2",
+        "SELECT count(*) FROM (SELECT DISTINCT * FROM wide)",
+        "PRAGMA temp_store=MEMORY; SELECT * FROM wide ORDER BY 2"}) {
+    EXPECT_EQ(error_of(sql), kOutOfDisk) << sql;
+  }
+  prepare({"INSERT INTO t SELECT zeroblob(9000) FROM n LIMIT 100"});
+  EXPECT_EQ(error_of("VACUUM"), kOutOfDisk);
+  EXPECT_EQ(error_of("CREATE INDEX ta ON t(a)"), kOutOfDisk);
+}
+
+TEST_P(BudgetTest, SpaceThatIsGivenBackDoesNotCount) {
+  constexpr sqlite::Budget kDiskOnly{.disk_bytes = 1'000'000};
+  prepare({"INSERT INTO t SELECT zeroblob(9000) FROM n LIMIT 500"});
+  EXPECT_EQ(error_of("UPDATE t SET a = randomblob(9000)", kDiskOnly), "");
+  EXPECT_EQ(error_of("UPDATE t SET a = randomblob(9001)", kDiskOnly), "");
+  // A recursive query has a queue, and each run of a subquery has its own sorter.
+  EXPECT_EQ(error_of("SELECT count(*) FROM (SELECT i FROM n LIMIT 100000)", kDiskOnly), "");
+  EXPECT_EQ(error_of("SELECT (SELECT group_concat(length(a)) FROM (SELECT a FROM t WHERE rowid "
+                     "BETWEEN o.rowid AND o.rowid + 9 ORDER BY a)) FROM t AS o",
+                     kDiskOnly),
+            "");
+}
+
+TEST_P(BudgetTest, ValuesAreBoundedOneByOneAndTogether) {
+  constexpr sqlite::Budget kMemoryOnly{.memory_bytes = 2'000'000};
+  EXPECT_EQ(error_of("SELECT length(hex(zeroblob(400000)))", kMemoryOnly), "");
+  EXPECT_EQ(error_of("INSERT INTO t VALUES(length(hex(zeroblob(600000))))", kMemoryOnly),
+            "string or blob too big: the memory sets a limit of 1.0 MB for a value or a row");
+  for (const char* sql :
+       {"SELECT max(randomblob(900000), randomblob(900000), randomblob(900000)) IS NULL",
+        "SELECT json_group_array(printf('%1000d', i)), json_group_array(printf('%1001d', i)), "
+        "group_concat(printf('%1002d', i)), group_concat(printf('%1003d', i)) FROM n"}) {
+    EXPECT_EQ(error_of(sql, kMemoryOnly), kOutOfMemory) << sql;
+  }
+}
+
+TEST_P(BudgetTest, RowsOfAllStatementsOfARequestAreBounded) {
+  const std::string read = "SELECT randomblob(400000)";
+  EXPECT_THAT(errors({{.sql = {read, read, read}, .unified = true}}),
+              ElementsAre("", "", HasSubstr("a limit of 1.0 MB for the rows of a request")));
+}
+
+TEST_P(BudgetTest, SchemaIsReadWhateverTheLimitOfValues) {
+  prepare({"CREATE TABLE big(a DEFAULT '" + std::string(100000, 'x') + "')"});
+  EXPECT_EQ(error_of("INSERT INTO t VALUES(1)", {.memory_bytes = 2000}), "");
+}
+
+TEST_P(BudgetTest, LaterRequestsGetOtherRandomNumbersThanStoredStatements) {
+  const std::string insert = "INSERT INTO t VALUES(random())";
+  (void)errors({{{insert, "INSERT INTO t SELECT count(*) FROM n"}}, {{insert}}});
+  const std::string two = rows();
+  EXPECT_EQ(std::ranges::count(two, '\n'), 2);
+  EXPECT_THAT(two.substr(two.find('\n')), Not(HasSubstr(two.substr(0, two.find('\n')))));
+}
+
+TEST_P(BudgetTest, InterruptedRequestIsAppliedLater) {
+  machine_.writer().running().interrupt();
+  EXPECT_EQ(machine_.apply({{{"INSERT INTO t VALUES(1)"}}}).code(), Code::kUnavailable);
+  machine_.writer().running().resume();
+  EXPECT_EQ(machine_.resume().text(), "");
+  EXPECT_EQ(rows(), "1|\n");
+}
+
+TEST_P(BudgetTest, IndexThatDisagreesWithItsTableFailsOnlyTheStatement) {
+  prepare({"CREATE TABLE p(name, other)", "CREATE INDEX pa ON p(name) WHERE name LIKE 'a%'",
+           "INSERT INTO p VALUES('Al', 1)"});
+  prepare({"PRAGMA case_sensitive_like=ON", "INSERT INTO p VALUES('Ann', 2)",
+           "DELETE FROM p WHERE rowid = 1"});
+  for (const char* sql : {"DELETE FROM p WHERE rowid = 2",
+                          "SELECT other FROM p INDEXED BY pa WHERE name LIKE 'a%'"}) {
+    EXPECT_THAT(error_of(sql), HasSubstr("malformed")) << sql;
+  }
+  EXPECT_EQ(error_of("REINDEX pa"), "");
+  EXPECT_EQ(error_of("DELETE FROM p WHERE rowid = 2"), "");
+}
+
+TEST_P(BudgetTest, StatementThatDoesNotCompileEndsTransaction) {
+  EXPECT_THAT(
+      errors({{.sql = {"INSERT INTO t VALUES(1)", "INSERT INTO t(typo) VALUES(2)", "SELECT 1"},
+               .transaction = true,
+               .unified = true}}),
+      ElementsAre("", HasSubstr("typo")));
+  EXPECT_EQ(rows(), "");
+}
+
+}  // namespace
+}  // namespace rqlite::execution
