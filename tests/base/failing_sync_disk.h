@@ -44,6 +44,7 @@ class FailingSyncDisk final : public FileSystem {
     return files_.make_directories(path);
   }
   Status rename(const std::string& from, const std::string& to) override {
+    renamed_[from] = to;
     return files_.rename(from, to);
   }
   Status link(const std::string& from, const std::string& to) override {
@@ -70,13 +71,14 @@ class FailingSyncDisk final : public FileSystem {
       std::uint64_t end = offset;
       for (const iovec& part : parts) end += part.iov_len;
       auto& on_disk = disk_.on_disk_;
+      const std::string& path = disk_.renamed_.contains(path_) ? disk_.renamed_[path_] : path_;
       if (!disk_.fails_) {
-        on_disk.erase(on_disk.lower_bound({path_, offset}), on_disk.lower_bound({path_, end}));
+        on_disk.erase(on_disk.lower_bound({path, offset}), on_disk.lower_bound({path, end}));
       }
       for (std::uint64_t at = offset; disk_.fails_ && at < end; at++) {
         char byte = 0;
         RETURN_IF_ERROR(file_->read(at, &byte, 1).status());
-        on_disk.try_emplace({path_, at}, byte);
+        on_disk.try_emplace({path, at}, byte);
       }
       return file_->write(offset, parts);
     }
@@ -96,6 +98,7 @@ class FailingSyncDisk final : public FileSystem {
 
   FileSystem& files_;
   bool fails_ = false;
+  std::map<std::string, std::string> renamed_;  // a file may be renamed while it is open
   // Where the disk differs from what is read, by path and offset.
   std::map<std::pair<std::string, std::uint64_t>, char> on_disk_;
 };
