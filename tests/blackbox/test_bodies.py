@@ -164,7 +164,8 @@ def test_json_values_are_parsed_as(client, body, expected):
     ('[["SELECT ?", [-0.5]]]', "unsupported type -0.5"),
     ('[["SELECT ?", [99999999999999999999]]]', "unsupported type 99999999999999999999"),
     ('[["SELECT ?", -1E400]]', "invalid number -1E400"),
-    ('[["SELECT ?", 1E400]] and more', "invalid number 1E400"),
+    ('[["SELECT ?", 1E400]] and more',
+     "invalid JSON body: line 1, column 23: text behind the end of the JSON value"),
     ('[["SELECT ?", 01]]', "invalid JSON body"),
     ('[["SELECT ?", +1]]', "invalid JSON body"),
     ('[["SELECT ?", .5]]', "invalid JSON body"),
@@ -176,7 +177,7 @@ def test_json_values_are_parsed_as(client, body, expected):
     ("['SELECT 1']", "invalid JSON body"),
     ("[", "invalid JSON body"),
     ("true", "invalid request"),
-    ("[]]", "no statements"),
+    ("[]]", "invalid JSON body: line 1, column 3: text behind the end of the JSON value"),
     (" [ ] ", "no statements"),
 ])
 @pytest.mark.parametrize("path", ["/db/execute", "/db/query", "/db/request", "/db/sql"])
