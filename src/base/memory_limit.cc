@@ -22,21 +22,30 @@ std::uint64_t resident_bytes_max() {
   return bytes;
 }
 
-std::uint64_t allocated_bytes_max() {
-  std::uint64_t bytes = UINT64_MAX;
-  for (const auto resource : {RLIMIT_DATA, RLIMIT_AS}) {
-    rlimit limit{};
-    if (getrlimit(resource, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY) {
-      bytes = std::min<std::uint64_t>(bytes, limit.rlim_cur);
-    }
-  }
-  return bytes;
+std::uint64_t limit_on(decltype(RLIMIT_AS) resource) {
+  rlimit limit{};
+  const bool is_set = getrlimit(resource, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY;
+  return is_set ? limit.rlim_cur : UINT64_MAX;
 }
+
+std::uint64_t allocated_bytes_max() { return std::min(limit_on(RLIMIT_DATA), limit_on(RLIMIT_AS)); }
 
 }  // namespace
 
 std::uint64_t memory_limit() { return std::min(resident_bytes_max(), allocated_bytes_max()); }
 
 bool memory_limit_counts_untouched() { return allocated_bytes_max() <= resident_bytes_max(); }
+
+std::uint64_t allocatable_bytes() {
+  if (allocated_bytes_max() == UINT64_MAX) return UINT64_MAX;
+  std::uint64_t all_pages = 0;
+  std::uint64_t data_pages = 0;
+  std::uint64_t other = 0;
+  std::ifstream("/proc/self/statm") >> all_pages >> other >> other >> other >> other >> data_pages;
+  const auto left = [](std::uint64_t limit, std::uint64_t pages) {
+    return limit - std::min(limit, pages * static_cast<std::uint64_t>(sysconf(_SC_PAGESIZE)));
+  };
+  return std::min(left(limit_on(RLIMIT_DATA), data_pages), left(limit_on(RLIMIT_AS), all_pages));
+}
 
 }  // namespace rqlite

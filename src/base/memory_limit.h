@@ -12,4 +12,8 @@ std::uint64_t memory_limit();
 // touched, such as the spare capacity of a buffer.
 bool memory_limit_counts_untouched();
 
+// The bytes that the two rlimits still let this process allocate; UINT64_MAX if neither is set.
+// Memory that one thread has freed may stay reserved for it, and is not among them.
+std::uint64_t allocatable_bytes();
+
 }  // namespace rqlite

@@ -18,6 +18,17 @@ constexpr std::uint64_t kUncountedBytes = 1 << 20;
 // A body's share may include so much of what follows the body.
 constexpr std::size_t kReadAheadBytes = 64 << 10;
 
+Status too_large(std::uint64_t bytes, std::uint64_t bytes_max) {
+  return {Code::kTooLarge,
+          fmt::format("the request needs {} of memory or more, and the limit is {}: send fewer "
+                      "statements, parameters or bytes at once, or raise -request-memory",
+                      format_bytes(bytes), format_bytes(bytes_max))};
+}
+
+Status others_have_it() {
+  return {Code::kFull, "other requests have the memory that this one needs (-request-memory)"};
+}
+
 // Makes a response, and then releases the share of its request.
 class HoldingMaker final : public net::ResponseMaker {
  public:
@@ -109,11 +120,7 @@ std::string why_no_results(const command::RequestResult& result) {
 }  // namespace
 
 Status RequestMemory::check(std::uint64_t bytes) const {
-  if (bytes <= options_.bytes_max) return {};
-  return {Code::kTooLarge,
-          fmt::format("the request needs {} of memory or more, and the limit is {}: send fewer "
-                      "statements, parameters or bytes at once, or raise -request-memory",
-                      format_bytes(bytes), format_bytes(options_.bytes_max))};
+  return bytes <= options_.bytes_max ? Status() : too_large(bytes, options_.bytes_max);
 }
 
 Status RequestMemory::admit(std::uint64_t bytes, std::size_t counted,
@@ -121,10 +128,16 @@ Status RequestMemory::admit(std::uint64_t bytes, std::size_t counted,
   RETURN_IF_ERROR(check(bytes));
   if (options_.budget == nullptr || bytes < kUncountedBytes || bytes / kCopies <= counted)
     return {};
-  auto share = std::make_unique<MemoryBudget::Share>(*options_.budget);
-  if (!share->try_hold(bytes / kCopies - counted, counted + kReadAheadBytes)) {
-    return {Code::kFull, "other requests have the memory that this one needs (-request-memory)"};
+  const std::size_t own = counted + kReadAheadBytes;
+  if (options_.allocatable_bytes != nullptr) {
+    // The body is allocated already.
+    if (const std::uint64_t left = options_.allocatable_bytes(); bytes - counted > left) {
+      if (options_.budget->report().bytes > own) return others_have_it();
+      return too_large(bytes, left + counted).with_context("ulimit leaves this node little memory");
+    }
   }
+  auto share = std::make_unique<MemoryBudget::Share>(*options_.budget);
+  if (!share->try_hold(bytes / kCopies - counted, own)) return others_have_it();
   reply = std::make_shared<HoldingReply>(std::move(reply), std::move(share));
   return {};
 }

@@ -24,9 +24,10 @@ class RequestMemory {
   static constexpr std::size_t kCopies = 4;
 
   struct Options {
-    MemoryBudget* budget = nullptr;        // for all requests together; null: no limit
-    std::uint64_t bytes_max = UINT64_MAX;  // for one that is alone
-    bool counts_untouched = false;         // as in base/memory_limit.h
+    MemoryBudget* budget = nullptr;                  // for all requests together; null: no limit
+    std::uint64_t bytes_max = UINT64_MAX;            // for one that is alone
+    bool counts_untouched = false;                   // as in base/memory_limit.h
+    std::uint64_t (*allocatable_bytes)() = nullptr;  // likewise; null: no limit
   };
   explicit RequestMemory(Options options) : options_(options) {}
 

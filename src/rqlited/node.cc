@@ -130,7 +130,7 @@ Status Node::start(const std::function<bool()>& stop_is_wanted) {
   api.data_directory = options_.data_directory;
   // A request that is alone leaves a quarter to caches, stacks and small requests.
   api.memory = {&budget_, std::max(options_.request_memory, memory_limit() / 4 * 3),
-                memory_limit_counts_untouched()};
+                memory_limit_counts_untouched(), allocatable_bytes};
   api.identity = {(options_.http_cert.empty() ? "http://" : "https://") + options_.http_adv_addr,
                   kVersion};
   api.process_vars.counters = [this](http::CounterMaps& maps) {

@@ -21,6 +21,7 @@ TEST(MemoryLimitTest, IsAtMostEachResourceLimit) {
     ASSERT_EQ(setrlimit(resource, &lower), 0);
     const std::uint64_t limited = memory_limit();
     EXPECT_TRUE(memory_limit_counts_untouched());
+    EXPECT_LT(allocatable_bytes(), limited);
     ASSERT_EQ(setrlimit(resource, &original), 0);
     EXPECT_EQ(limited, before - 4096);
   }

@@ -47,6 +47,13 @@ TEST_F(RequestMemoryTest, ItsOwnBodyIsNotInTheWayOfARequest) {
   EXPECT_TRUE(memory_.admit(kMega, 0, other_).ok()) << "a small one is never held up";
 }
 
+TEST_F(RequestMemoryTest, RequestMustFitIntoWhatTheProcessCanStillAllocate) {
+  const RequestMemory memory({&budget_, 100 * kMega, true, [] { return 20 * kMega; }});
+  EXPECT_EQ(memory.admit(21 * kMega, 0, reply_).code(), Code::kTooLarge);
+  ASSERT_TRUE(memory.admit(10 * kMega, 0, other_).ok());
+  EXPECT_EQ(memory.admit(21 * kMega, 0, reply_).code(), Code::kFull);
+}
+
 command::RequestResult result_with_nulls(const std::string& column, std::uint64_t rows) {
   command::RequestResult result;
   command::StatementResult& statement = result.statements.emplace_back();
