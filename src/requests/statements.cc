@@ -8,6 +8,7 @@
 #include <system_error>
 #include <utility>
 
+#include "base/result.h"
 #include "sqlite/copy_target.h"
 #include "sqlite/sql_text.h"
 
