@@ -57,7 +57,8 @@ def test_large_work_waits_or_is_refused_while_the_memory_is_used_up(start_node):
     with concurrent.futures.ThreadPoolExecutor() as pool:
         with ask_without_reading(node, f"SELECT zeroblob({9 * MEGABYTE})"):
             eventually(lambda: metric(node, "rqlite_large_requests_bytes") >= 9 * MEGABYTE)
-            assert node.new_client().execute(insert).status == 503
+            refused = node.new_client().execute(insert)
+            assert (refused.status, refused.headers["Retry-After"]) == (503, "1")
             assert metric(node, "rqlite_large_requests_refused_total") == 1
             large = f"SELECT length(randomblob({5 * MEGABYTE}))"
             assert node.client.query([large], db_timeout="50ms").results == [{"error": "query timeout"}]
@@ -69,6 +70,11 @@ def test_large_work_waits_or_is_refused_while_the_memory_is_used_up(start_node):
     eventually(lambda: metric(node, "rqlite_large_requests_bytes") == 0)
     node.client.must(*insert)
     assert node.client.column("SELECT length(v) FROM t") == [300_000, 3 * MEGABYTE]
+
+
+def test_every_503_says_when_to_retry(node):
+    reply = node.client.send("POST", "/boot", "too short")
+    assert (reply.status, reply.headers.get_all("Retry-After")) == (503, ["1"])
 
 
 def test_a_large_value_in_a_transaction_waits_for_memory(start_node):
