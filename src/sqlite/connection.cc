@@ -179,6 +179,17 @@ Connection::WalPosition Connection::wal_position() {
   return wal_position_;
 }
 
+void Connection::let_others_leave_wal() {
+  // Words of the WAL's index: "WAL-mode File Format", 2.1, and amalgamation/CMakeLists.txt.
+  constexpr int kRegionBytes = 32768, kFrames = 4, kCopiedForOthers = 24, kCopied = 33;
+  sqlite3_file* file = nullptr;
+  sqlite3_file_control(database_, "main", SQLITE_FCNTL_FILE_POINTER, &file);
+  volatile void* region = nullptr;
+  if (file->pMethods->xShmMap(file, 0, kRegionBytes, 0, &region) != SQLITE_OK) return;
+  auto* const words = static_cast<volatile std::uint32_t*>(region);
+  if (words != nullptr && words[kCopied] == words[kFrames]) words[kCopiedForOthers] = words[kFrames];
+}
+
 void Connection::cut_wal() {
   constexpr std::int64_t kMuch = 1 << 20;
   sqlite3_file* wal = nullptr;

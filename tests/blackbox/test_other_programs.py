@@ -62,6 +62,27 @@ def test_program_reads_latest_data_of_running_node(node):
     check(node, 4)
 
 
+def test_read_that_begins_after_a_snapshot_lets_the_wal_restart(node):
+    def salt():
+        with open(node.data / "db.sqlite-wal", "rb") as wal:
+            return wal.read(24)[16:]
+
+    begin(node)
+    program = OtherProgram(node)
+    program.run("BEGIN")
+    assert program.run("SELECT n FROM c") == "[(0,)]"
+    before = salt()
+    count(node, 3)
+    assert salt() != before
+    assert program.run("SELECT n FROM c") == "[(0,)]"
+    program.run("ROLLBACK")
+    assert program.run(COUNTED) == "[(3, 3)]"
+    node.kill()
+    program.close()
+    node.start()
+    check(node, 3)
+
+
 def test_program_opens_database_of_killed_node(node):
     begin(node)
     count(node, 30)
