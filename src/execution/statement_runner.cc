@@ -14,6 +14,7 @@
 #include "base/text.h"
 #include "execution/query_runner.h"
 #include "execution/slowest_statements.h"
+#include "sqlite/copy_target.h"
 
 namespace rqlite::execution {
 
@@ -400,7 +401,11 @@ Error StatementRunner::run_one(Statement& statement, sqlite::Keyword keyword,
   if (vacuums) connection_.set_vacuum_allowed(true);
   // Step before asking about the result: the first step may prepare the statement again.
   const std::int64_t rowid = connection_.last_insert_rowid();
-  const Statement::Step first = statement.step(error);
+  if (keyword == sqlite::Keyword::kVacuumInto && autocommit) {
+    const Status may = sqlite::check_copy_here(statement.sql(), connection_.path());
+    if (!may.ok()) error = {Fault::kStatement, may.text(), false, sqlite::kGenericError};
+  }
+  const Statement::Step first = error.ok() ? statement.step(error) : Statement::Step::kError;
   if (vacuums) {
     connection_.set_vacuum_allowed(false);
     // VACUUM changes it.

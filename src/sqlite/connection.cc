@@ -190,6 +190,8 @@ void Connection::let_others_leave_wal() {
   if (words != nullptr && words[kCopied] == words[kFrames]) words[kCopiedForOthers] = words[kFrames];
 }
 
+std::string Connection::path() const { return sqlite3_db_filename(database_, "main"); }
+
 void Connection::cut_wal() {
   constexpr std::int64_t kMuch = 1 << 20;
   sqlite3_file* wal = nullptr;

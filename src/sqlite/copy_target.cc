@@ -5,6 +5,9 @@
 #include <system_error>
 #include <vector>
 
+#include "base/result.h"
+#include "sqlite/sql_text.h"
+
 namespace rqlite::sqlite {
 namespace {
 
@@ -48,6 +51,16 @@ Status check_copy_target(const std::string& path, const std::string& data_direct
     folder = folder.parent_path();
   }
   return invalid("the file is in the data directory");
+}
+
+Status check_copy_here(std::string_view sql, const std::string& database) {
+  for (const std::string& path : check_text(sql).copies) {
+    if (path.empty()) continue;  // an expression, in an entry of release 3d5fd2f
+    std::error_code error;
+    if (fs::file_size(path, error) > 0 && !error) return invalid("output file already exists");
+    RETURN_IF_ERROR(check_copy_target(path, fs::path(database).parent_path()));
+  }
+  return {};
 }
 
 }  // namespace rqlite::sqlite

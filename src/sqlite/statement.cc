@@ -84,6 +84,8 @@ Statement::Step Statement::step(Error& error) {
 
 void Statement::reset() { sqlite3_reset(statement_); }
 
+std::string_view Statement::sql() const { return sqlite3_sql(statement_); }
+
 int Statement::column_count() const { return sqlite3_column_count(statement_); }
 
 std::string Statement::column_name(int column) const {

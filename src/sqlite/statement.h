@@ -66,6 +66,7 @@ class Statement {
 
   // About the result. Correct only after the first step(), which prepares the statement again if
   // the schema has changed.
+  [[nodiscard]] std::string_view sql() const;
   [[nodiscard]] int column_count() const;
   [[nodiscard]] std::string column_name(int column) const;
   // "table.name" for a value taken directly from a table column, with the table's real name.

@@ -11,7 +11,7 @@ import pytest
 
 from certificates import Authority
 from guards import ALL, OPEN_PATHS, ROUTES, ask, basic, routes_of_the_program, user
-from node import HOST, Node
+from node import HOST, Node, eventually
 from test_http import MEBI, exchange, post, receive, statuses
 from test_routes import ROUTES as METHODS
 
@@ -88,6 +88,13 @@ def test_vacuum_into_writes_only_to_configured_folder(start_node, home, flag):
     assert [path.name for path in copies.iterdir()] == ["copy"] * flag
     node.kill()
     node.start()
+
+
+def test_vacuum_into_writes_into_no_members_data(calm_trio):
+    leader = calm_trio.leader()
+    other = next(node for node in calm_trio if node is not leader)
+    leader.client.execute([f"VACUUM INTO '{other.data}/raft.db'"])
+    eventually(lambda: "the file is in the data directory" in other.log())
 
 
 def test_vacuum_into_without_flag_writes_backups_outside_of_the_data(node, home):
