@@ -262,7 +262,9 @@ Result<Pipeline> parse(Bytes& body, Form form) {
   ondemand::parser parser;
   try {
     ondemand::document document = parser.iterate(body.data(), body.size(), body.capacity());
-    return read_body(document.get_object(), form);
+    Pipeline pipeline = read_body(document.get_object(), form);
+    if (document.current_location().error() == simdjson::OUT_OF_BOUNDS) return pipeline;
+    return json_error(body, "text behind the end of the JSON value");
   } catch (const NotHrana& error) {
     return invalid("invalid request: " + error.why);
   } catch (const simdjson::simdjson_error& error) {

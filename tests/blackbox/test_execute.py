@@ -269,6 +269,12 @@ def test_text_after_list_of_statements_is_refused(client, path):
     assert client.column("SELECT count(*) FROM sqlite_master") == [0]
 
 
+def test_second_object_of_a_libsql_client_is_refused(client):
+    body = '{"stmt":{"sql":"SELECT 1"}}'
+    assert client.send("POST", "/v1/execute", body + "\n").status == 200
+    assert client.send("POST", "/v1/execute", body + body).status == 400
+
+
 def test_empty_statement_has_no_result_and_blank_one_has(client):
     assert client.execute(["", "SELECT 1", ""]).text == '{"results":[{}]}'
     assert client.execute([""]).text == '{"results":[]}'
