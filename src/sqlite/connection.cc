@@ -187,7 +187,8 @@ void Connection::let_others_leave_wal() {
   volatile void* region = nullptr;
   if (file->pMethods->xShmMap(file, 0, kRegionBytes, 0, &region) != SQLITE_OK) return;
   auto* const words = static_cast<volatile std::uint32_t*>(region);
-  if (words != nullptr && words[kCopied] == words[kFrames]) words[kCopiedForOthers] = words[kFrames];
+  if (words != nullptr && words[kCopied] == words[kFrames])
+    words[kCopiedForOthers] = words[kFrames];
 }
 
 std::string Connection::path() const { return sqlite3_db_filename(database_, "main"); }

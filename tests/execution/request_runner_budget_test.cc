@@ -19,6 +19,7 @@ using replica::TestEntry;
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 using ::testing::Not;
+using ::testing::SizeIs;
 
 constexpr sqlite::Budget kSmallBudget{
     .steps = 2'000'000, .disk_bytes = 1'000'000, .memory_bytes = 2'000'000};
@@ -180,6 +181,14 @@ TEST_P(BudgetTest, RowsOfAllStatementsOfARequestAreBounded) {
   const std::string read = "SELECT randomblob(400000)";
   EXPECT_THAT(errors({{.sql = {read, read, read}, .unified = true}}),
               ElementsAre("", "", HasSubstr("a limit of 1.0 MB for the rows of a request")));
+}
+
+TEST_P(BudgetTest, ErrorsOfARequestAreBounded) {
+  prepare(
+      {"CREATE TRIGGER r BEFORE INSERT ON t BEGIN "
+       "SELECT RAISE(ABORT, hex(zeroblob(200000))); END"});
+  EXPECT_THAT(errors({{std::vector<std::string>(3, "INSERT INTO t VALUES(1)")}}),
+              ElementsAre(SizeIs(400'000), SizeIs(400'000), SizeIs(::testing::Lt(300))));
 }
 
 TEST_P(BudgetTest, SchemaIsReadWhateverTheLimitOfValues) {
