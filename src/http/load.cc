@@ -120,7 +120,8 @@ void load_database(const RequestOptions& options, const std::shared_ptr<net::Rep
 
 // Blocks.
 void load_text(const RequestOptions& options, std::shared_ptr<net::Reply> reply, LocalNode& node,
-               Upload& body, const std::string& served_by, bool any_bytes) {
+               Upload& body, const std::string& served_by, bool any_bytes,
+               std::optional<ForwardedWrite> kept) {
   // In two steps: the text must fit before it is read from its file. content() refuses a longer
   // one.
   const RequestCost cost = node.cost(RequestCost::Form::kSql, /*may_write=*/true);
@@ -144,12 +145,16 @@ void load_text(const RequestOptions& options, std::shared_ptr<net::Reply> reply,
   if (const std::string why = node.refusal(parsed); !why.empty()) {
     return reply->send(failed_request(options, why));
   }
-  node.database().write(std::move(parsed.encoded), make_write_reply(options, reply, served_by));
+  node.database().write(std::move(parsed.encoded),
+                        make_write_reply(options, reply, served_by, std::move(kept)));
 }
 
-// Answers on this node.
-void load_here(LocalNode& node, const net::Request& request, std::shared_ptr<net::Reply> reply,
-               std::shared_ptr<Upload> body) {
+void load_until(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply,
+                const std::shared_ptr<Upload>& body, TimePoint deadline);
+
+// Answers on this node. SQL that does not reach its log goes to the next leader.
+void load_here(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply,
+               const std::shared_ptr<Upload>& body, TimePoint deadline) {
   const net::Parameters& parameters = request.parameters;
   RequestOptions options(parameters, node);
   options.format = {.pretty = options.format.pretty, .errors = options.format.errors};
@@ -158,9 +163,19 @@ void load_here(LocalNode& node, const net::Request& request, std::shared_ptr<net
   options.content_type = net::kTextType;  // as clients expect
   const std::string& served_by = node.served_by(request);
   const bool any_bytes = parameters.has("not_utf8");
+  std::optional<ForwardedWrite> kept;
+  if (!body->is_database() && KeptRequest::is_needed(node, request)) {
+    const auto again = [&node, body](net::Request same, std::shared_ptr<net::Reply> to,
+                                     TimePoint end) {
+      load_until(node, std::move(same), std::move(to), body, end);
+    };
+    kept = std::make_shared<KeptRequest>(node, std::move(request), reply, options, deadline, again)
+               ->as_write();
+  }
   // The rest blocks on files.
   node.database().on_reader([=, &node, &served_by](const Result<execution::ReaderPool::Reader>&) {
-    if (!body->is_database()) return load_text(options, reply, node, *body, served_by, any_bytes);
+    if (!body->is_database())
+      return load_text(options, reply, node, *body, served_by, any_bytes, kept);
     load_database(options, reply, node, *body, served_by);
   });
 }
@@ -186,12 +201,8 @@ std::shared_ptr<Upload> upload_of(LocalNode& node, net::Request& request) {
   return upload && upload->keep(request.body) ? upload : nullptr;
 }
 
-}  // namespace
-
-void load(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply) {
-  if (refuses_write(node, *reply)) return;
-  std::shared_ptr<Upload> body = upload_of(node, request);
-  if (!body) return reply->send(not_open_yet());
+void load_until(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply,
+                const std::shared_ptr<Upload>& body, TimePoint deadline) {
   const RequestOptions options(request.parameters, node.counters());
   if (proxy_to_leader({.node = node,
                        .request = request,
@@ -204,7 +215,17 @@ void load(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> rep
                        }})) {
     return;
   }
-  load_here(node, request, std::move(reply), std::move(body));
+  load_here(node, std::move(request), std::move(reply), body, deadline);
+}
+
+}  // namespace
+
+void load(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply) {
+  if (refuses_write(node, *reply)) return;
+  std::shared_ptr<Upload> body = upload_of(node, request);
+  if (!body) return reply->send(not_open_yet());
+  const TimePoint deadline = KeptRequest::deadline_of(node, request);
+  load_until(node, std::move(request), std::move(reply), body, deadline);
 }
 
 void boot(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply) {

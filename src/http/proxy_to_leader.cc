@@ -16,6 +16,8 @@ namespace {
 using proxy::Repeat;
 
 constexpr std::int64_t kAttemptsMax = 100;
+// Between two looks for the next leader.
+constexpr std::chrono::milliseconds kLeaderPause{10};
 
 Nanos timeout_of(const net::Parameters& parameters) {
   const Nanos timeout = parameters.duration("timeout", kDefaultTimeout);
@@ -93,7 +95,7 @@ std::optional<ForwardedWrite> forwarded_write_of(const net::Request& request,
   if (!request.is_forwarded) return std::nullopt;
   const std::optional<command::Origin> origin = peer::origin_of(request);
   if (!origin) return std::nullopt;
-  return ForwardedWrite{*origin, refusal_of(request, reply)};
+  return ForwardedWrite{origin, refusal_of(request, reply)};
 }
 
 Status as_outcome(const Status& why) {
@@ -105,13 +107,54 @@ net::Response failed_command(LocalNode& node, const Status& why) {
                                        : net::Response::text(500, why.text());
 }
 
+bool KeptRequest::is_needed(LocalNode& node, const net::Request& request) {
+  return node.is_open() && !request.is_forwarded;
+}
+
+TimePoint KeptRequest::deadline_of(LocalNode& node, const net::Request& request) {
+  return later(node.clock().now(), timeout_of(request.parameters));
+}
+
+KeptRequest::KeptRequest(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply,
+                         RequestOptions options, TimePoint deadline, Again again)
+    : node_(node),
+      request_(std::move(request)),
+      headers_(request_.headers->keep()),
+      reply_(std::move(reply)),
+      options_(options),
+      deadline_(deadline),
+      again_(std::move(again)) {
+  request_.headers = headers_.get();
+}
+
+ForwardedWrite KeptRequest::as_write() {
+  return {std::nullopt, [self = shared_from_this()](const Status& why) {
+            if (proxy::is_for_next_leader(why, self->node_.member().leads_on())) {
+              return self->await_leader(why);
+            }
+            self->reply_->send(refused(self->options_, why));
+          }};
+}
+
+void KeptRequest::await_leader(const Status& why) {
+  const auto look = [this, self = shared_from_this(), why] {
+    if (node_.clock().now() >= deadline_ || !node_.cluster()->leader_proxy().expects_leader()) {
+      return reply_->send(refused(options_, why));
+    }
+    const std::optional<replica::Leader> leader = node_.member().leader();
+    if (!leader || (leader->is_self && !node_.member().leads_on())) return await_leader(why);
+    reply_->post([this, self] { again_(std::move(request_), reply_, deadline_); });
+  };
+  if (!node_.cluster()->client().later(kLeaderPause, look)) reply_->send(refused(options_, why));
+}
+
 void write_on_leader(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply,
-                     WriteHere run_here) {
+                     WriteHere run_here, std::optional<TimePoint> deadline) {
   const RequestOptions options(request.parameters, node.counters());
   const auto write_here = [&node, run_here](net::Request later, std::shared_ptr<net::Reply> to,
                                             const std::optional<command::Origin>& origin,
                                             OnRejected on_rejected) {
-    run_here(node, later, std::move(to), ForwardedWrite{*origin, std::move(on_rejected)});
+    run_here(node, later, std::move(to), ForwardedWrite{origin, std::move(on_rejected)});
   };
   const auto on_failure = [options](const Status& why) {
     return refused(options, as_outcome(why));
@@ -124,6 +167,15 @@ void write_on_leader(LocalNode& node, net::Request request, std::shared_ptr<net:
                        .run_here = write_here,
                        .on_failure = on_failure})) {
     return;
+  }
+  if (KeptRequest::is_needed(node, request)) {
+    const TimePoint until = deadline ? *deadline : KeptRequest::deadline_of(node, request);
+    const auto kept = std::make_shared<KeptRequest>(
+        node, std::move(request), reply, options, until,
+        [&node, run_here](net::Request again, std::shared_ptr<net::Reply> to, TimePoint end) {
+          write_on_leader(node, std::move(again), std::move(to), run_here, end);
+        });
+    return run_here(node, kept->request(), std::move(reply), kept->as_write());
   }
   std::optional<ForwardedWrite> forwarded = forwarded_write_of(request, reply);
   run_here(node, request, std::move(reply), std::move(forwarded));

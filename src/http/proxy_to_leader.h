@@ -40,22 +40,56 @@ struct ProxiedRequest {
 bool proxy_to_leader(ProxiedRequest proxied);
 
 // A write that may have been sent to a leader before: another node forwarded it, or this node did
-// before it became the leader.
+// before it became the leader. Without an origin, one that may still go to the next leader.
 struct ForwardedWrite {
-  command::Origin origin;
+  std::optional<command::Origin> origin;
   OnRejected on_rejected;
 };
 inline std::optional<command::Origin> origin_of(const std::optional<ForwardedWrite>& forwarded) {
-  return forwarded ? std::optional(forwarded->origin) : std::nullopt;
+  return forwarded ? forwarded->origin : std::nullopt;
 }
+
+// A client's write that this node begins itself, kept in case it does not lead when the write is
+// about to enter the log.
+class KeptRequest : public std::enable_shared_from_this<KeptRequest> {
+ public:
+  // Handles the request anew, on the connection's thread.
+  using Again = std::function<void(net::Request, std::shared_ptr<net::Reply>, TimePoint deadline)>;
+
+  // False if the node is not open, or another node has forwarded the request and so keeps it.
+  static bool is_needed(LocalNode& node, const net::Request& request);
+  // When the `timeout` of a request ends that arrives now.
+  static TimePoint deadline_of(LocalNode& node, const net::Request& request);
+
+  KeptRequest(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply,
+              RequestOptions options, TimePoint deadline, Again again);
+
+  // For the connection's thread.
+  [[nodiscard]] net::Request& request() { return request_; }
+  // Takes the place of the client for a failure. Calls `again` once the next leader is known, if
+  // that may help and happens before the deadline. Otherwise tells the client.
+  [[nodiscard]] ForwardedWrite as_write();
+
+ private:
+  void await_leader(const Status& why);
+
+  LocalNode& node_;
+  net::Request request_;
+  const std::shared_ptr<const net::Headers> headers_;
+  const std::shared_ptr<net::Reply> reply_;
+  const RequestOptions options_;
+  const TimePoint deadline_;
+  const Again again_;
+};
 
 // Answers a request that writes, on this node.
 using WriteHere = void (*)(LocalNode& node, net::Request& request,
                            std::shared_ptr<net::Reply> reply,
                            std::optional<ForwardedWrite> forwarded);
-// Has the leader answer a request that writes; `run_here` does if it is this node.
+// Has the leader answer a request that writes; `run_here` does if it is this node. `deadline`:
+// that of an earlier attempt, see KeptRequest.
 void write_on_leader(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply,
-                     WriteHere run_here);
+                     WriteHere run_here, std::optional<TimePoint> deadline = std::nullopt);
 // The origin of a write that another node forwarded; nullopt if none did.
 std::optional<ForwardedWrite> forwarded_write_of(const net::Request& request,
                                                  const std::shared_ptr<net::Reply>& reply);

@@ -261,12 +261,8 @@ void unified(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> 
   const bool for_leader = node.is_open() && !node.member().leads_on();
   const bool reads_here = !node.is_open() || query_of(request.parameters, node.member()).level ==
                                                  execution::Level::kNone;
-  if (for_leader && !reads_here) {
+  if (!for_leader || !reads_here || request.is_forwarded) {
     return write_on_leader(node, std::move(request), std::move(reply), unified_on_leader);
-  }
-  if (!for_leader || request.is_forwarded) {
-    std::optional<ForwardedWrite> forwarded = forwarded_write_of(request, reply);
-    return unified_here(node, request, std::move(reply), std::move(forwarded), nullptr);
   }
   // This node answers if the request only reads. Otherwise the leader gets this copy.
   const std::shared_ptr<const net::Headers> headers = request.headers->keep();

@@ -91,7 +91,7 @@ void Upload::read(std::uint64_t offset, std::function<void(Result<Bytes>)> then)
 
 Result<Bytes> Upload::content(std::size_t bytes_max) {
   if (size_ > bytes_max) return Status(Code::kTooLarge, "the text is too large");
-  if (!file_) return std::exchange(head_, {});
+  if (!file_) return head_;
   return files_.read_file(path_);
 }
 

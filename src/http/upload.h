@@ -45,7 +45,7 @@ class Upload final : public net::BodySink, public std::enable_shared_from_this<U
   // Reads the next piece from `offset` on; empty at the end. Calls `then` on this thread or the
   // worker's.
   void read(std::uint64_t offset, std::function<void(Result<Bytes>)> then);
-  // Takes the whole body; kTooLarge if it exceeds `bytes_max`. Blocks.
+  // Reads the whole body; kTooLarge if it exceeds `bytes_max`. Blocks.
   Result<Bytes> content(std::size_t bytes_max);
   // The path of a file with the whole body, which the caller owns from now on. Blocks.
   Result<std::string> take_file();

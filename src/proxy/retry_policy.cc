@@ -28,6 +28,11 @@ bool may_pass(Code code) {
 
 }  // namespace
 
+bool is_for_next_leader(const Status& why, bool leads_on) {
+  return why.code() == Code::kNotLeader || why.code() == Code::kNoLeader ||
+         (why.code() == Code::kUnavailable && !leads_on);
+}
+
 RetryPolicy::RetryPolicy(const Terms& terms, const Options& options, TimePoint now)
     : terms_(terms),
       options_(options),

@@ -28,6 +28,11 @@ struct Failure {
   bool sent = false;
 };
 
+// Whether a request that this node began as the leader has failed only because it hands over or no
+// longer leads. Then it is not in the log, and the next leader may take it. `leads_on`: as
+// replica::ClusterMember says after the failure.
+bool is_for_next_leader(const Status& why, bool leads_on);
+
 // Decides what happens next to one client request that the leader must answer: it is sent to the
 // leader, handled by this node if it leads, delayed, or failed.
 //

@@ -179,13 +179,26 @@ void Requests::run(Bytes request, const Terms& terms, Then then) {
   if (flags.has_own_session()) {
     if (Status status = has_third_level(self_); !status.ok()) return then(status);
   }
-  const bool is_here = (self_.leads_on() && !flags.replayed) || !leader_.expects_leader();
-  if (is_here) return run_here(std::move(request), terms, std::nullopt, std::move(then));
+  const bool leads = self_.leads_on() && !flags.replayed;
+  if (!leads && !leader_.expects_leader()) {
+    return run_here(std::move(request), terms, std::nullopt, std::move(then));
+  }
+  const TimePoint deadline = later(clock_.now(), terms.timeout);
   auto run_on_leader = [this, request, terms, then] {
     leader_.forward(proxy::RequestKind::kRequest,
                     {.repeat = proxy::Repeat::kWrite, .timeout = terms.timeout},
                     std::make_unique<OnLeader>(*this, request, terms, then));
   };
+  if (leads) {
+    auto or_next_leader = [this, deadline, then = std::move(then),
+                           run_on_leader = std::move(run_on_leader)](Result<Response> outcome) {
+      const bool moves_on = !outcome.ok() && clock_.now() < deadline &&
+                            proxy::is_for_next_leader(outcome.error(), self_.leads_on());
+      // Not on this thread, which may hold the Raft turn.
+      if (!moves_on || !client_.later(Nanos(0), run_on_leader)) then(std::move(outcome));
+    };
+    return run_here(std::move(request), terms, std::nullopt, std::move(or_next_leader));
+  }
   if (terms.level != execution::Level::kNone) return run_on_leader();
   run_here(std::move(request), terms, std::nullopt, std::move(then), std::move(run_on_leader));
 }

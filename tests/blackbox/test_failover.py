@@ -1,10 +1,12 @@
 """What clients see when the leader changes."""
 
+import concurrent.futures
 import re
 import signal
 import threading
 import time
 
+import pytest
 
 from members import CALM, INSERT
 from node import eventually
@@ -217,6 +219,34 @@ def test_requests_during_leadership_transfer_succeed(trio):
     trio[2].signal(signal.SIGCONT)
     asking.join()
     assert trio[0].rows() == written
+
+
+@pytest.mark.parametrize("path", ["/db/execute", "/db/request", "/db/load", "/v2/pipeline"])
+def test_write_that_is_not_in_the_log_follows_a_transfer(calm_trio, path):
+    """Many writers, so that some have reached the leader just as a transfer begins."""
+    sql = "INSERT INTO t(v) VALUES(1)"
+    body = {"/db/load": sql.encode(),
+            "/v2/pipeline": {"requests": [{"type": "execute", "stmt": {"sql": sql}}, {"type": "close"}]}
+            }.get(path, [sql])
+    leader, is_over = calm_trio.leader(), threading.Event()
+
+    def write():
+        client, answers = leader.new_client(), []
+        while not is_over.is_set():
+            answers.append(client.send("POST", path, body).text)
+        return answers
+
+    with concurrent.futures.ThreadPoolExecutor(8) as pool:
+        writers = [pool.submit(write) for _ in range(8)]
+        try:
+            eventually(lambda: leader.rows() > 20)
+            assert leader.client.send("POST", "/leader?wait").status == 200
+        finally:
+            is_over.set()
+    answers = [answer for writer in writers for answer in writer.result()]
+    assert not [each for each in answers if re.search("not leader|leader not found|in progress", each)]
+    unknown = sum("error" in each for each in answers)
+    assert len(answers) - unknown <= calm_trio.leader().rows("strong") <= len(answers)
 
 
 def test_queued_writes_survive_leader_change(trio):

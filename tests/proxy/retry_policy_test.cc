@@ -132,5 +132,13 @@ TEST_F(RetryPolicyTest, AnUnknownOutcomeStaysUnknown) {
   EXPECT_EQ(write.end({Code::kUnavailable, "the node stops"}).why.text(), "connection reset");
 }
 
+TEST(NextLeaderTest, GetsOnlyWhatIsCertainlyNotInTheLog) {
+  EXPECT_TRUE(is_for_next_leader({Code::kNotLeader, "not leader"}, false));
+  EXPECT_TRUE(is_for_next_leader({Code::kNoLeader, "leader not found"}, false));
+  EXPECT_TRUE(is_for_next_leader({Code::kUnavailable, "transfer in progress"}, false));
+  EXPECT_FALSE(is_for_next_leader({Code::kUnavailable, "timed out enqueuing"}, true));
+  EXPECT_FALSE(is_for_next_leader({Code::kUnknown, "leadership lost"}, false));
+}
+
 }  // namespace
 }  // namespace rqlite::proxy
