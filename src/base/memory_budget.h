@@ -15,10 +15,11 @@ namespace rqlite {
 // Limits the bytes that large requests and results hold together. Each holds a Share.
 //
 // Requests do not wait: try_hold() refuses them. Results may stay for as long as a slow client
-// reads, so they never take the last eighth away from requests. Callers of wait_to_hold() are
-// served in the order of their first call.
+// reads, so they never take the last eighth away from requests. Callers of wait_to_hold() that
+// fit go on at once. The others are served in the order of their first call, and wait only for
+// those that came before them.
 //
-// Two exceptions prevent a deadlock. A share that is alone always fits. And one caller of
+// Two exceptions prevent a deadlock. A share that is alone always fits. And the earliest caller of
 // wait_to_hold() always proceeds, because other shares may be released only when it has finished.
 //
 // Thread-safe. Must outlive its shares.
@@ -70,12 +71,12 @@ class MemoryBudget {
     }
 
     void release() {
-      ticket_ = 0;
+      const std::uint64_t ticket = std::exchange(ticket_, 0);
       if (bytes_ == 0) return;
       MutexLock lock(budget_.mutex_);
       budget_.report_.bytes -= std::exchange(bytes_, 0);
       budget_.request_bytes_ -= std::exchange(request_bytes_, 0);
-      set_running(false);
+      budget_.running_.erase(ticket);
       budget_.changed_.notify_all();
     }
 
@@ -86,12 +87,10 @@ class MemoryBudget {
       budget_.report_.bytes += bytes - bytes_;
       bytes_ = bytes;
     }
-    void set_running(bool runs) REQUIRES(budget_.mutex_) {
-      budget_.running_ += int{runs} - int{std::exchange(runs_, runs)};
-    }
     [[nodiscard]] bool may_proceed(std::size_t bytes) const REQUIRES(budget_.mutex_) {
-      return *budget_.line_.begin() == ticket_ &&
-             (budget_.running_ == 0 || budget_.fits(bytes - bytes_, budget_.report_.bytes));
+      const bool is_earliest = *budget_.line_.begin() == ticket_ &&
+                               (budget_.running_.empty() || *budget_.running_.begin() > ticket_);
+      return is_earliest || budget_.fits(bytes - bytes_, budget_.report_.bytes);
     }
     void leave_line() REQUIRES(budget_.mutex_) {
       budget_.line_.erase(ticket_);
@@ -102,14 +101,14 @@ class MemoryBudget {
       MutexLock lock(budget_.mutex_);
       if (ticket_ == 0) ticket_ = ++budget_.tickets_;
       budget_.line_.insert(ticket_);
-      set_running(false);
+      budget_.running_.erase(ticket_);
       if (!may_proceed(bytes)) {
         if (is_first) budget_.report_.waits++;
         budget_.changed_.wait_until(budget_.mutex_, std::chrono::steady_clock::now() + kAskEvery);
         if (!may_proceed(bytes)) return false;
       }
       grow(bytes);
-      set_running(true);
+      budget_.running_.insert(ticket_);
       leave_line();
       return true;
     }
@@ -118,7 +117,6 @@ class MemoryBudget {
     std::size_t bytes_ = 0;
     std::size_t request_bytes_ = 0;  // the part of them that try_hold() has added
     std::uint64_t ticket_ = 0;       // its place in the line, until release(); 0: none yet
-    bool runs_ = false;              // its last wait_to_hold() has succeeded
   };
 
   struct Report {
@@ -144,10 +142,10 @@ class MemoryBudget {
   mutable Mutex mutex_;
   CondVar changed_;  // a share was released, or has left the line
   Report report_ GUARDED_BY(mutex_);
-  std::size_t request_bytes_ GUARDED_BY(mutex_) = 0;  // of all shares
-  int running_ GUARDED_BY(mutex_) = 0;                // shares with runs_
-  std::uint64_t tickets_ GUARDED_BY(mutex_) = 0;      // given out so far
-  std::set<std::uint64_t> line_ GUARDED_BY(mutex_);   // tickets of the shares that wait
+  std::size_t request_bytes_ GUARDED_BY(mutex_) = 0;    // of all shares
+  std::set<std::uint64_t> running_ GUARDED_BY(mutex_);  // tickets whose last wait has succeeded
+  std::uint64_t tickets_ GUARDED_BY(mutex_) = 0;        // given out so far
+  std::set<std::uint64_t> line_ GUARDED_BY(mutex_);     // tickets of the shares that wait
 };
 
 }  // namespace rqlite

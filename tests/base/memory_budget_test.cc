@@ -86,17 +86,19 @@ TEST(MemoryBudgetTest, SharesThatAllNeedMoreGoOnOneAtATime) {
   EXPECT_EQ(budget.report().bytes, 0u);
 }
 
-TEST(MemoryBudgetTest, ALaterShareDoesNotPassOneThatWaits) {
+TEST(MemoryBudgetTest, LaterSharesThatFitPassOneThatWaitsButDoNotDelayIt) {
   MemoryBudget budget(100);
   Share running(budget);
   ASSERT_TRUE(running.wait_to_hold(30, never));
   Share large(budget);
+  Share later(budget);
   EXPECT_TRUE(large.wait_to_hold(90, [&] {
-    EXPECT_FALSE(Share(budget).wait_to_hold(30, [] { return true; }));
-    EXPECT_TRUE(running.wait_to_hold(40, [] { return true; })) << "it came first";
+    EXPECT_TRUE(later.wait_to_hold(30, [] { return true; }));
+    EXPECT_FALSE(Share(budget).wait_to_hold(50, [] { return true; }));
     running.release();
     return false;
   }));
+  EXPECT_EQ(budget.report().bytes, 120U);
 }
 
 TEST(MemoryBudgetTest, AShareThatGivesUpLeavesTheLine) {
