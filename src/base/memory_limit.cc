@@ -5,20 +5,42 @@
 
 #include <algorithm>
 #include <fstream>
+#include <string>
+#include <string_view>
 
 namespace rqlite {
 namespace {
 
+// The lowest limit of a cgroup and its parents. Without a limit, a file says "max" or a huge
+// number.
+std::uint64_t limit_of_group(const std::string& root, std::string group, const char* file) {
+  std::uint64_t lowest = UINT64_MAX;
+  while (true) {
+    std::uint64_t bytes = 0;
+    std::ifstream(root + group + "/" + file) >> bytes;
+    if (bytes > 0) lowest = std::min(lowest, bytes);
+    const std::size_t slash = group.rfind('/');
+    if (slash == std::string::npos) return lowest;
+    group.resize(slash);
+  }
+}
+
 std::uint64_t resident_bytes_max() {
   std::uint64_t bytes = static_cast<std::uint64_t>(sysconf(_SC_PHYS_PAGES)) *
                         static_cast<std::uint64_t>(sysconf(_SC_PAGESIZE));
-  // The files of cgroups v2 and v1. Without a limit, they say "max" and a huge number.
-  for (const char* path :
-       {"/sys/fs/cgroup/memory.max", "/sys/fs/cgroup/memory/memory.limit_in_bytes"}) {
-    std::uint64_t of_container = 0;
-    std::ifstream(path) >> of_container;
-    if (of_container > 0) bytes = std::min(bytes, of_container);
+  // Lines such as "0::/system.slice/rqlite.service" (v2) and "4:memory:/docker/1a2b" (v1).
+  std::ifstream groups("/proc/self/cgroup");
+  std::string v2;
+  std::string v1;
+  for (std::string line; std::getline(groups, line);) {
+    if (line.starts_with("0::")) v2 = line.substr(3);
+    constexpr std::string_view kMemory = ":memory:";
+    if (const std::size_t at = line.find(kMemory); at != std::string::npos) {
+      v1 = line.substr(at + kMemory.size());
+    }
   }
+  bytes = std::min({bytes, limit_of_group("/sys/fs/cgroup", v2, "memory.max"),
+                    limit_of_group("/sys/fs/cgroup/memory", v1, "memory.limit_in_bytes")});
   return bytes;
 }
 
