@@ -27,6 +27,9 @@ class Database {
   // As in requests::Requests and transactions::Transactions. Both call back on any thread.
   virtual void run(Bytes request, bool reads_only, requests::Requests::Then then) = 0;
   virtual void call(transactions::Call call, transactions::Then then) = 0;
+  // Whether run() accepts a request of this size. Its steps may name stored texts, so it may be far
+  // larger than the body.
+  [[nodiscard]] virtual Status check_size(std::size_t bytes, bool reads_only) const = 0;
   // Runs `work` later, on a thread that serves the request: after a large result, on another one.
   virtual void post(std::function<void()> work) = 0;
 };

@@ -18,14 +18,14 @@ class ClusterDatabase final : public hrana::Database {
     reply_->on_gone([is_gone = is_gone_] { *is_gone = true; });
   }
 
+  Status check_size(std::size_t bytes, bool reads_only) const override {
+    if (bytes < RequestCost::kSmallBytes) return {};
+    const RequestCost cost = node_.cost(RequestCost::Form::kSql, /*may_write=*/!reads_only);
+    const Status fits = node_.memory().check(cost.of_size(bytes));
+    return fits.ok() ? Status() : invalid(fits.text());
+  }
   void run(Bytes request, bool reads_only, requests::Requests::Then then) override {
-    // Its steps may name stored texts, which the body does not show.
-    if (request.size() >= RequestCost::kSmallBytes) {
-      const RequestCost cost = node_.cost(RequestCost::Form::kSql, /*may_write=*/!reads_only);
-      if (const Status fits = node_.memory().check(cost.of_size(request.size())); !fits.ok()) {
-        return then(invalid(fits.text()));
-      }
-    }
+    if (Status fits = check_size(request.size(), reads_only); !fits.ok()) return then(fits);
     auto is_wanted = [reply = reply_, is_gone = is_gone_] {
       reply->stop_switch().connect();
       return !*is_gone && !reply->stop_switch().is_on();

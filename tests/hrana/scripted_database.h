@@ -59,6 +59,7 @@ class ScriptedDatabase final : public Database,
     reply.savepoints = asked.back().find("RELEASE") == std::string::npos ? 1 : 0;
     then(std::move(reply));
   }
+  Status check_size(std::size_t, bool) const override { return {}; }
   void post(std::function<void()> work) override { posted_.push_back(std::move(work)); }
 
   std::vector<std::string> asked;  // "run SELECT 1"
