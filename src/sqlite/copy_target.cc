@@ -56,9 +56,9 @@ Status check_copy_target(const std::string& path, const std::string& data_direct
 Status check_copy_here(std::string_view sql, const std::string& database) {
   for (const std::string& path : check_text(sql).copies) {
     if (path.empty()) continue;  // an expression, in an entry of release 3d5fd2f
+    RETURN_IF_ERROR(check_copy_target(path, fs::path(database).parent_path()));
     std::error_code error;
     if (fs::file_size(path, error) > 0 && !error) return invalid("output file already exists");
-    RETURN_IF_ERROR(check_copy_target(path, fs::path(database).parent_path()));
   }
   return {};
 }
