@@ -248,12 +248,12 @@ def test_failed_statement_ends_transaction(client, sql):
 
 @pytest.mark.parametrize("sql", ["SELECT * FROM ghosts", "INSERT INTO ghosts VALUES(1)", "nonsense",
                                  "SELECT nothing", "DROP TABLE ghosts"])
-def test_invalid_statement_does_not_end_transaction(client, sql):
+def test_statement_that_does_not_compile_rolls_back_transaction(client, sql):
     client.must(BAYS)
-    for n in range(1, 4):
+    for _ in range(3):
         reply = client.request([INSERT, sql, "SELECT 2"], "transaction")
-        assert [list(each)[0] for each in reply.results] == ["last_insert_id", "error", "columns"]
-        assert len(tags(client)) == n
+        assert [list(each)[0] for each in reply.results] == ["last_insert_id", "error"]
+        assert len(tags(client)) == 0
 
 
 def test_deferred_foreign_key_violation_fails_whole_request(start_node):

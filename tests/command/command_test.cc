@@ -195,7 +195,7 @@ TEST(CommandTest, RequestWithUnknownFieldIsRefused) {
   EXPECT_FALSE(is_read([](auto& to) { to.add_string(9, "new"); }, true));
   EXPECT_FALSE(is_read([](auto& to) { to.add_string(9, "new"); }, false));
   EXPECT_FALSE(is_read([](auto& to) { protozero::pbf_writer(to, 2).add_string(9, "new"); }, false));
-  EXPECT_FALSE(is_read([](auto& to) { to.add_uint32(12, 1); }, true));
+  EXPECT_FALSE(is_read([](auto& to) { to.add_uint32(99, 1); }, true));
   EXPECT_FALSE(is_read([](auto& to) { to.add_bool(9, true); }, false));
   EXPECT_FALSE(is_read([](auto& to) { protozero::pbf_writer(to, 2).add_uint32(9, 4); }, false));
 }

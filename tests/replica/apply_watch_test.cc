@@ -26,7 +26,7 @@ class ApplyWatchTest : public ::testing::Test {
     return watch_.look();
   }
 
-  const Bytes batch_ = batch_of({{{"DELETE FROM a", "DELETE\n FROM b", "DELETE FROM c"}}});
+  const Bytes batch_ = batch_of({{{"DELETE FROM a", "DELETE\nFROM b", "DELETE FROM c"}}});
   CapturedLog log_;
   FakeClock clock_;
   execution::RunningRequest running_{clock_};

@@ -26,9 +26,13 @@ TEST(ErrorTest, DeterministicErrorsBelongToStatement) {
 
 TEST(ErrorTest, LocalErrorsBelongToStorage) {
   for (int code : {SQLITE_IOERR, SQLITE_IOERR_FSYNC, SQLITE_IOERR_READ, SQLITE_CORRUPT,
-                   SQLITE_CORRUPT_INDEX, SQLITE_NOTADB, SQLITE_CANTOPEN}) {
+                   SQLITE_NOTADB, SQLITE_CANTOPEN}) {
     EXPECT_EQ(fault_of(code), Fault::kStorage) << sqlite3_errstr(code);
   }
+}
+
+TEST(ErrorTest, IndexThatDisagreesWithItsTableFailsOnlyTheStatement) {
+  EXPECT_EQ(fault_of(SQLITE_CORRUPT_INDEX), Fault::kStatement);
 }
 
 TEST(ErrorTest, FullMeansTheDiskOnlyIfItWas) {
