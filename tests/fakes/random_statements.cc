@@ -316,8 +316,7 @@ std::string RandomStatements::statement() {
   if (kind < 36) return insert();
   if (kind < 48) return foreign_key();
   if (kind < 62) return planned();
-  if (kind < 81) return remembered();
-  if (kind < 84) return endless();
+  if (kind < 84) return remembered();
   if (kind < 94) return odd();
   return control();
 }
@@ -361,7 +360,8 @@ TestEntry RandomStatements::entry_of_requests() {
     if (random_.chance(0.05)) request.runs_max = random_.below(3);
     const std::uint64_t statements = 1 + random_.below(4);
     for (std::uint64_t j = 0; j < statements; j++) {
-      request.sql.push_back(request.unified ? unified() : statement());
+      const bool is_endless = random_.chance(0.03);
+      request.sql.push_back(is_endless ? endless() : request.unified ? unified() : statement());
     }
     if (random_.chance(0.2)) {
       request.key = "key" + number(5);

@@ -22,7 +22,7 @@ class RandomStatements {
   // The tables, triggers and rows that statement() uses.
   static TestEntry schema();
 
-  std::string statement();
+  std::string statement();  // one that ends
   TestEntry entry();
 
  private:

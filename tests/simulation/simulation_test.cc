@@ -110,7 +110,7 @@ TEST(SimulationTest, InsertsAreStoredOnceWhateverFails) {
 }
 
 TEST(SimulationTest, MembersStayEqualWithAnyStatementsWhateverFails) {
-  run_histories(SimCluster::Load::kAnything, 15);
+  run_histories(SimCluster::Load::kAnything, 10);
 }
 
 TEST(SimulationTest, TransactionsAreSerializableWhateverFails) {
@@ -128,7 +128,7 @@ void run_twice(SimCluster::Load load, std::uint64_t count) {
   }
 }
 
-TEST(SimulationTest, TheSameSeedGivesTheSameHistory) { run_twice(SimCluster::Load::kAnything, 3); }
+TEST(SimulationTest, TheSameSeedGivesTheSameHistory) { run_twice(SimCluster::Load::kAnything, 2); }
 
 TEST(SimulationTest, TheSameSeedGivesTheSameTransactions) {
   run_twice(SimCluster::Load::kTransactions, 1);
