@@ -2,14 +2,13 @@
 
 #include <xxhash.h>
 
+#include <functional>
 #include <map>
-#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "command/level.h"
-#include "sql/scanner.h"
 
 namespace rqlite::execution {
 namespace {
@@ -25,6 +24,9 @@ class RecordedRowids final : public sqlite::RowidSource {
   }
 
   std::int64_t choose(std::string_view table, std::int64_t own) override {
+    if (const auto last = substitutes_.find(table); last != substitutes_.end()) {
+      substitutes_.erase(last);
+    }
     const auto found = left_.find(table);
     if (found == left_.end() || found->second.empty()) return own;
     Run& run = found->second.back();
@@ -38,35 +40,25 @@ class RecordedRowids final : public sqlite::RowidSource {
   }
 
   void note_taken(std::string_view table, std::int64_t own) override {
-    substitutes_[std::string(table)].insert(own);
+    substitutes_[std::string(table)] = own;
   }
 
-  // Sets `found` if a row has a rowid that SQLite chose because the recorded one was taken. No row
-  // had such a rowid before the statement.
-  sqlite::Error find_substitute(sqlite::Connection& connection, bool& found) const {
-    sqlite::Error error;
-    for (const auto& [table, rowids] : substitutes_) {
-      const std::string text =
-          "SELECT 1 FROM main." + sql::quoted_name(table) + " WHERE _rowid_ = ?";
-      std::string_view rest = text;
-      sqlite::Statement lookup = connection.prepare(rest, false, error);
-      for (const std::int64_t rowid : rowids) {
-        if (error.ok()) error = lookup.bind(1, sqlite::ValueView::of_integer(rowid));
-        if (error.ok()) found = lookup.step(error) == sqlite::Statement::Step::kRow;
-        if (found || !error.ok()) return error;
-        lookup.reset();
-      }
-    }
-    return error;
+  void note_inserted(std::string_view table, std::int64_t rowid) override {
+    const auto found = substitutes_.find(table);
+    has_substitute_ = has_substitute_ || (found != substitutes_.end() && found->second == rowid);
   }
+
+  // Whether a row got a rowid that SQLite chose because the recorded one was taken.
+  [[nodiscard]] bool has_substitute() const { return has_substitute_; }
 
  private:
   struct Run {
     std::int64_t first;
     std::uint64_t count;
   };
-  std::map<std::string_view, std::vector<Run>> left_;  // the next one last
-  std::map<std::string, std::set<std::int64_t>> substitutes_;
+  std::map<std::string_view, std::vector<Run>> left_;             // the next one last
+  std::map<std::string, std::int64_t, std::less<>> substitutes_;  // for each table's next row
+  bool has_substitute_ = false;
 };
 
 }  // namespace
@@ -102,19 +94,13 @@ sqlite::Fault TransactionRunner::run(const command::RequestReader& reader,
 sqlite::Fault TransactionRunner::run_again(const command::RequestReader& reader,
                                            std::uint64_t number, command::StatementResult& result) {
   RecordedRowids rowids(reader.trace().rowids);
-  has_other_rowid_ = false;
   const sqlite::Fault fault = run(reader,
                                   {.unified = true,
                                    .qualify_columns = reader.trace().qualify_columns,
                                    .native = reader.flags().native},
                                   number, rowids, result);
-  if (fault != sqlite::Fault::kNone || writer_.level() < command::kFourthLevel) return fault;
-  sqlite::Error error = rowids.find_substitute(writer_.connection(), has_other_rowid_);
-  // A later statement of the same text may have dropped or renamed the table.
-  if (error.fault == sqlite::Fault::kStatement) has_other_rowid_ = true;
-  if (error.ok() || has_other_rowid_) return sqlite::Fault::kNone;
-  result.error = std::move(error.text);
-  return error.fault;
+  has_other_rowid_ = writer_.level() >= command::kFourthLevel && rowids.has_substitute();
+  return fault;
 }
 
 bool TransactionRunner::agrees(const command::RequestReader& reader,

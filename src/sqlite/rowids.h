@@ -6,7 +6,8 @@
 // In src/sqlite/amalgamation/sqlite.c.
 extern "C" void rqlite_set_rowid_source(void* source,
                                         long long (*choose)(void*, const char*, long long),
-                                        void (*note_taken)(void*, const char*, long long));
+                                        void (*note_taken)(void*, const char*, long long),
+                                        void (*note_inserted)(void*, const char*, long long));
 
 namespace rqlite::sqlite {
 
@@ -21,6 +22,8 @@ class RowidSource {
   // A row has the result of the last choose(), so SQLite keeps `own`. It may insert no row with it,
   // for example in an upsert.
   virtual void note_taken(std::string_view /*table*/, std::int64_t /*own*/) {}
+  // SQLite inserts a row, with a rowid from any origin.
+  virtual void note_inserted(std::string_view /*table*/, std::int64_t /*rowid*/) {}
 };
 
 // While this object exists, all statements on this thread ask `source`. Scopes do not nest.
@@ -34,9 +37,12 @@ class RowidScope {
         },
         [](void* self, const char* table, long long own) {
           static_cast<RowidSource*>(self)->note_taken(table, own);
+        },
+        [](void* self, const char* table, long long rowid) {
+          static_cast<RowidSource*>(self)->note_inserted(table, rowid);
         });
   }
-  ~RowidScope() { rqlite_set_rowid_source(nullptr, nullptr, nullptr); }
+  ~RowidScope() { rqlite_set_rowid_source(nullptr, nullptr, nullptr, nullptr); }
   RowidScope(const RowidScope&) = delete;
   RowidScope& operator=(const RowidScope&) = delete;
 };
