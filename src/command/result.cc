@@ -167,12 +167,20 @@ bool RequestResult::ok() const {
                      [](const StatementResult& each) { return each.error.empty(); });
 }
 
+std::uint64_t Rows::bytes() const {
+  constexpr std::size_t kBytesPerName = 32;
+  std::uint64_t all = values.size();
+  for (const std::string& name : columns) all += kBytesPerName + name.size();
+  for (const std::string& type : types) all += kBytesPerName + type.size();
+  return all;
+}
+
 bool RequestResult::is_large() const {
   constexpr std::size_t kLargeBytes = 256 << 10;
   constexpr std::size_t kStatementBytes = 32;
   std::size_t bytes = kStatementBytes * statements.size();
   for (auto each = statements.begin(); each != statements.end() && bytes <= kLargeBytes; ++each) {
-    if (each->rows) bytes += each->rows->values.size();
+    if (each->rows) bytes += each->rows->bytes();
   }
   return bytes > kLargeBytes;
 }

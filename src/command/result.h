@@ -23,6 +23,8 @@ struct Rows {
   std::uint64_t count = 0;
 
   void add(const sqlite::ValueView& value);
+  // Their memory, with names and types. All members count it alike.
+  [[nodiscard]] std::uint64_t bytes() const;
 };
 
 // Reads packed values in order.
@@ -45,11 +47,14 @@ struct StatementResult {
   std::int64_t rows_affected = 0;
   double seconds = 0;  // 0 if not requested
   std::string error;
-  sqlite::ErrorCodes codes;  // of `error`
-  // The error is specific to this node (VACUUM INTO a file that it cannot write), so it is not part
-  // of what members store about the request.
+  sqlite::ErrorCodes codes = {};  // of `error`
+  // The error is specific to this node (for example, VACUUM INTO a file that it cannot write), so
+  // it is not part of what members store about the request.
   bool is_local = false;
-  std::unique_ptr<Rows> rows;
+  std::unique_ptr<Rows> rows = nullptr;
+
+  // Of the error and the rows.
+  [[nodiscard]] std::uint64_t bytes() const { return error.size() + (rows ? rows->bytes() : 0); }
 };
 
 // The result of one request. If `error` is set, the whole request failed and has no statements.

@@ -20,8 +20,9 @@ Result<std::optional<std::uint64_t>> DryRun::count_in_time(BytesView request,
   return run(request, header, expired, at_most, Changes::kStayInCache);
 }
 
-bool DryRun::may_change_many_rows(BytesView request, const command::Header& header) {
+bool DryRun::has_loop(BytesView request, const command::Header& header, Loops loops) {
   writer_.set_up_for(header);
+  writer_.connection().meter().start(header.budget);  // which limits preparing
   // To prepare a PRAGMA would run it.
   if (!runner_.runs_in_transaction(request)) return true;
   command::RequestReader reader(request);
@@ -35,13 +36,14 @@ bool DryRun::may_change_many_rows(BytesView request, const command::Header& head
       statement = writer_.connection().prepare(sql, cached != nullptr, error);
       if (!error.ok()) return true;
     }
-    if (statement.has_value() && !statement.is_read_only() && statement.has_loop()) return true;
+    if (!statement.has_value() || (loops == Loops::kOfWrites && statement.is_read_only())) continue;
+    if (statement.has_loop()) return true;
   }
   return false;
 }
 
-Status DryRun::check_space(BytesView request, const command::Header& header,
-                           const std::function<bool()>& cancelled) {
+Status DryRun::check_fit(BytesView request, const command::Header& header,
+                         const std::function<bool()>& cancelled) {
   writer_.set_up_for(header);
   if (!runner_.runs_in_transaction(request)) return {};
   return run(request, header, cancelled, Nanos::max(), Changes::kGoToDisk).status();
@@ -67,17 +69,19 @@ Result<std::optional<std::uint64_t>> DryRun::run(BytesView request, const comman
   // The time may have run out during a step.
   timed_out = timed_out || (outcome == RequestRunner::Outcome::kTrouble && expired());
 
-  Status space;
+  Status fit;
   if (changes == Changes::kGoToDisk && !timed_out) {
     if (connection.meter().exceeded() == sqlite::Meter::Limit::kDisk) {
-      space = {Code::kDiskFull, connection.meter().excess().text};
+      fit = {Code::kDiskFull, connection.meter().excess().text};
+    } else if (connection.meter().exceeded() != sqlite::Meter::Limit::kNone) {
+      fit = {Code::kTooLarge, connection.meter().excess().text};
     } else if (!connection.is_autocommit()) {
-      space = sqlite::status_of(connection.write_out(), "apply");
+      fit = sqlite::status_of(connection.write_out(), "apply");
     }
   }
   RETURN_IF_ERROR(sqlite::status_of(connection.roll_back(), "roll back"));
   RETURN_IF_ERROR(writer_.put_back(mark));
-  RETURN_IF_ERROR(space);
+  RETURN_IF_ERROR(fit);
   // A replayed request has no results of statements, and fails as a whole.
   if (timed_out) return std::optional(std::max<std::uint64_t>(result.statements.size(), 1) - 1);
   if (outcome == RequestRunner::Outcome::kTrouble) return runner_.trouble();

@@ -33,11 +33,13 @@ class DryRun {
 
   // Whether a statement of the request has a loop, as SQLite compiles it with its triggers, or does
   // not compile yet. All other statements change as many rows as they name.
-  bool may_change_many_rows(BytesView request, const command::Header& header);
-  // Returns kDiskFull if the disk has no space for the request's changes. Returns ok if it has, if
-  // no dry run is possible, and as soon as `cancelled` returns true.
-  Status check_space(BytesView request, const command::Header& header,
-                     const std::function<bool()>& cancelled);
+  enum class Loops { kOfWrites, kAll };
+  bool has_loop(BytesView request, const command::Header& header, Loops loops);
+  // Returns kDiskFull if the disk has no space for the request's changes, and kTooLarge if it
+  // exceeds another limit of the header's budget. Returns ok if it fits, if no dry run is possible,
+  // and as soon as `cancelled` returns true.
+  Status check_fit(BytesView request, const command::Header& header,
+                   const std::function<bool()>& cancelled);
 
  private:
   enum class Changes { kStayInCache, kGoToDisk };

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <utility>
 #include <vector>
 
@@ -85,6 +86,7 @@ class GroupApply {
     return is_groupable(item) && (!item.has_request || writer_.is_set_up_for(header_of(item)));
   }
   Status run_items();
+  Status reconnect();
   Status run_group();
   Status run_alone(std::size_t end);
   Status give_up(const Writer::Mark& mark, const Status& why);
@@ -94,6 +96,8 @@ class GroupApply {
   bool answered_unrun(BytesView request, command::RequestResult& result);
   // Counts the request's statements, and keeps the result under its key if it has one.
   void keep(BytesView request, const command::RequestResult& result);
+  // Drops the item's rows if all results together would exceed what one request may return.
+  void limit_results(const Item& item);
   // Notes that the rows captured since the last call belong to the item.
   void note_changes(const Item& item);
   // Commits the counts, the kept results and the captured rows.
@@ -112,6 +116,8 @@ class GroupApply {
   std::vector<std::pair<std::size_t, std::size_t>> captured_;  // an index in work_, and the place
   std::size_t committed_changes_ = 0;                          // the size of the committed ones
   DatabaseCounts counts_;                                      // not committed yet
+  std::uint64_t result_bytes_ = 0;                             // of all results in work_
+  std::uint64_t committed_result_bytes_ = 0;
   std::uint64_t groups_ = 0;
   std::uint64_t ungrouped_ = 0;
 };

@@ -226,6 +226,7 @@ Fault StatementRunner::run(BytesView sql, const std::vector<Parameter>& paramete
   if (!timed_until_) timed_until_ = clock_.now();
   flags_ = flags;
   ran_as_query_ = false;
+  was_local_ = false;
   cache_.forget_prepared_unless(connection_.compile_stamp());
   // Only a text that writes has more than one place to go on from.
   Error error = flags.unified && from.offset == 0 ? run_unified(sql, parameters, result)
@@ -244,6 +245,7 @@ Fault StatementRunner::run(BytesView sql, const std::vector<Parameter>& paramete
     result = {};
     result.error = std::move(error.text);
     result.codes = error.codes;
+    result.is_local = was_local_ && ran_as_query_;
     if (read) result.rows = std::make_unique<command::Rows>();
     if (error.fault != Fault::kStatement && error.fault != Fault::kReadOnly) return error.fault;
   } else if (flags.timings) {
@@ -286,7 +288,9 @@ Error StatementRunner::run_unified(BytesView sql, const std::vector<Parameter>& 
     result.rows = std::make_unique<command::Rows>();
     RowsCollector rows(*result.rows, rows_bytes_max());
     QueryRunner query(connection_, cache_, clock_, QueryRunner::Writes::kRefused);
+    const sqlite::Connection::LocalScope scope(connection_);
     error = query.run_text(sql, parameters, flags_, rows);
+    was_local_ = scope.is_local();
     if (error.ok() && rows.too_many()) error = too_many_rows();
   } else {
     error = run_all(sql, parameters, {}, result);
@@ -297,7 +301,7 @@ Error StatementRunner::run_unified(BytesView sql, const std::vector<Parameter>& 
   // runs. Report that as a compile error, as a replica that has just started would. A failed
   // statement has not changed the schema, unless it ended the transaction, so compiling again gives
   // the same answer.
-  if (was_prepared && error.fault == Fault::kStatement &&
+  if (was_prepared && error.fault == Fault::kStatement && !was_local_ &&
       connection_.is_autocommit() == autocommit) {
     Error again;
     std::string_view rest = sql;
@@ -350,6 +354,7 @@ Error StatementRunner::run_uncached(BytesView sql, std::span<const Parameter> pa
     Statement statement = connection_.prepare(rest, false, error);
     if (!error.ok()) return error;
     result = {};
+    was_local_ = false;
     if (!statement.has_value()) {
       if (rest.size() == before.size() || rest.empty()) break;
       continue;
@@ -383,6 +388,22 @@ std::size_t StatementRunner::rows_bytes_max() const {
   return std::min<std::uint64_t>(rows_bytes_max_, connection_.meter().result_bytes_left());
 }
 
+void StatementRunner::count_result(StatementResult& result) {
+  sqlite::Meter& meter = connection_.meter();
+  if (was_local_) meter.change_account();
+  // No statement that has changed rows gets here with too many: collect_rows() undoes it.
+  if (result.rows && result.rows->bytes() > meter.result_bytes_left()) {
+    result = {.error = too_many_rows().text, .is_local = was_local_};
+  }
+  // RAISE() can make an error as large as any value.
+  constexpr std::size_t kCutErrorBytes = 256;
+  if (result.error.size() > std::max<std::uint64_t>(kCutErrorBytes, meter.result_bytes_left())) {
+    result.error = one_line(result.error, kCutErrorBytes);
+  }
+  meter.add_result_bytes(result.bytes());
+  if (was_local_) meter.change_account();
+}
+
 bool StatementRunner::take_virtual_table_written() {
   const bool uncached = connection_.take_virtual_table_written();
   return std::exchange(virtual_table_written_, false) || uncached;
@@ -405,6 +426,7 @@ Error StatementRunner::run_one(Statement& statement, sqlite::Keyword keyword,
     const Status may = sqlite::check_copy_here(statement.sql(), connection_.path());
     if (!may.ok()) error = {Fault::kStatement, may.text(), false, sqlite::kGenericError};
   }
+  const sqlite::Connection::LocalScope scope(connection_);
   const Statement::Step first = error.ok() ? statement.step(error) : Statement::Step::kError;
   if (vacuums) {
     connection_.set_vacuum_allowed(false);
@@ -420,6 +442,7 @@ Error StatementRunner::run_one(Statement& statement, sqlite::Keyword keyword,
     result.error = std::exchange(error, {}).text;
     result.is_local = true;
   }
+  was_local_ = scope.is_local() || result.is_local;
   const bool changes_rows = keyword == sqlite::Keyword::kOther && !statement.is_read_only();
   const bool returning = first != Statement::Step::kError && statement.column_count() > 0 &&
                          (changes_rows || flags_.native);
@@ -430,6 +453,10 @@ Error StatementRunner::run_one(Statement& statement, sqlite::Keyword keyword,
     if (first == Statement::Step::kRow) error = collect_rows(statement, result);
   }
   statement.reset();
+  if (scope.is_local() && error.fault == Fault::kStatement) {
+    result = {.error = std::move(error.text), .codes = error.codes, .is_local = true};
+    return {};
+  }
   half_done_ = half_done_ || (error.fault == Fault::kStatement && !error.is_constraint &&
                               !statement.is_read_only());
   if (error.ok() && (flags_.native ? changes_rows : !returning)) {
@@ -441,7 +468,9 @@ Error StatementRunner::run_one(Statement& statement, sqlite::Keyword keyword,
 
 Error StatementRunner::collect_rows(Statement& statement, StatementResult& result) {
   const auto columns = static_cast<int>(result.rows->columns.size());
-  const std::size_t bytes_max = rows_bytes_max();
+  const std::uint64_t left = connection_.meter().result_bytes_left();
+  const std::size_t bytes_max =
+      std::min(rows_bytes_max_, left - std::min(left, result.rows->bytes()));
   Error error;
   do {
     for (int i = 0; i < columns; i++) result.rows->add(statement.column(i));

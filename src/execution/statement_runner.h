@@ -47,6 +47,9 @@ class StatementRunner {
                     const command::RequestFlags& flags, const Place& from,
                     command::StatementResult& result);
 
+  // Takes the last text's result from the request's budget. One that is beyond it becomes an error.
+  void count_result(command::StatementResult& result);
+
   // Call this after the last text, for the statistics: repeats of one may not be timed yet.
   void time_repeats();
 
@@ -107,6 +110,7 @@ class StatementRunner {
   bool had_too_many_rows_ = false;
   bool is_on_branch_ = false;
   bool ran_as_query_ = false;
+  bool was_local_ = false;  // the last statement's result may differ between members
   bool virtual_table_written_ = false;
   bool failed_to_compile_ = false;
   bool half_done_ = false;

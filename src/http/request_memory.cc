@@ -89,7 +89,7 @@ class HoldingReply final : public net::Reply {
 std::uint64_t bytes_of(const command::RequestResult& result) {
   std::uint64_t bytes = result.statements.capacity() * sizeof(command::StatementResult);
   for (const command::StatementResult& each : result.statements) {
-    bytes += each.error.size() + (each.rows ? each.rows->values.size() : 0);
+    bytes += each.bytes();
   }
   return bytes;
 }

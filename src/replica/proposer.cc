@@ -86,8 +86,9 @@ void Proposer::write_request(Bytes request, const WriteOptions& options,
 
 void Proposer::submit(Write write) {
   const Resources now = resources();
-  if (write.batch.empty() || (write.deadline == TimePoint::max() && !now.is_short_of_space())) {
-    const command::Header header = make_header(now, write.batch);
+  if (const command::Header header = make_header(now, write.batch);
+      write.batch.empty() ||
+      (write.deadline == TimePoint::max() && !DryRunCheck::is_needed(header, now))) {
     return propose(std::move(write), header);
   }
   // Only the leader proposes, so only it needs the dry run.
@@ -113,9 +114,9 @@ Status Proposer::dry_run(Machine& machine, const command::Header& header,
   if (write.deadline != TimePoint::max()) {
     RETURN_IF_ERROR(leave_out_what_is_slow(machine, header, write));
   }
-  if (!resources.is_short_of_space()) return {};
-  return space_check_.run(machine, header, resources, write.place, write.batch,
-                          [this] { return view_.leads(); });
+  if (!DryRunCheck::is_needed(header, resources)) return {};
+  return dry_run_check_.run(machine, header, resources, write.place, write.batch,
+                            [this] { return view_.leads(); });
 }
 
 Status Proposer::leave_out_what_is_slow(Machine& machine, const command::Header& header,

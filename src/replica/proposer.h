@@ -16,8 +16,8 @@
 #include "replica/apply_thread.h"
 #include "replica/cluster_view.h"
 #include "replica/consensus.h"
+#include "replica/dry_run_check.h"
 #include "replica/resources.h"
-#include "replica/space_check.h"
 #include "replica/write.h"
 
 namespace rqlite::replica {
@@ -87,7 +87,7 @@ class Proposer {
   std::atomic<std::uint64_t> proposed_{0};
   std::atomic<std::uint64_t> proposed_bytes_{0};
 
-  SpaceCheck space_check_;  // used between two batches
+  DryRunCheck dry_run_check_;  // used between two batches
 
   Mutex mutex_;
   Resources resources_ GUARDED_BY(mutex_);

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/memory_limit.h"
 #include "base/text.h"
 #include "sqlite/entry_vfs.h"
 #include "sqlite/limited_change.h"
@@ -65,6 +66,12 @@ class Scoped {
   bool& flag_;
   const bool before_;
 };
+
+bool is_local_report(const Statement& statement) {
+  const Keyword keyword = first_keyword(statement.sql());
+  return (keyword == Keyword::kPragma || keyword == Keyword::kExplain) &&
+         statement.column_count() > 0 && ends_with_local_report(statement.sql());
+}
 
 // Whether this is SQLite's error for an UPDATE or DELETE with ORDER BY or LIMIT.
 bool may_be_limited_change(std::string_view error) {
@@ -148,7 +155,11 @@ Error Connection::set_up(bool writer, bool foreign_keys, const Extensions& exten
         return static_cast<Connection*>(connection)->authorize(action, first, second, schema);
       },
       this);
-  if (!writer) return {};
+  if (!writer) {
+    static const std::uint64_t kCompileBytesMax = memory_limit() / 3;
+    meter_->limit_compiling(kCompileBytesMax);
+    return {};
+  }
   // This hook replaces autocheckpoint, which uses the same one.
   sqlite3_wal_hook(
       database_,
@@ -280,6 +291,7 @@ Statement Connection::prepare(std::string_view& sql, bool reused, Error& error) 
     return {};
   }
   writes_ = false;
+  reads_local_ = false;
   reads_own_ = nullptr;
   // SQLite copies the whole text if it does not end with a zero. In a text with many statements,
   // that would be the whole rest for each. So pass only the beginning, and more only if the first
@@ -291,13 +303,17 @@ Statement Connection::prepare(std::string_view& sql, bool reused, Error& error) 
     bytes = std::min(sql.size(), std::max(kFirstStatementBytes, bytes * 8));
     code = sqlite3_prepare_v3(database_, sql.data(), static_cast<int>(bytes),
                               reused ? SQLITE_PREPARE_PERSISTENT : 0, &statement, &tail);
-  } while (bytes < sql.size() && (code != SQLITE_OK || tail == sql.data() + bytes));
+  } while (bytes < sql.size() && code != SQLITE_NOMEM &&
+           (code != SQLITE_OK || tail == sql.data() + bytes));
   error = error_of(code);
   if (!error.ok() && may_be_limited_change(error.text)) {
     return prepare_limited_change(sql, reused, error);
   }
   if (tail != nullptr) sql.remove_prefix(static_cast<std::size_t>(tail - sql.data()));
   Statement prepared(this, statement);
+  if (hides_history_ && prepared.has_value() && prepared.is_read_only()) {
+    prepared.is_local_ = reads_local_ || is_local_report(prepared);
+  }
   // A virtual table prepares statements that write when it is first used, even by a read.
   if (writes_ && reads_own_ != nullptr && vfs_ != nullptr && !prepared.is_read_only()) {
     error = {Fault::kStatement, fmt::format("a statement that writes cannot read {}", reads_own_)};
@@ -417,15 +433,29 @@ void Connection::restore_counters(const ChangeCounters& wanted) {
 }
 
 Connection::SessionChanges Connection::session_changes() const {
-  return {settings_changed_, rqlite_has_temporary_database(database_) != 0};
+  // Below level 4, a connection whose temporary database is open but empty stays, as in the
+  // releases that share such a cluster.
+  return {settings_changed_,
+          hides_history_ ? rqlite_has_temporary_database(database_) != 0 : temporary_object_made_};
 }
 
 std::uint64_t Connection::compile_stamp() const {
+  if (!hides_history_) return 0;
   constexpr int kSettingsShift = 48;  // above the counts of the schema
-  return rqlite_schema_stamp(database_) + (settings_changed_ << kSettingsShift);
+  // The budget for memory decides what can be prepared.
+  return rqlite_schema_stamp(database_) + (settings_changed_ << kSettingsShift) +
+         Random(meter_->budget().memory_bytes).next();
 }
 
-void Connection::hide_history(bool hidden) { rqlite_hide_history(database_, hidden ? 1 : 0); }
+void Connection::hide_history(bool hidden) {
+  hides_history_ = hidden;
+  rqlite_hide_history(database_, hidden ? 1 : 0);
+}
+
+void Connection::change_account() {
+  meter_->change_account();
+  std::swap(random_, other_random_);
+}
 
 bool Connection::take_schema_changed() { return std::exchange(schema_changed_, false); }
 
@@ -517,6 +547,9 @@ Error Connection::error_of(int code) {
   if (code == SQLITE_OK) return {};
   Error error = sqlite::error_of(
       database_, code, vfs_ == nullptr ? std::nullopt : std::optional(vfs_->take_trouble()));
+  if (meter_) {
+    if (Error excess = meter_->take_compile_excess(); !excess.ok()) return excess;
+  }
   if (capture_ == nullptr || capture_->trouble().ok() || error.ok()) return error;
   const Status& why = capture_->trouble();
   return {why.code() == Code::kDiskFull ? Fault::kDiskFull : Fault::kTemporary, why.text()};

@@ -95,11 +95,13 @@ int Connection::authorize(int action, const char* first, const char* second, con
       return is_nested() && equal_ignoring_case(second, kRequestSavepoint) ? SQLITE_DENY
                                                                            : SQLITE_OK;
     case SQLITE_FUNCTION:
-      local_read_ |= contains({"sqlite_compileoption_get", "sqlite_compileoption_used"}, second);
+      reads_local_ |= contains({"sqlite_compileoption_get", "sqlite_compileoption_used"}, second);
+      local_read_ |= reads_local_;
       return reaches_into_process(second) ? SQLITE_DENY : SQLITE_OK;
     case SQLITE_READ: {
       const char* provider = rqlite_provider_of(database_, first, schema);
-      local_read_ |= is_local_column(provider, second == nullptr ? "" : second);
+      reads_local_ |= is_local_column(provider, second == nullptr ? "" : second);
+      local_read_ |= reads_local_;
       const char* table = judges_by_name_ ? first : provider;
       if (tells_of_process(table)) reads_own_ = "what only this connection knows";
       if (layout_hidden_ && tells_of_layout(table)) reads_own_ = "what differs between members";
@@ -107,7 +109,14 @@ int Connection::authorize(int action, const char* first, const char* second, con
     }
     case SQLITE_PRAGMA:
       return authorize_pragma(first, second != nullptr);
+    case SQLITE_CREATE_TEMP_INDEX:
+    case SQLITE_CREATE_TEMP_TABLE:
+    case SQLITE_CREATE_TEMP_TRIGGER:
+    case SQLITE_CREATE_TEMP_VIEW:
+      temporary_object_made_ = true;
+      return SQLITE_OK;
     case SQLITE_CREATE_VTABLE:
+      temporary_object_made_ |= schema != nullptr && std::string_view(schema) == "temp";
       virtual_tables_.insert(to_lower(first));
       virtual_table_written_ = true;
       return SQLITE_OK;

@@ -4,6 +4,7 @@
 #include <sqlite3.h>
 
 #include <chrono>
+#include <utility>
 
 #include "base/check.h"
 #include "base/file_system.h"
@@ -72,12 +73,27 @@ void Meter::start(const Budget& budget) {
   counters_.disk_bytes = 0;
   counters_.database_bytes = 0;
   counters_.memory_bytes_max = budget.memory_bytes == 0 ? 0 : limit_of(budget.memory_bytes);
+  counters_.charges_rewrites = budget.charges_rewrites ? 1 : 0;
+  limit_compiling(budget.memory_bytes);
+  other_ = {counters_, result_bytes_left_};
+}
+
+void Meter::limit_compiling(std::uint64_t bytes) {
+  // SQLite's modules prepare statements when they are first used, which must never fail.
+  constexpr std::int64_t kBytesMin = 1 << 20;
+  counters_.compile_bytes_max = bytes == 0 ? 0 : std::max(limit_of(bytes), kBytesMin);
+}
+
+void Meter::change_account() {
+  std::swap(counters_, other_.counters);
+  std::swap(result_bytes_left_, other_.result_bytes_left);
 }
 
 void Meter::restore(const State& state) {
   set_budget(state.budget);
-  counters_ = state.counters;
-  result_bytes_left_ = state.result_bytes_left;
+  counters_ = state.current.counters;
+  result_bytes_left_ = state.current.result_bytes_left;
+  other_ = state.other;
 }
 
 void Meter::interrupt_while(const std::atomic<bool>& flag) {
@@ -133,10 +149,20 @@ void Meter::explain(Error& error) const {
     error = {Fault::kInterrupt, "interrupted"};
   } else if (exceeded() != Limit::kNone) {
     error = excess();
-  } else if (error.codes == kTooBigError && budget_.value_bytes() < Budget::kValueBytesMax) {
+  } else if (error.text == sqlite3_errstr(SQLITE_TOOBIG) &&
+             budget_.value_bytes() < Budget::kValueBytesMax) {
     error.text += fmt::format(": the memory sets a limit of {} for a value or a row",
                               format_bytes(budget_.value_bytes()));
   }
+}
+
+Error Meter::take_compile_excess() {
+  if (std::exchange(counters_.has_compiled_too_much, 0) == 0) return {};
+  return {
+      .fault = Fault::kStatement,
+      .text = fmt::format("out of memory: the statement exceeds the limit of {} for compiling",
+                          format_bytes(static_cast<std::uint64_t>(counters_.compile_bytes_max))),
+      .codes = kTooBigError};
 }
 
 std::uint64_t steps_per_second() {

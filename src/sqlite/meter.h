@@ -32,6 +32,13 @@ class Meter {
   // Statements that count fail with Fault::kInterrupt while `flag` is set. It must outlive *this.
   void interrupt_while(const std::atomic<bool>& flag);
 
+  // Limits only the memory for preparing a statement, on a connection that has no budgets.
+  void limit_compiling(std::uint64_t bytes);
+
+  // Work that differs between members has an account of its own, with the same budget. Each call
+  // changes to the other account.
+  void change_account();
+
   [[nodiscard]] std::uint64_t steps_used() const;
   // The limit that a statement has exceeded since start().
   [[nodiscard]] Limit exceeded() const;
@@ -40,6 +47,8 @@ class Meter {
   // Makes the error of a statement name its cause, if that is the budget or an interrupt. SQLite's
   // modules report these in their own words.
   void explain(Error& error) const;
+  // The error of the last call into SQLite, if that failed at the limit for preparing. Else ok.
+  [[nodiscard]] Error take_compile_excess();
 
   // For the rows that the request returns.
   [[nodiscard]] std::uint64_t result_bytes_left() const { return result_bytes_left_; }
@@ -48,13 +57,17 @@ class Meter {
   }
   [[nodiscard]] const Budget& budget() const { return budget_; }
 
-  // For a request that goes back to an earlier statement.
-  struct State {
-    Budget budget;
+  struct Account {
     RqliteMeter counters{};
     std::uint64_t result_bytes_left = 0;
   };
-  [[nodiscard]] State state() const { return {budget_, counters_, result_bytes_left_}; }
+  // For a request that goes back to an earlier statement.
+  struct State {
+    Budget budget;
+    Account current;
+    Account other;
+  };
+  [[nodiscard]] State state() const { return {budget_, {counters_, result_bytes_left_}, other_}; }
   void restore(const State& state);
 
  private:
@@ -64,6 +77,7 @@ class Meter {
   RqliteMeter& counters_;
   Budget budget_;
   std::uint64_t result_bytes_left_ = 0;
+  Account other_;
 };
 
 // How many steps this machine makes in a second, in a statement whose steps are quick. The first

@@ -16,11 +16,14 @@ namespace rqlite::sqlite {
 Statement::~Statement() { sqlite3_finalize(statement_); }
 
 Statement::Statement(Statement&& other) noexcept
-    : connection_(other.connection_), statement_(std::exchange(other.statement_, nullptr)) {}
+    : connection_(other.connection_),
+      statement_(std::exchange(other.statement_, nullptr)),
+      is_local_(other.is_local_) {}
 
 Statement& Statement::operator=(Statement&& other) noexcept {
   std::swap(connection_, other.connection_);
   std::swap(statement_, other.statement_);
+  std::swap(is_local_, other.is_local_);
   return *this;
 }
 
@@ -65,6 +68,10 @@ Error Statement::bind(int index, const ValueView& value) {
 void Statement::clear_bindings() { sqlite3_clear_bindings(statement_); }
 
 Statement::Step Statement::step(Error& error) {
+  if (is_local_ && connection_->locality_ == Connection::Locality::kShared) {
+    connection_->locality_ = Connection::Locality::kLocal;
+    connection_->change_account();
+  }
   sqlite3_stmt* const outer = std::exchange(connection_->stepping_, statement_);
   const RandomnessScope randomness(connection_->vfs_ == nullptr ? nullptr : &connection_->random_);
   ChangeCapture* const capture = connection_->capture_;

@@ -87,6 +87,7 @@ class Statement {
 
   Connection* connection_ = nullptr;
   sqlite3_stmt* statement_ = nullptr;
+  bool is_local_ = false;  // a read whose work may differ between members
 };
 
 }  // namespace rqlite::sqlite

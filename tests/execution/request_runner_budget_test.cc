@@ -164,6 +164,64 @@ TEST_P(BudgetTest, SpaceThatIsGivenBackDoesNotCount) {
             "");
 }
 
+TEST_P(BudgetTest, RewrittenRowsCountIfSpaceIsShort) {
+  prepare({"INSERT INTO t SELECT zeroblob(9000) FROM n LIMIT 500"});
+  constexpr sqlite::Budget kShort{.disk_bytes = 1'000'000, .charges_rewrites = true};
+  EXPECT_EQ(error_of("UPDATE t SET a = randomblob(9000) WHERE rowid < 50", kShort), "");
+  EXPECT_EQ(error_of("UPDATE t SET a = randomblob(9000)", kShort), kOutOfDisk);
+}
+
+TEST_P(BudgetTest, ShortTextsThatCompileToHugeProgramsFail) {
+  std::string nested = "SELECT a AS x FROM t";
+  std::string with = "WITH c0(x) AS (SELECT 1)";
+  std::string generated = "CREATE TABLE g(c0";
+  for (int i = 1; i <= 40; i++) {
+    if (i <= 26) nested = "SELECT x + x AS x FROM (" + nested + ")";
+    with += fmt::format(", c{0}(x) AS (SELECT x FROM c{1} UNION ALL SELECT x FROM c{1})", i, i - 1);
+    generated += fmt::format(", c{0} AS (c{1} + c{1})", i, i - 1);
+  }
+  for (const std::string& sql :
+       {"INSERT INTO t " + nested, with + " SELECT x FROM c40", generated + ")"}) {
+    EXPECT_EQ(error_of(sql),
+              "out of memory: the statement exceeds the limit of 2.0 MB for compiling")
+        << sql;
+  }
+  std::string long_text = "INSERT INTO t VALUES(0)";
+  for (int i = 0; i < 20'000; i++) long_text += ", (1 + abs(2))";
+  EXPECT_EQ(error_of(long_text, {.memory_bytes = 2'000'000}), "");
+}
+
+TEST_P(BudgetTest, ReadOfWhatDiffersBetweenMembersCannotFailAWrite) {
+  for (const bool unified : {false, true}) {
+    for (const char* sql :
+         {"SELECT count(*) FROM n WHERE (SELECT file FROM pragma_database_list) > ''",
+          "SELECT json(file) FROM pragma_database_list"}) {
+      EXPECT_THAT(
+          errors(
+              {{.sql = {sql, "INSERT INTO t VALUES(1)"}, .transaction = true, .unified = unified}}),
+          ElementsAre(Not(""), ""))
+          << sql;
+      EXPECT_FALSE(machine_.results[0][0].failed_everywhere()) << sql;
+    }
+  }
+  EXPECT_EQ(rows(), "1|\n1|\n1|\n1|\n");
+}
+
+TEST_P(BudgetTest, NamesOfColumnsCountAsResults) {
+  prepare({fmt::format("CREATE VIEW wide AS SELECT 1 AS {}", std::string(400'000, 'x'))});
+  const std::string read = "SELECT * FROM wide WHERE 0";
+  EXPECT_THAT(errors({{.sql = {read, read, read}, .unified = true}}),
+              ElementsAre("", "", HasSubstr("too many rows")));
+}
+
+TEST_P(BudgetTest, ResultsOfABatchAreBoundedTogether) {
+  const replica::TestRequest large{.sql = {"INSERT INTO t VALUES(1) RETURNING zeroblob(400000)"}};
+  EXPECT_THAT(errors({large, large, large}),
+              ElementsAre("", "", HasSubstr("the statement was executed, but")));
+  EXPECT_FALSE(machine_.results[0][2].failed_everywhere());
+  EXPECT_EQ(rows(), "1|\n1|\n1|\n");
+}
+
 TEST_P(BudgetTest, ValuesAreBoundedOneByOneAndTogether) {
   constexpr sqlite::Budget kMemoryOnly{.memory_bytes = 2'000'000};
   EXPECT_EQ(error_of("SELECT length(hex(zeroblob(400000)))", kMemoryOnly), "");

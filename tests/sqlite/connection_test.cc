@@ -101,6 +101,7 @@ TEST_F(ConnectionTest, NoticesWhatChangesTheSession) {
     EntryVfs vfs;
     const auto fresh = Connection::open_writer(replica_.path(), vfs, false);
     ASSERT_TRUE(fresh.ok());
+    (*fresh)->hide_history(true);
     EXPECT_FALSE((*fresh)->session_changed());
     EXPECT_EQ(run(**fresh, sql), "") << sql;
     EXPECT_TRUE((*fresh)->session_changed()) << sql;

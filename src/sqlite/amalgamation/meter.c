@@ -20,6 +20,7 @@ struct sqlite3;
 struct sqlite3_context;
 struct BtShared;
 struct MemPage;
+struct Parse;
 struct Vdbe;
 struct VdbeSorter;
 static const unsigned char kExtraSteps[256];
@@ -33,6 +34,8 @@ static int limits_memory(const struct sqlite3 *);
 static int64_t cache_bytes_max(const struct sqlite3 *);
 static void charge_sorter(struct VdbeSorter *, int64_t record_bytes);
 static void refund(struct sqlite3 *, int64_t *charged, int64_t bytes);
+static void charge_compiling(struct sqlite3 *, int64_t bytes);
+static int64_t exchange_compiled_bytes(struct Parse *, int64_t bytes);
 
 #else
 
@@ -90,7 +93,13 @@ static int64_t memory_of_register(const Mem *value) {
     void (*const step)(sqlite3_context *, int, sqlite3_value **) = value->u.pDef->xSFunc;
     if (step == groupConcatStep) return ((const GroupConcatCtx *)value->z)->str.nChar;
     if (step == jsonArrayStep || step == jsonObjectStep) return ((const JsonString *)value->z)->nUsed;
-    return 0;
+    const Mem *kept = 0;
+    if (step == minmaxStep) kept = (const Mem *)value->z;
+    if (step == last_valueStepFunc) kept = ((const struct LastValueCtx *)value->z)->pVal;
+    if (step == nth_valueStepFunc || step == first_valueStepFunc) {
+      kept = ((const struct NthValueCtx *)value->z)->pValue;
+    }
+    return kept == 0 ? 0 : bytes_of_value(kept);
   }
   if ((value->flags & (MEM_Static | MEM_Ephem)) != 0) return 0;
   const int is_structure = (value->flags & MEM_Dyn) != 0 &&
@@ -98,15 +107,26 @@ static int64_t memory_of_register(const Mem *value) {
   return is_structure ? 0 : bytes_of_value(value);
 }
 
-static int64_t memory_of_frame(const Mem *registers, int count, VdbeCursor **cursors, int cursor_count) {
+static int64_t memory_of_cursor(const VdbeCursor *cursor) {
   // A sorter writes a run whenever the writer's cache is full, and holds a key of each while it merges.
   const int64_t run_bytes = 16 << 20;
+  const int64_t temporary_cache_bytes = 2 << 20;
+  if (cursor->eCurType == CURTYPE_SORTER && cursor->uc.pSorter != 0) {
+    const VdbeSorter *sorter = cursor->uc.pSorter;
+    const int64_t runs = sorter->nCharged / MAX(run_bytes, sorter->mxKeysize);
+    return MIN(sorter->nCharged, run_bytes) + runs * sorter->mxKeysize;
+  }
+  if (cursor->eCurType == CURTYPE_BTREE && cursor->isEphemeral && cursor->ub.pBtx != 0) {
+    return MIN(cursor->ub.pBtx->pBt->nCharged / 2, temporary_cache_bytes);
+  }
+  return 0;
+}
+
+static int64_t memory_of_frame(const Mem *registers, int count, VdbeCursor **cursors, int cursor_count) {
   int64_t bytes = 0;
   for (int i = 0; i < count; i++) bytes += memory_of_register(&registers[i]);
   for (int i = 0; i < cursor_count; i++) {
-    if (cursors[i] == 0 || cursors[i]->eCurType != CURTYPE_SORTER || cursors[i]->uc.pSorter == 0) continue;
-    const VdbeSorter *sorter = cursors[i]->uc.pSorter;
-    bytes += sorter->nCharged / MAX(run_bytes, sorter->mxKeysize) * sorter->mxKeysize;
+    if (cursors[i] != 0) bytes += memory_of_cursor(cursors[i]);
   }
   return bytes;
 }
@@ -214,11 +234,31 @@ static void refund_row(const MemPage *page, int64_t payload_bytes) {
   sqlite3 *db = page->pBt->db;
   // The inner pages of a table have no rows.
   if (!counts(db) || (page->intKey && !page->leaf)) return;
-  refund(db, charged_to(page->pBt), disk_bytes_of_row(page->pBt, page->intKey, payload_bytes));
+  const int keeps_half = db->meter.charges_rewrites && page->pBt == db->aDb[0].pBt->pBt;
+  const int64_t bytes = disk_bytes_of_row(page->pBt, page->intKey, payload_bytes);
+  refund(db, charged_to(page->pBt), keeps_half ? bytes / 2 : bytes);
 }
 
 static void charge_sorter(VdbeSorter *sorter, int64_t record_bytes) {
   if (counts(sorter->db)) (void)charge(&sorter->db->meter, &sorter->nCharged, record_bytes + 2);
+}
+
+// Called for each expression, query and instruction that SQLite makes while it prepares a statement. A short
+// text can stand for exponentially many of them, through views, WITH clauses or generated columns.
+static void charge_compiling(sqlite3 *db, int64_t bytes) {
+  if (db->meter.compile_bytes_max == 0 || db->pParse == 0 || db->init.busy) return;
+  Parse *statement = sqlite3ParseToplevel(db->pParse);
+  statement->nCompiledBytes += bytes;
+  if (statement->nCompiledBytes <= db->meter.compile_bytes_max || db->mallocFailed || db->bBenignMalloc) return;
+  db->meter.has_compiled_too_much = 1;
+  sqlite3OomFault(db);
+}
+
+static int64_t exchange_compiled_bytes(Parse *parse, int64_t bytes) {
+  Parse *statement = sqlite3ParseToplevel(parse);
+  const int64_t before = statement->nCompiledBytes;
+  statement->nCompiledBytes = bytes;
+  return before;
 }
 
 struct RqliteMeter *rqlite_meter(sqlite3 *database) { return &database->meter; }

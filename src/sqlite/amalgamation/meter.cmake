@@ -63,6 +63,13 @@ replace_in_source("    rc = sqlite3BtreeCount(db, pCrsr, &nEntry);"
   "    rc = sqlite3BtreeCount(db, pCrsr, &nEntry);
     SPEND_BYTES(pSteps, nEntry);")
 
+replace_in_source("  rc = sqlite3VdbeMemCast(pIn1, pOp->p2, encoding);"
+  "  if( (pIn1->flags & (MEM_Str|MEM_Blob))!=0 ) SPEND_BYTES(pSteps, pIn1->n);
+  rc = sqlite3VdbeMemCast(pIn1, pOp->p2, encoding);")
+replace_in_source("    res = sqlite3MemCompare(pIn3, pIn1, pOp->p4.pColl);"
+  "    if( (pIn1->flags & pIn3->flags & (MEM_Str|MEM_Blob))!=0 ) SPEND_BYTES(pSteps, MIN(pIn1->n, pIn3->n)/8);
+    res = sqlite3MemCompare(pIn3, pIn1, pOp->p4.pColl);")
+
 # SQLite checks the limit of a value only if its buffer is too small, which depends on the allocator.
 replace_in_source("  if( nByte+nZero<=pOut->szMalloc-OVERRUN ){"
   "  SPEND_BYTES(pSteps, nByte);
@@ -89,6 +96,40 @@ replace_in_source("SQLITE_PRIVATE int sqlite3TempInMemory(const sqlite3 *db){"
   if( limits_memory(db) ) return 0;")
 replace_in_source("mxCache = MIN(mxCache, SQLITE_MAX_PMASZ);"
   "mxCache = MIN(mxCache, MIN(SQLITE_MAX_PMASZ, cache_bytes_max(db)));")
+
+# Preparing. Each token of the text pays for what it usually becomes, so the limit is only for what goes beyond.
+replace_in_source("  char *zErrMsg;       /* An error message */" "  char *zErrMsg;\n  int64_t nCompiledBytes;")
+replace_in_source("    mxSqlLen -= n;" "    mxSqlLen -= n;\n    charge_compiling(db, -(400 + 4*n));")
+replace_in_source("  pNew = sqlite3DbMallocRawNN(db, sizeof(Expr)+nExtra);"
+  "  charge_compiling(db, 80 + nExtra);
+  pNew = sqlite3DbMallocRawNN(db, sizeof(Expr)+nExtra);")
+replace_in_source("  /* Figure out where to write the new Expr structure. */"
+  "  charge_compiling(db, 80 + (ExprHasProperty(p, EP_IntValue) || p->u.zToken==0 ? 0 : strlen(p->u.zToken)));")
+replace_in_source("    Select *pNew = sqlite3DbMallocRawNN(db, sizeof(*p) );"
+  "    charge_compiling(db, 400);
+    Select *pNew = sqlite3DbMallocRawNN(db, sizeof(*p) );")
+replace_in_source("    return growOp3(p, op, p1, p2, p3);
+  }"
+  "    return growOp3(p, op, p1, p2, p3);
+  }
+  charge_compiling(p->db, 48);")
+replace_in_source("  Column *pCol,      /* The generated column */
+  int regOut         /* Put the result in this register */
+){"
+  "  Column *pCol,
+  int regOut
+){
+  if( pParse->db->mallocFailed ) return;")
+# The schema in memory keeps these two, so only the first statement that needs them makes them.
+replace_in_source("  return viewGetColumnNames(pParse, pTable);"
+  "  const int64_t nBefore = exchange_compiled_bytes(pParse, 0);
+  const int nErr = viewGetColumnNames(pParse, pTable);
+  exchange_compiled_bytes(pParse, nBefore);
+  return nErr;")
+replace_in_source("        Trigger *pAct = fkActionTrigger(pParse, pTab, pFKey, pChanges);"
+  "        const int64_t nBefore = exchange_compiled_bytes(pParse, 0);
+        Trigger *pAct = fkActionTrigger(pParse, pTab, pFKey, pChanges);
+        exchange_compiled_bytes(pParse, nBefore);")
 
 # Disk space.
 replace_in_source("  assert( (flags & (BTREE_SAVEPOSITION|BTREE_APPEND|BTREE_PREFORMAT))==flags );"

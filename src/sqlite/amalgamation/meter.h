@@ -25,8 +25,12 @@ struct RqliteMeter {
   int64_t disk_bytes_max;
   int64_t disk_bytes;      // in all b-trees and sorters
   int64_t database_bytes;  // the part of these in the main and the temporary database
+  int charges_rewrites;    // a row that replaces another one still takes space in the WAL
 
   int64_t memory_bytes_max;  // 0: no limit
+
+  int64_t compile_bytes_max;  // for preparing one statement; 0: no limit
+  int has_compiled_too_much;  // the cause of the last SQLITE_NOMEM; its reader resets it
 
   // Asked at each check; may be null.
   int (*is_interrupted)(const void* owner);

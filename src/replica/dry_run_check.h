@@ -17,16 +17,21 @@ namespace rqlite::replica {
 
 class Machine;
 
-// Keeps writes out of the log whose changes do not fit on the leader's disk: all later entries
-// would wait for space that may never come. Only a dry run can tell how many pages a statement
-// changes. It takes as long as the write, so it is for a leader that is_short_of_space().
+// Keeps writes out of the log that no budget in their entry can stop. It takes as long as the
+// write, so it is only for two cases:
+// - The leader is_short_of_space(). Only a dry run can tell how many pages a statement changes, and
+//   all later entries would wait for space that may never come.
+// - The cluster's level is below 4, so that entries have no budget.
 //
 // Threads: that which applies entries, between two batches.
-class SpaceCheck {
+class DryRunCheck {
  public:
+  [[nodiscard]] static bool is_needed(const command::Header& header, const Resources& resources);
+
   // Returns kDiskFull if a request in `batch` does not fit. In the batch of a queue, which has a
-  // `place`, such a request is replaced by one that fails, unless the disk is full for all. Returns
-  // the error of `ended` as soon as it is one.
+  // `place`, such a request is replaced by one that fails, unless the disk is full for all. So is
+  // any request that exceeds the budget that its entry cannot have. Returns the error of `ended` as
+  // soon as it is one.
   Status run(Machine& machine, const command::Header& header, const Resources& resources,
              const std::optional<command::StreamPlace>& place, Bytes& batch,
              const std::function<Status()>& ended);

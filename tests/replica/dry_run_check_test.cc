@@ -1,4 +1,4 @@
-#include "replica/space_check.h"
+#include "replica/dry_run_check.h"
 
 #include <gtest/gtest.h>
 
@@ -12,7 +12,7 @@ namespace {
 constexpr const char* kScattered = "UPDATE t SET n = 1";
 constexpr command::StreamPlace kQueued{.member = 1, .epoch = 5, .first = 5};
 
-class SpaceCheckTest : public ::testing::Test {
+class DryRunCheckTest : public ::testing::Test {
  protected:
   void SetUp() override {
     ASSERT_TRUE(machine_.open().ok());
@@ -49,11 +49,11 @@ class SpaceCheckTest : public ::testing::Test {
   SimFileSystem files_;
   MachineOnDisk machine_{files_, {}};
   Resources resources_{.free_bytes = 1 << 30};
-  SpaceCheck check_;
+  DryRunCheck check_;
   int asked_ = 0;  // grows with each dry run
 };
 
-TEST_F(SpaceCheckTest, WriteThatChangesTooManyPagesIsRefused) {
+TEST_F(DryRunCheckTest, WriteThatChangesTooManyPagesIsRefused) {
   const std::string before = machine_.dump();
   EXPECT_EQ(check({kScattered}), "apply: disk is full");
   EXPECT_EQ(check({"INSERT INTO fires VALUES(1)"}), "apply: disk is full");
@@ -61,14 +61,26 @@ TEST_F(SpaceCheckTest, WriteThatChangesTooManyPagesIsRefused) {
   EXPECT_EQ(machine_.dump(), before);
 }
 
-TEST_F(SpaceCheckTest, StatementsWithoutLoopsDoNotRunTwice) {
+TEST_F(DryRunCheckTest, LeaderEnforcesTheBudgetThatAnEntryBelowLevel4CannotHave) {
+  constexpr const char* kEndless =
+      "WITH c(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM c) SELECT count(*) FROM c";
+  resources_.write_timeout = std::chrono::seconds(1);
+  resources_.steps_per_second = 100'000;
+  EXPECT_TRUE(DryRunCheck::is_needed({.level = command::kThirdLevel}, resources_));
+  EXPECT_FALSE(DryRunCheck::is_needed({.level = command::kFourthLevel}, resources_));
+  EXPECT_EQ(check({kEndless}), "refused ");
+  EXPECT_EQ(check({"SELECT count(*) FROM t", kEndless, "INSERT INTO t(n) VALUES(1)"}, kQueued),
+            "ok refused ok ");
+}
+
+TEST_F(DryRunCheckTest, StatementsWithoutLoopsDoNotRunTwice) {
   EXPECT_EQ(check({"INSERT INTO t(n) VALUES(1), (2)", "UPDATE t SET n = 1 WHERE id = 7",
                    "INSERT INTO t(id) VALUES(7) ON CONFLICT DO UPDATE SET n = n + 1"}),
             "ok ok ok ");
   EXPECT_EQ(asked_, 0);
 }
 
-TEST_F(SpaceCheckTest, QueuedWriteFailsAloneAndOnce) {
+TEST_F(DryRunCheckTest, QueuedWriteFailsAloneAndOnce) {
   const std::vector<std::string> batch = {"INSERT INTO t(n) VALUES(1)", kScattered};
   EXPECT_EQ(check(batch, kQueued), "ok refused ");
   asked_ = 0;
@@ -76,7 +88,7 @@ TEST_F(SpaceCheckTest, QueuedWriteFailsAloneAndOnce) {
   EXPECT_EQ(asked_, 0);
 }
 
-TEST_F(SpaceCheckTest, QueuedWriteWaitsIfTheDiskIsFullForAll) {
+TEST_F(DryRunCheckTest, QueuedWriteWaitsIfTheDiskIsFullForAll) {
   resources_.free_bytes = 200'000;
   EXPECT_EQ(check({kScattered}, kQueued), "apply: disk is full");
   files_.set_capacity(std::nullopt);
