@@ -453,7 +453,7 @@ Error StatementRunner::run_one(Statement& statement, sqlite::Keyword keyword,
     if (first == Statement::Step::kRow) error = collect_rows(statement, result);
   }
   statement.reset();
-  if (scope.is_local() && error.fault == Fault::kStatement) {
+  if (scope.is_local() && !vacuums && error.fault == Fault::kStatement) {
     result = {.error = std::move(error.text), .codes = error.codes, .is_local = true};
     return {};
   }

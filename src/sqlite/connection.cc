@@ -67,10 +67,13 @@ class Scoped {
   const bool before_;
 };
 
-bool is_local_report(const Statement& statement) {
+// Whether the statement changes nothing that members share, and its work may differ between them.
+bool is_local(const Statement& statement, bool reads_local) {
   const Keyword keyword = first_keyword(statement.sql());
-  return (keyword == Keyword::kPragma || keyword == Keyword::kExplain) &&
-         statement.column_count() > 0 && ends_with_local_report(statement.sql());
+  if (keyword == Keyword::kVacuumInto) return true;
+  if (!statement.is_read_only()) return false;
+  return reads_local || ((keyword == Keyword::kPragma || keyword == Keyword::kExplain) &&
+                         statement.column_count() > 0 && ends_with_local_report(statement.sql()));
 }
 
 // Whether this is SQLite's error for an UPDATE or DELETE with ORDER BY or LIMIT.
@@ -192,11 +195,11 @@ Connection::WalPosition Connection::wal_position() {
 
 void Connection::let_others_leave_wal() {
   // Words of the WAL's index: "WAL-mode File Format", 2.1, and amalgamation/CMakeLists.txt.
-  constexpr int kRegionBytes = 32768, kFrames = 4, kCopiedForOthers = 24, kCopied = 33;
+  constexpr int kIndexBytes = 32768, kFrames = 4, kCopiedForOthers = 24, kCopied = 33;
   sqlite3_file* file = nullptr;
   sqlite3_file_control(database_, "main", SQLITE_FCNTL_FILE_POINTER, &file);
   volatile void* region = nullptr;
-  if (file->pMethods->xShmMap(file, 0, kRegionBytes, 0, &region) != SQLITE_OK) return;
+  if (file->pMethods->xShmMap(file, 0, kIndexBytes, 0, &region) != SQLITE_OK) return;
   auto* const words = static_cast<volatile std::uint32_t*>(region);
   if (words != nullptr && words[kCopied] == words[kFrames])
     words[kCopiedForOthers] = words[kFrames];
@@ -311,9 +314,7 @@ Statement Connection::prepare(std::string_view& sql, bool reused, Error& error) 
   }
   if (tail != nullptr) sql.remove_prefix(static_cast<std::size_t>(tail - sql.data()));
   Statement prepared(this, statement);
-  if (hides_history_ && prepared.has_value() && prepared.is_read_only()) {
-    prepared.is_local_ = reads_local_ || is_local_report(prepared);
-  }
+  if (hides_history_ && prepared.has_value()) prepared.is_local_ = is_local(prepared, reads_local_);
   // A virtual table prepares statements that write when it is first used, even by a read.
   if (writes_ && reads_own_ != nullptr && vfs_ != nullptr && !prepared.is_read_only()) {
     error = {Fault::kStatement, fmt::format("a statement that writes cannot read {}", reads_own_)};

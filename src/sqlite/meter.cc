@@ -81,7 +81,10 @@ void Meter::start(const Budget& budget) {
 void Meter::limit_compiling(std::uint64_t bytes) {
   // SQLite's modules prepare statements when they are first used, which must never fail.
   constexpr std::int64_t kBytesMin = 1 << 20;
-  counters_.compile_bytes_max = bytes == 0 ? 0 : std::max(limit_of(bytes), kBytesMin);
+  // The count leaves out a good part of SQLite's allocations, and the allocator keeps these small
+  // blocks for the thread afterwards.
+  constexpr int kMargin = 4;
+  counters_.compile_bytes_max = bytes == 0 ? 0 : std::max(limit_of(bytes) / kMargin, kBytesMin);
 }
 
 void Meter::change_account() {

@@ -154,8 +154,11 @@ TEST_P(BudgetTest, AllThatTakesDiskSpaceCounts) {
 TEST_P(BudgetTest, SpaceThatIsGivenBackDoesNotCount) {
   constexpr sqlite::Budget kDiskOnly{.disk_bytes = 1'000'000};
   prepare({"INSERT INTO t SELECT zeroblob(9000) FROM n LIMIT 500"});
-  EXPECT_EQ(error_of("UPDATE t SET a = randomblob(9000)", kDiskOnly), "");
-  EXPECT_EQ(error_of("UPDATE t SET a = randomblob(9001)", kDiskOnly), "");
+  EXPECT_THAT(
+      errors({{.sql = {"UPDATE t SET a = randomblob(9000)", "UPDATE t SET a = randomblob(9001)"},
+               .transaction = true}},
+             kDiskOnly),
+      ElementsAre("", ""));
   // A recursive query has a queue, and each run of a subquery has its own sorter.
   EXPECT_EQ(error_of("SELECT count(*) FROM (SELECT i FROM n LIMIT 100000)", kDiskOnly), "");
   EXPECT_EQ(error_of("SELECT (SELECT group_concat(length(a)) FROM (SELECT a FROM t WHERE rowid "
@@ -164,11 +167,24 @@ TEST_P(BudgetTest, SpaceThatIsGivenBackDoesNotCount) {
             "");
 }
 
-TEST_P(BudgetTest, RewrittenRowsCountIfSpaceIsShort) {
+TEST_P(BudgetTest, RewrittenRowsCountIfSpaceIsShortOrEachStatementCommits) {
   prepare({"INSERT INTO t SELECT zeroblob(9000) FROM n LIMIT 500"});
-  constexpr sqlite::Budget kShort{.disk_bytes = 1'000'000, .charges_rewrites = true};
-  EXPECT_EQ(error_of("UPDATE t SET a = randomblob(9000) WHERE rowid < 50", kShort), "");
-  EXPECT_EQ(error_of("UPDATE t SET a = randomblob(9000)", kShort), kOutOfDisk);
+  const std::string some = "UPDATE t SET a = randomblob(9000) WHERE rowid < 80";
+  EXPECT_THAT(errors({{.sql = {some, some}, .transaction = true}},
+                     {.disk_bytes = 1'000'000, .charges_rewrites = true}),
+              ElementsAre("", kOutOfDisk));
+  EXPECT_THAT(errors({{.sql = {some, some}}}, {.disk_bytes = 1'000'000}),
+              ElementsAre("", kOutOfDisk));
+}
+
+TEST_P(BudgetTest, VacuumIntoTakesNothingFromTheBudgetOfWrites) {
+  const auto steps_of = [this](std::vector<std::string> sql) {
+    sql.emplace_back("INSERT INTO t VALUES(1)");
+    errors({{sql}});
+    return machine_.writer().connection().meter().steps_used();
+  };
+  EXPECT_EQ(steps_of({"VACUUM INTO '/data/copy.db'", "VACUUM INTO '/nowhere/copy.db'"}),
+            steps_of({}));
 }
 
 TEST_P(BudgetTest, ShortTextsThatCompileToHugeProgramsFail) {
@@ -183,7 +199,7 @@ TEST_P(BudgetTest, ShortTextsThatCompileToHugeProgramsFail) {
   for (const std::string& sql :
        {"INSERT INTO t " + nested, with + " SELECT x FROM c40", generated + ")"}) {
     EXPECT_EQ(error_of(sql),
-              "out of memory: the statement exceeds the limit of 2.0 MB for compiling")
+              "out of memory: the statement exceeds the limit of 1.0 MB for compiling")
         << sql;
   }
   std::string long_text = "INSERT INTO t VALUES(0)";
