@@ -19,7 +19,7 @@ namespace {
 
 using namespace std::chrono_literals;
 using queue::Progress;
-using State = sessions::QueueSessions::Verdict::State;
+using QueueState = sessions::QueueSessions::Verdict::State;
 
 constexpr std::size_t kLastFailures = 10;
 constexpr BytesView kAskOfNode =
@@ -69,11 +69,11 @@ net::Response verdict(const Question& asked, std::string_view otherwise = "unkno
       asked.node_id ? asked.database->verdict(*asked.node_id, asked.number)
                     : asked.database->verdict(asked.number);
   switch (verdict.state) {
-    case State::kApplied:
+    case QueueState::kApplied:
       return state_of(asked, "applied");
-    case State::kFailed:
+    case QueueState::kFailed:
       return failed(asked, verdict.result);
-    case State::kUnknown:
+    case QueueState::kUnknown:
       break;
   }
   const bool may_be_elsewhere = !asked.node_id && asked.member->membership().entries().size() > 1;
