@@ -35,7 +35,7 @@ class DiskMeterTest : public ::testing::Test, private Executor {
     if (while_reading_) std::exchange(while_reading_, nullptr)();
     DiskUsage usage;
     usage.wal_bytes = ++readings_;
-    if (with_details) usage.details.emplace();
+    if (with_details) usage.details = DiskUsage::Details{};
     return usage;
   }
 };
