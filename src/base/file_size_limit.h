@@ -5,7 +5,7 @@
 
 namespace rqlite {
 
-// About how large a file in `directory` can become, whatever space is free: RLIMIT_FSIZE and some
+// About how large a file in `directory` can become, regardless of free space: RLIMIT_FSIZE and some
 // file systems set a limit. UINT64_MAX if there is none below `enough`, or if it cannot be found.
 //
 // Writes single bytes into a sparse file, which it removes.

@@ -35,7 +35,7 @@ class MemoryBudget {
     Share(const Share&) = delete;
     Share& operator=(const Share&) = delete;
 
-    // For a request. Returns false, and changes nothing, if there is no room for `bytes` in all.
+    // For a request. Returns false, and changes nothing, if `bytes` in all do not fit.
     // If the same request has other shares, of up to `own_bytes`, it is still alone beside them.
     [[nodiscard]] bool try_hold(std::size_t bytes, std::size_t own_bytes = 0) {
       if (bytes <= bytes_) return true;

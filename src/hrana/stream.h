@@ -120,7 +120,7 @@ class Stream {
   StreamState state_;
   const std::string continued_;  // the transaction that was open before this HTTP request
   std::optional<Failure> failure_;
-  bool is_in_doubt_ = false;       // that transaction is gone, and nobody knows how it has ended
+  bool is_in_doubt_ = false;       // that transaction is gone, and its outcome is unknown
   bool may_have_written_ = false;  // during this HTTP request, for good
 };
 

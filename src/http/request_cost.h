@@ -30,7 +30,7 @@ class RequestCost {
   // May take memory for two copies of the body.
   [[nodiscard]] std::uint64_t of(BytesView body) const;
 
-  // Whatever a shorter body holds, it takes less than about a megabyte.
+  // A shorter body always takes less than about a megabyte.
   static constexpr std::size_t kSmallBytes = 4 << 10;
 
  private:

@@ -398,7 +398,7 @@ Result<Statements> StatementsParser::parse_json(Bytes& body, command::RequestFla
   const BytesView text = trimmed(body, kJsonBlanks);
   if (parsed.ok() || !impl_->bad_syntax_ || !text.starts_with('[')) return parsed;
   // Programs send one line, and know the short error from rqlite. People write several lines, and
-  // need the place of the error. So does whoever sends text after the list, which rqlite ignores.
+  // need the place of the error. So does a client with text after the list, which rqlite ignores.
   const bool is_one_line = text.find_first_of("\r\n") == BytesView::npos;
   if (is_one_line && !check_json(text, {.only_first = true, .any_text = true}).ok()) return parsed;
   const Status found = check_json(body, {.any_text = true});

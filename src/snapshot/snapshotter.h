@@ -61,8 +61,8 @@ namespace rqlite::snapshot {
 // stays valid, because a WAL with frames that are not copied cannot restart. The snapshot is
 // retried later.
 //
-// Even after a complete snapshot, the WAL restarts only if nobody reads it at the next write. Reads
-// that overlap can prevent that for ever, so the size of the WAL counts in both cases.
+// Even after a complete snapshot, the WAL restarts only if it has no reader at the next write.
+// Reads that overlap can prevent that for ever, so the size of the WAL counts in both cases.
 //
 // Reads of this node end when the WAL gets too large. Those of other processes do not, so the
 // database moves to new files, and these processes keep the old ones:

@@ -39,7 +39,7 @@ Status check_copy_target(const std::string& path, const std::string& data_direct
   if (fs::is_symlink(file, error)) return invalid("the file is a symbolic link");
   fs::path folder = fs::canonical(file.parent_path(), error);
   if (error) {
-    // Nobody can create a file there, but SQLite lets `..` lead out of a folder that is missing.
+    // No file can be created there, but SQLite lets `..` lead out of a missing folder.
     const bool goes_up = std::find(file.begin(), file.end(), "..") != file.end();
     return goes_up ? invalid("the path cannot be resolved: " + error.message()) : Status();
   }

@@ -6,7 +6,7 @@
 namespace rqlite::transactions {
 
 // Limits the bytes that the transactions of a node hold together, in memory and in temporary files.
-// Nobody waits for them, because an idle transaction may keep its bytes for long: the share that
+// No call waits for them, because an idle transaction may keep its bytes for long: the share that
 // would exceed the limit is refused. Large shares leave the last quarter to small ones, so that
 // they cannot stop all other transactions.
 //

@@ -11,7 +11,7 @@
 namespace rqlite::transactions {
 
 // The tables that a branch has in common with other transactions: those of its view, unless it has
-// dropped or renamed them. A table that it has created is its own, whatever its name.
+// dropped or renamed them. A table that it has created is its own, under any name.
 //
 // Not thread-safe.
 class CommittedTables {

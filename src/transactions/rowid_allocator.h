@@ -19,7 +19,7 @@ namespace rqlite::transactions {
 //
 // A transaction starts from SQLite's choice on its branch, which follows the committed rows and its
 // own, and skips the ids that others have reserved there. So a transaction that is alone gets
-// SQLite's own ids, and a large id that was never committed moves nobody else's.
+// SQLite's own ids, and a large id that was never committed moves no other id.
 //
 // Writes without a transaction know nothing of this class, and may take a reserved id. After that,
 // transactions leave room around their ids in that table, until it has been quiet for a minute.
