@@ -160,12 +160,11 @@ def test_unified_request_rolls_back_failed_transaction(persons):
     assert names(persons) == []
 
 
-def test_unified_transaction_commits_despite_invalid_statement(persons):
-    # As the original does, and its clients know it.
+def test_unified_transaction_is_rolled_back_after_invalid_statement(persons):
     result = persons.executeunified2([PERSON, "SELECT * FROM nowhere"], [("a", "A"), ()],
                                      raise_on_error=False)
     assert [item.error for item in result] == [None, "no such table: nowhere"]
-    assert names(persons) == ["A"]
+    assert names(persons) == []
 
 
 def test_foreign_keys_are_checked_on_node_with_fk_flag(strict_node):
