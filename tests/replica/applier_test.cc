@@ -192,6 +192,8 @@ class InlineCommitTest : public ApplierTest {
     thread_.emplace(*applier_, clock_, listener());
     ASSERT_TRUE(thread_->accept_inline());
   }
+  // The thread calls the fixture, so it must end before the destructor begins.
+  void TearDown() override { thread_.reset(); }
 
   std::promise<std::thread::id> applied_on_;
   std::optional<ApplyThread> thread_;
