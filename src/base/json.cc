@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <cstring>
 #include <string>
 #include <string_view>
 
@@ -309,7 +310,8 @@ bool decode_json_string(const char* from, Bytes& to) {
   to.clear();
   while (true) {
     const char* start = from;
-    while (*from != '"' && *from != '\\') from++;
+    // strcspn() is quicker than a loop, but also stops at a NUL.
+    while (*(from += std::strcspn(from, "\"\\")) == '\0') from++;
     to.append(start, static_cast<std::size_t>(from - start));
     if (*from == '"') return true;
     from++;
