@@ -75,6 +75,10 @@ Result<std::optional<std::uint64_t>> DryRun::run(BytesView request, const comman
       fit = {Code::kDiskFull, connection.meter().excess().text};
     } else if (connection.meter().exceeded() != sqlite::Meter::Limit::kNone) {
       fit = {Code::kTooLarge, connection.meter().excess().text};
+    } else if (const auto too_big = std::ranges::find(result.statements, sqlite::kTooBigError,
+                                                      &command::StatementResult::codes);
+               too_big != result.statements.end()) {
+      fit = {Code::kTooLarge, too_big->error};
     } else if (!connection.is_autocommit()) {
       fit = sqlite::status_of(connection.write_out(), "apply");
     }

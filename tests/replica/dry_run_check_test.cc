@@ -73,6 +73,14 @@ TEST_F(DryRunCheckTest, LeaderEnforcesTheBudgetThatAnEntryBelowLevel4CannotHave)
             "ok refused ok ");
 }
 
+TEST_F(DryRunCheckTest, LeaderEnforcesTheLimitOfAValueBelowLevel4) {
+  resources_.write_timeout = std::chrono::seconds(1);
+  resources_.steps_per_second = 100'000'000;
+  resources_.memory_bytes = 6'000'000;
+  EXPECT_EQ(check({"SELECT max(length(hex(zeroblob(id * 10000)))) FROM t"}), "refused ");
+  EXPECT_EQ(check({"SELECT max(length(hex(zeroblob(id)))) FROM t"}), "ok ");
+}
+
 TEST_F(DryRunCheckTest, StatementsWithoutLoopsDoNotRunTwice) {
   EXPECT_EQ(check({"INSERT INTO t(n) VALUES(1), (2)", "UPDATE t SET n = 1 WHERE id = 7",
                    "INSERT INTO t(id) VALUES(7) ON CONFLICT DO UPDATE SET n = n + 1"}),
