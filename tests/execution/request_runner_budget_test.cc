@@ -101,6 +101,31 @@ TEST_P(BudgetTest, TriggersWithoutLoopsAreBounded) {
   EXPECT_EQ(error_of("INSERT INTO v0 VALUES(1)"), kOutOfSteps);
 }
 
+TEST_P(BudgetTest, OneCallWithQuadraticWorkIsBounded) {
+  const auto a_times = [](int count) { return fmt::format("printf('%.{}c', 'a')", count); };
+  const auto object = [](int from) {
+    return fmt::format(
+        "(SELECT json_group_object('' || (i + {}), 1) FROM (SELECT i FROM n LIMIT 3000))", from);
+  };
+  const std::string text = a_times(400'000);
+  const std::string part = a_times(40'000);
+  for (const std::string& call :
+       {fmt::format("instr({}, {} || 'b')", text, part),
+        fmt::format("length(replace({}, {} || 'b', ''))", text, part),
+        fmt::format("{} LIKE '%' || {} || 'b'", text, part),
+        fmt::format("{} GLOB '*[^' || {} || ']'", text, part),
+        fmt::format("trim({}, printf('%.40000c', 'b') || 'a')", text),
+        fmt::format("unhex(printf('%.400000c', '-'), {} || '-')", part),
+        fmt::format("length(json_patch({}, {}))", object(0), object(3000))}) {
+    EXPECT_EQ(error_of("INSERT INTO t SELECT " + call), kOutOfSteps) << call;
+  }
+  EXPECT_EQ(error_of(fmt::format("INSERT INTO t VALUES(instr({0} || 'b', 'ab')), ({0} LIKE '%aa'), "
+                                 "(length(replace({0}, {1}, 'b')))",
+                                 text, part)),
+            "");
+  EXPECT_EQ(rows(), "1|\n10|\n400000|\n");
+}
+
 TEST_P(BudgetTest, StepsWithLargeValuesCountMore) {
   EXPECT_EQ(error_of("SELECT sum(length(randomblob(i % 2 + 10))) FROM (SELECT i FROM n LIMIT 500)"),
             "");

@@ -16,6 +16,18 @@
 #define BYTES_PER_STEP 32
 #define SPEND_BYTES(steps, bytes) (*(steps) -= (bytes) / BYTES_PER_STEP)
 
+// The work inside of one call of a function, for those whose time grows with the product of their arguments'
+// sizes. The beginning of each call is free, because its arguments pay for that.
+#define WORK_PER_STEP 4
+#define WORK_BETWEEN_CHECKS 4096
+static _Thread_local struct {
+  struct Vdbe *program;  // null outside of a call
+  int64_t work_left;
+  int is_stopped;  // the function may return anything, because its statement fails
+} running_call;
+// False if the function must end.
+#define SPEND_WORK(work) ((running_call.work_left -= (work)) >= 0 || more_work())
+
 struct sqlite3;
 struct sqlite3_context;
 struct BtShared;
@@ -26,6 +38,9 @@ struct VdbeSorter;
 static const unsigned char kExtraSteps[256];
 static int64_t *steps_for(struct Vdbe *);
 static int64_t *more_steps(struct Vdbe *, int64_t *steps);
+static int call_function(struct Vdbe *, struct sqlite3_context *);
+static int more_work(void);
+static int bytes_differ(const unsigned char *, const unsigned char *, int count);
 static int64_t argument_bytes(const struct sqlite3_context *);
 static int64_t result_bytes(const struct sqlite3_context *);
 static int charge_row(struct BtShared *, int is_table, int64_t payload_bytes);
@@ -180,6 +195,41 @@ static SQLITE_NOINLINE int64_t *more_steps(Vdbe *program, int64_t *steps) {
   meter->steps_to_check = MIN(left, STEPS_BETWEEN_CHECKS);
   meter->steps_after_check = left - meter->steps_to_check;
   return steps;
+}
+
+// Returns false if the call was stopped.
+static int call_function(Vdbe *program, sqlite3_context *call) {
+  running_call.program = program;
+  running_call.work_left = WORK_BETWEEN_CHECKS;
+  call->pFunc->xSFunc(call, call->argc, call->argv);
+  running_call.program = 0;
+  if (!running_call.is_stopped) return 1;
+  running_call.is_stopped = 0;
+  call->isError = 0;
+  return 0;
+}
+
+static SQLITE_NOINLINE int more_work(void) {
+  Vdbe *program = running_call.program;
+  if (program != 0 && !running_call.is_stopped) {
+    int64_t *steps = &program->db->meter.steps_to_check;
+    if (counts_steps(program)) {
+      *steps -= (WORK_BETWEEN_CHECKS - running_call.work_left) / WORK_PER_STEP;
+      running_call.is_stopped = *steps < 0 && more_steps(program, steps) == 0;
+    }
+    if (AtomicLoad(&program->db->u1.isInterrupted)) running_call.is_stopped = 1;
+  }
+  running_call.work_left = running_call.is_stopped ? -1 : WORK_BETWEEN_CHECKS;
+  return !running_call.is_stopped;
+}
+
+// In place of memcmp() in a search.
+static int bytes_differ(const unsigned char *a, const unsigned char *b, int count) {
+  const int piece_bytes = 256;
+  for (int at = 0; at < count && SPEND_WORK(WORK_PER_STEP); at += piece_bytes) {
+    if (memcmp(a + at, b + at, MIN(piece_bytes, count - at)) != 0) return 1;
+  }
+  return 0;
 }
 
 // The disk space for a row of a table or an index. It counts twice: a row is written to the WAL and then to

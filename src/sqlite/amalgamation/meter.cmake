@@ -35,7 +35,10 @@ replace_in_source("    p->changeCntOn = 0;
 
 # Instructions that take longer for larger values, or for more rows.
 replace_in_source("  (*pCtx->pFunc->xSFunc)(pCtx, pCtx->argc, pCtx->argv);/* IMP: R-24505-23230 */"
-  "  (*pCtx->pFunc->xSFunc)(pCtx, pCtx->argc, pCtx->argv);
+  "  if( !call_function(p, pCtx) ){
+    rc = SQLITE_INTERRUPT;
+    goto abort_due_to_error;
+  }
   SPEND_BYTES(pSteps, argument_bytes(pCtx) + result_bytes(pCtx));")
 replace_in_source("  (pCtx->pFunc->xSFunc)(pCtx,pCtx->argc,pCtx->argv); /* IMP: R-24505-23230 */"
   "  (pCtx->pFunc->xSFunc)(pCtx,pCtx->argc,pCtx->argv);
@@ -69,6 +72,24 @@ replace_in_source("  rc = sqlite3VdbeMemCast(pIn1, pOp->p2, encoding);"
 replace_in_source("    res = sqlite3MemCompare(pIn3, pIn1, pOp->p4.pColl);"
   "    if( (pIn1->flags & pIn3->flags & (MEM_Str|MEM_Blob))!=0 ) SPEND_BYTES(pSteps, MIN(pIn1->n, pIn3->n)/8);
     res = sqlite3MemCompare(pIn3, pIn1, pOp->p4.pColl);")
+
+# Functions that may compare each part of one argument with each part of another: instr(), replace(), LIKE and
+# GLOB, trim(), unhex() and json_patch().
+replace_in_source("memcmp(zHaystack, zNeedle, nNeedle)!=0" "bytes_differ(zHaystack, zNeedle, nNeedle)")
+replace_in_source("memcmp(&zStr[i], zPattern, nPattern)" "bytes_differ(&zStr[i], zPattern, nPattern)")
+replace_in_source("    if( c==matchAll ){  /* Match"
+  "    if( !SPEND_WORK(1) ) return SQLITE_NOWILDCARDMATCH;
+    if( c==matchAll ){  /* Match")
+replace_in_source("        while( c2 && c2!=']' ){\n          if( c2=='-' && zPattern"
+  "        while( c2 && c2!=']' && SPEND_WORK(1) ){\n          if( c2=='-' && zPattern")
+replace_in_source("        if( i>=nChar ) break;" "        if( i>=nChar || !SPEND_WORK(i) ) break;")
+replace_in_source("    if( tst==ch ) return 1;" "    if( tst==ch ) return 1;\n    if( !SPEND_WORK(1) ) break;")
+replace_in_source("    iTCursor = iTStart;\n"
+  "    if( !SPEND_WORK((pTarget->nBlob - iTStart)/256) ) return JSON_MERGE_BADPATCH;
+    iTCursor = iTStart;\n")
+replace_in_source("      iTLabel = iTCursor;\n"
+  "      if( !SPEND_WORK(WORK_PER_STEP) ) return JSON_MERGE_BADPATCH;
+      iTLabel = iTCursor;\n")
 
 # SQLite checks the limit of a value only if its buffer is too small, which depends on the allocator.
 replace_in_source("  if( nByte+nZero<=pOut->szMalloc-OVERRUN ){"
