@@ -89,10 +89,10 @@ groups:
           summary: "The clock of {{ $labels.instance }} is {{ $value }} seconds off"
       - alert: RqliteChangesWait
         expr: >-
-          rqlite_cdc_waiting_requests > 0
+          min_over_time(rqlite_cdc_waiting_requests[15m]) > 0
+          and on (job, instance) rqlite_cdc_waiting_requests offset 15m > 0
           and on (job, instance) increase(rqlite_cdc_requests_total[15m]) == 0
-          and on (job, instance) rqlite_raft_leader == 1
-        for: 15m
+          and on (job, instance) min_over_time(rqlite_raft_leader[15m]) == 1
         labels: {severity: warning}
         annotations:
           summary: "The receiver of captured changes accepts nothing from {{ $labels.instance }}"

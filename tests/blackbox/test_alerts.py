@@ -160,6 +160,30 @@ def test_alert_fires_only_in_its_own_situation(promtool, home, series, alerts):
     promtool("test", "rules", rules)
 
 
+@pytest.mark.parametrize("waiting, accepted", [
+    ("3x120", "0+1x60 60x60"),  # the receiver fails under load
+    ("0x59 3x60", "7x120"),  # it has failed while nothing was written
+])
+def test_waiting_changes_are_reported_after_15_minutes(promtool, home, waiting, accepted):
+    series = {"rqlite_cdc_waiting_requests": waiting, "rqlite_cdc_requests_total": accepted,
+              "rqlite_raft_leader": "1x120"}
+    firing = 'count(ALERTS{alertname="RqliteChangesWait",alertstate="firing"})'
+    rules = home / "alerts.json"
+    rules.write_text(json.dumps({
+        "rule_files": [str(RULES)],
+        "evaluation_interval": "1m",
+        "tests": [{
+            "interval": "1m",
+            "input_series": [{"series": name + '{job="db",instance="n1"}', "values": values}
+                             for name, values in series.items()],
+            "promql_expr_test": [
+                {"expr": firing, "eval_time": "73m", "exp_samples": []},
+                {"expr": firing, "eval_time": "76m", "exp_samples": [{"labels": "{}", "value": 1}]}],
+        }],
+    }))
+    promtool("test", "rules", rules)
+
+
 def test_each_alert_has_a_test_situation():
     text = (ROOT / "tests/blackbox/test_alerts.py").read_text()
     for name in re.findall(r"alert: (\w+)", RULES.read_text()):
