@@ -431,6 +431,27 @@ TEST(SnapshotterWalTest, DeletionByOtherProgramLosesNothing) {
   }
 }
 
+TEST(SnapshotterWalTest, SecondNameOutlivesAStartThatFails) {
+  for (std::uint64_t steps = 0; steps < 12; steps++) {
+    SCOPED_TRACE(std::to_string(steps) + " steps of the first start");
+    SimFileSystem files;
+    MachineOnDisk::Options options = in_two_steps();
+    options.helper_is_slow = true;
+    MachineOnDisk machine(files, options);
+    ASSERT_TRUE(machine.open().ok());
+    ASSERT_TRUE(machine.apply_batch({kCreate, insert_row(1)}).ok());
+    const std::string content = machine.dump();
+    ASSERT_TRUE(machine.begin_snapshot().ok());
+    machine.close();  // after the helper has written the intent
+    ASSERT_TRUE(files.remove(machine.paths().wal()).ok());
+    files.fail_after(steps, EIO);
+    if (machine.open().ok()) break;
+    ASSERT_TRUE(files.remove(machine.paths().wal()).ok());
+    ASSERT_EQ(machine.open().text(), "");
+    EXPECT_EQ(machine.dump(), content);
+  }
+}
+
 // An earlier WAL may have the same header, so its length has to tell them apart.
 TEST(SnapshotterWalTest, SecondNameIsUsedIfTheWalIsTooShort) {
   SimFileSystem files;
