@@ -31,6 +31,10 @@ bool Statement::is_read_only() const { return sqlite3_stmt_readonly(statement_) 
 
 bool Statement::has_short_steps() const { return rqlite_has_short_steps(statement_) != 0; }
 
+std::size_t Statement::memory_bytes() const {
+  return static_cast<unsigned>(sqlite3_stmt_status(statement_, SQLITE_STMTSTATUS_MEMUSED, 0));
+}
+
 bool Statement::has_loop() const { return rqlite_has_loop(statement_) != 0; }
 
 int Statement::parameter_count() const { return sqlite3_bind_parameter_count(statement_); }

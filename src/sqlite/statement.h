@@ -49,6 +49,8 @@ class Statement {
   [[nodiscard]] bool has_short_steps() const;
   // Whether it, or a trigger or foreign key action of it, goes through rows.
   [[nodiscard]] bool has_loop() const;
+  // Of its program, with those of its triggers. It may differ between members.
+  [[nodiscard]] std::size_t memory_bytes() const;
 
   // The highest parameter index, and the name of a parameter (from 1) with its prefix; empty if it
   // has no name.

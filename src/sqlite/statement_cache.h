@@ -41,7 +41,7 @@ class RunLength {
 class StatementCache {
  public:
   struct Limits {
-    std::size_t bytes_max = 8 << 20;        // for all statements, estimated from their texts
+    std::size_t bytes_max = 8 << 20;        // for all statements but the last one used
     std::size_t sql_bytes_max = 16 * 1024;  // longer texts are not kept
   };
 
@@ -54,6 +54,8 @@ class StatementCache {
     bool writes_virtual_table = false;  // known after the first run
     RunLength length;
     bool reads_local = false;  // see Connection::take_local_read(); known only on a branch
+    std::size_t bytes = 0;     // that the cache counts for it
+    bool is_measured = false;  // `bytes` includes the prepared statement
   };
 
   StatementCache() : StatementCache(Limits{}) {}
@@ -81,7 +83,12 @@ class StatementCache {
   using Entries = std::list<Entry>;
 
   Entry* find_or_add(std::string_view sql);
-  // Memory use grows with the text; SQLite only reports it for statements already prepared.
+  // Counts the program of an entry that was used. With its triggers and views, it may be far larger
+  // than its text.
+  void measure(Entry& entry);
+  // Drops the least recently used entries beyond the limit, but never the first.
+  Entry* trim();
+  // The least that an entry counts.
   static std::size_t cost(std::string_view sql) { return 2048 + 16 * sql.size(); }
 
   const Limits limits_;

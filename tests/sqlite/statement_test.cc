@@ -175,8 +175,19 @@ class StatementCacheTest : public StatementTest {
   }
 
   // Enough for two short texts, but not for three.
-  StatementCache cache_{{.bytes_max = 5000, .sql_bytes_max = 20}};
+  StatementCache cache_{
+      {.bytes_max = 2 * std::max<std::size_t>(prepare("SELECT 1").memory_bytes(), 2200) + 500,
+       .sql_bytes_max = 20}};
 };
+
+TEST_F(StatementCacheTest, CountsTheProgramOfAShortText) {
+  Error error;
+  prepare("CREATE TEMP VIEW v AS SELECT '" + std::string(50000, 'x') + "'").step(error);
+  ASSERT_TRUE(error.ok());
+  EXPECT_EQ(use("SELECT * FROM v"), "new");
+  EXPECT_EQ(use("SELECT 1"), "new");
+  EXPECT_EQ(use("SELECT * FROM v"), "new");
+}
 
 TEST_F(StatementCacheTest, KeepsWhatWasUsedLast) {
   EXPECT_EQ(use("SELECT 1"), "new");
