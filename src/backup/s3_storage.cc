@@ -167,6 +167,12 @@ Result<std::string> S3Storage::replace(const std::string& name, const curl::Requ
     if (!now.ok()) return now.error();
     // Either another node has stored it, or this one, and the first answer was lost.
     if (*now != replaced) return std::string();
+    if (!replaced && response->status == 412) {
+      return Status(Code::kFailed,
+                    name +
+                        " exists, but this key cannot read whose backup it is. Give the key the "
+                        "right to read it, or set timestamp");
+    }
   }
   // Some services refuse what they do not know, or compare in other ways.
   const Result<curl::Response> response = send(request);

@@ -180,6 +180,14 @@ TEST_F(S3StorageTest, ConcurrentUploadOfOtherNodeWins) {
   EXPECT_EQ(server_.seen().size(), 2u);
 }
 
+TEST_F(S3StorageTest, KeyThatCannotReadReplacesNothing) {
+  object_ = "of another cluster";
+  failures_.emplace("HEAD1", FakeServer::response(403));
+  failures_.emplace("HEAD3", FakeServer::response(403));
+  EXPECT_NE(put("hello").text().find("cannot read whose backup it is"), std::string::npos);
+  EXPECT_EQ(object_, "of another cluster");
+}
+
 TEST_F(S3StorageTest, UploadWithLostResponseCounts) {
   object_ = "hello";
   EXPECT_TRUE(put_late("hello").ok());
