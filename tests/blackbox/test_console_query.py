@@ -178,6 +178,12 @@ def test_names_are_completed(page):
 
 # Results.
 
+def test_csv_starts_no_formula(page):
+    browser = page(SCHEMA, "query")
+    run(browser, "VALUES('=1+1'), ('@SUM(A1)'), (' -1+1'), (-5), ('a=b')")
+    assert copied(browser, "Copy as CSV").splitlines()[1:] == ["'=1+1", "'@SUM(A1)", "' -1+1", "-5", "a=b"]
+
+
 def test_blob_null_and_empty_text_are_distinguishable(page):
     browser = page(SCHEMA, "query")
     run(browser, "INSERT INTO t VALUES(1, x'0102'), (2, NULL), (3, ''), (4, zeroblob(2000))")

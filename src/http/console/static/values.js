@@ -28,7 +28,9 @@ const csvLine = (fields) => `${fields.join(",")}\r\n`;
 
 function csvField(value) {
   if (value === null) return "";
-  const text = textOf(value);
+  // A spreadsheet would run such a text as a formula, with or without quotes.
+  const isFormula = typeof value === "string" && /^(\s*[=+\-@]|[\t\r])/.test(value);
+  const text = (isFormula ? "'" : "") + textOf(value);
   // The quotes tell an empty text from NULL.
   return text === "" || /[",\r\n]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
 }
