@@ -126,6 +126,55 @@ TEST_P(BudgetTest, OneCallWithQuadraticWorkIsBounded) {
   EXPECT_EQ(rows(), "1|\n10|\n400000|\n");
 }
 
+TEST_P(BudgetTest, NestedVirtualTablesAreBounded) {
+  std::vector<std::string> schema = {"CREATE TABLE b(x)", "INSERT INTO b VALUES(1)",
+                                     "CREATE VIRTUAL TABLE f0 USING fts5(x, content=b)"};
+  for (int i = 1; i <= 20; i++) {
+    schema.push_back(fmt::format("CREATE VIEW v{0} AS SELECT 1 AS id, {1} + {1} + {1} AS x", i,
+                                 fmt::format("(SELECT x FROM f{})", i - 1)));
+    schema.push_back(
+        fmt::format("CREATE VIRTUAL TABLE f{0} USING fts5(x, content=v{0}, content_rowid=id)", i));
+  }
+  prepare(schema);
+  EXPECT_EQ(error_of("INSERT INTO t SELECT x FROM f20", {.steps = 20'000}),
+            "execute timeout: the request exceeds its limit of 20000 steps (-write-timeout)");
+}
+
+TEST_P(BudgetTest, ZeroblobsOfOneInstructionShareTheLimit) {
+  prepare({"CREATE TABLE wide(a, b, c, d, e)"});
+  const std::string blobs =
+      "zeroblob(900000), zeroblob(900001), zeroblob(900002), zeroblob(900003)";
+  const sqlite::Budget budget{.memory_bytes = 1'900'000};
+  for (const std::string& sql :
+       {"INSERT INTO wide VALUES(" + blobs + ", 'x')",
+        "INSERT INTO t VALUES(printf('%s%s%s%s', " + blobs + ", " + blobs + "))"}) {
+    EXPECT_THAT(error_of(sql, budget), HasSubstr("1.9 MB for values")) << sql;
+  }
+}
+
+TEST_P(BudgetTest, RowThatLeavesItsPageHalfEmptyCountsTheWholePage) {
+  EXPECT_EQ(error_of("INSERT INTO t SELECT zeroblob(2050) FROM n LIMIT 200"), kOutOfDisk);
+  EXPECT_EQ(error_of("INSERT INTO t SELECT zeroblob(2000) FROM n LIMIT 200"), "");
+}
+
+TEST_P(BudgetTest, DeleteThatIsRolledBackFreesNoSpace) {
+  constexpr const char* kFill = "INSERT INTO t SELECT zeroblob(2000) FROM n LIMIT 200";
+  EXPECT_THAT(errors({{.sql = {kFill, "SAVEPOINT s", "DELETE FROM t WHERE a IS NOT NULL",
+                               "ROLLBACK TO s", kFill},
+                       .transaction = true}}),
+              ElementsAre("", "", "", "", kOutOfDisk));
+}
+
+TEST_P(BudgetTest, TooManyRowsDoNotSplitATransaction) {
+  const auto too_many = HasSubstr("too many rows");
+  EXPECT_THAT(errors({{.sql = {"BEGIN", "INSERT INTO t VALUES('before')",
+                               "INSERT INTO t SELECT i FROM n LIMIT 12 RETURNING zeroblob(100000)",
+                               "INSERT INTO t VALUES('after')", "COMMIT"}}},
+                     {.memory_bytes = 2'000'000}),
+              ElementsAre("", "", too_many, too_many, too_many));
+  EXPECT_EQ(rows(), "");
+}
+
 TEST_P(BudgetTest, StepsWithLargeValuesCountMore) {
   EXPECT_EQ(error_of("SELECT sum(length(randomblob(i % 2 + 10))) FROM (SELECT i FROM n LIMIT 500)"),
             "");

@@ -9,7 +9,7 @@
 #include "meter.h"
 
 // SQLite's modules fill their caches with short statements of their own, which only some members run. So
-// the first steps of a statement that another one runs are free.
+// the first steps of a statement that another one runs are free, until it uses a virtual table itself.
 #define FREE_NESTED_STEPS 1024
 #define STEPS_BETWEEN_CHECKS 65536
 // So many bytes that an instruction reads or produces count as one more step.
@@ -33,7 +33,9 @@ struct sqlite3_context;
 struct BtShared;
 struct MemPage;
 struct Parse;
+struct sqlite3_value;
 struct Vdbe;
+struct VdbeFrame;
 struct VdbeSorter;
 static const unsigned char kExtraSteps[256];
 static int64_t *steps_for(struct Vdbe *);
@@ -41,6 +43,11 @@ static int64_t *more_steps(struct Vdbe *, int64_t *steps);
 static int call_function(struct Vdbe *, struct sqlite3_context *);
 static int more_work(void);
 static int bytes_differ(const unsigned char *, const unsigned char *, int count);
+static void end_free_steps(struct Vdbe *);
+static int may_expand(const struct sqlite3_value *);
+static void charge_conversion(const struct sqlite3_value *);
+static void release_values(struct VdbeFrame *);
+static void undo_refunds(struct sqlite3 *, int64_t database_bytes);
 static int64_t argument_bytes(const struct sqlite3_context *);
 static int64_t result_bytes(const struct sqlite3_context *);
 static int charge_row(struct BtShared *, int is_table, int64_t payload_bytes);
@@ -50,6 +57,7 @@ static int64_t cache_bytes_max(const struct sqlite3 *);
 static void charge_sorter(struct VdbeSorter *, int64_t record_bytes);
 static void refund(struct sqlite3 *, int64_t *charged, int64_t bytes);
 static void charge_compiling(struct sqlite3 *, int64_t bytes);
+static char *copy_name(struct sqlite3 *, const char *name);
 static int64_t exchange_compiled_bytes(struct Parse *, int64_t bytes);
 
 #else
@@ -89,6 +97,31 @@ static int64_t *steps_for(Vdbe *program) {
   return counts_steps(program) && db->nVdbeExec == 1 ? &db->meter.steps_to_check : &program->nFreeSteps;
 }
 
+static void end_free_steps(Vdbe *program) {
+  if (counts_steps(program)) program->nFreeSteps = 0;
+}
+
+// Called before a text is read as a number. Shorter ones are not worth the count.
+static void charge_conversion(const Mem *value) {
+  if (value->n > 1024 && value->db != 0 && counts(value->db)) {
+    SPEND_BYTES(&value->db->meter.steps_to_check, value->n);
+  }
+}
+
+// Called before a zeroblob gets its memory. One instruction may do that for all its operands, so the next check
+// would come too late.
+static int may_expand(const Mem *zeroblob) {
+  sqlite3 *db = zeroblob->db;
+  if (db == 0 || !counts(db)) return 1;
+  struct RqliteMeter *meter = &db->meter;
+  if (meter->stop != kRqliteMeterRuns) return 0;
+  SPEND_BYTES(&meter->steps_to_check, zeroblob->u.nZero);
+  // A check is due below zero, so all that is missing was spent by this instruction.
+  if (!limits_memory(db) || -meter->steps_to_check <= meter->memory_bytes_max / BYTES_PER_STEP) return 1;
+  stop_meter(meter, kRqliteMeterMemory);
+  return 0;
+}
+
 static int64_t bytes_of_value(const Mem *value) {
   return (value->flags & (MEM_Str | MEM_Blob)) != 0 ? value->n : 0;
 }
@@ -102,6 +135,21 @@ static int64_t argument_bytes(const sqlite3_context *call) {
 }
 
 static int64_t result_bytes(const sqlite3_context *call) { return bytes_of_value(call->pOut); }
+
+static int is_structure(const Mem *value) {
+  return (value->flags & MEM_Dyn) != 0 &&
+         (value->xDel == sqlite3VdbeFrameMemDel || value->xDel == sqlite3RowSetDelete);
+}
+
+// A trigger that has ended keeps its registers for its next run, and memory_of() does not see them.
+static void release_values(VdbeFrame *trigger) {
+  const int kept_bytes_max = 4096;
+  for (Mem *value = VdbeFrameMem(trigger), *end = value + trigger->nChildMem; value < end; value++) {
+    if ((value->flags & MEM_Agg) != 0 || is_structure(value)) continue;
+    if ((value->flags & MEM_Dyn) != 0 || value->szMalloc > kept_bytes_max) sqlite3VdbeMemRelease(value);
+    value->flags = MEM_Undefined;
+  }
+}
 
 static int64_t memory_of_register(const Mem *value) {
   if ((value->flags & MEM_Agg) != 0) {
@@ -117,9 +165,7 @@ static int64_t memory_of_register(const Mem *value) {
     return kept == 0 ? 0 : bytes_of_value(kept);
   }
   if ((value->flags & (MEM_Static | MEM_Ephem)) != 0) return 0;
-  const int is_structure = (value->flags & MEM_Dyn) != 0 &&
-                           (value->xDel == sqlite3VdbeFrameMemDel || value->xDel == sqlite3RowSetDelete);
-  return is_structure ? 0 : bytes_of_value(value);
+  return is_structure(value) ? 0 : bytes_of_value(value);
 }
 
 static int64_t memory_of_cursor(const VdbeCursor *cursor) {
@@ -232,18 +278,23 @@ static int bytes_differ(const unsigned char *a, const unsigned char *b, int coun
   return 0;
 }
 
+// The part of a page that a cell takes among others of its size.
+static int64_t share_of_page(const BtShared *file, int64_t payload_bytes) {
+  const uint32_t cell_overhead = 8;
+  return file->pageSize / MAX(file->usableSize / ((uint32_t)payload_bytes + cell_overhead), 1);
+}
+
 // The disk space for a row of a table or an index. It counts twice: a row is written to the WAL and then to
-// the database, and its page may be half empty.
+// the database.
 static int64_t disk_bytes_of_row(const BtShared *file, int is_table, int64_t payload_bytes) {
-  const int64_t cell_overhead = 8;
   const int64_t overflow_bytes = file->usableSize - 4;
   const int64_t local_max = is_table ? file->maxLeaf : file->maxLocal;
-  if (payload_bytes <= local_max) return 2 * (payload_bytes + cell_overhead);
+  if (payload_bytes <= local_max) return 2 * share_of_page(file, payload_bytes);
   // SQLite's "Database File Format", 1.6.
   int64_t local = file->minLocal + (payload_bytes - file->minLocal) % overflow_bytes;
   if (local > local_max) local = file->minLocal;
   const int64_t pages = (payload_bytes - local + overflow_bytes - 1) / overflow_bytes;
-  return 2 * (local + cell_overhead + pages * file->pageSize);
+  return 2 * (share_of_page(file, local) + pages * file->pageSize);
 }
 
 // What the request has added to a file. A file that it has opened itself, such as the copy that VACUUM
@@ -269,6 +320,14 @@ static void refund(sqlite3 *db, int64_t *charged, int64_t bytes) {
   bytes = MIN(bytes, *charged);
   *charged -= bytes;
   db->meter.disk_bytes -= bytes;
+}
+
+// Called by ROLLBACK TO, which brings deleted rows back. `database_bytes`: the count at its savepoint.
+static void undo_refunds(sqlite3 *db, int64_t database_bytes) {
+  int64_t *charged = &db->meter.database_bytes;
+  if (!counts(db) || db->nVdbeExec > 1 || *charged >= database_bytes) return;
+  db->meter.disk_bytes += database_bytes - *charged;
+  *charged = database_bytes;
 }
 
 // Called before a row is written.
@@ -302,6 +361,11 @@ static void charge_compiling(sqlite3 *db, int64_t bytes) {
   if (statement->nCompiledBytes <= db->meter.compile_bytes_max || db->mallocFailed || db->bBenignMalloc) return;
   db->meter.has_compiled_too_much = 1;
   sqlite3OomFault(db);
+}
+
+static char *copy_name(sqlite3 *db, const char *name) {
+  if (name != 0) charge_compiling(db, (int64_t)strlen(name));
+  return sqlite3DbStrDup(db, name);
 }
 
 static int64_t exchange_compiled_bytes(Parse *parse, int64_t bytes) {

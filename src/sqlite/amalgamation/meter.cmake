@@ -3,6 +3,7 @@
 replace_in_source("struct sqlite3 {\n" "struct sqlite3 {\n  struct RqliteMeter meter;\n")
 replace_in_source("struct Vdbe {\n" "struct Vdbe {\n  int64_t nFreeSteps;\n")
 replace_in_source("struct BtShared {\n" "struct BtShared {\n  int64_t nCharged;\n")
+replace_in_source("struct Savepoint {\n" "struct Savepoint {\n  int64_t nCharged;\n")
 replace_in_source("struct VdbeSorter {\n" "struct VdbeSorter {\n  int64_t nCharged;\n")
 
 # Steps. No check is made at a statement's first instructions, whose steps it gets back if SQLite then
@@ -32,6 +33,10 @@ replace_in_source("    p->changeCntOn = 0;
     *pSteps += nVmStep;
   }
   if( rc ) goto abort_due_to_error;")
+
+replace_in_source("  rc = pModule->xFilter(pVCur, iQuery, pOp->p4.z, nArg, apArg);"
+  "  end_free_steps(p);
+  rc = pModule->xFilter(pVCur, iQuery, pOp->p4.z, nArg, apArg);")
 
 # Instructions that take longer for larger values, or for more rows.
 replace_in_source("  (*pCtx->pFunc->xSFunc)(pCtx, pCtx->argc, pCtx->argv);/* IMP: R-24505-23230 */"
@@ -72,6 +77,18 @@ replace_in_source("  rc = sqlite3VdbeMemCast(pIn1, pOp->p2, encoding);"
 replace_in_source("    res = sqlite3MemCompare(pIn3, pIn1, pOp->p4.pColl);"
   "    if( (pIn1->flags & pIn3->flags & (MEM_Str|MEM_Blob))!=0 ) SPEND_BYTES(pSteps, MIN(pIn1->n, pIn3->n)/8);
     res = sqlite3MemCompare(pIn3, pIn1, pOp->p4.pColl);")
+
+replace_in_source("  rc = sqlite3MemRealValueRC(pRec, &rValue);"
+  "  charge_conversion(pRec);\n  rc = sqlite3MemRealValueRC(pRec, &rValue);")
+replace_in_source("  rc = sqlite3MemRealValueRC(pMem, &pMem->u.r);"
+  "  charge_conversion(pMem);\n  rc = sqlite3MemRealValueRC(pMem, &pMem->u.r);")
+
+# Memory that the checks between instructions would miss.
+replace_in_source("  nByte = pMem->n + pMem->u.nZero;\n  if( nByte<=0 ){"
+  "  if( !may_expand(pMem) ) return SQLITE_NOMEM_BKPT;
+  nByte = pMem->n + pMem->u.nZero;\n  if( nByte<=0 ){")
+replace_in_source("    pcx = sqlite3VdbeFrameRestore(pFrame);"
+  "    pcx = sqlite3VdbeFrameRestore(pFrame);\n    release_values(pFrame);")
 
 # Functions that may compare each part of one argument with each part of another: instr(), replace(), LIKE and
 # GLOB, trim(), unhex() and json_patch().
@@ -120,7 +137,10 @@ replace_in_source("mxCache = MIN(mxCache, SQLITE_MAX_PMASZ);"
 
 # Preparing. Each token of the text pays for what it usually becomes, so the limit is only for what goes beyond.
 replace_in_source("  char *zErrMsg;       /* An error message */" "  char *zErrMsg;\n  int64_t nCompiledBytes;")
-replace_in_source("    mxSqlLen -= n;" "    mxSqlLen -= n;\n    charge_compiling(db, -(400 + 4*n));")
+replace_in_source("    mxSqlLen -= n;"
+  "    mxSqlLen -= n;
+    if( tokenType!=TK_SPACE && tokenType!=TK_COMMENT ) charge_compiling(db, -(400 + 4*n));")
+replace_in_source("sqlite3DbStrDup(db, pOldItem->z" "copy_name(db, pOldItem->z")
 replace_in_source("  pNew = sqlite3DbMallocRawNN(db, sizeof(Expr)+nExtra);"
   "  charge_compiling(db, 80 + nExtra);
   pNew = sqlite3DbMallocRawNN(db, sizeof(Expr)+nExtra);")
@@ -153,6 +173,12 @@ replace_in_source("        Trigger *pAct = fkActionTrigger(pParse, pTab, pFKey, 
         exchange_compiled_bytes(pParse, nBefore);")
 
 # Disk space.
+replace_in_source("        pNew->nDeferredCons = db->nDeferredCons;"
+  "        pNew->nCharged = db->meter.database_bytes;
+        pNew->nDeferredCons = db->nDeferredCons;")
+replace_in_source("        db->nDeferredCons = pSavepoint->nDeferredCons;"
+  "        undo_refunds(db, pSavepoint->nCharged);
+        db->nDeferredCons = pSavepoint->nDeferredCons;")
 replace_in_source("  assert( (flags & (BTREE_SAVEPOSITION|BTREE_APPEND|BTREE_PREFORMAT))==flags );"
   "  if( (flags & BTREE_PREFORMAT)==0 ){
     rc = charge_row(pCur->pBt, pCur->pKeyInfo==0, pCur->pKeyInfo ? pX->nKey : (i64)pX->nData + pX->nZero);
