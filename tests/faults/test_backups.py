@@ -139,9 +139,9 @@ def run_round(home, chance):
         # A retry after a failure may still wait, and this machine may be busy.
         eventually(lambda: acknowledged <= rows_of_newest(storage, home / "copy"), 10 * INTERVAL,
                    every=INTERVAL / 4)
-        # From here on, one interval is enough.
+        # That backup may be a former leader's, while this leader still waits for a retry.
         nodes.leader().client.must("INSERT INTO written(key) VALUES('last')")
-        eventually(lambda: "last" in rows_of_newest(storage, home / "copy"), 3 * INTERVAL, every=0.1)
+        eventually(lambda: "last" in rows_of_newest(storage, home / "copy"), 30 * INTERVAL, every=0.1)
         return unreliable.met
     finally:
         for node in nodes:
