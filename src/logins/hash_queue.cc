@@ -7,30 +7,36 @@
 namespace rqlite::logins {
 
 HashQueue::Placement HashQueue::push(Attempt attempt, std::function<void()> check) {
-  std::size_t requests = 0;
-  std::size_t of_client = 0;
+  std::size_t attempts_of_client = 0;
   std::size_t passwords = 0;
+  std::size_t joined = 0;
+  std::size_t joined_of_client = 0;
   Waiting* equal = nullptr;
   // Newcomers come after all who wait now.
   const std::uint64_t turn = ++last_turn_;
   Waiting added{std::move(attempt), {}, turn, turn};
   for (Waiting& each : waiting_) {
-    requests += each.checks.size();
+    joined += each.checks.size() - 1;
     if (each.attempt.client != added.attempt.client) continue;
-    of_client += each.checks.size();
+    attempts_of_client++;
+    joined_of_client += each.checks.size() - 1;
     added.turn_of_client = each.turn_of_client;
     if (each.attempt.user != added.attempt.user) continue;
     passwords++;
     added.turn_of_user = each.turn_of_user;
     if (each.attempt == added.attempt) equal = &each;
   }
-  if (requests >= limits_.requests) return Placement::kFull;
-  if (of_client >= limits_.requests_of_client) return Placement::kClientHasTooMany;
   if (equal != nullptr) {
+    if (joined >= limits_.joined) return Placement::kFull;
+    if (joined_of_client >= limits_.joined_of_client) return Placement::kClientHasTooMany;
     equal->checks.push_back(std::move(check));
     return Placement::kJoined;
   }
-  if (passwords >= limits_.passwords_of_client) return Placement::kClientHasTooMany;
+  if (waiting_.size() >= limits_.attempts) return Placement::kFull;
+  if (attempts_of_client >= limits_.attempts_of_client ||
+      passwords >= limits_.passwords_of_client) {
+    return Placement::kClientHasTooMany;
+  }
   added.checks.push_back(std::move(check));
   waiting_.push_back(std::move(added));
   return Placement::kNew;

@@ -25,9 +25,14 @@ struct Attempt {
 class HashQueue {
  public:
   struct Limits {
-    std::size_t requests = 256;            // that may wait
-    std::size_t requests_of_client = 64;   // of these
+    // Each attempt costs a hash, which is time.
+    std::size_t attempts = 256;            // that may wait
+    std::size_t attempts_of_client = 64;   // of these
     std::size_t passwords_of_client = 16;  // for the same user
+    // Further requests with an attempt that waits only cost memory. A pool of connections sends
+    // many of them when it starts.
+    std::size_t joined = 16384;
+    std::size_t joined_of_client = 4096;  // of these
   };
   enum class Placement {
     kNew,     // next() will return it in a turn of its own

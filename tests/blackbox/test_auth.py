@@ -5,6 +5,7 @@ import json
 import re
 import signal
 import time
+from contextlib import ExitStack
 
 import pytest
 
@@ -14,6 +15,7 @@ from test_http import exchange, receive, statuses
 
 BCRYPT_OF_SECRET = "$2b$04$CCCCCCCCCCCCCCCCCCCCC.4K7lyz.nKATbsiu/RcZjqWyDNnj87qG"
 SLOW_BCRYPT = "$2b$12$CCCCCCCCCCCCCCCCCCCCC.4K7lyz.nKATbsiu/RcZjqWyDNnj87qG"  # nobody's
+SLOW_BCRYPT_OF_SECRET = "$2b$12$CCCCCCCCCCCCCCCCCCCCC.a1EUcOw0CgFYsXsu36AAoUgQuzw6ore"
 
 
 @pytest.fixture
@@ -189,6 +191,17 @@ def test_slow_password_checks_delay_no_other_user(start_guarded):
         for stranger in strangers:
             stranger.close()
     assert node.stop() == 0
+
+
+def test_pool_of_connections_logs_in_at_once(start_guarded):
+    node = start_guarded(user("mary", "query", password=SLOW_BCRYPT_OF_SECRET))
+    request = b"GET /db/query?q=SELECT%%201 HTTP/1.1\r\nHost: x\r\nAuthorization: %s\r\n\r\n" % (
+        basic("mary", "secret")["Authorization"].encode())
+    with ExitStack() as stack:
+        pool = [stack.enter_context(node.connect()) for _ in range(300)]
+        for connection in pool:
+            connection.sendall(request)
+        assert {connection.recv(4096)[:12] for connection in pool} == {b"HTTP/1.1 200"}
 
 
 def test_log_names_refused_users(start_guarded):

@@ -78,14 +78,15 @@ TEST_F(GateTest, NumberOfWaitingHashesIsLimited) {
   std::map<Gate::Queueing, int> outcomes;
   for (const char* client : {"a", "b", "c", "d", "e", "f"}) {
     for (int i = 0; i < 100; i++) {
-      outcomes[gate.verify(client, {"bob", "secret"}, {kQuery}, [go](bool) { go.wait(); })]++;
+      const Login login{"user" + std::to_string(i), "secret"};
+      outcomes[gate.verify(client, login, {kQuery}, [go](bool) { go.wait(); })]++;
     }
   }
   may_go.set_value();
   const logins::HashQueue::Limits limits;
   const auto waits = static_cast<std::size_t>(outcomes[Gate::Queueing::kWaits]);
-  EXPECT_GE(waits, limits.requests);
-  EXPECT_LE(waits, limits.requests + limits.requests_of_client) << "those that had their turn";
+  EXPECT_GE(waits, limits.attempts);
+  EXPECT_LE(waits, limits.attempts + 1) << "one has had its turn";
   EXPECT_GT(outcomes[Gate::Queueing::kClientHasTooMany], 0);
   EXPECT_GT(outcomes[Gate::Queueing::kTooManyWait], 0);
 }

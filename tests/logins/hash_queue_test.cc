@@ -28,7 +28,11 @@ class HashQueueTest : public ::testing::Test {
     return order_;
   }
 
-  HashQueue queue_{{.requests = 8, .requests_of_client = 5, .passwords_of_client = 3}};
+  HashQueue queue_{{.attempts = 6,
+                    .attempts_of_client = 4,
+                    .passwords_of_client = 3,
+                    .joined = 12,
+                    .joined_of_client = 10}};
   std::string order_;
 };
 
@@ -64,15 +68,24 @@ TEST_F(HashQueueTest, EqualAttemptsWaitForOneHash) {
 TEST_F(HashQueueTest, AClientHasLimitsOfItsOwn) {
   for (const char* guess : {"x a 1", "x a 2", "x a 3"}) EXPECT_EQ(push(guess), kNew);
   EXPECT_EQ(push("x a 4"), kClientHasTooMany);
-  EXPECT_EQ(push("x a 1"), kJoined);
   EXPECT_EQ(push("x b 1"), kNew) << "guesses at one user's password keep no other user out";
-  EXPECT_EQ(push("x a 1"), kClientHasTooMany);
+  EXPECT_EQ(push("x c 1"), kClientHasTooMany);
   EXPECT_EQ(push("y a 1"), kNew);
-  EXPECT_EQ(push("y a 1"), kJoined);
   EXPECT_EQ(push("z a 1"), kNew);
   EXPECT_EQ(push("u a 1"), kFull);
+  EXPECT_EQ(push("x a 1"), kJoined) << "it costs no hash";
   EXPECT_EQ(next(1), "x a 1, x a 1, ");
   EXPECT_EQ(push("u a 1"), kNew);
+}
+
+TEST_F(HashQueueTest, EqualAttemptsHaveHigherLimitsAndKeepNobodyOut) {
+  EXPECT_EQ(push("x a 1"), kNew);
+  for (int i = 0; i < 10; i++) EXPECT_EQ(push("x a 1"), kJoined);
+  EXPECT_EQ(push("x a 1"), kClientHasTooMany);
+  EXPECT_EQ(push("y a 1"), kNew);
+  for (int i = 0; i < 2; i++) EXPECT_EQ(push("y a 1"), kJoined);
+  EXPECT_EQ(push("y a 1"), kFull);
+  EXPECT_EQ(push("x b 1"), kNew);
 }
 
 }  // namespace
