@@ -90,6 +90,11 @@ void Service::set_leads(bool leads) {
   wake();
 }
 
+void Service::set_cluster_id(const std::string& id) {
+  MutexLock lock(mutex_);
+  cluster_id_ = id;
+}
+
 void Service::voters_changed() {
   {
     MutexLock lock(mutex_);
@@ -125,6 +130,7 @@ void Service::run() {
       woken_ = false;
       questions.swap(questions_);
       leads = leads_;
+      transmitter_->set_cluster_id(cluster_id_);
       if (std::exchange(voters_changed_, false)) transmitter_->announce_soon();
     }
     for (const Question& each : questions) {

@@ -49,6 +49,9 @@ class Service {
   // Call whenever this node begins or ceases to lead.
   void set_leads(bool leads) EXCLUDES(mutex_);
 
+  // Call before this node leads.
+  void set_cluster_id(const std::string& id) EXCLUDES(mutex_);
+
   // Call when the cluster has other voters than before. They hear at once what this node knows.
   void voters_changed() EXCLUDES(mutex_);
 
@@ -98,6 +101,7 @@ class Service {
   bool stopping_ GUARDED_BY(mutex_) = false;
   bool leads_ GUARDED_BY(mutex_) = false;
   bool voters_changed_ GUARDED_BY(mutex_) = false;
+  std::string cluster_id_ GUARDED_BY(mutex_);
   std::vector<Question> questions_ GUARDED_BY(mutex_);
 
   Thread thread_;

@@ -201,6 +201,8 @@ Bytes Transmitter::body() const {
   }
   body += "\"node_id\":";
   append_json_string(body, node_id_);
+  body += ",\"cluster_id\":";
+  append_json_string(body, cluster_id_);
   body += ",\"payload\":[";
   raft::Index last;
   for (const Change& change : batch_) {

@@ -68,6 +68,9 @@ class Transmitter {
   Transmitter(Config config, std::string node_id, Dependencies deps)
       : config_(std::move(config)), node_id_(std::move(node_id)), deps_(deps) {}
 
+  // Each request names the cluster, because the indexes of another one begin again.
+  void set_cluster_id(std::string id) { cluster_id_ = std::move(id); }
+
   // Does what is due, which may block for Config::timeout. Returns when to call it again, unless
   // leadership changes or wakes_at() changes are waiting before.
   TimePoint run(bool leads);
@@ -114,6 +117,7 @@ class Transmitter {
   const Dependencies deps_;
   Counters counters_;
 
+  std::string cluster_id_;
   std::vector<Change> batch_;               // to send next
   std::uint64_t failures_ = 0;              // of the batch, in a row
   std::size_t bytes_max_ = kBatchBytesMax;  // of the changes in a request; less after a refusal

@@ -41,8 +41,10 @@ void CapturedChanges::set_leads(bool leads) {
   if (service_) service_->set_leads(leads);
 }
 
-void CapturedChanges::on_members(const replica::Membership& members) {
+void CapturedChanges::on_members(const std::string& cluster_id,
+                                 const replica::Membership& members) {
   if (!service_) return;
+  service_->set_cluster_id(cluster_id);
   std::vector<raft::RaftId> voters;
   for (const auto& [id, entry] : members.entries()) {
     if (entry.votes) voters.push_back(id);

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <memory>
+#include <string>
 #include <vector>
 
 #include "base/clock.h"
@@ -30,7 +31,7 @@ class CapturedChanges {
   void feed_from(replica::Store::Options& store);
   void set_leads(bool leads);
   // On the apply thread.
-  void on_members(const replica::Membership& members);
+  void on_members(const std::string& cluster_id, const replica::Membership& members);
 
   // For /status, /metrics and /debug/vars.
   void add_to(json::JsonTree& tree) const;

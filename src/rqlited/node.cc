@@ -408,7 +408,7 @@ Status Node::open_store(std::size_t readers) {
   store->on_members = [this](const std::string& cluster_id, const std::string& secret,
                              const replica::Membership& members) {
     cluster_->on_members(cluster_id, secret, members);
-    changes_.on_members(members);
+    changes_.on_members(cluster_id, members);
   };
   store->scrub = [this](std::function<void(Status)> then) { cluster_->scrub(std::move(then)); };
   store->recovery = peers_.recovery;

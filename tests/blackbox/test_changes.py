@@ -69,7 +69,9 @@ def test_url_alone_configures_change_capture(start_node, receiver):
     assert (path, headers["Content-Type"]) == ("/changes", "application/json")
     assert headers["Authorization"] == "Basic dTpzZWNyZXQ="
     first, second = receiver.entries()
-    assert body.startswith(f'{{"node_id":"{node.raft_address}","payload":[{{"index":{first["index"]},'
+    cluster = json.loads(body)["cluster_id"]
+    assert body.startswith(f'{{"node_id":"{node.raft_address}","cluster_id":"{cluster}",'
+                           f'"payload":[{{"index":{first["index"]},'
                            f'"commit_timestamp":{first["commit_timestamp"]},"events":[{{"op":"INSERT"')
     assert [event["new_row_id"] for event in first["events"]] == [1, 2]
     assert second["index"] > first["index"]
@@ -84,6 +86,20 @@ def test_url_alone_configures_change_capture(start_node, receiver):
     assert node.client.status("store.cdc") == {"enabled": True, "registered": True}
     counted = node.client.send("GET", "/debug/vars?key=cdc.service").json["cdc.service"]
     assert counted["batcher_events_write"] == 2 and counted["num_events_tx_ok"] >= 1
+
+
+def test_requests_tell_one_cluster_from_another(start_node, receiver):
+    def cluster_after_a_write(node):
+        table = f"t{len(receiver.requests)}"
+        node.client.must(f"CREATE TABLE {table}(a)", f"INSERT INTO {table} VALUES(1)")
+        [body] = eventually(lambda: [body for *_, body in receiver.requests if f'"{table}"' in body][:1])
+        return json.loads(body)["cluster_id"]
+
+    old = start_node("-cdc-config", receiver.url)
+    first = cluster_after_a_write(old)
+    old.restart()
+    assert cluster_after_a_write(old) == first
+    assert cluster_after_a_write(start_node("-cdc-config", receiver.url)) not in ("", first)
 
 
 def test_configuration_file_has_all_settings(start_node, receiver, tmp_path):

@@ -64,6 +64,7 @@ class TransmitterTest : public ::testing::Test {
   void start() {
     transmitter_.emplace(config_, "n1",
                          Transmitter::Dependencies{*queue_, receiver_, members_, clock_});
+    transmitter_->set_cluster_id("c");
   }
 
   void add(std::uint64_t index, std::size_t bytes = 0) {
@@ -108,11 +109,11 @@ TEST_F(TransmitterTest, SendsWhatReceiversExpect) {
   const std::string time = std::to_string(
       std::chrono::duration_cast<std::chrono::milliseconds>(clock_.wall_now().time_since_epoch())
           .count());
-  EXPECT_EQ(receiver_.bodies.front(), R"({"service_id":"prod-eu","node_id":"n1","payload":[)"
-                                      R"({"index":7,"commit_timestamp":)" +
-                                          time +
-                                          R"(,"events":[{"n":7}]},{"index":8,"commit_timestamp":)" +
-                                          time + R"(,"events":[{"n":8}]}]})");
+  EXPECT_EQ(receiver_.bodies.front(),
+            R"({"service_id":"prod-eu","node_id":"n1","cluster_id":"c","payload":[)"
+            R"({"index":7,"commit_timestamp":)" +
+                time + R"(,"events":[{"n":7}]},{"index":8,"commit_timestamp":)" + time +
+                R"(,"events":[{"n":8}]}]})");
 }
 
 TEST_F(TransmitterTest, WaitsForAFullBatchButNotForLong) {
@@ -183,7 +184,7 @@ TEST_F(TransmitterTest, SendsAnEntryInPartsOnlyIfItMust) {
   EXPECT_EQ(run(), " 6 7");
   EXPECT_THAT(receiver_.bodies.back(), HasSubstr("\"events\":[" + rows + "]}]}"));
 
-  receiver_.bytes_max = 130;
+  receiver_.bytes_max = 147;
   ASSERT_TRUE(queue_->add({{raft::Index(8), rows}}, raft::Index(8)).ok());
   add(9);
   add(10);
@@ -196,7 +197,7 @@ TEST_F(TransmitterTest, SendsAnEntryInPartsOnlyIfItMust) {
 }
 
 TEST_F(TransmitterTest, ANewLeaderSendsAnUnfinishedEntryAgain) {
-  receiver_.bytes_max = 130;
+  receiver_.bytes_max = 147;
   const Bytes rows = R"({"op":"a"},{"op":"b"},{"op":")" + Bytes(100, 'c') + "\"}";
   ASSERT_TRUE(queue_->add({{raft::Index(8), rows}}, raft::Index(8)).ok());
   CapturedLog log;
