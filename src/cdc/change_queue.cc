@@ -16,6 +16,7 @@ namespace {
 constexpr std::string_view kPrefix = "changes-";
 // What a crash may leave of a file that was being created: not more than its first record.
 constexpr std::uint64_t kNewFileBytesMax = 4096;
+constexpr std::uint64_t kRewriteBytes = 1 << 20;
 // What another member gets at once.
 constexpr std::size_t kAnswerBytesMax = 4 << 20;
 // The same for one that takes only whole entries.
@@ -104,7 +105,8 @@ Status ChangeQueue::recover() {
     head_ = {number, 0, state->last, state->changes};
   }
   forgotten_ = head_.changes;
-  return {};
+  // The last process may have ended before the name of its last file was durable.
+  return files_.sync_directory(options_.directory);
 }
 
 Result<bool> ChangeQueue::recover_last() {
@@ -143,6 +145,10 @@ Result<bool> ChangeQueue::recover_last() {
     log("cdc-service", "{} is cut to {} bytes: a crash left the rest incomplete", name, offset_);
     if (Status status = file_->truncate(offset_); !status.ok()) return status;
   }
+  // A sync of the last process may have failed. The next one must cover these records all the same.
+  RETURN_IF_ERROR(read_in_pieces(
+      *file_, 0, offset_, kRewriteBytes, name,
+      [&](std::uint64_t offset, BytesView piece) { return file_->write_again(offset, piece); }));
   // What was noted behind the unfinished entry is cut off, too.
   if (unfinished) {
     if (Status status = append_state(); !status.ok()) return status;
@@ -150,8 +156,13 @@ Result<bool> ChangeQueue::recover_last() {
   return true;
 }
 
+Status ChangeQueue::note_sync(const Status& outcome) {
+  if (failed_sync_.ok()) failed_sync_ = outcome;
+  return failed_sync_;
+}
+
 Status ChangeQueue::begin_file(std::uint64_t number) {
-  if (file_) RETURN_IF_ERROR(file_->sync_data());
+  if (file_) RETURN_IF_ERROR(note_sync(file_->sync_data()));
   Result<std::unique_ptr<File>> file =
       files_.open(path(number), FileSystem::Open::kCreateOrTruncate);
   if (!file.ok()) return file.error();
@@ -236,7 +247,9 @@ Status ChangeQueue::sync() {
     file = file_;
   }
   counters_.syncs++;
-  return file->sync_data();
+  const Status outcome = file->sync_data();
+  MutexLock lock(mutex_);
+  return note_sync(outcome);
 }
 
 Status ChangeQueue::skip(raft::Index index) {

@@ -29,6 +29,9 @@ namespace rqlite::cdc {
 // Each file, "changes-<number>", begins with the QueueState at that time. So a start reads only the
 // last file as a whole. Every file but the last is durable.
 //
+// After a failed sync, all later ones fail: they would not cover what that one has lost. A start
+// writes the last file again, for the same reason.
+//
 // Threads: the apply thread, and sync() also others; read() and forget_delivered() one thread at a
 // time; the rest any.
 class ChangeQueue final : public replica::ChangeSink {
@@ -113,6 +116,8 @@ class ChangeQueue final : public replica::ChangeSink {
   // Reads all of the last file, and cuts off what a crash left incomplete. False: not even its
   // state is complete.
   Result<bool> recover_last() REQUIRES(mutex_);
+  // Returns the first failure of any sync of the last file, given the outcome of another one.
+  Status note_sync(const Status& outcome) REQUIRES(mutex_);
   Status begin_file(std::uint64_t number) REQUIRES(mutex_);
   Status append(BytesView records) REQUIRES(mutex_);
   Status append_state() REQUIRES(mutex_);
@@ -143,6 +148,7 @@ class ChangeQueue final : public replica::ChangeSink {
   std::uint64_t file_number_ GUARDED_BY(mutex_) = 0;
   std::uint64_t offset_ GUARDED_BY(mutex_) = 0;
   std::shared_ptr<File> file_ GUARDED_BY(mutex_);
+  Status failed_sync_ GUARDED_BY(mutex_);
   std::optional<Unfinished> unfinished_ GUARDED_BY(mutex_);
   std::uint64_t forgotten_ GUARDED_BY(mutex_) = 0;  // changes before head_
   raft::Index settled_ GUARDED_BY(mutex_);

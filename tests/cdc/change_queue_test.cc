@@ -262,5 +262,26 @@ TEST_F(ChangeQueueTest, NoChangeIsLostInACrash) {
   }
 }
 
+TEST_F(ChangeQueueTest, NoSyncSucceedsAfterAFailedOne) {
+  open();
+  ASSERT_TRUE(add(3).ok());
+  files_.fail_sync_after(0);
+  EXPECT_FALSE(queue_->sync().ok());
+  EXPECT_FALSE(queue_->sync().ok());
+}
+
+// Linux takes the pages of a failed sync for written. Only a new write brings them to the disk.
+TEST_F(ChangeQueueTest, FirstSyncAfterAStartCoversTheWholeLastFile) {
+  open();
+  for (const std::uint64_t index : {3, 4, 5}) {
+    ASSERT_TRUE(add(index, 1000).ok());
+    ASSERT_TRUE(queue_->sync().ok());
+  }
+  open();
+  ASSERT_TRUE(queue_->sync().ok());
+  EXPECT_EQ(files_.most_bytes_in_a_sync(), files_.read_file("/cdc/changes-1")->size());
+  EXPECT_THAT(read(0), ElementsAre(3, 4, 5));
+}
+
 }  // namespace
 }  // namespace rqlite::cdc
