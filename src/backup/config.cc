@@ -124,8 +124,7 @@ Result<Place> parse_place(const Envelope& envelope) {
 
 struct TextOfPlace {
   std::string operator()(const S3Config& s3) const {
-    const bool is_aws = s3.endpoint.empty() || s3.endpoint.ends_with("amazonaws.com");
-    return (is_aws ? "s3:/" : s3.endpoint) + "/" + s3.bucket + "/" + s3.path;
+    return (s3.is_aws() ? "s3:/" : s3.endpoint) + "/" + s3.bucket + "/" + s3.path;
   }
   std::string operator()(const GcsConfig& gcs) const {
     return "gs://" + gcs.bucket + "/" + gcs.name;

@@ -22,6 +22,10 @@ struct S3Config {
   std::string secret_access_key = {};
   std::string endpoint = {};  // with its scheme; empty: that of AWS
   bool force_path_style = false;
+
+  [[nodiscard]] bool is_aws() const {
+    return endpoint.empty() || endpoint.ends_with("amazonaws.com");
+  }
 };
 struct GcsConfig {
   std::string bucket = {};

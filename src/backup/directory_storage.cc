@@ -7,9 +7,11 @@
 #include <utility>
 
 #include "backup/gentle_writer.h"
+#include "backup/object_names.h"
 #include "base/config.h"
 #include "base/file_system.h"
 #include "base/json_text.h"
+#include "base/log.h"
 #include "base/text.h"
 
 namespace rqlite::backup {
@@ -17,6 +19,8 @@ namespace {
 
 constexpr const char* kDescription = "METADATA.json";
 constexpr std::uint64_t kCopyBytes = 1 << 20;
+
+std::string description_of(const std::string& name) { return "." + name + ".json"; }
 
 }  // namespace
 
@@ -40,26 +44,50 @@ Status DirectoryStorage::make_directory() {
   return deps_.files.make_directories(config_.dir);
 }
 
-Result<std::optional<Stored>> DirectoryStorage::find(const std::string& /*name*/) {
-  const Result<bool> exists = deps_.files.exists(path(kDescription));
+Result<std::optional<Stored>> DirectoryStorage::find(const std::string& name) {
+  const Result<bool> exists = deps_.files.exists(path(name));
   if (!exists.ok()) return exists.error();
   if (!*exists) return std::optional<Stored>();
-  const Result<Bytes> text = deps_.files.read_file(path(kDescription));
+  Result<std::optional<Stored>> described = read_description(kDescription, name);
+  if (described.ok() && !*described) described = read_description(description_of(name), name);
+  if (!described.ok()) return described;
+  Stored stored = described->value_or(Stored());
+  if (stored.version.cluster.empty()) {
+    const Result<bool> is_backup = begins_like_backup(name);
+    if (!is_backup.ok()) return is_backup.error();
+    stored.is_stray = !*is_backup;
+  }
+  return std::optional(std::move(stored));
+}
+
+Result<std::optional<Stored>> DirectoryStorage::read_description(const std::string& description,
+                                                                 const std::string& name) {
+  const Result<bool> exists = deps_.files.exists(path(description));
+  if (!exists.ok()) return exists.error();
+  if (!*exists) return std::optional<Stored>();
+  const Result<Bytes> text = deps_.files.read_file(path(description));
   if (!text.ok()) return text.error();
   const Result<ConfigObject> object = ConfigObject::parse(*text);
   std::string index;
   std::string place;
   Version version;
-  // A damaged description must not end the backups for good.
-  if (!object.ok() || !object->read("id", index).ok() || !object->read("name", place).ok() ||
-      !object->read("cluster", version.cluster).ok()) {
-    return std::optional(Stored{{}, *text});
-  }
+  const bool is_whole = object.ok() && object->read("id", index).ok() &&
+                        object->read("name", place).ok() &&
+                        object->read("cluster", version.cluster).ok();
   // Another machine may have mounted the directory elsewhere.
-  const Result<bool> is_there = deps_.files.exists(path(place.substr(place.rfind('/') + 1)));
-  if (is_there.ok() && !*is_there) return std::optional<Stored>();
+  if (!is_whole || place.substr(place.rfind('/') + 1) != name) return std::optional<Stored>();
   version.index = to_number(index).value_or(0);
   return std::optional(Stored{std::move(version), *text});
+}
+
+Result<bool> DirectoryStorage::begins_like_backup(const std::string& name) {
+  constexpr BytesView kSqliteHead = "SQLite format 3";
+  const Result<std::unique_ptr<File>> file =
+      deps_.files.open(path(name), FileSystem::Open::kReadOnly);
+  if (!file.ok()) return file.error();
+  Bytes head(kSqliteHead.size(), '\0');
+  RETURN_IF_ERROR((*file)->read(0, head.data(), head.size()).status());
+  return head == kSqliteHead || head.starts_with(kGzipHead);
 }
 
 Status DirectoryStorage::put(const std::string& name, File& content, const Version& version,
@@ -67,21 +95,37 @@ Status DirectoryStorage::put(const std::string& name, File& content, const Versi
   RETURN_IF_ERROR(make_directory());
   const std::string fresh = path(".upload-" + deps_.owner);
   Status status = copy(content, fresh);
-  if (status.ok()) status = check_unchanged(replaced);
+  const Bytes description = describe(name, version);
+  if (status.ok()) status = make_way(name, replaced, description);
   if (status.ok()) status = deps_.files.rename(fresh, path(name));
   if (!status.ok()) {
     (void)deps_.files.remove(fresh);  // the next backup overwrites it
     return status;
   }
-  // Without its description, the next backup will replace this one, which is whole until then.
+  // With the old description, the next backup will replace this one, which is whole until then.
   RETURN_IF_ERROR(deps_.files.sync_directory(config_.dir));
-  return describe(name, version);
+  RETURN_IF_ERROR(deps_.files.replace_file(path(description_of(name)), description));
+  return deps_.files.replace_file(path(kDescription), description);
 }
 
-Status DirectoryStorage::check_unchanged(const std::optional<Stored>& replaced) {
-  const Result<std::optional<Stored>> now = find("");
+Status DirectoryStorage::make_way(const std::string& name, const std::optional<Stored>& replaced,
+                                  const Bytes& description) {
+  const Result<std::optional<Stored>> now = find(name);
   if (!now.ok()) return now.error();
-  return *now == replaced ? Status() : replaced_meanwhile();
+  if (*now != replaced) return replaced_meanwhile();
+  if (replaced && !replaced->is_stray) return {};
+  if (replaced) {
+    const std::string kept = path(with_stamp(name + ".unknown", deps_.clock.wall_now()));
+    RETURN_IF_ERROR(deps_.files.rename(path(name), kept));
+    warn("uploader", "{} was no backup, and is now called {}", path(name), kept);
+  }
+  // After a crash, a backup without any description could never be replaced or deleted.
+  return deps_.files.replace_file(path(description_of(name)), description);
+}
+
+Result<std::vector<std::string>> DirectoryStorage::list() {
+  RETURN_IF_ERROR(make_directory());
+  return deps_.files.list(config_.dir);
 }
 
 Status DirectoryStorage::copy(File& content, const std::string& to) {
@@ -119,17 +163,20 @@ Status DirectoryStorage::read(File& content,
                         });
 }
 
-Status DirectoryStorage::describe(const std::string& name, const Version& version) {
+Bytes DirectoryStorage::describe(const std::string& name, const Version& version) const {
   const auto now = std::chrono::floor<std::chrono::milliseconds>(deps_.clock.wall_now());
   JsonMembers members;
   members.add("id", std::to_string(version.index));
   members.add_json("timestamp", std::to_string(now.time_since_epoch().count()));
   members.add("name", path(name));
   members.add_unless_empty("cluster", version.cluster);
-  return deps_.files.replace_file(path(kDescription), members.to_json());
+  return members.to_json();
 }
 
-Status DirectoryStorage::remove(const std::string& name) { return deps_.files.remove(path(name)); }
+Status DirectoryStorage::remove(const std::string& name) {
+  RETURN_IF_ERROR(deps_.files.remove(path(name)));
+  return deps_.files.remove(path(description_of(name)));
+}
 
 Status DirectoryStorage::get(const std::string& name, const OnPiece& take,
                              std::chrono::nanoseconds timeout) {

@@ -18,8 +18,10 @@ namespace rqlite::backup {
 // A directory, on a disk of this machine or on one that is mounted.
 //
 // Each backup is written to a file of its own, read back, and renamed, so that its name always
-// belongs to a whole backup. METADATA.json then describes it. If another node has changed that
-// meanwhile, its backup stays.
+// belongs to a whole backup. If another node has stored a backup there meanwhile, that one stays.
+//
+// A hidden file beside each backup, ".<name>.json", says whose it is. METADATA.json says the same
+// of the last one, and is all that rqlite and earlier releases write. So it counts first.
 class DirectoryStorage final : public Storage {
  public:
   struct Dependencies {
@@ -33,13 +35,14 @@ class DirectoryStorage final : public Storage {
   DirectoryStorage(DirectoryConfig config, Dependencies dependencies);
 
   // Creates the directory if it is missing, but not its parent: a disk that is not mounted must not
-  // be taken for an empty one. put() does that, too. An error if nothing can be written there.
+  // be taken for an empty one. put() and list() do that, too. An error if nothing can be written
+  // there.
   Status prepare();
 
   Result<std::optional<Stored>> find(const std::string& name) override;
   Status put(const std::string& name, File& content, const Version& version,
              const std::optional<Stored>& replaced) override;
-  Result<std::vector<std::string>> list() override { return deps_.files.list(config_.dir); }
+  Result<std::vector<std::string>> list() override;
   Status remove(const std::string& name) override;
   Status get(const std::string& name, const OnPiece& take,
              std::chrono::nanoseconds timeout) override;
@@ -51,8 +54,14 @@ class DirectoryStorage final : public Storage {
   Status copy(File& content, const std::string& to);
   // Passes all of `content` to `take`, with offsets.
   Status read(File& content, const std::function<Status(std::uint64_t, BytesView)>& take);
-  Status check_unchanged(const std::optional<Stored>& replaced);
-  Status describe(const std::string& name, const Version& version);
+  // What the file `description` says of the backup `name`; nullopt: nothing.
+  Result<std::optional<Stored>> read_description(const std::string& description,
+                                                 const std::string& name);
+  [[nodiscard]] Bytes describe(const std::string& name, const Version& version) const;
+  Result<bool> begins_like_backup(const std::string& name);
+  // Prepares for a new file called `name`, unless something else than `replaced` is there.
+  Status make_way(const std::string& name, const std::optional<Stored>& replaced,
+                  const Bytes& description);
 
   DirectoryConfig config_;
   Dependencies deps_;

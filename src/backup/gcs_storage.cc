@@ -158,8 +158,10 @@ Result<std::vector<std::string>> GcsStorage::list() {
   do {
     const std::string query = "?delimiter=%2F&prefix=" + encode_segment(folder_of(config_.name)) +
                               (next.empty() ? "" : "&pageToken=" + encode_segment(next));
-    const Result<curl::Response> response = send({.url = url() + query});
+    const Result<curl::Response> response = exchange({.url = url() + query});
     if (!response.ok()) return response.error();
+    const Status status = check_status(*response, error_message(response->body));
+    if (!status.ok()) return response->status == 403 ? listing_denied(status) : status;
     const Result<ConfigObject> object = ConfigObject::parse(response->body);
     if (!object.ok()) return object.error();
     const Result<std::vector<ConfigObject>> items = object->objects("items");

@@ -17,8 +17,6 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr BytesView kGzipHead = "\x1f\x8b\x08";
-
 // The pause before another attempt; it doubles from the minimum to the maximum.
 constexpr Nanos kPauseMin = 500ms;
 constexpr Nanos kPauseMax = 10s;
@@ -67,8 +65,8 @@ Result<std::string> choose(const RestoreConfig& config, Storage& storage) {
   const Result<std::vector<std::string>> found = storage.list();
   if (!found.ok()) {
     // The right to list the objects is optional for a backup that has exactly this name.
-    const bool is_refused = !may_recover(found.error());
-    return !config.time && is_refused ? Result<std::string>(name) : found.error();
+    return !config.time && is_listing_denied(found.error()) ? Result<std::string>(name)
+                                                            : found.error();
   }
   if (!config.time && std::ranges::find(*found, name) != found->end()) return name;
   std::optional<std::string> newest =

@@ -124,6 +124,7 @@ Result<curl::Response> S3Storage::send(curl::Request request) {
 Result<std::optional<Stored>> S3Storage::find(const std::string& name) {
   const Result<curl::Response> response = exchange({.method = "HEAD", .url = url(name)});
   if (!response.ok()) return response.error();
+  if (name == config_.path) is_hidden_ = response->status == 403;
   if (is_missing(*response)) return std::optional<Stored>();
   if (const Status refused = check_status(*response, ""); !refused.ok()) {
     // Only the answer to a GET has a body that says why.
@@ -140,15 +141,42 @@ Status S3Storage::put(const std::string& name, File& content, const Version& ver
                       const std::optional<Stored>& replaced) {
   const Result<std::uint64_t> size = content.size();
   if (!size.ok()) return size.error();
+  needs_condition_ = false;
+  if (name == config_.path && is_hidden_) RETURN_IF_ERROR(probe());
   const Result<Written> written = *size <= kPartBytesMin
                                       ? put_whole(name, content, *size, version, replaced)
                                       : put_parts(name, content, *size, version, replaced);
   return written.ok() ? check(name, content, *size, *written) : written.error();
 }
 
+Status S3Storage::probe() {
+  needs_condition_ = true;
+  if (config_.is_aws()) return {};
+  const std::string name = config_.path + ".rqlite-probe";
+  curl::Request request{.method = "PUT", .url = url(name)};
+  add_checksum(request.headers, md5_of(""));
+  curl::Request conditional = request;
+  conditional.headers.emplace_back("If-None-Match", "*");
+  // The first attempt may create the object.
+  for (int attempt = 0; attempt < 2; attempt++) {
+    const Result<curl::Response> response = exchange(conditional);
+    if (!response.ok()) return response.error();
+    if (response->status == 412) return {};
+  }
+  RETURN_IF_ERROR(send(request).status().with_context("cannot write " + name));
+  const Result<std::optional<Stored>> seen = find(name);
+  if (!seen.ok()) return seen.error();
+  needs_condition_ = false;
+  if (*seen) return {};
+  return {Code::kFailed, "this key cannot read whether " + config_.path +
+                             " exists, and the service would replace it. Give the key the right "
+                             "to read it, or set timestamp"};
+}
+
 Result<std::string> S3Storage::replace(const std::string& name, const curl::Request& request,
                                        const std::optional<Stored>& replaced) {
-  const bool has_condition = compares_ && (!replaced || !replaced->mark.empty());
+  const bool has_condition =
+      (compares_ || needs_condition_) && (!replaced || !replaced->mark.empty());
   if (has_condition) {
     curl::Request conditional = request;
     if (replaced) {
@@ -173,6 +201,7 @@ Result<std::string> S3Storage::replace(const std::string& name, const curl::Requ
                         " exists, but this key cannot read whose backup it is. Give the key the "
                         "right to read it, or set timestamp");
     }
+    if (needs_condition_) return status;
   }
   // Some services refuse what they do not know, or compare in other ways.
   const Result<curl::Response> response = send(request);
@@ -299,8 +328,18 @@ Result<std::vector<std::string>> S3Storage::list() {
     // Sorted by name, for the signature.
     std::string query = next.empty() ? "" : "continuation-token=" + encode_segment(next) + "&";
     query += "delimiter=%2F&list-type=2&prefix=" + folder;
-    const Result<curl::Response> response = send({.url = base_url_ + "?" + query});
+    const Result<curl::Response> response = exchange({.url = base_url_ + "?" + query});
     if (!response.ok()) return response.error();
+    if (const Status status = outcome_of(*response); !status.ok()) {
+      // Other reasons for a 403, such as a key that the service does not know yet, may pass.
+      const std::string code = xml_text(response->body, "Code");
+      const bool is_denied = response->status == 403 && (code.empty() || code == "AccessDenied");
+      return is_denied ? listing_denied(status) : status;
+    }
+    // A gateway's page, for example, must not look like a bucket without backups.
+    if (response->body.find("<ListBucket") == Bytes::npos) {
+      return Status(Code::kUnavailable, "the response is no list of objects");
+    }
     for (std::string& name : xml_texts(response->body, "Key")) names.push_back(std::move(name));
     next = xml_text(response->body, "NextContinuationToken");
   } while (!next.empty());

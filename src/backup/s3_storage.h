@@ -18,6 +18,10 @@ namespace rqlite::backup {
 // Uploads are conditional, so that a node that slept in the middle of one replaces nothing that is
 // newer. A service that does not know that still gets a check right before.
 //
+// A key that may not list the bucket gets the same answer for a missing object and for one that it
+// may not read. Then the configured name is written only under a condition that the service is
+// known to enforce, or after the key has shown that it can read.
+//
 // Large files are sent in parts. An upload that fails for good is aborted, or the service would
 // keep, and charge for, its parts. Checks each object by its size and its ETag, which is a checksum
 // unless the service encrypts with keys of its own; then reads the object back. Sends no checksums
@@ -48,6 +52,10 @@ class S3Storage final : public Storage {
   // An error also if the service refuses the request.
   Result<curl::Response> send(curl::Request request);
 
+  // Finds out with an empty object of its own whether the configured name can be written without
+  // replacing a backup that this key cannot see. Sets `needs_condition_`.
+  Status probe();
+
   struct Written {
     std::string tag;     // the ETag of the object that this node has written; empty: not known
     std::string digest;  // what it is if the service computes it from the content
@@ -76,8 +84,10 @@ class S3Storage final : public Storage {
   const Send send_;
   AwsCredentials credentials_;
   const std::string region_;
-  std::string base_url_;  // of the bucket
-  bool compares_ = true;  // the service knows conditional uploads, as far as this node knows
+  std::string base_url_;    // of the bucket
+  bool compares_ = true;    // the service knows conditional uploads, as far as this node knows
+  bool is_hidden_ = false;  // the last find() of the configured name was denied
+  bool needs_condition_ = false;  // the current upload must not be sent without one
 };
 
 }  // namespace rqlite::backup

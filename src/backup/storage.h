@@ -26,9 +26,14 @@ struct Version {
 struct Stored {
   Version version;
   std::string mark;  // differs from that of every other backup with this name
+  // It is of no cluster and no database at all, and put() will keep it under another name.
+  bool is_stray = false;
 
   friend bool operator==(const Stored&, const Stored&) = default;
 };
+
+// The first bytes of a compressed backup.
+inline constexpr BytesView kGzipHead = "\x1f\x8b\x08";
 
 using OnPiece = std::function<Status(BytesView)>;
 
@@ -38,8 +43,8 @@ class Storage {
  public:
   virtual ~Storage() = default;
 
-  // The backup called `name`; nullopt if there is none. A directory knows only its last backup,
-  // whose name does not matter.
+  // The backup called `name`; nullopt if there is none, or if the key may not see it. put() then
+  // replaces nothing.
   virtual Result<std::optional<Stored>> find(const std::string& name) = 0;
 
   // Stores all of `content` under `name`, in place of `replaced`, the outcome of find(). Fails if
@@ -48,7 +53,7 @@ class Storage {
   virtual Status put(const std::string& name, File& content, const Version& version,
                      const std::optional<Stored>& replaced) = 0;
 
-  // The names in the folder of the configured name.
+  // The names in the folder of the configured name. See also listing_denied().
   virtual Result<std::vector<std::string>> list() = 0;
 
   virtual Status remove(const std::string& name) = 0;
@@ -57,6 +62,11 @@ class Storage {
   virtual Status get(const std::string& name, const OnPiece& take,
                      std::chrono::nanoseconds timeout) = 0;
 };
+
+// The error of list() for a key without that permission. Unlike all other errors, it is a setting:
+// a key that can only write is a common protection for backups.
+inline Status listing_denied(const Status& error) { return {Code::kUnknown, error.text()}; }
+inline bool is_listing_denied(const Status& error) { return error.code() == Code::kUnknown; }
 
 // Reads the object and returns whether it is the same as `content`: for storages whose checksums
 // cannot be compared.

@@ -19,17 +19,32 @@ Status refuse(std::string why, const std::string& name) {
                   why, name)};
 }
 
+bool is_origin(const Version& last, const Claim& claim) {
+  return std::ranges::any_of(claim.origins, [&](const Version& origin) {
+    const bool is_whole_cluster = origin.index == 0 && !origin.cluster.empty();
+    return origin.cluster == last.cluster && (is_whole_cluster || origin.index == last.index);
+  });
+}
+
 }  // namespace
 
+bool is_own(const Version& stored, const Claim& claim) {
+  return stored.cluster == claim.cluster && stored.index <= claim.seen;
+}
+
 bool has_all(const Version& last, const Claim& claim) {
-  return last.cluster == claim.cluster && last.index >= claim.changed && last.index <= claim.seen;
+  return is_own(last, claim) && last.index >= claim.changed;
 }
 
 Status may_replace(const Version& last, const Claim& claim) {
-  const bool is_origin = std::ranges::any_of(claim.origins, [&](const Version& origin) {
-    return origin.cluster == last.cluster && (origin.index == 0 || origin.index == last.index);
-  });
-  if (is_origin) return {};
+  RETURN_IF_ERROR(may_follow(last, claim));
+  const std::string index = std::to_string(last.index);
+  if (!last.cluster.empty() || is_origin(last, claim) || claim.replaces == index) return {};
+  return refuse("the last backup there names no cluster, so it may be of another one", index);
+}
+
+Status may_follow(const Version& last, const Claim& claim) {
+  if (is_origin(last, claim)) return {};
   const std::string index = std::to_string(last.index);
   if (!last.cluster.empty() && last.cluster != claim.cluster) {
     if (claim.replaces == last.cluster) return {};

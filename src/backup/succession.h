@@ -31,8 +31,13 @@ struct Claim {
 // Whether `last` has all that the database has.
 bool has_all(const Version& last, const Claim& claim);
 
-// Ok if a backup of the database may take the place of `last`; otherwise a text for the operator. A
-// backup without a cluster is taken for the cluster's own, as those of earlier releases.
+// Whether `stored` is proven to be a backup of this cluster, with nothing that the database lacks.
+bool is_own(const Version& stored, const Claim& claim);
+
+// Ok if a backup under a new name may become the newest one after `last`; otherwise a text for the
+// operator. Nothing is lost by that, so a backup that names no cluster need only be older.
+Status may_follow(const Version& last, const Claim& claim);
+// Likewise, for a backup that overwrites `last`.
 Status may_replace(const Version& last, const Claim& claim);
 
 // The name of the last backup: `name`, or the newest one of that with a time stamp; nullopt if

@@ -18,10 +18,14 @@ using namespace std::chrono_literals;
 constexpr int kCopyAttempts = 11;  // the first, and ten more
 constexpr auto kCopyPause = 500ms;
 
+constexpr std::string_view kCannotSee = "cannot see whose backup is there";
+
 }  // namespace
 
 Uploader::Uploader(BackupConfig config, Dependencies dependencies)
-    : config_(std::move(config)), place_(text_of(config_.place)), deps_(std::move(dependencies)) {}
+    : config_(std::move(config)), place_(text_of(config_.place)), deps_(std::move(dependencies)) {
+  if (config_.keep > 0) retention_.emplace(deps_.storage, name_of(config_.place), config_.keep);
+}
 
 UploadReport Uploader::report() const {
   MutexLock lock(mutex_);
@@ -70,10 +74,13 @@ Result<std::optional<Stored>> Uploader::last_backup() {
 }
 
 Status Uploader::may_store(const Result<std::optional<Stored>>& last, const Claim& claim) {
-  if (last.ok()) return *last ? may_replace((*last)->version, claim) : Status();
-  // With time stamps, nothing is replaced, and the right to list objects is optional.
-  return config_.timestamp ? Status()
-                           : last.error().with_context("cannot see whose backup is there");
+  if (!last.ok()) {
+    // The right to list objects is optional, and a new name replaces nothing.
+    return is_listing_denied(last.error()) ? Status() : last.error().with_context(kCannotSee);
+  }
+  if (!*last || (*last)->is_stray) return {};
+  const Version& version = (*last)->version;
+  return config_.timestamp ? may_follow(version, claim) : may_replace(version, claim);
 }
 
 Status Uploader::make_backup(const Claim& claim, const Result<std::optional<Stored>>& last) {
@@ -131,22 +138,13 @@ Status Uploader::write_copy(File& to, const std::string& folder) {
 }
 
 Status Uploader::upload(File& content, const Claim& claim) {
-  const Version version{claim.changed, claim.cluster};
   const Result<std::uint64_t> size = content.size();
   if (!size.ok()) return size.error();
   const std::string& plain_name = name_of(config_.place);
   const std::string name =
       config_.timestamp ? with_stamp(plain_name, deps_.clock.wall_now()) : plain_name;
   const TimePoint began = deps_.clock.now();
-  // The copy may have taken long enough for another node to lead and to store its backup.
-  const Result<std::optional<Stored>> last = last_backup();
-  Status stored = may_store(last, claim);
-  if (stored.ok()) {
-    // A backup of the same second has the same time stamp.
-    const Result<std::optional<Stored>> same_name =
-        config_.timestamp ? deps_.storage.find(name) : last;
-    stored = deps_.storage.put(name, content, version, same_name.ok() ? *same_name : std::nullopt);
-  }
+  const Status stored = store(name, content, claim);
   if (!stored.ok()) {
     count([](UploadReport& report) { report.failed_uploads++; });
     return stored;
@@ -156,30 +154,31 @@ Status Uploader::upload(File& content, const Claim& claim) {
     report.uploads++;
     report.bytes += *size;
     report.last_bytes = *size;
-    report.last_index = version.index;
+    report.last_index = claim.changed;
     report.last_at = deps_.clock.wall_now();
     report.last_took = took;
   });
   log("uploader", "completed auto upload of {} to {} in {}", format_bytes(*size), place_,
       format_duration(took));
-  if (config_.keep > 0) delete_outdated(name);
+  if (const Status deleted = retention_ ? retention_->delete_outdated(name, claim) : Status();
+      !deleted.ok()) {
+    log("uploader", "cannot list the backups in {}, to delete old ones: {}", place_,
+        deleted.text());
+  }
   return {};
 }
 
-void Uploader::delete_outdated(const std::string& verified) {
-  const Result<std::vector<std::string>> found = deps_.storage.list();
-  if (!found.ok()) {
-    return log("uploader", "cannot list the backups in {}, to delete old ones: {}", place_,
-               found.error().text());
+Status Uploader::store(const std::string& name, File& content, const Claim& claim) {
+  // The copy may have taken long enough for another node to lead and to store its backup.
+  Result<std::optional<Stored>> there = last_backup();
+  RETURN_IF_ERROR(may_store(there, claim));
+  if (config_.timestamp) {
+    // A backup of the same second has the same name.
+    there = deps_.storage.find(name);
+    if (!there.ok()) return there.error().with_context(kCannotSee);
+    if (*there) RETURN_IF_ERROR(may_replace((*there)->version, claim));
   }
-  for (const std::string& name : outdated(*found, name_of(config_.place), config_.keep, verified)) {
-    const Status removed = deps_.storage.remove(name);
-    if (removed.ok()) {
-      log("uploader", "deleted the old backup {}", name);
-    } else {
-      log("uploader", "cannot delete the old backup {}: {}", name, removed.text());
-    }
-  }
+  return deps_.storage.put(name, content, {claim.changed, claim.cluster}, *there);
 }
 
 TimePoint next_check(TimePoint start, std::chrono::nanoseconds interval, TimePoint now) {

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "backup/config.h"
+#include "backup/retention.h"
 #include "backup/storage.h"
 #include "backup/succession.h"
 #include "base/clock.h"
@@ -80,7 +81,7 @@ class Uploader {
   // Counts a check that has found nothing to do.
   void skip(std::uint64_t UploadReport::* why) EXCLUDES(mutex_);
   Result<std::optional<Stored>> last_backup();
-  // Ok if a backup with this claim may take the place of `last`, the outcome of last_backup().
+  // Ok if a backup with this claim may come after `last`, the outcome of last_backup().
   Status may_store(const Result<std::optional<Stored>>& last, const Claim& claim);
   // Tries several times: readers may block a snapshot for a while.
   Result<std::unique_ptr<File>> copy() EXCLUDES(mutex_);
@@ -91,11 +92,13 @@ class Uploader {
   Status make_backup(const Claim& claim, const Result<std::optional<Stored>>& last)
       EXCLUDES(mutex_);
   Status upload(File& content, const Claim& claim) EXCLUDES(mutex_);
-  void delete_outdated(const std::string& verified);
+  // Stores `content` under `name` if nothing forbids it now.
+  Status store(const std::string& name, File& content, const Claim& claim);
 
   const BackupConfig config_;
   const std::string place_;  // for the log
   const Dependencies deps_;
+  std::optional<Retention> retention_;  // nullopt: all backups stay
 
   mutable Mutex mutex_;
   UploadReport report_ GUARDED_BY(mutex_);

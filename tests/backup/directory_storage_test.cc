@@ -41,6 +41,7 @@ TEST_F(DirectoryStorageTest, CreatesItsDirectoryButNotThatOfAMissingDisk) {
   EXPECT_EQ(
       unmounted.put("db", **files_.open("/x", FileSystem::Open::kCreateOrTruncate), {}, {}).text(),
       "the directory /mnt/disk is missing: is its disk mounted?");
+  EXPECT_FALSE(unmounted.list().ok());
   EXPECT_FALSE(*files_.exists("/mnt"));
 }
 
@@ -50,7 +51,7 @@ TEST_F(DirectoryStorageTest, StoresAFileAndDescribesIt) {
   EXPECT_EQ(*files_.read_file("/srv/backups/db"), large);
   EXPECT_EQ(*files_.read_file("/srv/backups/METADATA.json"),
             R"({"id":"42","timestamp":1751749200123,"name":"/srv/backups/db","cluster":"c"})");
-  EXPECT_THAT(*storage_.list(), ElementsAre("METADATA.json", "db"));
+  EXPECT_THAT(*storage_.list(), ElementsAre(".db.json", "METADATA.json", "db"));
   EXPECT_EQ((*storage_.find("db"))->version, (Version{42, "c"}));
 }
 
@@ -76,11 +77,51 @@ TEST_F(DirectoryStorageTest, NoticesThatTheBackupWasDeleted) {
   ASSERT_TRUE(put("db", "again").ok());
 }
 
-TEST_F(DirectoryStorageTest, DamagedDescriptionIsIgnored) {
-  ASSERT_TRUE(storage_.prepare().ok());
-  EXPECT_EQ(*storage_.find("db"), std::nullopt);
+TEST_F(DirectoryStorageTest, KnowsWhoseEachBackupIs) {
+  ASSERT_TRUE(put("a", "content", {1, "first"}).ok());
+  ASSERT_TRUE(put("b", "content", {2, "second"}).ok());
+  EXPECT_EQ((*storage_.find("a"))->version, (Version{1, "first"}));
   ASSERT_TRUE(files_.replace_file("/srv/backups/METADATA.json", "{").ok());
-  EXPECT_EQ((*storage_.find("db"))->version, Version());
+  EXPECT_EQ((*storage_.find("b"))->version, (Version{2, "second"}));
+  ASSERT_TRUE(storage_.remove("a").ok());
+  EXPECT_THAT(*storage_.list(), ElementsAre(".b.json", "METADATA.json", "b"));
+}
+
+TEST_F(DirectoryStorageTest, BelievesWhatAnEarlierReleaseHasWrittenSince) {
+  ASSERT_TRUE(put("db", "content").ok());
+  ASSERT_TRUE(files_
+                  .replace_file("/srv/backups/METADATA.json",
+                                R"({"id":"50","name":"/elsewhere/db","cluster":"d"})")
+                  .ok());
+  EXPECT_EQ((*storage_.find("db"))->version, (Version{50, "d"}));
+}
+
+TEST_F(DirectoryStorageTest, BackupWithoutADescriptionIsOfNoCluster) {
+  ASSERT_TRUE(put("db", "content").ok());
+  for (const BytesView content : {BytesView("SQLite format 3..."), kGzipHead}) {
+    ASSERT_TRUE(files_.replace_file("/srv/backups/other", content).ok());
+    EXPECT_EQ(*storage_.find("other"), Stored());
+  }
+}
+
+TEST_F(DirectoryStorageTest, FileThatIsNoBackupGetsAnotherName) {
+  ASSERT_TRUE(storage_.prepare().ok());
+  ASSERT_TRUE(files_.replace_file("/srv/backups/db", "notes").ok());
+  EXPECT_TRUE((*storage_.find("db"))->is_stray);
+  ASSERT_TRUE(put("db", "content").ok());
+  EXPECT_EQ(*files_.read_file("/srv/backups/20250705210000_db.unknown"), "notes");
+  EXPECT_FALSE((*storage_.find("db"))->is_stray);
+}
+
+TEST_F(DirectoryStorageTest, AFailureLeavesNoNewBackupWithoutItsOwner) {
+  // The first two operations write the content to upload.
+  for (std::uint64_t i = 2;; i++) {
+    const std::string name = std::to_string(i);
+    files_.fail_after(i, EIO);
+    if (put(name, "new").ok()) break;
+    const std::optional<Stored> left = *storage_.find(name);
+    EXPECT_TRUE(!left || left->version.cluster == "c") << i;
+  }
 }
 
 TEST_F(DirectoryStorageTest, AFailureLeavesAWholeBackup) {
@@ -105,7 +146,7 @@ TEST_F(DirectoryStorageTest, NewerBackupOfOtherNodeIsKept) {
   EXPECT_EQ(storage_.put("db", **file, {42, "c"}, old).text(),
             "another node has stored a backup there meanwhile");
   EXPECT_EQ(*files_.read_file("/srv/backups/db"), "newer");
-  EXPECT_THAT(*storage_.list(), ElementsAre("METADATA.json", "db"));
+  EXPECT_THAT(*storage_.list(), ElementsAre(".db.json", "METADATA.json", "db"));
 }
 
 TEST_F(DirectoryStorageTest, NeedsRoom) {

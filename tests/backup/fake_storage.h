@@ -40,30 +40,27 @@ class FakeDatabase final : public Database {
   Status of_copy;
 };
 
-inline std::optional<Stored> backup_of(const Version& version) {
-  return Stored{version, std::to_string(version.index)};
-}
-
 class FakeStorage final : public Storage {
  public:
   Result<std::optional<Stored>> find(const std::string& name) override {
-    asked = name;
-    return last;
+    asked.push_back(name);
+    if (!find_failure.ok()) return find_failure;
+    if (!objects.contains(name)) return std::optional<Stored>();
+    return std::optional(Stored{versions[name], std::to_string(versions[name].index)});
   }
   Status put(const std::string& name, File& content, const Version& version,
              const std::optional<Stored>& replaced) override {
     if (!failure.ok()) return failure;
-    EXPECT_EQ(replaced, last.ok() ? *last : std::nullopt);
+    EXPECT_EQ(replaced, *find(name));
     Bytes bytes(*content.size(), '\0');
     EXPECT_EQ(*content.read(0, bytes.data(), bytes.size()), bytes.size());
-    objects[name] = bytes;
-    last = backup_of(version);
+    add(name, version, bytes);
+    if (on_put) on_put();
     return {};
   }
   Result<std::vector<std::string>> list() override {
-    std::vector<std::string> names;
-    for (const auto& [name, content] : objects) names.push_back(name);
-    return names;
+    if (!list_failure.ok()) return list_failure;
+    return names();
   }
   Status remove(const std::string& name) override {
     objects.erase(name);
@@ -73,10 +70,23 @@ class FakeStorage final : public Storage {
     return failure.ok() ? take(objects[name]) : failure;
   }
 
-  Result<std::optional<Stored>> last = std::optional<Stored>();
-  std::string asked;
-  Status failure;
+  void add(const std::string& name, const Version& version, const Bytes& content = "earlier") {
+    objects[name] = content;
+    versions[name] = version;
+  }
+  [[nodiscard]] std::vector<std::string> names() const {
+    std::vector<std::string> names;
+    for (const auto& [name, content] : objects) names.push_back(name);
+    return names;
+  }
+
+  std::vector<std::string> asked;  // of find()
+  Status failure;                  // of put() and get()
+  Status find_failure;
+  Status list_failure;
+  std::function<void()> on_put;
   std::map<std::string, Bytes> objects;
+  std::map<std::string, Version> versions;
 };
 
 }  // namespace rqlite::backup

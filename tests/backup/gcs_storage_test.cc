@@ -120,6 +120,12 @@ TEST_F(GcsStorageTest, ListsAllPages) {
                           "&pageToken=n%2F1"));
 }
 
+TEST_F(GcsStorageTest, TellsAMissingRightToListFromFailures) {
+  replies_ = {FakeServer::response(403), FakeServer::response(404)};
+  EXPECT_TRUE(is_listing_denied(storage_.list().status()));
+  EXPECT_EQ(storage_.list().status().code(), Code::kFailed);
+}
+
 // A bucket with one object, which replaces it only if the generation is right.
 class Bucket {
  public:

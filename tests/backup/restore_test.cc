@@ -109,7 +109,7 @@ TEST_F(RestoreTest, WaitsUntilItCanSeeTheBackups) {
   storage_.list_failure = {Code::kDeadline, "nothing came for two minutes"};
   EXPECT_EQ(fetch(WallTime::max()), "first");
   // Without the right to list objects, there is only the one with the configured name.
-  storage_.list_failure = {Code::kFailed, "the server answered 403"};
+  storage_.list_failure = listing_denied({Code::kFailed, "the server answered 403"});
   EXPECT_EQ(fetch({}, true), "not found");
 }
 

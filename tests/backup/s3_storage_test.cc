@@ -66,6 +66,10 @@ class S3StorageTest : public ::testing::Test {
 
   Result<curl::Response> perform(const FakeServer::Seen& seen) {
     const curl::Request& request = seen.request;
+    if (request.url.ends_with(".rqlite-probe")) return perform_on_probe(request);
+    // As for a key that may not list the bucket.
+    if (request.method == "HEAD" && !can_list_ && !(can_read_ && object_))
+      return FakeServer::response(403);
     if (knows_conditions_ && !allows(request)) return FakeServer::response(412);
     if (const std::size_t number = request.url.find("partNumber="); number != std::string::npos) {
       parts_[request.url.substr(number)] = seen.body;
@@ -96,6 +100,12 @@ class S3StorageTest : public ::testing::Test {
     return FakeServer::response(200);
   }
 
+  curl::Response perform_on_probe(const curl::Request& request) {
+    if (request.method == "HEAD") return FakeServer::response(can_read_ ? 200 : 403);
+    const bool has_condition = knows_conditions_ && !header_of(request, "If-None-Match").empty();
+    return FakeServer::response(std::exchange(has_probe_, true) && has_condition ? 412 : 200);
+  }
+
   SimFileSystem files_;
   FakeClock clock_;
 
@@ -107,6 +117,9 @@ class S3StorageTest : public ::testing::Test {
   std::string tag_ = kHelloTag;
   bool is_damaging_ = false;
   bool knows_conditions_ = true;
+  bool can_list_ = true;
+  bool can_read_ = true;
+  bool has_probe_ = false;
   std::function<void()> on_part_;
   int count_ = 0;
   std::map<std::string, Result<curl::Response>> failures_;  // by method and number of the request
@@ -182,10 +195,30 @@ TEST_F(S3StorageTest, ConcurrentUploadOfOtherNodeWins) {
 
 TEST_F(S3StorageTest, KeyThatCannotReadReplacesNothing) {
   object_ = "of another cluster";
-  failures_.emplace("HEAD1", FakeServer::response(403));
-  failures_.emplace("HEAD3", FakeServer::response(403));
-  EXPECT_NE(put("hello").text().find("cannot read whose backup it is"), std::string::npos);
+  can_list_ = can_read_ = false;
+  EXPECT_THAT(put("hello").text(), ::testing::HasSubstr("cannot read whose backup it is"));
+  knows_conditions_ = false;
+  EXPECT_THAT(put("hello").text(), ::testing::HasSubstr("the service would replace it"));
   EXPECT_EQ(object_, "of another cluster");
+}
+
+TEST_F(S3StorageTest, KeyThatCannotReadNeverDropsItsCondition) {
+  use({.bucket = "b", .path = "dir/db.gz"});
+  object_ = "of another cluster";
+  can_list_ = can_read_ = false;
+  failures_.emplace("PUT2", FakeServer::response(400));
+  EXPECT_EQ(put("hello").text(), "the server answered 400");
+  EXPECT_EQ(object_, "of another cluster");
+  EXPECT_FALSE(has_probe_) << "Amazon is known to compare";
+}
+
+TEST_F(S3StorageTest, KeyThatCannotListStoresTheFirstBackup) {
+  can_list_ = false;
+  for (const bool knows_conditions : {true, false}) {
+    knows_conditions_ = knows_conditions;
+    object_.reset();
+    EXPECT_TRUE(put("hello").ok()) << knows_conditions;
+  }
 }
 
 TEST_F(S3StorageTest, UploadWithLostResponseCounts) {
@@ -342,15 +375,30 @@ TEST_F(S3StorageTest, ReturnsLastStoredVersion) {
 }
 
 TEST_F(S3StorageTest, ListsAllPages) {
-  failures_.emplace("GET1", FakeServer::response(200,
-                                                 "<L><Key>dir/a</Key><NextContinuationToken>n/1</"
-                                                 "NextContinuationToken></L>"));
-  failures_.emplace("GET2", FakeServer::response(200, "<L><Key>dir/b</Key></L>"));
+  failures_.emplace(
+      "GET1", FakeServer::response(200,
+                                   "<ListBucketResult><Key>dir/a</Key><NextContinuationToken>n/1</"
+                                   "NextContinuationToken></ListBucketResult>"));
+  failures_.emplace(
+      "GET2", FakeServer::response(200, "<ListBucketResult><Key>dir/b</Key></ListBucketResult>"));
   EXPECT_THAT(*storage_->list(), ElementsAre("dir/a", "dir/b"));
   EXPECT_THAT(server_.lines(),
               ElementsAre("GET http://b.h?delimiter=%2F&list-type=2&prefix=dir%2F",
                           "GET http://b.h?continuation-token=n%2F1&delimiter=%2F&list-type=2"
                           "&prefix=dir%2F"));
+}
+
+TEST_F(S3StorageTest, TellsAMissingRightToListFromFailures) {
+  failures_.emplace("GET1", FakeServer::response(403, "<Error><Code>AccessDenied</Code></Error>"));
+  failures_.emplace("GET2",
+                    FakeServer::response(403, "<Error><Code>InvalidAccessKeyId</Code></Error>"));
+  failures_.emplace("GET3", FakeServer::response(404));
+  failures_.emplace("GET4", FakeServer::response(200, "<html>Back soon</html>"));
+  EXPECT_TRUE(is_listing_denied(storage_->list().status()));
+  for (int i = 0; i < 3; i++) {
+    const Status failure = storage_->list().status();
+    EXPECT_FALSE(failure.ok() || is_listing_denied(failure)) << i;
+  }
 }
 
 TEST_F(S3StorageTest, BucketIsInHostIfPossible) {

@@ -26,10 +26,18 @@ TEST(SuccessionTest, AClusterReplacesItsOwnOlderBackups) {
               HasSubstr("everything up to entry 10, this node up to 9"));
 }
 
-TEST(SuccessionTest, ABackupWithoutAClusterIsTheClustersOwn) {
-  EXPECT_TRUE(may_replace({0, ""}, claim()).ok());
-  EXPECT_TRUE(may_replace({9, ""}, claim()).ok());
-  EXPECT_FALSE(may_replace({10, ""}, claim()).ok()) << "the node has an empty or an old database";
+TEST(SuccessionTest, ABackupWithoutAClusterMayBeFollowedButNotReplaced) {
+  for (const std::uint64_t index : {0, 9}) {
+    EXPECT_TRUE(may_follow({index, ""}, claim()).ok());
+    EXPECT_THAT(may_replace({index, ""}, claim()).text(), HasSubstr("names no cluster"));
+  }
+  EXPECT_FALSE(may_follow({10, ""}, claim()).ok()) << "the node has an empty or an old database";
+  Claim allowed = claim();
+  allowed.replaces = "9";
+  allowed.origins = {{0, ""}};
+  EXPECT_TRUE(may_replace({9, ""}, allowed).ok());
+  EXPECT_TRUE(may_replace({0, ""}, allowed).ok()) << "the cluster began with this file";
+  EXPECT_FALSE(may_replace({8, ""}, allowed).ok());
 }
 
 TEST(SuccessionTest, BackupOfOtherClusterIsKept) {

@@ -56,7 +56,7 @@ class UploaderTest : public ::testing::Test {
 TEST_F(UploaderTest, StoresWhatIsNew) {
   uploader_->check();
   EXPECT_EQ(storage_.objects["db"], "content");
-  EXPECT_EQ((*storage_.last)->version, (Version{5, "c"}));
+  EXPECT_EQ(storage_.versions["db"], (Version{5, "c"}));
   const UploadReport report = uploader_->report();
   EXPECT_EQ(report.uploads, 1u);
   EXPECT_EQ(report.unknown_there, 1u);
@@ -71,26 +71,26 @@ TEST_F(UploaderTest, StoresWhatIsNew) {
 
 TEST_F(UploaderTest, StoresNothingTwice) {
   uploader_->check();
-  storage_.objects.clear();
   uploader_->check();
-  EXPECT_THAT(storage_.objects, IsEmpty());
+  EXPECT_EQ(uploader_->report().uploads, 1u);
   EXPECT_EQ(uploader_->report().skipped, 1u);
 }
 
 TEST_F(UploaderTest, ADeletedBackupOfAnIdleDatabaseIsMadeAgain) {
   uploader_->check();
-  storage_.last = Status(Code::kUnavailable, "no route");
+  storage_.find_failure = Status(Code::kUnavailable, "no route");
   uploader_->check();
   EXPECT_EQ(uploader_->report().uploads, 1u) << "nobody knows that it is gone";
   EXPECT_FALSE(uploader_->report().is_failing);
-  storage_.last = std::optional<Stored>();
+  storage_.find_failure = {};
+  storage_.objects.clear();
   uploader_->check();
   EXPECT_EQ(uploader_->report().uploads, 2u);
 }
 
 TEST_F(UploaderTest, AnOlderBackupThatCameLateIsReplaced) {
   uploader_->check();
-  storage_.last = backup_of({4, "c"});
+  storage_.add("db", {4, "c"});
   uploader_->check();
   EXPECT_EQ(uploader_->report().uploads, 2u);
 }
@@ -110,11 +110,11 @@ TEST_F(UploaderTest, OnlyTheLeaderStores) {
 }
 
 TEST_F(UploaderTest, BackupStoredByAnEarlierRunIsNotUploadedAgain) {
-  storage_.last = backup_of({5, "c"});
+  storage_.add("db", {5, "c"});
   uploader_->check();
   uploader_->check();
   EXPECT_EQ(uploader_->report().skipped_there, 2u);
-  EXPECT_THAT(storage_.objects, IsEmpty());
+  EXPECT_EQ(storage_.objects["db"], "earlier");
 }
 
 TEST_F(UploaderTest, AnotherLeaderMayHaveStoredIt) {
@@ -123,19 +123,18 @@ TEST_F(UploaderTest, AnotherLeaderMayHaveStoredIt) {
   uploader_->check();
   database_.is_leader = true;
   database_.now = {7, "c"};
-  storage_.last = backup_of(database_.now);
-  storage_.objects.clear();
+  storage_.add("db", database_.now);
   uploader_->check();
   EXPECT_EQ(uploader_->report().skipped_there, 1u);
-  EXPECT_THAT(storage_.objects, IsEmpty());
+  EXPECT_EQ(storage_.objects["db"], "earlier");
 }
 
 TEST_F(UploaderTest, WithStampsTheNewestBackupCounts) {
   use({.place = DirectoryConfig{"/srv", "db"}, .interval = 1min, .timestamp = true});
-  storage_.last = backup_of({5, "c"});
-  storage_.objects = {{"20200101000000_db", ""}, {"20250101000000_db", ""}, {"db", ""}};
+  storage_.add("20200101000000_db", {3, "c"});
+  storage_.add("20250101000000_db", {5, "c"});
+  storage_.add("db", {4, "c"});
   uploader_->check();
-  EXPECT_EQ(storage_.asked, "20250101000000_db");
   EXPECT_EQ(uploader_->report().skipped_there, 1u);
   storage_.objects.clear();
   uploader_->check();
@@ -143,9 +142,9 @@ TEST_F(UploaderTest, WithStampsTheNewestBackupCounts) {
 }
 
 TEST_F(UploaderTest, NeverReplacesTheBackupOfAnotherCluster) {
-  storage_.last = backup_of({5, "another"});
+  storage_.add("db", {5, "another"});
   uploader_->check();
-  EXPECT_THAT(storage_.objects, IsEmpty());
+  EXPECT_EQ(storage_.objects["db"], "earlier");
   EXPECT_TRUE(uploader_->report().is_failing);
   EXPECT_EQ(uploader_->report().failed_uploads, 1u);
   EXPECT_THAT(log_.lines().back(),
@@ -161,41 +160,83 @@ TEST_F(UploaderTest, NeverReplacesTheBackupOfAnotherCluster) {
 TEST_F(UploaderTest, ReplacesTheBackupFromWhichItsClusterWasRestored) {
   origins_ = {{4, "another"}};
   use({.place = DirectoryConfig{"/srv", "db"}, .interval = 1min});
-  storage_.last = backup_of({4, "another"});
+  storage_.add("db", {4, "another"});
   uploader_->check();
   EXPECT_EQ(uploader_->report().uploads, 1u);
 }
 
 TEST_F(UploaderTest, AnotherNodeMayStoreANewerBackupDuringTheCopy) {
-  database_.on_copy = [this] { storage_.last = backup_of({99, "c"}); };
+  database_.on_copy = [this] { storage_.add("db", {99, "c"}); };
   uploader_->check();
-  EXPECT_THAT(storage_.objects, IsEmpty());
+  EXPECT_EQ(storage_.objects["db"], "earlier");
   EXPECT_THAT(log_.lines().back(), HasSubstr("newer than the data of this node"));
 }
 
 // As after a pause of the leader: its copy is old by then, though its database is not.
 TEST_F(UploaderTest, CopyIsNotNewerBecauseItsNodeHasCaughtUp) {
   database_.on_copy = [this] {
-    storage_.last = backup_of({99, "c"});
+    storage_.add("db", {99, "c"});
     database_.now.index = 100;
   };
   uploader_->check();
-  EXPECT_THAT(storage_.objects, IsEmpty());
+  EXPECT_EQ(storage_.objects["db"], "earlier");
   uploader_->check();
-  EXPECT_EQ(storage_.objects.size(), 1U);
+  EXPECT_EQ(storage_.objects["db"], "content");
 }
 
 TEST_F(UploaderTest, ReplacesNothingThatItCannotSee) {
-  storage_.last = Status(Code::kUnavailable, "no route");
+  storage_.find_failure = Status(Code::kUnavailable, "no route");
   uploader_->check();
   EXPECT_THAT(storage_.objects, IsEmpty());
   EXPECT_EQ(log_.lines().back(),
             "failed to upload to dir:/srv, file:db: cannot see whose backup is there: no route");
-  // A new name replaces nothing.
+}
+
+TEST_F(UploaderTest, ReplacesNoBackupWithoutACluster) {
+  storage_.add("db", {3, ""});
+  uploader_->check();
+  EXPECT_EQ(storage_.objects["db"], "earlier");
+  EXPECT_THAT(log_.lines().back(),
+              AllOf(HasSubstr("names no cluster"), HasSubstr(R"("replaces": "3")")));
+}
+
+TEST_F(UploaderTest, StoresNothingIfTheListingFails) {
+  use({.place = DirectoryConfig{"/srv", "db"}, .interval = 1min, .timestamp = true, .keep = 1});
+  storage_.add("20250101000000_db", {900, "another"});
+  for (const Code code : {Code::kUnavailable, Code::kDeadline, Code::kFailed}) {
+    storage_.list_failure = {code, "down"};
+    next();
+    EXPECT_THAT(storage_.names(), ElementsAre("20250101000000_db"));
+    EXPECT_TRUE(uploader_->report().is_failing);
+  }
+}
+
+TEST_F(UploaderTest, KeyThatMayNotListStoresUnderNewNames) {
+  use({.place = DirectoryConfig{"/srv", "db"}, .interval = 1min, .timestamp = true, .keep = 1});
+  storage_.list_failure = listing_denied({Code::kFailed, "403"});
+  next();
+  next();
+  clock_.advance(1min);
+  uploader_->check();
+  EXPECT_THAT(storage_.names(), ElementsAre("20260705120100_db", "20260705120200_db"));
+}
+
+TEST_F(UploaderTest, BackupOfTheSameSecondIsReplacedOnlyIfItIsTheClustersOwn) {
   use({.place = DirectoryConfig{"/srv", "db"}, .interval = 1min, .timestamp = true});
-  storage_.objects["20250101000000_db"] = "";
+  storage_.list_failure = listing_denied({Code::kFailed, "403"});
+  storage_.add("20260705120000_db", {3, "another"});
+  uploader_->check();
+  EXPECT_EQ(uploader_->report().uploads, 0u);
+  storage_.add("20260705120000_db", {3, "c"});
   uploader_->check();
   EXPECT_EQ(uploader_->report().uploads, 1u);
+}
+
+TEST_F(UploaderTest, BackupThatANewerLeaderStoresDuringTheUploadIsNotDeleted) {
+  use({.place = DirectoryConfig{"/srv", "db"}, .interval = 1min, .timestamp = true, .keep = 1});
+  storage_.on_put = [this] { storage_.add("20260705120030_db", {99, "c"}); };
+  uploader_->check();
+  EXPECT_THAT(storage_.names(), ElementsAre("20260705120000_db", "20260705120030_db"));
 }
 
 TEST_F(UploaderTest, CompressesAndVacuums) {

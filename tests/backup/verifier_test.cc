@@ -21,8 +21,7 @@ class VerifierTest : public ::testing::Test {
  protected:
   VerifierTest() {
     EXPECT_TRUE(files_.make_directories("/scratch").ok());
-    storage_.objects["db"] = "content";
-    storage_.last = backup_of({5, "c"});
+    storage_.add("db", {5, "c"});
     sleeper_.stop_at(48h);
   }
 
@@ -89,9 +88,9 @@ TEST_F(VerifierTest, LeavesRoomForTheDatabase) {
 }
 
 TEST_F(VerifierTest, WaitsForABackupAndForTheLead) {
-  storage_.last = std::optional<Stored>();
+  storage_.objects.clear();
   EXPECT_EQ(outcome(), "none");
-  storage_.last = backup_of({5, "c"});
+  storage_.add("db", {5, "c"});
   database_.is_leader = false;
   EXPECT_EQ(outcome(), "none");
   database_.is_leader = true;

@@ -5,6 +5,7 @@ import json
 import os
 import re
 import signal
+import time
 
 import pytest
 
@@ -67,7 +68,7 @@ def test_backup_to_directory_follows_changes(start, backups, home):
     about = json.loads((place / "METADATA.json").read_text())
     assert about["id"] == node.client.status("auto_backups.last_index")
     assert about["name"] == str(place / "db.sqlite")
-    assert sorted(os.listdir(place)) == ["METADATA.json", "db.sqlite"]
+    assert sorted(os.listdir(place)) == [".db.sqlite.json", "METADATA.json", "db.sqlite"]
     assert re.fullmatch(r"20\d\d-\d\d-\d\dT\d\d:\d\d:\d\dZ",
                         node.client.status("auto_backups.last_upload_time"))
     assert "rqlite_backups_total 1\n" in node.client.send("GET", "/metrics").text
@@ -105,6 +106,23 @@ def test_restart_finds_stored_backup_and_other_cluster_does_not_replace_it(start
     allowed.client.must(TABLE, "INSERT INTO foo(name) VALUES('third')")
     wait_until_stored(allowed)
     assert names_in((home / "place/db.sqlite").read_bytes()) == ["third"]
+
+
+def test_keep_deletes_only_backups_of_its_own_cluster(start, backups, home):
+    def run(rows, **settings):
+        node = start(*backups.backup(directory(home / "place"), timestamp=True, keep=1, **settings))
+        node.client.must(TABLE)
+        while node.log().count("deleted the old backup") < rows:
+            node.client.must("INSERT INTO foo(name) VALUES('more')")
+            wait_until_stored(node)
+        assert node.stop() == 0
+        return set(home.glob("place/2*_db.sqlite"))
+
+    [first] = run(1)
+    content = first.read_bytes()
+    eventually(lambda: time.strftime("%Y%m%d%H%M%S", time.gmtime()) > first.name[:14])
+    both = run(2, replaces=json.loads((home / "place/METADATA.json").read_text())["cluster"])
+    assert len(both) == 2 and first.read_bytes() == content
 
 
 def test_restored_cluster_replaces_the_backup_that_it_began_with(start, s3, backups):
