@@ -146,9 +146,10 @@ Result<bool> ChangeQueue::recover_last() {
     if (Status status = file_->truncate(offset_); !status.ok()) return status;
   }
   // A sync of the last process may have failed. The next one must cover these records all the same.
-  RETURN_IF_ERROR(read_in_pieces(
-      *file_, 0, offset_, kRewriteBytes, name,
-      [&](std::uint64_t offset, BytesView piece) { return file_->write_again(offset, piece); }));
+  RETURN_IF_ERROR(read_in_pieces(*file_, 0, offset_, kRewriteBytes, name,
+                                 [&file = *file_](std::uint64_t offset, BytesView piece) {
+                                   return file.write_again(offset, piece);
+                                 }));
   // What was noted behind the unfinished entry is cut off, too.
   if (unfinished) {
     if (Status status = append_state(); !status.ok()) return status;
