@@ -440,6 +440,11 @@ Connection::SessionChanges Connection::session_changes() const {
           hides_history_ ? rqlite_has_temporary_database(database_) != 0 : temporary_object_made_};
 }
 
+bool Connection::undo_settings(const SessionChanges& earlier) {
+  const Scoped internal(internal_);
+  return settings_.undo_from(database_, earlier.settings);
+}
+
 std::uint64_t Connection::compile_stamp() const {
   if (!hides_history_) return 0;
   constexpr int kSettingsShift = 48;  // above the counts of the schema

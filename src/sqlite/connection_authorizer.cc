@@ -71,12 +71,19 @@ bool is_local_column(std::string_view table, std::string_view column) {
 
 }  // namespace
 
-int Connection::authorize_pragma(std::string_view name, bool has_value) {
+int Connection::authorize_pragma(const char* schema, std::string_view name, bool has_value) {
   if (is_forbidden_pragma(name, has_value)) return SQLITE_DENY;
   const bool is_setting = has_value && !leaves_session_alone(name);
-  if (is_setting && settings_ignored_) return SQLITE_IGNORE;
-  if (is_setting) settings_changed_++;
-  setting_changed_ |= is_setting;
+  if (!is_setting) return SQLITE_OK;
+  if (settings_ignored_) return SQLITE_IGNORE;
+  // A guarded transaction is a whole request, which starts again on a new connection.
+  if (vfs_ != nullptr && !is_autocommit() && !transaction_guarded_) {
+    internal_ = true;
+    settings_.note(database_, settings_changed_, schema, name);
+    internal_ = false;
+  }
+  settings_changed_++;
+  setting_changed_ = true;
   return SQLITE_OK;
 }
 
@@ -108,7 +115,7 @@ int Connection::authorize(int action, const char* first, const char* second, con
       return SQLITE_OK;
     }
     case SQLITE_PRAGMA:
-      return authorize_pragma(first, second != nullptr);
+      return authorize_pragma(schema, first, second != nullptr);
     case SQLITE_CREATE_TEMP_INDEX:
     case SQLITE_CREATE_TEMP_TABLE:
     case SQLITE_CREATE_TEMP_TRIGGER:

@@ -39,16 +39,9 @@ TEST_F(ProgressTest, ErrorOfLostTransactionNamesStoredStatements) {
 }
 
 // What runs alone commits piece by piece. Wherever the disk is full, each piece is stored once.
-TEST(Progress, RequestContinuesAfterFullDisk) {
-  const std::vector<std::string> request = {
-      "INSERT INTO t VALUES(1); INSERT INTO t SELECT hex(zeroblob(3000)); INSERT INTO t VALUES(2)",
-      "CREATE TEMP TABLE kept AS SELECT count(*) AS n FROM t",
-      "BEGIN",
-      "INSERT INTO t VALUES(3)",
-      "COMMIT; INSERT INTO t SELECT n FROM kept",
-      "INSERT INTO t VALUES(random())",
-      "INSERT INTO t SELECT last_insert_rowid() + random()",
-  };
+void expect_same_rows_after_full_disk(const std::vector<std::string>& request) {
+  std::string all_ok = "ok";
+  for (std::size_t i = 1; i < request.size(); i++) all_ok += ", ok";
   std::string expected;
   bool was_full = true;
   for (std::uint64_t step = 0; was_full; step += steps_apart()) {
@@ -63,11 +56,41 @@ TEST(Progress, RequestContinuesAfterFullDisk) {
       ASSERT_TRUE(applier.can_retry());
       status = applier.resume();
     }
-    ASSERT_EQ(applier.result(), "ok, ok, ok, ok, ok, ok, ok");
+    ASSERT_EQ(applier.result(), all_ok);
     const std::string rows = applier.read("SELECT a FROM t");
     if (expected.empty()) expected = rows;
     ASSERT_EQ(rows, expected);
   }
+}
+
+TEST(Progress, RequestContinuesAfterFullDisk) {
+  expect_same_rows_after_full_disk({
+      "INSERT INTO t VALUES(1); INSERT INTO t SELECT hex(zeroblob(3000)); INSERT INTO t VALUES(2)",
+      "CREATE TEMP TABLE kept AS SELECT count(*) AS n FROM t",
+      "BEGIN",
+      "INSERT INTO t VALUES(3)",
+      "COMMIT; INSERT INTO t SELECT n FROM kept",
+      "INSERT INTO t VALUES(random())",
+      "INSERT INTO t SELECT last_insert_rowid() + random()",
+  });
+}
+
+TEST(Progress, SettingsOfARolledBackTransactionAreUndone) {
+  const std::string store_settings =
+      "INSERT INTO t SELECT ('a' LIKE 'A') || (SELECT * FROM pragma_recursive_triggers) || "
+      "(SELECT * FROM pragma_analysis_limit) || (SELECT * FROM pragma_secure_delete) || n "
+      "FROM kept";
+  expect_same_rows_after_full_disk({
+      "CREATE TEMP TABLE kept AS SELECT 7 AS n",
+      "PRAGMA analysis_limit=5",
+      "BEGIN; PRAGMA recursive_triggers=ON; INSERT INTO t VALUES(1); COMMIT",
+      "BEGIN",
+      store_settings,
+      "PRAGMA case_sensitive_like=ON; PRAGMA analysis_limit=6; PRAGMA main.secure_delete=0",
+      "EXPLAIN PRAGMA recursive_triggers=OFF; PRAGMA analysis_limit=8; PRAGMA unknown=1",
+      store_settings,
+      "COMMIT",
+  });
 }
 
 // PRAGMA optimize analyses what has no statistics, so it must not find those of its first attempt.
