@@ -227,6 +227,7 @@ Fault StatementRunner::run(BytesView sql, const std::vector<Parameter>& paramete
   flags_ = flags;
   ran_as_query_ = false;
   was_local_ = false;
+  had_too_many_rows_ = false;
   cache_.forget_prepared_unless(connection_.compile_stamp());
   // Only a text that writes has more than one place to go on from.
   Error error = flags.unified && from.offset == 0 ? run_unified(sql, parameters, result)

@@ -65,6 +65,7 @@ class StatementRunner {
     is_on_branch_ = true;
     rows_bytes_max_ = rows_bytes_max;
   }
+  // Whether the last text failed for that reason, or for its budget.
   [[nodiscard]] bool had_too_many_rows() const { return had_too_many_rows_; }
 
   // Whether a statement since the last call wrote to a virtual table.

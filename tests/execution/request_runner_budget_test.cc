@@ -175,6 +175,34 @@ TEST_P(BudgetTest, TooManyRowsDoNotSplitATransaction) {
   EXPECT_EQ(rows(), "");
 }
 
+TEST_P(BudgetTest, TooManyRowsOfAReadDoNotChangeALaterRollback) {
+  prepare({"CREATE TABLE u(a UNIQUE)"});
+  EXPECT_THAT(errors({{.sql = {"SELECT zeroblob(400000) FROM n LIMIT 5", "BEGIN",
+                               "INSERT OR ROLLBACK INTO u VALUES(1), (1)", "SELECT 1"},
+                       .unified = true}}),
+              ElementsAre(HasSubstr("too many rows"), "", HasSubstr("UNIQUE"), ""));
+}
+
+TEST_P(BudgetTest, LongTextsThatAreReadAsNumbersCount) {
+  EXPECT_EQ(error_of("INSERT INTO t SELECT sum(x + i) FROM (SELECT i FROM n LIMIT 1000), "
+                     "(SELECT printf('%.400000c', '1') AS x LIMIT 1)"),
+            kOutOfSteps);
+}
+
+TEST_P(BudgetTest, CopiedNamesCountInCompilingAndCommentsPayNothing) {
+  const auto doubled = [](const std::string& name, int times) {
+    std::string with = "WITH c0 AS (SELECT 1 AS " + name + ")";
+    for (int i = 1; i <= times; i++) {
+      with += fmt::format(", c{0} AS (SELECT 1 FROM c{1} UNION ALL SELECT 1 FROM c{1})", i, i - 1);
+    }
+    return with + fmt::format(" SELECT count(*) FROM c{}", times);
+  };
+  EXPECT_EQ(error_of(doubled("x", 6)), "");
+  EXPECT_THAT(error_of(doubled(std::string(50'000, 'x'), 6)), HasSubstr("for compiling"));
+  EXPECT_THAT(error_of("/*" + std::string(900'000, ' ') + "*/" + doubled("x", 10)),
+              HasSubstr("for compiling"));
+}
+
 TEST_P(BudgetTest, StepsWithLargeValuesCountMore) {
   EXPECT_EQ(error_of("SELECT sum(length(randomblob(i % 2 + 10))) FROM (SELECT i FROM n LIMIT 500)"),
             "");
