@@ -1,5 +1,7 @@
 #include "transactions/branch.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <chrono>
 #include <optional>
@@ -8,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/file_system.h"
 #include "execution/replay.h"
 #include "sql/control.h"
 #include "sql/statements.h"
@@ -30,10 +33,18 @@ constexpr std::uint64_t kLightBytesMax = 1 << 20;
 constexpr std::size_t kUncountedSqlBytesMax = 16 << 10;
 constexpr std::size_t kSqlBytesMin = 256;
 
-constexpr const char* kTooLarge = "the transaction is too large";
-constexpr const char* kResultTooLarge = "its result is too large";
 constexpr const char* kControlRefused =
     "BEGIN, COMMIT and ROLLBACK cannot be statements of a transaction";
+
+Status too_large(std::string_view what, std::uint64_t limit) {
+  return {Code::kTooLarge,
+          fmt::format("the transaction is too large: its {} exceed the limit of {}", what,
+                      format_bytes(limit))};
+}
+
+Status result_too_large(std::uint64_t limit) {
+  return {Code::kTooLarge, "its result is too large: the limit is " + format_bytes(limit)};
+}
 
 // Notes the rowids of new rows. Another source chooses them in the tables that others share.
 class RowidRecorder final : public sqlite::RowidSource {
@@ -109,7 +120,7 @@ Branch::Branch(const Options& options, Budget& budget, const Clock& clock)
       temporary_files_(budget),
       vfs_(options.connection.base_vfs, options.written_bytes_max, [this](std::uint64_t bytes) {
         if (temporary_files_.resize(bytes)) return true;
-        excess_ = kOverBudget;
+        excess_ = Excess::kOfNode;
         return false;
       }) {}
 
@@ -209,8 +220,10 @@ Status Branch::run(BytesView request, Record& record, sqlite::RowidSource& rowid
     RETURN_IF_ERROR(memory.status());
     RETURN_IF_ERROR(status);
     if (each.rows) rows_bytes += each.rows->values.size();
-    if (rows_bytes > options_.rows_bytes_max) return {Code::kTooLarge, kResultTooLarge};
-    if (record.bytes() > options_.record_bytes_max) return {Code::kTooLarge, kTooLarge};
+    if (rows_bytes > options_.rows_bytes_max) return result_too_large(options_.rows_bytes_max);
+    if (record.bytes() > options_.record_bytes_max) {
+      return too_large("statements", options_.record_bytes_max);
+    }
   }
   is_broken_ = false;
   return {};
@@ -265,7 +278,10 @@ Status Branch::run_statement(const RequestReader& reader, Record& record,
   RETURN_IF_ERROR(note_dropped_tables(reader.sql()));
   RETURN_IF_ERROR(check_size(reader.sql()));
   const bool is_too_big = values == Values::kOnlySmall && result.codes == sqlite::kTooBigError;
-  if (is_too_big || runner.had_too_many_rows()) return {Code::kTooLarge, kResultTooLarge};
+  if (is_too_big || runner.had_too_many_rows()) {
+    return result_too_large(std::min<std::uint64_t>(
+        options_.rows_bytes_max, writer_->connection().meter().budget().result_bytes()));
+  }
   // A member may have this text prepared for another request, and would not ask the authorizer.
   const bool is_refused = runner.failed_to_compile() && result.codes == sqlite::kNotAuthorizedError;
   if (flags.describes || is_refused) return {};
@@ -337,11 +353,11 @@ bool Branch::fits() {
   // Only the cache of temporary tables can grow so much: PRAGMA temp.cache_size passes no file.
   const std::uint64_t caches = vfs_.cache_bytes();
   if (caches > options_.written_bytes_max) {
-    excess_ = kTooLarge;
+    excess_ = Excess::kOwn;
   } else if (!memory_.resize(caches + compiled_bytes_ + vfs_.bytes() + view_->wal_index().size())) {
-    excess_ = kOverBudget;
+    excess_ = Excess::kOfNode;
   }
-  return excess_ == nullptr;
+  return excess_ == Excess::kNone;
 }
 
 Status Branch::check_size(BytesView sql) {
@@ -358,15 +374,16 @@ Branch::Watch Branch::with_size_limit(const Watch& watch) {
 }
 
 Status Branch::why_ended(Fault fault, const std::string& text) const {
-  if (const char* excess = excess_) return {Code::kTooLarge, excess};
+  if (excess_ == Excess::kOfNode) return {Code::kTooLarge, kOverBudget};
+  if (excess_ == Excess::kOwn) return too_large("temporary tables", options_.written_bytes_max);
   if (const char* why = view_->why_lost()) return {Code::kUnavailable, why};
-  if (fault == Fault::kInterrupt) return {Code::kDeadline, "its statements took too long"};
-  if (fault == Fault::kDiskFull) return {Code::kTooLarge, kTooLarge};
+  if (fault == Fault::kInterrupt) return {Code::kDeadline, kTookTooLong};
+  if (fault == Fault::kDiskFull) return too_large("changed pages", options_.written_bytes_max);
   return {Code::kUnavailable, text};
 }
 
 bool Branch::is_light() const {
-  return !is_broken_ && excess_ == nullptr && vfs_.bytes() <= kLightBytesMax &&
+  return !is_broken_ && excess_ == Excess::kNone && vfs_.bytes() <= kLightBytesMax &&
          !connection().session_changed() && !connection().schema_changed();
 }
 

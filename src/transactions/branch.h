@@ -52,6 +52,7 @@ class Branch {
     std::function<bool()> is_over;
     Nanos at_most = Nanos::max();
   };
+  static constexpr const char* kTookTooLong = "its statements took too long";
 
   // All must outlive *this.
   Branch(const Options& options, Budget& budget, const Clock& clock);
@@ -84,6 +85,7 @@ class Branch {
 
  private:
   enum class Values { kAny, kOnlySmall };
+  enum class Excess : std::uint8_t { kNone, kOwn, kOfNode };
 
   Status connect();
   Status run_statement(const command::RequestReader& reader, Record& record,
@@ -108,10 +110,10 @@ class Branch {
   const Options& options_;
   const Clock& clock_;
   Budget::Share memory_;
-  Budget::Share temporary_files_;             // only `vfs_` uses it
-  std::atomic<const char*> excess_{nullptr};  // which limit the branch has exceeded
-  std::uint64_t compiled_bytes_ = 0;          // when they were last counted
-  std::size_t uncounted_sql_bytes_ = 0;       // of the texts since then
+  Budget::Share temporary_files_;              // only `vfs_` uses it
+  std::atomic<Excess> excess_{Excess::kNone};  // which limit the branch has exceeded
+  std::uint64_t compiled_bytes_ = 0;           // when they were last counted
+  std::size_t uncounted_sql_bytes_ = 0;        // of the texts since then
   std::unique_ptr<snapshot::View> view_;
   sqlite::BranchVfs vfs_;
   std::unique_ptr<execution::Writer> writer_;  // null until the first transaction

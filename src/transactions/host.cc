@@ -240,6 +240,13 @@ void Host::run(const Open& transaction, std::unique_ptr<snapshot::View> view) {
     it.idle_since = clock_.now();
     it.running += it.idle_since - moved;
     if (status.ok()) return conclude(transaction);
+    if (status.text() == Branch::kTookTooLong && !it.is_rolled_back) {
+      const bool is_clients = at_most == it.call.timeout;
+      status = {Code::kDeadline,
+                fmt::format("{}: the limit is {} {}", status.text(),
+                            format_duration(is_clients ? at_most : limits_.running_max),
+                            is_clients ? "(db_timeout)" : "for all of them together")};
+    }
     const Status why = check(it, it.idle_since);
     abort(transaction, why.ok() ? status : why);
   });

@@ -200,7 +200,7 @@ def test_retry_loop_of_documentation_pays_once_for_each_client(bank):
 
 def test_endless_statement_with_db_timeout_ends_transaction(bank):
     transaction = Transaction(bank, PAY)
-    assert is_gone(transaction.run(ENDLESS, db_timeout="50ms"), "took too long")
+    assert is_gone(transaction.run(ENDLESS, db_timeout="50ms"), "too long: the limit is 50ms")
     assert is_gone(transaction.commit(), "took too long")
     assert bank.client.value(BALANCE) == 100
 
