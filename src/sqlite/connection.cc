@@ -315,6 +315,11 @@ Statement Connection::prepare(std::string_view& sql, bool reused, Error& error) 
   if (tail != nullptr) sql.remove_prefix(static_cast<std::size_t>(tail - sql.data()));
   Statement prepared(this, statement);
   if (hides_history_ && prepared.has_value()) prepared.is_local_ = is_local(prepared, reads_local_);
+  // Statements that change the schema write to SQLite's own tables first.
+  if (table_writes_ != nullptr && writes_ && !internal_ && !first_written_.starts_with("sqlite_") &&
+      !prepared.is_read_only()) {
+    prepared.table_ = first_written_;
+  }
   // A virtual table prepares statements that write when it is first used, even by a read.
   if (writes_ && reads_own_ != nullptr && vfs_ != nullptr && !prepared.is_read_only()) {
     error = {Fault::kStatement, fmt::format("a statement that writes cannot read {}", reads_own_)};

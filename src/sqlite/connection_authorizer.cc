@@ -140,6 +140,7 @@ int Connection::authorize(int action, const char* first, const char* second, con
     case SQLITE_INSERT:
     case SQLITE_UPDATE:
     case SQLITE_DELETE:
+      if (!writes_) first_written_ = first;
       writes_ = true;
       if (!virtual_tables_.empty() && virtual_tables_.contains(to_lower(first))) {
         virtual_table_written_ = true;

@@ -18,12 +18,14 @@ Statement::~Statement() { sqlite3_finalize(statement_); }
 Statement::Statement(Statement&& other) noexcept
     : connection_(other.connection_),
       statement_(std::exchange(other.statement_, nullptr)),
-      is_local_(other.is_local_) {}
+      is_local_(other.is_local_),
+      table_(std::move(other.table_)) {}
 
 Statement& Statement::operator=(Statement&& other) noexcept {
   std::swap(connection_, other.connection_);
   std::swap(statement_, other.statement_);
   std::swap(is_local_, other.is_local_);
+  std::swap(table_, other.table_);
   return *this;
 }
 
@@ -81,7 +83,15 @@ Statement::Step Statement::step(Error& error) {
   ChangeCapture* const capture = connection_->capture_;
   if (capture != nullptr) capture->before_step(statement_);
   connection_->meter_->set_counting(!connection_->internal_);
+  sqlite3* const database = connection_->database_;
+  TableWrites* const writes = table_.empty() ? nullptr : connection_->table_writes_;
+  if (writes != nullptr && sqlite3_stmt_busy(statement_) == 0) {
+    writes->begin_statement(table_, sqlite3_total_changes64(database));
+  }
   const int code = sqlite3_step(statement_);
+  if (writes != nullptr && code == SQLITE_DONE) {
+    writes->end_statement(sqlite3_changes64(database), sqlite3_total_changes64(database));
+  }
   connection_->stepping_ = outer;
   if (capture != nullptr && code != SQLITE_ROW) {
     capture->after_step(statement_, code != SQLITE_DONE);

@@ -90,6 +90,7 @@ class Statement {
   Connection* connection_ = nullptr;
   sqlite3_stmt* statement_ = nullptr;
   bool is_local_ = false;  // a read whose work may differ between members
+  std::string table_;      // of an INSERT, UPDATE or DELETE, if the connection counts rows
 };
 
 }  // namespace rqlite::sqlite

@@ -17,6 +17,17 @@ def test_status_names_tables_and_clients_with_most_writes(node):
     assert node.client.status("http.writers") == [{"client": "127.0.0.1", "requests": 2}]
 
 
+def test_most_written_counts_rows_for_which_sqlite_calls_no_hook(node):
+    node.client.must("CREATE TABLE w(a PRIMARY KEY) WITHOUT ROWID", "CREATE TABLE u(a)", "CREATE TABLE log(a)",
+                     "CREATE TRIGGER r AFTER UPDATE ON w BEGIN INSERT INTO log VALUES(1); END")
+    node.client.must("INSERT INTO w VALUES(1), (2), (3) RETURNING a", "UPDATE w SET a = a + 10 WHERE a > 1")
+    for _ in range(2):
+        node.client.must("INSERT INTO u VALUES(1), (2)", "DELETE FROM u")
+    node.client.must("EXPLAIN DELETE FROM w", "ALTER TABLE w ADD b", "DROP TABLE w")
+    assert node.client.status("store.most_written") == [
+        {"rows": 8, "table": "u"}, {"rows": 5, "table": "w"}, {"rows": 2, "table": "log"}]
+
+
 def test_slow_log_names_users_and_can_be_turned_on_and_off(start_guarded):
     node = start_guarded(user("bob", "all"))
 
