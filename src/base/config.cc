@@ -208,26 +208,44 @@ bool looks_like_key(std::string_view part) {
          });
 }
 
-// Appends what follows the host in a URL.
-void append_target(std::string& to, std::string_view target) {
-  bool in_query = false;
-  while (!target.empty()) {
-    // JSON may write & as \u0026.
-    const std::size_t end = target.find_first_of("/?&;#\\");
-    const std::string_view part = target.substr(0, end);
-    const std::size_t equals = in_query ? part.find('=') : std::string_view::npos;
-    std::string_view name = part.substr(0, equals);
-    if (name.starts_with("u0026")) name.remove_prefix(5);
-    if (equals != std::string_view::npos && names_secret(name)) {
-      to.append(part.substr(0, equals + 1)).append(kHidden);
-    } else {
-      to += looks_like_key(part.substr(equals + 1)) ? kHidden : part;
-    }
+// Appends a URL's path, or a parameter without a value.
+void append_names(std::string& to, std::string_view text) {
+  while (true) {
+    const std::size_t end = text.find_first_of("/;\\");
+    const std::string_view part = text.substr(0, end);
+    const std::size_t value = part.find('=') + 1;  // npos + 1 is 0
+    to.append(part.substr(0, value));
+    to += looks_like_key(part.substr(value)) ? kHidden : part.substr(value);
     if (end == std::string_view::npos) return;
-    in_query |= target[end] == '?';
-    to += target[end];
-    target.remove_prefix(end + 1);
+    to += text[end];
+    text.remove_prefix(end + 1);
   }
+}
+
+// Appends what follows the host in a URL. Services give their secret parameters all kinds of names,
+// so no value of a parameter is shown.
+void append_target(std::string& to, std::string_view target) {
+  // These belong to the sentence around the URL, or in JSON to the quote behind it.
+  const std::string_view behind = target.substr(target.find_last_not_of(",:\\") + 1);
+  target.remove_suffix(behind.size());
+  const std::size_t path_end = std::min(target.find_first_of("?#"), target.size());
+  append_names(to, target.substr(0, path_end));
+  target.remove_prefix(path_end);
+  while (!target.empty()) {
+    // JSON may write & as \u0026, with more backslashes within other JSON.
+    std::size_t begin = 1;
+    if (target.front() == '\\') begin = target.find_first_not_of('\\') + 5;
+    to += target.substr(0, begin);
+    target.remove_prefix(begin);
+    std::size_t end = target.find("\\u0026");
+    if (end != std::string_view::npos) end = target.find_last_not_of('\\', end) + 1;
+    const std::string_view parameter = target.substr(0, std::min(end, target.find_first_of("&#")));
+    target.remove_prefix(parameter.size());
+    const std::size_t equals = parameter.find('=');
+    append_names(to, parameter.substr(0, equals));
+    if (equals != std::string_view::npos) to.append("=").append(kHidden);
+  }
+  to += behind;
 }
 
 std::string without_secrets_in_urls(std::string_view text) {

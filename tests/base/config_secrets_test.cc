@@ -14,13 +14,21 @@ TEST(SecretsTest, PasswordsInUrlsAreHidden) {
 
 TEST(SecretsTest, TokensInUrlsAreHidden) {
   EXPECT_EQ(without_secrets("http://h/x?token=a1&page=2&api_key=b#c d"),
-            "http://h/x?token=xxxxx&page=2&api_key=xxxxx#c d");
+            "http://h/x?token=xxxxx&page=xxxxx&api_key=xxxxx#c d");
   EXPECT_EQ(without_secrets(R"("http://h/?a=1\u0026Signature=b\u0026c=d")"),
-            R"("http://h/?a=1\u0026Signature=xxxxx\u0026c=d")");
+            R"("http://h/?a=xxxxx\u0026Signature=xxxxx\u0026c=xxxxx")");
   EXPECT_EQ(without_secrets("https://h/services/T0123/a8DkXQz01mNbVcXsWqTy/send"),
             "https://h/services/T0123/xxxxx/send");
   EXPECT_EQ(without_secrets("https://h/backups/production-database-of-2026/db.sqlite"),
             "https://h/backups/production-database-of-2026/db.sqlite");
+}
+
+TEST(SecretsTest, ValuesOfUrlParametersAreHiddenWhateverTheirNamesAndCharacters) {
+  EXPECT_EQ(without_secrets("https://h/api?code=a/b+c;d?e==, now"),
+            "https://h/api?code=xxxxx, now");
+  EXPECT_EQ(without_secrets("http://h?pretty&&x=1#t=2"), "http://h?pretty&&x=xxxxx#t=xxxxx");
+  EXPECT_EQ(without_secrets(R"("{\"url\":\"http://h/?a=b\\/c\\u0026\\u0026d=e\"}")"),
+            R"("{\"url\":\"http://h/?a=xxxxx\\u0026\\u0026d=xxxxx\"}")");
 }
 
 TEST(SecretsTest, SecretMembersOfJsonAreHidden) {
