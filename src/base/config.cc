@@ -4,7 +4,9 @@
 #include <cstdlib>
 
 #include "base/json.h"
+#include "base/log.h"
 #include "base/text.h"
+#include "base/unknown_key.h"
 
 namespace rqlite {
 namespace {
@@ -99,6 +101,9 @@ Result<ConfigObject> ConfigObject::parse(BytesView json) {
 std::optional<dom::element> ConfigObject::find(std::string_view name) const {
   std::optional<dom::element> found;
   if (!object_) return found;
+  if (std::ranges::find(asked_->names, name) == asked_->names.end()) {
+    asked_->names.emplace_back(name);
+  }
   for (const auto& [key, value] : *object_) {
     if (equal_ignoring_case(key, name)) found = value;
   }
@@ -160,7 +165,28 @@ Result<ConfigObject> ConfigObject::object(std::string_view name) const {
   if (!member) return ConfigObject();
   dom::object object;
   if (member->get_object().get(object) != simdjson::SUCCESS) return wrong_type(name, "an object");
-  return ConfigObject(parser_, object);
+  for (const auto& [known, nested] : asked_->objects) {
+    if (known == name) return nested;
+  }
+  return asked_->objects.emplace_back(name, ConfigObject(parser_, object)).second;
+}
+
+void ConfigObject::allow(std::initializer_list<std::string_view> names) const {
+  for (const std::string_view name : names) (void)find(name);
+}
+
+void ConfigObject::warn_of_unknown_keys(std::string_view source) const {
+  if (!object_) return;
+  for (const dom::key_value_pair member : *object_) {
+    const bool is_known = std::ranges::any_of(asked_->names, [&](const std::string& name) {
+      return equal_ignoring_case(member.key, name);
+    });
+    if (is_known) continue;
+    warn("rqlited", "{}: {}", source, describe_unknown_key(member.key, asked_->names));
+  }
+  for (const auto& [name, nested] : asked_->objects) {
+    nested.warn_of_unknown_keys(fmt::format("{}, in {}", source, name));
+  }
 }
 
 Result<std::vector<ConfigObject>> ConfigObject::objects(std::string_view name) const {

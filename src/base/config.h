@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <initializer_list>
 #include <memory>
 #include <optional>
 #include <string>
@@ -29,12 +30,13 @@ std::string expand_environment(std::string_view text, const Environment& environ
 
 // `text` with xxxxx in place of its secrets, for logs and all other outputs. Secrets are the
 // password in a URL, or its user name if that is all there is; a part of a URL's path that looks
-// like a key; and the values of URL parameters and JSON members whose names end with `password`,
-// `token`, `secret`, `key` and the like. Finds them also in JSON within JSON strings.
+// like a key; the values of all URL parameters; and those of JSON members whose names end with
+// `password`, `token`, `secret`, `key` and the like. Finds them also in JSON within JSON strings.
 std::string without_secrets(std::string_view text);
 
 // A JSON object with settings. Names match in any case, the last of equal names counts, null counts
-// as absent, and unknown members are ignored.
+// as absent, and unknown members are ignored. Not thread-safe: it notes which names it is asked
+// for.
 class ConfigObject {
  public:
   // Empty text and null are objects without members.
@@ -55,14 +57,27 @@ class ConfigObject {
   // A list of objects; empty if it is absent.
   [[nodiscard]] Result<std::vector<ConfigObject>> objects(std::string_view name) const;
 
+  // Makes these names known without reading them.
+  void allow(std::initializer_list<std::string_view> names) const;
+  // Logs a warning for each member that nobody has asked for, also in the objects that object() has
+  // returned. Call it after all settings are read. `source` names the file for the operator.
+  void warn_of_unknown_keys(std::string_view source) const;
+
  private:
+  // What the reader has asked an object for.
+  struct Asked {
+    std::vector<std::string> names;
+    std::vector<std::pair<std::string, ConfigObject>> objects;
+  };
+
   ConfigObject() = default;
   ConfigObject(std::shared_ptr<simdjson::dom::parser> parser, simdjson::dom::object object)
-      : parser_(std::move(parser)), object_(object) {}
+      : parser_(std::move(parser)), object_(object), asked_(std::make_shared<Asked>()) {}
   [[nodiscard]] std::optional<simdjson::dom::element> find(std::string_view name) const;
 
   std::shared_ptr<simdjson::dom::parser> parser_;  // owns what the object refers to
   std::optional<simdjson::dom::object> object_;
+  std::shared_ptr<Asked> asked_;  // shared by copies; null without `object_`
 };
 
 }  // namespace rqlite

@@ -86,6 +86,7 @@ Result<Config> read_object(const ConfigObject& from) {
   if (Result<TableFilter> filter = TableFilter::compile(config.table_filter); !filter.ok()) {
     return filter.error();
   }
+  from.warn_of_unknown_keys("-cdc-config");
   return config;
 }
 

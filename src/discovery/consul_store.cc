@@ -239,6 +239,7 @@ Result<ConsulConfig> ConsulConfig::parse(BytesView json, const Environment& envi
   if (const Status status = fill_tls(environment, config.tls); !status.ok()) {
     return status.with_context("tls_config");
   }
+  object->warn_of_unknown_keys("-disco-config");
   return config;
 }
 

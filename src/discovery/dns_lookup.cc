@@ -78,6 +78,7 @@ Result<DnsConfig> DnsConfig::parse(BytesView json, std::uint16_t default_port) {
     return Status(Code::kInvalid, "port " + std::to_string(port) + " is not from 1 to 65535");
   }
   config.port = static_cast<std::uint16_t>(port);
+  object->warn_of_unknown_keys("-disco-config");
   return config;
 }
 
@@ -89,6 +90,7 @@ Result<SrvConfig> SrvConfig::parse(BytesView json) {
   RETURN_IF_ERROR(object->read("service", config.service));
   RETURN_IF_ERROR(check_name("name", config.name));
   RETURN_IF_ERROR(check_name("service", config.service));
+  object->warn_of_unknown_keys("-disco-config");
   return config;
 }
 

@@ -77,6 +77,7 @@ Result<EtcdConfig> EtcdConfig::parse(BytesView json) {
                                            : "username without password");
   }
   if (!net::is_field_value(config.token)) return invalid("token is no token");
+  object->warn_of_unknown_keys("-disco-config");
   return config;
 }
 

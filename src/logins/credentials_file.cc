@@ -7,6 +7,7 @@
 
 #include "base/json.h"
 #include "base/text.h"
+#include "base/unknown_key.h"
 #include "logins/bcrypt.h"
 
 namespace rqlite::logins {
@@ -84,10 +85,15 @@ Result<UserEntry> read_entry(dom::element element) {
   UserEntry entry;
   std::optional<std::string> user;
   for (const auto& [key, value] : object) {
-    if (equal_ignoring_case(key, "username")) RETURN_IF_ERROR(read_text("username", value, user));
-    if (equal_ignoring_case(key, "password"))
+    if (equal_ignoring_case(key, "username")) {
+      RETURN_IF_ERROR(read_text("username", value, user));
+    } else if (equal_ignoring_case(key, "password")) {
       RETURN_IF_ERROR(read_text("password", value, entry.password));
-    if (equal_ignoring_case(key, "perms")) RETURN_IF_ERROR(read_permissions(value, entry));
+    } else if (equal_ignoring_case(key, "perms")) {
+      RETURN_IF_ERROR(read_permissions(value, entry));
+    } else {
+      entry.warnings.push_back(describe_unknown_key(key, {"username", "password", "perms"}));
+    }
   }
   // Such an entry grants nothing, so it is a mistake that must not go unnoticed.
   if (!user || user->empty()) return invalid("has no username");

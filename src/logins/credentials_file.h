@@ -17,6 +17,7 @@ struct UserEntry {
   std::optional<std::string> password;
   Permissions permissions;
   std::vector<std::string> unknown_permissions = {};  // names that no permission has
+  std::vector<std::string> warnings = {};             // about keys that have no meaning
 };
 
 // Parses a credentials file. Keeps the order of the entries, including those with the same name:

@@ -10,6 +10,8 @@
 #include <utility>
 
 #include "base/json.h"
+#include "base/log.h"
+#include "base/unknown_key.h"
 
 namespace rqlite::membership {
 namespace {
@@ -47,6 +49,11 @@ Status read(const dom::element& element, replica::RecoveredPeer& peer) {
   RETURN_IF_ERROR(read(object, "id", "a string", node_id));
   RETURN_IF_ERROR(read(object, "address", "a string", address));
   RETURN_IF_ERROR(read(object, "non_voter", "a boolean", non_voter));
+  const std::vector<std::string> known{"id", "address", "non_voter"};
+  for (const dom::key_value_pair member : object) {
+    if (std::ranges::find(known, member.key) != known.end()) continue;
+    warn("store", "peers.json: {}", describe_unknown_key(member.key, known));
+  }
   peer = {std::string(node_id), std::string(address), !non_voter};
   return {};
 }

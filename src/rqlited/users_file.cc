@@ -47,6 +47,9 @@ Result<std::shared_ptr<const logins::Credentials>> UsersFile::parse(const Bytes&
       warn("rqlited", "{} gives \"{}\" the unknown permission \"{}\", which is ignored", path_,
            entry.user, name);
     }
+    for (const std::string& warning : entry.warnings) {
+      warn("rqlited", "{}, user \"{}\": {}", path_, entry.user, warning);
+    }
   }
   return std::make_shared<const logins::Credentials>(*entries);
 }

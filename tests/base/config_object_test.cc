@@ -1,6 +1,8 @@
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include "base/config.h"
+#include "fakes/captured_log.h"
 
 namespace rqlite {
 namespace {
@@ -87,6 +89,24 @@ TEST(ConfigObjectTest, NonObjectIsRefused) {
   EXPECT_TRUE(ConfigObject::parse("{\"a\"").error().text().starts_with("invalid JSON: "));
   EXPECT_FALSE(ConfigObject::parse("/etc/disco.json").ok());
   EXPECT_FALSE(ConfigObject::parse("{} {}").ok());
+}
+
+TEST(ConfigObjectTest, WarnsOfKeysThatNobodyAskedFor) {
+  const Result<ConfigObject> object = ConfigObject::parse(
+      R"({"Keep":1,"timestamps":true,"old":null,"sub":{"bucket":"b","path":"p","regi\non":"r"}})");
+  std::string text;
+  EXPECT_TRUE(object->has("keep"));
+  EXPECT_FALSE(object->has("timestamp"));
+  object->allow({"old"});
+  EXPECT_TRUE(object->object("sub")->read("bucket", text).ok());
+  object->object("sub")->allow({"path", "region"});
+  CapturedLog log;
+  object->warn_of_unknown_keys("file");
+  EXPECT_THAT(log.lines(),
+              ::testing::ElementsAre(R"(WARNING: file: the unknown key "timestamps" is ignored; )"
+                                     R"(the closest known key is "timestamp")",
+                                     R"(WARNING: file, in sub: the unknown key "regi\non" is )"
+                                     R"(ignored; the closest known key is "region")"));
 }
 
 }  // namespace
