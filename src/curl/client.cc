@@ -70,23 +70,23 @@ void use_proxies(CURL* handle, bool is_https) {
   set(handle, CURLOPT_NOPROXY, exempt.c_str());
 }
 
-// Where this system keeps the certificates of CAs, if libcurl does not know: one that is part of
-// the program may run on another distribution than the one that built it. Null: OpenSSL looks for
-// them.
-const char* system_ca_file() {
+// The file with the certificates of this system's CAs. Empty: libcurl knows it, or OpenSSL looks
+// for them. A libcurl that is part of the program may run on another distribution than the one that
+// built it.
+std::string system_ca_file() {
   constexpr std::array<const char*, 4> kFiles{
       "/etc/ssl/certs/ca-certificates.crt",  // Debian, Alpine, Arch
       "/etc/pki/tls/certs/ca-bundle.crt",    // Fedora, Red Hat
       "/etc/ssl/ca-bundle.pem",              // openSUSE
       "/etc/ssl/cert.pem"};
-  const bool is_known = curl_version_info(CURLVERSION_NOW)->cainfo != nullptr;
-  if (is_known || !variable("SSL_CERT_FILE").empty() || !variable("SSL_CERT_DIR").empty()) {
-    return nullptr;
-  }
+  // libcurl does not read this variable. Go's programs do, and ignore a file that is missing.
+  std::string chosen = variable("SSL_CERT_FILE");
+  if (std::error_code ignored; std::filesystem::exists(chosen, ignored)) return chosen;
+  if (curl_version_info(CURLVERSION_NOW)->cainfo != nullptr) return "";
   for (const char* file : kFiles) {
     if (std::filesystem::exists(file)) return file;
   }
-  return nullptr;
+  return "";
 }
 
 Code code_of(CURLcode code) {
@@ -232,8 +232,14 @@ void Client::Transfer::set_tls() {
   if (!options_.ca_file.empty()) {
     set(easy_, CURLOPT_CAINFO, options_.ca_file.c_str());
     set(easy_, CURLOPT_CAPATH, static_cast<const char*>(nullptr));
-  } else if (const char* const file = system_ca_file()) {
-    set(easy_, CURLOPT_CAINFO, file);
+  } else {
+    if (const std::string file = system_ca_file(); !file.empty()) {
+      set(easy_, CURLOPT_CAINFO, file.c_str());
+    }
+    // OpenSSL takes a list of directories, and skips those that are missing.
+    if (const std::string directories = variable("SSL_CERT_DIR"); !directories.empty()) {
+      set(easy_, CURLOPT_CAPATH, directories.c_str());
+    }
   }
   if (!options_.certificate_file.empty()) {
     set(easy_, CURLOPT_SSLCERT, options_.certificate_file.c_str());
