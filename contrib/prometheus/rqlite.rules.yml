@@ -112,6 +112,13 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Automatic backups of {{ $labels.job }} fail on {{ $labels.instance }}"
+      - alert: RqliteBackupOverdue
+        # Over five minutes and all nodes, so that neither a restart nor an election ends the wait.
+        expr: max by (job) (max_over_time(rqlite_backup_overdue_seconds[5m])) > 3600
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "The next automatic backup of {{ $labels.job }} is more than an hour late"
       - alert: RqliteBackupUnusable
         expr: rqlite_backup_unusable == 1
         for: 5m

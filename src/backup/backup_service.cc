@@ -1,5 +1,7 @@
 #include "backup/backup_service.h"
 
+#include <algorithm>
+#include <chrono>
 #include <utility>
 #include <variant>
 
@@ -14,6 +16,12 @@
 #include "base/text_encoding.h"
 
 namespace rqlite::backup {
+namespace {
+
+// How soon the thread notices that its node leads, or no longer does.
+constexpr Nanos kWatchEvery = std::chrono::seconds(1);
+
+}  // namespace
 
 std::unique_ptr<Storage> open_object_storage(const Place& place, const Surroundings& surroundings) {
   const Network network =
@@ -97,14 +105,15 @@ void BackupService::run() {
   lower_priority_of_this_thread();
   log("uploader", "starting upload to {} every {}", text_of(config_.place),
       format_duration(config_.interval));
-  const TimePoint start = deps_.clock.now();
-  const auto until_next = [&] {
-    const TimePoint now = deps_.clock.now();
-    return next_check(start, config_.interval, now) - now;
-  };
-  while (pause_.sleep(until_next())) {
-    uploader_->check();
-    if (config_.verify) verifier_->check();
+  const Clock& clock = deps_.clock;
+  TimePoint next = later(clock.now(), config_.interval);
+  while (pause_.sleep(std::clamp<Nanos>(next - clock.now(), Nanos::zero(), kWatchEvery))) {
+    if (clock.now() >= next) {
+      uploader_->check();
+      if (config_.verify) verifier_->check();
+      next = next_check(next, config_.interval, clock.now());
+    }
+    if (const auto due_in = uploader_->watch()) next = std::min(next, later(clock.now(), *due_in));
   }
   log("uploader", "upload service shutting down");
 }

@@ -49,7 +49,7 @@ class BackupService {
     std::string owner;                 // as in DirectoryStorage
   };
   // Reads the file `config_path` of -auto-backup. Only an error in this file is an error: backups
-  // must not keep a database from starting. The first check is one interval later.
+  // must not keep a database from starting.
   static Result<std::unique_ptr<BackupService>> start(const std::string& config_path,
                                                       std::unique_ptr<Database> database,
                                                       Dependencies dependencies);

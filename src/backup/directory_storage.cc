@@ -70,14 +70,17 @@ Result<std::optional<Stored>> DirectoryStorage::read_description(const std::stri
   const Result<ConfigObject> object = ConfigObject::parse(*text);
   std::string index;
   std::string place;
+  std::int64_t milliseconds = 0;
   Version version;
-  const bool is_whole = object.ok() && object->read("id", index).ok() &&
-                        object->read("name", place).ok() &&
-                        object->read("cluster", version.cluster).ok();
+  const bool is_whole =
+      object.ok() && object->read("id", index).ok() && object->read("name", place).ok() &&
+      object->read("timestamp", milliseconds).ok() && object->read("cluster", version.cluster).ok();
   // Another machine may have mounted the directory elsewhere.
   if (!is_whole || place.substr(place.rfind('/') + 1) != name) return std::optional<Stored>();
   version.index = to_number(index).value_or(0);
-  return std::optional(Stored{std::move(version), *text});
+  return std::optional(Stored{.version = std::move(version),
+                              .mark = *text,
+                              .at = WallTime(std::chrono::milliseconds(milliseconds))});
 }
 
 Result<bool> DirectoryStorage::begins_like_backup(const std::string& name) {

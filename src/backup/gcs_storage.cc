@@ -86,10 +86,13 @@ Result<std::optional<Stored>> GcsStorage::find(const std::string& name) {
   const Result<ConfigObject> metadata = object->object("metadata");
   if (!metadata.ok()) return metadata.error();
   std::string index;
+  std::string created;
   Stored stored;
   RETURN_IF_ERROR(metadata->read(kIndexMember, index));
   RETURN_IF_ERROR(metadata->read(kClusterMember, stored.version.cluster));
   RETURN_IF_ERROR(object->read("generation", stored.mark));
+  RETURN_IF_ERROR(object->read("timeCreated", created));
+  stored.at = parse_time(created).value_or(WallTime());
   stored.version.index = to_number(index).value_or(0);
   return std::optional(std::move(stored));
 }

@@ -2,6 +2,7 @@
 
 #include <charconv>
 #include <cstdint>
+#include <ctime>
 #include <optional>
 #include <utility>
 
@@ -85,6 +86,15 @@ Status check_status(const curl::Response& response, std::string_view text) {
   std::string what = "the server answered " + std::to_string(response.status);
   if (!text.empty()) what.append(": ").append(text);
   return {may_recover ? Code::kUnavailable : Code::kFailed, std::move(what)};
+}
+
+std::optional<WallTime> parse_http_time(std::string_view text) {
+  std::tm parts{};
+  const std::string terminated(text);
+  if (strptime(terminated.c_str(), "%a, %d %b %Y %H:%M:%S GMT", &parts) == nullptr) {
+    return std::nullopt;
+  }
+  return std::chrono::system_clock::from_time_t(timegm(&parts));
 }
 
 std::vector<std::string> xml_texts(BytesView xml, std::string_view name) {

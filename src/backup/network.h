@@ -2,11 +2,13 @@
 
 #include <chrono>
 #include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "base/bytes.h"
+#include "base/clock.h"
 #include "base/result.h"
 #include "curl/client.h"
 
@@ -51,6 +53,9 @@ Status check_status(const curl::Response& response, std::string_view text);
 inline bool is_missing(const curl::Response& response) {
   return response.status == 404 || response.status == 403;
 }
+
+// A time as HTTP has it: "Sun, 05 Jul 2026 12:34:56 GMT".
+std::optional<WallTime> parse_http_time(std::string_view text);
 
 // The text of the first element called `name`, and those of all; for simple XML without attributes
 // that matter. Empty: there is none.

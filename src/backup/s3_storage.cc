@@ -132,9 +132,11 @@ Result<std::optional<Stored>> S3Storage::find(const std::string& name) {
         send({.url = url(name), .headers = {{"Range", "bytes=0-0"}}});
     return reason.ok() ? refused : reason.error();
   }
-  return std::optional(Stored{{to_number(response->header(kIndexHeader).value_or("")).value_or(0),
-                               std::string(response->header(kClusterHeader).value_or(""))},
-                              tag_of(*response)});
+  const auto header = [&](std::string_view field) { return response->header(field).value_or(""); };
+  return std::optional(Stored{
+      .version = {to_number(header(kIndexHeader)).value_or(0), std::string(header(kClusterHeader))},
+      .mark = tag_of(*response),
+      .at = parse_http_time(header("Last-Modified")).value_or(WallTime())});
 }
 
 Status S3Storage::put(const std::string& name, File& content, const Version& version,

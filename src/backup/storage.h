@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/bytes.h"
+#include "base/clock.h"
 #include "base/file_system.h"
 #include "base/result.h"
 
@@ -28,8 +29,12 @@ struct Stored {
   std::string mark;  // differs from that of every other backup with this name
   // It is of no cluster and no database at all, and put() will keep it under another name.
   bool is_stray = false;
+  WallTime at = {};  // when it was stored; the epoch: not known
 
-  friend bool operator==(const Stored&, const Stored&) = default;
+  // The servers of a service need not agree on the time.
+  friend bool operator==(const Stored& a, const Stored& b) {
+    return a.version == b.version && a.mark == b.mark;
+  }
 };
 
 // The first bytes of a compressed backup.

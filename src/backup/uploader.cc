@@ -1,5 +1,6 @@
 #include "backup/uploader.h"
 
+#include <algorithm>
 #include <utility>
 #include <vector>
 
@@ -44,16 +45,73 @@ void Uploader::skip(std::uint64_t UploadReport::* why) {
   });
 }
 
-void Uploader::check() {
-  if (!deps_.database.leads()) {
-    return count([](UploadReport& report) { report.is_failing = false; });
+bool Uploader::leads() {
+  const bool leads = deps_.database.leads();
+  if (std::exchange(leads_, leads) == leads) return leads;
+  is_scheduled_ = false;
+  next_look_ = {};
+  count([](UploadReport& report) {
+    report.is_failing = false;
+    report.complete_at.reset();
+  });
+  return leads;
+}
+
+Claim Uploader::claim_of(const Version& version) {
+  return {version.cluster, version.index, deps_.database.seen(), deps_.origins, config_.replaces};
+}
+
+Result<std::optional<Stored>> Uploader::look(const Claim& claim) {
+  Result<std::optional<Stored>> last = last_backup();
+  next_look_ = later(deps_.clock.now(), kLookAgainAfter);
+  is_scheduled_ |= last.ok() || is_listing_denied(last.error());
+  if (last.ok()) {
+    newest_ = *last && (*last)->version.cluster == claim.cluster ? *last : std::nullopt;
   }
+  const WallTime now = deps_.clock.wall_now();
+  count([&](UploadReport& report) {
+    if (last.ok()) {
+      report.has_looked = true;
+      report.newest_at =
+          newest_ && newest_->at != WallTime() ? std::optional(newest_->at) : std::nullopt;
+    }
+    if (!leads_) return;
+    if (newest_ && has_all(newest_->version, claim)) report.complete_at = now;
+    if (!report.complete_at) report.complete_at = report.newest_at.value_or(now);
+  });
+  return last;
+}
+
+bool Uploader::expects_newer(const Version& version) const {
+  if (!newest_) return true;
+  return newest_->version.index < version.index &&
+         deps_.clock.wall_now() - newest_->at >= config_.interval;
+}
+
+std::optional<std::chrono::nanoseconds> Uploader::watch() {
+  const bool is_leader = leads();
+  if ((is_leader && is_scheduled_) || deps_.clock.now() < next_look_) return std::nullopt;
+  const Version version = deps_.database.version();
+  if (version.index == 0 || (!is_leader && !expects_newer(version))) return std::nullopt;
+  const Result<std::optional<Stored>> last = look(claim_of(version));
+  if (!is_leader) return std::nullopt;
+  count([&](UploadReport& report) { report.is_failing = !is_scheduled_; });
+  if (!is_scheduled_) {
+    log("uploader", "cannot see the last backup in {}: {}", place_, last.error().text());
+    return std::nullopt;
+  }
+  if (!newest_) return Nanos::zero();
+  const Nanos age = deps_.clock.wall_now() - newest_->at;
+  return config_.interval - std::clamp(age, Nanos::zero(), config_.interval);
+}
+
+void Uploader::check() {
+  if (!leads()) return;
   const Version version = deps_.database.version();
   count([](UploadReport& report) { report.checks++; });
   if (version.index == 0) return skip(&UploadReport::skipped);
-  const Claim claim{version.cluster, version.index, deps_.database.seen(), deps_.origins,
-                    config_.replaces};
-  const Result<std::optional<Stored>> last = last_backup();
+  const Claim claim = claim_of(version);
+  const Result<std::optional<Stored>> last = look(claim);
   const bool is_there = last.ok() && *last && has_all((*last)->version, claim);
   // The backup of an idle database is made again if the last one was deleted or replaced.
   const bool is_idle = version.index <= report().last_index;
@@ -150,12 +208,16 @@ Status Uploader::upload(File& content, const Claim& claim) {
     return stored;
   }
   const std::chrono::nanoseconds took = deps_.clock.now() - began;
+  newest_ =
+      Stored{.version = {claim.changed, claim.cluster}, .mark = "", .at = deps_.clock.wall_now()};
   count([&](UploadReport& report) {
+    report.has_looked = true;
+    report.newest_at = report.complete_at = newest_->at;
     report.uploads++;
     report.bytes += *size;
     report.last_bytes = *size;
     report.last_index = claim.changed;
-    report.last_at = deps_.clock.wall_now();
+    report.last_at = newest_->at;
     report.last_took = took;
   });
   log("uploader", "completed auto upload of {} to {} in {}", format_bytes(*size), place_,

@@ -53,12 +53,20 @@ struct UploadReport {
   WallTime last_at;
   std::chrono::nanoseconds last_took{0};
   bool is_failing = false;  // the last attempt failed
+
+  // The newest backup of this cluster in the storage, whichever node has made it.
+  bool has_looked = false;  // the storage has said whether there is one
+  std::optional<WallTime> newest_at;
+  // When the storage last had all data, as far as this leader knows, or else when it began to look;
+  // nullopt if this node does not lead.
+  std::optional<WallTime> complete_at;
 };
 
 // Decides whether a backup is due, and makes it. The copy goes to a temporary file first, so that a
 // slow network holds up neither the database nor another try.
 //
-// Has no thread: the caller calls check() at each interval. report() is thread-safe.
+// Has no thread: the caller calls check() at each interval, and watch() often. report() is
+// thread-safe.
 class Uploader {
  public:
   struct Dependencies {
@@ -73,14 +81,28 @@ class Uploader {
   };
   Uploader(BackupConfig config, Dependencies dependencies);
 
+  // The least time between two requests of watch() to the storage.
+  static constexpr std::chrono::nanoseconds kLookAgainAfter = std::chrono::minutes(1);
+
   void check() EXCLUDES(mutex_);
+  // Keeps the report's newest backup up to date, also on nodes that do not lead. After this node
+  // has begun to lead, returns once in how much time the next backup is due: the interval counts
+  // from the last backup, so that neither restarts nor elections postpone the next one.
+  std::optional<std::chrono::nanoseconds> watch() EXCLUDES(mutex_);
   [[nodiscard]] UploadReport report() const EXCLUDES(mutex_);
 
  private:
   void count(const std::function<void(UploadReport&)>& change) EXCLUDES(mutex_);
   // Counts a check that has found nothing to do.
   void skip(std::uint64_t UploadReport::* why) EXCLUDES(mutex_);
+  // Whether this node leads. Forgets what it knew as the leader if it does not.
+  bool leads() EXCLUDES(mutex_);
+  Claim claim_of(const Version& version);
   Result<std::optional<Stored>> last_backup();
+  // Returns last_backup(), and notes it for the report.
+  Result<std::optional<Stored>> look(const Claim& claim) EXCLUDES(mutex_);
+  // Whether another node should have stored a newer backup than the known one by now.
+  [[nodiscard]] bool expects_newer(const Version& version) const;
   // Ok if a backup with this claim may come after `last`, the outcome of last_backup().
   Status may_store(const Result<std::optional<Stored>>& last, const Claim& claim);
   // Tries several times: readers may block a snapshot for a while.
@@ -99,6 +121,11 @@ class Uploader {
   const std::string place_;  // for the log
   const Dependencies deps_;
   std::optional<Retention> retention_;  // nullopt: all backups stay
+
+  bool leads_ = false;
+  bool is_scheduled_ = false;     // this leader has learnt when its first backup is due
+  std::optional<Stored> newest_;  // of this cluster
+  TimePoint next_look_{};
 
   mutable Mutex mutex_;
   UploadReport report_ GUARDED_BY(mutex_);

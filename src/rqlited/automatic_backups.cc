@@ -1,5 +1,6 @@
 #include "rqlited/automatic_backups.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "backup/object_names.h"
@@ -57,6 +58,10 @@ void AutomaticBackups::add_to(json::JsonTree& tree) const {
       report.uploads == 0 ? "0001-01-01T00:00:00Z" : backup::format_time(report.last_at));
   backups["last_upload_duration"] = json::JsonTree::text(format_duration(report.last_took));
   backups["last_index"] = json::JsonTree::text(std::to_string(report.last_index));
+  if (report.has_looked) {
+    backups["newest_backup_time"] =
+        json::JsonTree::text(report.newest_at ? backup::format_time(*report.newest_at) : "");
+  }
   if (const auto last = running->verification()) {
     backups["last_verification_time"] = json::JsonTree::text(backup::format_time(last->at));
     backups["last_verification"] =
@@ -78,6 +83,16 @@ void AutomaticBackups::add_to(http::MetricsText& text) const {
   text.gauge("rqlite_backup_last_timestamp_seconds",
              "Time of the last automatic backup since the start, in seconds since 1970; 0: none.",
              http::metric_value(report.last_at.time_since_epoch()));
+  text.gauge("rqlite_backup_newest_timestamp_seconds",
+             "Time of the cluster's newest backup in the storage, in seconds since 1970; 0: none "
+             "is known.",
+             http::metric_value(report.newest_at.value_or(WallTime()).time_since_epoch()));
+  const Nanos incomplete_for =
+      report.complete_at ? clock_.wall_now() - *report.complete_at : Nanos::zero();
+  const Nanos interval = running->config().interval;
+  text.gauge("rqlite_backup_overdue_seconds",
+             "On the leader: for how long the next automatic backup has been due.",
+             http::metric_value(std::max(incomplete_for, interval) - interval));
   text.gauge("rqlite_backup_last_bytes", "Size of the last automatic backup.",
              http::metric_value(report.last_bytes));
   text.gauge("rqlite_backup_last_seconds",

@@ -46,7 +46,8 @@ class FakeStorage final : public Storage {
     asked.push_back(name);
     if (!find_failure.ok()) return find_failure;
     if (!objects.contains(name)) return std::optional<Stored>();
-    return std::optional(Stored{versions[name], std::to_string(versions[name].index)});
+    return std::optional(
+        Stored{versions[name], std::to_string(versions[name].index), false, stored_at});
   }
   Status put(const std::string& name, File& content, const Version& version,
              const std::optional<Stored>& replaced) override {
@@ -84,6 +85,7 @@ class FakeStorage final : public Storage {
   Status failure;                  // of put() and get()
   Status find_failure;
   Status list_failure;
+  WallTime stored_at;  // of all objects
   std::function<void()> on_put;
   std::map<std::string, Bytes> objects;
   std::map<std::string, Version> versions;

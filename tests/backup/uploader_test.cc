@@ -293,6 +293,85 @@ TEST_F(UploaderTest, LeavesRoomForTheDatabase) {
             "database");
 }
 
+TEST_F(UploaderTest, IntervalCountsFromTheLastBackup) {
+  const auto due_after_start = [this](std::chrono::nanoseconds age) {
+    storage_.stored_at = clock_.wall_now() - age;
+    use({.place = DirectoryConfig{"/srv", "db"}, .interval = 24h});
+    return uploader_->watch();
+  };
+  EXPECT_EQ(due_after_start(0h), 0h) << "there is none";
+  storage_.add("db", {4, "c"});
+  EXPECT_EQ(due_after_start(23h), 1h);
+  EXPECT_EQ(due_after_start(25h), 0h);
+  EXPECT_EQ(due_after_start(-5h), 24h) << "the clocks differ";
+  storage_.add("db", {4, "another"});
+  EXPECT_EQ(due_after_start(1h), 0h) << "so that the refusal shows";
+  EXPECT_EQ(uploader_->report().newest_at, std::nullopt);
+}
+
+TEST_F(UploaderTest, EachNewLeaderLooksOnceWhenItHasData) {
+  database_.now.index = 0;
+  EXPECT_EQ(uploader_->watch(), std::nullopt);
+  database_.now.index = 5;
+  EXPECT_EQ(uploader_->watch(), 0s);
+  clock_.advance(1h);
+  EXPECT_EQ(uploader_->watch(), std::nullopt);
+  database_.is_leader = false;
+  EXPECT_EQ(uploader_->watch(), std::nullopt);
+  database_.is_leader = true;
+  EXPECT_EQ(uploader_->watch(), 0s);
+}
+
+TEST_F(UploaderTest, NewLeaderLooksAgainAfterAnOutage) {
+  storage_.find_failure = {Code::kUnavailable, "down"};
+  EXPECT_EQ(uploader_->watch(), std::nullopt);
+  EXPECT_TRUE(uploader_->report().is_failing);
+  EXPECT_FALSE(uploader_->report().has_looked);
+  storage_.find_failure = {};
+  EXPECT_EQ(uploader_->watch(), std::nullopt);
+  clock_.advance(Uploader::kLookAgainAfter);
+  EXPECT_EQ(uploader_->watch(), 0s);
+}
+
+TEST_F(UploaderTest, OldBackupIsOverdueOnlyIfItLacksData) {
+  const WallTime then = storage_.stored_at = clock_.wall_now() - 100h;
+  storage_.add("db", {5, "c"});
+  uploader_->check();
+  EXPECT_EQ(uploader_->report().newest_at, then);
+  EXPECT_EQ(uploader_->report().complete_at, clock_.wall_now());
+
+  use({.place = DirectoryConfig{"/srv", "db"}, .interval = 1min});
+  storage_.failure = {Code::kUnavailable, "down"};
+  next();
+  EXPECT_EQ(uploader_->report().complete_at, then);
+  storage_.failure = {};
+  next();
+  EXPECT_EQ(uploader_->report().complete_at, clock_.wall_now());
+  database_.is_leader = false;
+  uploader_->check();
+  EXPECT_EQ(uploader_->report().complete_at, std::nullopt);
+}
+
+TEST_F(UploaderTest, FollowerLooksOnlyWhenItExpectsANewerBackup) {
+  use({.place = DirectoryConfig{"/srv", "db"}, .interval = 1h});
+  database_.is_leader = false;
+  storage_.stored_at = clock_.wall_now();
+  storage_.add("db", {4, "c"});
+  const auto looks_after = [this](std::chrono::nanoseconds time) {
+    clock_.advance(time);
+    EXPECT_EQ(uploader_->watch(), std::nullopt);
+    return !std::exchange(storage_.asked, {}).empty();
+  };
+  EXPECT_TRUE(looks_after(0s));
+  EXPECT_EQ(uploader_->report().newest_at, storage_.stored_at);
+  EXPECT_FALSE(looks_after(59min));
+  EXPECT_TRUE(looks_after(1min));
+  EXPECT_FALSE(looks_after(59s));
+  storage_.add("db", {5, "c"});
+  EXPECT_TRUE(looks_after(1s));
+  EXPECT_FALSE(looks_after(100h)) << "nothing was written";
+}
+
 TEST(NextCheckTest, LeavesOutWhatWasDueMeanwhile) {
   const TimePoint start{1h};
   EXPECT_EQ(next_check(start, 10s, start), start + 10s);

@@ -6,6 +6,7 @@ import os
 import re
 import signal
 import time
+from datetime import datetime, timedelta
 
 import pytest
 
@@ -106,6 +107,47 @@ def test_restart_finds_stored_backup_and_other_cluster_does_not_replace_it(start
     allowed.client.must(TABLE, "INSERT INTO foo(name) VALUES('third')")
     wait_until_stored(allowed)
     assert names_in((home / "place/db.sqlite").read_bytes()) == ["third"]
+
+
+@pytest.mark.parametrize("kind", ["directory", "s3", "gcs"])
+def test_restarts_do_not_postpone_a_backup(start, backups, home, request, kind):
+    def newest():
+        return node.client.status("auto_backups.newest_backup_time")
+
+    place = directory(home / "place") if kind == "directory" else request.getfixturevalue(kind).place()
+    node = start(*backups.backup(place, interval="24h"))
+    node.client.must(TABLE)
+    wait_until_stored(node)
+    stored = datetime.fromisoformat(newest())
+    node.client.must("INSERT INTO foo(name) VALUES('not due yet')")
+    node.restart()
+    assert abs(datetime.fromisoformat(eventually(newest)) - stored) < timedelta(seconds=10)
+    assert counts(node)["num_uploads_ok"] == 0
+    assert "rqlite_backup_overdue_seconds 0\n" in node.client.send("GET", "/metrics").text
+
+
+def test_overdue_backup_is_reported_and_starts_at_once(start, backups, home):
+    def overdue():
+        metrics = node.client.send("GET", "/metrics").text
+        found = re.search(r"^rqlite_backup_overdue_seconds (\S+)", metrics, re.M)
+        return float(found[1]) if found else 0
+
+    node = start(*backups.backup(directory(home / "place"), interval="24h"))
+    node.client.must(TABLE)
+    wait_until_stored(node)
+    node.client.must("INSERT INTO foo(name) VALUES('fiona')")
+    assert node.stop() == 0
+    about = json.loads((home / "place/METADATA.json").read_text())
+    about["timestamp"] -= 26 * 3600 * 1000
+    (home / "place/METADATA.json").write_text(json.dumps(about))
+    obstacle = home / "place/.db.sqlite.json.new"  # the upload cannot describe its backup
+    obstacle.mkdir()
+    node.start()
+    assert 7200 <= eventually(overdue) < 7500
+    obstacle.rmdir()
+    node.restart()
+    wait_until_stored(node)
+    assert overdue() == 0
 
 
 def test_keep_deletes_only_backups_of_its_own_cluster(start, backups, home):

@@ -6,9 +6,10 @@ import pytest
 
 from console import NEEDS_BROWSER, copied, many_tables
 from guards import basic, user
-from members import TABLE
+from members import CALM, TABLE
 from node import eventually
 from queues import in_background
+from storages import directory, wait_until_stored
 
 pytestmark = NEEDS_BROWSER
 
@@ -178,11 +179,30 @@ def test_url_with_credentials_works(page, shared):
 
 # Status.
 
+def test_status_page_of_each_member_shows_age_of_last_backup(browser, make_member, backups, home):
+    flags = (*CALM, *backups.backup(directory(home / "place"), interval="24h"))
+    leader = make_member(*flags)
+    leader.start()
+    browser.open(f"http://{leader.address}/console/")
+    browser.wait_for("none known", "#figures")
+    leader.client.must(TABLE)
+    wait_until_stored(leader)
+    soon(browser, lambda: " s ago" in browser.text("#figures"))
+
+    about = json.loads((home / "place/METADATA.json").read_text())
+    about["timestamp"] -= 3 * 3600 * 1000
+    (home / "place/METADATA.json").write_text(json.dumps(about))
+    follower = make_member(*flags, first=leader)
+    follower.start()
+    browser.open(f"http://{follower.address}/console/")
+    soon(browser, lambda: "3 h 0 min ago" in browser.text("#figures"))
+
+
 def test_status_page_shows_node_and_activity(page, shared):
     browser = page()
     browser.wait_for("Leader", "#state")
     shown = browser.text("#figures")
-    for figure in (shared.raft_address, shared.address, "Uptime", "MB"):
+    for figure in (shared.raft_address, shared.address, "Uptime", "MB", "not configured"):
         assert figure in shown
     assert browser.text("#nodes a") == f"http://{shared.address}"
     browser.click("Raft")

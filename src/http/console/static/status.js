@@ -104,6 +104,18 @@ function health() {
   return element("strong", {class: "error"}, `${reachable} of ${nodes.length} reachable`);
 }
 
+// Both times are the node's, so the clock of this computer does not matter.
+function lastBackup({auto_backups: backups, node}) {
+  if (!backups) return "not configured";
+  if (backups.newest_backup_time === undefined) return "none known";
+  const error = (text) => element("strong", {class: "error"}, text);
+  if (!backups.newest_backup_time) return error("none");
+  const age = Math.max(0, Date.parse(node.current_time) - Date.parse(backups.newest_backup_time));
+  const text = `${duration(age)} ago`;
+  const verified = backups.last_verification ?? "a restore works";
+  return verified === "a restore works" ? text : error(`${text}, failed its verification`);
+}
+
 function showFigures() {
   const {store = {}, node = {}, build = {}, cluster = {}} = nodeStatus;
   const state = store.raft?.state ?? "Starting";
@@ -115,7 +127,7 @@ function showFigures() {
     "Version": build.version,
     "Uptime": duration(Date.parse(node.current_time) - Date.parse(node.start_time)),
     "Data directory": store.dir_size_friendly, "API address": cluster.api_addr,
-    "Raft address": store.addr, "Nodes": health(),
+    "Raft address": store.addr, "Nodes": health(), "Last backup": lastBackup(nodeStatus),
   };
   renew(byId("figures"), ...Object.entries(figures).map(([name, value]) =>
     element("div", {}, element("dt", {}, name), element("dd", {}, value || "–"))));
