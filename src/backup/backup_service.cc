@@ -13,7 +13,6 @@
 #include "base/check.h"
 #include "base/duration.h"
 #include "base/log.h"
-#include "base/text_encoding.h"
 
 namespace rqlite::backup {
 namespace {
@@ -54,16 +53,11 @@ BackupService::BackupService(BackupConfig config, std::unique_ptr<Database> data
       database_(std::move(database)),
       pause_(deps_.clock) {}
 
-Result<std::unique_ptr<BackupService>> BackupService::start(const std::string& config_path,
-                                                            std::unique_ptr<Database> database,
-                                                            Dependencies dependencies) {
-  const Result<Bytes> text = read_text_file(dependencies.files, config_path);
-  if (!text.ok()) return text.error().with_context("failed to read auto-backup file");
-  const Result<Bytes> json = with_variables(*text, dependencies.environment);
-  Result<BackupConfig> config = json.ok() ? BackupConfig::parse(*json) : json.error();
-  if (!config.ok()) return config.error().with_context("failed to parse auto-backup file");
+std::unique_ptr<BackupService> BackupService::start(BackupConfig config,
+                                                    std::unique_ptr<Database> database,
+                                                    Dependencies dependencies) {
   std::unique_ptr<BackupService> service(
-      new BackupService(std::move(*config), std::move(database), std::move(dependencies)));
+      new BackupService(std::move(config), std::move(database), std::move(dependencies)));
   service->storage_ = service->open_storage();
   const Dependencies& deps = service->deps_;
   service->uploader_ = std::make_unique<Uploader>(

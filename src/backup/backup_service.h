@@ -48,11 +48,10 @@ class BackupService {
     std::uint64_t free_bytes_min = 0;  // as in Uploader
     std::string owner;                 // as in DirectoryStorage
   };
-  // Reads the file `config_path` of -auto-backup. Only an error in this file is an error: backups
-  // must not keep a database from starting.
-  static Result<std::unique_ptr<BackupService>> start(const std::string& config_path,
-                                                      std::unique_ptr<Database> database,
-                                                      Dependencies dependencies);
+  // Cannot fail: a storage that is out of order must not keep a database from starting.
+  static std::unique_ptr<BackupService> start(BackupConfig config,
+                                              std::unique_ptr<Database> database,
+                                              Dependencies dependencies);
   ~BackupService() { stop(); }
   BackupService(const BackupService&) = delete;
   BackupService& operator=(const BackupService&) = delete;

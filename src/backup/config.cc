@@ -7,6 +7,8 @@
 #include "backup/object_names.h"
 #include "base/config.h"
 #include "base/duration.h"
+#include "base/text.h"
+#include "base/text_encoding.h"
 
 namespace rqlite::backup {
 namespace {
@@ -140,6 +142,18 @@ struct NameOfPlace {
   const std::string& operator()(const DirectoryConfig& directory) const { return directory.name; }
 };
 
+template <typename Config>
+Result<Config> read_config(const std::string& flag, const std::string& path, FileSystem& files,
+                           const Environment& environment) {
+  const Result<Bytes> text = read_text_file(files, path);
+  if (!text.ok()) return text.error().with_context("failed to read " + flag + " file");
+  const Result<Bytes> json =
+      trimmed(*text).empty() ? invalid(path + " is empty") : with_variables(*text, environment);
+  Result<Config> config = json.ok() ? Config::parse(*json) : json.error();
+  if (!config.ok()) return config.error().with_context("failed to parse " + flag + " file");
+  return config;
+}
+
 }  // namespace
 
 std::string text_of(const Place& place) { return std::visit(TextOfPlace(), place); }
@@ -212,6 +226,16 @@ Result<RestoreConfig> RestoreConfig::parse(BytesView json) {
   if (!place.ok()) return place.error();
   config.place = std::move(*place);
   return config;
+}
+
+Result<BackupConfig> read_backup_config(const std::string& path, FileSystem& files,
+                                        const Environment& environment) {
+  return read_config<BackupConfig>("auto-backup", path, files, environment);
+}
+
+Result<RestoreConfig> read_restore_config(const std::string& path, FileSystem& files,
+                                          const Environment& environment) {
+  return read_config<RestoreConfig>("auto-restore", path, files, environment);
 }
 
 }  // namespace rqlite::backup

@@ -9,6 +9,7 @@
 #include "base/bytes.h"
 #include "base/clock.h"
 #include "base/config.h"
+#include "base/file_system.h"
 #include "base/result.h"
 
 namespace rqlite::backup {
@@ -75,5 +76,11 @@ struct RestoreConfig {
 
   static Result<RestoreConfig> parse(BytesView json);
 };
+
+// Read the file `path` of -auto-backup or -auto-restore, with its environment variables.
+Result<BackupConfig> read_backup_config(const std::string& path, FileSystem& files,
+                                        const Environment& environment);
+Result<RestoreConfig> read_restore_config(const std::string& path, FileSystem& files,
+                                          const Environment& environment);
 
 }  // namespace rqlite::backup

@@ -10,7 +10,6 @@
 #include "backup/succession.h"
 #include "base/gzip.h"
 #include "base/log.h"
-#include "base/text_encoding.h"
 
 namespace rqlite::backup {
 namespace {
@@ -107,16 +106,6 @@ Result<std::uint64_t> fetch(Storage& storage, const std::string& name, const OnP
   RETURN_IF_ERROR(storage.get(name, [&](BytesView piece) { return unpacker.add(piece); }, timeout));
   RETURN_IF_ERROR(unpacker.finish());
   return unpacker.received();
-}
-
-Result<RestoreConfig> read_restore_config(const std::string& path, FileSystem& files,
-                                          const Environment& environment) {
-  const Result<Bytes> text = read_text_file(files, path);
-  if (!text.ok()) return text.error().with_context("failed to read auto-restore file");
-  const Result<Bytes> json = with_variables(*text, environment);
-  Result<RestoreConfig> config = json.ok() ? RestoreConfig::parse(*json) : json.error();
-  if (!config.ok()) return config.error().with_context("failed to parse auto-restore file");
-  return config;
 }
 
 Result<Downloaded> download(const RestoreConfig& config, Storage& storage, FileSystem& files,

@@ -16,10 +16,6 @@
 
 namespace rqlite::backup {
 
-// Reads the file `path` of -auto-restore, with its environment variables.
-Result<RestoreConfig> read_restore_config(const std::string& path, FileSystem& files,
-                                          const Environment& environment);
-
 // Passes the backup called `name` to `take`, decompressed if need be. Returns its size in the
 // storage. `timeout` as in Storage::get().
 Result<std::uint64_t> fetch(Storage& storage, const std::string& name, const OnPiece& take,

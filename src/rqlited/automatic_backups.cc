@@ -18,8 +18,17 @@ namespace rqlite::rqlited {
 AutomaticBackups::AutomaticBackups(const Options& options, const Clock& clock)
     : options_(options), clock_(clock) {}
 
-Status AutomaticBackups::start(replica::Store& store) {
+Status AutomaticBackups::prepare() {
   if (options_.auto_backup.empty()) return {};
+  Result<backup::BackupConfig> config =
+      backup::read_backup_config(options_.auto_backup, posix_file_system(), process_environment());
+  if (!config.ok()) return config.error().with_context("failed to start auto-backups");
+  config_ = std::move(*config);
+  return {};
+}
+
+void AutomaticBackups::start(replica::Store& store) {
+  if (!config_) return;
   backup::BackupService::Dependencies dependencies{
       posix_file_system(),
       clock_,
@@ -29,12 +38,10 @@ Status AutomaticBackups::start(replica::Store& store) {
       snapshot::kFreeBesideCopies,
       peer::to_text(store.raft_id())};
   pause_ = std::make_shared<Pause>(clock_);
-  Result<std::unique_ptr<backup::BackupService>> started = backup::BackupService::start(
-      options_.auto_backup, std::make_unique<StoreCopy>(store, pause_), std::move(dependencies));
-  if (!started.ok()) return started.error().with_context("failed to start auto-backups");
+  std::unique_ptr<backup::BackupService> started = backup::BackupService::start(
+      *config_, std::make_unique<StoreCopy>(store, pause_), std::move(dependencies));
   MutexLock lock(mutex_);
-  service_ = std::move(*started);
-  return {};
+  service_ = std::move(started);
 }
 
 void AutomaticBackups::stop() {

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 
 #include "backup/backup_service.h"
 #include "base/clock.h"
@@ -25,8 +26,10 @@ class AutomaticBackups {
   // Both must outlive *this.
   AutomaticBackups(const Options& options, const Clock& clock);
 
-  // Begins the backups if the options say so. The store must outlive them, until stop().
-  Status start(replica::Store& store);
+  // Reads the file of -auto-backup, if the options name one.
+  Status prepare();
+  // Begins the backups that prepare() has found. The store must outlive them, until stop().
+  void start(replica::Store& store);
   void stop();
 
   // For /status, /metrics and /debug/vars.
@@ -40,6 +43,7 @@ class AutomaticBackups {
 
   const Options& options_;
   const Clock& clock_;
+  std::optional<backup::BackupConfig> config_;
   std::shared_ptr<Pause> pause_;  // ends the waits of the backups for the store
 
   mutable Mutex mutex_;

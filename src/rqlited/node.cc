@@ -86,6 +86,7 @@ Status Node::start(const std::function<bool()>& stop_is_wanted) {
   peers_ = std::move(*peers);
   Result<std::shared_ptr<const logins::Credentials>> credentials = read_credentials();
   if (!credentials.ok()) return credentials.error().with_context("failed to get credential store");
+  RETURN_IF_ERROR(backups_.prepare());
   http::LocalNode::Options api;
   api.http_address = options_.http_adv_addr;
   api.raft_address = options_.raft_adv_addr;
@@ -188,7 +189,8 @@ Status Node::start(const std::function<bool()>& stop_is_wanted) {
   restore_.run(*store_, *cluster_, stop_is_wanted);
   say_ready(options_, tls_ != nullptr, *store_);
   has_started_ = true;
-  return backups_.start(*store_);
+  backups_.start(*store_);
+  return {};
 }
 
 Result<std::shared_ptr<const logins::Credentials>> Node::read_credentials() {

@@ -399,8 +399,10 @@ def test_gcs_backup_is_stored_expired_and_restored(start, gcs, backups):
 
 def test_invalid_backup_configuration_is_fatal(make_node, backups, home):
     def last_line(*flags):
-        code, log = in_environment(make_node(*flags)).fail_to_start()
+        node = in_environment(make_node(*flags))
+        code, log = node.fail_to_start()
         assert code == 1
+        assert not (node.data / "db.sqlite").exists(), "it exits before it bootstraps a cluster"
         return log.splitlines()[-1].partition(" ")[2].partition(" ")[2].partition(" ")[2]
 
     assert last_line("-auto-backup", "/nonexistent") == (
@@ -411,6 +413,9 @@ def test_invalid_backup_configuration_is_fatal(make_node, backups, home):
     assert last_line(*backups.backup(directory(home / "$NO_SUCH_VARIABLE"))) == (
         "failed to start auto-backups: failed to parse auto-backup file: "
         "the environment variable NO_SUCH_VARIABLE is not set")
+    (home / "empty").write_text("\n")
+    assert last_line("-auto-backup", home / "empty") == (
+        f"failed to start auto-backups: failed to parse auto-backup file: {home}/empty is empty")
     assert last_line("-auto-restore", "/nonexistent") == (
         "failed to download auto-restore file: failed to read auto-restore file: "
         "open /nonexistent: no such file or directory")
