@@ -68,6 +68,7 @@ Result<Place> parse_gcs(const ConfigObject& sub) {
   RETURN_IF_ERROR(require(gcs.bucket, "bucket"));
   RETURN_IF_ERROR(require(gcs.name, "name"));
   RETURN_IF_ERROR(require(gcs.credentials_path, "credentials_path"));
+  sub.allow({"project_id"});  // of rqlite; no request needs it
   while (endpoint.ends_with('/')) endpoint.pop_back();
   if (!endpoint.empty()) gcs.endpoint = std::move(endpoint);
   return Place(std::move(gcs));
@@ -201,6 +202,9 @@ Result<BackupConfig> BackupConfig::parse(BytesView json) {
   Result<Place> place = parse_place(*envelope);
   if (!place.ok()) return place.error();
   config.place = std::move(*place);
+  object.allow(
+      {"timeout", "continue_on_failure", "time"});  // the file may serve -auto-restore, too
+  object.warn_of_unknown_keys("-auto-backup");
   return config;
 }
 
@@ -225,6 +229,9 @@ Result<RestoreConfig> RestoreConfig::parse(BytesView json) {
   Result<Place> place = parse_place(*envelope);
   if (!place.ok()) return place.error();
   config.place = std::move(*place);
+  // The file may serve -auto-backup, too.
+  envelope->object.allow({"interval", "no_compress", "vacuum", "keep", "replaces", "verify"});
+  envelope->object.warn_of_unknown_keys("-auto-restore");
   return config;
 }
 

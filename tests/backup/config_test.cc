@@ -1,11 +1,17 @@
 #include "backup/config.h"
 
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
+
+#include "fakes/captured_log.h"
 
 namespace rqlite::backup {
 namespace {
 
 using namespace std::chrono_literals;
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+using ::testing::IsEmpty;
 
 constexpr const char* kS3 = R"("type":"s3","sub":{"bucket":"b","path":"p/db.gz"})";
 constexpr const char* kFile = R"("type":"file","sub":{"dir":"/srv/backups","name":"db.gz"})";
@@ -138,6 +144,29 @@ TEST(RestoreConfigTest, ChoosesATime) {
 TEST(RestoreConfigTest, RefusesDirectoriesAndNoTime) {
   EXPECT_EQ(error_of_restore(kFile), "unsupported storage type");
   EXPECT_EQ(error_of_restore(std::string(R"("timeout":"0s",)") + kS3), "invalid interval");
+}
+
+TEST(BackupConfigTest, OneFileWithAllKeysServesBothFlagsWithoutWarnings) {
+  CapturedLog log;
+  const std::string all =
+      R"("version":1,"interval":"1h","timestamp":true,"no_compress":true,"vacuum":true,"keep":3,)"
+      R"("replaces":"1","verify":"restore","timeout":"1h","continue_on_failure":true,)"
+      R"("time":"latest","type":"gcs","sub":{"project_id":"p","bucket":"b","name":"n",)"
+      R"("credentials_path":"/c","endpoint":"http://h"})";
+  EXPECT_EQ(error_of_backup(all), "");
+  EXPECT_EQ(error_of_restore(all), "");
+  EXPECT_THAT(log.lines(), IsEmpty());
+}
+
+TEST(BackupConfigTest, WarnsOfUnknownKeys) {
+  CapturedLog log;
+  EXPECT_EQ(error_of_backup(std::string(R"("interval":"1h","timestamps":true,)") + kS3), "");
+  EXPECT_EQ(error_of_restore(R"("type":"s3","sub":{"bucket":"b","path":"p","endpiont":"h"})"), "");
+  EXPECT_THAT(log.lines(),
+              ElementsAre(R"(WARNING: -auto-backup: the unknown key "timestamps" is ignored; )"
+                          R"(the closest known key is "timestamp")",
+                          R"(WARNING: -auto-restore, in sub: the unknown key "endpiont" is )"
+                          R"(ignored; the closest known key is "endpoint")"));
 }
 
 }  // namespace
