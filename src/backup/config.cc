@@ -7,6 +7,7 @@
 #include "backup/object_names.h"
 #include "base/config.h"
 #include "base/duration.h"
+#include "base/log.h"
 #include "base/text.h"
 #include "base/text_encoding.h"
 
@@ -51,6 +52,11 @@ Result<Place> parse_s3(const ConfigObject& sub) {
   RETURN_IF_ERROR(sub.read("force_path_style", s3.force_path_style));
   RETURN_IF_ERROR(require(s3.bucket, "bucket"));
   RETURN_IF_ERROR(require(s3.path, "path"));
+  if (s3.access_key_id.empty() != s3.secret_access_key.empty()) {
+    warn("rqlited",
+         "only one of access_key_id and secret_access_key is set, so backups use the credentials "
+         "of the AWS tools instead");
+  }
   if (!s3.endpoint.empty() && s3.endpoint.find("://") == std::string::npos) {
     s3.endpoint = "https://" + s3.endpoint;
   }
@@ -168,6 +174,13 @@ Result<Bytes> with_variables(BytesView text, const Environment& environment) {
     // Only shells have variables such as $1 and $?, which are always empty here.
     const bool is_of_shells = name.find_first_of("*#$@!?-0123456789") == 0;
     if (!value && !is_of_shells && missing.empty()) missing = name;
+    // No error, because one template may serve machines with keys and machines with a role.
+    if (value && value->empty()) {
+      warn("rqlited",
+           "the environment variable {} is empty, so a setting of backups that consists of it gets "
+           "its default, such as other credentials",
+           name);
+    }
     return value;
   });
   if (!missing.empty()) return invalid("the environment variable " + missing + " is not set");

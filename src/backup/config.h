@@ -46,7 +46,8 @@ std::string text_of(const Place& place);
 const std::string& name_of(const Place& place);
 
 // Returns `text` with its environment variables expanded, as expand_environment() does it. An error
-// names a variable that is not set: other credentials than the intended ones might be found.
+// names a variable that is not set: other credentials than the intended ones might be found. An
+// empty one gets a warning in the log.
 Result<Bytes> with_variables(BytesView text, const Environment& environment);
 
 // The file of -auto-backup.

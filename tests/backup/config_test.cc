@@ -63,7 +63,9 @@ TEST(VariablesTest, MustBeSet) {
     if (name == "EMPTY") return "";
     return std::nullopt;
   };
+  CapturedLog log;
   EXPECT_EQ(*with_variables("$KEY-${EMPTY}-$1-$?-$", environment), "value----$");
+  EXPECT_THAT(log.lines(), ElementsAre(HasSubstr("variable EMPTY is empty")));
   EXPECT_EQ(with_variables("$KEY ${NO_KEY} $NEITHER", environment).error().text(),
             "the environment variable NO_KEY is not set");
 }
@@ -167,6 +169,13 @@ TEST(BackupConfigTest, WarnsOfUnknownKeys) {
                           R"(the closest known key is "timestamp")",
                           R"(WARNING: -auto-restore, in sub: the unknown key "endpiont" is )"
                           R"(ignored; the closest known key is "endpoint")"));
+}
+
+TEST(BackupConfigTest, WarnsOfHalfAKey) {
+  CapturedLog log;
+  EXPECT_EQ(error_of_restore(R"("type":"s3","sub":{"bucket":"b","path":"p","access_key_id":"i"})"),
+            "");
+  EXPECT_THAT(log.lines(), ElementsAre(HasSubstr("only one of access_key_id and")));
 }
 
 }  // namespace
