@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <chrono>
+#include <map>
 #include <utility>
 
 #include "backup/object_names.h"
@@ -66,30 +67,13 @@ std::string aws_endpoint(std::string_view service, std::string_view region) {
                      region.starts_with("cn-") ? ".cn" : "");
 }
 
-std::map<std::string, std::string> read_aws_section(BytesView text, std::string_view section) {
-  std::map<std::string, std::string> settings;
-  bool is_inside = false;
-  while (!text.empty()) {
-    const std::size_t end = std::min(text.find('\n'), text.size());
-    const std::string_view line = trimmed(text.substr(0, end));
-    text.remove_prefix(std::min(end + 1, text.size()));
-    if (line.starts_with('[') && line.ends_with(']')) {
-      is_inside = trimmed(line.substr(1, line.size() - 2)) == section;
-      continue;
-    }
-    const std::size_t equals = line.find('=');
-    const bool is_comment = line.starts_with('#') || line.starts_with(';');
-    if (!is_inside || is_comment || equals == std::string_view::npos) continue;
-    settings[to_lower(trimmed(line.substr(0, equals)))] = trimmed(line.substr(equals + 1));
-  }
-  return settings;
-}
-
 AwsCredentials::AwsCredentials(AwsKeys fixed, Dependencies dependencies)
-    : fixed_(std::move(fixed)), deps_(std::move(dependencies)) {}
+    : fixed_(std::move(fixed)),
+      deps_(std::move(dependencies)),
+      settings_(deps_.files, deps_.environment) {}
 
 std::string AwsCredentials::variable(const std::string& name) const {
-  return deps_.environment(name).value_or("");
+  return settings_.variable(name);
 }
 
 Result<AwsKeys> AwsCredentials::get() {
@@ -132,23 +116,9 @@ AwsCredentials::Found AwsCredentials::from_environment() {
   return has_both(keys) ? std::optional(std::move(keys)) : std::nullopt;
 }
 
-std::map<std::string, std::string> AwsCredentials::profile_in(const char* variable_name,
-                                                              const char* name) {
-  std::string path = variable(variable_name);
-  const std::string home = variable("HOME");
-  if (path.empty() && home.empty()) return {};
-  if (path.empty()) path = home + "/.aws/" + name;
-  const Result<Bytes> text = read_text_file(deps_.files, path);
-  if (!text.ok()) return {};  // most machines do not have these files
-  std::string profile = variable("AWS_PROFILE");
-  if (profile.empty()) profile = "default";
-  std::map<std::string, std::string> settings = read_aws_section(*text, "profile " + profile);
-  return settings.empty() ? read_aws_section(*text, profile) : settings;
-}
-
 AwsCredentials::Found AwsCredentials::from_files() {
-  AwsKeys keys = keys_in(profile_in("AWS_SHARED_CREDENTIALS_FILE", "credentials"));
-  if (!has_both(keys)) keys = keys_in(profile_in("AWS_CONFIG_FILE", "config"));
+  AwsKeys keys = keys_in(settings_.credentials());
+  if (!has_both(keys)) keys = keys_in(settings_.config());
   if (has_both(keys)) return std::optional(std::move(keys));
   const std::string profile = variable("AWS_PROFILE");
   if (profile.empty()) return std::optional<AwsKeys>();
@@ -163,7 +133,8 @@ AwsCredentials::Found AwsCredentials::from_web_identity() {
   if (!token.ok()) return token.error();
   std::string session = variable("AWS_ROLE_SESSION_NAME");
   if (session.empty()) session = "rqlite";
-  std::string url = variable("AWS_ENDPOINT_URL_STS");
+  std::string url = settings_.endpoint("sts");
+  while (url.ends_with('/')) url.pop_back();
   if (url.empty()) url = aws_endpoint("sts", region());
   const Result<Bytes> xml =
       body_of(deps_.network.internet,
@@ -221,15 +192,6 @@ AwsCredentials::Found AwsCredentials::from_instance() {
   const Result<Bytes> json = ask(percent_encode(trimmed(*role)));
   if (!json.ok()) return json.error();
   return parse_keys(*json);
-}
-
-std::string AwsCredentials::region() {
-  for (const char* name : {"AWS_REGION", "AWS_DEFAULT_REGION"}) {
-    if (std::string region = variable(name); !region.empty()) return region;
-  }
-  const std::map<std::string, std::string> profile = profile_in("AWS_CONFIG_FILE", "config");
-  const auto found = profile.find("region");
-  return found == profile.end() ? "us-east-1" : found->second;
 }
 
 }  // namespace rqlite::backup

@@ -1,10 +1,10 @@
 #pragma once
 
-#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
 
+#include "backup/aws_settings.h"
 #include "backup/network.h"
 #include "base/bytes.h"
 #include "base/clock.h"
@@ -25,10 +25,6 @@ struct AwsKeys {
 
   friend bool operator==(const AwsKeys&, const AwsKeys&) = default;
 };
-
-// The settings of one profile in a shared file of the AWS tools. `section` is the profile's name,
-// with "profile " before it in ~/.aws/config, unless it is "default".
-std::map<std::string, std::string> read_aws_section(BytesView text, std::string_view section);
 
 // Finds keys for S3 where the AWS tools look for them, in this order:
 //
@@ -54,8 +50,7 @@ class AwsCredentials {
   // The service has refused the keys: look for new ones next time.
   void forget() { known_.reset(); }
 
-  // AWS_REGION, or that of the profile; us-east-1 if neither is set.
-  [[nodiscard]] std::string region();
+  [[nodiscard]] std::string region() const { return settings_.region(); }
 
  private:
   [[nodiscard]] std::string variable(const std::string& name) const;
@@ -68,11 +63,9 @@ class AwsCredentials {
   Found from_container();
   Found from_instance();
 
-  // The profile's settings in the file that `variable` names, or else in ~/.aws/`name`.
-  std::map<std::string, std::string> profile_in(const char* variable, const char* name);
-
   const AwsKeys fixed_;
   const Dependencies deps_;
+  const AwsSettings settings_;
   std::optional<AwsKeys> known_;
 };
 

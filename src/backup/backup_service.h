@@ -71,7 +71,7 @@ class BackupService {
   const BackupConfig config_;
   const Dependencies deps_;
   const std::unique_ptr<Database> database_;
-  Connections connections_;
+  Connections connections_{ca_file_of(config_.place)};
   Pause pause_;
   std::unique_ptr<Storage> storage_;
   std::unique_ptr<Uploader> uploader_;

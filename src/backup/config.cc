@@ -4,6 +4,7 @@
 #include <string_view>
 #include <utility>
 
+#include "backup/aws_settings.h"
 #include "backup/object_names.h"
 #include "base/config.h"
 #include "base/duration.h"
@@ -41,6 +42,13 @@ Status require(const std::string& value, std::string_view name) {
   return value.empty() ? invalid(std::string(name) + " is missing") : Status();
 }
 
+std::string as_url(std::string endpoint) {
+  if (!endpoint.empty() && endpoint.find("://") == std::string::npos)
+    endpoint.insert(0, "https://");
+  while (endpoint.ends_with('/')) endpoint.pop_back();
+  return endpoint;
+}
+
 Result<Place> parse_s3(const ConfigObject& sub) {
   S3Config s3;
   RETURN_IF_ERROR(sub.read("region", s3.region));
@@ -57,10 +65,7 @@ Result<Place> parse_s3(const ConfigObject& sub) {
          "only one of access_key_id and secret_access_key is set, so backups use the credentials "
          "of the AWS tools instead");
   }
-  if (!s3.endpoint.empty() && s3.endpoint.find("://") == std::string::npos) {
-    s3.endpoint = "https://" + s3.endpoint;
-  }
-  while (s3.endpoint.ends_with('/')) s3.endpoint.pop_back();
+  s3.endpoint = as_url(s3.endpoint);
   return Place(std::move(s3));
 }
 
@@ -158,12 +163,22 @@ Result<Config> read_config(const std::string& flag, const std::string& path, Fil
       trimmed(*text).empty() ? invalid(path + " is empty") : with_variables(*text, environment);
   Result<Config> config = json.ok() ? Config::parse(*json) : json.error();
   if (!config.ok()) return config.error().with_context("failed to parse " + flag + " file");
+  if (auto* const s3 = std::get_if<S3Config>(&config->place)) {
+    const AwsSettings settings(files, environment);
+    if (s3->endpoint.empty()) s3->endpoint = as_url(settings.endpoint("s3"));
+    s3->ca_file = settings.ca_file();
+  }
   return config;
 }
 
 }  // namespace
 
 std::string text_of(const Place& place) { return std::visit(TextOfPlace(), place); }
+
+std::string ca_file_of(const Place& place) {
+  const auto* const s3 = std::get_if<S3Config>(&place);
+  return s3 == nullptr ? "" : s3->ca_file;
+}
 
 const std::string& name_of(const Place& place) { return std::visit(NameOfPlace(), place); }
 

@@ -23,6 +23,7 @@ struct S3Config {
   std::string secret_access_key = {};
   std::string endpoint = {};  // with its scheme; empty: that of AWS
   bool force_path_style = false;
+  std::string ca_file = {};  // from the settings of the AWS tools; empty: the system's CAs
 
   [[nodiscard]] bool is_aws() const {
     return endpoint.empty() || endpoint.ends_with("amazonaws.com");
@@ -42,6 +43,8 @@ using Place = std::variant<S3Config, GcsConfig, DirectoryConfig>;
 
 // As operators see it in the log and in the status: "s3://bucket/path".
 std::string text_of(const Place& place);
+// The file with the CAs of the storage's certificate; empty: those of the system.
+std::string ca_file_of(const Place& place);
 // The name of the backup there, without a time stamp.
 const std::string& name_of(const Place& place);
 
@@ -78,7 +81,8 @@ struct RestoreConfig {
   static Result<RestoreConfig> parse(BytesView json);
 };
 
-// Read the file `path` of -auto-backup or -auto-restore, with its environment variables.
+// Read the file `path` of -auto-backup or -auto-restore, with its environment variables. For S3,
+// the settings of the AWS tools supply the CAs, and the endpoint if the file names none.
 Result<BackupConfig> read_backup_config(const std::string& path, FileSystem& files,
                                         const Environment& environment);
 Result<RestoreConfig> read_restore_config(const std::string& path, FileSystem& files,

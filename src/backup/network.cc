@@ -55,8 +55,8 @@ std::string without_references(std::string_view text) {
 
 }  // namespace
 
-Connections::Connections()
-    : internet_({}), machine_({.uses_proxies = false, .connect_timeout = 1s}) {}
+Connections::Connections(const std::string& ca_file)
+    : internet_({.ca_file = ca_file}), machine_({.uses_proxies = false, .connect_timeout = 1s}) {}
 
 Network Connections::network() {
   return {[this](const curl::Request& request) { return internet_.send(request); },

@@ -26,7 +26,8 @@ struct Network {
 // The real ones. One thread at a time may send.
 class Connections {
  public:
-  Connections();
+  // `ca_file` as in curl::Client::Options.
+  explicit Connections(const std::string& ca_file);
 
   [[nodiscard]] Network network();
   // Ends all requests, now and later. From any thread.

@@ -47,7 +47,7 @@ class BackupDownload {
   const Clock& clock_;
   Counters& counters_;
   Pause pause_{clock_};
-  backup::Connections connections_;
+  backup::Connections connections_{ca_file_of(config_.place)};
 
   Mutex mutex_;
   std::optional<Status> outcome_ GUARDED_BY(mutex_);

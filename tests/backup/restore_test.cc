@@ -123,7 +123,9 @@ TEST_F(RestoreTest, TimestampConfigFindsNamedOrElseNewestBackup) {
 }
 
 TEST_F(RestoreTest, ReadsItsConfiguration) {
-  const Environment environment = [](const std::string& name) { return std::optional(name + "!"); };
+  const Environment environment = [](const std::string& name) {
+    return name.starts_with("AWS_") ? std::nullopt : std::optional(name + "!");
+  };
   EXPECT_EQ(read_restore_config("/none", files_, environment).error().text(),
             "failed to read auto-restore file: open /none: no such file or directory");
   EXPECT_TRUE(files_.replace_file("/r.json", "{}").ok());

@@ -10,7 +10,8 @@ from node import HOST, eventually, free_ports, is_free
 MODULE = GoModule(ROOT / "tests/backup/go", "backup")
 
 # Nothing that a node finds on this machine may lead it to a real service.
-ENVIRONMENT = {"HOME": "/nonexistent", "AWS_EC2_METADATA_DISABLED": "true", "NO_PROXY": "*"}
+ENVIRONMENT = {"HOME": "/nonexistent", "AWS_EC2_METADATA_DISABLED": "true", "NO_PROXY": "*",
+               "AWS_CA_BUNDLE": "", "AWS_ENDPOINT_URL": "", "AWS_ENDPOINT_URL_S3": ""}
 KEYS = {"AWS_ACCESS_KEY_ID": "key", "AWS_SECRET_ACCESS_KEY": "secret"}
 
 

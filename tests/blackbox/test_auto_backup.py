@@ -5,13 +5,17 @@ import json
 import os
 import re
 import signal
+import ssl
 import time
+from contextlib import closing
 from datetime import datetime, timedelta
 
 import pytest
 
 import sqlite_library  # noqa: F401  (before sqlite3)
 import sqlite3
+from certificates import Authority
+from http_service import HttpService, QuietHandler
 from members import CALM, Nodes
 from node import eventually, free_ports, launch
 from recovery import peers, put, stop_all
@@ -318,6 +322,29 @@ def test_failed_s3_upload_logs_reason(start, s3, backups, place, error):
     eventually(lambda: f"failed to upload to http://{s3.address}/rq/{place}: {error}" in node.log())
     assert counts(node)["num_uploads_ok"] == 0
     assert "rqlite_backup_failing 1\n" in node.client.send("GET", "/metrics").text
+
+
+@pytest.mark.parametrize("variable, trusts", [
+    ("AWS_CA_BUNDLE", True), ("SSL_CERT_FILE", True), ("ANOTHER_VARIABLE", False)])
+def test_storage_may_have_certificate_of_private_authority(start, backups, home, variable, trusts):
+    class Handler(QuietHandler):
+        def do_HEAD(self):
+            self.send_error(418)
+
+        do_GET = do_HEAD
+
+    authority = Authority(home, "company")
+    tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    tls.load_cert_chain(*authority.issue("s3"))
+    with closing(HttpService(Handler, tls=tls)) as storage:
+        place = {"type": "s3", "sub": {"endpoint": f"https://{storage.address}", "bucket": "rq", "path": "db",
+                                       "access_key_id": "key", "secret_access_key": "secret"}}
+        restore = backups.restore(place, continue_on_failure=True, timeout="2s")
+        node = start(*backups.backup(place), *restore, **{variable: authority.certificate})
+        assert ("the server answered 418" in node.log()) == trusts, "the restore"
+        if trusts:
+            node.client.must(TABLE)
+            eventually(lambda: re.search("failed to upload .* the server answered 418", node.log()))
 
 
 def test_leader_suspended_during_upload_does_not_replace_newer_backup(make_member, s3, backups):
