@@ -75,7 +75,7 @@ struct RestoreConfig {
   bool continue_on_failure = false;
   // Restore the newest backup with a time stamp up to this time. Nullopt: the one without.
   std::optional<WallTime> time;
-  // If there is none without, restore the newest: a file of -auto-backup can say so.
+  // Without `time`, restore the newest, with or without a stamp: a file of -auto-backup can say so.
   bool timestamp = false;
 
   static Result<RestoreConfig> parse(BytesView json);

@@ -57,6 +57,21 @@ bool may_recover(const Status& error) {
   return error.code() == Code::kUnavailable || error.code() == Code::kDeadline;
 }
 
+// Whether the backup `name` is newer than `stamped`, one with a time stamp. Indexes come first,
+// because a copy of a bucket has new times.
+Result<bool> is_newer(Storage& storage, const std::string& name, const std::string& stamped) {
+  const Result<std::optional<Stored>> plain = storage.find(name);
+  if (!plain.ok()) return plain.error();
+  const Result<std::optional<Stored>> other = storage.find(stamped);
+  if (!other.ok()) return other.error();
+  if (!*plain || !*other) return plain->has_value();
+  const Version& version = (*plain)->version;
+  if (!version.cluster.empty() && version.cluster == (*other)->version.cluster) {
+    return version.index > (*other)->version.index;
+  }
+  return (*plain)->at > std::max((*other)->at, stamp_in(stamped, name).value_or(WallTime()));
+}
+
 // The name of the backup to restore.
 Result<std::string> choose(const RestoreConfig& config, Storage& storage) {
   const std::string& name = name_of(config.place);
@@ -64,17 +79,37 @@ Result<std::string> choose(const RestoreConfig& config, Storage& storage) {
   const Result<std::vector<std::string>> found = storage.list();
   if (!found.ok()) {
     // The right to list the objects is optional for a backup that has exactly this name.
-    return !config.time && is_listing_denied(found.error()) ? Result<std::string>(name)
-                                                            : found.error();
+    if (config.time || !is_listing_denied(found.error())) return found.error();
+    warn("downloader", "this key may not list the backups with time stamps, trying {} instead",
+         name);
+    return name;
   }
-  if (!config.time && std::ranges::find(*found, name) != found->end()) return name;
-  std::optional<std::string> newest =
+  const std::optional<std::string> newest =
       newest_until(*found, name, config.time.value_or(WallTime::max()));
-  if (newest) return *std::move(newest);
-  if (!config.time) return name;
-  const bool is_any = *config.time == WallTime::max();
-  return Status(Code::kFailed, "there is no backup with a time stamp" +
-                                   (is_any ? "" : " up to " + format_time(*config.time)));
+  if (!newest) {
+    if (!config.time) return name;
+    const bool is_any = *config.time == WallTime::max();
+    return Status(Code::kFailed, "there is no backup with a time stamp" +
+                                     (is_any ? "" : " up to " + format_time(*config.time)));
+  }
+  if (config.time || std::ranges::find(*found, name) == found->end()) return *newest;
+  const Result<bool> prefers_plain = is_newer(storage, name, *newest);
+  if (!prefers_plain.ok()) return prefers_plain.error();
+  const std::string& chosen = *prefers_plain ? name : *newest;
+  log("downloader", "both {} and {} exist, choosing the newer one, {}", name, *newest, chosen);
+  return chosen;
+}
+
+// For a restore of exactly the configured name. An error leaves only this hint out.
+void warn_of_newer(Storage& storage, const std::string& name) {
+  const Result<std::optional<std::string>> stamped = last_name(storage, name, true);
+  if (!stamped.ok() || !*stamped) return;
+  if (const Result<bool> is_newest = is_newer(storage, name, **stamped);
+      is_newest.ok() && !*is_newest) {
+    warn("downloader",
+         "restoring {} as configured, although {} is newer: \"time\": \"latest\" selects that one",
+         name, **stamped);
+  }
 }
 
 Result<Downloaded> download_once(const RestoreConfig& config, Storage& storage, FileSystem& files,
@@ -93,6 +128,7 @@ Result<Downloaded> download_once(const RestoreConfig& config, Storage& storage, 
   const Result<std::uint64_t> bytes = fetch(storage, *name, write, left);
   if (!bytes.ok()) return bytes.error();
   const std::string& plain_name = name_of(config.place);
+  if (!config.time && !config.timestamp) warn_of_newer(storage, plain_name);
   const Result<std::optional<Stored>> last = last_backup(storage, plain_name, *name != plain_name);
   const bool is_known = last.ok() && *last;
   return Downloaded{*bytes, is_known ? std::optional((*last)->version) : std::nullopt};

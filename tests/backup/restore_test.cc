@@ -8,6 +8,7 @@
 
 #include "backup/object_names.h"
 #include "base/gzip.h"
+#include "fakes/captured_log.h"
 #include "fakes/fake_clock.h"
 #include "fakes/fake_sleeper.h"
 #include "fakes/sim_file_system.h"
@@ -20,6 +21,7 @@ using namespace std::chrono_literals;
 class FakeObjects final : public Storage {
  public:
   Result<std::optional<Stored>> find(const std::string& name) override {
+    if (descriptions.contains(name)) return std::optional(descriptions[name]);
     return objects.contains(name) ? std::optional(Stored{{objects[name].size(), "c"}, ""})
                                   : std::nullopt;
   }
@@ -43,6 +45,7 @@ class FakeObjects final : public Storage {
   }
 
   std::map<std::string, Bytes> objects;
+  std::map<std::string, Stored> descriptions;  // by default, the index is the size
   int failures = 0;     // how many more downloads break off after the first byte
   Status list_failure;  // of the next list()
 };
@@ -113,13 +116,29 @@ TEST_F(RestoreTest, WaitsUntilItCanSeeTheBackups) {
   EXPECT_EQ(fetch({}, true), "not found");
 }
 
-TEST_F(RestoreTest, TimestampConfigFindsNamedOrElseNewestBackup) {
+TEST_F(RestoreTest, TimestampConfigFindsNewestBackupWithOrWithoutStamp) {
   const auto with_timestamp = [this] { return fetch({}, true); };
   EXPECT_EQ(with_timestamp(), "not found");
   storage_.objects = {{"20260101000000_db", "first"}, {"20260102000000_db", "second"}};
   EXPECT_EQ(with_timestamp(), "second");
   storage_.objects["db"] = "named";
-  EXPECT_EQ(with_timestamp(), "named") << "somebody has put it there";
+  const auto with_named = [&](Version version, const char* time) {
+    storage_.descriptions["db"] = {
+        .version = std::move(version), .mark = "", .at = *parse_time(time)};
+    return with_timestamp();
+  };
+  EXPECT_EQ(with_named({5, "c"}, "2026-01-03T00:00:00Z"), "second") << "a later copy of an old one";
+  EXPECT_EQ(with_named({7, "c"}, "2026-01-01T00:00:00Z"), "named");
+  EXPECT_EQ(with_named({99, "former"}, "2026-01-01T00:00:00Z"), "second");
+  EXPECT_EQ(with_named({}, "2026-01-03T00:00:00Z"), "named") << "somebody has put it there";
+}
+
+TEST_F(RestoreTest, WarnsIfTheConfiguredNameIsNotTheNewestBackup) {
+  CapturedLog log;
+  storage_.objects = {{"db", "old"}, {"20260101000000_db", "newer"}};
+  EXPECT_EQ(fetch(), "old");
+  EXPECT_THAT(log.lines(),
+              ::testing::ElementsAre(::testing::HasSubstr("20260101000000_db is newer")));
 }
 
 TEST_F(RestoreTest, ReadsItsConfiguration) {
