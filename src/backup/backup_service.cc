@@ -107,6 +107,7 @@ void BackupService::run() {
       if (config_.verify) verifier_->check();
       next = next_check(next, config_.interval, clock.now());
     }
+    verifier_->watch();
     if (const auto due_in = uploader_->watch()) next = std::min(next, later(clock.now(), *due_in));
   }
   log("uploader", "upload service shutting down");

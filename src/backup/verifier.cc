@@ -37,17 +37,27 @@ std::optional<Verification> Verifier::last() const {
   return last_;
 }
 
+void Verifier::watch() {
+  if (deps_.database.leads()) return;
+  MutexLock lock(mutex_);
+  if (!last_ || last_->outcome.ok()) return;
+  last_.reset();
+  next_ = deps_.scratch.clock.now();
+}
+
 void Verifier::check() {
   const Clock& clock = deps_.scratch.clock;
-  if (!deps_.database.leads() || clock.now() < next_) return;
+  const bool is_due = clock.now() >= next_;
+  if (!deps_.database.leads() || (!is_due && !unusable_)) return;
   // The uploader reports a storage that does not answer, and makes the first backup.
   const Result<std::optional<std::string>> name = last_name(deps_.storage, plain_name_, timestamp_);
   if (!name.ok() || !*name) return;
   const Result<std::optional<Stored>> there = deps_.storage.find(**name);
-  if (!there.ok() || !*there) return;
+  if (!there.ok() || !*there || (!is_due && *there == unusable_)) return;
   const TimePoint began = clock.now();
   const Status outcome = verify(**name);
   next_ = later(clock.now(), is_verdict(outcome) ? kInterval : kTryAgainAfter);
+  unusable_ = is_verdict(outcome) && !outcome.ok() ? *there : std::nullopt;
   if (!is_verdict(outcome)) {
     return log("uploader", "cannot verify the backup {} in {} now: {}", **name, place_,
                outcome.text());

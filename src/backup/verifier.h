@@ -24,9 +24,10 @@ struct Verification {
 
 // Restores the last backup to a temporary file once a day, to know whether that works.
 //
-// Has no thread: the caller calls check() at each interval, and only the leader does anything.
-// last() is thread-safe. What says nothing about the backup, such as a broken connection or a full
-// disk, is logged, and tried again after an hour.
+// Has no thread: the caller calls check() at each interval and watch() often, and only the leader
+// verifies. last() is thread-safe. What says nothing about the backup, such as a broken connection
+// or a full disk, is logged, and tried again after an hour. After an unusable backup, the next one
+// is verified at once.
 class Verifier {
  public:
   static constexpr std::chrono::nanoseconds kInterval = std::chrono::hours(24);
@@ -41,6 +42,8 @@ class Verifier {
   Verifier(const BackupConfig& config, Dependencies dependencies);
 
   void check() EXCLUDES(mutex_);
+  // Forgets an unusable backup if this node no longer leads: it would not learn of a better one.
+  void watch() EXCLUDES(mutex_);
   // Nullopt: there was none since the start.
   [[nodiscard]] std::optional<Verification> last() const EXCLUDES(mutex_);
 
@@ -54,6 +57,7 @@ class Verifier {
   const bool timestamp_;
   const Dependencies deps_;
   TimePoint next_;
+  std::optional<Stored> unusable_;  // the backup of the last attempt, if it failed
 
   mutable Mutex mutex_;
   std::optional<Verification> last_ GUARDED_BY(mutex_);

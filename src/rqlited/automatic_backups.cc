@@ -107,7 +107,7 @@ void AutomaticBackups::add_to(http::MetricsText& text) const {
              http::metric_value(report.last_took));
   const auto verification = running->verification();
   text.gauge("rqlite_backup_unusable",
-             "1 if the last backup that this node has verified cannot be restored.",
+             "1 if this node leads, and the last backup that it has verified cannot be restored.",
              verification && !verification->outcome.ok() ? 1 : 0);
 }
 

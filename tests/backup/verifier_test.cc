@@ -97,5 +97,26 @@ TEST_F(VerifierTest, WaitsForABackupAndForTheLead) {
   EXPECT_EQ(outcome(), "ok");
 }
 
+TEST_F(VerifierTest, BackupAfterAnUnusableOneIsVerifiedAtOnce) {
+  database_.of_copy = {Code::kInvalid, "corrupt"};
+  EXPECT_EQ(outcome(), "corrupt");
+  database_.of_copy = {};
+  EXPECT_EQ(outcome(), "corrupt") << "it is still the same backup";
+  storage_.add("db", {6, "c"});
+  EXPECT_EQ(outcome(), "ok");
+}
+
+TEST_F(VerifierTest, FormerLeaderForgetsAnUnusableBackupUntilItLeadsAgain) {
+  database_.of_copy = {Code::kInvalid, "corrupt"};
+  EXPECT_EQ(outcome(), "corrupt");
+  verifier_.watch();
+  EXPECT_EQ(outcome(), "corrupt");
+  database_.is_leader = false;
+  verifier_.watch();
+  EXPECT_EQ(outcome(), "none");
+  database_.is_leader = true;
+  EXPECT_EQ(outcome(), "corrupt");
+}
+
 }  // namespace
 }  // namespace rqlite::backup
