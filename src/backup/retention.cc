@@ -37,6 +37,12 @@ Result<std::vector<std::string>> Retention::own_backups(const Claim& claim) {
 Status Retention::delete_outdated(const std::string& newest, const Claim& claim) {
   const Result<std::vector<std::string>> own = own_backups(claim);
   if (!own.ok()) return own.error();
+  if (!versions_.contains(newest)) {
+    warn("uploader",
+         "the storage does not list the new backup {}, so keep, verify and restores may miss "
+         "backups",
+         newest);
+  }
   for (const std::string& name : outdated(*own, name_, keep_, newest)) {
     // What is remembered is good enough for counting, but not for deleting.
     versions_.erase(name);

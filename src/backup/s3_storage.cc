@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <filesystem>
 #include <utility>
 
 #include "backup/object_names.h"
@@ -323,13 +324,34 @@ Status S3Storage::get(const std::string& name, const OnPiece& take,
 }
 
 Result<std::vector<std::string>> S3Storage::list() {
-  const std::string folder = encode_segment(folder_of(config_.path));
+  const std::string folder(folder_of(config_.path));
+  // Amazon keeps "/a//db" as it is. Other services store it as "a/db" and list it only so, and
+  // libcurl resolves "." and "..". All of them find the object under the configured name.
+  const std::string normal =
+      std::filesystem::path("/" + folder).lexically_normal().relative_path().string();
+  Result<std::vector<std::string>> names = list_folder(folder);
+  if (normal == folder) return names;
+  const auto is_backup = [this](const std::string& name) {
+    return name == config_.path || stamp_in(name, config_.path);
+  };
+  if (names.ok() ? std::ranges::any_of(*names, is_backup) : names.error().code() != Code::kFailed) {
+    return names;
+  }
+  names = list_folder(normal);
+  if (!names.ok()) return names;
+  for (std::string& name : *names) {
+    if (name.starts_with(normal)) name.replace(0, normal.size(), folder);
+  }
+  return names;
+}
+
+Result<std::vector<std::string>> S3Storage::list_folder(std::string_view folder) {
   std::vector<std::string> names;
   std::string next;
   do {
     // Sorted by name, for the signature.
     std::string query = next.empty() ? "" : "continuation-token=" + encode_segment(next) + "&";
-    query += "delimiter=%2F&list-type=2&prefix=" + folder;
+    query += "delimiter=%2F&list-type=2&prefix=" + encode_segment(folder);
     const Result<curl::Response> response = exchange({.url = base_url_ + "?" + query});
     if (!response.ok()) return response.error();
     if (const Status status = outcome_of(*response); !status.ok()) {

@@ -52,6 +52,9 @@ class S3Storage final : public Storage {
   // An error also if the service refuses the request.
   Result<curl::Response> send(curl::Request request);
 
+  // The objects in `folder`, which is empty or ends with a slash.
+  Result<std::vector<std::string>> list_folder(std::string_view folder);
+
   // Finds out with an empty object of its own whether the configured name can be written without
   // replacing a backup that this key cannot see. Sets `needs_condition_`.
   Status probe();

@@ -71,5 +71,10 @@ TEST_F(RetentionTest, AsksAndLogsOnceForABackupThatStays) {
   EXPECT_THAT(log_.lines(), IsEmpty());
 }
 
+TEST_F(RetentionTest, WarnsIfTheNewBackupIsNotListed) {
+  EXPECT_TRUE(retention_.delete_outdated(of_day(1), {"c", 9, 9, {}, ""}).ok());
+  EXPECT_THAT(log_.lines(), ElementsAre(::testing::HasSubstr("does not list the new backup")));
+}
+
 }  // namespace
 }  // namespace rqlite::backup

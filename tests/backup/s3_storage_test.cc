@@ -418,5 +418,20 @@ TEST_F(S3StorageTest, BucketIsInHostIfPossible) {
             "DELETE https://h/b/p");
 }
 
+TEST_F(S3StorageTest, ListsBackupsWhosePathTheServiceHasNormalized) {
+  const auto listing = [](const std::string& key) {
+    return FakeServer::response(200, "<ListBucketResult>" + key + "</ListBucketResult>");
+  };
+  use({.bucket = "b", .path = "/dir//db", .endpoint = "http://h"});
+  failures_.emplace("GET1", listing("<Key>/dir//20260101000000_db</Key>"));
+  EXPECT_THAT(*storage_->list(), ElementsAre("/dir//20260101000000_db")) << "as Amazon does";
+  failures_.emplace("GET2", listing(""));
+  failures_.emplace("GET3", listing("<Key>dir/20260101000000_db</Key>"));
+  EXPECT_THAT(*storage_->list(), ElementsAre("/dir//20260101000000_db"));
+  EXPECT_EQ(server_.lines().back(), "GET http://b.h?delimiter=%2F&list-type=2&prefix=dir%2F");
+  failures_.emplace("GET4", FakeServer::response(503));
+  EXPECT_FALSE(storage_->list().ok());
+}
+
 }  // namespace
 }  // namespace rqlite::backup
