@@ -3,6 +3,8 @@
 #include <chrono>
 #include <utility>
 
+#include "base/text.h"
+
 namespace rqlite::backup {
 namespace {
 
@@ -20,8 +22,10 @@ bool may_pass(const Result<curl::Response>& outcome) {
   }
   switch (outcome->status) {
     case 200:
-      // S3 may find an error after it has sent the head of its response.
-      return outcome->body.starts_with('<') && outcome->body.find("<Error>") != Bytes::npos;
+      // S3 may find an error after it has sent the head of its response, and whitespace to keep
+      // the connection alive.
+      return trimmed(outcome->body).starts_with('<') &&
+             outcome->body.find("<Error>") != Bytes::npos;
     case 400:
       return xml_text(outcome->body, "Code") == "RequestTimeout";
     case 408:

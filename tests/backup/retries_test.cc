@@ -91,6 +91,7 @@ TEST(MayPassTest, RecognizesTemporaryS3Errors) {
   EXPECT_FALSE(may_pass(FakeServer::response(400, "<Error><Code>ExpiredToken</Code></Error>")));
   EXPECT_TRUE(
       may_pass(FakeServer::response(200, "<?xml?><Error><Code>InternalError</Code></Error>")));
+  EXPECT_TRUE(may_pass(FakeServer::response(200, " \r\n <Error><Code>SlowDown</Code></Error>")));
   EXPECT_FALSE(may_pass(FakeServer::response(200, "<ListBucketResult></ListBucketResult>")));
 }
 
