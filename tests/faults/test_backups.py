@@ -15,7 +15,7 @@ from fault_run import new_seed
 from http_service import HttpService, QuietHandler
 from members import FAST, Member, Nodes
 from node import eventually
-from storages import S3, Backups, in_environment
+from storages import S3, Backups, in_environment, wait_until_stored
 from writers import TABLE, Ledger, Writers, plain, queued
 
 ROUNDS = int(os.environ.get("BACKUP_ROUNDS", "1"))
@@ -140,8 +140,12 @@ def run_round(home, chance):
         eventually(lambda: acknowledged <= rows_of_newest(storage, home / "copy"), 10 * INTERVAL,
                    every=INTERVAL / 4)
         # That backup may be a former leader's, while this leader still waits for a retry.
-        nodes.leader().client.must("INSERT INTO written(key) VALUES('last')")
-        eventually(lambda: "last" in rows_of_newest(storage, home / "copy"), 30 * INTERVAL, every=0.1)
+        leader = nodes.leader()
+        leader.client.must("INSERT INTO written(key) VALUES('next')")
+        wait_until_stored(leader)
+        # From here on, one interval is enough.
+        leader.client.must("INSERT INTO written(key) VALUES('last')")
+        eventually(lambda: "last" in rows_of_newest(storage, home / "copy"), 3 * INTERVAL, every=0.1)
         return unreliable.met
     finally:
         for node in nodes:
