@@ -18,7 +18,8 @@ def test_status_names_tables_and_clients_with_most_writes(node):
 
 
 def test_most_written_counts_rows_for_which_sqlite_calls_no_hook(node):
-    node.client.must("CREATE TABLE w(a PRIMARY KEY) WITHOUT ROWID", "CREATE TABLE u(a)", "CREATE TABLE log(a)",
+    node.client.must("CREATE TABLE w(a PRIMARY KEY) WITHOUT ROWID", "CREATE TABLE u(a)",
+                     "CREATE TABLE log(a)",
                      "CREATE TRIGGER r AFTER UPDATE ON w BEGIN INSERT INTO log VALUES(1); END")
     node.client.must("INSERT INTO w VALUES(1), (2), (3) RETURNING a", "UPDATE w SET a = a + 10 WHERE a > 1")
     for _ in range(2):

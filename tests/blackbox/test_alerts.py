@@ -139,7 +139,8 @@ def silent(*nodes):
     (changed(rqlite_backup_failing="1" + STEADY), {"RqliteBackupFails": 1}),
     (changed(rqlite_backup_overdue_seconds="0+60" + STEADY), {"RqliteBackupOverdue": 1}),
     # A node that is restarted every ten minutes, before its upload ends.
-    (changed(rqlite_backup_overdue_seconds=" ".join(["0 9000x8"] * (MINUTES // 10))), {"RqliteBackupOverdue": 1}),
+    (changed(rqlite_backup_overdue_seconds=" ".join(["0 9000x8"] * (MINUTES // 10))),
+     {"RqliteBackupOverdue": 1}),
     (changed(rqlite_backup_unusable="1" + STEADY), {"RqliteBackupUnusable": 1}),
     (changed(rqlite_maintenance_failures_total__n2="0+1" + STEADY), {"RqliteMaintenanceFails": 1}),
     (changed(rqlite_node_tls_certificate_expiry_timestamp_seconds__n2="900000" + STEADY),

@@ -20,7 +20,8 @@ def file_with(path, content):
 def test_files_of_users_and_of_changes(start_node, home):
     users = [{"username": "*", "perms": ["all"]}, {"username": "bob", "password": "pw", "perm": ["all"]}]
     changes = {"endpoint": "stdout", "tables_filter": "^t$", "tls": {"servername": "x"}}
-    node = start_node("-auth", file_with(home / "users", users), "-cdc-config", file_with(home / "cdc", changes))
+    node = start_node("-auth", file_with(home / "users", users),
+                      "-cdc-config", file_with(home / "cdc", changes))
     assert f'user "bob": {warning("perm", "perms")}' in node.log()
     assert f'-cdc-config: {warning("tables_filter", "table_filter")}' in node.log()
     assert f'-cdc-config, in tls: {warning("servername", "server_name")}' in node.log()
@@ -29,7 +30,8 @@ def test_files_of_users_and_of_changes(start_node, home):
 
 def test_settings_of_discovery(make_node):
     with closing(HttpService(QuietHandler)) as store:
-        for mode, address in (("consul-kv", {"address": store.address}), ("etcd-kv", {"endpoints": [store.address]})):
+        modes = {"consul-kv": {"address": store.address}, "etcd-kv": {"endpoints": [store.address]}}
+        for mode, address in modes.items():
             node = make_node("-disco-mode", mode, "-disco-config", json.dumps(address | {"tokn": "x"}))
             node.launch()
             eventually(lambda: f'-disco-config: {warning("tokn", "token")}' in node.log())
