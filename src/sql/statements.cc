@@ -5,13 +5,17 @@
 namespace rqlite::sql {
 namespace {
 
-// `scanner` is after the word CREATE.
-bool creates_trigger(Scanner scanner) {
-  std::string_view word = scanner.next();
-  if (equal_ignoring_case(word, "temp") || equal_ignoring_case(word, "temporary")) {
+// `scanner` is after the statement's first `word`.
+bool creates_trigger(std::string_view word, Scanner scanner) {
+  const auto take = [&](std::string_view wanted) {
+    if (!equal_ignoring_case(word, wanted)) return false;
     word = scanner.next();
-  }
-  return equal_ignoring_case(word, "trigger");
+    return true;
+  };
+  if (take("explain") && take("query")) take("plan");
+  if (!take("create")) return false;
+  if (!take("temp")) take("temporary");
+  return take("trigger");
 }
 
 }  // namespace
@@ -21,7 +25,7 @@ std::optional<StatementReader::Statement> StatementReader::next() {
   while (word == ";") word = scanner_.next();
   if (word.empty()) return std::nullopt;
   const auto begin = static_cast<std::size_t>(word.data() - sql_.data());
-  if (equal_ignoring_case(word, "create") && creates_trigger(scanner_)) {
+  if (creates_trigger(word, scanner_)) {
     skip_trigger();
   } else {
     scanner_.skip_statement();
@@ -40,6 +44,21 @@ void StatementReader::skip_trigger() {
     behind_end = behind_statement && equal_ignoring_case(token, "end");
     behind_statement = token == ";";
   }
+}
+
+bool creates_temporary_object(std::string_view statement) {
+  Scanner scanner(statement);
+  if (!equal_ignoring_case(scanner.next(), "create")) return false;
+  std::string_view word = scanner.next();
+  if (equal_ignoring_case(word, "temp") || equal_ignoring_case(word, "temporary")) return true;
+  if (equal_ignoring_case(word, "virtual")) scanner.next();
+  word = scanner.next();
+  if (equal_ignoring_case(word, "if")) {
+    scanner.next();  // NOT
+    scanner.next();  // EXISTS
+    word = scanner.next();
+  }
+  return equal_ignoring_case(unquoted(word), "temp") && scanner.next() == ".";
 }
 
 }  // namespace rqlite::sql

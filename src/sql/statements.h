@@ -29,4 +29,7 @@ class StatementReader {
   Scanner scanner_;
 };
 
+// Whether the statement creates a table, view or trigger in the temporary database.
+bool creates_temporary_object(std::string_view statement);
+
 }  // namespace rqlite::sql

@@ -32,5 +32,23 @@ TEST(StatementReaderTest, ATriggerIsOneStatement) {
   EXPECT_EQ(statements_of("CREATE TABLE trigger(a); END;").size(), 2u);
 }
 
+TEST(StatementsTest, AnExplainedTriggerIsOneStatement) {
+  const std::string_view sql =
+      "EXPLAIN QUERY PLAN CREATE TRIGGER r AFTER INSERT ON t BEGIN SELECT 1; DELETE FROM t; END;";
+  EXPECT_EQ(StatementReader(sql).next().value_or(StatementReader::Statement()).text, sql);
+}
+
+TEST(StatementsTest, TemporaryObjectsAreRecognized) {
+  for (const char* sql : {"CREATE TEMP TABLE k(a)", "create temporary view v AS SELECT 1",
+                          "CREATE TABLE IF NOT EXISTS \"temp\" . k(a)",
+                          "CREATE VIRTUAL TABLE temp.f USING fts5(a)"}) {
+    EXPECT_TRUE(creates_temporary_object(sql)) << sql;
+  }
+  for (const char* sql :
+       {"CREATE TABLE temp(a)", "CREATE TABLE main.temp(a)", "DROP TABLE temp.k"}) {
+    EXPECT_FALSE(creates_temporary_object(sql)) << sql;
+  }
+}
+
 }  // namespace
 }  // namespace rqlite::sql
