@@ -35,6 +35,7 @@ inline constexpr std::uint32_t kThirdLevel = 3;
 //   - A new row of a replayed request that does not get its rowid is a conflict.
 //   - What a table is, and not its name, decides whether a write may read it.
 //   - PRAGMA optimize and FTS5's counters ignore what the connection has done before.
+//   - Requests may be parts of a script, whose session has settings and temporary objects.
 inline constexpr std::uint32_t kFourthLevel = 4;
 
 // The highest level that this release supports. Defined in a file of its own, so that tests can

@@ -11,7 +11,7 @@ namespace {
 
 // Field numbers are never reused, because snapshots contain them.
 struct ResultField {
-  enum : protozero::pbf_tag_type { kError = 1, kStatement = 2, kConflict = 3 };
+  enum : protozero::pbf_tag_type { kError = 1, kStatement = 2, kConflict = 3, kSession = 4 };
 };
 struct ResultStatementField {
   enum : protozero::pbf_tag_type {
@@ -178,7 +178,7 @@ std::uint64_t Rows::bytes() const {
 bool RequestResult::is_large() const {
   constexpr std::size_t kLargeBytes = 256 << 10;
   constexpr std::size_t kStatementBytes = 32;
-  std::size_t bytes = kStatementBytes * statements.size();
+  std::size_t bytes = kStatementBytes * statements.size() + session.size();
   for (auto each = statements.begin(); each != statements.end() && bytes <= kLargeBytes; ++each) {
     if (each->rows) bytes += each->rows->bytes();
   }
@@ -197,6 +197,7 @@ Bytes encode_result(const RequestResult& result, bool local_errors) {
   protozero::pbf_writer writer(encoded);
   if (!result.error.empty()) writer.add_string(ResultField::kError, result.error);
   if (result.conflict) writer.add_uint64(ResultField::kConflict, *result.conflict);
+  if (!result.session.empty()) writer.add_string(ResultField::kSession, result.session);
   for (const StatementResult& each : result.statements) {
     protozero::pbf_writer statement(writer, ResultField::kStatement);
     encode_statement(statement, each, local_errors);
@@ -215,6 +216,9 @@ std::optional<RequestResult> decode_result(BytesView encoded) {
           break;
         case number(ResultField::kConflict):
           result.conflict = reader.get_uint64();
+          break;
+        case bytes(ResultField::kSession):
+          result.session = reader.get_string();
           break;
         case bytes(ResultField::kStatement):
           result.statements.push_back(decode_statement(reader.get_message()));

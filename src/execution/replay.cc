@@ -97,7 +97,8 @@ sqlite::Fault TransactionRunner::run_again(const command::RequestReader& reader,
   const sqlite::Fault fault = run(reader,
                                   {.unified = true,
                                    .qualify_columns = reader.trace().qualify_columns,
-                                   .native = reader.flags().native},
+                                   .native = reader.flags().native,
+                                   .script = reader.flags().script},
                                   number, rowids, result);
   has_other_rowid_ = writer_.level() >= command::kFourthLevel && rowids.has_substitute();
   return fault;

@@ -445,8 +445,9 @@ Error StatementRunner::run_one(Statement& statement, sqlite::Keyword keyword,
   }
   was_local_ = scope.is_local() || result.is_local;
   const bool changes_rows = keyword == sqlite::Keyword::kOther && !statement.is_read_only();
+  const bool is_exact = flags_.native || flags_.script;
   const bool returning = first != Statement::Step::kError && statement.column_count() > 0 &&
-                         (changes_rows || flags_.native);
+                         (changes_rows || is_exact);
   if (returning) {
     result.rows = std::make_unique<command::Rows>();
     describe_columns(statement, first == Statement::Step::kRow, {.native = flags_.native},
@@ -460,7 +461,7 @@ Error StatementRunner::run_one(Statement& statement, sqlite::Keyword keyword,
   }
   half_done_ = half_done_ || (error.fault == Fault::kStatement && !error.is_constraint &&
                               !statement.is_read_only());
-  if (error.ok() && (flags_.native ? changes_rows : !returning)) {
+  if (error.ok() && (is_exact ? changes_rows : !returning)) {
     result.last_insert_id = connection_.last_insert_rowid();
     result.rows_affected = connection_.changes();
   }

@@ -4,12 +4,14 @@
 
 #include <algorithm>
 #include <map>
+#include <span>
 #include <string>
 #include <utility>
 #include <variant>
 #include <vector>
 
 #include "sql/control.h"
+#include "sql/nesting.h"
 #include "sql/statements.h"
 #include "sqlite/sql_text.h"
 
@@ -57,15 +59,24 @@ bool needs_only(const Condition& condition, std::size_t step) {
 }
 
 // The statements of a script, each on condition that the one before has succeeded.
-std::vector<Step> steps_of(std::string_view script) {
+std::vector<Step> steps_of(std::span<const Stream::Statement> script) {
   std::vector<Step> steps;
-  sql::StatementReader reader(script);
-  while (const auto next = reader.next()) {
-    Step step{{.text = {std::string(next->text), std::nullopt}, .wants_rows = false}};
+  for (const Stream::Statement& each : script) {
+    Step step{{.text = {std::string(each.sql), std::nullopt}, .wants_rows = false}};
     if (!steps.empty()) step.condition = {Condition::Kind::kOk, steps.size() - 1};
     steps.push_back(std::move(step));
   }
   return steps;
+}
+
+// Whether, step by step, a statement would miss a temporary object that an earlier one has made.
+bool loses_temporary_object(std::span<const Stream::Statement> script) {
+  sql::Nesting nesting;
+  for (std::size_t i = 0; i + 1 < script.size(); i++) {
+    nesting.add(script[i].sql);
+    if (!nesting.is_open() && sql::creates_temporary_object(script[i].sql)) return true;
+  }
+  return false;
 }
 
 // One HTTP request at work. Its callbacks own it.
@@ -124,7 +135,7 @@ class PipelineRun final : public std::enable_shared_from_this<PipelineRun> {
     });
   }
 
-  // Returns whether go_on() will be called later; likewise the next two.
+  // Returns whether go_on() will be called later; likewise the next three.
   bool begin_request() {
     result_.results.push_back({request().type});
     if (is_closed_) return refuse({"the stream is closed", "STREAM_CLOSED"});
@@ -135,8 +146,7 @@ class PipelineRun final : public std::enable_shared_from_this<PipelineRun> {
       case Request::Type::kSequence: {
         SqlOrError script = text_of(request().text);
         if (auto* error = std::get_if<Error>(&script)) return refuse(std::move(*error));
-        request().steps = steps_of(std::get<std::string_view>(script));
-        return false;
+        return begin_sequence(std::get<std::string_view>(script));
       }
       case Request::Type::kDescribe: {
         SqlOrError sql = statement_of(request().text);
@@ -160,6 +170,24 @@ class PipelineRun final : public std::enable_shared_from_this<PipelineRun> {
         stream_.close(on_result());
         return true;
     }
+    return false;
+  }
+
+  bool begin_sequence(std::string_view script) {
+    std::vector<Stream::Statement> statements;
+    sql::StatementReader reader(script);
+    while (const auto next = reader.next()) statements.push_back({next->text});
+    if (stream_.is_autocommit()) {
+      if (stream_.execute_script(statements, on_result())) return true;
+      if (loses_temporary_object(statements)) {
+        return refuse(
+            {"nothing was run: a temporary object of this sequence would end with its statement. "
+             "It lasts if the sequence ends its transactions, has no statement that is refused, "
+             "and the cluster has level 4 or higher",
+             "SQL_INPUT_ERROR"});
+      }
+    }
+    request().steps = steps_of(statements);
     return false;
   }
 

@@ -30,6 +30,8 @@ class Database {
   // Whether run() accepts a request of this size. Its steps may name stored texts, so it may be far
   // larger than the body.
   [[nodiscard]] virtual Status check_size(std::size_t bytes, bool reads_only) const = 0;
+  // Whether run() accepts scripts (command::RequestFlags::script).
+  [[nodiscard]] virtual bool knows_scripts() const = 0;
   // Runs `work` later, on a thread that serves the request: after a large result, on another one.
   virtual void post(std::function<void()> work) = 0;
 };
@@ -75,6 +77,11 @@ class Stream {
   // no statement begins or ends a transaction.
   bool execute_atomically(bool reads_only, std::span<const Statement> statements,
                           std::function<void(std::vector<StepResult>)> then);
+
+  // Executes `statements` as one request, up to the first error, which `then` gets. So their
+  // settings and temporary tables last to their end. Returns false, and does nothing, if only
+  // execute() can run them. Precondition: is_autocommit().
+  bool execute_script(std::span<const Statement> statements, Then then);
 
   [[nodiscard]] bool is_autocommit() const {
     return state_.mode == Mode::kAutocommit || state_.mode == Mode::kRefused;

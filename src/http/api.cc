@@ -49,11 +49,18 @@ bool Api::Route::allows(std::string_view method) const {
 
 std::optional<net::Response> Api::find_route(net::Request& request, const Route*& route) const {
   using enum logins::Permission;
-  static const std::array<Route, 36> kRoutes{{
+  static const std::array<Route, 37> kRoutes{{
       {"/db/execute", true, "POST", {kExecute}, net::kJsonType, Counter::kExecutions, execute},
       {"/db/query", true, "GET POST", {kQuery}, net::kJsonType, Counter::kQueries, query},
       {"/db/request",
        true,
+       "POST",
+       {kQuery, kExecute},
+       net::kJsonType,
+       Counter::kRequests,
+       unified},
+      {"/db/script",
+       false,
        "POST",
        {kQuery, kExecute},
        net::kJsonType,

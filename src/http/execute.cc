@@ -42,6 +42,7 @@ class ResultsReply final : public net::ResponseMaker {
   net::Response answer() {
     if (!result_.error.empty()) return failed_request(options_, result_.error);
     json::ResultsJson::Envelope envelope = options_.envelope();
+    envelope.session = result_.session;
     if (options_.raft_index) envelope.raft_index = index_.value();
     return results_response(
         format_within(options_.memory_bytes_max, options_.format, result_, envelope), served_by_);

@@ -37,6 +37,7 @@ class ClusterDatabase final : public hrana::Database {
   void call(transactions::Call call, transactions::Then then) override {
     cluster_.transactions().call(std::move(call), noting_size(std::move(then)));
   }
+  bool knows_scripts() const override { return node_.member().level() >= command::kFourthLevel; }
   void post(std::function<void()> work) override {
     is_large_ ? reply_->post_long(std::move(work)) : reply_->post(std::move(work));
   }

@@ -16,6 +16,7 @@
 #include "net/connection_reply.h"
 #include "replica/cluster_member.h"
 #include "replica/database.h"
+#include "requests/requests.h"
 #include "requests/run_here.h"
 #include "sql/statements.h"
 #include "sqlite/sql_text.h"
@@ -194,7 +195,19 @@ void unified_here(LocalNode& node, net::Request& request, std::shared_ptr<net::R
   command::RequestFlags flags = options.flags;
   flags.unified = true;
   flags.qualify_columns = request.parameters.has("qualify_columns");
-  Result<requests::Statements> parsed = parse_json_body(request, flags, *key);
+  requests::Texts texts = requests::Texts::kToRun;
+  if (request.path == "/db/script") {
+    if (flags.transaction) {
+      return reply->send(net::Response::text(400, "a script has no parameter 'transaction'"));
+    }
+    flags.script = true;
+    flags.bails = request.parameters.has("bail");
+    if (request.parameters.has("session")) {
+      texts = requests::Texts::kAfterSession;
+      flags.keeps_session = !request.parameters.has("last");
+    }
+  }
+  Result<requests::Statements> parsed = parse_json_body(request, flags, *key, texts);
   if (!parsed.ok()) return reply->send(net::Response::text(400, parsed.error().text()));
   node.counters().add(Counter::kRequestStatements, parsed->count);
   if (parsed->count == 0) return reply->send(net::Response::text(400, "no statements"));
@@ -202,6 +215,9 @@ void unified_here(LocalNode& node, net::Request& request, std::shared_ptr<net::R
     return reply->send(failed_request(options, why));
   }
   if (!node.is_open()) return reply->send(not_open_yet(options));
+  if (flags.script) {
+    if (auto refusal = without_scripts(node, options)) return reply->send(*std::move(refusal));
+  }
   execution::Query query = query_of(request.parameters, node.member());
   query.request = std::move(parsed->encoded);
   const std::optional<command::Origin> origin = origin_of(forwarded);
@@ -217,6 +233,13 @@ void unified_on_leader(LocalNode& node, net::Request& request, std::shared_ptr<n
 }
 
 }  // namespace
+
+std::optional<net::Response> without_scripts(LocalNode& node, const RequestOptions& options) {
+  const Status status = requests::has_level(node.member(), command::kFourthLevel);
+  if (status.ok()) return std::nullopt;
+  if (status.code() == Code::kNoLeader) return refused(options, status);
+  return net::Response::text(501, status.text());
+}
 
 execution::Level level_of(const net::Parameters& parameters, replica::ClusterMember& member) {
   const std::string lower = to_lower(parameters.text("level", "weak"));

@@ -23,6 +23,7 @@ RequestOptions::RequestOptions(const net::Parameters& parameters, Counters& to_c
     : format{.associative = parameters.has("associative"),
              .blob_array = parameters.has("blob_array"),
              .pretty = parameters.has("pretty"),
+             .verbatim = parameters.has("verbatim"),
              .errors = error_form_of(parameters)},
       flags{.transaction = parameters.has("transaction"), .timings = parameters.has("timings")},
       raft_index(parameters.has("raft_index")),

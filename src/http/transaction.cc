@@ -50,19 +50,26 @@ Status read_call(LocalNode& node, net::Request& request, Call& call) {
       return invalid(fmt::format("a transaction has no parameter '{}'", name));
   }
   call.begin = {.level = level_of(parameters, node.member()),
-                .reads_only = parameters.has("read_only")};
+                .reads_only = parameters.has("read_only"),
+                .script = call.name.empty() && parameters.has("session"),
+                .is_interactive = call.name.empty() && parameters.has("interactive")};
   call.timeout = parameters.duration("db_timeout", {});
   Result<std::string> key = idempotency_key(request);
   if (!key.ok()) return key.error();
   if (call.end == Call::End::kCommit) call.key = std::move(*key);
   if (trimmed(request.body, " \t\r\n").empty()) return {};
-  Result<requests::Statements> parsed =
-      parse_json_body(request, {.timings = parameters.has("timings"),
-                                .unified = true,
-                                .qualify_columns = parameters.has("qualify_columns")});
+  Result<requests::Statements> parsed = parse_json_body(
+      request,
+      {.timings = parameters.has("timings"),
+       .unified = true,
+       .qualify_columns = parameters.has("qualify_columns")},
+      {}, call.begin.script ? requests::Texts::kAfterSession : requests::Texts::kToRun);
   if (!parsed.ok()) return parsed.error();
   if (std::string why = requests::refusal(*parsed, node.options().copies); !why.empty()) {
     return invalid(std::move(why));
+  }
+  if (call.begin.script) {
+    call.begin.session = command::RequestReader(command::first_request(parsed->encoded)).session();
   }
   node.counters().add(Counter::kRequestStatements, parsed->count);
   if (parsed->count > 0) call.request = std::move(parsed->encoded);
@@ -117,6 +124,7 @@ net::Response response_to(Call::End wanted, const Result<transactions::Reply>& r
   for (const command::StatementResult& each : reply->result.statements) results.add(each);
   json::ResultsJson::Envelope envelope = options.envelope();
   envelope.transaction = reply->name;
+  envelope.session = reply->result.session;
   if (options.raft_index) envelope.raft_index = reply->index.value();
   if (status == 422 && reply->state == State::kRolledBack) {
     envelope.error = "a statement has rolled the transaction back";
@@ -150,6 +158,9 @@ void transaction(LocalNode& node, net::Request request, std::shared_ptr<net::Rep
   if (refuses_write(node, *reply)) return;
   if (const Status read = read_call(node, request, *call); !read.ok()) {
     return reply->send(transaction_error(options, 400, read.text()));
+  }
+  if (call->begin.script || call->begin.is_interactive) {
+    if (auto refusal = without_scripts(node, options)) return reply->send(*std::move(refusal));
   }
   const Call::End wanted = call->end;
   node.cluster()->transactions().call(

@@ -19,6 +19,16 @@ bool is_text_like(std::string_view type) {
   return false;
 }
 
+void append_verbatim_real(Bytes& to, double value) {
+  const std::size_t begin = to.size();
+  if (std::isinf(value)) {
+    to += value > 0 ? "9e999" : "-9e999";
+  } else {
+    append_json_real(to, value);
+  }
+  if (to.find_first_of(".e", begin) == Bytes::npos) to += ".0";
+}
+
 Status append_date(Bytes& to, const Result<std::string>& date) {
   if (!date.ok()) return date.error();
   to += '"';
@@ -160,9 +170,10 @@ void JsonTree::append_members(Bytes& to, Records records) const {
   to += '}';
 }
 
-ColumnFormat::ColumnFormat(std::string_view type)
-    : is_boolean_(type == "boolean"),
-      is_date_(type == "date" || type == "datetime" || type == "timestamp"),
+ColumnFormat::ColumnFormat(std::string_view type, bool verbatim)
+    : is_verbatim_(verbatim),
+      is_boolean_(!verbatim && type == "boolean"),
+      is_date_(!verbatim && (type == "date" || type == "datetime" || type == "timestamp")),
       shows_blobs_as_text_(is_text_like(type)) {}
 
 char* ColumnFormat::write_plain(char* to, const sqlite::ValueView& value) const {
@@ -173,7 +184,7 @@ char* ColumnFormat::write_plain(char* to, const sqlite::ValueView& value) const 
     case sqlite::ValueType::kInteger:
       return write_plain_integer(to, value.integer);
     case sqlite::ValueType::kReal:
-      return write_plain_real(to, value.real);
+      return is_verbatim_ ? nullptr : write_plain_real(to, value.real);
     case sqlite::ValueType::kText:
       return write_plain_string(to, value.bytes);
     case sqlite::ValueType::kBlob:
@@ -196,6 +207,10 @@ Status ColumnFormat::append(Bytes& to, const sqlite::ValueView& value, bool blob
       }
       return {};
     case sqlite::ValueType::kReal:
+      if (is_verbatim_) {
+        append_verbatim_real(to, value.real);
+        return {};
+      }
       if (std::isinf(value.real)) {
         return {Code::kUnavailable,
                 std::string("json: error calling MarshalJSON for type *http.DBResults: json: "
@@ -209,7 +224,7 @@ Status ColumnFormat::append(Bytes& to, const sqlite::ValueView& value, bool blob
       append_json_string(to, value.bytes);
       return {};
     case sqlite::ValueType::kBlob:
-      if (shows_blobs_as_text_) {
+      if (shows_blobs_as_text_ && !(is_verbatim_ && blob_array)) {
         append_json_string(to, value.bytes);
       } else if (blob_array) {
         append_byte_array(to, value.bytes);

@@ -58,7 +58,9 @@ class JsonTree {
 // Formats the values of a column by its type, as clients see the type. Created once per result.
 class ColumnFormat {
  public:
-  explicit ColumnFormat(std::string_view type);
+  // `verbatim`: each value as it is stored, whatever the type: dates and booleans are not
+  // converted, and a real number has a point or an exponent, also if it is infinite.
+  explicit ColumnFormat(std::string_view type, bool verbatim = false);
 
   // Appends `value` as JSON. Failure: kInvalid fails the statement, with that text; kUnavailable,
   // for an infinite number, fails the whole response.
@@ -72,6 +74,7 @@ class ColumnFormat {
   }
 
  private:
+  bool is_verbatim_;
   bool is_boolean_;
   bool is_date_;
   bool shows_blobs_as_text_;

@@ -109,7 +109,7 @@ void ResultsJson::begin_rows(std::vector<std::string> names, std::vector<std::st
   names_ = std::move(names);
   types_ = std::move(types);
   columns_.clear();
-  for (const std::string& type : types_) columns_.emplace_back(type);
+  for (const std::string& type : types_) columns_.emplace_back(type, format_.verbatim);
   json_ += '{';
   if (!format_.associative) {
     if (names_.empty()) return;
@@ -276,6 +276,10 @@ ResultsJson::Text ResultsJson::finish(const Envelope& envelope) && {
   if (!envelope.transaction.empty()) {
     json_ += ",\"transaction\":";
     append_json_string(json_, envelope.transaction);
+  }
+  if (!envelope.session.empty()) {
+    json_ += ",\"session\":";
+    append_json_string(json_, envelope.session);
   }
   if (envelope.seconds && *envelope.seconds != 0) {
     json_ += ",\"time\":";

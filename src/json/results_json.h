@@ -24,6 +24,7 @@ struct ResultFormat {
   bool associative = false;
   bool blob_array = false;
   bool pretty = false;
+  bool verbatim = false;  // see ColumnFormat
   ErrorForm errors = ErrorForm::kBoth;
 };
 
@@ -55,6 +56,7 @@ class ResultsJson {
     std::optional<std::uint64_t> sequence_number;
     std::uint64_t raft_index = 0;  // left out if 0
     std::string transaction = {};  // its name, while it is open
+    std::string session = {};      // of a script
   };
   // The text, or the reason why a value cannot be written as JSON.
   struct Text {

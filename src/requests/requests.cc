@@ -177,7 +177,8 @@ Requests::Requests(replica::Database& database, replica::ClusterMember& self,
 void Requests::run(Bytes request, const Terms& terms, Then then) {
   const command::RequestFlags flags = flags_of(request);
   if (flags.has_own_session()) {
-    if (Status status = has_third_level(self_); !status.ok()) return then(status);
+    const std::uint32_t level = flags.script ? command::kFourthLevel : command::kThirdLevel;
+    if (Status status = has_level(self_, level); !status.ok()) return then(status);
   }
   const bool leads = self_.leads_on() && !flags.replayed;
   if (!leads && !leader_.expects_leader()) {
@@ -247,13 +248,13 @@ std::unique_ptr<execution::QuerySink> whole_result(Requests::Then then,
   return std::make_unique<QueryResult>(std::move(then), std::move(is_wanted));
 }
 
-Status has_third_level(replica::ClusterMember& self) {
-  if (self.level() >= command::kThirdLevel) return {};
+Status has_level(replica::ClusterMember& self, std::uint32_t level) {
+  if (self.level() >= level) return {};
   if (self.waits()) return {Code::kNoLeader, "leader not found"};
   return {Code::kUnavailable,
           fmt::format("this request needs cluster level {}, and the cluster has level {}. It rises "
                       "by itself when all members run this release or a later one",
-                      command::kThirdLevel, self.level())};
+                      level, self.level())};
 }
 
 }  // namespace rqlite::requests

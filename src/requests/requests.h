@@ -73,8 +73,8 @@ class Requests {
 std::unique_ptr<execution::QuerySink> whole_result(Requests::Then then,
                                                    std::function<bool()> is_wanted = nullptr);
 
-// Ok if all members know native and replayed requests; otherwise kUnavailable, with the remedy, or
+// Ok if the cluster has `level` or a higher one; otherwise kUnavailable, with the remedy, or
 // kNoLeader.
-Status has_third_level(replica::ClusterMember& self);
+Status has_level(replica::ClusterMember& self, std::uint32_t level);
 
 }  // namespace rqlite::requests

@@ -4,6 +4,7 @@
 
 #include "command/request.h"
 #include "replica/database.h"
+#include "sqlite/sql_text.h"
 
 namespace rqlite::requests {
 namespace {
@@ -11,6 +12,17 @@ namespace {
 bool is_transaction(BytesView batch) {
   return command::any_request(
       batch, [](BytesView request) { return command::RequestReader(request).flags().transaction; });
+}
+
+// Whether it is a script whose session a reading connection could not restore, or would not return.
+bool needs_writer(BytesView batch) {
+  command::RequestReader reader(command::first_request(batch));
+  if (!reader.flags().script) return false;
+  if (!reader.session().setup.empty()) return true;
+  while (reader.next_sql()) {
+    if (sqlite::may_change_session(reader.sql())) return true;
+  }
+  return false;
 }
 
 }  // namespace
@@ -21,6 +33,10 @@ void run_here(replica::Database& database, execution::Query query,
   const replica::WriteOptions options{.origin = origin, .timeout = query.timeout};
   // In a transaction, a failed strong read ends the transaction. A query would go on.
   if (query.level == execution::Level::kStrong && is_transaction(query.request)) {
+    return database.write_request(std::move(query.request), options, client->writes());
+  }
+  if (needs_writer(query.request)) {
+    if (elsewhere) return elsewhere();
     return database.write_request(std::move(query.request), options, client->writes());
   }
   const auto waiting = std::make_shared<execution::Query>(std::move(query));

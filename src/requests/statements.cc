@@ -35,7 +35,21 @@ Status check_backup_path(const std::string& path, const std::string& data_direct
 
 }  // namespace
 
+void StatementsWriter::take_session(BytesView text) {
+  texts_ = Texts::kToRun;
+  const std::optional<command::Session> session = command::session_in(text);
+  if (!session) {
+    written_.forbidden = "the first text must be empty, or the session of the last response";
+    return;
+  }
+  const sqlite::CheckedText checked = sqlite::check_text(session->setup);
+  if (checked.forbidden) written_.forbidden = *checked.forbidden;
+  if (!checked.copies.empty()) written_.forbidden = "a session cannot have a VACUUM INTO";
+  builder_->set_session(*session);
+}
+
 void StatementsWriter::begin_statement(BytesView sql) {
+  if (texts_ == Texts::kAfterSession) return take_session(sql);
   if (written_.count++ == 0 || sql != last_sql_) {
     last_sql_ = sql;
     to_run_.clear();

@@ -21,8 +21,9 @@ struct Statements {
 };
 
 // Whether to change statements so that they run as their authors intend, or to keep them as sent.
-// See without_empty_end() and take_out_settings() in sqlite/sql_text.h.
-enum class Texts { kToRun, kAsSent };
+// See without_empty_end() and take_out_settings() in sqlite/sql_text.h. kAfterSession is
+// kToRun for texts of which the first is not a statement, but a session (command/session.h).
+enum class Texts { kToRun, kAsSent, kAfterSession };
 
 // Encodes the statements of one request, and checks their texts. Every protocol has to use it:
 // members apply all entries of the log.
@@ -36,14 +37,21 @@ class StatementsWriter {
   // As the methods of command::RequestBuilder.
   void set_session(const command::Session& session) { builder_->set_session(session); }
   void begin_statement(BytesView sql);
-  void add_value(const sqlite::ValueView& value) { builder_->add_value(value); }
-  void add_name(BytesView name) { builder_->add_name(name); }
+  void add_value(const sqlite::ValueView& value) {
+    if (has_statement()) builder_->add_value(value);
+  }
+  void add_name(BytesView name) {
+    if (has_statement()) builder_->add_name(name);
+  }
 
   // Call it last, and once.
   Statements finish();
 
  private:
-  const Texts texts_;
+  void take_session(BytesView text);
+  [[nodiscard]] bool has_statement() const { return written_.count > 0; }
+
+  Texts texts_;
   Statements written_;
   std::optional<command::RequestBuilder> builder_;
   Bytes last_sql_;  // as it was sent

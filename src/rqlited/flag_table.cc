@@ -84,6 +84,8 @@ void declare_flags(Flags& flags, Options& options) {
             "Approximate time after which a write fails on all members; 0 means no limit");
   flags.add("transaction-idle", &options.transaction_idle,
             "Roll back a transaction over several requests that has had none for this long");
+  flags.add("transaction-interactive", &options.transaction_interactive,
+            "Roll back a transaction that a person types in the shell after this long");
   flags.add("transaction-timeout", &options.transaction_timeout,
             "Roll back a transaction over several requests that has been open for this long");
   flags.add("slow-query", &options.slow_query,

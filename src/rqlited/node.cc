@@ -309,6 +309,7 @@ Status Node::open_cluster(const OpenFiles& shares) {
                                                                     2 * election_timeout(options_));
   cluster.transactions.has_users = !options_.auth.empty();
   cluster.transactions.idle_max = options_.transaction_idle;
+  cluster.transactions.interactive_max = options_.transaction_interactive;
   cluster.transactions.age_max = options_.transaction_timeout;
   cluster.transactions.bytes_max =
       std::max<std::uint64_t>(transactions::Host::Limits::kBytesMin,

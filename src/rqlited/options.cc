@@ -255,6 +255,9 @@ std::optional<std::string> validate(const Options& options) {
   }
   if (options.transaction_idle <= Options::Duration::zero())
     return "-transaction-idle must be positive";
+  if (options.transaction_interactive <= Options::Duration::zero()) {
+    return "-transaction-interactive must be positive";
+  }
   if (options.transaction_timeout <= Options::Duration::zero()) {
     return "-transaction-timeout must be positive";
   }

@@ -61,6 +61,7 @@ struct Options {
   std::string auto_restore;     // the same for the restore of a new node
   std::string cdc_config;       // as cdc::read_config() takes it; empty: no change data capture
   Duration transaction_idle{std::chrono::seconds(10)};
+  Duration transaction_interactive{std::chrono::minutes(30)};
   Duration transaction_timeout{std::chrono::seconds(60)};
   Duration write_timeout{std::chrono::minutes(10)};  // 0: no limit
   Duration slow_query{0};                            // 0: such statements are not logged

@@ -75,15 +75,6 @@ void ChangeCapture::attach(sqlite3* database) {
                                                      new_row_id);
       },
       this);
-  sqlite3_commit_hook(
-      database,
-      [](void* self) {
-        auto& capture = *static_cast<ChangeCapture*>(self);
-        if (!capture.trouble_.ok()) return 1;  // roll back instead
-        capture.committed_ = capture.changes_.size();
-        return 0;
-      },
-      this);
   sqlite3_rollback_hook(
       database,
       [](void* self) {
@@ -91,6 +82,11 @@ void ChangeCapture::attach(sqlite3* database) {
         capture.changes_.cut(capture.committed_);
       },
       this);
+}
+
+bool ChangeCapture::before_commit() {
+  if (trouble_.ok()) committed_ = changes_.size();
+  return trouble_.ok();
 }
 
 void ChangeCapture::before_step(sqlite3_stmt* statement) {

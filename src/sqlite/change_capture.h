@@ -45,6 +45,8 @@ class ChangeCapture {
 
   // Observes `database`, which must not outlive it. Precondition: no transaction is open.
   void attach(sqlite3* database);
+  // Returns false if the transaction must be rolled back instead.
+  [[nodiscard]] bool before_commit();
 
   // Called around each step of a statement.
   void before_step(sqlite3_stmt* statement);

@@ -173,6 +173,10 @@ Error Connection::set_up(bool writer, bool foreign_keys, const Extensions& exten
         return SQLITE_OK;
       },
       this);
+  sqlite3_commit_hook(
+      database_,
+      [](void* connection) { return static_cast<Connection*>(connection)->may_commit() ? 0 : 1; },
+      this);
   sqlite3_update_hook(
       database_,
       [](void* connection, int, const char*, const char* table, sqlite3_int64) {
@@ -561,6 +565,7 @@ Error Connection::error_of(int code) {
   if (meter_) {
     if (Error excess = meter_->take_compile_excess(); !excess.ok()) return excess;
   }
+  if (const char* why = std::exchange(commit_refusal_, nullptr)) error.text = why;
   if (capture_ == nullptr || capture_->trouble().ok() || error.ok()) return error;
   const Status& why = capture_->trouble();
   return {why.code() == Code::kDiskFull ? Fault::kDiskFull : Fault::kTemporary, why.text()};

@@ -49,17 +49,6 @@ bool informs_planner(std::string_view table) {
          !equal_ignoring_case(table, "sqlite_sequence");
 }
 
-// PRAGMAs that, even with an argument, only return something or change the database itself.
-bool leaves_session_alone(std::string_view name) {
-  for (std::string_view harmless :
-       {"table_info", "table_xinfo", "table_list", "index_list", "index_info", "index_xinfo",
-        "foreign_key_list", "foreign_key_check", "integrity_check", "quick_check", "user_version",
-        "application_id", "optimize", "incremental_vacuum"}) {
-    if (equal_ignoring_case(name, harmless)) return true;
-  }
-  return false;
-}
-
 // Whether members with equal rows may have different values in the column.
 bool is_local_column(std::string_view table, std::string_view column) {
   if (informs_planner(table)) return equal_ignoring_case(column, "rootpage");
@@ -71,15 +60,17 @@ bool is_local_column(std::string_view table, std::string_view column) {
 
 }  // namespace
 
-int Connection::authorize_pragma(const char* schema, std::string_view name, bool has_value) {
+int Connection::authorize_pragma(const char* schema, std::string_view name, const char* value) {
+  const bool has_value = value != nullptr;
   if (is_forbidden_pragma(name, has_value)) return SQLITE_DENY;
   const bool is_setting = has_value && !leaves_session_alone(name);
   if (!is_setting) return SQLITE_OK;
   if (settings_ignored_) return SQLITE_IGNORE;
-  // A guarded transaction is a whole request, which starts again on a new connection.
-  if (vfs_ != nullptr && !is_autocommit() && !transaction_guarded_) {
+  if (vfs_ != nullptr) {
+    // A guarded transaction is a whole request, which starts again on a new connection.
+    const bool may_be_undone = !is_autocommit() && !transaction_guarded_;
     internal_ = true;
-    settings_.note(database_, settings_changed_, schema, name);
+    settings_.note({settings_changed_, schema, name, value}, may_be_undone ? database_ : nullptr);
     internal_ = false;
   }
   settings_changed_++;
@@ -115,7 +106,7 @@ int Connection::authorize(int action, const char* first, const char* second, con
       return SQLITE_OK;
     }
     case SQLITE_PRAGMA:
-      return authorize_pragma(schema, first, second != nullptr);
+      return authorize_pragma(schema, first, second);
     case SQLITE_CREATE_TEMP_INDEX:
     case SQLITE_CREATE_TEMP_TABLE:
     case SQLITE_CREATE_TEMP_TRIGGER:

@@ -38,6 +38,7 @@ inline constexpr ErrorCodes kReadOnlyError{8};
 inline constexpr ErrorCodes kTooBigError{18};
 inline constexpr ErrorCodes kNotAuthorizedError{23};
 inline constexpr ErrorCodes kParameterError{25};
+inline constexpr ErrorCodes kCommitRefusedError{531};
 inline constexpr ErrorCodes kForeignKeyError{787};
 
 struct Error {

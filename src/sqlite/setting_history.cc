@@ -2,6 +2,8 @@
 
 #include <sqlite3.h>
 
+#include <algorithm>
+#include <map>
 #include <utility>
 
 #include "base/text.h"
@@ -12,7 +14,7 @@ namespace rqlite::sqlite {
 namespace {
 
 bool is_named(const std::string& pragma, std::string_view name) {
-  return to_lower(pragma).ends_with(sql::quoted_name(name));
+  return pragma.ends_with(sql::quoted_name(name));
 }
 
 // Empty if the PRAGMA has no value, as those that SQLite does not know.
@@ -33,25 +35,44 @@ std::optional<std::string> value_of(sqlite3* database, const std::string& pragma
 
 }  // namespace
 
-void SettingHistory::note(sqlite3* database, std::uint64_t change, const char* schema,
-                          std::string_view name) {
+void SettingHistory::note(const Setting& setting, sqlite3* database) {
   std::string pragma = "PRAGMA ";
-  if (schema != nullptr) pragma += sql::quoted_name(schema) + ".";
-  pragma += sql::quoted_name(name);
-  std::optional<std::string> value = value_of(database, pragma);
-  earlier_.push_back({change, std::move(pragma), std::move(value)});
+  if (setting.schema != nullptr) pragma += sql::quoted_name(to_lower(setting.schema)) + ".";
+  pragma += sql::quoted_name(to_lower(setting.name));
+  std::optional<std::string> earlier;
+  if (database != nullptr) earlier = value_of(database, pragma);
+  changes_.push_back({setting.change, std::move(pragma), std::string(setting.value),
+                      database != nullptr, std::move(earlier)});
 }
 
 bool SettingHistory::undo_from(sqlite3* database, std::uint64_t change) {
-  for (; !earlier_.empty() && earlier_.back().change >= change; earlier_.pop_back()) {
-    const Earlier& last = earlier_.back();
-    if (!last.value) return false;
+  for (; !changes_.empty() && changes_.back().number >= change; changes_.pop_back()) {
+    const Change& last = changes_.back();
+    if (!last.is_in_transaction) continue;  // it is the first statement to run again
+    if (!last.earlier) return false;
     // To set a value again may write to the database, which is full.
-    if (value_of(database, last.pragma) == last.value) continue;
-    const std::string set = last.pragma + "=" + quoted_text(*last.value);
+    if (value_of(database, last.pragma) == last.earlier) continue;
+    const std::string set = last.pragma + "=" + quoted_text(*last.earlier);
     if (sqlite3_exec(database, set.c_str(), nullptr, nullptr, nullptr) != SQLITE_OK) return false;
   }
   return true;
+}
+
+bool SettingHistory::has_set(std::string_view name) const {
+  return std::ranges::any_of(changes_,
+                             [name](const Change& each) { return is_named(each.pragma, name); });
+}
+
+std::string SettingHistory::to_sql(std::initializer_list<std::string_view> without) const {
+  std::map<std::string_view, const Change*> last;
+  for (const Change& each : changes_) last[each.pragma] = &each;
+  std::string sql;
+  for (const Change& each : changes_) {
+    const auto is_it = [&each](std::string_view name) { return is_named(each.pragma, name); };
+    if (last[each.pragma] != &each || std::ranges::any_of(without, is_it)) continue;
+    sql += each.pragma + "=" + quoted_text(each.value) + ";\n";
+  }
+  return sql;
 }
 
 }  // namespace rqlite::sqlite

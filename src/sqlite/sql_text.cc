@@ -255,6 +255,25 @@ std::optional<bool> foreign_keys_set_by(std::string_view statement) {
   return contains(kOn, pragma.value) || to_number(pragma.value).value_or(0) != 0;
 }
 
+bool may_change_session(std::string_view sql) {
+  sql::StatementReader reader(sql);
+  while (const auto next = reader.next()) {
+    sql::Scanner scanner(next->text);
+    if (!equal_ignoring_case(scanner.next(), "pragma")) continue;
+    const Pragma pragma = read_pragma(scanner);
+    if (pragma.has_value && !leaves_session_alone(pragma.name)) return true;
+  }
+  return false;
+}
+
+bool leaves_session_alone(std::string_view pragma) {
+  static constexpr std::array<std::string_view, 14> kHarmless{
+      "table_info",   "table_xinfo",      "table_list",        "index_list",        "index_info",
+      "index_xinfo",  "foreign_key_list", "foreign_key_check", "integrity_check",   "quick_check",
+      "user_version", "application_id",   "optimize",          "incremental_vacuum"};
+  return contains(kHarmless, pragma);
+}
+
 bool ends_with_local_report(std::string_view sql) {
   static constexpr std::array<std::string_view, 10> kOfContent{
       "table_info",  "table_xinfo",      "table_list",        "index_list",   "index_info",

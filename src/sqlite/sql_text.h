@@ -84,6 +84,11 @@ std::string pragma_name(std::string_view sql);
 // The value that the statement gives to PRAGMA foreign_keys; nullopt if it is another statement.
 std::optional<bool> foreign_keys_set_by(std::string_view statement);
 
+// Whether a statement of `sql` is a PRAGMA that may change a setting of its connection.
+bool may_change_session(std::string_view sql);
+// Whether the PRAGMA, even with a value, only returns something or changes the database itself.
+bool leaves_session_alone(std::string_view pragma);
+
 // Whether the last statement of `sql` is an EXPLAIN or a PRAGMA whose result depends on more than
 // the schema and the rows.
 bool ends_with_local_report(std::string_view sql);

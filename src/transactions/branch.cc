@@ -163,20 +163,24 @@ Result<bool> Branch::begin(std::unique_ptr<snapshot::View> view, Record& record,
       {.level = options_.level(), .foreign_keys = options_.connection.foreign_keys});
   command::Session session = record.session();
   session.foreign_keys = session.foreign_keys.value_or(state.foreign_keys);
-  writer_->begin_own_session(session, /*is_guarded=*/true);
+  writer_->begin_own_session(session, {.replayed = true});
   sqlite::Connection& connection = writer_->connection();
   sqlite::Error error;
   if (std::exchange(reads_only_, reads_only) != reads_only) {
     error = connection.execute(reads_only ? "PRAGMA query_only=ON" : "PRAGMA query_only=OFF");
   }
   if (error.ok()) error = connection.refresh_schema();
-  if (error.ok()) error = connection.execute_prepared("BEGIN");
   if (!error.ok()) return why_ended(error.fault, error.text);
 
   if (!fits()) return why_ended(Fault::kNone, "");
   connection.meter().start({.memory_bytes = options_.values_bytes_max});
   const WatchScope watched(connection, with_size_limit(watch));
   MemoryScope memory(options_.budget, watch);
+  if (!session.setup.empty()) error = connection.run_setup(session.setup);
+  (void)connection.take_setting_changed();
+  if (error.ok()) error = connection.execute_prepared("BEGIN");
+  RETURN_IF_ERROR(memory.status());
+  if (!error.ok()) return why_ended(error.fault, error.text);
   execution::StatementRunner runner = new_runner();
   execution::TransactionRunner transaction(*writer_, runner, record.moment());
   std::uint64_t number = 0;
@@ -254,8 +258,9 @@ Status Branch::run_statement(const RequestReader& reader, Record& record,
   const command::RequestFlags flags{.timings = reader.flags().timings,
                                     .unified = true,
                                     .qualify_columns = reader.flags().qualify_columns,
-                                    .native = record.is_native(),
-                                    .describes = reader.flags().describes};
+                                    .native = record.flags().native,
+                                    .describes = reader.flags().describes,
+                                    .script = record.flags().script};
   if (!flags.describes && sql::begins_or_ends_transaction(reader.sql())) {
     result.error = kControlRefused;
     result.codes = sqlite::kNotAuthorizedError;

@@ -22,13 +22,14 @@ struct CallField {
     kName = 1,
     kLevel = 2,
     kReadsOnly = 3,
-    kSettings = 4,  // a request without statements, for its flag `native` and its session
+    kSettings = 4,  // a request without statements, for its flags and its session
     kUser = 5,
     kNumber = 6,
     kRequest = 7,
     kTimeout = 8,
     kEnd = 9,
     kKey = 10,
+    kInteractive = 11,
   };
 };
 struct ReplyField {
@@ -70,9 +71,13 @@ bool read_field(protozero::pbf_reader& reader, Call& call) {
       const Bytes request = read_request(reader);
       const command::RequestReader settings(command::first_request(request));
       call.begin.native = settings.flags().native;
+      call.begin.script = settings.flags().script;
       call.begin.session = settings.session();
       break;
     }
+    case peer::varint(CallField::kInteractive):
+      call.begin.is_interactive = reader.get_uint64() != 0;
+      break;
     case peer::text(CallField::kUser):
       call.user = reader.get_string();
       break;
@@ -153,11 +158,13 @@ Bytes encode(const Call& call) {
   protozero::pbf_writer to(encoded);
   if (call.name.empty()) {
     Bytes settings;
-    command::RequestBuilder(settings, {.unified = true, .native = call.begin.native})
+    command::RequestBuilder(
+        settings, {.unified = true, .native = call.begin.native, .script = call.begin.script})
         .set_session(call.begin.session);
     to.add_bytes(CallField::kSettings, settings);
     to.add_uint32(CallField::kLevel, static_cast<std::uint32_t>(call.begin.level));
     to.add_bool(CallField::kReadsOnly, call.begin.reads_only);
+    if (call.begin.is_interactive) to.add_bool(CallField::kInteractive, true);
   }
   to.add_string(CallField::kName, call.name);
   to.add_string(CallField::kUser, call.user);

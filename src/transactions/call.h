@@ -22,6 +22,9 @@ struct Begin {
   bool reads_only = false;
   bool native = false;  // as in command::RequestFlags, for all its statements
   command::Session session = {};
+  // These need cluster level 4.
+  bool script = false;  // as `native`. The reply to its commit has the session, if that has changed
+  bool is_interactive = false;  // a person types its statements, and gets more time
 };
 
 // One request of a client to its transaction, in any protocol.

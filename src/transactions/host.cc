@@ -58,7 +58,7 @@ struct Host::Transaction {
         user(first.user),
         how(first.begin),
         began(clock.now()),
-        record(how.native, how.session,
+        record({.native = how.native, .script = how.script}, how.session,
                {std::chrono::duration_cast<std::chrono::milliseconds>(
                     clock.wall_now().time_since_epoch())
                     .count(),
@@ -254,7 +254,7 @@ void Host::run(const Open& transaction, std::unique_ptr<snapshot::View> view) {
 
 Branch::Watch Host::watch_for(const Transaction& transaction, Nanos at_most) const {
   const TimePoint now = clock_.now();
-  at_most = std::min(at_most, limits_.age_max - (now - transaction.began));
+  at_most = std::min(at_most, age_max_of(transaction) - (now - transaction.began));
   const auto is_over = [this, &transaction, deadline = later(now, at_most)] {
     return is_closed_ || transaction.is_rolled_back || clock_.now() >= deadline;
   };
@@ -311,8 +311,11 @@ void Host::conclude(const Open& transaction) {
     its_end == Call::End::kCommit ? waiter(std::move(same)) : waiter(invalid(kServesAnother));
   }
   if (!commits) return then(std::move(reply));
-  // It has only read, and its view is one moment.
-  if (!connection.has_written()) return end(transaction, {State::kCommitted, {}, index});
+  // The session of a script comes from the log, where its temporary tables get their final rows.
+  const bool has_changes =
+      transaction->how.script ? !transaction->record.only_reads() : connection.has_written();
+  // If it has only read, its view is one moment.
+  if (!has_changes) return end(transaction, {State::kCommitted, {}, index});
   commit(transaction);
 }
 
@@ -332,6 +335,7 @@ void Host::commit(const Open& transaction) {
       return end(transaction, {State::kRolledBack, {}, {}, result.key});
     }
     if (!result.ok()) return abort(transaction, invalid(result.error));
+    transaction->result.session = result.session;
     // These are not the results of the transaction that was committed with this key.
     if (result.key == command::RequestResult::Key::kReplayed)
       transaction->result.statements.clear();
@@ -404,15 +408,21 @@ void Host::release(std::unique_ptr<Branch> branch) {
                 const Status&) { branches_.give_back(std::move(*heavy)); });
 }
 
+Nanos Host::age_max_of(const Transaction& transaction) const {
+  return transaction.how.is_interactive ? limits_.interactive_max : limits_.age_max;
+}
+
 Status Host::check(const Transaction& transaction, TimePoint now) const {
   if (is_closed_) return {Code::kUnavailable, "its node has stopped"};
-  if (now - transaction.idle_since >= limits_.idle_max) {
+  const bool is_interactive = transaction.how.is_interactive;
+  if (!is_interactive && now - transaction.idle_since >= limits_.idle_max) {
     return {Code::kDeadline, fmt::format("it had no request for {} (-transaction-idle)",
                                          format_duration(limits_.idle_max))};
   }
-  if (now - transaction.began >= limits_.age_max) {
-    return {Code::kDeadline, fmt::format("it was open for {} (-transaction-timeout)",
-                                         format_duration(limits_.age_max))};
+  if (now - transaction.began >= age_max_of(transaction)) {
+    return {Code::kDeadline,
+            fmt::format("it was open for {} ({})", format_duration(age_max_of(transaction)),
+                        is_interactive ? "-transaction-interactive" : "-transaction-timeout")};
   }
   const char* why = transaction.branch ? transaction.branch->view().why_lost() : nullptr;
   return why == nullptr ? Status() : Status(Code::kUnavailable, why);

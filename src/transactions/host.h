@@ -66,6 +66,7 @@ class Host {
     Nanos idle_max{std::chrono::seconds(10)};     // between two calls
     Nanos age_max{std::chrono::seconds(60)};      // the older a view, the more pages are kept
     Nanos running_max{std::chrono::seconds(10)};  // of all statements: other writes wait as long
+    Nanos interactive_max{std::chrono::minutes(30)};  // in place of the first two, for a person
   };
 
   // `dependencies` and `clock` must outlive *this, and *this all their callbacks.
@@ -121,6 +122,7 @@ class Host {
       EXCLUDES(mutex_);
   void release(std::unique_ptr<Branch> branch);
 
+  [[nodiscard]] Nanos age_max_of(const Transaction& transaction) const;
   // Why the transaction must end now; ok if it need not.
   [[nodiscard]] Status check(const Transaction& transaction, TimePoint now) const;
   // Ends what has expired, as long as there is anything that can.

@@ -19,6 +19,7 @@ void Record::add(const command::RequestReader& reader, const command::Trace& tra
   command::RequestBuilder request(statements_, flags());
   copy_statement(reader, trace, request);
   size_++;
+  only_reads_ = only_reads_ && trace.only_reads;
 }
 
 void Record::set_view(std::uint64_t index, bool foreign_keys) {

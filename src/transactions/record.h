@@ -3,6 +3,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <utility>
 
 #include "base/bytes.h"
 #include "command/request.h"
@@ -12,8 +13,16 @@ namespace rqlite::transactions {
 // The statements that a transaction has run, each with its trace: its log entry in the making.
 class Record {
  public:
-  Record(bool native, const command::Session& session, const command::Moment& moment)
-      : native_(native), session_(session), moment_(moment) {}
+  // Of `flags`, only `native` and `script` count.
+  Record(command::RequestFlags flags, command::Session session, const command::Moment& moment)
+      : flags_{.transaction = true,
+               .unified = true,
+               .native = flags.native,
+               .replayed = true,
+               .script = flags.script,
+               .keeps_session = flags.script},
+        session_(std::move(session)),
+        moment_(moment) {}
 
   // Adds the current statement of `reader`.
   void add(const command::RequestReader& reader, const command::Trace& trace);
@@ -25,11 +34,12 @@ class Record {
   // All its statements have taken so many steps. Only for a cluster of level 4 or higher.
   void set_steps(std::uint64_t steps) { steps_ = steps; }
 
-  [[nodiscard]] bool is_native() const { return native_; }
+  [[nodiscard]] command::RequestFlags flags() const { return flags_; }
+  [[nodiscard]] bool only_reads() const { return only_reads_; }
   [[nodiscard]] const command::Session& session() const { return session_; }
   [[nodiscard]] const command::Moment& moment() const { return moment_; }
   [[nodiscard]] std::uint64_t size() const { return size_; }
-  [[nodiscard]] std::size_t bytes() const { return statements_.size(); }
+  [[nodiscard]] std::size_t bytes() const { return statements_.size() + session_.setup.size(); }
 
   // Calls `is_it` with a reader that is at each statement in turn, until it returns true.
   template <typename Predicate>
@@ -45,16 +55,13 @@ class Record {
   [[nodiscard]] Bytes to_request(BytesView key) const;
 
  private:
-  [[nodiscard]] command::RequestFlags flags() const {
-    return {.transaction = true, .unified = true, .native = native_, .replayed = true};
-  }
-
-  const bool native_;
+  const command::RequestFlags flags_;
   command::Session session_;
   command::Moment moment_;
   std::optional<std::uint64_t> steps_;
   Bytes statements_;  // a batch with one request for each
   std::uint64_t size_ = 0;
+  bool only_reads_ = true;
 };
 
 }  // namespace rqlite::transactions

@@ -63,7 +63,7 @@ std::string text_of(const command::RequestResult& result) {
     }
     text += '\n';
   }
-  return text;
+  return text + result.session;
 }
 
 std::string text_of(const std::vector<command::RequestResult>& results) {
@@ -83,6 +83,7 @@ std::string sql_of(const TestEntry& entry) {
                           request.origin->answered_below);
     }
     if (request.runs_max != UINT64_MAX) text += fmt::format(" of {} statements", request.runs_max);
+    if (request.setup) text += " of a script after " + *request.setup;
     text += request.key.empty() ? ":\n" : " " + request.key + ":\n";
     for (const std::string& sql : request.sql) text += "  " + sql + "\n";
   }
@@ -259,8 +260,13 @@ Bytes batch_of(const TestEntry& entry) {
   for (const TestRequest& request : entry) {
     Bytes alone;
     {
-      command::RequestBuilder builder(
-          alone, {.transaction = request.transaction, .unified = request.unified}, request.key);
+      command::RequestBuilder builder(alone,
+                                      {.transaction = request.transaction,
+                                       .unified = request.unified,
+                                       .script = request.setup.has_value(),
+                                       .keeps_session = request.setup.has_value()},
+                                      request.key);
+      if (request.setup) builder.set_session({.setup = *request.setup});
       for (const std::string& sql : request.sql) builder.begin_statement(sql);
     }
     if (request.runs_max != UINT64_MAX) alone = command::limited_to(alone, request.runs_max);

@@ -55,6 +55,7 @@ struct TestRequest {
   std::optional<command::Origin> origin = {};
   // Of an entry's first request. With one, the entry has the highest level; otherwise the first.
   sqlite::Budget budget = {};
+  std::optional<std::string> setup = {};  // it is a part of a script, with this in its session
 };
 using TestEntry = std::vector<TestRequest>;
 // The same write as forwarded by `origin`.

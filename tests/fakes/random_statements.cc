@@ -239,6 +239,21 @@ std::string RandomStatements::remembered() {
   return all[random_.below(all.size())];
 }
 
+// Clients may send any.
+std::string RandomStatements::setup() {
+  if (random_.chance(0.2)) return statement();
+  if (random_.chance(0.1)) return endless();
+  std::string sql;
+  for (const char* each : {"PRAGMA recursive_triggers=1;",
+                           "CREATE TEMP TABLE stack(a); INSERT INTO stack VALUES(1.5);",
+                           "CREATE TEMP TRIGGER kept AFTER INSERT ON main.t BEGIN INSERT INTO "
+                           "stack(a) VALUES(new.u); END;",
+                           "PRAGMA defer_foreign_keys=ON;"}) {
+    if (random_.chance(0.5)) sql += each;
+  }
+  return sql;
+}
+
 std::string RandomStatements::endless() {
   static constexpr std::array<const char*, 8> kAll{
       "SELECT count(*) FROM numbers",
@@ -357,6 +372,7 @@ TestEntry RandomStatements::entry_of_requests() {
     TestRequest& request = entry.emplace_back();
     request.transaction = random_.chance(0.3);
     request.unified = random_.chance(0.3);
+    if (request.unified && !request.transaction && random_.chance(0.4)) request.setup = setup();
     if (random_.chance(0.05)) request.runs_max = random_.below(3);
     const std::uint64_t statements = 1 + random_.below(4);
     for (std::uint64_t j = 0; j < statements; j++) {

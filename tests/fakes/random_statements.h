@@ -37,6 +37,7 @@ class RandomStatements {
   // Leaves something on a connection, or shows what is left there.
   std::string remembered();
   std::string endless();
+  std::string setup();  // of a script's session
   sqlite::Budget budget();
   std::string read();
   std::string unified();

@@ -60,9 +60,11 @@ class ScriptedDatabase final : public Database,
     then(std::move(reply));
   }
   Status check_size(std::size_t, bool) const override { return {}; }
+  bool knows_scripts() const override { return has_scripts; }
   void post(std::function<void()> work) override { posted_.push_back(std::move(work)); }
 
   std::vector<std::string> asked;  // "run SELECT 1"
+  bool has_scripts = false;
   Status runs_fail;
   Status begins_fail;
   transactions::State steps_end = transactions::State::kOpen;
