@@ -175,7 +175,7 @@ class LineEditor::Implementation {
         {"\033[3~", "ed-delete-next-char"},
         {"\033[1;5C", "em-next-word"},
         {"\033[1;5D", "ed-prev-word"},
-        {"\033d", "ed-delete-next-word"},
+        {"\033d", "em-delete-next-word"},
     }};
     for (const auto& [key, function] : kKeys) el_set(editor_, EL_BIND, key, function, nullptr);
   }
