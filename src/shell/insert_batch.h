@@ -12,7 +12,7 @@
 namespace rqlite::shell {
 
 // Rows of a file as the body of a request to /db/execute: one INSERT with its values for each row.
-// All have the same text, which the server prepares only once.
+// Nearly all have the same text, which the server prepares only once.
 class InsertBatch {
  public:
   InsertBatch(const std::string& table, const std::vector<std::string>& columns);
@@ -43,7 +43,13 @@ class InsertBatch {
   [[nodiscard]] const std::vector<Mark>& marks() const { return marks_; }
 
  private:
-  Bytes start_;  // of each statement, up to its values
+  // The start of a row's statement, up to its values. These columns get their text as bytes.
+  [[nodiscard]] Bytes start_with(const std::vector<std::size_t>& columns_as_bytes) const;
+
+  std::string insert_;                         // up to the first parameter
+  Bytes start_;                                // of most statements
+  std::size_t row_begin_ = 0;                  // in `body_`
+  std::vector<std::size_t> columns_as_bytes_;  // of the current row
   std::size_t columns_;
   std::size_t values_ = 0;  // of the current row
   Bytes body_;
