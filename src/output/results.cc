@@ -31,8 +31,12 @@ Cell cell_of(ondemand::value value) {
   switch (type) {
     case ondemand::json_type::null:
       return {Cell::Kind::kNull, {}};
-    case ondemand::json_type::number:
-      return {Cell::Kind::kNumber, trimmed(value.raw_json_token())};
+    case ondemand::json_type::number: {
+      const std::string_view number = trimmed(value.raw_json_token());
+      const bool is_whole_real = number.ends_with(".0");
+      return {Cell::Kind::kNumber, number.substr(0, number.size() - (is_whole_real ? 2 : 0)),
+              is_whole_real};
+    }
     case ondemand::json_type::boolean:
       return {Cell::Kind::kBoolean, trimmed(value.raw_json_token())};
     case ondemand::json_type::string:
@@ -67,6 +71,11 @@ SqlResult result_of(ondemand::value value) {
     const std::string_view name = field.unescaped_key();
     if (name == "error") {
       result.error = text_of(field.value());
+    } else if (name == "error_v2") {
+      std::int64_t code = 0;
+      if (field.value()["sqlite"]["extended_code"].get(code) == simdjson::SUCCESS) {
+        result.code = static_cast<int>(code);
+      }
     } else if (name == "columns") {
       result.is_table = true;
       result.columns = texts_of(field.value());
@@ -114,6 +123,10 @@ Result<SqlResponse> SqlResponse::parse(Bytes body) {
       const std::string_view name = field.unescaped_key();
       if (name == "error") {
         response.error = text_of(field.value());
+      } else if (name == "transaction") {
+        response.transaction = text_of(field.value());
+      } else if (name == "session") {
+        response.session = text_of(field.value());
       } else if (name == "results") {
         for (auto each : field.value().get_array()) {
           response.results.push_back(result_of(each.value()));

@@ -24,6 +24,7 @@ struct Cell {
   };
   Kind kind = Kind::kNull;
   std::string_view text;
+  bool is_whole_real = false;  // the JSON had ".0" after `text`
 };
 
 // The text of a cell outside JSON, with `null` for NULL.
@@ -32,6 +33,7 @@ std::string text_of(const Cell& cell, std::string_view null);
 // The result of a statement.
 struct SqlResult {
   std::string error;      // empty: success
+  int code = 0;           // of the error: SQLite's extended one, if the node tells it
   bool is_table = false;  // else only the counts below have a meaning
   std::vector<std::string> columns;
   std::vector<std::string> types;  // of the columns, as far as they are known
@@ -56,6 +58,8 @@ class SqlResponse {
 
   std::string error;  // of the request as a whole; empty: none
   std::vector<SqlResult> results;
+  std::string transaction;  // its name, while it is open
+  std::string session;      // of a script; empty: none
 
  private:
   struct Memory;

@@ -44,7 +44,8 @@ std::string sql_literal(const Cell& cell, std::string_view type) {
       return "NULL";
     case Cell::Kind::kNumber: {
       const bool is_whole = cell.text.find_first_of(".eE") == std::string_view::npos;
-      return std::string(cell.text) + (is_whole && type == "real" ? ".0" : "");
+      return std::string(cell.text) +
+             (cell.is_whole_real || (is_whole && type == "real") ? ".0" : "");
     }
     case Cell::Kind::kBoolean:
       return cell.text == "true" ? "1" : "0";

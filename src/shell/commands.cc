@@ -13,6 +13,8 @@ namespace {
 
 constexpr std::array kCommands{
     Command{".backup", ".backup FILE", "Write the database to a SQLite file", back_up},
+    Command{".bail", ".bail [on|off]", "Show or set stopping a script at its first error",
+            show_or_set_bail},
     Command{".blobarray", ".blobarray [on|off]", "Show or set output of BLOBs as byte arrays",
             show_or_set_blobarray},
     Command{".boot", ".boot FILE", "Boot a new node from a SQLite file", boot_from},

@@ -31,6 +31,7 @@ bool is_command(std::string_view line);
 Status unknown_command(std::string_view line);
 
 // In settings_commands.cc.
+Status show_or_set_bail(Session& session, const std::string& argument);
 Status show_or_set_blobarray(Session& session, const std::string& argument);
 Status show_or_set_changes(Session& session, const std::string& argument);
 Status show_or_set_consistency(Session& session, const std::string& argument);

@@ -3,6 +3,7 @@
 #include <cerrno>
 #include <utility>
 
+#include "base/text.h"
 #include "output/paged_sink.h"
 #include "terminal/printable.h"
 
@@ -30,8 +31,8 @@ struct Console::OpenFile {
   StreamSink sink;
 };
 
-Console::Console(output::TextSink& out, bool is_terminal)
-    : out_(out), is_terminal_(is_terminal), terminal_or_pipe_(out, is_terminal) {}
+Console::Console(output::TextSink& out, output::TextSink& errors, bool is_terminal)
+    : out_(out), errors_(errors), is_terminal_(is_terminal), terminal_or_pipe_(out, is_terminal) {}
 
 void Console::write_error(std::string_view text) {
   out_.write(is_terminal_ ? "\033[31mERR!\033[0m " : "ERR! ");
@@ -40,6 +41,12 @@ void Console::write_error(std::string_view text) {
 
 void Console::explain(std::string_view why) {
   if (is_terminal_ && !why.empty()) write_line(why);
+}
+
+void Console::locate(std::string_view file, std::uint64_t line, std::string_view error) {
+  const std::string place = std::string(file) + ", line " + std::to_string(line);
+  if (results_are_for_terminal()) return write_line("  in " + place);
+  errors_.write(terminal::printable(place + ": " + std::string(trimmed(error)) + "\n"));
 }
 
 output::TextSink& Console::results() {

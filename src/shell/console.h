@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstdint>
 #include <cstdio>
 #include <functional>
 #include <memory>
@@ -36,8 +37,8 @@ class StreamSink final : public output::TextSink {
 // data cannot control it.
 class Console {
  public:
-  // `out` must outlive *this.
-  Console(output::TextSink& out, bool is_terminal);
+  // Both sinks must outlive *this.
+  Console(output::TextSink& out, output::TextSink& errors, bool is_terminal);
 
   void write(std::string_view text) { terminal_or_pipe_.write(text); }
   void write_line(std::string_view text) { write(std::string(text) + "\n"); }
@@ -45,6 +46,8 @@ class Console {
   void write_error(std::string_view text);
   // Explains an error whose text scripts know: writes a line, but only on a terminal.
   void explain(std::string_view why);
+  // Says where the last error is: below it on a terminal, otherwise with it on standard error.
+  void locate(std::string_view file, std::uint64_t line, std::string_view error);
 
   [[nodiscard]] output::TextSink& results();
   // Calls `write` with a sink for the rows of a result. Rows that do not fit the screen go through
@@ -74,6 +77,7 @@ class Console {
   struct OpenFile;
 
   output::TextSink& out_;
+  output::TextSink& errors_;
   const bool is_terminal_;
   Escaping terminal_or_pipe_;
   std::shared_ptr<OpenFile> file_;  // null: results go to standard output

@@ -93,19 +93,26 @@ std::string restore_setting(const JsonNode& state, const InputFile& input) {
 }
 
 // Runs the lines of a file, up to one that would leave the shell.
-Status run_script(Session& session, File& file) {
+Status run_script(Session& session, File& file, const std::string& name) {
+  Place place{.file = std::make_shared<const std::string>(name)};
   ScriptReader script([&file, offset = std::uint64_t{0}](char* to, std::size_t size) mutable {
     Result<std::size_t> got = file.read(offset, to, size);
     if (got.ok()) offset += *got;
     return got;
   });
   while (!session.is_interrupted()) {
-    const Result<std::optional<std::string>> statement = script.next();
-    if (!statement.ok()) return statement.error();
-    if (!*statement) break;
-    const std::string_view sql = trimmed(**statement);
-    if (!sql.empty() && !sql.starts_with("--") && !session.run_part(sql)) break;
+    const Result<std::optional<ScriptReader::Piece>> piece = script.next();
+    if (!piece.ok()) {
+      session.script().stop();
+      return piece.error();
+    }
+    if (!*piece) break;
+    place.line = (*piece)->line;
+    const std::string& text = (*piece)->text;
+    const bool is_blank = trimmed(text).empty() || trimmed(text).starts_with("--");
+    if (!is_blank && !session.run_part(text, place)) break;
   }
+  if (session.is_interrupted()) session.script().stop();
   return {};
 }
 
@@ -130,6 +137,7 @@ Result<bool> say_counts(Session& session, Bytes body) {
 
 Status boot_from(Session& session, const std::string& argument) {
   if (argument.empty()) return invalid("please specify an input file to boot with");
+  RETURN_IF_ERROR(session.check_outside_transaction());
   const std::string path = single_name(argument);
   const Result<InputFile> input = open_input(path);
   if (!input.ok() || input->start != kSqliteHeader) {
@@ -158,6 +166,7 @@ Status boot_from(Session& session, const std::string& argument) {
 
 Status restore_from(Session& session, const std::string& argument) {
   if (argument.empty()) return invalid("please specify an input file to restore from");
+  RETURN_IF_ERROR(session.check_outside_transaction());
   const std::string path = single_name(argument);
   const Result<InputFile> input = open_input(path);
   if (!input.ok()) return input.error();
@@ -197,7 +206,7 @@ Status read_statements(Session& session, const std::string& argument) {
   int& depth = session.files_open();
   if (depth == kDepthMax) return invalid("too many files that read each other");
   depth++;
-  const Status status = run_script(session, **file);
+  const Status status = run_script(session, **file, single_name(argument));
   depth--;
   return status;
 }

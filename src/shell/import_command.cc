@@ -188,6 +188,13 @@ std::string ImportArguments::to_go_on(std::uint64_t rows,
 Status import_file(Session& session, const std::string& argument) {
   Result<ImportArguments> arguments = ImportArguments::parse(argument);
   if (!arguments.ok()) return arguments.error();
+  RETURN_IF_ERROR(session.check_outside_transaction());
+  const Result<bool> is_temporary = session.script().is_temporary(arguments->table);
+  if (!is_temporary.ok()) return is_temporary.error();
+  if (*is_temporary) {
+    session.script().stop();
+    return invalid(".import cannot fill a temporary table: import into an ordinary one");
+  }
   Importer importer(session, *std::move(arguments));
   if (!would_end_process(SIGINT)) return importer.run();
 

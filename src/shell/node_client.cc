@@ -100,6 +100,13 @@ Result<curl::Response> NodeClient::send(curl::Request request, Limit limit) {
   return Status(Code::kUnavailable, "no host available to perform the request");
 }
 
+Result<curl::Response> NodeClient::send_once(curl::Request request) {
+  request.timeout = options_.timeout;
+  Result<curl::Response> response = send_to(host(), std::move(request));
+  if (!response.ok() && is_cancelled_) return Status(Code::kUnknown, "interrupted");
+  return response;
+}
+
 Result<curl::Response> NodeClient::send_to(const std::string& host, curl::Request request) {
   if (!options_.mistake.empty()) return invalid(options_.mistake);
   // A port alone is one of this machine.

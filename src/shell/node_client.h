@@ -40,6 +40,9 @@ class NodeClient {
   // reasons. kUnknown: cancel() was called. Others come from the request's functions.
   Result<curl::Response> send(curl::Request request, Limit limit = Limit::kTimeout);
 
+  // The same for a request that must not be repeated, so only to the current host.
+  Result<curl::Response> send_once(curl::Request request);
+
   // Asks the current host for `path` without patience, and without a word about failures.
   Result<curl::Response> ask_briefly(const std::string& path);
 

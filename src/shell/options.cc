@@ -23,7 +23,7 @@ struct Option {
   bool takes_value = true;
 };
 
-constexpr std::array<Option, 15> kOptions{{
+constexpr std::array<Option, 16> kOptions{{
     {'h', "help", "", "display help information", false},
     {'a', "alternatives", "", "comma-separated list of 'host:port' pairs to use as fallback"},
     {'s', "scheme", "http", "protocol scheme (http or https)"},
@@ -45,6 +45,7 @@ constexpr std::array<Option, 15> kOptions{{
      "exit with status 1 if any statement or command failed, and not always with 0. Errors do not "
      "end the session",
      false},
+    {0, "bail", "false", "stop a script at its first error, and exit with status 1", false},
 }};
 
 const Option* find_letter(char letter) {
@@ -155,8 +156,10 @@ class Parser {
         return parse_switch(value, options_.wants_version);
       case 'e':
         return parse_switch(value, options_.exit_on_error);
-      default:
+      case 'i':
         return parse_switch(value, options_.insecure);
+      default:
+        return parse_switch(value, options_.bail);
     }
   }
 

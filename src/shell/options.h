@@ -26,6 +26,7 @@ struct Options {
   std::chrono::nanoseconds timeout = std::chrono::seconds(30);  // of a request; 0: none
   std::vector<std::string> commands;                            // to run instead of a session
   bool exit_on_error = false;
+  bool bail = false;
 
   // Whether the place of the node was given, so that RQLITE_HOST does not count.
   bool has_address = false;

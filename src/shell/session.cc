@@ -2,17 +2,17 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <utility>
 
-#include "base/json_text.h"
 #include "base/text.h"
 #include "base/text_encoding.h"
 #include "shell/commands.h"
+#include "sql/statements.h"
 
 namespace rqlite::shell {
 namespace {
 
-constexpr int kOk = 200;
 constexpr int kUnauthorized = 401;
 
 // "1 row affected", "2 rows affected".
@@ -38,37 +38,97 @@ class UntilInterrupted final : public output::TextSink {
 
 }  // namespace
 
-Status refusal(const curl::Response& response) {
-  return {Code::kFailed,
-          fmt::format("server responded with {}: {}", status_text(response.status), response.body)};
-}
-
-bool Session::run(std::string_view line) {
-  line = trimmed(line);
-  if (line.empty()) return true;
+bool Session::run(std::string_view text, const Place& place) {
+  if (trimmed(text).empty()) return true;
   is_interrupted_ = false;
   handles_interrupts_ = false;
   node_.resume();
   host_at_start_ = node_.host();
-  return run_part(line);
+  const bool goes_on = run_part(text, place);
+  if (!place.is_typed) return goes_on;
+  if (!goes_on && !script_.is_stopped()) return false;
+  script_.end_script();
+  script_.catch_up();
+  node_.resume();  // for a rollback after an interrupt
+  script_.resume();
+  console_.flush_file();
+  if (script_.owes_results()) console_.explain("COMMIT runs it");
+  return true;
 }
 
-bool Session::run_part(std::string_view line) {
-  const Command* const command = find_command(line);
-  if (command == nullptr && is_command(line)) {
-    report(unknown_command(line));
-  } else if (command == nullptr) {
-    run_statement(line);
-  } else if (command->run == nullptr) {
-    return false;
+bool Session::run_part(std::string_view text, const Place& place) {
+  const Place outer = std::exchange(place_, place);
+  bool goes_on = true;
+  if (is_command(trimmed(text))) {
+    goes_on = run_command(trimmed(text));
   } else {
-    const std::size_t blank = line.find(' ');
-    const bool has_argument = blank != std::string_view::npos;
-    report(command->run(*this, std::string(has_argument ? line.substr(blank + 1) : "")));
+    run_statements(text);
+  }
+  if (settings_.output_lines > 0 && --settings_.output_lines == 0) {
+    script_.catch_up();
+    console_.flush_file();
+    report(set_output(*this, ""));
   }
   console_.flush_file();
-  if (settings_.output_lines > 0 && --settings_.output_lines == 0) report(set_output(*this, ""));
+  place_ = outer;
+  return goes_on && !script_.is_stopped();
+}
+
+bool Session::run_command(std::string_view line) {
+  const Command* const command = find_command(line);
+  if (command == nullptr) {
+    report(unknown_command(line));
+    return true;
+  }
+  if (command->run == nullptr) return false;
+  if (command->run != read_statements) {
+    script_.catch_up();
+    if (script_.waits_for_end()) {
+      report(invalid(
+          "the script stops before the statement that makes its temporary tables too large to be "
+          "kept between two requests. Only statements and .read may follow that one"));
+      script_.stop();
+    }
+    if (script_.is_stopped()) return true;
+  }
+  const std::size_t blank = line.find(' ');
+  const bool has_argument = blank != std::string_view::npos;
+  report(command->run(*this, std::string(has_argument ? line.substr(blank + 1) : "")));
   return true;
+}
+
+void Session::run_statements(std::string_view text) {
+  Status status = check_utf8(trimmed(text));
+  if (!status.ok()) status = status.with_context("the statement is not UTF-8");
+  // SQLite would run the part before it.
+  if (text.find('\0') != std::string_view::npos) status = invalid("the statement has a NUL byte");
+  if (!status.ok()) {
+    script_.catch_up();
+    report(status);
+    // It may be a part of a transaction, or begin one.
+    if (!place_.is_typed &&
+        (script_.is_in_transaction() || sql::begins_or_ends_transaction(text))) {
+      script_.stop();
+    }
+    return;
+  }
+  Place place = place_;
+  std::size_t counted = 0;  // the text up to here is in `place`
+  sql::StatementReader reader(text);
+  std::optional<sql::StatementReader::Statement> next = reader.next();
+  // As in rqlite, a comment alone has a result.
+  if (!next && files_open_ == 0) script_.add(std::string(trimmed(text)), place);
+  for (; next; next = reader.next()) {
+    place.line += std::ranges::count(text.substr(counted, next->begin - counted), '\n');
+    counted = next->begin;
+    script_.add(std::string(trimmed(next->text)), place);
+  }
+}
+
+Status Session::check_outside_transaction() {
+  if (!script_.is_in_transaction()) return {};
+  if (!place_.is_typed) script_.stop();
+  return invalid("this command cannot be a part of a transaction: run it before or after");
 }
 
 void Session::interrupt() {
@@ -76,13 +136,25 @@ void Session::interrupt() {
   if (!is_first || !handles_interrupts_) node_.cancel();
 }
 
-void Session::report(const Status& status) {
-  if (status.ok()) return;
-  has_failed_ = true;
-  console_.write_error(status.text());
-  if (status.code() == Code::kUnknown) {
+void Session::on_error(const Status& error, const Place& place) {
+  console_.write_error(error.text());
+  locate(place, error.text());
+  if (error.code() == Code::kUnknown) {
     console_.explain("The node may have received the request, and may still execute it.");
   }
+  fail(place);
+}
+
+void Session::locate(const Place& place, std::string_view error) {
+  // Programs that pipe statements into rqlite's shell expect nothing on standard error.
+  const bool is_wanted = !place.is_piped || settings_.bail || settings_.exits_on_error ||
+                         console_.results_are_for_terminal();
+  if (place.file && is_wanted) console_.locate(*place.file, place.line, error);
+}
+
+void Session::fail(const Place& place) {
+  has_failed_ = true;
+  if (settings_.bail && !place.is_typed && (place.file || !place_.is_typed)) script_.stop();
 }
 
 void Session::say(std::string_view text) {
@@ -106,56 +178,7 @@ Result<curl::Response> Session::request(curl::Request request, NodeClient::Limit
   return response;
 }
 
-void Session::run_statement(std::string_view sql) {
-  if (const Status status = check_utf8(sql); !status.ok()) {
-    return report(status.with_context("the statement is not UTF-8"));
-  }
-  switch (transaction_.add(sql)) {
-    case TransactionText::Next::kRun:
-      return report(run_request(settings_.forcewrites ? "db/execute" : "db/request", {{sql}}));
-    case TransactionText::Next::kWait:
-      return console_.explain(transaction_.is_open() ? "COMMIT runs it" : "");
-    case TransactionText::Next::kCommit:
-      return run_transaction(transaction_.take());
-  }
-}
-
-// Only /db/execute undoes everything after any error. It returns no rows.
-void Session::run_transaction(const std::vector<std::string>& statements) {
-  if (statements.empty()) return;
-  const bool had_failed = std::exchange(has_failed_, false);
-  const Status status =
-      run_request("db/execute?transaction=", {statements.begin(), statements.end()});
-  report(status);
-  // Without a response, it may also have been committed.
-  if (status.ok() && has_failed_) console_.write_error("the transaction was rolled back");
-  has_failed_ = has_failed_ || had_failed;
-}
-
-Status Session::run_request(std::string url, const std::vector<std::string_view>& statements) {
-  const auto add = [&](std::string_view parameter) {
-    url += url.find('?') == std::string::npos ? '?' : '&';
-    url += parameter;
-  };
-  if (settings_.timer) add("timings=");
-  // Only as lists of bytes can BLOBs be told from texts.
-  if (settings_.style.mode == output::Mode::kInsert ||
-      settings_.style.mode == output::Mode::kQuote) {
-    add("blob_array=");
-  }
-  curl::Request request{.method = "POST", .url = std::move(url)};
-  for (const std::string_view each : statements) {
-    request.body += request.body.empty() ? '[' : ',';
-    append_json_string(request.body, each);
-  }
-  request.body += ']';
-  return write_response(node_.send(std::move(request)), statements.size());
-}
-
-void Session::end() {
-  if (!transaction_.is_open()) return;
-  report(invalid("the transaction has no COMMIT, so nothing of it was run"));
-}
+void Session::end() { script_.end(); }
 
 Result<output::SqlResponse> Session::ask(curl::Request request, const std::string& failure) {
   Result<curl::Response> response = this->request(std::move(request));
@@ -177,28 +200,14 @@ Status Session::run_query(std::string_view sql) {
   std::string url = "db/query?level=" + settings_.consistency + "&q=" + percent_encode(sql);
   if (settings_.timer) url += "&timings=";
   if (settings_.blobarray) url += "&blob_array=";
-  return write_response(node_.send({.url = std::move(url)}), std::nullopt);
-}
-
-// An error of a statement is part of its result, and that of a query of a command is the command's.
-Status Session::write_response(Result<curl::Response> response,
-                               std::optional<std::size_t> statements) {
+  const Result<output::SqlResponse> response = results_in(node_.send({.url = std::move(url)}));
   if (!response.ok()) return response.error();
-  if (response->status != kOk) return refusal(*response);
-  const std::string start = response->body.substr(0, 200);
-  const Result<output::SqlResponse> parsed = output::SqlResponse::parse(std::move(response->body));
-  if (!parsed.ok()) {
-    return Status(Code::kFailed, "unexpected server response: " + without_line_end(start));
-  }
-  if (!parsed->error.empty()) return Status(Code::kFailed, parsed->error);
-  const std::vector<output::SqlResult>& results = parsed->results;
-  // An error ends a transaction.
-  const bool has_error = !results.empty() && !results.back().error.empty();
-  if (results.size() != statements.value_or(1) && !has_error) {
+  const std::vector<output::SqlResult>& results = response->results;
+  if (results.size() != 1) {
     return Status(Code::kFailed, fmt::format("unexpected results length: {}", results.size()));
   }
-  if (!statements && has_error) return Status(Code::kFailed, results.front().error);
-  for (const output::SqlResult& each : results) write_result(each);
+  if (!results.front().error.empty()) return Status(Code::kFailed, results.front().error);
+  on_result(results.front(), place_);
   return {};
 }
 
@@ -211,11 +220,12 @@ void Session::show(const output::SqlResult& table) {
   });
 }
 
-void Session::write_result(const output::SqlResult& result) {
+void Session::on_result(const output::SqlResult& result, const Place& place) {
   output::TextSink& out = console_.results();
   if (!result.error.empty()) {
-    has_failed_ = true;
-    return out.write("Error: " + result.error + "\n");
+    out.write("Error: " + result.error + "\n");
+    locate(place, result.error);
+    return fail(place);
   }
   if (result.is_table) {
     show(result);

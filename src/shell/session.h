@@ -1,46 +1,33 @@
 #pragma once
 
 #include <atomic>
-#include <cstddef>
-#include <optional>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "curl/client.h"
-#include "output/output_mode.h"
 #include "output/results.h"
 #include "shell/console.h"
 #include "shell/node_client.h"
-#include "shell/transaction_text.h"
+#include "shell/script_client.h"
+#include "shell/script_runner.h"
+#include "shell/settings.h"
 
 namespace rqlite::shell {
-
-// What the user can set with commands.
-struct Settings {
-  bool blobarray = false;
-  bool changes = false;
-  bool forcewrites = false;
-  bool timer = false;
-  std::string consistency = "weak";
-  std::string output = "stdout";  // or the file that gets the results
-  int output_lines = 0;           // how many lines it is for, with the current one; 0: for all
-  output::TableStyle style;
-};
 
 // Runs statements and commands, and writes what comes of them. commands.h has the commands, which
 // use the functions below.
 //
 // Threads: any may call interrupt().
-class Session {
+class Session final : private ScriptRunner::Listener {
  public:
   // Both must outlive *this.
   Session(NodeClient& node, Console& console) : node_(node), console_(console) {}
 
-  // Runs a line: a command, or else a statement. Returns false if it is a word to leave.
-  bool run(std::string_view line);
-  // The same for a line of a file that a command reads: an interrupt ends them all.
-  bool run_part(std::string_view line);
+  // Runs a command, or else statements. Returns false if it is a word to leave, or if the script
+  // has stopped.
+  bool run(std::string_view text, const Place& place = {});
+  // The same for a part of a file that a command reads: an interrupt ends them all.
+  bool run_part(std::string_view text, const Place& place);
 
   // To be called after the last line.
   void end();
@@ -56,6 +43,11 @@ class Session {
   Settings& settings() { return settings_; }
   Console& console() { return console_; }
   NodeClient& node() { return node_; }
+  ScriptRunner& script() { return script_; }
+
+  // Call before a command that writes through other requests than those of statements. Fails, and
+  // stops the script, inside a transaction.
+  Status check_outside_transaction();
 
   // Writes what a command has to say. Says nothing if another host has answered, as scripts expect.
   void say(std::string_view text);
@@ -67,8 +59,6 @@ class Session {
   Result<curl::Response> request_any(curl::Request request,
                                      NodeClient::Limit limit = NodeClient::Limit::kTimeout);
 
-  // Sends a statement and writes its result. Errors are written, too.
-  void run_statement(std::string_view sql);
   // Sends a request with one statement for the command's own use, and returns its result. The error
   // of the statement follows `failure`, such as "the table cannot be created: ".
   Result<output::SqlResponse> ask(curl::Request request, const std::string& failure);
@@ -84,31 +74,33 @@ class Session {
   [[nodiscard]] bool is_interrupted() const { return is_interrupted_; }
   void handle_interrupts() { handles_interrupts_ = true; }
 
-  void set_failed() { has_failed_ = true; }
+  void set_failed() { fail(place_); }
 
   // How many files `.read` is reading: one may name others.
   [[nodiscard]] int& files_open() { return files_open_; }
 
  private:
-  void run_transaction(const std::vector<std::string>& statements);
-  Status run_request(std::string url, const std::vector<std::string_view>& statements);
-  // `statements`: how many the user has sent; nullopt: it is a query of a command.
-  Status write_response(Result<curl::Response> response, std::optional<std::size_t> statements);
-  void write_result(const output::SqlResult& result);
-  void report(const Status& status);
+  // Returns false if the command is a word to leave.
+  bool run_command(std::string_view line);
+  void run_statements(std::string_view text);
+  void on_result(const output::SqlResult& result, const Place& place) override;
+  void on_error(const Status& error, const Place& place) override;
+  void report(const Status& status) {
+    if (!status.ok()) on_error(status, place_);
+  }
+  void locate(const Place& place, std::string_view error);
+  void fail(const Place& place);
 
   NodeClient& node_;
   Console& console_;
   Settings settings_;
   std::string host_at_start_;  // of the current command
-  TransactionText transaction_;
+  ScriptRunner script_{node_, settings_, *this};
+  Place place_;  // of what runs
   bool has_failed_ = false;
   int files_open_ = 0;
   std::atomic<bool> is_interrupted_{false};
   std::atomic<bool> handles_interrupts_{false};
 };
-
-// The error for a response with this status: "server responded with 503 Service Unavailable: …".
-Status refusal(const curl::Response& response);
 
 }  // namespace rqlite::shell

@@ -31,6 +31,10 @@ Status show_or_set_blobarray(Session& session, const std::string& argument) {
   return show_or_set(session, argument, session.settings().blobarray);
 }
 
+Status show_or_set_bail(Session& session, const std::string& argument) {
+  return show_or_set(session, argument, session.settings().bail);
+}
+
 Status show_or_set_changes(Session& session, const std::string& argument) {
   return show_or_set(session, argument, session.settings().changes);
 }
@@ -150,6 +154,7 @@ Status show_settings(Session& session, const std::string& /*argument*/) {
       on_or_off(settings.forcewrites), name_of(settings.style.mode), settings.output,
       on_or_off(settings.timer)));
   // Scripts know the lines above, so the others come only if they are set.
+  if (settings.bail) session.console().write("  bail: on\n");
   if (!settings.style.has_header) session.console().write("  headers: off\n");
   if (settings.style.null) {
     session.console().write("  nullvalue: " + in_quotes(*settings.style.null) + "\n");

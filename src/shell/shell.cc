@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <chrono>
 #include <clocale>
 #include <cstdio>
 #include <cstdlib>
@@ -25,7 +26,7 @@
 #include "shell/session.h"
 #include "shell/statement_input.h"
 #include "shell/version.h"
-#include "sql/outline.h"
+#include "sql/one_line.h"
 #include "sql/statements.h"
 #include "terminal/history.h"
 #include "terminal/interrupt_watch.h"
@@ -41,25 +42,32 @@ std::string environment_variable(const char* name) {
   return value == nullptr ? "" : value;
 }
 
-// Returns the next line or statement; nullopt at the end.
+// Returns the next command or statements; nullopt at the end.
 class Input {
  public:
   virtual ~Input() = default;
-  virtual std::optional<std::string> next(const std::string& prompt) = 0;
+  virtual std::optional<ScriptReader::Piece> next(const std::string& prompt) = 0;
 };
 
 // A script, or another program.
 class PlainInput final : public Input {
  public:
-  PlainInput(StreamSink& out, bool has_prompt)
-      : out_(out), has_prompt_(has_prompt), script_(read_input, has_input_soon) {}
+  PlainInput(StreamSink& out, ScriptRunner& runner, bool has_prompt)
+      : out_(out),
+        runner_(runner),
+        has_prompt_(has_prompt),
+        script_(read_input, has_input_within) {}
 
-  std::optional<std::string> next(const std::string& prompt) override {
+  std::optional<ScriptReader::Piece> next(const std::string& prompt) override {
+    constexpr std::chrono::milliseconds kPause{250};
+    if (runner_.owes_results() && !script_.has_next_within(kPause)) runner_.catch_up();
+    if (runner_.is_stopped()) return std::nullopt;
     if (has_prompt_) out_.write(prompt);
     out_.flush();
-    Result<std::optional<std::string>> statement = script_.next();
-    if (statement.ok()) return *std::move(statement);
-    fmt::print(stderr, "rqlite: {}\n", statement.error().text());
+    Result<std::optional<ScriptReader::Piece>> piece = script_.next();
+    if (piece.ok()) return *std::move(piece);
+    fmt::print(stderr, "rqlite: {}\n", piece.error().text());
+    runner_.stop();
     return std::nullopt;
   }
 
@@ -72,13 +80,13 @@ class PlainInput final : public Input {
     if (got < 0) return status_from_errno("read standard input", errno);
     return static_cast<std::size_t>(got);
   }
-  static bool has_input_soon(bool looks_incomplete) {
-    constexpr int kPatienceMilliseconds = 1000;
+  static bool has_input_within(std::chrono::milliseconds time) {
     pollfd input{.fd = STDIN_FILENO, .events = POLLIN, .revents = 0};
-    return ::poll(&input, 1, looks_incomplete ? kPatienceMilliseconds : 0) > 0;
+    return ::poll(&input, 1, static_cast<int>(time.count())) != 0;
   }
 
   StreamSink& out_;
+  ScriptRunner& runner_;
   const bool has_prompt_;
   ScriptReader script_;
 };
@@ -91,7 +99,7 @@ class TypedInput final : public Input {
         editor_([&completer](std::string_view line) { return completer.complete(line); }, history) {
   }
 
-  std::optional<std::string> next(const std::string& prompt) override {
+  std::optional<ScriptReader::Piece> next(const std::string& prompt) override {
     constexpr std::string_view kMore = "...> ";
     const std::size_t width = std::max(prompt.size(), kMore.size());
     const std::string more = std::string(width - kMore.size(), ' ') + std::string(kMore);
@@ -104,7 +112,7 @@ class TypedInput final : public Input {
       if (line.end == terminal::LineEditor::Line::End::kDropped) {
         statement_.clear();
       } else if (statement_.add(line.text, line.is_followed)) {
-        return statement_.text();
+        return ScriptReader::Piece{statement_.text()};
       }
     }
   }
@@ -177,8 +185,11 @@ class Shell {
       : options_(options),
         sender_(client_options(options)),
         node_(sender_, node_options(options)),
-        console_(out_, streams_.is_shown),
-        session_(node_, console_) {}
+        console_(out_, errors_, streams_.is_shown),
+        session_(node_, console_) {
+    session_.settings().bail = options.bail;
+    session_.settings().exits_on_error = options.exit_on_error;
+  }
 
   int run() {
     if (const Status status = check_files(options_); !status.ok()) {
@@ -187,13 +198,8 @@ class Shell {
     }
     if (options_.commands.empty()) return finish(run_session());
     for (const std::string& command : options_.commands) {
-      const std::string_view text = trimmed(command);
-      if (is_command(text)) {
-        if (!session_.run(text)) break;
-        continue;
-      }
-      sql::StatementReader statements(text);
-      while (const auto next = statements.next()) session_.run(next->text);
+      const bool is_empty = !is_command(trimmed(command)) && !sql::StatementReader(command).next();
+      if (!is_empty && !session_.run(command)) break;
     }
     return finish(true);
   }
@@ -223,15 +229,21 @@ class Shell {
       run_settings_file(home + "/.rqliterc");
       input = std::make_unique<TypedInput>(out_, completer, history);
     } else {
-      input = std::make_unique<PlainInput>(out_, streams_.has_prompt());
+      input = std::make_unique<PlainInput>(out_, session_.script(), streams_.has_prompt());
     }
+    Place place{.is_typed = streams_.is_typed, .is_piped = !streams_.is_typed};
+    if (!place.is_typed) place.file = std::make_shared<const std::string>("standard input");
     while (out_.error() == 0) {
-      const std::optional<std::string> line = input->next(node_.host() + "> ");
-      if (!line) break;
-      const std::string_view text = trimmed(*line);
-      history.add(sql::on_one_line(text).value_or(""));
-      if (!session_.run(text)) break;
+      // Scripts know the prompt, so only a person sees the transaction in it.
+      const bool shows_transaction = place.is_typed && session_.script().is_in_transaction();
+      const std::optional<ScriptReader::Piece> piece =
+          input->next(node_.host() + (shows_transaction ? "*> " : "> "));
+      if (!piece) break;
+      history.add(sql::on_one_line(trimmed(piece->text)).value_or(""));
+      place.line = piece->line;
+      if (!session_.run(piece->text, place)) break;
     }
+    session_.script().run_rest();
     history.save();
     console_.write("bye~\n");
     return true;
@@ -240,7 +252,7 @@ class Shell {
   // What people want at the start of each session, such as `.mode box`.
   void run_settings_file(const std::string& path) {
     const Result<bool> exists = posix_file_system().exists(path);
-    if (exists.ok() && *exists) session_.run(".read " + path);
+    if (exists.ok() && *exists) session_.run(".read " + path, {.is_typed = true});
   }
 
   // For completions. Without an answer within a moment, there are none.
@@ -271,12 +283,14 @@ class Shell {
       fmt::print(stderr, "rqlite: {}\n", status_from_errno("write", out_.error()).text());
     }
     const bool has_failed = !is_connected || session_.has_failed() || out_.error() != 0;
-    return options_.exit_on_error && has_failed ? 1 : 0;
+    const bool tells_failure = options_.exit_on_error || options_.bail;
+    return (tells_failure && has_failed) || session_.script().is_stopped() ? 1 : 0;
   }
 
   const Options options_;
   const Streams streams_;
   StreamSink out_{stdout};
+  StreamSink errors_{stderr};
   CurlSender sender_;
   NodeClient node_;
   Console console_;
@@ -296,7 +310,7 @@ int run_shell(const std::vector<std::string>& arguments) {
   if (!options.ok()) {
     fmt::print(stderr, "ERR! {}\n", options.error().text());
     const bool tells_failure = std::ranges::any_of(arguments, [](const std::string& each) {
-      return each == "-e" || each == "--exit-on-error";
+      return each == "-e" || each == "--exit-on-error" || each == "--bail";
     });
     return tells_failure ? 1 : 0;
   }

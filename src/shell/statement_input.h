@@ -1,5 +1,9 @@
 #pragma once
 
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <deque>
 #include <functional>
 #include <optional>
 #include <string>
@@ -8,38 +12,68 @@
 
 #include "base/result.h"
 #include "shell/line_reader.h"
-#include "sql/outline.h"
+#include "sqlite/grammar.h"
 
 namespace rqlite::shell {
 
-// Reads a script: each line is a command or a statement, unless the next line continues it
-// (sql/outline.h).
+// Reads a script, and finds the line ends at which a statement ends.
+//
+// A statement ends at its `;`. As in scripts for rqlite, it also ends with a line if SQLite's
+// grammar says that it is complete, and that the next token cannot continue it.
 class ScriptReader {
  public:
-  // Whether the next line is there, or comes within a moment. Another program may wait for the
-  // result of a statement before it sends more; `looks_incomplete` says that this is unlikely.
-  using HasNextSoon = std::function<bool(bool looks_incomplete)>;
+  // Whether there is more to read, or the end, within this time.
+  using Waiter = std::function<bool(std::chrono::milliseconds)>;
 
   explicit ScriptReader(
-      LineReader::Source source, HasNextSoon has_next_soon = [](bool) { return true; })
-      : lines_(std::move(source)), has_next_soon_(std::move(has_next_soon)) {}
+      LineReader::Source source, Waiter waiter = [](std::chrono::milliseconds) { return true; })
+      : lines_(std::move(source)), waiter_(std::move(waiter)) {}
 
-  // The next command or statement, which may be blank; nullopt at the end.
-  Result<std::optional<std::string>> next();
+  // A command, or lines with any number of whole statements.
+  struct Piece {
+    std::string text;
+    std::uint64_t line = 0;  // of its beginning, from 1
+  };
+  // Returns nullopt at the end.
+  Result<std::optional<Piece>> next();
+
+  // Whether next() has something to begin with within this time.
+  [[nodiscard]] bool has_next_within(std::chrono::milliseconds time) const;
 
  private:
-  Result<std::optional<std::string>> take_line();
+  enum class End : std::uint8_t {
+    kNoStatement,  // only blanks and comments
+    kSemicolon,
+    kLine,
+    kDoubtful,  // after a syntax error, before a line that can begin a statement
+  };
+  // Adds a piece to `ready_`, unless the script has ended; then the result is kLine.
+  Result<End> read_piece();
+  // Whether there is such a line in `ahead_`, after reading one if necessary.
+  Result<bool> read_ahead(std::size_t index);
+  std::string take_line();
+  // How many lines of `ahead_` certainly belong to the statement; 0: it ends before them.
+  Result<std::size_t> lines_that_continue(const sqlite::Grammar& statement);
+  // `lines` are blanks and comments, and then the first line with a token. `alone` has only them.
+  static bool continues(const sqlite::Grammar& statement, std::string_view lines,
+                        const sqlite::Grammar& alone);
+  // Another program may wait for the result before it sends more.
+  [[nodiscard]] std::chrono::milliseconds patience_after(const sqlite::Grammar& statement) const;
 
   LineReader lines_;
-  const HasNextSoon has_next_soon_;
-  std::optional<std::string> following_;  // a line that was read, but begins another statement
+  const Waiter waiter_;
+  std::deque<std::string> ahead_;  // lines that are read, but in no piece
+  std::deque<Piece> ready_;
+  std::uint64_t lines_taken_ = 0;
+  bool uses_semicolons_ = false;  // the last statement had one
+  bool has_paused_ = false;       // after a statement without one
 };
 
 // Collects the lines that a person types or pastes until they are to be sent.
 //
-// A first line is sent at once, as rqlite's users expect, unless it needs more. The lines after it
-// are sent when a `;` finishes the statement, or by an empty line. Pasted lines belong together up
-// to a `;`.
+// A first line is sent at once, as rqlite's users expect, unless it is incomplete or would change
+// all rows. The lines after it are sent when a `;` finishes the statement, or by an empty line.
+// Pasted lines belong together up to a `;`.
 class TypedStatement {
  public:
   // Takes the next line. `is_followed`: more lines were pasted with it. Returns whether text() is
@@ -49,12 +83,12 @@ class TypedStatement {
   [[nodiscard]] const std::string& text() const { return text_; }
   void clear() {
     text_.clear();
-    outline_ = {};
+    grammar_ = {};
   }
 
  private:
   std::string text_;
-  sql::StatementOutline outline_;  // of text_
+  sqlite::Grammar grammar_;  // of text_
 };
 
 }  // namespace rqlite::shell

@@ -32,7 +32,8 @@ class SessionTest : public ::testing::Test {
   FakeHttpSender sender_;
   NodeClient node_{sender_, {.hosts = {"a:1", "b:2"}}};
   output::StringSink out_;
-  Console console_{out_, false};
+  output::StringSink errors_;
+  Console console_{out_, errors_, false};
   Session session_{node_, console_};
 };
 
@@ -40,7 +41,8 @@ TEST_F(SessionTest, ALineIsSentAsItIs) {
   EXPECT_EQ(run(" INSERT INTO t VALUES('\"é') ; ", 200, R"({"results":[{"rows_affected":2}]})"),
             "2 rows affected\n");
   EXPECT_THAT(sender_.take_requests(),
-              ElementsAre("POST http://a:1/db/request [\"INSERT INTO t VALUES('\\\"é') ;\"]"));
+              ElementsAre("POST http://a:1/db/script?session=&bail=&verbatim= "
+                          "[\"\",\"INSERT INTO t VALUES('\\\"é') ;\"]"));
   EXPECT_FALSE(session_.has_failed());
 }
 
@@ -56,8 +58,9 @@ TEST_F(SessionTest, SettingsChangeTheRequest) {
   run(".tables", 200, R"({"results":[{}]})");
   EXPECT_THAT(
       sender_.take_requests(),
-      ElementsAre("POST http://a:1/db/execute?timings= [\"VACUUM\"]",
-                  "POST http://a:1/db/request?timings=&blob_array= [\"SELECT 1\"]",
+      ElementsAre("POST http://a:1/db/execute?verbatim=&timings= [\"VACUUM\"]",
+                  "POST http://a:1/db/script?session=&bail=&verbatim=&timings=&blob_array= "
+                  "[\"\",\"SELECT 1\"]",
                   "GET http://a:1/db/query?level=strong&q=SELECT%20name%20FROM%20sqlite_master%20"
                   "WHERE%20type%20%3D%20%27table%27%20ORDER%20BY%20name&timings=&blob_array= "));
 }
@@ -70,12 +73,14 @@ TEST_F(SessionTest, ErrorsOfStatements) {
             "ERR! disallowed attach\n");
   EXPECT_EQ(run("x", 503, "leader not found\n"),
             "ERR! server responded with 503 Service Unavailable: leader not found\n\n");
-  EXPECT_EQ(run("x", 401, ""), "ERR! server responded with 401 Unauthorized: \n");
   EXPECT_EQ(run("x", 200, R"({"results":[{},{}]})"), "ERR! unexpected results length: 2\n");
   EXPECT_EQ(run("x", 200, "json: unsupported value: +Inf\n"),
             "ERR! unexpected server response: json: unsupported value: +Inf\n");
   EXPECT_EQ(run("\xff"),
             "ERR! the statement is not UTF-8: line 1, column 1: the byte 0xff is not UTF-8\n");
+  sender_.respond(401, "");
+  sender_.respond(401, "");
+  EXPECT_EQ(run("x", 401, ""), "ERR! server responded with 401 Unauthorized: \n");
 }
 
 TEST_F(SessionTest, ErrorsOfCommands) {
@@ -144,6 +149,43 @@ TEST_F(SessionTest, ATransactionWithoutAResponseIsNotSaidToBeRolledBack) {
   EXPECT_EQ(run("COMMIT"), "ERR! no host available to perform the request\n");
 }
 
+TEST_F(SessionTest, EachRequestTakesTheLastSessionAlong) {
+  run("PRAGMA foreign_keys=OFF", 200, R"({"results":[{}],"session":"-- session 0 0 off"})");
+  run("SELECT 1", 200, R"({"results":[{}]})");
+  sender_.take_requests();
+  run("DROP TABLE t", 200, R"({"results":[{}]})");
+  EXPECT_THAT(sender_.take_requests(),
+              ElementsAre(EndsWith(R"(["-- session 0 0 off","DROP TABLE t"])")));
+}
+
+TEST_F(SessionTest, ErrorsNameFileAndLine) {
+  sender_.respond(200, R"({"results":[{}]})");
+  sender_.respond(200, R"({"results":[{"error":"no such table: t"}]})");
+  session_.run("SELECT\n1; DROP TABLE t", {std::make_shared<const std::string>("up.sql"), 7});
+  EXPECT_EQ(out_.take(), "0 row affected\nError: no such table: t\n");
+  EXPECT_EQ(errors_.take(), "up.sql, line 8: no such table: t\n");
+}
+
+TEST_F(SessionTest, AScriptStopsIfItsForeignKeysMayStillBeOn) {
+  sender_.respond(503, "leader not found");
+  EXPECT_FALSE(session_.run("PRAGMA foreign_keys=OFF; DROP TABLE parent"));
+  EXPECT_THAT(out_.take(), HasSubstr("the script stops here"));
+  EXPECT_EQ(sender_.take_requests().size(), 1U);
+}
+
+TEST_F(SessionTest, ANodeWithoutSessionsGetsPlainRequests) {
+  sender_.respond(404, "");
+  EXPECT_EQ(run("DELETE FROM t", 200, R"({"results":[{"rows_affected":1}]})"), "1 row affected\n");
+  run("BEGIN; DELETE FROM a; ROLLBACK");
+  run("BEGIN; DELETE FROM b; COMMIT", 200, R"({"results":[{}]})");
+  EXPECT_THAT(sender_.take_requests(),
+              ElementsAre(HasSubstr("db/script"), HasSubstr("db/request"),
+                          EndsWith(R"(db/execute?transaction=&verbatim= ["DELETE FROM b;"])")));
+  EXPECT_FALSE(session_.run("CREATE TEMP TABLE k AS SELECT * FROM t; DROP TABLE t"));
+  EXPECT_THAT(out_.take(), HasSubstr("level 4"));
+  EXPECT_THAT(sender_.take_requests(), ElementsAre());
+}
+
 TEST_F(SessionTest, QuitCommandsEndSession) {
   for (const char* word : {"exit", ".EXIT", "quit now", ".quit", "exit;", "\\q"}) {
     EXPECT_FALSE(session_.run(word)) << word;
@@ -152,7 +194,7 @@ TEST_F(SessionTest, QuitCommandsEndSession) {
 }
 
 TEST_F(SessionTest, OnATerminalDataCannotControlIt) {
-  Console console(out_, true);
+  Console console(out_, errors_, true);
   Session session(node_, console);
   sender_.respond(200, R"({"results":[{"columns":["c"],"values":[["\u001b[2J"]]}]})");
   session.run(".mode line");

@@ -1,0 +1,76 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/result.h"
+#include "output/results.h"
+#include "shell/node_client.h"
+#include "shell/settings.h"
+
+namespace rqlite::shell {
+
+// Sends statements to a node as one connection would run them. It keeps the session, which each
+// request takes along, and the name of a transaction that is open on the server.
+//
+// An error means that there are no results. With kUnknown and kUnavailable, the statements may
+// have run.
+class ScriptClient {
+ public:
+  using Texts = std::vector<std::string_view>;
+  using Response = Result<output::SqlResponse>;
+
+  // Both must outlive *this.
+  ScriptClient(NodeClient& node, const Settings& settings) : node_(node), settings_(settings) {}
+
+  // Runs statements that leave no transaction open. With kMore, the first error ends them, and the
+  // server refuses a commit after which it could not return the session.
+  enum class Follows : std::uint8_t { kMore, kNothing };
+  Response run(const Texts& statements, Follows follows);
+
+  // A transaction on the server. `statement` may be empty. Only roll_back() ends a transaction for
+  // certain: afterwards, see is_in_transaction().
+  Status begin();
+  Response add(std::string_view statement);
+  Response commit(std::string_view statement);
+  void roll_back();
+  [[nodiscard]] bool is_in_transaction() const { return !transaction_.empty(); }
+
+  // Why run() and begin() cannot work, once one of them has found that out. Empty until then.
+  [[nodiscard]] const std::string& why_no_sessions() const { return why_no_sessions_; }
+  // Runs statements by the routes of rqlite, without the session: one, or a transaction.
+  Response run_plainly(const Texts& statements, bool is_transaction);
+
+  // Whether the session has temporary objects, or settings other than that for foreign keys.
+  [[nodiscard]] bool has_setup() const { return session_.find('\n') != std::string::npos; }
+  // Whether a statement may act otherwise without the session.
+  [[nodiscard]] bool has_state() const {
+    return has_setup() || !(session_.empty() || session_.ends_with("default"));
+  }
+  [[nodiscard]] std::size_t session_bytes() const { return session_.size(); }
+  void forget_session() { session_.clear(); }
+
+ private:
+  [[nodiscard]] curl::Request request_to(std::string url, const Texts& texts) const;
+  // For the routes that rqlite does not have.
+  Result<curl::Response> send_with_session(const std::string& url, Texts statements);
+  Response call(const std::string& action, std::string_view statement);
+  Response keep_session(Response response);
+
+  NodeClient& node_;
+  const Settings& settings_;
+  std::string session_;  // as in command/session.h
+  std::string transaction_;
+  std::string why_no_sessions_;
+};
+
+// The error for a response with this status: "server responded with 503 Service Unavailable: …".
+Status refusal(const curl::Response& response);
+
+// The results in a response with status 200. An error of the whole request is an error.
+Result<output::SqlResponse> results_in(Result<curl::Response> response);
+
+}  // namespace rqlite::shell

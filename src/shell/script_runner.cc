@@ -1,0 +1,325 @@
+#include "shell/script_runner.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "base/text.h"
+#include "output/sql_literal.h"
+#include "sql/scanner.h"
+#include "sql/statements.h"
+#include "sqlite/error.h"
+#include "sqlite/sql_text.h"
+
+namespace rqlite::shell {
+namespace {
+
+using Follows = ScriptClient::Follows;
+using sql::Control;
+
+// Beyond this size of the session, units share a request, up to the next two limits.
+constexpr std::size_t kSmallSessionBytes = 4 << 10;
+constexpr std::size_t kSharingStatementsMax = 2000;
+constexpr std::size_t kSharingBytesMax = 4 << 20;
+
+constexpr const char* kRolledBack = "the transaction was rolled back";
+constexpr const char* kTooMuchTemporaryData =
+    "the temporary tables are too large to be kept between two requests";
+
+// It only decides how soon the result is shown.
+bool may_return_rows(std::string_view statement) {
+  sql::Scanner scanner(statement);
+  const std::string first = to_lower(scanner.next());
+  if (first == "pragma") return !sqlite::may_change_session(statement);
+  if (first == "select" || first == "values" || first == "with" || first == "explain") return true;
+  for (std::string_view word = scanner.next(); !word.empty(); word = scanner.next()) {
+    if (equal_ignoring_case(word, "returning")) return true;
+  }
+  return false;
+}
+
+// Whether later statements may destroy rows if this one has no effect.
+bool protects_rows(std::string_view statement) {
+  return sql::creates_temporary_object(statement) ||
+         sqlite::foreign_keys_set_by(statement).has_value();
+}
+
+bool has_error(const output::SqlResult& result) { return !result.error.empty(); }
+
+Status unexpected_length(std::size_t results) {
+  return {Code::kFailed, fmt::format("unexpected results length: {}", results)};
+}
+
+}  // namespace
+
+bool ScriptRunner::Statement::is_frame() const {
+  return is_in_transaction && (control == Control::kBegin || control == Control::kBeginReadOnly ||
+                               control == Control::kCommit || control == Control::kRollback);
+}
+
+void ScriptRunner::add(std::string sql, const Place& place) {
+  if (is_stopped_) return;
+  const bool was_open = nesting_.is_open();
+  const Control control = nesting_.add(sql);
+  Statement statement{std::move(sql), place, control, was_open || nesting_.is_open(),
+                      !nesting_.is_open()};
+  if (client_.is_in_transaction() || skips_transaction_) return run_in_transaction(statement);
+  whole_bytes_ += statement.sql.size();
+  if (statement.ends_unit) {
+    whole_ = waiting_.size() + 1;
+    has_awaited_statement_ = false;
+  } else if (!has_awaited_statement_ && !statement.is_frame()) {
+    has_awaited_statement_ = place.is_typed || may_return_rows(statement.sql);
+  }
+  waiting_.push_back(std::move(statement));
+  if (client_.session_bytes() <= kSmallSessionBytes || whole_ >= kSharingStatementsMax ||
+      whole_bytes_ >= kSharingBytesMax) {
+    send_whole_units(Follows::kMore);
+  }
+}
+
+std::size_t ScriptRunner::end_of_unit(std::size_t index) const {
+  while (!waiting_[index].ends_unit) index++;
+  return index + 1;
+}
+
+bool ScriptRunner::needs_session() const {
+  if (!settings_.forcewrites || client_.has_state()) return true;
+  return std::ranges::any_of(
+      waiting_, [](const Statement& each) { return sql::creates_temporary_object(each.sql); });
+}
+
+void ScriptRunner::send_whole_units(Follows follows) {
+  while (whole_ > 0 && !is_stopped_ && !waits_for_end_) {
+    const bool is_plain = !client_.why_no_sessions().empty() || !needs_session();
+    const std::size_t done = is_plain ? send_plainly() : send(follows);
+    waiting_.erase(waiting_.begin(), waiting_.begin() + static_cast<std::ptrdiff_t>(done));
+    whole_ -= done;
+    whole_bytes_ = 0;
+    if (has_lost_session_ && whole_ > 0) stop_at(waiting_.front().place, kTooMuchTemporaryData);
+  }
+}
+
+std::size_t ScriptRunner::send(Follows follows) {
+  ScriptClient::Texts texts;
+  for (std::size_t i = 0; i < whole_; i++) texts.push_back(waiting_[i].sql);
+  const bool had_setup = client_.has_setup();
+  const ScriptClient::Response response = client_.run(texts, follows);
+  if (!client_.why_no_sessions().empty() && !client_.has_state()) return 0;
+  const Place& place = waiting_.front().place;
+  if (!response.ok()) {
+    listener_.on_error(response.error(), place);
+    if (!place.is_typed && (had_setup || std::ranges::any_of(texts, protects_rows))) {
+      stop_at(place, "later statements may rely on its settings and temporary tables");
+    }
+    return whole_;
+  }
+  const std::vector<output::SqlResult>& results = response->results;
+  if (results.size() > whole_ ||
+      (results.size() < whole_ && std::ranges::none_of(results, has_error))) {
+    listener_.on_error(unexpected_length(results.size()), place);
+    return whole_;
+  }
+  if (response->session.empty() && (had_setup || follows == Follows::kNothing)) {
+    client_.forget_session();
+    has_lost_session_ = true;
+  }
+  std::size_t count = whole_;
+  if (follows == Follows::kMore && results.back().code == sqlite::kCommitRefusedError.extended &&
+      !waiting_[results.size() - 1].place.is_typed) {
+    // That unit has changed nothing.
+    waits_for_end_ = true;
+    for (count = results.size() - 1; count > 0 && !waiting_[count - 1].ends_unit;) count--;
+  }
+  return show(results, count, follows == Follows::kNothing && !settings_.bail);
+}
+
+std::size_t ScriptRunner::show(const std::vector<output::SqlResult>& results, std::size_t count,
+                               bool goes_on_after_errors) {
+  count = std::min(count, results.size());
+  for (std::size_t i = 0, unit_end = 0; i < count; i++) {
+    if (i == unit_end) unit_end = end_of_unit(i);
+    const Statement& statement = waiting_[i];
+    const output::SqlResult& result = results[i];
+    // Counts of changes that are not stored would mislead.
+    const bool is_undone = waiting_[unit_end - 1].control == Control::kRollback;
+    if (has_error(result) || result.is_table || !(is_undone || statement.is_frame())) {
+      listener_.on_result(result, statement.place);
+    }
+    if (!has_error(result)) continue;
+    if (statement.is_in_transaction) listener_.on_error(invalid(kRolledBack), {});
+    if (statement.is_in_transaction || !goes_on_after_errors) return unit_end;
+  }
+  return count;
+}
+
+std::size_t ScriptRunner::send_plainly() {
+  const std::size_t end = end_of_unit(0);
+  const Statement& first = waiting_.front();
+  if (const Status status = check_plain(first); !status.ok()) {
+    stop_at(first.place, status.text());
+    return end;
+  }
+  std::vector<const Statement*> sent;
+  ScriptClient::Texts texts;
+  for (std::size_t i = 0; i < end; i++) {
+    // A second BEGIN fails on the node.
+    if (waiting_[i].is_frame() && (i == 0 || i + 1 == end)) continue;
+    sent.push_back(&waiting_[i]);
+    texts.push_back(waiting_[i].sql);
+  }
+  if (sent.empty() || (end > 1 && waiting_[end - 1].control == Control::kRollback)) return end;
+  const ScriptClient::Response response = client_.run_plainly(texts, first.is_in_transaction);
+  if (!response.ok()) {
+    listener_.on_error(response.error(), first.place);
+    return end;
+  }
+  const std::vector<output::SqlResult>& results = response->results;
+  const bool has_failed = !results.empty() && has_error(results.back());
+  if (results.size() > sent.size() || (results.size() < sent.size() && !has_failed)) {
+    listener_.on_error(unexpected_length(results.size()), first.place);
+    return end;
+  }
+  for (std::size_t i = 0; i < results.size(); i++) listener_.on_result(results[i], sent[i]->place);
+  if (has_failed && first.is_in_transaction) listener_.on_error(invalid(kRolledBack), {});
+  return end;
+}
+
+Status ScriptRunner::check_plain(const Statement& statement) {
+  const std::string& why = client_.why_no_sessions();
+  if (sql::creates_temporary_object(statement.sql)) {
+    return invalid("a temporary object would end with its statement. To keep it, " + why);
+  }
+  // With .forcewrites, the setting is one for the whole cluster.
+  if (settings_.forcewrites || sqlite::foreign_keys_set_by(statement.sql).value_or(true)) return {};
+  const ScriptClient::Response now = client_.run_plainly({"PRAGMA foreign_keys"}, false);
+  const bool are_off = now.ok() && now->results.size() == 1 && now->results[0].cells.size() == 1 &&
+                       now->results[0].cells[0].text == "0";
+  return are_off ? Status() : invalid("foreign keys would stay on. To switch them off, " + why);
+}
+
+void ScriptRunner::catch_up() {
+  send_whole_units(Follows::kMore);
+  if (!has_awaited_statement_ || is_stopped_ || waits_for_end_ || !needs_session() ||
+      !client_.why_no_sessions().empty()) {
+    return;
+  }
+  const Status begun = client_.begin();
+  if (!begun.ok() && !client_.why_no_sessions().empty()) return;
+  has_awaited_statement_ = false;
+  std::deque<Statement> statements = std::exchange(waiting_, {});
+  if (!begun.ok()) {
+    skips_transaction_ = true;
+    listener_.on_error(begun, statements.front().place);
+    return listener_.on_error(invalid(kRolledBack), {});
+  }
+  if (statements.front().is_frame()) statements.pop_front();
+  for (const Statement& each : statements) {
+    if (!is_stopped_) run_in_transaction(each);
+  }
+}
+
+void ScriptRunner::run_in_transaction(const Statement& statement) {
+  const bool rolls_back = statement.control == Control::kRollback;
+  if (skips_transaction_) {
+    skips_transaction_ = !statement.ends_unit;
+    if (!statement.place.is_typed || rolls_back) return;
+    return listener_.on_error(
+        invalid(kRolledBack + std::string(skips_transaction_ ? ": end it with ROLLBACK" : "")), {});
+  }
+  if (rolls_back) {
+    client_.roll_back();
+    if (pragmas_.empty()) return;
+    ScriptClient::Texts texts{"BEGIN"};
+    texts.insert(texts.end(), pragmas_.begin(), pragmas_.end());
+    texts.emplace_back("ROLLBACK");
+    const Status status = client_.run(texts, Follows::kMore).status();
+    pragmas_.clear();
+    if (!status.ok()) stop_at(statement.place, status.text());
+    return;
+  }
+  const std::string_view sql =
+      statement.control == Control::kCommit ? std::string_view() : statement.sql;
+  const ScriptClient::Response response =
+      statement.ends_unit ? client_.commit(sql) : client_.add(sql);
+  const bool is_whole_error = !response.ok() || !response->error.empty();
+  bool has_failed = is_whole_error;
+  for (std::size_t i = 0; response.ok() && i < response->results.size(); i++) {
+    has_failed = has_failed || has_error(response->results[i]);
+    listener_.on_result(response->results[i], statement.place);
+  }
+  if (is_whole_error) {
+    listener_.on_error(response.ok() ? invalid(response->error) : response.error(),
+                       statement.place);
+  }
+  if (!has_failed && sqlite::may_change_session(sql)) pragmas_.emplace_back(sql);
+  if (has_failed && response.ok() && client_.is_in_transaction() && statement.place.is_typed) {
+    if (statement.ends_unit) nesting_.add("BEGIN");  // the commit has left it open
+    return;
+  }
+  if (has_failed) {
+    // Without a response to its commit, it may be stored.
+    const bool is_known = response.ok() || !statement.ends_unit;
+    if (is_known && client_.is_in_transaction()) listener_.on_error(invalid(kRolledBack), {});
+    client_.roll_back();
+  }
+  if (client_.is_in_transaction()) return;
+  skips_transaction_ = !statement.ends_unit;
+  pragmas_.clear();
+}
+
+void ScriptRunner::finish(bool shell_goes_on) {
+  send_whole_units(Follows::kMore);
+  if (std::exchange(waits_for_end_, false)) {
+    if (shell_goes_on && nesting_.is_open()) {
+      return stop_at(waiting_.front().place, kTooMuchTemporaryData);
+    }
+    send_whole_units(Follows::kNothing);
+  }
+  if (has_lost_session_ && shell_goes_on && !is_stopped_) {
+    listener_.on_error(
+        invalid(kTooMuchTemporaryData + std::string(". They are dropped, and settings are reset")),
+        {});
+  }
+  has_lost_session_ = false;
+}
+
+void ScriptRunner::end() {
+  run_rest();
+  if (nesting_.is_open() && !skips_transaction_ && !is_stopped_) {
+    listener_.on_error(invalid("the transaction has no COMMIT, so nothing of it was run"),
+                       waiting_.empty() ? Place() : waiting_.front().place);
+  }
+  client_.roll_back();
+}
+
+void ScriptRunner::resume() {
+  if (!std::exchange(is_stopped_, false)) return;
+  if (nesting_.is_open() && !skips_transaction_) listener_.on_error(invalid(kRolledBack), {});
+  client_.roll_back();
+  nesting_ = {};
+  waiting_.clear();
+  pragmas_.clear();
+  whole_ = 0;
+  has_awaited_statement_ = skips_transaction_ = waits_for_end_ = has_lost_session_ = false;
+  is_stopped_ = false;  // the listener may have set it again
+}
+
+void ScriptRunner::stop_at(const Place& place, const std::string& why) {
+  listener_.on_error(invalid(place.is_typed ? why : "the script stops here: " + why), place);
+  stop();
+}
+
+Result<bool> ScriptRunner::is_temporary(const std::string& name) {
+  if (!client_.has_setup()) return false;
+  const std::string sql =
+      "SELECT 1 FROM temp.sqlite_schema WHERE type IN ('table', 'view') AND "
+      "name COLLATE NOCASE = " +
+      output::text_literal(name);
+  const ScriptClient::Response found = client_.run({sql}, Follows::kMore);
+  if (!found.ok()) return found.error();
+  return std::ranges::any_of(found->results, &output::SqlResult::rows);
+}
+
+}  // namespace rqlite::shell

@@ -1,0 +1,172 @@
+"""A script is one connection: on /db/script, in the shell, and in a sequence of libSQL's clients."""
+
+import json
+import subprocess
+
+import pytest
+
+from node import eventually
+from shell import RQLITE, Script, Terminal, environment
+
+FAMILY = ["CREATE TABLE parent(id INTEGER PRIMARY KEY)",
+          "CREATE TABLE child(p REFERENCES parent ON DELETE CASCADE)",
+          "INSERT INTO parent VALUES(1), (2)", "INSERT INTO child VALUES(1), (2)"]
+REBUILD = ["PRAGMA foreign_keys=OFF", "BEGIN", "CREATE TABLE new(id INTEGER PRIMARY KEY, name)",
+           "INSERT INTO new(id) SELECT id FROM parent", "DROP TABLE parent", "ALTER TABLE new RENAME TO parent",
+           "COMMIT", "PRAGMA foreign_keys=ON"]
+THROUGH_COPY = ["CREATE TEMP TABLE k AS SELECT * FROM child", "DROP TABLE child", "CREATE TABLE child(p)",
+                "INSERT INTO child SELECT * FROM k"]
+LARGE = "INSERT INTO child SELECT NULL FROM json_each('[' || replace(hex(zeroblob(100000)), '0', '1,') || '1]')"
+
+
+@pytest.fixture
+def node(start_node):
+    started = start_node("-fk", "-transaction-idle", "100ms")
+    started.client.must(*FAMILY)
+    return started
+
+
+@pytest.fixture
+def shell(node, tmp_path):
+    return Script(node, tmp_path)
+
+
+def children(node):
+    return node.client.value("SELECT count(*) FROM child")
+
+
+def post(node, path, body):
+    return node.client.send("POST", path, json.dumps(body), {"Content-Type": "application/json"})
+
+
+def lines(statements):
+    return "".join(each + (";\n" if each[0] != "." else "\n") for each in statements)
+
+
+def test_session_carries_settings_and_temporary_tables(node):
+    first = post(node, "/db/script?session", ["", "PRAGMA foreign_keys=OFF", THROUGH_COPY[0]]).json
+    second = post(node, "/db/script?session", [first["session"], "DELETE FROM parent", "SELECT * FROM k"])
+    assert second.results[1]["values"] == [[1], [2]]
+    assert children(node) == 2
+    assert node.client.value("PRAGMA foreign_keys") == 1
+    assert node.client.execute(["DELETE FROM k"]).results[0]["error"] == "no such table: k"
+
+
+@pytest.mark.parametrize("session, error", [
+    ("DELETE FROM child", "the first text must be empty"),
+    ("-- session 0 0 on\nDELETE FROM child;", "the session cannot be restored: it changes the database"),
+    ("-- session 0 0 on\nSAVEPOINT s; DELETE FROM child;", "the session cannot be restored: it begins a transaction"),
+    ("-- session 0 0 on\nATTACH 'x' AS x;", "disallowed attach"),
+])
+def test_session_cannot_change_the_database(node, session, error):
+    assert error in post(node, "/db/script?session", [session, "DELETE FROM child"]).json["error"]
+    assert error in post(node, "/db/transaction?session", [session, "DELETE FROM child"]).json["error"]
+    assert children(node) == 2
+
+
+def test_error_ends_a_script_inside_a_transaction_or_with_bail(node):
+    script = ["DROP TABLE none", "SAVEPOINT s", "DELETE FROM child", "DROP TABLE none", "RELEASE s", "DELETE FROM child"]
+    assert ["error" in each for each in post(node, "/db/script", script).results] == [True, False, False, True]
+    assert len(post(node, "/db/script?bail", script).results) == 1
+    assert children(node) == 2
+
+
+@pytest.mark.parametrize("statements", [REBUILD, THROUGH_COPY])
+def test_libsql_sequence_is_one_connection(node, statements):
+    reply = post(node, "/v2/pipeline", {"requests": [{"type": "sequence", "sql": lines(statements)}]})
+    assert reply.results[0]["type"] == "ok", reply.text
+    assert children(node) == 2
+
+
+def test_libsql_sequence_that_would_lose_its_copy_does_not_begin(node):
+    reply = post(node, "/v2/pipeline", {"requests": [{"type": "sequence", "sql": lines([*THROUGH_COPY, "BEGIN"])}]})
+    assert "nothing was run" in reply.results[0]["error"]["message"]
+    assert children(node) == 2
+
+
+def test_large_temporary_table_lasts_to_the_end_of_the_script(node, shell):
+    node.client.must(LARGE)
+    done = shell.run(lines([*THROUGH_COPY, "SELECT count(*) FROM k"]), "--bail")
+    assert (done.returncode, done.stderr) == (0, b"")
+    assert b"200003" in done.stdout and children(node) == 200003
+
+
+def test_script_stops_before_it_would_lose_a_large_temporary_table(node, shell):
+    node.client.must(LARGE)
+    done = shell.run(lines([*THROUGH_COPY[:2], ".tables", *THROUGH_COPY[2:]]))
+    assert done.returncode == 1 and b"too large to be kept" in done.stdout
+    assert children(node) == 200003
+
+
+def test_statements_share_requests_while_the_session_is_large(node, shell):
+    before = node.client.status()["store"]["raft"]["commit_index"]
+    shell.run(lines(["CREATE TEMP TABLE k(a)", *[f"INSERT INTO k VALUES('{i:0100}')" for i in range(3000)],
+                     "INSERT INTO child SELECT NULL FROM k"]))
+    assert children(node) == 3002
+    assert node.client.status()["store"]["raft"]["commit_index"] - before < 100
+
+
+@pytest.mark.parametrize("start, options", [([".bail on"], []), ([""], ["--bail"])])
+def test_bail_stops_all_files_at_the_first_error(node, shell, tmp_path, start, options):
+    (tmp_path / "up.sql").write_text("-- first\nSELECT 1; SELECT\n2; DROP TABLE none;\nDELETE FROM child;\n")
+    done = shell.run(f"{start[0]}\n.read {tmp_path}/up.sql\nDELETE FROM child\n", *options)
+    assert (done.returncode, done.stderr.decode()) == (1, f"{tmp_path}/up.sql, line 3: no such table: none\n")
+    assert children(node) == 2
+
+
+def test_each_statement_of_a_line_shows_its_own_result(shell):
+    assert shell(".mode list", ".headers off", "SELECT 1; DELETE FROM child; CREATE TABLE more(a); SELECT 2") == (
+        "1\n2 rows affected\n0 row affected\n2\n")
+
+
+def test_command_that_writes_is_refused_in_a_transaction(node, shell, tmp_path):
+    (tmp_path / "rows.csv").write_text("p\n1\n")
+    done = shell.run(lines(["BEGIN", "DELETE FROM child", f".import {tmp_path}/rows.csv child", "COMMIT"]))
+    assert done.returncode == 1 and b"cannot be a part of a transaction" in done.stdout
+    assert children(node) == 2
+
+
+def test_program_gets_results_inside_its_transaction(node, tmp_path):
+    shell = subprocess.Popen([RQLITE, "-p", str(node.port)], env=environment(tmp_path),
+                             stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+    shell.stdin.write(b"BEGIN;\nDELETE FROM child;\nSELECT 'left: ' || count(*) FROM child;\n")
+    shell.stdin.flush()
+    while b"left: 0" not in (line := shell.stdout.readline()):
+        assert line, "the shell has ended"
+    assert b"has no COMMIT" in shell.communicate(timeout=10)[0]
+    assert children(node) == 2
+    assert node.client.status()["transactions"]["open"] == 0
+
+
+def test_person_types_a_transaction(node, tmp_path):
+    terminal = Terminal("-p", node.port, home=tmp_path)
+    assert "Invalid command" not in terminal.wait_for("> ")
+    for line, shown in [("PRAGMA foreign_keys=OFF", "affected"), ("BEGIN", "*> "), (THROUGH_COPY[0], "affected"),
+                        ("DELETE FROM parent;", "2 rows"), ("DROP TABLE none", "no such table"),
+                        ("SELECT 'left: ' || count(*) FROM parent", "left: 0")]:
+        terminal.type(line + "\r")
+        terminal.wait_for(shown)
+    assert node.client.value("SELECT count(*) FROM parent") == 2
+    # It outlasts one of a program that began later.
+    other = post(node, "/db/transaction", []).json["transaction"]
+    eventually(lambda: node.client.status()["transactions"]["ended"]["aborted"] == 1)
+    assert post(node, f"/db/transaction/{other}/commit", []).status == 404
+    terminal.type("COMMIT\rSELECT 'kept: ' || count(*) FROM k\r")
+    terminal.wait_for("kept: 2")
+    assert (node.client.value("SELECT count(*) FROM parent"), children(node)) == (0, 2)
+    terminal.type(".quit\r")
+    assert terminal.end() == 0
+
+
+def test_values_are_shown_as_they_are_stored(node, shell):
+    row = "VALUES('unknown',1700000000,2,X'00ff',1.0,9e999)"
+    node.client.must("CREATE TABLE v(a DATE, b TIMESTAMP, c BOOLEAN, d TEXT, e, f REAL)", f"INSERT INTO v {row}")
+    assert row in shell(".mode insert v", "SELECT * FROM v").replace(", ", ",")
+    assert shell(".mode list", ".headers off", "SELECT a, b, c, e FROM v") == "unknown|1700000000|2|1\n"
+
+
+def test_imported_text_stays_text(node, shell, tmp_path):
+    (tmp_path / "rows.csv").write_text("a,b\nx'00ff',plain\nplain, X'' \nplain,plain\n")
+    shell("CREATE TABLE v(a TEXT, b)", f".import {tmp_path}/rows.csv v")
+    assert node.client.rows("SELECT a, typeof(a), b, typeof(b) FROM v") == [
+        ["x'00ff'", "text", "plain", "text"], ["plain", "text", " X'' ", "text"], ["plain", "text", "plain", "text"]]
