@@ -2,12 +2,17 @@
 
 import {ask, run} from "./api.js";
 
-const READS = /^(select|values|with|explain|pragma\s+(\w+\.)?\w+_(x?info|list|check))\b/i;
 const IS_WRITE = "attempt to change database via query operation";
-const CONTROLS = /^(begin|commit|end|rollback|savepoint|release)\b/i;
-const SETS_FOREIGN_KEYS = /^pragma\s+(\w+\.)?foreign_keys\s*[=(]/i;
+const UNAUTHORIZED = 401;
+const LEVEL_TOO_LOW = [404, 501];
 
-const reads = (sql) => READS.test(sql);
+// A statement without its comments and quotes, for the patterns below.
+const wordsOf = (sql) => sql.slice(0, 10000).replace(/--.*|\/\*[^]*?\*\/|["'`[\]]/g, " ");
+const matches = (pattern) => (sql) => pattern.test(wordsOf(sql));
+const isPragma = matches(/^pragma\b/i);
+const setsForeignKeys = matches(/^pragma\s+(\w+\s*\.\s*)?foreign_keys\s*[=(]/i);
+const isControl = matches(/^(begin|commit|end|rollback|savepoint|release)\b/i);
+const isFrame = matches(/^(begin|commit|end)\b/i);
 
 // The node takes the text apart, because it knows SQLite's rules.
 async function statementsOf(text, signal) {
@@ -15,43 +20,63 @@ async function statementsOf(text, signal) {
   return JSON.parse(reply).results.map((each) => each.original);
 }
 
-// What to send, one request after the other. A request takes a transaction as a parameter, so that an
-// error rolls it back; after a BEGIN among the statements, the others would run and be committed.
-function partsOf(statements, atomic) {
-  const controls = statements.filter((sql) => CONTROLS.test(sql)).map((sql) => sql.match(/^\w+/)[0]);
-  const isPlain = /^(begin (commit|end) )*$/i.test(controls.map((each) => `${each} `).join(""));
-  if (statements.length > 1 && statements.some((sql) => SETS_FOREIGN_KEYS.test(sql))) {
-    return [asOneText(statements, atomic && !controls.length)];
+// The statements as one transaction, in place of their own BEGIN and COMMIT. Those that the page
+// adds have no `sql`. A text that has savepoints or a ROLLBACK keeps its own transactions.
+function asOneTransaction(statements) {
+  if (statements.some((sql) => isControl(sql) && !isFrame(sql))) return null;
+  // PRAGMA foreign_keys has no effect in a transaction.
+  const inner = statements.filter((sql) => !isFrame(sql));
+  const first = inner.findIndex((sql) => !isPragma(sql));
+  const last = inner.findLastIndex((sql) => !isPragma(sql));
+  if (inner.some((sql, i) => first < i && i < last && setsForeignKeys(sql))) {
+    throw new Error("Nothing was run: PRAGMA foreign_keys has no effect inside a transaction. " +
+      "Move it to the start, or do not run the text as one transaction.");
   }
-  if (!isPlain) return [{statements, atomic}];
-  if (atomic) return [{statements: statements.filter((sql) => !CONTROLS.test(sql)), atomic}];
-  const parts = [{statements: [], atomic}];
-  for (const sql of statements) {
-    if (CONTROLS.test(sql)) parts.push({statements: [], atomic: /^begin/i.test(sql)});
-    else parts.at(-1).statements.push(sql);
-  }
-  return parts.filter((part) => part.statements.length);
+  const isBefore = (sql, i) => (i < first || first < 0) && setsForeignKeys(sql);
+  return [...inner.filter(isBefore).map(stepOf), {text: "BEGIN"},
+          ...inner.filter((sql, i) => !isBefore(sql, i)).map(stepOf), {text: "COMMIT"}];
 }
 
-// As a statement of its own, this setting would outlast the request, for the whole cluster. Dumps
-// begin with it.
-function asOneText(statements, atomic) {
-  const isSetting = (sql) => /^pragma\b/i.test(sql);
-  const all = !atomic ? statements : [...statements.filter(isSetting), "BEGIN",
-                                      ...statements.filter((sql) => !isSetting(sql)), "COMMIT"];
-  return {statements: [all.join("\n;\n")], atomic: false, isText: true};
+const stepOf = (sql) => ({sql, text: sql});
+
+// All statements are one request, and so have one connection.
+async function send(texts, parameters, signal) {
+  const to = (path, statements = texts) =>
+    run(`${path}?timings&blob_array${parameters}`, statements, {signal});
+  try {
+    return await to("/db/script");
+  } catch (failure) {
+    if (failure.status === UNAUTHORIZED) {
+      // For this, the permission `query` is enough.
+      const reply = await to("/db/query");
+      if (!reply.results.some((result) => result.error === IS_WRITE)) return reply;
+    } else if (!LEVEL_TOO_LOW.includes(failure.status)) {
+      throw failure;
+    } else if (texts.length === 1) {
+      return to("/db/request");
+    }
+    // One text has one connection, too, but only one result.
+    const reply = await to("/db/execute", [texts.join("\n;\n")]);
+    if (reply.results[0].error) throw new Error(reply.results[0].error);
+    return {...reply, results: texts.map(() => ({}))};
+  }
 }
 
-async function runPart({statements, atomic, isText}, options, signal) {
-  const together = atomic && statements.length > 1 ? "&transaction" : "";
-  const send = (path) => run(`${path}?timings&blob_array${together}${options}`, statements, {signal});
-  if (!isText && statements.every(reads)) {
-    // For this, the permission `query` is enough.
-    const reply = await send("/db/query");
-    if (!reply.results.some((result) => result.error === IS_WRITE)) return reply;
-  }
-  // In a transaction of /db/request, some errors would not roll back what is before them.
-  return send(together || isText ? "/db/execute" : "/db/request");
+// The first step of the transaction that is open before steps[end]; `end` if none is.
+function startOfTransaction(steps, end) {
+  let start = end;
+  let open = [];  // the names of savepoints; "" stands for BEGIN
+  steps.slice(0, end).forEach(({text}, i) => {
+    if (!isControl(text)) return;
+    const words = wordsOf(text).toLowerCase().match(/[^\s;]+/g);
+    const level = open.lastIndexOf(words.at(-1));
+    if (!open.length) start = i;
+    if (words[0] === "begin") open.push("");
+    else if (words[0] === "savepoint") open.push(words.at(-1));
+    else if (words[0] === "release") open = level < 0 ? open : open.slice(0, level);
+    else open = words.includes("to") ? open.slice(0, level + 1) : [];
+  });
+  return open.length ? start : end;
 }
 
 // Returns what became of each statement, {sql, result}, and the time that it took. Statements that a
@@ -60,28 +85,18 @@ async function runPart({statements, atomic, isText}, options, signal) {
 export async function runScript(text, {atomic, options, signal}) {
   const statements = await statementsOf(text, signal);
   if (!statements.length) throw new Error("There is no statement in this text.");
-  const outcomes = [];
-  let seconds = 0;
-  let isOver = false;
-  for (const part of partsOf(statements, atomic)) {
-    let results = [];
-    try {
-      if (!isOver) {
-        const reply = await runPart(part, options, signal);
-        seconds += reply.time;
-        results = reply.results;
-        isOver = part.atomic && results.some((result) => result.error);
-      }
-    } catch (error) {
-      if (!outcomes.length) throw error;
-      results = [{error: error.message}];  // those before it have run
-      isOver = true;
-    }
-    part.statements.forEach((sql, i) => {
-      outcomes.push(isOver && !results[i]?.error ? {sql} : {sql, result: results[i]});
-    });
-  }
-  return {outcomes, seconds};
+  const isAtomic = atomic && statements.length > 1;
+  const steps = (isAtomic && asOneTransaction(statements)) || statements.map(stepOf);
+  const {results, time} =
+    await send(steps.map((step) => step.text), (isAtomic ? "&bail" : "") + options, signal);
+  const last = results.length - 1;
+  const undone = results[last].error ? startOfTransaction(steps, last) : last;
+  const outcomes = steps.flatMap(({sql, text}, i) => {
+    const result = i < undone || i === last ? results[i] : undefined;
+    const isShown = result?.error || (sql && !isFrame(sql));
+    return isShown ? [{sql: text, result}] : [];
+  });
+  return {outcomes: outcomes.length ? outcomes : [{sql: text, result: {}}], seconds: time};
 }
 
 // The plan of one statement. If it has parameters, they are NULL.
