@@ -73,11 +73,13 @@ class SeaweedFs:
         return {"type": "s3", "sub": {"endpoint": self._url, "region": "us-east-1", "bucket": "backups",
                                       "path": path, "access_key_id": key, "secret_access_key": "secret"}}
 
+    def names(self, path):
+        folder = path.strip("/").partition("/")[0]
+        return re.findall(f"<Key>({folder}/[^<]*db)</Key>", self._send("?list-type=2").decode())
+
     def backups(self, path):
         """The content of each backup of this path, by name."""
-        folder = path.strip("/").partition("/")[0]
-        names = re.findall(f"<Key>({folder}/[^<]*db)</Key>", self._send("?list-type=2").decode())
-        found = {name: self._send(f"/{name}") for name in names}
+        found = {name: self._send(f"/{name}") for name in self.names(path)}
         assert None not in found.values()
         return found
 
@@ -185,10 +187,9 @@ def test_backups_continue_after_an_outage_and_can_be_restored(weed, start, home,
     eventually(lambda: counts(node)["num_uploads_fail"], within=60)
     weed.start()
     wait_until_stored(node)
-    eventually(lambda: node.log().count("deleted the old backup") >= 2)
+    eventually(lambda: len(weed.names(path)) == 2, every=0.1)
     assert node.stop() == 0
     backups = weed.backups(path)
-    assert len(backups) == 2
     assert values_in(backups[max(backups)], home) == [1, 2, 3, 4]
     assert values_in(backups[min(backups)], home)[:3] == [1, 2, 3]
 
