@@ -152,6 +152,28 @@ TEST_P(BudgetTest, ZeroblobsOfOneInstructionShareTheLimit) {
   }
 }
 
+// To a function, a zeroblob beyond the limit must look like one for which there was no memory.
+TEST_P(BudgetTest, EveryFunctionSurvivesAZeroblobBeyondTheLimit) {
+  for (const char* call :
+       {"hex(B)",           "quote(B)",           "unhex(B, B)",          "instr(B, B)",
+        "replace(B, B, B)", "trim(B, B)",         "substr(B, 2)",         "upper(B)",
+        "concat(B, B)",     "concat_ws(B, B, B)", "printf('%s%s', B, B)", "json_valid(B, 8)",
+        "json_quote(B)",    "unistr(B)",          "soundex(B)",           "date(B)",
+        "B LIKE B",         "group_concat(B, B)", "CAST(B AS TEXT)",      "B || B",
+        "geopoly_area(B)",  "rtreedepth(B)"}) {
+    for (const std::uint64_t memory : {100, 5000, 30'000}) {
+      std::string sql = "SELECT ";
+      for (const char c : std::string_view(call)) {
+        sql += c == 'B' ? "zeroblob(20000)" : std::string(1, c);
+      }
+      (void)error_of(sql, {.memory_bytes = memory});
+    }
+  }
+  EXPECT_THAT(error_of("SELECT hex(zeroblob(20000))", {.memory_bytes = 15'000}),
+              HasSubstr("limit"));
+  EXPECT_EQ(error_of("INSERT INTO t VALUES(1)"), "");
+}
+
 TEST_P(BudgetTest, RowThatLeavesItsPageHalfEmptyCountsTheWholePage) {
   EXPECT_EQ(error_of("INSERT INTO t SELECT zeroblob(2050) FROM n LIMIT 200"), kOutOfDisk);
   EXPECT_EQ(error_of("INSERT INTO t SELECT zeroblob(2000) FROM n LIMIT 200"), "");

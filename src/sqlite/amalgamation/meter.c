@@ -45,6 +45,7 @@ static int more_work(void);
 static int bytes_differ(const unsigned char *, const unsigned char *, int count);
 static void end_free_steps(struct Vdbe *);
 static int may_expand(const struct sqlite3_value *);
+static int fail_like_allocation(struct sqlite3_value *);
 static void charge_conversion(const struct sqlite3_value *);
 static void release_values(struct VdbeFrame *);
 static void undo_refunds(struct sqlite3 *, int64_t database_bytes);
@@ -120,6 +121,13 @@ static int may_expand(const Mem *zeroblob) {
   if (!limits_memory(db) || -meter->steps_to_check <= meter->memory_bytes_max / BYTES_PER_STEP) return 1;
   stop_meter(meter, kRqliteMeterMemory);
   return 0;
+}
+
+// SQLite's functions expect just this state after a value got no memory.
+static int fail_like_allocation(Mem *value) {
+  sqlite3VdbeMemSetNull(value);
+  sqlite3OomFault(value->db);
+  return SQLITE_NOMEM;
 }
 
 static int64_t bytes_of_value(const Mem *value) {

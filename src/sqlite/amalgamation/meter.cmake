@@ -85,7 +85,7 @@ replace_in_source("  rc = sqlite3MemRealValueRC(pMem, &pMem->u.r);"
 
 # Memory that the checks between instructions would miss.
 replace_in_source("  nByte = pMem->n + pMem->u.nZero;\n  if( nByte<=0 ){"
-  "  if( !may_expand(pMem) ) return SQLITE_NOMEM_BKPT;
+  "  if( !may_expand(pMem) ) return fail_like_allocation(pMem);
   nByte = pMem->n + pMem->u.nZero;\n  if( nByte<=0 ){")
 replace_in_source("    pcx = sqlite3VdbeFrameRestore(pFrame);"
   "    pcx = sqlite3VdbeFrameRestore(pFrame);\n    release_values(pFrame);")
