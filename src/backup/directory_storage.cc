@@ -48,10 +48,13 @@ Result<std::optional<Stored>> DirectoryStorage::find(const std::string& name) {
   const Result<bool> exists = deps_.files.exists(path(name));
   if (!exists.ok()) return exists.error();
   if (!*exists) return std::optional<Stored>();
-  Result<std::optional<Stored>> described = read_description(kDescription, name);
-  if (described.ok() && !*described) described = read_description(description_of(name), name);
-  if (!described.ok()) return described;
-  Stored stored = described->value_or(Stored());
+  const Result<std::optional<Stored>> last = read_description(kDescription, name);
+  if (!last.ok()) return last;
+  const Result<std::optional<Stored>> own = read_description(description_of(name), name);
+  if (!own.ok()) return own;
+  Stored stored = last->value_or(own->value_or(Stored()));
+  // Someone has copied a backup here, or a program that writes only one of the two has replaced it.
+  if (*own && (*own)->version.cluster != stored.version.cluster) stored.version.cluster.clear();
   if (stored.version.cluster.empty()) {
     const Result<bool> is_backup = begins_like_backup(name);
     if (!is_backup.ok()) return is_backup.error();

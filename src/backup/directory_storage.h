@@ -22,6 +22,7 @@ namespace rqlite::backup {
 //
 // A hidden file beside each backup, ".<name>.json", says whose it is. METADATA.json says the same
 // of the last one, and is all that rqlite and earlier releases write. So it counts first.
+// If the two name different clusters, the backup is nobody's.
 class DirectoryStorage final : public Storage {
  public:
   struct Dependencies {

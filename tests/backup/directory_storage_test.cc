@@ -149,6 +149,14 @@ TEST_F(DirectoryStorageTest, NewerBackupOfOtherNodeIsKept) {
   EXPECT_THAT(*storage_.list(), ElementsAre(".db.json", "METADATA.json", "db"));
 }
 
+TEST_F(DirectoryStorageTest, BackupWhoseDescriptionsDisagreeIsOfNoCluster) {
+  ASSERT_TRUE(put("db", "SQLite format 3", {42, "other"}).ok());
+  const Bytes theirs = *files_.read_file("/srv/backups/.db.json");
+  ASSERT_TRUE(put("db", "SQLite format 3", {43, "own"}).ok());
+  ASSERT_TRUE(files_.replace_file("/srv/backups/.db.json", theirs).ok());
+  EXPECT_EQ(storage_.find("db")->value_or(Stored{.version = {0, "?"}}).version.cluster, "");
+}
+
 TEST_F(DirectoryStorageTest, NeedsRoom) {
   files_.set_capacity(files_.used_bytes() + 15);
   EXPECT_EQ(put("db", "0123456789").text(), "there is no room for 10 B in /srv/backups");
