@@ -70,7 +70,7 @@ struct RequestResult {
   // With `error`, of a replayed request: the first statement, from 0, that gave another result.
   // Their number if it was the commit.
   std::optional<std::uint64_t> conflict = std::nullopt;
-  // Of a script: its session afterwards, as text (session.h). Empty if that cannot be kept.
+  // Of a script: its session afterwards, as text (session.h).
   std::string session = {};
 
   // Whether the request and all its statements succeeded.

@@ -23,6 +23,8 @@ struct Session {
 //
 //   -- session <last_insert_rowid> <changes> <foreign_keys: on, off or default>
 std::string to_text(const Session& session);
+// In place of a session that cannot be kept. It is not of that form.
+inline constexpr std::string_view kLostSession = "-- lost";
 // An empty text is a new session. Returns nullopt for any other that is not of this form.
 std::optional<Session> session_in(std::string_view text);
 

@@ -69,12 +69,14 @@ std::vector<Step> steps_of(std::span<const Stream::Statement> script) {
   return steps;
 }
 
-// Whether, step by step, a statement would miss a temporary object that an earlier one has made.
-bool loses_temporary_object(std::span<const Stream::Statement> script) {
+// Whether, step by step, a statement would miss a temporary object or a setting of an earlier one.
+bool loses_session(std::span<const Stream::Statement> script) {
   sql::Nesting nesting;
   for (std::size_t i = 0; i + 1 < script.size(); i++) {
     nesting.add(script[i].sql);
-    if (!nesting.is_open() && sql::creates_temporary_object(script[i].sql)) return true;
+    if (nesting.is_open()) continue;
+    const std::string_view sql = script[i].sql;
+    if (sql::creates_temporary_object(sql) || sqlite::changes_meaning_of_sql(sql)) return true;
   }
   return false;
 }
@@ -179,9 +181,10 @@ class PipelineRun final : public std::enable_shared_from_this<PipelineRun> {
     while (const auto next = reader.next()) statements.push_back({next->text});
     if (stream_.is_autocommit()) {
       if (stream_.execute_script(statements, on_result())) return true;
-      if (loses_temporary_object(statements)) {
+      if (loses_session(statements)) {
         return refuse(
-            {"nothing was run: a temporary object of this sequence would end with its statement. "
+            {"nothing was run: a temporary object or a setting of this sequence would end with its "
+             "statement. "
              "It lasts if the sequence ends its transactions, has no statement that is refused, "
              "and the cluster has level 4 or higher",
              "SQL_INPUT_ERROR"});

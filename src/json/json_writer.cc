@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/base64.h"
+#include "base/text_encoding.h"
 #include "json/dates.h"
 
 namespace rqlite::json {
@@ -224,7 +225,8 @@ Status ColumnFormat::append(Bytes& to, const sqlite::ValueView& value, bool blob
       append_json_string(to, value.bytes);
       return {};
     case sqlite::ValueType::kBlob:
-      if (shows_blobs_as_text_ && !(is_verbatim_ && blob_array)) {
+      if (shows_blobs_as_text_ &&
+          (!is_verbatim_ || (!blob_array && check_utf8(value.bytes).ok()))) {
         append_json_string(to, value.bytes);
       } else if (blob_array) {
         append_byte_array(to, value.bytes);

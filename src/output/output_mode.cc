@@ -30,10 +30,6 @@ constexpr std::array<std::pair<Mode, std::string_view>, 11> kModeNames{{
     {Mode::kTabs, "tabs"},
 }};
 
-std::string_view type_of(const SqlResult& table, std::size_t column) {
-  return column < table.types.size() ? table.types[column] : std::string_view();
-}
-
 bool begins_with_space(std::string_view text) {
   constexpr std::array<std::string_view, 12> kSpaces{" ",      "\t",     "\n",     "\v",
                                                      "\f",     "\r",     "\u0085", "\u00a0",
@@ -61,9 +57,9 @@ void write_separated(const SqlResult& table, const TableStyle& style, TextSink& 
                                                         : ",";
   const std::string separator = style.separator.empty() ? usual : style.separator;
   const std::string null = style.null.value_or("NULL");
-  const auto field_of = [&](const Cell& cell, std::size_t column) -> std::string {
+  const auto field_of = [&](const Cell& cell) -> std::string {
     if (style.mode == Mode::kQuote) {
-      return cell.kind == Cell::Kind::kNull ? null : sql_literal(cell, type_of(table, column));
+      return cell.kind == Cell::Kind::kNull ? null : sql_literal(cell);
     }
     const std::string text = text_of(cell, null);
     if (style.mode == Mode::kList) return text;
@@ -75,7 +71,7 @@ void write_separated(const SqlResult& table, const TableStyle& style, TextSink& 
     std::string line;
     for (std::size_t i = 0; i < cells.size(); i++) {
       if (i > 0) line += separator;
-      line += field_of(cells[i], i);
+      line += field_of(cells[i]);
     }
     return line + "\n";
   };
@@ -180,7 +176,7 @@ void write_inserts(const SqlResult& table, const std::string& into, TextSink& to
     std::string line = start;
     const std::span<const Cell> cells = table.row(row);
     for (std::size_t i = 0; i < cells.size(); i++) {
-      line += (i == 0 ? "" : ",") + sql_literal(cells[i], type_of(table, i));
+      line += (i == 0 ? "" : ",") + sql_literal(cells[i]);
     }
     to.write(line + ");\n");
   }

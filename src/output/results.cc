@@ -81,7 +81,6 @@ SqlResult result_of(ondemand::value value) {
       result.columns = texts_of(field.value());
     } else if (name == "types") {
       result.is_table = true;
-      result.types = texts_of(field.value());
     } else if (name == "values") {
       result.is_table = true;
       read_rows(field.value(), result);

@@ -36,8 +36,7 @@ struct SqlResult {
   int code = 0;           // of the error: SQLite's extended one, if the node tells it
   bool is_table = false;  // else only the counts below have a meaning
   std::vector<std::string> columns;
-  std::vector<std::string> types;  // of the columns, as far as they are known
-  std::vector<Cell> cells;         // of all rows, each with one cell per column
+  std::vector<Cell> cells;  // of all rows, each with one cell per column
   std::string rows_affected = "0";
   std::string last_insert_id = "0";
   double seconds = 0;

@@ -37,16 +37,13 @@ std::string text_literal(std::string_view text) {
   return literal + "'";
 }
 
-std::string sql_literal(const Cell& cell, std::string_view type) {
+std::string sql_literal(const Cell& cell) {
   switch (cell.kind) {
     case Cell::Kind::kNull:
     case Cell::Kind::kMissing:
       return "NULL";
-    case Cell::Kind::kNumber: {
-      const bool is_whole = cell.text.find_first_of(".eE") == std::string_view::npos;
-      return std::string(cell.text) +
-             (cell.is_whole_real || (is_whole && type == "real") ? ".0" : "");
-    }
+    case Cell::Kind::kNumber:
+      return std::string(cell.text) + (cell.is_whole_real ? ".0" : "");
     case Cell::Kind::kBoolean:
       return cell.text == "true" ? "1" : "0";
     case Cell::Kind::kText:

@@ -18,6 +18,7 @@ constexpr int kStatusConflict = 409;
 constexpr int kStatusNotCommitted = 422;
 constexpr int kStatusNotImplemented = 501;
 
+constexpr std::string_view kLostSession = "-- lost";
 constexpr std::string_view kWouldWrite = "attempt to change database via query operation";
 
 }  // namespace
@@ -64,15 +65,18 @@ Result<curl::Response> ScriptClient::send_with_session(const std::string& url, T
   Result<curl::Response> response = node_.send(request_to(url, statements));
   const int status = response.ok() ? response->status : 0;
   if (status == kStatusUnauthorized) {
-    why_no_sessions_ = "the user needs the permissions query and execute for that";
+    why_no_sessions_ = "the user needs the permissions query and execute";
   } else if (status == kStatusNotFound || status == kStatusNotImplemented) {
-    why_no_sessions_ = "that needs a cluster of level 4 or higher";
+    why_no_sessions_ = "the cluster needs level 4 or higher";
   }
   return response;
 }
 
 ScriptClient::Response ScriptClient::keep_session(Response response) {
-  if (response.ok() && !response->session.empty()) session_ = response->session;
+  if (!response.ok() || response->session.empty()) return response;
+  const bool is_lost = response->session == kLostSession;
+  has_lost_session_ = has_lost_session_ || is_lost;
+  session_ = is_lost ? "" : response->session;
   return response;
 }
 
@@ -83,9 +87,29 @@ ScriptClient::Response ScriptClient::run(const Texts& statements, Follows follow
   return keep_session(results_in(send_with_session(url, statements)));
 }
 
+Result<std::vector<std::string>> ScriptClient::ask(const std::string& query) {
+  const auto asked = [&]() -> Response {
+    if (why_no_sessions_.empty()) {
+      // Its session is not kept: a read ends PRAGMA defer_foreign_keys.
+      Response response = results_in(send_with_session("db/script?session=", {query}));
+      if (why_no_sessions_.empty()) return response;
+    }
+    return results_in(node_.send(request_to("db/query", {query})));
+  };
+  const Response response = asked();
+  if (!response.ok()) return response.error();
+  std::vector<std::string> values;
+  for (const output::SqlResult& result : response->results) {
+    if (!result.error.empty()) return Status(Code::kFailed, result.error);
+    for (std::size_t i = 0; i < result.rows(); i++) values.emplace_back(result.row(i)[0].text);
+  }
+  return values;
+}
+
 Status ScriptClient::begin() {
   // An earlier release would ignore the parameters, and take the session for a statement.
-  RETURN_IF_ERROR(run({"SELECT 1"}, Follows::kMore).status());
+  RETURN_IF_ERROR(ask("SELECT 1").status());
+  if (!why_no_sessions_.empty()) return invalid(why_no_sessions_);
   const Response response =
       results_in(send_with_session("db/transaction?session=&interactive=", {}));
   if (response.ok()) transaction_ = response->transaction;

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/result.h"
@@ -31,6 +32,9 @@ class ScriptClient {
   enum class Follows : std::uint8_t { kMore, kNothing };
   Response run(const Texts& statements, Follows follows);
 
+  // The first column of a query of the shell's own, with the session if there can be one.
+  Result<std::vector<std::string>> ask(const std::string& query);
+
   // A transaction on the server. `statement` may be empty. Only roll_back() ends a transaction for
   // certain: afterwards, see is_in_transaction().
   Status begin();
@@ -51,7 +55,8 @@ class ScriptClient {
     return has_setup() || !(session_.empty() || session_.ends_with("default"));
   }
   [[nodiscard]] std::size_t session_bytes() const { return session_.size(); }
-  void forget_session() { session_.clear(); }
+  // Whether, since the last call, the server could not return the session. A new one has begun.
+  bool take_loss() { return std::exchange(has_lost_session_, false); }
 
  private:
   [[nodiscard]] curl::Request request_to(std::string url, const Texts& texts) const;
@@ -63,6 +68,7 @@ class ScriptClient {
   NodeClient& node_;
   const Settings& settings_;
   std::string session_;  // as in command/session.h
+  bool has_lost_session_ = false;
   std::string transaction_;
   std::string why_no_sessions_;
 };

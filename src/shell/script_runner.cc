@@ -7,6 +7,7 @@
 
 #include "base/text.h"
 #include "output/sql_literal.h"
+#include "shell/table_rebuild.h"
 #include "sql/scanner.h"
 #include "sql/statements.h"
 #include "sqlite/error.h"
@@ -24,6 +25,7 @@ constexpr std::size_t kSharingStatementsMax = 2000;
 constexpr std::size_t kSharingBytesMax = 4 << 20;
 
 constexpr const char* kRolledBack = "the transaction was rolled back";
+constexpr const char* kReliedOn = "later statements may rely on what has failed";
 constexpr const char* kTooMuchTemporaryData =
     "the temporary tables are too large to be kept between two requests";
 
@@ -39,10 +41,19 @@ bool may_return_rows(std::string_view statement) {
   return false;
 }
 
+bool sets_up_session(std::string_view statement) {
+  return sql::creates_temporary_object(statement) || sqlite::changes_meaning_of_sql(statement);
+}
+
 // Whether later statements may destroy rows if this one has no effect.
 bool protects_rows(std::string_view statement) {
-  return sql::creates_temporary_object(statement) ||
-         sqlite::foreign_keys_set_by(statement).has_value();
+  return sets_up_session(statement) || sqlite::foreign_keys_set_by(statement).has_value() ||
+         sqlite::first_keyword(statement) == sqlite::Keyword::kAttach;
+}
+
+bool may_be_refused(std::string_view statement) {
+  return sqlite::first_keyword(statement) == sqlite::Keyword::kVacuumInto ||
+         sqlite::forbidden(statement).has_value();
 }
 
 bool has_error(const output::SqlResult& result) { return !result.error.empty(); }
@@ -58,8 +69,42 @@ bool ScriptRunner::Statement::is_frame() const {
                                control == Control::kCommit || control == Control::kRollback);
 }
 
-void ScriptRunner::add(std::string sql, const Place& place) {
+void ScriptRunner::refuse(std::string_view sql, const Place& place, const Status& why) {
+  catch_up();
   if (is_stopped_) return;
+  listener_.on_error(why, place);
+  const bool matters =
+      nesting_.is_open() || protects_rows(sql) || sql::control_of(sql) != Control::kNone;
+  if (matters && !place.is_typed) stop_at(place, kReliedOn);
+}
+
+bool ScriptRunner::check_rebuild(std::string_view sql, const Place& place, const Peek& peek) {
+  const std::optional<std::string> table = table_dropped_by(sql);
+  if (!table || skips_transaction_ || !renames_table_to(peek(), *table)) return true;
+  send_whole_units(Follows::kMore);
+  // The setting for foreign keys is not known while statements wait.
+  if (is_stopped_ || waits_for_end_) return !is_stopped_;
+  const Status status = check_drop_keeps_other_rows(client_, *table);
+  // A user who may not read cannot ask.
+  if (status.ok() || (status.code() != Code::kInvalid && !client_.why_no_sessions().empty())) {
+    return true;
+  }
+  stop_at(place, status.text());
+  return false;
+}
+
+bool ScriptRunner::check_session() {
+  if (!is_stopped_ && client_.take_loss()) {
+    listener_.on_error(
+        invalid(kTooMuchTemporaryData + std::string(". They are dropped, and settings are reset")),
+        {});
+    stop();
+  }
+  return !is_stopped_;
+}
+
+void ScriptRunner::add(std::string sql, const Place& place, const Peek& peek) {
+  if (!check_session() || !check_rebuild(sql, place, peek)) return;
   const bool was_open = nesting_.is_open();
   const Control control = nesting_.add(sql);
   Statement statement{std::move(sql), place, control, was_open || nesting_.is_open(),
@@ -86,46 +131,56 @@ std::size_t ScriptRunner::end_of_unit(std::size_t index) const {
 
 bool ScriptRunner::needs_session() const {
   if (!settings_.forcewrites || client_.has_state()) return true;
-  return std::ranges::any_of(
-      waiting_, [](const Statement& each) { return sql::creates_temporary_object(each.sql); });
+  return std::ranges::any_of(waiting_,
+                             [](const Statement& each) { return sets_up_session(each.sql); });
 }
 
 void ScriptRunner::send_whole_units(Follows follows) {
-  while (whole_ > 0 && !is_stopped_ && !waits_for_end_) {
+  while (whole_ > 0 && !waits_for_end_ && check_session()) {
     const bool is_plain = !client_.why_no_sessions().empty() || !needs_session();
     const std::size_t done = is_plain ? send_plainly() : send(follows);
     waiting_.erase(waiting_.begin(), waiting_.begin() + static_cast<std::ptrdiff_t>(done));
     whole_ -= done;
     whole_bytes_ = 0;
-    if (has_lost_session_ && whole_ > 0) stop_at(waiting_.front().place, kTooMuchTemporaryData);
   }
 }
 
+std::size_t ScriptRunner::next_request_size() const {
+  for (std::size_t begin = 0, i = 0; i < whole_; i++) {
+    if (may_be_refused(waiting_[i].sql)) return begin > 0 ? begin : end_of_unit(i);
+    if (waiting_[i].ends_unit) begin = i + 1;
+  }
+  return whole_;
+}
+
+void ScriptRunner::on_refused_request(const Status& why, std::size_t count) {
+  const auto begin = waiting_.begin();
+  const auto end = begin + static_cast<std::ptrdiff_t>(count);
+  const auto cause = std::ranges::find_if(begin, end, may_be_refused, &Statement::sql);
+  const Place& place = (cause != end ? cause : begin)->place;
+  listener_.on_error(why, place);
+  // Without a cause, the request may have run, and changed the session.
+  const bool matters = std::ranges::any_of(begin, end, protects_rows, &Statement::sql) ||
+                       (cause == end && client_.has_setup()) || count > end_of_unit(0);
+  if (matters && !place.is_typed) stop_at(place, kReliedOn);
+}
+
 std::size_t ScriptRunner::send(Follows follows) {
+  std::size_t count = follows == Follows::kMore ? next_request_size() : whole_;
   ScriptClient::Texts texts;
-  for (std::size_t i = 0; i < whole_; i++) texts.push_back(waiting_[i].sql);
-  const bool had_setup = client_.has_setup();
+  for (std::size_t i = 0; i < count; i++) texts.push_back(waiting_[i].sql);
   const ScriptClient::Response response = client_.run(texts, follows);
   if (!client_.why_no_sessions().empty() && !client_.has_state()) return 0;
-  const Place& place = waiting_.front().place;
   if (!response.ok()) {
-    listener_.on_error(response.error(), place);
-    if (!place.is_typed && (had_setup || std::ranges::any_of(texts, protects_rows))) {
-      stop_at(place, "later statements may rely on its settings and temporary tables");
-    }
-    return whole_;
+    on_refused_request(response.error(), count);
+    return count;
   }
   const std::vector<output::SqlResult>& results = response->results;
-  if (results.size() > whole_ ||
-      (results.size() < whole_ && std::ranges::none_of(results, has_error))) {
-    listener_.on_error(unexpected_length(results.size()), place);
-    return whole_;
+  if (results.size() > count ||
+      (results.size() < count && std::ranges::none_of(results, has_error))) {
+    listener_.on_error(unexpected_length(results.size()), waiting_.front().place);
+    return count;
   }
-  if (response->session.empty() && (had_setup || follows == Follows::kNothing)) {
-    client_.forget_session();
-    has_lost_session_ = true;
-  }
-  std::size_t count = whole_;
   if (follows == Follows::kMore && results.back().code == sqlite::kCommitRefusedError.extended &&
       !waiting_[results.size() - 1].place.is_typed) {
     // That unit has changed nothing.
@@ -172,7 +227,7 @@ std::size_t ScriptRunner::send_plainly() {
   if (sent.empty() || (end > 1 && waiting_[end - 1].control == Control::kRollback)) return end;
   const ScriptClient::Response response = client_.run_plainly(texts, first.is_in_transaction);
   if (!response.ok()) {
-    listener_.on_error(response.error(), first.place);
+    on_refused_request(response.error(), end);
     return end;
   }
   const std::vector<output::SqlResult>& results = response->results;
@@ -188,20 +243,19 @@ std::size_t ScriptRunner::send_plainly() {
 
 Status ScriptRunner::check_plain(const Statement& statement) {
   const std::string& why = client_.why_no_sessions();
-  if (sql::creates_temporary_object(statement.sql)) {
-    return invalid("a temporary object would end with its statement. To keep it, " + why);
+  if (sets_up_session(statement.sql)) {
+    return invalid("the effect of this statement would end with it. To keep it, " + why);
   }
   // With .forcewrites, the setting is one for the whole cluster.
   if (settings_.forcewrites || sqlite::foreign_keys_set_by(statement.sql).value_or(true)) return {};
-  const ScriptClient::Response now = client_.run_plainly({"PRAGMA foreign_keys"}, false);
-  const bool are_off = now.ok() && now->results.size() == 1 && now->results[0].cells.size() == 1 &&
-                       now->results[0].cells[0].text == "0";
+  const Result<std::vector<std::string>> now = client_.ask("PRAGMA foreign_keys");
+  const bool are_off = now.ok() && *now == std::vector<std::string>{"0"};
   return are_off ? Status() : invalid("foreign keys would stay on. To switch them off, " + why);
 }
 
 void ScriptRunner::catch_up() {
   send_whole_units(Follows::kMore);
-  if (!has_awaited_statement_ || is_stopped_ || waits_for_end_ || !needs_session() ||
+  if (!has_awaited_statement_ || waits_for_end_ || !check_session() || !needs_session() ||
       !client_.why_no_sessions().empty()) {
     return;
   }
@@ -212,7 +266,9 @@ void ScriptRunner::catch_up() {
   if (!begun.ok()) {
     skips_transaction_ = true;
     listener_.on_error(begun, statements.front().place);
-    return listener_.on_error(invalid(kRolledBack), {});
+    listener_.on_error(invalid(kRolledBack), {});
+    if (!statements.back().place.is_typed) stop_at(statements.front().place, kReliedOn);
+    return;
   }
   if (statements.front().is_frame()) statements.pop_front();
   for (const Statement& each : statements) {
@@ -267,6 +323,8 @@ void ScriptRunner::run_in_transaction(const Statement& statement) {
   if (client_.is_in_transaction()) return;
   skips_transaction_ = !statement.ends_unit;
   pragmas_.clear();
+  // Such as a conflict or a limit, which SQLite would not have had.
+  if (is_whole_error && !statement.place.is_typed) stop_at(statement.place, kReliedOn);
 }
 
 void ScriptRunner::finish(bool shell_goes_on) {
@@ -277,12 +335,7 @@ void ScriptRunner::finish(bool shell_goes_on) {
     }
     send_whole_units(Follows::kNothing);
   }
-  if (has_lost_session_ && shell_goes_on && !is_stopped_) {
-    listener_.on_error(
-        invalid(kTooMuchTemporaryData + std::string(". They are dropped, and settings are reset")),
-        {});
-  }
-  has_lost_session_ = false;
+  if (shell_goes_on) check_session();
 }
 
 void ScriptRunner::end() {
@@ -302,7 +355,7 @@ void ScriptRunner::resume() {
   waiting_.clear();
   pragmas_.clear();
   whole_ = 0;
-  has_awaited_statement_ = skips_transaction_ = waits_for_end_ = has_lost_session_ = false;
+  has_awaited_statement_ = skips_transaction_ = waits_for_end_ = false;
   is_stopped_ = false;  // the listener may have set it again
 }
 
@@ -317,9 +370,9 @@ Result<bool> ScriptRunner::is_temporary(const std::string& name) {
       "SELECT 1 FROM temp.sqlite_schema WHERE type IN ('table', 'view') AND "
       "name COLLATE NOCASE = " +
       output::text_literal(name);
-  const ScriptClient::Response found = client_.run({sql}, Follows::kMore);
+  const Result<std::vector<std::string>> found = client_.ask(sql);
   if (!found.ok()) return found.error();
-  return std::ranges::any_of(found->results, &output::SqlResult::rows);
+  return !found->empty();
 }
 
 }  // namespace rqlite::shell

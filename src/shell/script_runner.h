@@ -3,8 +3,10 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "base/status.h"
@@ -47,8 +49,12 @@ class ScriptRunner {
   ScriptRunner(NodeClient& node, const Settings& settings, Listener& listener)
       : client_(node, settings), settings_(settings), listener_(listener) {}
 
-  // Takes one statement. Its result may come later.
-  void add(std::string sql, const Place& place);
+  // Takes one statement. Its result may come later. `peek` returns a text that begins with the next
+  // statement; empty if that is not there yet.
+  using Peek = std::function<std::string()>;
+  void add(std::string sql, const Place& place, const Peek& peek);
+  // Reports that the shell does not send a statement, and stops a script that may rely on it.
+  void refuse(std::string_view sql, const Place& place, const Status& why);
 
   // Whether someone may wait for the result of a statement that has not run.
   [[nodiscard]] bool owes_results() const { return whole_ > 0 || has_awaited_statement_; }
@@ -93,6 +99,13 @@ class ScriptRunner {
   std::size_t send_plainly();
   std::size_t show(const std::vector<output::SqlResult>& results, std::size_t count,
                    bool goes_on_after_errors);
+  // How many statements go into the next request. The node refuses a request as a whole, so a unit
+  // that it may refuse goes alone.
+  [[nodiscard]] std::size_t next_request_size() const;
+  void on_refused_request(const Status& why, std::size_t count);
+  // Returns whether the script can go on.
+  bool check_session();
+  bool check_rebuild(std::string_view sql, const Place& place, const Peek& peek);
   Status check_plain(const Statement& statement);
   void run_in_transaction(const Statement& statement);
   void finish(bool shell_goes_on);
@@ -109,7 +122,6 @@ class ScriptRunner {
   std::vector<std::string> pragmas_;  // of the server's transaction, whose rollback undoes none
   bool skips_transaction_ = false;    // it has failed
   bool waits_for_end_ = false;
-  bool has_lost_session_ = false;
   bool is_stopped_ = false;
 };
 

@@ -38,13 +38,13 @@ class UntilInterrupted final : public output::TextSink {
 
 }  // namespace
 
-bool Session::run(std::string_view text, const Place& place) {
+bool Session::run(std::string_view text, const Place& place, const ScriptRunner::Peek& peek) {
   if (trimmed(text).empty()) return true;
   is_interrupted_ = false;
   handles_interrupts_ = false;
   node_.resume();
   host_at_start_ = node_.host();
-  const bool goes_on = run_part(text, place);
+  const bool goes_on = run_part(text, place, peek);
   if (!place.is_typed) return goes_on;
   if (!goes_on && !script_.is_stopped()) return false;
   script_.end_script();
@@ -56,13 +56,13 @@ bool Session::run(std::string_view text, const Place& place) {
   return true;
 }
 
-bool Session::run_part(std::string_view text, const Place& place) {
+bool Session::run_part(std::string_view text, const Place& place, const ScriptRunner::Peek& peek) {
   const Place outer = std::exchange(place_, place);
   bool goes_on = true;
   if (is_command(trimmed(text))) {
     goes_on = run_command(trimmed(text));
   } else {
-    run_statements(text);
+    run_statements(text, peek);
   }
   if (settings_.output_lines > 0 && --settings_.output_lines == 0) {
     script_.catch_up();
@@ -97,31 +97,34 @@ bool Session::run_command(std::string_view line) {
   return true;
 }
 
-void Session::run_statements(std::string_view text) {
-  Status status = check_utf8(trimmed(text));
-  if (!status.ok()) status = status.with_context("the statement is not UTF-8");
+void Session::run_statements(std::string_view text, const ScriptRunner::Peek& peek) {
   // SQLite would run the part before it.
-  if (text.find('\0') != std::string_view::npos) status = invalid("the statement has a NUL byte");
-  if (!status.ok()) {
+  if (text.find('\0') != std::string_view::npos) {
     script_.catch_up();
-    report(status);
-    // It may be a part of a transaction, or begin one.
-    if (!place_.is_typed &&
-        (script_.is_in_transaction() || sql::begins_or_ends_transaction(text))) {
-      script_.stop();
-    }
+    report(invalid("the statement has a NUL byte"));
+    if (!place_.is_typed) script_.stop();
     return;
   }
   Place place = place_;
   std::size_t counted = 0;  // the text up to here is in `place`
   sql::StatementReader reader(text);
+  const auto peek_next = [&reader, &peek] {
+    const auto next = sql::StatementReader(reader).next();
+    return next ? std::string(next->text) : peek ? peek() : "";
+  };
+  const auto add = [&](std::string_view sql) {
+    if (const Status status = check_utf8(sql); !status.ok()) {
+      return script_.refuse(sql, place, status.with_context("the statement is not UTF-8"));
+    }
+    script_.add(std::string(sql), place, peek_next);
+  };
   std::optional<sql::StatementReader::Statement> next = reader.next();
   // As in rqlite, a comment alone has a result.
-  if (!next && files_open_ == 0) script_.add(std::string(trimmed(text)), place);
+  if (!next && files_open_ == 0 && check_utf8(text).ok()) add(trimmed(text));
   for (; next; next = reader.next()) {
     place.line += std::ranges::count(text.substr(counted, next->begin - counted), '\n');
     counted = next->begin;
-    script_.add(std::string(trimmed(next->text)), place);
+    add(trimmed(next->text));
   }
 }
 

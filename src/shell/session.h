@@ -24,10 +24,10 @@ class Session final : private ScriptRunner::Listener {
   Session(NodeClient& node, Console& console) : node_(node), console_(console) {}
 
   // Runs a command, or else statements. Returns false if it is a word to leave, or if the script
-  // has stopped.
-  bool run(std::string_view text, const Place& place = {});
+  // has stopped. `peek`, if set, is for what follows the text.
+  bool run(std::string_view text, const Place& place = {}, const ScriptRunner::Peek& peek = {});
   // The same for a part of a file that a command reads: an interrupt ends them all.
-  bool run_part(std::string_view text, const Place& place);
+  bool run_part(std::string_view text, const Place& place, const ScriptRunner::Peek& peek);
 
   // To be called after the last line.
   void end();
@@ -82,7 +82,7 @@ class Session final : private ScriptRunner::Listener {
  private:
   // Returns false if the command is a word to leave.
   bool run_command(std::string_view line);
-  void run_statements(std::string_view text);
+  void run_statements(std::string_view text, const ScriptRunner::Peek& peek);
   void on_result(const output::SqlResult& result, const Place& place) override;
   void on_error(const Status& error, const Place& place) override;
   void report(const Status& status) {

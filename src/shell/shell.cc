@@ -47,16 +47,19 @@ class Input {
  public:
   virtual ~Input() = default;
   virtual std::optional<ScriptReader::Piece> next(const std::string& prompt) = 0;
+  // As ScriptReader::peek().
+  virtual std::string peek() { return ""; }
 };
 
 // A script, or another program.
 class PlainInput final : public Input {
  public:
-  PlainInput(StreamSink& out, ScriptRunner& runner, bool has_prompt)
-      : out_(out),
-        runner_(runner),
-        has_prompt_(has_prompt),
-        script_(read_input, has_input_within) {}
+  PlainInput(StreamSink& out, ScriptRunner& runner, bool has_prompt, bool is_typed)
+      : out_(out), runner_(runner), has_prompt_(has_prompt), script_(read_input, has_input_within) {
+    if (is_typed) script_.set_typed();
+  }
+
+  std::string peek() override { return script_.peek(); }
 
   std::optional<ScriptReader::Piece> next(const std::string& prompt) override {
     constexpr std::chrono::milliseconds kPause{250};
@@ -229,7 +232,8 @@ class Shell {
       run_settings_file(home + "/.rqliterc");
       input = std::make_unique<TypedInput>(out_, completer, history);
     } else {
-      input = std::make_unique<PlainInput>(out_, session_.script(), streams_.has_prompt());
+      input = std::make_unique<PlainInput>(out_, session_.script(), streams_.has_prompt(),
+                                           streams_.is_typed);
     }
     Place place{.is_typed = streams_.is_typed, .is_piped = !streams_.is_typed};
     if (!place.is_typed) place.file = std::make_shared<const std::string>("standard input");
@@ -241,7 +245,7 @@ class Shell {
       if (!piece) break;
       history.add(sql::on_one_line(trimmed(piece->text)).value_or(""));
       place.line = piece->line;
-      if (!session_.run(piece->text, place)) break;
+      if (!session_.run(piece->text, place, [&input] { return input->peek(); })) break;
     }
     session_.script().run_rest();
     history.save();

@@ -2,26 +2,52 @@
 
 #include "base/text.h"
 #include "shell/commands.h"
+#include "sql/statements.h"
 
 namespace rqlite::shell {
 
 using sqlite::Grammar;
 
 Result<std::optional<ScriptReader::Piece>> ScriptReader::next() {
-  for (bool is_in_doubt = false; ready_.empty() || is_in_doubt;) {
-    const Result<End> end = read_piece();
-    if (!end.ok()) return end.error();
-    if (ready_.empty()) return std::optional<Piece>();
-    // Everything up to that `;` is one wrong statement, of which no part must run.
-    for (; is_in_doubt && *end == End::kSemicolon && ready_.size() > 1;
-         ready_.erase(ready_.begin() + 1)) {
-      ready_.front().text.append("\n").append(ready_[1].text);
-    }
-    is_in_doubt = *end == End::kDoubtful || (is_in_doubt && *end == End::kNoStatement);
-  }
+  if (ready_.empty() && failure_.ok()) failure_ = read_pieces();
+  if (ready_.empty() && !failure_.ok()) return failure_;
+  if (ready_.empty()) return std::optional<Piece>();
   Piece piece = std::move(ready_.front());
   ready_.pop_front();
   return std::optional(std::move(piece));
+}
+
+std::string ScriptReader::peek() {
+  constexpr std::chrono::milliseconds kMoment{250};
+  for (std::size_t i = 0;; i++) {
+    if (i == ready_.size() && failure_.ok() &&
+        (!ahead_.empty() || lines_.has_text() || waiter_(kMoment))) {
+      failure_ = read_pieces();
+    }
+    if (i == ready_.size()) return "";
+    if (sql::StatementReader(ready_[i].text).next()) return ready_[i].text;
+  }
+}
+
+Status ScriptReader::read_pieces() {
+  const std::size_t first = ready_.size();
+  bool is_in_doubt = false;
+  do {
+    const Result<End> end = read_piece();
+    if (!end.ok()) {
+      ready_.resize(first);
+      return end.error();
+    }
+    if (is_in_doubt && *end == End::kSemicolon) {
+      // Everything up to that `;` is one wrong statement, of which no part must run.
+      for (std::size_t i = first + 1; i < ready_.size(); i++) {
+        ready_[first].text.append("\n").append(ready_[i].text);
+      }
+      ready_.resize(first + 1);
+    }
+    is_in_doubt = *end == End::kDoubtful || (is_in_doubt && *end == End::kNoStatement);
+  } while (is_in_doubt);
+  return {};
 }
 
 Result<ScriptReader::End> ScriptReader::read_piece() {
@@ -69,10 +95,11 @@ std::string ScriptReader::take_line() {
 Result<std::size_t> ScriptReader::lines_that_continue(const Grammar& statement) {
   const bool is_inside = statement.is_inside();
   const bool may_end = !is_inside && (statement.is_broken() || statement.is_complete());
+  const bool needs_person = is_typed_ && statement.changes_all_rows();
   Grammar alone;
   std::string lines;
   for (std::size_t index = 0;; index++) {
-    if (may_end && index == ahead_.size() && !lines_.has_text() &&
+    if (may_end && (index > 0 || !needs_person) && index == ahead_.size() && !lines_.has_text() &&
         !waiter_(patience_after(statement))) {
       has_paused_ = true;
       return std::size_t{0};
@@ -107,6 +134,7 @@ bool ScriptReader::continues(const Grammar& statement, std::string_view lines,
 
 std::chrono::milliseconds ScriptReader::patience_after(const Grammar& statement) const {
   using namespace std::chrono_literals;
+  if (is_typed_) return 0s;
   if (uses_semicolons_ && statement.changes_rows()) return 10s;
   return has_paused_ && !statement.changes_all_rows() ? 0s : 1s;
 }

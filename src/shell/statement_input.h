@@ -37,6 +37,13 @@ class ScriptReader {
   // Returns nullopt at the end.
   Result<std::optional<Piece>> next();
 
+  // The text of the next piece with a statement, if that is there within a moment; else empty.
+  std::string peek();
+
+  // The lines come from a person, so no pause ends a statement that would change all rows. An empty
+  // line does.
+  void set_typed() { is_typed_ = true; }
+
   // Whether next() has something to begin with within this time.
   [[nodiscard]] bool has_next_within(std::chrono::milliseconds time) const;
 
@@ -47,6 +54,8 @@ class ScriptReader {
     kLine,
     kDoubtful,  // after a syntax error, before a line that can begin a statement
   };
+  // Adds at least one piece to `ready_`, unless the script has ended.
+  Status read_pieces();
   // Adds a piece to `ready_`, unless the script has ended; then the result is kLine.
   Result<End> read_piece();
   // Whether there is such a line in `ahead_`, after reading one if necessary.
@@ -65,6 +74,8 @@ class ScriptReader {
   std::deque<std::string> ahead_;  // lines that are read, but in no piece
   std::deque<Piece> ready_;
   std::uint64_t lines_taken_ = 0;
+  Status failure_;  // of reading, after the pieces in `ready_`
+  bool is_typed_ = false;
   bool uses_semicolons_ = false;  // the last statement had one
   bool has_paused_ = false;       // after a statement without one
 };

@@ -45,9 +45,11 @@ class TemporaryObjects {
   }
 
   void for_each_row(std::string_view sql, const std::function<void(const Statement&)>& use) {
-    if (!error_.ok()) return;
+    if (!error_.ok() || !to_.status().ok()) return;
     Statement statement = connection_.prepare(sql, false, error_);
-    while (error_.ok() && statement.step(error_) == Statement::Step::kRow) use(statement);
+    while (error_.ok() && to_.status().ok() && statement.step(error_) == Statement::Step::kRow) {
+      use(statement);
+    }
   }
 
  private:
@@ -135,7 +137,9 @@ Error Connection::save_setup(std::optional<std::string>& to) {
   std::string objects;
   const TextSink sink = [&objects](std::string_view piece) {
     objects += piece;
-    return Status();
+    // A column's default takes no page, however many rows have it.
+    constexpr std::size_t kSqlBytesMax = 8 * kKeptTemporaryBytesMax;
+    return objects.size() <= kSqlBytesMax ? Status() : Status(Code::kTooLarge, "too large");
   };
   SqlWriter writer(*this, sink);
   TemporaryObjects temporary(*this, writer);

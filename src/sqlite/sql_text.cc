@@ -71,6 +71,12 @@ Pragma read_pragma(sql::Scanner scanner) {
   return {std::move(name), true, sql::unquoted(scanner.next())};
 }
 
+// SQLite takes a word that it does not know for off.
+bool is_on(std::string_view value) {
+  return equal_ignoring_case(value, "on") || equal_ignoring_case(value, "yes") ||
+         equal_ignoring_case(value, "true") || to_number(value).value_or(0) != 0;
+}
+
 // Moves `scanner` past the first word.
 Keyword read_keyword(sql::Scanner& scanner) {
   std::string_view word = scanner.next();
@@ -246,13 +252,11 @@ std::string pragma_name(std::string_view sql) {
 }
 
 std::optional<bool> foreign_keys_set_by(std::string_view statement) {
-  static constexpr std::array<std::string_view, 3> kOn{"on", "yes", "true"};
   sql::Scanner scanner(statement);
   if (!equal_ignoring_case(scanner.next(), "pragma")) return std::nullopt;
   const Pragma pragma = read_pragma(scanner);
   if (!pragma.has_value || !equal_ignoring_case(pragma.name, "foreign_keys")) return std::nullopt;
-  // SQLite takes a word that it does not know for off.
-  return contains(kOn, pragma.value) || to_number(pragma.value).value_or(0) != 0;
+  return is_on(pragma.value);
 }
 
 bool may_change_session(std::string_view sql) {
@@ -264,6 +268,16 @@ bool may_change_session(std::string_view sql) {
     if (pragma.has_value && !leaves_session_alone(pragma.name)) return true;
   }
   return false;
+}
+
+bool changes_meaning_of_sql(std::string_view statement) {
+  static constexpr std::array<std::string_view, 4> kOffByDefault{
+      "case_sensitive_like", "legacy_alter_table", "recursive_triggers",
+      "reverse_unordered_selects"};
+  sql::Scanner scanner(statement);
+  if (!equal_ignoring_case(scanner.next(), "pragma")) return false;
+  const Pragma pragma = read_pragma(scanner);
+  return pragma.has_value && contains(kOffByDefault, pragma.name) && is_on(pragma.value);
 }
 
 bool leaves_session_alone(std::string_view pragma) {

@@ -86,6 +86,9 @@ std::optional<bool> foreign_keys_set_by(std::string_view statement);
 
 // Whether a statement of `sql` is a PRAGMA that may change a setting of its connection.
 bool may_change_session(std::string_view sql);
+// Whether the statement sets one of the PRAGMAs, besides foreign_keys, without which later
+// statements would succeed with another effect.
+bool changes_meaning_of_sql(std::string_view statement);
 // Whether the PRAGMA, even with a value, only returns something or changes the database itself.
 bool leaves_session_alone(std::string_view pragma);
 

@@ -138,6 +138,54 @@ def test_program_gets_results_inside_its_transaction(node, tmp_path):
     assert node.client.status()["transactions"]["open"] == 0
 
 
+@pytest.mark.parametrize("first, said", [
+    (["CREATE TEMP TABLE k(a)", LARGE.replace("child", "k").replace("100000", "5000"),
+      f"ALTER TABLE k ADD b DEFAULT '{'x' * 20000}'"], b"too large to be kept"),
+    ([f"CREATE TEMP TABLE k({', '.join(f'c{i}' for i in range(2000))})"], b"too large to be kept"),
+    (["BEGIN", "SELECT 1", ".headers on", "CREATE TEMP TABLE k(a)", "INSERT INTO k VALUES(randomblob(2000000))",
+      "COMMIT"], b"at most 1 MiB"),
+    (["ATTACH ':memory:' AS copy"], b"disallowed attach"),
+], ids=["defaults", "columns", "transaction", "attach"])
+def test_script_stops_when_it_has_no_place_for_a_copy(node, shell, first, said):
+    done = shell.run(lines([*first, ".headers on", "DELETE FROM child"]))
+    assert done.returncode == 1 and said in done.stdout
+    assert children(node) == 2
+
+
+def test_refused_pragma_fails_alone(node, shell):
+    done = shell.run(lines(["CREATE TEMP TABLE k AS SELECT randomblob(9000)", "PRAGMA journal_mode=DELETE",
+                            "DELETE FROM child", "INSERT INTO child VALUES(1)", "PRAGMA wal_checkpoint"]), "-e")
+    assert done.stderr.decode().splitlines() == [f"standard input, line {n}: disallowed pragma" for n in (2, 5)]
+    assert children(node) == 1
+
+
+def test_comment_in_another_encoding_costs_no_statement(node, shell):
+    shell.run(lines(REBUILD).replace(";\n", "; -- f\xfcr\n").encode("latin-1"))
+    assert (node.client.rows("SELECT name FROM parent"), children(node)) == ([[None], [None]], 2)
+
+
+@pytest.mark.parametrize("statements", [REBUILD[1:], REBUILD[2:6]])
+def test_table_is_not_rebuilt_while_foreign_keys_would_delete_its_children(node, shell, statements):
+    done = shell.run(lines(statements).replace("\n", "\n\n-- next\n"))
+    assert done.returncode == 1 and b"Put PRAGMA foreign_keys=OFF before" in done.stdout
+    assert children(node) == 2
+    node.client.must("DELETE FROM child", "DROP TABLE IF EXISTS new")
+    assert shell.run(lines(statements), "--bail").returncode == 0
+
+
+def test_person_at_a_simple_terminal_has_time_for_a_condition(node, tmp_path):
+    terminal = Terminal("-p", node.port, home=tmp_path, TERM="dumb")
+    terminal.wait_for("> ")
+    terminal.type("SELECT 6 * 7\r")
+    terminal.wait_for("42")
+    terminal.type("DELETE FROM child\r")
+    terminal.wait_for("FROM child")
+    terminal.type("WHERE p = 1\r")
+    terminal.wait_for("1 row affected")
+    terminal.type(".quit\r")
+    assert terminal.end() == 0
+
+
 def test_person_types_a_transaction(node, tmp_path):
     terminal = Terminal("-p", node.port, home=tmp_path)
     assert "Invalid command" not in terminal.wait_for("> ")

@@ -111,7 +111,7 @@ TEST_F(OutputModeTest, OtherSeparatorsAndNulls) {
 
 TEST_F(OutputModeTest, QuotedValuesAreSqlLiterals) {
   EXPECT_EQ(
-      written(R"("columns":["a","it's"],"types":["real","blob"],"values":[[1,[1]],[null,"x"]])",
+      written(R"("columns":["a","it's"],"types":["real","blob"],"values":[[1.0,[1]],[null,"x"]])",
               {.mode = Mode::kQuote}),
       "'a','it''s'\n1.0,X'01'\nNULL,'x'\n");
 }
@@ -136,7 +136,7 @@ TEST_F(OutputModeTest, RowsEndWhenNoMoreAreWanted) {
 TEST_F(OutputModeTest, InsertsAreSqlOnOneLineEach) {
   EXPECT_EQ(
       written(R"("columns":["a","b \"c\""],"types":["real","blob"],
-                 "values":[[1,[1,255]],[1e-9,[]],[null,"it's\n\u0000"],[true,9223372036854775807]])",
+                 "values":[[1.0,[1,255]],[1e-9,[]],[null,"it's\n\u0000"],[true,9223372036854775807]])",
               {.mode = Mode::kInsert, .insert_table = "t"}),
       "INSERT INTO \"t\"(\"a\",\"b \"\"c\"\"\") VALUES(1.0,X'01ff');\n"
       "INSERT INTO \"t\"(\"a\",\"b \"\"c\"\"\") VALUES(1e-9,X'');\n"

@@ -24,6 +24,7 @@ async function statementsOf(text, signal) {
 // adds have no `sql`. A text that has savepoints or a ROLLBACK keeps its own transactions.
 function asOneTransaction(statements) {
   if (statements.some((sql) => isControl(sql) && !isFrame(sql))) return null;
+  if (/^begin/i.test(statements.findLast(isFrame) ?? "")) return null;  // the node rolls it back
   // PRAGMA foreign_keys has no effect in a transaction.
   const inner = statements.filter((sql) => !isFrame(sql));
   const first = inner.findIndex((sql) => !isPragma(sql));

@@ -1,0 +1,73 @@
+#include "shell/table_rebuild.h"
+
+#include <fmt/format.h>
+
+#include <initializer_list>
+#include <vector>
+
+#include "base/text.h"
+#include "output/sql_literal.h"
+#include "sql/scanner.h"
+
+namespace rqlite::shell {
+namespace {
+
+// Moves `scanner` past these words if they come next.
+bool take_words(sql::Scanner& scanner, std::initializer_list<std::string_view> words) {
+  sql::Scanner ahead = scanner;
+  for (const std::string_view word : words) {
+    if (!equal_ignoring_case(ahead.next(), word)) return false;
+  }
+  scanner = ahead;
+  return true;
+}
+
+// Without its schema.
+std::string take_name(sql::Scanner& scanner) {
+  const std::string_view first = scanner.next();
+  return sql::unquoted(take_words(scanner, {"."}) ? scanner.next() : first);
+}
+
+}  // namespace
+
+std::optional<std::string> table_dropped_by(std::string_view statement) {
+  sql::Scanner scanner(statement);
+  if (!take_words(scanner, {"drop", "table"})) return std::nullopt;
+  take_words(scanner, {"if", "exists"});
+  return take_name(scanner);
+}
+
+bool renames_table_to(std::string_view statement, std::string_view name) {
+  sql::Scanner scanner(statement);
+  if (!take_words(scanner, {"alter", "table"})) return false;
+  take_name(scanner);
+  return take_words(scanner, {"rename", "to"}) && equal_ignoring_case(take_name(scanner), name);
+}
+
+Status check_drop_keeps_other_rows(ScriptClient& client, const std::string& table) {
+  // For each key with an action, a query that names its table if a row has that key.
+  const Result<std::vector<std::string>> queries = client.ask(fmt::format(
+      R"(SELECT format('SELECT %Q FROM main."%w" WHERE %s LIMIT 1', child.name, child.name,
+                       group_concat(format('"%w" NOTNULL', "key"."from"), ' AND '))
+         FROM pragma_foreign_keys, main.sqlite_master child,
+              pragma_foreign_key_list(child.name, 'main') "key"
+         WHERE foreign_keys AND child.type = 'table' AND "key"."table" COLLATE NOCASE = {0}
+           AND child.name COLLATE NOCASE <> {0}
+           AND "key".on_delete IN ('CASCADE', 'SET NULL', 'SET DEFAULT')
+         GROUP BY child.name, "key".id)",
+      output::text_literal(table)));
+  if (!queries.ok()) return queries.error();
+  for (const std::string& query : *queries) {
+    const Result<std::vector<std::string>> child = client.ask(query);
+    if (!child.ok()) return child.error();
+    if (child->empty()) continue;
+    return invalid(fmt::format(
+        "it replaces the table {0} while foreign keys are on, which would delete or change the "
+        "rows of {1} that refer to it. Put PRAGMA foreign_keys=OFF before the DROP TABLE, outside "
+        "any transaction",
+        table, child->front()));
+  }
+  return {};
+}
+
+}  // namespace rqlite::shell
