@@ -22,6 +22,7 @@ extern "C" int rqlite_savepoints(sqlite3* database);
 extern "C" std::uint32_t rqlite_commits(sqlite3* database);
 extern "C" int rqlite_is_open_elsewhere(sqlite3* database);
 extern "C" int rqlite_has_temporary_database(sqlite3* database);
+extern "C" void rqlite_forget_interrupt(sqlite3* database);
 extern "C" unsigned long long rqlite_schema_stamp(sqlite3* database);
 extern "C" void rqlite_hide_history(sqlite3* database, int hidden);
 
@@ -267,7 +268,7 @@ Error Connection::add_functions() {
 }
 
 Error Connection::find_virtual_tables() {
-  virtual_tables_known_ = true;  // first, because this function prepares a statement itself
+  const Scoped known(virtual_tables_known_);  // because this function prepares a statement itself
   const Scoped internal(internal_);
   std::string_view sql = "SELECT name FROM sqlite_schema WHERE type = 'table' AND rootpage = 0";
   Error error;
@@ -287,6 +288,7 @@ Statement Connection::prepare(std::string_view& sql, bool reused, Error& error) 
   if (!virtual_tables_known_ && vfs_ != nullptr) {
     error = find_virtual_tables();
     if (!error.ok()) return {};
+    virtual_tables_known_ = true;
   }
   sqlite3_stmt* statement = nullptr;
   const char* tail = nullptr;
@@ -405,6 +407,7 @@ Error Connection::write_out() { return error_of(sqlite3_db_cacheflush(database_)
 Error Connection::roll_back() {
   Error error;
   while (!is_autocommit()) {
+    rqlite_forget_interrupt(database_);
     error = execute("ROLLBACK");
     if (!error.ok() && error.fault != Fault::kInterrupt) break;
   }

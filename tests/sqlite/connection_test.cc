@@ -254,6 +254,18 @@ TEST_F(ConnectionTest, AnInterruptedStatementSaysSo) {
   EXPECT_EQ(error.fault, Fault::kInterrupt);
 }
 
+// A virtual table may keep a statement open like this one.
+TEST_F(ConnectionTest, RollbackOutlastsALateInterrupt) {
+  ASSERT_TRUE(writer().execute("BEGIN; CREATE TABLE t(a); INSERT INTO t VALUES(1), (2)").ok());
+  std::string_view sql = "SELECT a FROM t";
+  Error error;
+  Statement open = writer().prepare(sql, false, error);
+  ASSERT_EQ(open.step(error), Statement::Step::kRow);
+  writer().interrupt();
+  EXPECT_TRUE(writer().roll_back().ok());
+  EXPECT_TRUE(writer().is_autocommit());
+}
+
 TEST(OpenTest, SaysWhyAFileCannotBeOpened) {
   EntryVfs vfs;
   auto writer = Connection::open_writer("/nonexistent/db", vfs, false);
