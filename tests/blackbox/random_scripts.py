@@ -20,34 +20,45 @@ START = [f"DROP TABLE IF EXISTS {table}" for table in (*TABLES, "spare")] + [
 
 # N is a small number, V a value, S the name of a savepoint, and B on or off.
 CHANGES = [
-    "INSERT INTO t VALUES(N, V)", "INSERT OR REPLACE INTO t(a, b) VALUES(N, V), (N, V)", "REPLACE INTO t SELECT N, V",
-    "INSERT INTO t VALUES(N, 13) ON CONFLICT DO UPDATE SET b = V WHERE a > N", "DELETE FROM t WHERE a < N",
-    "DELETE FROM t WHERE a IN (N, N) AND b NOTNULL RETURNING a", "UPDATE t SET b = a + N * 2 WHERE a BETWEEN N AND N",
-    "UPDATE t SET b = CASE a WHEN N THEN V ELSE b END", "UPDATE t SET b = V WHERE b LIKE 'a%' OR a = N",
-    "WITH c(x) AS (VALUES(N)) DELETE FROM t WHERE a IN c", "INSERT INTO parent VALUES(N)",
-    "DELETE FROM parent WHERE id = N", "INSERT INTO child VALUES(N, N)", "SELECT * FROM t", "SELECT N",
-    "INSERT INTO log VALUES(last_insert_rowid() || '/' || changes())", "ALTER TABLE log ADD COLUMN note",
-    "CREATE TABLE spare AS SELECT * FROM t WHERE a > N", "ALTER TABLE spare RENAME COLUMN a TO z", "DROP TABLE spare",
-    "CREATE TRIGGER echo AFTER INSERT ON t WHEN new.a < 4 BEGIN INSERT OR IGNORE INTO t VALUES(new.a + 1, 0); "
-    "INSERT INTO log(what) SELECT CASE WHEN 1 THEN new.a END; END", "INSERT INTO none VALUES(N)",
+    "INSERT INTO t VALUES(N, V)", "INSERT OR REPLACE INTO t(a, b) VALUES(N, V), (N, V)",
+    "REPLACE INTO t SELECT N, V", "INSERT INTO t VALUES(N, 13) ON CONFLICT DO UPDATE SET b = V WHERE a > N",
+    "DELETE FROM t WHERE a < N", "DELETE FROM t WHERE a IN (N, N) AND b NOTNULL RETURNING a",
+    "UPDATE t SET b = a + N * 2 WHERE a BETWEEN N AND N", "UPDATE t SET b = CASE a WHEN N THEN V ELSE b END",
+    "UPDATE t SET b = V WHERE b LIKE 'a%' OR a = N", "WITH c(x) AS (VALUES(N)) DELETE FROM t WHERE a IN c",
+    "INSERT INTO parent VALUES(N)", "DELETE FROM parent WHERE id = N", "INSERT INTO child VALUES(N, N)",
+    "SELECT * FROM t", "SELECT N", "INSERT INTO log VALUES(last_insert_rowid() || '/' || changes())",
+    "ALTER TABLE log ADD COLUMN note", "CREATE TABLE spare AS SELECT * FROM t WHERE a > N",
+    "ALTER TABLE spare RENAME COLUMN a TO z", "DROP TABLE spare",
+    "CREATE TRIGGER echo AFTER INSERT ON t WHEN new.a < 4 BEGIN "
+    "INSERT OR IGNORE INTO t VALUES(new.a + 1, 0); "
+    "INSERT INTO log(what) SELECT CASE WHEN 1 THEN new.a END; END",
+    "INSERT INTO none VALUES(N)",
 ]
 TEMPORARY = [
-    "CREATE TEMP TABLE k AS SELECT * FROM t", "CREATE TABLE temp.k(a INTEGER PRIMARY KEY AUTOINCREMENT, b CHECK(b <> 13))",
-    "CREATE TEMPORARY TABLE k(a PRIMARY KEY, b, c AS (a + 1)) WITHOUT ROWID", "CREATE UNIQUE INDEX by_b ON k(b)",
-    "CREATE TEMP TABLE t AS SELECT * FROM main.t WHERE a > N", "DROP TABLE temp.t", "DROP TABLE k",
-    "INSERT INTO k(a, b) VALUES(N, V)", "INSERT INTO k(b) VALUES(V), (13)", "DELETE FROM k WHERE a > N",
+    "CREATE TEMP TABLE k AS SELECT * FROM t",
+    "CREATE TABLE temp.k(a INTEGER PRIMARY KEY AUTOINCREMENT, b CHECK(b <> 13))",
+    "CREATE TEMPORARY TABLE k(a PRIMARY KEY, b, c AS (a + 1)) WITHOUT ROWID",
+    "CREATE UNIQUE INDEX by_b ON k(b)", "CREATE TEMP TABLE t AS SELECT * FROM main.t WHERE a > N",
+    "DROP TABLE temp.t", "DROP TABLE k", "INSERT INTO k(a, b) VALUES(N, V)",
+    "INSERT INTO k(b) VALUES(V), (13)", "DELETE FROM k WHERE a > N",
     "INSERT INTO log(what) SELECT quote(a) || quote(b) FROM k", "INSERT INTO log(what) SELECT rowid FROM k",
     "INSERT OR REPLACE INTO t SELECT a, b FROM k", "CREATE TEMP VIEW few AS SELECT a FROM t WHERE a < N",
     "INSERT INTO log(what) SELECT * FROM few",
-    "CREATE TEMP TRIGGER watch AFTER DELETE ON main.parent BEGIN INSERT INTO log(what) VALUES(-old.id); END",
+    "CREATE TEMP TRIGGER watch AFTER DELETE ON main.parent BEGIN INSERT INTO log(what) VALUES(-old.id); "
+    "END",
 ]
 PRAGMAS = ["PRAGMA foreign_keys = B", "PRAGMA foreign_keys(B)", "PRAGMA recursive_triggers = B",
            "PRAGMA case_sensitive_like = B", "PRAGMA ignore_check_constraints = B", "PRAGMA user_version = N"]
-CONTROLS = ["BEGIN", "BEGIN IMMEDIATE TRANSACTION", "COMMIT", "END TRANSACTION", "ROLLBACK", "SAVEPOINT S",
-            "SAVEPOINT S", "RELEASE S", "RELEASE SAVEPOINT S", "ROLLBACK TO S", "ROLLBACK TRANSACTION TO SAVEPOINT S",
-            "PRAGMA defer_foreign_keys = ON"]
-VALUES = ["NULL", "13", "-1.5", "3.0", "x'0a'", "'Al;'", "'it''s'", "'-- a\n.tables\n'", "'\nCOMMIT;\n'", "'é'"]
-GAPS = [" "] * 12 + ["\n"] * 4 + ["\n\n", "\t", "\r\n", " -- COMMIT;\n", "\n-- it's\n", " /* ; */ ", "\n/*\nEND;\n*/\n"]
+CONTROLS = [
+    "BEGIN", "BEGIN IMMEDIATE TRANSACTION", "COMMIT", "END TRANSACTION", "ROLLBACK", "SAVEPOINT S",
+    "SAVEPOINT S", "RELEASE S", "RELEASE SAVEPOINT S", "ROLLBACK TO S", "ROLLBACK TRANSACTION TO SAVEPOINT S",
+    "PRAGMA defer_foreign_keys = ON",
+]
+VALUES = [
+    "NULL", "13", "-1.5", "3.0", "x'0a'", "'Al;'", "'it''s'", "'-- a\n.tables\n'", "'\nCOMMIT;\n'", "'é'",
+]
+GAPS = [" "] * 12 + ["\n"] * 4 + ["\n\n", "\t", "\r\n", " -- COMMIT;\n", "\n-- it's\n", " /* ; */ ",
+                                   "\n/*\nEND;\n*/\n"]
 TOKEN = re.compile(r"x?'[^']*'|\w+|<>|\|\||\S")
 
 
@@ -123,7 +134,8 @@ class RandomScript:
         return True
 
     def _filled(self, token):
-        choices = {"N": "1 2 3 4 5 6".split(), "V": VALUES, "S": ["s", "S", '"u"'], "B": ["ON", "OFF", "0", "1"]}
+        choices = {"N": "1 2 3 4 5 6".split(), "V": VALUES, "S": ["s", "S", '"u"'],
+                   "B": ["ON", "OFF", "0", "1"]}
         return self._random.choice(choices.get(token, [token]))
 
     def _spread(self, tokens):

@@ -24,7 +24,8 @@ def compare(node, run_script, **form):
         script = RandomScript(seed, **form)
         node.client.must(*START, "PRAGMA user_version = 0")
         said = run_script(script.text)
-        assert content(node.client.rows) == script.expected, f"RQLITE_FIRST_SEED={seed}\n{script.text}\n{said}"
+        stored = content(node.client.rows)
+        assert stored == script.expected, f"RQLITE_FIRST_SEED={seed}\n{script.text}\n{said}"
         assert node.client.value("PRAGMA foreign_keys") == 1
 
 
@@ -45,6 +46,6 @@ def test_scripts_in_files(node, tmp_path):
 @NEEDS_BROWSER
 def test_scripts_in_the_console(node, browser):
     browser.open(f"http://{node.address}/console/#query")
-    send = """return import("./static/script.js").then((module) => module.runScript(arguments[0], {options: ""}))
-                .then(JSON.stringify, String)"""
+    send = """return import("./static/script.js")
+                .then((module) => module.runScript(arguments[0], {options: ""})).then(JSON.stringify, String)"""
     compare(node, lambda text: browser.run(send, text), has_lines_without_semicolons=False)

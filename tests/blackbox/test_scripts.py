@@ -12,11 +12,12 @@ FAMILY = ["CREATE TABLE parent(id INTEGER PRIMARY KEY)",
           "CREATE TABLE child(p REFERENCES parent ON DELETE CASCADE)",
           "INSERT INTO parent VALUES(1), (2)", "INSERT INTO child VALUES(1), (2)"]
 REBUILD = ["PRAGMA foreign_keys=OFF", "BEGIN", "CREATE TABLE new(id INTEGER PRIMARY KEY, name)",
-           "INSERT INTO new(id) SELECT id FROM parent", "DROP TABLE parent", "ALTER TABLE new RENAME TO parent",
-           "COMMIT", "PRAGMA foreign_keys=ON"]
+           "INSERT INTO new(id) SELECT id FROM parent", "DROP TABLE parent",
+           "ALTER TABLE new RENAME TO parent", "COMMIT", "PRAGMA foreign_keys=ON"]
 THROUGH_COPY = ["CREATE TEMP TABLE k AS SELECT * FROM child", "DROP TABLE child", "CREATE TABLE child(p)",
                 "INSERT INTO child SELECT * FROM k"]
-LARGE = "INSERT INTO child SELECT NULL FROM json_each('[' || replace(hex(zeroblob(100000)), '0', '1,') || '1]')"
+LARGE = ("INSERT INTO child SELECT NULL "
+         "FROM json_each('[' || replace(hex(zeroblob(100000)), '0', '1,') || '1]')")
 
 
 @pytest.fixture
@@ -55,7 +56,7 @@ def test_session_carries_settings_and_temporary_tables(node):
 @pytest.mark.parametrize("session, error", [
     ("DELETE FROM child", "the first text must be empty"),
     ("-- session 0 0 on\nDELETE FROM child;", "the session cannot be restored: it changes the database"),
-    ("-- session 0 0 on\nSAVEPOINT s; DELETE FROM child;", "the session cannot be restored: it begins a transaction"),
+    ("-- session 0 0 on\nSAVEPOINT s; DELETE FROM child;", "cannot be restored: it begins a transaction"),
     ("-- session 0 0 on\nATTACH 'x' AS x;", "disallowed attach"),
 ])
 def test_session_cannot_change_the_database(node, session, error):
@@ -65,8 +66,10 @@ def test_session_cannot_change_the_database(node, session, error):
 
 
 def test_error_ends_a_script_inside_a_transaction_or_with_bail(node):
-    script = ["DROP TABLE none", "SAVEPOINT s", "DELETE FROM child", "DROP TABLE none", "RELEASE s", "DELETE FROM child"]
-    assert ["error" in each for each in post(node, "/db/script", script).results] == [True, False, False, True]
+    script = ["DROP TABLE none", "SAVEPOINT s", "DELETE FROM child", "DROP TABLE none",
+              "RELEASE s", "DELETE FROM child"]
+    results = post(node, "/db/script", script).results
+    assert ["error" in each for each in results] == [True, False, False, True]
     assert len(post(node, "/db/script?bail", script).results) == 1
     assert children(node) == 2
 
@@ -79,7 +82,8 @@ def test_libsql_sequence_is_one_connection(node, statements):
 
 
 def test_libsql_sequence_that_would_lose_its_copy_does_not_begin(node):
-    reply = post(node, "/v2/pipeline", {"requests": [{"type": "sequence", "sql": lines([*THROUGH_COPY, "BEGIN"])}]})
+    sequence = {"type": "sequence", "sql": lines([*THROUGH_COPY, "BEGIN"])}
+    reply = post(node, "/v2/pipeline", {"requests": [sequence]})
     assert "nothing was run" in reply.results[0]["error"]["message"]
     assert children(node) == 2
 
@@ -115,8 +119,8 @@ def test_bail_stops_all_files_at_the_first_error(node, shell, tmp_path, start, o
 
 
 def test_each_statement_of_a_line_shows_its_own_result(shell):
-    assert shell(".mode list", ".headers off", "SELECT 1; DELETE FROM child; CREATE TABLE more(a); SELECT 2") == (
-        "1\n2 rows affected\n0 row affected\n2\n")
+    line = "SELECT 1; DELETE FROM child; CREATE TABLE more(a); SELECT 2"
+    assert shell(".mode list", ".headers off", line) == "1\n2 rows affected\n0 row affected\n2\n"
 
 
 def test_command_that_writes_is_refused_in_a_transaction(node, shell, tmp_path):
@@ -142,8 +146,8 @@ def test_program_gets_results_inside_its_transaction(node, tmp_path):
     (["CREATE TEMP TABLE k(a)", LARGE.replace("child", "k").replace("100000", "5000"),
       f"ALTER TABLE k ADD b DEFAULT '{'x' * 20000}'"], b"too large to be kept"),
     ([f"CREATE TEMP TABLE k({', '.join(f'c{i}' for i in range(2000))})"], b"too large to be kept"),
-    (["BEGIN", "SELECT 1", ".headers on", "CREATE TEMP TABLE k(a)", "INSERT INTO k VALUES(randomblob(2000000))",
-      "COMMIT"], b"at most 1 MiB"),
+    (["BEGIN", "SELECT 1", ".headers on", "CREATE TEMP TABLE k(a)",
+      "INSERT INTO k VALUES(randomblob(2000000))", "COMMIT"], b"at most 1 MiB"),
     (["ATTACH ':memory:' AS copy"], b"disallowed attach"),
 ], ids=["defaults", "columns", "transaction", "attach"])
 def test_script_stops_when_it_has_no_place_for_a_copy(node, shell, first, said):
@@ -154,8 +158,9 @@ def test_script_stops_when_it_has_no_place_for_a_copy(node, shell, first, said):
 
 def test_refused_pragma_fails_alone(node, shell):
     done = shell.run(lines(["CREATE TEMP TABLE k AS SELECT randomblob(9000)", "PRAGMA journal_mode=DELETE",
-                            "DELETE FROM child", "INSERT INTO child VALUES(1)", "PRAGMA wal_checkpoint"]), "-e")
-    assert done.stderr.decode().splitlines() == [f"standard input, line {n}: disallowed pragma" for n in (2, 5)]
+                            "DELETE FROM child", "INSERT INTO child VALUES(1)",
+                            "PRAGMA wal_checkpoint"]), "-e")
+    assert done.stderr.decode() == "".join(f"standard input, line {n}: disallowed pragma\n" for n in (2, 5))
     assert children(node) == 1
 
 
@@ -189,8 +194,9 @@ def test_person_at_a_simple_terminal_has_time_for_a_condition(node, tmp_path):
 def test_person_types_a_transaction(node, tmp_path):
     terminal = Terminal("-p", node.port, home=tmp_path)
     assert "Invalid command" not in terminal.wait_for("> ")
-    for line, shown in [("PRAGMA foreign_keys=OFF", "affected"), ("BEGIN", "*> "), (THROUGH_COPY[0], "affected"),
-                        ("DELETE FROM parent;", "2 rows"), ("DROP TABLE none", "no such table"),
+    for line, shown in [("PRAGMA foreign_keys=OFF", "affected"), ("BEGIN", "*> "),
+                        (THROUGH_COPY[0], "affected"), ("DELETE FROM parent;", "2 rows"),
+                        ("DROP TABLE none", "no such table"),
                         ("SELECT 'left: ' || count(*) FROM parent", "left: 0")]:
         terminal.type(line + "\r")
         terminal.wait_for(shown)
@@ -208,7 +214,8 @@ def test_person_types_a_transaction(node, tmp_path):
 
 def test_values_are_shown_as_they_are_stored(node, shell):
     row = "VALUES('unknown',1700000000,2,X'00ff',1.0,9e999)"
-    node.client.must("CREATE TABLE v(a DATE, b TIMESTAMP, c BOOLEAN, d TEXT, e, f REAL)", f"INSERT INTO v {row}")
+    node.client.must("CREATE TABLE v(a DATE, b TIMESTAMP, c BOOLEAN, d TEXT, e, f REAL)",
+                     f"INSERT INTO v {row}")
     assert row in shell(".mode insert v", "SELECT * FROM v").replace(", ", ",")
     assert shell(".mode list", ".headers off", "SELECT a, b, c, e FROM v") == "unknown|1700000000|2|1\n"
 
@@ -217,4 +224,5 @@ def test_imported_text_stays_text(node, shell, tmp_path):
     (tmp_path / "rows.csv").write_text("a,b\nx'00ff',plain\nplain, X'' \nplain,plain\n")
     shell("CREATE TABLE v(a TEXT, b)", f".import {tmp_path}/rows.csv v")
     assert node.client.rows("SELECT a, typeof(a), b, typeof(b) FROM v") == [
-        ["x'00ff'", "text", "plain", "text"], ["plain", "text", " X'' ", "text"], ["plain", "text", "plain", "text"]]
+        ["x'00ff'", "text", "plain", "text"], ["plain", "text", " X'' ", "text"],
+        ["plain", "text", "plain", "text"]]
