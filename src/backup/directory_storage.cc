@@ -1,7 +1,9 @@
 #include "backup/directory_storage.h"
 
 #include <fmt/format.h>
+#include <xxhash.h>
 
+#include <algorithm>
 #include <chrono>
 #include <memory>
 #include <utility>
@@ -21,6 +23,26 @@ constexpr const char* kDescription = "METADATA.json";
 constexpr std::uint64_t kCopyBytes = 1 << 20;
 
 std::string description_of(const std::string& name) { return "." + name + ".json"; }
+
+// Of the size and both ends, which is quick: a compressed file ends with a checksum of all its
+// data, and a database begins with its schema and its counters.
+Result<std::string> fingerprint_of(File& file) {
+  constexpr std::uint64_t kEndBytes = 64 << 10;
+  const Result<std::uint64_t> size = file.size();
+  if (!size.ok()) return size.error();
+  const std::uint64_t end_bytes = std::min(*size, kEndBytes);
+  Bytes ends(2 * end_bytes, '\0');
+  RETURN_IF_ERROR(file.read(0, ends.data(), end_bytes).status());
+  RETURN_IF_ERROR(file.read(*size - end_bytes, ends.data() + end_bytes, end_bytes).status());
+  return fmt::format("{}-{:016x}", *size, XXH3_64bits(ends.data(), ends.size()));
+}
+
+Result<bool> begins_like_backup(File& file) {
+  constexpr BytesView kSqliteHead = "SQLite format 3";
+  Bytes head(kSqliteHead.size(), '\0');
+  RETURN_IF_ERROR(file.read(0, head.data(), head.size()).status());
+  return head == kSqliteHead || head.starts_with(kGzipHead);
+}
 
 }  // namespace
 
@@ -48,69 +70,73 @@ Result<std::optional<Stored>> DirectoryStorage::find(const std::string& name) {
   const Result<bool> exists = deps_.files.exists(path(name));
   if (!exists.ok()) return exists.error();
   if (!*exists) return std::optional<Stored>();
-  const Result<std::optional<Stored>> last = read_description(kDescription, name);
-  if (!last.ok()) return last;
-  const Result<std::optional<Stored>> own = read_description(description_of(name), name);
-  if (!own.ok()) return own;
-  Stored stored = last->value_or(own->value_or(Stored()));
-  // Someone has copied a backup here, or a program that writes only one of the two has replaced it.
-  if (*own && (*own)->version.cluster != stored.version.cluster) stored.version.cluster.clear();
+  const Result<std::unique_ptr<File>> file =
+      deps_.files.open(path(name), FileSystem::Open::kReadOnly);
+  if (!file.ok()) return file.error();
+  const Result<std::string> fingerprint = fingerprint_of(**file);
+  if (!fingerprint.ok()) return fingerprint.error();
+  std::optional<Stored> unproven;
+  bool is_replaced = false;
+  for (const std::string& each : {std::string(kDescription), description_of(name)}) {
+    const Result<std::optional<Description>> read = read_description(each, name);
+    if (!read.ok()) return read.error();
+    const std::optional<Description>& description = *read;
+    if (!description) continue;
+    if (description->fingerprint == *fingerprint) return std::optional(description->stored);
+    is_replaced = is_replaced || !description->fingerprint.empty();
+    if (description->fingerprint.empty() && !unproven) unproven = description->stored;
+  }
+  Stored stored = unproven.value_or(Stored{.version = {}, .mark = *fingerprint});
   if (stored.version.cluster.empty()) {
-    const Result<bool> is_backup = begins_like_backup(name);
+    const Result<bool> is_backup = begins_like_backup(**file);
     if (!is_backup.ok()) return is_backup.error();
-    stored.is_stray = !*is_backup;
+    stored.is_stray = !*is_backup || (is_replaced && !unproven);
   }
   return std::optional(std::move(stored));
 }
 
-Result<std::optional<Stored>> DirectoryStorage::read_description(const std::string& description,
-                                                                 const std::string& name) {
+Result<std::optional<DirectoryStorage::Description>> DirectoryStorage::read_description(
+    const std::string& description, const std::string& name) {
   const Result<bool> exists = deps_.files.exists(path(description));
   if (!exists.ok()) return exists.error();
-  if (!*exists) return std::optional<Stored>();
+  if (!*exists) return std::optional<Description>();
   const Result<Bytes> text = deps_.files.read_file(path(description));
   if (!text.ok()) return text.error();
   const Result<ConfigObject> object = ConfigObject::parse(*text);
   std::string index;
   std::string place;
+  std::string fingerprint;
   std::int64_t milliseconds = 0;
   Version version;
-  const bool is_whole =
-      object.ok() && object->read("id", index).ok() && object->read("name", place).ok() &&
-      object->read("timestamp", milliseconds).ok() && object->read("cluster", version.cluster).ok();
+  const bool is_whole = object.ok() && object->read("id", index).ok() &&
+                        object->read("name", place).ok() &&
+                        object->read("timestamp", milliseconds).ok() &&
+                        object->read("cluster", version.cluster).ok() &&
+                        object->read("fingerprint", fingerprint).ok();
   // Another machine may have mounted the directory elsewhere.
-  if (!is_whole || place.substr(place.rfind('/') + 1) != name) return std::optional<Stored>();
+  if (!is_whole || place.substr(place.rfind('/') + 1) != name) return std::optional<Description>();
   version.index = to_number(index).value_or(0);
-  return std::optional(Stored{.version = std::move(version),
-                              .mark = *text,
-                              .at = WallTime(std::chrono::milliseconds(milliseconds))});
-}
-
-Result<bool> DirectoryStorage::begins_like_backup(const std::string& name) {
-  constexpr BytesView kSqliteHead = "SQLite format 3";
-  const Result<std::unique_ptr<File>> file =
-      deps_.files.open(path(name), FileSystem::Open::kReadOnly);
-  if (!file.ok()) return file.error();
-  Bytes head(kSqliteHead.size(), '\0');
-  RETURN_IF_ERROR((*file)->read(0, head.data(), head.size()).status());
-  return head == kSqliteHead || head.starts_with(kGzipHead);
+  const Stored stored{.version = std::move(version),
+                      .mark = *text,
+                      .at = WallTime(std::chrono::milliseconds(milliseconds))};
+  return std::optional(Description{stored, std::move(fingerprint)});
 }
 
 Status DirectoryStorage::put(const std::string& name, File& content, const Version& version,
                              const std::optional<Stored>& replaced) {
   RETURN_IF_ERROR(make_directory());
   const std::string fresh = path(".upload-" + deps_.owner);
+  const Result<std::string> fingerprint = fingerprint_of(content);
+  if (!fingerprint.ok()) return fingerprint.error();
   Status status = copy(content, fresh);
-  const Bytes description = describe(name, version);
+  const Bytes description = describe(name, version, *fingerprint);
   if (status.ok()) status = make_way(name, replaced, description);
   if (status.ok()) status = deps_.files.rename(fresh, path(name));
   if (!status.ok()) {
     (void)deps_.files.remove(fresh);  // the next backup overwrites it
     return status;
   }
-  // With the old description, the next backup will replace this one, which is whole until then.
   RETURN_IF_ERROR(deps_.files.sync_directory(config_.dir));
-  RETURN_IF_ERROR(deps_.files.replace_file(path(description_of(name)), description));
   return deps_.files.replace_file(path(kDescription), description);
 }
 
@@ -119,13 +145,14 @@ Status DirectoryStorage::make_way(const std::string& name, const std::optional<S
   const Result<std::optional<Stored>> now = find(name);
   if (!now.ok()) return now.error();
   if (*now != replaced) return replaced_meanwhile();
-  if (replaced && !replaced->is_stray) return {};
-  if (replaced) {
+  if (replaced && replaced->is_stray) {
     const std::string kept = path(with_stamp(name + ".unknown", deps_.clock.wall_now()));
     RETURN_IF_ERROR(deps_.files.rename(path(name), kept));
-    warn("uploader", "{} was no backup, and is now called {}", path(name), kept);
+    warn("uploader",
+         "{} was not the backup that was stored there, or none at all, and is now called {}",
+         path(name), kept);
   }
-  // After a crash, a backup without any description could never be replaced or deleted.
+  // After a crash, METADATA.json describes the old file, and this one the new.
   return deps_.files.replace_file(path(description_of(name)), description);
 }
 
@@ -169,13 +196,15 @@ Status DirectoryStorage::read(File& content,
                         });
 }
 
-Bytes DirectoryStorage::describe(const std::string& name, const Version& version) const {
+Bytes DirectoryStorage::describe(const std::string& name, const Version& version,
+                                 const std::string& fingerprint) const {
   const auto now = std::chrono::floor<std::chrono::milliseconds>(deps_.clock.wall_now());
   JsonMembers members;
   members.add("id", std::to_string(version.index));
   members.add_json("timestamp", std::to_string(now.time_since_epoch().count()));
   members.add("name", path(name));
   members.add_unless_empty("cluster", version.cluster);
+  members.add("fingerprint", fingerprint);
   return members.to_json();
 }
 

@@ -21,8 +21,8 @@ namespace rqlite::backup {
 // belongs to a whole backup. If another node has stored a backup there meanwhile, that one stays.
 //
 // A hidden file beside each backup, ".<name>.json", says whose it is. METADATA.json says the same
-// of the last one, and is all that rqlite and earlier releases write. So it counts first.
-// If the two name different clusters, the backup is nobody's.
+// of the last one, and is all that rqlite and earlier releases write. Both have a fingerprint of
+// the file, except those of such programs. A file that does not match is kept under another name.
 class DirectoryStorage final : public Storage {
  public:
   struct Dependencies {
@@ -55,11 +55,15 @@ class DirectoryStorage final : public Storage {
   Status copy(File& content, const std::string& to);
   // Passes all of `content` to `take`, with offsets.
   Status read(File& content, const std::function<Status(std::uint64_t, BytesView)>& take);
+  struct Description {
+    Stored stored;
+    std::string fingerprint;  // empty: it has none
+  };
   // What the file `description` says of the backup `name`; nullopt: nothing.
-  Result<std::optional<Stored>> read_description(const std::string& description,
-                                                 const std::string& name);
-  [[nodiscard]] Bytes describe(const std::string& name, const Version& version) const;
-  Result<bool> begins_like_backup(const std::string& name);
+  Result<std::optional<Description>> read_description(const std::string& description,
+                                                      const std::string& name);
+  [[nodiscard]] Bytes describe(const std::string& name, const Version& version,
+                               const std::string& fingerprint) const;
   // Prepares for a new file called `name`, unless something else than `replaced` is there.
   Status make_way(const std::string& name, const std::optional<Stored>& replaced,
                   const Bytes& description);

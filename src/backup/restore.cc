@@ -131,7 +131,7 @@ Result<Downloaded> download_once(const RestoreConfig& config, Storage& storage, 
   if (!config.time && !config.timestamp) warn_of_newer(storage, plain_name);
   const Result<std::optional<Stored>> last = last_backup(storage, plain_name, *name != plain_name);
   const bool is_known = last.ok() && *last;
-  return Downloaded{*bytes, is_known ? std::optional((*last)->version) : std::nullopt};
+  return Downloaded{*bytes, is_known ? std::optional(origin_of(**last)) : std::nullopt};
 }
 
 }  // namespace

@@ -166,11 +166,14 @@ Status S3Storage::probe() {
     if (!response.ok()) return response.error();
     if (response->status == 412) return {};
   }
+  // If the service says 404 for what is missing, its 403 was for an object that exists.
+  const Result<curl::Response> missing = exchange({.method = "HEAD", .url = url(name + "-none")});
+  if (!missing.ok()) return missing.error();
   RETURN_IF_ERROR(send(request).status().with_context("cannot write " + name));
   const Result<std::optional<Stored>> seen = find(name);
   if (!seen.ok()) return seen.error();
   needs_condition_ = false;
-  if (*seen) return {};
+  if (*seen && missing->status == 403) return {};
   return {Code::kFailed, "this key cannot read whether " + config_.path +
                              " exists, and the service would replace it. Give the key the right "
                              "to read it, or set timestamp"};

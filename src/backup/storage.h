@@ -27,7 +27,8 @@ struct Version {
 struct Stored {
   Version version;
   std::string mark;  // differs from that of every other backup with this name
-  // It is of no cluster and no database at all, and put() will keep it under another name.
+  // It is of no cluster and no database at all, or not what was stored. put() will keep it under
+  // another name.
   bool is_stray = false;
   WallTime at = {};  // when it was stored; the epoch: not known
 

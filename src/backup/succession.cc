@@ -1,6 +1,7 @@
 #include "backup/succession.h"
 
 #include <fmt/format.h>
+#include <xxhash.h>
 
 #include <algorithm>
 #include <utility>
@@ -36,10 +37,17 @@ bool has_all(const Version& last, const Claim& claim) {
   return is_own(last, claim) && last.index >= claim.changed;
 }
 
-Status may_replace(const Version& last, const Claim& claim) {
+Version origin_of(const Stored& stored) {
+  if (stored.version != Version()) return stored.version;
+  return {0, fmt::format("object-{:016x}", XXH3_64bits(stored.mark.data(), stored.mark.size()))};
+}
+
+Status may_replace(const Stored& stored, const Claim& claim) {
+  const Version& last = stored.version;
   RETURN_IF_ERROR(may_follow(last, claim));
   const std::string index = std::to_string(last.index);
-  if (!last.cluster.empty() || is_origin(last, claim) || claim.replaces == index) return {};
+  if (!last.cluster.empty() || is_origin(origin_of(stored), claim) || claim.replaces == index)
+    return {};
   return refuse("the last backup there names no cluster, so it may be of another one", index);
 }
 

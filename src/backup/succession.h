@@ -38,7 +38,11 @@ bool is_own(const Version& stored, const Claim& claim);
 // operator. Nothing is lost by that, so a backup that names no cluster need only be older.
 Status may_follow(const Version& last, const Claim& claim);
 // Likewise, for a backup that overwrites `last`.
-Status may_replace(const Version& last, const Claim& claim);
+Status may_replace(const Stored& last, const Claim& claim);
+
+// What a cluster that is restored from `stored` continues. An object that names neither a cluster
+// nor an index is known by its mark.
+Version origin_of(const Stored& stored);
 
 // The name of the last backup: `name`, or the newest one of that with a time stamp; nullopt if
 // there is none with a stamp.

@@ -137,8 +137,7 @@ Status Uploader::may_store(const Result<std::optional<Stored>>& last, const Clai
     return is_listing_denied(last.error()) ? Status() : last.error().with_context(kCannotSee);
   }
   if (!*last || (*last)->is_stray) return {};
-  const Version& version = (*last)->version;
-  return config_.timestamp ? may_follow(version, claim) : may_replace(version, claim);
+  return config_.timestamp ? may_follow((*last)->version, claim) : may_replace(**last, claim);
 }
 
 Status Uploader::make_backup(const Claim& claim, const Result<std::optional<Stored>>& last) {
@@ -238,7 +237,7 @@ Status Uploader::store(const std::string& name, File& content, const Claim& clai
     // A backup of the same second has the same name.
     there = deps_.storage.find(name);
     if (!there.ok()) return there.error().with_context(kCannotSee);
-    if (*there) RETURN_IF_ERROR(may_replace((*there)->version, claim));
+    if (*there) RETURN_IF_ERROR(may_replace(**there, claim));
   }
   return deps_.storage.put(name, content, {claim.changed, claim.cluster}, *there);
 }

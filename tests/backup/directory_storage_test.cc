@@ -49,8 +49,10 @@ TEST_F(DirectoryStorageTest, StoresAFileAndDescribesIt) {
   const Bytes large((3 << 20) + 5, 'x');
   ASSERT_TRUE(put("db", large).ok());
   EXPECT_EQ(*files_.read_file("/srv/backups/db"), large);
-  EXPECT_EQ(*files_.read_file("/srv/backups/METADATA.json"),
-            R"({"id":"42","timestamp":1751749200123,"name":"/srv/backups/db","cluster":"c"})");
+  EXPECT_THAT(
+      *files_.read_file("/srv/backups/METADATA.json"),
+      ::testing::StartsWith(
+          R"({"id":"42","timestamp":1751749200123,"name":"/srv/backups/db","cluster":"c",)"));
   EXPECT_THAT(*storage_.list(), ElementsAre(".db.json", "METADATA.json", "db"));
   EXPECT_EQ((*storage_.find("db"))->version, (Version{42, "c"}));
 }
@@ -89,6 +91,7 @@ TEST_F(DirectoryStorageTest, KnowsWhoseEachBackupIs) {
 
 TEST_F(DirectoryStorageTest, BelievesWhatAnEarlierReleaseHasWrittenSince) {
   ASSERT_TRUE(put("db", "content").ok());
+  ASSERT_TRUE(files_.replace_file("/srv/backups/db", "later content").ok());
   ASSERT_TRUE(files_
                   .replace_file("/srv/backups/METADATA.json",
                                 R"({"id":"50","name":"/elsewhere/db","cluster":"d"})")
@@ -100,7 +103,9 @@ TEST_F(DirectoryStorageTest, BackupWithoutADescriptionIsOfNoCluster) {
   ASSERT_TRUE(put("db", "content").ok());
   for (const BytesView content : {BytesView("SQLite format 3..."), kGzipHead}) {
     ASSERT_TRUE(files_.replace_file("/srv/backups/other", content).ok());
-    EXPECT_EQ(*storage_.find("other"), Stored());
+    const Stored found = storage_.find("other")->value_or(Stored{.version = {1, "?"}, .mark = {}});
+    EXPECT_EQ(found.version, Version());
+    EXPECT_FALSE(found.is_stray);
   }
 }
 
@@ -149,12 +154,18 @@ TEST_F(DirectoryStorageTest, NewerBackupOfOtherNodeIsKept) {
   EXPECT_THAT(*storage_.list(), ElementsAre(".db.json", "METADATA.json", "db"));
 }
 
-TEST_F(DirectoryStorageTest, BackupWhoseDescriptionsDisagreeIsOfNoCluster) {
-  ASSERT_TRUE(put("db", "SQLite format 3", {42, "other"}).ok());
-  const Bytes theirs = *files_.read_file("/srv/backups/.db.json");
-  ASSERT_TRUE(put("db", "SQLite format 3", {43, "own"}).ok());
-  ASSERT_TRUE(files_.replace_file("/srv/backups/.db.json", theirs).ok());
-  EXPECT_EQ(storage_.find("db")->value_or(Stored{.version = {0, "?"}}).version.cluster, "");
+TEST_F(DirectoryStorageTest, BackupThatSomeoneHasCopiedHereIsNeverOverwritten) {
+  const Bytes theirs = "SQLite format 3, theirs";
+  ASSERT_TRUE(put("db", theirs, {42, "other"}).ok());
+  const Bytes description = *files_.read_file("/srv/backups/.db.json");
+  ASSERT_TRUE(put("db", "SQLite format 3, own").ok());
+  ASSERT_TRUE(files_.replace_file("/srv/backups/db", theirs).ok());
+  ASSERT_TRUE(put("db", "SQLite format 3, next").ok());
+  EXPECT_EQ(*files_.read_file("/srv/backups/20250705210000_db.unknown"), theirs);
+
+  ASSERT_TRUE(files_.replace_file("/srv/backups/db", theirs).ok());
+  ASSERT_TRUE(files_.replace_file("/srv/backups/.db.json", description).ok());
+  EXPECT_EQ(storage_.find("db")->value_or(Stored()).version.cluster, "other");
 }
 
 TEST_F(DirectoryStorageTest, NeedsRoom) {

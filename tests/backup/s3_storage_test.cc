@@ -67,6 +67,7 @@ class S3StorageTest : public ::testing::Test {
   Result<curl::Response> perform(const FakeServer::Seen& seen) {
     const curl::Request& request = seen.request;
     if (request.url.ends_with(".rqlite-probe")) return perform_on_probe(request);
+    if (request.url.ends_with("-none")) return FakeServer::response(hides_missing_ ? 403 : 404);
     // As for a key that may not list the bucket.
     if (request.method == "HEAD" && !can_list_ && !(can_read_ && object_))
       return FakeServer::response(403);
@@ -119,6 +120,7 @@ class S3StorageTest : public ::testing::Test {
   bool knows_conditions_ = true;
   bool can_list_ = true;
   bool can_read_ = true;
+  bool hides_missing_ = true;
   bool has_probe_ = false;
   std::function<void()> on_part_;
   int count_ = 0;
@@ -210,6 +212,12 @@ TEST_F(S3StorageTest, KeyThatCannotReadNeverDropsItsCondition) {
   EXPECT_EQ(put("hello").text(), "the server answered 400");
   EXPECT_EQ(object_, "of another cluster");
   EXPECT_FALSE(has_probe_) << "Amazon is known to compare";
+}
+
+TEST_F(S3StorageTest, RefusalIsNoAbsenceWhereTheServiceReportsMissingObjects) {
+  can_list_ = knows_conditions_ = hides_missing_ = false;
+  EXPECT_THAT(put("hello").text(), ::testing::HasSubstr("the service would replace it"));
+  EXPECT_EQ(object_, std::nullopt);
 }
 
 TEST_F(S3StorageTest, KeyThatCannotListStoresTheFirstBackup) {

@@ -19,55 +19,62 @@ Claim claim() {
   return {.cluster = "mine", .changed = 7, .seen = 9, .origins = {}, .replaces = {}};
 }
 
+Stored stored_as(Version version, std::string mark = "tag") {
+  return {.version = std::move(version), .mark = std::move(mark)};
+}
+
 TEST(SuccessionTest, AClusterReplacesItsOwnOlderBackups) {
-  EXPECT_TRUE(may_replace({7, "mine"}, claim()).ok());
-  EXPECT_TRUE(may_replace({9, "mine"}, claim()).ok());
-  EXPECT_THAT(may_replace({10, "mine"}, claim()).text(),
+  EXPECT_TRUE(may_replace(stored_as({7, "mine"}), claim()).ok());
+  EXPECT_TRUE(may_replace(stored_as({9, "mine"}), claim()).ok());
+  EXPECT_THAT(may_replace(stored_as({10, "mine"}), claim()).text(),
               HasSubstr("everything up to entry 10, this node up to 9"));
 }
 
 TEST(SuccessionTest, ABackupWithoutAClusterMayBeFollowedButNotReplaced) {
   for (const std::uint64_t index : {0, 9}) {
     EXPECT_TRUE(may_follow({index, ""}, claim()).ok());
-    EXPECT_THAT(may_replace({index, ""}, claim()).text(), HasSubstr("names no cluster"));
+    EXPECT_THAT(may_replace(stored_as({index, ""}), claim()).text(), HasSubstr("names no cluster"));
   }
   EXPECT_FALSE(may_follow({10, ""}, claim()).ok()) << "the node has an empty or an old database";
   Claim allowed = claim();
   allowed.replaces = "9";
-  allowed.origins = {{0, ""}};
-  EXPECT_TRUE(may_replace({9, ""}, allowed).ok());
-  EXPECT_TRUE(may_replace({0, ""}, allowed).ok()) << "the cluster began with this file";
-  EXPECT_FALSE(may_replace({8, ""}, allowed).ok());
+  allowed.origins = {origin_of(stored_as({0, ""}))};
+  EXPECT_FALSE(may_replace(stored_as({0, ""}, "another object"), allowed).ok());
+  EXPECT_TRUE(may_replace(stored_as({9, ""}), allowed).ok());
+  EXPECT_TRUE(may_replace(stored_as({0, ""}), allowed).ok()) << "the cluster began with this file";
+  EXPECT_FALSE(may_replace(stored_as({8, ""}), allowed).ok());
 }
 
 TEST(SuccessionTest, BackupOfOtherClusterIsKept) {
-  EXPECT_THAT(may_replace({1, "other"}, claim()).text(), HasSubstr("of another cluster, other"));
+  EXPECT_THAT(may_replace(stored_as({1, "other"}), claim()).text(),
+              HasSubstr("of another cluster, other"));
 }
 
 TEST(SuccessionTest, ARestoredClusterReplacesOnlyTheBackupThatWasThere) {
   Claim restored = claim();
   restored.origins = {{500, "other"}, {600, ""}};
-  EXPECT_TRUE(may_replace({500, "other"}, restored).ok());
-  EXPECT_TRUE(may_replace({600, ""}, restored).ok());
-  EXPECT_FALSE(may_replace({501, "other"}, restored).ok()) << "the other cluster is alive";
+  EXPECT_TRUE(may_replace(stored_as({500, "other"}), restored).ok());
+  EXPECT_TRUE(may_replace(stored_as({600, ""}), restored).ok());
+  EXPECT_FALSE(may_replace(stored_as({501, "other"}), restored).ok())
+      << "the other cluster is alive";
 }
 
 TEST(SuccessionTest, ARecoveredClusterReplacesAllOfTheFormerOne) {
   Claim recovered = claim();
   recovered.origins = {{0, "former"}};
-  EXPECT_TRUE(may_replace({501, "former"}, recovered).ok());
-  EXPECT_FALSE(may_replace({1, "other"}, recovered).ok());
+  EXPECT_TRUE(may_replace(stored_as({501, "former"}), recovered).ok());
+  EXPECT_FALSE(may_replace(stored_as({1, "other"}), recovered).ok());
 }
 
 TEST(SuccessionTest, OperatorCanAllowReplacement) {
   Claim allowed = claim();
   allowed.replaces = "other";
-  EXPECT_TRUE(may_replace({10, "other"}, allowed).ok());
-  EXPECT_FALSE(may_replace({10, "third"}, allowed).ok());
+  EXPECT_TRUE(may_replace(stored_as({10, "other"}), allowed).ok());
+  EXPECT_FALSE(may_replace(stored_as({10, "third"}), allowed).ok());
   allowed.replaces = "10";
-  EXPECT_TRUE(may_replace({10, "mine"}, allowed).ok());
-  EXPECT_FALSE(may_replace({11, "mine"}, allowed).ok());
-  EXPECT_FALSE(may_replace({10, "other"}, allowed).ok());
+  EXPECT_TRUE(may_replace(stored_as({10, "mine"}), allowed).ok());
+  EXPECT_FALSE(may_replace(stored_as({11, "mine"}), allowed).ok());
+  EXPECT_FALSE(may_replace(stored_as({10, "other"}), allowed).ok());
 }
 
 TEST(SuccessionTest, ABackupMayHaveAllThatTheDatabaseHas) {

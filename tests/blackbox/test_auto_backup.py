@@ -215,15 +215,16 @@ def test_deleted_backup_of_an_idle_database_is_made_again(start, backups, home):
 
 
 def test_verification_reports_whether_restore_works(start, backups, home):
-    node = start(*backups.backup(directory(home / "place"), verify="restore"))
-    node.client.must(TABLE, "INSERT INTO foo(name) VALUES(zeroblob(100000))")
+    node = start(*backups.backup(directory(home / "place"), verify="restore", no_compress=True))
+    node.client.must(TABLE, "INSERT INTO foo(name) VALUES(zeroblob(400000))")
     eventually(lambda: "a restore works" in node.log())
     assert node.client.status("auto_backups.last_verification") == "a restore works"
     assert "rqlite_backup_unusable 0\n" in node.client.send("GET", "/metrics").text
     wait_until_stored(node)
     node.kill()
-    content = gzip.decompress((home / "place/db.sqlite").read_bytes())
-    (home / "place/db.sqlite").write_bytes(content[:8192] + bytes(len(content) - 8192))
+    # In the middle, where no fingerprint sees it.
+    content = (home / "place/db.sqlite").read_bytes()
+    (home / "place/db.sqlite").write_bytes(content[:100000] + bytes(100000) + content[200000:])
     node.start()
     eventually(lambda: node.client.status("auto_backups.last_verification"))
     assert "invalid SQLite data" in node.client.status("auto_backups.last_verification")
