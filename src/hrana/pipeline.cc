@@ -72,11 +72,12 @@ std::vector<Step> steps_of(std::span<const Stream::Statement> script) {
 // Whether, step by step, a statement would miss a temporary object or a setting of an earlier one.
 bool loses_session(std::span<const Stream::Statement> script) {
   sql::Nesting nesting;
+  bool has_state = false;
   for (std::size_t i = 0; i + 1 < script.size(); i++) {
-    nesting.add(script[i].sql);
-    if (nesting.is_open()) continue;
     const std::string_view sql = script[i].sql;
-    if (sql::creates_temporary_object(sql) || sqlite::changes_meaning_of_sql(sql)) return true;
+    has_state = has_state || sql::temporary_object_of(sql) || sqlite::changes_meaning_of_sql(sql);
+    nesting.add(sql);
+    if (has_state && !nesting.is_open()) return true;
   }
   return false;
 }
@@ -183,10 +184,9 @@ class PipelineRun final : public std::enable_shared_from_this<PipelineRun> {
       if (stream_.execute_script(statements, on_result())) return true;
       if (loses_session(statements)) {
         return refuse(
-            {"nothing was run: a temporary object or a setting of this sequence would end with its "
-             "statement. "
-             "It lasts if the sequence ends its transactions, has no statement that is refused, "
-             "and the cluster has level 4 or higher",
+            {"nothing was run: a temporary object or a setting of this sequence would end too "
+             "early. It lasts if the sequence ends its transactions, has no statement that is "
+             "refused, and the cluster has level 4 or higher",
              "SQL_INPUT_ERROR"});
       }
     }

@@ -87,28 +87,38 @@ ScriptClient::Response ScriptClient::run(const Texts& statements, Follows follow
   return keep_session(results_in(send_with_session(url, statements)));
 }
 
-Result<std::vector<std::string>> ScriptClient::ask(const std::string& query) {
+Result<std::vector<std::string>> ScriptClient::ask(const Texts& queries, const Texts& before) {
   const auto asked = [&]() -> Response {
-    if (why_no_sessions_.empty()) {
-      // Its session is not kept: a read ends PRAGMA defer_foreign_keys.
-      Response response = results_in(send_with_session("db/script?session=", {query}));
-      if (why_no_sessions_.empty()) return response;
+    if (is_in_transaction()) {
+      return results_in(node_.send_once(request_to("db/transaction/" + transaction_, queries)));
     }
-    return results_in(node_.send(request_to("db/query", {query})));
+    if (why_no_sessions_.empty()) {
+      Texts texts = before;
+      texts.insert(texts.end(), queries.begin(), queries.end());
+      if (!before.empty()) texts.emplace_back("ROLLBACK");
+      // The next request goes on from the session so far.
+      Response response = results_in(send_with_session("db/script?session=&last=", texts));
+      if (why_no_sessions_.empty() || !before.empty()) return response;
+    }
+    if (!before.empty()) return Status(Code::kFailed, why_no_sessions_);
+    return results_in(node_.send(request_to("db/query", queries)));
   };
   const Response response = asked();
   if (!response.ok()) return response.error();
   std::vector<std::string> values;
-  for (const output::SqlResult& result : response->results) {
+  for (std::size_t i = before.size(); i < response->results.size(); i++) {
+    const output::SqlResult& result = response->results[i];
     if (!result.error.empty()) return Status(Code::kFailed, result.error);
-    for (std::size_t i = 0; i < result.rows(); i++) values.emplace_back(result.row(i)[0].text);
+    for (std::size_t row = 0; row < result.rows(); row++) {
+      values.emplace_back(result.row(row)[0].text);
+    }
   }
   return values;
 }
 
 Status ScriptClient::begin() {
   // An earlier release would ignore the parameters, and take the session for a statement.
-  RETURN_IF_ERROR(ask("SELECT 1").status());
+  RETURN_IF_ERROR(ask({"SELECT 1"}).status());
   if (!why_no_sessions_.empty()) return invalid(why_no_sessions_);
   const Response response =
       results_in(send_with_session("db/transaction?session=&interactive=", {}));
@@ -137,6 +147,15 @@ ScriptClient::Response ScriptClient::call(const std::string& action, std::string
   if (!tells_state) return Status(Code::kFailed, parsed->error);
   transaction_ = parsed->transaction;
   return parsed;
+}
+
+void ScriptClient::keep_counters() {
+  const Result<std::vector<std::string>> counters =
+      ask({"SELECT last_insert_rowid() || ' ' || changes()"});
+  if (!counters.ok() || counters->size() != 1) return;
+  const std::string_view first_line = std::string_view(session_).substr(0, session_.find('\n'));
+  const std::string rest = session_.empty() ? " default" : session_.substr(first_line.rfind(' '));
+  session_ = "-- session " + counters->front() + rest;
 }
 
 void ScriptClient::roll_back() {

@@ -32,8 +32,10 @@ class ScriptClient {
   enum class Follows : std::uint8_t { kMore, kNothing };
   Response run(const Texts& statements, Follows follows);
 
-  // The first column of a query of the shell's own, with the session if there can be one.
-  Result<std::vector<std::string>> ask(const std::string& query);
+  // Runs queries of the shell's own, with the session or transaction if there is one, and returns
+  // the first value of all their rows. `before`, if not empty, is the beginning of a transaction,
+  // which runs first and is rolled back; if it fails, there are no values.
+  Result<std::vector<std::string>> ask(const Texts& queries, const Texts& before = {});
 
   // A transaction on the server. `statement` may be empty. Only roll_back() ends a transaction for
   // certain: afterwards, see is_in_transaction().
@@ -41,6 +43,8 @@ class ScriptClient {
   Response add(std::string_view statement);
   Response commit(std::string_view statement);
   void roll_back();
+  // Makes last_insert_rowid() and changes() of the transaction outlast its rollback, as in SQLite.
+  void keep_counters();
   [[nodiscard]] bool is_in_transaction() const { return !transaction_.empty(); }
 
   // Why run() and begin() cannot work, once one of them has found that out. Empty until then.

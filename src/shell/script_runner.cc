@@ -42,7 +42,7 @@ bool may_return_rows(std::string_view statement) {
 }
 
 bool sets_up_session(std::string_view statement) {
-  return sql::creates_temporary_object(statement) || sqlite::changes_meaning_of_sql(statement);
+  return sql::temporary_object_of(statement) || sqlite::changes_meaning_of_sql(statement);
 }
 
 // Whether later statements may destroy rows if this one has no effect.
@@ -54,6 +54,24 @@ bool protects_rows(std::string_view statement) {
 bool may_be_refused(std::string_view statement) {
   return sqlite::first_keyword(statement) == sqlite::Keyword::kVacuumInto ||
          sqlite::forbidden(statement).has_value();
+}
+
+// Whether the script does the same without the statement: a read, or a PRAGMA about the file, which
+// the server keeps to itself.
+bool is_dispensable(std::string_view statement) {
+  const std::string first = to_lower(sql::Scanner(statement).next());
+  if (first != "pragma") {
+    return first.empty() || first == "select" || first == "values" || first == "explain";
+  }
+  const std::string name = to_lower(sqlite::pragma_name(statement));
+  return sqlite::forbidden(statement) && name != "query_only" && name != "writable_schema";
+}
+
+// Whether the error is at a limit or a rule of the server.
+bool is_of_server(const output::SqlResult& result) {
+  return result.code == 0 || result.code == sqlite::kTooBigError.extended ||
+         result.code == sqlite::kNotAuthorizedError.extended ||
+         result.code == sqlite::kCommitRefusedError.extended;
 }
 
 bool has_error(const output::SqlResult& result) { return !result.error.empty(); }
@@ -75,17 +93,36 @@ void ScriptRunner::refuse(std::string_view sql, const Place& place, const Status
   listener_.on_error(why, place);
   const bool matters =
       nesting_.is_open() || protects_rows(sql) || sql::control_of(sql) != Control::kNone;
-  if (matters && !place.is_typed) stop_at(place, kReliedOn);
+  if (matters && !place.is_typed) return stop_at(place, kReliedOn);
+  note_failure(sql, place);
+}
+
+void ScriptRunner::note_failure(std::string_view sql, const Place& place) {
+  if (!place.is_typed && !is_dispensable(sql)) failure_ = place;
 }
 
 bool ScriptRunner::check_rebuild(std::string_view sql, const Place& place, const Peek& peek) {
   const std::optional<std::string> table = table_dropped_by(sql);
   if (!table || skips_transaction_ || !renames_table_to(peek(), *table)) return true;
   send_whole_units(Follows::kMore);
-  // The setting for foreign keys is not known while statements wait.
-  if (is_stopped_ || waits_for_end_) return !is_stopped_;
-  const Status status = check_drop_keeps_other_rows(client_, *table);
-  // A user who may not read cannot ask.
+  if (is_stopped_) return false;
+  // Of the transaction so far. What waits before it can run only once.
+  ScriptClient::Texts before;
+  std::optional<bool> foreign_keys;
+  for (std::size_t i = 0; i < waiting_.size(); i++) {
+    const Statement& each = waiting_[i];
+    if (i >= whole_ && !waits_for_end_) before.push_back(each.sql);
+    const std::optional<bool> set = sqlite::foreign_keys_set_by(each.sql);
+    if (set && !each.is_in_transaction) foreign_keys = set;
+  }
+  const Result<std::vector<std::string>> now = client_.ask({"PRAGMA foreign_keys"});
+  if (!foreign_keys.value_or(!now.ok() || *now != std::vector<std::string>{"0"})) return true;
+  const Status status = check_drop_keeps_other_rows(
+      [&](const std::vector<std::string>& queries) {
+        return client_.ask({queries.begin(), queries.end()}, before);
+      },
+      *table);
+  // Without sessions, the shell may be unable to ask.
   if (status.ok() || (status.code() != Code::kInvalid && !client_.why_no_sessions().empty())) {
     return true;
   }
@@ -94,6 +131,7 @@ bool ScriptRunner::check_rebuild(std::string_view sql, const Place& place, const
 }
 
 bool ScriptRunner::check_session() {
+  if (!is_stopped_ && failure_) stop_at(*std::exchange(failure_, std::nullopt), kReliedOn);
   if (!is_stopped_ && client_.take_loss()) {
     listener_.on_error(
         invalid(kTooMuchTemporaryData + std::string(". They are dropped, and settings are reset")),
@@ -162,7 +200,8 @@ void ScriptRunner::on_refused_request(const Status& why, std::size_t count) {
   // Without a cause, the request may have run, and changed the session.
   const bool matters = std::ranges::any_of(begin, end, protects_rows, &Statement::sql) ||
                        (cause == end && client_.has_setup()) || count > end_of_unit(0);
-  if (matters && !place.is_typed) stop_at(place, kReliedOn);
+  if (matters && !place.is_typed) return stop_at(place, kReliedOn);
+  for (auto each = begin; each != end; ++each) note_failure(each->sql, place);
 }
 
 std::size_t ScriptRunner::send(Follows follows) {
@@ -193,8 +232,8 @@ std::size_t ScriptRunner::send(Follows follows) {
 std::size_t ScriptRunner::show(const std::vector<output::SqlResult>& results, std::size_t count,
                                bool goes_on_after_errors) {
   count = std::min(count, results.size());
-  for (std::size_t i = 0, unit_end = 0; i < count; i++) {
-    if (i == unit_end) unit_end = end_of_unit(i);
+  for (std::size_t i = 0, unit_begin = 0, unit_end = 0; i < count; i++) {
+    if (i == unit_end) unit_begin = std::exchange(unit_end, end_of_unit(i));
     const Statement& statement = waiting_[i];
     const output::SqlResult& result = results[i];
     // Counts of changes that are not stored would mislead.
@@ -203,7 +242,12 @@ std::size_t ScriptRunner::show(const std::vector<output::SqlResult>& results, st
       listener_.on_result(result, statement.place);
     }
     if (!has_error(result)) continue;
+    if (is_of_server(result)) note_failure(statement.sql, statement.place);
     if (statement.is_in_transaction) listener_.on_error(invalid(kRolledBack), {});
+    // SQLite would have kept the rest of the transaction.
+    for (std::size_t j = unit_begin; statement.is_in_transaction && j < unit_end; j++) {
+      if (sets_up_session(waiting_[j].sql)) note_failure(waiting_[j].sql, statement.place);
+    }
     if (statement.is_in_transaction || !goes_on_after_errors) return unit_end;
   }
   return count;
@@ -212,9 +256,11 @@ std::size_t ScriptRunner::show(const std::vector<output::SqlResult>& results, st
 std::size_t ScriptRunner::send_plainly() {
   const std::size_t end = end_of_unit(0);
   const Statement& first = waiting_.front();
-  if (const Status status = check_plain(first); !status.ok()) {
-    stop_at(first.place, status.text());
-    return end;
+  for (std::size_t i = 0; i < end; i++) {
+    if (const Status status = check_plain(i, end); !status.ok()) {
+      stop_at(waiting_[i].place, status.text());
+      return end;
+    }
   }
   std::vector<const Statement*> sent;
   ScriptClient::Texts texts;
@@ -241,14 +287,20 @@ std::size_t ScriptRunner::send_plainly() {
   return end;
 }
 
-Status ScriptRunner::check_plain(const Statement& statement) {
+Status ScriptRunner::check_plain(std::size_t index, std::size_t unit_end) {
+  const Statement& statement = waiting_[index];
   const std::string& why = client_.why_no_sessions();
   if (sets_up_session(statement.sql)) {
-    return invalid("the effect of this statement would end with it. To keep it, " + why);
+    const std::optional<std::string> table = sql::temporary_object_of(statement.sql);
+    for (std::size_t i = index + 1; table && i < unit_end; i++) {
+      if (equal_ignoring_case(table_dropped_by(waiting_[i].sql).value_or(""), *table)) return {};
+    }
+    return invalid("the effect of this statement would end with its request. To keep it, " + why);
   }
+  if (statement.is_in_transaction) return {};
   // With .forcewrites, the setting is one for the whole cluster.
   if (settings_.forcewrites || sqlite::foreign_keys_set_by(statement.sql).value_or(true)) return {};
-  const Result<std::vector<std::string>> now = client_.ask("PRAGMA foreign_keys");
+  const Result<std::vector<std::string>> now = client_.ask({"PRAGMA foreign_keys"});
   const bool are_off = now.ok() && *now == std::vector<std::string>{"0"};
   return are_off ? Status() : invalid("foreign keys would stay on. To switch them off, " + why);
 }
@@ -285,6 +337,7 @@ void ScriptRunner::run_in_transaction(const Statement& statement) {
         invalid(kRolledBack + std::string(skips_transaction_ ? ": end it with ROLLBACK" : "")), {});
   }
   if (rolls_back) {
+    client_.keep_counters();
     client_.roll_back();
     if (pragmas_.empty()) return;
     ScriptClient::Texts texts{"BEGIN"};
@@ -335,7 +388,9 @@ void ScriptRunner::finish(bool shell_goes_on) {
     }
     send_whole_units(Follows::kNothing);
   }
-  if (shell_goes_on) check_session();
+  if (!shell_goes_on) return;
+  forget_failure();
+  check_session();
 }
 
 void ScriptRunner::end() {
@@ -354,6 +409,7 @@ void ScriptRunner::resume() {
   nesting_ = {};
   waiting_.clear();
   pragmas_.clear();
+  forget_failure();
   whole_ = 0;
   has_awaited_statement_ = skips_transaction_ = waits_for_end_ = false;
   is_stopped_ = false;  // the listener may have set it again
@@ -370,7 +426,7 @@ Result<bool> ScriptRunner::is_temporary(const std::string& name) {
       "SELECT 1 FROM temp.sqlite_schema WHERE type IN ('table', 'view') AND "
       "name COLLATE NOCASE = " +
       output::text_literal(name);
-  const Result<std::vector<std::string>> found = client_.ask(sql);
+  const Result<std::vector<std::string>> found = client_.ask({sql});
   if (!found.ok()) return found.error();
   return !found->empty();
 }

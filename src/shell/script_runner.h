@@ -5,6 +5,7 @@
 #include <deque>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -69,6 +70,11 @@ class ScriptRunner {
   // The shell ends.
   void end();
 
+  // After a failure that SQLite would not have had, a script stops at its next statement. Call this
+  // if that statement comes from someone who has seen the failure.
+  void forget_failure() { failure_.reset(); }
+  [[nodiscard]] bool has_unseen_failure() const { return failure_.has_value(); }
+
   // From stop() to resume(), nothing runs. resume() rolls back what is unfinished.
   void stop() { is_stopped_ = true; }
   [[nodiscard]] bool is_stopped() const { return is_stopped_; }
@@ -106,7 +112,9 @@ class ScriptRunner {
   // Returns whether the script can go on.
   bool check_session();
   bool check_rebuild(std::string_view sql, const Place& place, const Peek& peek);
-  Status check_plain(const Statement& statement);
+  // Notes a failure of the statement that SQLite would not have had.
+  void note_failure(std::string_view sql, const Place& place);
+  Status check_plain(std::size_t index, std::size_t unit_end);
   void run_in_transaction(const Statement& statement);
   void finish(bool shell_goes_on);
   void stop_at(const Place& place, const std::string& why);
@@ -122,6 +130,7 @@ class ScriptRunner {
   std::vector<std::string> pragmas_;  // of the server's transaction, whose rollback undoes none
   bool skips_transaction_ = false;    // it has failed
   bool waits_for_end_ = false;
+  std::optional<Place> failure_;
   bool is_stopped_ = false;
 };
 

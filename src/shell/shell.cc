@@ -48,7 +48,7 @@ class Input {
   virtual ~Input() = default;
   virtual std::optional<ScriptReader::Piece> next(const std::string& prompt) = 0;
   // As ScriptReader::peek().
-  virtual std::string peek() { return ""; }
+  virtual std::string peek() = 0;
 };
 
 // A script, or another program.
@@ -65,6 +65,8 @@ class PlainInput final : public Input {
     constexpr std::chrono::milliseconds kPause{250};
     if (runner_.owes_results() && !script_.has_next_within(kPause)) runner_.catch_up();
     if (runner_.is_stopped()) return std::nullopt;
+    // A program that waits for each result can decide for itself.
+    if (runner_.has_unseen_failure() && !script_.has_next_within({})) runner_.forget_failure();
     if (has_prompt_) out_.write(prompt);
     out_.flush();
     Result<std::optional<ScriptReader::Piece>> piece = script_.next();
@@ -106,6 +108,7 @@ class TypedInput final : public Input {
     constexpr std::string_view kMore = "...> ";
     const std::size_t width = std::max(prompt.size(), kMore.size());
     const std::string more = std::string(width - kMore.size(), ' ') + std::string(kMore);
+    if (std::optional<ScriptReader::Piece> piece = next_of_lines()) return piece;
     out_.flush();
     statement_.clear();
     while (true) {
@@ -115,15 +118,33 @@ class TypedInput final : public Input {
       if (line.end == terminal::LineEditor::Line::End::kDropped) {
         statement_.clear();
       } else if (statement_.add(line.text, line.is_followed)) {
-        return ScriptReader::Piece{statement_.text()};
+        // Pasted lines are a script, which may have commands.
+        lines_.emplace([rest = std::string_view(statement_.text())](
+                           char* to, std::size_t size) mutable -> Result<std::size_t> {
+          const std::size_t got = rest.copy(to, size);
+          rest.remove_prefix(got);
+          return got;
+        });
+        return next_of_lines().value_or(ScriptReader::Piece());
       }
     }
   }
 
+  std::string peek() override { return lines_ ? lines_->peek() : ""; }
+
  private:
+  std::optional<ScriptReader::Piece> next_of_lines() {
+    if (!lines_) return std::nullopt;
+    Result<std::optional<ScriptReader::Piece>> piece = lines_->next();
+    if (piece.ok() && *piece) return *std::move(piece);
+    lines_.reset();
+    return std::nullopt;
+  }
+
   StreamSink& out_;
   terminal::LineEditor editor_;
   TypedStatement statement_;
+  std::optional<ScriptReader> lines_;  // of `statement_`
 };
 
 // What standard input and output are, and what follows from it for the prompt.

@@ -44,30 +44,26 @@ bool renames_table_to(std::string_view statement, std::string_view name) {
   return take_words(scanner, {"rename", "to"}) && equal_ignoring_case(take_name(scanner), name);
 }
 
-Status check_drop_keeps_other_rows(ScriptClient& client, const std::string& table) {
+Status check_drop_keeps_other_rows(const Ask& ask, const std::string& table) {
   // For each key with an action, a query that names its table if a row has that key.
-  const Result<std::vector<std::string>> queries = client.ask(fmt::format(
+  const Result<std::vector<std::string>> queries = ask({fmt::format(
       R"(SELECT format('SELECT %Q FROM main."%w" WHERE %s LIMIT 1', child.name, child.name,
                        group_concat(format('"%w" NOTNULL', "key"."from"), ' AND '))
-         FROM pragma_foreign_keys, main.sqlite_master child,
+         FROM main.sqlite_master child,
               pragma_foreign_key_list(child.name, 'main') "key"
-         WHERE foreign_keys AND child.type = 'table' AND "key"."table" COLLATE NOCASE = {0}
+         WHERE child.type = 'table' AND "key"."table" COLLATE NOCASE = {0}
            AND child.name COLLATE NOCASE <> {0}
            AND "key".on_delete IN ('CASCADE', 'SET NULL', 'SET DEFAULT')
          GROUP BY child.name, "key".id)",
-      output::text_literal(table)));
-  if (!queries.ok()) return queries.error();
-  for (const std::string& query : *queries) {
-    const Result<std::vector<std::string>> child = client.ask(query);
-    if (!child.ok()) return child.error();
-    if (child->empty()) continue;
-    return invalid(fmt::format(
-        "it replaces the table {0} while foreign keys are on, which would delete or change the "
-        "rows of {1} that refer to it. Put PRAGMA foreign_keys=OFF before the DROP TABLE, outside "
-        "any transaction",
-        table, child->front()));
-  }
-  return {};
+      output::text_literal(table))});
+  if (!queries.ok() || queries->empty()) return queries.status();
+  const Result<std::vector<std::string>> children = ask(*queries);
+  if (!children.ok() || children->empty()) return children.status();
+  return invalid(fmt::format(
+      "it replaces the table {} while foreign keys are on, which would delete or change the rows "
+      "of {} that refer to it. Put PRAGMA foreign_keys=OFF before the DROP TABLE, outside any "
+      "transaction",
+      table, children->front()));
 }
 
 }  // namespace rqlite::shell

@@ -1,11 +1,12 @@
 #pragma once
 
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
-#include "base/status.h"
-#include "shell/script_client.h"
+#include "base/result.h"
 
 namespace rqlite::shell {
 
@@ -18,7 +19,10 @@ std::optional<std::string> table_dropped_by(std::string_view statement);
 // Whether the statement gives a table this name.
 bool renames_table_to(std::string_view statement, std::string_view name);
 
-// An error if dropping the table now would delete or change rows of another one.
-Status check_drop_keeps_other_rows(ScriptClient& client, const std::string& table);
+// Runs queries where the DROP TABLE will run, and returns the first value of all their rows.
+using Ask = std::function<Result<std::vector<std::string>>(const std::vector<std::string>&)>;
+
+// kInvalid if dropping the table would delete or change rows of another one, with foreign keys on.
+Status check_drop_keeps_other_rows(const Ask& ask, const std::string& table);
 
 }  // namespace rqlite::shell

@@ -46,19 +46,22 @@ void StatementReader::skip_trigger() {
   }
 }
 
-bool creates_temporary_object(std::string_view statement) {
+std::optional<std::string> temporary_object_of(std::string_view statement) {
   Scanner scanner(statement);
-  if (!equal_ignoring_case(scanner.next(), "create")) return false;
+  if (!equal_ignoring_case(scanner.next(), "create")) return std::nullopt;
   std::string_view word = scanner.next();
-  if (equal_ignoring_case(word, "temp") || equal_ignoring_case(word, "temporary")) return true;
-  if (equal_ignoring_case(word, "virtual")) scanner.next();
+  const bool says_so = equal_ignoring_case(word, "temp") || equal_ignoring_case(word, "temporary");
+  if (says_so || equal_ignoring_case(word, "virtual")) scanner.next();
   word = scanner.next();
   if (equal_ignoring_case(word, "if")) {
     scanner.next();  // NOT
     scanner.next();  // EXISTS
     word = scanner.next();
   }
-  return equal_ignoring_case(unquoted(word), "temp") && scanner.next() == ".";
+  if (equal_ignoring_case(unquoted(word), "temp") && scanner.next() == ".") {
+    return unquoted(scanner.next());
+  }
+  return says_so ? std::optional(unquoted(word)) : std::nullopt;
 }
 
 }  // namespace rqlite::sql

@@ -2,6 +2,7 @@
 
 #include <cstddef>
 #include <optional>
+#include <string>
 #include <string_view>
 
 #include "sql/scanner.h"
@@ -29,7 +30,8 @@ class StatementReader {
   Scanner scanner_;
 };
 
-// Whether the statement creates a table, view or trigger in the temporary database.
-bool creates_temporary_object(std::string_view statement);
+// The name of the table, view or trigger that the statement creates in the temporary database;
+// nullopt if it creates none.
+std::optional<std::string> temporary_object_of(std::string_view statement);
 
 }  // namespace rqlite::sql

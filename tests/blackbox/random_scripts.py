@@ -57,8 +57,8 @@ CONTROLS = [
 VALUES = [
     "NULL", "13", "-1.5", "3.0", "x'0a'", "'Al;'", "'it''s'", "'-- a\n.tables\n'", "'\nCOMMIT;\n'", "'é'",
 ]
-GAPS = [" "] * 12 + ["\n"] * 4 + ["\n\n", "\t", "\r\n", " -- COMMIT;\n", "\n-- it's\n", " /* ; */ ",
-                                   "\n/*\nEND;\n*/\n"]
+GAPS = [" "] * 12 + ["\n"] * 4 + [
+    "\n\n", "\t", "\r\n", " -- COMMIT;\n", "\n-- it's\n", " /* ; */ ", "\n/*\nEND;\n*/\n"]
 TOKEN = re.compile(r"x?'[^']*'|\w+|<>|\|\||\S")
 
 

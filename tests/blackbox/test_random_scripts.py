@@ -47,5 +47,6 @@ def test_scripts_in_files(node, tmp_path):
 def test_scripts_in_the_console(node, browser):
     browser.open(f"http://{node.address}/console/#query")
     send = """return import("./static/script.js")
-                .then((module) => module.runScript(arguments[0], {options: ""})).then(JSON.stringify, String)"""
+                .then((module) => module.runScript(arguments[0], {options: ""}))
+                .then(JSON.stringify, String)"""
     compare(node, lambda text: browser.run(send, text), has_lines_without_semicolons=False)

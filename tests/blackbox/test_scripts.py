@@ -149,7 +149,10 @@ def test_program_gets_results_inside_its_transaction(node, tmp_path):
     (["BEGIN", "SELECT 1", ".headers on", "CREATE TEMP TABLE k(a)",
       "INSERT INTO k VALUES(randomblob(2000000))", "COMMIT"], b"at most 1 MiB"),
     (["ATTACH ':memory:' AS copy"], b"disallowed attach"),
-], ids=["defaults", "columns", "transaction", "attach"])
+    (["PRAGMA query_only=ON"], b"may rely on"),
+    (["CREATE TABLE copy AS SELECT * FROM child, pragma_page_count"], b"may rely on"),
+    (["BEGIN", THROUGH_COPY[0], "DROP INDEX none", "COMMIT"], b"may rely on"),
+], ids=["defaults", "columns", "transaction", "attach", "pragma", "rule", "rollback"])
 def test_script_stops_when_it_has_no_place_for_a_copy(node, shell, first, said):
     done = shell.run(lines([*first, ".headers on", "DELETE FROM child"]))
     assert done.returncode == 1 and said in done.stdout
@@ -176,6 +179,25 @@ def test_table_is_not_rebuilt_while_foreign_keys_would_delete_its_children(node,
     assert children(node) == 2
     node.client.must("DELETE FROM child", "DROP TABLE IF EXISTS new")
     assert shell.run(lines(statements), "--bail").returncode == 0
+
+
+def test_rebuild_is_checked_inside_its_transaction(node, shell):
+    keeps_children = ["BEGIN", THROUGH_COPY[0], "DELETE FROM child", *REBUILD[2:6], THROUGH_COPY[3], "COMMIT"]
+    assert shell.run(lines(keeps_children), "--bail").returncode == 0
+    assert children(node) == 2
+    node.client.must("DROP TABLE child")
+    done = shell.run(lines(["BEGIN", FAMILY[1], FAMILY[3], *REBUILD[2:7]]))
+    assert done.returncode == 1 and b"Put PRAGMA foreign_keys=OFF before" in done.stdout
+
+
+def test_pasted_lines_are_a_script(node, tmp_path):
+    terminal = Terminal("-p", node.port, home=tmp_path)
+    terminal.wait_for("> ")
+    terminal.paste(lines(["-- rebuild\n.mode list\n" + REBUILD[0], *REBUILD[1:], "SELECT 6 * 7"]))
+    terminal.wait_for("42")
+    assert (node.client.rows("SELECT name FROM parent"), children(node)) == ([[None], [None]], 2)
+    terminal.type(".quit\r")
+    assert terminal.end() == 0
 
 
 def test_person_at_a_simple_terminal_has_time_for_a_condition(node, tmp_path):

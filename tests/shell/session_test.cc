@@ -20,6 +20,7 @@ class SessionTest : public ::testing::Test {
   // What the shell writes for a line.
   std::string run(std::string_view line) {
     EXPECT_TRUE(session_.run(line));
+    session_.script().forget_failure();  // as for a program that waits for each result
     return out_.take();
   }
   // The same if the server responds like this.
@@ -171,6 +172,13 @@ TEST_F(SessionTest, AScriptStopsIfItsForeignKeysMayStillBeOn) {
   EXPECT_FALSE(session_.run("PRAGMA foreign_keys=OFF; DROP TABLE parent"));
   EXPECT_THAT(out_.take(), HasSubstr("the script stops here"));
   EXPECT_EQ(sender_.take_requests().size(), 1U);
+}
+
+TEST_F(SessionTest, AScriptStopsAfterAWriteWithoutAResult) {
+  sender_.respond(503, "leader not found");
+  sender_.respond(503, "leader not found");
+  EXPECT_FALSE(session_.run("SELECT 1; INSERT INTO archive SELECT * FROM t; DELETE FROM t"));
+  EXPECT_EQ(sender_.take_requests().size(), 2U);
 }
 
 TEST_F(SessionTest, ANodeWithoutSessionsGetsPlainRequests) {

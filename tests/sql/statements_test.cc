@@ -42,11 +42,11 @@ TEST(StatementsTest, TemporaryObjectsAreRecognized) {
   for (const char* sql : {"CREATE TEMP TABLE k(a)", "create temporary view v AS SELECT 1",
                           "CREATE TABLE IF NOT EXISTS \"temp\" . k(a)",
                           "CREATE VIRTUAL TABLE temp.f USING fts5(a)"}) {
-    EXPECT_TRUE(creates_temporary_object(sql)) << sql;
+    EXPECT_TRUE(temporary_object_of(sql).has_value()) << sql;
   }
   for (const char* sql :
        {"CREATE TABLE temp(a)", "CREATE TABLE main.temp(a)", "DROP TABLE temp.k"}) {
-    EXPECT_FALSE(creates_temporary_object(sql)) << sql;
+    EXPECT_FALSE(temporary_object_of(sql).has_value()) << sql;
   }
 }
 
