@@ -313,7 +313,7 @@ void ScriptRunner::catch_up() {
   }
   const Status begun = client_.begin();
   if (!begun.ok() && !client_.why_no_sessions().empty()) return;
-  has_awaited_statement_ = false;
+  has_awaited_statement_ = transaction_sets_up_ = false;
   std::deque<Statement> statements = std::exchange(waiting_, {});
   if (!begun.ok()) {
     skips_transaction_ = true;
@@ -332,6 +332,7 @@ void ScriptRunner::run_in_transaction(const Statement& statement) {
   const bool rolls_back = statement.control == Control::kRollback;
   if (skips_transaction_) {
     skips_transaction_ = !statement.ends_unit;
+    if (sets_up_session(statement.sql)) note_failure(statement.sql, statement.place);
     if (!statement.place.is_typed || rolls_back) return;
     return listener_.on_error(
         invalid(kRolledBack + std::string(skips_transaction_ ? ": end it with ROLLBACK" : "")), {});
@@ -355,14 +356,17 @@ void ScriptRunner::run_in_transaction(const Statement& statement) {
   const bool is_whole_error = !response.ok() || !response->error.empty();
   bool has_failed = is_whole_error;
   for (std::size_t i = 0; response.ok() && i < response->results.size(); i++) {
-    has_failed = has_failed || has_error(response->results[i]);
-    listener_.on_result(response->results[i], statement.place);
+    const output::SqlResult& result = response->results[i];
+    has_failed = has_failed || has_error(result);
+    listener_.on_result(result, statement.place);
+    if (has_error(result) && is_of_server(result)) note_failure(sql, statement.place);
   }
   if (is_whole_error) {
     listener_.on_error(response.ok() ? invalid(response->error) : response.error(),
                        statement.place);
   }
   if (!has_failed && sqlite::may_change_session(sql)) pragmas_.emplace_back(sql);
+  transaction_sets_up_ = transaction_sets_up_ || sets_up_session(sql);
   if (has_failed && response.ok() && client_.is_in_transaction() && statement.place.is_typed) {
     if (statement.ends_unit) nesting_.add("BEGIN");  // the commit has left it open
     return;
@@ -372,6 +376,8 @@ void ScriptRunner::run_in_transaction(const Statement& statement) {
     const bool is_known = response.ok() || !statement.ends_unit;
     if (is_known && client_.is_in_transaction()) listener_.on_error(invalid(kRolledBack), {});
     client_.roll_back();
+    // SQLite would have kept its settings and temporary objects.
+    if (transaction_sets_up_ && !statement.place.is_typed) failure_ = statement.place;
   }
   if (client_.is_in_transaction()) return;
   skips_transaction_ = !statement.ends_unit;

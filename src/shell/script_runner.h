@@ -128,6 +128,7 @@ class ScriptRunner {
   std::size_t whole_bytes_ = 0;    // since the last request
   bool has_awaited_statement_ = false;
   std::vector<std::string> pragmas_;  // of the server's transaction, whose rollback undoes none
+  bool transaction_sets_up_ = false;  // it has temporary objects, or settings that matter
   bool skips_transaction_ = false;    // it has failed
   bool waits_for_end_ = false;
   std::optional<Place> failure_;

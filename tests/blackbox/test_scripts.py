@@ -152,7 +152,8 @@ def test_program_gets_results_inside_its_transaction(node, tmp_path):
     (["PRAGMA query_only=ON"], b"may rely on"),
     (["CREATE TABLE copy AS SELECT * FROM child, pragma_page_count"], b"may rely on"),
     (["BEGIN", THROUGH_COPY[0], "DROP INDEX none", "COMMIT"], b"may rely on"),
-], ids=["defaults", "columns", "transaction", "attach", "pragma", "rule", "rollback"])
+    (["BEGIN", THROUGH_COPY[0], "SELECT 1", ".headers on", "DROP INDEX none", "COMMIT"], b"may rely on"),
+], ids=["defaults", "columns", "transaction", "attach", "pragma", "rule", "rollback", "server's rollback"])
 def test_script_stops_when_it_has_no_place_for_a_copy(node, shell, first, said):
     done = shell.run(lines([*first, ".headers on", "DELETE FROM child"]))
     assert done.returncode == 1 and said in done.stdout
