@@ -92,18 +92,16 @@ void Scanner::skip_variable() {
 
 void Scanner::skip_to(std::string_view end, std::size_t from) {
   const std::size_t found = sql_.find(end, from);
-  if (found == std::string_view::npos) open_until_ = end;
   at_ = found == std::string_view::npos ? sql_.size() : found + end.size();
 }
 
 void Scanner::skip_quoted(char quote) {
-  const std::size_t start = at_++;
+  at_++;
   while (at_ < sql_.size()) {
     if (sql_[at_++] != quote) continue;
     if (at_ == sql_.size() || sql_[at_] != quote) return;
     at_++;  // doubled: part of the name or string
   }
-  open_until_ = sql_.substr(start, 1);
 }
 
 std::string unquoted(std::string_view token) {

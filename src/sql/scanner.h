@@ -26,10 +26,6 @@ class Scanner {
   // Moves past the next `;`. Returns false if there is none.
   bool skip_statement();
 
-  // What would close the quoted text or comment that is open at the end of the text; empty if none
-  // is, or before the end.
-  [[nodiscard]] std::string_view open_until() const { return open_until_; }
-
  private:
   void skip_variable();
   void skip_quoted(char quote);
@@ -37,7 +33,6 @@ class Scanner {
 
   std::string_view sql_;
   std::size_t at_ = 0;
-  std::string_view open_until_;
 };
 
 // Whether `c` can be part of a keyword or of a name without quotes.
