@@ -57,7 +57,9 @@ async function send(texts, parameters, signal) {
       return to("/db/request");
     }
     // One text has one connection, too, but only one result.
-    const reply = await to("/db/execute", [texts.join("\n;\n")]);
+    const reply = await to("/db/execute", [texts.join("\n;\n")]).catch((next) => {
+      throw next.status === UNAUTHORIZED && failure.status === UNAUTHORIZED ? failure : next;
+    });
     if (reply.results[0].error) throw new Error(reply.results[0].error);
     return {...reply, results: texts.map(() => ({}))};
   }
