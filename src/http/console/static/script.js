@@ -12,6 +12,7 @@ const matches = (pattern) => (sql) => pattern.test(wordsOf(sql));
 const isPragma = matches(/^pragma\b/i);
 const setsForeignKeys = matches(/^pragma\s+(\w+\s*\.\s*)?foreign_keys\s*[=(]/i);
 const isControl = matches(/^(begin|commit|end|rollback|savepoint|release)\b/i);
+const looksLikeRead = matches(/^(select|values|with|explain|pragma|begin|commit)\b/i);
 const isFrame = matches(/^(begin|commit|end)\b/i);
 
 // The node takes the text apart, because it knows SQLite's rules.
@@ -49,8 +50,8 @@ async function send(texts, parameters, signal) {
   } catch (failure) {
     if (failure.status === UNAUTHORIZED) {
       // For this, the permission `query` is enough.
-      const reply = await to("/db/query");
-      if (!reply.results.some((result) => result.error === IS_WRITE)) return reply;
+      const reply = texts.every(looksLikeRead) && await to("/db/query");
+      if (reply && !reply.results.some((result) => result.error === IS_WRITE)) return reply;
     } else if (!LEVEL_TOO_LOW.includes(failure.status)) {
       throw failure;
     } else if (texts.length === 1) {
