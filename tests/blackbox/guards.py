@@ -31,6 +31,7 @@ ROUTES = [
     Route("GET", "/db/query?q=SELECT%201", ["query"], JSON),
     Route("POST", "/db/query", ["query"], JSON),
     Route("POST", "/db/request", ["query", "execute"], JSON),
+    Route("POST", "/db/script", ["query", "execute"], JSON),
     Route("POST", "/db/transaction", ["query", "execute"], JSON),
     Route("POST", "/db/transaction/name/commit", ["query", "execute"], JSON),
     Route("DELETE", "/db/transaction/name", ["query", "execute"], JSON),
