@@ -2,10 +2,8 @@
 
 #include <algorithm>
 #include <array>
-#include <numeric>
-#include <utility>
-#include <vector>
 
+#include "base/edit_distance.h"
 #include "base/text.h"
 
 namespace rqlite::shell {
@@ -95,21 +93,6 @@ constexpr std::array kCommands{
     Command{"\\x", "", "", toggle_lines},
 };
 
-// How many letters to insert, delete or replace to turn one word into the other.
-std::size_t distance(std::string_view a, std::string_view b) {
-  std::vector<std::size_t> row(b.size() + 1);
-  std::iota(row.begin(), row.end(), 0U);
-  for (std::size_t i = 0; i < a.size(); i++) {
-    std::size_t diagonal = std::exchange(row[0], i + 1);
-    for (std::size_t j = 0; j < b.size(); j++) {
-      const std::size_t replaced = diagonal + (a[i] == b[j] ? 0 : 1);
-      diagonal = row[j + 1];
-      row[j + 1] = std::min({replaced, row[j] + 1, diagonal + 1});
-    }
-  }
-  return row.back();
-}
-
 // The first word of a line. People end commands with a `;`, too.
 std::string_view first_word(std::string_view line) {
   const std::string_view word = line.substr(0, line.find(' '));
@@ -135,9 +118,9 @@ bool is_command(std::string_view line) {
 Status unknown_command(std::string_view line) {
   const std::string word = to_lower(first_word(line));
   const auto nearest = std::ranges::min_element(
-      kCommands, {}, [&](const Command& each) { return distance(word, each.name); });
+      kCommands, {}, [&](const Command& each) { return edit_distance(word, each.name); });
   std::string text = "unknown command " + word + ". ";
-  if (distance(word, nearest->name) <= 2)
+  if (edit_distance(word, nearest->name) <= 2)
     text += "Did you mean " + std::string(nearest->name) + "? ";
   return invalid(text + ".help lists all commands");
 }
