@@ -148,8 +148,9 @@ def test_overdue_backup_is_reported_and_starts_at_once(start, backups, home):
     obstacle.mkdir()
     node.start()
     assert 7200 <= eventually(overdue) < 7500
+    assert node.stop() == 0  # first, or this process may still finish the upload
     obstacle.rmdir()
-    node.restart()
+    node.start()
     wait_until_stored(node)
     assert overdue() == 0
 
