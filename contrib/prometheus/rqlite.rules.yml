@@ -1,4 +1,4 @@
-# Alerts for rqlite++. docs/alerts.md says what each means and what to do.
+# Alerts for rqlite++. docs/operations/alerts.md says what each means and what to do.
 # The labels `job` and `instance` are Prometheus's own: one job for each cluster.
 groups:
   - name: rqlite

@@ -2,7 +2,7 @@
 # Usage: docker-entrypoint.sh run | <flags of rqlited> | <another command>
 #
 # Starts rqlited as the environment says, with further flags, or runs another command as it is.
-# docs/install.md lists the variables.
+# docs/operations/install.md lists the variables.
 set -eu
 
 # is_given FLAG [ARGUMENT...]: whether an argument begins with the flag.

@@ -32,7 +32,7 @@ def test_alert_rules_use_existing_metrics(make_member, home):
 
 def test_documentation_explains_each_alert():
     named = re.findall(r"alert: (\w+)", RULES.read_text())
-    explained = re.findall(r"^\| `(Rqlite\w+)`", (ROOT / "docs/alerts.md").read_text(), re.M)
+    explained = re.findall(r"^\| `(Rqlite\w+)`", (ROOT / "docs/operations/alerts.md").read_text(), re.M)
     assert named == explained
 
 

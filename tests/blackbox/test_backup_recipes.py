@@ -1,4 +1,4 @@
-"""The commands of docs/backups.md do what the page says."""
+"""The commands of docs/operations/backups.md do what the page says."""
 
 import gzip
 import re
@@ -9,7 +9,7 @@ import pytest
 
 from node import ROOT, RQLITED, free_ports
 
-PAGE = (ROOT / "docs/backups.md").read_text()
+PAGE = (ROOT / "docs/operations/backups.md").read_text()
 MONTHLY, NIGHTLY, EVERYTHING, ONE_TABLE = re.findall(r"```sh\n(.*?)```", PAGE, re.S)
 
 

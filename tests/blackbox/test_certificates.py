@@ -1,4 +1,4 @@
-"""The recipe of docs/certificates.md works as it is written."""
+"""The recipe of docs/operations/certificates.md works as it is written."""
 
 import re
 import subprocess
@@ -6,7 +6,7 @@ from pathlib import Path
 
 from node import ROOT, RQLITED, eventually, free_ports
 
-RECIPE = (ROOT / "docs/certificates.md").read_text()
+RECIPE = (ROOT / "docs/operations/certificates.md").read_text()
 
 
 def test_documented_certificate_setup_works(make_node, home):

@@ -1,4 +1,4 @@
-"""docs/flags.md has the flags of the program."""
+"""docs/reference/flags.md has the flags of the program."""
 
 import subprocess
 from pathlib import Path
@@ -11,4 +11,5 @@ ROOT = Path(__file__).resolve().parents[2]
 def test_flags_page_is_up_to_date():
     page = subprocess.run([ROOT / "scripts/document-flags", RQLITED], capture_output=True, text=True,
                           check=True)
-    assert page.stdout == (ROOT / "docs/flags.md").read_text(), "run scripts/document-flags > docs/flags.md"
+    path = "docs/reference/flags.md"
+    assert page.stdout == (ROOT / path).read_text(), f"run scripts/document-flags > {path}"

@@ -1,4 +1,4 @@
-"""What the container's entrypoint makes of its environment, as docs/install.md says."""
+"""What the container's entrypoint makes of its environment, as docs/operations/install.md says."""
 
 import os
 import subprocess

@@ -1,4 +1,4 @@
-"""What goes wrong in a careless cluster, where no other file has the test: docs/hazards.md has all."""
+"""What goes wrong in a careless cluster, if no other file tests it: see docs/internals/hazards.md."""
 
 import gzip
 import hashlib

@@ -131,10 +131,10 @@ def test_served_by_header_is_sent_only_on_success(node, method, path, body, stat
     assert reply.headers["X-Rqlite-Served-By"] == (node.address if named else None)
 
 
-# docs/api.md.
+# docs/reference/api.md.
 
 def table_of_the_manual(heading):
-    section = (ROOT / "docs/api.md").read_text().split(f"\n## {heading}\n")[1].split("\n## ")[0]
+    section = (ROOT / "docs/reference/api.md").read_text().split(f"\n## {heading}\n")[1].split("\n## ")[0]
     rows = [line.split(" | ") for line in section.splitlines() if line.startswith("| ")]
     return [[cell.strip("| ") for cell in row] for row in rows[1:]]
 

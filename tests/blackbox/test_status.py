@@ -122,7 +122,7 @@ def test_status_has_all_expected_keys(start_node):
     assert "last_backup_time" not in status
 
 
-# What a name stands for is true, or the name is not there: docs/compatibility.md.
+# What a name stands for is true, or the name is not there: docs/reference/compatibility.md.
 KEYS = {
     "http": "auth bind_addr cluster queue tls writers",
     "http.cluster": "local_node_addr timeout",

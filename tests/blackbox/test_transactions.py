@@ -189,7 +189,7 @@ def test_temporary_table_and_setting_end_with_transaction(bank):
 def test_retry_loop_of_documentation_pays_once_for_each_client(bank):
     if not (shutil.which("curl") and shutil.which("jq")):
         pytest.skip("Debian's packages curl and jq are not installed")
-    loop = re.search(r"```sh\n(until\n.*?)```", (ROOT / "docs/transactions.md").read_text(), re.S)[1]
+    loop = re.search(r"```sh\n(until\n.*?)```", (ROOT / "docs/guides/transactions.md").read_text(), re.S)[1]
     loop = loop.replace("localhost:4001", bank.address)
     shells = [subprocess.Popen(["bash", "-c", loop]) for _ in range(4)]
     assert [shell.wait(60) for shell in shells] == [0] * 4
@@ -286,7 +286,8 @@ def test_status_and_metrics_count_outcomes(node):
     assert {name: metrics["rqlite_transactions_ended_total"].value(outcome=name) for name in ended} == ended
     assert metrics["rqlite_transactions_open"].value() == 1
     assert metrics["rqlite_transactions_oldest_seconds"].value() > 0
-    documented = re.findall(r"`(rqlite_transactions_\w+)`", (ROOT / "docs/transactions.md").read_text())
+    page = (ROOT / "docs/guides/transactions.md").read_text()
+    documented = re.findall(r"`(rqlite_transactions_\w+)`", page)
     assert set(documented) == {name for name in metrics if name.startswith("rqlite_transactions_")}
 
 

@@ -9,7 +9,7 @@ import pytest
 from tree import FILES, ROOMS, text
 
 ROOM_READMES = [f"src/{room}/README.md" for room in ROOMS]
-DOCUMENTS = ["README.md", "ARCHITECTURE.md", "HACKING.md", *ROOM_READMES]
+DOCUMENTS = ["README.md", "ARCHITECTURE.md", "CONTRIBUTING.md", *ROOM_READMES]
 
 FOLDERS = {folder for name in FILES
            for folder in (name[:i] for i, c in enumerate(name) if c == "/")}

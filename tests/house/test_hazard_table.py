@@ -1,4 +1,4 @@
-"""The tests that docs/hazards.md names exist."""
+"""The tests that docs/internals/hazards.md names exist."""
 
 import re
 
@@ -6,7 +6,7 @@ import pytest
 
 from tree import FILES, text
 
-DOCUMENT = "docs/hazards.md"
+DOCUMENT = "docs/internals/hazards.md"
 ROWS = re.findall(r"^\| (\d+) \|(.*)\|$", text(DOCUMENT), flags=re.M)
 SECTIONS = re.findall(r"^## (\d+)\. ", text(DOCUMENT), flags=re.M)
 NAMED = re.findall(r"`([^`\s]+)::([^`\s]+)`", text(DOCUMENT))

@@ -53,7 +53,7 @@ def test_bill_of_materials_agrees_with_the_program(kind: str, architecture: str)
                           "raft": "raft-{}/"}.items():
         assert text.format(versions[library]).encode() in files["rqlited"], library
     assert ("glibc" in versions) == ("licenses/libc6" in files) == (kind == "static")
-    documented = (ROOT / "docs/contained-libraries.md").read_text()
+    documented = (ROOT / "docs/reference/contained-libraries.md").read_text()
     assert not [name for name in versions if not re.search(rf"[|,] {re.escape(name)}( \||,)", documented)]
 
 

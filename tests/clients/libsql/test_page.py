@@ -1,4 +1,4 @@
-"""The code of docs/libsql-clients.md, as it stands there. A test's name has the part that runs it."""
+"""The code of docs/guides/libsql-clients.md, as it stands there. A test's name has the part that runs it."""
 
 import os
 import re
@@ -14,7 +14,7 @@ from server import ADDRESS, TOKEN, URL, conflicts, rows
 
 HERE = Path(__file__).parent
 BUILD = ROOT / "build/clients"
-PAGE = (ROOT / "docs/libsql-clients.md").read_text()
+PAGE = (ROOT / "docs/guides/libsql-clients.md").read_text()
 BLOCKS = re.findall(r"^### ([^\n]+)\n[^#]*?^```(\w+)\n(.*?)^```", PAGE, flags=re.M | re.S)
 assert len(BLOCKS) == PAGE.count("```") // 2, "each block of code needs a heading of its own"
 

@@ -1,4 +1,4 @@
-"""nginx and HAProxy in front of a node, with the configurations of docs/behind-a-proxy.md."""
+"""nginx and HAProxy in front of a node, with the configurations of docs/operations/behind-a-proxy.md."""
 
 import os
 import re
@@ -7,7 +7,7 @@ import subprocess
 from nodes import ROOT, eventually, free_ports, is_free
 
 NAME = "db.example.com"
-PAGE = (ROOT / "docs/behind-a-proxy.md").read_text()
+PAGE = (ROOT / "docs/operations/behind-a-proxy.md").read_text()
 
 # What nginx needs around a site. It takes a backup from the node slowly, so that a test can stop the
 # node meanwhile: it would hold a gigabyte for its client.
