@@ -10,12 +10,14 @@ namespace rqlite::shell {
 namespace {
 
 constexpr std::array kCommands{
-    Command{".backup", ".backup FILE", "Write the database to a SQLite file", back_up},
+    Command{".backup", ".backup FILE", "Write the database to a SQLite file", back_up,
+            /*copies_data=*/true},
     Command{".bail", ".bail [on|off]", "Show or set stopping a script at its first error",
             show_or_set_bail},
     Command{".blobarray", ".blobarray [on|off]", "Show or set output of BLOBs as byte arrays",
             show_or_set_blobarray},
-    Command{".boot", ".boot FILE", "Boot a new node from a SQLite file", boot_from},
+    Command{".boot", ".boot FILE", "Boot a new node from a SQLite file", boot_from,
+            /*copies_data=*/true},
     Command{".changes", ".changes [on|off]", "Show or set output of the last insert ID",
             show_or_set_changes},
     Command{".consistency", ".consistency [none|weak|linearizable|strong]",
@@ -24,7 +26,7 @@ constexpr std::array kCommands{
     Command{".describe", ".describe [TABLE]",
             "List the columns of a table, or all tables and views", describe_table},
     Command{".dump", ".dump FILE [TABLE,TABLE...]", "Write the database, or tables, as SQL text",
-            dump_sql},
+            dump_sql, /*copies_data=*/true},
     Command{".exit", ".exit", "Leave the shell", nullptr},
     Command{".expvar", ".expvar [KEY]", "Show the counters of the node", show_expvar},
     Command{".extensions", ".extensions", "List the loaded SQLite extensions", show_extensions},
@@ -36,7 +38,7 @@ constexpr std::array kCommands{
     Command{".import", ".import [OPTIONS] FILE TABLE",
             "Import a CSV file. Options: --dry-run, --separator X, --encoding NAME, --skip N, "
             "--header, --no-header, --columns A,B, --null TEXT, --decimal X, --dates ORDER",
-            import_file},
+            import_file, /*copies_data=*/true},
     Command{".indexes", ".indexes [TABLE]", "Show the SQL of the indexes", show_indexes},
     Command{".leader", ".leader", "Show the leader of the cluster", show_leader},
     Command{".mode", ".mode [MODE]",
@@ -58,7 +60,7 @@ constexpr std::array kCommands{
     Command{".reap", ".reap", "Remove snapshots that are no longer needed", reap_snapshots},
     Command{".remove", ".remove NODEID", "Remove a node from the cluster", remove_node},
     Command{".restore", ".restore FILE", "Replace the database by a SQLite file, or run SQL text",
-            restore_from},
+            restore_from, /*copies_data=*/true},
     Command{".schema", ".schema [TABLE]", "Show the SQL of tables, indexes, views and triggers",
             show_schema},
     Command{".separator", ".separator [TEXT]", "Show or set what separates values in csv and list",

@@ -18,6 +18,7 @@ struct Command {
   // `argument` is everything after the blank that follows the name. The session writes an error.
   // Null: leaves the shell.
   Status (*run)(Session& session, const std::string& argument);
+  bool copies_data = false;  // the rest of a script may rely on the copy
 };
 
 // All commands, ordered by name.

@@ -29,13 +29,6 @@ constexpr const char* kReliedOn = "later statements may rely on what has failed"
 constexpr const char* kTooMuchTemporaryData =
     "the temporary tables are too large to be kept between two requests";
 
-// Whether the error is at a limit or a rule of the server.
-bool is_of_server(const output::SqlResult& result) {
-  return result.code == 0 || result.code == sqlite::kTooBigError.extended ||
-         result.code == sqlite::kNotAuthorizedError.extended ||
-         result.code == sqlite::kCommitRefusedError.extended;
-}
-
 bool has_error(const output::SqlResult& result) { return !result.error.empty(); }
 
 Status unexpected_length(std::size_t results) {
@@ -55,12 +48,18 @@ void ScriptRunner::refuse(std::string_view sql, const Place& place, const Status
   listener_.on_error(why, place);
   const bool matters =
       nesting_.is_open() || protects_rows(sql) || sql::control_of(sql) != Control::kNone;
-  if (matters && !place.is_typed) return stop_at(place, kReliedOn);
+  if (matters) return fail_script(place, Stop::kAtOnce);
   note_failure(sql, place);
 }
 
+void ScriptRunner::fail_script(const Place& place, Stop when) {
+  if (place.is_typed) return;
+  if (when == Stop::kAtOnce) return stop_at(place, kReliedOn);
+  failure_ = place;
+}
+
 void ScriptRunner::note_failure(std::string_view sql, const Place& place) {
-  if (!place.is_typed && !is_dispensable(sql)) failure_ = place;
+  if (!is_dispensable(sql)) fail_script(place, Stop::kBeforeNext);
 }
 
 bool ScriptRunner::check_rebuild(std::string_view sql, const Place& place, const Peek& peek) {
@@ -92,7 +91,7 @@ bool ScriptRunner::check_rebuild(std::string_view sql, const Place& place, const
   return false;
 }
 
-bool ScriptRunner::check_session() {
+bool ScriptRunner::may_go_on() {
   if (!is_stopped_ && failure_) stop_at(*std::exchange(failure_, std::nullopt), kReliedOn);
   if (!is_stopped_ && client_.take_loss()) {
     listener_.on_error(
@@ -104,7 +103,7 @@ bool ScriptRunner::check_session() {
 }
 
 void ScriptRunner::add(std::string sql, const Place& place, const Peek& peek) {
-  if (!check_session() || !check_rebuild(sql, place, peek)) return;
+  if (!may_go_on() || !check_rebuild(sql, place, peek)) return;
   const bool was_open = nesting_.is_open();
   const Control control = nesting_.add(sql);
   Statement statement{std::move(sql), place, control, was_open || nesting_.is_open(),
@@ -136,7 +135,7 @@ bool ScriptRunner::needs_session() const {
 }
 
 void ScriptRunner::send_whole_units(Follows follows) {
-  while (whole_ > 0 && !waits_for_end_ && check_session()) {
+  while (whole_ > 0 && !waits_for_end_ && may_go_on()) {
     const bool is_plain = !client_.why_no_sessions().empty() || !needs_session();
     const std::size_t done = is_plain ? send_plainly() : send(follows);
     waiting_.erase(waiting_.begin(), waiting_.begin() + static_cast<std::ptrdiff_t>(done));
@@ -162,7 +161,7 @@ void ScriptRunner::on_refused_request(const Status& why, std::size_t count) {
   // Without a cause, the request may have run, and changed the session.
   const bool matters = std::ranges::any_of(begin, end, protects_rows, &Statement::sql) ||
                        (cause == end && client_.has_setup()) || count > end_of_unit(0);
-  if (matters && !place.is_typed) return stop_at(place, kReliedOn);
+  if (matters) return fail_script(place, Stop::kAtOnce);
   for (auto each = begin; each != end; ++each) note_failure(each->sql, place);
 }
 
@@ -204,7 +203,7 @@ std::size_t ScriptRunner::show(const std::vector<output::SqlResult>& results, st
       listener_.on_result(result, statement.place);
     }
     if (!has_error(result)) continue;
-    if (is_of_server(result)) note_failure(statement.sql, statement.place);
+    if (sqlite::is_server_error(result.code)) note_failure(statement.sql, statement.place);
     if (statement.is_in_transaction) listener_.on_error(invalid(kRolledBack), {});
     // SQLite would have kept the rest of the transaction.
     for (std::size_t j = unit_begin; statement.is_in_transaction && j < unit_end; j++) {
@@ -269,7 +268,7 @@ Status ScriptRunner::check_plain(std::size_t index, std::size_t unit_end) {
 
 void ScriptRunner::catch_up() {
   send_whole_units(Follows::kMore);
-  if (!has_awaited_statement_ || waits_for_end_ || !check_session() || !needs_session() ||
+  if (!has_awaited_statement_ || waits_for_end_ || !may_go_on() || !needs_session() ||
       !client_.why_no_sessions().empty()) {
     return;
   }
@@ -281,7 +280,7 @@ void ScriptRunner::catch_up() {
     skips_transaction_ = true;
     listener_.on_error(begun, statements.front().place);
     listener_.on_error(invalid(kRolledBack), {});
-    if (!statements.back().place.is_typed) stop_at(statements.front().place, kReliedOn);
+    if (!statements.back().place.is_typed) fail_script(statements.front().place, Stop::kAtOnce);
     return;
   }
   if (statements.front().is_frame()) statements.pop_front();
@@ -321,7 +320,8 @@ void ScriptRunner::run_in_transaction(const Statement& statement) {
     const output::SqlResult& result = response->results[i];
     has_failed = has_failed || has_error(result);
     listener_.on_result(result, statement.place);
-    if (has_error(result) && is_of_server(result)) note_failure(sql, statement.place);
+    if (has_error(result) && sqlite::is_server_error(result.code))
+      note_failure(sql, statement.place);
   }
   if (is_whole_error) {
     listener_.on_error(response.ok() ? invalid(response->error) : response.error(),
@@ -339,13 +339,13 @@ void ScriptRunner::run_in_transaction(const Statement& statement) {
     if (is_known && client_.is_in_transaction()) listener_.on_error(invalid(kRolledBack), {});
     client_.roll_back();
     // SQLite would have kept its settings and temporary objects.
-    if (transaction_sets_up_ && !statement.place.is_typed) failure_ = statement.place;
+    if (transaction_sets_up_) fail_script(statement.place, Stop::kBeforeNext);
   }
   if (client_.is_in_transaction()) return;
   skips_transaction_ = !statement.ends_unit;
   pragmas_.clear();
   // Such as a conflict or a limit, which SQLite would not have had.
-  if (is_whole_error && !statement.place.is_typed) stop_at(statement.place, kReliedOn);
+  if (is_whole_error) fail_script(statement.place, Stop::kAtOnce);
 }
 
 void ScriptRunner::finish(bool shell_goes_on) {
@@ -358,7 +358,7 @@ void ScriptRunner::finish(bool shell_goes_on) {
   }
   if (!shell_goes_on) return;
   forget_failure();
-  check_session();
+  may_go_on();
 }
 
 void ScriptRunner::end() {

@@ -70,8 +70,12 @@ class ScriptRunner {
   // The shell ends.
   void end();
 
-  // After a failure that SQLite would not have had, a script stops at its next statement. Call this
-  // if that statement comes from someone who has seen the failure.
+  // Stops a script after a failure that SQLite would not have had. A person who types goes on.
+  enum class Stop : std::uint8_t { kAtOnce, kBeforeNext };
+  void fail_script(const Place& place, Stop when);
+  // Call this before each statement or command. Returns false if the script has stopped.
+  bool may_go_on();
+  // Cancels Stop::kBeforeNext, because the next statement comes from someone who saw the failure.
   void forget_failure() { failure_.reset(); }
   [[nodiscard]] bool has_unseen_failure() const { return failure_.has_value(); }
 
@@ -109,8 +113,6 @@ class ScriptRunner {
   // that it may refuse goes alone.
   [[nodiscard]] std::size_t next_request_size() const;
   void on_refused_request(const Status& why, std::size_t count);
-  // Returns whether the script can go on.
-  bool check_session();
   bool check_rebuild(std::string_view sql, const Place& place, const Peek& peek);
   // Notes a failure of the statement that SQLite would not have had.
   void note_failure(std::string_view sql, const Place& place);

@@ -89,11 +89,17 @@ bool Session::run_command(std::string_view line) {
           "kept between two requests. Only statements and .read may follow that one"));
       script_.stop();
     }
-    if (script_.is_stopped()) return true;
+    if (!script_.may_go_on()) return true;
   }
   const std::size_t blank = line.find(' ');
   const bool has_argument = blank != std::string_view::npos;
-  report(command->run(*this, std::string(has_argument ? line.substr(blank + 1) : "")));
+  const std::uint64_t outages = node_.outages();
+  const Status status =
+      command->run(*this, std::string(has_argument ? line.substr(blank + 1) : ""));
+  report(status);
+  if (!status.ok() && command->copies_data && node_.outages() > outages) {
+    script_.fail_script(place_, ScriptRunner::Stop::kBeforeNext);
+  }
   return true;
 }
 

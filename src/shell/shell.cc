@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <poll.h>
 #include <signal.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -66,7 +67,9 @@ class PlainInput final : public Input {
     if (runner_.owes_results() && !script_.has_next_within(kPause)) runner_.catch_up();
     if (runner_.is_stopped()) return std::nullopt;
     // A program that waits for each result can decide for itself.
-    if (runner_.has_unseen_failure() && !script_.has_next_within({})) runner_.forget_failure();
+    if (runner_.has_unseen_failure() && can_program_read_output() && !script_.has_next_within({})) {
+      runner_.forget_failure();
+    }
     if (has_prompt_) out_.write(prompt);
     out_.flush();
     Result<std::optional<ScriptReader::Piece>> piece = script_.next();
@@ -77,6 +80,12 @@ class PlainInput final : public Input {
   }
 
  private:
+  // With a terminal or a file as output, a pause only means that the writer of the script is slow.
+  static bool can_program_read_output() {
+    struct stat output{};
+    return fstat(STDOUT_FILENO, &output) == 0 &&
+           (S_ISFIFO(output.st_mode) || S_ISSOCK(output.st_mode));
+  }
   static Result<std::size_t> read_input(char* to, std::size_t size) {
     ssize_t got = 0;
     do {

@@ -41,6 +41,14 @@ inline constexpr ErrorCodes kParameterError{25};
 inline constexpr ErrorCodes kCommitRefusedError{531};
 inline constexpr ErrorCodes kForeignKeyError{787};
 
+// Whether an error with these codes comes from a limit or a rule of the server, so that SQLite
+// alone might not have reported it.
+constexpr bool is_server_error(int extended_code) {
+  return extended_code == 0 || extended_code == kTooBigError.extended ||
+         extended_code == kNotAuthorizedError.extended ||
+         extended_code == kCommitRefusedError.extended;
+}
+
 struct Error {
   Fault fault = Fault::kNone;
   std::string text;  // SQLite's message, without code or prefix

@@ -8,7 +8,7 @@
 
 // In src/sqlite/amalgamation/grammar.c.
 extern "C" long long rqlite_next_token(const char* text, int* kind, int* other_kind);
-extern "C" int rqlite_parse_token(unsigned short* states, int size, int room, int kind);
+extern "C" int rqlite_parse_token(unsigned short* states, int size, int capacity, int kind);
 
 namespace rqlite::sqlite {
 namespace {

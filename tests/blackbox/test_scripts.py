@@ -160,6 +160,51 @@ def test_script_stops_when_it_has_no_place_for_a_copy(node, shell, first, said):
     assert children(node) == 2
 
 
+REFUSED_COPY = "CREATE TABLE copy AS SELECT * FROM child, pragma_page_count"
+
+
+@pytest.mark.parametrize("command", [".import {} child", ".restore {}"])
+def test_stopped_script_runs_no_command(node, shell, tmp_path, command):
+    file = tmp_path / "rows"
+    file.write_text("p\n1\n" if "import" in command else "DELETE FROM child;\n")
+    done = shell.run(lines([REFUSED_COPY, command.format(file)]))
+    assert done.returncode == 1 and b"may rely on" in done.stdout
+    assert children(node) == 2
+
+
+@pytest.mark.parametrize("command", [".backup", ".dump", ".restore"])
+def test_script_stops_after_a_copy_that_the_node_did_not_serve(node, shell, tmp_path, command):
+    (tmp_path / "copy").write_text("SELECT 1;\n")
+    node.stop()
+    done = shell.run("", "--command", f"{command} {tmp_path / 'copy'}", "--command", "DELETE FROM child")
+    assert done.returncode == 1 and b"may rely on" in done.stdout
+
+
+def test_last_request_of_a_script_ends_at_an_error_of_the_server(node, shell):
+    node.client.must(LARGE)
+    before = children(node)
+    done = shell.run(lines([THROUGH_COPY[0], "INSERT INTO k SELECT randomblob(2000000)", REFUSED_COPY,
+                            "DELETE FROM child"]))
+    assert done.returncode == 1 and b"may rely on" in done.stdout
+    assert children(node) == before
+
+
+@pytest.mark.parametrize("reads_results, left", [(True, 0), (False, 2)])
+def test_only_a_program_that_reads_results_goes_on_after_a_pause(node, tmp_path, reads_results, left):
+    file = tmp_path / "output"
+    with file.open("wb") as output:
+        shell = subprocess.Popen([RQLITE, "-p", str(node.port)], env=environment(tmp_path),
+                                 stdin=subprocess.PIPE, stdout=subprocess.PIPE if reads_results else output)
+    shell.stdin.write(lines([REFUSED_COPY]).encode())
+    shell.stdin.flush()
+    seen = b""
+    while seen.count(b"> ") < 2:  # the prompt after the error
+        seen = seen + shell.stdout.read1() if reads_results else eventually(file.read_bytes)
+        assert shell.poll() is None
+    shell.communicate(b"DELETE FROM child;\n", timeout=10)
+    assert (shell.returncode, children(node)) == (0 if reads_results else 1, left)
+
+
 def test_refused_pragma_fails_alone(node, shell):
     done = shell.run(lines(["CREATE TEMP TABLE k AS SELECT randomblob(9000)", "PRAGMA journal_mode=DELETE",
                             "DELETE FROM child", "INSERT INTO child VALUES(1)",
