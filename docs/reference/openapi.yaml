@@ -1,0 +1,1942 @@
+openapi: 3.1.0
+info:
+  title: rqlite++ HTTP API
+  version: "10"
+  license: {name: MIT, identifier: MIT}
+  description: |
+    Every node serves this API, and forwards a request to the leader when necessary. The version is
+    that of rqlite's API. `api.md`, in the same folder, explains the API with examples.
+
+    - **Status 200 does not mean success.** Look for `error` in each result, and beside `results`.
+    - **Switches** are on whenever they are in the URL, with any value or none: `?pretty`.
+    - **Permissions.** With `-auth`, an operation needs all permissions in its `x-permissions`.
+    - **Methods.** `HEAD` works wherever `GET` does. `OPTIONS` returns 200 on any path. Other
+      methods return 405, except on `/`, `/console` and `/debug/...`, which accept any.
+    - **Limits.** Any request can get status 413 or 431 if its body or its headers are too large.
+    - Every response has the header `X-Rqlite-Version`.
+servers:
+  - url: http://localhost:4001
+security:
+  - {}
+  - basic: []
+tags:
+  - {name: SQL, description: Writes and reads.}
+  - {name: Transactions, description: Transactions over several requests.}
+  - {name: libSQL, description: "Hrana over HTTP, the protocol of libSQL clients."}
+  - {name: Backups, description: "Backups, loads and snapshots."}
+  - {name: Cluster, description: Members and leadership.}
+  - {name: Monitoring, description: The state of one node.}
+  - {name: Console, description: The web console.}
+
+paths:
+  /db/execute:
+    post:
+      operationId: execute
+      tags: [SQL]
+      summary: Run statements that write, or queue them
+      x-permissions: [execute]
+      parameters:
+        - $ref: "#/components/parameters/transaction"
+        - $ref: "#/components/parameters/queue"
+        - $ref: "#/components/parameters/wait"
+        - $ref: "#/components/parameters/results"
+        - $ref: "#/components/parameters/noleader"
+        - $ref: "#/components/parameters/db_timeout"
+        - $ref: "#/components/parameters/timeout"
+        - $ref: "#/components/parameters/retries"
+        - $ref: "#/components/parameters/redirect"
+        - $ref: "#/components/parameters/associative"
+        - $ref: "#/components/parameters/blob_array"
+        - $ref: "#/components/parameters/verbatim"
+        - $ref: "#/components/parameters/timings"
+        - $ref: "#/components/parameters/errors"
+        - $ref: "#/components/parameters/pretty"
+        - $ref: "#/components/parameters/raft_index"
+        - $ref: "#/components/parameters/IdempotencyKey"
+      requestBody: {$ref: "#/components/requestBodies/StatementsOrText"}
+      responses:
+        "200": {$ref: "#/components/responses/Results"}
+        "301": {$ref: "#/components/responses/ToLeader"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "408": {$ref: "#/components/responses/QueueTimeout"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/TooManyPasswords"}
+        "500": {$ref: "#/components/responses/NotRepresentable"}
+        "503": {$ref: "#/components/responses/StatementsUnavailable"}
+  /db/queue:
+    get:
+      operationId: getQueue
+      tags: [SQL]
+      summary: Get the outcome of a queued write, or the state of the queue
+      x-permissions: [execute]
+      parameters:
+        - $ref: "#/components/parameters/sequence_number"
+        - $ref: "#/components/parameters/node"
+        - $ref: "#/components/parameters/wait"
+        - $ref: "#/components/parameters/timeout"
+        - $ref: "#/components/parameters/errors"
+        - $ref: "#/components/parameters/pretty"
+      responses:
+        "200":
+          description: With `sequence_number`, the state of that request. Otherwise that of the queue.
+          content:
+            application/json:
+              schema:
+                oneOf:
+                  - $ref: "#/components/schemas/QueuedRequest"
+                  - $ref: "#/components/schemas/Queue"
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "408": {$ref: "#/components/responses/QueueTimeout"}
+        "429": {$ref: "#/components/responses/TooManyPasswords"}
+        "500": {$ref: "#/components/responses/NotRepresentable"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+  /db/query:
+    get:
+      operationId: queryOne
+      tags: [SQL]
+      summary: Run one statement that only reads
+      x-permissions: [query]
+      parameters:
+        - $ref: "#/components/parameters/q"
+        - $ref: "#/components/parameters/transaction"
+        - $ref: "#/components/parameters/level"
+        - $ref: "#/components/parameters/freshness"
+        - $ref: "#/components/parameters/freshness_strict"
+        - $ref: "#/components/parameters/linearizable_timeout"
+        - $ref: "#/components/parameters/db_timeout"
+        - $ref: "#/components/parameters/timeout"
+        - $ref: "#/components/parameters/retries"
+        - $ref: "#/components/parameters/redirect"
+        - $ref: "#/components/parameters/associative"
+        - $ref: "#/components/parameters/blob_array"
+        - $ref: "#/components/parameters/verbatim"
+        - $ref: "#/components/parameters/timings"
+        - $ref: "#/components/parameters/errors"
+        - $ref: "#/components/parameters/pretty"
+        - $ref: "#/components/parameters/qualify_columns"
+        - $ref: "#/components/parameters/raft_index"
+      responses:
+        "200": {$ref: "#/components/responses/Results"}
+        "301": {$ref: "#/components/responses/ToLeader"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "429": {$ref: "#/components/responses/TooManyPasswords"}
+        "500": {$ref: "#/components/responses/NotRepresentable"}
+        "503": {$ref: "#/components/responses/StatementsUnavailable"}
+    post:
+      operationId: query
+      tags: [SQL]
+      summary: Run statements that only read
+      x-permissions: [query]
+      parameters:
+        - $ref: "#/components/parameters/transaction"
+        - $ref: "#/components/parameters/level"
+        - $ref: "#/components/parameters/freshness"
+        - $ref: "#/components/parameters/freshness_strict"
+        - $ref: "#/components/parameters/linearizable_timeout"
+        - $ref: "#/components/parameters/db_timeout"
+        - $ref: "#/components/parameters/timeout"
+        - $ref: "#/components/parameters/retries"
+        - $ref: "#/components/parameters/redirect"
+        - $ref: "#/components/parameters/associative"
+        - $ref: "#/components/parameters/blob_array"
+        - $ref: "#/components/parameters/verbatim"
+        - $ref: "#/components/parameters/timings"
+        - $ref: "#/components/parameters/errors"
+        - $ref: "#/components/parameters/pretty"
+        - $ref: "#/components/parameters/qualify_columns"
+        - $ref: "#/components/parameters/raft_index"
+      requestBody: {$ref: "#/components/requestBodies/StatementsOrText"}
+      responses:
+        "200": {$ref: "#/components/responses/Results"}
+        "301": {$ref: "#/components/responses/ToLeader"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "429": {$ref: "#/components/responses/TooManyPasswords"}
+        "500": {$ref: "#/components/responses/NotRepresentable"}
+        "503": {$ref: "#/components/responses/StatementsUnavailable"}
+  /db/request:
+    post:
+      operationId: request
+      tags: [SQL]
+      summary: Run reads and writes in their order
+      x-permissions: [query, execute]
+      parameters:
+        - $ref: "#/components/parameters/transaction"
+        - $ref: "#/components/parameters/level"
+        - $ref: "#/components/parameters/freshness"
+        - $ref: "#/components/parameters/freshness_strict"
+        - $ref: "#/components/parameters/linearizable_timeout"
+        - $ref: "#/components/parameters/db_timeout"
+        - $ref: "#/components/parameters/timeout"
+        - $ref: "#/components/parameters/retries"
+        - $ref: "#/components/parameters/redirect"
+        - $ref: "#/components/parameters/associative"
+        - $ref: "#/components/parameters/blob_array"
+        - $ref: "#/components/parameters/verbatim"
+        - $ref: "#/components/parameters/timings"
+        - $ref: "#/components/parameters/errors"
+        - $ref: "#/components/parameters/pretty"
+        - $ref: "#/components/parameters/qualify_columns"
+        - $ref: "#/components/parameters/raft_index"
+        - $ref: "#/components/parameters/IdempotencyKey"
+      requestBody: {$ref: "#/components/requestBodies/Statements"}
+      responses:
+        "200": {$ref: "#/components/responses/Results"}
+        "301": {$ref: "#/components/responses/ToLeader"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/TooManyPasswords"}
+        "500": {$ref: "#/components/responses/NotRepresentable"}
+        "503": {$ref: "#/components/responses/StatementsUnavailable"}
+  /db/script:
+    post:
+      operationId: script
+      tags: [SQL]
+      summary: Run statements on one connection, with transactions and temporary tables
+      x-permissions: [query, execute]
+      parameters:
+        - $ref: "#/components/parameters/bail"
+        - $ref: "#/components/parameters/session"
+        - $ref: "#/components/parameters/last"
+        - $ref: "#/components/parameters/level"
+        - $ref: "#/components/parameters/freshness"
+        - $ref: "#/components/parameters/freshness_strict"
+        - $ref: "#/components/parameters/linearizable_timeout"
+        - $ref: "#/components/parameters/db_timeout"
+        - $ref: "#/components/parameters/timeout"
+        - $ref: "#/components/parameters/retries"
+        - $ref: "#/components/parameters/redirect"
+        - $ref: "#/components/parameters/associative"
+        - $ref: "#/components/parameters/blob_array"
+        - $ref: "#/components/parameters/verbatim"
+        - $ref: "#/components/parameters/timings"
+        - $ref: "#/components/parameters/errors"
+        - $ref: "#/components/parameters/pretty"
+        - $ref: "#/components/parameters/qualify_columns"
+        - $ref: "#/components/parameters/raft_index"
+        - $ref: "#/components/parameters/IdempotencyKey"
+      requestBody: {$ref: "#/components/requestBodies/Statements"}
+      responses:
+        "200": {$ref: "#/components/responses/Results"}
+        "301": {$ref: "#/components/responses/ToLeader"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/TooManyPasswords"}
+        "500": {$ref: "#/components/responses/NotRepresentable"}
+        "501": {$ref: "#/components/responses/LevelTooLow"}
+        "503": {$ref: "#/components/responses/StatementsUnavailable"}
+  /db/sql:
+    get:
+      operationId: checkOne
+      tags: [SQL]
+      summary: Check the syntax of one statement
+      x-permissions: [query]
+      parameters:
+        - $ref: "#/components/parameters/q"
+        - $ref: "#/components/parameters/split"
+        - $ref: "#/components/parameters/timings"
+        - $ref: "#/components/parameters/pretty"
+      responses:
+        "200": {$ref: "#/components/responses/Syntax"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "429": {$ref: "#/components/responses/TooManyPasswords"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+    post:
+      operationId: check
+      tags: [SQL]
+      summary: Check the syntax of statements
+      x-permissions: [query]
+      parameters:
+        - $ref: "#/components/parameters/split"
+        - $ref: "#/components/parameters/timings"
+        - $ref: "#/components/parameters/pretty"
+      requestBody: {$ref: "#/components/requestBodies/Statements"}
+      responses:
+        "200": {$ref: "#/components/responses/Syntax"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "429": {$ref: "#/components/responses/TooManyPasswords"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+
+  /db/transaction:
+    post:
+      operationId: begin
+      tags: [Transactions]
+      summary: Begin a transaction, and run its first statements
+      x-permissions: [query, execute]
+      parameters:
+        - $ref: "#/components/parameters/level"
+        - $ref: "#/components/parameters/read_only"
+        - $ref: "#/components/parameters/session"
+        - $ref: "#/components/parameters/interactive"
+        - $ref: "#/components/parameters/db_timeout"
+        - $ref: "#/components/parameters/associative"
+        - $ref: "#/components/parameters/blob_array"
+        - $ref: "#/components/parameters/verbatim"
+        - $ref: "#/components/parameters/timings"
+        - $ref: "#/components/parameters/errors"
+        - $ref: "#/components/parameters/pretty"
+        - $ref: "#/components/parameters/qualify_columns"
+        - $ref: "#/components/parameters/raft_index"
+      requestBody: {$ref: "#/components/requestBodies/OptionalStatements"}
+      responses:
+        "200": {$ref: "#/components/responses/TransactionResults"}
+        "400": {$ref: "#/components/responses/TransactionBadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "404": {$ref: "#/components/responses/TransactionNotFound"}
+        "409": {$ref: "#/components/responses/TransactionConflict"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "422": {$ref: "#/components/responses/TransactionFailed"}
+        "429": {$ref: "#/components/responses/TooManyPasswords"}
+        "501": {$ref: "#/components/responses/LevelTooLow"}
+        "503": {$ref: "#/components/responses/StatementsUnavailable"}
+        "504": {$ref: "#/components/responses/TransactionUnknown"}
+  /db/transaction/{name}:
+    parameters:
+      - $ref: "#/components/parameters/name"
+    post:
+      operationId: runInTransaction
+      tags: [Transactions]
+      summary: Run statements in a transaction
+      x-permissions: [query, execute]
+      parameters:
+        - $ref: "#/components/parameters/db_timeout"
+        - $ref: "#/components/parameters/associative"
+        - $ref: "#/components/parameters/blob_array"
+        - $ref: "#/components/parameters/verbatim"
+        - $ref: "#/components/parameters/timings"
+        - $ref: "#/components/parameters/errors"
+        - $ref: "#/components/parameters/pretty"
+        - $ref: "#/components/parameters/qualify_columns"
+        - $ref: "#/components/parameters/raft_index"
+      requestBody: {$ref: "#/components/requestBodies/OptionalStatements"}
+      responses:
+        "200": {$ref: "#/components/responses/TransactionResults"}
+        "400": {$ref: "#/components/responses/TransactionBadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "404": {$ref: "#/components/responses/TransactionNotFound"}
+        "409": {$ref: "#/components/responses/TransactionConflict"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "422": {$ref: "#/components/responses/TransactionFailed"}
+        "429": {$ref: "#/components/responses/TooManyPasswords"}
+        "503": {$ref: "#/components/responses/StatementsUnavailable"}
+        "504": {$ref: "#/components/responses/TransactionUnknown"}
+    delete:
+      operationId: rollback
+      tags: [Transactions]
+      summary: Roll back, and stop a running statement
+      x-permissions: [query, execute]
+      parameters:
+        - $ref: "#/components/parameters/timings"
+        - $ref: "#/components/parameters/pretty"
+        - $ref: "#/components/parameters/raft_index"
+      responses:
+        "200": {$ref: "#/components/responses/TransactionEnded"}
+        "400": {$ref: "#/components/responses/TransactionBadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "404": {$ref: "#/components/responses/TransactionNotFound"}
+        "409": {$ref: "#/components/responses/TransactionConflict"}
+        "422": {$ref: "#/components/responses/TransactionFailed"}
+        "429": {$ref: "#/components/responses/TooManyPasswords"}
+        "503": {$ref: "#/components/responses/StatementsUnavailable"}
+        "504": {$ref: "#/components/responses/TransactionUnknown"}
+  /db/transaction/{name}/commit:
+    parameters:
+      - $ref: "#/components/parameters/name"
+    post:
+      operationId: commit
+      tags: [Transactions]
+      summary: Run the last statements, and commit if they all succeed
+      x-permissions: [query, execute]
+      parameters:
+        - $ref: "#/components/parameters/db_timeout"
+        - $ref: "#/components/parameters/associative"
+        - $ref: "#/components/parameters/blob_array"
+        - $ref: "#/components/parameters/verbatim"
+        - $ref: "#/components/parameters/timings"
+        - $ref: "#/components/parameters/errors"
+        - $ref: "#/components/parameters/pretty"
+        - $ref: "#/components/parameters/qualify_columns"
+        - $ref: "#/components/parameters/raft_index"
+        - $ref: "#/components/parameters/IdempotencyKey"
+      requestBody: {$ref: "#/components/requestBodies/OptionalStatements"}
+      responses:
+        "200": {$ref: "#/components/responses/TransactionEnded"}
+        "400": {$ref: "#/components/responses/TransactionBadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "404": {$ref: "#/components/responses/TransactionNotFound"}
+        "409": {$ref: "#/components/responses/TransactionConflict"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "422": {$ref: "#/components/responses/TransactionFailed"}
+        "429": {$ref: "#/components/responses/TooManyPasswords"}
+        "503": {$ref: "#/components/responses/StatementsUnavailable"}
+        "504": {$ref: "#/components/responses/TransactionUnknown"}
+  /db/transaction/{name}/rollback:
+    parameters:
+      - $ref: "#/components/parameters/name"
+    post:
+      operationId: rollbackByPost
+      tags: [Transactions]
+      summary: Roll back, for clients that cannot send DELETE
+      x-permissions: [query, execute]
+      parameters:
+        - $ref: "#/components/parameters/timings"
+        - $ref: "#/components/parameters/pretty"
+        - $ref: "#/components/parameters/raft_index"
+      responses:
+        "200": {$ref: "#/components/responses/TransactionEnded"}
+        "400": {$ref: "#/components/responses/TransactionBadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "404": {$ref: "#/components/responses/TransactionNotFound"}
+        "409": {$ref: "#/components/responses/TransactionConflict"}
+        "422": {$ref: "#/components/responses/TransactionFailed"}
+        "429": {$ref: "#/components/responses/TooManyPasswords"}
+        "503": {$ref: "#/components/responses/StatementsUnavailable"}
+        "504": {$ref: "#/components/responses/TransactionUnknown"}
+
+  /v1/execute:
+    post:
+      operationId: hranaExecute
+      tags: [libSQL]
+      summary: Run one statement, without a stream
+      x-permissions: [query]
+      description: Statements that write also need the permission `execute`.
+      security: [{}, {basic: []}, {token: []}]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: "#/components/schemas/HranaExecuteRequest"}
+      responses:
+        "200":
+          description: The statement's result.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [result]
+                properties:
+                  result: {$ref: "#/components/schemas/HranaStatementResult"}
+        "400": {$ref: "#/components/responses/HranaBadRequest"}
+        "401": {$ref: "#/components/responses/HranaUnauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "429": {$ref: "#/components/responses/TooManyPasswords"}
+        "503": {$ref: "#/components/responses/HranaUnavailable"}
+  /v1/batch:
+    post:
+      operationId: hranaBatch
+      tags: [libSQL]
+      summary: Run a batch, without a stream
+      x-permissions: [query]
+      description: Statements that write also need the permission `execute`.
+      security: [{}, {basic: []}, {token: []}]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: "#/components/schemas/HranaBatchRequest"}
+      responses:
+        "200":
+          description: The result or error of each step.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [result]
+                properties:
+                  result: {$ref: "#/components/schemas/HranaBatchResult"}
+        "400": {$ref: "#/components/responses/HranaBadRequest"}
+        "401": {$ref: "#/components/responses/HranaUnauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "429": {$ref: "#/components/responses/TooManyPasswords"}
+        "503": {$ref: "#/components/responses/HranaUnavailable"}
+  /v2/pipeline:
+    post:
+      operationId: hranaPipelineV2
+      tags: [libSQL]
+      summary: Run requests on a stream
+      x-permissions: [query]
+      description: Statements that write also need the permission `execute`.
+      security: [{}, {basic: []}, {token: []}]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: "#/components/schemas/HranaPipelineRequest"}
+      responses:
+        "200": {$ref: "#/components/responses/HranaPipeline"}
+        "400": {$ref: "#/components/responses/HranaBadRequest"}
+        "401": {$ref: "#/components/responses/HranaUnauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "429": {$ref: "#/components/responses/TooManyPasswords"}
+        "503": {$ref: "#/components/responses/HranaUnavailable"}
+  /v3/pipeline:
+    post:
+      operationId: hranaPipelineV3
+      tags: [libSQL]
+      summary: Run requests on a stream
+      x-permissions: [query]
+      description: Statements that write also need the permission `execute`.
+      security: [{}, {basic: []}, {token: []}]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: "#/components/schemas/HranaPipelineRequest"}
+      responses:
+        "200": {$ref: "#/components/responses/HranaPipeline"}
+        "400": {$ref: "#/components/responses/HranaBadRequest"}
+        "401": {$ref: "#/components/responses/HranaUnauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "429": {$ref: "#/components/responses/TooManyPasswords"}
+        "503": {$ref: "#/components/responses/HranaUnavailable"}
+  /v3/cursor:
+    post:
+      operationId: hranaCursor
+      tags: [libSQL]
+      summary: Run a batch on a stream, with one line for each row
+      x-permissions: [query]
+      description: Statements that write also need the permission `execute`.
+      security: [{}, {basic: []}, {token: []}]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: "#/components/schemas/HranaCursorRequest"}
+      responses:
+        "200":
+          description: |
+            One JSON object on each line, so the body as a whole has no schema. The first line has
+            `baton` and `base_url`. Each further line has a `type`: `step_begin` (with `step` and
+            `cols`), `row` (`row`), `step_end` (`affected_row_count`, `last_insert_rowid`) or
+            `step_error` (`step`, `error`).
+          content:
+            application/json: {}
+        "400": {$ref: "#/components/responses/HranaBadRequest"}
+        "401": {$ref: "#/components/responses/HranaUnauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "429": {$ref: "#/components/responses/TooManyPasswords"}
+        "503": {$ref: "#/components/responses/HranaUnavailable"}
+  /v2:
+    get:
+      operationId: probeV2
+      tags: [libSQL]
+      summary: Check for version 2 of the protocol
+      x-permissions: []
+      security: []
+      responses:
+        "200": {$ref: "#/components/responses/Done"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+  /v3:
+    get:
+      operationId: probeV3
+      tags: [libSQL]
+      summary: Check for version 3 of the protocol
+      x-permissions: []
+      security: []
+      responses:
+        "200": {$ref: "#/components/responses/Done"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+  /health:
+    get:
+      operationId: health
+      tags: [libSQL]
+      summary: Check that the node has started
+      x-permissions: []
+      security: []
+      responses:
+        "200": {$ref: "#/components/responses/Done"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+
+  /db/backup:
+    get:
+      operationId: backup
+      tags: [Backups]
+      summary: Download the database
+      x-permissions: [backup]
+      parameters:
+        - $ref: "#/components/parameters/fmt"
+        - $ref: "#/components/parameters/vacuum"
+        - $ref: "#/components/parameters/compress"
+        - $ref: "#/components/parameters/tables"
+        - $ref: "#/components/parameters/noleader"
+        - $ref: "#/components/parameters/timeout"
+        - $ref: "#/components/parameters/retries"
+        - $ref: "#/components/parameters/redirect"
+      responses:
+        "200":
+          description: The backup. If it fails after it has begun, the server closes the connection.
+          content:
+            application/octet-stream: {}
+            application/sql: {}
+        "301": {$ref: "#/components/responses/ToLeader"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "429": {$ref: "#/components/responses/TooManyPasswords"}
+        "500": {$ref: "#/components/responses/Failed"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+  /db/load:
+    post:
+      operationId: load
+      tags: [Backups]
+      summary: Replace the database by a SQLite file, or run SQL text
+      x-permissions: [load]
+      parameters:
+        - $ref: "#/components/parameters/not_utf8"
+        - $ref: "#/components/parameters/timeout"
+        - $ref: "#/components/parameters/retries"
+        - $ref: "#/components/parameters/redirect"
+        - $ref: "#/components/parameters/timings"
+        - $ref: "#/components/parameters/errors"
+        - $ref: "#/components/parameters/pretty"
+      requestBody:
+        description: The server tells a database file from SQL text by its content.
+        content:
+          application/octet-stream: {}
+          text/plain:
+            schema: {type: string, examples: ["CREATE TABLE IF NOT EXISTS crew (name TEXT);"]}
+      responses:
+        "200":
+          description: |
+            A `Results` object. As in rqlite, its media type is `text/plain`, unless the request
+            failed as a whole.
+          headers:
+            X-Rqlite-Served-By: {$ref: "#/components/headers/ServedBy"}
+          content:
+            text/plain:
+              schema: {type: string}
+            application/json:
+              schema: {$ref: "#/components/schemas/Results"}
+        "301": {$ref: "#/components/responses/ToLeader"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "429": {$ref: "#/components/responses/TooManyPasswords"}
+        "500": {$ref: "#/components/responses/Failed"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+  /boot:
+    post:
+      operationId: boot
+      tags: [Backups]
+      summary: Replace the database of a single node by a SQLite file
+      x-permissions: [load]
+      description: Returns 503 in a cluster, and for a body of fewer than 32 bytes.
+      requestBody:
+        required: true
+        content:
+          application/octet-stream:
+            schema: {type: string, format: binary}
+      responses:
+        "200": {$ref: "#/components/responses/Done"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "429": {$ref: "#/components/responses/TooManyPasswords"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+  /snapshot:
+    post:
+      operationId: snapshot
+      tags: [Backups]
+      summary: Take a Raft snapshot now
+      x-permissions: [snapshot]
+      parameters:
+        - $ref: "#/components/parameters/trailing_logs"
+      responses:
+        "200": {$ref: "#/components/responses/Done"}
+        "204": {description: Nothing has changed since the last snapshot.}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "429": {$ref: "#/components/responses/TooManyPasswords"}
+        "500": {$ref: "#/components/responses/Failed"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+  /reap:
+    post:
+      operationId: reap
+      tags: [Backups]
+      summary: Do nothing, because old snapshots are never kept
+      x-permissions: [snapshot]
+      responses:
+        "200":
+          description: Both numbers are 0.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [snapshots_reaped, wals_checkpointed]
+                properties:
+                  snapshots_reaped: {type: integer}
+                  wals_checkpointed: {type: integer}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "429": {$ref: "#/components/responses/TooManyPasswords"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+
+  /nodes:
+    get:
+      operationId: listNodes
+      tags: [Cluster]
+      summary: List the members, and check which are reachable
+      x-permissions: [status]
+      parameters:
+        - $ref: "#/components/parameters/nonvoters"
+        - $ref: "#/components/parameters/ver"
+        - $ref: "#/components/parameters/timeout"
+        - $ref: "#/components/parameters/pretty"
+      responses:
+        "200":
+          description: The members by node ID, or with `ver=2` as an array.
+          content:
+            application/json:
+              schema:
+                anyOf:
+                  - type: object
+                    additionalProperties: {$ref: "#/components/schemas/Node"}
+                  - type: object
+                    required: [nodes]
+                    properties:
+                      nodes: {type: array, items: {$ref: "#/components/schemas/Node"}}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "429": {$ref: "#/components/responses/TooManyPasswords"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+  /leader:
+    get:
+      operationId: getLeader
+      tags: [Cluster]
+      summary: Get the leader
+      x-permissions: [leader-ops]
+      parameters:
+        - $ref: "#/components/parameters/timeout"
+        - $ref: "#/components/parameters/pretty"
+      responses:
+        "200":
+          description: The leader.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Node"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "429": {$ref: "#/components/responses/TooManyPasswords"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+    post:
+      operationId: transferLeadership
+      tags: [Cluster]
+      summary: Transfer leadership
+      x-permissions: [leader-ops]
+      parameters:
+        - $ref: "#/components/parameters/wait"
+        - $ref: "#/components/parameters/timeout"
+        - $ref: "#/components/parameters/retries"
+        - $ref: "#/components/parameters/redirect"
+      requestBody:
+        description: The next leader. Without a body, the leader chooses one.
+        content:
+          application/json:
+            schema: {$ref: "#/components/schemas/NodeId"}
+      responses:
+        "200": {$ref: "#/components/responses/Done"}
+        "301": {$ref: "#/components/responses/ToLeader"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "429": {$ref: "#/components/responses/TooManyPasswords"}
+        "500":
+          description: |
+            The transfer failed. As in rqlite, this is also the status if the node is unknown, is
+            not a voter or already leads, and with `wait` if there is no other voter.
+          content:
+            text/plain:
+              schema: {type: string}
+        "503": {$ref: "#/components/responses/Unavailable"}
+  /remove:
+    delete:
+      operationId: removeNode
+      tags: [Cluster]
+      summary: Remove a member
+      x-permissions: [remove]
+      parameters:
+        - $ref: "#/components/parameters/timeout"
+        - $ref: "#/components/parameters/retries"
+        - $ref: "#/components/parameters/redirect"
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: "#/components/schemas/NodeId"}
+      responses:
+        "200":
+          description: The node is not a member now. No body.
+          headers:
+            X-Rqlite-Served-By: {$ref: "#/components/headers/ServedBy"}
+            X-Rqlite-Warning:
+              description: Present if there was no member with this ID.
+              schema: {type: string}
+        "301": {$ref: "#/components/responses/ToLeader"}
+        "400": {description: "The body is invalid (no body), or a parameter is (plain text)."}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "429": {$ref: "#/components/responses/TooManyPasswords"}
+        "500": {$ref: "#/components/responses/Failed"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+  /scrub:
+    post:
+      operationId: scrub
+      tags: [Cluster]
+      summary: Compare the databases of all members
+      x-permissions: [leader-ops]
+      parameters:
+        - $ref: "#/components/parameters/wait"
+        - $ref: "#/components/parameters/timeout"
+        - $ref: "#/components/parameters/retries"
+        - $ref: "#/components/parameters/redirect"
+      responses:
+        "200":
+          description: With `wait`, the findings. Otherwise an empty object.
+          headers:
+            X-Rqlite-Served-By: {$ref: "#/components/headers/ServedBy"}
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/ScrubFindings"}
+        "301": {$ref: "#/components/responses/ToLeader"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "429": {$ref: "#/components/responses/TooManyPasswords"}
+        "500": {$ref: "#/components/responses/Failed"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+
+  /readyz:
+    get:
+      operationId: ready
+      tags: [Monitoring]
+      summary: Check that the node can serve requests
+      x-permissions: [ready]
+      parameters:
+        - $ref: "#/components/parameters/noleader"
+        - $ref: "#/components/parameters/sync"
+        - $ref: "#/components/parameters/timeout"
+      responses:
+        "200":
+          description: One line for each check, such as `[+]leader ok`.
+          content:
+            text/plain:
+              schema: {type: string}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "429": {$ref: "#/components/responses/TooManyPasswords"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+  /status:
+    get:
+      operationId: status
+      tags: [Monitoring]
+      summary: Get the state of the node
+      x-permissions: [status]
+      parameters:
+        - $ref: "#/components/parameters/key"
+        - $ref: "#/components/parameters/pretty"
+      responses:
+        "200":
+          description: |
+            An object with a section for each subsystem, such as `store`, `http` and `build`. With
+            `key`, the value at that path, which may have any JSON type.
+          content:
+            application/json:
+              schema: {}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "429": {$ref: "#/components/responses/TooManyPasswords"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+  /metrics:
+    get:
+      operationId: metrics
+      tags: [Monitoring]
+      summary: Get the Prometheus metrics
+      x-permissions: [status]
+      responses:
+        "200":
+          description: Prometheus text format 0.0.4. `metrics.md` lists the metrics.
+          content:
+            text/plain:
+              schema: {type: string}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "429": {$ref: "#/components/responses/TooManyPasswords"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+  /activity:
+    get:
+      operationId: getActivity
+      tags: [Monitoring]
+      summary: List the running requests and the slowest statements
+      x-permissions: [leader-ops]
+      responses:
+        "200":
+          description: The activity of this node.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Activity"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "429": {$ref: "#/components/responses/TooManyPasswords"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+    post:
+      operationId: stopRead
+      tags: [Monitoring]
+      summary: Stop a running read
+      x-permissions: [leader-ops]
+      parameters:
+        - $ref: "#/components/parameters/stop"
+      responses:
+        "200":
+          description: The read was stopped.
+          content:
+            application/json:
+              schema: {type: object, maxProperties: 0}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "404":
+          description: No request with this ID is running.
+          content:
+            text/plain:
+              schema: {type: string}
+        "409":
+          description: The request is a write, or runs on another node.
+          content:
+            text/plain:
+              schema: {type: string}
+        "429": {$ref: "#/components/responses/TooManyPasswords"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+  /slow-query:
+    get:
+      operationId: getSlowQuery
+      tags: [Monitoring]
+      summary: Get the threshold of the slow query log
+      x-permissions: [leader-ops]
+      responses:
+        "200": {$ref: "#/components/responses/Threshold"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "429": {$ref: "#/components/responses/TooManyPasswords"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+    post:
+      operationId: setSlowQuery
+      tags: [Monitoring]
+      summary: Set the threshold of the slow query log
+      x-permissions: [leader-ops]
+      parameters:
+        - $ref: "#/components/parameters/threshold"
+      responses:
+        "200": {$ref: "#/components/responses/Threshold"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "429": {$ref: "#/components/responses/TooManyPasswords"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+  /debug/vars:
+    get:
+      operationId: debugVars
+      tags: [Monitoring]
+      summary: Get the counters in the format of Go's expvar
+      x-permissions: [status]
+      parameters:
+        - $ref: "#/components/parameters/key"
+      responses:
+        "200":
+          description: An object of counters for each subsystem, and `cmdline` and `memstats`.
+          content:
+            application/json:
+              schema: {type: object}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "429": {$ref: "#/components/responses/TooManyPasswords"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+  /debug/pprof:
+    get:
+      operationId: profile
+      tags: [Monitoring]
+      summary: Always 404, because the server does not profile itself
+      x-permissions: [status]
+      responses:
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "429": {$ref: "#/components/responses/TooManyPasswords"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+  /licenses:
+    get:
+      operationId: licenses
+      tags: [Monitoring]
+      summary: Get the licenses of the software in the server
+      x-permissions: [status]
+      responses:
+        "200":
+          description: The license texts.
+          content:
+            text/plain:
+              schema: {type: string}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "429": {$ref: "#/components/responses/TooManyPasswords"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+
+  /:
+    get:
+      operationId: root
+      tags: [Console]
+      summary: Redirect to the console
+      x-permissions: []
+      security: []
+      responses:
+        "302": {$ref: "#/components/responses/ToConsole"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+  /console:
+    get:
+      operationId: consoleRoot
+      tags: [Console]
+      summary: Redirect to the console
+      x-permissions: []
+      security: []
+      responses:
+        "301": {$ref: "#/components/responses/ToConsole"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+  /console/:
+    get:
+      operationId: console
+      tags: [Console]
+      summary: Get the console's page
+      x-permissions: [ui]
+      responses:
+        "200":
+          description: The page.
+          content:
+            text/html: {}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "429": {$ref: "#/components/responses/TooManyPasswords"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+  /console/static/{file}:
+    get:
+      operationId: consoleFile
+      tags: [Console]
+      summary: Get a file of the console
+      x-permissions: [ui]
+      parameters:
+        - {name: file, in: path, required: true, schema: {type: string}, example: console.js}
+      responses:
+        "200":
+          description: The file.
+          content:
+            text/css: {}
+            text/javascript: {}
+            image/x-icon: {}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "429": {$ref: "#/components/responses/TooManyPasswords"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+
+components:
+  securitySchemes:
+    basic:
+      type: http
+      scheme: basic
+      description: Required only if the node runs with `-auth`.
+    token:
+      type: http
+      scheme: bearer
+      description: "`user:password`. Accepted only by the libSQL operations."
+
+  parameters:
+    associative:
+      name: associative
+      in: query
+      description: Return each row as an object.
+      schema: {$ref: "#/components/schemas/Switch"}
+    bail:
+      name: bail
+      in: query
+      description: End the script at the first error.
+      schema: {$ref: "#/components/schemas/Switch"}
+    blob_array:
+      name: blob_array
+      in: query
+      description: Return BLOBs as arrays of numbers instead of base64.
+      schema: {$ref: "#/components/schemas/Switch"}
+    compress:
+      name: compress
+      in: query
+      description: Compress the backup with gzip.
+      schema: {$ref: "#/components/schemas/Switch"}
+    db_timeout:
+      name: db_timeout
+      in: query
+      description: Maximum time for running the statements.
+      schema: {$ref: "#/components/schemas/Duration"}
+    errors:
+      name: errors
+      in: query
+      description: "Return only `error` (`v1`) or only `error_v2` (`v2`). Default: both."
+      schema: {type: string, enum: [v1, v2]}
+    fmt:
+      name: fmt
+      in: query
+      description: A SQLite file in WAL mode (`binary`) or in rollback journal mode (`delete`), or SQL text.
+      schema: {type: string, enum: [binary, delete, sql], default: binary}
+    freshness:
+      name: freshness
+      in: query
+      description: With level `none`, the maximum time since the node heard from the leader.
+      schema: {$ref: "#/components/schemas/Duration"}
+    freshness_strict:
+      name: freshness_strict
+      in: query
+      description: Also apply `freshness` to the age of the node's data. Requires `freshness`.
+      schema: {$ref: "#/components/schemas/Switch"}
+    interactive:
+      name: interactive
+      in: query
+      description: Use `-transaction-interactive` instead of the usual time limits.
+      schema: {$ref: "#/components/schemas/Switch"}
+    key:
+      name: key
+      in: query
+      description: Return only this part. For `/status`, a path such as `store.raft`.
+      schema: {type: string}
+    last:
+      name: last
+      in: query
+      description: With `session`, no request follows, so temporary tables may have any size.
+      schema: {$ref: "#/components/schemas/Switch"}
+    level:
+      name: level
+      in: query
+      description: Read consistency.
+      schema: {type: string, enum: [none, weak, linearizable, strong, auto], default: weak}
+    linearizable_timeout:
+      name: linearizable_timeout
+      in: query
+      description: "Maximum time to confirm a linearizable read. Default: 1s."
+      schema: {$ref: "#/components/schemas/Duration"}
+    node:
+      name: node
+      in: query
+      description: ID of the node that accepted the queued write, if it is not this node.
+      schema: {type: string}
+    noleader:
+      name: noleader
+      in: query
+      description: Do not require a leader, and answer on this node.
+      schema: {$ref: "#/components/schemas/Switch"}
+    nonvoters:
+      name: nonvoters
+      in: query
+      description: Also list read-only nodes.
+      schema: {$ref: "#/components/schemas/Switch"}
+    not_utf8:
+      name: not_utf8
+      in: query
+      description: Accept SQL text that is not UTF-8, and store its bytes unchanged.
+      schema: {$ref: "#/components/schemas/Switch"}
+    pretty:
+      name: pretty
+      in: query
+      description: Indent the JSON.
+      schema: {$ref: "#/components/schemas/Switch"}
+    q:
+      name: q
+      in: query
+      required: true
+      description: The statement.
+      schema: {type: string, minLength: 1, examples: ["SELECT 1"]}
+    qualify_columns:
+      name: qualify_columns
+      in: query
+      description: Prefix each column name with its table.
+      schema: {$ref: "#/components/schemas/Switch"}
+    queue:
+      name: queue
+      in: query
+      description: Put the request into the write queue, and respond with its sequence number.
+      schema: {$ref: "#/components/schemas/Switch"}
+    raft_index:
+      name: raft_index
+      in: query
+      description: Return the index of the Raft log entry.
+      schema: {$ref: "#/components/schemas/Switch"}
+    read_only:
+      name: read_only
+      in: query
+      description: Make statements that write fail.
+      schema: {$ref: "#/components/schemas/Switch"}
+    redirect:
+      name: redirect
+      in: query
+      description: Redirect to the leader instead of forwarding the request.
+      schema: {$ref: "#/components/schemas/Switch"}
+    results:
+      name: results
+      in: query
+      description: With `queue` and `wait`, return the results even if no statement failed.
+      schema: {$ref: "#/components/schemas/Switch"}
+    retries:
+      name: retries
+      in: query
+      description: How many pooled connections to the leader to try before opening a new one.
+      schema: {type: integer, format: int64}
+    sequence_number:
+      name: sequence_number
+      in: query
+      description: The number of a queued write.
+      schema: {type: integer, format: int64, minimum: 0}
+    session:
+      name: session
+      in: query
+      description: The body begins with the `session` of the previous response, or with an empty string.
+      schema: {$ref: "#/components/schemas/Switch"}
+    split:
+      name: split
+      in: query
+      description: Check each statement of a string separately.
+      schema: {$ref: "#/components/schemas/Switch"}
+    stop:
+      name: stop
+      in: query
+      required: true
+      description: The `id` of a running request.
+      schema: {type: integer, format: int64, minimum: 1}
+    sync:
+      name: sync
+      in: query
+      description: Wait until the node has caught up with the leader.
+      schema: {$ref: "#/components/schemas/Switch"}
+    tables:
+      name: tables
+      in: query
+      description: With `fmt=sql`, dump only these tables and views, separated by commas.
+      schema: {type: string}
+    threshold:
+      name: threshold
+      in: query
+      required: true
+      description: Log requests that take longer. `0s` turns the log off.
+      schema: {$ref: "#/components/schemas/Duration"}
+    timeout:
+      name: timeout
+      in: query
+      description: "Maximum time to wait for another node or for the queue. Default: 30s."
+      schema: {$ref: "#/components/schemas/Duration"}
+    timings:
+      name: timings
+      in: query
+      description: Return how long the request and each statement took.
+      schema: {$ref: "#/components/schemas/Switch"}
+    trailing_logs:
+      name: trailing_logs
+      in: query
+      description: How many log entries to keep.
+      schema: {type: integer, format: int64}
+    transaction:
+      name: transaction
+      in: query
+      description: Run all statements or none.
+      schema: {$ref: "#/components/schemas/Switch"}
+    vacuum:
+      name: vacuum
+      in: query
+      description: Leave out free pages. Only with `fmt=binary`.
+      schema: {$ref: "#/components/schemas/Switch"}
+    ver:
+      name: ver
+      in: query
+      description: With `2`, return the members as an array.
+      schema: {type: string, enum: ["1", "2"]}
+    verbatim:
+      name: verbatim
+      in: query
+      description: Return values as they are stored, whatever the type of their column.
+      schema: {$ref: "#/components/schemas/Switch"}
+    wait:
+      name: wait
+      in: query
+      description: Respond when the work is done.
+      schema: {$ref: "#/components/schemas/Switch"}
+    name:
+      name: name
+      in: path
+      required: true
+      description: The `transaction` of the response that began the transaction.
+      schema: {type: string, minLength: 1}
+    IdempotencyKey:
+      name: Idempotency-Key
+      in: header
+      description: A repeated write with the same key is not run again, and gets the first outcome.
+      schema: {type: string, pattern: "^[!-~]{1,255}$"}
+
+  headers:
+    ServedBy:
+      description: Address of the node that ran the request.
+      schema: {type: string}
+    SequenceNumber:
+      description: Number of the queued write.
+      schema: {type: integer, format: int64}
+    Replayed:
+      description: The response is that of an earlier request with the same `Idempotency-Key`.
+      schema: {type: string, enum: ["true"]}
+    RetryAfter:
+      description: Seconds to wait before the next request.
+      schema: {type: integer}
+
+  requestBodies:
+    Statements:
+      required: true
+      content:
+        application/json:
+          schema: {$ref: "#/components/schemas/Statements"}
+    OptionalStatements:
+      content:
+        application/json:
+          schema: {$ref: "#/components/schemas/Statements"}
+    StatementsOrText:
+      required: true
+      content:
+        application/json:
+          schema: {$ref: "#/components/schemas/Statements"}
+        text/plain:
+          schema: {type: string, description: One statement., examples: ["SELECT 1"]}
+
+  responses:
+    Done: {description: Success. No body.}
+    Results:
+      description: The request ran or was queued, or it failed as a whole with `error`.
+      headers:
+        X-Rqlite-Served-By: {$ref: "#/components/headers/ServedBy"}
+        X-Rqlite-Sequence-Number: {$ref: "#/components/headers/SequenceNumber"}
+        Idempotency-Replayed: {$ref: "#/components/headers/Replayed"}
+      content:
+        application/json:
+          schema: {$ref: "#/components/schemas/Results"}
+    Syntax:
+      description: One result for each statement.
+      content:
+        application/json:
+          schema:
+            type: object
+            required: [results]
+            properties:
+              results:
+                type: array
+                items:
+                  type: object
+                  required: [original]
+                  additionalProperties: false
+                  properties:
+                    original: {type: string}
+                    rewritten: {type: string, description: "If the syntax is valid, the same SQL."}
+                    error: {type: string}
+              time: {type: number}
+    Threshold:
+      description: The current threshold.
+      content:
+        application/json:
+          schema:
+            type: object
+            required: [threshold]
+            properties:
+              threshold: {$ref: "#/components/schemas/Duration"}
+    ToLeader:
+      description: With `redirect`, another node leads.
+      headers:
+        Location: {description: The same request at the leader., required: true, schema: {type: string}}
+    ToConsole:
+      description: A relative redirect to `console/`.
+      headers:
+        Location: {required: true, schema: {type: string}}
+    BadRequest:
+      description: The body or a parameter is invalid.
+      content:
+        text/plain:
+          schema: {type: string}
+    Unauthorized: {description: The credentials are wrong or lack a permission.}
+    Forbidden:
+      description: A web page of another origin sent the request.
+      content:
+        text/plain:
+          schema: {type: string}
+    NotFound:
+      description: There is no such file.
+      content:
+        text/plain:
+          schema: {type: string}
+    QueueTimeout:
+      description: The queued write took longer than `timeout`. It will still run, so do not resend it.
+      headers:
+        X-Rqlite-Sequence-Number: {$ref: "#/components/headers/SequenceNumber"}
+        Retry-After: {$ref: "#/components/headers/RetryAfter"}
+      content:
+        text/plain:
+          schema: {type: string}
+    TooLarge:
+      description: The request is too large, or needs too much memory.
+      content:
+        text/plain:
+          schema: {type: string}
+    KeyReused:
+      description: The `Idempotency-Key` was used for a different request.
+      content:
+        text/plain:
+          schema: {type: string}
+    TooManyPasswords:
+      description: Too many password checks of this client are waiting.
+      headers:
+        Retry-After: {$ref: "#/components/headers/RetryAfter"}
+      content:
+        text/plain:
+          schema: {type: string}
+    Failed:
+      description: The operation failed, or its outcome is unknown. The text says which.
+      content:
+        text/plain:
+          schema: {type: string}
+    NotRepresentable:
+      description: |
+        JSON cannot represent a result, such as an infinite number without `verbatim`. The statements
+        have run. Also, with `redirect`, there is no leader.
+      content:
+        text/plain:
+          schema: {type: string}
+    LevelTooLow:
+      description: Scripts need cluster level 4.
+      content:
+        text/plain:
+          schema: {type: string}
+    Unavailable:
+      description: The node is starting, stopping or overloaded, or has no leader.
+      headers:
+        Retry-After: {$ref: "#/components/headers/RetryAfter"}
+      content:
+        text/plain:
+          schema: {type: string}
+    StatementsUnavailable:
+      description: The node is starting, stopping or overloaded, or has no leader. Nothing was stored.
+      headers:
+        Retry-After: {$ref: "#/components/headers/RetryAfter"}
+      content:
+        text/plain:
+          schema: {type: string}
+        application/json:
+          schema: {$ref: "#/components/schemas/Results"}
+    TransactionEnded:
+      description: The commit or rollback succeeded.
+      headers:
+        Idempotency-Replayed: {$ref: "#/components/headers/Replayed"}
+      content:
+        application/json:
+          schema: {$ref: "#/components/schemas/Results"}
+    TransactionResults:
+      description: The statements ran, and the transaction is open.
+      content:
+        application/json:
+          schema: {$ref: "#/components/schemas/Results"}
+      links:
+        runInTransaction:
+          operationId: runInTransaction
+          parameters: {name: "$response.body#/transaction"}
+        commit:
+          operationId: commit
+          parameters: {name: "$response.body#/transaction"}
+        rollback:
+          operationId: rollback
+          parameters: {name: "$response.body#/transaction"}
+        rollbackByPost:
+          operationId: rollbackByPost
+          parameters: {name: "$response.body#/transaction"}
+    TransactionBadRequest:
+      description: The request is invalid, and had no effect.
+      content:
+        text/plain:
+          schema: {type: string}
+        application/json:
+          schema: {$ref: "#/components/schemas/Results"}
+    TransactionNotFound:
+      description: There is no such open transaction.
+      content:
+        application/json:
+          schema: {$ref: "#/components/schemas/Results"}
+    TransactionConflict:
+      description: Another write changed a result. Nothing is stored; begin again.
+      content:
+        application/json:
+          schema: {$ref: "#/components/schemas/Results"}
+    TransactionFailed:
+      description: |
+        Not committed, because a statement failed or the `Idempotency-Key` was used for a different
+        request. The transaction is still open if the response has `transaction`.
+      content:
+        text/plain:
+          schema: {type: string}
+        application/json:
+          schema: {$ref: "#/components/schemas/Results"}
+    TransactionUnknown:
+      description: The outcome is unknown. Repeat a commit; after other requests, roll back.
+      content:
+        application/json:
+          schema: {$ref: "#/components/schemas/Results"}
+    HranaPipeline:
+      description: One result for each request.
+      content:
+        application/json:
+          schema: {$ref: "#/components/schemas/HranaPipelineResult"}
+    HranaBadRequest:
+      description: The request or its baton is invalid, or its stream has expired.
+      content:
+        text/plain:
+          schema: {type: string}
+        application/json:
+          schema: {$ref: "#/components/schemas/HranaFailure"}
+    HranaUnauthorized:
+      description: The credentials are wrong or lack the permission `query`.
+      content:
+        application/json:
+          schema: {$ref: "#/components/schemas/HranaFailure"}
+    HranaUnavailable:
+      description: The node is starting, stopping or overloaded, or has no leader.
+      headers:
+        Retry-After: {$ref: "#/components/headers/RetryAfter"}
+      content:
+        text/plain:
+          schema: {type: string}
+        application/json:
+          schema: {$ref: "#/components/schemas/HranaFailure"}
+
+  schemas:
+    Switch:
+      description: Omit a switch to turn it off. `false` turns it on, too.
+      type: boolean
+      enum: [true]
+    Duration:
+      type: string
+      pattern: "^(0|([0-9]+(\\.[0-9]+)?(ns|us|µs|ms|s|m|h))+)$"
+      examples: [500ms, 1m30s]
+
+    Statements:
+      description: Empty only in a transaction, or with `queue` and `wait`.
+      type: array
+      items:
+        oneOf:
+          - {type: string, description: SQL without parameters.}
+          - description: SQL, followed by positional parameters or by objects with named ones.
+            type: array
+            minItems: 1
+            prefixItems:
+              - type: string
+            items:
+              oneOf:
+                - $ref: "#/components/schemas/Value"
+                - type: object
+                  additionalProperties: {$ref: "#/components/schemas/Value"}
+      examples:
+        - ["CREATE TABLE IF NOT EXISTS crew (name TEXT)", ["INSERT INTO crew VALUES(?)", "Fiona"]]
+        - [["SELECT :number, x'0102', NULL, 1.5", {number: 7}], "SELECT * FROM missing"]
+    Value:
+      description: |
+        An array of bytes is a BLOB. So is a parameter of the form `x'0102'`. In results, BLOBs are
+        base64 strings by default.
+      type: [string, number, boolean, "null", array]
+      items: {type: integer, minimum: 0, maximum: 255}
+    Results:
+      type: object
+      required: [results]
+      additionalProperties: false
+      properties:
+        results: {type: array, items: {$ref: "#/components/schemas/Result"}}
+        error: {type: string, description: Why the request failed as a whole.}
+        transaction: {type: string, description: "The transaction's name, while it is open."}
+        session: {type: string, description: "With `session`, the first string of the next request."}
+        time: {type: number, description: "With `timings`, in seconds."}
+        sequence_number: {type: integer, format: int64, description: With `queue`.}
+        raft_index: {type: integer, format: int64, description: With `raft_index`.}
+    Result:
+      description: The result of one statement. Numbers that are 0 are omitted.
+      type: object
+      additionalProperties: false
+      properties:
+        columns: {type: array, items: {type: string}}
+        types:
+          description: In the order of `columns`, or with `associative` by column name.
+          type: [array, object]
+          items: {type: string}
+          additionalProperties: {type: string}
+        values:
+          description: The rows. Omitted if there are none.
+          type: array
+          items: {type: array, items: {$ref: "#/components/schemas/Value"}}
+        rows:
+          description: The rows, with `associative`. Null for a statement without columns.
+          type: [array, "null"]
+          items: {type: object, additionalProperties: {$ref: "#/components/schemas/Value"}}
+        last_insert_id: {type: integer, format: int64}
+        rows_affected: {type: integer, format: int64}
+        time: {type: number, description: "With `timings`, in seconds."}
+        error: {type: string}
+        error_v2:
+          type: object
+          required: [message]
+          additionalProperties: false
+          properties:
+            message: {type: string}
+            sqlite:
+              type: object
+              required: [code, extended_code]
+              additionalProperties: false
+              properties:
+                code: {type: integer}
+                extended_code: {type: integer}
+                system_errno: {type: integer}
+
+    QueuedRequest:
+      type: object
+      required: [sequence_number, state]
+      additionalProperties: false
+      properties:
+        sequence_number: {type: integer, minimum: 0}
+        state: {type: string, enum: [queued, persisted, applied, failed, unknown]}
+        results: {type: array, items: {$ref: "#/components/schemas/Result"}}
+        error: {type: string}
+        hint: {type: string}
+    Queue:
+      type: object
+      required: [depth, capacity]
+      additionalProperties: false
+      properties:
+        depth: {type: integer, description: Accepted requests that wait for a batch.}
+        bytes: {type: integer, description: Their encoded size.}
+        in_flight: {type: integer, description: Requests in batches that were sent.}
+        waiting_for_room: {type: integer, description: Requests that wait for free capacity.}
+        oldest_age: {$ref: "#/components/schemas/Duration"}
+        accepted: {type: integer, description: Highest sequence number that was accepted.}
+        persisted: {type: integer, description: Highest sequence number in the log.}
+        applied: {type: integer, description: Highest sequence number that was applied.}
+        failed_requests: {type: integer}
+        last_failures:
+          type: array
+          items:
+            type: object
+            required: [sequence_number, error]
+            properties:
+              sequence_number: {type: integer}
+              error: {type: string}
+        capacity: {type: integer}
+        batch_size: {type: integer}
+        max_bytes: {type: integer}
+        timeout: {$ref: "#/components/schemas/Duration"}
+
+    NodeId:
+      type: object
+      required: [id]
+      additionalProperties: false
+      properties:
+        id: {type: string}
+    Node:
+      type: object
+      required: [id, addr, version, voter, reachable, leader]
+      additionalProperties: false
+      properties:
+        id: {type: string}
+        api_addr: {type: string, description: "URL of the HTTP API, if the node is reachable."}
+        addr: {type: string, description: Raft address.}
+        version: {type: string}
+        voter: {type: boolean}
+        reachable: {type: boolean}
+        leader: {type: boolean}
+        level: {type: integer, description: Highest cluster level that the node supports.}
+        time: {type: number, description: Response time in seconds.}
+        time_s: {$ref: "#/components/schemas/Duration"}
+        error: {type: string, description: Why the node is not reachable.}
+    ScrubFindings:
+      type: object
+      additionalProperties: false
+      properties:
+        differing:
+          description: By node ID, the tables in which the node differs from the majority.
+          type: object
+          additionalProperties: {type: array, items: {type: string}}
+        disputed:
+          description: Tables that differ, with no majority for any version.
+          type: array
+          items: {type: string}
+        damaged:
+          description: By table, the corruption that was found.
+          type: object
+          additionalProperties: {type: string}
+        left_out:
+          description: IDs of the nodes that did not respond.
+          type: array
+          items: {type: string}
+    Activity:
+      type: object
+      required: [running, slowest]
+      additionalProperties: false
+      properties:
+        running:
+          type: array
+          items:
+            type: object
+            additionalProperties: false
+            properties:
+              id: {type: integer}
+              sql: {type: string}
+              user: {type: string}
+              client: {type: string}
+              forwarded: {type: boolean}
+              seconds: {type: number}
+        slowest:
+          type: array
+          items:
+            type: object
+            additionalProperties: false
+            properties:
+              sql: {type: string}
+              kind: {type: string}
+              seconds: {type: number}
+              runs: {type: integer}
+              ended_seconds_ago: {type: number}
+        applying:
+          description: The write that the node is applying.
+          type: object
+          additionalProperties: false
+          properties:
+            request: {type: string}
+            sql: {type: string}
+            seconds: {type: number}
+
+    HranaExecuteRequest:
+      type: object
+      required: [stmt]
+      properties:
+        stmt: {$ref: "#/components/schemas/HranaStatement"}
+      examples:
+        - stmt: {sql: "SELECT 1"}
+    HranaBatchRequest:
+      type: object
+      required: [batch]
+      properties:
+        batch: {$ref: "#/components/schemas/HranaBatch"}
+    HranaCursorRequest:
+      type: object
+      required: [batch]
+      properties:
+        baton: {$ref: "#/components/schemas/HranaBaton"}
+        batch: {$ref: "#/components/schemas/HranaBatch"}
+    HranaPipelineRequest:
+      type: object
+      required: [requests]
+      properties:
+        baton: {$ref: "#/components/schemas/HranaBaton"}
+        requests:
+          type: array
+          items:
+            type: object
+            required: [type]
+            properties:
+              type: {$ref: "#/components/schemas/HranaRequestType"}
+              stmt: {$ref: "#/components/schemas/HranaStatement", description: Required for `execute`.}
+              batch: {$ref: "#/components/schemas/HranaBatch", description: Required for `batch`.}
+              sql: {type: [string, "null"], description: "For `sequence`, `describe` and `store_sql`."}
+              sql_id: {type: [integer, "null"], description: "For the same, and for `close_sql`."}
+      examples:
+        - requests:
+            - {type: execute, stmt: {sql: "SELECT ?, 1.5, 'a', x'01', NULL", args: [{type: integer, value: "7"}]}}
+            - {type: batch, batch: {steps: [{stmt: {sql: "SELECT 1"}}, {stmt: {sql: "SELECT missing"}}]}}
+            - {type: describe, sql: "SELECT :a"}
+            - {type: get_autocommit}
+            - {type: close}
+    HranaRequestType:
+      type: string
+      enum: [execute, batch, sequence, describe, store_sql, close_sql, get_autocommit, close]
+    HranaBaton:
+      description: The state of a stream. Null opens a stream, and in a response means that it is closed.
+      type: [string, "null"]
+    HranaStatement:
+      description: Has either `sql`, or the `sql_id` of a `store_sql` request.
+      type: object
+      properties:
+        sql: {type: [string, "null"], examples: ["SELECT 1"]}
+        sql_id: {type: [integer, "null"]}
+        args: {type: array, items: {$ref: "#/components/schemas/HranaValue"}}
+        named_args:
+          type: array
+          items:
+            type: object
+            required: [name, value]
+            properties:
+              name: {type: string, minLength: 1}
+              value: {$ref: "#/components/schemas/HranaValue"}
+        want_rows: {type: boolean, default: true}
+    HranaBatch:
+      type: object
+      properties:
+        steps:
+          type: array
+          items:
+            type: object
+            required: [stmt]
+            properties:
+              stmt: {$ref: "#/components/schemas/HranaStatement"}
+              condition: {$ref: "#/components/schemas/HranaCondition"}
+      examples:
+        - steps:
+            - stmt: {sql: "SELECT 1"}
+            - {stmt: {sql: "SELECT 2"}, condition: {type: error, step: 0}}
+    HranaCondition:
+      type: [object, "null"]
+      required: [type]
+      properties:
+        type: {type: string, enum: [ok, error, not, and, or, is_autocommit]}
+        step: {type: integer, minimum: 0, description: "For `ok` and `error`, an earlier step."}
+        cond: {$ref: "#/components/schemas/HranaCondition"}
+        conds: {type: array, items: {$ref: "#/components/schemas/HranaCondition"}}
+    HranaValue:
+      type: object
+      required: [type]
+      properties:
+        type: {type: string, enum: ["null", integer, float, text, blob]}
+        value: {type: [string, number], description: "A number for `float`, a string for `integer` and `text`."}
+        base64: {type: string, description: For `blob`.}
+    HranaColumns:
+      type: array
+      items:
+        type: object
+        required: [name, decltype]
+        properties:
+          name: {type: string}
+          decltype: {type: [string, "null"]}
+    HranaStatementResult:
+      type: object
+      required: [cols, rows, affected_row_count, last_insert_rowid]
+      additionalProperties: false
+      properties:
+        cols: {$ref: "#/components/schemas/HranaColumns"}
+        rows: {type: array, items: {type: array, items: {$ref: "#/components/schemas/HranaValue"}}}
+        affected_row_count: {type: integer}
+        last_insert_rowid: {type: string}
+    HranaBatchResult:
+      description: A step that did not run is null in both arrays.
+      type: object
+      required: [step_results, step_errors]
+      additionalProperties: false
+      properties:
+        step_results:
+          type: array
+          items:
+            oneOf: [{$ref: "#/components/schemas/HranaStatementResult"}, {type: "null"}]
+        step_errors:
+          type: array
+          items:
+            oneOf: [{$ref: "#/components/schemas/HranaError"}, {type: "null"}]
+    HranaDescription:
+      type: object
+      required: [params, cols, is_explain, is_readonly]
+      additionalProperties: false
+      properties:
+        params:
+          type: array
+          items: {type: object, properties: {name: {type: [string, "null"]}}}
+        cols: {$ref: "#/components/schemas/HranaColumns"}
+        is_explain: {type: boolean}
+        is_readonly: {type: boolean}
+    HranaPipelineResult:
+      type: object
+      required: [baton, base_url, results]
+      additionalProperties: false
+      properties:
+        baton: {$ref: "#/components/schemas/HranaBaton"}
+        base_url: {type: "null"}
+        results:
+          type: array
+          items:
+            type: object
+            required: [type]
+            additionalProperties: false
+            properties:
+              type: {type: string, enum: [ok, error]}
+              error: {$ref: "#/components/schemas/HranaError"}
+              response:
+                type: object
+                required: [type]
+                additionalProperties: false
+                properties:
+                  type: {$ref: "#/components/schemas/HranaRequestType"}
+                  is_autocommit: {type: boolean}
+                  result:
+                    oneOf:
+                      - $ref: "#/components/schemas/HranaStatementResult"
+                      - $ref: "#/components/schemas/HranaBatchResult"
+                      - $ref: "#/components/schemas/HranaDescription"
+    HranaError:
+      type: object
+      required: [message, code]
+      properties:
+        message: {type: string}
+        code: {type: string, examples: [SQLITE_BUSY]}
+    HranaFailure:
+      allOf:
+        - $ref: "#/components/schemas/HranaError"
+        - type: object
+          required: [error]
+          properties:
+            error: {const: true}
