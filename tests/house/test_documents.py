@@ -1,4 +1,4 @@
-"""README.md, ARCHITECTURE.md and the rooms' READMEs name only what is there."""
+"""The documents about the code name only files that exist."""
 
 import fnmatch
 import os
@@ -9,7 +9,9 @@ import pytest
 from tree import FILES, ROOMS, text
 
 ROOM_READMES = [f"src/{room}/README.md" for room in ROOMS]
-DOCUMENTS = ["README.md", "ARCHITECTURE.md", "CONTRIBUTING.md", *ROOM_READMES]
+# test_hazard_table.py checks hazards.md, which also names files of a data directory.
+INTERNALS = [name for name in FILES if name.startswith("docs/internals/") and not name.endswith("hazards.md")]
+DOCUMENTS = ["README.md", "ARCHITECTURE.md", "CONTRIBUTING.md", *INTERNALS, *ROOM_READMES]
 
 FOLDERS = {folder for name in FILES
            for folder in (name[:i] for i, c in enumerate(name) if c == "/")}

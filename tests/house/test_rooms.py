@@ -1,6 +1,6 @@
 """Which room may include what: ARCHITECTURE.md says it, the sources keep it.
 
-The table under "## Rooms" has one row per room, its name in the first column, and a column "may
+The table under "## Modules" has one row per room, its name in the first column, and a column "may
 include" that names the rooms it may use. Names stand in backquotes, with a slash at their end.
 """
 
@@ -42,8 +42,8 @@ def room_of(name):
 
 def table():
     """The rooms in the order of ARCHITECTURE.md, each with the rooms it may include."""
-    section = re.search(r"^## Rooms\n(.*?)(?=^## |\Z)", text("ARCHITECTURE.md"), re.M | re.S)
-    assert section, "ARCHITECTURE.md has no section '## Rooms'"
+    section = re.search(r"^## Modules\n(.*?)(?=^## |\Z)", text("ARCHITECTURE.md"), re.M | re.S)
+    assert section, "ARCHITECTURE.md has no section '## Modules'"
     rows = [[cell.strip() for cell in line.strip().strip("|").split("|")]
             for line in section[1].splitlines() if line.strip().startswith("|")]
     assert rows and "may include" in rows[0], "its table has no column 'may include'"
