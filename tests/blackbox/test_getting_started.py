@@ -48,3 +48,8 @@ def test_tutorial_prints_what_it_shows(home):
     (home / "build/release").mkdir(parents=True)
     (home / "build/release/bin").symlink_to(Path(RQLITED).parent)
     assert outputs_of(steps, free_ports(6), home) == [output.strip() for _, output in steps]
+
+
+def test_readme_example_prints_what_it_shows(node, home):
+    steps = re.findall(r"^\$ (curl .*\n)(.*)$", (ROOT / "README.md").read_text(), re.M)
+    assert steps and outputs_of(steps, [node.port], home) == [output for _, output in steps]
