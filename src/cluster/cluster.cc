@@ -6,7 +6,11 @@
 #include "base/duration.h"
 #include "base/log.h"
 #include "base/random.h"
+#include "cluster/join_routes.h"
 #include "membership/membership_changer.h"
+#include "net/socket.h"
+#include "peer/snapshot_routes.h"
+#include "proxy/batch_routes.h"
 #include "replica/store.h"
 
 namespace rqlite::cluster {
@@ -18,7 +22,6 @@ constexpr std::size_t kMetaBytesMax = 64 << 10;
 constexpr auto kPatience = 1s;
 constexpr auto kLeaderPatience = 10s;  // without a leader, until the log says so
 constexpr auto kHandOverEvery = 1s;    // between attempts to give up leadership
-constexpr auto kLookForStoreEvery = 100ms;
 constexpr auto kSeekBackupEvery = 500ms;
 
 net::Client::Options for_streams(net::Client::Options options) {
@@ -66,7 +69,7 @@ Cluster::Cluster(Options options, net::Handler& forwarded, const Clock& clock)
       transport_(
           options_.raft_id, options_.raft_address, stream_client_, clock, *this,
           [this] { return release(); }, &starts_),
-      handler_(*this, forwarded),
+      handler_(early_routes(), std::bind_front(&Cluster::check_member, this), forwarded, counters_),
       leader_watch_(kLeaderPatience) {}
 
 Cluster::~Cluster() {
@@ -118,39 +121,39 @@ void Cluster::open(replica::Store& store, std::uint64_t epoch) {
   proxy::LeaderProxy::Dependencies& dependencies = *this;
   leader_proxy_ = std::make_unique<proxy::LeaderProxy>(dependencies, *origin_numbers_,
                                                        counters_.proxy, clock_, options_.proxy);
-  requests_ = std::make_unique<requests::Requests>(
-      store, store, *leader_proxy_, client_, [this] { return headers(); }, clock_);
-  transactions_ = std::make_unique<transactions::Transactions>(
-      transactions::Transactions::Node{store, store, *requests_, *leader_proxy_, client_,
-                                       [this] { return headers(); }, clock_, options_.port.budget},
-      options_.transactions);
-  scrubber_ = std::make_unique<Scrubber>(
-      *own_, client_, clock_, [this] { return headers(); }, Scrubber::Options());
-  if (changes_ != nullptr) {
-    changes_of_members_ = std::make_unique<ChangesOfMembers>(
-        store.raft_id(), client_, [&store] { return store.membership(); },
-        [this] { return headers(); });
-    changes_->start(*changes_of_members_);
-  }
+  forwarder_ = std::make_unique<proxy::Forwarder>(
+      store, *leader_proxy_, client_, [this] { return headers(); }, clock_);
   founder_->start(store);
   store_ = &store;
   leader_proxy_->leader_changed();  // there may be a leader already
 }
 
+peer::Routes Cluster::early_routes() {
+  peer::Routes routes;
+  add_join_routes(routes, *this);
+  // Before the store opens, check_member() refuses a stream, and notes who has asked for it.
+  routes.add("GET", peer::kStreamPath, std::bind_front(&Cluster::accept_stream, this));
+  routes.add("GET", peer::kMetaPath, [this](const net::Request&, const auto& reply) {
+    counters_.meta_answers++;
+    reply->send(peer::content(encode(meta())));
+  });
+  return routes;
+}
+
+void Cluster::serve(peer::Routes routes) {
+  peer::add_snapshot_routes(routes, *source_);
+  proxy::add_batch_routes(routes, *store_.load(), counters_.received);
+  handler_.serve(std::move(routes));
+}
+
 void Cluster::close() {
-  if (transactions_) transactions_->host().close();
   // Streams first: the port must not wait for them.
   transport_.close();
-  if (changes_of_members_) {
-    changes_of_members_->stop();
-    changes_->stop();
-  }
   stream_client_.close();
   client_.close();
   if (fetch_) fetch_->close();
   if (founder_) founder_->stop();
   if (members_) members_->stop();
-  if (scrubber_) scrubber_->stop();
   if (source_) source_->close();
   if (port_) port_->stop(kPatience);
 }
@@ -180,6 +183,15 @@ Status Cluster::takes_writes() {
   if (!writes_ended_) return {};
   MutexLock lock(mutex_);
   return {Code::kUnavailable, why_no_writes_};
+}
+
+Status Cluster::check_member(const net::Request& request) {
+  Status status = check_cluster(request);
+  replica::Store* store = store_;
+  if (!status.ok() && request.path == peer::kStreamPath && store != nullptr && !store->waits()) {
+    claims_.note(request, store->raft_id(), options_.node_id);
+  }
+  return status;
 }
 
 Status Cluster::check_cluster(const net::Request& request) {
@@ -212,6 +224,46 @@ Status Cluster::check_cluster(const net::Request& request) {
   return {Code::kInvalid,
           "this node is of another cluster, or was recovered from other data: after a recovery of "
           "one node by itself, others join it with empty data directories"};
+}
+
+void Cluster::accept_stream(const net::Request& request, const std::shared_ptr<net::Reply>& reply) {
+  using Lane = peer::RaftTransport::Lane;
+  const auto text_of = [&](std::string_view name) {
+    return std::string(peer::header_of(request, name).value_or(""));
+  };
+  const std::optional<raft::RaftId> from = peer::raft_id_of(text_of(peer::kFromHeader));
+  const std::optional<raft::RaftId> to = peer::raft_id_of(text_of(peer::kToHeader));
+  if (!from || !to || request.upgrade != peer::kStreamProtocol) {
+    return reply->send(peer::bad_request("this is no stream between members"));
+  }
+  if (*to != options_.raft_id) {
+    return reply->send(peer::bad_request("another node answers at this address"));
+  }
+  const std::optional<command::Release> release =
+      command::release_of(text_of(peer::kReleaseHeader));
+  if (!release)
+    return reply->send(peer::bad_request("a stream says which release its sender runs"));
+  if (const Status status = command::check_release(*release, this->release()); !status.ok()) {
+    return reply->send(peer::bad_request(status.text()));
+  }
+  if (const Status met = meet(*from, text_of(peer::kStartsHeader)); !met.ok()) {
+    return reply->send(peer::bad_request(met.text()));
+  }
+  note_contact({*from, text_of(peer::kAddressHeader), text_of(peer::kClusterHeader)});
+  const Lane lane = request.parameters.has("log") ? Lane::kLog : Lane::kSigns;
+  const auto accept = [this, reply, from = *from, lane] {
+    reply->upgrade(std::string(peer::kStreamProtocol), {},
+                   [this, from, lane](std::unique_ptr<net::Socket> socket, const Bytes& received) {
+                     transport_.accept(from, lane, std::move(socket), received);
+                   });
+  };
+  if (starts_.is_saved()) return accept();
+  reply->post_long([this, reply, accept, from = *from, lane] {
+    const Status saved = save_meeting(from);
+    // A node whose disk is full still needs heartbeats, to know its leader.
+    if (saved.ok() || lane == Lane::kSigns) return accept();
+    reply->send(peer::failure(saved));
+  });
 }
 
 void Cluster::note_contact(peer::SnapshotFetch::Contact contact) {
@@ -285,7 +337,6 @@ Cluster::Report Cluster::report() {
   if (store_.load() != nullptr) {
     report.snapshots_out = source_->report();
     report.snapshots_in = fetch_->report();
-    report.scrub = scrubber_->report();
   }
   return report;
 }
@@ -344,12 +395,6 @@ void Cluster::look_for_leader() {
   log("cluster", "{}",
       membership::why_no_leader(kLeaderPatience, options_.raft_id, options_.raft_address,
                                 membership, reached));
-}
-
-void Cluster::scrub(Scrubber::Done done) {
-  if (store_.load() != nullptr) return scrubber_->begin(std::move(done));
-  const bool waits = client_.later(kLookForStoreEvery, [this, done] { scrub(done); });
-  if (!waits) done(membership::stopping());
 }
 
 void Cluster::hand_over_if_damaged() {

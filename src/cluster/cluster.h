@@ -12,13 +12,11 @@
 #include "base/clock.h"
 #include "base/mutex.h"
 #include "base/result.h"
-#include "cdc/service.h"
-#include "cluster/changes_of_members.h"
+#include "cluster/claims.h"
 #include "cluster/clock_check.h"
 #include "cluster/counters.h"
 #include "cluster/own_store.h"
 #include "cluster/peer_port.h"
-#include "cluster/scrubber.h"
 #include "membership/failure_detector.h"
 #include "membership/founder.h"
 #include "membership/members_service.h"
@@ -29,14 +27,13 @@
 #include "peer/snapshot_fetch.h"
 #include "peer/snapshot_source.h"
 #include "peer/starts.h"
+#include "proxy/forwarder.h"
 #include "proxy/leader_batch_sink.h"
 #include "proxy/leader_proxy.h"
 #include "proxy/relay.h"
 #include "replica/cluster_view.h"
 #include "replica/membership.h"
-#include "requests/requests.h"
 #include "sessions/forwarded_writes.h"
-#include "transactions/transactions.h"
 
 namespace rqlite::replica {
 class Store;
@@ -44,10 +41,11 @@ class Store;
 
 namespace rqlite::cluster {
 
-// The inter-node port of this node, and everything that uses it.
+// This node among the others: its inter-node port, Raft's transport, membership and forwarding.
 //
 // The port listens before the store opens, because the store needs its transport. Until then it
-// refuses requests that need the store. Thread-safe, except for open(), close() and join().
+// refuses requests that need the store. Thread-safe, except for open(), serve(), close() and
+// join().
 class Cluster final : private peer::RaftTransport::Listener,
                       private proxy::LeaderProxy::Dependencies {
  public:
@@ -63,7 +61,6 @@ class Cluster final : private peer::RaftTransport::Listener,
     net::Client::Options client;
     membership::MembersService::Options members;
     proxy::LeaderProxy::Options proxy;
-    transactions::Host::Limits transactions;
     command::Release release;      // the store adds the level of its data
     bool packs_snapshots = false;  // compresses snapshots to and from this node
     // Tells whether the login in the request's headers has the permission. Called on a thread of
@@ -93,16 +90,18 @@ class Cluster final : private peer::RaftTransport::Listener,
 
   // Reads this node's vote on founding a cluster from `path`. Call before open().
   Status read_vote(membership::Founder::Options options, FileSystem& files, std::string path);
-  // Sends the captured changes on. Call before open(). `changes` must exist until close().
-  void send_changes(cdc::Service& changes) { changes_ = &changes; }
   // Starts to use the store, which must exist until close(). `epoch` marks the writes that this
   // node forwards, and must be greater than at any earlier start.
   void open(replica::Store& store, std::uint64_t epoch);
+  // After open(): the port answers these routes of the services, and all of its own.
+  void serve(peer::Routes routes);
+  // Null until open().
+  [[nodiscard]] replica::Store* store() const { return store_; }
   // Until open(): the address of a member whose cluster counts this node as a member. Empty: none
   // has connected.
   [[nodiscard]] std::string claimed_by() EXCLUDES(mutex_);
   // After open(): another cluster that counts this node as its member; see Claims::take().
-  [[nodiscard]] std::optional<Claims::Claim> take_claim() { return handler_.claims().take(); }
+  [[nodiscard]] std::optional<Claims::Claim> take_claim() { return claims_.take(); }
   // From now on, this node takes no writes from clients, and is not ready, for this reason.
   void end_writes(std::string why) EXCLUDES(mutex_);
   // Ok, or kUnavailable with that reason.
@@ -120,10 +119,7 @@ class Cluster final : private peer::RaftTransport::Listener,
   [[nodiscard]] Counters& counters() { return counters_; }
   [[nodiscard]] membership::MembersService& members() { return *members_; }
   [[nodiscard]] membership::Founder& founder() { return *founder_; }
-  // Compares the databases of all members as soon as the store is open. See Scrubber.
-  void scrub(Scrubber::Done done);
   [[nodiscard]] proxy::LeaderBatchSink& batch_sink() { return *batch_sink_; }
-  [[nodiscard]] peer::RaftTransport& raft_transport() { return transport_; }
   // Must begin before open().
   [[nodiscard]] peer::Starts& starts() { return starts_; }
   // Why this node refuses the messages of the only voter; empty: it does not.
@@ -135,7 +131,6 @@ class Cluster final : private peer::RaftTransport::Listener,
     std::vector<peer::RaftTransport::PeerReport> peers;  // without this node
     peer::SnapshotSource::Report snapshots_out;
     peer::SnapshotFetch::Report snapshots_in;
-    Scrubber::Report scrub;
   };
   [[nodiscard]] Report report();
   [[nodiscard]] const Options& options() const { return options_; }
@@ -155,12 +150,9 @@ class Cluster final : private peer::RaftTransport::Listener,
   void set_has_backup(bool has) { has_backup_ = has; }
   [[nodiscard]] proxy::LeaderProxy& leader_proxy() { return *leader_proxy_; }
   [[nodiscard]] proxy::Relay& relay() { return relay_; }
-  [[nodiscard]] requests::Requests& requests() { return *requests_; }
-  [[nodiscard]] transactions::Transactions& transactions() { return *transactions_; }
+  [[nodiscard]] proxy::Forwarder& forwarder() { return *forwarder_; }
 
  private:
-  friend class PeerPort;
-
   Cluster(Options options, net::Handler& forwarded, const Clock& clock);
 
   void on_message(raft::RaftId from, Bytes message) override;
@@ -171,6 +163,10 @@ class Cluster final : private peer::RaftTransport::Listener,
   std::optional<replica::Leader> leader() override;
   bool later(std::chrono::nanoseconds delay, std::function<void()> work) override;
 
+  [[nodiscard]] peer::Routes early_routes();
+  void accept_stream(const net::Request& request, const std::shared_ptr<net::Reply>& reply);
+  // The same as check_cluster(), but it also notes streams from other clusters.
+  [[nodiscard]] Status check_member(const net::Request& request);
   // Ok if the request comes from this node's cluster, or from the one that it expects to join.
   [[nodiscard]] Status check_cluster(const net::Request& request) EXCLUDES(mutex_);
   // Called when a member opens a stream, which names its address and its cluster.
@@ -206,6 +202,7 @@ class Cluster final : private peer::RaftTransport::Listener,
   peer::Starts starts_;
   peer::RaftTransport transport_;
   proxy::Relay relay_{client_, [this] { return headers(); }, options_.proxy.at_once};
+  Claims claims_;
   PeerPort handler_;
   std::unique_ptr<net::Server> port_;
 
@@ -219,12 +216,8 @@ class Cluster final : private peer::RaftTransport::Listener,
   TimePoint backup_sought_at_{};  // likewise
   std::atomic<bool> has_backup_{false};
   std::unique_ptr<membership::Founder> founder_;
-  std::unique_ptr<Scrubber> scrubber_;
-  cdc::Service* changes_ = nullptr;  // null: no change data capture
-  std::unique_ptr<ChangesOfMembers> changes_of_members_;
   std::unique_ptr<proxy::LeaderBatchSink> batch_sink_;
-  std::unique_ptr<requests::Requests> requests_;
-  std::unique_ptr<transactions::Transactions> transactions_;
+  std::unique_ptr<proxy::Forwarder> forwarder_;
 
   std::atomic<bool> writes_ended_{false};
 

@@ -7,7 +7,6 @@
 #include <vector>
 
 #include "cluster/own_pass.h"
-#include "cluster/scrubber.h"
 #include "membership/membership_changer.h"
 #include "peer/snapshot_fetch.h"
 #include "peer/snapshot_source.h"
@@ -24,8 +23,7 @@ namespace rqlite::cluster {
 class OwnStore final : public membership::MembershipLog,
                        public peer::SnapshotSource::Content,
                        public peer::SnapshotFetch::Destination,
-                       public proxy::LeaderBatchSink::Log,
-                       public Scrubber::Node {
+                       public proxy::LeaderBatchSink::Log {
  public:
   // `store` and `pass` must outlive it; `version` is that of this program.
   OwnStore(replica::Store& store, OwnPass& pass, std::string version, command::Release release)
@@ -123,18 +121,6 @@ class OwnStore final : public membership::MembershipLog,
     store_.confirm(index, std::move(callback));
   }
   void listen(replica::BatchListener* listener) override { store_.listen(listener); }
-
-  void scrub(const command::ScrubStep& step,
-             std::function<void(const Status&, raft::Index)> then) override {
-    store_.scrub(step, std::make_unique<replica::Barrier>(std::move(then)));
-  }
-  void when_scrubbed(raft::Index at, execution::ScrubReader::Then then) override {
-    store_.when_scrubbed(at, std::move(then));
-  }
-  Status leads() override { return store_.may_write(); }
-  void replace_damaged(std::vector<std::string> tables) override {
-    store_.replace_damaged(std::move(tables));
-  }
 
  private:
   replica::Store& store_;

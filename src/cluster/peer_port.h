@@ -1,62 +1,52 @@
 #pragma once
 
+#include <atomic>
 #include <functional>
 #include <memory>
 #include <optional>
-#include <string>
+#include <utility>
 
 #include "base/status.h"
-#include "cluster/claims.h"
+#include "cluster/counters.h"
 #include "net/message.h"
+#include "peer/routes.h"
 
 namespace rqlite::cluster {
 
-class Cluster;
-
-// Answers requests from other nodes, and refuses those from another cluster or for another node.
+// Passes requests from other nodes to their routes, and refuses those from another cluster.
 //
 // Threads: those of the inter-node port.
 class PeerPort final : public net::Handler {
  public:
-  // `forwarded` answers client requests that another node passes on. Both must outlive it.
-  PeerPort(Cluster& cluster, net::Handler& forwarded) : cluster_(cluster), forwarded_(forwarded) {}
+  // Ok if the request comes from a member.
+  using CheckMember = std::function<Status(const net::Request&)>;
+
+  // `early` are the routes that exist before the store opens. `forwarded` answers client requests
+  // that another node passes on. It and `counters` must outlive *this.
+  PeerPort(peer::Routes early, CheckMember check_member, net::Handler& forwarded,
+           Counters& counters)
+      : early_(std::move(early)),
+        check_member_(std::move(check_member)),
+        forwarded_(forwarded),
+        counters_(counters) {}
+
+  // Adds all other routes. Call this once, on any thread.
+  void serve(peer::Routes routes);
 
   void handle(net::Request request, std::shared_ptr<net::Reply> reply) override;
   void admit(net::Request head, std::function<void(Admission)> then) override;
 
-  [[nodiscard]] Claims& claims() { return claims_; }
-
  private:
-  struct Route;
-  static const Route* find_route(const std::string& path);
-  // The response to a request that can be refused before its body is read, if there is a reason.
-  // Not for client requests.
-  std::optional<net::Response> refusal_of(const net::Request& head);
-  // Ok if the request comes from this node's cluster. Notes streams from others.
-  Status check_cluster(const net::Request& request);
-  // Counts a client request by its path in the client API.
-  void count_passed_on(const std::string& path);
+  // Returns the refusal, or sets `route`. Not for client requests.
+  std::optional<net::Response> find_route(const net::Request& head,
+                                          const peer::Routes::Route*& route);
 
-  void identity(net::Request request, std::shared_ptr<net::Reply> reply);
-  void join(net::Request request, std::shared_ptr<net::Reply> reply);
-  void founding(net::Request request, std::shared_ptr<net::Reply> reply);
-  void stream(net::Request request, std::shared_ptr<net::Reply> reply);
-  void meta(net::Request request, std::shared_ptr<net::Reply> reply);
-  void snapshot(net::Request request, std::shared_ptr<net::Reply> reply);
-  void snapshot_part(net::Request request, std::shared_ptr<net::Reply> reply);
-  void snapshot_done(net::Request request, std::shared_ptr<net::Reply> reply);
-  void batch(net::Request request, std::shared_ptr<net::Reply> reply);
-  void request(net::Request request, std::shared_ptr<net::Reply> reply);
-  void transaction(net::Request request, std::shared_ptr<net::Reply> reply);
-  void applied(net::Request request, std::shared_ptr<net::Reply> reply);
-  void digest(net::Request request, std::shared_ptr<net::Reply> reply);
-  void damage(net::Request request, std::shared_ptr<net::Reply> reply);
-  void changes(net::Request request, std::shared_ptr<net::Reply> reply);
-  void delivered(net::Request request, std::shared_ptr<net::Reply> reply);
-
-  Cluster& cluster_;
+  const peer::Routes early_;
+  const CheckMember check_member_;
   net::Handler& forwarded_;
-  Claims claims_;
+  Counters& counters_;
+  peer::Routes late_;  // constant once is_serving_ is set
+  std::atomic<bool> is_serving_{false};
 };
 
 }  // namespace rqlite::cluster

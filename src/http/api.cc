@@ -86,7 +86,7 @@ std::optional<net::Response> Api::find_route(net::Request& request, const Route*
       {"/metrics", false, "GET", {kStatus}, {}, {}, metrics},
       {"/nodes", true, "GET", {kStatus}, net::kJsonType, {}, nodes},
       {"/leader", false, "GET POST", {kLeaderOps}, net::kJsonType, {}, leader},
-      {"/scrub", false, "POST", {kLeaderOps}, net::kJsonType, {}, scrub},
+      {"/scrub", false, "POST", {kLeaderOps}, net::kJsonType, {}, start_scrub},
       {"/slow-query", false, "GET POST", {kLeaderOps}, net::kJsonType, {}, slow_query},
       {"/activity", false, "GET POST", {kLeaderOps}, net::kJsonType, {}, activity},
       {"/readyz", true, "GET", {kReady}, {}, Counter::kReadyz, readiness},

@@ -216,15 +216,14 @@ void backup(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> r
     backup_here(node, request_, std::move(reply_), std::move(on_rejected));
   };
   const auto on_failure = [&node](const Status& why) { return failed_command(node, why); };
-  if (!request.parameters.has("noleader") &&
-      proxy_to_leader({.node = node,
-                       .request = request,
-                       .reply = reply,
-                       .preset_type = media_type(options_of(request.parameters).format),
-                       .repeat = proxy::Repeat::kRead,
-                       .run_here = run_here,
-                       .on_failure = on_failure})) {
-    return;
+  if (!request.parameters.has("noleader") && is_for_leader(node, request, proxy::Repeat::kRead)) {
+    return proxy_to_leader({.node = node,
+                            .request = request,
+                            .reply = reply,
+                            .preset_type = media_type(options_of(request.parameters).format),
+                            .repeat = proxy::Repeat::kRead,
+                            .run_here = run_here,
+                            .on_failure = on_failure});
   }
   OnRejected refusal = refusal_of(request, reply);
   backup_here(node, request, std::move(reply), std::move(refusal));

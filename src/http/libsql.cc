@@ -7,6 +7,8 @@
 #include "cluster/cluster.h"
 #include "hrana/pipeline.h"
 #include "http/request_options.h"
+#include "requests/requests.h"
+#include "transactions/transactions.h"
 
 namespace rqlite::http {
 namespace {
@@ -14,7 +16,7 @@ namespace {
 class ClusterDatabase final : public hrana::Database {
  public:
   ClusterDatabase(const LocalNode& node, std::shared_ptr<net::Reply> reply)
-      : node_(node), cluster_(*node.cluster()), reply_(std::move(reply)) {
+      : node_(node), reply_(std::move(reply)) {
     reply_->on_gone([is_gone = is_gone_] { *is_gone = true; });
   }
 
@@ -30,12 +32,12 @@ class ClusterDatabase final : public hrana::Database {
       reply->stop_switch().connect();
       return !*is_gone && !reply->stop_switch().is_on();
     };
-    cluster_.requests().run(std::move(request),
-                            {.reads_only = reads_only, .is_wanted = std::move(is_wanted)},
-                            noting_size(std::move(then)));
+    node_.requests().run(std::move(request),
+                         {.reads_only = reads_only, .is_wanted = std::move(is_wanted)},
+                         noting_size(std::move(then)));
   }
   void call(transactions::Call call, transactions::Then then) override {
-    cluster_.transactions().call(std::move(call), noting_size(std::move(then)));
+    node_.transactions().call(std::move(call), noting_size(std::move(then)));
   }
   bool knows_scripts() const override { return node_.member().level() >= command::kFourthLevel; }
   void post(std::function<void()> work) override {
@@ -53,7 +55,6 @@ class ClusterDatabase final : public hrana::Database {
 
   std::atomic<bool> is_large_{false};  // a result, so the rest of the request is long work
   const LocalNode& node_;
-  cluster::Cluster& cluster_;
   const std::shared_ptr<net::Reply> reply_;
   const std::shared_ptr<std::atomic<bool>> is_gone_ = std::make_shared<std::atomic<bool>>(false);
 };

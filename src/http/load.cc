@@ -204,16 +204,16 @@ std::shared_ptr<Upload> upload_of(LocalNode& node, net::Request& request) {
 void load_until(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply,
                 const std::shared_ptr<Upload>& body, TimePoint deadline) {
   const RequestOptions options(request.parameters, node.counters());
-  if (proxy_to_leader({.node = node,
-                       .request = request,
-                       .reply = reply,
-                       .preset_type = {},
-                       .repeat = proxy::Repeat::kOnce,
-                       .body = source_of(body),
-                       .on_failure = [options, body](const Status& why) {
-                         return load_unanswered(options, *body, why);
-                       }})) {
-    return;
+  if (is_for_leader(node, request, proxy::Repeat::kOnce)) {
+    return proxy_to_leader({.node = node,
+                            .request = request,
+                            .reply = reply,
+                            .preset_type = {},
+                            .repeat = proxy::Repeat::kOnce,
+                            .body = source_of(body),
+                            .on_failure = [options, body](const Status& why) {
+                              return load_unanswered(options, *body, why);
+                            }});
   }
   load_here(node, std::move(request), std::move(reply), body, deadline);
 }

@@ -13,14 +13,14 @@ LocalNode::LocalNode(Options options, Users& users, const Clock& clock)
       clock_(clock),
       activity_(clock, options_.slow_log) {}
 
-void LocalNode::open(replica::Store& store, queue::WriteQueue& queue, cluster::Cluster& cluster) {
-  cluster_ = &cluster;
-  queue_ = &queue;
-  database_ = &store;
-  member_ = &store;
-  directory_ = &store;
-  store_ = &store;  // last: see is_open()
+void LocalNode::open(const Parts& parts) {
+  parts_.emplace(parts);
+  is_open_ = true;
 }
+
+replica::Database& LocalNode::database() const { return parts_->store; }
+replica::ClusterMember& LocalNode::member() const { return parts_->store; }
+replica::DataDirectory& LocalNode::directory() const { return parts_->store; }
 
 RequestCost LocalNode::cost(RequestCost::Form form, bool may_write) const {
   const std::size_t members = may_write && is_open() ? member().membership().entries().size() : 0;

@@ -27,6 +27,15 @@ class Cluster;
 namespace rqlite::queue {
 class WriteQueue;
 }
+namespace rqlite::requests {
+class Requests;
+}
+namespace rqlite::scrub {
+class Scrubber;
+}
+namespace rqlite::transactions {
+class Transactions;
+}
 namespace rqlite::replica {
 class ClusterMember;
 class Database;
@@ -79,16 +88,28 @@ class LocalNode {
   LocalNode(Options options, Users& users, const Clock& clock);
 
   // Serves requests from these parts from now on. They must outlive the requests.
-  void open(replica::Store& store, queue::WriteQueue& queue, cluster::Cluster& cluster);
-  [[nodiscard]] bool is_open() const { return store_ != nullptr; }
+  struct Parts {
+    replica::Store& store;
+    queue::WriteQueue& queue;
+    cluster::Cluster& cluster;
+    requests::Requests& requests;
+    transactions::Transactions& transactions;
+    scrub::Scrubber& scrubber;
+  };
+  void open(const Parts& parts);
+  [[nodiscard]] bool is_open() const { return is_open_; }
   // The three sides of the store. Precondition: is_open().
-  [[nodiscard]] replica::Database& database() const { return *database_; }
-  [[nodiscard]] replica::ClusterMember& member() const { return *member_; }
-  [[nodiscard]] replica::DataDirectory& directory() const { return *directory_; }
+  [[nodiscard]] replica::Database& database() const;
+  [[nodiscard]] replica::ClusterMember& member() const;
+  [[nodiscard]] replica::DataDirectory& directory() const;
+  // The services, with the same precondition.
+  [[nodiscard]] requests::Requests& requests() const { return parts_->requests; }
+  [[nodiscard]] transactions::Transactions& transactions() const { return parts_->transactions; }
+  [[nodiscard]] scrub::Scrubber& scrubber() const { return parts_->scrubber; }
   // The whole store, for the routes that report on all of it. These three are null until open().
-  [[nodiscard]] replica::Store* store() const { return store_; }
-  [[nodiscard]] queue::WriteQueue* queue() const { return queue_; }
-  [[nodiscard]] cluster::Cluster* cluster() const { return cluster_; }
+  [[nodiscard]] replica::Store* store() const { return is_open() ? &parts_->store : nullptr; }
+  [[nodiscard]] queue::WriteQueue* queue() const { return is_open() ? &parts_->queue : nullptr; }
+  [[nodiscard]] cluster::Cluster* cluster() const { return is_open() ? &parts_->cluster : nullptr; }
 
   // Shows the figures of `cluster`, even before the store is open. It must outlive the requests.
   void show(cluster::Cluster& cluster) { shown_cluster_ = &cluster; }
@@ -137,16 +158,13 @@ class LocalNode {
   Activity activity_;
   std::atomic<std::int64_t> last_backup_{0};  // nanoseconds since 1970; 0: none
   Worker uploads_{"uploads"};
-  std::atomic<replica::Store*> store_{nullptr};
-  std::atomic<replica::Database*> database_{nullptr};
-  std::atomic<replica::ClusterMember*> member_{nullptr};
-  std::atomic<replica::DataDirectory*> directory_{nullptr};
-  std::atomic<queue::WriteQueue*> queue_{nullptr};
-  std::atomic<cluster::Cluster*> cluster_{nullptr};
+  std::optional<Parts> parts_;  // constant once is_open_ is set
+  std::atomic<bool> is_open_{false};
   std::atomic<cluster::Cluster*> shown_cluster_{nullptr};
   Worker disk_reader_{"disk-usage"};
-  DiskMeter disk_{[this](bool with_details) { return read_disk_usage(*store_, with_details); },
-                  disk_reader_, clock_};
+  DiskMeter disk_{
+      [this](bool with_details) { return read_disk_usage(parts_->store, with_details); },
+      disk_reader_, clock_};
 };
 
 }  // namespace rqlite::http

@@ -237,14 +237,16 @@ namespace {
 // introduces the reason of a failure.
 bool command_leader(LocalNode& node, net::Request& request,
                     const std::shared_ptr<net::Reply>& reply, const std::string& context) {
-  return proxy_to_leader({.node = node,
-                          .request = request,
-                          .reply = reply,
-                          .preset_type = net::kJsonType,
-                          .repeat = proxy::Repeat::kOnce,
-                          .on_failure = [context](const Status& why) {
-                            return net::Response::text(500, context + as_outcome(why).text());
-                          }});
+  if (!is_for_leader(node, request, proxy::Repeat::kOnce)) return false;
+  proxy_to_leader({.node = node,
+                   .request = request,
+                   .reply = reply,
+                   .preset_type = net::kJsonType,
+                   .repeat = proxy::Repeat::kOnce,
+                   .on_failure = [context](const Status& why) {
+                     return net::Response::text(500, context + as_outcome(why).text());
+                   }});
+  return true;
 }
 
 // Precondition: this node leads, or there is no leader.
@@ -363,14 +365,14 @@ void remove(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> r
                                 const std::optional<command::Origin>&, OnRejected on_rejected) {
     remove_here(node, request_, std::move(reply_), std::move(on_rejected));
   };
-  if (proxy_to_leader({.node = node,
-                       .request = request,
-                       .reply = reply,
-                       .preset_type = {},
-                       .repeat = proxy::Repeat::kCommand,
-                       .run_here = run_here,
-                       .on_failure = on_failure})) {
-    return;
+  if (is_for_leader(node, request, proxy::Repeat::kCommand)) {
+    return proxy_to_leader({.node = node,
+                            .request = request,
+                            .reply = reply,
+                            .preset_type = {},
+                            .repeat = proxy::Repeat::kCommand,
+                            .run_here = run_here,
+                            .on_failure = on_failure});
   }
   OnRejected refusal = refusal_of(request, reply);
   if (!refusal) refusal = [reply, on_failure](const Status& why) { reply->send(on_failure(why)); };
@@ -386,7 +388,7 @@ JsonTree list_of(const Texts& texts) {
   return JsonTree::array(std::move(list));
 }
 
-void add_findings(JsonTree& tree, const cluster::Scrubber::Report& report) {
+void add_findings(JsonTree& tree, const scrub::Scrubber::Report& report) {
   tree["differing"] = JsonTree();
   for (const auto& [node, tables] : report.damaged) tree["differing"][node] = list_of(tables);
   tree["disputed"] = list_of(report.disputed);
@@ -399,7 +401,7 @@ void add_findings(JsonTree& tree, const cluster::Scrubber::Report& report) {
 
 }  // namespace
 
-void scrub(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply) {
+void start_scrub(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply) {
   if (command_leader(node, request, reply, "")) return;
   if (!node.is_open()) return reply->send(not_open_yet());
   if (!node.member().has_leader()) return reply->send(leader_not_found(node.counters()));
@@ -409,22 +411,21 @@ void scrub(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> re
     reply->send(std::move(response));
   };
   const bool waits = request.parameters.has("wait");
-  cluster::Cluster* cluster = node.cluster();
-  cluster->scrub([reply, waits, cluster, answer](const Status& status) {
+  node.scrubber().begin([reply, waits, &node, answer](const Status& status) {
     if (!waits) return;
     // kFailed means that the scrub found something.
     if (!status.ok() && status.code() != Code::kFailed) {
       return reply->send(net::Response::text(500, status.text()));
     }
     JsonTree found;
-    add_findings(found, cluster->report().scrub);
+    add_findings(found, node.scrubber().report());
     answer(found);
   });
   if (!waits) answer(JsonTree());
 }
 
-JsonTree scrub_status(const replica::Damage::Report& damage, cluster::Cluster& cluster) {
-  const cluster::Scrubber::Report report = cluster.report().scrub;
+JsonTree scrub_status(const replica::Damage::Report& damage, scrub::Scrubber& scrubber) {
+  const scrub::Scrubber::Report report = scrubber.report();
   JsonTree tree;
   tree["running"] = JsonTree::boolean(report.is_running);
   tree["parts_compared"] = JsonTree::number(report.parts);

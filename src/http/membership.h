@@ -10,6 +10,7 @@
 #include "json/json_writer.h"
 #include "net/message.h"
 #include "replica/damage.h"
+#include "scrub/scrubber.h"
 
 namespace rqlite::http {
 
@@ -34,11 +35,11 @@ void remove(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> r
 
 // POST /scrub: makes the leader compare the databases of the members. With the parameter `wait`,
 // answers with what was found.
-void scrub(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply);
+void start_scrub(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply);
 
 // The section of /status about scrubs: those that this node led, and damage found in its own
 // database.
-json::JsonTree scrub_status(const replica::Damage::Report& damage, cluster::Cluster& cluster);
+json::JsonTree scrub_status(const replica::Damage::Report& damage, scrub::Scrubber& scrubber);
 
 // Adds the damage found in this node's database to /metrics.
 void add_damage_metrics(MetricsText& text, const replica::Damage::Report& damage);

@@ -16,8 +16,6 @@ namespace {
 using proxy::Repeat;
 
 constexpr std::int64_t kAttemptsMax = 100;
-// Between two looks for the next leader.
-constexpr std::chrono::milliseconds kLeaderPause{10};
 
 Nanos timeout_of(const net::Parameters& parameters) {
   const Nanos timeout = parameters.duration("timeout", kDefaultTimeout);
@@ -29,10 +27,18 @@ net::Response no_leader_to_redirect_to(Counters& counters) {
   return net::Response::text(500, "leader not found");
 }
 
+bool wants_redirect(LocalNode& node, const net::Request& request) {
+  if (!request.parameters.has("redirect")) return false;
+  const std::optional<replica::Leader> leader = node.member().leader();
+  return !leader || !leader->is_self;
+}
+
 // Asks the leader for its address for clients, and redirects the client there.
-void redirect(const ProxiedRequest& proxied, const replica::Leader& leader) {
+void redirect(const ProxiedRequest& proxied) {
+  const std::optional<replica::Leader> leader = proxied.node.member().leader();
+  if (!leader) return proxied.reply->send(no_leader_to_redirect_to(proxied.node.counters()));
   proxied.node.cluster()->ask_meta(
-      leader.member.raft_address, timeout_of(proxied.request.parameters),
+      leader->member.raft_address, timeout_of(proxied.request.parameters),
       [target = proxy::target_of(proxied.request), reply = proxied.reply,
        type = proxied.preset_type,
        &counters = proxied.node.counters()](const Result<peer::NodeMeta>& meta) {
@@ -45,57 +51,37 @@ void redirect(const ProxiedRequest& proxied, const replica::Leader& leader) {
 
 }  // namespace
 
-bool proxy_to_leader(ProxiedRequest proxied) {
+bool is_for_leader(LocalNode& node, const net::Request& request, Repeat repeat) {
+  if (!node.is_open() || request.is_forwarded) return false;
+  return node.cluster()->forwarder().forwards(repeat) || wants_redirect(node, request);
+}
+
+void proxy_to_leader(ProxiedRequest proxied) {
   LocalNode& node = proxied.node;
   const net::Request& request = proxied.request;
-  const proxy::Repeat repeat = proxied.repeat;
-  if (!node.is_open() || request.is_forwarded) return false;
-  // A leader, too, carries out an operator's command through the proxy: if it stops leading, the
-  // proxy finds the next one.
-  if (repeat != Repeat::kCommand && node.member().leads_on()) return false;
-  const std::optional<replica::Leader> leader = node.member().leader();
-  const bool this_leads = leader && leader->is_self;
-  const bool another_leads = leader && !leader->is_self;
-  if (request.parameters.has("redirect") && !this_leads) {
-    if (another_leads) {
-      redirect(proxied, *leader);
-    } else {
-      proxied.reply->send(no_leader_to_redirect_to(node.counters()));
-    }
-    return true;
-  }
-  proxy::LeaderProxy& proxy = node.cluster()->leader_proxy();
-  if (repeat == Repeat::kOnce ? !another_leads : !proxy.expects_leader()) return false;
+  if (wants_redirect(node, request)) return redirect(proxied);
   const auto attempts =
       std::clamp<std::int64_t>(request.parameters.number("retries", 0), 1, kAttemptsMax);
-  const proxy::RetryPolicy::Terms terms{.repeat = repeat,
+  const proxy::RetryPolicy::Terms terms{.repeat = proxied.repeat,
                                         .timeout = timeout_of(request.parameters),
                                         .within = proxied.within,
                                         .attempts = static_cast<int>(attempts),
                                         .needs_new_connection = proxied.body != nullptr};
   const proxy::RequestKind kind = proxy::kind_of(request.path);
-  proxy.forward(kind, terms,
-                std::make_unique<proxy::HttpRequest>(
-                    node.cluster()->relay(),
-                    proxy::HttpRequest::Parts{.request = std::move(proxied.request),
-                                              .body = std::move(proxied.body),
-                                              .reply = proxied.reply,
-                                              .run_here = std::move(proxied.run_here),
-                                              .on_failure = std::move(proxied.on_failure)}));
-  return true;
+  node.cluster()->leader_proxy().forward(
+      kind, terms,
+      std::make_unique<proxy::HttpRequest>(
+          node.cluster()->relay(),
+          proxy::HttpRequest::Parts{.request = std::move(proxied.request),
+                                    .body = std::move(proxied.body),
+                                    .reply = proxied.reply,
+                                    .run_here = std::move(proxied.run_here),
+                                    .on_failure = std::move(proxied.on_failure)}));
 }
 
 OnRejected refusal_of(const net::Request& request, const std::shared_ptr<net::Reply>& reply) {
   if (!request.is_forwarded) return nullptr;
   return [reply](const Status& why) { reply->send(peer::failure_as_leader(why)); };
-}
-
-std::optional<ForwardedWrite> forwarded_write_of(const net::Request& request,
-                                                 const std::shared_ptr<net::Reply>& reply) {
-  if (!request.is_forwarded) return std::nullopt;
-  const std::optional<command::Origin> origin = peer::origin_of(request);
-  if (!origin) return std::nullopt;
-  return ForwardedWrite{origin, refusal_of(request, reply)};
 }
 
 Status as_outcome(const Status& why) {
@@ -128,45 +114,34 @@ KeptRequest::KeptRequest(LocalNode& node, net::Request request, std::shared_ptr<
 }
 
 ForwardedWrite KeptRequest::as_write() {
-  return {std::nullopt, [self = shared_from_this()](const Status& why) {
-            if (proxy::is_for_next_leader(why, self->node_.member().leads_on())) {
-              return self->await_leader(why);
-            }
-            self->reply_->send(refused(self->options_, why));
+  return {std::nullopt, [this, self = shared_from_this()](const Status& why) {
+            const auto go_on = [this, self, why](bool has_leader) {
+              if (!has_leader) return reply_->send(refused(options_, why));
+              reply_->post([this, self] { again_(std::move(request_), reply_, deadline_); });
+            };
+            proxy::Forwarder& forwarder = node_.cluster()->forwarder();
+            if (!forwarder.may_move_on(why)) return go_on(false);
+            forwarder.await_next_leader(deadline_, go_on);
           }};
-}
-
-void KeptRequest::await_leader(const Status& why) {
-  const auto look = [this, self = shared_from_this(), why] {
-    if (node_.clock().now() >= deadline_ || !node_.cluster()->leader_proxy().expects_leader()) {
-      return reply_->send(refused(options_, why));
-    }
-    const std::optional<replica::Leader> leader = node_.member().leader();
-    if (!leader || (leader->is_self && !node_.member().leads_on())) return await_leader(why);
-    reply_->post([this, self] { again_(std::move(request_), reply_, deadline_); });
-  };
-  if (!node_.cluster()->client().later(kLeaderPause, look)) reply_->send(refused(options_, why));
 }
 
 void write_on_leader(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply,
                      WriteHere run_here, std::optional<TimePoint> deadline) {
   const RequestOptions options(request.parameters, node.counters());
-  const auto write_here = [&node, run_here](net::Request later, std::shared_ptr<net::Reply> to,
-                                            const std::optional<command::Origin>& origin,
-                                            OnRejected on_rejected) {
-    run_here(node, later, std::move(to), ForwardedWrite{origin, std::move(on_rejected)});
-  };
-  const auto on_failure = [options](const Status& why) {
-    return refused(options, as_outcome(why));
-  };
-  if (proxy_to_leader({.node = node,
-                       .request = request,
-                       .reply = reply,
-                       .preset_type = net::kJsonType,
-                       .repeat = Repeat::kWrite,
-                       .run_here = write_here,
-                       .on_failure = on_failure})) {
-    return;
+  if (is_for_leader(node, request, Repeat::kWrite)) {
+    const auto write_here = [&node, run_here](net::Request later, std::shared_ptr<net::Reply> to,
+                                              const std::optional<command::Origin>& origin,
+                                              OnRejected on_rejected) {
+      run_here(node, later, std::move(to), ForwardedWrite{origin, std::move(on_rejected)});
+    };
+    return proxy_to_leader(
+        {.node = node,
+         .request = request,
+         .reply = reply,
+         .preset_type = net::kJsonType,
+         .repeat = Repeat::kWrite,
+         .run_here = write_here,
+         .on_failure = [options](const Status& why) { return refused(options, as_outcome(why)); }});
   }
   if (KeptRequest::is_needed(node, request)) {
     const TimePoint until = deadline ? *deadline : KeptRequest::deadline_of(node, request);
@@ -177,7 +152,10 @@ void write_on_leader(LocalNode& node, net::Request request, std::shared_ptr<net:
         });
     return run_here(node, kept->request(), std::move(reply), kept->as_write());
   }
-  std::optional<ForwardedWrite> forwarded = forwarded_write_of(request, reply);
+  std::optional<ForwardedWrite> forwarded;
+  if (const auto origin = request.is_forwarded ? peer::origin_of(request) : std::nullopt) {
+    forwarded = {origin, refusal_of(request, reply)};
+  }
   run_here(node, request, std::move(reply), std::move(forwarded));
 }
 

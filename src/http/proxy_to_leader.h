@@ -19,7 +19,7 @@ namespace rqlite::http {
 // request.
 struct ProxiedRequest {
   LocalNode& node;
-  net::Request& request;  // proxy_to_leader() takes it if it returns true
+  net::Request& request;  // proxy_to_leader() takes it
   const std::shared_ptr<net::Reply>& reply;
   std::string_view preset_type;  // of responses of the route; empty: none
   proxy::Repeat repeat;
@@ -32,12 +32,11 @@ struct ProxiedRequest {
   std::function<net::Response(const Status&)> on_failure;
 };
 
+// Whether proxy_to_leader() must take the request. If not, this node answers it.
+bool is_for_leader(LocalNode& node, const net::Request& request, proxy::Repeat repeat);
 // Has the leader answer the request, or redirects the client to the leader if it asked for that.
 // During an election, the request waits for the next leader.
-//
-// False: this node must answer, because it leads, no leader is expected, or another node forwarded
-// the request.
-bool proxy_to_leader(ProxiedRequest proxied);
+void proxy_to_leader(ProxiedRequest proxied);
 
 // A write that may have been sent to a leader before: another node forwarded it, or this node did
 // before it became the leader. Without an origin, one that may still go to the next leader.
@@ -71,8 +70,6 @@ class KeptRequest : public std::enable_shared_from_this<KeptRequest> {
   [[nodiscard]] ForwardedWrite as_write();
 
  private:
-  void await_leader(const Status& why);
-
   LocalNode& node_;
   net::Request request_;
   const std::shared_ptr<const net::Headers> headers_;
@@ -90,9 +87,6 @@ using WriteHere = void (*)(LocalNode& node, net::Request& request,
 // that of an earlier attempt, see KeptRequest.
 void write_on_leader(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply,
                      WriteHere run_here, std::optional<TimePoint> deadline = std::nullopt);
-// The origin of a write that another node forwarded; nullopt if none did.
-std::optional<ForwardedWrite> forwarded_write_of(const net::Request& request,
-                                                 const std::shared_ptr<net::Reply>& reply);
 // Reports a failure to the node that forwarded the request; null if none did.
 OnRejected refusal_of(const net::Request& request, const std::shared_ptr<net::Reply>& reply);
 

@@ -138,6 +138,11 @@ execution::Query query_of(const net::Parameters& parameters, replica::ClusterMem
   return query;
 }
 
+// Whether the request's reads need no leader.
+bool reads_here(LocalNode& node, const net::Request& request) {
+  return level_of(request.parameters, node.member()) == execution::Level::kNone;
+}
+
 // `on_rejected`, if set, gets a failure in place of the client, as another node may still answer.
 void query_here(LocalNode& node, net::Request& request, std::shared_ptr<net::Reply> reply,
                 OnRejected on_rejected) {
@@ -256,23 +261,21 @@ void query(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> re
                                 const std::optional<command::Origin>&, OnRejected on_rejected) {
     query_here(node, request_, std::move(reply_), std::move(on_rejected));
   };
-  if (node.is_open() && !node.member().leads_on()) {
+  if (is_for_leader(node, request, proxy::Repeat::kRead) && !reads_here(node, request)) {
     const execution::Query query = query_of(request.parameters, node.member());
     const RequestOptions options(request.parameters, node.counters());
     const auto within = query.level == execution::Level::kLinearizable
                             ? query.linearizable_timeout
                             : std::chrono::nanoseconds::max();
     const auto on_failure = [options](const Status& why) { return refused(options, why); };
-    if (query.level != execution::Level::kNone && proxy_to_leader({.node = node,
-                                                                   .request = request,
-                                                                   .reply = reply,
-                                                                   .preset_type = net::kJsonType,
-                                                                   .repeat = proxy::Repeat::kRead,
-                                                                   .within = within,
-                                                                   .run_here = run_here,
-                                                                   .on_failure = on_failure})) {
-      return;
-    }
+    return proxy_to_leader({.node = node,
+                            .request = request,
+                            .reply = reply,
+                            .preset_type = net::kJsonType,
+                            .repeat = proxy::Repeat::kRead,
+                            .within = within,
+                            .run_here = run_here,
+                            .on_failure = on_failure});
   }
   OnRejected refusal = refusal_of(request, reply);
   query_here(node, request, std::move(reply), std::move(refusal));
@@ -281,10 +284,7 @@ void query(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> re
 void unified(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply) {
   // Also if it only reads: clients can use /db/query.
   if (refuses_write(node, *reply)) return;
-  const bool for_leader = node.is_open() && !node.member().leads_on();
-  const bool reads_here = !node.is_open() || query_of(request.parameters, node.member()).level ==
-                                                 execution::Level::kNone;
-  if (!for_leader || !reads_here || request.is_forwarded) {
+  if (!is_for_leader(node, request, proxy::Repeat::kWrite) || !reads_here(node, request)) {
     return write_on_leader(node, std::move(request), std::move(reply), unified_on_leader);
   }
   // This node answers if the request only reads. Otherwise the leader gets this copy.

@@ -329,7 +329,7 @@ net::Response status_response(LocalNode& node, const net::Parameters& parameters
   } else {
     tree["store"] = store_status(*store, node.disk().last());
     add_cluster_status(tree, *node.cluster());
-    tree["store"]["scrub"] = scrub_status(store->report().damage, *node.cluster());
+    tree["store"]["scrub"] = scrub_status(store->report().damage, node.scrubber());
     tree["http"]["queue"]["_default"] = queue_status(*node.queue());
     tree["transactions"] = transactions_status(node);
     tree["extensions"]["dir"] = JsonTree::text(store->paths().extensions());

@@ -10,11 +10,11 @@
 
 #include "base/duration.h"
 #include "base/text.h"
-#include "cluster/cluster.h"
 #include "http/proxy_to_leader.h"
 #include "http/query.h"
 #include "http/request_options.h"
 #include "replica/database.h"
+#include "transactions/transactions.h"
 
 namespace rqlite::http {
 namespace {
@@ -163,7 +163,7 @@ void transaction(LocalNode& node, net::Request request, std::shared_ptr<net::Rep
     if (auto refusal = without_scripts(node, options)) return reply->send(*std::move(refusal));
   }
   const Call::End wanted = call->end;
-  node.cluster()->transactions().call(
+  node.transactions().call(
       *std::move(call), [reply, options, wanted](Result<transactions::Reply> outcome) {
         // Not on the thread that has applied the entry.
         const bool is_large = outcome.ok() && outcome->result.is_large();
@@ -177,7 +177,7 @@ void transaction(LocalNode& node, net::Request request, std::shared_ptr<net::Rep
 
 json::JsonTree transactions_status(LocalNode& node) {
   using json::JsonTree;
-  const transactions::Host::Report report = node.cluster()->transactions().host().report();
+  const transactions::Host::Report report = node.transactions().host().report();
   JsonTree tree;
   tree["open"] = JsonTree::number(report.open);
   tree["oldest"] = JsonTree::text(format_duration(report.oldest));
@@ -190,7 +190,7 @@ json::JsonTree transactions_status(LocalNode& node) {
 }
 
 void add_transaction_metrics(MetricsText& text, LocalNode& node) {
-  const transactions::Host::Report report = node.cluster()->transactions().host().report();
+  const transactions::Host::Report report = node.transactions().host().report();
   text.gauge("rqlite_transactions_open",
              "Transactions over several requests that are open on this node.",
              metric_value(report.open));

@@ -21,6 +21,9 @@ namespace rqlite::peer {
 // The protocol between nodes: HTTP/1.1 on the inter-node port. Bodies are in protobuf's encoding;
 // field numbers are never reused.
 
+// The beginning of all paths.
+inline constexpr std::string_view kProtocol = "/peer/2/";
+
 // The sender's pass, in every request except from nodes without a cluster: the cluster's id and,
 // after a space, its secret. Members of another cluster refuse the request. The id alone opens
 // nothing, because any node that asks gets it, and backups name it. Only members of the first

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "peer/peer_protocol.h"
+#include "proxy/forwarder.h"
 
 namespace rqlite::proxy {
 namespace {
@@ -17,20 +18,6 @@ constexpr auto kTimeout = 5s;
 constexpr std::size_t kBatchAnswerBytesMax = 256 << 20;
 
 }  // namespace
-
-Result<peer::BatchResults> results_of(const net::CallResult& result) {
-  if (!result.response.ok()) {
-    const Code code = result.sent ? Code::kUnknown : Code::kUnavailable;
-    return Status(code, result.response.error().text());
-  }
-  const net::ClientResponse& response = *result.response;
-  if (response.status != 200) {
-    return peer::failure_of_leader(response.status, response.headers, response.body);
-  }
-  std::optional<peer::BatchResults> results = peer::decode_batch_results(response.body);
-  if (!results) return Status(Code::kUnknown, "the leader's answer cannot be read");
-  return *std::move(results);
-}
 
 void LeaderBatchSink::write(Bytes batch, std::uint64_t epoch, std::uint64_t first,
                             std::unique_ptr<replica::WriteCallback> callback) {
@@ -110,7 +97,7 @@ void LeaderBatchSink::ask(const replica::Leader& leader, net::Call call, Answere
                         MutexLock lock(mutex_);
                         sent_.erase(id);
                       }
-                      answered(results_of(result));
+                      answered(outcome_in(result, peer::decode_batch_results));
                     });
   {
     MutexLock lock(mutex_);

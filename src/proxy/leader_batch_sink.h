@@ -16,10 +16,6 @@
 
 namespace rqlite::proxy {
 
-// The results in the leader's response to encoded requests. kUnavailable: it did not get them.
-// kUnknown: it may have executed them.
-Result<peer::BatchResults> results_of(const net::CallResult& result);
-
 // Writes the batches of this node's queue to the log if this node leads, else sends them to the
 // leader. A batch carries the identity of its stream, so one with an unknown outcome can be sent
 // again, also to the next leader. Calls to an old leader are given up. A node that was removed, or

@@ -8,7 +8,6 @@
 
 #include "command/request.h"
 #include "peer/peer_protocol.h"
-#include "proxy/leader_batch_sink.h"
 #include "replica/cluster_member.h"
 #include "replica/database.h"
 #include "requests/run_here.h"
@@ -107,7 +106,7 @@ Result<Requests::Response> response_in(const net::CallResult& result) {
   if (result.response.ok() && result.response->status == kNotFound) {
     return invalid("the leader runs an earlier release, which does not take this request");
   }
-  Result<peer::BatchResults> results = proxy::results_of(result);
+  Result<peer::BatchResults> results = proxy::outcome_in(result, peer::decode_batch_results);
   if (!results.ok()) return results.error();
   if (results->results.size() != 1) {
     return Status(Code::kUnknown, "the leader's answer has not one result");
@@ -117,62 +116,30 @@ Result<Requests::Response> response_in(const net::CallResult& result) {
 
 }  // namespace
 
-// A request on its way to the leader.
-class Requests::OnLeader final : public proxy::ClientRequest {
- public:
-  OnLeader(Requests& requests, Bytes request, const Terms& terms, Then then)
-      : requests_(requests), request_(std::move(request)), terms_(terms), then_(std::move(then)) {}
-
-  net::CallHandle send(const replica::Leader& to, const proxy::Copy& copy,
-                       std::shared_ptr<proxy::RelayedRequest> relayed) override {
-    net::Call call{.address = to.member.raft_address,
-                   .method = "POST",
-                   .target = fmt::format("{}?level={}&reads_only={:d}&nanoseconds={}",
-                                         peer::kRequestPath, static_cast<int>(terms_.level),
-                                         terms_.reads_only, terms_.timeout.count()),
-                   .headers = requests_.headers_(),
-                   .body = request_,
-                   .timeout = copy.timeout,
-                   .connect_timeout = copy.timeout,
-                   .fresh = copy.new_connection};
-    call.headers.emplace_back(peer::kOriginHeader, peer::to_text(*copy.origin));
-    // `relayed` keeps this object alive.
-    return requests_.client_.fetch(
-        std::move(call), kResultBytesMax, [this, relayed](const net::CallResult& result) {
-          Result<Response> response = response_in(result);
-          if (!response.ok()) {
-            return relayed->failed({.why = response.error(),
-                                    .lost_connection = !result.response.ok(),
-                                    .sent = result.sent});
-          }
-          then_(std::move(response));
-        });
-  }
-  void run_here(const std::optional<command::Origin>& origin, OnFailure rejected) override {
-    requests_.run_here(request_, terms_, origin,
-                       [then = then_, rejected = std::move(rejected)](Result<Response> outcome) {
-                         if (!outcome.ok()) return rejected(outcome.error());
-                         then(std::move(outcome));
-                       });
-  }
-  void fail(const Status& why) override { then_(why); }
-
- private:
-  Requests& requests_;
-  const Bytes request_;
-  const Terms terms_;
-  const Then then_;
-};
-
 Requests::Requests(replica::Database& database, replica::ClusterMember& self,
-                   proxy::LeaderProxy& leader, net::Client& client,
-                   std::function<net::HeaderFields()> headers, const Clock& clock)
+                   proxy::Forwarder& forwarder, const Clock& clock)
     : database_(database),
       self_(self),
-      leader_(leader),
-      client_(client),
-      headers_(std::move(headers)),
+      forwarder_(forwarder),
+      route_{encode_call, response_in, kResultBytesMax,
+             [this](Call call, const std::optional<command::Origin>& origin, Then then) {
+               run_here(std::move(call), origin, std::move(then));
+             }},
       clock_(clock) {}
+
+net::Call Requests::encode_call(const Call& call) {
+  const Terms& terms = call.terms;
+  return {
+      .address = {},
+      .method = "POST",
+      .target = fmt::format("{}?level={}&reads_only={:d}&nanoseconds={}", peer::kRequestPath,
+                            static_cast<int>(terms.level), terms.reads_only, terms.timeout.count()),
+      .body = call.request};
+}
+
+void Requests::add_routes(peer::Routes& routes) {
+  routes.add("POST", peer::kRequestPath, std::bind_front(&Requests::answer, this));
+}
 
 void Requests::run(Bytes request, const Terms& terms, Then then) {
   const command::RequestFlags flags = flags_of(request);
@@ -180,33 +147,21 @@ void Requests::run(Bytes request, const Terms& terms, Then then) {
     const std::uint32_t level = flags.script ? command::kFourthLevel : command::kThirdLevel;
     if (Status status = has_level(self_, level); !status.ok()) return then(status);
   }
-  const bool leads = self_.leads_on() && !flags.replayed;
-  if (!leads && !leader_.expects_leader()) {
-    return run_here(std::move(request), terms, std::nullopt, std::move(then));
+  Call call{std::move(request), terms};
+  const proxy::Forwarder::Terms way{{.repeat = proxy::Repeat::kWrite, .timeout = terms.timeout},
+                                    /*repeats_here=*/flags.replayed};
+  if (terms.level != execution::Level::kNone || flags.replayed) {
+    return forwarder_.run(route_, std::move(call), way, std::move(then));
   }
-  const TimePoint deadline = later(clock_.now(), terms.timeout);
-  auto run_on_leader = [this, request, terms, then] {
-    leader_.forward(proxy::RequestKind::kRequest,
-                    {.repeat = proxy::Repeat::kWrite, .timeout = terms.timeout},
-                    std::make_unique<OnLeader>(*this, request, terms, then));
-  };
-  if (leads) {
-    auto or_next_leader = [this, deadline, then = std::move(then),
-                           run_on_leader = std::move(run_on_leader)](Result<Response> outcome) {
-      const bool moves_on = !outcome.ok() && clock_.now() < deadline &&
-                            proxy::is_for_next_leader(outcome.error(), self_.leads_on());
-      // Not on this thread, which may hold the Raft turn.
-      if (!moves_on || !client_.later(Nanos(0), run_on_leader)) then(std::move(outcome));
-    };
-    return run_here(std::move(request), terms, std::nullopt, std::move(or_next_leader));
-  }
-  if (terms.level != execution::Level::kNone) return run_on_leader();
-  run_here(std::move(request), terms, std::nullopt, std::move(then), std::move(run_on_leader));
+  // At this level, only a request that writes needs the leader.
+  auto at_leader = [this, call, way, then] { forwarder_.run(route_, call, way, then); };
+  run_here(std::move(call), std::nullopt, std::move(then), std::move(at_leader));
 }
 
-void Requests::run_here(Bytes request, const Terms& terms,
-                        const std::optional<command::Origin>& origin, Then then,
+void Requests::run_here(Call call, const std::optional<command::Origin>& origin, Then then,
                         std::function<void()> elsewhere) {
+  Bytes& request = call.request;
+  const Terms& terms = call.terms;
   const command::RequestFlags flags = flags_of(request);
   auto client = std::make_shared<WholeResult>(
       std::move(then),
@@ -224,22 +179,22 @@ void Requests::run_here(Bytes request, const Terms& terms,
   requests::run_here(database_, std::move(query), origin, std::move(client), std::move(elsewhere));
 }
 
-void Requests::answer(net::Request request, std::shared_ptr<net::Reply> reply) {
+void Requests::answer(net::Request request, const std::shared_ptr<net::Reply>& reply) {
   const std::optional<command::Origin> origin = peer::origin_of(request);
   const net::Parameters& parameters = request.parameters;
   const std::int64_t level = parameters.number("level", -1);
   if (!origin || level < 0 || level > static_cast<int>(execution::Level::kStrong) ||
       !command::is_one_request(request.body)) {
-    return reply->send(peer::failure({Code::kInvalid, "the request cannot be read"}));
+    return reply->send(peer::bad_request("the request cannot be read"));
   }
   const Terms terms{static_cast<execution::Level>(level),
                     Nanos(parameters.number("nanoseconds", Terms().timeout.count())),
                     parameters.number("reads_only", 0) != 0};
-  run_here(std::move(request.body), terms, origin, [reply](Result<Response> outcome) {
+  run_here({std::move(request.body), terms}, origin, [reply](Result<Response> outcome) {
     if (!outcome.ok()) return reply->send(peer::failure_as_leader(outcome.error()));
     peer::BatchResults results{outcome->index, {}};
     results.results.push_back(std::move(outcome->result));
-    reply->send({200, "application/octet-stream", {}, encode(results)});
+    reply->send(peer::content(encode(results)));
   });
 }
 

@@ -9,14 +9,11 @@
 #include "base/result.h"
 #include "command/result.h"
 #include "execution/query.h"
-#include "net/client.h"
-#include "net/message.h"
-#include "proxy/leader_proxy.h"
+#include "peer/routes.h"
+#include "proxy/forwarder.h"
 #include "raft/types.h"
-#include "replica/cluster_view.h"
 
 namespace rqlite::replica {
-class ClusterMember;
 class Database;
 }  // namespace rqlite::replica
 
@@ -42,30 +39,34 @@ class Requests {
   // kUnknown: the request may have been executed. Any other error: it was not.
   using Then = std::function<void(Result<Response>)>;
 
-  // All must outlive it. `headers` makes those of requests to other members.
-  Requests(replica::Database& database, replica::ClusterMember& self, proxy::LeaderProxy& leader,
-           net::Client& client, std::function<net::HeaderFields()> headers, const Clock& clock);
+  // All must outlive it.
+  Requests(replica::Database& database, replica::ClusterMember& self, proxy::Forwarder& forwarder,
+           const Clock& clock);
 
   // Runs one request: as a query if all its statements only read, otherwise as a write. The result
   // may have 64 MiB. Calls `then` once, on any thread; it must not block. A replayed request is
   // sent again until its outcome is known, even if this node loses its leadership meanwhile.
   void run(Bytes request, const Terms& terms, Then then);
 
-  // Answers another node's run(), on the thread of the inter-node port.
-  void answer(net::Request request, std::shared_ptr<net::Reply> reply);
+  // Lets other nodes' run() reach this one.
+  void add_routes(peer::Routes& routes);
 
  private:
-  class OnLeader;
+  struct Call {
+    Bytes request;
+    Terms terms;
+  };
 
+  static net::Call encode_call(const Call& call);
+  void answer(net::Request request, const std::shared_ptr<net::Reply>& reply);
   // `elsewhere`: as for requests::run_here().
-  void run_here(Bytes request, const Terms& terms, const std::optional<command::Origin>& origin,
-                Then then, std::function<void()> elsewhere = nullptr);
+  void run_here(Call call, const std::optional<command::Origin>& origin, Then then,
+                std::function<void()> elsewhere = nullptr);
 
   replica::Database& database_;
   replica::ClusterMember& self_;
-  proxy::LeaderProxy& leader_;
-  net::Client& client_;
-  const std::function<net::HeaderFields()> headers_;
+  proxy::Forwarder& forwarder_;
+  const proxy::LeaderRoute<Call, Response> route_;
   const Clock& clock_;
 };
 

@@ -8,8 +8,7 @@
 
 namespace rqlite::rqlited {
 
-Status CapturedChanges::open(const Options& options, const Clock& clock,
-                             cluster::Cluster& cluster) {
+Status CapturedChanges::open(const Options& options, const Clock& clock) {
   if (options.cdc_config.empty()) return {};
   constexpr const char* kFailed = "failed to create CDC Service";
   Result<cdc::Config> config = cdc::read_config(options.cdc_config, posix_file_system());
@@ -22,8 +21,24 @@ Status CapturedChanges::open(const Options& options, const Clock& clock,
                          posix_file_system(), clock);
   if (!service.ok()) return service.error().with_context(kFailed);
   service_ = std::move(*service);
-  cluster.send_changes(*service_);
   return {};
+}
+
+void CapturedChanges::start(replica::Store& store, cluster::Cluster& cluster,
+                            peer::Routes& routes) {
+  cdc::add_routes(routes, service_.get());
+  if (!service_) return;
+  members_ = std::make_unique<cdc::ChangesOfMembers>(
+      store.raft_id(), cluster.client(), [&store] { return store.membership(); },
+      [&cluster] { return cluster.headers(); });
+  service_->start(*members_);
+}
+
+void CapturedChanges::stop() {
+  if (!members_) return;
+  members_->stop();
+  service_->stop();
+  members_.reset();
 }
 
 void CapturedChanges::feed_from(replica::Store::Options& store) {

@@ -6,6 +6,7 @@
 
 #include "base/clock.h"
 #include "base/status.h"
+#include "cdc/changes_of_members.h"
 #include "cdc/service.h"
 #include "http/metrics.h"
 #include "json/json_writer.h"
@@ -24,9 +25,13 @@ namespace rqlite::rqlited {
 // Threads: the main thread, except that add_to() and set_leads() may run on any.
 class CapturedChanges {
  public:
-  // Reads the settings, and opens the queue of changes, which `cluster` sends on. The arguments
-  // must outlive *this. The error is fatal.
-  Status open(const Options& options, const Clock& clock, cluster::Cluster& cluster);
+  // Reads the settings, and opens the queue of changes. The arguments must outlive *this. The error
+  // is fatal.
+  Status open(const Options& options, const Clock& clock);
+  // Sends the changes on, and adds the routes for other members. The store and the cluster must
+  // exist until stop().
+  void start(replica::Store& store, cluster::Cluster& cluster, peer::Routes& routes);
+  void stop();
   // Has the store report the rows that clients change.
   void feed_from(replica::Store::Options& store);
   void set_leads(bool leads);
@@ -40,8 +45,9 @@ class CapturedChanges {
 
  private:
   cdc::Config config_;
-  std::unique_ptr<cdc::Service> service_;  // null: no change data capture
-  std::vector<raft::RaftId> voters_;       // used by on_members()
+  std::unique_ptr<cdc::ChangesOfMembers> members_;  // from start() to stop()
+  std::unique_ptr<cdc::Service> service_;           // null: no change data capture
+  std::vector<raft::RaftId> voters_;                // used by on_members()
 };
 
 }  // namespace rqlite::rqlited

@@ -142,7 +142,7 @@ Status Node::start(const std::function<bool()>& stop_is_wanted) {
   api.process_vars.values = [process](http::DebugVars& vars) { process->add_to(vars); };
   api_ = std::make_unique<http::Api>(std::move(api), std::move(*credentials), clock_);
   RETURN_IF_ERROR(open_cluster(shares));
-  RETURN_IF_ERROR(changes_.open(options_, clock_, *cluster_));
+  RETURN_IF_ERROR(changes_.open(options_, clock_));
   see_what_is_there();
   const bool has_cluster =
       replica::has_data(posix_file_system(), snapshot::DatabaseFiles(options_.data_directory));
@@ -307,13 +307,6 @@ Status Node::open_cluster(const OpenFiles& shares) {
   // A leader may spend this long on a failed leadership transfer before it serves requests again.
   cluster.proxy.retry.patience = std::max<std::chrono::nanoseconds>(cluster.proxy.retry.patience,
                                                                     2 * election_timeout(options_));
-  cluster.transactions.has_users = !options_.auth.empty();
-  cluster.transactions.idle_max = options_.transaction_idle;
-  cluster.transactions.interactive_max = options_.transaction_interactive;
-  cluster.transactions.age_max = options_.transaction_timeout;
-  cluster.transactions.bytes_max =
-      std::max<std::uint64_t>(transactions::Host::Limits::kBytesMin,
-                              request_bytes_max(options_) * http::RequestMemory::kCopies / 2);
   cluster.members.connect_timeout =
       std::min<Options::Duration>(2s, options_.cluster_connect_timeout);
   cluster.members.transfer_timeout = election_timeout(options_);
@@ -413,7 +406,7 @@ Status Node::open_store(std::size_t readers) {
     cluster_->on_members(cluster_id, secret, members);
     changes_.on_members(cluster_id, members);
   };
-  store->scrub = [this](std::function<void(Status)> then) { cluster_->scrub(std::move(then)); };
+  store->scrub = [this](const std::function<void(Status)>& then) { start_scrub(then); };
   store->recovery = peers_.recovery;
   store->memory_bytes = memory_limit;
   store->on_unstoppable = [] {
@@ -445,9 +438,33 @@ Status Node::open_to_all() {
       {static_cast<std::uint32_t>(random_from_system()), store_->consensus().log_end_at_start()});
   if (!begun.ok()) warn("store", "this start is not recorded: {}", begun.text());
   cluster_->open(*store_, numbers->first());
+  services_ = std::make_unique<Services>(*store_, *cluster_, transaction_limits(), clock_);
+  scrubber_ = &services_->scrubber;
+  peer::Routes routes = services_->routes();
+  changes_.start(*store_, *cluster_, routes);
+  cluster_->serve(std::move(routes));
   open_queue(std::move(*numbers));
-  api_->node().open(*store_, *queue_, *cluster_);
+  api_->node().open({*store_, *queue_, *cluster_, services_->requests, services_->transactions,
+                     services_->scrubber});
   return {};
+}
+
+transactions::Host::Limits Node::transaction_limits() const {
+  transactions::Host::Limits limits;
+  limits.has_users = !options_.auth.empty();
+  limits.idle_max = options_.transaction_idle;
+  limits.interactive_max = options_.transaction_interactive;
+  limits.age_max = options_.transaction_timeout;
+  limits.bytes_max =
+      std::max<std::uint64_t>(transactions::Host::Limits::kBytesMin,
+                              request_bytes_max(options_) * http::RequestMemory::kCopies / 2);
+  return limits;
+}
+
+void Node::start_scrub(const scrub::Scrubber::Done& done) {
+  if (scrub::Scrubber* scrubber = scrubber_) return scrubber->begin(done);
+  const bool waits = cluster_->client().later(100ms, [this, done] { start_scrub(done); });
+  if (!waits) done({Code::kUnavailable, "store not open"});
 }
 
 void Node::open_queue(queue::SequenceNumbers numbers) {

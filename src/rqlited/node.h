@@ -1,5 +1,6 @@
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -28,6 +29,7 @@
 #include "rqlited/peers_file.h"
 #include "rqlited/profiles.h"
 #include "rqlited/second_cluster.h"
+#include "rqlited/services.h"
 #include "rqlited/users_file.h"
 #include "snapshot/database_files.h"
 #include "sqlite/extensions.h"
@@ -87,7 +89,11 @@ class Node {
   Status open_store(std::size_t readers);
   // Gives clients and other nodes access to the store.
   Status open_to_all();
+  [[nodiscard]] transactions::Host::Limits transaction_limits() const;
+  // Compares the databases of all members as soon as there is a scrubber. On any thread.
+  void start_scrub(const scrub::Scrubber::Done& done);
   void open_queue(queue::SequenceNumbers numbers);
+  void close_cluster();
   // Removes this node from its cluster, if it is a member. False: that failed.
   bool leave();
   // Transfers leadership if this node leads and there is another voter.
@@ -123,6 +129,8 @@ class Node {
   CapturedChanges changes_;
   NodeTls node_tls_;
   std::unique_ptr<cluster::Cluster> cluster_;
+  std::unique_ptr<Services> services_;
+  std::atomic<scrub::Scrubber*> scrubber_{nullptr};  // that of services_, for the store's threads
   std::unique_ptr<net::Server> server_;
   std::unique_ptr<replica::Store> store_;
   std::unique_ptr<queue::WriteQueue> queue_;

@@ -32,11 +32,17 @@ Node::~Node() {
   // Replies pending in the API refer to the server, which is destroyed first.
   if (api_) api_->close();
   // Requests from other nodes use the store.
-  if (cluster_) cluster_->close();
+  close_cluster();
   if (!server_) return;
   server_->stop(kLastAnswerPatience);
   if (cluster_) cluster_->join();  // its threads wait for the server's threads
   server_->join();
+}
+
+void Node::close_cluster() {
+  changes_.stop();
+  if (services_) services_->stop();
+  if (cluster_) cluster_->close();
 }
 
 bool Node::leave() {
@@ -82,7 +88,7 @@ bool Node::stop(bool leaves) {
   say_what_is_left(left);
   const bool all_stored = left.nothing();
   api_->close();
-  cluster_->transactions().host().close();  // commits that are under way go on
+  services_->transactions.host().close();  // commits that are under way go on
   const std::chrono::nanoseconds patience = all_stored ? kAnswerPatience : kLastAnswerPatience;
   cluster_->leader_proxy().end_after(patience);
   server_->stop(patience + kLastWordsPatience);
@@ -92,13 +98,14 @@ bool Node::stop(bool leaves) {
   if (options_.raft_shutdown_stepdown) hand_over();
   if (discovery_) discovery_->stop();
   exported_.stop();
-  cluster_->close();
+  close_cluster();
   store_->close(kSnapshotPatience);
   // Threads of the cluster and the server use the store; the cluster's wait for the server's.
   cluster_->join();
   server_->join();
   discovery_.reset();  // its thread uses the store
   queue_.reset();
+  services_.reset();
   cluster_.reset();
   store_.reset();
   server_.reset();

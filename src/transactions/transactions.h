@@ -5,14 +5,13 @@
 
 #include "base/clock.h"
 #include "net/client.h"
-#include "net/message.h"
-#include "proxy/leader_proxy.h"
+#include "peer/routes.h"
+#include "proxy/forwarder.h"
 #include "requests/requests.h"
 #include "transactions/call.h"
 #include "transactions/host.h"
 
 namespace rqlite::replica {
-class ClusterMember;
 class Database;
 }  // namespace rqlite::replica
 
@@ -31,25 +30,22 @@ class Transactions final : private Host::Dependencies {
     replica::Database& database;
     replica::ClusterMember& self;
     requests::Requests& requests;
-    proxy::LeaderProxy& leader;
+    proxy::Forwarder& forwarder;
     net::Client& client;
-    std::function<net::HeaderFields()> headers;  // of requests to other members
     const Clock& clock;
     MemoryBudget* budget = nullptr;  // for large values; null: no limit
   };
-  Transactions(Node node, const Host::Limits& limits);
+  Transactions(const Node& node, const Host::Limits& limits);
 
   // As Host::call(). kUnknown: the response of the host was lost.
   void call(Call call, Then then);
-  // Answers another node's call(), on the thread of the inter-node port.
-  void answer(const net::Request& request, std::shared_ptr<net::Reply> reply);
+  // Lets other nodes' call() reach this one.
+  void add_routes(peer::Routes& routes);
 
   [[nodiscard]] Host& host() { return host_; }
 
  private:
-  class BeginOnLeader;
-
-  [[nodiscard]] net::Call call_to(const std::string& address, const Call& call) const;
+  void answer(const net::Request& request, std::shared_ptr<net::Reply> reply);
 
   void take_view(execution::Level level, OnView then) override;
   raft::Index applied_index() override;
@@ -58,6 +54,7 @@ class Transactions final : private Host::Dependencies {
   bool later(Nanos delay, std::function<void()> work) override;
 
   const Node node_;
+  const proxy::LeaderRoute<Call, Reply> route_;
   Host host_;
 };
 

@@ -1,8 +1,8 @@
-#include "cluster/scrub_verdict.h"
+#include "scrub/scrub_verdict.h"
 
 #include <gtest/gtest.h>
 
-namespace rqlite::cluster {
+namespace rqlite::scrub {
 namespace {
 
 using execution::ContentDigest;
@@ -143,4 +143,4 @@ TEST(ScrubMessagesTest, TravelWhole) {
 }
 
 }  // namespace
-}  // namespace rqlite::cluster
+}  // namespace rqlite::scrub

@@ -1,4 +1,4 @@
-#include "cluster/scrubber.h"
+#include "scrub/scrubber.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -8,12 +8,13 @@
 #include <utility>
 
 #include "base/log.h"
-#include "cluster/scrub_verdict.h"
 #include "membership/membership_changer.h"
 #include "peer/fetch_all.h"
 #include "peer/peer_protocol.h"
+#include "replica/store.h"
+#include "scrub/scrub_verdict.h"
 
-namespace rqlite::cluster {
+namespace rqlite::scrub {
 namespace {
 
 using namespace std::chrono_literals;
@@ -36,11 +37,27 @@ std::optional<T> await(std::future<T> future, const Pause& pause) {
   return future.get();
 }
 
+void send_digest(replica::Store& store, net::Request request, std::shared_ptr<net::Reply> reply) {
+  const auto index = peer::number_of(request, "index");
+  if (!index) return reply->send(peer::bad_request("there is no such index"));
+  store.when_scrubbed(raft::Index(*index), [reply](const Result<execution::ContentDigest>& digest) {
+    reply->send(digest.ok() ? peer::content(encode(*digest)) : peer::failure(digest.error()));
+  });
+}
+
+void replace_database(replica::Store& store, net::Request request,
+                      std::shared_ptr<net::Reply> reply) {
+  std::optional<std::vector<std::string>> tables = decode_tables(request.body);
+  if (!tables) return reply->send(peer::bad_request("the names of the tables cannot be read"));
+  store.replace_damaged(std::move(*tables));
+  reply->send(net::Response::bare(200));
+}
+
 }  // namespace
 
-Scrubber::Scrubber(Node& node, net::Client& client, const Clock& clock,
+Scrubber::Scrubber(replica::Store& store, net::Client& client, const Clock& clock,
                    std::function<net::HeaderFields()> make_headers, Options options)
-    : node_(node),
+    : store_(store),
       client_(client),
       clock_(clock),
       make_headers_(std::move(make_headers)),
@@ -48,6 +65,11 @@ Scrubber::Scrubber(Node& node, net::Client& client, const Clock& clock,
       pause_(std::make_shared<Pause>(clock)),
       jobs_(std::make_shared<membership::Jobs>(pause_)),
       thread_("scrub-leader", [this] { work(); }) {}
+
+void Scrubber::add_routes(peer::Routes& routes) {
+  routes.add("GET", kDigestPath, std::bind_front(send_digest, std::ref(store_)));
+  routes.add("POST", kDamagePath, std::bind_front(replace_database, std::ref(store_)));
+}
 
 void Scrubber::stop() {
   jobs_->close();
@@ -69,13 +91,13 @@ Scrubber::Report Scrubber::report() {
 }
 
 Status Scrubber::run() {
-  RETURN_IF_ERROR(node_.leads());
+  RETURN_IF_ERROR(store_.may_write());
   const TimePoint began = clock_.now();
-  members_ = node_.membership();
+  members_ = store_.membership();
   asked_.clear();
   damaged_.clear();
   for (const auto& [id, entry] : members_.entries()) {
-    if (id != node_.raft_id()) asked_.insert(id);
+    if (id != store_.raft_id()) asked_.insert(id);
   }
   {
     MutexLock lock(mutex_);
@@ -116,9 +138,9 @@ Status Scrubber::read_part(Bytes& from) {
     Result<execution::ContentDigest> own = read_own(*at);
     if (own.ok()) {
       Digests digests;
-      digests.emplace(node_.raft_id(), std::move(*own));
+      digests.emplace(store_.raft_id(), std::move(*own));
       ask_others(*at, digests);
-      const ScrubVerdict verdict = compare(digests, node_.raft_id());
+      const ScrubVerdict verdict = compare(digests, store_.raft_id());
       note(verdict);
       from = verdict.next;
       MutexLock lock(mutex_);
@@ -132,19 +154,21 @@ Status Scrubber::read_part(Bytes& from) {
 }
 
 Result<raft::Index> Scrubber::put_step(BytesView from) {
-  RETURN_IF_ERROR(node_.leads());
+  RETURN_IF_ERROR(store_.may_write());
   auto promise = std::make_shared<std::promise<Result<raft::Index>>>();
   std::future<Result<raft::Index>> future = promise->get_future();
-  node_.scrub({from, options_.part_bytes}, [promise](const Status& status, raft::Index index) {
-    promise->set_value(status.ok() ? Result<raft::Index>(index) : Result<raft::Index>(status));
-  });
+  store_.scrub(
+      {from, options_.part_bytes},
+      std::make_unique<replica::Barrier>([promise](const Status& status, raft::Index index) {
+        promise->set_value(status.ok() ? Result<raft::Index>(index) : Result<raft::Index>(status));
+      }));
   return await(std::move(future), *pause_).value_or(membership::stopping());
 }
 
 Result<execution::ContentDigest> Scrubber::read_own(raft::Index at) {
   auto promise = std::make_shared<std::promise<Result<execution::ContentDigest>>>();
   std::future<Result<execution::ContentDigest>> future = promise->get_future();
-  node_.when_scrubbed(at, [promise](const Result<execution::ContentDigest>& digest) {
+  store_.when_scrubbed(at, [promise](const Result<execution::ContentDigest>& digest) {
     promise->set_value(digest);
   });
   return await(std::move(future), *pause_).value_or(membership::stopping());
@@ -187,7 +211,7 @@ void Scrubber::note(const ScrubVerdict& verdict) {
 }
 
 Status Scrubber::conclude() {
-  const raft::RaftId self = node_.raft_id();
+  const raft::RaftId self = store_.raft_id();
   std::size_t sound_voters = 0;
   for (const auto& [id, entry] : members_.entries()) {
     const bool answered = id == self || asked_.contains(id);
@@ -231,8 +255,8 @@ Status Scrubber::conclude() {
 
 Status Scrubber::replace(raft::RaftId member, const std::set<std::string>& tables) {
   std::vector<std::string> names(tables.begin(), tables.end());
-  if (member == node_.raft_id()) {
-    node_.replace_damaged(std::move(names));
+  if (member == store_.raft_id()) {
+    store_.replace_damaged(std::move(names));
     return {};
   }
   std::vector<net::Call> calls;
@@ -256,4 +280,4 @@ std::string Scrubber::name_of(raft::RaftId member) const {
   return entry == nullptr ? peer::to_text(member) : entry->member.node_id;
 }
 
-}  // namespace rqlite::cluster
+}  // namespace rqlite::scrub

@@ -11,7 +11,7 @@
 #include "execution/scrub_reader.h"
 #include "raft/types.h"
 
-namespace rqlite::cluster {
+namespace rqlite::scrub {
 
 // The result of comparing the members' digests of the same part of the database.
 struct ScrubVerdict {
@@ -46,4 +46,4 @@ std::optional<execution::ContentDigest> decode_content_digest(BytesView bytes);
 Bytes encode_tables(const std::vector<std::string>& tables);
 std::optional<std::vector<std::string>> decode_tables(BytesView bytes);
 
-}  // namespace rqlite::cluster
+}  // namespace rqlite::scrub

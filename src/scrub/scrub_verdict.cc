@@ -1,4 +1,4 @@
-#include "cluster/scrub_verdict.h"
+#include "scrub/scrub_verdict.h"
 
 #include <algorithm>
 #include <protozero/pbf_writer.hpp>
@@ -7,7 +7,7 @@
 #include "base/check.h"
 #include "peer/fields.h"
 
-namespace rqlite::cluster {
+namespace rqlite::scrub {
 namespace {
 
 using peer::fixed64;
@@ -259,4 +259,4 @@ std::optional<std::vector<std::string>> decode_tables(BytesView bytes) {
   return whole ? std::optional(std::move(tables)) : std::nullopt;
 }
 
-}  // namespace rqlite::cluster
+}  // namespace rqlite::scrub

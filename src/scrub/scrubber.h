@@ -14,14 +14,19 @@
 #include "base/mutex.h"
 #include "base/pause.h"
 #include "base/thread.h"
-#include "cluster/scrub_verdict.h"
 #include "command/command.h"
 #include "execution/scrub_reader.h"
 #include "membership/jobs.h"
 #include "net/client.h"
+#include "peer/routes.h"
 #include "replica/membership.h"
+#include "scrub/scrub_verdict.h"
 
-namespace rqlite::cluster {
+namespace rqlite::replica {
+class Store;
+}  // namespace rqlite::replica
+
+namespace rqlite::scrub {
 
 // Compares the databases of all members, as the leader. A member that differs from the majority
 // replaces its database with a snapshot.
@@ -35,20 +40,6 @@ namespace rqlite::cluster {
 // Thread-safe. Works on its own thread, "scrub-leader".
 class Scrubber {
  public:
-  // The part of this node that it needs. Thread-safe; callbacks may run on this stack.
-  class Node {
-   public:
-    virtual ~Node() = default;
-    [[nodiscard]] virtual raft::RaftId raft_id() = 0;
-    [[nodiscard]] virtual replica::Membership membership() = 0;
-    virtual void scrub(const command::ScrubStep& step,
-                       std::function<void(const Status&, raft::Index)> then) = 0;
-    virtual void when_scrubbed(raft::Index at, execution::ScrubReader::Then then) = 0;
-    // Ok if this node leads.
-    [[nodiscard]] virtual Status leads() = 0;
-    // Replaces this node's own database, for which it gives up leadership.
-    virtual void replace_damaged(std::vector<std::string> tables) = 0;
-  };
   struct Options {
     std::uint32_t part_bytes = 1 << 20;
     std::chrono::nanoseconds part_interval{std::chrono::milliseconds(30)};  // at least
@@ -74,9 +65,12 @@ class Scrubber {
   using Done = std::function<void(const Status&)>;
 
   // `make_headers` returns the headers of every request to another member. All must outlive it.
-  Scrubber(Node& node, net::Client& client, const Clock& clock,
+  Scrubber(replica::Store& store, net::Client& client, const Clock& clock,
            std::function<net::HeaderFields()> make_headers, Options options);
   ~Scrubber() { stop(); }
+
+  // Lets the leader's scrubber reach this member.
+  void add_routes(peer::Routes& routes);
 
   // Starts a run once the earlier ones have ended. kNotLeader: another node leads.
   void begin(Done done);
@@ -102,7 +96,7 @@ class Scrubber {
   Status replace(raft::RaftId member, const std::set<std::string>& tables);
   [[nodiscard]] std::string name_of(raft::RaftId member) const;
 
-  Node& node_;
+  replica::Store& store_;
   net::Client& client_;
   const Clock& clock_;
   const std::function<net::HeaderFields()> make_headers_;
@@ -121,4 +115,4 @@ class Scrubber {
   Thread thread_;
 };
 
-}  // namespace rqlite::cluster
+}  // namespace rqlite::scrub

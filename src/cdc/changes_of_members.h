@@ -8,21 +8,26 @@
 #include <utility>
 #include <vector>
 
+#include "cdc/service.h"
 #include "cdc/transmitter.h"
 #include "net/client.h"
+#include "peer/routes.h"
 #include "replica/membership.h"
 
-namespace rqlite::cluster {
+namespace rqlite::cdc {
 
-// Between nodes. POST: cdc::OtherMembers::Progress, as "index" and "settled". Earlier releases do
+// Between nodes. POST: OtherMembers::Progress, as "index" and "settled". Earlier releases do
 // not know the latter.
 inline constexpr std::string_view kDeliveredPath = "/peer/2/changes/delivered";
-// GET: cdc::MissedChanges after a cdc::Position, as "after", "part" and "rows". Earlier releases
+// GET: MissedChanges after a Position, as "after", "part" and "rows". Earlier releases
 // send only the first, and get only whole entries.
 inline constexpr std::string_view kChangesPath = "/peer/2/changes";
 
+// Answers these two. `service` is null on a node that captures nothing.
+void add_routes(peer::Routes& routes, Service* service);
+
 // Talks to the other voters about captured changes.
-class ChangesOfMembers final : public cdc::OtherMembers {
+class ChangesOfMembers final : public OtherMembers {
  public:
   // `membership` returns the current members, `make_headers` the headers of every request to one.
   // `client` must outlive it.
@@ -35,7 +40,7 @@ class ChangesOfMembers final : public cdc::OtherMembers {
         make_headers_(std::move(make_headers)) {}
 
   void announce(const Progress& progress) override;
-  Answers ask(const cdc::Position& sent) override;
+  Answers ask(const Position& sent) override;
   // Ends a running ask() and makes later ones fail.
   void stop() { stopping_ = true; }
 
@@ -50,4 +55,4 @@ class ChangesOfMembers final : public cdc::OtherMembers {
   std::atomic<bool> stopping_{false};
 };
 
-}  // namespace rqlite::cluster
+}  // namespace rqlite::cdc

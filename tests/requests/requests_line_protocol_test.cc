@@ -11,7 +11,6 @@
 #include "base/clock.h"
 #include "base/file_system.h"
 #include "cluster/cluster.h"
-#include "cluster/line_protocol.h"
 #include "command/request.h"
 #include "fakes/fake_headers.h"
 #include "fakes/fake_reply.h"
@@ -20,9 +19,10 @@
 #include "peer/peer_protocol.h"
 #include "replica/identity.h"
 #include "replica/store.h"
+#include "requests/line_protocol.h"
 #include "sqlite/maintenance.h"
 
-namespace rqlite::cluster {
+namespace rqlite::requests {
 namespace {
 
 using namespace std::chrono_literals;
@@ -62,16 +62,16 @@ class Member {
   Member(const std::string& name, bool founds) {
     const snapshot::DatabaseFiles paths(folder_.path());
     CHECK(posix_file_system().make_directories(paths.raft()).ok());
-    Cluster::Options options;
+    cluster::Cluster::Options options;
     options.raft_id = *replica::read_or_make_raft_id(posix_file_system(), paths);
     options.node_id = name;
     options.release = {.level_max = command::kLevelMax, .sqlite = sqlite::library_source()};
     options.port.host = "127.0.0.1";
     options.port.port = std::to_string(free_port());
     options.raft_address = "127.0.0.1:" + options.port.port;
-    auto cluster = Cluster::listen(options, no_clients_, clock_);
-    CHECK(cluster.ok());
-    cluster_ = std::move(*cluster);
+    auto listening = cluster::Cluster::listen(options, no_clients_, clock_);
+    CHECK(listening.ok());
+    cluster_ = std::move(*listening);
     CHECK(cluster_->read_vote({}, posix_file_system(), paths.founding()).ok());
 
     replica::Store::Options store;
@@ -93,7 +93,11 @@ class Member {
               .begin(posix_file_system(), paths.raft() + "/starts", store_->cluster_id(), {1, {}})
               .ok());
     cluster_->open(*store_, 1);
-    protocol_ = std::make_unique<LineProtocol>(cluster_->requests());
+    requests_ = std::make_unique<Requests>(*store_, *store_, cluster_->forwarder(), clock_);
+    peer::Routes routes;
+    requests_->add_routes(routes);
+    cluster_->serve(std::move(routes));
+    protocol_ = std::make_unique<LineProtocol>(*requests_);
   }
   ~Member() {
     protocol_.reset();
@@ -116,7 +120,7 @@ class Member {
         << result.text;
   }
   [[nodiscard]] replica::Store& store() { return *store_; }
-  [[nodiscard]] requests::Requests& requests() { return cluster_->requests(); }
+  [[nodiscard]] Requests& requests() { return *requests_; }
   [[nodiscard]] std::string pass() {
     const net::HeaderFields headers = cluster_->headers();
     return std::string(net::find_field(headers, peer::kClusterHeader).value_or(""));
@@ -161,8 +165,9 @@ class Member {
   const SystemClock clock_;
   const TemporaryFolder folder_{"member"};
   NoClientRequests no_clients_;
-  std::unique_ptr<Cluster> cluster_;
+  std::unique_ptr<cluster::Cluster> cluster_;
   std::unique_ptr<replica::Store> store_;
+  std::unique_ptr<Requests> requests_;
   std::unique_ptr<LineProtocol> protocol_;
 };
 
@@ -197,7 +202,9 @@ TEST(LineProtocolTest, LeaderRefusesTwoRequestsInOneMessage) {
   request.headers = &headers;
   request.body = batch;
   const auto reply = std::make_shared<FakeReply>();
-  leader.requests().answer(request, reply);
+  peer::Routes routes;
+  leader.requests().add_routes(routes);
+  routes.find(peer::kRequestPath)->handle(request, reply);
   ASSERT_TRUE(reply->response_);
   EXPECT_THAT(reply->response_->body, HasSubstr("the request cannot be read"));
 }
@@ -221,4 +228,4 @@ TEST(LineProtocolTest, LeaderRefusesAWriteWithoutTheSecret) {
 }
 
 }  // namespace
-}  // namespace rqlite::cluster
+}  // namespace rqlite::requests

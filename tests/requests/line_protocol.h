@@ -15,7 +15,7 @@
 #include "requests/requests.h"
 #include "requests/statements.h"
 
-namespace rqlite::cluster {
+namespace rqlite::requests {
 
 // A protocol of its own on a port of its own: each line is a statement. The response to a read is a
 // line for each row, the one to a write says how many rows it changed, and an empty line ends both.
@@ -98,4 +98,4 @@ class LineProtocol {
   std::thread thread_;
 };
 
-}  // namespace rqlite::cluster
+}  // namespace rqlite::requests

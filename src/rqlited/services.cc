@@ -1,0 +1,28 @@
+#include "rqlited/services.h"
+
+#include "replica/store.h"
+
+namespace rqlite::rqlited {
+
+Services::Services(replica::Store& store, cluster::Cluster& cluster,
+                   const transactions::Host::Limits& limits, const Clock& clock)
+    : requests(store, store, cluster.forwarder(), clock),
+      transactions({store, store, requests, cluster.forwarder(), cluster.client(), clock,
+                    cluster.options().port.budget},
+                   limits),
+      scrubber(store, cluster.client(), clock, [&cluster] { return cluster.headers(); }, {}) {}
+
+peer::Routes Services::routes() {
+  peer::Routes routes;
+  requests.add_routes(routes);
+  transactions.add_routes(routes);
+  scrubber.add_routes(routes);
+  return routes;
+}
+
+void Services::stop() {
+  transactions.host().close();
+  scrubber.stop();
+}
+
+}  // namespace rqlite::rqlited

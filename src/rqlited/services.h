@@ -1,0 +1,34 @@
+#pragma once
+
+#include "base/clock.h"
+#include "cluster/cluster.h"
+#include "peer/routes.h"
+#include "requests/requests.h"
+#include "scrub/scrubber.h"
+#include "transactions/transactions.h"
+
+namespace rqlite::replica {
+class Store;
+}  // namespace rqlite::replica
+
+namespace rqlite::rqlited {
+
+// The services that every node builds on its store and its cluster.
+//
+// Threads: the main thread constructs, stops and destroys it. The services are thread-safe.
+struct Services {
+  // `cluster` must be open. The references must outlive *this.
+  Services(replica::Store& store, cluster::Cluster& cluster,
+           const transactions::Host::Limits& limits, const Clock& clock);
+
+  // Their routes on the inter-node port, which must end its threads before *this is destroyed.
+  [[nodiscard]] peer::Routes routes();
+  // Call this before the cluster closes.
+  void stop();
+
+  requests::Requests requests;
+  transactions::Transactions transactions;
+  scrub::Scrubber scrubber;
+};
+
+}  // namespace rqlite::rqlited
