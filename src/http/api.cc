@@ -24,6 +24,29 @@
 
 namespace rqlite::http {
 
+namespace {
+
+// What the API must know of a route besides its permissions.
+struct Traits {
+  // kList: a JSON list of statements, or the parameter `q` of a GET. kListOrText: also one SQL
+  // text.
+  enum class Body : std::uint8_t { kOther, kList, kListOrText, kHrana, kFile };
+  Body body = Body::kOther;
+  bool may_write = false;             // so other members get copies of its statements
+  bool counts_as_writer = false;      // its clients are listed in /status
+  std::string_view name = "request";  // in the refusal of a forwarded request
+};
+using Body = Traits::Body;
+
+constexpr Traits kOfExecute{Body::kListOrText, true, true, "Execute"};
+constexpr Traits kOfQuery{.body = Body::kListOrText, .name = "query"};
+constexpr Traits kOfRequest{Body::kList, true, true, "Request"};
+constexpr Traits kOfTransaction{.body = Body::kList, .may_write = true};
+constexpr Traits kOfLibsql{.body = Body::kHrana, .may_write = true};
+constexpr Traits kOfLoad{Body::kFile, true, true, "load"};
+
+}  // namespace
+
 // The first matching route wins. A prefix matches every path that begins with it.
 struct Api::Route {
   std::string_view path;
@@ -33,6 +56,7 @@ struct Api::Route {
   std::string_view preset_type;
   std::optional<Counter> counter;
   void (*answer)(LocalNode&, net::Request, std::shared_ptr<net::Reply>);
+  Traits traits = {};
 
   [[nodiscard]] bool allows(std::string_view method) const;
 };
@@ -49,43 +73,33 @@ bool Api::Route::allows(std::string_view method) const {
 
 std::optional<net::Response> Api::find_route(net::Request& request, const Route*& route) const {
   using enum logins::Permission;
+  // clang-format off
   static const std::array<Route, 37> kRoutes{{
-      {"/db/execute", true, "POST", {kExecute}, net::kJsonType, Counter::kExecutions, execute},
-      {"/db/query", true, "GET POST", {kQuery}, net::kJsonType, Counter::kQueries, query},
-      {"/db/request",
-       true,
-       "POST",
-       {kQuery, kExecute},
-       net::kJsonType,
-       Counter::kRequests,
-       unified},
-      {"/db/script",
-       false,
-       "POST",
-       {kQuery, kExecute},
-       net::kJsonType,
-       Counter::kRequests,
-       unified},
-      {"/db/transaction", false, "POST", {kQuery, kExecute}, net::kJsonType, {}, transaction},
-      {"/db/transaction/",
-       true,
-       "POST DELETE",
-       {kQuery, kExecute},
-       net::kJsonType,
-       {},
-       transaction},
+      {"/db/execute", true, "POST", {kExecute}, net::kJsonType,
+       Counter::kExecutions, execute, kOfExecute},
+      {"/db/query", true, "GET POST", {kQuery}, net::kJsonType, Counter::kQueries, query, kOfQuery},
+      {"/db/request", true, "POST", {kQuery, kExecute}, net::kJsonType,
+       Counter::kRequests, unified, kOfRequest},
+      {"/db/script", false, "POST", {kQuery, kExecute}, net::kJsonType,
+       Counter::kRequests, unified, kOfRequest},
+      {"/db/transaction", false, "POST", {kQuery, kExecute}, net::kJsonType, {}, transaction,
+       kOfTransaction},
+      {"/db/transaction/", true, "POST DELETE", {kQuery, kExecute}, net::kJsonType, {},
+       transaction, kOfTransaction},
       {"/db/queue", false, "GET", {kExecute}, net::kJsonType, {}, queue_state},
-      {"/db/backup", true, "GET", {kBackup}, {}, Counter::kBackups, backup},
-      {"/db/load", true, "POST", {kLoad}, {}, Counter::kLoads, load},
-      {"/db/sql", true, "GET POST", {kQuery}, net::kJsonType, Counter::kSqlAnalyze, analyze_sql},
-      {"/boot", false, "POST", {kLoad}, {}, Counter::kBoot, boot},
+      {"/db/backup", true, "GET", {kBackup}, {}, Counter::kBackups, backup, {.name = "backup"}},
+      {"/db/load", true, "POST", {kLoad}, {}, Counter::kLoads, load, kOfLoad},
+      {"/db/sql", true, "GET POST", {kQuery}, net::kJsonType,
+       Counter::kSqlAnalyze, analyze_sql, {Body::kList}},
+      {"/boot", false, "POST", {kLoad}, {}, Counter::kBoot, boot, {Body::kFile}},
       {"/snapshot", false, "POST", {kSnapshot}, {}, Counter::kUserSnapshots, snapshot},
       {"/reap", false, "POST", {kSnapshot}, {}, Counter::kUserReaps, reap},
-      {"/remove", true, "DELETE", {kRemove}, {}, {}, remove},
+      {"/remove", true, "DELETE", {kRemove}, {}, {}, remove, {.name = "remove node"}},
       {"/status", true, "GET", {kStatus}, net::kJsonType, Counter::kStatus, status},
       {"/metrics", false, "GET", {kStatus}, {}, {}, metrics},
       {"/nodes", true, "GET", {kStatus}, net::kJsonType, {}, nodes},
-      {"/leader", false, "GET POST", {kLeaderOps}, net::kJsonType, {}, leader},
+      {"/leader", false, "GET POST", {kLeaderOps}, net::kJsonType, {}, leader,
+       {.name = "stepdown"}},
       {"/scrub", false, "POST", {kLeaderOps}, net::kJsonType, {}, start_scrub},
       {"/slow-query", false, "GET POST", {kLeaderOps}, net::kJsonType, {}, slow_query},
       {"/activity", false, "GET POST", {kLeaderOps}, net::kJsonType, {}, activity},
@@ -93,11 +107,11 @@ std::optional<net::Response> Api::find_route(net::Request& request, const Route*
       {"/licenses", false, "GET", {kStatus}, net::kTextType, {}, licenses},
       {"/debug/vars", false, {}, {kStatus}, net::kJsonType, {}, debug_vars},
       {"/debug/pprof", true, {}, {kStatus}, {}, {}, profile},
-      {"/v1/execute", false, "POST", {kQuery}, {}, {}, libsql},
-      {"/v1/batch", false, "POST", {kQuery}, {}, {}, libsql},
-      {"/v2/pipeline", false, "POST", {kQuery}, {}, {}, libsql},
-      {"/v3/pipeline", false, "POST", {kQuery}, {}, {}, libsql},
-      {"/v3/cursor", false, "POST", {kQuery}, {}, {}, libsql},
+      {"/v1/execute", false, "POST", {kQuery}, {}, {}, libsql, kOfLibsql},
+      {"/v1/batch", false, "POST", {kQuery}, {}, {}, libsql, kOfLibsql},
+      {"/v2/pipeline", false, "POST", {kQuery}, {}, {}, libsql, kOfLibsql},
+      {"/v3/pipeline", false, "POST", {kQuery}, {}, {}, libsql, kOfLibsql},
+      {"/v3/cursor", false, "POST", {kQuery}, {}, {}, libsql, kOfLibsql},
       {"/v2", false, "GET", {}, {}, {}, libsql_probe},
       {"/v3", false, "GET", {}, {}, {}, libsql_probe},
       {"/health", false, "GET", {}, {}, {}, libsql_probe},
@@ -106,6 +120,7 @@ std::optional<net::Response> Api::find_route(net::Request& request, const Route*
       {"/console", false, {}, {}, {}, {}, console_root},
       {"/console", true, "GET", {kUi}, {}, Counter::kUi, console},
   }};
+  // clang-format on
   if (request.method == "OPTIONS") return net::Response::bare(200);
   // The node that forwards a request has already checked its origin.
   if (!request.is_forwarded) {
@@ -234,7 +249,7 @@ void Api::decided(const Route& route, bool allowed, const std::string& user, net
     return reply->send(refused(RequestOptions(request.parameters, node_.counters()), held));
   }
   if (!request.is_forwarded) reply = note(route, user, request, std::move(reply));
-  if (!route.path.starts_with("/db/") && route.answer != libsql) {
+  if (!route.path.starts_with("/db/") && route.traits.body != Body::kHrana) {
     return route.answer(node_, std::move(request), std::move(reply));
   }
   const Activity::Head head(request, user, reply);
@@ -244,14 +259,10 @@ void Api::decided(const Route& route, bool allowed, const std::string& user, net
 
 std::optional<RequestCost> Api::cost_of(const Route& route, const net::Request& head) const {
   using enum RequestCost::Form;
-  const bool is_get = head.method == "GET";
-  const bool is_text = is_get || has_text_body(head);
-  if (route.answer == execute) return node_.cost(is_text ? kSql : kList, /*may_write=*/true);
-  if (route.answer == query) return node_.cost(is_text ? kSql : kList, /*may_write=*/false);
-  if (route.answer == analyze_sql) return node_.cost(is_get ? kSql : kList, /*may_write=*/false);
-  if (route.answer == libsql) return node_.cost(kHrana, /*may_write=*/true);
-  if (route.answer != unified && route.answer != transaction) return std::nullopt;
-  return node_.cost(kList, /*may_write=*/true);
+  const Body body = route.traits.body;
+  if (body == Body::kOther || body == Body::kFile) return std::nullopt;
+  const bool is_text = head.method == "GET" || (body == Body::kListOrText && has_text_body(head));
+  return node_.cost(body == Body::kHrana ? kHrana : is_text ? kSql : kList, route.traits.may_write);
 }
 
 Status Api::hold_memory(const Route& route, const net::Request& request,
@@ -282,29 +293,18 @@ std::shared_ptr<net::Reply> Api::note(const Route& route, const std::string& use
                                       const net::Request& request,
                                       std::shared_ptr<net::Reply> reply) {
   Activity& activity = node_.activity();
-  const bool writes = route.answer == execute || route.answer == unified || route.answer == load;
-  if (writes) activity.note_write(request, user);
+  if (route.traits.counts_as_writer) activity.note_write(request, user);
   return activity.watch(request, user, std::move(reply));
-}
-
-net::Response Api::remote_refusal(const Route& route) {
-  std::string what = "request";
-  if (route.answer == execute) what = "Execute";
-  if (route.answer == query) what = "query";
-  if (route.answer == unified) what = "Request";
-  if (route.answer == backup) what = "backup";
-  if (route.answer == load) what = "load";
-  if (route.answer == remove) what = "remove node";
-  if (route.answer == leader) what = "stepdown";
-  return net::Response::text(401, "remote " + what + " not authorized");
 }
 
 std::optional<net::Response> Api::judge(const Route& route, bool allowed, std::string_view method,
                                         bool is_forwarded) {
   if (route.counter) node_.counters().add(*route.counter);
   if (!route.needed.empty()) node_.counters().add(allowed ? Counter::kAuthOk : Counter::kAuthFail);
-  if (!allowed && is_forwarded) return remote_refusal(route);
-  if (!allowed && route.answer == libsql) return libsql_unauthorized();
+  if (!allowed && is_forwarded) {
+    return net::Response::text(401, "remote " + std::string(route.traits.name) + " not authorized");
+  }
+  if (!allowed && route.traits.body == Body::kHrana) return libsql_unauthorized();
   if (!allowed) return net::Response::bare(401, route.preset_type);
   if (!route.allows(method)) return net::Response::bare(405, route.preset_type);
   return std::nullopt;
@@ -342,8 +342,7 @@ net::Handler::Admission Api::admission(const Route& route, bool allowed, std::st
   if (!allowed || !route.allows(method))
     return {judge(route, allowed, method, is_forwarded), nullptr};
   if (too_large) return {std::move(too_large), nullptr};
-  const bool takes_file = route.answer == load || route.answer == boot;
-  return {std::nullopt, takes_file ? node_.new_upload() : nullptr};
+  return {std::nullopt, route.traits.body == Body::kFile ? node_.new_upload() : nullptr};
 }
 
 }  // namespace rqlite::http

@@ -71,8 +71,6 @@ class Api final : public net::Handler, private LocalNode::Users {
   // Notes who sends the request; returns the reply to use for it.
   std::shared_ptr<net::Reply> note(const Route& route, const std::string& user,
                                    const net::Request& request, std::shared_ptr<net::Reply> reply);
-  // The refusal of a forwarded request, which the forwarding node had allowed.
-  static net::Response remote_refusal(const Route& route);
   // `too_large` is the refusal for a request that is allowed.
   Admission admission(const Route& route, bool allowed, std::string_view method, bool is_forwarded,
                       std::optional<net::Response> too_large);

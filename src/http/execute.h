@@ -13,8 +13,7 @@
 namespace rqlite::http {
 
 // POST /db/execute: has the leader write the statements to the log as one entry, and returns their
-// results. With `queue`, puts them into this node's write queue, which shares log entries between
-// requests.
+// results. With `queue`, see queued_write.h.
 void execute(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply);
 
 // Makes the callback that answers the client with the results of a write. `served_by` must outlive

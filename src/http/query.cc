@@ -12,6 +12,7 @@
 #include "command/request.h"
 #include "http/execute.h"
 #include "http/request_options.h"
+#include "http/sql_request.h"
 #include "json/json_writer.h"
 #include "net/connection_reply.h"
 #include "replica/cluster_member.h"
@@ -148,17 +149,12 @@ void query_here(LocalNode& node, net::Request& request, std::shared_ptr<net::Rep
                 OnRejected on_rejected) {
   const net::Parameters& parameters = request.parameters;
   const RequestOptions options(parameters, node.counters());
-  Result<requests::Statements> parsed =
-      request.method == "GET" ? Result<requests::Statements>(StatementsParser::of_text(
-                                    parameters.text("q", ""), options.flags))
-                              : parse_body(request, options.flags);
-  if (!parsed.ok()) return reply->send(net::Response::text(400, parsed.error().text()));
-  node.counters().add(Counter::kQueryStatements, parsed->count);
-  if (parsed->count == 0) return reply->send(net::Response::text(400, "no statements"));
-  if (!parsed->forbidden.empty()) return reply->send(failed_request(options, parsed->forbidden));
-  if (!node.is_open()) return reply->send(not_open_yet(options));
+  std::optional<Bytes> encoded = accept_statements(
+      node, request, options,
+      {.may_write = false, .takes_text = true, .counter = Counter::kQueryStatements}, *reply);
+  if (!encoded) return;
   execution::Query query = query_of(parameters, node.member());
-  query.request = std::move(parsed->encoded);
+  query.request = *std::move(encoded);
   node.database().query(std::move(query), std::make_unique<QueryReply>(options, std::move(reply),
                                                                        node.served_by(request),
                                                                        std::move(on_rejected)));
@@ -194,13 +190,11 @@ class UnifiedClient final : public requests::Client {
 // goes to this node's store.
 void unified_here(LocalNode& node, net::Request& request, std::shared_ptr<net::Reply> reply,
                   std::optional<ForwardedWrite> forwarded, std::function<void()> elsewhere) {
-  const RequestOptions options(request.parameters, node);
-  const Result<std::string> key = idempotency_key(request);
-  if (!key.ok()) return reply->send(net::Response::text(400, key.error().text()));
-  command::RequestFlags flags = options.flags;
+  RequestOptions options(request.parameters, node);
+  command::RequestFlags& flags = options.flags;
   flags.unified = true;
   flags.qualify_columns = request.parameters.has("qualify_columns");
-  requests::Texts texts = requests::Texts::kToRun;
+  SqlRoute route{.counter = Counter::kRequestStatements};
   if (request.path == "/db/script") {
     if (flags.transaction) {
       return reply->send(net::Response::text(400, "a script has no parameter 'transaction'"));
@@ -208,23 +202,17 @@ void unified_here(LocalNode& node, net::Request& request, std::shared_ptr<net::R
     flags.script = true;
     flags.bails = request.parameters.has("bail");
     if (request.parameters.has("session")) {
-      texts = requests::Texts::kAfterSession;
+      route.texts = requests::Texts::kAfterSession;
       flags.keeps_session = !request.parameters.has("last");
     }
   }
-  Result<requests::Statements> parsed = parse_json_body(request, flags, *key, texts);
-  if (!parsed.ok()) return reply->send(net::Response::text(400, parsed.error().text()));
-  node.counters().add(Counter::kRequestStatements, parsed->count);
-  if (parsed->count == 0) return reply->send(net::Response::text(400, "no statements"));
-  if (const std::string why = node.refusal(*parsed); !why.empty()) {
-    return reply->send(failed_request(options, why));
-  }
-  if (!node.is_open()) return reply->send(not_open_yet(options));
+  std::optional<Bytes> encoded = accept_statements(node, request, options, route, *reply);
+  if (!encoded) return;
   if (flags.script) {
     if (auto refusal = without_scripts(node, options)) return reply->send(*std::move(refusal));
   }
   execution::Query query = query_of(request.parameters, node.member());
-  query.request = std::move(parsed->encoded);
+  query.request = *std::move(encoded);
   const std::optional<command::Origin> origin = origin_of(forwarded);
   requests::run_here(node.database(), std::move(query), origin,
                      std::make_shared<UnifiedClient>(options, std::move(reply),
@@ -354,11 +342,8 @@ void analyze_sql(LocalNode& node, net::Request request, std::shared_ptr<net::Rep
   if (request.method == "GET" && !parameters.has("q")) {
     return reply->send(net::Response::text(400, "query not specified"));
   }
-  Result<requests::Statements> parsed =
-      request.method == "GET"
-          ? Result<requests::Statements>(StatementsParser::of_text(
-                parameters.text("q", ""), options.flags, {}, requests::Texts::kAsSent))
-          : parse_json_body(request, options.flags, {}, requests::Texts::kAsSent);
+  Result<requests::Statements> parsed = parse_statements(
+      request, options.flags, {.may_write = false, .texts = requests::Texts::kAsSent});
   if (!parsed.ok()) return reply->send(net::Response::text(400, parsed.error().text()));
   if (parsed->count == 0) return reply->send(net::Response::text(400, "no statements"));
   if (!node.is_open()) return reply->send(not_open_yet());

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/text_encoding.h"
 #include "http/local_node.h"
 
 namespace rqlite::http {
@@ -61,26 +60,6 @@ void note_key(net::Response& response, const command::RequestResult& result) {
   using Key = command::RequestResult::Key;
   if (result.key == Key::kReused) response = net::Response::text(422, result.error);
   if (result.key == Key::kReplayed) response.headers.emplace_back("Idempotency-Replayed", "true");
-}
-
-Result<requests::Statements> parse_body(net::Request& request, command::RequestFlags flags,
-                                        BytesView key) {
-  if (has_text_body(request)) {
-    RETURN_IF_ERROR(decode_text(request.body));
-    return StatementsParser::of_text(request.body, flags, key);
-  }
-  return parse_json_body(request, flags, key);
-}
-
-Result<requests::Statements> parse_json_body(net::Request& request, command::RequestFlags flags,
-                                             BytesView key, requests::Texts texts) {
-  // A parser keeps its buffers for the next body, which must not be large ones.
-  constexpr std::size_t kReusedBytesMax = 1 << 20;
-  if (request.body.size() > kReusedBytesMax) {
-    return StatementsParser().parse_json(request.body, flags, key, texts);
-  }
-  thread_local StatementsParser parser;
-  return parser.parse_json(request.body, flags, key, texts);
 }
 
 net::Response failed_request(const RequestOptions& options, const std::string& error) {
@@ -145,6 +124,13 @@ net::Response queue_wait_timeout(std::uint64_t number) {
   // this field, OkHttp does not.
   response.headers.emplace_back("Retry-After", "1");
   return with_number(std::move(response), number);
+}
+
+void send_made(const std::shared_ptr<net::Reply>& reply, bool is_large,
+               std::unique_ptr<net::ResponseMaker> maker) {
+  if (!is_large) return reply->send(std::move(maker));
+  reply->post_long(
+      [reply, maker = std::shared_ptr(std::move(maker))] { reply->send(maker->make()); });
 }
 
 net::Response results_response(json::ResultsJson::Text text, const std::string& served_by) {

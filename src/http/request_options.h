@@ -47,15 +47,6 @@ inline bool has_text_body(const net::Request& request) {
   return request.content_type.starts_with("text/plain");
 }
 
-// Parses the statements in `request`'s body: one text if it is text/plain, otherwise a JSON list.
-// `key`, if not empty, is the request's idempotency key.
-Result<requests::Statements> parse_body(net::Request& request, command::RequestFlags flags,
-                                        BytesView key = {});
-// The same for a body that can only be a JSON list.
-Result<requests::Statements> parse_json_body(net::Request& request, command::RequestFlags flags,
-                                             BytesView key = {},
-                                             requests::Texts texts = requests::Texts::kToRun);
-
 // Shows the effect of the idempotency key in `response`: marks it as a replay, or replaces it by a
 // refusal if the key was used for another request.
 void note_key(net::Response& response, const command::RequestResult& result);
@@ -90,6 +81,10 @@ net::Response with_number(net::Response response, std::uint64_t number);
 
 // The response if a client's wait for a queued request timed out.
 net::Response queue_wait_timeout(std::uint64_t number);
+
+// Sends the response. A large one is formatted on another thread, so other clients do not wait.
+void send_made(const std::shared_ptr<net::Reply>& reply, bool is_large,
+               std::unique_ptr<net::ResponseMaker> maker);
 
 // The response with the results, or the reason why there are none.
 net::Response results_response(json::ResultsJson::Text text, const std::string& served_by);

@@ -13,6 +13,7 @@
 #include "http/proxy_to_leader.h"
 #include "http/query.h"
 #include "http/request_options.h"
+#include "http/sql_request.h"
 #include "replica/database.h"
 #include "transactions/transactions.h"
 
@@ -58,12 +59,14 @@ Status read_call(LocalNode& node, net::Request& request, Call& call) {
   if (!key.ok()) return key.error();
   if (call.end == Call::End::kCommit) call.key = std::move(*key);
   if (trimmed(request.body, " \t\r\n").empty()) return {};
-  Result<requests::Statements> parsed = parse_json_body(
+  Result<requests::Statements> parsed = parse_statements(
       request,
       {.timings = parameters.has("timings"),
        .unified = true,
        .qualify_columns = parameters.has("qualify_columns")},
-      {}, call.begin.script ? requests::Texts::kAfterSession : requests::Texts::kToRun);
+      // The key belongs to the commit, not to these statements.
+      {.may_write = false,
+       .texts = call.begin.script ? requests::Texts::kAfterSession : requests::Texts::kToRun});
   if (!parsed.ok()) return parsed.error();
   if (std::string why = requests::refusal(*parsed, node.options().copies); !why.empty()) {
     return invalid(std::move(why));
