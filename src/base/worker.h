@@ -3,7 +3,6 @@
 #include <deque>
 #include <functional>
 #include <string>
-#include <utility>
 
 #include "base/mutex.h"
 #include "base/thread.h"
@@ -45,52 +44,6 @@ class Worker final : public Executor {
   bool stopping_ GUARDED_BY(mutex_) = false;
 
   Thread thread_;
-};
-
-// Lets a thread do work itself for which it would otherwise wake another one. A wake-up takes
-// longer than a short write.
-//
-// The thread creates an OwnWork around code that may offer work, and calls run() afterwards, when
-// it holds no lock. So only a thread that may block accepts work. Others can still learn that they
-// were offered some.
-class OwnWork {
- public:
-  // How long the thread can spare. kBrief: others wait for it, so the work may sync a file but must
-  // run no SQL. kUnlimited: the thread has nothing to do but to wait for the outcome of the work.
-  enum class Time { kBrief, kUnlimited };
-  using Work = std::function<void(Time)>;
-
-  explicit OwnWork(bool accepts) : accepts_(accepts), outer_(std::exchange(current(), this)) {}
-  ~OwnWork() { run(); }
-  OwnWork(const OwnWork&) = delete;
-  OwnWork& operator=(const OwnWork&) = delete;
-
-  // Returns whether the calling thread will do `work`. It accepts one piece at most.
-  [[nodiscard]] static bool offer(Work work) {
-    OwnWork* const own = current();
-    if (own == nullptr || std::exchange(own->was_offered_, true) || !own->accepts_) return false;
-    own->work_ = std::move(work);
-    return true;
-  }
-
-  [[nodiscard]] bool was_offered() const { return was_offered_; }
-  [[nodiscard]] bool has_work() const { return work_ != nullptr; }
-  // Does the work, if there is any, and accepts no more.
-  void run(Time time = Time::kBrief) {
-    if (current() == this) current() = outer_;
-    if (work_) std::exchange(work_, nullptr)(time);
-  }
-
- private:
-  static OwnWork*& current() {
-    thread_local OwnWork* innermost = nullptr;
-    return innermost;
-  }
-
-  const bool accepts_;
-  OwnWork* const outer_;
-  bool was_offered_ = false;
-  Work work_;
 };
 
 }  // namespace rqlite

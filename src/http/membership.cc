@@ -76,7 +76,6 @@ net::Response done(const std::string& served_by, std::string_view content_type) 
   return response;
 }
 
-using Clock = std::chrono::steady_clock;
 using Nodes = std::map<std::string, JsonTree>;  // by node id
 
 // A member as clients see it: its entry in the membership and, if it answered, its own report.
@@ -116,22 +115,22 @@ class Roll : public std::enable_shared_from_this<Roll> {
     for (const auto& member : membership_.entries()) {
       const raft::RaftId id = member.first;
       const replica::Membership::Entry& entry = member.second;
-      const Clock::time_point began = Clock::now();
+      const TimePoint began = std::chrono::steady_clock::now();
       if (id == node.member().raft_id()) {
         cluster.counters().meta_local++;
         const LocalNode::Identity& self = node.options().identity;
         Result<peer::NodeMeta> own = peer::NodeMeta{self.api_url, self.version, {}};
-        const auto took = Clock::now() - began;
+        const auto took = std::chrono::steady_clock::now() - began;
         if (took > timeout) own = late();
         answered(id, own, took);
         continue;
       }
-      cluster.ask_meta(entry.member.raft_address, timeout,
-                       [roll = shared_from_this(), id, began](const Result<peer::NodeMeta>& meta) {
-                         const bool timed_out =
-                             !meta.ok() && meta.error().code() == Code::kDeadline;
-                         roll->answered(id, timed_out ? late() : meta, Clock::now() - began);
-                       });
+      cluster.ask_meta(
+          entry.member.raft_address, timeout,
+          [roll = shared_from_this(), id, began](const Result<peer::NodeMeta>& meta) {
+            const bool timed_out = !meta.ok() && meta.error().code() == Code::kDeadline;
+            roll->answered(id, timed_out ? late() : meta, std::chrono::steady_clock::now() - began);
+          });
     }
   }
 

@@ -12,8 +12,8 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/inline_commit.h"
 #include "base/mutex.h"
-#include "base/worker.h"
 #include "net/socket.h"
 
 namespace rqlite::net {
@@ -192,7 +192,7 @@ void FrameStream::Impl::read() {
   reader_wants_room_ = false;
   std::size_t bytes = 0;
   const Socket::Attempt last = fill(bytes);
-  OwnWork work(options_.accepts_work && last.outcome == Outcome::kWantsRead);
+  InlineCommit work(options_.accepts_work && last.outcome == Outcome::kWantsRead);
   hand_out({buffer_.get(), bytes});
   work.run();
   if (closed_) return;

@@ -61,7 +61,7 @@ class FrameStream {
     // The longest time without any packet from the peer's system.
     std::chrono::seconds silence_max{10};
     // If nothing more waits to be read, the socket's thread does the work that OnFrame offers it:
-    // see OwnWork.
+    // see base/inline_commit.h.
     bool accepts_work = false;
   };
   // Both run on the socket's thread, one at a time. They must not block, may call or destroy the

@@ -70,7 +70,7 @@ class Server {
 
   // Stops accepting connections and closes idle ones. Waits, at most for `patience`, until the
   // others are answered, then closes the rest. The handler is not called afterwards. Work that it
-  // has offered (see OwnWork) may still run: join() waits for that.
+  // has offered (base/inline_commit.h) may still run: join() waits for that.
   void stop(std::chrono::nanoseconds patience);
   // Ends the threads, without running the work that is still queued. Call stop() first.
   void join();

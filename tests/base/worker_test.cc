@@ -108,37 +108,5 @@ TEST(InlineExecutorTest, RunsBeforeItReturns) {
   EXPECT_TRUE(ran);
 }
 
-TEST(OwnWorkTest, AThreadDoesOnePieceOfWorkLater) {
-  int done = 0;
-  OwnWork work(/*accepts=*/true);
-  EXPECT_TRUE(OwnWork::offer([&](OwnWork::Time) {
-    done++;
-    EXPECT_FALSE(OwnWork::offer([](OwnWork::Time) {}));
-  }));
-  EXPECT_FALSE(OwnWork::offer([&](OwnWork::Time) { done += 10; }));
-  EXPECT_EQ(done, 0);
-  work.run();
-  work.run();
-  EXPECT_EQ(done, 1);
-}
-
-TEST(OwnWorkTest, AcceptedWorkIsDoneAtTheLatestByTheDestructor) {
-  bool is_done = false;
-  {
-    const OwnWork work(/*accepts=*/true);
-    EXPECT_TRUE(OwnWork::offer([&](OwnWork::Time) { is_done = true; }));
-  }
-  EXPECT_TRUE(is_done);
-  EXPECT_FALSE(OwnWork::offer([](OwnWork::Time) {}));
-}
-
-TEST(OwnWorkTest, AThreadThatDeclinesLearnsOfTheOffer) {
-  const OwnWork work(/*accepts=*/false);
-  std::thread([] { EXPECT_FALSE(OwnWork::offer([](OwnWork::Time) {})); }).join();
-  EXPECT_FALSE(work.was_offered());
-  EXPECT_FALSE(OwnWork::offer([](OwnWork::Time) { FAIL(); }));
-  EXPECT_TRUE(work.was_offered());
-}
-
 }  // namespace
 }  // namespace rqlite

@@ -17,8 +17,8 @@
 #include <utility>
 
 #include "base/clock.h"
+#include "base/inline_commit.h"
 #include "base/mutex.h"
-#include "base/worker.h"
 #include "fakes/sim_file_system.h"
 #include "net/installed_certificate.h"
 #include "net/server.h"
@@ -127,10 +127,10 @@ class EchoHandler final : public Handler {
     if (request.raw_query == "timer") {
       reply->send_after(std::chrono::hours(1), [] { return std::nullopt; });
     }
-    const auto work = [answer](OwnWork::Time time) {
-      answer(time == OwnWork::Time::kUnlimited ? "own work on " : "brief work on ");
+    const auto work = [answer](InlineCommit::Time time) {
+      answer(time == InlineCommit::Time::kUnlimited ? "own work on " : "brief work on ");
     };
-    if (request.path != "/thread/offer" || !OwnWork::offer(work)) answer("");
+    if (request.path != "/thread/offer" || !InlineCommit::offer(work)) answer("");
   }
 
   std::promise<void> blocked_;

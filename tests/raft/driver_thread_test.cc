@@ -6,7 +6,7 @@
 #include <future>
 #include <thread>
 
-#include "base/worker.h"
+#include "base/inline_commit.h"
 #include "fakes/fake_clock.h"
 #include "raft/driver_fixture.h"
 #include "raft/leader_fixture.h"
@@ -66,7 +66,7 @@ class DriverThreadTest : public ::testing::Test, protected DriverFixture {
       threads.emplace_back([this, &each, count] {
         for (int i = 0; i < count; i++) {
           each.push_back(std::make_shared<Outcome>());
-          const OwnWork work(/*accepts=*/i % 2 == 0);
+          const InlineCommit work(/*accepts=*/i % 2 == 0);
           thread_->propose(make_proposal("x", each.back()));
         }
       });
@@ -211,7 +211,7 @@ class OfferedTurnTest : public DriverThreadTest {
 };
 
 TEST_F(OfferedTurnTest, TheThreadThatProposesAloneStoresItsEntry) {
-  OwnWork work(/*accepts=*/true);
+  InlineCommit work(/*accepts=*/true);
   const auto outcome = propose("x");
   ASSERT_TRUE(work.has_work());
   const std::uint64_t syncs = log->syncs();
@@ -221,7 +221,7 @@ TEST_F(OfferedTurnTest, TheThreadThatProposesAloneStoresItsEntry) {
 }
 
 TEST_F(OfferedTurnTest, RoundsGoOnWhileAnEntryIsAppliedInline) {
-  OwnWork work(/*accepts=*/true);
+  InlineCommit work(/*accepts=*/true);
   propose("x");
   const auto second = std::make_shared<Outcome>();
   machine_.on_inline = [&] {
@@ -230,12 +230,12 @@ TEST_F(OfferedTurnTest, RoundsGoOnWhileAnEntryIsAppliedInline) {
     settle();
     thread_->stop();
   };
-  work.run(OwnWork::Time::kUnlimited);
+  work.run(InlineCommit::Time::kUnlimited);
   EXPECT_EQ(second->codes, Codes{Code::kOk});
 }
 
 TEST_F(OfferedTurnTest, ALargeProposalIsLeftToTheRaftThread) {
-  const OwnWork work(/*accepts=*/true);
+  const InlineCommit work(/*accepts=*/true);
   const auto outcome = propose(Bytes(5000, 'x'));
   EXPECT_FALSE(work.was_offered());
   settle();
@@ -243,7 +243,7 @@ TEST_F(OfferedTurnTest, ALargeProposalIsLeftToTheRaftThread) {
 }
 
 TEST_F(OfferedTurnTest, AnEntryIsStoredOnceIfTheRaftThreadTakesTheTurnFirst) {
-  OwnWork work(/*accepts=*/true);
+  InlineCommit work(/*accepts=*/true);
   const auto outcome = propose("x");
   settle();
   const Index last = thread_->status().last;
@@ -254,10 +254,10 @@ TEST_F(OfferedTurnTest, AnEntryIsStoredOnceIfTheRaftThreadTakesTheTurnFirst) {
 }
 
 TEST_F(OfferedTurnTest, AStopBeforeTheTurnFailsTheProposalOnce) {
-  OwnWork work(/*accepts=*/true);
+  InlineCommit work(/*accepts=*/true);
   const auto outcome = propose("x");
   thread_->stop();
-  work.run(OwnWork::Time::kUnlimited);
+  work.run(InlineCommit::Time::kUnlimited);
   EXPECT_EQ(outcome->codes, Codes{Code::kUnavailable});
 }
 
@@ -265,7 +265,7 @@ TEST_F(OfferedTurnTest, WhatArrivesDuringTheTurnIsHandledWithoutAnotherEvent) {
   const auto second = std::make_shared<Outcome>();
   std::promise<void> both_applied;
   int applied = 0;
-  OwnWork work(/*accepts=*/true);
+  InlineCommit work(/*accepts=*/true);
   propose("x");
   machine_.on_apply = [&] {
     ++applied == 1 ? thread_->propose(make_proposal("y", second)) : both_applied.set_value();

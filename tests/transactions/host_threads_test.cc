@@ -6,6 +6,7 @@
 #include <future>
 #include <thread>
 
+#include "base/inline_commit.h"
 #include "base/random.h"
 #include "base/worker.h"
 #include "fakes/seeds.h"
@@ -66,11 +67,11 @@ class HostThreadsTest : public ::testing::Test, private Host::Dependencies {
 
   void write(const std::string& sql) {
     std::promise<bool> done;
-    OwnWork work(/*accepts=*/true);
+    InlineCommit work(/*accepts=*/true);
     commit(request_of({sql}), [&](const Result<requests::Requests::Response>& response) {
       done.set_value(response.ok() && response->result.ok());
     });
-    work.run(OwnWork::Time::kUnlimited);
+    work.run(InlineCommit::Time::kUnlimited);
     EXPECT_TRUE(done.get_future().get()) << sql;
   }
   Reply call(const std::string& name, const Texts& texts, Call::End end = Call::End::kNone) {
