@@ -61,9 +61,10 @@ std::unique_ptr<BackupService> BackupService::start(BackupConfig config,
   service->storage_ = service->open_storage();
   const Dependencies& deps = service->deps_;
   service->uploader_ = std::make_unique<Uploader>(
-      service->config_, Uploader::Dependencies{*service->database_, *service->storage_, deps.files,
-                                               deps.clock, service->pause_, deps.origins,
-                                               deps.scratch_path, deps.free_bytes_min});
+      service->config_,
+      Uploader::Dependencies{*service->database_, *service->storage_, deps.files, deps.clock,
+                             service->pause_, deps.origins, deps.scratch_path, deps.free_bytes_min,
+                             deps.forks_path});
   service->verifier_ = std::make_unique<Verifier>(
       service->config_,
       Verifier::Dependencies{*service->database_,

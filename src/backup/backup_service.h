@@ -47,6 +47,7 @@ class BackupService {
     std::function<std::string()> scratch_path;
     std::uint64_t free_bytes_min = 0;  // as in Uploader
     std::string owner;                 // as in DirectoryStorage
+    std::string forks_path = {};       // as in Uploader
   };
   // Cannot fail: a storage that is out of order must not keep a database from starting.
   static std::unique_ptr<BackupService> start(BackupConfig config,

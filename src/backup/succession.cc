@@ -27,10 +27,14 @@ bool is_origin(const Version& last, const Claim& claim) {
   });
 }
 
+bool is_fork(const Version& stored, const Claim& claim) {
+  return std::ranges::find(claim.forks, stored) != claim.forks.end();
+}
+
 }  // namespace
 
 bool is_own(const Version& stored, const Claim& claim) {
-  return stored.cluster == claim.cluster && stored.index <= claim.seen;
+  return stored.cluster == claim.cluster && stored.index <= claim.seen && !is_fork(stored, claim);
 }
 
 bool has_all(const Version& last, const Claim& claim) {
@@ -58,7 +62,14 @@ Status may_follow(const Version& last, const Claim& claim) {
     if (claim.replaces == last.cluster) return {};
     return refuse("the last backup there is of another cluster, " + last.cluster, last.cluster);
   }
-  if (last.index <= claim.seen || claim.replaces == index) return {};
+  if (claim.replaces == index) return {};
+  if (last.index <= claim.seen) {
+    if (!is_fork(last, claim)) return {};
+    return refuse(
+        "the last backup there has writes that this node lacks: it was made from a newer or "
+        "another copy of the cluster's data",
+        index);
+  }
   return refuse(fmt::format("the last backup there is newer than the data of this node: it has "
                             "everything up to entry {}, this node up to {}",
                             index, claim.seen),
@@ -81,7 +92,7 @@ Result<std::optional<Stored>> last_backup(Storage& storage, const std::string& n
 }
 
 // Each line has an index and a cluster, which may be empty: "42 0b3c...".
-std::vector<Version> read_origins(FileSystem& files, const std::string& path) {
+std::vector<Version> read_versions(FileSystem& files, const std::string& path) {
   const Result<Bytes> text = files.read_file(path);
   std::vector<Version> origins;
   if (!text.ok()) return origins;
@@ -96,13 +107,18 @@ std::vector<Version> read_origins(FileSystem& files, const std::string& path) {
   return origins;
 }
 
+Status write_versions(FileSystem& files, const std::string& path,
+                      const std::vector<Version>& versions) {
+  Bytes text;
+  for (const Version& each : versions) text += fmt::format("{} {}\n", each.index, each.cluster);
+  return files.replace_file(path, text);
+}
+
 Status add_origin(FileSystem& files, const std::string& path, const Version& origin) {
-  std::vector<Version> origins = read_origins(files, path);
+  std::vector<Version> origins = read_versions(files, path);
   if (std::ranges::find(origins, origin) != origins.end()) return {};
   origins.push_back(origin);
-  Bytes text;
-  for (const Version& each : origins) text += fmt::format("{} {}\n", each.index, each.cluster);
-  return files.replace_file(path, text);
+  return write_versions(files, path, origins);
 }
 
 }  // namespace rqlite::backup

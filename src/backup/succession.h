@@ -26,6 +26,8 @@ struct Claim {
   std::vector<Version> origins;
   // The cluster, or the index, of a backup that the operator gives up; empty: none.
   std::string replaces;
+  // Backups with this cluster's id that a copy of it has made, whatever their index says.
+  std::vector<Version> forks = {};
 };
 
 // Whether `last` has all that the database has.
@@ -52,9 +54,10 @@ Result<std::optional<std::string>> last_name(Storage& storage, const std::string
 Result<std::optional<Stored>> last_backup(Storage& storage, const std::string& name,
                                           bool timestamp);
 
-// The origins of a node's cluster, in a small file. One that cannot be read has none: the operator
-// must then allow the replacement.
-std::vector<Version> read_origins(FileSystem& files, const std::string& path);
+// Origins and forks are each in a small file. One that cannot be read has none. Writes are durable.
+std::vector<Version> read_versions(FileSystem& files, const std::string& path);
+Status write_versions(FileSystem& files, const std::string& path,
+                      const std::vector<Version>& versions);
 // Durable. Ok if it is known already.
 Status add_origin(FileSystem& files, const std::string& path, const Version& origin);
 

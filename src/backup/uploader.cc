@@ -24,7 +24,10 @@ constexpr std::string_view kCannotSee = "cannot see whose backup is there";
 }  // namespace
 
 Uploader::Uploader(BackupConfig config, Dependencies dependencies)
-    : config_(std::move(config)), place_(text_of(config_.place)), deps_(std::move(dependencies)) {
+    : config_(std::move(config)),
+      place_(text_of(config_.place)),
+      deps_(std::move(dependencies)),
+      forks_(read_versions(deps_.files, deps_.forks_path)) {
   if (config_.keep > 0) retention_.emplace(deps_.storage, name_of(config_.place), config_.keep);
 }
 
@@ -58,11 +61,28 @@ bool Uploader::leads() {
 }
 
 Claim Uploader::claim_of(const Version& version) {
-  return {version.cluster, version.index, deps_.database.seen(), deps_.origins, config_.replaces};
+  return {version.cluster, version.index,    deps_.database.seen(),
+          deps_.origins,   config_.replaces, forks_};
 }
 
-Result<std::optional<Stored>> Uploader::look(const Claim& claim) {
+bool Uploader::is_of_copy(const Version& stored, const Claim& claim) {
+  const std::uint64_t start = deps_.database.term_start();
+  if (stored.cluster != claim.cluster || stored.index <= start || sent_.contains(stored.index)) {
+    return false;
+  }
+  // It could also be that of the next leader.
+  return deps_.database.confirm_leadership().ok() && deps_.database.term_start() == start;
+}
+
+Result<std::optional<Stored>> Uploader::look(Claim& claim) {
   Result<std::optional<Stored>> last = last_backup();
+  if (leads_ && last.ok() && *last && forks_ != std::vector{(*last)->version} &&
+      is_of_copy((*last)->version, claim)) {
+    claim.forks = forks_ = {(*last)->version};
+    if (const Status kept = write_versions(deps_.files, deps_.forks_path, forks_); !kept.ok()) {
+      warn("uploader", "cannot record that the last backup is of other data: {}", kept.text());
+    }
+  }
   next_look_ = later(deps_.clock.now(), kLookAgainAfter);
   is_scheduled_ |= last.ok() || is_listing_denied(last.error());
   if (last.ok()) {
@@ -93,7 +113,8 @@ std::optional<std::chrono::nanoseconds> Uploader::watch() {
   if ((is_leader && is_scheduled_) || deps_.clock.now() < next_look_) return std::nullopt;
   const Version version = deps_.database.version();
   if (version.index == 0 || (!is_leader && !expects_newer(version))) return std::nullopt;
-  const Result<std::optional<Stored>> last = look(claim_of(version));
+  Claim claim = claim_of(version);
+  const Result<std::optional<Stored>> last = look(claim);
   if (!is_leader) return std::nullopt;
   count([&](UploadReport& report) { report.is_failing = !is_scheduled_; });
   if (!is_scheduled_) {
@@ -110,7 +131,7 @@ void Uploader::check() {
   const Version version = deps_.database.version();
   count([](UploadReport& report) { report.checks++; });
   if (version.index == 0) return skip(&UploadReport::skipped);
-  const Claim claim = claim_of(version);
+  Claim claim = claim_of(version);
   const Result<std::optional<Stored>> last = look(claim);
   const bool is_there = last.ok() && *last && has_all((*last)->version, claim);
   // The backup of an idle database is made again if the last one was deleted or replaced.
@@ -239,7 +260,10 @@ Status Uploader::store(const std::string& name, File& content, const Claim& clai
     if (!there.ok()) return there.error().with_context(kCannotSee);
     if (*there) RETURN_IF_ERROR(may_replace(**there, claim));
   }
-  return deps_.storage.put(name, content, {claim.changed, claim.cluster}, *there);
+  sent_.insert(claim.changed);  // the storage may have it even if put() fails
+  RETURN_IF_ERROR(deps_.storage.put(name, content, {claim.changed, claim.cluster}, *there));
+  sent_ = {claim.changed};
+  return {};
 }
 
 TimePoint next_check(TimePoint start, std::chrono::nanoseconds interval, TimePoint now) {

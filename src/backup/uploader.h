@@ -5,6 +5,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -30,6 +31,10 @@ class Database {
   virtual Version version() = 0;
   // The last entry that the database has seen, whether or not it changed the data.
   virtual std::uint64_t seen() = 0;
+  // On a leader: an entry at the start of its term. Earlier leaders have seen no later one.
+  virtual std::uint64_t term_start() = 0;
+  // Blocks until a majority has confirmed that this node still leads.
+  virtual Status confirm_leadership() = 0;
   // Passes a copy of the database to `take`, with everything up to the last version() and perhaps
   // more. Blocks. `vacuum`: the copy has no free pages.
   virtual Status copy(bool vacuum, const OnPiece& take) = 0;
@@ -78,6 +83,7 @@ class Uploader {
     std::vector<Version> origins;               // as in Claim
     std::function<std::string()> scratch_path;  // a new one each time
     std::uint64_t free_bytes_min = 0;           // stay free on the disk of these files
+    std::string forks_path = {};                // keeps Claim::forks over a restart
   };
   Uploader(BackupConfig config, Dependencies dependencies);
 
@@ -99,8 +105,11 @@ class Uploader {
   bool leads() EXCLUDES(mutex_);
   Claim claim_of(const Version& version);
   Result<std::optional<Stored>> last_backup();
-  // Returns last_backup(), and notes it for the report.
-  Result<std::optional<Stored>> look(const Claim& claim) EXCLUDES(mutex_);
+  // Returns last_backup(), and notes it for the report, and in `claim` if it is a fork.
+  Result<std::optional<Stored>> look(Claim& claim) EXCLUDES(mutex_);
+  // Only this leader can have made a backup with entries of its term. Any other one is from a copy
+  // of the cluster, even once this node has reached its index.
+  bool is_of_copy(const Version& stored, const Claim& claim);
   // Whether another node should have stored a newer backup than the known one by now.
   [[nodiscard]] bool expects_newer(const Version& version) const;
   // Ok if a backup with this claim may come after `last`, the outcome of last_backup().
@@ -126,6 +135,8 @@ class Uploader {
   bool is_scheduled_ = false;     // this leader has learnt when its first backup is due
   std::optional<Stored> newest_;  // of this cluster
   TimePoint next_look_{};
+  std::vector<Version> forks_;
+  std::set<std::uint64_t> sent_;  // indexes of the last stored backup, and of later attempts
 
   mutable Mutex mutex_;
   UploadReport report_ GUARDED_BY(mutex_);

@@ -150,6 +150,11 @@ bool ClusterView::is_ready(raft::Index applied) {
   return core_.leader != raft::RaftId() && applied >= ready_at_;
 }
 
+raft::Index ClusterView::term_start() {
+  MutexLock lock(mutex_);
+  return ready_at_;
+}
+
 bool ClusterView::in_contact_within(Nanos time) {
   MutexLock lock(mutex_);
   if (core_.role == raft::Role::kLeader) return true;

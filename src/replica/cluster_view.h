@@ -83,6 +83,8 @@ class ClusterView {
   // Whether a leader is known and, if it is this node, `applied` covers all writes that were
   // acknowledged before its term. False while joining.
   [[nodiscard]] bool is_ready(raft::Index applied) EXCLUDES(mutex_);
+  // The end of the log when this node last became the leader.
+  [[nodiscard]] raft::Index term_start() EXCLUDES(mutex_);
   // Whether this node leads, or heard from the leader within `time`.
   [[nodiscard]] bool in_contact_within(Nanos time) EXCLUDES(mutex_);
 

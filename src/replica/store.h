@@ -193,6 +193,7 @@ class Store final : public Database,
   [[nodiscard]] bool is_ready() override {
     return !awaits_backup() && view_.is_ready(applied_.value());
   }
+  [[nodiscard]] raft::Index term_start() { return view_.term_start(); }
   [[nodiscard]] Status has_data() override { return view_.has_data(); }
   [[nodiscard]] bool is_joining() const override { return view_.is_joining(); }
   [[nodiscard]] bool is_damaged() const override { return damage_.is_known(); }

@@ -134,7 +134,7 @@ void AutoRestore::remove_files() {
 
 void AutoRestore::remember_origin() {
   FileSystem& files = posix_file_system();
-  for (const backup::Version& origin : backup::read_origins(files, origins_path(file()))) {
+  for (const backup::Version& origin : backup::read_versions(files, origins_path(file()))) {
     const Status added = backup::add_origin(files, paths_.backup_origins(), origin);
     if (!added.ok()) log("store", "cannot note the origin of the data: {}", added.text());
   }

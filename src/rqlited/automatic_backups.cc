@@ -33,10 +33,11 @@ void AutomaticBackups::start(replica::Store& store) {
       posix_file_system(),
       clock_,
       process_environment(),
-      backup::read_origins(posix_file_system(), store.paths().backup_origins()),
+      backup::read_versions(posix_file_system(), store.paths().backup_origins()),
       [&store] { return store.scratch_path(); },
       snapshot::kFreeBesideCopies,
-      peer::to_text(store.raft_id())};
+      peer::to_text(store.raft_id()),
+      store.paths().backup_forks()};
   pause_ = std::make_shared<Pause>(clock_);
   std::unique_ptr<backup::BackupService> started = backup::BackupService::start(
       *config_, std::make_unique<StoreCopy>(store, pause_), std::move(dependencies));

@@ -36,6 +36,16 @@ backup::Version StoreCopy::version() {
 
 std::uint64_t StoreCopy::seen() { return store_.applied_index().value(); }
 
+std::uint64_t StoreCopy::term_start() { return store_.term_start().value(); }
+
+Status StoreCopy::confirm_leadership() {
+  const Awaited<Status> confirmed(pause_);
+  store_.write(
+      {}, std::make_unique<replica::Barrier>(
+              [done = confirmed.taker()](const Status& status, raft::Index) { done(status); }));
+  return confirmed.wait_until(TimePoint::max()).value_or(stopping());
+}
+
 Status StoreCopy::copy(bool vacuum, const backup::OnPiece& take) {
   return vacuum ? copy_vacuumed(take) : copy_main_file(take);
 }

@@ -25,6 +25,8 @@ class StoreCopy final : public backup::Database {
   bool leads() override;
   backup::Version version() override;
   std::uint64_t seen() override;
+  std::uint64_t term_start() override;
+  Status confirm_leadership() override;
   Status copy(bool vacuum, const backup::OnPiece& take) override;
   Status check_copy(const std::string& path) override;
 

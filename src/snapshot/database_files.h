@@ -51,6 +51,8 @@ struct DatabaseFiles {
   [[nodiscard]] std::string skipped_requests() const { return directory + "/raft/skip"; }
   // Whose automatic backups those of the cluster may replace, beside its own.
   [[nodiscard]] std::string backup_origins() const { return directory + "/raft/backup-origins"; }
+  // The automatic backup that a copy of this cluster has made, which must not be replaced.
+  [[nodiscard]] std::string backup_forks() const { return directory + "/raft/backup-forks"; }
   // What this node has promised to the nodes with which it founds a cluster.
   [[nodiscard]] std::string founding() const { return directory + "/raft/founding"; }
   [[nodiscard]] std::string snapshot() const { return directory + "/raft/snapshot"; }

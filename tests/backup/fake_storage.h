@@ -19,6 +19,8 @@ class FakeDatabase final : public Database {
   bool leads() override { return is_leader; }
   Version version() override { return now; }
   std::uint64_t seen() override { return now.index + 2; }  // two entries that change nothing
+  std::uint64_t term_start() override { return term_began; }
+  Status confirm_leadership() override { return of_confirmation; }
   Status copy(bool vacuum, const OnPiece& take) override {
     if (failures > 0) {
       failures--;
@@ -34,6 +36,8 @@ class FakeDatabase final : public Database {
 
   bool is_leader = true;
   Version now{5, "c"};
+  std::uint64_t term_began = UINT64_MAX;
+  Status of_confirmation;
   int failures = 0;
   std::function<void()> on_copy;
   std::string checked;  // the last copy

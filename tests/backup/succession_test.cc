@@ -88,12 +88,12 @@ TEST(SuccessionTest, ABackupMayHaveAllThatTheDatabaseHas) {
 
 TEST(OriginsTest, SurviveARestart) {
   SimFileSystem files;
-  EXPECT_THAT(read_origins(files, "/origins"), IsEmpty());
+  EXPECT_THAT(read_versions(files, "/origins"), IsEmpty());
   EXPECT_TRUE(add_origin(files, "/origins", {42, "a"}).ok());
   EXPECT_TRUE(add_origin(files, "/origins", {0, "b"}).ok());
   EXPECT_TRUE(add_origin(files, "/origins", {7, ""}).ok());
   EXPECT_TRUE(add_origin(files, "/origins", {0, "b"}).ok());
-  EXPECT_THAT(read_origins(files, "/origins"),
+  EXPECT_THAT(read_versions(files, "/origins"),
               ElementsAre(Version{42, "a"}, Version{0, "b"}, Version{7, ""}));
   files.fail_after(0, EIO);
   EXPECT_FALSE(add_origin(files, "/origins", {8, ""}).ok());
@@ -102,7 +102,7 @@ TEST(OriginsTest, SurviveARestart) {
 TEST(OriginsTest, DamagedFileYieldsNoOrigins) {
   SimFileSystem files;
   EXPECT_TRUE(files.replace_file("/origins", "\nx y\n-1 c\n").ok());
-  EXPECT_THAT(read_origins(files, "/origins"), IsEmpty());
+  EXPECT_THAT(read_versions(files, "/origins"), IsEmpty());
 }
 
 }  // namespace

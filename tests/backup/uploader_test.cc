@@ -33,8 +33,9 @@ class UploaderTest : public ::testing::Test {
 
   void use(BackupConfig config) {
     uploader_ = std::make_unique<Uploader>(
-        std::move(config), Uploader::Dependencies{database_, storage_, files_, clock_, sleeper_,
-                                                  origins_, [] { return "/scratch/1"; }});
+        std::move(config),
+        Uploader::Dependencies{database_, storage_, files_, clock_, sleeper_, origins_,
+                               [] { return "/scratch/1"; }, 0, "/scratch/forks"});
   }
   // Changes the data, and checks a minute later.
   void next() {
@@ -181,6 +182,35 @@ TEST_F(UploaderTest, CopyIsNotNewerBecauseItsNodeHasCaughtUp) {
   uploader_->check();
   EXPECT_EQ(storage_.objects["db"], "earlier");
   uploader_->check();
+  EXPECT_EQ(storage_.objects["db"], "content");
+}
+
+TEST_F(UploaderTest, OldDataNeverReplacesABackupWhoseIndexItReaches) {
+  storage_.add("db", {20, "c"});
+  database_.term_began = 5;
+  database_.now.index = 30;
+  uploader_->check();
+  EXPECT_THAT(log_.lines().back(), HasSubstr("has writes that this node lacks"));
+
+  database_.term_began = 40;  // a restart
+  database_.now.index = 41;
+  use({.place = DirectoryConfig{"/srv", "db"}, .interval = 1min, .compress = false});
+  next();
+  EXPECT_EQ(storage_.objects["db"], "earlier");
+
+  use({.place = DirectoryConfig{"/srv", "db"}, .compress = false, .replaces = "20"});
+  next();
+  next();
+  EXPECT_EQ(storage_.versions["db"], database_.now);
+}
+
+TEST_F(UploaderTest, BackupOfTheNextLeaderIsNoFork) {
+  storage_.add("db", {20, "c"});
+  database_.term_began = 5;
+  database_.of_confirmation = {Code::kNotLeader, "not leader"};
+  uploader_->check();
+  database_.term_began = database_.now.index = 30;
+  next();
   EXPECT_EQ(storage_.objects["db"], "content");
 }
 

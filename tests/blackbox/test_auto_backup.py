@@ -4,6 +4,7 @@ import gzip
 import json
 import os
 import re
+import shutil
 import signal
 import ssl
 import time
@@ -153,6 +154,30 @@ def test_overdue_backup_is_reported_and_starts_at_once(start, backups, home):
     node.start()
     wait_until_stored(node)
     assert overdue() == 0
+
+
+def test_old_data_directory_never_replaces_the_backup(start, backups, home):
+    def insert(count):
+        for _ in range(count):
+            node.client.must("INSERT INTO foo(name) VALUES('fiona')")
+
+    node = start(*backups.backup(directory(home / "place")))
+    node.client.must(TABLE)
+    assert node.stop() == 0
+    shutil.copytree(node.data, home / "old")
+    node.start()
+    insert(20)
+    wait_until_stored(node)
+    assert node.stop() == 0
+    good = (home / "place/db.sqlite").read_bytes()
+    shutil.rmtree(node.data)
+    (home / "old").rename(node.data)
+    for _ in range(2):
+        node.start()
+        insert(30)
+        wait_for(node, "num_uploads_fail", count=counts(node)["num_uploads_fail"] + 2)
+        assert node.stop() == 0
+    assert (home / "place/db.sqlite").read_bytes() == good
 
 
 def test_keep_deletes_only_backups_of_its_own_cluster(start, backups, home):
