@@ -70,8 +70,9 @@ std::vector<Step> steps_of(std::span<const Stream::Statement> script) {
 }
 
 // Whether, step by step, a statement would miss a temporary object or a setting of an earlier one.
-bool loses_session(std::span<const Stream::Statement> script) {
+bool loses_session(std::span<const Stream::Statement> script, bool is_in_transaction) {
   sql::Nesting nesting;
+  if (is_in_transaction) nesting.add("BEGIN");
   bool has_state = false;
   for (std::size_t i = 0; i + 1 < script.size(); i++) {
     const std::string_view sql = script[i].sql;
@@ -180,15 +181,14 @@ class PipelineRun final : public std::enable_shared_from_this<PipelineRun> {
     std::vector<Stream::Statement> statements;
     sql::StatementReader reader(script);
     while (const auto next = reader.next()) statements.push_back({next->text});
-    if (stream_.is_autocommit()) {
-      if (stream_.execute_script(statements, on_result())) return true;
-      if (loses_session(statements)) {
-        return refuse(
-            {"nothing was run: a temporary object or a setting of this sequence would end too "
-             "early. It lasts if the sequence ends its transactions, has no statement that is "
-             "refused, and the cluster has level 4 or higher",
-             "SQL_INPUT_ERROR"});
-      }
+    const bool is_autocommit = stream_.is_autocommit();
+    if (is_autocommit && stream_.execute_script(statements, on_result())) return true;
+    if (loses_session(statements, !is_autocommit)) {
+      return refuse(
+          {"nothing was run: a temporary object or a setting of this sequence would end too "
+           "early. It lasts if the sequence begins and ends its transactions, has no statement "
+           "that is refused, and the cluster has level 4 or higher",
+           "SQL_INPUT_ERROR"});
     }
     request().steps = steps_of(statements);
     return false;
