@@ -117,6 +117,16 @@ bool is_command(std::string_view line) {
   return line.starts_with('.') || line.starts_with('\\') || find_command(line) != nullptr;
 }
 
+bool is_data_command_of_sqlite3(std::string_view line) {
+  // From sqlite3's manual. It also takes the beginning of a name.
+  constexpr std::array<std::string_view, 13> kNames{
+      ".archive", ".cd",        ".clone",   ".connection", ".dbconfig", ".excel", ".load",
+      ".open",    ".parameter", ".recover", ".save",       ".shell",    ".system"};
+  const std::string word = to_lower(first_word(line));
+  return word.size() > 2 &&
+         std::ranges::any_of(kNames, [&](std::string_view each) { return each.starts_with(word); });
+}
+
 Status unknown_command(std::string_view line) {
   const std::string word = to_lower(first_word(line));
   const auto nearest = std::ranges::min_element(

@@ -28,6 +28,9 @@ std::span<const Command> commands();
 const Command* find_command(std::string_view line);
 // Whether the line is a command, perhaps an unknown one, and not SQL.
 bool is_command(std::string_view line);
+// Whether it is a command that only sqlite3 has, and that copies data or changes what later
+// statements work on.
+bool is_data_command_of_sqlite3(std::string_view line);
 // The error for an unknown command, with the nearest known one.
 Status unknown_command(std::string_view line);
 

@@ -165,10 +165,8 @@ Status Importer::send_rows() {
     if (session_.is_interrupted()) return {Code::kFailed, "interrupted"};
     std::swap(filling, sent);
     filling.clear();
-    sender.post([&] {
-      response =
-          session_.node().send({.method = "POST", .url = "db/execute", .body = sent.take_body()});
-    });
+    sender.post(
+        [&] { response = session_.node().send(session_.script().request_for(sent.take_body())); });
   }
 }
 
@@ -233,6 +231,11 @@ Status Importer::take_outcome(const InsertBatch& batch, Result<curl::Response> r
         output::SqlResponse::parse(std::move(response->body));
     if (!parsed.ok()) return parsed.error();
     if (!parsed->error.empty()) return {Code::kFailed, parsed->error};
+    if (!parsed->results.empty() && parsed->results.size() < lines.size()) {
+      return {Code::kFailed,
+              fmt::format("line {} has ended the import: {}", lines[parsed->results.size() - 1],
+                          parsed->results.back().error)};
+    }
     for (std::size_t i = 0; i < parsed->results.size() && i < lines.size(); i++) {
       const std::string& error = parsed->results[i].error;
       if (error.empty()) continue;

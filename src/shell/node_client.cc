@@ -14,7 +14,6 @@ namespace rqlite::shell {
 namespace {
 
 constexpr int kMovedPermanently = 301;
-constexpr int kServerError = 500;
 constexpr int kRedirectsMax = 21;
 
 constexpr std::array<std::pair<int, std::string_view>, 27> kReasons{{
@@ -64,12 +63,6 @@ NodeClient::NodeClient(HttpSender& sender, Options options)
     : sender_(sender), options_(std::move(options)) {}
 
 Result<curl::Response> NodeClient::send(curl::Request request, Limit limit) {
-  Result<curl::Response> response = send_to_any(std::move(request), limit);
-  if (!response.ok() || response->status >= kServerError) outages_++;
-  return response;
-}
-
-Result<curl::Response> NodeClient::send_to_any(curl::Request request, Limit limit) {
   if (limit == Limit::kTimeout) request.timeout = options_.timeout;
   if (limit == Limit::kStandstill) {
     request.stall_timeout = std::chrono::ceil<std::chrono::seconds>(options_.timeout);

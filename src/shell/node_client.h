@@ -52,22 +52,17 @@ class NodeClient {
   [[nodiscard]] const std::string& host() const { return options_.hosts[current_]; }
   [[nodiscard]] std::string url() const { return options_.scheme + "://" + host(); }
 
-  // How often send() has had no response, or one with a status of 500 or more.
-  [[nodiscard]] std::uint64_t outages() const { return outages_; }
-
   // Ends the current request, and those that follow until resume(). Any thread.
   void cancel();
   void resume();
 
  private:
-  Result<curl::Response> send_to_any(curl::Request request, Limit limit);
   Result<curl::Response> send_to(const std::string& host, curl::Request request);
   Result<curl::Response> follow(curl::Request& request);
 
   HttpSender& sender_;
   const Options options_;
   std::size_t current_ = 0;  // in options_.hosts
-  std::uint64_t outages_ = 0;
   std::atomic<bool> is_cancelled_{false};
 };
 

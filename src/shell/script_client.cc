@@ -60,6 +60,14 @@ curl::Request ScriptClient::request_to(std::string url, const Texts& texts) cons
   return request;
 }
 
+curl::Request ScriptClient::request_for(Bytes statements) const {
+  if (!has_state()) return {.method = "POST", .url = "db/execute", .body = std::move(statements)};
+  Bytes body = "[";
+  append_json_string(body, session_);
+  body.append(",").append(statements, 1);
+  return {.method = "POST", .url = "db/script?session=&last=", .body = std::move(body)};
+}
+
 Result<curl::Response> ScriptClient::send_with_session(const std::string& url, Texts statements) {
   statements.insert(statements.begin(), session_);
   Result<curl::Response> response = node_.send(request_to(url, statements));

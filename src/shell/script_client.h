@@ -47,6 +47,10 @@ class ScriptClient {
   void keep_counters();
   [[nodiscard]] bool is_in_transaction() const { return !transaction_.empty(); }
 
+  // A request for the JSON list `statements`, with the session if that matters. The session stays
+  // as it is.
+  [[nodiscard]] curl::Request request_for(Bytes statements) const;
+
   // Why run() and begin() cannot work, once one of them has found that out. Empty until then.
   [[nodiscard]] const std::string& why_no_sessions() const { return why_no_sessions_; }
   // Runs statements by the routes of rqlite, without the session: one, or a transaction.

@@ -42,6 +42,10 @@ bool ScriptRunner::Statement::is_frame() const {
                                control == Control::kCommit || control == Control::kRollback);
 }
 
+bool ScriptRunner::Statement::is_change() const {
+  return control == Control::kNone && !is_dispensable(sql);
+}
+
 void ScriptRunner::refuse(std::string_view sql, const Place& place, const Status& why) {
   catch_up();
   if (is_stopped_) return;
@@ -59,7 +63,7 @@ void ScriptRunner::fail_script(const Place& place, Stop when) {
 }
 
 void ScriptRunner::note_failure(std::string_view sql, const Place& place) {
-  if (!is_dispensable(sql)) fail_script(place, Stop::kBeforeNext);
+  if (!is_dispensable(sql)) fail_script(place, Stop::kBeforeNextChange);
 }
 
 bool ScriptRunner::check_rebuild(std::string_view sql, const Place& place, const Peek& peek) {
@@ -91,8 +95,10 @@ bool ScriptRunner::check_rebuild(std::string_view sql, const Place& place, const
   return false;
 }
 
-bool ScriptRunner::may_go_on() {
-  if (!is_stopped_ && failure_) stop_at(*std::exchange(failure_, std::nullopt), kReliedOn);
+bool ScriptRunner::may_go_on(bool changes_data) {
+  if (!is_stopped_ && failure_ && changes_data) {
+    stop_at(*std::exchange(failure_, std::nullopt), kReliedOn);
+  }
   if (!is_stopped_ && client_.take_loss()) {
     listener_.on_error(
         invalid(kTooMuchTemporaryData + std::string(". They are dropped, and settings are reset")),
@@ -103,7 +109,7 @@ bool ScriptRunner::may_go_on() {
 }
 
 void ScriptRunner::add(std::string sql, const Place& place, const Peek& peek) {
-  if (!may_go_on() || !check_rebuild(sql, place, peek)) return;
+  if (!may_go_on(failure_ && !is_dispensable(sql)) || !check_rebuild(sql, place, peek)) return;
   const bool was_open = nesting_.is_open();
   const Control control = nesting_.add(sql);
   Statement statement{std::move(sql), place, control, was_open || nesting_.is_open(),
@@ -128,6 +134,25 @@ std::size_t ScriptRunner::end_of_unit(std::size_t index) const {
   return index + 1;
 }
 
+bool ScriptRunner::has_change(std::size_t begin, std::size_t end) const {
+  for (std::size_t i = begin; i < end; i++) {
+    if (waiting_[i].is_change()) return true;
+  }
+  return false;
+}
+
+void ScriptRunner::note_rollback(std::size_t begin, std::size_t failed, std::size_t end) {
+  listener_.on_error(invalid(kRolledBack), {});
+  // SQLite would have kept the other statements of the transaction.
+  const bool commits = waiting_[end - 1].control != Control::kRollback;
+  for (std::size_t i = begin; i < end; i++) {
+    const Statement& each = waiting_[i];
+    if (sets_up_session(each.sql) || (commits && i != failed && each.is_change())) {
+      fail_script(waiting_[failed].place, Stop::kBeforeNextChange);
+    }
+  }
+}
+
 bool ScriptRunner::needs_session() const {
   if (!settings_.forcewrites || client_.has_state()) return true;
   return std::ranges::any_of(waiting_,
@@ -135,7 +160,7 @@ bool ScriptRunner::needs_session() const {
 }
 
 void ScriptRunner::send_whole_units(Follows follows) {
-  while (whole_ > 0 && !waits_for_end_ && may_go_on()) {
+  while (whole_ > 0 && !waits_for_end_ && may_go_on(failure_ && has_change(0, whole_))) {
     const bool is_plain = !client_.why_no_sessions().empty() || !needs_session();
     const std::size_t done = is_plain ? send_plainly() : send(follows);
     waiting_.erase(waiting_.begin(), waiting_.begin() + static_cast<std::ptrdiff_t>(done));
@@ -204,11 +229,7 @@ std::size_t ScriptRunner::show(const std::vector<output::SqlResult>& results, st
     }
     if (!has_error(result)) continue;
     if (sqlite::is_server_error(result.code)) note_failure(statement.sql, statement.place);
-    if (statement.is_in_transaction) listener_.on_error(invalid(kRolledBack), {});
-    // SQLite would have kept the rest of the transaction.
-    for (std::size_t j = unit_begin; statement.is_in_transaction && j < unit_end; j++) {
-      if (sets_up_session(waiting_[j].sql)) note_failure(waiting_[j].sql, statement.place);
-    }
+    if (statement.is_in_transaction) note_rollback(unit_begin, i, unit_end);
     if (statement.is_in_transaction || !goes_on_after_errors) return unit_end;
   }
   return count;
@@ -244,7 +265,10 @@ std::size_t ScriptRunner::send_plainly() {
     return end;
   }
   for (std::size_t i = 0; i < results.size(); i++) listener_.on_result(results[i], sent[i]->place);
-  if (has_failed && first.is_in_transaction) listener_.on_error(invalid(kRolledBack), {});
+  if (has_failed && first.is_in_transaction) {
+    // A BEGIN has no result.
+    note_rollback(0, results.size() - (first.is_frame() ? 0 : 1), end);
+  }
   return end;
 }
 
@@ -268,13 +292,13 @@ Status ScriptRunner::check_plain(std::size_t index, std::size_t unit_end) {
 
 void ScriptRunner::catch_up() {
   send_whole_units(Follows::kMore);
-  if (!has_awaited_statement_ || waits_for_end_ || !may_go_on() || !needs_session() ||
-      !client_.why_no_sessions().empty()) {
+  if (!has_awaited_statement_ || waits_for_end_ || !may_go_on(/*changes_data=*/true) ||
+      !needs_session() || !client_.why_no_sessions().empty()) {
     return;
   }
   const Status begun = client_.begin();
   if (!begun.ok() && !client_.why_no_sessions().empty()) return;
-  has_awaited_statement_ = transaction_sets_up_ = false;
+  has_awaited_statement_ = transaction_writes_ = false;
   std::deque<Statement> statements = std::exchange(waiting_, {});
   if (!begun.ok()) {
     skips_transaction_ = true;
@@ -293,7 +317,7 @@ void ScriptRunner::run_in_transaction(const Statement& statement) {
   const bool rolls_back = statement.control == Control::kRollback;
   if (skips_transaction_) {
     skips_transaction_ = !statement.ends_unit;
-    if (sets_up_session(statement.sql)) note_failure(statement.sql, statement.place);
+    if (statement.is_change()) fail_script(statement.place, Stop::kBeforeNextChange);
     if (!statement.place.is_typed || rolls_back) return;
     return listener_.on_error(
         invalid(kRolledBack + std::string(skips_transaction_ ? ": end it with ROLLBACK" : "")), {});
@@ -328,7 +352,7 @@ void ScriptRunner::run_in_transaction(const Statement& statement) {
                        statement.place);
   }
   if (!has_failed && sqlite::may_change_session(sql)) pragmas_.emplace_back(sql);
-  transaction_sets_up_ = transaction_sets_up_ || sets_up_session(sql);
+  transaction_writes_ = transaction_writes_ || (!has_failed && statement.is_change());
   if (has_failed && response.ok() && client_.is_in_transaction() && statement.place.is_typed) {
     if (statement.ends_unit) nesting_.add("BEGIN");  // the commit has left it open
     return;
@@ -338,8 +362,8 @@ void ScriptRunner::run_in_transaction(const Statement& statement) {
     const bool is_known = response.ok() || !statement.ends_unit;
     if (is_known && client_.is_in_transaction()) listener_.on_error(invalid(kRolledBack), {});
     client_.roll_back();
-    // SQLite would have kept its settings and temporary objects.
-    if (transaction_sets_up_) fail_script(statement.place, Stop::kBeforeNext);
+    // SQLite would have kept its other statements.
+    if (transaction_writes_) fail_script(statement.place, Stop::kBeforeNextChange);
   }
   if (client_.is_in_transaction()) return;
   skips_transaction_ = !statement.ends_unit;
@@ -358,7 +382,7 @@ void ScriptRunner::finish(bool shell_goes_on) {
   }
   if (!shell_goes_on) return;
   forget_failure();
-  may_go_on();
+  may_go_on(/*changes_data=*/false);
 }
 
 void ScriptRunner::end() {

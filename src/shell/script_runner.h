@@ -71,11 +71,12 @@ class ScriptRunner {
   void end();
 
   // Stops a script after a failure that SQLite would not have had. A person who types goes on.
-  enum class Stop : std::uint8_t { kAtOnce, kBeforeNext };
+  enum class Stop : std::uint8_t { kAtOnce, kBeforeNextChange };
   void fail_script(const Place& place, Stop when);
   // Call this before each statement or command. Returns false if the script has stopped.
-  bool may_go_on();
-  // Cancels Stop::kBeforeNext, because the next statement comes from someone who saw the failure.
+  bool may_go_on(bool changes_data);
+  // Cancels Stop::kBeforeNextChange, because the next statement comes from someone who saw the
+  // failure.
   void forget_failure() { failure_.reset(); }
   [[nodiscard]] bool has_unseen_failure() const { return failure_.has_value(); }
 
@@ -85,6 +86,10 @@ class ScriptRunner {
   void resume();
 
   [[nodiscard]] bool is_in_transaction() const { return nesting_.is_open(); }
+  // A request that runs the JSON list `statements` with the script's settings.
+  [[nodiscard]] curl::Request request_for(Bytes statements) const {
+    return client_.request_for(std::move(statements));
+  }
   // Whether `name` is that of a temporary table or view.
   Result<bool> is_temporary(const std::string& name);
 
@@ -98,10 +103,14 @@ class ScriptRunner {
 
     // Whether it is the BEGIN, COMMIT or ROLLBACK of its transaction.
     [[nodiscard]] bool is_frame() const;
+    [[nodiscard]] bool is_change() const;
   };
 
   // The number of statements in `waiting_` up to the end of the unit that has `index`.
   [[nodiscard]] std::size_t end_of_unit(std::size_t index) const;
+  [[nodiscard]] bool has_change(std::size_t begin, std::size_t end) const;
+  // Reports that the error of statement `failed` has undone its unit.
+  void note_rollback(std::size_t begin, std::size_t failed, std::size_t end);
   [[nodiscard]] bool needs_session() const;
   void send_whole_units(ScriptClient::Follows follows);
   // These return how many statements of `waiting_` are done with.
@@ -130,7 +139,7 @@ class ScriptRunner {
   std::size_t whole_bytes_ = 0;    // since the last request
   bool has_awaited_statement_ = false;
   std::vector<std::string> pragmas_;  // of the server's transaction, whose rollback undoes none
-  bool transaction_sets_up_ = false;  // it has temporary objects, or settings that matter
+  bool transaction_writes_ = false;   // so SQLite would have kept something of it after an error
   bool skips_transaction_ = false;    // it has failed
   bool waits_for_end_ = false;
   std::optional<Place> failure_;

@@ -39,12 +39,12 @@ class UntilInterrupted final : public output::TextSink {
 }  // namespace
 
 bool Session::run(std::string_view text, const Place& place, const ScriptRunner::Peek& peek) {
-  if (trimmed(text).empty()) return true;
+  if (trimmed(text).empty() && !place.is_typed) return true;
   is_interrupted_ = false;
   handles_interrupts_ = false;
   node_.resume();
   host_at_start_ = node_.host();
-  const bool goes_on = run_part(text, place, peek);
+  const bool goes_on = trimmed(text).empty() || run_part(text, place, peek);
   if (!place.is_typed) return goes_on;
   if (!goes_on && !script_.is_stopped()) return false;
   script_.end_script();
@@ -64,7 +64,8 @@ bool Session::run_part(std::string_view text, const Place& place, const ScriptRu
   } else {
     run_statements(text, peek);
   }
-  if (settings_.output_lines > 0 && --settings_.output_lines == 0) {
+  const bool is_comment = !is_command(trimmed(text)) && !sql::StatementReader(text).next();
+  if (!is_comment && settings_.output_lines > 0 && --settings_.output_lines == 0) {
     script_.catch_up();
     console_.flush_file();
     report(set_output(*this, ""));
@@ -75,9 +76,14 @@ bool Session::run_part(std::string_view text, const Place& place, const ScriptRu
 }
 
 bool Session::run_command(std::string_view line) {
+  const auto fail_script = [this] {
+    script_.catch_up();  // what waits came before the failure
+    script_.fail_script(place_, ScriptRunner::Stop::kBeforeNextChange);
+  };
   const Command* const command = find_command(line);
   if (command == nullptr) {
     report(unknown_command(line));
+    if (is_data_command_of_sqlite3(line)) fail_script();
     return true;
   }
   if (command->run == nullptr) return false;
@@ -89,17 +95,14 @@ bool Session::run_command(std::string_view line) {
           "kept between two requests. Only statements and .read may follow that one"));
       script_.stop();
     }
-    if (!script_.may_go_on()) return true;
+    if (!script_.may_go_on(/*changes_data=*/command->copies_data)) return true;
   }
   const std::size_t blank = line.find(' ');
   const bool has_argument = blank != std::string_view::npos;
-  const std::uint64_t outages = node_.outages();
   const Status status =
       command->run(*this, std::string(has_argument ? line.substr(blank + 1) : ""));
   report(status);
-  if (!status.ok() && command->copies_data && node_.outages() > outages) {
-    script_.fail_script(place_, ScriptRunner::Stop::kBeforeNext);
-  }
+  if (!status.ok() && command->copies_data) fail_script();
   return true;
 }
 
@@ -126,7 +129,8 @@ void Session::run_statements(std::string_view text, const ScriptRunner::Peek& pe
   };
   std::optional<sql::StatementReader::Statement> next = reader.next();
   // As in rqlite, a comment alone has a result.
-  if (!next && files_open_ == 0 && check_utf8(text).ok()) add(trimmed(text));
+  if (!next && files_open_ == 0 && settings_.output_lines == 0 && check_utf8(text).ok())
+    add(trimmed(text));
   for (; next; next = reader.next()) {
     place.line += std::ranges::count(text.substr(counted, next->begin - counted), '\n');
     counted = next->begin;

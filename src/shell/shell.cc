@@ -50,6 +50,8 @@ class Input {
   virtual std::optional<ScriptReader::Piece> next(const std::string& prompt) = 0;
   // As ScriptReader::peek().
   virtual std::string peek() = 0;
+  // Whether the next piece has arrived, so that it was written without the result of this one.
+  virtual bool has_next() = 0;
 };
 
 // A script, or another program.
@@ -61,6 +63,7 @@ class PlainInput final : public Input {
   }
 
   std::string peek() override { return script_.peek(); }
+  bool has_next() override { return script_.has_next_now(); }
 
   std::optional<ScriptReader::Piece> next(const std::string& prompt) override {
     constexpr std::chrono::milliseconds kPause{250};
@@ -140,6 +143,7 @@ class TypedInput final : public Input {
   }
 
   std::string peek() override { return lines_ ? lines_->peek() : ""; }
+  bool has_next() override { return lines_ && lines_->has_next_now(); }
 
  private:
   std::optional<ScriptReader::Piece> next_of_lines() {
@@ -265,17 +269,23 @@ class Shell {
       input = std::make_unique<PlainInput>(out_, session_.script(), streams_.has_prompt(),
                                            streams_.is_typed);
     }
-    Place place{.is_typed = streams_.is_typed, .is_piped = !streams_.is_typed};
-    if (!place.is_typed) place.file = std::make_shared<const std::string>("standard input");
+    Place place{.is_piped = !streams_.is_typed};
+    if (place.is_piped) place.file = std::make_shared<const std::string>("standard input");
     while (out_.error() == 0) {
       // Scripts know the prompt, so only a person sees the transaction in it.
-      const bool shows_transaction = place.is_typed && session_.script().is_in_transaction();
+      const bool shows_transaction = streams_.is_typed && session_.script().is_in_transaction();
       const std::optional<ScriptReader::Piece> piece =
           input->next(node_.host() + (shows_transaction ? "*> " : "> "));
       if (!piece) break;
       history.add(sql::on_one_line(trimmed(piece->text)).value_or(""));
       place.line = piece->line;
-      if (!session_.run(piece->text, place, [&input] { return input->peek(); })) break;
+      // Pasted lines are a script, up to the last one.
+      place.is_typed = streams_.is_typed && !input->has_next();
+      if (session_.run(piece->text, place, [&input] { return input->peek(); })) continue;
+      if (!streams_.is_typed || !session_.script().is_stopped()) break;
+      node_.resume();  // for a rollback after an interrupt
+      session_.script().resume();
+      while (input->has_next()) (void)input->next("");
     }
     session_.script().run_rest();
     history.save();

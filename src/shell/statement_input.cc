@@ -73,6 +73,14 @@ Result<ScriptReader::End> ScriptReader::read_piece() {
   return statement.is_complete() || ahead_.empty() ? End::kLine : End::kDoubtful;
 }
 
+bool ScriptReader::has_next_now() {
+  if (!ready_.empty()) return true;
+  if (!has_next_within({})) return false;
+  const Result<bool> has_line = read_ahead(0);
+  if (!has_line.ok()) failure_ = has_line.error();
+  return has_line.ok() && *has_line;
+}
+
 bool ScriptReader::has_next_within(std::chrono::milliseconds time) const {
   return !ready_.empty() || !ahead_.empty() || lines_.has_text() || waiter_(time);
 }
@@ -145,13 +153,15 @@ bool TypedStatement::add(std::string_view line, bool is_followed) {
   if (is_first) {
     text_ = words;
     if (words.empty()) return false;
-    if (is_command(words)) return true;
   } else {
     text_.append("\n").append(line);
   }
+  if (is_command(words) && (is_first || (grammar_.is_empty() && !grammar_.is_inside()))) {
+    return !is_followed;
+  }
   grammar_.add(line);
-  if (grammar_.is_empty() && grammar_.has_tokens()) return true;
   if (is_followed) return false;
+  if (grammar_.is_empty() && grammar_.has_tokens()) return true;
   const bool may_end = grammar_.is_empty() || grammar_.is_broken() || grammar_.is_complete();
   const bool needs_more = !may_end || grammar_.is_inside() || grammar_.changes_all_rows();
   return words.empty() || (is_first && !needs_more);

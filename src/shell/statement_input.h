@@ -44,6 +44,8 @@ class ScriptReader {
   // line does.
   void set_typed() { is_typed_ = true; }
 
+  // Whether another piece has begun to arrive.
+  bool has_next_now();
   // Whether next() has something to begin with within this time.
   [[nodiscard]] bool has_next_within(std::chrono::milliseconds time) const;
 
@@ -84,7 +86,7 @@ class ScriptReader {
 //
 // A first line is sent at once, as rqlite's users expect, unless it is incomplete or would change
 // all rows. The lines after it are sent when a `;` finishes the statement, or by an empty line.
-// Pasted lines belong together up to a `;`.
+// Pasted lines are sent together.
 class TypedStatement {
  public:
   // Takes the next line. `is_followed`: more lines were pasted with it. Returns whether text() is

@@ -172,12 +172,62 @@ def test_stopped_script_runs_no_command(node, shell, tmp_path, command):
     assert children(node) == 2
 
 
-@pytest.mark.parametrize("command", [".backup", ".dump", ".restore"])
-def test_script_stops_after_a_copy_that_the_node_did_not_serve(node, shell, tmp_path, command):
-    (tmp_path / "copy").write_text("SELECT 1;\n")
-    node.stop()
-    done = shell.run("", "--command", f"{command} {tmp_path / 'copy'}", "--command", "DELETE FROM child")
+@pytest.mark.parametrize("first", [
+    [".backup /nonexistent/copy"], [".dump"], [".save copy"], [".open scratch"],
+    ["BEGIN", "DROP TABLE copy", "CREATE TABLE copy AS SELECT * FROM child", "COMMIT"],
+    ["BEGIN", "CREATE TABLE copy AS SELECT * FROM child", "SELECT 1", ".headers on", "DROP TABLE nil",
+     "COMMIT"],
+], ids=lambda first: first[0] + str(len(first)))
+def test_script_changes_nothing_after_a_lost_copy(node, shell, first):
+    done = shell.run(lines([*first, "DELETE FROM child"]))
     assert done.returncode == 1 and b"may rely on" in done.stdout
+    assert children(node) == 2
+
+
+@pytest.mark.parametrize("first", [[".echo on"], ["BEGIN", "DROP TABLE nil", "COMMIT"],
+                                   ["BEGIN", "DELETE FROM parent", "DROP TABLE nil", "ROLLBACK"]])
+def test_script_goes_on_if_sqlite_would_have_the_same_tables(node, shell, first):
+    assert shell.run(lines([*first, "DELETE FROM child"])).returncode == 0
+    assert children(node) == 0
+
+
+@pytest.mark.parametrize("comment", ["-- old rows", "/* old rows */"])
+@pytest.mark.parametrize("is_piped", [True, False])
+def test_comment_does_not_use_up_once(shell, tmp_path, comment, is_piped):
+    script = f".mode list\n.headers off\n.once {tmp_path / 'out'}\n{comment}\nSELECT * FROM child;\n"
+    (tmp_path / "script").write_text(script)
+    shell.run(script if is_piped else f".read {tmp_path / 'script'}\n")
+    assert (tmp_path / "out").read_text() == "1\n2\n"
+
+
+def test_import_has_the_settings_of_its_script(node, shell, tmp_path):
+    (tmp_path / "rows").write_text("p\n7\n8\n")
+    done = shell.run(lines(["PRAGMA foreign_keys=OFF", f".import {tmp_path / 'rows'} child"]), "--bail")
+    assert (done.returncode, children(node)) == (0, 4)
+
+
+@pytest.mark.parametrize("term", ["xterm", "dumb"])
+@pytest.mark.parametrize("pasted", [["ATTACH 'x' AS x", "DELETE FROM child"], REBUILD[2:6]])
+def test_pasted_script_stops_like_any_other(node, tmp_path, pasted, term):
+    terminal = Terminal("-p", node.port, home=tmp_path, TERM=term)
+    terminal.wait_for("> ")
+    (terminal.paste if term == "xterm" else terminal.type)(lines([*pasted, "DELETE FROM parent"]))
+    terminal.wait_for("the script stops here")
+    terminal.wait_for("> ")
+    terminal.type("SELECT 6 * 7;\r")
+    terminal.wait_for("42")
+    assert children(node) == 2
+    terminal.type(".quit\r")
+    assert terminal.end() == 0
+
+
+def test_libsql_sequence_in_a_transaction_keeps_its_rows(node):
+    requests = [{"type": "execute", "stmt": {"sql": "BEGIN"}},
+                {"type": "sequence", "sql": lines([*THROUGH_COPY[:3], "COMMIT", THROUGH_COPY[3]])},
+                {"type": "close"}]
+    results = post(node, "/v2/pipeline", {"requests": requests}).json["results"]
+    assert "nothing was run" in results[1]["error"]["message"]
+    assert children(node) == 2
 
 
 def test_last_request_of_a_script_ends_at_an_error_of_the_server(node, shell):

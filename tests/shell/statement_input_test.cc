@@ -80,7 +80,7 @@ TEST(TypedStatementTest, AWholeLineIsSentAtOnce) {
   EXPECT_TRUE(statement.add(" SELECT * FROM foo ", false));
   EXPECT_EQ(statement.text(), "SELECT * FROM foo");
   statement.clear();
-  EXPECT_TRUE(statement.add(".tables", true));
+  EXPECT_TRUE(statement.add(".tables", false));
   statement.clear();
   EXPECT_FALSE(statement.add("  ", false)) << "there is nothing to send";
 }
@@ -100,7 +100,9 @@ TEST(TypedStatementTest, PastedLinesBelongTogether) {
   TypedStatement statement;
   EXPECT_FALSE(statement.add("SELECT id FROM foo", true));
   EXPECT_FALSE(statement.add("", true));
-  EXPECT_TRUE(statement.add("WHERE id = 1;", true));
+  EXPECT_FALSE(statement.add("WHERE id = 1;", true));
+  EXPECT_FALSE(statement.add(".mode list", true));
+  EXPECT_TRUE(statement.add("SELECT 1;", false));
 }
 
 }  // namespace
