@@ -1,11 +1,11 @@
 # The files of the web console and the licences become part of the program: add_embedded_files(<target>).
 function(add_embedded_files target)
-  file(GLOB_RECURSE names CONFIGURE_DEPENDS RELATIVE ${CMAKE_SOURCE_DIR}/src/http
-       ${CMAKE_SOURCE_DIR}/src/http/console/*)
+  file(GLOB_RECURSE names CONFIGURE_DEPENDS RELATIVE ${CMAKE_SOURCE_DIR}/src/api/http
+       ${CMAKE_SOURCE_DIR}/src/api/http/console/*)
   list(APPEND names licenses.txt)
   list(SORT names)
   set(files ${names})
-  list(TRANSFORM files PREPEND ${CMAKE_SOURCE_DIR}/src/http/)
+  list(TRANSFORM files PREPEND ${CMAKE_SOURCE_DIR}/src/api/http/)
   set(pairs "")
   foreach(name file IN ZIP_LISTS names files)
     list(APPEND pairs "${name}=${file}")

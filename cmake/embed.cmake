@@ -1,6 +1,6 @@
 # cmake -D OUT=<file.cc> -D FILES=<name=path;...> -P embed.cmake
 #
-# Writes a source file that holds the content of each file under its name, for src/http/console.h.
+# Writes a source file that holds the content of each file under its name, for src/api/http/console.h.
 set(arrays "")
 set(table "")
 set(count 0)

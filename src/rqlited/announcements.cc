@@ -10,9 +10,9 @@
 #include <cstdlib>
 #include <cstring>
 
-#include "base/log.h"
-#include "queue/write_queue.h"
-#include "replica/cluster_member.h"
+#include "common/base/log.h"
+#include "services/queue/write_queue.h"
+#include "storage/replica/cluster_member.h"
 
 namespace rqlite::rqlited {
 

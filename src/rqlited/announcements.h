@@ -5,8 +5,8 @@
 #include <string>
 #include <string_view>
 
-#include "queue/write_queue.h"
 #include "rqlited/options.h"
+#include "services/queue/write_queue.h"
 
 namespace rqlite::replica {
 class ClusterMember;

@@ -6,14 +6,14 @@
 #include <utility>
 #include <vector>
 
-#include "backup/restore.h"
-#include "backup/succession.h"
-#include "base/config.h"
-#include "base/duration.h"
-#include "base/file_system.h"
-#include "base/log.h"
-#include "cluster/cluster.h"
-#include "replica/store.h"
+#include "cluster/port/cluster.h"
+#include "common/base/duration.h"
+#include "common/base/file_system.h"
+#include "common/base/log.h"
+#include "common/json/config.h"
+#include "services/backup/restore.h"
+#include "services/backup/succession.h"
+#include "storage/replica/store.h"
 
 namespace rqlite::rqlited {
 namespace {
@@ -89,7 +89,7 @@ Status AutoRestore::download(const std::function<bool()>& stop_is_wanted) {
   return posix_file_system().remove_all(paths_.restore());
 }
 
-void AutoRestore::run(replica::Store& store, cluster::Cluster& cluster,
+void AutoRestore::run(replica::Store& store, port::Cluster& cluster,
                       const std::function<bool()>& stop_is_wanted) {
   // A node that was just admitted may not know the state of its cluster yet.
   while (store.waits() && !stop_is_wanted() && pause_->sleep(kRestoreLookEvery)) continue;

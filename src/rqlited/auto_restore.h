@@ -7,18 +7,18 @@
 #include <optional>
 #include <string>
 
-#include "backup/config.h"
-#include "base/clock.h"
-#include "base/pause.h"
-#include "base/status.h"
-#include "http/metrics.h"
+#include "api/http/metrics.h"
+#include "common/base/clock.h"
+#include "common/base/pause.h"
+#include "common/base/status.h"
 #include "rqlited/backup_download.h"
 #include "rqlited/options.h"
-#include "snapshot/database_files.h"
+#include "services/backup/config.h"
+#include "storage/snapshot/database_files.h"
 
-namespace rqlite::cluster {
+namespace rqlite::port {
 class Cluster;
-}  // namespace rqlite::cluster
+}  // namespace rqlite::port
 
 namespace rqlite::replica {
 class Store;
@@ -55,7 +55,7 @@ class AutoRestore {
 
   // Blocks until the cluster has its data, this node is no member, or a stop is wanted. For all
   // members, with or without the flag.
-  void run(replica::Store& store, cluster::Cluster& cluster,
+  void run(replica::Store& store, port::Cluster& cluster,
            const std::function<bool()>& stop_is_wanted);
 
   // For /debug/vars.

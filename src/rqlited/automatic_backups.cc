@@ -3,15 +3,15 @@
 #include <algorithm>
 #include <utility>
 
-#include "backup/object_names.h"
-#include "backup/succession.h"
-#include "base/config.h"
-#include "base/duration.h"
-#include "base/file_system.h"
-#include "peer/peer_protocol.h"
-#include "replica/store.h"
+#include "cluster/peer/peer_protocol.h"
+#include "common/base/duration.h"
+#include "common/base/file_system.h"
+#include "common/json/config.h"
 #include "rqlited/store_copy.h"
-#include "snapshot/frozen_main.h"
+#include "services/backup/object_names.h"
+#include "services/backup/succession.h"
+#include "storage/replica/store.h"
+#include "storage/snapshot/frozen_main.h"
 
 namespace rqlite::rqlited {
 

@@ -3,14 +3,14 @@
 #include <memory>
 #include <optional>
 
-#include "backup/backup_service.h"
-#include "base/clock.h"
-#include "base/mutex.h"
-#include "base/pause.h"
-#include "base/status.h"
-#include "http/metrics.h"
-#include "json/json_writer.h"
+#include "api/http/metrics.h"
+#include "common/base/clock.h"
+#include "common/base/mutex.h"
+#include "common/base/pause.h"
+#include "common/base/status.h"
+#include "common/json/json_tree.h"
 #include "rqlited/options.h"
+#include "services/backup/backup_service.h"
 
 namespace rqlite::replica {
 class Store;

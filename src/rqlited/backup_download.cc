@@ -3,14 +3,14 @@
 #include <memory>
 #include <utility>
 
-#include "backup/backup_service.h"
-#include "backup/restore.h"
-#include "backup/succession.h"
-#include "base/config.h"
-#include "base/duration.h"
-#include "base/file_system.h"
-#include "base/log.h"
-#include "sqlite/file_check.h"
+#include "common/base/duration.h"
+#include "common/base/file_system.h"
+#include "common/base/log.h"
+#include "common/json/config.h"
+#include "services/backup/backup_service.h"
+#include "services/backup/restore.h"
+#include "services/backup/succession.h"
+#include "storage/sqlite/file_check.h"
 
 namespace rqlite::rqlited {
 

@@ -5,13 +5,13 @@
 #include <optional>
 #include <string>
 
-#include "backup/config.h"
-#include "backup/network.h"
-#include "base/clock.h"
-#include "base/mutex.h"
-#include "base/pause.h"
-#include "base/status.h"
-#include "base/thread.h"
+#include "common/base/clock.h"
+#include "common/base/mutex.h"
+#include "common/base/pause.h"
+#include "common/base/status.h"
+#include "common/base/thread.h"
+#include "services/backup/config.h"
+#include "services/backup/network.h"
 
 namespace rqlite::rqlited {
 

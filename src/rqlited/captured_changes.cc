@@ -2,9 +2,9 @@
 
 #include <utility>
 
-#include "cdc/table_filter.h"
-#include "cluster/cluster.h"
-#include "snapshot/database_files.h"
+#include "cluster/port/cluster.h"
+#include "services/cdc/table_filter.h"
+#include "storage/snapshot/database_files.h"
 
 namespace rqlite::rqlited {
 
@@ -24,8 +24,7 @@ Status CapturedChanges::open(const Options& options, const Clock& clock) {
   return {};
 }
 
-void CapturedChanges::start(replica::Store& store, cluster::Cluster& cluster,
-                            peer::Routes& routes) {
+void CapturedChanges::start(replica::Store& store, port::Cluster& cluster, peer::Routes& routes) {
   cdc::add_routes(routes, service_.get());
   if (!service_) return;
   members_ = std::make_unique<cdc::ChangesOfMembers>(

@@ -4,19 +4,19 @@
 #include <string>
 #include <vector>
 
-#include "base/clock.h"
-#include "base/status.h"
-#include "cdc/changes_of_members.h"
-#include "cdc/service.h"
-#include "http/metrics.h"
-#include "json/json_writer.h"
-#include "replica/membership.h"
-#include "replica/store.h"
+#include "api/http/metrics.h"
+#include "common/base/clock.h"
+#include "common/base/status.h"
+#include "common/json/json_tree.h"
 #include "rqlited/options.h"
+#include "services/cdc/changes_of_members.h"
+#include "services/cdc/service.h"
+#include "storage/replica/membership.h"
+#include "storage/replica/store.h"
 
-namespace rqlite::cluster {
+namespace rqlite::port {
 class Cluster;
-}  // namespace rqlite::cluster
+}  // namespace rqlite::port
 
 namespace rqlite::rqlited {
 
@@ -30,7 +30,7 @@ class CapturedChanges {
   Status open(const Options& options, const Clock& clock);
   // Sends the changes on, and adds the routes for other members. The store and the cluster must
   // exist until stop().
-  void start(replica::Store& store, cluster::Cluster& cluster, peer::Routes& routes);
+  void start(replica::Store& store, port::Cluster& cluster, peer::Routes& routes);
   void stop();
   // Has the store report the rows that clients change.
   void feed_from(replica::Store::Options& store);

@@ -8,19 +8,19 @@
 #include <utility>
 #include <vector>
 
-#include "base/file_system.h"
-#include "base/log.h"
-#include "base/random.h"
-#include "cluster/cluster.h"
-#include "discovery/config.h"
-#include "membership/joiner.h"
-#include "net/client.h"
-#include "net/tls_context.h"
-#include "peer/peer_protocol.h"
-#include "replica/identity.h"
-#include "replica/store.h"
+#include "cluster/discovery/config.h"
+#include "cluster/membership/joiner.h"
+#include "cluster/peer/peer_protocol.h"
+#include "cluster/port/cluster.h"
+#include "common/base/file_system.h"
+#include "common/base/log.h"
+#include "common/base/random.h"
+#include "common/net/client.h"
+#include "common/net/tls_context.h"
 #include "rqlited/node_options.h"
 #include "rqlited/stop_watch.h"
+#include "storage/replica/identity.h"
+#include "storage/replica/store.h"
 
 namespace rqlite::rqlited {
 

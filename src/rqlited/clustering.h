@@ -6,19 +6,19 @@
 #include <string>
 #include <vector>
 
-#include "base/clock.h"
-#include "base/pause.h"
-#include "base/result.h"
-#include "base/status.h"
-#include "cluster/cluster.h"
-#include "discovery/address_lookup.h"
-#include "discovery/dns_lookup.h"
-#include "discovery/kv_discovery.h"
-#include "membership/joiner.h"
-#include "net/header_fields.h"
-#include "raft/types.h"
-#include "replica/membership.h"
+#include "cluster/discovery/address_lookup.h"
+#include "cluster/discovery/dns_lookup.h"
+#include "cluster/discovery/kv_discovery.h"
+#include "cluster/membership/joiner.h"
+#include "cluster/port/cluster.h"
+#include "common/base/clock.h"
+#include "common/base/pause.h"
+#include "common/base/result.h"
+#include "common/base/status.h"
+#include "common/net/header_fields.h"
 #include "rqlited/options.h"
+#include "storage/raft/types.h"
+#include "storage/replica/membership.h"
 
 namespace rqlite::replica {
 class Store;
@@ -86,7 +86,7 @@ class Clustering {
  public:
   struct Dependencies {
     const Options& options;
-    cluster::Cluster& cluster;
+    port::Cluster& cluster;
     replica::Store& store;
     Discovery* discovery;  // null: no -disco-mode
     const Clock& clock;

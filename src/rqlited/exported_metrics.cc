@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "base/duration.h"
+#include "common/base/duration.h"
 #include "rqlited/version.h"
 
 namespace rqlite::rqlited {

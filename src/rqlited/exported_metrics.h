@@ -4,10 +4,10 @@
 #include <functional>
 #include <memory>
 
-#include "base/clock.h"
-#include "http/metrics.h"
-#include "json/json_writer.h"
-#include "otlp/exporter.h"
+#include "api/http/metrics.h"
+#include "api/otlp/exporter.h"
+#include "common/base/clock.h"
+#include "common/json/json_tree.h"
 #include "rqlited/options.h"
 
 namespace rqlite::rqlited {

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "base/flags.h"
+#include "common/base/flags.h"
 #include "rqlited/options.h"
 
 namespace rqlite::rqlited {

@@ -4,8 +4,8 @@
 #include <cstddef>
 #include <utility>
 
-#include "peer/fetch_all.h"
-#include "peer/peer_protocol.h"
+#include "cluster/peer/fetch_all.h"
+#include "cluster/peer/peer_protocol.h"
 
 namespace rqlite::rqlited {
 namespace {

@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "net/client.h"
+#include "common/net/client.h"
 
 namespace rqlite::rqlited {
 

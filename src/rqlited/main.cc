@@ -12,8 +12,8 @@
 #include <thread>
 #include <vector>
 
-#include "base/file_system.h"
-#include "base/log.h"
+#include "common/base/file_system.h"
+#include "common/base/log.h"
 #include "rqlited/announcements.h"
 #include "rqlited/node.h"
 #include "rqlited/options.h"

@@ -6,25 +6,25 @@
 #include <thread>
 #include <utility>
 
-#include "base/log.h"
-#include "base/memory_limit.h"
-#include "base/random.h"
-#include "cluster/cluster.h"
-#include "http/status.h"
-#include "http/tls_status.h"
-#include "json/json_writer.h"
-#include "queue/write_queue.h"
-#include "replica/identity.h"
-#include "replica/peers_recovery.h"
-#include "replica/store.h"
+#include "api/http/status.h"
+#include "api/http/tls_status.h"
+#include "cluster/port/cluster.h"
+#include "common/base/log.h"
+#include "common/base/memory_limit.h"
+#include "common/base/random.h"
+#include "common/json/json_tree.h"
 #include "rqlited/announcements.h"
 #include "rqlited/node_options.h"
 #include "rqlited/process_status.h"
 #include "rqlited/start_checks.h"
 #include "rqlited/version.h"
-#include "sqlite/entry_vfs.h"
-#include "sqlite/extension_folder.h"
-#include "sqlite/maintenance.h"
+#include "services/queue/write_queue.h"
+#include "storage/replica/identity.h"
+#include "storage/replica/peers_recovery.h"
+#include "storage/replica/store.h"
+#include "storage/sqlite/entry_vfs.h"
+#include "storage/sqlite/extension_folder.h"
+#include "storage/sqlite/maintenance.h"
 
 namespace rqlite::rqlited {
 namespace {
@@ -55,7 +55,8 @@ std::size_t http_threads() {
 // A leader has room for all writes, reads and requests with large responses that the other nodes
 // may have in flight to it.
 constexpr std::size_t kPeerConnectionsMax =
-    kOtherNodes * (kSharesOfLeader * proxy::LeaderProxy::Options().at_once + kOtherConnections);
+    kOtherNodes *
+    (kSharesOfLeader * forwarding::LeaderProxy::Options().at_once + kOtherConnections);
 
 constexpr std::uint64_t kRequestMemoryMax = std::uint64_t{4} << 30;  // unless a flag says more
 
@@ -84,7 +85,7 @@ Status Node::start(const std::function<bool()>& stop_is_wanted) {
       read_peers_file(posix_file_system(), snapshot::DatabaseFiles(options_.data_directory));
   if (!peers.ok()) return peers.error().with_context("failed to open store");
   peers_ = std::move(*peers);
-  Result<std::shared_ptr<const logins::Credentials>> credentials = read_credentials();
+  Result<std::shared_ptr<const auth::Credentials>> credentials = read_credentials();
   if (!credentials.ok()) return credentials.error().with_context("failed to get credential store");
   RETURN_IF_ERROR(backups_.prepare());
   http::LocalNode::Options api;
@@ -193,8 +194,8 @@ Status Node::start(const std::function<bool()>& stop_is_wanted) {
   return {};
 }
 
-Result<std::shared_ptr<const logins::Credentials>> Node::read_credentials() {
-  if (options_.auth.empty()) return std::shared_ptr<const logins::Credentials>();
+Result<std::shared_ptr<const auth::Credentials>> Node::read_credentials() {
+  if (options_.auth.empty()) return std::shared_ptr<const auth::Credentials>();
   users_file_.emplace(options_.auth, posix_file_system(), clock_);
   return users_file_->open();
 }
@@ -285,7 +286,7 @@ Status Node::open_cluster(const OpenFiles& shares) {
   const Result<raft::RaftId> id = replica::read_or_make_raft_id(posix_file_system(), paths);
   if (!id.ok()) return id.error().with_context("failed to open store");
 
-  cluster::Cluster::Options cluster;
+  port::Cluster::Options cluster;
   cluster.raft_id = *id;
   cluster.node_id = options_.node_id;
   cluster.raft_address = options_.raft_adv_addr;
@@ -313,21 +314,20 @@ Status Node::open_cluster(const OpenFiles& shares) {
   cluster.members.reap_voters_after = options_.raft_reap_node_timeout;
   cluster.members.reap_readers_after = options_.raft_reap_read_only_node_timeout;
   cluster.members.missed_after = std::max<Options::Duration>(5s, election_timeout(options_));
-  cluster.may = [this](const net::Request& request, cluster::Cluster::Permission what,
+  cluster.may = [this](const net::Request& request, port::Cluster::Permission what,
                        std::function<void(bool)> then) {
-    const auto needed = what == cluster::Cluster::Permission::kJoin
-                            ? logins::Permission::kJoin
-                            : logins::Permission::kJoinReadOnly;
+    const auto needed = what == port::Cluster::Permission::kJoin ? auth::Permission::kJoin
+                                                                 : auth::Permission::kJoinReadOnly;
     api_->may(request, {needed}, std::move(then));
   };
-  Result<std::unique_ptr<cluster::Cluster>> listening =
-      cluster::Cluster::listen(std::move(cluster), *api_, clock_);
+  Result<std::unique_ptr<port::Cluster>> listening =
+      port::Cluster::listen(std::move(cluster), *api_, clock_);
   if (!listening.ok()) {
     return listening.error().with_context("failed to listen on " + options_.raft_addr);
   }
   cluster_ = std::move(*listening);
   api_->node().show(*cluster_);
-  membership::Founder::Options founding;
+  bootstrap::Founder::Options founding;
   founding.identity = {*id, options_.node_id};
   founding.raft_address = options_.raft_adv_addr;
   founding.wants_vote = !options_.raft_non_voter;

@@ -9,15 +9,14 @@
 #include <utility>
 #include <vector>
 
-#include "base/clock.h"
-#include "base/file_system.h"
-#include "base/memory_budget.h"
-#include "cluster/cluster.h"
-#include "http/api.h"
-#include "logins/credentials.h"
-#include "net/server.h"
-#include "net/tls_context.h"
-#include "queue/write_queue.h"
+#include "api/auth/credentials.h"
+#include "api/http/api.h"
+#include "cluster/port/cluster.h"
+#include "common/base/clock.h"
+#include "common/base/file_system.h"
+#include "common/base/memory_budget.h"
+#include "common/net/server.h"
+#include "common/net/tls_context.h"
 #include "rqlited/announcements.h"
 #include "rqlited/auto_restore.h"
 #include "rqlited/automatic_backups.h"
@@ -31,8 +30,9 @@
 #include "rqlited/second_cluster.h"
 #include "rqlited/services.h"
 #include "rqlited/users_file.h"
-#include "snapshot/database_files.h"
-#include "sqlite/extensions.h"
+#include "services/queue/write_queue.h"
+#include "storage/snapshot/database_files.h"
+#include "storage/sqlite/extensions.h"
 
 namespace rqlite::replica {
 class Store;
@@ -72,7 +72,7 @@ class Node {
 
  private:
   // Null: there is no file.
-  Result<std::shared_ptr<const logins::Credentials>> read_credentials();
+  Result<std::shared_ptr<const auth::Credentials>> read_credentials();
   Status open_tls();
   // Creates and locks the data directory, and fills its folder of extensions.
   Status take_directory();
@@ -128,7 +128,7 @@ class Node {
   std::unique_ptr<net::TlsContext> tls_;  // null: plain HTTP
   CapturedChanges changes_;
   NodeTls node_tls_;
-  std::unique_ptr<cluster::Cluster> cluster_;
+  std::unique_ptr<port::Cluster> cluster_;
   std::unique_ptr<Services> services_;
   std::atomic<scrub::Scrubber*> scrubber_{nullptr};  // that of services_, for the store's threads
   std::unique_ptr<net::Server> server_;

@@ -5,15 +5,15 @@
 #include <utility>
 #include <vector>
 
-#include "base/base64.h"
-#include "base/duration.h"
-#include "base/file_system.h"
-#include "base/log.h"
-#include "base/text_encoding.h"
-#include "logins/bcrypt.h"
-#include "logins/credentials_file.h"
-#include "replica/store.h"
+#include "api/auth/bcrypt.h"
+#include "api/auth/credentials_file.h"
+#include "common/base/base64.h"
+#include "common/base/duration.h"
+#include "common/base/file_system.h"
+#include "common/base/log.h"
+#include "common/base/text_encoding.h"
 #include "rqlited/version.h"
+#include "storage/replica/store.h"
 
 namespace rqlite::rqlited {
 
@@ -104,12 +104,12 @@ Result<net::HeaderFields> join_login(const Options& options) {
   if (options.join_as.empty() || options.auth.empty()) return net::HeaderFields();
   const Result<Bytes> text = read_text_file(posix_file_system(), options.auth);
   if (!text.ok()) return text.error();
-  const Result<std::vector<logins::UserEntry>> users = logins::parse_credentials_file(*text);
+  const Result<std::vector<auth::UserEntry>> users = auth::parse_credentials_file(*text);
   if (!users.ok()) return users.error();
   net::HeaderFields login;
-  for (const logins::UserEntry& each : *users) {
+  for (const auth::UserEntry& each : *users) {
     if (each.user != options.join_as || !each.password) continue;
-    if (logins::begins_like_bcrypt(*each.password)) {
+    if (auth::begins_like_bcrypt(*each.password)) {
       return Status(Code::kInvalid, "-join-as needs the password of " + each.user +
                                         " in clear, and the credentials file has a hash");
     }

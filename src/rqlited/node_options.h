@@ -5,14 +5,14 @@
 #include <utility>
 #include <vector>
 
-#include "base/clock.h"
-#include "base/file_system.h"
-#include "base/result.h"
-#include "execution/slow_log.h"
-#include "net/header_fields.h"
-#include "net/tls_context.h"
-#include "replica/store.h"
+#include "common/base/clock.h"
+#include "common/base/file_system.h"
+#include "common/base/result.h"
+#include "common/net/header_fields.h"
+#include "common/net/tls_context.h"
 #include "rqlited/options.h"
+#include "storage/execution/slow_log.h"
+#include "storage/replica/store.h"
 
 namespace rqlite::rqlited {
 

@@ -5,13 +5,13 @@
 #include <memory>
 #include <utility>
 
-#include "base/log.h"
-#include "base/pause.h"
-#include "membership/leaver.h"
-#include "replica/store.h"
+#include "cluster/membership/leaver.h"
+#include "common/base/log.h"
+#include "common/base/pause.h"
 #include "rqlited/announcements.h"
 #include "rqlited/node.h"
 #include "rqlited/node_options.h"
+#include "storage/replica/store.h"
 
 namespace rqlite::rqlited {
 namespace {

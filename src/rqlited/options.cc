@@ -7,9 +7,9 @@
 #include <filesystem>
 #include <optional>
 
-#include "base/file_system.h"
-#include "base/flags.h"
-#include "base/text.h"
+#include "common/base/file_system.h"
+#include "common/base/flags.h"
+#include "common/base/text.h"
 #include "rqlited/flag_table.h"
 #include "rqlited/process_status.h"
 #include "rqlited/settings.h"

@@ -6,9 +6,9 @@
 #include <string>
 #include <vector>
 
-#include "discovery/address_lookup.h"
-#include "queue/batcher.h"
-#include "raft/core.h"
+#include "cluster/discovery/address_lookup.h"
+#include "services/queue/batcher.h"
+#include "storage/raft/core.h"
 
 namespace rqlite::rqlited {
 

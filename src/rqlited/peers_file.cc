@@ -8,16 +8,16 @@
 #include <optional>
 #include <utility>
 
-#include "backup/succession.h"
-#include "base/log.h"
-#include "base/pause.h"
-#include "base/text_encoding.h"
-#include "membership/peers_file.h"
-#include "peer/fetch_all.h"
-#include "peer/peer_protocol.h"
-#include "replica/last_members.h"
-#include "replica/peers_recovery.h"
+#include "cluster/membership/peers_file.h"
+#include "cluster/peer/fetch_all.h"
+#include "cluster/peer/peer_protocol.h"
+#include "common/base/log.h"
+#include "common/base/pause.h"
+#include "common/base/text_encoding.h"
 #include "rqlited/leader_news.h"
+#include "services/backup/succession.h"
+#include "storage/replica/last_members.h"
+#include "storage/replica/peers_recovery.h"
 
 namespace rqlite::rqlited {
 namespace {
@@ -68,7 +68,7 @@ std::size_t ask_once(std::vector<replica::RecoveredPeer>& peers, const Options& 
 // Whether a peer knows a leader of the cluster `cluster_id`. Peers of this cluster that know none
 // may be electing one.
 bool has_leader(const std::vector<replica::RecoveredPeer>& peers, const std::string& cluster_id,
-                const Options& options, cluster::Cluster& cluster, const Clock& clock,
+                const Options& options, port::Cluster& cluster, const Clock& clock,
                 const std::function<bool()>& stop_is_wanted) {
   std::vector<std::string> others;
   for (const replica::RecoveredPeer& peer : peers) {
@@ -157,7 +157,7 @@ Result<PeersFile> read_peers_file(FileSystem& files, const snapshot::DatabaseFil
   return file;
 }
 
-Status check_recovery(PeersFile& file, const Options& options, cluster::Cluster& cluster,
+Status check_recovery(PeersFile& file, const Options& options, port::Cluster& cluster,
                       FileSystem& files, const Clock& clock,
                       const std::function<bool()>& stop_is_wanted) {
   if (!file.recovery) return {};

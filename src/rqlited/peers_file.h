@@ -6,13 +6,13 @@
 #include <string>
 #include <vector>
 
-#include "base/clock.h"
-#include "base/file_system.h"
-#include "base/result.h"
-#include "cluster/cluster.h"
-#include "replica/store.h"
+#include "cluster/port/cluster.h"
+#include "common/base/clock.h"
+#include "common/base/file_system.h"
+#include "common/base/result.h"
 #include "rqlited/options.h"
-#include "snapshot/database_files.h"
+#include "storage/replica/store.h"
+#include "storage/snapshot/database_files.h"
 
 namespace rqlite::rqlited {
 
@@ -39,7 +39,7 @@ Result<PeersFile> read_peers_file(FileSystem& files, const snapshot::DatabaseFil
 // Asks each peer for its Raft id: a peer that has lost its data is not a member of the recovered
 // cluster until it joins. With -bootstrap-expect, the nodes start together, so this waits for peers
 // that do not answer yet. Call it before the store opens.
-Status check_recovery(PeersFile& file, const Options& options, cluster::Cluster& cluster,
+Status check_recovery(PeersFile& file, const Options& options, port::Cluster& cluster,
                       FileSystem& files, const Clock& clock,
                       const std::function<bool()>& stop_is_wanted);
 

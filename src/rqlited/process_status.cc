@@ -26,10 +26,10 @@
 #include <utility>
 #include <vector>
 
-#include "base/duration.h"
-#include "base/file_system.h"
-#include "json/dates.h"
-#include "json/json_writer.h"
+#include "common/base/duration.h"
+#include "common/base/file_system.h"
+#include "common/json/dates.h"
+#include "common/json/json_tree.h"
 #include "rqlited/version.h"
 
 namespace rqlite::rqlited {

@@ -3,9 +3,9 @@
 #include <string>
 #include <vector>
 
-#include "base/clock.h"
-#include "http/metrics.h"
-#include "json/json_writer.h"
+#include "api/http/metrics.h"
+#include "common/base/clock.h"
+#include "common/json/json_tree.h"
 
 namespace rqlite::rqlited {
 

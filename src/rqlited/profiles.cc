@@ -9,8 +9,8 @@
 #include <ctime>
 #include <fstream>
 
-#include "base/file_system.h"
-#include "base/log.h"
+#include "common/base/file_system.h"
+#include "common/base/log.h"
 
 namespace rqlite::rqlited {
 namespace {

@@ -6,9 +6,9 @@
 #include <string>
 #include <vector>
 
-#include "base/clock.h"
-#include "base/file_system.h"
-#include "base/result.h"
+#include "common/base/clock.h"
+#include "common/base/file_system.h"
+#include "common/base/result.h"
 
 namespace rqlite::rqlited {
 

@@ -6,10 +6,10 @@
 #include <future>
 #include <memory>
 
-#include "base/log.h"
-#include "replica/identity.h"
+#include "common/base/log.h"
 #include "rqlited/leader_news.h"
-#include "sqlite/maintenance.h"
+#include "storage/replica/identity.h"
+#include "storage/sqlite/maintenance.h"
 
 namespace rqlite::rqlited {
 namespace {
@@ -34,7 +34,7 @@ bool is_empty(replica::Store& store, queue::WriteQueue& queue) {
 
 }  // namespace
 
-SecondCluster::State SecondCluster::look(const Options& options, cluster::Cluster& cluster,
+SecondCluster::State SecondCluster::look(const Options& options, port::Cluster& cluster,
                                          replica::Store& store, queue::WriteQueue& queue,
                                          const std::function<bool()>& stop_is_wanted) {
   if (state_ == State::kAlone) {
@@ -45,7 +45,7 @@ SecondCluster::State SecondCluster::look(const Options& options, cluster::Cluste
   return state_;
 }
 
-void SecondCluster::begin_to_end(const Options& options, cluster::Cluster& cluster,
+void SecondCluster::begin_to_end(const Options& options, port::Cluster& cluster,
                                  replica::Store& store, queue::WriteQueue& queue,
                                  const std::function<bool()>& stop_is_wanted) {
   const auto claim = cluster.take_claim();

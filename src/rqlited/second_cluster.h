@@ -3,10 +3,10 @@
 #include <functional>
 #include <string>
 
-#include "cluster/cluster.h"
-#include "queue/write_queue.h"
-#include "replica/store.h"
+#include "cluster/port/cluster.h"
 #include "rqlited/options.h"
+#include "services/queue/write_queue.h"
+#include "storage/replica/store.h"
 
 namespace rqlite::rqlited {
 
@@ -28,11 +28,11 @@ class SecondCluster {
   enum class State { kAlone, kEnding, kKept, kBack };
 
   // Call this often. All references must outlive the call only.
-  State look(const Options& options, cluster::Cluster& cluster, replica::Store& store,
+  State look(const Options& options, port::Cluster& cluster, replica::Store& store,
              queue::WriteQueue& queue, const std::function<bool()>& stop_is_wanted);
 
  private:
-  void begin_to_end(const Options& options, cluster::Cluster& cluster, replica::Store& store,
+  void begin_to_end(const Options& options, port::Cluster& cluster, replica::Store& store,
                     queue::WriteQueue& queue, const std::function<bool()>& stop_is_wanted);
   void finish(const Options& options, replica::Store& store, queue::WriteQueue& queue);
 

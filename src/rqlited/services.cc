@@ -1,10 +1,10 @@
 #include "rqlited/services.h"
 
-#include "replica/store.h"
+#include "storage/replica/store.h"
 
 namespace rqlite::rqlited {
 
-Services::Services(replica::Store& store, cluster::Cluster& cluster,
+Services::Services(replica::Store& store, port::Cluster& cluster,
                    const transactions::Host::Limits& limits, const Clock& clock)
     : requests(store, store, cluster.forwarder(), clock),
       transactions({store, store, requests, cluster.forwarder(), cluster.client(), clock,

@@ -1,11 +1,11 @@
 #pragma once
 
-#include "base/clock.h"
-#include "cluster/cluster.h"
-#include "peer/routes.h"
-#include "requests/requests.h"
-#include "scrub/scrubber.h"
-#include "transactions/transactions.h"
+#include "cluster/peer/routes.h"
+#include "cluster/port/cluster.h"
+#include "common/base/clock.h"
+#include "services/requests/requests.h"
+#include "services/scrub/scrubber.h"
+#include "services/transactions/transactions.h"
 
 namespace rqlite::replica {
 class Store;
@@ -18,8 +18,8 @@ namespace rqlite::rqlited {
 // Threads: the main thread constructs, stops and destroys it. The services are thread-safe.
 struct Services {
   // `cluster` must be open. The references must outlive *this.
-  Services(replica::Store& store, cluster::Cluster& cluster,
-           const transactions::Host::Limits& limits, const Clock& clock);
+  Services(replica::Store& store, port::Cluster& cluster, const transactions::Host::Limits& limits,
+           const Clock& clock);
 
   // Their routes on the inter-node port, which must end its threads before *this is destroyed.
   [[nodiscard]] peer::Routes routes();

@@ -5,9 +5,9 @@
 #include <string_view>
 #include <vector>
 
-#include "base/flags.h"
-#include "base/result.h"
-#include "base/status.h"
+#include "common/base/flags.h"
+#include "common/base/result.h"
+#include "common/base/status.h"
 #include "rqlited/options.h"
 
 namespace rqlite::rqlited {
@@ -18,8 +18,8 @@ struct FileSetting {
   std::string value;
 };
 
-// Parses a file with one `name = value` per line, as docs/configuration.md describes it. Does not
-// check the names. kInvalid: the text names the first line that is wrong.
+// Parses a file with one `name = value` per line, as docs/operations/configuration.md describes it.
+// Does not check the names. kInvalid: the text names the first line that is wrong.
 Result<std::vector<FileSetting>> parse_settings_file(std::string_view text);
 
 // Entries as in environ: "NAME=value".

@@ -16,13 +16,13 @@
 #include <utility>
 #include <vector>
 
-#include "base/pause.h"
-#include "peer/fetch_all.h"
-#include "peer/peer_protocol.h"
-#include "replica/last_members.h"
-#include "replica/peers_recovery.h"
+#include "cluster/peer/fetch_all.h"
+#include "cluster/peer/peer_protocol.h"
+#include "common/base/pause.h"
 #include "rqlited/node_options.h"
-#include "snapshot/recovery.h"
+#include "storage/replica/last_members.h"
+#include "storage/replica/peers_recovery.h"
+#include "storage/snapshot/recovery.h"
 
 namespace rqlite::rqlited {
 
@@ -75,7 +75,7 @@ constexpr auto kCallTime = 200ms;
 constexpr auto kMoveTime = 2s;
 constexpr std::size_t kNodeIdentityBytesMax = 64 << 10;
 
-std::string claim_until(TimePoint until, cluster::Cluster& cluster, const Clock& clock,
+std::string claim_until(TimePoint until, port::Cluster& cluster, const Clock& clock,
                         const std::function<bool()>& stop_is_wanted) {
   Pause pause(clock);
   while (cluster.claimed_by().empty() && clock.now() < until && !stop_is_wanted()) {
@@ -86,7 +86,7 @@ std::string claim_until(TimePoint until, cluster::Cluster& cluster, const Clock&
 
 }  // namespace
 
-Status check_claims(const Options& options, cluster::Cluster& cluster, const Clock& clock,
+Status check_claims(const Options& options, port::Cluster& cluster, const Clock& clock,
                     const std::function<bool()>& stop_is_wanted) {
   // A leader calls when it sends a heartbeat, which it does ten times within this timeout.
   const std::string member =
@@ -101,14 +101,14 @@ Status check_claims(const Options& options, cluster::Cluster& cluster, const Clo
                       member, options.raft_adv_addr)};
 }
 
-std::string wait_for_claim(const Options& options, cluster::Cluster& cluster, const Clock& clock,
+std::string wait_for_claim(const Options& options, port::Cluster& cluster, const Clock& clock,
                            const std::function<bool()>& stop_is_wanted) {
   // Without a leader, members call to elect one, after one to two of these timeouts.
   return claim_until(later(clock.now(), kCallTime + 2 * election_timeout(options)), cluster, clock,
                      stop_is_wanted);
 }
 
-Status check_is_no_copy(const Options& options, cluster::Cluster& cluster, FileSystem& files,
+Status check_is_no_copy(const Options& options, port::Cluster& cluster, FileSystem& files,
                         const std::function<bool()>& stop_is_wanted) {
   const snapshot::DatabaseFiles paths(options.data_directory);
   if (!replica::has_data(files, paths)) return {};

@@ -5,12 +5,12 @@
 #include <optional>
 #include <string>
 
-#include "base/clock.h"
-#include "base/file_system.h"
-#include "base/status.h"
-#include "cluster/cluster.h"
+#include "cluster/port/cluster.h"
+#include "common/base/clock.h"
+#include "common/base/file_system.h"
+#include "common/base/status.h"
 #include "rqlited/options.h"
-#include "snapshot/database_files.h"
+#include "storage/snapshot/database_files.h"
 
 namespace rqlite::rqlited {
 
@@ -35,18 +35,18 @@ std::string start(const LaterRelease& later);
 // Call this before an empty node founds a cluster by itself. It may be a member that lost its disk
 // and was restarted with its first command line. Waits long enough for a leader that counts it as a
 // member to call. Fails if one does; the text says what to do.
-Status check_claims(const Options& options, cluster::Cluster& cluster, const Clock& clock,
+Status check_claims(const Options& options, port::Cluster& cluster, const Clock& clock,
                     const std::function<bool()>& stop_is_wanted);
 
 // Waits until a member connects to this node, which it counts as a member, and returns its address.
 // Empty: none has connected, although there was time for an election.
-std::string wait_for_claim(const Options& options, cluster::Cluster& cluster, const Clock& clock,
+std::string wait_for_claim(const Options& options, port::Cluster& cluster, const Clock& clock,
                            const std::function<bool()>& stop_is_wanted);
 
 // Call this before a node with data opens its store, unless it is being recovered. Fails if another
 // process answers as this node at the address that the cluster has for it: only one of two
 // processes with the same data may be the member. A node that has moved no longer answers there.
-Status check_is_no_copy(const Options& options, cluster::Cluster& cluster, FileSystem& files,
+Status check_is_no_copy(const Options& options, port::Cluster& cluster, FileSystem& files,
                         const std::function<bool()>& stop_is_wanted);
 
 // Fails if the data directory holds data of rqlite, which this program cannot read and would

@@ -6,7 +6,7 @@
 #include <thread>
 #include <utility>
 
-#include "base/thread.h"
+#include "common/base/thread.h"
 
 namespace rqlite::rqlited {
 

@@ -5,12 +5,12 @@
 #include <optional>
 #include <utility>
 
-#include "base/file_system.h"
-#include "base/pause.h"
-#include "base/thread.h"
-#include "replica/store.h"
-#include "sqlite/file_check.h"
-#include "sqlite/maintenance.h"
+#include "common/base/file_system.h"
+#include "common/base/pause.h"
+#include "common/base/thread.h"
+#include "storage/replica/store.h"
+#include "storage/sqlite/file_check.h"
+#include "storage/sqlite/maintenance.h"
 
 namespace rqlite::rqlited {
 namespace {

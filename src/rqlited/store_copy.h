@@ -4,10 +4,10 @@
 #include <memory>
 #include <string>
 
-#include "backup/storage.h"
-#include "backup/uploader.h"
-#include "base/clock.h"
-#include "base/pause.h"
+#include "common/base/clock.h"
+#include "common/base/pause.h"
+#include "services/backup/storage.h"
+#include "services/backup/uploader.h"
 
 namespace rqlite::replica {
 class Store;

@@ -3,13 +3,13 @@
 #include <optional>
 #include <vector>
 
-#include "base/check.h"
-#include "base/log.h"
-#include "logins/credentials.h"
+#include "api/auth/credentials.h"
+#include "common/base/check.h"
+#include "common/base/log.h"
 
 namespace rqlite::rqlited {
 
-Result<std::shared_ptr<const logins::Credentials>> UsersFile::open() {
+Result<std::shared_ptr<const auth::Credentials>> UsersFile::open() {
   // This gives the usual message for a file that cannot be opened; read_if_new() words it
   // differently.
   if (const Result<Bytes> text = files_.read_file(path_); !text.ok()) return text.error();
@@ -19,12 +19,12 @@ Result<std::shared_ptr<const logins::Credentials>> UsersFile::open() {
   return parse((*texts)->front());
 }
 
-std::shared_ptr<const logins::Credentials> UsersFile::look(bool is_asked) {
+std::shared_ptr<const auth::Credentials> UsersFile::look(bool is_asked) {
   const Result<std::optional<WatchedFiles::Texts>> texts = file_.read_if_new();
   const bool is_new = texts.ok() && texts->has_value();
-  std::shared_ptr<const logins::Credentials> credentials;
+  std::shared_ptr<const auth::Credentials> credentials;
   if (is_new) {
-    Result<std::shared_ptr<const logins::Credentials>> parsed = parse((*texts)->front());
+    Result<std::shared_ptr<const auth::Credentials>> parsed = parse((*texts)->front());
     text_ = parsed.status();
     if (parsed.ok()) credentials = *std::move(parsed);
   }
@@ -39,10 +39,10 @@ std::shared_ptr<const logins::Credentials> UsersFile::look(bool is_asked) {
   return credentials;
 }
 
-Result<std::shared_ptr<const logins::Credentials>> UsersFile::parse(const Bytes& text) {
-  const Result<std::vector<logins::UserEntry>> entries = logins::parse_credentials_file(text);
+Result<std::shared_ptr<const auth::Credentials>> UsersFile::parse(const Bytes& text) {
+  const Result<std::vector<auth::UserEntry>> entries = auth::parse_credentials_file(text);
   if (!entries.ok()) return entries.error();
-  for (const logins::UserEntry& entry : *entries) {
+  for (const auth::UserEntry& entry : *entries) {
     for (const std::string& name : entry.unknown_permissions) {
       warn("rqlited", "{} gives \"{}\" the unknown permission \"{}\", which is ignored", path_,
            entry.user, name);
@@ -51,7 +51,7 @@ Result<std::shared_ptr<const logins::Credentials>> UsersFile::parse(const Bytes&
       warn("rqlited", "{}, user \"{}\": {}", path_, entry.user, warning);
     }
   }
-  return std::make_shared<const logins::Credentials>(*entries);
+  return std::make_shared<const auth::Credentials>(*entries);
 }
 
 }  // namespace rqlite::rqlited

@@ -3,11 +3,11 @@
 #include <memory>
 #include <string>
 
-#include "base/clock.h"
-#include "base/file_system.h"
-#include "base/result.h"
-#include "base/watched_files.h"
-#include "logins/credentials.h"
+#include "api/auth/credentials.h"
+#include "common/base/clock.h"
+#include "common/base/file_system.h"
+#include "common/base/result.h"
+#include "common/base/watched_files.h"
 
 namespace rqlite::rqlited {
 
@@ -20,14 +20,14 @@ class UsersFile {
       : path_(path), files_(files), file_(files, clock, {path}) {}
 
   // Reads the file at the start. Fails if it is invalid.
-  Result<std::shared_ptr<const logins::Credentials>> open();
+  Result<std::shared_ptr<const auth::Credentials>> open();
 
   // After open(): returns the new credentials if the file has changed and is valid, else null. Logs
   // each change and each failure once; with `is_asked`, logs the file's state in any case.
-  std::shared_ptr<const logins::Credentials> look(bool is_asked);
+  std::shared_ptr<const auth::Credentials> look(bool is_asked);
 
  private:
-  Result<std::shared_ptr<const logins::Credentials>> parse(const Bytes& text);
+  Result<std::shared_ptr<const auth::Credentials>> parse(const Bytes& text);
 
   const std::string path_;
   FileSystem& files_;

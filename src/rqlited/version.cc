@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 
 #include "rqlited/process_status.h"
-#include "sqlite/maintenance.h"
+#include "storage/sqlite/maintenance.h"
 
 namespace rqlite::rqlited {
 

@@ -30,7 +30,7 @@ def part_of(functions):
         if any(pattern.match(each) for each in functions):
             return name
     rooms = (ROOM.search(each) for each in functions)
-    return next((f"src/{room[1]}" for room in rooms if room), "other")
+    return next((room[1] for room in rooms if room), "other")
 
 
 def read_stacks(text):

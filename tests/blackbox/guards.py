@@ -84,8 +84,8 @@ class ProgramRoute(NamedTuple):
 
 
 def routes_of_the_program():
-    """As src/http/api.cc has them."""
-    source = (ROOT / "src/http/api.cc").read_text()
+    """As src/api/http/api.cc has them."""
+    source = (ROOT / "src/api/http/api.cc").read_text()
     count = int(re.search(r"std::array<Route, (\d+)> kRoutes", source)[1])
     table = source.split("kRoutes{{", 1)[1].split("}};", 1)[0]
     found = re.findall(r'\{"([^"]*)",\s*(true|false),\s*(?:"([^"]*)"|\{\}),\s*\{([^}]*)\},', table)

@@ -1,6 +1,6 @@
 // rqlited as its next release will be, for tests of upgrades: it supports one cluster level more.
-// The linker takes this in place of src/command/level.cc.
-#include "command/level.h"
+// The linker takes this in place of src/storage/command/level.cc.
+#include "storage/command/level.h"
 
 namespace rqlite::command {
 

@@ -7,7 +7,7 @@ import time
 from go_module import ROOT, GoModule
 from node import HOST, eventually, free_ports, is_free
 
-MODULE = GoModule(ROOT / "tests/backup/go", "backup")
+MODULE = GoModule(ROOT / "tests/unit/backup/go", "backup")
 
 # Nothing that a node finds on this machine may lead it to a real service.
 ENVIRONMENT = {"HOME": "/nonexistent", "AWS_EC2_METADATA_DISABLED": "true", "NO_PROXY": "*",
@@ -16,7 +16,7 @@ KEYS = {"AWS_ACCESS_KEY_ID": "key", "AWS_SECRET_ACCESS_KEY": "secret"}
 
 
 class Server:
-    """One of the programs of tests/backup/go."""
+    """One of the programs of tests/unit/backup/go."""
 
     def __init__(self, home, program, *arguments):
         [port] = free_ports(1)

@@ -44,7 +44,7 @@ def test_console_page_and_its_files_are_served(client):
         reply = client.send("GET", "/console/" + name)
         assert reply.status == 200
         assert reply.headers["Content-Type"] == types[name.rsplit(".")[-1]]
-        assert reply.body == (ROOT / "src/http/console" / name).read_bytes()
+        assert reply.body == (ROOT / "src/api/http/console" / name).read_bytes()
         head = client.send("HEAD", "/console/" + name)
         assert (head.status, head.body) == (200, b"")
 
@@ -61,7 +61,7 @@ def test_console_works_behind_proxy_with_path_prefix(client):
     for path in ("/", "/console"):
         location = client.send("GET", path).headers["Location"]
         assert urljoin(f"https://proxy/db{path}", location) == "https://proxy/db/console/"
-    for name in (ROOT / "src/http/console/static").glob("*.js"):
+    for name in (ROOT / "src/api/http/console/static").glob("*.js"):
         calls = re.findall(r"""\bfetch\((.*?\()|\.open\("POST", (.*?\()""", name.read_text())
         assert all("apiUrl(" in call for call in calls), name
     assert "const apiUrl = (path) => `..${path}`" in client.send("GET", "/console/static/api.js").text
@@ -71,7 +71,7 @@ def test_the_console_lists_its_files(client):
     reply = client.send("GET", "/console/static/")
     assert (reply.status, reply.headers["Content-Type"]) == (200, HTML)
     assert sorted(re.findall(r'href="([^"]+)"', reply.text)) == sorted(
-        each.name for each in (ROOT / "src/http/console/static").iterdir())
+        each.name for each in (ROOT / "src/api/http/console/static").iterdir())
 
 
 @pytest.mark.parametrize("path, to", [("/console/index.html", "./"), ("/console/static", "static/")])
@@ -99,6 +99,6 @@ def test_licenses_name_all_linked_libraries(client):
     for name in ("SQLite", "Boost", "simdjson", "fmt", "spdlog", "protozero", "xxHash", "OpenSSL",
                  "zlib", "libxcrypt", "libarchive", "Zstandard"):
         assert name in reply.text
-    lock = (ROOT / "src/raft/core/Cargo.lock").read_text()
+    lock = (ROOT / "src/storage/raft/core/Cargo.lock").read_text()
     for crate in set(re.findall(r'^name = "(.+)"', lock, re.M)) - {"raft_core"}:
         assert re.search(rf"(^|[\s(]){re.escape(crate)}\b", reply.text), crate

@@ -9,7 +9,7 @@ from certificates import Authority
 from go_module import ROOT, GoModule
 from node import HOST, eventually, free_ports, is_free
 
-MODULE = GoModule(ROOT / "tests/otlp/go", "otlp")
+MODULE = GoModule(ROOT / "tests/unit/otlp/go", "otlp")
 
 
 class Collector:

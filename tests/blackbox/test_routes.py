@@ -155,7 +155,7 @@ def test_documentation_has_all_routes_and_permissions():
 
 def test_documentation_has_all_parameters():
     described = {name for row in table_of_the_manual("Parameters") for name in re.findall(r"`(\w+)`", row[0])}
-    sources = "".join(path.read_text() for folder in ("http", "net", "proxy")
+    sources = "".join(path.read_text() for folder in ("api/http", "common/net", "cluster/forwarding")
                       for path in (ROOT / "src" / folder).glob("*.cc"))
     in_code = set(re.findall(r'parameters\.(?:has|text|duration|number)\("(\w+)"', sources))
     assert described == in_code

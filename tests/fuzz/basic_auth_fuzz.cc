@@ -2,14 +2,14 @@
 #include <cstddef>
 #include <cstdint>
 
-#include "base/base64.h"
-#include "base/check.h"
-#include "logins/login.h"
+#include "api/auth/login.h"
+#include "common/base/base64.h"
+#include "common/base/check.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   const std::string_view header(reinterpret_cast<const char*>(data), size);
-  if (const auto bearer = rqlite::logins::parse_bearer_token(header)) CHECK(!bearer->user.empty());
-  const auto login = rqlite::logins::parse_basic_auth(header);
+  if (const auto bearer = rqlite::auth::parse_bearer_token(header)) CHECK(!bearer->user.empty());
+  const auto login = rqlite::auth::parse_basic_auth(header);
   if (!login) return 0;
   CHECK(!login->user.empty() && login->user.find(':') == std::string::npos);
   // Only one text stands for a login.

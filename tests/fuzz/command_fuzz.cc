@@ -2,7 +2,7 @@
 #include <cstddef>
 #include <cstdint>
 
-#include "command/command.h"
+#include "storage/command/command.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   const rqlite::BytesView bytes(reinterpret_cast<const char*>(data), size);

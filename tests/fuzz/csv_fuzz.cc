@@ -5,14 +5,14 @@
 #include <cstdint>
 #include <string>
 
-#include "base/check.h"
-#include "base/text_encoding.h"
-#include "csv/encoding.h"
-#include "csv/encoding_detector.h"
-#include "csv/file_kind.h"
-#include "csv/number_text.h"
-#include "csv/row_reader.h"
-#include "csv/separator.h"
+#include "common/base/check.h"
+#include "common/base/text_encoding.h"
+#include "tools/csv/encoding.h"
+#include "tools/csv/encoding_detector.h"
+#include "tools/csv/file_kind.h"
+#include "tools/csv/number_text.h"
+#include "tools/csv/row_reader.h"
+#include "tools/csv/separator.h"
 
 namespace {
 

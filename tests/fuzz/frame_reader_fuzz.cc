@@ -6,8 +6,8 @@
 #include <string_view>
 #include <vector>
 
-#include "base/check.h"
-#include "net/frame_stream.h"
+#include "common/base/check.h"
+#include "common/net/frame_stream.h"
 
 namespace {
 

@@ -4,11 +4,11 @@
 #include <cstdint>
 #include <string>
 
-#include "base/check.h"
-#include "command/session.h"
-#include "sql/nesting.h"
-#include "sql/statements.h"
-#include "sqlite/grammar.h"
+#include "common/base/check.h"
+#include "common/sql/nesting.h"
+#include "common/sql/statements.h"
+#include "storage/command/session.h"
+#include "storage/sqlite/grammar.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   using namespace rqlite;

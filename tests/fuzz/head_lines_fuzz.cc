@@ -5,8 +5,8 @@
 #include <string>
 #include <string_view>
 
-#include "base/check.h"
-#include "net/header_fields.h"
+#include "common/base/check.h"
+#include "common/net/header_fields.h"
 
 namespace {
 

@@ -3,9 +3,9 @@
 #include <cstdint>
 #include <memory>
 
-#include "../hrana/scripted_database.h"
-#include "base/check.h"
-#include "base/json.h"
+#include "../unit/hrana/scripted_database.h"
+#include "common/base/check.h"
+#include "common/json/json.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   using namespace rqlite;

@@ -3,8 +3,8 @@
 #include <cstdint>
 #include <string_view>
 
-#include "base/check.h"
-#include "discovery/leader_reporter.h"
+#include "cluster/discovery/leader_reporter.h"
+#include "common/base/check.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   using rqlite::discovery::LeaderEntry;

@@ -4,9 +4,9 @@
 #include <cstdint>
 #include <memory>
 
-#include "base/check.h"
-#include "sqlite/connection.h"
-#include "sqlite/limited_change.h"
+#include "common/base/check.h"
+#include "storage/sqlite/connection.h"
+#include "storage/sqlite/limited_change.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   using namespace rqlite::sqlite;

@@ -2,9 +2,9 @@
 #include <cstddef>
 #include <cstdint>
 
-#include "base/bytes.h"
-#include "base/check.h"
-#include "http/membership.h"
+#include "api/http/membership.h"
+#include "common/base/bytes.h"
+#include "common/base/check.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   const rqlite::Bytes body(reinterpret_cast<const char*>(data), size);

@@ -4,9 +4,9 @@
 #include <optional>
 #include <string_view>
 
-#include "base/check.h"
-#include "peer/peer_protocol.h"
-#include "raft/message.h"
+#include "cluster/peer/peer_protocol.h"
+#include "common/base/check.h"
+#include "storage/raft/message.h"
 
 namespace {
 

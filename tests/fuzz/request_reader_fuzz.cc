@@ -10,8 +10,8 @@
 #include <utility>
 #include <vector>
 
-#include "base/check.h"
-#include "net/request_reader.h"
+#include "common/base/check.h"
+#include "common/net/request_reader.h"
 
 namespace {
 

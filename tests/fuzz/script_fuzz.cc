@@ -3,9 +3,9 @@
 #include <cstdint>
 #include <string>
 
-#include "base/check.h"
-#include "sql/statements.h"
-#include "sqlite/script.h"
+#include "common/base/check.h"
+#include "common/sql/statements.h"
+#include "storage/sqlite/script.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   using namespace rqlite::sqlite;

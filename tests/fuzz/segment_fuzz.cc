@@ -3,8 +3,8 @@
 #include <cstdint>
 #include <vector>
 
-#include "base/check.h"
-#include "raft/segment.h"
+#include "common/base/check.h"
+#include "storage/raft/segment.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   using namespace rqlite;

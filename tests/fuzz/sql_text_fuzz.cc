@@ -2,8 +2,8 @@
 #include <cstddef>
 #include <cstdint>
 
-#include "base/check.h"
-#include "sqlite/sql_text.h"
+#include "common/base/check.h"
+#include "storage/sqlite/sql_text.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   using namespace rqlite::sqlite;

@@ -3,8 +3,8 @@
 #include <cstdint>
 #include <string_view>
 
-#include "base/check.h"
-#include "discovery/resolver.h"
+#include "cluster/discovery/resolver.h"
+#include "common/base/check.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   const std::string_view message(reinterpret_cast<const char*>(data), size);

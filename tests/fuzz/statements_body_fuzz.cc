@@ -2,9 +2,9 @@
 #include <cstddef>
 #include <cstdint>
 
-#include "base/check.h"
-#include "command/command.h"
-#include "http/statements_body.h"
+#include "api/http/statements_body.h"
+#include "common/base/check.h"
+#include "storage/command/command.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   using namespace rqlite;

@@ -3,8 +3,8 @@
 #include <cstdint>
 #include <utility>
 
-#include "base/check.h"
-#include "transactions/call.h"
+#include "common/base/check.h"
+#include "services/transactions/call.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   using namespace rqlite::transactions;

@@ -6,16 +6,16 @@ import re
 
 import pytest
 
-from tree import FILES, ROOMS, text
+from tree import FILES, MODULES, text
 
-ROOM_READMES = [f"src/{room}/README.md" for room in ROOMS]
+MODULE_READMES = [f"{folder}/README.md" for folder in MODULES.values()]
 # test_hazard_table.py checks hazards.md, which also names files of a data directory.
 INTERNALS = [name for name in FILES if name.startswith("docs/internals/") and not name.endswith("hazards.md")]
-DOCUMENTS = ["README.md", "ARCHITECTURE.md", "CONTRIBUTING.md", *INTERNALS, *ROOM_READMES]
+DOCUMENTS = ["README.md", "ARCHITECTURE.md", "CONTRIBUTING.md", *INTERNALS, *MODULE_READMES]
 
 FOLDERS = {folder for name in FILES
            for folder in (name[:i] for i, c in enumerate(name) if c == "/")}
-TOP = {folder.split("/")[0] for folder in FOLDERS} | set(ROOMS)
+TOP = {folder.split("/")[0] for folder in FOLDERS} | set(MODULES)
 FOREIGN = {"sqlite3.h"}  # headers that are not ours to check
 
 
@@ -33,12 +33,13 @@ def named_paths(document):
 
 
 def exists(name, document):
-    """Rooms name their own files and tests shortly; anything else goes by the end of its path."""
+    """Modules name their own files and tests shortly; anything else goes by the end of its path."""
     path = os.path.normpath(name)
-    if name.endswith("/") and path in ROOMS:
+    if name.endswith("/") and path in MODULES:
         return True
-    if "/" not in path and (room := re.match(r"src/(\w+)/", document)):
-        places = [f"src/{room[1]}/{path}", f"tests/{room[1]}/{path}", path]
+    if "/" not in path and document.startswith("src/"):
+        folder = os.path.dirname(document)
+        places = [f"{folder}/{path}", f"tests/unit/{os.path.basename(folder)}/{path}", path]
     else:
         places = [path, f"*/{path}", os.path.normpath(f"{os.path.dirname(document)}/{path}")]
     return any(fnmatch.filter(FILES, place) or fnmatch.filter(FOLDERS, place) for place in places)
@@ -51,14 +52,16 @@ def test_document_names_only_existing_files(document):
     assert not missing, f"{document} names {missing}"
 
 
-def test_unit_test_is_named_after_header_of_its_room():
+def test_unit_test_is_named_after_header_of_its_module():
     for name in FILES:
-        if not (match := re.fullmatch(r"tests/(\w+)/(\w+)_test\.cc", name)) or match[1] not in ROOMS:
+        if not (match := re.fullmatch(r"tests/unit/(\w+)/(\w+)_test\.cc", name)):
             continue
-        room, noun = match.groups()
+        if match[1] not in MODULES:
+            continue
+        folder, noun = MODULES[match[1]], match[2]
         words = noun.split("_")
-        headers = [f"src/{room}/{'_'.join(words[:count])}.h" for count in range(1, len(words) + 1)]
+        headers = [f"{folder}/{'_'.join(words[:count])}.h" for count in range(1, len(words) + 1)]
         if not any(header in FILES for header in headers):
-            assert f"{noun}_test.cc" in text(f"src/{room}/README.md"), (
-                f"{name} names no header of its room: rename or move it, or say in src/{room}/README.md "
+            assert f"{noun}_test.cc" in text(f"{folder}/README.md"), (
+                f"{name} names no header of its module: rename or move it, or say in {folder}/README.md "
                 "what it shows")

@@ -20,7 +20,7 @@ def test_each_hazard_names_tests():
 
 @pytest.mark.parametrize("file, name", NAMED)
 def test_named_test_exists(file, name):
-    path = f"tests/{file}"
+    path = f"tests/unit/{file}" if file.endswith(".cc") else f"tests/{file}"
     assert path in FILES, f"{DOCUMENT} names {path}, which is not there"
     if file.endswith(".py"):
         pattern = rf"^def {re.escape(name)}\("

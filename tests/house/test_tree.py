@@ -33,9 +33,9 @@ def test_files_contain_no_open_tasks():
 
 
 def test_thread_sanitizer_leaves_out_only_tests_without_threads():
-    cmake = (ROOT / "cmake/rooms.cmake").read_text()
+    cmake = (ROOT / "cmake/modules.cmake").read_text()
     rooms = re.search(r"set\(RQLITE_TESTS_WITHOUT_THREADS ([\w ]+)\)", cmake)
-    tests = [name for name in FILES if re.match(rf"tests/({rooms[1].replace(' ', '|')})/.*\.(h|cc)$", name)]
+    tests = [name for name in FILES if re.match(rf"tests/unit/({rooms[1].replace(' ', '|')})/", name)]
     starts = r"std::(j?thread|async)|\b(Thread|Worker|ReaderPool|WriteQueue)\b|Server::listen|Store::open"
     hits = found(starts, tests)
     assert tests and not hits, "\n".join(hits)

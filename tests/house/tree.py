@@ -16,7 +16,9 @@ def _files():
 
 
 FILES = _files()
-ROOMS = sorted({name.split("/")[1] for name in FILES if re.match(r"src/\w+/", name)})
+# The folder of each module, by its name.
+MODULES = {match[2]: match[1] for name in FILES
+           if (match := re.match(r"(src/(?:(?!rqlited/)\w+/)?(\w+))/", name))}
 
 
 def text(name):

@@ -146,7 +146,7 @@ def test_extension_loads_unless_the_program_is_static(installed: Installation, n
     library = installed.new_home() / "rot13.so"
     # Without a C library, which would be this machine's. The server has loaded the system's.
     run(f"{ARCHITECTURES[architecture]}-linux-gnu-gcc-12", "-shared", "-fPIC", "-O1", "-nostdlib",
-        "-idirafter", "/usr/include", "-o", library, ROOT / "tests/fakes/extension.c")
+        "-idirafter", "/usr/include", "-o", library, ROOT / "tests/unit/fakes/extension.c")
     nodes.append(node := installed.new_node("-extensions-path", library))
     if installed.is_static:
         code, log = node.fail_to_start()

@@ -10,8 +10,8 @@
 #include <cstdlib>
 #include <string>
 
-#include "base/file_system.h"
-#include "net/server.h"
+#include "common/base/file_system.h"
+#include "common/net/server.h"
 
 namespace rqlite {
 namespace {

@@ -1,0 +1,44 @@
+add_custom_target(unit_tests)
+
+# Their tests start no thread, so the thread sanitizer leaves them out. tests/house checks that.
+set(RQLITE_TESTS_WITHOUT_THREADS command csv hrana http json output results scrub shell snapshot sql)
+
+# rqlite_test(<name> [<library>...])
+#
+# Makes of tests/unit/<name>/*.cc the program <name>_test, which `ctest` runs and the target unit_tests builds.
+function(rqlite_test name)
+  file(GLOB tests CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/tests/unit/${name}/*.cc)
+  if(NOT RQLITE_TESTS OR NOT tests)
+    return()
+  endif()
+  add_executable(${name}_test ${tests} ${CMAKE_SOURCE_DIR}/tests/unit/fakes/time_limit.cc)
+  # To optimise tests takes longer than to run them once as they are.
+  if(NOT RQLITE_FAST_TESTS)
+    target_compile_options(${name}_test PRIVATE $<$<CONFIG:RelWithDebInfo>:-O0>)
+  endif()
+  target_include_directories(${name}_test PRIVATE ${CMAKE_SOURCE_DIR}/tests/unit)
+  target_link_libraries(${name}_test PRIVATE ${ARGN} fakes GTest::gtest GTest::gmock GTest::gtest_main)
+  if(RQLITE_SANITIZE STREQUAL "thread" AND name IN_LIST RQLITE_TESTS_WITHOUT_THREADS)
+    return()
+  endif()
+  add_test(NAME ${name}_test COMMAND ${name}_test)
+  add_dependencies(unit_tests ${name}_test)
+  set_tests_properties(${name}_test PROPERTIES TIMEOUT 900)
+endfunction()
+
+# rqlite_module(<layer>/<name> [USES <name>...] [LIBRARIES <target>...])
+#
+# Makes the library module_<name> of src/<layer>/<name>, and its test.
+function(rqlite_module folder)
+  cmake_parse_arguments(ARG "" "" "USES;LIBRARIES" ${ARGN})
+  cmake_path(GET folder FILENAME name)
+  file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/src/${folder}/*.cc)
+  list(FILTER sources EXCLUDE REGEX "/main\\.cc$")
+  list(TRANSFORM ARG_USES PREPEND module_)
+  add_library(module_${name} STATIC ${sources})
+  target_include_directories(module_${name} PUBLIC ${CMAKE_SOURCE_DIR}/src)
+  target_include_directories(module_${name} SYSTEM PUBLIC ${PROTOZERO_INCLUDE_DIR})
+  target_link_libraries(module_${name} PUBLIC ${ARG_USES} ${ARG_LIBRARIES})
+
+  rqlite_test(${name} module_${name})
+endfunction()

@@ -1,0 +1,94 @@
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "api/auth/credentials_file.h"
+#include "api/auth/keyed_digest.h"
+#include "api/auth/login.h"
+#include "api/auth/permissions.h"
+#include "common/base/mutex.h"
+
+namespace rqlite::auth {
+
+// The users of a credentials file, and the decision whether a request is allowed.
+//
+// Each permission that a request needs must be granted to the user *, or to the user that the login
+// names with the right password.
+//
+// The file may hold a password as a bcrypt hash, which takes tens of milliseconds to check. So
+// check() answers from what is known, and verify(), which may block, computes the hash. Results are
+// remembered, one right login per user and at most kRejectedMax wrong ones: a client that sends the
+// same password with each request costs one hash, whether the password is right or wrong.
+//
+// Immutable, apart from these results. A new file becomes a new object without them.
+//
+// Timing: a wrong login takes the same time whether or not the user exists. If the file holds
+// hashes, it is the time of the most expensive one, also for users without a hash; so only a user
+// whose own hash is cheaper can be detected. Digests are compared in constant time, and only
+// digests of clear-text passwords are kept.
+//
+// Threads: any, concurrently.
+class Credentials {
+ public:
+  enum class Verdict {
+    kAllowed,
+    kDenied,
+    kNeedsHashing,  // call verify()
+  };
+
+  // The number of remembered wrong logins, 32 bytes each.
+  static constexpr std::size_t kRejectedMax = 256;
+
+  // Of several entries with the same name, only the last one counts.
+  explicit Credentials(const std::vector<UserEntry>& entries);
+  Credentials(const Credentials&) = delete;
+  Credentials& operator=(const Credentials&) = delete;
+
+  // Takes microseconds.
+  [[nodiscard]] Verdict check(const std::optional<Login>& login, Permissions needed) const
+      EXCLUDES(mutex_);
+  // Whether the request is allowed. Blocks while it hashes, so do not call it on a thread that
+  // serves connections. The caller limits the number of waiting requests.
+  [[nodiscard]] bool verify(const std::optional<Login>& login, Permissions needed) const
+      EXCLUDES(mutex_);
+
+ private:
+  using Digest = KeyedDigest::Digest;
+
+  struct User {
+    Permissions permissions;
+    std::string hash;  // empty: a clear-text password, or none
+    Digest digest;     // of the login with a clear-text password; otherwise nobody_
+  };
+  enum class Password { kRight, kWrong, kNotKnown };
+
+  [[nodiscard]] const User* find(std::string_view name) const;
+  [[nodiscard]] bool allows(const User& user, Permissions needed) const;
+  // What is known about the password of the login with this digest. `user` is null if unknown.
+  [[nodiscard]] Password judge(const User* user, const Digest& digest) const EXCLUDES(mutex_);
+  // Hashes the login's password to check it, and remembers the result. `user` is null if unknown.
+  [[nodiscard]] bool hash(const User* user, const Login& login) const EXCLUDES(mutex_);
+  // The slot of a digest in rejected_.
+  static std::size_t place(const Digest& digest);
+
+  // Constant after construction.
+  const KeyedDigest digest_;
+  const Digest nobody_;  // of a login that no client can send
+  std::map<std::string, User, std::less<>> users_;
+  Permissions everybody_;  // what the user * holds
+  std::string stand_in_;   // hashed in place of a missing hash; empty: no user has one
+
+  mutable Mutex mutex_;
+  // The last right login of each user with a hash.
+  mutable std::map<const User*, Digest> accepted_ GUARDED_BY(mutex_);
+  // Indexed by the first byte of the digest, so a new digest replaces at most one other.
+  mutable std::array<Digest, kRejectedMax> rejected_ GUARDED_BY(mutex_);
+};
+
+}  // namespace rqlite::auth

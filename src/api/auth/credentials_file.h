@@ -1,0 +1,31 @@
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "api/auth/permissions.h"
+#include "common/base/result.h"
+
+namespace rqlite::auth {
+
+// One entry of the credentials file.
+struct UserEntry {
+  std::string user;  // not empty; "*": everyone, even without a login
+  // In clear text or as a bcrypt hash. Without one, no password matches.
+  std::optional<std::string> password;
+  Permissions permissions;
+  std::vector<std::string> unknown_permissions = {};  // names that no permission has
+  std::vector<std::string> warnings = {};             // about keys that have no meaning
+};
+
+// Parses a credentials file. Keeps the order of the entries, including those with the same name:
+//
+//   [{"username": "bob", "password": "secret", "perms": ["query", "status"]}, ...]
+//
+// Keys are case-insensitive. Unknown keys and any text after the list are ignored; {} is an empty
+// list. Entries inherit nothing from each other. The error text never contains a password.
+Result<std::vector<UserEntry>> parse_credentials_file(std::string_view text);
+
+}  // namespace rqlite::auth

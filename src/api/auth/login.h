@@ -1,0 +1,27 @@
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace rqlite::auth {
+
+// The user name and password that a client sent, not yet checked.
+struct Login {
+  std::string user;
+  std::string password;
+};
+
+// Parses the value of an Authorization header: "Basic ", the scheme in any case and one space, then
+// user:password in padded base64. The user name ends at the first colon, so only the password may
+// contain colons. Any other form, or an empty user name, counts as no login.
+std::optional<Login> parse_basic_auth(std::string_view header);
+
+// Parses "Bearer " and a token, as libSQL's clients send it: user:password, as it is or in base64.
+// Any other form counts as no login.
+std::optional<Login> parse_bearer_token(std::string_view header);
+
+// A text that is the same on all nodes, and differs for another name or password.
+std::string fingerprint_of(const Login& login);
+
+}  // namespace rqlite::auth

@@ -1,0 +1,113 @@
+#include "api/hrana/baton.h"
+
+#include <protozero/pbf_reader.hpp>
+#include <protozero/pbf_writer.hpp>
+
+#include "common/base/base64.h"
+
+namespace rqlite::hrana {
+namespace {
+
+// A baton is base64 of protobuf's encoding. Field numbers are never reused, because clients keep
+// batons over upgrades.
+struct BatonField {
+  enum : protozero::pbf_tag_type {
+    kMode = 1,
+    kName = 2,
+    kCalls = 3,
+    kReadsOnly = 4,
+    kIsSavepoint = 5,
+    kLastInsertRowid = 6,
+    kChanges = 7,
+    kForeignKeys = 8,
+    kTextId = 9,  // of the text that follows
+    kText = 10,
+  };
+};
+
+// Returns false if the field is not valid.
+bool read_baton_field(protozero::pbf_reader& reader, std::int64_t& text_id, StreamState& to) {
+  const bool has_bytes = reader.tag() == BatonField::kName || reader.tag() == BatonField::kText;
+  using enum protozero::pbf_wire_type;
+  if (reader.wire_type() != (has_bytes ? length_delimited : varint)) return false;
+  switch (reader.tag()) {
+    case BatonField::kMode: {
+      const std::uint64_t mode = reader.get_uint64();
+      to.mode = static_cast<StreamState::Mode>(mode);
+      return mode <= static_cast<std::uint64_t>(StreamState::Mode::kRefused);
+    }
+    case BatonField::kName:
+      to.transaction.name = reader.get_string();
+      return true;
+    case BatonField::kCalls:
+      to.transaction.calls = reader.get_uint64();
+      return true;
+    case BatonField::kReadsOnly:
+      to.transaction.reads_only = reader.get_uint64() != 0;
+      return true;
+    case BatonField::kIsSavepoint:
+      to.transaction.is_savepoint = reader.get_uint64() != 0;
+      return true;
+    case BatonField::kLastInsertRowid:
+      to.session.last_insert_rowid = reader.get_sint64();
+      return true;
+    case BatonField::kChanges:
+      to.session.changes = reader.get_sint64();
+      return true;
+    case BatonField::kForeignKeys:
+      to.session.foreign_keys = reader.get_uint64() != 0;
+      return true;
+    case BatonField::kTextId:
+      text_id = reader.get_sint64();
+      return true;
+    case BatonField::kText:
+      to.texts[text_id] = reader.get_string();
+      return to.texts.size() <= StreamState::kTextsMax &&
+             to.texts[text_id].size() <= StreamState::kTextBytesMax;
+    default:
+      return false;
+  }
+}
+
+}  // namespace
+
+std::string baton_of(const StreamState& state) {
+  Bytes encoded;
+  protozero::pbf_writer to(encoded);
+  to.add_uint32(BatonField::kMode, static_cast<std::uint32_t>(state.mode));
+  if (state.mode == StreamState::Mode::kOpen) {
+    to.add_string(BatonField::kName, state.transaction.name);
+    to.add_uint64(BatonField::kCalls, state.transaction.calls);
+    to.add_bool(BatonField::kReadsOnly, state.transaction.reads_only);
+    to.add_bool(BatonField::kIsSavepoint, state.transaction.is_savepoint);
+  }
+  to.add_sint64(BatonField::kLastInsertRowid, state.session.last_insert_rowid);
+  to.add_sint64(BatonField::kChanges, state.session.changes);
+  if (state.session.foreign_keys)
+    to.add_bool(BatonField::kForeignKeys, *state.session.foreign_keys);
+  for (const auto& [id, text] : state.texts) {
+    to.add_sint64(BatonField::kTextId, id);
+    to.add_string(BatonField::kText, text);
+  }
+  std::string baton;
+  append_base64(baton, encoded);
+  return baton;
+}
+
+std::optional<StreamState> state_in(std::string_view baton) {
+  const std::optional<Bytes> encoded = decode_base64(baton);
+  if (!encoded) return std::nullopt;
+  StreamState state;
+  std::int64_t text_id = 0;
+  try {
+    protozero::pbf_reader reader(*encoded);
+    while (reader.next()) {
+      if (!read_baton_field(reader, text_id, state)) return std::nullopt;
+    }
+  } catch (const protozero::exception&) {
+    return std::nullopt;
+  }
+  return state;
+}
+
+}  // namespace rqlite::hrana

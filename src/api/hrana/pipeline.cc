@@ -1,0 +1,346 @@
+#include "api/hrana/pipeline.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+#include <span>
+#include <string>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "common/sql/control.h"
+#include "common/sql/nesting.h"
+#include "common/sql/statements.h"
+#include "storage/sqlite/sql_text.h"
+
+namespace rqlite::hrana {
+namespace {
+
+// No further statement runs when the rows of all results are this large.
+constexpr std::size_t kResponseRowsBytesMax = 256 << 20;
+
+Error protocol_error(std::string text) { return {std::move(text), "PROTO_ERROR"}; }
+
+bool holds(const Condition& condition, const std::vector<StepResult>& results, bool is_autocommit) {
+  const auto is_true = [&](const Condition& each) { return holds(each, results, is_autocommit); };
+  switch (condition.kind) {
+    case Condition::Kind::kOk:
+      return results[condition.step].ok();
+    case Condition::Kind::kError:
+      return results[condition.step].error.has_value();
+    case Condition::Kind::kNot:
+      return !is_true(condition.operands.front());
+    case Condition::Kind::kAnd:
+      return std::ranges::all_of(condition.operands, is_true);
+    case Condition::Kind::kOr:
+      return std::ranges::any_of(condition.operands, is_true);
+    case Condition::Kind::kIsAutocommit:
+      return is_autocommit;
+  }
+  return false;
+}
+
+// Whether, inside a transaction, the condition says only that `step` has succeeded.
+bool needs_only(const Condition& condition, std::size_t step) {
+  using enum Condition::Kind;
+  const auto is_ok = [step](const Condition& each) {
+    return each.kind == kOk && each.step == step;
+  };
+  const auto is_inside = [](const Condition& each) {
+    return each.kind == kNot && each.operands.front().kind == kIsAutocommit;
+  };
+  const std::vector<Condition>& operands = condition.operands;
+  return is_ok(condition) || (condition.kind == kAnd && std::ranges::any_of(operands, is_ok) &&
+                              std::ranges::all_of(operands, [&](const Condition& each) {
+                                return is_ok(each) || is_inside(each);
+                              }));
+}
+
+// The statements of a script, each on condition that the one before has succeeded.
+std::vector<Step> steps_of(std::span<const Stream::Statement> script) {
+  std::vector<Step> steps;
+  for (const Stream::Statement& each : script) {
+    Step step{{.text = {std::string(each.sql), std::nullopt}, .wants_rows = false}};
+    if (!steps.empty()) step.condition = {Condition::Kind::kOk, steps.size() - 1};
+    steps.push_back(std::move(step));
+  }
+  return steps;
+}
+
+// Whether, step by step, a statement would miss a temporary object or a setting of an earlier one.
+bool loses_session(std::span<const Stream::Statement> script, bool is_in_transaction) {
+  sql::Nesting nesting;
+  if (is_in_transaction) nesting.add("BEGIN");
+  bool has_state = false;
+  for (std::size_t i = 0; i + 1 < script.size(); i++) {
+    const std::string_view sql = script[i].sql;
+    has_state = has_state || sql::temporary_object_of(sql) || sqlite::changes_meaning_of_sql(sql);
+    nesting.add(sql);
+    if (has_state && !nesting.is_open()) return true;
+  }
+  return false;
+}
+
+// One HTTP request at work. Its callbacks own it.
+class PipelineRun final : public std::enable_shared_from_this<PipelineRun> {
+ public:
+  PipelineRun(std::shared_ptr<Database> database, Client client, StreamState state,
+              std::vector<Request> requests, Form form, std::function<void(net::Response)> respond)
+      : database_(std::move(database)),
+        stream_(*database_, std::move(client), std::move(state)),
+        requests_(std::move(requests)),
+        form_(form),
+        respond_(std::move(respond)) {}
+
+  // Goes on until something has to be awaited, or to the response.
+  void go_on() {
+    while (!stream_.failure() && current_ < requests_.size()) {
+      if (result_.results.size() == current_ && begin_request()) return;
+      if (!result().error && begin_step()) return;
+      finish_request();
+    }
+    if (const std::optional<Failure>& failure = stream_.failure()) {
+      return respond_(response_of(may_commit() ? stream_.failure_of_commit() : *failure));
+    }
+    if (!is_closed_) result_.baton = baton_of(stream_.state());
+    respond_(response_of(result_, form_));
+  }
+
+ private:
+  using SqlOrError = std::variant<std::string_view, Error>;
+
+  Request& request() { return requests_[current_]; }
+  RequestResult& result() { return result_.results.back(); }
+
+  // Whether any text of the HTTP request could commit the stream's transaction.
+  bool may_commit() {
+    const auto commits = [this](const Text& text) {
+      const SqlOrError sql = text_of(text);
+      const auto* script = std::get_if<std::string_view>(&sql);
+      // A text that is yet to be stored has both an id and its SQL.
+      sql::StatementReader reader(text.sql            ? std::string_view(*text.sql)
+                                  : script != nullptr ? *script
+                                                      : "");
+      while (const auto next = reader.next()) {
+        const sql::Control control = sql::control_of(next->text);
+        if (control == sql::Control::kCommit) return true;
+        if (control == sql::Control::kRelease && stream_.state().transaction.is_savepoint)
+          return true;
+      }
+      return false;
+    };
+    return std::ranges::any_of(requests_, [&commits](const Request& each) {
+      return commits(each.text) ||
+             std::ranges::any_of(each.steps, commits, [](const Step& step) -> const Text& {
+               return step.statement.text;
+             });
+    });
+  }
+
+  // Returns whether go_on() will be called later; likewise the next three.
+  bool begin_request() {
+    result_.results.push_back({request().type});
+    if (is_closed_) return refuse({"the stream is closed", "STREAM_CLOSED"});
+    switch (request().type) {
+      case Request::Type::kExecute:
+      case Request::Type::kBatch:
+        return false;
+      case Request::Type::kSequence: {
+        SqlOrError script = text_of(request().text);
+        if (auto* error = std::get_if<Error>(&script)) return refuse(std::move(*error));
+        return begin_sequence(std::get<std::string_view>(script));
+      }
+      case Request::Type::kDescribe: {
+        SqlOrError sql = statement_of(request().text);
+        if (auto* error = std::get_if<Error>(&sql)) return refuse(std::move(*error));
+        const std::string_view statement = std::get<std::string_view>(sql);
+        result().is_explain = sqlite::first_keyword(statement) == sqlite::Keyword::kExplain;
+        stream_.describe(statement, on_result());
+        return true;
+      }
+      case Request::Type::kStoreSql:
+        result().error = store(request().text);
+        return false;
+      case Request::Type::kCloseSql:
+        if (request().text.id) stream_.state().texts.erase(*request().text.id);
+        return false;
+      case Request::Type::kGetAutocommit:
+        result().is_autocommit = stream_.is_autocommit();
+        return false;
+      case Request::Type::kClose:
+        is_closed_ = true;
+        stream_.close(on_result());
+        return true;
+    }
+    return false;
+  }
+
+  bool begin_sequence(std::string_view script) {
+    std::vector<Stream::Statement> statements;
+    sql::StatementReader reader(script);
+    while (const auto next = reader.next()) statements.push_back({next->text});
+    const bool is_autocommit = stream_.is_autocommit();
+    if (is_autocommit && stream_.execute_script(statements, on_result())) return true;
+    if (loses_session(statements, !is_autocommit)) {
+      return refuse(
+          {"nothing was run: a temporary object or a setting of this sequence would end too "
+           "early. It lasts if the sequence begins and ends its transactions, has no statement "
+           "that is refused, and the cluster has level 4 or higher",
+           "SQL_INPUT_ERROR"});
+    }
+    request().steps = steps_of(statements);
+    return false;
+  }
+
+  bool begin_step() {
+    std::vector<StepResult>& results = result().steps;
+    while (results.size() < request().steps.size()) {
+      const Step& step = request().steps[results.size()];
+      if (!holds(step.condition, results, stream_.is_autocommit())) {
+        results.emplace_back();
+        continue;
+      }
+      SqlOrError sql = statement_of(step.statement.text);
+      if (rows_bytes_ > kResponseRowsBytesMax) {
+        sql = Error{"the results of earlier statements are too large", "RESPONSE_TOO_LARGE"};
+      }
+      if (auto* error = std::get_if<Error>(&sql)) {
+        results.push_back(StepResult::failed(std::move(*error)));
+        continue;
+      }
+      const std::string_view statement = std::get<std::string_view>(sql);
+      if (!begin_atomic_steps(sql::control_of(statement))) {
+        stream_.execute({statement, step.statement.arguments}, on_result());
+      }
+      return true;
+    }
+    return false;
+  }
+
+  // `control` is that of the next step.
+  bool begin_atomic_steps(sql::Control control) {
+    const bool reads_only = control == sql::Control::kBeginReadOnly;
+    if (!stream_.is_autocommit() || (control != sql::Control::kBegin && !reads_only)) return false;
+    const std::vector<Step>& steps = request().steps;
+    atomic_.clear();
+    for (std::size_t i = result().steps.size() + 1; i < steps.size(); i++) {
+      const SqlOrError sql = statement_of(steps[i].statement.text);
+      const auto* statement = std::get_if<std::string_view>(&sql);
+      if (statement == nullptr || !needs_only(steps[i].condition, i - 1)) return false;
+      if (sql::control_of(*statement) == sql::Control::kCommit) {
+        return stream_.execute_atomically(
+            reads_only, atomic_, [self = shared_from_this()](std::vector<StepResult> results) {
+              for (StepResult& each : results) self->add(std::move(each));
+              self->go_on();
+            });
+      }
+      if (sql::begins_or_ends_transaction(*statement)) return false;
+      atomic_.push_back({*statement, steps[i].statement.arguments});
+    }
+    return false;
+  }
+
+  void finish_request() {
+    if (request().type != Request::Type::kBatch) {
+      for (StepResult& step : result().steps) {
+        if (step.error) result().error = step.error;
+      }
+    }
+    current_++;
+  }
+
+  bool refuse(Error why) {
+    result().error = std::move(why);
+    return false;
+  }
+
+  Stream::Then on_result() {
+    return [self = shared_from_this()](StepResult step) {
+      self->add(std::move(step));
+      self->go_on();
+    };
+  }
+
+  void add(StepResult step) {
+    const std::vector<Step>& steps = request().steps;
+    if (step.rows && !steps.empty() && !steps[result().steps.size()].statement.wants_rows) {
+      step.rows->values = {};
+      step.rows->count = 0;
+    }
+    if (step.rows) rows_bytes_ += step.rows->values.size();
+    result().steps.push_back(std::move(step));
+  }
+
+  std::optional<Error> store(Text& text) {
+    if (!text.id || !text.sql) return protocol_error("store_sql needs sql_id and sql");
+    std::map<std::int64_t, std::string>& texts = stream_.state().texts;
+    if (texts.contains(*text.id))
+      return protocol_error(fmt::format("sql_id {} is in use", *text.id));
+    if (texts.size() >= StreamState::kTextsMax || text.sql->size() > StreamState::kTextBytesMax) {
+      return Error{fmt::format("a stream stores at most {} texts of {} bytes",
+                               StreamState::kTextsMax, StreamState::kTextBytesMax),
+                   "SQL_STORE_TOO_MANY"};
+    }
+    texts.emplace(*text.id, *std::move(text.sql));
+    return std::nullopt;
+  }
+
+  SqlOrError text_of(const Text& text) {
+    if (text.sql.has_value() == text.id.has_value())
+      return protocol_error("send either sql or sql_id");
+    if (text.sql) return *text.sql;
+    const auto stored = stream_.state().texts.find(*text.id);
+    if (stored != stream_.state().texts.end()) return stored->second;
+    return protocol_error(fmt::format("no text is stored as sql_id {}", *text.id));
+  }
+
+  // The text's only statement, without the comments around it; empty if it has none.
+  SqlOrError statement_of(const Text& text) {
+    SqlOrError sql = text_of(text);
+    if (std::holds_alternative<Error>(sql)) return sql;
+    sql::StatementReader reader(std::get<std::string_view>(sql));
+    const auto first = reader.next();
+    if (reader.next())
+      return Error{"SQL string contains more than one statement", "SQL_MANY_STATEMENTS"};
+    return first ? first->text : std::string_view();
+  }
+
+  const std::shared_ptr<Database> database_;
+  Stream stream_;
+  std::vector<Request> requests_;
+  const Form form_;
+  const std::function<void(net::Response)> respond_;
+
+  std::size_t current_ = 0;  // of the requests
+  PipelineResult result_;
+  std::vector<Stream::Statement> atomic_;  // between BEGIN and COMMIT, while they run
+  std::size_t rows_bytes_ = 0;
+  bool is_closed_ = false;
+};
+
+}  // namespace
+
+std::optional<Form> form_at(std::string_view path) {
+  if (path == "/v2/pipeline" || path == "/v3/pipeline") return Form::kPipeline;
+  if (path == "/v3/cursor") return Form::kCursor;
+  if (path == "/v1/execute") return Form::kExecute;
+  if (path == "/v1/batch") return Form::kBatch;
+  return std::nullopt;
+}
+
+void answer(std::shared_ptr<Database> database, Client client, Bytes body, Form form,
+            std::function<void(net::Response)> respond) {
+  Result<Pipeline> pipeline = parse(body, form);
+  if (!pipeline.ok())
+    return respond(response_of(Failure{400, protocol_error(pipeline.error().text())}));
+  std::optional<StreamState> state = pipeline->baton ? state_in(*pipeline->baton) : StreamState();
+  if (!state)
+    return respond(response_of(Failure{400, {"the baton is not valid", "BATON_INVALID"}}));
+  std::make_shared<PipelineRun>(std::move(database), std::move(client), *std::move(state),
+                                std::move(pipeline->requests), form, std::move(respond))
+      ->go_on();
+}
+
+}  // namespace rqlite::hrana

@@ -1,0 +1,278 @@
+#include "api/hrana/request.h"
+
+#include <simdjson.h>
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <utility>
+
+#include "common/base/base64.h"
+#include "common/json/json.h"
+
+namespace rqlite::hrana {
+namespace {
+
+namespace ondemand = simdjson::ondemand;
+using sqlite::ValueType;
+
+constexpr int kConditionDepthMax = 100;
+
+// In the order of their enumerators.
+constexpr std::array<std::string_view, 8> kRequestTypes{"execute",        "batch",     "sequence",
+                                                        "describe",       "store_sql", "close_sql",
+                                                        "get_autocommit", "close"};
+constexpr std::array<std::string_view, 6> kConditionKinds{"ok",  "error", "not",
+                                                          "and", "or",    "is_autocommit"};
+constexpr std::array<std::string_view, 5> kValueTypes{"null", "integer", "float", "text", "blob"};
+
+// Thrown, like simdjson's errors, for JSON that is not a request. parse() catches both.
+struct NotHrana {
+  std::string why;
+};
+
+void require(bool holds, const char* otherwise) {
+  if (!holds) throw NotHrana{otherwise};
+}
+
+// Calls `read` with the name and value of each field that is not null.
+template <typename Read>
+void for_each_field(ondemand::object object, const Read& read) {
+  for (ondemand::field field : object) {
+    const std::string_view name = field.unescaped_key();
+    if (field.value().type().value() != ondemand::json_type::null) read(name, field.value());
+  }
+}
+
+std::string read_string(ondemand::value value) { return std::string(value.get_string().value()); }
+
+template <typename Enum, std::size_t kCount>
+Enum read_type(ondemand::value value, const std::array<std::string_view, kCount>& names) {
+  const std::string_view name = value.get_string();
+  const auto found = std::ranges::find(names, name);
+  if (found == names.end())
+    throw NotHrana{"unknown type \"" + std::string(name.substr(0, 40)) + "\""};
+  return static_cast<Enum>(found - names.begin());
+}
+
+std::int64_t integer_in(const std::optional<std::string>& text) {
+  constexpr const char* kNoInteger =
+      "the value of an integer must be a string with 64 bits at most";
+  require(text.has_value(), kNoInteger);
+  std::int64_t integer = 0;
+  const char* const end = text->data() + text->size();
+  const auto [stop, error] = std::from_chars(text->data(), end, integer);
+  require(error == std::errc() && stop == end, kNoInteger);
+  return integer;
+}
+
+void read_value(ondemand::object object, Argument& to) {
+  std::optional<ValueType> type;
+  std::optional<std::string> text;
+  std::optional<double> number;
+  std::optional<Bytes> blob;
+  for_each_field(object, [&](std::string_view name, ondemand::value value) {
+    if (name == "type") {
+      type = read_type<ValueType>(value, kValueTypes);
+    } else if (name == "base64") {
+      blob = decode_base64_leniently(value.get_string().value());
+    } else if (name == "value" && value.type().value() == ondemand::json_type::number) {
+      number = value.get_double();
+    } else if (name == "value") {
+      text = read_string(value);
+    }
+  });
+  require(type.has_value(), "a value has no type");
+  to.type = *type;
+  switch (*type) {
+    case ValueType::kNull:
+      break;
+    case ValueType::kInteger:
+      to.integer = integer_in(text);
+      break;
+    case ValueType::kReal:
+      require(number.has_value(), "the value of a float must be a number");
+      to.real = *number;
+      break;
+    case ValueType::kText:
+      require(text.has_value(), "the value of a text must be a string");
+      to.bytes = *std::move(text);
+      break;
+    case ValueType::kBlob:
+      require(blob.has_value(), "a blob needs its bytes in base64");
+      to.bytes = *std::move(blob);
+      break;
+  }
+}
+
+Argument read_named_argument(ondemand::object object) {
+  Argument argument;
+  bool has_value = false;
+  for_each_field(object, [&](std::string_view name, ondemand::value value) {
+    if (name == "name") argument.name = read_string(value);
+    if (name == "value") read_value(value, argument);
+    has_value |= name == "value";
+  });
+  require(!argument.name.empty() && has_value, "a named argument needs a name and a value");
+  return argument;
+}
+
+void read_text_field(std::string_view name, ondemand::value value, Text& to) {
+  if (name == "sql") to.sql = read_string(value);
+  if (name == "sql_id") to.id = value.get_int64();
+}
+
+Statement read_statement(ondemand::object object) {
+  Statement statement;
+  for_each_field(object, [&](std::string_view name, ondemand::value value) {
+    if (name == "args") {
+      for (ondemand::object each : value.get_array())
+        read_value(each, statement.arguments.emplace_back());
+    } else if (name == "named_args") {
+      for (ondemand::object each : value.get_array())
+        statement.arguments.push_back(read_named_argument(each));
+    } else if (name == "want_rows") {
+      statement.wants_rows = value.get_bool();
+    } else {
+      read_text_field(name, value, statement.text);
+    }
+  });
+  return statement;
+}
+
+// `steps` is the number of those before the condition's own.
+Condition read_condition(ondemand::object object, std::size_t steps, int depth) {
+  require(depth < kConditionDepthMax, "conditions are nested more than 100 levels deep");
+  Condition condition{.step = UINT64_MAX};
+  bool has_type = false;
+  for_each_field(object, [&](std::string_view name, ondemand::value value) {
+    if (name == "type") {
+      condition.kind = read_type<Condition::Kind>(value, kConditionKinds);
+      has_type = true;
+    } else if (name == "step") {
+      condition.step = value.get_uint64();
+    } else if (name == "cond") {
+      condition.operands.push_back(read_condition(value, steps, depth + 1));
+    } else if (name == "conds") {
+      for (ondemand::object each : value.get_array()) {
+        condition.operands.push_back(read_condition(each, steps, depth + 1));
+      }
+    }
+  });
+  using enum Condition::Kind;
+  require(has_type, "a condition has no type");
+  require(condition.kind != kNot || condition.operands.size() == 1, "\"not\" needs one condition");
+  require((condition.kind != kOk && condition.kind != kError) || condition.step < steps,
+          "a condition must refer to an earlier step");
+  return condition;
+}
+
+Step read_step(ondemand::object object, std::size_t steps) {
+  Step step;
+  for_each_field(object, [&](std::string_view name, ondemand::value value) {
+    if (name == "stmt") step.statement = read_statement(value);
+    if (name == "condition") step.condition = read_condition(value, steps, 0);
+  });
+  return step;
+}
+
+std::vector<Step> read_batch(ondemand::object object) {
+  std::vector<Step> steps;
+  for_each_field(object, [&](std::string_view name, ondemand::value value) {
+    if (name != "steps") return;
+    for (ondemand::object each : value.get_array()) steps.push_back(read_step(each, steps.size()));
+  });
+  return steps;
+}
+
+// Collects the fields of a request, in any order.
+class RequestFields {
+ public:
+  explicit RequestFields(std::optional<Request::Type> type) : type_(type) {}
+
+  void read(std::string_view name, ondemand::value value) {
+    if (name == "type" && !type_) {
+      type_ = read_type<Request::Type>(value, kRequestTypes);
+    } else if (name == "stmt") {
+      statement_ = read_statement(value);
+    } else if (name == "batch") {
+      batch_ = read_batch(value);
+    } else {
+      read_text_field(name, value, text_);
+    }
+  }
+
+  Request finish() && {
+    require(type_.has_value(), "a request has no type");
+    Request request{*type_, std::move(text_)};
+    if (request.type == Request::Type::kExecute) {
+      require(statement_.has_value(), "\"stmt\" is missing");
+      request.steps.push_back({*std::move(statement_)});
+    } else if (request.type == Request::Type::kBatch) {
+      require(batch_.has_value(), "\"batch\" is missing");
+      request.steps = *std::move(batch_);
+    }
+    return request;
+  }
+
+ private:
+  std::optional<Request::Type> type_;
+  Text text_;
+  std::optional<Statement> statement_;
+  std::optional<std::vector<Step>> batch_;
+};
+
+Request read_request(ondemand::object object) {
+  RequestFields fields(std::nullopt);
+  for_each_field(object,
+                 [&](std::string_view name, ondemand::value value) { fields.read(name, value); });
+  return std::move(fields).finish();
+}
+
+Pipeline read_body(ondemand::object object, Form form) {
+  const bool has_stream = form == Form::kPipeline || form == Form::kCursor;
+  Pipeline pipeline;
+  bool has_requests = false;
+  RequestFields only(form == Form::kExecute ? Request::Type::kExecute : Request::Type::kBatch);
+  for_each_field(object, [&](std::string_view name, ondemand::value value) {
+    if (name == "baton" && has_stream) {
+      pipeline.baton = read_string(value);
+    } else if (form != Form::kPipeline) {
+      only.read(name, value);
+    } else if (name == "requests") {
+      for (ondemand::object each : value.get_array())
+        pipeline.requests.push_back(read_request(each));
+      has_requests = true;
+    }
+  });
+  require(has_requests || form != Form::kPipeline, "\"requests\" is missing");
+  if (form != Form::kPipeline) pipeline.requests.push_back(std::move(only).finish());
+  if (!has_stream) pipeline.requests.push_back({Request::Type::kClose});
+  return pipeline;
+}
+
+}  // namespace
+
+std::string_view name_of(Request::Type type) {
+  return kRequestTypes[static_cast<std::size_t>(type)];
+}
+
+Result<Pipeline> parse(Bytes& body, Form form) {
+  body.reserve(body.size() + simdjson::SIMDJSON_PADDING);
+  ondemand::parser parser;
+  try {
+    ondemand::document document = parser.iterate(body.data(), body.size(), body.capacity());
+    Pipeline pipeline = read_body(document.get_object(), form);
+    if (document.current_location().error() == simdjson::OUT_OF_BOUNDS) return pipeline;
+    return json_error(body, "text behind the end of the JSON value");
+  } catch (const NotHrana& error) {
+    return invalid("invalid request: " + error.why);
+  } catch (const simdjson::simdjson_error& error) {
+    if (error.error() == simdjson::INCORRECT_TYPE && check_json(body).ok()) {
+      return invalid("invalid request: a field has a value of the wrong type");
+    }
+    return json_error(body, error.what());
+  }
+}
+
+}  // namespace rqlite::hrana

@@ -1,0 +1,249 @@
+#include "api/http/activity.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "api/http/local_node.h"
+#include "common/base/duration.h"
+#include "common/base/log.h"
+#include "common/json/json.h"
+#include "storage/execution/slowest_statements.h"
+#include "storage/replica/store.h"
+
+namespace rqlite::http {
+
+using json::JsonTree;
+
+namespace {
+
+constexpr std::size_t kShown = 10;
+constexpr std::size_t kSqlBytesMax = 300;
+constexpr std::size_t kSweptAtLeast = 64;
+
+std::string name_of(const net::Request& request, std::string_view user) {
+  return user.empty() ? request.client : fmt::format("{} at {}", user, request.client);
+}
+
+// Exists for as long as a request is being answered. That ends after the client has its answer, so
+// it keeps its threshold: the client's next request may have changed that of the slow log.
+class Watched {
+ public:
+  Watched(const Clock& clock, Nanos threshold, const net::Request& request, std::string_view user,
+          std::shared_ptr<net::Reply> reply)
+      : reply_(std::move(reply)),
+        clock_(clock),
+        threshold_(threshold),
+        began_(clock.now()),
+        what_(request.method + " " + request.path),
+        who_(name_of(request, user)),
+        statement_(first_statement(request)) {}
+  ~Watched() {
+    const Nanos took = clock_.now() - began_;
+    if (took < threshold_) return;
+    log("http", "slow request, {}: {} by {}{}{}",
+        format_duration(std::chrono::round<std::chrono::microseconds>(took)), what_, who_,
+        statement_.empty() ? "" : ": ", statement_);
+  }
+  Watched(const Watched&) = delete;
+
+  [[nodiscard]] net::Reply* reply() const { return reply_.get(); }
+
+ private:
+  const std::shared_ptr<net::Reply> reply_;
+  const Clock& clock_;
+  const Nanos threshold_;
+  const TimePoint began_;
+  const std::string what_;
+  const std::string who_;
+  const std::string statement_;
+};
+
+// The statement at the start of a body.
+Bytes first_sql(Bytes start) {
+  std::size_t quote = start.find_first_not_of(" \t\r\n[");
+  const bool is_list = start.find('[') < quote;
+  if (!is_list && quote != Bytes::npos && start[quote] == '{') {
+    // Of libSQL's clients. Its baton, which is a secret, may come first.
+    constexpr std::string_view kField = "\"sql\"";
+    const std::size_t field = start.find(kField);
+    quote = field == Bytes::npos ? field : start.find_first_not_of(": ", field + kField.size());
+    if (quote == Bytes::npos || start[quote] != '"') return "";
+  } else if (!is_list || quote == Bytes::npos || start[quote] != '"') {
+    return start;
+  }
+  // This string is the first statement. Its parameters, which may be personal data, follow.
+  start += missing_end(start, "");
+  Bytes sql;
+  (void)decode_json_string(&start[quote + 1], sql);  // if an escape is invalid, up to there
+  return sql;
+}
+
+JsonTree seconds(Nanos time) { return JsonTree::real(std::chrono::duration<double>(time).count()); }
+
+void add_applying(JsonTree& report, const replica::Store::Applying& request) {
+  if (!request) return;
+  JsonTree& tree = report["applying"];
+  tree["request"] = JsonTree::text(request->name());
+  tree["sql"] = JsonTree::text(request->sql);
+  tree["seconds"] = seconds(request->time);
+}
+
+}  // namespace
+
+void Activity::note_write(const net::Request& request, std::string_view user) {
+  const std::string name = name_of(request, user);
+  MutexLock lock(mutex_);
+  writes_.add(name, 1);
+}
+
+std::shared_ptr<net::Reply> Activity::watch(const net::Request& request, std::string_view user,
+                                            std::shared_ptr<net::Reply> reply) const {
+  const Nanos threshold = slow_log_.threshold();
+  if (threshold <= Nanos::zero()) return reply;
+  const auto watched =
+      std::make_shared<Watched>(clock_, threshold, request, user, std::move(reply));
+  return {watched, watched->reply()};
+}
+
+Activity::Head::Head(const net::Request& request, std::string_view user,
+                     const std::shared_ptr<net::Reply>& reply)
+    : reply_(reply), user_(user), client_(request.client), is_forwarded_(request.is_forwarded) {
+  const BytesView text =
+      request.body.empty() ? request.parameters.text("q", "") : BytesView(request.body);
+  bytes_ = text.copy(start_.data(), start_.size());
+}
+
+void Activity::list_if_running(const Head& head) {
+  if (head.reply_.expired()) return;
+  const TimePoint now = clock_.now();
+  MutexLock lock(mutex_);
+  if (running_.size() >= sweep_at_) forget_answered();
+  running_.push_back({++last_id_, head.reply_, now, head.user_, head.client_, head.is_forwarded_,
+                      Bytes(head.start_.data(), head.bytes_)});
+}
+
+// Called when the list has doubled, so that a request costs little on average.
+void Activity::forget_answered() {
+  std::erase_if(running_, [](const Running& each) { return each.reply.expired(); });
+  sweep_at_ = 2 * running_.size() + kSweptAtLeast;
+}
+
+JsonTree Activity::report() {
+  const TimePoint now = clock_.now();
+  std::vector<JsonTree> running;
+  {
+    MutexLock lock(mutex_);
+    forget_answered();
+    for (const Running& each : running_) {
+      JsonTree& tree = running.emplace_back();
+      tree["id"] = JsonTree::number(each.id);
+      tree["sql"] = JsonTree::text(first_sql(each.start));
+      tree["user"] = JsonTree::text(each.user);
+      tree["client"] = JsonTree::text(each.client);
+      tree["forwarded"] = JsonTree::boolean(each.is_forwarded);
+      tree["seconds"] = seconds(now - each.began);
+    }
+  }
+  std::vector<JsonTree> slowest;
+  for (const auto& each : execution::SlowestStatements::of_process().entries(now)) {
+    JsonTree& tree = slowest.emplace_back();
+    tree["sql"] = JsonTree::text(each.sql);
+    tree["kind"] = JsonTree::text(each.kind);
+    tree["seconds"] = seconds(each.took);
+    tree["runs"] = JsonTree::number(each.runs);
+    tree["ended_seconds_ago"] = seconds(now - each.last);
+  }
+  JsonTree tree;
+  tree["running"] = JsonTree::array(std::move(running));
+  tree["slowest"] = JsonTree::array(std::move(slowest));
+  return tree;
+}
+
+Activity::Stop Activity::stop(std::uint64_t id) {
+  std::shared_ptr<net::Reply> reply;
+  {
+    MutexLock lock(mutex_);
+    const auto found = std::ranges::find(running_, id, &Running::id);
+    if (found != running_.end()) reply = found->reply.lock();
+  }
+  if (!reply) return Stop::kUnknown;
+  return reply->stop_switch().turn_on() ? Stop::kDone : Stop::kImpossible;
+}
+
+std::vector<TopList::Entry> Activity::writers() {
+  MutexLock lock(mutex_);
+  return writes_.highest(kShown);
+}
+
+JsonTree counts_of(const std::vector<TopList::Entry>& entries, const std::string& name,
+                   const std::string& count) {
+  std::vector<JsonTree> list;
+  for (const auto& [who, times] : entries) {
+    JsonTree& each = list.emplace_back();
+    each[name] = JsonTree::text(who);
+    each[count] = JsonTree::number(times);
+  }
+  return JsonTree::array(std::move(list));
+}
+
+void activity(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply) {
+  Activity& activity = node.activity();
+  if (request.method == "GET") {
+    JsonTree report = activity.report();
+    if (replica::Store* store = node.store()) add_applying(report, store->applying());
+    return reply->send(net::Response::json(report.to_json()));
+  }
+  const std::int64_t id = request.parameters.number("stop", 0);
+  if (id <= 0) return reply->send(net::Response::text(400, "the parameter stop needs an id"));
+  switch (activity.stop(static_cast<std::uint64_t>(id))) {
+    case Activity::Stop::kDone:
+      log("http", "a running read was stopped through /activity");
+      return reply->send(net::Response::json("{}"));
+    case Activity::Stop::kImpossible:
+      return reply->send(net::Response::text(
+          409,
+          "only a read that this node executes can be stopped: all members have to execute "
+          "a write, and a forwarded request runs on the leader"));
+    case Activity::Stop::kUnknown:
+      return reply->send(net::Response::text(404, "no request with this id runs"));
+  }
+}
+
+void slow_query(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply) {
+  if (request.method == "POST") {
+    if (!request.parameters.has("threshold")) {
+      return reply->send(net::Response::text(400, "the parameter threshold is missing"));
+    }
+    const std::chrono::nanoseconds threshold = request.parameters.duration("threshold", {});
+    if (threshold.count() < 0) {
+      return reply->send(net::Response::text(400, "threshold must not be negative"));
+    }
+    execution::SlowLog::change_threshold(threshold);
+    log("http", "-slow-query is {} from now on", format_duration(threshold));
+  }
+  JsonTree tree;
+  tree["threshold"] = JsonTree::text(format_duration(node.activity().slow_log().threshold()));
+  reply->send(net::Response::json(tree.to_json()));
+}
+
+std::string first_statement(const net::Request& request) {
+  if (request.body.empty()) {
+    return execution::one_line(request.parameters.text("q", ""), kSqlBytesMax);
+  }
+  return execution::one_line(first_sql(Bytes(request.body, 0, 4 * kSqlBytesMax)), kSqlBytesMax);
+}
+
+void add_memory_metrics(MetricsText& text, const MemoryBudget::Report& report) {
+  text.gauge("rqlite_large_requests_bytes", "Size of the large requests and results in memory.",
+             metric_value(report.bytes));
+  text.counter("rqlite_large_requests_refused_total",
+               "Requests that got a 503, because -request-memory was used up.",
+               metric_value(report.refusals));
+  text.counter("rqlite_large_requests_waits_total", "Times that a read waited for that memory.",
+               metric_value(report.waits));
+}
+
+}  // namespace rqlite::http

@@ -1,0 +1,348 @@
+#include "api/http/api.h"
+
+#include <algorithm>
+#include <array>
+#include <string_view>
+#include <utility>
+
+#include "api/http/activity.h"
+#include "api/http/backup.h"
+#include "api/http/console.h"
+#include "api/http/execute.h"
+#include "api/http/libsql.h"
+#include "api/http/load.h"
+#include "api/http/membership.h"
+#include "api/http/metrics.h"
+#include "api/http/query.h"
+#include "api/http/queue_state.h"
+#include "api/http/request_options.h"
+#include "api/http/status.h"
+#include "api/http/transaction.h"
+#include "cluster/peer/peer_protocol.h"
+#include "common/base/text.h"
+#include "common/net/server.h"
+
+namespace rqlite::http {
+
+namespace {
+
+// What the API must know of a route besides its permissions.
+struct Traits {
+  // kList: a JSON list of statements, or the parameter `q` of a GET. kListOrText: also one SQL
+  // text.
+  enum class Body : std::uint8_t { kOther, kList, kListOrText, kHrana, kFile };
+  Body body = Body::kOther;
+  bool may_write = false;             // so other members get copies of its statements
+  bool counts_as_writer = false;      // its clients are listed in /status
+  std::string_view name = "request";  // in the refusal of a forwarded request
+};
+using Body = Traits::Body;
+
+constexpr Traits kOfExecute{Body::kListOrText, true, true, "Execute"};
+constexpr Traits kOfQuery{.body = Body::kListOrText, .name = "query"};
+constexpr Traits kOfRequest{Body::kList, true, true, "Request"};
+constexpr Traits kOfTransaction{.body = Body::kList, .may_write = true};
+constexpr Traits kOfLibsql{.body = Body::kHrana, .may_write = true};
+constexpr Traits kOfLoad{Body::kFile, true, true, "load"};
+
+}  // namespace
+
+// The first matching route wins. A prefix matches every path that begins with it.
+struct Api::Route {
+  std::string_view path;
+  bool is_prefix;
+  std::string_view methods;  // separated by spaces; empty: all
+  auth::Permissions needed;  // empty: no login is checked or counted
+  std::string_view preset_type;
+  std::optional<Counter> counter;
+  void (*answer)(LocalNode&, net::Request, std::shared_ptr<net::Reply>);
+  Traits traits = {};
+
+  [[nodiscard]] bool allows(std::string_view method) const;
+};
+
+bool Api::Route::allows(std::string_view method) const {
+  if (methods.empty()) return true;
+  for (std::size_t at = 0; at < methods.size();) {
+    const std::size_t end = std::min(methods.find(' ', at), methods.size());
+    if (methods.substr(at, end - at) == method) return true;
+    at = end + 1;
+  }
+  return false;
+}
+
+std::optional<net::Response> Api::find_route(net::Request& request, const Route*& route) const {
+  using enum auth::Permission;
+  // clang-format off
+  static const std::array<Route, 37> kRoutes{{
+      {"/db/execute", true, "POST", {kExecute}, net::kJsonType,
+       Counter::kExecutions, execute, kOfExecute},
+      {"/db/query", true, "GET POST", {kQuery}, net::kJsonType, Counter::kQueries, query, kOfQuery},
+      {"/db/request", true, "POST", {kQuery, kExecute}, net::kJsonType,
+       Counter::kRequests, unified, kOfRequest},
+      {"/db/script", false, "POST", {kQuery, kExecute}, net::kJsonType,
+       Counter::kRequests, unified, kOfRequest},
+      {"/db/transaction", false, "POST", {kQuery, kExecute}, net::kJsonType, {}, transaction,
+       kOfTransaction},
+      {"/db/transaction/", true, "POST DELETE", {kQuery, kExecute}, net::kJsonType, {},
+       transaction, kOfTransaction},
+      {"/db/queue", false, "GET", {kExecute}, net::kJsonType, {}, queue_state},
+      {"/db/backup", true, "GET", {kBackup}, {}, Counter::kBackups, backup, {.name = "backup"}},
+      {"/db/load", true, "POST", {kLoad}, {}, Counter::kLoads, load, kOfLoad},
+      {"/db/sql", true, "GET POST", {kQuery}, net::kJsonType,
+       Counter::kSqlAnalyze, analyze_sql, {Body::kList}},
+      {"/boot", false, "POST", {kLoad}, {}, Counter::kBoot, boot, {Body::kFile}},
+      {"/snapshot", false, "POST", {kSnapshot}, {}, Counter::kUserSnapshots, snapshot},
+      {"/reap", false, "POST", {kSnapshot}, {}, Counter::kUserReaps, reap},
+      {"/remove", true, "DELETE", {kRemove}, {}, {}, remove, {.name = "remove node"}},
+      {"/status", true, "GET", {kStatus}, net::kJsonType, Counter::kStatus, status},
+      {"/metrics", false, "GET", {kStatus}, {}, {}, metrics},
+      {"/nodes", true, "GET", {kStatus}, net::kJsonType, {}, nodes},
+      {"/leader", false, "GET POST", {kLeaderOps}, net::kJsonType, {}, leader,
+       {.name = "stepdown"}},
+      {"/scrub", false, "POST", {kLeaderOps}, net::kJsonType, {}, start_scrub},
+      {"/slow-query", false, "GET POST", {kLeaderOps}, net::kJsonType, {}, slow_query},
+      {"/activity", false, "GET POST", {kLeaderOps}, net::kJsonType, {}, activity},
+      {"/readyz", true, "GET", {kReady}, {}, Counter::kReadyz, readiness},
+      {"/licenses", false, "GET", {kStatus}, net::kTextType, {}, licenses},
+      {"/debug/vars", false, {}, {kStatus}, net::kJsonType, {}, debug_vars},
+      {"/debug/pprof", true, {}, {kStatus}, {}, {}, profile},
+      {"/v1/execute", false, "POST", {kQuery}, {}, {}, libsql, kOfLibsql},
+      {"/v1/batch", false, "POST", {kQuery}, {}, {}, libsql, kOfLibsql},
+      {"/v2/pipeline", false, "POST", {kQuery}, {}, {}, libsql, kOfLibsql},
+      {"/v3/pipeline", false, "POST", {kQuery}, {}, {}, libsql, kOfLibsql},
+      {"/v3/cursor", false, "POST", {kQuery}, {}, {}, libsql, kOfLibsql},
+      {"/v2", false, "GET", {}, {}, {}, libsql_probe},
+      {"/v3", false, "GET", {}, {}, {}, libsql_probe},
+      {"/health", false, "GET", {}, {}, {}, libsql_probe},
+      {"/", false, {}, {}, {}, {}, root},
+      {"", false, {}, {}, {}, {}, root},
+      {"/console", false, {}, {}, {}, {}, console_root},
+      {"/console", true, "GET", {kUi}, {}, Counter::kUi, console},
+  }};
+  // clang-format on
+  if (request.method == "OPTIONS") return net::Response::bare(200);
+  // The node that forwards a request has already checked its origin.
+  if (!request.is_forwarded) {
+    if (std::optional<std::string> why = origins_.refusal(request)) {
+      return net::Response::text(403, std::move(*why));
+    }
+  }
+  Result<net::Parameters> parameters = net::Parameters::parse(request.raw_query);
+  if (!parameters.ok()) return net::Response::text(400, parameters.error().text());
+  request.parameters = std::move(*parameters);
+  const std::string_view path = request.path;
+  for (const Route& each : kRoutes) {
+    if (each.is_prefix ? !path.starts_with(each.path) : path != each.path) continue;
+    route = &each;
+    return std::nullopt;
+  }
+  return net::Response::bare(404);
+}
+
+namespace {
+
+// The login of a request. With several Authorization fields it has none: a proxy may have checked
+// another one.
+std::optional<auth::Login> login_of(const net::Request& request) {
+  const std::vector<std::string_view> values = request.headers->values("Authorization");
+  if (values.size() != 1) return std::nullopt;
+  std::optional<auth::Login> login = auth::parse_basic_auth(values.front());
+  if (!login && is_for_libsql(request)) login = auth::parse_bearer_token(values.front());
+  return login;
+}
+
+}  // namespace
+
+Api::Api(LocalNode::Options options, std::shared_ptr<const auth::Credentials> credentials,
+         const Clock& clock)
+    : origins_(options.allowed_origin),
+      gate_(std::move(credentials)),
+      node_(std::move(options), *this, clock) {}
+
+void Api::may(const net::Request& request, auth::Permissions needed, std::function<void(bool)> then,
+              auth::Gate::Need need) {
+  if (!gate_.asks_for_credentials()) return then(true);
+  std::optional<auth::Login> login = login_of(request);
+  const auth::Credentials::Verdict verdict = gate_.check(request.client, login, needed, need);
+  if (verdict != auth::Credentials::Verdict::kNeedsHashing) {
+    return then(verdict == auth::Credentials::Verdict::kAllowed);
+  }
+  if (gate_.verify(request.client, *login, needed, then, need) != auth::Gate::Queueing::kWaits)
+    then(false);
+}
+
+std::string Api::user_of(const net::Request& request) {
+  const std::optional<auth::Login> login =
+      gate_.asks_for_credentials() ? login_of(request) : std::nullopt;
+  return login ? auth::fingerprint_of(*login) : "";
+}
+
+void Api::may_write(const net::Request& request, std::function<void(bool)> then) {
+  may(request, {auth::Permission::kExecute}, std::move(then), auth::Gate::Need::kOptional);
+}
+
+namespace {
+
+// An earlier copy may have been executed, by this node before a restart or by another leader. The
+// forwarding node decides whether to retry.
+net::Response not_open_to_nodes() { return peer::failure({Code::kUnavailable, "store not open"}); }
+
+}  // namespace
+
+void Api::handle(net::Request request, std::shared_ptr<net::Reply> reply) {
+  if (request.is_forwarded && !node_.is_open()) return reply->send(not_open_to_nodes());
+  const Route* route = nullptr;
+  if (std::optional<net::Response> answer = find_route(request, route)) {
+    return reply->send(std::move(*answer));
+  }
+  if (route->needed.empty() || !gate_.asks_for_credentials()) {
+    return decided(*route, true, "", std::move(request), std::move(reply));
+  }
+  std::optional<auth::Login> login = login_of(request);
+  const std::string user = login ? login->user : "";
+  switch (gate_.check(request.client, login, route->needed)) {
+    case auth::Credentials::Verdict::kAllowed:
+      return decided(*route, true, user, std::move(request), std::move(reply));
+    case auth::Credentials::Verdict::kDenied:
+      return decided(*route, false, user, std::move(request), std::move(reply));
+    case auth::Credentials::Verdict::kNeedsHashing:
+      return handle_when_hashed(*route, std::move(login), std::move(request), std::move(reply));
+  }
+}
+
+namespace {
+
+// The answer for a request whose password is not checked now; nullopt if it waits for that.
+std::optional<net::Response> too_many(auth::Gate::Queueing outcome) {
+  if (outcome == auth::Gate::Queueing::kWaits) return std::nullopt;
+  net::Response response = retry_later("too many passwords wait to be checked");
+  if (outcome == auth::Gate::Queueing::kClientHasTooMany) response.status = 429;
+  return response;
+}
+
+}  // namespace
+
+void Api::handle_when_hashed(const Route& route, std::optional<auth::Login> login,
+                             net::Request request, std::shared_ptr<net::Reply> reply) {
+  // The headers must live until the password is hashed.
+  const std::shared_ptr<const net::Headers> headers = request.headers->keep();
+  const auto waiting = std::make_shared<net::Request>(std::move(request));
+  waiting->headers = headers.get();
+  const auth::Gate::Queueing outcome =
+      gate_.verify(waiting->client, *login, route.needed,
+                   [this, &route, headers, waiting, reply, user = login->user](bool allowed) {
+                     reply->post([this, &route, headers, waiting, reply, user, allowed] {
+                       decided(route, allowed, user, std::move(*waiting), reply);
+                     });
+                   });
+  if (std::optional<net::Response> answer = too_many(outcome)) reply->send(std::move(*answer));
+}
+
+void Api::decided(const Route& route, bool allowed, const std::string& user, net::Request&& request,
+                  std::shared_ptr<net::Reply> reply) {
+  if (std::optional<net::Response> answer =
+          judge(route, allowed, request.method, request.is_forwarded)) {
+    return reply->send(std::move(*answer));
+  }
+  if (const Status held = hold_memory(route, request, reply); !held.ok()) {
+    return reply->send(refused(RequestOptions(request.parameters, node_.counters()), held));
+  }
+  if (!request.is_forwarded) reply = note(route, user, request, std::move(reply));
+  if (!route.path.starts_with("/db/") && route.traits.body != Body::kHrana) {
+    return route.answer(node_, std::move(request), std::move(reply));
+  }
+  const Activity::Head head(request, user, reply);
+  route.answer(node_, std::move(request), std::move(reply));
+  node_.activity().list_if_running(head);
+}
+
+std::optional<RequestCost> Api::cost_of(const Route& route, const net::Request& head) const {
+  using enum RequestCost::Form;
+  const Body body = route.traits.body;
+  if (body == Body::kOther || body == Body::kFile) return std::nullopt;
+  const bool is_text = head.method == "GET" || (body == Body::kListOrText && has_text_body(head));
+  return node_.cost(body == Body::kHrana ? kHrana : is_text ? kSql : kList, route.traits.may_write);
+}
+
+Status Api::hold_memory(const Route& route, const net::Request& request,
+                        std::shared_ptr<net::Reply>& reply) const {
+  const BytesView text =
+      request.method == "GET" ? request.parameters.text("q", "") : BytesView(request.body);
+  if (text.size() < RequestCost::kSmallBytes) return {};
+  const std::optional<RequestCost> cost = cost_of(route, request);
+  if (!cost) return {};
+  RETURN_IF_ERROR(node_.memory().check(cost->of_size(text.size())));
+  return node_.memory().admit(cost->of(text), request.body.size(), reply);
+}
+
+std::optional<net::Response> Api::refuse_by_size(const Route& route,
+                                                 const net::Request& head) const {
+  const std::vector<std::string_view> lengths = head.headers->values("Content-Length");
+  const std::uint64_t bytes = lengths.empty() ? 0 : to_number(lengths.front()).value_or(0);
+  // The server refuses a larger body itself.
+  if (bytes < RequestCost::kSmallBytes || bytes > net::ServerLimits().body_bytes_max) {
+    return std::nullopt;
+  }
+  const std::optional<RequestCost> cost = cost_of(route, head);
+  const Status fits = cost ? node_.memory().check(cost->of_size(bytes)) : Status();
+  return fits.ok() ? std::nullopt : std::optional(net::Response::text(413, fits.text()));
+}
+
+std::shared_ptr<net::Reply> Api::note(const Route& route, const std::string& user,
+                                      const net::Request& request,
+                                      std::shared_ptr<net::Reply> reply) {
+  Activity& activity = node_.activity();
+  if (route.traits.counts_as_writer) activity.note_write(request, user);
+  return activity.watch(request, user, std::move(reply));
+}
+
+std::optional<net::Response> Api::judge(const Route& route, bool allowed, std::string_view method,
+                                        bool is_forwarded) {
+  if (route.counter) node_.counters().add(*route.counter);
+  if (!route.needed.empty()) node_.counters().add(allowed ? Counter::kAuthOk : Counter::kAuthFail);
+  if (!allowed && is_forwarded) {
+    return net::Response::text(401, "remote " + std::string(route.traits.name) + " not authorized");
+  }
+  if (!allowed && route.traits.body == Body::kHrana) return libsql_unauthorized();
+  if (!allowed) return net::Response::bare(401, route.preset_type);
+  if (!route.allows(method)) return net::Response::bare(405, route.preset_type);
+  return std::nullopt;
+}
+
+void Api::admit(net::Request head, std::function<void(Admission)> then) {
+  if (head.is_forwarded && !node_.is_open()) return then({not_open_to_nodes(), nullptr});
+  const Route* found = nullptr;
+  if (std::optional<net::Response> answer = find_route(head, found))
+    return then({std::move(answer), nullptr});
+  const Route& route = *found;
+  const std::optional<net::Response> too_large = refuse_by_size(route, head);
+  std::optional<auth::Login> login = login_of(head);
+  switch (gate_.check(head.client, login, route.needed)) {
+    case auth::Credentials::Verdict::kAllowed:
+      return then(admission(route, true, head.method, head.is_forwarded, too_large));
+    case auth::Credentials::Verdict::kDenied:
+      return then(admission(route, false, head.method, head.is_forwarded, too_large));
+    case auth::Credentials::Verdict::kNeedsHashing:
+      break;
+  }
+  auto tell = [this, &route, method = head.method, is_forwarded = head.is_forwarded, too_large,
+               then](bool allowed) {
+    then(admission(route, allowed, method, is_forwarded, too_large));
+  };
+  if (std::optional<net::Response> answer =
+          too_many(gate_.verify(head.client, *login, route.needed, tell))) {
+    then({std::move(answer), nullptr});
+  }
+}
+
+net::Handler::Admission Api::admission(const Route& route, bool allowed, std::string_view method,
+                                       bool is_forwarded, std::optional<net::Response> too_large) {
+  // handle() counts admitted requests when they are complete.
+  if (!allowed || !route.allows(method))
+    return {judge(route, allowed, method, is_forwarded), nullptr};
+  if (too_large) return {std::move(too_large), nullptr};
+  return {std::nullopt, route.traits.body == Body::kFile ? node_.new_upload() : nullptr};
+}
+
+}  // namespace rqlite::http

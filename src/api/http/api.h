@@ -1,0 +1,85 @@
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string_view>
+#include <vector>
+
+#include "api/auth/gate.h"
+#include "api/http/counters.h"
+#include "api/http/local_node.h"
+#include "api/http/origin_policy.h"
+#include "common/base/clock.h"
+#include "common/net/message.h"
+
+namespace rqlite::http {
+
+// The client API: finds the route of a request, checks its permissions and has its function answer
+// it.
+//
+// Threads: handle() and admit() run on the HTTP threads, the others on any.
+class Api final : public net::Handler, private LocalNode::Users {
+ public:
+  // `credentials`: the users and their permissions. Null: everyone may do everything.
+  Api(LocalNode::Options options, std::shared_ptr<const auth::Credentials> credentials,
+      const Clock& clock);
+
+  [[nodiscard]] LocalNode& node() { return node_; }
+
+  // Drops the requests whose password waits to be hashed. The API holds no reply afterwards.
+  void close() { gate_.close(); }
+
+  // Puts a new credentials file into effect. Precondition: the API was created with one.
+  void replace_credentials(std::shared_ptr<const auth::Credentials> credentials) {
+    gate_.replace(std::move(credentials));
+  }
+  // Returns what the log should say now about refused requests with a login. Call it every second.
+  std::vector<std::string> take_refusals(TimePoint now) { return gate_.take_refusals(now); }
+  // Calls `then` with whether the request's login grants all of `needed`, at once or later on a
+  // thread of the API. Thread-safe.
+  void may(const net::Request& request, auth::Permissions needed, std::function<void(bool)> then,
+           auth::Gate::Need need = auth::Gate::Need::kRequired);
+
+  void handle(net::Request request, std::shared_ptr<net::Reply> reply) override;
+  void admit(net::Request head, std::function<void(Admission)> then) override;
+
+ private:
+  struct Route;
+
+  std::string user_of(const net::Request& request) override;
+  void may_write(const net::Request& request, std::function<void(bool)> then) override;
+
+  // Parses the parameters and finds the route. Returns a response if the request ends here.
+  std::optional<net::Response> find_route(net::Request& request, const Route*& route) const;
+
+  // Continues handle() when the permissions of `user` have been checked; empty: no login.
+  void decided(const Route& route, bool allowed, const std::string& user, net::Request&& request,
+               std::shared_ptr<net::Reply> reply);
+  // Counts the request. Returns a refusal if its login or its method is not allowed.
+  std::optional<net::Response> judge(const Route& route, bool allowed, std::string_view method,
+                                     bool is_forwarded);
+  // What the route's statements take; nullopt if its body has none, or goes to a file.
+  [[nodiscard]] std::optional<RequestCost> cost_of(const Route& route,
+                                                   const net::Request& head) const;
+  // As RequestMemory::admit(), for the statements of the request.
+  Status hold_memory(const Route& route, const net::Request& request,
+                     std::shared_ptr<net::Reply>& reply) const;
+  // Refuses a request whose announced size alone is too much, before its body takes memory.
+  [[nodiscard]] std::optional<net::Response> refuse_by_size(const Route& route,
+                                                            const net::Request& head) const;
+  // Notes who sends the request; returns the reply to use for it.
+  std::shared_ptr<net::Reply> note(const Route& route, const std::string& user,
+                                   const net::Request& request, std::shared_ptr<net::Reply> reply);
+  // `too_large` is the refusal for a request that is allowed.
+  Admission admission(const Route& route, bool allowed, std::string_view method, bool is_forwarded,
+                      std::optional<net::Response> too_large);
+  void handle_when_hashed(const Route& route, std::optional<auth::Login> login,
+                          net::Request request, std::shared_ptr<net::Reply> reply);
+
+  const OriginPolicy origins_;
+  auth::Gate gate_;
+  LocalNode node_;
+};
+
+}  // namespace rqlite::http

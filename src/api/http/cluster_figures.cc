@@ -1,0 +1,277 @@
+#include "api/http/cluster_figures.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <chrono>
+#include <functional>
+#include <numeric>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "cluster/port/cluster.h"
+#include "common/base/duration.h"
+#include "common/net/tls_context.h"
+#include "storage/replica/store.h"
+
+namespace rqlite::http {
+
+using json::JsonTree;
+
+namespace {
+
+using forwarding::RequestKind;
+using port::Cluster;
+using Peer = peer::RaftTransport::PeerReport;
+
+// In the order of forwarding::RequestKind.
+constexpr std::array<std::string_view, forwarding::kRequestKinds> kKinds = {
+    "execute", "query", "request", "backup", "load", "remove", "stepdown", "other"};
+
+template <typename Of>
+std::uint64_t sum_of(const std::vector<net::ClientReport>& connections, Of of) {
+  return std::accumulate(
+      connections.begin(), connections.end(), std::uint64_t{0},
+      [of](std::uint64_t sum, const net::ClientReport& each) { return sum + each.*of; });
+}
+
+std::uint64_t tls_sessions(const Cluster& cluster) {
+  const net::TlsContext* tls = cluster.options().port.tls;
+  return tls == nullptr ? 0 : tls->report().sessions;
+}
+
+Counts cluster_counts(Cluster& cluster, const Cluster::Report& report) {
+  const port::Counters& counters = cluster.counters();
+  const forwarding::CountByKind& received = counters.received;
+  const forwarding::CountByKind& retries = counters.proxy.retries;
+  return {
+      {"num_get_node_api_req", counters.meta_requests},
+      {"num_get_node_api_resp", counters.meta_answers},
+      {"num_get_node_api_req_local", counters.meta_local},
+      {"num_get_node_api_req_retries", counters.meta_retries},
+      {"num_execute_req", received[RequestKind::kExecute]},
+      {"num_query_req", received[RequestKind::kQuery]},
+      {"num_request_req", received[RequestKind::kRequest]},
+      {"num_backup_req", received[RequestKind::kBackup]},
+      {"num_load_req", received[RequestKind::kLoad]},
+      {"num_remove_node_req", received[RequestKind::kRemoveNode]},
+      {"num_stepdown_req", received[RequestKind::kStepdown]},
+      {"num_notify_req", counters.notifications},
+      {"num_join_req", counters.join_requests},
+      {"num_conn_rejected", report.port.turned_away},
+      {"num_client_retries", retries.sum() + counters.meta_retries},
+      {"num_client_load_retries", retries[RequestKind::kLoad]},
+      {"num_client_execute_retries", retries[RequestKind::kExecute]},
+      {"num_client_query_retries", retries[RequestKind::kQuery]},
+      {"num_client_request_retries", retries[RequestKind::kRequest]},
+      {"num_client_read_timeouts",
+       sum_of(report.connections, &net::ClientReport::receive_timeouts)},
+      {"num_client_write_timeouts", sum_of(report.connections, &net::ClientReport::send_timeouts)},
+      {"num_client_force_new_conn", sum_of(report.connections, &net::ClientReport::fresh)},
+  };
+}
+
+Counts proxy_counts(const forwarding::Counters& counters) {
+  const auto& [forwarded, failed, retries] = counters;
+  return {
+      {"remote_executions", forwarded[RequestKind::kExecute]},
+      {"remote_executions_failed", failed[RequestKind::kExecute]},
+      {"remote_queries", forwarded[RequestKind::kQuery]},
+      {"remote_queries_failed", failed[RequestKind::kQuery]},
+      {"remote_requests", forwarded[RequestKind::kRequest]},
+      {"remote_requests_failed", failed[RequestKind::kRequest]},
+      {"remote_backups", forwarded[RequestKind::kBackup]},
+      {"remote_loads", forwarded[RequestKind::kLoad]},
+      {"remote_remove_node", forwarded[RequestKind::kRemoveNode]},
+      {"remote_stepdowns", forwarded[RequestKind::kStepdown]},
+  };
+}
+
+// Escapes the value of a label.
+std::string escaped(std::string_view value) {
+  std::string text;
+  for (const char c : value) {
+    if (c == '\n') {
+      text += "\\n";
+      continue;
+    }
+    if (c == '\\' || c == '"') text += '\\';
+    text += c;
+  }
+  return text;
+}
+
+// Writes metrics with one sample for each peer that has a value.
+class PeerMetrics {
+ public:
+  PeerMetrics(MetricsText& text, const std::vector<Peer>& peers, const replica::Membership& members)
+      : text_(text) {
+    for (const Peer& peer : peers) {
+      const replica::Membership::Entry* entry = members.find(peer.id);
+      if (entry == nullptr) continue;
+      peers_.emplace_back(&peer, "node=\"" + escaped(entry->member.node_id) + "\"");
+    }
+  }
+
+  void counter(std::string_view name, std::string_view help, std::uint64_t Peer::* of_peer) {
+    if (peers_.empty()) return;
+    text_.counter(name, help);
+    for (const auto& [peer, label] : peers_) text_.sample(metric_value(peer->*of_peer), label);
+  }
+  using Value = std::function<std::optional<double>(const Peer&)>;
+  void gauge(std::string_view name, std::string_view help, const Value& value) {
+    bool begun = false;
+    for (const auto& [peer, label] : peers_) {
+      const std::optional<double> known = value(*peer);
+      if (!known) continue;
+      if (!std::exchange(begun, true)) text_.gauge(name, help);
+      text_.sample(*known, label);
+    }
+  }
+
+ private:
+  MetricsText& text_;
+  std::vector<std::pair<const Peer*, std::string>> peers_;
+};
+
+void add_transfers(MetricsText& text, const Cluster::Report& report) {
+  const auto& [out, in] = std::pair(report.snapshots_out, report.snapshots_in);
+  const std::string to = "direction=\"out\"";
+  const std::string from = "direction=\"in\"";
+  text.gauge("rqlite_snapshot_transfers_running", "Snapshots on their way between members.");
+  text.sample(metric_value(out.running), to);
+  text.sample(in.running ? 1 : 0, from);
+  text.counter("rqlite_snapshot_transfers_total",
+               "Snapshots that went to members or came from one, by what became of them.");
+  text.sample(metric_value(out.arrived), to + ",result=\"done\"");
+  text.sample(metric_value(out.failed), to + ",result=\"failed\"");
+  text.sample(metric_value(in.arrived), from + ",result=\"done\"");
+  text.sample(metric_value(in.failed), from + ",result=\"failed\"");
+  text.counter("rqlite_snapshot_transfer_bytes_total", "Bytes of such snapshots.");
+  text.sample(metric_value(out.bytes), to);
+  text.sample(metric_value(in.bytes), from);
+}
+
+void add_forwarded(MetricsText& text, const port::Counters& counters) {
+  const auto for_each = [&](const forwarding::CountByKind& counts) {
+    for (std::size_t i = 0; i < kKinds.size(); i++) {
+      text.sample(metric_value(counts[static_cast<RequestKind>(i)]),
+                  fmt::format("kind=\"{}\"", kKinds[i]));
+    }
+  };
+  text.counter("rqlite_forwarded_requests_total",
+               "Requests of clients that this node passed on to the leader.");
+  for_each(counters.proxy.forwarded);
+  text.counter("rqlite_forwarded_failures_total",
+               "Of these, those that the leader could not be asked or did not answer.");
+  for_each(counters.proxy.failed);
+  text.counter("rqlite_received_forwards_total",
+               "Requests of clients that other nodes passed on to this one.");
+  for_each(counters.received);
+}
+
+}  // namespace
+
+void add_cluster_status(JsonTree& tree, Cluster& cluster) {
+  const Cluster::Options& options = cluster.options();
+  JsonTree& mux = tree["mux"];
+  mux["addr"] = JsonTree::text(cluster.address());
+  mux["handlers"] = JsonTree::text("HTTP/1.1");  // the only protocol
+  mux["timeout"] = JsonTree::text(format_duration(options.port.limits.idle_timeout));
+  mux["tls"] = JsonTree::text(options.port.tls != nullptr ? "enabled" : "disabled");
+
+  JsonTree& client = tree["http"]["cluster"];
+  client["local_node_addr"] = JsonTree::text(options.raft_address);
+  client["timeout"] = JsonTree::text(format_duration(forwarding::RetryPolicy::Terms().timeout));
+  for (const net::ClientReport& each : cluster.client().report()) {
+    JsonTree& pool = client["conn_pool_stats"][each.address];
+    pool["idle"] = JsonTree::number(each.idle);
+    pool["max_open_connections"] = JsonTree::number(options.client.idle_connections_max);
+    pool["open_connections"] = JsonTree::number(each.open);
+  }
+
+  JsonTree& store = tree["store"];
+  store["reap_timeout"] = JsonTree::text(format_duration(options.members.reap_voters_after));
+  store["reap_read_only_timeout"] =
+      JsonTree::text(format_duration(options.members.reap_readers_after));
+}
+
+void add_cluster_counts(CounterMaps& maps, Cluster& cluster) {
+  const Cluster::Report report = cluster.report();
+  const port::Counters& counters = cluster.counters();
+  put(maps["cluster"], cluster_counts(cluster, report));
+  put(maps["proxy"], proxy_counts(counters.proxy));
+  put(maps["mux"], {{"num_connections_handled", report.port.taken},
+                    {"num_tls_cert_fetched", tls_sessions(cluster)},
+                    {"num_unregistered_handlers", counters.unknown_routes}});
+  put(maps["store"], {{"num_joins", counters.membership.joins},
+                      {"num_ignored_joins", counters.membership.ignored_joins},
+                      {"num_removed_before_joins", counters.membership.removed_before_joins},
+                      {"nodes_reaped_ok", counters.membership.reaped},
+                      {"nodes_reaped_failed", counters.membership.failed_reaps},
+                      {"failed_heartbeat_observed", counters.failed_heartbeats},
+                      {"num_restores", report.snapshots_in.arrived},
+                      {"num_restores_failed", report.snapshots_in.failed}});
+}
+
+void add_peer_metrics(MetricsText& text, const std::vector<Peer>& peers,
+                      const replica::Membership& members, raft::Index last,
+                      const Matches& matches) {
+  PeerMetrics metrics(text, peers, members);
+  metrics.gauge("rqlite_peer_connected", "1 if there is a stream to the member.",
+                [](const Peer& peer) { return peer.connected ? 1 : 0; });
+  metrics.gauge("rqlite_peer_lag_entries",
+                "Entries of this leader's log that the member is not known to have in its own.",
+                [&](const Peer& peer) -> std::optional<double> {
+                  if (!matches) return std::nullopt;
+                  for (const auto& [id, matched] : *matches) {
+                    if (id == peer.id)
+                      return metric_value(last.value() - std::min(last, matched).value());
+                  }
+                  return std::nullopt;
+                });
+  metrics.gauge("rqlite_peer_round_trip_seconds",
+                "Time to the member and back, as the system has seen it of late.",
+                [](const Peer& peer) -> std::optional<double> {
+                  if (!peer.round_trip) return std::nullopt;
+                  return metric_value(*peer.round_trip);
+                });
+  metrics.gauge("rqlite_peer_last_contact_seconds",
+                "Time since the last message of the member's consensus.",
+                [](const Peer& peer) -> std::optional<double> {
+                  if (peer.heard_at == TimePoint()) return std::nullopt;
+                  return metric_value(std::chrono::steady_clock::now() - peer.heard_at);
+                });
+  metrics.counter("rqlite_peer_sent_bytes_total", "Bytes of messages that went to the member.",
+                  &Peer::sent_bytes);
+  metrics.counter("rqlite_peer_sent_messages_total", "Messages that went to the member.",
+                  &Peer::sent);
+  metrics.counter("rqlite_peer_lost_messages_total", "Messages to the member that could not leave.",
+                  &Peer::lost);
+  metrics.counter("rqlite_peer_received_messages_total", "Messages that came from the member.",
+                  &Peer::received);
+  metrics.counter("rqlite_peer_connects_total", "Times that a stream to the member was begun.",
+                  &Peer::connects);
+}
+
+void add_cluster_metrics(MetricsText& text, Cluster& cluster, replica::Store* store,
+                         const Matches& matches) {
+  const Cluster::Report report = cluster.report();
+  text.gauge("rqlite_peer_port_connections", "Open connections of other nodes.",
+             metric_value(report.port.connections));
+  text.counter("rqlite_peer_port_turned_away_total",
+               "Connections of other nodes that were closed because there were too many.",
+               metric_value(report.port.turned_away));
+  text.counter("rqlite_raft_failed_heartbeats_total",
+               "Messages that could not leave for a member while this node led.",
+               metric_value(cluster.counters().failed_heartbeats));
+  add_forwarded(text, cluster.counters());
+  if (store == nullptr) return;
+  const raft::Index last = store->report().raft.last;
+  add_transfers(text, report);
+  add_peer_metrics(text, report.peers, store->membership(), last, matches);
+}
+
+}  // namespace rqlite::http

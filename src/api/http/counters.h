@@ -1,0 +1,85 @@
+#pragma once
+
+#include <array>
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <string>
+
+#include "common/base/histogram.h"
+
+namespace rqlite::http {
+
+// Events that the client API counts itself.
+enum class Counter : std::uint8_t {
+  kAuthFail,
+  kAuthOk,
+  kBackups,
+  kBoot,
+  kExecuteStatements,
+  kExecutions,
+  kLeaderNotFound,
+  kLoads,
+  kQueries,
+  kQueryStatements,
+  kQueuedExecutions,
+  kQueuedExecutionsWait,
+  kQueuedExecutionsWaitTimeout,
+  kReadyz,
+  kRequestStatements,
+  kRequests,
+  kSqlAnalyze,
+  kStatus,
+  kTlsCertFetched,
+  kUi,
+  kUserReaps,
+  kUserSnapshots,
+};
+inline constexpr std::size_t kCounters = static_cast<std::size_t>(Counter::kUserSnapshots) + 1;
+
+// Outcomes of store requests that only the client API knows.
+enum class StoreCounter : std::uint8_t {
+  kBackups,
+  kBoots,
+  kLoads,
+  kUserSnapshots,
+  kUserSnapshotsFailed,
+};
+inline constexpr std::size_t kStoreCounters =
+    static_cast<std::size_t>(StoreCounter::kUserSnapshotsFailed) + 1;
+
+// By name.
+using Counts = std::map<std::string, std::uint64_t, std::less<>>;
+
+// Counts since the start of the process. Thread-safe.
+class Counters {
+ public:
+  void add(Counter counter, std::uint64_t by = 1) noexcept {
+    values_[static_cast<std::size_t>(counter)].fetch_add(by, std::memory_order_relaxed);
+  }
+
+  [[nodiscard]] std::uint64_t value(Counter counter) const noexcept {
+    return values_[static_cast<std::size_t>(counter)].load(std::memory_order_relaxed);
+  }
+
+  void add(StoreCounter counter) noexcept {
+    of_store_[static_cast<std::size_t>(counter)].fetch_add(1, std::memory_order_relaxed);
+  }
+
+  // The time from a write's arrival until this node applied it.
+  SharedHistogram write_seconds;
+  // The time from a read's arrival until its last row was passed on to the client.
+  SharedHistogram read_seconds;
+
+  // The values of all Counters, and of all StoreCounters.
+  [[nodiscard]] Counts read() const;
+  [[nodiscard]] Counts read_store() const;
+
+ private:
+  std::array<std::atomic<std::uint64_t>, kCounters> values_{};
+  std::array<std::atomic<std::uint64_t>, kStoreCounters> of_store_{};
+};
+
+}  // namespace rqlite::http

@@ -1,0 +1,44 @@
+#include "api/http/local_node.h"
+
+#include <chrono>
+#include <utility>
+
+#include "storage/replica/store.h"
+
+namespace rqlite::http {
+
+LocalNode::LocalNode(Options options, Users& users, const Clock& clock)
+    : options_(std::move(options)),
+      users_(users),
+      clock_(clock),
+      activity_(clock, options_.slow_log) {}
+
+void LocalNode::open(const Parts& parts) {
+  parts_.emplace(parts);
+  is_open_ = true;
+}
+
+replica::Database& LocalNode::database() const { return parts_->store; }
+replica::ClusterMember& LocalNode::member() const { return parts_->store; }
+replica::DataDirectory& LocalNode::directory() const { return parts_->store; }
+
+RequestCost LocalNode::cost(RequestCost::Form form, bool may_write) const {
+  const std::size_t members = may_write && is_open() ? member().membership().entries().size() : 0;
+  return {form, members > 0 ? members - 1 : 0, options_.memory.counts_untouched};
+}
+
+std::shared_ptr<Upload> LocalNode::new_upload() {
+  if (!is_open()) return nullptr;
+  return std::make_shared<Upload>(uploads_, directory().files(), directory().scratch_path());
+}
+
+void LocalNode::note_backup() {
+  last_backup_ = std::chrono::nanoseconds(clock_.wall_now().time_since_epoch()).count();
+}
+
+std::optional<WallTime> LocalNode::last_backup() const {
+  const std::int64_t at = last_backup_;
+  return at == 0 ? std::nullopt : std::optional(WallTime(std::chrono::nanoseconds(at)));
+}
+
+}  // namespace rqlite::http

@@ -1,0 +1,170 @@
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "api/http/activity.h"
+#include "api/http/counters.h"
+#include "api/http/disk_usage.h"
+#include "api/http/metrics.h"
+#include "api/http/request_cost.h"
+#include "api/http/request_memory.h"
+#include "api/http/upload.h"
+#include "common/base/clock.h"
+#include "common/base/worker.h"
+#include "common/json/json_tree.h"
+#include "common/net/message.h"
+#include "services/requests/statements.h"
+#include "storage/execution/slow_log.h"
+
+namespace rqlite::port {
+class Cluster;
+}
+namespace rqlite::queue {
+class WriteQueue;
+}
+namespace rqlite::requests {
+class Requests;
+}
+namespace rqlite::scrub {
+class Scrubber;
+}
+namespace rqlite::transactions {
+class Transactions;
+}
+namespace rqlite::replica {
+class ClusterMember;
+class Database;
+class DataDirectory;
+class Store;
+}  // namespace rqlite::replica
+
+namespace rqlite::http {
+
+// This node, as the functions see it that answer its clients. Outlives all requests.
+//
+// Thread-safe.
+class LocalNode {
+ public:
+  // What this node reports of itself in lists of members.
+  struct Identity {
+    std::string api_url;  // "http://host:port", as clients reach it
+    std::string version;
+  };
+  struct Options {
+    std::string http_address;                // as clients reach this node, "host:port"
+    std::string raft_address;                // as other nodes reach it
+    std::string allowed_origin;              // -http-allow-origin: see OriginPolicy
+    bool queue_requests_are_atomic = false;  // -write-queue-tx
+    std::string copies;                      // -vacuum-into-dir: see refusal()
+    std::string data_directory = {};
+    RequestMemory::Options memory = {};
+    execution::SlowLog slow_log = {};
+    Identity identity;
+    // Adds to `/status` what neither the store nor the queue knows.
+    std::function<void(json::JsonTree&)> process_status;
+    // The same for `/metrics` and `/debug/vars`.
+    std::function<void(MetricsText&)> process_metrics;
+    ProcessVars process_vars;
+  };
+
+  // Who sends a request, for the routes that need more than the check of their permissions.
+  class Users {
+   public:
+    virtual ~Users() = default;
+    // A text that only requests with the same name and password have. The name alone would not do:
+    // the user `*` also lets a request with a wrong password in. Empty without a login, and if the
+    // node asks for none.
+    [[nodiscard]] virtual std::string user_of(const net::Request& request) = 0;
+    // Calls `then` with whether the request may write, at once or later on any thread.
+    virtual void may_write(const net::Request& request, std::function<void(bool)> then) = 0;
+  };
+
+  // `users` and the clock must outlive *this.
+  LocalNode(Options options, Users& users, const Clock& clock);
+
+  // Serves requests from these parts from now on. They must outlive the requests.
+  struct Parts {
+    replica::Store& store;
+    queue::WriteQueue& queue;
+    port::Cluster& cluster;
+    requests::Requests& requests;
+    transactions::Transactions& transactions;
+    scrub::Scrubber& scrubber;
+  };
+  void open(const Parts& parts);
+  [[nodiscard]] bool is_open() const { return is_open_; }
+  // The three sides of the store. Precondition: is_open().
+  [[nodiscard]] replica::Database& database() const;
+  [[nodiscard]] replica::ClusterMember& member() const;
+  [[nodiscard]] replica::DataDirectory& directory() const;
+  // The services, with the same precondition.
+  [[nodiscard]] requests::Requests& requests() const { return parts_->requests; }
+  [[nodiscard]] transactions::Transactions& transactions() const { return parts_->transactions; }
+  [[nodiscard]] scrub::Scrubber& scrubber() const { return parts_->scrubber; }
+  // The whole store, for the routes that report on all of it. These three are null until open().
+  [[nodiscard]] replica::Store* store() const { return is_open() ? &parts_->store : nullptr; }
+  [[nodiscard]] queue::WriteQueue* queue() const { return is_open() ? &parts_->queue : nullptr; }
+  [[nodiscard]] port::Cluster* cluster() const { return is_open() ? &parts_->cluster : nullptr; }
+
+  // Shows the figures of `cluster`, even before the store is open. It must outlive the requests.
+  void show(port::Cluster& cluster) { shown_cluster_ = &cluster; }
+  [[nodiscard]] port::Cluster* shown_cluster() const { return shown_cluster_; }
+
+  [[nodiscard]] const Options& options() const { return options_; }
+  [[nodiscard]] const Clock& clock() const { return clock_; }
+  [[nodiscard]] Users& users() const { return users_; }
+  [[nodiscard]] Counters& counters() { return counters_; }
+  [[nodiscard]] Activity& activity() { return activity_; }
+  // This node's address for clients or, if another node forwarded the request, for other nodes.
+  [[nodiscard]] const std::string& served_by(const net::Request& request) const {
+    return request.is_forwarded ? options_.raft_address : options_.http_address;
+  }
+
+  [[nodiscard]] const RequestMemory& memory() const { return memory_; }
+  // What a request of this form takes here, with the present members.
+  [[nodiscard]] RequestCost cost(RequestCost::Form form, bool may_write) const;
+
+  // Why the statements must not be written, as text for the client; empty if they may.
+  [[nodiscard]] std::string refusal(const requests::Statements& statements) const {
+    return requests::refusal(statements, options_.copies, options_.data_directory);
+  }
+
+  // Receives a body that may be too large for memory. Null: the store is not open.
+  std::shared_ptr<Upload> new_upload();
+  // Precondition for its refresh(): is_open().
+  [[nodiscard]] DiskMeter& disk() { return disk_; }
+  // Blocks until all received pieces of bodies are in their files, and the disk's usage is read. If
+  // the server has stopped, nothing refers to it or to the store afterwards.
+  void finish_disk_work() {
+    uploads_.finish();
+    disk_reader_.finish();
+  }
+
+  // The end of the last successful /db/backup.
+  void note_backup();
+  [[nodiscard]] std::optional<WallTime> last_backup() const;
+
+ private:
+  const Options options_;
+  Users& users_;
+  const Clock& clock_;
+  const RequestMemory memory_{options_.memory};
+  Counters counters_;
+  Activity activity_;
+  std::atomic<std::int64_t> last_backup_{0};  // nanoseconds since 1970; 0: none
+  Worker uploads_{"uploads"};
+  std::optional<Parts> parts_;  // constant once is_open_ is set
+  std::atomic<bool> is_open_{false};
+  std::atomic<port::Cluster*> shown_cluster_{nullptr};
+  Worker disk_reader_{"disk-usage"};
+  DiskMeter disk_{
+      [this](bool with_details) { return read_disk_usage(parts_->store, with_details); },
+      disk_reader_, clock_};
+};
+
+}  // namespace rqlite::http

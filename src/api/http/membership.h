@@ -1,0 +1,47 @@
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include "api/http/local_node.h"
+#include "api/http/metrics.h"
+#include "common/base/bytes.h"
+#include "common/base/result.h"
+#include "common/json/json_tree.h"
+#include "common/net/message.h"
+#include "services/scrub/scrubber.h"
+#include "storage/replica/damage.h"
+
+namespace rqlite::http {
+
+// The node id in a body of /remove: an object whose only member is `id`, a string or null, which is
+// the empty id. kInvalid for any other body.
+Result<std::string> read_node_to_remove(Bytes body);
+
+// The node id in a body of /leader: an object, of which the last member `id`, in any case, counts.
+// The id is empty, for any node, if `id` is missing or null or the body is null. Text after the
+// object is ignored. The error is the text for the client.
+Result<std::string> read_successor(Bytes body);
+
+// GET /nodes: lists the members of the cluster, and whether each can be reached.
+void nodes(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply);
+
+// GET /leader: the same for the leader alone. POST /leader: makes the leader hand over to the
+// member that the body names, or to any other.
+void leader(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply);
+
+// DELETE /remove: has the leader remove the node that the body names from the cluster.
+void remove(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply);
+
+// POST /scrub: makes the leader compare the databases of the members. With the parameter `wait`,
+// answers with what was found.
+void start_scrub(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply);
+
+// The section of /status about scrubs: those that this node led, and damage found in its own
+// database.
+json::JsonTree scrub_status(const replica::Damage::Report& damage, scrub::Scrubber& scrubber);
+
+// Adds the damage found in this node's database to /metrics.
+void add_damage_metrics(MetricsText& text, const replica::Damage::Report& damage);
+
+}  // namespace rqlite::http

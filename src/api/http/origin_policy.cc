@@ -1,0 +1,79 @@
+#include "api/http/origin_policy.h"
+
+#include <algorithm>
+#include <string_view>
+#include <vector>
+
+#include "common/base/text.h"
+
+namespace rqlite::http {
+
+namespace {
+
+using Values = std::vector<std::string_view>;
+
+// `authority`, a host with or without a port, in lower case and without the default port of
+// `scheme`.
+std::string normalized(std::string_view scheme, std::string_view authority) {
+  const std::string_view preset = equal_ignoring_case(scheme, "https") ? ":443" : ":80";
+  if (authority.ends_with(preset)) authority.remove_suffix(preset.size());
+  return to_lower(authority);
+}
+
+// Whether the page of `origin` came from the server that the request is for. The scheme may differ:
+// a proxy may terminate TLS.
+bool is_own(std::string_view origin, const net::Headers& headers) {
+  const std::size_t end = origin.find("://");
+  if (end == std::string_view::npos) return false;  // "null": the page hides its origin
+  const std::string_view scheme = origin.substr(0, end);
+  const std::string page = normalized(scheme, origin.substr(end + 3));
+  // A proxy may use another host name than the browser, and passes on the browser's in
+  // X-Forwarded-Host. Pages of other origins cannot set that field without a preflight request.
+  for (const char* name : {"Host", "X-Forwarded-Host"}) {
+    const Values values = headers.values(name);
+    if (values.empty()) continue;
+    const std::string_view first = values.front().substr(0, values.front().find(','));
+    if (normalized(scheme, trimmed(first)) == page) return true;
+  }
+  return false;
+}
+
+bool is_any(const Values& values, std::string_view wanted) {
+  return std::ranges::any_of(values, [&](std::string_view value) { return value == wanted; });
+}
+
+// Whether the user followed a link, so that the response becomes a page of its own.
+bool is_link(const net::Request& request) {
+  return request.method == "GET" && is_any(request.headers->values("Sec-Fetch-Mode"), "navigate") &&
+         is_any(request.headers->values("Sec-Fetch-Dest"), "document");
+}
+
+}  // namespace
+
+std::optional<std::string> OriginPolicy::refusal(const net::Request& request) const {
+  if (request.method == "OPTIONS" || allowed_ == "*") return std::nullopt;
+  const Values origins = request.headers->values("Origin");
+  const Values sites = request.headers->values("Sec-Fetch-Site");
+  if (origins.empty() && sites.empty()) return std::nullopt;  // no browser
+  const auto is_allowed = [&](std::string_view origin) {
+    return !allowed_.empty() && equal_ignoring_case(origin, allowed_);
+  };
+  if (!origins.empty() && std::ranges::all_of(origins, is_allowed)) return std::nullopt;
+  if (sites.empty()) {
+    const auto is_ours = [&](std::string_view each) { return is_own(each, *request.headers); };
+    if (std::ranges::all_of(origins, is_ours)) return std::nullopt;
+  } else {
+    const auto is_same = [](std::string_view site) {
+      return site == "same-origin" || site == "none";  // none: the user typed the address
+    };
+    if (std::ranges::all_of(sites, is_same) || is_link(request)) return std::nullopt;
+  }
+  std::string text = "a web page of ";
+  text += origins.empty() ? "another origin" : origins.front();
+  text += " sent this request";
+  const Values hosts = request.headers->values("Host");
+  if (!hosts.empty()) text.append(" to ").append(hosts.front());
+  return text + ", and -http-allow-origin does not allow that";
+}
+
+}  // namespace rqlite::http

@@ -1,0 +1,358 @@
+#include "api/http/query.h"
+
+#include <atomic>
+#include <chrono>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "api/http/execute.h"
+#include "api/http/request_options.h"
+#include "api/http/sql_request.h"
+#include "common/base/check.h"
+#include "common/base/text.h"
+#include "common/json/json_tree.h"
+#include "common/net/connection_reply.h"
+#include "common/sql/statements.h"
+#include "services/requests/requests.h"
+#include "services/requests/run_here.h"
+#include "storage/command/command.h"
+#include "storage/command/request.h"
+#include "storage/replica/cluster_member.h"
+#include "storage/replica/database.h"
+#include "storage/sqlite/sql_text.h"
+
+namespace rqlite::http {
+
+namespace {
+
+// Whether this node is a read-only member that has the cluster's data. A node that was removed,
+// that is joining, or whose database is being replaced may lack any part of it, for any time.
+bool is_read_only_copy(replica::ClusterMember& member) {
+  const replica::Membership membership = member.membership();
+  const replica::Membership::Entry* self = membership.find(member.raft_id());
+  return self != nullptr && !self->votes && !self->member.wants_vote && !member.is_joining() &&
+         !member.is_damaged();
+}
+
+class QueryReply final : public execution::QuerySink {
+ public:
+  QueryReply(RequestOptions options, std::shared_ptr<net::Reply> reply,
+             const std::string& served_by, OnRejected on_rejected)
+      : options_(options),
+        reply_(std::move(reply)),
+        served_by_(served_by),
+        on_rejected_(std::move(on_rejected)),
+        json_(options.format) {}
+
+  void begin(bool may_block) override {
+    json_ = results::ResultsJson(options_.format);
+    may_block_ = may_block;
+  }
+  void columns(std::vector<std::string> names, std::vector<std::string> types) override {
+    json_.begin_rows(std::move(names), std::move(types));
+  }
+  bool row(std::span<const sqlite::ValueView> values) override {
+    json_.add_row(values);
+    return json_.size() < kPieceBytes || !may_block_ || send_piece();
+  }
+  void done(double seconds) override { json_.end_rows(seconds); }
+  void failed(std::string error, sqlite::ErrorCodes codes) override {
+    const bool stopped = reply_->stop_switch().is_on();
+    json_.fail_rows(stopped ? "the statement was stopped" : error, codes);
+  }
+  void leave() override {
+    reply_->stop_switch().connect();
+    gone_ = std::make_shared<std::atomic<bool>>(false);
+    reply_->on_gone([gone = gone_] { *gone = true; });
+  }
+  bool is_wanted() override { return (!gone_ || !*gone_) && !reply_->stop_switch().is_on(); }
+  bool post(std::function<void()> work) override {
+    reply_->post(std::move(work));
+    return true;
+  }
+
+  void finished(const Status& status, raft::Index index) override {
+    if (status.ok()) {
+      const std::chrono::duration<double> took =
+          std::chrono::steady_clock::now() - options_.started;
+      options_.counters->read_seconds.add(took.count());
+    }
+    if (stream_) return finish_stream(status, index);
+    if (!status.ok() && on_rejected_) return on_rejected_(status);
+    if (!status.ok()) return reply_->send(refused(options_, status));
+    reply_->send(results_response(std::move(json_).finish(envelope(index)), served_by_));
+  }
+
+ private:
+  [[nodiscard]] results::ResultsJson::Envelope envelope(raft::Index index) const {
+    results::ResultsJson::Envelope envelope = options_.envelope();
+    if (options_.raft_index) envelope.raft_index = index.value();
+    return envelope;
+  }
+
+  // Sends the text so far. False: the client needs no more.
+  bool send_piece() {
+    results::ResultsJson::Text text = json_.take();
+    if (stream_) return stream_->write(text.json);
+    if (!text.impossible.empty()) {
+      reply_->send(results_response(std::move(text), served_by_));
+      return false;
+    }
+    stream_ = reply_->begin(results_response({}, served_by_));
+    return stream_->write(text.json);
+  }
+
+  void finish_stream(const Status& status, raft::Index index) {
+    results::ResultsJson::Envelope last = envelope(index);
+    if (!status.ok()) last.error = status.text();
+    if (stream_->write(std::move(json_).finish(last).json)) stream_->finish();
+  }
+
+  // Larger results are sent while they are read.
+  static constexpr std::size_t kPieceBytes = net::Outflow::kPieceBytes;
+
+  const RequestOptions options_;
+  const std::shared_ptr<net::Reply> reply_;
+  const std::string& served_by_;
+  const OnRejected on_rejected_;
+  results::ResultsJson json_;
+  bool may_block_ = false;
+  std::shared_ptr<std::atomic<bool>> gone_;  // set when the client disconnects; null until leave()
+  std::unique_ptr<net::BodyStream> stream_;  // once the response has begun
+};
+
+// A query with the options of a request, but without its statements.
+execution::Query query_of(const net::Parameters& parameters, replica::ClusterMember& member) {
+  execution::Query query;
+  query.level = level_of(parameters, member);
+  query.freshness = parameters.duration("freshness", {});
+  query.freshness_is_strict = parameters.has("freshness_strict");
+  query.timeout = parameters.duration("db_timeout", {});
+  query.qualify_columns = parameters.has("qualify_columns");
+  // Zero means one second, as clients expect.
+  query.linearizable_timeout =
+      parameters.duration("linearizable_timeout", query.linearizable_timeout);
+  if (query.linearizable_timeout == std::chrono::nanoseconds(0)) {
+    query.linearizable_timeout = std::chrono::seconds(1);
+  }
+  return query;
+}
+
+// Whether the request's reads need no leader.
+bool reads_here(LocalNode& node, const net::Request& request) {
+  return level_of(request.parameters, node.member()) == execution::Level::kNone;
+}
+
+// `on_rejected`, if set, gets a failure in place of the client, as another node may still answer.
+void query_here(LocalNode& node, net::Request& request, std::shared_ptr<net::Reply> reply,
+                OnRejected on_rejected) {
+  const net::Parameters& parameters = request.parameters;
+  const RequestOptions options(parameters, node.counters());
+  std::optional<Bytes> encoded = accept_statements(
+      node, request, options,
+      {.may_write = false, .takes_text = true, .counter = Counter::kQueryStatements}, *reply);
+  if (!encoded) return;
+  execution::Query query = query_of(parameters, node.member());
+  query.request = *std::move(encoded);
+  node.database().query(std::move(query), std::make_unique<QueryReply>(options, std::move(reply),
+                                                                       node.served_by(request),
+                                                                       std::move(on_rejected)));
+}
+
+// The client of a request that may read or write.
+class UnifiedClient final : public requests::Client {
+ public:
+  UnifiedClient(RequestOptions options, std::shared_ptr<net::Reply> reply,
+                const std::string& served_by, std::optional<ForwardedWrite> forwarded)
+      : options_(options),
+        reply_(std::move(reply)),
+        served_by_(served_by),
+        forwarded_(std::move(forwarded)) {}
+
+  std::unique_ptr<execution::QuerySink> reads() override {
+    return std::make_unique<QueryReply>(options_, reply_, served_by_,
+                                        forwarded_ ? forwarded_->on_rejected : OnRejected());
+  }
+  std::unique_ptr<replica::WriteCallback> writes() override {
+    return make_write_reply(options_, reply_, served_by_, forwarded_);
+  }
+  void post(std::function<void()> work) override { reply_->post(std::move(work)); }
+
+ private:
+  const RequestOptions options_;
+  const std::shared_ptr<net::Reply> reply_;
+  const std::string& served_by_;
+  const std::optional<ForwardedWrite> forwarded_;
+};
+
+// `elsewhere` is called, on any thread, to have the leader answer a request that writes; null: it
+// goes to this node's store.
+void unified_here(LocalNode& node, net::Request& request, std::shared_ptr<net::Reply> reply,
+                  std::optional<ForwardedWrite> forwarded, std::function<void()> elsewhere) {
+  RequestOptions options(request.parameters, node);
+  command::RequestFlags& flags = options.flags;
+  flags.unified = true;
+  flags.qualify_columns = request.parameters.has("qualify_columns");
+  SqlRoute route{.counter = Counter::kRequestStatements};
+  if (request.path == "/db/script") {
+    if (flags.transaction) {
+      return reply->send(net::Response::text(400, "a script has no parameter 'transaction'"));
+    }
+    flags.script = true;
+    flags.bails = request.parameters.has("bail");
+    if (request.parameters.has("session")) {
+      route.texts = requests::Texts::kAfterSession;
+      flags.keeps_session = !request.parameters.has("last");
+    }
+  }
+  std::optional<Bytes> encoded = accept_statements(node, request, options, route, *reply);
+  if (!encoded) return;
+  if (flags.script) {
+    if (auto refusal = without_scripts(node, options)) return reply->send(*std::move(refusal));
+  }
+  execution::Query query = query_of(request.parameters, node.member());
+  query.request = *std::move(encoded);
+  const std::optional<command::Origin> origin = origin_of(forwarded);
+  requests::run_here(node.database(), std::move(query), origin,
+                     std::make_shared<UnifiedClient>(options, std::move(reply),
+                                                     node.served_by(request), std::move(forwarded)),
+                     std::move(elsewhere));
+}
+
+void unified_on_leader(LocalNode& node, net::Request& request, std::shared_ptr<net::Reply> reply,
+                       std::optional<ForwardedWrite> forwarded) {
+  unified_here(node, request, std::move(reply), std::move(forwarded), nullptr);
+}
+
+}  // namespace
+
+std::optional<net::Response> without_scripts(LocalNode& node, const RequestOptions& options) {
+  const Status status = requests::has_level(node.member(), command::kFourthLevel);
+  if (status.ok()) return std::nullopt;
+  if (status.code() == Code::kNoLeader) return refused(options, status);
+  return net::Response::text(501, status.text());
+}
+
+execution::Level level_of(const net::Parameters& parameters, replica::ClusterMember& member) {
+  const std::string lower = to_lower(parameters.text("level", "weak"));
+  if (lower == "none") return execution::Level::kNone;
+  if (lower == "linearizable") return execution::Level::kLinearizable;
+  if (lower == "strong") return execution::Level::kStrong;
+  // Read-only members exist to serve reads.
+  if (lower == "auto" && is_read_only_copy(member)) return execution::Level::kNone;
+  return execution::Level::kWeak;
+}
+
+void query(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply) {
+  const auto run_here = [&node](net::Request request_, std::shared_ptr<net::Reply> reply_,
+                                const std::optional<command::Origin>&, OnRejected on_rejected) {
+    query_here(node, request_, std::move(reply_), std::move(on_rejected));
+  };
+  if (is_for_leader(node, request, forwarding::Repeat::kRead) && !reads_here(node, request)) {
+    const execution::Query query = query_of(request.parameters, node.member());
+    const RequestOptions options(request.parameters, node.counters());
+    const auto within = query.level == execution::Level::kLinearizable
+                            ? query.linearizable_timeout
+                            : std::chrono::nanoseconds::max();
+    const auto on_failure = [options](const Status& why) { return refused(options, why); };
+    return proxy_to_leader({.node = node,
+                            .request = request,
+                            .reply = reply,
+                            .preset_type = net::kJsonType,
+                            .repeat = forwarding::Repeat::kRead,
+                            .within = within,
+                            .run_here = run_here,
+                            .on_failure = on_failure});
+  }
+  OnRejected refusal = refusal_of(request, reply);
+  query_here(node, request, std::move(reply), std::move(refusal));
+}
+
+void unified(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply) {
+  // Also if it only reads: clients can use /db/query.
+  if (refuses_write(node, *reply)) return;
+  if (!is_for_leader(node, request, forwarding::Repeat::kWrite) || !reads_here(node, request)) {
+    return write_on_leader(node, std::move(request), std::move(reply), unified_on_leader);
+  }
+  // This node answers if the request only reads. Otherwise the leader gets this copy.
+  const std::shared_ptr<const net::Headers> headers = request.headers->keep();
+  const auto kept = std::make_shared<net::Request>(request);
+  kept->headers = headers.get();
+  unified_here(node, request, reply, std::nullopt, [&node, kept, headers, reply] {
+    reply->post([&node, kept, headers, reply] {
+      write_on_leader(node, std::move(*kept), reply, unified_on_leader);
+    });
+  });
+}
+
+namespace {
+
+void append_member(Bytes& to, std::string_view name, std::string_view text) {
+  to.append("\"").append(name).append("\":");
+  append_json_string(to, text);
+}
+
+void append_analysis(Bytes& to, sqlite::Connection& connection, BytesView sql) {
+  to += '{';
+  append_member(to, "original", sql);
+  to += ',';
+  if (const std::optional<std::string> error = sqlite::syntax_error(connection, sql)) {
+    append_member(to, "error", *error);
+  } else {
+    append_member(to, "rewritten", sql);
+  }
+  to += '}';
+}
+
+// The statements of `text`, each with its `;`.
+std::vector<BytesView> split(BytesView text) {
+  std::vector<BytesView> statements;
+  sql::StatementReader reader(text);
+  while (const auto next = reader.next()) statements.push_back(next->text);
+  return statements;
+}
+
+net::Response analysis_of(BytesView encoded, const RequestOptions& options, bool splits,
+                          sqlite::Connection& connection) {
+  const std::optional<command::Command> decoded = command::decode_command(encoded);
+  CHECK(decoded && decoded->requests.size() == 1);
+  command::RequestReader texts(decoded->requests.front());
+  Bytes json = "{\"results\":[";
+  while (texts.next()) {
+    for (const BytesView sql : splits ? split(texts.sql()) : std::vector{texts.sql()}) {
+      if (json.back() != '[') json += ',';
+      append_analysis(json, connection, sql);
+    }
+  }
+  json += ']';
+  if (const std::optional<double> seconds = options.envelope().seconds) {
+    json += ",\"time\":";
+    append_json_real(json, *seconds);
+  }
+  json += '}';
+  return net::Response::json(options.format.pretty ? indent_json(json) : std::move(json));
+}
+
+}  // namespace
+
+void analyze_sql(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply) {
+  const net::Parameters& parameters = request.parameters;
+  const RequestOptions options(parameters, node.counters());
+  if (request.method == "GET" && !parameters.has("q")) {
+    return reply->send(net::Response::text(400, "query not specified"));
+  }
+  Result<requests::Statements> parsed = parse_statements(
+      request, options.flags, {.may_write = false, .texts = requests::Texts::kAsSent});
+  if (!parsed.ok()) return reply->send(net::Response::text(400, parsed.error().text()));
+  if (parsed->count == 0) return reply->send(net::Response::text(400, "no statements"));
+  if (!node.is_open()) return reply->send(not_open_yet());
+  node.database().on_reader(
+      [options, reply, splits = parameters.has("split"),
+       encoded = std::move(parsed->encoded)](const Result<execution::ReaderPool::Reader>& reader) {
+        if (!reader.ok()) return reply->send(net::Response::text(503, reader.error().text()));
+        reply->send(analysis_of(encoded, options, splits, reader->connection()));
+      });
+}
+
+}  // namespace rqlite::http

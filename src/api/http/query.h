@@ -1,0 +1,32 @@
+#pragma once
+
+#include <memory>
+#include <optional>
+
+#include "api/http/local_node.h"
+#include "api/http/request_options.h"
+#include "common/net/message.h"
+#include "storage/execution/query.h"
+
+namespace rqlite::http {
+
+// GET and POST /db/query: runs statements that read, on the node that their level asks for.
+void query(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply);
+
+// POST /db/request: runs statements that read or write. If all only read, they run as a query;
+// otherwise the leader writes them to the log as one entry. POST /db/script does the same for a
+// part of a script (command::RequestFlags::script).
+void unified(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply);
+
+// GET and POST /db/sql: shows how statements would be rewritten for the log. Nothing is rewritten
+// here, so each stays as it is, or comes with its error if SQLite cannot parse it. With the
+// parameter `split`, takes texts apart into their statements.
+void analyze_sql(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply);
+
+// The response to a part of a script if the cluster's level is too low for it.
+std::optional<net::Response> without_scripts(LocalNode& node, const RequestOptions& options);
+
+// The consistency level that the parameter `level` asks for.
+execution::Level level_of(const net::Parameters& parameters, replica::ClusterMember& member);
+
+}  // namespace rqlite::http

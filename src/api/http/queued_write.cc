@@ -1,0 +1,226 @@
+#include "api/http/queued_write.h"
+
+#include <atomic>
+#include <chrono>
+#include <utility>
+
+#include "api/http/request_memory.h"
+#include "api/http/sql_request.h"
+#include "cluster/port/cluster.h"
+#include "services/queue/write_queue.h"
+#include "storage/replica/database.h"
+
+namespace rqlite::http {
+namespace {
+
+// The state of a queued write until it is answered.
+struct Pending {
+  Pending(const RequestOptions& request_options, const net::Parameters& parameters,
+          std::shared_ptr<net::Reply> to)
+      : options(request_options),
+        reply(std::move(to)),
+        wait(parameters.has("wait")),
+        all_results(parameters.has("results")),
+        timeout(parameters.duration("timeout", kDefaultTimeout)) {}
+
+  const RequestOptions options;
+  const std::shared_ptr<net::Reply> reply;
+  const bool wait;
+  const bool all_results;  // also when nothing failed
+  const std::chrono::nanoseconds timeout;
+  std::atomic<std::uint64_t> number{0};  // set when the queue accepts it
+  std::atomic<bool> late{false};         // the timeout has passed
+  std::uint64_t ticket = 0;              // of the wait for room; connection's thread only
+};
+
+// Counts an accepted request whose client waits for the result.
+void note_waiting(const Pending& pending) {
+  pending.options.counters->add(Counter::kQueuedExecutionsWait);
+}
+
+net::Response too_late(const Pending& pending, std::uint64_t number) {
+  pending.options.counters->add(Counter::kQueuedExecutionsWaitTimeout);
+  return queue_wait_timeout(number);
+}
+
+net::Response accepted(const Pending& pending, std::uint64_t number) {
+  results::ResultsJson::Envelope envelope = pending.options.envelope();
+  envelope.sequence_number = number;
+  return with_number(
+      net::Response::json(results::ResultsJson(pending.options.format).finish(envelope).json),
+      number);
+}
+
+// The response to a request that the queue refused. If the node is stopping, the client may retry.
+net::Response not_taken(const RequestOptions& options, const Status& why) {
+  return why.code() == Code::kUnavailable ? retry_later(why.text()) : refused(options, why);
+}
+
+// The response to a queued request whose result is known.
+class OutcomeReply final : public net::ResponseMaker {
+ public:
+  OutcomeReply(RequestOptions options, bool all_results, std::uint64_t number, raft::Index index,
+               command::RequestResult result)
+      : options_(options),
+        all_results_(all_results),
+        number_(number),
+        index_(index),
+        result_(std::move(result)) {}
+
+  net::Response make() override {
+    results::ResultsJson::Envelope envelope = options_.envelope();
+    envelope.sequence_number = number_;
+    envelope.error = result_.error;
+    if (options_.raft_index) envelope.raft_index = index_.value();
+    const bool has_results = result_.error.empty() && (all_results_ || !result_.ok());
+    results::ResultsJson::Text text =
+        has_results ? format_within(options_.memory_bytes_max, options_.format, result_, envelope)
+                    : results::ResultsJson(options_.format).finish(envelope);
+    net::Response response = text.impossible.empty()
+                                 ? net::Response::json(std::move(text.json))
+                                 : net::Response::text(500, std::move(text.impossible));
+    note_key(response, result_);
+    return with_number(std::move(response), number_);
+  }
+
+ private:
+  const RequestOptions options_;
+  const bool all_results_;
+  const std::uint64_t number_;
+  const raft::Index index_;
+  const command::RequestResult result_;
+};
+
+class OutcomeWaiter final : public queue::Waiter {
+ public:
+  explicit OutcomeWaiter(std::shared_ptr<Pending> pending) : pending_(std::move(pending)) {}
+
+  void applied(std::uint64_t number, raft::Index index, command::RequestResult result) override {
+    const bool is_large = result.is_large();
+    send_made(pending_->reply, is_large,
+              std::make_unique<OutcomeReply>(pending_->options, pending_->all_results, number,
+                                             index, std::move(result)));
+  }
+  void failed(std::uint64_t number, const Status& why) override {
+    // Many clients read only the status. The body is the same as for an unknown outcome.
+    net::Response response = refused(pending_->options, why);
+    if (why.code() != Code::kUnknown) response = as_retry_later(std::move(response));
+    pending_->reply->send(with_number(std::move(response), number));
+  }
+
+ private:
+  const std::shared_ptr<Pending> pending_;
+};
+
+// Waits for capacity in the queue.
+class Admission final : public queue::AdmissionWaiter {
+ public:
+  explicit Admission(std::shared_ptr<Pending> pending) : pending_(std::move(pending)) {}
+
+  std::unique_ptr<queue::Waiter> accepted(std::uint64_t number) override {
+    if (pending_->wait) {
+      note_waiting(*pending_);
+      pending_->number = number;
+      // This runs on the queue's thread, the timeout on the connection's. Each sets its variable
+      // (`number` or `late`) before it reads the other's, so at least one reports the timeout. Only
+      // the first response counts.
+      if (!pending_->late) return std::make_unique<OutcomeWaiter>(pending_);
+      pending_->reply->send(too_late(*pending_, number));
+      return nullptr;
+    }
+    pending_->reply->send(http::accepted(*pending_, number));
+    return nullptr;
+  }
+  void refused(const Status& why) override {
+    pending_->reply->send(not_taken(pending_->options, why));
+  }
+
+ private:
+  const std::shared_ptr<Pending> pending_;
+};
+
+// Whether the request only waits for its place in the order: its body is `[]`, `null`, or empty.
+bool is_checkpoint(const net::Request& request, const Result<requests::Statements>& parsed) {
+  if (!request.parameters.has("wait")) return false;
+  if (parsed.ok()) return parsed->count == 0;
+  if (!idempotency_key(request).ok()) return false;
+  constexpr const char* kBlanks = " \t\r\n";
+  const std::string_view body = request.body;
+  const std::size_t start = body.find_first_not_of(kBlanks);
+  return start == std::string_view::npos ||
+         body.substr(start, body.find_last_not_of(kBlanks) - start + 1) == "null";
+}
+
+// Puts the request into the queue. Runs on the connection's thread.
+void push(const std::shared_ptr<Pending>& pending, Bytes encoded, queue::WriteQueue& queue,
+          const Clock& clock) {
+  std::unique_ptr<queue::Waiter> waiter;
+  if (pending->wait) {
+    waiter = std::make_unique<OutcomeWaiter>(pending);
+    // Set the timer before the queue can answer. While a request waits for room and has no number,
+    // the queue itself ends the wait.
+    pending->reply->send_after(pending->timeout, [weak = std::weak_ptr(pending)] {
+      const auto waiting = weak.lock();
+      if (!waiting) return std::optional<net::Response>();
+      waiting->late = true;
+      const std::uint64_t number = waiting->number;
+      return number == 0 ? std::nullopt : std::optional(too_late(*waiting, number));
+    });
+  }
+  const Result<std::uint64_t> number = queue.push(encoded, waiter);
+  if (number.ok()) {
+    pending->number = *number;
+    if (pending->wait) {
+      note_waiting(*pending);
+    } else {
+      pending->reply->send(accepted(*pending, *number));
+    }
+  } else if (number.error().code() == Code::kFull) {
+    // A client that disconnects stops waiting for room. An accepted request is executed anyway.
+    pending->reply->on_gone([weak = std::weak_ptr(pending), &queue] {
+      const auto gone = weak.lock();
+      if (gone && gone->ticket != 0) queue.stop_waiting(gone->ticket);
+    });
+    pending->ticket = queue.push_when_room(std::move(encoded), std::make_unique<Admission>(pending),
+                                           later(clock.now(), pending->timeout));
+  } else {
+    pending->reply->send(not_taken(pending->options, number.error()));
+  }
+}
+
+}  // namespace
+
+void execute_queued(LocalNode& node, net::Request& request, std::shared_ptr<net::Reply> reply) {
+  const net::Parameters& parameters = request.parameters;
+  RequestOptions options(parameters, node);
+  options.flags.transaction = options.flags.transaction || node.options().queue_requests_are_atomic;
+  node.counters().add(Counter::kQueuedExecutions);
+  constexpr SqlRoute kRoute{.takes_text = true};
+  Result<requests::Statements> parsed = parse_statements(request, options.flags, kRoute);
+  Bytes encoded;
+  if (!is_checkpoint(request, parsed)) {
+    if (auto refusal = check_statements(node, options, parsed, kRoute)) {
+      return reply->send(*std::move(refusal));
+    }
+    encoded = std::move(parsed->encoded);
+  }
+  if (!node.is_open()) return reply->send(not_open_yet());
+
+  auto pending = std::make_shared<Pending>(options, parameters, std::move(reply));
+  if (parameters.has("noleader") || node.database().may_write().code() != Code::kNoLeader) {
+    return push(pending, std::move(encoded), *node.queue(), node.clock());
+  }
+  // During an election the request waits, like all writes, and is not accepted yet.
+  auto then = [pending, encoded, &node](bool is_there) {
+    pending->reply->post([=, &node] {
+      if (!is_there) {
+        return pending->reply->send(
+            refused(pending->options, {Code::kNoLeader, "leader not found"}));
+      }
+      push(pending, encoded, *node.queue(), node.clock());
+    });
+  };
+  node.cluster()->leader_proxy().await_leader(std::move(then));
+}
+
+}  // namespace rqlite::http

@@ -1,0 +1,54 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+
+#include "api/results/results_json.h"
+#include "common/base/bytes.h"
+#include "common/base/memory_budget.h"
+#include "common/base/status.h"
+#include "common/net/message.h"
+#include "storage/command/result.h"
+
+namespace rqlite::http {
+
+// Admits requests by the memory that they take (request_cost.h). A request that is refused has not
+// reached the log, so it cannot exhaust the memory of every member, at every start.
+//
+// Thread-safe.
+class RequestMemory {
+ public:
+  // The budget counts bytes of bodies, values and responses, each of which is in memory about so
+  // many times.
+  static constexpr std::size_t kCopies = 4;
+
+  struct Options {
+    MemoryBudget* budget = nullptr;                  // for all requests together; null: no limit
+    std::uint64_t bytes_max = UINT64_MAX;            // for one that is alone
+    bool counts_untouched = false;                   // as in base/memory_limit.h
+    std::uint64_t (*allocatable_bytes)() = nullptr;  // likewise; null: no limit
+  };
+  explicit RequestMemory(Options options) : options_(options) {}
+
+  [[nodiscard]] const Options& options() const { return options_; }
+
+  // kTooLarge, with the limit, if a request that takes `bytes` would not even fit alone.
+  [[nodiscard]] Status check(std::uint64_t bytes) const;
+
+  // Makes the request hold `bytes` until its response begins: replaces `reply` by one that releases
+  // them. `counted`: what the budget counts for the request already. Fails as check() does, or with
+  // kFull if others have the memory.
+  Status admit(std::uint64_t bytes, std::size_t counted, std::shared_ptr<net::Reply>& reply) const;
+
+ private:
+  const Options options_;
+};
+
+// Formats the results of a write, which are all in memory. If they and their text would take more
+// than `bytes_max`, the response has an error in their place, which says that the request has run.
+results::ResultsJson::Text format_within(std::uint64_t bytes_max, results::ResultFormat format,
+                                         const command::RequestResult& result,
+                                         results::ResultsJson::Envelope envelope);
+
+}  // namespace rqlite::http

@@ -1,0 +1,144 @@
+#include "api/http/request_options.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "api/http/local_node.h"
+
+namespace rqlite::http {
+namespace {
+
+// net::Parameters refuses other values.
+results::ErrorForm error_form_of(const net::Parameters& parameters) {
+  const std::string_view form = parameters.text("errors", "");
+  return form == "v1"   ? results::ErrorForm::kText
+         : form == "v2" ? results::ErrorForm::kObject
+                        : results::ErrorForm::kBoth;
+}
+
+}  // namespace
+
+RequestOptions::RequestOptions(const net::Parameters& parameters, Counters& to_count_in)
+    : format{.associative = parameters.has("associative"),
+             .blob_array = parameters.has("blob_array"),
+             .pretty = parameters.has("pretty"),
+             .verbatim = parameters.has("verbatim"),
+             .errors = error_form_of(parameters)},
+      flags{.transaction = parameters.has("transaction"), .timings = parameters.has("timings")},
+      raft_index(parameters.has("raft_index")),
+      started(std::chrono::steady_clock::now()),
+      counters(&to_count_in) {}
+
+RequestOptions::RequestOptions(const net::Parameters& parameters, LocalNode& node)
+    : RequestOptions(parameters, node.counters()) {
+  memory_bytes_max = node.memory().options().bytes_max;
+}
+
+results::ResultsJson::Envelope RequestOptions::envelope() const {
+  results::ResultsJson::Envelope envelope;
+  if (flags.timings) {
+    envelope.seconds =
+        std::chrono::duration<double>(std::chrono::steady_clock::now() - started).count();
+  }
+  return envelope;
+}
+
+Result<std::string> idempotency_key(const net::Request& request) {
+  constexpr std::size_t kBytesMax = 255;
+  const std::vector<std::string_view> values = request.headers->values("Idempotency-Key");
+  if (values.empty()) return std::string();
+  const std::string_view key = values.front();
+  const bool printable =
+      std::all_of(key.begin(), key.end(), [](char c) { return c > ' ' && c < 127; });
+  if (values.size() > 1 || key.empty() || key.size() > kBytesMax || !printable) {
+    return Status(Code::kInvalid, "the Idempotency-Key must be 1 to 255 visible ASCII characters");
+  }
+  return std::string(key);
+}
+
+void note_key(net::Response& response, const command::RequestResult& result) {
+  using Key = command::RequestResult::Key;
+  if (result.key == Key::kReused) response = net::Response::text(422, result.error);
+  if (result.key == Key::kReplayed) response.headers.emplace_back("Idempotency-Replayed", "true");
+}
+
+net::Response failed_request(const RequestOptions& options, const std::string& error) {
+  results::ResultsJson::Envelope envelope = options.envelope();
+  envelope.error = error;
+  return net::Response::json(results::ResultsJson(options.format).finish(envelope).json);
+}
+
+net::Response as_retry_later(net::Response response) {
+  response.status = 503;
+  response.headers.emplace_back("Retry-After", "1");
+  return response;
+}
+
+net::Response retry_later(std::string why) {
+  return as_retry_later(net::Response::text(503, std::move(why)));
+}
+
+net::Response not_open_yet() { return retry_later("store not open"); }
+
+net::Response not_open_yet(const RequestOptions& options) {
+  return as_retry_later(failed_request(options, "store not open"));
+}
+
+net::Response leader_not_found(Counters& counters) {
+  counters.add(Counter::kLeaderNotFound);
+  return net::Response::text(503, "leader not found");
+}
+
+net::Response refused(const RequestOptions& options, const Status& why) {
+  switch (why.code()) {
+    case Code::kNoLeader:
+      return leader_not_found(*options.counters);
+    case Code::kFull:
+      return retry_later(why.text());
+    case Code::kTooLarge:
+      return net::Response::text(413, why.text());
+    case Code::kOk:
+    case Code::kInvalid:
+    case Code::kNotLeader:
+    case Code::kUnavailable:
+    case Code::kDiskFull:
+    case Code::kDeadline:
+    // Status 200, because clients resend a request with another status to the next node, which
+    // would execute it twice.
+    case Code::kUnknown:
+    case Code::kFailed:
+    case Code::kSuperseded:
+      break;
+  }
+  return failed_request(options, why.text());
+}
+
+net::Response with_number(net::Response response, std::uint64_t number) {
+  response.headers.emplace_back("X-Rqlite-Sequence-Number", std::to_string(number));
+  return response;
+}
+
+net::Response queue_wait_timeout(std::uint64_t number) {
+  net::Response response = net::Response::text(408, "queue wait timeout");
+  // In HTTP, 408 means that the request did not arrive, so some clients resend it at once. With
+  // this field, OkHttp does not.
+  response.headers.emplace_back("Retry-After", "1");
+  return with_number(std::move(response), number);
+}
+
+void send_made(const std::shared_ptr<net::Reply>& reply, bool is_large,
+               std::unique_ptr<net::ResponseMaker> maker) {
+  if (!is_large) return reply->send(std::move(maker));
+  reply->post_long(
+      [reply, maker = std::shared_ptr(std::move(maker))] { reply->send(maker->make()); });
+}
+
+net::Response results_response(results::ResultsJson::Text text, const std::string& served_by) {
+  net::Response response = text.impossible.empty()
+                               ? net::Response::json(std::move(text.json))
+                               : net::Response::text(500, std::move(text.impossible));
+  response.headers.emplace_back("X-Rqlite-Served-By", served_by);
+  return response;
+}
+
+}  // namespace rqlite::http

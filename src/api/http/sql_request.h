@@ -1,0 +1,39 @@
+#pragma once
+
+#include <optional>
+
+#include "api/http/counters.h"
+#include "api/http/local_node.h"
+#include "api/http/request_options.h"
+#include "common/base/result.h"
+#include "common/net/message.h"
+#include "services/requests/statements.h"
+#include "storage/command/request.h"
+
+namespace rqlite::http {
+
+// The first steps of the routes that run SQL: parse the statements, then check them.
+
+// What a route takes.
+struct SqlRoute {
+  bool may_write = true;                          // then it takes an Idempotency-Key, too
+  bool takes_text = false;                        // a body of text/plain is one SQL text
+  std::optional<Counter> counter = std::nullopt;  // of its statements
+  requests::Texts texts = requests::Texts::kToRun;
+};
+
+// Parses the body, or the parameter `q` of a GET. The error is the text for the client.
+Result<requests::Statements> parse_statements(net::Request& request, command::RequestFlags flags,
+                                              const SqlRoute& route);
+
+// Counts the statements. Returns the response if they must not run.
+std::optional<net::Response> check_statements(LocalNode& node, const RequestOptions& options,
+                                              const Result<requests::Statements>& parsed,
+                                              const SqlRoute& route);
+
+// Both steps, on a node that must be open. Returns the encoded request, or answers.
+std::optional<Bytes> accept_statements(LocalNode& node, net::Request& request,
+                                       const RequestOptions& options, const SqlRoute& route,
+                                       net::Reply& reply);
+
+}  // namespace rqlite::http

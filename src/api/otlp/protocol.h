@@ -1,0 +1,31 @@
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "api/otlp/metrics.h"
+#include "common/base/bytes.h"
+#include "common/base/clock.h"
+#include "common/base/status.h"
+#include "common/curl/client.h"
+
+namespace rqlite::otlp {
+
+// OTLP over gRPC. Its calls are requests of HTTP/2, so an HTTP client is enough for them.
+
+// The node whose metrics are sent.
+struct Sender {
+  std::string node_id;
+  std::string version;
+  WallTime started_at;  // when all counters were 0
+};
+
+// The call that sends `metrics`, as they were at `now`, to the collector at `address`, "host:port".
+[[nodiscard]] curl::Request export_request(const std::string& address, bool uses_tls,
+                                           const std::vector<Metric>& metrics, const Sender& sender,
+                                           WallTime now);
+
+// An error unless the collector has accepted all metrics.
+Status outcome_of(const curl::Response& response);
+
+}  // namespace rqlite::otlp

@@ -1,0 +1,121 @@
+#include "api/results/column_format.h"
+
+#include <algorithm>
+#include <cmath>
+#include <utility>
+
+#include "common/base/base64.h"
+#include "common/base/text_encoding.h"
+#include "common/json/dates.h"
+
+namespace rqlite::results {
+namespace {
+
+bool is_text_like(std::string_view type) {
+  if (type == "text" || type == "json" || type.empty()) return true;
+  for (std::string_view prefix :
+       {"varchar", "varying character", "nchar", "native character", "nvarchar", "clob"}) {
+    if (type.starts_with(prefix)) return true;
+  }
+  return false;
+}
+
+void append_verbatim_real(Bytes& to, double value) {
+  const std::size_t begin = to.size();
+  if (std::isinf(value)) {
+    to += value > 0 ? "9e999" : "-9e999";
+  } else {
+    append_json_real(to, value);
+  }
+  if (to.find_first_of(".e", begin) == Bytes::npos) to += ".0";
+}
+
+Status append_date(Bytes& to, const Result<std::string>& date) {
+  if (!date.ok()) return date.error();
+  to += '"';
+  to += *date;
+  to += '"';
+  return {};
+}
+
+void append_byte_array(Bytes& to, BytesView bytes) {
+  to += '[';
+  for (std::size_t i = 0; i < bytes.size(); i++) {
+    if (i > 0) to += ',';
+    append_json_integer(to, static_cast<unsigned char>(bytes[i]));
+  }
+  to += ']';
+}
+
+}  // namespace
+
+ColumnFormat::ColumnFormat(std::string_view type, bool verbatim)
+    : is_verbatim_(verbatim),
+      is_boolean_(!verbatim && type == "boolean"),
+      is_date_(!verbatim && (type == "date" || type == "datetime" || type == "timestamp")),
+      shows_blobs_as_text_(is_text_like(type)) {}
+
+char* ColumnFormat::write_plain(char* to, const sqlite::ValueView& value) const {
+  if (is_date_ || is_boolean_) return nullptr;
+  switch (value.type) {
+    case sqlite::ValueType::kNull:
+      return std::copy_n("null", 4, to);
+    case sqlite::ValueType::kInteger:
+      return write_plain_integer(to, value.integer);
+    case sqlite::ValueType::kReal:
+      return is_verbatim_ ? nullptr : write_plain_real(to, value.real);
+    case sqlite::ValueType::kText:
+      return write_plain_string(to, value.bytes);
+    case sqlite::ValueType::kBlob:
+      return nullptr;
+  }
+  return nullptr;
+}
+
+Status ColumnFormat::append(Bytes& to, const sqlite::ValueView& value, bool blob_array) const {
+  switch (value.type) {
+    case sqlite::ValueType::kNull:
+      to += "null";
+      return {};
+    case sqlite::ValueType::kInteger:
+      if (is_date_) return append_date(to, json::date_of_integer(value.integer));
+      if (is_boolean_) {
+        to += value.integer > 0 ? "true" : "false";
+      } else {
+        append_json_integer(to, value.integer);
+      }
+      return {};
+    case sqlite::ValueType::kReal:
+      if (is_verbatim_) {
+        append_verbatim_real(to, value.real);
+        return {};
+      }
+      if (std::isinf(value.real)) {
+        return {Code::kUnavailable,
+                std::string("json: error calling MarshalJSON for type *http.DBResults: json: "
+                            "unsupported value: ") +
+                    (value.real > 0 ? "+Inf" : "-Inf")};
+      }
+      append_json_real(to, value.real);
+      return {};
+    case sqlite::ValueType::kText:
+      if (is_date_) return append_date(to, json::date_of_text(value.bytes));
+      append_json_string(to, value.bytes);
+      return {};
+    case sqlite::ValueType::kBlob:
+      if (shows_blobs_as_text_ &&
+          (!is_verbatim_ || (!blob_array && check_utf8(value.bytes).ok()))) {
+        append_json_string(to, value.bytes);
+      } else if (blob_array) {
+        append_byte_array(to, value.bytes);
+      } else {
+        to += '"';
+        append_base64(to, value.bytes);
+        to += '"';
+      }
+      return {};
+  }
+  return {};
+}
+
+}  // namespace rqlite::results

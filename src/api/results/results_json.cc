@@ -1,0 +1,301 @@
+#include "api/results/results_json.h"
+
+#include <algorithm>
+#include <numeric>
+#include <tuple>
+#include <utility>
+
+#include "api/results/column_format.h"
+#include "storage/command/result.h"
+
+namespace rqlite::results {
+namespace {
+
+void append_string_array(Bytes& to, const std::vector<std::string>& strings) {
+  to += '[';
+  for (std::size_t i = 0; i < strings.size(); i++) {
+    if (i > 0) to += ',';
+    append_json_string(to, strings[i]);
+  }
+  to += ']';
+}
+
+}  // namespace
+
+void ResultsJson::begin_result() {
+  if (std::exchange(any_, true)) json_ += ',';
+  start_ = json_.size();
+  start_taken_ = false;
+  rows_ = 0;
+  row_error_.clear();
+  row_impossible_.clear();
+}
+
+void ResultsJson::append_error(const std::string& error, sqlite::ErrorCodes codes) {
+  if (json_.back() != '{') json_ += ',';
+  if (format_.errors != ErrorForm::kObject) {
+    json_ += "\"error\":";
+    append_json_string(json_, error);
+    if (format_.errors == ErrorForm::kText) return;
+    json_ += ',';
+  }
+  json_ += "\"error_v2\":{\"message\":";
+  append_json_string(json_, error);
+  if (codes.extended != 0) {
+    json_ += ",\"sqlite\":{\"code\":";
+    append_json_integer(json_, codes.extended & 0xff);
+    json_ += ",\"extended_code\":";
+    append_json_integer(json_, codes.extended);
+    if (codes.system_errno != 0) {
+      json_ += ",\"system_errno\":";
+      append_json_integer(json_, codes.system_errno);
+    }
+    json_ += '}';
+  }
+  json_ += '}';
+}
+
+void ResultsJson::append_time(double seconds) {
+  if (seconds == 0) return;
+  if (json_.back() != '{') json_ += ',';
+  json_ += "\"time\":";
+  append_json_real(json_, seconds);
+}
+
+bool ResultsJson::add(const command::StatementResult& result, std::size_t bytes_max) {
+  if (!result.rows) {
+    add_without_rows(result);
+  } else if (!result.error.empty()) {
+    fail_rows(result.error, result.codes);
+  } else {
+    begin_rows(result.rows->columns, result.rows->types);
+    command::ValuesReader values(result.rows->values);
+    std::vector<sqlite::ValueView> row(names_.size());
+    for (std::uint64_t i = 0; i < result.rows->count; i++) {
+      for (sqlite::ValueView& value : row) value = values.next();
+      add_row(row);
+      if (size() > bytes_max) return false;
+    }
+    end_rows(result.seconds);
+  }
+  return size() <= bytes_max;
+}
+
+void ResultsJson::add_without_rows(const command::StatementResult& result) {
+  begin_result();
+  json_ += '{';
+  if (!result.error.empty()) {
+    append_error(result.error, result.codes);
+    json_ += '}';
+    return;
+  }
+  if (result.last_insert_id != 0) {
+    json_ += "\"last_insert_id\":";
+    append_json_integer(json_, result.last_insert_id);
+  }
+  if (result.rows_affected != 0) {
+    if (json_.back() != '{') json_ += ',';
+    json_ += "\"rows_affected\":";
+    append_json_integer(json_, result.rows_affected);
+  }
+  append_time(result.seconds);
+  if (format_.associative) json_ += json_.back() == '{' ? "\"rows\":null" : ",\"rows\":null";
+  json_ += '}';
+}
+
+void ResultsJson::begin_rows(std::vector<std::string> names, std::vector<std::string> types) {
+  begin_result();
+  open_ = true;
+  names_ = std::move(names);
+  types_ = std::move(types);
+  columns_.clear();
+  for (const std::string& type : types_) columns_.emplace_back(type, format_.verbatim);
+  json_ += '{';
+  if (!format_.associative) {
+    if (names_.empty()) return;
+    json_ += "\"columns\":";
+    append_string_array(json_, names_);
+    json_ += ",\"types\":";
+    append_string_array(json_, types_);
+    return;
+  }
+  plan_objects();
+  if (!order_.empty()) {
+    json_ += "\"types\":{";
+    for (std::size_t i : order_) {
+      if (json_.back() != '{') json_ += ',';
+      append_json_string(json_, names_[i]);
+      json_ += ':';
+      append_json_string(json_, types_[i]);
+    }
+    json_ += "},";
+  }
+  json_ += "\"rows\":[";
+}
+
+void ResultsJson::plan_objects() {
+  order_.resize(names_.size());
+  std::iota(order_.begin(), order_.end(), std::size_t{0});
+  std::sort(order_.begin(), order_.end(), [this](std::size_t a, std::size_t b) {
+    return std::tie(names_[a], a) < std::tie(names_[b], b);
+  });
+  // Of columns with equal names, keep the last.
+  std::vector<std::size_t> unique;
+  for (std::size_t i = 0; i < order_.size(); i++) {
+    const bool last = i + 1 == order_.size() || names_[order_[i]] != names_[order_[i + 1]];
+    if (last) unique.push_back(order_[i]);
+  }
+  order_ = std::move(unique);
+}
+
+void ResultsJson::add_row(std::span<const sqlite::ValueView> values) {
+  if (!row_error_.empty()) return;
+  const std::size_t before = json_.size();
+  if (format_.associative) {
+    add_object_row(values);
+  } else {
+    add_array_row(values);
+  }
+  if (row_error_.empty()) {
+    rows_++;
+  } else {
+    json_.resize(before);
+  }
+}
+
+bool ResultsJson::add_plain_row(std::span<const sqlite::ValueView> values) {
+  char row[1024];
+  std::size_t room = 2 + values.size();
+  for (const sqlite::ValueView& value : values) room += ColumnFormat::room_for_plain(value);
+  if (room > sizeof row) return false;
+  char* at = row;
+  *at++ = ',';
+  *at++ = '[';
+  for (std::size_t i = 0; i < values.size(); i++) {
+    if (i > 0) *at++ = ',';
+    at = columns_[i].write_plain(at, values[i]);
+    if (at == nullptr) return false;
+  }
+  *at++ = ']';
+  json_.append(row, at);
+  return true;
+}
+
+void ResultsJson::add_array_row(std::span<const sqlite::ValueView> values) {
+  if (rows_ > 0 && add_plain_row(values)) return;
+  json_ += rows_ == 0 ? ",\"values\":[[" : ",[";
+  for (std::size_t i = 0; i < values.size(); i++) {
+    if (i > 0) json_ += ',';
+    append_value(i, values[i]);
+  }
+  json_ += ']';
+}
+
+void ResultsJson::add_object_row(std::span<const sqlite::ValueView> values) {
+  json_ += rows_ == 0 ? "{" : ",{";
+  bool first = true;
+  for (std::size_t i : order_) {
+    if (!std::exchange(first, false)) json_ += ',';
+    append_json_string(json_, names_[i]);
+    json_ += ':';
+    append_value(i, values[i]);
+  }
+  json_ += '}';
+}
+
+void ResultsJson::append_value(std::size_t column, const sqlite::ValueView& value) {
+  const Status status = columns_[column].append(json_, value, format_.blob_array);
+  if (status.ok()) return;
+  json_ += "null";
+  if (status.code() == Code::kInvalid || keeps_results_) {
+    row_error_ = status.text();
+  } else if (row_impossible_.empty()) {
+    row_impossible_ = status.text();
+  }
+}
+
+void ResultsJson::end_rows(double seconds) {
+  if (!row_error_.empty()) return fail_rows(std::exchange(row_error_, {}));
+  if (format_.associative || rows_ > 0) json_ += ']';
+  append_time(seconds);
+  json_ += '}';
+  open_ = false;
+  if (impossible_.empty()) impossible_ = std::move(row_impossible_);
+}
+
+void ResultsJson::fail_rows(const std::string& error, sqlite::ErrorCodes codes) {
+  const bool open = std::exchange(open_, false);
+  if (open && start_taken_) {
+    if (format_.associative || rows_ > 0) json_ += ']';
+  } else {
+    if (open) {
+      json_.resize(start_);
+    } else {
+      begin_result();
+    }
+    json_ += format_.associative ? "{\"rows\":[]" : "{";
+  }
+  append_error(error, codes);
+  json_ += '}';
+}
+
+Bytes ResultsJson::shaped(Bytes compact) {
+  if (!format_.pretty) return compact;
+  Bytes text;
+  indenter_.append(text, compact);
+  return text;
+}
+
+ResultsJson::Text ResultsJson::take() {
+  Text text;
+  text.impossible = impossible_.empty() && open_ ? row_impossible_ : impossible_;
+  keeps_results_ = true;
+  start_taken_ = true;
+  // Keep the last byte: the next append depends on it.
+  const char last = json_.back();
+  json_.pop_back();
+  Bytes next;
+  next.reserve(json_.size() + json_.size() / 8);  // the next piece is usually as large
+  next += last;
+  text.json = shaped(std::exchange(json_, std::move(next)));
+  return text;
+}
+
+ResultsJson::Text ResultsJson::finish(const Envelope& envelope) && {
+  Text text;
+  if (!envelope.error.empty() && !keeps_results_) {
+    json_ = "{\"results\":[";
+  } else {
+    text.impossible = std::move(impossible_);
+  }
+  json_ += ']';
+  if (!envelope.error.empty()) {
+    json_ += ",\"error\":";
+    append_json_string(json_, envelope.error);
+  }
+  if (!envelope.transaction.empty()) {
+    json_ += ",\"transaction\":";
+    append_json_string(json_, envelope.transaction);
+  }
+  if (!envelope.session.empty()) {
+    json_ += ",\"session\":";
+    append_json_string(json_, envelope.session);
+  }
+  if (envelope.seconds && *envelope.seconds != 0) {
+    json_ += ",\"time\":";
+    append_json_real(json_, *envelope.seconds);
+  }
+  if (envelope.sequence_number) {
+    json_ += ",\"sequence_number\":";
+    append_json_integer(json_, static_cast<std::int64_t>(*envelope.sequence_number));
+  }
+  if (envelope.raft_index != 0) {
+    json_ += ",\"raft_index\":";
+    json_ += std::to_string(envelope.raft_index);
+  }
+  json_ += '}';
+  text.json = shaped(std::move(json_));
+  return text;
+}
+
+}  // namespace rqlite::results

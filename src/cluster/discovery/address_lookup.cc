@@ -1,0 +1,41 @@
+#include "cluster/discovery/address_lookup.h"
+
+#include <algorithm>
+
+#include "common/base/check.h"
+
+namespace rqlite::discovery {
+
+std::optional<DiscoMode> disco_mode_of(std::string_view text) {
+  for (const DiscoMode mode :
+       {DiscoMode::kConsul, DiscoMode::kEtcd, DiscoMode::kDns, DiscoMode::kDnsSrv}) {
+    if (text_of(mode) == text) return mode;
+  }
+  return std::nullopt;
+}
+
+std::string_view text_of(DiscoMode mode) {
+  switch (mode) {
+    case DiscoMode::kConsul:
+      return "consul-kv";
+    case DiscoMode::kEtcd:
+      return "etcd-kv";
+    case DiscoMode::kDns:
+      return "dns";
+    case DiscoMode::kDnsSrv:
+      return "dns-srv";
+  }
+  CHECK(false);
+}
+
+std::string join_host_port(const std::string& ip, std::uint16_t port) {
+  const bool is_v6 = ip.find(':') != std::string::npos;
+  return (is_v6 ? "[" + ip + "]" : ip) + ":" + std::to_string(port);
+}
+
+void tidy(std::vector<std::string>& addresses) {
+  std::sort(addresses.begin(), addresses.end());
+  addresses.erase(std::unique(addresses.begin(), addresses.end()), addresses.end());
+}
+
+}  // namespace rqlite::discovery

@@ -1,0 +1,165 @@
+#include "cluster/discovery/dns_lookup.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "cluster/discovery/address_lookup.h"
+#include "cluster/discovery/config.h"
+#include "common/base/check.h"
+#include "common/net/host_port.h"
+
+namespace rqlite::discovery {
+
+namespace {
+
+Status check_name(const std::string& what, const std::string& name) {
+  if (name.empty()) return {Code::kInvalid, what + " is empty"};
+  if (name.find('\0') != std::string::npos) return {Code::kInvalid, what + " is no name"};
+  return {};
+}
+
+constexpr const char* kHosts = "RQLITE_DISCO_DNS_HOSTS";
+
+DiscoReport fixed_part(const DnsConfig& config) {
+  DiscoReport report;
+  report.mode = DiscoMode::kDns;
+  report.name = config.name;
+  report.port = config.port;
+  return report;
+}
+
+Result<std::vector<std::string>> hosts_in(const std::string& list) {
+  std::vector<std::string> addresses;
+  std::size_t start = 0;
+  while (start <= list.size()) {
+    const std::size_t comma = std::min(list.find(',', start), list.size());
+    std::string address = list.substr(start, comma - start);
+    start = comma + 1;
+    if (!net::HostPort::parse(address).ok()) {
+      return Status(Code::kInvalid, std::string(kHosts) + ": invalid address " + address);
+    }
+    addresses.push_back(std::move(address));
+  }
+  return addresses;
+}
+
+DiscoReport fixed_part(const SrvConfig& config) {
+  DiscoReport report;
+  report.mode = DiscoMode::kDnsSrv;
+  report.name = config.name;
+  report.service = config.service;
+  report.dns_name = config.dns_name();
+  return report;
+}
+
+// Returns what a lookup has found, and records it.
+Result<std::vector<std::string>> recorded(Result<std::vector<std::string>> found,
+                                          DiscoFigures& figures) {
+  if (found.ok()) {
+    figures.found(*found);
+  } else {
+    figures.count(found.error());
+  }
+  return found;
+}
+
+}  // namespace
+
+Result<DnsConfig> DnsConfig::parse(BytesView json, std::uint16_t default_port) {
+  const Result<ConfigObject> object = ConfigObject::parse(json);
+  if (!object.ok()) return object.error();
+  DnsConfig config;
+  std::int64_t port = default_port;
+  RETURN_IF_ERROR(object->read("name", config.name));
+  RETURN_IF_ERROR(object->read("port", port));
+  RETURN_IF_ERROR(check_name("name", config.name));
+  if (port < 1 || port > UINT16_MAX) {
+    return Status(Code::kInvalid, "port " + std::to_string(port) + " is not from 1 to 65535");
+  }
+  config.port = static_cast<std::uint16_t>(port);
+  object->warn_of_unknown_keys("-disco-config");
+  return config;
+}
+
+Result<SrvConfig> SrvConfig::parse(BytesView json) {
+  const Result<ConfigObject> object = ConfigObject::parse(json);
+  if (!object.ok()) return object.error();
+  SrvConfig config;
+  RETURN_IF_ERROR(object->read("name", config.name));
+  RETURN_IF_ERROR(object->read("service", config.service));
+  RETURN_IF_ERROR(check_name("name", config.name));
+  RETURN_IF_ERROR(check_name("service", config.service));
+  object->warn_of_unknown_keys("-disco-config");
+  return config;
+}
+
+std::string SrvConfig::dns_name() const { return "_" + service + "._tcp." + name; }
+
+DnsLookup::DnsLookup(DnsConfig config, Resolver& resolver, Environment environment,
+                     const Clock& clock)
+    : config_(std::move(config)),
+      resolver_(resolver),
+      environment_(std::move(environment)),
+      figures_(fixed_part(config_), clock) {}
+
+Result<std::vector<std::string>> DnsLookup::find() { return recorded(resolve(), figures_); }
+
+Result<std::vector<std::string>> DnsLookup::resolve() {
+  if (const std::optional<std::string> hosts = environment_(kHosts)) return hosts_in(*hosts);
+  const Result<std::vector<std::string>> found = resolver_.addresses_of(config_.name);
+  if (!found.ok()) return found.error();
+  std::vector<std::string> addresses;
+  for (const std::string& ip : *found) addresses.push_back(join_host_port(ip, config_.port));
+  tidy(addresses);
+  return addresses;
+}
+
+SrvLookup::SrvLookup(SrvConfig config, Resolver& resolver, const Clock& clock)
+    : config_(std::move(config)), resolver_(resolver), figures_(fixed_part(config_), clock) {}
+
+Result<std::vector<std::string>> SrvLookup::find() { return recorded(resolve(), figures_); }
+
+Result<std::vector<std::string>> SrvLookup::resolve() {
+  const Result<std::vector<SrvRecord>> records = resolver_.services_of(config_.dns_name());
+  if (!records.ok()) return records.error();
+  std::vector<std::string> addresses;
+  for (const SrvRecord& record : *records) {
+    if (record.target.empty()) {
+      return Status(Code::kUnavailable,
+                    "lookup " + config_.dns_name() + ": its record says that there is no host");
+    }
+    // A target is a complete name: the dot disables the search list of resolv.conf.
+    const Result<std::vector<std::string>> found = resolver_.addresses_of(record.target + ".");
+    if (!found.ok()) return found.error();
+    for (const std::string& ip : *found) addresses.push_back(join_host_port(ip, record.port));
+  }
+  tidy(addresses);
+  return addresses;
+}
+
+namespace {
+
+constexpr const char* kDnsContext = "error reading DNS configuration";
+
+}  // namespace
+
+Result<std::unique_ptr<SystemLookup>> SystemLookup::open(DiscoMode mode, BytesView config,
+                                                         std::uint16_t raft_port,
+                                                         const Environment& environment,
+                                                         const Clock& clock) {
+  CHECK(!has_key(mode));
+  std::unique_ptr<SystemLookup> made(new SystemLookup(clock));
+  if (mode == DiscoMode::kDns) {
+    const Result<DnsConfig> parsed = DnsConfig::parse(config, raft_port);
+    if (!parsed.ok()) return parsed.error().with_context(kDnsContext);
+    made->lookup_ = std::make_unique<DnsLookup>(*parsed, made->resolver_, environment, clock);
+  } else {
+    const Result<SrvConfig> parsed = SrvConfig::parse(config);
+    if (!parsed.ok()) return parsed.error().with_context(kDnsContext);
+    made->lookup_ = std::make_unique<SrvLookup>(*parsed, made->resolver_, clock);
+  }
+  return made;
+}
+
+}  // namespace rqlite::discovery

@@ -1,0 +1,115 @@
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "cluster/discovery/address_lookup.h"
+#include "cluster/discovery/config.h"
+#include "cluster/discovery/http_caller.h"
+#include "cluster/discovery/key_value_store.h"
+#include "cluster/discovery/leader_reporter.h"
+#include "cluster/discovery/registration.h"
+#include "common/base/bytes.h"
+#include "common/base/clock.h"
+#include "common/base/file_system.h"
+#include "common/base/pause.h"
+#include "common/base/result.h"
+#include "common/base/thread.h"
+#include "common/net/client.h"
+#include "common/net/tls_context.h"
+
+namespace rqlite::discovery {
+
+// Access to Consul or etcd: the settings, and the HTTP clients that all threads share.
+class StoreAccess {
+ public:
+  // The error is the text for the user: "create Consul config: …". The arguments must outlive this
+  // object. Precondition: a mode with a key.
+  static Result<std::unique_ptr<StoreAccess>> open(DiscoMode mode, BytesView config,
+                                                   const Environment& environment,
+                                                   FileSystem& files, const Clock& clock);
+
+  // One thread's access to the store, until the pause is stopped. Destroy it before this object.
+  class View {
+   public:
+    virtual ~View() = default;
+    virtual KeyValueStore& store() = 0;
+  };
+  std::unique_ptr<View> view(std::shared_ptr<Pause> pause);
+
+ private:
+  explicit StoreAccess(FileSystem& files) : pem_(files) {}
+  Status open_consul(BytesView config, const Environment& environment, FileSystem& files,
+                     const Clock& clock);
+  Status open_etcd(BytesView config, FileSystem& files, const Clock& clock);
+  Status open_clients(const net::TlsDialer::Options* tls, Nanos connect_timeout,
+                      const Clock& clock);
+
+  // Constant once it is open.
+  PemFiles pem_;
+  std::function<std::unique_ptr<KeyValueStore>(HttpCaller&)> make_store_;
+  std::unique_ptr<net::TlsDialer> dialer_;  // null: no TLS
+  std::unique_ptr<net::Client> plain_;
+  std::unique_ptr<net::Client> tls_;  // null if dialer_ is
+};
+
+// Implements -disco-mode=consul-kv and etcd-kv: finds a cluster through a key, and keeps the key up
+// to date while this node leads.
+//
+// Threads: "disco" writes reports and calls `leads`. The caller's thread runs register_node(),
+// which calls `join` and `found`. Stop: stop(), or the destructor.
+class KvDiscovery {
+ public:
+  struct Options {
+    DiscoMode mode = DiscoMode::kConsul;
+    std::string key = "rqlite";  // names the cluster: the key is "<key>/leader"
+    Bytes config;                // the JSON text of read_disco_config()
+    Registration::Self self;
+  };
+  // Callbacks into this node.
+  struct Node {
+    std::function<Status(const std::string& address)> join;  // see Registration::Dependencies
+    std::function<Status()> found;
+    std::function<bool()> leads;  // must not block
+  };
+
+  // The error is the text for the user: "failed to start discovery service: …". Arguments passed by
+  // reference must outlive this object.
+  static Result<std::unique_ptr<KvDiscovery>> open(Options options, Node node,
+                                                   const Environment& environment,
+                                                   FileSystem& files, const Clock& clock);
+  ~KvDiscovery();
+  KvDiscovery(const KvDiscovery&) = delete;
+  KvDiscovery& operator=(const KvDiscovery&) = delete;
+
+  // Starts to keep the key up to date. Call it once.
+  void start_reporting();
+  // For a node without a cluster: blocks until it is in one. Returns the result of
+  // Registration::run(). stop() ends it, but `join` and `found` must end by themselves.
+  Status register_node();
+
+  // Reports at once that this node has become leader or has stepped down. Any thread; never blocks.
+  void on_leadership_change() { report_pause_->wake(); }
+  // Any thread.
+  void stop();
+  [[nodiscard]] DiscoReport report() const { return figures_.report(); }
+
+ private:
+  KvDiscovery(Options options, Node node, const Clock& clock);
+
+  const Options options_;
+  const Node node_;
+  const Clock& clock_;
+  const std::shared_ptr<Pause> register_pause_;
+  const std::shared_ptr<Pause> report_pause_;
+  DiscoFigures figures_;
+  std::unique_ptr<StoreAccess> access_;
+  std::unique_ptr<StoreAccess::View> register_view_;
+  std::unique_ptr<StoreAccess::View> report_view_;
+  std::unique_ptr<LeaderReporter> reporter_;  // null: not started
+
+  Thread thread_;
+};
+
+}  // namespace rqlite::discovery

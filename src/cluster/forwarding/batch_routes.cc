@@ -1,0 +1,63 @@
+#include "cluster/forwarding/batch_routes.h"
+
+#include <functional>
+#include <utility>
+#include <vector>
+
+#include "storage/command/request.h"
+#include "storage/replica/store.h"
+
+namespace rqlite::forwarding {
+namespace {
+
+// Answers with the results of a batch.
+class BatchReply final : public replica::WriteCallback {
+ public:
+  explicit BatchReply(std::shared_ptr<net::Reply> reply) : reply_(std::move(reply)) {}
+  void applied(raft::Index index, std::vector<command::RequestResult> results) override {
+    reply_->send(peer::content(encode(peer::BatchResults{index, std::move(results)})));
+  }
+  void failed(const Status& why) override { reply_->send(peer::failure_as_leader(why)); }
+
+ private:
+  const std::shared_ptr<net::Reply> reply_;
+};
+
+void write_batch(replica::Store& store, CountByKind& received, net::Request request,
+                 std::shared_ptr<net::Reply> reply) {
+  const auto epoch = peer::number_of(request, "epoch");
+  const auto first = peer::number_of(request, "first");
+  const auto from = peer::sender_of(request);
+  // A removed node may still have accepted writes.
+  const bool is_known = from && (store.membership().contains(*from) || store.has_just_left(*from));
+  if (!is_known && !(store.is_leader() && store.is_ready())) {
+    // The entry that made it a member may not be applied here yet.
+    if (!store.is_leader()) return reply->send(peer::failure({Code::kNotLeader, "not leader"}));
+    return reply->send(
+        peer::failure({Code::kUnavailable, "this node does not know its members yet"}));
+  }
+  if (!epoch || !first || !is_known)
+    return reply->send(peer::bad_request("this is no member's batch"));
+  if (!command::is_batch(request.body))
+    return reply->send(peer::bad_request("the batch cannot be read"));
+  received[RequestKind::kExecute]++;
+  store.write(std::move(request.body), {.member = from->value(), .epoch = *epoch, .first = *first},
+              std::make_unique<BatchReply>(std::move(reply)));
+}
+
+void confirm_applied(replica::Store& store, net::Request request,
+                     std::shared_ptr<net::Reply> reply) {
+  const auto index = peer::number_of(request, "index");
+  if (!index) return reply->send(peer::bad_request("there is no such index"));
+  store.confirm(raft::Index(*index), std::make_unique<BatchReply>(std::move(reply)));
+}
+
+}  // namespace
+
+void add_batch_routes(peer::Routes& routes, replica::Store& store, CountByKind& received) {
+  routes.add("POST", peer::kBatchPath,
+             std::bind_front(write_batch, std::ref(store), std::ref(received)));
+  routes.add("GET", peer::kAppliedPath, std::bind_front(confirm_applied, std::ref(store)));
+}
+
+}  // namespace rqlite::forwarding

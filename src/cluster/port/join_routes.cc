@@ -1,0 +1,90 @@
+#include "cluster/port/join_routes.h"
+
+#include <functional>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "cluster/bootstrap/founding_messages.h"
+#include "cluster/port/cluster.h"
+#include "storage/replica/store.h"
+
+namespace rqlite::port {
+namespace {
+
+constexpr const char* kOtherCluster =
+    "the node is of another cluster, or was not recovered with this one: to join, it needs an "
+    "empty data directory";
+
+void identify(Cluster& cluster, const net::Request&, const std::shared_ptr<net::Reply>& reply) {
+  reply->send(peer::content(encode(cluster.identity())));
+}
+
+void join(Cluster& cluster, net::Request request, std::shared_ptr<net::Reply> reply) {
+  std::optional<peer::JoinRequest> wish = peer::decode_join_request(request.body);
+  if (!wish || !wish->asks_again) cluster.counters().join_requests++;
+  if (!wish) return reply->send(net::Response::text(400, "the request cannot be read"));
+  if (cluster.store() == nullptr) {
+    return reply->send(net::Response::text(503, "store not open"));
+  }
+  // A node that has belonged to a cluster can only join that cluster.
+  const std::string own = cluster.store()->cluster_id();
+  if (!wish->cluster_id.empty() && wish->cluster_id != own) {
+    return reply->send(net::Response{403, net::kTextType, {}, kOtherCluster});
+  }
+  auto let_in = [&cluster, own, wish = *wish, reply](bool may) {
+    if (!may) return reply->send(net::Response{401, net::kTextType, {}, "unauthorized"});
+    cluster.members().join(wish, [own, reply](const membership::MembersService::Joined& joined) {
+      using Decision = membership::MembersService::Joined::Decision;
+      auto answer = [&](int status) {
+        reply->send(
+            net::Response{status, net::kTextType, {{peer::kClusterHeader, own}}, joined.text});
+      };
+      switch (joined.outcome) {
+        case Decision::kMember:
+          return answer(200);
+        case Decision::kCatchingUp:
+          return answer(202);
+        case Decision::kNotLeader:
+          return answer(421);
+        case Decision::kRemoved:
+          return answer(410);
+        case Decision::kRefused:
+          return answer(409);
+      }
+    });
+  };
+  const auto wanted =
+      wish->wants_vote ? Cluster::Permission::kJoin : Cluster::Permission::kJoinReadOnly;
+  if (!cluster.options().may) return let_in(true);
+  cluster.options().may(request, wanted, std::move(let_in));
+}
+
+void bootstrap(Cluster& cluster, net::Request request, std::shared_ptr<net::Reply> reply) {
+  cluster.counters().notifications++;
+  std::optional<bootstrap::FoundingRequest> wish = bootstrap::decode_founding_request(request.body);
+  if (!wish) return reply->send(net::Response::text(400, "the request cannot be read"));
+  if (cluster.store() == nullptr) {
+    return reply->send(net::Response::text(503, "store not open"));
+  }
+  auto let_in = [&cluster, wish = std::move(*wish), reply](bool may) {
+    if (!may) return reply->send(net::Response{401, net::kTextType, {}, "unauthorized"});
+    cluster.founder().answer(wish, [reply](Result<Bytes> answer) {
+      reply->send(answer.ok() ? peer::content(std::move(*answer)) : peer::failure(answer.error()));
+    });
+  };
+  if (!cluster.options().may) return let_in(true);
+  cluster.options().may(request, Cluster::Permission::kJoin, std::move(let_in));
+}
+
+}  // namespace
+
+void add_join_routes(peer::Routes& routes, Cluster& cluster) {
+  using enum peer::Routes::Access;
+  routes.add("GET", peer::kIdentityPath, std::bind_front(identify, std::ref(cluster)), kAnyNode);
+  routes.add("POST", peer::kJoinPath, std::bind_front(join, std::ref(cluster)), kAnyNode);
+  routes.add("POST", bootstrap::kFoundingPath, std::bind_front(bootstrap, std::ref(cluster)),
+             kAnyNode);
+}
+
+}  // namespace rqlite::port

@@ -1,0 +1,131 @@
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "cluster/forwarding/leader_batch_sink.h"
+#include "cluster/membership/membership_changer.h"
+#include "cluster/peer/snapshot_fetch.h"
+#include "cluster/peer/snapshot_source.h"
+#include "cluster/port/own_pass.h"
+#include "storage/replica/store.h"
+#include "storage/replica/write.h"
+
+namespace rqlite::port {
+
+// Adapts this node's store to the interfaces of this folder's classes. Each sees only what it
+// needs.
+//
+// Thread-safe.
+class OwnStore final : public membership::MembershipLog,
+                       public peer::SnapshotSource::Content,
+                       public peer::SnapshotFetch::Destination,
+                       public forwarding::LeaderBatchSink::Log {
+ public:
+  // `store` and `pass` must outlive it; `version` is that of this program.
+  OwnStore(replica::Store& store, OwnPass& pass, std::string version, command::Release release)
+      : store_(store), pass_(pass), version_(std::move(version)), release_(std::move(release)) {}
+
+  raft::RaftId raft_id() override { return store_.raft_id(); }
+  std::string pass() override { return pass_.text(); }
+  std::optional<replica::Leader> leader() override { return store_.leader(); }
+  std::optional<replica::Leader> heir() override { return store_.heir(); }
+  void pass_over(raft::RaftId heir) override { store_.pass_over(heir); }
+  FileSystem& files() override { return store_.files(); }
+
+  replica::Membership membership() override { return store_.membership(); }
+  bool was_member(raft::RaftId id) override { return store_.was_member(id); }
+  raft::Core::Status raft_status() override { return store_.report().raft; }
+  void change_members(raft::ChangeKind kind, const replica::MembershipChange& change,
+                      Done done) override {
+    store_.change_members(kind, change, std::move(done));
+  }
+  void matches(std::vector<raft::RaftId> members,
+               std::function<void(const replica::Consensus::Matches&)> then) override {
+    store_.consensus().matches(std::move(members), std::move(then));
+  }
+  void confirm(std::unique_ptr<raft::Read> read) override {
+    std::vector<std::unique_ptr<raft::Read>> reads;
+    reads.push_back(std::move(read));
+    store_.consensus().read(std::move(reads));
+  }
+  void when_applied(raft::Index index, Nanos timeout, Done then) override {
+    store_.when_applied(index, timeout, std::move(then));
+  }
+  void transfer(raft::RaftId to) override { store_.consensus().transfer(to); }
+  void leaves_as_leader() override { store_.leaves_as_leader(); }
+  command::Release release() override {
+    command::Release release = release_;
+    release.level = store_.level();
+    return release;
+  }
+  bool has_secret() override { return store_.has_secret(); }
+  void raise_level(std::uint32_t level) override {
+    // If the entry is lost, the leader tries again later.
+    class IgnoreResult final : public replica::WriteCallback {
+      void applied(raft::Index, std::vector<command::RequestResult>) override {}
+      void failed(const Status&) override {}
+    };
+    store_.raise_level(level, version_, std::make_unique<IgnoreResult>());
+  }
+
+  void put_barrier(Done done) override {
+    store_.write(
+        {}, std::make_unique<replica::Barrier>(
+                [done = std::move(done)](const Status& status, raft::Index) { done(status); }));
+  }
+
+  void freeze(Nanos patience, snapshot::FreezeCallback done) override {
+    store_.freeze(patience, snapshot::MainFileReader::kMember, std::move(done));
+  }
+  Result<std::unique_ptr<File>> open_journal(const dedup::OutcomeJournal::Extent& extent) override {
+    return store_.files().open(dedup::OutcomeJournal::file_of(store_.paths().raft(), extent),
+                               FileSystem::Open::kReadOnly);
+  }
+  Result<std::size_t> read_incoming(std::uint64_t file, std::uint64_t offset, char* to,
+                                    std::size_t size) override {
+    return store_.read_aside(file, offset, to, size);
+  }
+  void keep_log_after(raft::RaftId to, raft::Index index) override {
+    store_.consensus().keep_log_after(to, index);
+  }
+  void report_snapshot(raft::RaftId to, bool arrived) override {
+    store_.consensus().report_snapshot(to, arrived);
+  }
+
+  bool is_member(raft::RaftId id) override { return store_.membership().contains(id); }
+  bool is_damaged() override { return store_.is_damaged(); }
+  std::string name_of(raft::RaftId id) override {
+    const replica::Membership membership = store_.membership();
+    const replica::Membership::Entry* entry = membership.find(id);
+    if (entry == nullptr) return "a node that is no member";
+    return "node " + entry->member.node_id + " at " + entry->member.raft_address;
+  }
+
+  std::string new_aside(command::Replacement& file) override { return store_.new_aside(file); }
+  void discard_aside(const command::Replacement& file) override { store_.discard_aside(file); }
+  void install(snapshot::ReceivedSnapshot received, BytesView message,
+               std::function<void(bool)> done) override {
+    store_.install(std::move(received), message, std::move(done));
+  }
+
+  void write(Bytes batch, std::uint64_t epoch, std::uint64_t first,
+             std::unique_ptr<replica::WriteCallback> callback) override {
+    store_.write(std::move(batch), epoch, first, std::move(callback));
+  }
+  void confirm(raft::Index index, std::unique_ptr<replica::WriteCallback> callback) override {
+    store_.confirm(index, std::move(callback));
+  }
+  void listen(replica::BatchListener* listener) override { store_.listen(listener); }
+
+ private:
+  replica::Store& store_;
+  OwnPass& pass_;
+  const std::string version_;
+  const command::Release release_;
+};
+
+}  // namespace rqlite::port

@@ -1,0 +1,54 @@
+#pragma once
+
+#include <functional>
+#include <memory>
+
+#include "common/base/bytes.h"
+#include "common/base/status.h"
+
+namespace rqlite {
+
+// Compresses to one gzip stream, at the fastest level. Not thread-safe.
+class Gzip {
+ public:
+  Gzip();
+  ~Gzip();
+  Gzip(const Gzip&) = delete;
+  Gzip& operator=(const Gzip&) = delete;
+
+  // Appends the output that is ready, if any, to `to`.
+  void add(BytesView plain, Bytes& to) { run(plain, false, to); }
+  // Appends the rest. add() must not be called afterwards.
+  void finish(Bytes& to) { run({}, true, to); }
+
+ private:
+  void run(BytesView plain, bool last, Bytes& to);
+
+  struct State;
+  std::unique_ptr<State> state_;
+};
+
+// Decompresses a gzip stream that arrives in pieces, and may consist of several parts. Not
+// thread-safe.
+class Gunzip {
+ public:
+  using Take = std::function<Status(BytesView)>;
+
+  // Passes the data to `take`, in pieces. An error of `take` ends the call.
+  explicit Gunzip(Take take);
+  ~Gunzip();
+  Gunzip(const Gunzip&) = delete;
+  Gunzip& operator=(const Gunzip&) = delete;
+
+  // kInvalid: the data is damaged.
+  Status add(BytesView packed);
+  // kInvalid: the stream has ended early.
+  Status finish();
+
+ private:
+  struct State;
+  const Take take_;
+  std::unique_ptr<State> state_;
+};
+
+}  // namespace rqlite

@@ -1,0 +1,57 @@
+#include "common/base/thread.h"
+
+#include <pthread.h>
+#include <signal.h>
+#include <sys/resource.h>
+
+#include <system_error>
+#include <utility>
+
+#include "common/base/check.h"
+
+namespace rqlite {
+
+Thread::Thread(std::string name, std::function<void()> body) {
+  std::optional<Thread> started = try_start(std::move(name), std::move(body));
+  CHECK(started);  // out of memory, or of threads
+  *this = *std::move(started);
+}
+
+std::optional<Thread> Thread::try_start(std::string name, std::function<void()> body) {
+  CHECK(name.size() <= 15);
+  // Only the main thread handles signals. A new thread inherits this mask, which blocks them all.
+  sigset_t all;
+  sigset_t before;
+  sigfillset(&all);
+  pthread_sigmask(SIG_SETMASK, &all, &before);
+  std::optional<Thread> started;
+  try {
+    std::thread thread([name = std::move(name), body = std::move(body)] {
+      pthread_setname_np(pthread_self(), name.c_str());
+      body();
+    });
+    started.emplace().thread_ = std::move(thread);
+  } catch (const std::system_error&) {
+    // The system cannot start another thread.
+  }
+  pthread_sigmask(SIG_SETMASK, &before, nullptr);
+  return started;
+}
+
+Thread::~Thread() { join(); }
+
+void Thread::join() {
+  if (thread_.joinable()) thread_.join();
+}
+
+void Thread::detach() {
+  if (thread_.joinable()) thread_.detach();
+}
+
+void lower_priority_of_this_thread() {
+  constexpr int kNice = 10;
+  // On Linux, 0 means this thread, not its process.
+  (void)setpriority(PRIO_PROCESS, 0, kNice);
+}
+
+}  // namespace rqlite

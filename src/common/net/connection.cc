@@ -1,0 +1,333 @@
+#include "common/net/connection.h"
+
+#include <algorithm>
+#include <boost/asio/dispatch.hpp>
+#include <boost/asio/post.hpp>
+#include <utility>
+
+#include "common/net/beast_message.h"
+#include "common/net/connection_reply.h"
+
+namespace rqlite::net {
+
+namespace asio = boost::asio;
+
+namespace {
+
+// A client must send this much of a body within the body timeout.
+constexpr std::size_t kBodyStepBytes = 4 * 1024;
+// So many requests in a row take a connection to the solo lane, or back.
+constexpr int kSoloRequests = 16;
+
+}  // namespace
+
+Connection::Connection(Socket socket, Lane& home)
+    : socket_(std::move(socket)),
+      common_(home.common),
+      home_(home),
+      lane_(&home),
+      reader_(common_.limits, common_.budget) {}
+
+Connection::~Connection() { leave_lane(); }
+
+void Connection::start() {
+  accepted_ = std::chrono::steady_clock::now();
+  enter_lane();
+  // Get the address now: after a disconnect it is no longer available.
+  client_ = socket_.client_address();
+  socket_.send_without_delay();
+  socket_.keep_alive();
+  if (common_.tls == nullptr) return begin_request();
+  begin_handshake();
+}
+
+void Connection::enter_lane() {
+  registered_ = lane_->connections.insert(lane_->connections.end(), weak_from_this());
+}
+
+void Connection::leave_lane() {
+  if (registered_) lane_->connections.erase(*std::exchange(registered_, std::nullopt));
+  lane_->is_taken = false;
+}
+
+void Connection::move_to(Lane& lane, void (Connection::*then)()) {
+  leave_lane();
+  timer_.reset();
+  lane_ = &lane;
+  const bool has_moved = socket_.rebind(lane.io);
+  asio::post(lane.io, [self = shared_from_this(), then, has_moved] {
+    self->enter_lane();
+    has_moved ? (*self.*then)() : self->close();
+  });
+}
+
+bool Connection::move_for_next_request() {
+  if (lane_->stopping) return false;
+  Lane* to = &home_;
+  if (lane_->kind == Lane::Kind::kSolo && offers_ > 0) return false;
+  if (lane_ == &home_) {
+    if (offers_ < kSoloRequests || home_.solo->is_taken.exchange(true)) return false;
+    to = home_.solo;
+  }
+  move_to(*to, &Connection::begin_request);
+  return true;
+}
+
+void Connection::begin_handshake() {
+  state_ = State::kHandshake;
+  deadline_ = after(common_.limits.handshake_timeout);
+  socket_.async_first_byte(
+      [self = shared_from_this()](const boost::system::error_code& error, char byte) {
+        self->on_first_byte(error, byte);
+      });
+}
+
+void Connection::on_first_byte(const boost::system::error_code& error, char byte) {
+  if (closing_) return;
+  if (error) return close();
+  // An HTTP request starts with a letter of its method, a TLS handshake does not.
+  if (byte >= 'A' && byte <= 'Z') return refuse_clear_text();
+  socket_.async_handshake(common_.tls->new_session(socket_.native_handle()),
+                          [self = shared_from_this()](const boost::system::error_code& failed,
+                                                      std::size_t) { self->on_handshake(failed); });
+}
+
+void Connection::on_handshake(const boost::system::error_code& error) {
+  if (closing_) return;
+  if (!error) return begin_request();
+  const bool refused = error == asio::error::connection_aborted;
+  common_.tls->on_failed_handshake(
+      client_, refused ? socket_.tls_failure() : "the client closed the connection");
+  if (!refused) return close();
+  // TLS has sent the reason as an alert. A client with a refused certificate may already be sending
+  // its first request, so closing now could reset the connection before it reads the alert.
+  end();
+}
+
+void Connection::refuse_clear_text() {
+  output_ = "HTTP/1.0 400 Bad Request\r\n\r\nClient sent an HTTP request to an HTTPS server.\n";
+  write(true);
+}
+
+void Connection::begin_request() {
+  received_ = false;
+  sink_ = nullptr;
+  state_ = State::kIdle;
+  if (move_for_next_request()) return;
+  if (lane_->stopping && !reader_.has_more()) return close();
+  reader_.begin();
+  if (reader_.has_more()) {
+    // The next request arrived together with the last one.
+    state_ = State::kReading;
+    deadline_ = after(common_.limits.header_timeout);
+    return go_on();
+  }
+  deadline_ = after(common_.limits.idle_timeout);
+  read_some();
+}
+
+void Connection::read_some() {
+  socket_.async_read_some(reader_.room(), [self = shared_from_this()](
+                                              const boost::system::error_code& error,
+                                              std::size_t bytes) { self->on_read(error, bytes); });
+}
+
+void Connection::on_read(const boost::system::error_code& error, std::size_t bytes) {
+  if (closing_) return;
+  if (error == asio::error::operation_aborted) return begin_request();  // by check()
+  if (error) return close();
+  reader_.received(bytes);
+  if (state_ == State::kIdle && !reader_.has_more()) return read_some();
+  if (state_ == State::kIdle) {
+    state_ = State::kReading;
+    deadline_ = after(common_.limits.header_timeout);
+  } else if (reader_.has_head()) {
+    received_in_step_ += bytes;
+    if (received_in_step_ >= kBodyStepBytes) begin_body_step();
+  }
+  go_on();
+}
+
+void Connection::go_on() {
+  while (true) {
+    switch (reader_.next()) {
+      case RequestReader::Event::kNeedsMore:
+        if (reader_.is_large() && lane_ != home_.large && !lane_->stopping) {
+          return move_to(*home_.large, &Connection::read_some);
+        }
+        return read_some();
+      case RequestReader::Event::kHead:
+        admit();
+        // The request was refused, or the handler has not decided yet.
+        if (closing_ || state_ != State::kReading) return;
+        break;
+      case RequestReader::Event::kPiece:
+        return pass_body_on();
+      case RequestReader::Event::kWhole:
+        return handle();
+      case RequestReader::Event::kRefused:
+        return refuse(reader_.refusal());
+    }
+  }
+}
+
+// Lets the handler refuse a request before its body is read.
+void Connection::admit() {
+  std::optional<Request> request = read_head();
+  if (!request) return;
+  const BorrowedHeaders headers(reader_.fields());
+  request->headers = &headers;
+  state_ = State::kHandling;
+  deadline_ = TimePoint::max();
+  admitting_ = true;
+  common_.handler.admit(
+      std::move(*request), [self = shared_from_this()](Handler::Admission admission) {
+        asio::dispatch(self->executor(), [self, admission = std::move(admission)]() mutable {
+          self->on_admitted(std::move(admission));
+        });
+      });
+  admitting_ = false;
+}
+
+void Connection::on_admitted(Handler::Admission admission) {
+  if (closing_) return;
+  if (admission.refusal) {
+    keep_alive_ = false;
+    return respond(std::move(*admission.refusal));
+  }
+  sink_ = std::move(admission.sink);
+  if (sink_) {
+    reader_.pass_body_on();
+  } else if (!reader_.keep_body()) {
+    return refuse(reader_.refusal());
+  }
+  if (reader_.expects_continue()) {
+    // These few bytes fit the send buffer, which is empty unless the client does not read.
+    if (!socket_.send_now("HTTP/1.1 100 Continue\r\n\r\n")) return close();
+  }
+  read_on();
+}
+
+void Connection::read_on() {
+  state_ = State::kReading;
+  begin_body_step();
+  if (!admitting_) go_on();
+}
+
+void Connection::pass_body_on() {
+  state_ = State::kHandling;
+  deadline_ = TimePoint::max();  // the sink takes the time, not the client
+  auto passed = [this](const Status& status) {
+    if (closing_) return;
+    if (status.ok()) return read_on();
+    keep_alive_ = false;
+    respond(Response::text(500, status.text()));
+  };
+  sink_->write(reader_.take_piece(), [self = shared_from_this(), passed](const Status& status) {
+    asio::dispatch(self->executor(), [self, passed, status] { passed(status); });
+  });
+}
+
+void Connection::begin_body_step() {
+  received_in_step_ = 0;
+  deadline_ = after(common_.limits.body_timeout);
+}
+
+std::optional<Request> Connection::read_head() {
+  std::optional<Request> request = reader_.head();
+  if (!request) {
+    refuse(RequestReader::kBadRequest);
+    return std::nullopt;
+  }
+  request->client = client_.substr(0, client_.rfind(':'));
+  has_asked_ = true;
+  shows_login_ = reader_.fields().count(boost::beast::http::field::authorization) > 0;
+  keep_alive_ = reader_.keeps_alive();
+  // Handlers see a GET.
+  head_ = request->method == "HEAD";
+  if (head_) request->method = "GET";
+  asks_to_upgrade_ = !request->upgrade.empty();
+  return request;
+}
+
+void Connection::handle() {
+  received_ = true;
+  state_ = State::kHandling;
+  deadline_ = TimePoint::max();  // the handler has its own timeouts
+  std::optional<Request> request = read_head();
+  if (!request) return;
+  if (request->method == "OPTIONS" && request->path == "*") return answer_for_server();
+  RequestReader::Message message = reader_.take();
+  request->body = std::move(message.body());
+  request->taken = std::move(sink_);
+  const BorrowedHeaders headers(message);
+  request->headers = &headers;
+  const auto reply = std::make_shared<ConnectionReply>(shared_from_this());
+  const bool is_solo = lane_->kind == Lane::Kind::kSolo;
+  InlineCommit work(/*accepts=*/is_solo);
+  common_.handler.handle(std::move(*request), reply);
+  was_active_ = true;
+  if (work.was_offered()) {
+    offers_ = std::min(offers_ + 1, kSoloRequests);
+  } else {
+    offers_ = is_solo ? std::max(offers_ - 1, 0) : 0;
+  }
+  if (work.has_work()) work_for_answer(work, *reply);
+}
+
+void Connection::work_for_answer(InlineCommit& work, const ConnectionReply& reply) {
+  // A response that is ready, or one that a timer will send, needs this thread.
+  const bool is_needed = reply.is_sent() || has_timer_;
+  lane_->is_working = true;
+  work.run(is_needed ? InlineCommit::Time::kBrief : InlineCommit::Time::kUnlimited);
+  lane_->is_working = false;
+}
+
+void Connection::check(TimePoint now) {
+  // The connection only waits to be destroyed. Its file descriptor may already be reused.
+  if (closing_) return;
+  if (now >= deadline_) {
+    if (state_ == State::kHandshake && socket_.has_tls()) {
+      common_.tls->on_failed_handshake(client_, "it took too long");
+    }
+    return close();
+  }
+  if (lane_->kind == Lane::Kind::kSolo && state_ == State::kIdle &&
+      !std::exchange(was_active_, false)) {
+    offers_ = 0;
+    socket_.cancel();  // so that it can move
+  }
+  if (state_ != State::kHandling || !gone_ || !socket_.client_is_gone()) return;
+  std::exchange(gone_, nullptr)();
+  close();
+}
+
+void Connection::finish() {
+  if (state_ == State::kIdle || state_ == State::kHandshake) close();
+}
+
+std::optional<std::pair<Connection::GivesWay, TimePoint>> Connection::gives_way() {
+  const bool waits = state_ == State::kHandshake || state_ == State::kIdle;
+  const bool begins = state_ == State::kReading && !reader_.has_head();
+  if (closing_ || !(waits || (begins && !has_login_))) return std::nullopt;
+  // Not by deadlines: that of a handshake is near, even if the client has just come.
+  if (!has_asked_) return std::pair(GivesWay::kNeverAsked, accepted_);
+  const TimePoint since =
+      deadline_ - (waits ? common_.limits.idle_timeout : common_.limits.header_timeout);
+  return std::pair(has_login_ ? GivesWay::kIdle : GivesWay::kWithoutLogin, since);
+}
+
+void Connection::close() {
+  if (std::exchange(closing_, true)) return;
+  // Reset the connection: to a proxy that speaks HTTP/1.0 to servers, a normal close would make a
+  // partial body look complete.
+  if (outflow_) socket_.break_off();
+  const std::shared_ptr<Connection> self = end_stream();
+  takeover_ = nullptr;
+  if (timer_) timer_->cancel();
+  // A client that waits for data must not mistake this for a normal end.
+  if (state_ == State::kIdle) socket_.say_end_now();
+  socket_.close();
+}
+
+}  // namespace rqlite::net

@@ -1,0 +1,91 @@
+#pragma once
+
+#include <atomic>
+#include <boost/asio/any_io_executor.hpp>
+#include <chrono>
+#include <cstddef>
+#include <functional>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "common/base/bytes.h"
+#include "common/base/mutex.h"
+#include "common/net/message.h"
+
+namespace rqlite::net {
+
+// A bounded buffer between the thread that produces a response body and the connection that sends
+// it. It holds less than kPieceBytes plus one piece, so a slow client slows down the producer.
+//
+// Threads: one producer calls write(), finish() and abandon(), and may block. The connection's
+// thread calls take() and close().
+class Outflow {
+ public:
+  // The connection sends once this many bytes are buffered, or at the end. write() blocks until
+  // fewer are buffered.
+  static constexpr std::size_t kPieceBytes = 64 * 1024;
+
+  // After a take() that found nothing, the producer's thread calls `wake` as soon as there is
+  // something to take.
+  explicit Outflow(std::function<void()> wake) : wake_(std::move(wake)) {}
+
+  // Blocks while the buffer is full. Returns false after close(): the producer should stop.
+  bool write(BytesView piece) EXCLUDES(mutex_);
+  void finish() EXCLUDES(mutex_) { end(End::kFinished); }
+  // Ends an incomplete body so that the client notices. Does nothing after finish().
+  void abandon() EXCLUDES(mutex_) { end(End::kAbandoned); }
+
+  enum class End { kNotYet, kFinished, kAbandoned };
+  // What to send next. No bytes and kNotYet: wait for `wake`.
+  struct Taken {
+    Bytes bytes;
+    End end;
+  };
+  Taken take() EXCLUDES(mutex_);
+  // Unblocks the producer, because nothing more will be sent.
+  void close() EXCLUDES(mutex_);
+
+ private:
+  void end(End how) EXCLUDES(mutex_);
+
+  const std::function<void()> wake_;
+  Mutex mutex_;
+  CondVar changed_;  // there is room, or closed_ was set
+  Bytes waiting_ GUARDED_BY(mutex_);
+  End end_ GUARDED_BY(mutex_) = End::kNotYet;
+  bool closed_ GUARDED_BY(mutex_) = false;
+  bool taker_waits_ GUARDED_BY(mutex_) = false;
+};
+
+class Connection;
+
+// Passes a response to its connection, on the connection's thread. If it is destroyed without a
+// response, as when the server stops, it sends a 503.
+class ConnectionReply final : public Reply, public std::enable_shared_from_this<ConnectionReply> {
+ public:
+  explicit ConnectionReply(std::shared_ptr<Connection> connection);
+  ~ConnectionReply() override;
+
+  void send(Response response) override;
+  void send(std::unique_ptr<ResponseMaker> maker) override;
+  std::unique_ptr<BodyStream> begin(Response head) override;
+  void upgrade(std::string protocol, std::vector<std::pair<std::string_view, std::string>> headers,
+               Takeover then) override;
+  void post(std::function<void()> work) override;
+  void post_long(std::function<void()> work) override;
+  void send_after(std::chrono::nanoseconds delay, LateResponse make) override;
+  void on_gone(std::function<void()> gone) override;
+
+  [[nodiscard]] bool is_sent() const { return sent_; }
+
+ private:
+  const boost::asio::any_io_executor executor_;
+  const boost::asio::any_io_executor large_executor_;
+  std::shared_ptr<Connection> connection_;  // until the response is passed on
+  std::atomic<bool> sent_{false};
+};
+
+}  // namespace rqlite::net

@@ -1,0 +1,51 @@
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "common/base/result.h"
+
+namespace rqlite::net {
+
+// The value of the hexadecimal digit `c`, in either case; -1 if it is not one.
+inline int hex_digit(char c) {
+  if (c >= '0' && c <= '9') return c - '0';
+  if (c >= 'a' && c <= 'f') return c - 'a' + 10;
+  if (c >= 'A' && c <= 'F') return c - 'A' + 10;
+  return -1;
+}
+
+// Percent-decodes `text`; `+` becomes a space if `plus_is_blank`. The error names the first invalid
+// escape.
+Result<std::string> percent_decode(std::string_view text, bool plus_is_blank);
+
+// The query parameters of a request. Names are case-sensitive. If a name occurs twice, the first
+// one counts. A flag is set if its name is present, whatever its value. Unknown names are ignored.
+class Parameters {
+ public:
+  // Parses the text after the `?`, and checks the format of every known value. The error text is
+  // for the client.
+  static Result<Parameters> parse(std::string_view query);
+
+  [[nodiscard]] bool has(std::string_view name) const { return find(name) != nullptr; }
+  // The value of `name`, or `fallback` if it is absent.
+  [[nodiscard]] std::string_view text(std::string_view name, std::string_view fallback) const;
+  // `name` must be one that parse() checks as a duration.
+  [[nodiscard]] std::chrono::nanoseconds duration(std::string_view name,
+                                                  std::chrono::nanoseconds fallback) const;
+  // `name` must be one that parse() checks as a number.
+  [[nodiscard]] std::int64_t number(std::string_view name, std::int64_t fallback) const;
+
+ private:
+  [[nodiscard]] const std::string* find(std::string_view name) const;
+  [[nodiscard]] std::optional<std::string> check() const;
+
+  std::vector<std::pair<std::string, std::string>> values_;
+};
+
+}  // namespace rqlite::net

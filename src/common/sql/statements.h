@@ -1,0 +1,37 @@
+#pragma once
+
+#include <cstddef>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "common/sql/scanner.h"
+
+namespace rqlite::sql {
+
+// Finds the statements of a text one by one, including triggers with statements in their body.
+class StatementReader {
+ public:
+  struct Statement {
+    std::string_view text;  // from its first word to its `;`, if it has one
+    std::size_t begin = 0;  // where the text is
+    std::size_t end = 0;
+  };
+
+  explicit StatementReader(std::string_view sql) : sql_(sql), scanner_(sql) {}
+
+  // Returns nullopt at the end. Skips empty statements.
+  std::optional<Statement> next();
+
+ private:
+  void skip_trigger();
+
+  const std::string_view sql_;
+  Scanner scanner_;
+};
+
+// The name of the table, view or trigger that the statement creates in the temporary database;
+// nullopt if it creates none.
+std::optional<std::string> temporary_object_of(std::string_view statement);
+
+}  // namespace rqlite::sql

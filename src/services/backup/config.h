@@ -1,0 +1,91 @@
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <variant>
+
+#include "common/base/bytes.h"
+#include "common/base/clock.h"
+#include "common/base/file_system.h"
+#include "common/base/result.h"
+#include "common/json/config.h"
+
+namespace rqlite::backup {
+
+// The settings of each kind of storage. docs/operations/backups.md describes them.
+struct S3Config {
+  std::string region = {};  // empty: as the environment or the shared files say
+  std::string bucket = {};
+  std::string path = {};
+  std::string access_key_id = {};  // and secret_access_key: used if both are set
+  std::string secret_access_key = {};
+  std::string endpoint = {};  // with its scheme; empty: that of AWS
+  bool force_path_style = false;
+  std::string ca_file = {};  // from the settings of the AWS tools; empty: the system's CAs
+
+  [[nodiscard]] bool is_aws() const {
+    return endpoint.empty() || endpoint.ends_with("amazonaws.com");
+  }
+};
+struct GcsConfig {
+  std::string bucket = {};
+  std::string name = {};
+  std::string credentials_path = {};
+  std::string endpoint = "https://storage.googleapis.com";
+};
+struct DirectoryConfig {
+  std::string dir = {};  // absolute
+  std::string name = {};
+};
+using Place = std::variant<S3Config, GcsConfig, DirectoryConfig>;
+
+// As operators see it in the log and in the status: "s3://bucket/path".
+std::string text_of(const Place& place);
+// The file with the CAs of the storage's certificate; empty: those of the system.
+std::string ca_file_of(const Place& place);
+// The name of the backup there, without a time stamp.
+const std::string& name_of(const Place& place);
+
+// Returns `text` with its environment variables expanded, as expand_environment() does it. An error
+// names a variable that is not set: other credentials than the intended ones might be found. An
+// empty one gets a warning in the log.
+Result<Bytes> with_variables(BytesView text, const Environment& environment);
+
+// The file of -auto-backup.
+struct BackupConfig {
+  Place place;
+  std::chrono::nanoseconds interval{0};
+  bool timestamp = false;  // each backup has a name of its own
+  bool compress = true;
+  bool vacuum = false;
+  std::uint64_t keep = 0;     // how many backups with time stamps; 0: all
+  std::string replaces = {};  // as in Claim
+  bool verify = false;        // regularly restore the last backup, to see whether that works
+
+  // `json` has its environment variables expanded. kInvalid: the text for the operator.
+  static Result<BackupConfig> parse(BytesView json);
+};
+
+// The file of -auto-restore.
+struct RestoreConfig {
+  Place place;  // no directory
+  std::chrono::nanoseconds timeout = std::chrono::seconds(30);
+  bool continue_on_failure = false;
+  // Restore the newest backup with a time stamp up to this time. Nullopt: the one without.
+  std::optional<WallTime> time;
+  // Without `time`, restore the newest, with or without a stamp: a file of -auto-backup can say so.
+  bool timestamp = false;
+
+  static Result<RestoreConfig> parse(BytesView json);
+};
+
+// Read the file `path` of -auto-backup or -auto-restore, with its environment variables. For S3,
+// the settings of the AWS tools supply the CAs, and the endpoint if the file names none.
+Result<BackupConfig> read_backup_config(const std::string& path, FileSystem& files,
+                                        const Environment& environment);
+Result<RestoreConfig> read_restore_config(const std::string& path, FileSystem& files,
+                                          const Environment& environment);
+
+}  // namespace rqlite::backup

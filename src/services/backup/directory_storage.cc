@@ -1,0 +1,228 @@
+#include "services/backup/directory_storage.h"
+
+#include <fmt/format.h>
+#include <xxhash.h>
+
+#include <algorithm>
+#include <chrono>
+#include <memory>
+#include <utility>
+
+#include "common/base/file_system.h"
+#include "common/base/json_text.h"
+#include "common/base/log.h"
+#include "common/base/text.h"
+#include "common/json/config.h"
+#include "services/backup/gentle_writer.h"
+#include "services/backup/object_names.h"
+
+namespace rqlite::backup {
+namespace {
+
+constexpr const char* kDescription = "METADATA.json";
+constexpr std::uint64_t kCopyBytes = 1 << 20;
+
+std::string description_of(const std::string& name) { return "." + name + ".json"; }
+
+// Of the size and both ends, which is quick: a compressed file ends with a checksum of all its
+// data, and a database begins with its schema and its counters.
+Result<std::string> fingerprint_of(File& file) {
+  constexpr std::uint64_t kEndBytes = 64 << 10;
+  const Result<std::uint64_t> size = file.size();
+  if (!size.ok()) return size.error();
+  const std::uint64_t end_bytes = std::min(*size, kEndBytes);
+  Bytes ends(2 * end_bytes, '\0');
+  RETURN_IF_ERROR(file.read(0, ends.data(), end_bytes).status());
+  RETURN_IF_ERROR(file.read(*size - end_bytes, ends.data() + end_bytes, end_bytes).status());
+  return fmt::format("{}-{:016x}", *size, XXH3_64bits(ends.data(), ends.size()));
+}
+
+Result<bool> begins_like_backup(File& file) {
+  constexpr BytesView kSqliteHead = "SQLite format 3";
+  Bytes head(kSqliteHead.size(), '\0');
+  RETURN_IF_ERROR(file.read(0, head.data(), head.size()).status());
+  return head == kSqliteHead || head.starts_with(kGzipHead);
+}
+
+}  // namespace
+
+DirectoryStorage::DirectoryStorage(DirectoryConfig config, Dependencies dependencies)
+    : config_(std::move(config)), deps_(std::move(dependencies)) {}
+
+Status DirectoryStorage::prepare() {
+  RETURN_IF_ERROR(make_directory());
+  const std::string probe = path(".touch");
+  RETURN_IF_ERROR(deps_.files.open(probe, FileSystem::Open::kCreateOrTruncate).status());
+  return deps_.files.remove(probe);
+}
+
+Status DirectoryStorage::make_directory() {
+  const std::string parent = parent_directory(config_.dir);
+  const Result<FileSystem::Kind> kind = deps_.files.kind(parent);
+  if (!kind.ok()) return kind.error();
+  if (*kind != FileSystem::Kind::kDirectory) {
+    return {Code::kFailed, "the directory " + parent + " is missing: is its disk mounted?"};
+  }
+  return deps_.files.make_directories(config_.dir);
+}
+
+Result<std::optional<Stored>> DirectoryStorage::find(const std::string& name) {
+  const Result<bool> exists = deps_.files.exists(path(name));
+  if (!exists.ok()) return exists.error();
+  if (!*exists) return std::optional<Stored>();
+  const Result<std::unique_ptr<File>> file =
+      deps_.files.open(path(name), FileSystem::Open::kReadOnly);
+  if (!file.ok()) return file.error();
+  const Result<std::string> fingerprint = fingerprint_of(**file);
+  if (!fingerprint.ok()) return fingerprint.error();
+  std::optional<Stored> unproven;
+  bool is_replaced = false;
+  for (const std::string& each : {std::string(kDescription), description_of(name)}) {
+    const Result<std::optional<Description>> read = read_description(each, name);
+    if (!read.ok()) return read.error();
+    const std::optional<Description>& description = *read;
+    if (!description) continue;
+    if (description->fingerprint == *fingerprint) return std::optional(description->stored);
+    is_replaced = is_replaced || !description->fingerprint.empty();
+    if (description->fingerprint.empty() && !unproven) unproven = description->stored;
+  }
+  Stored stored = unproven.value_or(Stored{.version = {}, .mark = *fingerprint});
+  if (stored.version.cluster.empty()) {
+    const Result<bool> is_backup = begins_like_backup(**file);
+    if (!is_backup.ok()) return is_backup.error();
+    stored.is_stray = !*is_backup || (is_replaced && !unproven);
+  }
+  return std::optional(std::move(stored));
+}
+
+Result<std::optional<DirectoryStorage::Description>> DirectoryStorage::read_description(
+    const std::string& description, const std::string& name) {
+  const Result<bool> exists = deps_.files.exists(path(description));
+  if (!exists.ok()) return exists.error();
+  if (!*exists) return std::optional<Description>();
+  const Result<Bytes> text = deps_.files.read_file(path(description));
+  if (!text.ok()) return text.error();
+  const Result<ConfigObject> object = ConfigObject::parse(*text);
+  std::string index;
+  std::string place;
+  std::string fingerprint;
+  std::int64_t milliseconds = 0;
+  Version version;
+  const bool is_whole = object.ok() && object->read("id", index).ok() &&
+                        object->read("name", place).ok() &&
+                        object->read("timestamp", milliseconds).ok() &&
+                        object->read("cluster", version.cluster).ok() &&
+                        object->read("fingerprint", fingerprint).ok();
+  // Another machine may have mounted the directory elsewhere.
+  if (!is_whole || place.substr(place.rfind('/') + 1) != name) return std::optional<Description>();
+  version.index = to_number(index).value_or(0);
+  const Stored stored{.version = std::move(version),
+                      .mark = *text,
+                      .at = WallTime(std::chrono::milliseconds(milliseconds))};
+  return std::optional(Description{stored, std::move(fingerprint)});
+}
+
+Status DirectoryStorage::put(const std::string& name, File& content, const Version& version,
+                             const std::optional<Stored>& replaced) {
+  RETURN_IF_ERROR(make_directory());
+  const std::string fresh = path(".upload-" + deps_.owner);
+  const Result<std::string> fingerprint = fingerprint_of(content);
+  if (!fingerprint.ok()) return fingerprint.error();
+  Status status = copy(content, fresh);
+  const Bytes description = describe(name, version, *fingerprint);
+  if (status.ok()) status = make_way(name, replaced, description);
+  if (status.ok()) status = deps_.files.rename(fresh, path(name));
+  if (!status.ok()) {
+    (void)deps_.files.remove(fresh);  // the next backup overwrites it
+    return status;
+  }
+  RETURN_IF_ERROR(deps_.files.sync_directory(config_.dir));
+  return deps_.files.replace_file(path(kDescription), description);
+}
+
+Status DirectoryStorage::make_way(const std::string& name, const std::optional<Stored>& replaced,
+                                  const Bytes& description) {
+  const Result<std::optional<Stored>> now = find(name);
+  if (!now.ok()) return now.error();
+  if (*now != replaced) return replaced_meanwhile();
+  if (replaced && replaced->is_stray) {
+    const std::string kept = path(with_stamp(name + ".unknown", deps_.clock.wall_now()));
+    RETURN_IF_ERROR(deps_.files.rename(path(name), kept));
+    warn("uploader",
+         "{} was not the backup that was stored there, or none at all, and is now called {}",
+         path(name), kept);
+  }
+  // After a crash, METADATA.json describes the old file, and this one the new.
+  return deps_.files.replace_file(path(description_of(name)), description);
+}
+
+Result<std::vector<std::string>> DirectoryStorage::list() {
+  RETURN_IF_ERROR(make_directory());
+  return deps_.files.list(config_.dir);
+}
+
+Status DirectoryStorage::copy(File& content, const std::string& to) {
+  const Result<std::uint64_t> size = content.size();
+  if (!size.ok()) return size.error();
+  const Result<std::uint64_t> free = deps_.files.free_bytes(config_.dir);
+  if (!free.ok()) return free.error();
+  if (*free < *size + deps_.free_bytes_min) {
+    return {Code::kDiskFull,
+            fmt::format("there is no room for {} in {}", format_bytes(*size), config_.dir)};
+  }
+  const Result<std::unique_ptr<File>> made = deps_.files.open(to, FileSystem::Open::kCreatePrivate);
+  if (!made.ok()) return made.error();
+  File& copy = **made;
+  GentleWriter writer(copy, deps_.clock, deps_.sleeper);
+  RETURN_IF_ERROR(
+      read(content, [&](std::uint64_t, BytesView piece) { return writer.append(piece); }));
+  return read(content, [&](std::uint64_t offset, BytesView piece) -> Status {
+    const Result<bool> same = has_piece(copy, offset, piece);
+    if (!same.ok()) return same.error();
+    return *same ? Status() : Status(Code::kFailed, to + " has other data than was written to it");
+  });
+}
+
+Status DirectoryStorage::read(File& content,
+                              const std::function<Status(std::uint64_t, BytesView)>& take) {
+  const Result<std::uint64_t> size = content.size();
+  if (!size.ok()) return size.error();
+  return read_in_pieces(content, 0, *size, kCopyBytes, "the file",
+                        [&](std::uint64_t offset, BytesView piece) -> Status {
+                          if (!deps_.sleeper.sleep(Nanos::zero())) {
+                            return {Code::kUnavailable, "the node stops"};
+                          }
+                          return take(offset, piece);
+                        });
+}
+
+Bytes DirectoryStorage::describe(const std::string& name, const Version& version,
+                                 const std::string& fingerprint) const {
+  const auto now = std::chrono::floor<std::chrono::milliseconds>(deps_.clock.wall_now());
+  JsonMembers members;
+  members.add("id", std::to_string(version.index));
+  members.add_json("timestamp", std::to_string(now.time_since_epoch().count()));
+  members.add("name", path(name));
+  members.add_unless_empty("cluster", version.cluster);
+  members.add("fingerprint", fingerprint);
+  return members.to_json();
+}
+
+Status DirectoryStorage::remove(const std::string& name) {
+  RETURN_IF_ERROR(deps_.files.remove(path(name)));
+  return deps_.files.remove(path(description_of(name)));
+}
+
+Status DirectoryStorage::get(const std::string& name, const OnPiece& take,
+                             std::chrono::nanoseconds timeout) {
+  const bool has_limit = timeout > Nanos::zero();
+  const TimePoint deadline = has_limit ? later(deps_.clock.now(), timeout) : TimePoint::max();
+  const Result<std::unique_ptr<File>> file =
+      deps_.files.open(path(name), FileSystem::Open::kReadOnly);
+  if (!file.ok()) return file.error();
+  return read(**file, [&](std::uint64_t, BytesView piece) -> Status {
+    return deps_.clock.now() > deadline ? Status(Code::kDeadline, "timed out") : take(piece);
+  });
+}
+
+}  // namespace rqlite::backup

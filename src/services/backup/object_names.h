@@ -1,0 +1,37 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "common/base/clock.h"
+
+namespace rqlite::backup {
+
+// Names of backups in a storage. With a time stamp, that of "backups/db.gz" is
+// "backups/20260705123456_db.gz", in UTC.
+
+std::string with_stamp(std::string_view name, WallTime time);
+// The time in `stamped`, if it is such a name of the backup `name`.
+std::optional<WallTime> stamp_in(std::string_view stamped, std::string_view name);
+
+// The folder of `name`, with a slash at its end; empty if it is in none.
+std::string_view folder_of(std::string_view name);
+
+// Which of `found` to delete, so that `keep` backups with time stamps of `name` are left. Never
+// returns `verified`, nor any name that with_stamp() does not make from `name`.
+std::vector<std::string> outdated(const std::vector<std::string>& found, std::string_view name,
+                                  std::uint64_t keep, std::string_view verified);
+
+// The newest of `found` that is a backup of `name` with a time stamp up to `until`.
+std::optional<std::string> newest_until(const std::vector<std::string>& found,
+                                        std::string_view name, WallTime until);
+
+// RFC 3339 in UTC, in whole seconds: "2026-07-05T12:34:56Z".
+std::string format_time(WallTime time);
+// Also accepts a fraction of a second, which it ignores.
+std::optional<WallTime> parse_time(std::string_view text);
+
+}  // namespace rqlite::backup

@@ -1,0 +1,159 @@
+#include "services/backup/restore.h"
+
+#include <algorithm>
+#include <chrono>
+#include <memory>
+#include <utility>
+#include <vector>
+
+#include "common/base/gzip.h"
+#include "common/base/log.h"
+#include "services/backup/object_names.h"
+#include "services/backup/succession.h"
+
+namespace rqlite::backup {
+namespace {
+
+using namespace std::chrono_literals;
+
+// The pause before another attempt; it doubles from the minimum to the maximum.
+constexpr Nanos kPauseMin = 500ms;
+constexpr Nanos kPauseMax = 10s;
+
+// Whether a backup is compressed shows in its first bytes, not in its name.
+class Unpacker {
+ public:
+  explicit Unpacker(const OnPiece& take) : take_(take) {}
+
+  Status add(BytesView piece) {
+    received_ += piece.size();
+    if (head_) {
+      *head_ += piece;
+      if (head_->size() < kGzipHead.size()) return {};
+      if (head_->starts_with(kGzipHead)) gunzip_ = std::make_unique<Gunzip>(take_);
+      const Bytes head = *std::exchange(head_, std::nullopt);
+      return pass_on(head);
+    }
+    return pass_on(piece);
+  }
+
+  Status finish() {
+    if (head_) return take_(*head_);
+    return gunzip_ ? gunzip_->finish() : Status();
+  }
+
+  [[nodiscard]] std::uint64_t received() const { return received_; }
+
+ private:
+  Status pass_on(BytesView piece) { return gunzip_ ? gunzip_->add(piece) : take_(piece); }
+
+  const OnPiece& take_;
+  std::optional<Bytes> head_ = Bytes();  // the first bytes, until there are enough
+  std::unique_ptr<Gunzip> gunzip_;       // null: it is not compressed
+  std::uint64_t received_ = 0;
+};
+
+bool may_recover(const Status& error) {
+  return error.code() == Code::kUnavailable || error.code() == Code::kDeadline;
+}
+
+// Whether the backup `name` is newer than `stamped`, one with a time stamp. Indexes come first,
+// because a copy of a bucket has new times.
+Result<bool> is_newer(Storage& storage, const std::string& name, const std::string& stamped) {
+  const Result<std::optional<Stored>> plain = storage.find(name);
+  if (!plain.ok()) return plain.error();
+  const Result<std::optional<Stored>> other = storage.find(stamped);
+  if (!other.ok()) return other.error();
+  if (!*plain || !*other) return plain->has_value();
+  const Version& version = (*plain)->version;
+  if (!version.cluster.empty() && version.cluster == (*other)->version.cluster) {
+    return version.index > (*other)->version.index;
+  }
+  return (*plain)->at > std::max((*other)->at, stamp_in(stamped, name).value_or(WallTime()));
+}
+
+// The name of the backup to restore.
+Result<std::string> choose(const RestoreConfig& config, Storage& storage) {
+  const std::string& name = name_of(config.place);
+  if (!config.time && !config.timestamp) return name;
+  const Result<std::vector<std::string>> found = storage.list();
+  if (!found.ok()) {
+    // The right to list the objects is optional for a backup that has exactly this name.
+    if (config.time || !is_listing_denied(found.error())) return found.error();
+    warn("downloader", "this key may not list the backups with time stamps, trying {} instead",
+         name);
+    return name;
+  }
+  const std::optional<std::string> newest =
+      newest_until(*found, name, config.time.value_or(WallTime::max()));
+  if (!newest) {
+    if (!config.time) return name;
+    const bool is_any = *config.time == WallTime::max();
+    return Status(Code::kFailed, "there is no backup with a time stamp" +
+                                     (is_any ? "" : " up to " + format_time(*config.time)));
+  }
+  if (config.time || std::ranges::find(*found, name) == found->end()) return *newest;
+  const Result<bool> prefers_plain = is_newer(storage, name, *newest);
+  if (!prefers_plain.ok()) return prefers_plain.error();
+  const std::string& chosen = *prefers_plain ? name : *newest;
+  log("downloader", "both {} and {} exist, choosing the newer one, {}", name, *newest, chosen);
+  return chosen;
+}
+
+// For a restore of exactly the configured name. An error leaves only this hint out.
+void warn_of_newer(Storage& storage, const std::string& name) {
+  const Result<std::optional<std::string>> stamped = last_name(storage, name, true);
+  if (!stamped.ok() || !*stamped) return;
+  if (const Result<bool> is_newest = is_newer(storage, name, **stamped);
+      is_newest.ok() && !*is_newest) {
+    warn("downloader",
+         "restoring {} as configured, although {} is newer: \"time\": \"latest\" selects that one",
+         name, **stamped);
+  }
+}
+
+Result<Downloaded> download_once(const RestoreConfig& config, Storage& storage, FileSystem& files,
+                                 const std::string& path, const Clock& clock, TimePoint deadline) {
+  const Result<std::string> name = choose(config, storage);
+  if (!name.ok()) return name.error();
+  const Result<std::unique_ptr<File>> file = files.open(path, FileSystem::Open::kCreateOrTruncate);
+  if (!file.ok()) return file.error();
+  const Nanos left = deadline - clock.now();
+  if (left <= Nanos::zero()) return Status(Code::kDeadline, "timed out");
+  std::uint64_t written = 0;
+  const auto write = [&](BytesView piece) {
+    const std::uint64_t offset = std::exchange(written, written + piece.size());
+    return (*file)->write(offset, piece);
+  };
+  const Result<std::uint64_t> bytes = fetch(storage, *name, write, left);
+  if (!bytes.ok()) return bytes.error();
+  const std::string& plain_name = name_of(config.place);
+  if (!config.time && !config.timestamp) warn_of_newer(storage, plain_name);
+  const Result<std::optional<Stored>> last = last_backup(storage, plain_name, *name != plain_name);
+  const bool is_known = last.ok() && *last;
+  return Downloaded{*bytes, is_known ? std::optional(origin_of(**last)) : std::nullopt};
+}
+
+}  // namespace
+
+Result<std::uint64_t> fetch(Storage& storage, const std::string& name, const OnPiece& take,
+                            std::chrono::nanoseconds timeout) {
+  Unpacker unpacker(take);
+  RETURN_IF_ERROR(storage.get(name, [&](BytesView piece) { return unpacker.add(piece); }, timeout));
+  RETURN_IF_ERROR(unpacker.finish());
+  return unpacker.received();
+}
+
+Result<Downloaded> download(const RestoreConfig& config, Storage& storage, FileSystem& files,
+                            const Clock& clock, Sleeper& sleeper, const std::string& path) {
+  const TimePoint deadline = later(clock.now(), config.timeout);
+  for (Nanos pause = kPauseMin;; pause = std::min(2 * pause, kPauseMax)) {
+    Result<Downloaded> done = download_once(config, storage, files, path, clock, deadline);
+    if (done.ok() || !may_recover(done.error())) return done;
+    if (clock.now() + pause >= deadline || !sleeper.sleep(pause)) return done;
+    log("downloader", "cannot download from {} yet, trying again: {}", text_of(config.place),
+        done.error().text());
+  }
+}
+
+}  // namespace rqlite::backup

@@ -1,0 +1,36 @@
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "common/base/clock.h"
+#include "common/base/file_system.h"
+#include "common/base/pause.h"
+#include "common/base/result.h"
+#include "common/json/config.h"
+#include "services/backup/backup_service.h"
+#include "services/backup/config.h"
+#include "services/backup/storage.h"
+
+namespace rqlite::backup {
+
+// Passes the backup called `name` to `take`, decompressed if need be. Returns its size in the
+// storage. `timeout` as in Storage::get().
+Result<std::uint64_t> fetch(Storage& storage, const std::string& name, const OnPiece& take,
+                            std::chrono::nanoseconds timeout);
+
+struct Downloaded {
+  std::uint64_t bytes = 0;  // of the backup in the storage
+  // The last backup there, which may be newer than this one; nullopt if the storage does not say.
+  std::optional<Version> last;
+};
+
+// Writes the backup that `config` selects to a new file at `path`, decompressed if need be. Repeats
+// the download after a temporary error, within the configured timeout. kDeadline: it took longer
+// than that.
+Result<Downloaded> download(const RestoreConfig& config, Storage& storage, FileSystem& files,
+                            const Clock& clock, Sleeper& sleeper, const std::string& path);
+
+}  // namespace rqlite::backup

@@ -1,0 +1,38 @@
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "common/base/result.h"
+#include "common/base/status.h"
+#include "services/backup/storage.h"
+#include "services/backup/succession.h"
+
+namespace rqlite::backup {
+
+// Deletes old backups with time stamps, as `keep` asks for it.
+//
+// A name proves nothing, because another cluster may have the same configuration. So only backups
+// that is_own() accepts are counted and deleted. Not thread-safe.
+class Retention {
+ public:
+  // `storage` must outlive *this. `name` has no time stamp. Precondition: `keep` is positive.
+  Retention(Storage& storage, std::string name, std::uint64_t keep);
+
+  // Leaves `newest`, which was just stored, and the latest ones up to `keep`. Blocks. Ends at the
+  // first backup whose owner cannot be looked up.
+  Status delete_outdated(const std::string& newest, const Claim& claim);
+
+ private:
+  Result<std::vector<std::string>> own_backups(const Claim& claim);
+
+  Storage& storage_;
+  const std::string name_;
+  const std::uint64_t keep_;
+  // Of the last listing, which saves a request for each backup that stays.
+  std::map<std::string, Version> versions_;
+};
+
+}  // namespace rqlite::backup

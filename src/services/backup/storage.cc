@@ -1,0 +1,109 @@
+#include "services/backup/storage.h"
+
+#include <openssl/evp.h>
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "common/base/file_system.h"
+
+namespace rqlite::backup {
+namespace {
+
+constexpr std::uint64_t kReadBytes = 256 << 10;
+
+struct FreeDigest {
+  void operator()(EVP_MD_CTX* context) const { EVP_MD_CTX_free(context); }
+};
+
+class Md5 {
+ public:
+  Md5()
+      : context_(EVP_MD_CTX_new()),
+        is_there_(EVP_DigestInit_ex(context_.get(), EVP_md5(), nullptr) == 1) {}
+
+  void add(BytesView bytes) {
+    if (is_there_) EVP_DigestUpdate(context_.get(), bytes.data(), bytes.size());
+  }
+  Bytes take() {
+    if (!is_there_) return {};
+    Bytes digest(EVP_MAX_MD_SIZE, '\0');
+    unsigned size = 0;
+    EVP_DigestFinal_ex(context_.get(), reinterpret_cast<unsigned char*>(digest.data()), &size);
+    digest.resize(size);
+    return digest;
+  }
+
+ private:
+  const std::unique_ptr<EVP_MD_CTX, FreeDigest> context_;
+  const bool is_there_;  // systems in FIPS mode do without MD5
+};
+
+}  // namespace
+
+Result<bool> has_piece(File& content, std::uint64_t offset, BytesView piece) {
+  Bytes expected(std::min<std::size_t>(piece.size(), kReadBytes), '\0');
+  while (!piece.empty()) {
+    const std::size_t size = std::min(piece.size(), expected.size());
+    const Result<std::size_t> got = content.read(offset, expected.data(), size);
+    if (!got.ok()) return got.error();
+    if (BytesView(expected.data(), *got) != piece.substr(0, size)) return false;
+    offset += size;
+    piece.remove_prefix(size);
+  }
+  return true;
+}
+
+Result<bool> has_same(Storage& storage, const std::string& name, File& content) {
+  const Result<std::uint64_t> size = content.size();
+  if (!size.ok()) return size.error();
+  std::uint64_t offset = 0;
+  bool differs = false;
+  const auto check = [&](BytesView piece) -> Status {
+    const Result<bool> same = has_piece(content, offset, piece);
+    if (!same.ok()) return same.error();
+    offset += piece.size();
+    differs = !*same;
+    return differs ? Status(Code::kFailed, "the rest need not be read") : Status();
+  };
+  const Status read = storage.get(name, check, std::chrono::nanoseconds::zero());
+  if (differs) return false;
+  if (!read.ok()) return read;
+  return offset == *size;
+}
+
+Status replaced_meanwhile() {
+  return {Code::kFailed, "another node has stored a backup there meanwhile"};
+}
+
+Status accept(const Result<bool>& same, const std::function<Status()>& remove) {
+  if (!same.ok()) return same.error().with_context("cannot check the backup");
+  if (*same) return {};
+  if (!remove) return replaced_meanwhile();
+  std::string text = "the storage has other data than this node sent";
+  // Nobody must restore it, nor must this node take it for the last backup.
+  if (const Status removed = remove(); !removed.ok()) {
+    text += ", and it cannot be deleted: " + removed.text();
+  }
+  return {Code::kFailed, std::move(text)};
+}
+
+Result<Bytes> md5_of(File& file, std::uint64_t offset, std::uint64_t size) {
+  Md5 md5;
+  const Status status = read_in_pieces(file, offset, offset + size, kReadBytes, "the file",
+                                       [&](std::uint64_t, BytesView piece) {
+                                         md5.add(piece);
+                                         return Status();
+                                       });
+  if (!status.ok()) return status;
+  return md5.take();
+}
+
+Bytes md5_of(BytesView bytes) {
+  Md5 md5;
+  md5.add(bytes);
+  return md5.take();
+}
+
+}  // namespace rqlite::backup

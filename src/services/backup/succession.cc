@@ -1,0 +1,124 @@
+#include "services/backup/succession.h"
+
+#include <fmt/format.h>
+#include <xxhash.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "common/base/text.h"
+#include "services/backup/object_names.h"
+
+namespace rqlite::backup {
+namespace {
+
+Status refuse(std::string why, const std::string& name) {
+  return {
+      Code::kFailed,
+      fmt::format("{}. If this node has the right data, set \"replaces\": \"{}\" in the file of "
+                  "-auto-backup; otherwise correct the data directory, or the name of the backup",
+                  why, name)};
+}
+
+bool is_origin(const Version& last, const Claim& claim) {
+  return std::ranges::any_of(claim.origins, [&](const Version& origin) {
+    const bool is_whole_cluster = origin.index == 0 && !origin.cluster.empty();
+    return origin.cluster == last.cluster && (is_whole_cluster || origin.index == last.index);
+  });
+}
+
+bool is_fork(const Version& stored, const Claim& claim) {
+  return std::ranges::find(claim.forks, stored) != claim.forks.end();
+}
+
+}  // namespace
+
+bool is_own(const Version& stored, const Claim& claim) {
+  return stored.cluster == claim.cluster && stored.index <= claim.seen && !is_fork(stored, claim);
+}
+
+bool has_all(const Version& last, const Claim& claim) {
+  return is_own(last, claim) && last.index >= claim.changed;
+}
+
+Version origin_of(const Stored& stored) {
+  if (stored.version != Version()) return stored.version;
+  return {0, fmt::format("object-{:016x}", XXH3_64bits(stored.mark.data(), stored.mark.size()))};
+}
+
+Status may_replace(const Stored& stored, const Claim& claim) {
+  const Version& last = stored.version;
+  RETURN_IF_ERROR(may_follow(last, claim));
+  const std::string index = std::to_string(last.index);
+  if (!last.cluster.empty() || is_origin(origin_of(stored), claim) || claim.replaces == index)
+    return {};
+  return refuse("the last backup there names no cluster, so it may be of another one", index);
+}
+
+Status may_follow(const Version& last, const Claim& claim) {
+  if (is_origin(last, claim)) return {};
+  const std::string index = std::to_string(last.index);
+  if (!last.cluster.empty() && last.cluster != claim.cluster) {
+    if (claim.replaces == last.cluster) return {};
+    return refuse("the last backup there is of another cluster, " + last.cluster, last.cluster);
+  }
+  if (claim.replaces == index) return {};
+  if (last.index <= claim.seen) {
+    if (!is_fork(last, claim)) return {};
+    return refuse(
+        "the last backup there has writes that this node lacks: it was made from a newer or "
+        "another copy of the cluster's data",
+        index);
+  }
+  return refuse(fmt::format("the last backup there is newer than the data of this node: it has "
+                            "everything up to entry {}, this node up to {}",
+                            index, claim.seen),
+                index);
+}
+
+Result<std::optional<std::string>> last_name(Storage& storage, const std::string& name,
+                                             bool timestamp) {
+  if (!timestamp) return std::optional(name);
+  const Result<std::vector<std::string>> names = storage.list();
+  if (!names.ok()) return names.error();
+  return newest_until(*names, name, WallTime::max());
+}
+
+Result<std::optional<Stored>> last_backup(Storage& storage, const std::string& name,
+                                          bool timestamp) {
+  const Result<std::optional<std::string>> last = last_name(storage, name, timestamp);
+  if (!last.ok()) return last.error();
+  return *last ? storage.find(**last) : std::optional<Stored>();
+}
+
+// Each line has an index and a cluster, which may be empty: "42 0b3c...".
+std::vector<Version> read_versions(FileSystem& files, const std::string& path) {
+  const Result<Bytes> text = files.read_file(path);
+  std::vector<Version> origins;
+  if (!text.ok()) return origins;
+  BytesView left = *text;
+  while (!left.empty()) {
+    const BytesView line = left.substr(0, left.find('\n'));
+    left.remove_prefix(std::min(line.size() + 1, left.size()));
+    const std::size_t space = std::min(line.find(' '), line.size());
+    const auto index = to_number(line.substr(0, space));
+    if (index) origins.push_back({*index, std::string(trimmed(line.substr(space)))});
+  }
+  return origins;
+}
+
+Status write_versions(FileSystem& files, const std::string& path,
+                      const std::vector<Version>& versions) {
+  Bytes text;
+  for (const Version& each : versions) text += fmt::format("{} {}\n", each.index, each.cluster);
+  return files.replace_file(path, text);
+}
+
+Status add_origin(FileSystem& files, const std::string& path, const Version& origin) {
+  std::vector<Version> origins = read_versions(files, path);
+  if (std::ranges::find(origins, origin) != origins.end()) return {};
+  origins.push_back(origin);
+  return write_versions(files, path, origins);
+}
+
+}  // namespace rqlite::backup

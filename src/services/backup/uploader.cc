@@ -1,0 +1,274 @@
+#include "services/backup/uploader.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "common/base/duration.h"
+#include "common/base/gzip.h"
+#include "common/base/log.h"
+#include "services/backup/gentle_writer.h"
+#include "services/backup/object_names.h"
+#include "services/backup/scratch_writer.h"
+
+namespace rqlite::backup {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr int kCopyAttempts = 11;  // the first, and ten more
+constexpr auto kCopyPause = 500ms;
+
+constexpr std::string_view kCannotSee = "cannot see whose backup is there";
+
+}  // namespace
+
+Uploader::Uploader(BackupConfig config, Dependencies dependencies)
+    : config_(std::move(config)),
+      place_(text_of(config_.place)),
+      deps_(std::move(dependencies)),
+      forks_(read_versions(deps_.files, deps_.forks_path)) {
+  if (config_.keep > 0) retention_.emplace(deps_.storage, name_of(config_.place), config_.keep);
+}
+
+UploadReport Uploader::report() const {
+  MutexLock lock(mutex_);
+  return report_;
+}
+
+void Uploader::count(const std::function<void(UploadReport&)>& change) {
+  MutexLock lock(mutex_);
+  change(report_);
+}
+
+void Uploader::skip(std::uint64_t UploadReport::* why) {
+  count([&](UploadReport& report) {
+    report.*why += 1;
+    report.is_failing = false;
+  });
+}
+
+bool Uploader::leads() {
+  const bool leads = deps_.database.leads();
+  if (std::exchange(leads_, leads) == leads) return leads;
+  is_scheduled_ = false;
+  next_look_ = {};
+  count([](UploadReport& report) {
+    report.is_failing = false;
+    report.complete_at.reset();
+  });
+  return leads;
+}
+
+Claim Uploader::claim_of(const Version& version) {
+  return {version.cluster, version.index,    deps_.database.seen(),
+          deps_.origins,   config_.replaces, forks_};
+}
+
+bool Uploader::is_of_copy(const Version& stored, const Claim& claim) {
+  const std::uint64_t start = deps_.database.term_start();
+  if (stored.cluster != claim.cluster || stored.index <= start || sent_.contains(stored.index)) {
+    return false;
+  }
+  // It could also be that of the next leader.
+  return deps_.database.confirm_leadership().ok() && deps_.database.term_start() == start;
+}
+
+Result<std::optional<Stored>> Uploader::look(Claim& claim) {
+  Result<std::optional<Stored>> last = last_backup();
+  if (leads_ && last.ok() && *last && forks_ != std::vector{(*last)->version} &&
+      is_of_copy((*last)->version, claim)) {
+    claim.forks = forks_ = {(*last)->version};
+    if (const Status kept = write_versions(deps_.files, deps_.forks_path, forks_); !kept.ok()) {
+      warn("uploader", "cannot record that the last backup is of other data: {}", kept.text());
+    }
+  }
+  next_look_ = later(deps_.clock.now(), kLookAgainAfter);
+  is_scheduled_ |= last.ok() || is_listing_denied(last.error());
+  if (last.ok()) {
+    newest_ = *last && (*last)->version.cluster == claim.cluster ? *last : std::nullopt;
+  }
+  const WallTime now = deps_.clock.wall_now();
+  count([&](UploadReport& report) {
+    if (last.ok()) {
+      report.has_looked = true;
+      report.newest_at =
+          newest_ && newest_->at != WallTime() ? std::optional(newest_->at) : std::nullopt;
+    }
+    if (!leads_) return;
+    if (newest_ && has_all(newest_->version, claim)) report.complete_at = now;
+    if (!report.complete_at) report.complete_at = report.newest_at.value_or(now);
+  });
+  return last;
+}
+
+bool Uploader::expects_newer(const Version& version) const {
+  if (!newest_) return true;
+  return newest_->version.index < version.index &&
+         deps_.clock.wall_now() - newest_->at >= config_.interval;
+}
+
+std::optional<std::chrono::nanoseconds> Uploader::watch() {
+  const bool is_leader = leads();
+  if ((is_leader && is_scheduled_) || deps_.clock.now() < next_look_) return std::nullopt;
+  const Version version = deps_.database.version();
+  if (version.index == 0 || (!is_leader && !expects_newer(version))) return std::nullopt;
+  Claim claim = claim_of(version);
+  const Result<std::optional<Stored>> last = look(claim);
+  if (!is_leader) return std::nullopt;
+  count([&](UploadReport& report) { report.is_failing = !is_scheduled_; });
+  if (!is_scheduled_) {
+    log("uploader", "cannot see the last backup in {}: {}", place_, last.error().text());
+    return std::nullopt;
+  }
+  if (!newest_) return Nanos::zero();
+  const Nanos age = deps_.clock.wall_now() - newest_->at;
+  return config_.interval - std::clamp(age, Nanos::zero(), config_.interval);
+}
+
+void Uploader::check() {
+  if (!leads()) return;
+  const Version version = deps_.database.version();
+  count([](UploadReport& report) { report.checks++; });
+  if (version.index == 0) return skip(&UploadReport::skipped);
+  Claim claim = claim_of(version);
+  const Result<std::optional<Stored>> last = look(claim);
+  const bool is_there = last.ok() && *last && has_all((*last)->version, claim);
+  // The backup of an idle database is made again if the last one was deleted or replaced.
+  const bool is_idle = version.index <= report().last_index;
+  if (is_idle && (is_there || !last.ok())) return skip(&UploadReport::skipped);
+  if (is_there) return skip(&UploadReport::skipped_there);
+  if (report().uploads == 0 && !(last.ok() && *last)) {
+    log("uploader", "failed to get current ID from {}: {}", place_,
+        last.ok() ? "there is no backup yet" : last.error().text());
+    count([](UploadReport& report) { report.unknown_there++; });
+  }
+  const Status status = make_backup(claim, last);
+  if (!status.ok()) log("uploader", "failed to upload to {}: {}", place_, status.text());
+  count([&](UploadReport& report) { report.is_failing = !status.ok(); });
+}
+
+Result<std::optional<Stored>> Uploader::last_backup() {
+  return backup::last_backup(deps_.storage, name_of(config_.place), config_.timestamp);
+}
+
+Status Uploader::may_store(const Result<std::optional<Stored>>& last, const Claim& claim) {
+  if (!last.ok()) {
+    // The right to list objects is optional, and a new name replaces nothing.
+    return is_listing_denied(last.error()) ? Status() : last.error().with_context(kCannotSee);
+  }
+  if (!*last || (*last)->is_stray) return {};
+  return config_.timestamp ? may_follow((*last)->version, claim) : may_replace(**last, claim);
+}
+
+Status Uploader::make_backup(const Claim& claim, const Result<std::optional<Stored>>& last) {
+  if (Status allowed = may_store(last, claim); !allowed.ok()) {
+    count([](UploadReport& report) { report.failed_uploads++; });
+    return allowed;
+  }
+  const Result<std::unique_ptr<File>> content = copy();
+  if (!content.ok()) return content.error();
+  const Status status = upload(**content, claim);
+  free_gently(**content, deps_.clock, deps_.sleeper);
+  return status;
+}
+
+Result<std::unique_ptr<File>> Uploader::copy() {
+  for (int attempt = 1;; attempt++) {
+    Result<std::unique_ptr<File>> made = copy_once();
+    if (made.ok()) {
+      count([](UploadReport& report) { report.copies++; });
+      return made;
+    }
+    const bool may_recover = made.error().code() != Code::kDiskFull && attempt < kCopyAttempts;
+    if (!may_recover || !deps_.sleeper.sleep(kCopyPause)) {
+      count([](UploadReport& report) { report.failed_copies++; });
+      return made;
+    }
+  }
+}
+
+Result<std::unique_ptr<File>> Uploader::copy_once() {
+  const std::string path = deps_.scratch_path();
+  Result<std::unique_ptr<File>> made = deps_.files.open(path, FileSystem::Open::kCreateOrTruncate);
+  if (!made.ok()) return made;
+  // An unlinked file is freed when it is closed, however this process ends.
+  Status status = deps_.files.remove(path);
+  if (status.ok()) status = write_copy(**made, parent_directory(path));
+  if (status.ok()) return made;
+  free_gently(**made, deps_.clock, deps_.sleeper);
+  return status;
+}
+
+Status Uploader::write_copy(File& to, const std::string& folder) {
+  ScratchWriter writer({deps_.files, deps_.clock, deps_.sleeper, deps_.free_bytes_min}, to, folder);
+  Gzip gzip;
+  RETURN_IF_ERROR(deps_.database.copy(config_.vacuum, [&](BytesView piece) {
+    if (config_.compress) {
+      gzip.add(piece, writer.waiting);
+    } else {
+      writer.waiting += piece;
+    }
+    return writer.write_if_large();
+  }));
+  if (config_.compress) gzip.finish(writer.waiting);
+  return writer.write();
+}
+
+Status Uploader::upload(File& content, const Claim& claim) {
+  const Result<std::uint64_t> size = content.size();
+  if (!size.ok()) return size.error();
+  const std::string& plain_name = name_of(config_.place);
+  const std::string name =
+      config_.timestamp ? with_stamp(plain_name, deps_.clock.wall_now()) : plain_name;
+  const TimePoint began = deps_.clock.now();
+  const Status stored = store(name, content, claim);
+  if (!stored.ok()) {
+    count([](UploadReport& report) { report.failed_uploads++; });
+    return stored;
+  }
+  const std::chrono::nanoseconds took = deps_.clock.now() - began;
+  newest_ =
+      Stored{.version = {claim.changed, claim.cluster}, .mark = "", .at = deps_.clock.wall_now()};
+  count([&](UploadReport& report) {
+    report.has_looked = true;
+    report.newest_at = report.complete_at = newest_->at;
+    report.uploads++;
+    report.bytes += *size;
+    report.last_bytes = *size;
+    report.last_index = claim.changed;
+    report.last_at = newest_->at;
+    report.last_took = took;
+  });
+  log("uploader", "completed auto upload of {} to {} in {}", format_bytes(*size), place_,
+      format_duration(took));
+  if (const Status deleted = retention_ ? retention_->delete_outdated(name, claim) : Status();
+      !deleted.ok()) {
+    log("uploader", "cannot list the backups in {}, to delete old ones: {}", place_,
+        deleted.text());
+  }
+  return {};
+}
+
+Status Uploader::store(const std::string& name, File& content, const Claim& claim) {
+  // The copy may have taken long enough for another node to lead and to store its backup.
+  Result<std::optional<Stored>> there = last_backup();
+  RETURN_IF_ERROR(may_store(there, claim));
+  if (config_.timestamp) {
+    // A backup of the same second has the same name.
+    there = deps_.storage.find(name);
+    if (!there.ok()) return there.error().with_context(kCannotSee);
+    if (*there) RETURN_IF_ERROR(may_replace(**there, claim));
+  }
+  sent_.insert(claim.changed);  // the storage may have it even if put() fails
+  RETURN_IF_ERROR(deps_.storage.put(name, content, {claim.changed, claim.cluster}, *there));
+  sent_ = {claim.changed};
+  return {};
+}
+
+TimePoint next_check(TimePoint start, std::chrono::nanoseconds interval, TimePoint now) {
+  const auto passed = (now - start) / interval;
+  return later(start + passed * interval, interval);
+}
+
+}  // namespace rqlite::backup

@@ -1,0 +1,149 @@
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "common/base/clock.h"
+#include "common/base/file_system.h"
+#include "common/base/mutex.h"
+#include "common/base/pause.h"
+#include "services/backup/config.h"
+#include "services/backup/retention.h"
+#include "services/backup/storage.h"
+#include "services/backup/succession.h"
+
+namespace rqlite::backup {
+
+// The database that is backed up.
+class Database {
+ public:
+  virtual ~Database() = default;
+
+  // Whether this node leads its cluster: only the leader makes backups.
+  virtual bool leads() = 0;
+  // As of the last entry that may have changed the data; index 0 if there has been none.
+  virtual Version version() = 0;
+  // The last entry that the database has seen, whether or not it changed the data.
+  virtual std::uint64_t seen() = 0;
+  // On a leader: an entry at the start of its term. Earlier leaders have seen no later one.
+  virtual std::uint64_t term_start() = 0;
+  // Blocks until a majority has confirmed that this node still leads.
+  virtual Status confirm_leadership() = 0;
+  // Passes a copy of the database to `take`, with everything up to the last version() and perhaps
+  // more. Blocks. `vacuum`: the copy has no free pages.
+  virtual Status copy(bool vacuum, const OnPiece& take) = 0;
+  // Whether a database could begin with the file at `path`. Blocks. kInvalid: it could not.
+  virtual Status check_copy(const std::string& path) = 0;
+};
+
+// Counts since the start of the node, and the last upload.
+struct UploadReport {
+  std::uint64_t checks = 0;  // whether there is anything new
+  std::uint64_t copies = 0;  // of the database
+  std::uint64_t failed_copies = 0;
+  std::uint64_t uploads = 0;
+  std::uint64_t failed_uploads = 0;
+  std::uint64_t skipped = 0;        // nothing had changed
+  std::uint64_t skipped_there = 0;  // the storage had this version from an earlier run
+  std::uint64_t unknown_there = 0;  // the storage did not say which version it has
+  std::uint64_t bytes = 0;
+  std::uint64_t last_bytes = 0;
+  std::uint64_t last_index = 0;  // 0: none since the start
+  WallTime last_at;
+  std::chrono::nanoseconds last_took{0};
+  bool is_failing = false;  // the last attempt failed
+
+  // The newest backup of this cluster in the storage, whichever node has made it.
+  bool has_looked = false;  // the storage has said whether there is one
+  std::optional<WallTime> newest_at;
+  // When the storage last had all data, as far as this leader knows, or else when it began to look;
+  // nullopt if this node does not lead.
+  std::optional<WallTime> complete_at;
+};
+
+// Decides whether a backup is due, and makes it. The copy goes to a temporary file first, so that a
+// slow network holds up neither the database nor another try.
+//
+// Has no thread: the caller calls check() at each interval, and watch() often. report() is
+// thread-safe.
+class Uploader {
+ public:
+  struct Dependencies {
+    Database& database;  // these must outlive *this
+    Storage& storage;
+    FileSystem& files;
+    const Clock& clock;
+    Sleeper& sleeper;
+    std::vector<Version> origins;               // as in Claim
+    std::function<std::string()> scratch_path;  // a new one each time
+    std::uint64_t free_bytes_min = 0;           // stay free on the disk of these files
+    std::string forks_path = {};                // keeps Claim::forks over a restart
+  };
+  Uploader(BackupConfig config, Dependencies dependencies);
+
+  // The least time between two requests of watch() to the storage.
+  static constexpr std::chrono::nanoseconds kLookAgainAfter = std::chrono::minutes(1);
+
+  void check() EXCLUDES(mutex_);
+  // Keeps the report's newest backup up to date, also on nodes that do not lead. After this node
+  // has begun to lead, returns once in how much time the next backup is due: the interval counts
+  // from the last backup, so that neither restarts nor elections postpone the next one.
+  std::optional<std::chrono::nanoseconds> watch() EXCLUDES(mutex_);
+  [[nodiscard]] UploadReport report() const EXCLUDES(mutex_);
+
+ private:
+  void count(const std::function<void(UploadReport&)>& change) EXCLUDES(mutex_);
+  // Counts a check that has found nothing to do.
+  void skip(std::uint64_t UploadReport::* why) EXCLUDES(mutex_);
+  // Whether this node leads. Forgets what it knew as the leader if it does not.
+  bool leads() EXCLUDES(mutex_);
+  Claim claim_of(const Version& version);
+  Result<std::optional<Stored>> last_backup();
+  // Returns last_backup(), and notes it for the report, and in `claim` if it is a fork.
+  Result<std::optional<Stored>> look(Claim& claim) EXCLUDES(mutex_);
+  // Only this leader can have made a backup with entries of its term. Any other one is from a copy
+  // of the cluster, even once this node has reached its index.
+  bool is_of_copy(const Version& stored, const Claim& claim);
+  // Whether another node should have stored a newer backup than the known one by now.
+  [[nodiscard]] bool expects_newer(const Version& version) const;
+  // Ok if a backup with this claim may come after `last`, the outcome of last_backup().
+  Status may_store(const Result<std::optional<Stored>>& last, const Claim& claim);
+  // Tries several times: readers may block a snapshot for a while.
+  Result<std::unique_ptr<File>> copy() EXCLUDES(mutex_);
+  Result<std::unique_ptr<File>> copy_once();
+  // Writes the database, compressed if configured, to the empty file `to` in `folder`.
+  Status write_copy(File& to, const std::string& folder);
+  // `claim` is from before the copy: what the database sees later is not in the backup.
+  Status make_backup(const Claim& claim, const Result<std::optional<Stored>>& last)
+      EXCLUDES(mutex_);
+  Status upload(File& content, const Claim& claim) EXCLUDES(mutex_);
+  // Stores `content` under `name` if nothing forbids it now.
+  Status store(const std::string& name, File& content, const Claim& claim);
+
+  const BackupConfig config_;
+  const std::string place_;  // for the log
+  const Dependencies deps_;
+  std::optional<Retention> retention_;  // nullopt: all backups stay
+
+  bool leads_ = false;
+  bool is_scheduled_ = false;     // this leader has learnt when its first backup is due
+  std::optional<Stored> newest_;  // of this cluster
+  TimePoint next_look_{};
+  std::vector<Version> forks_;
+  std::set<std::uint64_t> sent_;  // indexes of the last stored backup, and of later attempts
+
+  mutable Mutex mutex_;
+  UploadReport report_ GUARDED_BY(mutex_);
+};
+
+// The first of the times `start` + n * `interval` that is later than `now`: what was due during a
+// long upload is left out.
+TimePoint next_check(TimePoint start, std::chrono::nanoseconds interval, TimePoint now);
+
+}  // namespace rqlite::backup

@@ -1,0 +1,104 @@
+#include "services/backup/verifier.h"
+
+#include <memory>
+#include <utility>
+
+#include "common/base/duration.h"
+#include "common/base/file_system.h"
+#include "common/base/log.h"
+#include "services/backup/gentle_writer.h"
+#include "services/backup/restore.h"
+#include "services/backup/succession.h"
+
+namespace rqlite::backup {
+namespace {
+
+// Whether this is about the backup, and not about the moment.
+bool is_verdict(const Status& outcome) {
+  return outcome.ok() || outcome.code() == Code::kInvalid || outcome.code() == Code::kFailed;
+}
+
+// An error of this machine, which says nothing about the backup.
+Status local(const Status& error) {
+  return error.ok() ? Status() : Status(Code::kUnavailable, error.text());
+}
+
+}  // namespace
+
+Verifier::Verifier(const BackupConfig& config, Dependencies dependencies)
+    : place_(text_of(config.place)),
+      plain_name_(name_of(config.place)),
+      timestamp_(config.timestamp),
+      deps_(std::move(dependencies)),
+      next_(deps_.scratch.clock.now()) {}
+
+std::optional<Verification> Verifier::last() const {
+  MutexLock lock(mutex_);
+  return last_;
+}
+
+void Verifier::watch() {
+  if (deps_.database.leads()) return;
+  MutexLock lock(mutex_);
+  if (!last_ || last_->outcome.ok()) return;
+  last_.reset();
+  next_ = deps_.scratch.clock.now();
+}
+
+void Verifier::check() {
+  const Clock& clock = deps_.scratch.clock;
+  const bool is_due = clock.now() >= next_;
+  if (!deps_.database.leads() || (!is_due && !unusable_)) return;
+  // The uploader reports a storage that does not answer, and makes the first backup.
+  const Result<std::optional<std::string>> name = last_name(deps_.storage, plain_name_, timestamp_);
+  if (!name.ok() || !*name) return;
+  const Result<std::optional<Stored>> there = deps_.storage.find(**name);
+  if (!there.ok() || !*there || (!is_due && *there == unusable_)) return;
+  const TimePoint began = clock.now();
+  const Status outcome = verify(**name);
+  next_ = later(clock.now(), is_verdict(outcome) ? kInterval : kTryAgainAfter);
+  unusable_ = is_verdict(outcome) && !outcome.ok() ? *there : std::nullopt;
+  if (!is_verdict(outcome)) {
+    return log("uploader", "cannot verify the backup {} in {} now: {}", **name, place_,
+               outcome.text());
+  }
+  {
+    MutexLock lock(mutex_);
+    last_ = Verification{clock.wall_now(), outcome};
+  }
+  if (outcome.ok()) {
+    log("uploader", "verified the backup {} in {} in {}: a restore works", **name, place_,
+        format_duration(clock.now() - began));
+  } else {
+    warn("uploader", "the backup {} in {} cannot be restored: {}", **name, place_, outcome.text());
+  }
+}
+
+Status Verifier::verify(const std::string& name) {
+  FileSystem& files = deps_.scratch.files;
+  const std::string path = deps_.scratch_path();
+  const Result<std::unique_ptr<File>> file = files.open(path, FileSystem::Open::kCreatePrivate);
+  if (!file.ok()) return local(file.error());
+  Status outcome = restore(name, **file, parent_directory(path));
+  if (outcome.ok()) {
+    outcome = deps_.database.check_copy(path);
+    if (outcome.code() != Code::kInvalid) outcome = local(outcome);
+  }
+  if (const Status removed = files.remove(path); !removed.ok()) {
+    log("uploader", "cannot remove a temporary file: {}", removed.text());
+  }
+  free_gently(**file, deps_.scratch.clock, deps_.scratch.sleeper);
+  return outcome;
+}
+
+Status Verifier::restore(const std::string& name, File& to, const std::string& folder) {
+  ScratchWriter writer(deps_.scratch, to, folder);
+  const auto take = [&](BytesView piece) {
+    writer.waiting += piece;
+    return local(writer.write_if_large());
+  };
+  RETURN_IF_ERROR(fetch(deps_.storage, name, take, Nanos::zero()).status());
+  return local(writer.write());
+}
+
+}  // namespace rqlite::backup

@@ -1,0 +1,66 @@
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+
+#include "common/base/clock.h"
+#include "common/base/mutex.h"
+#include "common/base/status.h"
+#include "services/backup/config.h"
+#include "services/backup/scratch_writer.h"
+#include "services/backup/storage.h"
+#include "services/backup/uploader.h"
+
+namespace rqlite::backup {
+
+// What the last verification has shown.
+struct Verification {
+  WallTime at;
+  Status outcome;  // ok: a restore would work
+};
+
+// Restores the last backup to a temporary file once a day, to know whether that works.
+//
+// Has no thread: the caller calls check() at each interval and watch() often, and only the leader
+// verifies. last() is thread-safe. What says nothing about the backup, such as a broken connection
+// or a full disk, is logged, and tried again after an hour. After an unusable backup, the next one
+// is verified at once.
+class Verifier {
+ public:
+  static constexpr std::chrono::nanoseconds kInterval = std::chrono::hours(24);
+  static constexpr std::chrono::nanoseconds kTryAgainAfter = std::chrono::hours(1);
+
+  struct Dependencies {
+    Database& database;  // these must outlive *this
+    Storage& storage;
+    Scratch scratch;
+    std::function<std::string()> scratch_path;  // a new one each time
+  };
+  Verifier(const BackupConfig& config, Dependencies dependencies);
+
+  void check() EXCLUDES(mutex_);
+  // Forgets an unusable backup if this node no longer leads: it would not learn of a better one.
+  void watch() EXCLUDES(mutex_);
+  // Nullopt: there was none since the start.
+  [[nodiscard]] std::optional<Verification> last() const EXCLUDES(mutex_);
+
+ private:
+  // Restores the backup `name` to a file, and checks that.
+  Status verify(const std::string& name);
+  Status restore(const std::string& name, File& to, const std::string& folder);
+
+  const std::string place_;  // for the log
+  const std::string plain_name_;
+  const bool timestamp_;
+  const Dependencies deps_;
+  TimePoint next_;
+  std::optional<Stored> unusable_;  // the backup of the last attempt, if it failed
+
+  mutable Mutex mutex_;
+  std::optional<Verification> last_ GUARDED_BY(mutex_);
+};
+
+}  // namespace rqlite::backup

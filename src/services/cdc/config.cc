@@ -1,0 +1,175 @@
+#include "services/cdc/config.h"
+
+#include <algorithm>
+#include <optional>
+#include <string_view>
+
+#include "common/base/duration.h"
+#include "common/base/text.h"
+#include "common/base/text_encoding.h"
+#include "common/json/config.h"
+#include "services/cdc/table_filter.h"
+
+namespace rqlite::cdc {
+namespace {
+
+// rqlite has whole nanoseconds; its documentation also has texts such as "250ms".
+Status read_time(const ConfigObject& from, std::string_view name, std::chrono::nanoseconds& to) {
+  std::int64_t number = 0;
+  std::chrono::nanoseconds time{0};
+  if (from.read(name, number).ok()) {
+    time = std::chrono::nanoseconds(number);
+  } else {
+    std::string text;
+    RETURN_IF_ERROR(from.read(name, text));
+    const std::optional<std::chrono::nanoseconds> parsed = parse_duration(text);
+    if (!parsed) return invalid(std::string(name) + " is not a duration such as \"250ms\"");
+    time = *parsed;
+  }
+  if (time.count() > 0) to = time;  // anything else means the default
+  return {};
+}
+
+Status read_policy(const ConfigObject& from, bool& backs_off) {
+  constexpr std::string_view kName = "transmit_retry_policy";
+  std::int64_t number = 0;
+  if (from.read(kName, number).ok()) {
+    backs_off = number == 1;
+    return {};
+  }
+  std::string text;
+  RETURN_IF_ERROR(from.read(kName, text));
+  backs_off = text == "ExponentialRetryPolicy";
+  if (backs_off || text == "LinearRetryPolicy") return {};
+  return invalid(std::string(kName) + " is neither LinearRetryPolicy nor ExponentialRetryPolicy");
+}
+
+Status read_count(const ConfigObject& from, std::string_view name, std::uint64_t& to) {
+  std::int64_t number = 0;
+  RETURN_IF_ERROR(from.read(name, number));
+  if (number > 0) to = static_cast<std::uint64_t>(number);
+  return {};
+}
+
+Status read_tls(const ConfigObject& from, curl::Client::Options& to) {
+  const Result<ConfigObject> tls = from.object("tls");
+  if (!tls.ok()) return tls.error();
+  RETURN_IF_ERROR(tls->read("ca_cert_file", to.ca_file));
+  RETURN_IF_ERROR(tls->read("cert_file", to.certificate_file));
+  RETURN_IF_ERROR(tls->read("key_file", to.key_file));
+  RETURN_IF_ERROR(tls->read("server_name", to.server_name));
+  bool any_server = false;
+  RETURN_IF_ERROR(tls->read("insecure_skip_verify", any_server));
+  to.verify_server = !any_server;
+  if (to.certificate_file.empty() || to.key_file.empty()) {
+    to.certificate_file.clear();
+    to.key_file.clear();
+  }
+  return {};
+}
+
+Result<Config> read_object(const ConfigObject& from) {
+  Config config;
+  RETURN_IF_ERROR(from.read("endpoint", config.endpoint));
+  RETURN_IF_ERROR(from.read("service_id", config.service_id));
+  RETURN_IF_ERROR(from.read("row_ids_only", config.row_ids_only));
+  RETURN_IF_ERROR(from.read("table_filter", config.table_filter));
+  RETURN_IF_ERROR(read_tls(from, config.tls));
+  RETURN_IF_ERROR(read_count(from, "max_batch_size", config.batch_size));
+  RETURN_IF_ERROR(read_time(from, "max_batch_delay", config.batch_delay));
+  RETURN_IF_ERROR(read_time(from, "high_watermark_interval", config.watermark_interval));
+  RETURN_IF_ERROR(read_time(from, "transmit_timeout", config.timeout));
+  RETURN_IF_ERROR(read_count(from, "transmit_max_retries", config.attempts_max));
+  RETURN_IF_ERROR(read_policy(from, config.backs_off));
+  RETURN_IF_ERROR(read_time(from, "transmit_min_backoff", config.wait_min));
+  RETURN_IF_ERROR(read_time(from, "transmit_max_backoff", config.wait_max));
+  if (Result<TableFilter> filter = TableFilter::compile(config.table_filter); !filter.ok()) {
+    return filter.error();
+  }
+  from.warn_of_unknown_keys("-cdc-config");
+  return config;
+}
+
+bool is_url(std::string_view text) {
+  return text.starts_with("http://") || text.starts_with("https://");
+}
+
+// Where the login of a URL begins and ends; both are npos if it has none.
+struct Login {
+  std::size_t begin = std::string::npos;
+  std::size_t end = std::string::npos;
+};
+Login login_in(const std::string& url) {
+  const std::size_t host = url.find("://");
+  if (host == std::string::npos) return {};
+  const std::size_t end = url.substr(0, url.find('/', host + 3)).rfind('@');
+  return end == std::string::npos || end < host ? Login() : Login{host + 3, end};
+}
+
+// The scheme, host and port of a URL without a login.
+std::string server_of(const std::string& url) {
+  return to_lower(url.substr(0, url.find_first_of("/?#", url.find("://") + 3)));
+}
+
+}  // namespace
+
+Result<Config> read_config(const std::string& value, FileSystem& files) {
+  constexpr const char* kFailed = "failed to create CDC config";
+  Config config;
+  if (value == "stdout" || is_url(value)) {
+    config.endpoint = value;
+  } else {
+    const Result<Bytes> text = read_text_file(files, value);
+    if (!text.ok()) return text.error().with_context(kFailed);
+    const Result<ConfigObject> object = ConfigObject::parse(*text);
+    if (!object.ok()) return object.error().with_context(kFailed);
+    Result<Config> read = read_object(*object);
+    if (!read.ok()) return read.error().with_context(kFailed);
+    config = std::move(*read);
+    if (to_lower(config.endpoint) == "stdout") config.endpoint = "stdout";
+  }
+  config.tls.uses_proxies = false;
+  constexpr const char* kNoService = "failed to create CDC Service";
+  if (!config.is_stdout() && !is_url(to_lower(config.endpoint))) {
+    const std::size_t colon = config.endpoint.find(':');
+    const std::string scheme =
+        colon == std::string::npos ? "" : to_lower(config.endpoint.substr(0, colon));
+    return invalid("cdc: unsupported scheme \"" + scheme + "\"")
+        .with_context("failed to create sink")
+        .with_context(kNoService);
+  }
+  for (const std::string& file :
+       {config.tls.ca_file, config.tls.certificate_file, config.tls.key_file}) {
+    if (file.empty()) continue;
+    if (const Result<Bytes> content = files.read_file(file); !content.ok()) {
+      return content.error().with_context("failed to build TLS config").with_context(kNoService);
+    }
+  }
+  return config;
+}
+
+std::string shown_endpoint(const std::string& endpoint) {
+  const Login login = login_in(endpoint);
+  if (login.end == std::string::npos) return endpoint;
+  const std::size_t colon = endpoint.find(':', login.begin);
+  if (colon >= login.end) return endpoint;
+  return endpoint.substr(0, colon + 1) + "xxxxx" + endpoint.substr(login.end);
+}
+
+std::string redirected_endpoint(const std::string& from, const std::string& to) {
+  const Login login = login_in(from);
+  if (login.end == std::string::npos || login_in(to).end != std::string::npos) return to;
+  const std::string text = from.substr(login.begin, login.end + 1 - login.begin);
+  const std::string without = from.substr(0, login.begin) + from.substr(login.end + 1);
+  if (server_of(without) != server_of(to)) return to;
+  return to.substr(0, to.find("://") + 3) + text + to.substr(to.find("://") + 3);
+}
+
+std::chrono::nanoseconds wait_after(std::uint64_t failures, const Config& config) {
+  if (!config.backs_off) return config.wait_min;
+  std::chrono::nanoseconds wait = config.wait_min;
+  for (std::uint64_t i = 0; i < failures && wait < config.wait_max; i++) wait *= 2;
+  return std::min(wait, config.wait_max);
+}
+
+}  // namespace rqlite::cdc

@@ -1,0 +1,137 @@
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <deque>
+#include <optional>
+#include <vector>
+
+#include "common/base/bytes.h"
+#include "common/base/clock.h"
+#include "common/base/status.h"
+#include "services/queue/batcher.h"
+#include "storage/command/result.h"
+#include "storage/raft/types.h"
+
+namespace rqlite::queue {
+
+// The batches in flight, in order, until the leader is known to have applied them.
+//
+// Several may be in flight. The target applies a batch only once, and only after its predecessors
+// (replica::BatchSink). So after a failure the batch and its successors are sent again, in order,
+// until all are applied. A batch that can never be stored is replaced by requests that only fail.
+// Has no thread, lock or clock. Not thread-safe.
+class Pipeline {
+ public:
+  struct Limits {
+    std::size_t batches = 4;
+    std::size_t bytes = 16 << 20;      // with this many in flight, no batch is added
+    std::size_t statements = 1 << 19;  // likewise, because their results take memory
+  };
+
+  // A batch to be sent.
+  struct Send {
+    std::uint64_t first = 0;  // number of its first request
+    std::uint64_t attempt = 0;
+    Bytes batch;
+    // If set, the batch is in the log at this index. Ask the leader whether it has applied it,
+    // instead of sending it again.
+    std::optional<raft::Index> stored_at;
+  };
+
+  // The results of a batch.
+  struct BatchOutcome {
+    raft::Index index;
+    std::vector<command::RequestResult> results;
+  };
+
+  // A batch that was applied.
+  struct CompletedBatch {
+    std::vector<Request> requests;
+    BatchOutcome outcome;
+    std::chrono::nanoseconds took{};  // since it was added
+  };
+
+  explicit Pipeline(Limits limits) : limits_(limits) {}
+
+  // Whether another batch may be added.
+  [[nodiscard]] bool has_room() const;
+  // Adds the next batch, whose oldest request arrived at `arrived`. Precondition: has_room().
+  void add(std::vector<Request> requests, TimePoint arrived, TimePoint now);
+
+  // When the next batch must be sent; nullopt if none is waiting for that.
+  [[nodiscard]] std::optional<TimePoint> due() const;
+  // Returns the next batch to send, and marks it as sent. Nullopt if there is none now.
+  [[nodiscard]] std::optional<Send> next_to_send(TimePoint now);
+
+  // The batch of this attempt is committed.
+  void committed(std::uint64_t first, std::uint64_t attempt);
+  // This node has applied the batch, so it is committed. It stays until the leader has applied it
+  // too, because a client that reads from the leader might miss it.
+  void applied_here(std::uint64_t first, BatchOutcome outcome);
+  // The leader has applied the batch, with the results `told`: removes and returns it. Nullopt if
+  // it was removed before. Results that this node saw itself take precedence, because a repeated
+  // batch may get less complete ones.
+  [[nodiscard]] std::optional<CompletedBatch> applied(std::uint64_t first, BatchOutcome told,
+                                                      TimePoint now);
+  // The attempt failed, or its outcome is unknown. Returns true if the batch can never be stored,
+  // and was now replaced by requests that only fail.
+  bool failed(std::uint64_t first, const Status& why, TimePoint now);
+
+  // For shutdown, when the leader is not asked any more. The first removes the first batch if this
+  // node has applied it, the second removes all requests.
+  [[nodiscard]] std::optional<CompletedBatch> take_applied_here(TimePoint now);
+  [[nodiscard]] std::vector<Request> take_all();
+  // Whether there are batches, and this node has applied all of them.
+  [[nodiscard]] bool is_applied_here() const;
+
+  [[nodiscard]] std::size_t batches() const { return in_flight_.size(); }
+  [[nodiscard]] std::size_t requests() const { return requests_; }
+  [[nodiscard]] std::size_t bytes() const { return bytes_; }
+  // Arrival of the oldest request. Precondition: batches() > 0.
+  [[nodiscard]] TimePoint oldest() const { return in_flight_.front().arrived; }
+  // The highest number up to which all requests are applied, or committed; 0: none yet.
+  [[nodiscard]] std::uint64_t applied_to() const { return applied_; }
+  [[nodiscard]] std::uint64_t committed_to() const { return committed_; }
+  // The highest number that may be stored if nothing more is sent: its batch was sent, and no
+  // answer has ruled it out. If a batch is not stored, neither are its successors.
+  [[nodiscard]] std::uint64_t possible_to() const;
+
+ private:
+  struct InFlightBatch {
+    std::uint64_t first = 0;
+    std::vector<Request> requests;
+    Bytes batch;
+    TimePoint arrived;  // of the oldest request
+    TimePoint taken;
+    std::uint64_t attempt = 0;  // the last one; 0: must be sent
+    // This batch or an earlier one has failed since the last attempt, so a commit notice for that
+    // attempt does not count.
+    bool in_vain = false;
+    bool committed = false;
+    std::optional<BatchOutcome> here;  // set if this node has applied it
+    bool asks = false;                 // the last attempt only asked whether the leader has, too
+    bool in_doubt = false;             // an earlier attempt may have stored it
+    bool refused = false;              // its requests only fail
+    std::size_t statements = 0;
+
+    [[nodiscard]] std::uint64_t last() const { return first + requests.size() - 1; }
+  };
+  std::deque<InFlightBatch>::iterator find(std::uint64_t first);
+  CompletedBatch complete(std::deque<InFlightBatch>::iterator flight, BatchOutcome outcome,
+                          TimePoint now);
+  void note_progress();
+
+  const Limits limits_;
+  std::deque<InFlightBatch> in_flight_;
+  std::size_t requests_ = 0;
+  std::size_t bytes_ = 0;       // of the batches
+  std::uint64_t attempts_ = 0;  // so far
+  std::chrono::nanoseconds backoff_{};
+  TimePoint not_before_{};
+  std::uint64_t last_added_ = 0;
+  std::uint64_t applied_ = 0;
+  std::uint64_t committed_ = 0;
+};
+
+}  // namespace rqlite::queue

@@ -1,0 +1,216 @@
+#include "services/requests/requests.h"
+
+#include <fmt/format.h>
+
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "cluster/peer/peer_protocol.h"
+#include "services/requests/run_here.h"
+#include "storage/command/request.h"
+#include "storage/replica/cluster_member.h"
+#include "storage/replica/database.h"
+
+namespace rqlite::requests {
+namespace {
+
+constexpr std::size_t kRowsBytesMax = 64 << 20;
+// Of an encoded result. A write may return more than a query.
+constexpr std::size_t kResultBytesMax = 256 << 20;
+
+// Collects the results of a query.
+class QueryResult final : public execution::QuerySink {
+ public:
+  QueryResult(Requests::Then then, std::function<bool()> is_wanted)
+      : then_(std::move(then)), is_wanted_(std::move(is_wanted)) {}
+
+  void begin(bool) override {
+    result_ = {};
+    bytes_ = 0;
+  }
+  void columns(std::vector<std::string> names, std::vector<std::string> types) override {
+    rows_ = std::make_unique<command::Rows>();
+    rows_->columns = std::move(names);
+    rows_->types = std::move(types);
+  }
+  bool row(std::span<const sqlite::ValueView> values) override {
+    const std::size_t before = rows_->values.size();
+    for (const sqlite::ValueView& value : values) rows_->add(value);
+    rows_->count++;
+    bytes_ += rows_->values.size() - before;
+    return bytes_ <= kRowsBytesMax;
+  }
+  void done(double seconds) override {
+    command::StatementResult& result = result_.statements.emplace_back();
+    result.seconds = seconds;
+    result.rows = std::move(rows_);
+  }
+  void failed(std::string error, sqlite::ErrorCodes codes) override {
+    command::StatementResult& result = result_.statements.emplace_back();
+    result.error = std::move(error);
+    result.codes = codes;
+    result.rows = std::make_unique<command::Rows>();
+  }
+  [[nodiscard]] std::size_t kept_bytes() const override { return bytes_; }
+  bool is_wanted() override { return !is_wanted_ || is_wanted_(); }
+  void finished(const Status& status, raft::Index index) override {
+    if (bytes_ > kRowsBytesMax) return then_(Status(Code::kTooLarge, "the result is too large"));
+    if (!status.ok()) return then_(status);
+    then_(Requests::Response{index, std::move(result_)});
+  }
+
+ private:
+  const Requests::Then then_;
+  const std::function<bool()> is_wanted_;
+  command::RequestResult result_;
+  std::unique_ptr<command::Rows> rows_;  // of the current statement
+  std::size_t bytes_ = 0;
+};
+
+class WriteResult final : public replica::WriteCallback {
+ public:
+  explicit WriteResult(Requests::Then then) : then_(std::move(then)) {}
+  void applied(raft::Index index, std::vector<command::RequestResult> results) override {
+    then_(Requests::Response{index, std::move(results.front())});
+  }
+  void failed(const Status& why) override { then_(why); }
+
+ private:
+  const Requests::Then then_;
+};
+
+// Gets the whole result at once.
+class WholeResult final : public Client {
+ public:
+  WholeResult(Requests::Then then, std::function<bool()> is_wanted)
+      : then_(std::move(then)), is_wanted_(std::move(is_wanted)) {}
+  std::unique_ptr<execution::QuerySink> reads() override { return whole_result(then_, is_wanted_); }
+  std::unique_ptr<replica::WriteCallback> writes() override {
+    return std::make_unique<WriteResult>(then_);
+  }
+  void post(std::function<void()> work) override { work(); }
+
+ private:
+  const Requests::Then then_;
+  const std::function<bool()> is_wanted_;
+};
+
+command::RequestFlags flags_of(BytesView request) {
+  return command::RequestReader(command::first_request(request)).flags();
+}
+
+// What the leader answers to a request.
+Result<Requests::Response> response_in(const net::CallResult& result) {
+  constexpr int kNotFound = 404;
+  if (result.response.ok() && result.response->status == kNotFound) {
+    return invalid("the leader runs an earlier release, which does not take this request");
+  }
+  Result<peer::BatchResults> results = forwarding::outcome_in(result, peer::decode_batch_results);
+  if (!results.ok()) return results.error();
+  if (results->results.size() != 1) {
+    return Status(Code::kUnknown, "the leader's answer has not one result");
+  }
+  return Requests::Response{results->index, std::move(results->results.front())};
+}
+
+}  // namespace
+
+Requests::Requests(replica::Database& database, replica::ClusterMember& self,
+                   forwarding::Forwarder& forwarder, const Clock& clock)
+    : database_(database),
+      self_(self),
+      forwarder_(forwarder),
+      route_{encode_call, response_in, kResultBytesMax,
+             [this](Call call, const std::optional<command::Origin>& origin, Then then) {
+               run_here(std::move(call), origin, std::move(then));
+             }},
+      clock_(clock) {}
+
+net::Call Requests::encode_call(const Call& call) {
+  const Terms& terms = call.terms;
+  return {
+      .address = {},
+      .method = "POST",
+      .target = fmt::format("{}?level={}&reads_only={:d}&nanoseconds={}", peer::kRequestPath,
+                            static_cast<int>(terms.level), terms.reads_only, terms.timeout.count()),
+      .body = call.request};
+}
+
+void Requests::add_routes(peer::Routes& routes) {
+  routes.add("POST", peer::kRequestPath, std::bind_front(&Requests::answer, this));
+}
+
+void Requests::run(Bytes request, const Terms& terms, Then then) {
+  const command::RequestFlags flags = flags_of(request);
+  if (flags.has_own_session()) {
+    const std::uint32_t level = flags.script ? command::kFourthLevel : command::kThirdLevel;
+    if (Status status = has_level(self_, level); !status.ok()) return then(status);
+  }
+  Call call{std::move(request), terms};
+  const forwarding::Forwarder::Terms way{
+      {.repeat = forwarding::Repeat::kWrite, .timeout = terms.timeout},
+      /*repeats_here=*/flags.replayed};
+  if (terms.level != execution::Level::kNone || flags.replayed) {
+    return forwarder_.run(route_, std::move(call), way, std::move(then));
+  }
+  // At this level, only a request that writes needs the leader.
+  auto at_leader = [this, call, way, then] { forwarder_.run(route_, call, way, then); };
+  run_here(std::move(call), std::nullopt, std::move(then), std::move(at_leader));
+}
+
+void Requests::run_here(Call call, const std::optional<command::Origin>& origin, Then then,
+                        std::function<void()> elsewhere) {
+  Bytes& request = call.request;
+  const Terms& terms = call.terms;
+  const command::RequestFlags flags = flags_of(request);
+  auto client = std::make_shared<WholeResult>(
+      std::move(then),
+      [this, deadline = later(clock_.now(), terms.timeout), is_wanted = terms.is_wanted] {
+        return clock_.now() < deadline && (!is_wanted || is_wanted());
+      });
+  if (flags.replayed) {
+    return database_.write_request(std::move(request), {.origin = origin}, client->writes());
+  }
+  execution::Query query;
+  query.request = std::move(request);
+  query.level = terms.level;
+  if (terms.reads_only || flags.describes)
+    return database_.query(std::move(query), client->reads());
+  requests::run_here(database_, std::move(query), origin, std::move(client), std::move(elsewhere));
+}
+
+void Requests::answer(net::Request request, const std::shared_ptr<net::Reply>& reply) {
+  const std::optional<command::Origin> origin = peer::origin_of(request);
+  const net::Parameters& parameters = request.parameters;
+  const std::int64_t level = parameters.number("level", -1);
+  if (!origin || level < 0 || level > static_cast<int>(execution::Level::kStrong) ||
+      !command::is_one_request(request.body)) {
+    return reply->send(peer::bad_request("the request cannot be read"));
+  }
+  const Terms terms{static_cast<execution::Level>(level),
+                    Nanos(parameters.number("nanoseconds", Terms().timeout.count())),
+                    parameters.number("reads_only", 0) != 0};
+  run_here({std::move(request.body), terms}, origin, [reply](Result<Response> outcome) {
+    if (!outcome.ok()) return reply->send(peer::failure_as_leader(outcome.error()));
+    peer::BatchResults results{outcome->index, {}};
+    results.results.push_back(std::move(outcome->result));
+    reply->send(peer::content(encode(results)));
+  });
+}
+
+std::unique_ptr<execution::QuerySink> whole_result(Requests::Then then,
+                                                   std::function<bool()> is_wanted) {
+  return std::make_unique<QueryResult>(std::move(then), std::move(is_wanted));
+}
+
+Status has_level(replica::ClusterMember& self, std::uint32_t level) {
+  if (self.level() >= level) return {};
+  if (self.waits()) return {Code::kNoLeader, "leader not found"};
+  return {Code::kUnavailable,
+          fmt::format("this request needs cluster level {}, and the cluster has level {}. It rises "
+                      "by itself when all members run this release or a later one",
+                      level, self.level())};
+}
+
+}  // namespace rqlite::requests

@@ -1,0 +1,283 @@
+#include "services/scrub/scrubber.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <future>
+#include <utility>
+
+#include "cluster/membership/membership_changer.h"
+#include "cluster/peer/fetch_all.h"
+#include "cluster/peer/peer_protocol.h"
+#include "common/base/log.h"
+#include "services/scrub/scrub_verdict.h"
+#include "storage/replica/store.h"
+
+namespace rqlite::scrub {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr auto kLookForStop = 20ms;
+// A node without a free connection may have one soon.
+constexpr int kTries = 20;
+constexpr auto kTryAgainAfter = 100ms;
+constexpr std::size_t kDigestBytesMax = 16 << 20;
+constexpr auto kReplaceTimeout = 10s;
+// The pause after a part is at least this many times as long as the work on it.
+constexpr int kPauseShare = 2;
+
+// Nullopt: `pause` was stopped first.
+template <typename T>
+std::optional<T> await(std::future<T> future, const Pause& pause) {
+  while (future.wait_for(kLookForStop) != std::future_status::ready) {
+    if (pause.is_stopped()) return std::nullopt;
+  }
+  return future.get();
+}
+
+void send_digest(replica::Store& store, net::Request request, std::shared_ptr<net::Reply> reply) {
+  const auto index = peer::number_of(request, "index");
+  if (!index) return reply->send(peer::bad_request("there is no such index"));
+  store.when_scrubbed(raft::Index(*index), [reply](const Result<execution::ContentDigest>& digest) {
+    reply->send(digest.ok() ? peer::content(encode(*digest)) : peer::failure(digest.error()));
+  });
+}
+
+void replace_database(replica::Store& store, net::Request request,
+                      std::shared_ptr<net::Reply> reply) {
+  std::optional<std::vector<std::string>> tables = decode_tables(request.body);
+  if (!tables) return reply->send(peer::bad_request("the names of the tables cannot be read"));
+  store.replace_damaged(std::move(*tables));
+  reply->send(net::Response::bare(200));
+}
+
+}  // namespace
+
+Scrubber::Scrubber(replica::Store& store, net::Client& client, const Clock& clock,
+                   std::function<net::HeaderFields()> make_headers, Options options)
+    : store_(store),
+      client_(client),
+      clock_(clock),
+      make_headers_(std::move(make_headers)),
+      options_(options),
+      pause_(std::make_shared<Pause>(clock)),
+      jobs_(std::make_shared<membership::Jobs>(pause_)),
+      thread_("scrub-leader", [this] { work(); }) {}
+
+void Scrubber::add_routes(peer::Routes& routes) {
+  routes.add("GET", kDigestPath, std::bind_front(send_digest, std::ref(store_)));
+  routes.add("POST", kDamagePath, std::bind_front(replace_database, std::ref(store_)));
+}
+
+void Scrubber::stop() {
+  jobs_->close();
+  thread_.join();
+}
+
+void Scrubber::work() {
+  while (const auto job = jobs_->next(TimePoint::max())) job();
+  jobs_->refuse_all();
+}
+
+void Scrubber::begin(Done done) {
+  jobs_->post([this, done] { done(run()); }, [done] { done(membership::stopping()); });
+}
+
+Scrubber::Report Scrubber::report() {
+  MutexLock lock(mutex_);
+  return report_;
+}
+
+Status Scrubber::run() {
+  RETURN_IF_ERROR(store_.may_write());
+  const TimePoint began = clock_.now();
+  members_ = store_.membership();
+  asked_.clear();
+  damaged_.clear();
+  for (const auto& [id, entry] : members_.entries()) {
+    if (id != store_.raft_id()) asked_.insert(id);
+  }
+  {
+    MutexLock lock(mutex_);
+    report_.is_running = true;
+    report_.parts = 0;
+    report_.damaged.clear();
+    report_.disputed.clear();
+    report_.findings.clear();
+    report_.left_out.clear();
+  }
+  Status status;
+  Bytes from;
+  while (status.ok()) {
+    const TimePoint part_began = clock_.now();
+    status = read_part(from);
+    if (!status.ok() || from.empty()) break;
+    const Nanos took = clock_.now() - part_began;
+    if (!pause_->sleep(std::max<Nanos>(options_.part_interval, kPauseShare * took))) {
+      status = membership::stopping();
+    }
+  }
+  const bool is_whole = status.ok();
+  if (is_whole) status = conclude();
+  MutexLock lock(mutex_);
+  report_.is_running = false;
+  report_.runs++;
+  report_.failures += is_whole ? 0 : 1;
+  report_.last = clock_.wall_now();
+  report_.last_took = clock_.now() - began;
+  return status;
+}
+
+Status Scrubber::read_part(Bytes& from) {
+  Status status;
+  for (int i = 0; i < kTries; i++) {
+    const Result<raft::Index> at = put_step(from);
+    if (!at.ok()) return at.error();
+    Result<execution::ContentDigest> own = read_own(*at);
+    if (own.ok()) {
+      Digests digests;
+      digests.emplace(store_.raft_id(), std::move(*own));
+      ask_others(*at, digests);
+      const ScrubVerdict verdict = compare(digests, store_.raft_id());
+      note(verdict);
+      from = verdict.next;
+      MutexLock lock(mutex_);
+      report_.parts++;
+      return {};
+    }
+    status = own.error();
+    if (!pause_->sleep(kTryAgainAfter)) return membership::stopping();
+  }
+  return status;
+}
+
+Result<raft::Index> Scrubber::put_step(BytesView from) {
+  RETURN_IF_ERROR(store_.may_write());
+  auto promise = std::make_shared<std::promise<Result<raft::Index>>>();
+  std::future<Result<raft::Index>> future = promise->get_future();
+  store_.scrub(
+      {from, options_.part_bytes},
+      std::make_unique<replica::Barrier>([promise](const Status& status, raft::Index index) {
+        promise->set_value(status.ok() ? Result<raft::Index>(index) : Result<raft::Index>(status));
+      }));
+  return await(std::move(future), *pause_).value_or(membership::stopping());
+}
+
+Result<execution::ContentDigest> Scrubber::read_own(raft::Index at) {
+  auto promise = std::make_shared<std::promise<Result<execution::ContentDigest>>>();
+  std::future<Result<execution::ContentDigest>> future = promise->get_future();
+  store_.when_scrubbed(at, [promise](const Result<execution::ContentDigest>& digest) {
+    promise->set_value(digest);
+  });
+  return await(std::move(future), *pause_).value_or(membership::stopping());
+}
+
+void Scrubber::ask_others(raft::Index at, Digests& digests) {
+  const std::vector<raft::RaftId> ids(asked_.begin(), asked_.end());
+  std::vector<net::Call> calls;
+  for (const raft::RaftId id : ids) {
+    calls.push_back({.address = members_.find(id)->member.raft_address,
+                     .target = std::string(kDigestPath) + "?index=" + at.to_string(),
+                     .headers = make_headers_(),
+                     .timeout = options_.answer_timeout});
+  }
+  const std::vector<net::CallResult> results =
+      peer::fetch_all(client_, std::move(calls), kDigestBytesMax, options_.answer_timeout,
+                      [this] { return pause_->is_stopped(); });
+  for (std::size_t i = 0; i < ids.size(); i++) {
+    const Result<net::ClientResponse>& response = results[i].response;
+    std::optional<execution::ContentDigest> digest;
+    if (response.ok() && response->status == 200) digest = decode_content_digest(response->body);
+    if (digest) {
+      digests.emplace(ids[i], std::move(*digest));
+      continue;
+    }
+    asked_.erase(ids[i]);
+    MutexLock lock(mutex_);
+    report_.left_out.push_back(name_of(ids[i]));
+  }
+}
+
+void Scrubber::note(const ScrubVerdict& verdict) {
+  MutexLock lock(mutex_);
+  for (const auto& [id, tables] : verdict.damaged) {
+    damaged_[id].insert(tables.begin(), tables.end());
+    report_.damaged[name_of(id)].insert(tables.begin(), tables.end());
+  }
+  report_.disputed.insert(verdict.disputed.begin(), verdict.disputed.end());
+  report_.findings.insert(verdict.findings.begin(), verdict.findings.end());
+}
+
+Status Scrubber::conclude() {
+  const raft::RaftId self = store_.raft_id();
+  std::size_t sound_voters = 0;
+  for (const auto& [id, entry] : members_.entries()) {
+    const bool answered = id == self || asked_.contains(id);
+    if (entry.votes && answered && !damaged_.contains(id)) sound_voters++;
+  }
+  std::vector<std::string> said;
+  const auto say = [&said](std::string what) {
+    log("cluster", "scrub: {}", what);
+    said.push_back(std::move(what));
+  };
+  // A member that waits for a snapshot stores no log entries.
+  const bool can_spare = 2 * sound_voters > members_.voters();
+  const bool leader_is_sound = can_spare || !damaged_.contains(self);
+  const auto repair = [&](raft::RaftId id) {
+    const std::set<std::string>& tables = damaged_.at(id);
+    const std::string what = fmt::format("node {} differs from the other members in {}",
+                                         name_of(id), fmt::join(tables, ", "));
+    const bool votes = members_.find(id)->votes;
+    Status replaced(Code::kUnavailable, "too few other members are there");
+    if (can_spare || (!votes && leader_is_sound)) replaced = replace(id, tables);
+    say(what + (replaced.ok() ? ", and replaces its database"
+                              : ". Its database cannot be replaced now: " + replaced.text()));
+  };
+  // This node comes first: once it knows of its damage, it sends no snapshots, and the others wait
+  // for the next leader's.
+  if (damaged_.contains(self)) repair(self);
+  for (const auto& [id, tables] : damaged_) {
+    if (id != self) repair(id);
+  }
+  MutexLock lock(mutex_);
+  if (!report_.disputed.empty()) {
+    say(fmt::format("the members differ in {}, and no majority says which is right",
+                    fmt::join(report_.disputed, ", ")));
+  }
+  for (const auto& [table, finding] : report_.findings) {
+    say(fmt::format("SQLite finds table {} damaged: {}", table, finding));
+  }
+  if (said.empty()) return {};
+  return {Code::kFailed, fmt::format("{}", fmt::join(said, "; "))};
+}
+
+Status Scrubber::replace(raft::RaftId member, const std::set<std::string>& tables) {
+  std::vector<std::string> names(tables.begin(), tables.end());
+  if (member == store_.raft_id()) {
+    store_.replace_damaged(std::move(names));
+    return {};
+  }
+  std::vector<net::Call> calls;
+  calls.push_back({.address = members_.find(member)->member.raft_address,
+                   .method = "POST",
+                   .target = std::string(kDamagePath),
+                   .headers = make_headers_(),
+                   .body = encode_tables(names),
+                   .timeout = kReplaceTimeout});
+  const std::vector<net::CallResult> results =
+      peer::fetch_all(client_, std::move(calls), kDigestBytesMax, kReplaceTimeout,
+                      [this] { return pause_->is_stopped(); });
+  const Result<net::ClientResponse>& response = results.front().response;
+  if (!response.ok()) return response.error();
+  if (response->status == 200) return {};
+  return peer::failure_of(response->status, response->headers, response->body);
+}
+
+std::string Scrubber::name_of(raft::RaftId member) const {
+  const replica::Membership::Entry* entry = members_.find(member);
+  return entry == nullptr ? peer::to_text(member) : entry->member.node_id;
+}
+
+}  // namespace rqlite::scrub

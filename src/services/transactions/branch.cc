@@ -1,0 +1,408 @@
+#include "services/transactions/branch.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <chrono>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "common/base/file_system.h"
+#include "common/sql/control.h"
+#include "common/sql/statements.h"
+#include "storage/execution/replay.h"
+#include "storage/sqlite/allocation_guard.h"
+#include "storage/sqlite/sql_text.h"
+
+namespace rqlite::transactions {
+namespace {
+
+using command::RequestReader;
+using command::StatementResult;
+using sqlite::Fault;
+
+constexpr std::chrono::microseconds kShortReadMax{500};
+constexpr int kShortValueBytesMax = 64 << 10;
+constexpr int kBranchWatchSteps = 200;
+constexpr std::uint64_t kLightBytesMax = 1 << 20;
+// Counting the schema and the prepared statements takes long, so a branch does it after this much
+// SQL. A short text counts as one of the least size.
+constexpr std::size_t kUncountedSqlBytesMax = 16 << 10;
+constexpr std::size_t kSqlBytesMin = 256;
+
+constexpr const char* kControlRefused =
+    "BEGIN, COMMIT and ROLLBACK cannot be statements of a transaction";
+
+Status too_large(std::string_view what, std::uint64_t limit) {
+  return {Code::kTooLarge,
+          fmt::format("the transaction is too large: its {} exceed the limit of {}", what,
+                      format_bytes(limit))};
+}
+
+Status result_too_large(std::uint64_t limit) {
+  return {Code::kTooLarge, "its result is too large: the limit is " + format_bytes(limit)};
+}
+
+// Notes the rowids of new rows. Another source chooses them in the tables that others share.
+class RowidRecorder final : public sqlite::RowidSource {
+ public:
+  RowidRecorder(sqlite::RowidSource& source, const CommittedTables& shared,
+                std::vector<command::RowidRun>& runs)
+      : source_(source), shared_(shared), runs_(runs) {}
+
+  std::int64_t choose(std::string_view table, std::int64_t own) override {
+    const std::int64_t rowid = shared_.contains(table) ? source_.choose(table, own) : own;
+    // With triggers, the rows of several tables come in turns.
+    const auto last = std::find_if(runs_.rbegin(), runs_.rend(),
+                                   [table](const auto& run) { return run.table == table; });
+    if (last != runs_.rend() && static_cast<std::uint64_t>(last->first) + last->count ==
+                                    static_cast<std::uint64_t>(rowid)) {
+      last->count++;
+    } else {
+      runs_.push_back({std::string(table), rowid, 1});
+    }
+    return rowid;
+  }
+
+ private:
+  sqlite::RowidSource& source_;
+  const CommittedTables& shared_;
+  std::vector<command::RowidRun>& runs_;
+};
+
+// Watches the statements of a connection while it exists.
+class WatchScope {
+ public:
+  WatchScope(sqlite::Connection& connection, const Branch::Watch& watch) : connection_(connection) {
+    connection_.watch(watch.is_over, watch.at_most);
+  }
+  ~WatchScope() { connection_.end_watch(); }
+  WatchScope(const WatchScope&) = delete;
+  WatchScope& operator=(const WatchScope&) = delete;
+
+ private:
+  sqlite::Connection& connection_;
+};
+
+// While it exists, large values on this thread wait for their share of a budget.
+class MemoryScope {
+ public:
+  MemoryScope(MemoryBudget* budget, const Branch::Watch& watch) {
+    if (budget == nullptr) return;
+    share_.emplace(*budget);
+    guard_.emplace([this, &watch](std::size_t bytes) {
+      has_given_up_ = has_given_up_ || !share_->wait_to_hold(bytes, watch.is_over);
+      return !has_given_up_;
+    });
+  }
+
+  // After an error, the last statement's result is worthless, and SQLite may have rolled back.
+  [[nodiscard]] Status status() const {
+    if (!has_given_up_) return {};
+    return {Code::kDeadline, "its statements waited too long for memory (-request-memory)"};
+  }
+
+ private:
+  std::optional<MemoryBudget::Share> share_;
+  std::optional<sqlite::AllocationGuard> guard_;
+  bool has_given_up_ = false;
+};
+
+}  // namespace
+
+Branch::Branch(const Options& options, Budget& budget, const Clock& clock)
+    : options_(options),
+      clock_(clock),
+      memory_(budget),
+      temporary_files_(budget),
+      vfs_(options.connection.base_vfs, options.written_bytes_max, [this](std::uint64_t bytes) {
+        if (temporary_files_.resize(bytes)) return true;
+        excess_ = Excess::kOfNode;
+        return false;
+      }) {}
+
+Branch::~Branch() = default;
+
+Status Branch::connect() {
+  writer_.reset();
+  sqlite::ConnectionSettings settings = options_.connection;
+  settings.base_vfs = vfs_.name();
+  Result<std::unique_ptr<execution::Writer>> opened =
+      execution::Writer::open({.path = sqlite::BranchVfs::kPath,
+                               .connection = settings,
+                               .slow_log = options_.slow_log,
+                               .watch_steps = kBranchWatchSteps,
+                               .clock = clock_},
+                              {});
+  if (!opened.ok()) return opened.error();
+  writer_ = std::move(*opened);
+  schema_generation_ = view_->state().schema_generation;
+  reads_only_ = false;
+  RETURN_IF_ERROR(sqlite::status_of(tables_.read(writer_->connection()), "begin"));
+  // There may be hundreds of branches. No result depends on the size of the cache.
+  const sqlite::Error error = writer_->connection().execute("PRAGMA cache_size=-2000");
+  vfs_.pin_memory_settings();
+  compiled_bytes_ = vfs_.compiled_bytes();
+  return sqlite::status_of(error, "begin");
+}
+
+Result<bool> Branch::begin(std::unique_ptr<snapshot::View> view, Record& record, bool reads_only,
+                           const Watch& watch) {
+  view_ = std::move(view);
+  const snapshot::View::State& state = view_->state();
+  vfs_.show(view_.get());
+  is_broken_ = true;
+  // SQLite would not notice new statistics, or other files with the same header.
+  if (!writer_ || schema_generation_ != state.schema_generation) {
+    if (Status status = connect(); !status.ok()) return why_ended(Fault::kStorage, status.text());
+  }
+  writer_->set_up_for(
+      {.level = options_.level(), .foreign_keys = options_.connection.foreign_keys});
+  command::Session session = record.session();
+  session.foreign_keys = session.foreign_keys.value_or(state.foreign_keys);
+  writer_->begin_own_session(session, {.replayed = true});
+  sqlite::Connection& connection = writer_->connection();
+  sqlite::Error error;
+  if (std::exchange(reads_only_, reads_only) != reads_only) {
+    error = connection.execute(reads_only ? "PRAGMA query_only=ON" : "PRAGMA query_only=OFF");
+  }
+  if (error.ok()) error = connection.refresh_schema();
+  if (!error.ok()) return why_ended(error.fault, error.text);
+
+  if (!fits()) return why_ended(Fault::kNone, "");
+  connection.meter().start({.memory_bytes = options_.values_bytes_max});
+  const WatchScope watched(connection, with_size_limit(watch));
+  MemoryScope memory(options_.budget, watch);
+  if (!session.setup.empty()) error = connection.run_setup(session.setup);
+  (void)connection.take_setting_changed();
+  if (error.ok()) error = connection.execute_prepared("BEGIN");
+  RETURN_IF_ERROR(memory.status());
+  if (!error.ok()) return why_ended(error.fault, error.text);
+  execution::StatementRunner runner = new_runner();
+  execution::TransactionRunner transaction(*writer_, runner, record.moment());
+  std::uint64_t number = 0;
+  Status status;
+  const bool differs = record.any([&](const RequestReader& reader) {
+    StatementResult result;
+    const Fault fault = transaction.run_again(reader, number++, result);
+    (void)may_be_local(reader.sql());
+    status = memory.status();
+    if (status.ok() && fault != Fault::kNone) status = why_ended(fault, result.error);
+    if (status.ok()) status = check_meter(result, record);
+    if (status.ok()) status = note_dropped_tables(reader.sql());
+    if (status.ok()) status = check_size(reader.sql());
+    return !status.ok() || !transaction.agrees(reader, result);
+  });
+  if (!status.ok()) return status;
+  is_broken_ = false;
+  if (!differs) record.set_view(state.index.value(), state.foreign_keys);
+  return !differs;
+}
+
+execution::StatementRunner Branch::new_runner() {
+  execution::StatementRunner runner(writer_->connection(), writer_->cache(), options_.slow_log,
+                                    clock_, nullptr);
+  runner.runs_on_branch(options_.rows_bytes_max);
+  return runner;
+}
+
+Status Branch::run(BytesView request, Record& record, sqlite::RowidSource& rowids,
+                   const Watch& watch, command::RequestResult& result) {
+  const WatchScope watched(writer_->connection(), with_size_limit(watch));
+  MemoryScope memory(options_.budget, watch);
+  RequestReader reader(command::first_request(request));
+  std::size_t rows_bytes = 0;
+  is_broken_ = true;
+  while (!connection().is_autocommit() && reader.next()) {
+    if (reader.sql().empty()) continue;  // as in other requests
+    if (watch.is_over()) return why_ended(Fault::kInterrupt, "");
+    StatementResult& each = result.statements.emplace_back();
+    const Status status = run_statement(reader, record, rowids, Values::kAny, each);
+    RETURN_IF_ERROR(memory.status());
+    RETURN_IF_ERROR(status);
+    if (each.rows) rows_bytes += each.rows->values.size();
+    if (rows_bytes > options_.rows_bytes_max) return result_too_large(options_.rows_bytes_max);
+    if (record.bytes() > options_.record_bytes_max) {
+      return too_large("statements", options_.record_bytes_max);
+    }
+  }
+  is_broken_ = false;
+  return {};
+}
+
+bool Branch::run_if_short(BytesView request, Record& record, sqlite::RowidSource& rowids,
+                          command::RequestResult& result) {
+  RequestReader reader(command::first_request(request));
+  if (command::statements_in(request) != 1 || !reader.next()) return false;
+  const sqlite::StatementCache::Entry* cached = writer_->cache().find(reader.sql());
+  if (cached == nullptr || cached->shape.first != sqlite::Keyword::kOther ||
+      !cached->statement.has_value() || !cached->statement.is_read_only() ||
+      !cached->statement.has_short_steps() || cached->length.is_long()) {
+    return false;
+  }
+  // To interrupt a read leaves the transaction as it is. Other errors come again in run().
+  const TimePoint deadline = clock_.now() + kShortReadMax;
+  const WatchScope watched(writer_->connection(),
+                           {[this, deadline] { return clock_.now() > deadline; }});
+  StatementResult each;
+  const Status status = run_statement(reader, record, rowids, Values::kOnlySmall, each);
+  if (status.ok()) result.statements.push_back(std::move(each));
+  return status.ok();
+}
+
+Status Branch::run_statement(const RequestReader& reader, Record& record,
+                             sqlite::RowidSource& rowids, Values values, StatementResult& result) {
+  const command::RequestFlags flags{.timings = reader.flags().timings,
+                                    .unified = true,
+                                    .qualify_columns = reader.flags().qualify_columns,
+                                    .native = record.flags().native,
+                                    .describes = reader.flags().describes,
+                                    .script = record.flags().script};
+  if (!flags.describes && sql::begins_or_ends_transaction(reader.sql())) {
+    result.error = kControlRefused;
+    result.codes = sqlite::kNotAuthorizedError;
+    return {};
+  }
+  command::Trace trace{.qualify_columns = flags.qualify_columns};
+  RowidRecorder recorder(rowids, tables_, trace.rowids);
+  execution::StatementRunner runner = new_runner();
+  // SQLite loads a value in one step, which no watch can interrupt.
+  std::optional<int> usual_limit;
+  if (values == Values::kOnlySmall)
+    usual_limit = writer_->connection().limit_values(kShortValueBytesMax);
+  const Fault fault = execution::TransactionRunner(*writer_, runner, record.moment())
+                          .run(reader, flags, record.size(), recorder, result);
+  if (usual_limit) writer_->connection().limit_values(*usual_limit);
+  const bool is_suspect = may_be_local(reader.sql()) && runner.ran_as_query();
+  const bool changes_setting = writer_->connection().take_setting_changed();
+  if (fault != Fault::kNone) return why_ended(fault, result.error);
+  RETURN_IF_ERROR(check_meter(result, record));
+  RETURN_IF_ERROR(note_dropped_tables(reader.sql()));
+  RETURN_IF_ERROR(check_size(reader.sql()));
+  const bool is_too_big = values == Values::kOnlySmall && result.codes == sqlite::kTooBigError;
+  if (is_too_big || runner.had_too_many_rows()) {
+    return result_too_large(std::min<std::uint64_t>(
+        options_.rows_bytes_max, writer_->connection().meter().budget().result_bytes()));
+  }
+  // A member may have this text prepared for another request, and would not ask the authorizer.
+  const bool is_refused = runner.failed_to_compile() && result.codes == sqlite::kNotAuthorizedError;
+  if (flags.describes || is_refused) return {};
+  // What differs between members must never decide whether they commit.
+  const Result<bool> is_local = is_suspect ? has_local_result(reader.sql()) : Result<bool>(false);
+  if (!is_local.ok()) return is_local.error();
+  const sqlite::SqlShape shape = sqlite::shape_of(reader.sql());
+  // A PRAGMA that `vfs_` ignores gets the result that it has elsewhere.
+  if (*is_local && result.rows && result.rows->count == 0 && result.rows->columns.size() == 1 &&
+      result.rows->columns.front().empty()) {
+    *result.rows = {};
+  }
+  // Only a single read certainly has no effect on later statements.
+  if (*is_local && shape.single && !changes_setting) return {};
+  if (!*is_local) trace.digest = execution::digest_of(result);
+  trace.only_reads =
+      runner.ran_as_query() && shape.single && shape.first == sqlite::Keyword::kOther;
+  record.add(reader, trace);
+  return {};
+}
+
+Status Branch::check_meter(const StatementResult& result, Record& record) {
+  const sqlite::Meter& meter = writer_->connection().meter();
+  if (writer_->level() >= command::kFourthLevel) record.set_steps(meter.steps_used());
+  // The members may have other limits than this node, so they would not agree with such an error.
+  const bool is_too_big = result.codes == sqlite::kTooBigError &&
+                          meter.budget().value_bytes() < sqlite::Budget::kValueBytesMax;
+  if (is_too_big) return {Code::kTooLarge, result.error};
+  if (meter.exceeded() != sqlite::Meter::Limit::kNone) {
+    return {Code::kTooLarge, meter.excess().text};
+  }
+  return {};
+}
+
+Status Branch::note_dropped_tables(BytesView sql) {
+  if (!connection().schema_changed()) return {};
+  const sqlite::SqlShape shape = sqlite::shape_of(sql);
+  if (shape.single && shape.first != sqlite::Keyword::kDefinition) return {};
+  const sqlite::Error error = tables_.forget_dropped(writer_->connection());
+  return error.ok() ? Status() : why_ended(error.fault, error.text);
+}
+
+bool Branch::may_be_local(BytesView sql) {
+  const bool is_local = writer_->connection().take_local_read();
+  sqlite::StatementCache::Entry* cached = writer_->cache().find(sql);
+  if (cached == nullptr || !cached->shape.single) {
+    return is_local || sqlite::ends_with_local_report(sql);
+  }
+  // SQLite reports it only while it prepares a statement.
+  return cached->reads_local |= is_local;
+}
+
+Result<bool> Branch::has_local_result(BytesView sql) {
+  std::string_view last;
+  sql::StatementReader reader(sql);
+  while (const auto next = reader.next()) last = next->text;
+  if (sqlite::is_answered_when_prepared(sqlite::first_keyword(last))) {
+    return sqlite::ends_with_local_report(last);
+  }
+  // It is no PRAGMA, so preparing it again has no effect.
+  sqlite::Error error;
+  (void)writer_->connection().prepare(last, false, error);
+  const bool is_local = writer_->connection().take_local_read();
+  if (!error.ok() && error.fault != Fault::kStatement) return why_ended(error.fault, error.text);
+  return is_local;
+}
+
+bool Branch::fits() {
+  // Only the cache of temporary tables can grow so much: PRAGMA temp.cache_size passes no file.
+  const std::uint64_t caches = vfs_.cache_bytes();
+  if (caches > options_.written_bytes_max) {
+    excess_ = Excess::kOwn;
+  } else if (!memory_.resize(caches + compiled_bytes_ + vfs_.bytes() + view_->wal_index().size())) {
+    excess_ = Excess::kOfNode;
+  }
+  return excess_ == Excess::kNone;
+}
+
+Status Branch::check_size(BytesView sql) {
+  uncounted_sql_bytes_ += std::max(sql.size(), kSqlBytesMin);
+  if (uncounted_sql_bytes_ >= kUncountedSqlBytesMax) {
+    uncounted_sql_bytes_ = 0;
+    compiled_bytes_ = vfs_.compiled_bytes();
+  }
+  return fits() ? Status() : why_ended(Fault::kNone, "");
+}
+
+Branch::Watch Branch::with_size_limit(const Watch& watch) {
+  return {[this, &watch] { return !fits() || watch.is_over(); }, watch.at_most};
+}
+
+Status Branch::why_ended(Fault fault, const std::string& text) const {
+  if (excess_ == Excess::kOfNode) return {Code::kTooLarge, kOverBudget};
+  if (excess_ == Excess::kOwn) return too_large("temporary tables", options_.written_bytes_max);
+  if (const char* why = view_->why_lost()) return {Code::kUnavailable, why};
+  if (fault == Fault::kInterrupt) return {Code::kDeadline, kTookTooLong};
+  if (fault == Fault::kDiskFull) return too_large("changed pages", options_.written_bytes_max);
+  return {Code::kUnavailable, text};
+}
+
+bool Branch::is_light() const {
+  return !is_broken_ && excess_ == Excess::kNone && vfs_.bytes() <= kLightBytesMax &&
+         !connection().session_changed() && !connection().schema_changed();
+}
+
+bool Branch::end() {
+  const bool is_reusable = is_light() && writer_->connection().roll_back().ok();
+  if (is_reusable) {
+    writer_->end_own_session();
+  } else {
+    writer_.reset();
+  }
+  vfs_.show(nullptr);
+  view_.reset();
+  memory_.release();
+  return is_reusable;
+}
+
+}  // namespace rqlite::transactions

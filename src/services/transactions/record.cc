@@ -1,0 +1,45 @@
+#include "services/transactions/record.h"
+
+namespace rqlite::transactions {
+namespace {
+
+void copy_statement(const command::RequestReader& from, const command::Trace& trace,
+                    command::RequestBuilder& to) {
+  to.begin_statement(from.sql());
+  for (const command::Parameter& parameter : from.parameters()) {
+    if (!parameter.name.empty()) to.add_name(parameter.name);
+    to.add_value(parameter.value);
+  }
+  to.add_trace(trace);
+}
+
+}  // namespace
+
+void Record::add(const command::RequestReader& reader, const command::Trace& trace) {
+  command::RequestBuilder request(statements_, flags());
+  copy_statement(reader, trace, request);
+  size_++;
+  only_reads_ = only_reads_ && trace.only_reads;
+}
+
+void Record::set_view(std::uint64_t index, bool foreign_keys) {
+  moment_.index = index;
+  session_.foreign_keys = session_.foreign_keys.value_or(foreign_keys);
+}
+
+Bytes Record::to_request(BytesView key) const {
+  Bytes encoded;
+  {
+    command::RequestBuilder request(encoded, flags(), key);
+    request.set_session(session_);
+    request.set_moment(moment_);
+    if (steps_) request.set_branch_steps(*steps_);
+    any([&request](const command::RequestReader& statement) {
+      copy_statement(statement, statement.trace(), request);
+      return false;
+    });
+  }
+  return encoded;
+}
+
+}  // namespace rqlite::transactions

@@ -1,0 +1,139 @@
+#include "services/transactions/transactions.h"
+
+#include <algorithm>
+#include <chrono>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "cluster/peer/peer_protocol.h"
+#include "common/base/memory_limit.h"
+#include "storage/command/level.h"
+#include "storage/command/request.h"
+#include "storage/replica/cluster_member.h"
+#include "storage/replica/database.h"
+#include "storage/replica/resources.h"
+
+namespace rqlite::transactions {
+namespace {
+
+// Longer than statements may run, and than a commit looks for a leader.
+constexpr std::chrono::seconds kHostTimeout{90};
+constexpr std::chrono::seconds kHostConnectTimeout{5};
+constexpr std::size_t kReplyBytesMax = 320 << 20;
+
+net::Call request_for(const Call& call) {
+  return {.address = {},
+          .method = "POST",
+          .target = std::string(peer::kTransactionPath),
+          .body = encode(call),
+          .timeout = kHostTimeout,
+          .connect_timeout = kHostConnectTimeout};
+}
+
+Result<Reply> reply_in(const net::CallResult& result) {
+  return forwarding::outcome_in(result, decode_reply);
+}
+
+Branch::Options branch_options(const Transactions::Node& node) {
+  return {.connection = node.database.connection_settings(),
+          .slow_log = node.database.slow_log(),
+          // The node that a transaction came from has seen level 3, and this one may lag behind.
+          .level = [&self = node.self] { return std::max(self.level(), command::kThirdLevel); },
+          .budget = node.budget,
+          .values_bytes_max = replica::Resources{.memory_bytes = memory_limit()}
+                                  .budget_for(Branch::Options().record_bytes_max)
+                                  .memory_bytes};
+}
+
+}  // namespace
+
+Transactions::Transactions(const Node& node, const Host::Limits& limits)
+    : node_(node),
+      route_{request_for, reply_in, kReplyBytesMax,
+             [this](Call call, const std::optional<command::Origin>&, Then then) {
+               host_.call(std::move(call), std::move(then));
+             }},
+      host_(node_.self.raft_id(), *this, limits, branch_options(node_), node_.clock) {}
+
+void Transactions::add_routes(peer::Routes& routes) {
+  routes.add("POST", peer::kTransactionPath, std::bind_front(&Transactions::answer, this));
+}
+
+void Transactions::call(Call call, Then then) {
+  if (call.name.empty()) {
+    CHECK(call.end == Call::End::kNone);  // it may be repeated
+    if (Status status = requests::has_level(node_.self, command::kThirdLevel); !status.ok())
+      return then(status);
+    if (call.begin.level == execution::Level::kNone) {
+      return host_.call(std::move(call), std::move(then));
+    }
+    // It can be repeated like a read: the transaction of a copy whose response is lost expires.
+    return node_.forwarder.run(
+        route_, std::move(call), {{.repeat = forwarding::Repeat::kRead}, /*repeats_here=*/true},
+        [then = std::move(then)](Result<Reply> reply) {
+          const bool is_lost = !reply.ok() && reply.error().code() == Code::kUnknown;
+          then(is_lost ? Status(Code::kUnavailable, reply.error().text()) : std::move(reply));
+        });
+  }
+  const std::optional<raft::RaftId> host = host_in(call.name);
+  if (!host || *host == node_.self.raft_id()) return host_.call(std::move(call), std::move(then));
+  if (node_.self.waits()) return then(Status(Code::kNoLeader, "leader not found"));
+  const replica::Membership members = node_.self.membership();
+  const replica::Membership::Entry* entry = members.find(*host);
+  if (entry == nullptr) {
+    return then(Reply{.why = "there is no such transaction: its node is not a member"});
+  }
+  node_.client.fetch(
+      node_.forwarder.addressed(request_for(call), entry->member.raft_address), kReplyBytesMax,
+      [then = std::move(then)](const net::CallResult& result) {
+        Result<Reply> reply = reply_in(result);
+        if (result.response.ok() || result.sent) return then(std::move(reply));
+        then(Reply{.why = "the transaction's node cannot be reached: " + reply.error().text()});
+      });
+}
+
+void Transactions::answer(const net::Request& request, std::shared_ptr<net::Reply> reply) {
+  std::optional<Call> call = decode_call(request.body);
+  if (!call) return reply->send(peer::bad_request("the call cannot be read"));
+  host_.call(*std::move(call),
+             [reply = std::move(reply), level = node_.self.level()](Result<Reply> outcome) {
+               if (!outcome.ok()) return reply->send(peer::failure_as_leader(outcome.error()));
+               // The other node may run a release that refuses this field.
+               if (level < command::kFourthLevel) outcome->stored = Stored::kUnknown;
+               reply->send(peer::content(encode(*std::move(outcome))));
+             });
+}
+
+void Transactions::take_view(execution::Level level, OnView then) {
+  // A query without statements ends when this node has all that its level demands.
+  execution::Query query;
+  command::append_empty_request(query.request);
+  query.level = level;
+  node_.database.query(
+      std::move(query),
+      requests::whole_result([this, then](Result<requests::Requests::Response> read) {
+        if (!read.ok()) return then(read.error());
+        node_.database.take_view(then);
+      }));
+}
+
+raft::Index Transactions::applied_index() { return node_.database.applied_index(); }
+
+void Transactions::run(std::function<void(const Status&)> work) {
+  node_.database.on_reader([work = std::move(work)](Result<execution::ReaderPool::Reader> reader) {
+    // Only the thread is needed, so the connection goes back at once.
+    const Status status = decltype(reader)(std::move(reader)).status();
+    work(status);
+  });
+}
+
+void Transactions::commit(Bytes request, requests::Requests::Then then) {
+  node_.requests.run(std::move(request), {}, std::move(then));
+}
+
+bool Transactions::later(Nanos delay, std::function<void()> work) {
+  return node_.client.later(delay, std::move(work));
+}
+
+}  // namespace rqlite::transactions

@@ -1,0 +1,243 @@
+#include "storage/command/command.h"
+
+#include <array>
+#include <utility>
+
+namespace rqlite::command {
+namespace {
+
+struct CommandField {
+  enum : protozero::pbf_tag_type {
+    kTime = 1,
+    kSeed = 2,
+    kEpoch = 4,
+    kFirst = 5,
+    kFile = 6,
+    kFileBytes = 7,
+    kOrigin = 8,
+    kOffset = 9,
+    kPiece = 11,
+    kMember = 12,
+    kLevel = 13,
+    kRaise = 14,
+    kRelease = 15,
+    kScrubFrom = 16,
+    kScrubBytes = 17,
+    kForeignKeys = 18,
+    kIsAwaited = 19,
+    kSecret = 20,
+    kSteps = 21,
+    kDiskBytes = 22,
+    kMemoryBytes = 23,
+    kChargesRewrites = 24,
+  };
+};
+
+// Throws if it is not an origin.
+Origin read_origin(protozero::pbf_reader& reader) {
+  const auto numbers = reader.get_packed_fixed64();
+  if (numbers.size() != 4) throw protozero::exception();
+  auto next = numbers.begin();
+  Origin origin;
+  for (std::uint64_t* each :
+       {&origin.member, &origin.epoch, &origin.number, &origin.answered_below}) {
+    *each = *next++;
+  }
+  return origin;
+}
+
+}  // namespace
+
+Bytes encode_command(Bytes batch, const Header& header, const std::optional<StreamPlace>& place) {
+  // Appended after the requests, so that these need not be moved.
+  protozero::pbf_writer writer(batch);
+  writer.add_sint64(CommandField::kTime, header.unix_milliseconds);
+  writer.add_fixed64(CommandField::kSeed, header.seed);
+  if (header.level > kFirstLevel) writer.add_uint32(CommandField::kLevel, header.level);
+  if (header.foreign_keys) writer.add_bool(CommandField::kForeignKeys, true);
+  const sqlite::Budget& budget = header.budget;
+  if (budget.steps != 0) writer.add_uint64(CommandField::kSteps, budget.steps);
+  if (budget.disk_bytes != 0) writer.add_uint64(CommandField::kDiskBytes, budget.disk_bytes);
+  if (budget.memory_bytes != 0) writer.add_uint64(CommandField::kMemoryBytes, budget.memory_bytes);
+  if (budget.charges_rewrites) writer.add_bool(CommandField::kChargesRewrites, true);
+  if (place) {
+    writer.add_fixed64(CommandField::kEpoch, place->epoch);
+    writer.add_fixed64(CommandField::kFirst, place->first);
+    writer.add_fixed64(CommandField::kMember, place->member);
+  }
+  return batch;
+}
+
+Bytes encode_command(Bytes batch, const Header& header, const Origin& origin) {
+  Bytes bytes = encode_command(std::move(batch), header);
+  protozero::pbf_writer writer(bytes);
+  const std::array numbers = {origin.member, origin.epoch, origin.number, origin.answered_below};
+  writer.add_packed_fixed64(CommandField::kOrigin, numbers.begin(), numbers.end());
+  return bytes;
+}
+
+Bytes encode_command(const Replacement& replacement, const Header& header) {
+  Bytes bytes = encode_command(Bytes(), header);
+  protozero::pbf_writer writer(bytes);
+  writer.add_fixed64(CommandField::kFile, replacement.file);
+  writer.add_uint64(CommandField::kFileBytes, replacement.bytes);
+  if (replacement.is_awaited) writer.add_bool(CommandField::kIsAwaited, true);
+  return bytes;
+}
+
+Bytes encode_command(const Piece& piece, const Header& header) {
+  Bytes bytes = encode_command(Bytes(), header);
+  bytes.reserve(bytes.size() + piece.bytes.size() + 64);
+  protozero::pbf_writer writer(bytes);
+  writer.add_fixed64(CommandField::kFile, piece.file);
+  writer.add_uint64(CommandField::kOffset, piece.offset);
+  writer.add_bytes(CommandField::kPiece, piece.bytes.data(), piece.bytes.size());
+  return bytes;
+}
+
+Bytes encode_command(const LevelRaise& raise, const Header& header) {
+  Bytes bytes = encode_command(Bytes(), header);
+  protozero::pbf_writer writer(bytes);
+  writer.add_uint32(CommandField::kRaise, raise.level);
+  writer.add_string(CommandField::kRelease, raise.release);
+  if (!raise.secret.empty()) writer.add_string(CommandField::kSecret, raise.secret);
+  return bytes;
+}
+
+Bytes encode_command(const ScrubStep& step, const Header& header) {
+  Bytes bytes = encode_command(Bytes(), header);
+  protozero::pbf_writer writer(bytes);
+  writer.add_bytes(CommandField::kScrubFrom, step.from.data(), step.from.size());
+  writer.add_uint32(CommandField::kScrubBytes, step.bytes_max);
+  return bytes;
+}
+
+std::optional<Command> decode_command(BytesView bytes) {
+  Command command;
+  StreamPlace place;
+  std::uint64_t file = 0;
+  bool is_awaited = false;
+  std::optional<Replacement> replacement;
+  Piece piece;
+  bool is_piece = false;
+  std::optional<LevelRaise> raise;
+  std::optional<ScrubStep> scrub;
+  try {
+    protozero::pbf_reader reader(bytes.data(), bytes.size());
+    while (reader.next()) {
+      switch (reader.tag_and_type()) {
+        case protozero::tag_and_type(CommandField::kTime, protozero::pbf_wire_type::varint):
+          command.header.unix_milliseconds = reader.get_sint64();
+          break;
+        case protozero::tag_and_type(CommandField::kSeed, protozero::pbf_wire_type::fixed64):
+          command.header.seed = reader.get_fixed64();
+          break;
+        case protozero::tag_and_type(CommandField::kEpoch, protozero::pbf_wire_type::fixed64):
+          place.epoch = reader.get_fixed64();
+          break;
+        case protozero::tag_and_type(CommandField::kFirst, protozero::pbf_wire_type::fixed64):
+          place.first = reader.get_fixed64();
+          break;
+        case protozero::tag_and_type(CommandField::kMember, protozero::pbf_wire_type::fixed64):
+          place.member = reader.get_fixed64();
+          command.place.emplace();
+          break;
+        case protozero::tag_and_type(CommandField::kFile, protozero::pbf_wire_type::fixed64):
+          file = reader.get_fixed64();
+          break;
+        case protozero::tag_and_type(CommandField::kFileBytes, protozero::pbf_wire_type::varint):
+          replacement.emplace().bytes = reader.get_uint64();
+          break;
+        case protozero::tag_and_type(CommandField::kIsAwaited, protozero::pbf_wire_type::varint):
+          is_awaited = reader.get_uint64() != 0;
+          break;
+        case protozero::tag_and_type(CommandField::kOffset, protozero::pbf_wire_type::varint):
+          piece.offset = reader.get_uint64();
+          break;
+        case protozero::tag_and_type(CommandField::kPiece,
+                                     protozero::pbf_wire_type::length_delimited): {
+          const protozero::data_view view = reader.get_view();
+          piece.bytes = {view.data(), view.size()};
+          is_piece = true;
+          break;
+        }
+        case protozero::tag_and_type(CommandField::kOrigin,
+                                     protozero::pbf_wire_type::length_delimited):
+          if (command.origin) return std::nullopt;
+          command.origin = read_origin(reader);
+          break;
+        case protozero::tag_and_type(kRequestField, protozero::pbf_wire_type::length_delimited): {
+          const protozero::data_view view = reader.get_view();
+          command.requests.emplace_back(view.data(), view.size());
+          break;
+        }
+        case protozero::tag_and_type(CommandField::kLevel, protozero::pbf_wire_type::varint):
+          command.header.level = reader.get_uint32();
+          break;
+        case protozero::tag_and_type(CommandField::kForeignKeys, protozero::pbf_wire_type::varint):
+          command.header.foreign_keys = reader.get_bool();
+          break;
+        case protozero::tag_and_type(CommandField::kSteps, protozero::pbf_wire_type::varint):
+          command.header.budget.steps = reader.get_uint64();
+          break;
+        case protozero::tag_and_type(CommandField::kDiskBytes, protozero::pbf_wire_type::varint):
+          command.header.budget.disk_bytes = reader.get_uint64();
+          break;
+        case protozero::tag_and_type(CommandField::kMemoryBytes, protozero::pbf_wire_type::varint):
+          command.header.budget.memory_bytes = reader.get_uint64();
+          break;
+        case protozero::tag_and_type(CommandField::kChargesRewrites,
+                                     protozero::pbf_wire_type::varint):
+          command.header.budget.charges_rewrites = reader.get_bool();
+          break;
+        case protozero::tag_and_type(CommandField::kRaise, protozero::pbf_wire_type::varint):
+          if (!raise) raise.emplace();
+          raise->level = reader.get_uint32();
+          break;
+        case protozero::tag_and_type(CommandField::kRelease,
+                                     protozero::pbf_wire_type::length_delimited):
+          if (!raise) raise.emplace();
+          raise->release = reader.get_string();
+          break;
+        case protozero::tag_and_type(CommandField::kSecret,
+                                     protozero::pbf_wire_type::length_delimited):
+          if (!raise) raise.emplace();
+          raise->secret = reader.get_string();
+          break;
+        case protozero::tag_and_type(CommandField::kScrubFrom,
+                                     protozero::pbf_wire_type::length_delimited): {
+          const protozero::data_view view = reader.get_view();
+          if (!scrub) scrub.emplace();
+          scrub->from = {view.data(), view.size()};
+          break;
+        }
+        case protozero::tag_and_type(CommandField::kScrubBytes, protozero::pbf_wire_type::varint):
+          if (!scrub) scrub.emplace();
+          scrub->bytes_max = reader.get_uint32();
+          break;
+        default:
+          return std::nullopt;
+      }
+    }
+  } catch (const protozero::exception&) {
+    return std::nullopt;
+  }
+  if (command.place) command.place = place;
+  if (!command.place && place.epoch != 0)
+    return std::nullopt;  // the member of the queue is missing
+  if (is_awaited && !replacement) return std::nullopt;
+  if (command.origin && (command.place || command.requests.size() != 1)) return std::nullopt;
+  const int tasks = int{replacement.has_value()} + int{is_piece} + int{raise.has_value()} +
+                    int{scrub.has_value()};
+  if (tasks == 0) return command;
+  if (tasks > 1 || command.place || command.origin || !command.requests.empty()) {
+    return std::nullopt;
+  }
+  if (replacement) command.task = Replacement{file, replacement->bytes, is_awaited};
+  if (is_piece) command.task = Piece{file, piece.offset, piece.bytes};
+  if (raise) command.task = *std::move(raise);
+  if (scrub) command.task = *scrub;
+  return command;
+}
+
+}  // namespace rqlite::command

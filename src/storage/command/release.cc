@@ -1,0 +1,37 @@
+#include "storage/command/release.h"
+
+#include <charconv>
+
+namespace rqlite::command {
+
+std::string to_text(const Release& release) {
+  return std::to_string(release.level_max) + " " + std::to_string(release.level) + " " +
+         release.sqlite;
+}
+
+std::optional<Release> release_of(std::string_view text) {
+  Release release;
+  for (std::uint32_t* number : {&release.level_max, &release.level}) {
+    const char* const end = text.data() + text.size();
+    const auto [stop, error] = std::from_chars(text.data(), end, *number);
+    if (error != std::errc() || stop == end || *stop != ' ') return std::nullopt;
+    text.remove_prefix(static_cast<std::size_t>(stop + 1 - text.data()));
+  }
+  release.sqlite = text;
+  return release;
+}
+
+Status check_release(const Release& other, const Release& own) {
+  if (other.level_max < own.level) {
+    return {Code::kInvalid, "this cluster has level " + std::to_string(own.level) +
+                                ", and the other node's release supports " +
+                                std::to_string(other.level_max) + ": it needs a later one"};
+  }
+  if (other.level == own.level && other.sqlite != own.sqlite) {
+    return {Code::kInvalid, "this cluster runs SQLite " + own.sqlite + ", and the other node " +
+                                other.sqlite + ": all members need the same"};
+  }
+  return {};
+}
+
+}  // namespace rqlite::command

@@ -1,0 +1,32 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "common/base/status.h"
+#include "storage/command/level.h"
+
+namespace rqlite::command {
+
+// The versions that determine a node's results. Nodes exchange them before one sends entries to
+// another: with different versions of SQLite they would store different rows.
+struct Release {
+  std::uint32_t level_max = kLevelMax;  // the highest cluster level that the node supports
+  std::uint32_t level = kFirstLevel;    // the level of its data
+  std::string sqlite = {};              // from sqlite::library_source()
+
+  bool operator==(const Release&) const = default;
+};
+
+std::string to_text(const Release& release);
+std::optional<Release> release_of(std::string_view text);
+
+// Why a node with release `other` cannot be in a cluster with one of `own`; ok if it can.
+//
+// When the level rises, each member switches as it applies the same entry, and may run another
+// SQLite from then on. So only nodes at the same level must run the same version.
+Status check_release(const Release& other, const Release& own);
+
+}  // namespace rqlite::command

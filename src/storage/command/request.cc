@@ -1,0 +1,455 @@
+#include "storage/command/request.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "common/base/check.h"
+
+namespace rqlite::command {
+namespace {
+
+constexpr std::size_t kPrefetchedBytes = 1024;
+
+struct RequestField {
+  enum : protozero::pbf_tag_type {
+    kFlags = 1,
+    kStatement = 2,
+    kKey = 3,
+    kRefusal = 4,
+    kRunsMax = 5,
+    kTime = 6,
+    kSeed = 7,
+    kIndex = 8,
+    kForeignKeys = 9,
+    kLastInsertRowid = 10,
+    kChanges = 11,
+    kBranchSteps = 12,
+    kSetup = 13,
+  };
+};
+struct RequestStatementField {
+  enum : protozero::pbf_tag_type {
+    kSql = 1,
+    kNull = 2,
+    kInteger = 3,
+    kReal = 4,
+    kText = 5,
+    kBlob = 6,
+    kName = 7,
+    kDigest = 8,
+    kTraceBits = 9,
+    kRowids = 10,
+  };
+};
+enum TraceBits : std::uint32_t { kTraceQualifies = 1, kTraceOnlyReads = 2 };
+struct RowidRunField {
+  enum : protozero::pbf_tag_type { kTable = 1, kFirst = 2, kCount = 3 };
+};
+enum FlagBits : std::uint32_t {
+  kTransaction = 1,
+  kTimings = 2,
+  kUnified = 4,
+  kQualify = 8,
+  kNative = 16,
+  kReplayed = 32,
+  kDescribes = 64,
+  kScript = 128,
+  kBails = 256,
+  kKeepsSession = 512,
+};
+constexpr std::uint32_t kKnownFlags = kTransaction | kTimings | kUnified | kQualify | kNative |
+                                      kReplayed | kDescribes | kScript | kBails | kKeepsSession;
+
+std::uint32_t bits_of(RequestFlags flags) {
+  return (flags.transaction ? kTransaction : 0u) | (flags.timings ? kTimings : 0u) |
+         (flags.unified ? kUnified : 0u) | (flags.qualify_columns ? kQualify : 0u) |
+         (flags.native ? kNative : 0u) | (flags.replayed ? kReplayed : 0u) |
+         (flags.describes ? kDescribes : 0u) | (flags.script ? kScript : 0u) |
+         (flags.bails ? kBails : 0u) | (flags.keeps_session ? kKeepsSession : 0u);
+}
+
+RequestFlags flags_of(std::uint32_t bits) {
+  return {.transaction = (bits & kTransaction) != 0,
+          .timings = (bits & kTimings) != 0,
+          .unified = (bits & kUnified) != 0,
+          .qualify_columns = (bits & kQualify) != 0,
+          .native = (bits & kNative) != 0,
+          .replayed = (bits & kReplayed) != 0,
+          .describes = (bits & kDescribes) != 0,
+          .script = (bits & kScript) != 0,
+          .bails = (bits & kBails) != 0,
+          .keeps_session = (bits & kKeepsSession) != 0};
+}
+
+BytesView bytes_of(protozero::data_view view) { return {view.data(), view.size()}; }
+
+// Throws if a flag is unknown to this release, because the request then asks for something else.
+RequestFlags read_flags(protozero::pbf_reader& reader) {
+  const std::uint32_t bits = reader.get_uint32();
+  if ((bits & ~kKnownFlags) != 0) throw protozero::exception();
+  return flags_of(bits);
+}
+
+// Whether the field is ignored if it follows a statement, as in earlier releases.
+bool is_ignored(protozero::pbf_tag_type tag) {
+  return tag != RequestField::kStatement && tag <= RequestField::kRunsMax;
+}
+
+void read_trace_bits(std::uint32_t bits, Trace& to) {
+  if ((bits & ~(kTraceQualifies | kTraceOnlyReads)) != 0) throw protozero::exception();
+  to.qualify_columns = (bits & kTraceQualifies) != 0;
+  to.only_reads = (bits & kTraceOnlyReads) != 0;
+}
+
+RowidRun read_rowid_run(protozero::pbf_reader reader) {
+  using protozero::pbf_wire_type;
+  using protozero::tag_and_type;
+  RowidRun run;
+  while (reader.next()) {
+    switch (reader.tag_and_type()) {
+      case tag_and_type(RowidRunField::kTable, pbf_wire_type::length_delimited):
+        run.table = reader.get_string();
+        break;
+      case tag_and_type(RowidRunField::kFirst, pbf_wire_type::varint):
+        run.first = reader.get_sint64();
+        break;
+      case tag_and_type(RowidRunField::kCount, pbf_wire_type::varint):
+        run.count = reader.get_uint64();
+        break;
+      default:
+        throw protozero::exception();
+    }
+  }
+  return run;
+}
+
+}  // namespace
+
+RequestBuilder::RequestBuilder(Bytes& to, RequestFlags flags, BytesView key)
+    : batch_(to), request_(batch_, kRequestField) {
+  if (!key.empty()) request_.add_bytes(RequestField::kKey, key.data(), key.size());
+  const std::uint32_t bits = bits_of(flags);
+  if (bits != 0) request_.add_uint32(RequestField::kFlags, bits);
+}
+
+RequestBuilder::~RequestBuilder() { end_statement(); }
+
+void RequestBuilder::set_session(const Session& session) {
+  CHECK(statements_ == 0);
+  if (session.foreign_keys) request_.add_bool(RequestField::kForeignKeys, *session.foreign_keys);
+  if (session.last_insert_rowid != 0) {
+    request_.add_sint64(RequestField::kLastInsertRowid, session.last_insert_rowid);
+  }
+  if (session.changes != 0) request_.add_sint64(RequestField::kChanges, session.changes);
+  if (!session.setup.empty()) request_.add_string(RequestField::kSetup, session.setup);
+}
+
+void RequestBuilder::set_moment(const Moment& moment) {
+  CHECK(statements_ == 0);
+  request_.add_sint64(RequestField::kTime, moment.unix_milliseconds);
+  request_.add_fixed64(RequestField::kSeed, moment.seed);
+  request_.add_uint64(RequestField::kIndex, moment.index);
+}
+
+void RequestBuilder::set_branch_steps(std::uint64_t steps) {
+  CHECK(statements_ == 0);
+  request_.add_uint64(RequestField::kBranchSteps, steps);
+}
+
+void RequestBuilder::begin_statement(BytesView sql) {
+  end_statement();
+  statement_.emplace(request_, RequestField::kStatement);
+  sql = sql.substr(0, sql.find('\0'));
+  statement_is_empty_ = statements_++ > 0 && sql == last_sql_;
+  if (!statement_is_empty_) {
+    statement_->add_bytes(RequestStatementField::kSql, sql.data(), sql.size());
+    last_sql_ = sql;
+  }
+}
+
+void RequestBuilder::end_statement() {
+  // Protozero omits an empty submessage, which would lose the statement.
+  if (statement_ && statement_is_empty_) {
+    statement_->add_bytes(RequestStatementField::kSql, last_sql_.data(), last_sql_.size());
+  }
+  statement_.reset();  // the writer's destructor completes the submessage
+}
+
+void RequestBuilder::add_value(const sqlite::ValueView& value) {
+  statement_is_empty_ = false;
+  switch (value.type) {
+    case sqlite::ValueType::kNull:
+      statement_->add_uint32(RequestStatementField::kNull, 0);
+      break;
+    case sqlite::ValueType::kInteger:
+      statement_->add_sint64(RequestStatementField::kInteger, value.integer);
+      break;
+    case sqlite::ValueType::kReal:
+      statement_->add_double(RequestStatementField::kReal, value.real);
+      break;
+    case sqlite::ValueType::kText:
+      statement_->add_bytes(RequestStatementField::kText, value.bytes.data(), value.bytes.size());
+      break;
+    case sqlite::ValueType::kBlob:
+      statement_->add_bytes(RequestStatementField::kBlob, value.bytes.data(), value.bytes.size());
+      break;
+  }
+}
+
+void RequestBuilder::add_name(BytesView name) {
+  statement_is_empty_ = false;
+  statement_->add_bytes(RequestStatementField::kName, name.data(), name.size());
+}
+
+void RequestBuilder::add_trace(const Trace& trace) {
+  statement_is_empty_ = false;
+  statement_->add_uint32(
+      RequestStatementField::kTraceBits,
+      (trace.qualify_columns ? kTraceQualifies : 0u) | (trace.only_reads ? kTraceOnlyReads : 0u));
+  if (trace.digest) statement_->add_fixed64(RequestStatementField::kDigest, *trace.digest);
+  for (const RowidRun& run : trace.rowids) {
+    protozero::pbf_writer to(*statement_, RequestStatementField::kRowids);
+    to.add_string(RowidRunField::kTable, run.table);
+    to.add_sint64(RowidRunField::kFirst, run.first);
+    to.add_uint64(RowidRunField::kCount, run.count);
+  }
+}
+
+void append_empty_request(Bytes& to) {
+  protozero::pbf_writer batch(to);
+  batch.add_bytes(kRequestField, "", 0);
+}
+
+void append_refused_request(Bytes& to, BytesView why) {
+  protozero::pbf_writer batch(to);
+  protozero::pbf_writer request(batch, kRequestField);
+  request.add_bytes(RequestField::kRefusal, why.data(), why.size());
+}
+
+void append_request(Bytes& to, BytesView request, const std::optional<std::uint64_t>& runs_max) {
+  protozero::pbf_writer batch(to);
+  if (!runs_max) return batch.add_bytes(kRequestField, request.data(), request.size());
+  Bytes limited;
+  protozero::pbf_writer front(limited);
+  front.add_uint64(RequestField::kRunsMax, *runs_max);
+  limited += request;
+  batch.add_bytes(kRequestField, limited);
+}
+
+Bytes limited_to(BytesView batch, std::size_t runs_max) {
+  Bytes limited;
+  any_request(batch, [&](BytesView request) {
+    append_request(limited, request, runs_max);
+    return true;
+  });
+  CHECK(!limited.empty());
+  return limited;
+}
+
+BytesView first_request(BytesView batch) {
+  BytesView first;
+  any_request(batch, [&first](BytesView request) {
+    first = request;
+    return true;
+  });
+  return first;
+}
+
+std::size_t statements_in(BytesView batch) {
+  std::size_t statements = 0;
+  any_request(batch, [&statements](BytesView content) {
+    statements += RequestReader(content).count_up_to(SIZE_MAX);
+    return false;
+  });
+  return statements;
+}
+
+bool is_batch(BytesView bytes) {
+  std::size_t requests = 0;
+  try {
+    protozero::pbf_reader reader(bytes.data(), bytes.size());
+    for (; reader.next(); requests++) {
+      if (reader.tag() != kRequestField ||
+          reader.wire_type() != protozero::pbf_wire_type::length_delimited) {
+        return false;
+      }
+      RequestReader request(bytes_of(reader.get_view()));
+      while (request.ok() && request.next()) {
+      }
+      if (!request.ok()) return false;
+    }
+  } catch (const protozero::exception&) {
+    return false;
+  }
+  return requests > 0;
+}
+
+bool is_one_request(BytesView bytes) {
+  std::size_t requests = 0;
+  return is_batch(bytes) && !any_request(bytes, [&requests](BytesView) { return ++requests > 1; });
+}
+
+RequestReader::RequestReader(BytesView request) {
+  using protozero::pbf_wire_type;
+  using protozero::tag_and_type;
+  // Read all fields before the statements first.
+  try {
+    protozero::pbf_reader at(request.data(), request.size());
+    for (std::size_t left = at.length(); at.next(); left = at.length()) {
+      switch (at.tag_and_type()) {
+        case tag_and_type(RequestField::kKey, pbf_wire_type::length_delimited):
+          key_ = bytes_of(at.get_view());
+          break;
+        case tag_and_type(RequestField::kFlags, pbf_wire_type::varint):
+          flags_ = read_flags(at);
+          break;
+        case tag_and_type(RequestField::kRunsMax, pbf_wire_type::varint):
+          runs_max_ = at.get_uint64();
+          break;
+        case tag_and_type(RequestField::kRefusal, pbf_wire_type::length_delimited):
+          refusal_ = bytes_of(at.get_view());
+          break;
+        case tag_and_type(RequestField::kTime, pbf_wire_type::varint):
+          moment_.unix_milliseconds = at.get_sint64();
+          break;
+        case tag_and_type(RequestField::kSeed, pbf_wire_type::fixed64):
+          moment_.seed = at.get_fixed64();
+          break;
+        case tag_and_type(RequestField::kIndex, pbf_wire_type::varint):
+          moment_.index = at.get_uint64();
+          break;
+        case tag_and_type(RequestField::kForeignKeys, pbf_wire_type::varint):
+          session_.foreign_keys = at.get_uint64() != 0;
+          break;
+        case tag_and_type(RequestField::kLastInsertRowid, pbf_wire_type::varint):
+          session_.last_insert_rowid = at.get_sint64();
+          break;
+        case tag_and_type(RequestField::kChanges, pbf_wire_type::varint):
+          session_.changes = at.get_sint64();
+          break;
+        case tag_and_type(RequestField::kSetup, pbf_wire_type::length_delimited):
+          session_.setup = at.get_string();
+          break;
+        case tag_and_type(RequestField::kBranchSteps, pbf_wire_type::varint):
+          branch_steps_ = at.get_uint64();
+          break;
+        case tag_and_type(RequestField::kStatement, pbf_wire_type::length_delimited):
+          statements_ = request.substr(request.size() - left);
+          reader_ = {statements_.data(), statements_.size()};
+          return;
+        default:
+          throw protozero::exception();
+      }
+    }
+  } catch (const protozero::exception&) {
+    ok_ = false;
+  }
+}
+
+std::size_t RequestReader::count_up_to(std::size_t limit) const {
+  std::size_t count = 0;
+  try {
+    for (auto rest = reader_; count < limit && rest.next(RequestField::kStatement); count++) {
+      rest.skip();
+    }
+  } catch (const protozero::exception&) {
+    return count;
+  }
+  return count;
+}
+
+bool RequestReader::next() {
+  try {
+    if (const std::optional<protozero::pbf_reader> statement = next_statement()) {
+      read_statement(*statement);
+      return true;
+    }
+  } catch (const protozero::exception&) {
+    ok_ = false;
+  }
+  return false;
+}
+
+bool RequestReader::next_sql() {
+  try {
+    if (std::optional<protozero::pbf_reader> statement = next_statement()) {
+      while (statement->next(RequestStatementField::kSql,
+                             protozero::pbf_wire_type::length_delimited)) {
+        sql_ = bytes_of(statement->get_view());
+      }
+      return true;
+    }
+  } catch (const protozero::exception&) {
+    ok_ = false;
+  }
+  return false;
+}
+
+std::optional<protozero::pbf_reader> RequestReader::next_statement() {
+  while (ok_ && reader_.next()) {
+    if (reader_.tag_and_type() ==
+        protozero::tag_and_type(RequestField::kStatement,
+                                protozero::pbf_wire_type::length_delimited)) {
+      // The request comes from another processor's cache, and each step depends on the one before.
+      __builtin_prefetch(reader_.data().data() + std::min(reader_.length(), kPrefetchedBytes));
+      return reader_.get_message();
+    }
+    if (!is_ignored(reader_.tag())) throw protozero::exception();
+    reader_.skip();
+  }
+  return std::nullopt;
+}
+
+void RequestReader::read_statement(protozero::pbf_reader statement) {
+  parameters_.clear();
+  if (flags_.replayed) trace_ = {};
+  BytesView name;
+  // In place: copying a value that was written a moment ago makes the processor wait.
+  auto add = [&](sqlite::ValueType type) -> sqlite::ValueView& {
+    Parameter& added = parameters_.emplace_back();
+    added.name = std::exchange(name, {});
+    added.value.type = type;
+    return added.value;
+  };
+  using protozero::pbf_wire_type;
+  using protozero::tag_and_type;
+  while (statement.next()) {
+    switch (statement.tag_and_type()) {
+      case tag_and_type(RequestStatementField::kSql, pbf_wire_type::length_delimited):
+        sql_ = bytes_of(statement.get_view());
+        break;
+      case tag_and_type(RequestStatementField::kNull, pbf_wire_type::varint):
+        statement.skip();
+        add(sqlite::ValueType::kNull);
+        break;
+      case tag_and_type(RequestStatementField::kInteger, pbf_wire_type::varint):
+        add(sqlite::ValueType::kInteger).integer = statement.get_sint64();
+        break;
+      case tag_and_type(RequestStatementField::kReal, pbf_wire_type::fixed64):
+        add(sqlite::ValueType::kReal).real = statement.get_double();
+        break;
+      case tag_and_type(RequestStatementField::kText, pbf_wire_type::length_delimited):
+        add(sqlite::ValueType::kText).bytes = bytes_of(statement.get_view());
+        break;
+      case tag_and_type(RequestStatementField::kBlob, pbf_wire_type::length_delimited):
+        add(sqlite::ValueType::kBlob).bytes = bytes_of(statement.get_view());
+        break;
+      case tag_and_type(RequestStatementField::kName, pbf_wire_type::length_delimited):
+        name = bytes_of(statement.get_view());
+        break;
+      case tag_and_type(RequestStatementField::kDigest, pbf_wire_type::fixed64):
+        trace_.digest = statement.get_fixed64();
+        break;
+      case tag_and_type(RequestStatementField::kTraceBits, pbf_wire_type::varint):
+        read_trace_bits(statement.get_uint32(), trace_);
+        break;
+      case tag_and_type(RequestStatementField::kRowids, pbf_wire_type::length_delimited):
+        trace_.rowids.push_back(read_rowid_run(statement.get_message()));
+        break;
+      default:
+        throw protozero::exception();
+    }
+  }
+}
+
+}  // namespace rqlite::command

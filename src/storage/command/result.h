@@ -1,0 +1,90 @@
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "common/base/bytes.h"
+#include "storage/sqlite/error.h"
+#include "storage/sqlite/statement.h"
+
+namespace rqlite::command {
+
+// The rows of one statement, with their values packed one after the other:
+//
+//   1 byte of sqlite::ValueType, then INTEGER and REAL: 8 bytes, TEXT and BLOB: 4 bytes of length
+//   and the bytes, NULL: nothing
+struct Rows {
+  std::vector<std::string> columns;
+  std::vector<std::string> types;  // as clients see them: declared, or derived from the first row
+  Bytes values;
+  std::uint64_t count = 0;
+
+  void add(const sqlite::ValueView& value);
+  // Their memory, with names and types. All members count it alike.
+  [[nodiscard]] std::uint64_t bytes() const;
+};
+
+// Reads packed values in order.
+class ValuesReader {
+ public:
+  explicit ValuesReader(BytesView values) : values_(values) {}
+
+  [[nodiscard]] bool has_next() const { return !values_.empty(); }
+  // Precondition: has_next(). The view is valid as long as the packed bytes.
+  sqlite::ValueView next();
+
+ private:
+  BytesView values_;
+};
+
+// The result of one statement: an error, rows, or the counters of a write. Only a failed read has
+// both an error and `rows`, which are then empty.
+struct StatementResult {
+  std::int64_t last_insert_id = 0;
+  std::int64_t rows_affected = 0;
+  double seconds = 0;  // 0 if not requested
+  std::string error;
+  sqlite::ErrorCodes codes = {};  // of `error`
+  // The error is specific to this node (for example, VACUUM INTO a file that it cannot write), so
+  // it is not part of what members store about the request.
+  bool is_local = false;
+  std::unique_ptr<Rows> rows = nullptr;
+
+  // Of the error and the rows.
+  [[nodiscard]] std::uint64_t bytes() const { return error.size() + (rows ? rows->bytes() : 0); }
+};
+
+// The result of one request. If `error` is set, the whole request failed and has no statements.
+struct RequestResult {
+  // How an idempotency key affected the request: it was executed (kFirst), an identical earlier
+  // request gave this result (kReplayed), or another request had used the key and this one was
+  // refused (kReused).
+  enum class Key : std::uint8_t { kFirst, kReplayed, kReused };
+
+  std::vector<StatementResult> statements;
+  std::string error;
+  Key key = Key::kFirst;
+  // With `error`, of a replayed request: the first statement, from 0, that gave another result.
+  // Their number if it was the commit.
+  std::optional<std::uint64_t> conflict = std::nullopt;
+  // Of a script: its session afterwards, as text (session.h).
+  std::string session = {};
+
+  // Whether the request and all its statements succeeded.
+  [[nodiscard]] bool ok() const;
+  // Whether it takes so long to format that other clients must not wait for it.
+  [[nodiscard]] bool is_large() const;
+  // Whether it failed on all members.
+  [[nodiscard]] bool failed_everywhere() const;
+};
+
+// Encodes a result for storage, in protobuf encoding. Omits `seconds` and `key`, and local errors
+// unless `local_errors`, so that all members store the same.
+Bytes encode_result(const RequestResult& result, bool local_errors = true);
+// Returns nullopt if `encoded` is not a result.
+std::optional<RequestResult> decode_result(BytesView encoded);
+
+}  // namespace rqlite::command

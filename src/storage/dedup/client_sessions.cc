@@ -1,0 +1,152 @@
+#include "storage/dedup/client_sessions.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace rqlite::dedup {
+namespace {
+
+// Somewhat more than is ever kept. Beyond it, most unsaved records would be obsolete.
+constexpr std::size_t kUnsavedBytesMax = 96 << 20;
+
+}  // namespace
+
+QueueSessions::Admission ClientSessions::admit(const command::StreamPlace& place,
+                                               std::size_t requests, raft::Index index) {
+  MutexLock lock(mutex_);
+  return streams_.admit(place, requests, index);
+}
+
+void ClientSessions::applied(const command::StreamPlace& place, raft::Index index,
+                             const std::vector<command::RequestResult>& results) {
+  std::vector<OutcomeRecord> kept;
+  {
+    MutexLock lock(mutex_);
+    kept = streams_.applied(place, index, results);
+  }
+  note_unsaved(std::move(kept));
+}
+
+QueueSessions::Verdict ClientSessions::verdict(raft::RaftId member, std::uint64_t number) {
+  MutexLock lock(mutex_);
+  return streams_.verdict(member, number);
+}
+
+QueueSessions::Verdict ClientSessions::verdict(std::string_view node_id, std::uint64_t number) {
+  MutexLock lock(mutex_);
+  return streams_.verdict(node_id, number);
+}
+
+std::vector<QueueSessions::FailedRequest> ClientSessions::last_failures(std::string_view node_id,
+                                                                        std::size_t count) {
+  MutexLock lock(mutex_);
+  return streams_.last_failures(node_id, count);
+}
+
+void ClientSessions::members_changed(const KnownNodes& nodes) {
+  forwarded_.members_changed([&](raft::RaftId id) { return nodes.members.contains(id); });
+  MutexLock lock(mutex_);
+  streams_.members_changed(nodes.members, nodes.former);
+}
+
+void ClientSessions::commit_keys() { note_unsaved(keys_.commit()); }
+
+void ClientSessions::forget_keys() {
+  keys_.clear();
+  drop_unsaved();
+}
+
+void ClientSessions::note_unsaved(std::vector<OutcomeRecord> records) {
+  for (OutcomeRecord& each : records) {
+    unsaved_bytes_ += each->size();
+    unsaved_.push_back(std::move(each));
+  }
+  if (unsaved_bytes_ <= kUnsavedBytesMax && !unsaved_dropped_) return;
+  drop_unsaved();
+}
+
+void ClientSessions::drop_unsaved() {
+  forget_unsaved();
+  unsaved_dropped_ = true;
+}
+
+void ClientSessions::forget_unsaved() {
+  unsaved_.clear();
+  unsaved_bytes_ = 0;
+}
+
+std::vector<OutcomeRecord> ClientSessions::take_unsaved() {
+  std::vector<OutcomeRecord> records = std::move(unsaved_);
+  forget_unsaved();
+  for (OutcomeRecord& each : forwarded_.take_unsaved()) records.push_back(std::move(each));
+  return records;
+}
+
+std::vector<OutcomeRecord> ClientSessions::take_all() {
+  (void)take_unsaved();
+  unsaved_dropped_ = false;
+  return records();
+}
+
+std::vector<OutcomeRecord> ClientSessions::records() {
+  std::vector<OutcomeRecord> records = keys_.records();
+  for (OutcomeRecord& each : forwarded_.records()) records.push_back(std::move(each));
+  MutexLock lock(mutex_);
+  for (OutcomeRecord& each : streams_.records()) records.push_back(std::move(each));
+  return records;
+}
+
+std::size_t ClientSessions::record_bytes() {
+  MutexLock lock(mutex_);
+  return keys_.record_bytes() + forwarded_.record_bytes() + streams_.record_bytes();
+}
+
+SessionPositions ClientSessions::positions() {
+  MutexLock lock(mutex_);
+  return {streams_.positions(), forwarded_.positions()};
+}
+
+void ClientSessions::restore(const SessionPositions& positions, const KnownNodes& nodes) {
+  forwarded_.restore(positions.senders);
+  MutexLock lock(mutex_);
+  streams_.restore(positions.streams);
+  streams_.members_changed(nodes.members, nodes.former);
+}
+
+bool ClientSessions::restore(OutcomeRecord record) {
+  const std::optional<KeptOutcome> outcome = read_record(*record);
+  if (!outcome) return false;
+  switch (outcome->kind) {
+    case KeptOutcome::Kind::kKeyed:
+      keys_.restore(std::move(record), *outcome);
+      break;
+    case KeptOutcome::Kind::kForwarded:
+      forwarded_.restore(std::move(record), *outcome);
+      break;
+    case KeptOutcome::Kind::kQueued: {
+      MutexLock lock(mutex_);
+      streams_.restore(std::move(record), *outcome);
+      break;
+    }
+  }
+  return true;
+}
+
+Status unknown_outcomes() {
+  return {
+      Code::kFailed,
+      "what is kept of earlier requests has something that this release does not know: start the "
+      "release that wrote it. Nothing is lost"};
+}
+
+bool ClientSessions::replace(const SessionPositions& positions, const KnownNodes& nodes,
+                             const std::vector<OutcomeRecord>& records) {
+  forget_unsaved();
+  unsaved_dropped_ = false;
+  keys_.clear();
+  restore(positions, nodes);
+  return std::all_of(records.begin(), records.end(),
+                     [this](const OutcomeRecord& each) { return restore(each); });
+}
+
+}  // namespace rqlite::dedup

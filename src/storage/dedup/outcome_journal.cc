@@ -1,0 +1,282 @@
+#include "storage/dedup/outcome_journal.h"
+
+#include <fmt/format.h>
+#include <xxhash.h>
+
+#include <protozero/pbf_reader.hpp>
+#include <protozero/pbf_writer.hpp>
+#include <utility>
+
+#include "storage/raft/log_recovery.h"
+
+namespace rqlite::dedup {
+
+namespace {
+
+// Field numbers are never reused, because journals contain them.
+struct OutcomeField {
+  enum : protozero::pbf_tag_type {
+    kEpoch = 2,
+    kNumber = 3,
+    kKey = 4,
+    kFingerprintLow = 5,
+    kFingerprintHigh = 6,
+    kResult = 7,
+    kIndex = 8,
+    kSender = 9,
+    kKeyUse = 10,  // absent: kFirst
+    kQueueOf = 11,
+  };
+};
+
+using KeyUse = command::RequestResult::Key;
+
+BytesView view_of(protozero::data_view view) { return {view.data(), view.size()}; }
+
+}  // namespace
+
+Fingerprint fingerprint_of(BytesView statements, command::RequestFlags flags) {
+  // A transaction that a client begins again has other statements, because it reads other rows.
+  if (flags.replayed) statements = "a transaction";
+  // All flags that affect the effect or the answer, so not `timings`.
+  const XXH64_hash_t seed =
+      (flags.transaction ? 1u : 0u) | (flags.unified ? 2u : 0u) | (flags.qualify_columns ? 4u : 0u);
+  const XXH128_hash_t hash = XXH3_128bits_withSeed(statements.data(), statements.size(), seed);
+  return {hash.low64, hash.high64};
+}
+
+OutcomeRecord make_record(const KeptOutcome& outcome) {
+  Bytes bytes;
+  protozero::pbf_writer writer(bytes);
+  if (outcome.kind != KeptOutcome::Kind::kKeyed) {
+    const bool queued = outcome.kind == KeptOutcome::Kind::kQueued;
+    writer.add_fixed64(queued ? OutcomeField::kQueueOf : OutcomeField::kSender,
+                       outcome.member.value());
+    writer.add_fixed64(OutcomeField::kEpoch, outcome.epoch);
+    writer.add_fixed64(OutcomeField::kNumber, outcome.number);
+    writer.add_uint64(OutcomeField::kIndex, outcome.index.value());
+    if (outcome.key_use != KeyUse::kFirst) {
+      writer.add_uint32(OutcomeField::kKeyUse, static_cast<std::uint32_t>(outcome.key_use));
+    }
+  } else {
+    writer.add_bytes(OutcomeField::kKey, outcome.key.data(), outcome.key.size());
+    writer.add_fixed64(OutcomeField::kFingerprintLow, outcome.fingerprint.low);
+    writer.add_fixed64(OutcomeField::kFingerprintHigh, outcome.fingerprint.high);
+  }
+  writer.add_bytes(OutcomeField::kResult, outcome.result.data(), outcome.result.size());
+  bytes.shrink_to_fit();
+  return std::make_shared<const Bytes>(std::move(bytes));
+}
+
+std::optional<KeptOutcome> read_record(BytesView bytes) {
+  using protozero::pbf_wire_type;
+  using protozero::tag_and_type;
+  KeptOutcome outcome;
+  try {
+    protozero::pbf_reader reader(bytes.data(), bytes.size());
+    while (reader.next()) {
+      switch (reader.tag_and_type()) {
+        case tag_and_type(OutcomeField::kEpoch, pbf_wire_type::fixed64):
+          outcome.epoch = reader.get_fixed64();
+          break;
+        case tag_and_type(OutcomeField::kNumber, pbf_wire_type::fixed64):
+          outcome.number = reader.get_fixed64();
+          break;
+        case tag_and_type(OutcomeField::kIndex, pbf_wire_type::varint):
+          outcome.index = raft::Index(reader.get_uint64());
+          break;
+        case tag_and_type(OutcomeField::kSender, pbf_wire_type::fixed64):
+        case tag_and_type(OutcomeField::kQueueOf, pbf_wire_type::fixed64):
+          outcome.kind = reader.tag() == OutcomeField::kSender ? KeptOutcome::Kind::kForwarded
+                                                               : KeptOutcome::Kind::kQueued;
+          outcome.member = raft::RaftId(reader.get_fixed64());
+          break;
+        case tag_and_type(OutcomeField::kKeyUse, pbf_wire_type::varint): {
+          const std::uint32_t use = reader.get_uint32();
+          if (use > static_cast<std::uint32_t>(KeyUse::kReused)) return std::nullopt;
+          outcome.key_use = static_cast<KeyUse>(use);
+          break;
+        }
+        case tag_and_type(OutcomeField::kKey, pbf_wire_type::length_delimited):
+          outcome.key = view_of(reader.get_view());
+          break;
+        case tag_and_type(OutcomeField::kFingerprintLow, pbf_wire_type::fixed64):
+          outcome.fingerprint.low = reader.get_fixed64();
+          break;
+        case tag_and_type(OutcomeField::kFingerprintHigh, pbf_wire_type::fixed64):
+          outcome.fingerprint.high = reader.get_fixed64();
+          break;
+        case tag_and_type(OutcomeField::kResult, pbf_wire_type::length_delimited):
+          outcome.result = view_of(reader.get_view());
+          break;
+        default:
+          return std::nullopt;
+      }
+    }
+  } catch (const protozero::exception&) {
+    return std::nullopt;
+  }
+  const bool is_keyed = outcome.kind == KeptOutcome::Kind::kKeyed;
+  if (is_keyed == outcome.key.empty() || is_keyed != (outcome.member == raft::RaftId())) {
+    return std::nullopt;
+  }
+  return outcome;
+}
+
+Bytes kept_result(const command::RequestResult& result, std::size_t bytes_max) {
+  Bytes encoded = command::encode_result(result, /*local_errors=*/false);
+  if (encoded.size() <= bytes_max) return encoded;
+  command::RequestResult reason;
+  reason.error = result.error;
+  for (const command::StatementResult& each : result.statements) {
+    if (reason.error.empty()) reason.error = each.error;
+  }
+  if (reason.error.empty()) reason.error = "executed before; its results were too large to keep";
+  reason.error.resize(std::min(reason.error.size(), bytes_max / 2));
+  return command::encode_result(reason);
+}
+
+namespace {
+
+constexpr std::string_view kPrefix = "outcomes-";
+
+Bytes frames_of(const std::vector<OutcomeRecord>& records) {
+  Bytes frames;
+  for (const OutcomeRecord& each : records) {
+    append_number(frames, static_cast<std::uint32_t>(each->size()));
+    frames += *each;
+  }
+  return frames;
+}
+
+}  // namespace
+
+struct OutcomeJournal::Checksum {
+  Checksum() : state(XXH3_createState()) { XXH3_64bits_reset(state); }
+  ~Checksum() { XXH3_freeState(state); }
+  Checksum(const Checksum&) = delete;
+  Checksum& operator=(const Checksum&) = delete;
+
+  std::uint64_t add(BytesView bytes) {
+    XXH3_64bits_update(state, bytes.data(), bytes.size());
+    return XXH3_64bits_digest(state);
+  }
+
+  XXH3_state_t* state;
+};
+
+OutcomeJournal::OutcomeJournal(FileSystem& files, std::string directory, const Extent& extent,
+                               std::uint64_t rewrite_from)
+    : files_(files),
+      directory_(std::move(directory)),
+      rewrite_from_(rewrite_from),
+      checksum_(std::make_unique<Checksum>()),
+      extent_(extent) {}
+
+OutcomeJournal::~OutcomeJournal() = default;
+
+Result<std::unique_ptr<OutcomeJournal>> OutcomeJournal::open(FileSystem& files,
+                                                             std::string directory,
+                                                             const Extent& extent, const Sink& sink,
+                                                             std::uint64_t rewrite_from) {
+  std::unique_ptr<OutcomeJournal> journal(
+      new OutcomeJournal(files, std::move(directory), extent, rewrite_from));
+  if (extent.sequence != 0) {
+    if (Status status = journal->read(extent, sink); !status.ok()) return status;
+  }
+  if (Status status = journal->remove_others(); !status.ok()) return status;
+  return journal;
+}
+
+std::string OutcomeJournal::path(std::uint64_t sequence) const {
+  return file_of(directory_, {sequence, 0, 0});
+}
+
+std::string OutcomeJournal::file_of(const std::string& directory, const Extent& extent) {
+  return fmt::format("{}/{}{}", directory, kPrefix, extent.sequence);
+}
+
+bool OutcomeJournal::read_records(BytesView bytes, const Extent& extent, const Sink& sink) {
+  if (bytes.size() != extent.bytes || Checksum().add(bytes) != extent.checksum) return false;
+  while (!bytes.empty()) {
+    if (bytes.size() < 4) return false;
+    const auto length = load_number<std::uint32_t>(bytes.data());
+    if (length > bytes.size() - 4) return false;
+    sink(std::make_shared<const Bytes>(bytes.substr(4, length)));
+    bytes.remove_prefix(4 + length);
+  }
+  return true;
+}
+
+Status OutcomeJournal::read(const Extent& extent, const Sink& sink) {
+  const std::string name = path(extent.sequence);
+  const Status damaged(
+      Code::kFailed,
+      fmt::format("{} is damaged or missing. What this node acknowledged may be applied twice "
+                  "without it, so it does not start. {}",
+                  name, raft::kDataIsOfNoUse));
+  Result<std::unique_ptr<File>> file = files_.open(name, FileSystem::Open::kExisting);
+  if (!file.ok()) return damaged;
+  file_ = std::move(*file);
+  Result<std::uint64_t> size = file_->size();
+  if (!size.ok()) return size.error();
+  if (*size < extent.bytes) return damaged;
+  Bytes bytes(extent.bytes, '\0');
+  Result<std::size_t> got = file_->read(0, bytes.data(), bytes.size());
+  if (!got.ok()) return got.error();
+  if (*got != bytes.size() || !read_records(bytes, extent, sink)) return damaged;
+  (void)checksum_->add(bytes);  // the checksum continues with the next append
+  return {};
+}
+
+Status OutcomeJournal::remove_others() {
+  Result<std::vector<std::string>> names = files_.list(directory_);
+  if (!names.ok()) return names.error();
+  for (const std::string& name : *names) {
+    if (!name.starts_with(kPrefix) || directory_ + "/" + name == path(extent_.sequence)) continue;
+    RETURN_IF_ERROR(files_.remove(directory_ + "/" + name));
+  }
+  return {};
+}
+
+Status OutcomeJournal::append(const std::vector<OutcomeRecord>& records) {
+  if (records.empty()) return {};
+  if (!file_) return rewrite(records);
+  const Bytes frames = frames_of(records);
+  RETURN_IF_ERROR(file_->write(extent_.bytes, frames));
+  RETURN_IF_ERROR(file_->sync_data());
+  extent_.bytes += frames.size();
+  extent_.checksum = checksum_->add(frames);
+  return {};
+}
+
+Status OutcomeJournal::rewrite(const std::vector<OutcomeRecord>& records) {
+  const std::uint64_t sequence = extent_.sequence + 1;
+  Result<std::unique_ptr<File>> file =
+      files_.open(path(sequence), FileSystem::Open::kCreateOrTruncate);
+  if (!file.ok()) return file.error();
+  const Bytes frames = frames_of(records);
+  RETURN_IF_ERROR((*file)->write(0, frames));
+  RETURN_IF_ERROR((*file)->sync_data());
+  RETURN_IF_ERROR(files_.sync_directory(directory_));
+  // If old_ is still set, no snapshot ever named the current file, only the one before it.
+  if (old_ == 0) old_ = extent_.sequence;
+  file_ = std::move(*file);
+  checksum_ = std::make_unique<Checksum>();
+  extent_ = {sequence, frames.size(), checksum_->add(frames)};
+  return {};
+}
+
+bool OutcomeJournal::wants_rewrite(std::size_t live_bytes) const {
+  return extent_.bytes > rewrite_from_ && extent_.bytes / 2 > live_bytes;
+}
+
+Status OutcomeJournal::drop_old() {
+  if (old_ == 0) return {};
+  for (std::uint64_t each = std::exchange(old_, 0); each < extent_.sequence; each++) {
+    RETURN_IF_ERROR(files_.remove(path(each)));
+  }
+  return {};
+}
+
+}  // namespace rqlite::dedup

@@ -1,0 +1,56 @@
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+
+#include "common/base/bytes.h"
+#include "common/base/clock.h"
+#include "common/base/result.h"
+#include "storage/command/command.h"
+#include "storage/execution/request_runner.h"
+#include "storage/execution/writer.h"
+
+namespace rqlite::execution {
+
+// Runs a request before it is proposed, and rolls it back. So the leader can decide, once, what
+// only its own clock or disk can tell. Other writes may come between the dry run and the entry.
+//
+// Threads: that which applies entries, between two batches.
+class DryRun {
+ public:
+  // `writer` is one from Writer::for_dry_runs(), and must outlive *this.
+  explicit DryRun(Writer& writer) : writer_(writer), runner_(writer) {}
+
+  // Returns how many statements ran before `expired` returned true or `at_most` was over; nullopt:
+  // all. `expired` is called before each statement and periodically while it runs. kInvalid: no dry
+  // run is possible, because the request controls transactions itself or cannot run in one.
+  // kDeadline: it is already too late.
+  Result<std::optional<std::uint64_t>> count_in_time(BytesView request,
+                                                     const command::Header& header,
+                                                     const std::function<bool()>& expired,
+                                                     Nanos at_most = Nanos::max());
+
+  // Whether a statement of the request has a loop, as SQLite compiles it with its triggers, or does
+  // not compile yet. All other statements change as many rows as they name.
+  enum class Loops { kOfWrites, kAll };
+  bool has_loop(BytesView request, const command::Header& header, Loops loops);
+  // Returns kDiskFull if the disk has no space for the request's changes, and kTooLarge if it
+  // exceeds another limit of the header's budget. Returns ok if it fits, if no dry run is possible,
+  // and as soon as `cancelled` returns true.
+  Status check_fit(BytesView request, const command::Header& header,
+                   const std::function<bool()>& cancelled);
+
+ private:
+  enum class Changes { kStayInCache, kGoToDisk };
+
+  // As count_in_time(). Precondition: the request runs in a transaction.
+  Result<std::optional<std::uint64_t>> run(BytesView request, const command::Header& header,
+                                           const std::function<bool()>& expired, Nanos at_most,
+                                           Changes changes);
+
+  Writer& writer_;
+  RequestRunner runner_;
+};
+
+}  // namespace rqlite::execution

@@ -1,0 +1,249 @@
+#include "storage/execution/group_apply.h"
+
+#include <algorithm>
+
+#include "common/base/check.h"
+
+namespace rqlite::execution {
+namespace {
+
+void add_to(DatabaseCounts& counts, const command::RequestFlags& flags,
+            const command::RequestResult& result) {
+  (flags.unified ? counts.requests : counts.executions) += result.statements.size();
+  for (const command::StatementResult& each : result.statements) {
+    const bool reads = flags.unified && each.rows;
+    if (!flags.unified && each.rows) counts.executions_with_rows++;
+    if (!each.error.empty()) (reads ? counts.query_errors : counts.execution_errors)++;
+  }
+  if (flags.transaction) {
+    (flags.unified ? counts.request_transactions : counts.execute_transactions)++;
+  }
+}
+
+}  // namespace
+
+void GroupApply::start(std::vector<Work> work) {
+  CHECK(next_ == items_.size());
+  work_ = std::move(work);
+  items_.clear();
+  next_ = 0;
+  can_retry_ = true;
+  result_bytes_ = committed_result_bytes_ = 0;
+  runner_.abandon();
+  for (std::size_t i = 0; i < work_.size(); i++) {
+    const std::size_t requests = work_[i].command.requests.size();
+    work_[i].results.resize(requests);
+    for (std::size_t j = 0; j < requests; j++) items_.push_back({i, j, j == 0, true});
+    if (requests == 0) items_.push_back({i, 0, true, false});
+  }
+}
+
+std::vector<GroupApply::Work> GroupApply::take() {
+  forget_changes();
+  return std::exchange(work_, {});
+}
+
+void GroupApply::forget_changes() {
+  committed_changes_ = 0;
+  writer_.forget_captured_after(0);
+}
+
+void GroupApply::abandon() {
+  forget_changes();
+  work_.clear();
+  items_.clear();
+  next_ = 0;
+  runner_.abandon();
+}
+
+Status GroupApply::run() {
+  Status status = run_items();
+  if (status.code() == Code::kFailed) {
+    if (const std::optional<RunningRequest::Report> last = writer_.running().report()) {
+      status = {Code::kFailed, status.text() + ", in request " + last->name()};
+    }
+  }
+  writer_.running().end();
+  return status;
+}
+
+Status GroupApply::run_items() {
+  while (next_ < items_.size()) {
+    const Item& first = items_[next_];
+    if (!runner_.is_halted() && first.has_request) {
+      writer_.set_up_for(header_of(first));
+      // A higher level counts more as a change of the session.
+      if (writer_.connection().session_changed()) RETURN_IF_ERROR(reconnect());
+    }
+    const bool alone = runner_.is_halted() || !is_groupable(first);
+    RETURN_IF_ERROR(alone ? run_alone(next_ + 1) : run_group());
+  }
+  return {};
+}
+
+Status GroupApply::reconnect() {
+  Status status = writer_.reconnect();
+  can_retry_ = status.ok();
+  return status;
+}
+
+void GroupApply::enter(const Item& item) {
+  if (item.begins_entry && !runner_.is_halted()) writer_.begin_entry(header_of(item));
+  if (item.has_request) {
+    writer_.running().begin(header_of(item).index, item.request + 1, request_of(item));
+  }
+}
+
+BytesView GroupApply::request_of(const Item& item) const {
+  return work_[item.work].command.requests[item.request];
+}
+
+command::RequestResult& GroupApply::result_of(const Item& item) {
+  return work_[item.work].results[item.request];
+}
+
+bool GroupApply::is_groupable(const Item& item) {
+  if (options_.group_max == 0) return false;
+  return !item.has_request || runner_.is_groupable(request_of(item));
+}
+
+Status GroupApply::run_group() {
+  const Writer::Mark mark = writer_.mark();
+  sqlite::Connection& connection = writer_.connection();
+  const sqlite::Error begun = connection.execute_prepared("BEGIN");
+  if (!begun.ok()) return give_up(mark, sqlite::status_of(begun, "apply"));
+  std::size_t at = next_;
+  // run() has checked the first.
+  while (at == next_ ||
+         (at < items_.size() && at - next_ < options_.group_max && fits(items_[at]))) {
+    const Item& item = items_[at++];
+    enter(item);
+    if (!item.has_request || answered_unrun(request_of(item), result_of(item))) continue;
+    switch (runner_.run_in_group(request_of(item), result_of(item))) {
+      case RequestRunner::Outcome::kDone:
+        keep(request_of(item), result_of(item));
+        limit_results(item);
+        note_changes(item);
+        break;
+      case RequestRunner::Outcome::kTrouble:
+        return give_up(mark, runner_.trouble());
+      case RequestRunner::Outcome::kUngroup:
+        ungrouped_++;
+        RETURN_IF_ERROR(give_up(mark, {}));
+        return run_alone(at);  // also all before it
+    }
+  }
+  const sqlite::Error committed = connection.commit();
+  if (!committed.ok()) return give_up(mark, sqlite::status_of(committed, "apply"));
+  commit_kept();
+  groups_++;
+  next_ = at;
+  return {};
+}
+
+bool GroupApply::answered_unrun(BytesView request, command::RequestResult& result) {
+  const command::RequestReader reader(request);
+  if (!reader.refusal().empty()) {
+    result.error = reader.refusal();
+    return true;
+  }
+  if (reader.key().empty()) return false;
+  std::optional<command::RequestResult> known = outcomes_.keys().find(
+      reader.key(), dedup::fingerprint_of(reader.statements(), reader.flags()));
+  if (!known) return false;
+  result = std::move(*known);
+  return true;
+}
+
+void GroupApply::keep(BytesView request, const command::RequestResult& result) {
+  const command::RequestReader reader(request);
+  add_to(counts_, reader.flags(), result);
+  // The client of a refused transaction tries again with the same key.
+  if (reader.key().empty() || (reader.flags().replayed && !result.ok())) return;
+  outcomes_.keys().add(reader.key(), dedup::fingerprint_of(reader.statements(), reader.flags()),
+                       result);
+}
+
+void GroupApply::limit_results(const Item& item) {
+  constexpr std::uint64_t kSmallBytes = 4096;
+  command::RequestResult& result = result_of(item);
+  std::uint64_t bytes = 0;
+  for (const command::StatementResult& each : result.statements) bytes += each.bytes();
+  // Members keep the result of a forwarded request, so it must not depend on the batch.
+  if (bytes <= kSmallBytes || result_bytes_ + bytes <= header_of(item).budget.result_bytes() ||
+      work_[item.work].command.origin) {
+    result_bytes_ += bytes;
+    return;
+  }
+  for (command::StatementResult& each : result.statements) {
+    if (!each.rows || !each.error.empty()) continue;
+    each = {.error =
+                "the statement was executed, but the rows of other requests have the memory "
+                "that its rows need",
+            .is_local = true};
+  }
+}
+
+void GroupApply::note_changes(const Item& item) {
+  if (writer_.capture() == nullptr) return;
+  captured_.emplace_back(item.work, writer_.captured());
+}
+
+void GroupApply::commit_kept() {
+  for (const auto& [index, end] : std::exchange(captured_, {})) {
+    // Those of one entry are next to each other.
+    Work& work = work_[index];
+    if (work.changes_begin == work.changes_end) work.changes_begin = committed_changes_;
+    work.changes_end = committed_changes_ = end;
+  }
+  committed_result_bytes_ = result_bytes_;
+  outcomes_.commit_keys();
+  writer_.count(std::exchange(counts_, {}));
+}
+
+// Rolls back the group. Returns `why`, or the rollback's error.
+Status GroupApply::give_up(const Writer::Mark& mark, const Status& why) {
+  sqlite::Connection& connection = writer_.connection();
+  outcomes_.roll_back_keys();
+  counts_ = {};
+  result_bytes_ = committed_result_bytes_;
+  captured_.clear();
+  for (std::size_t i = next_; i < items_.size(); i++) {
+    if (items_[i].has_request) result_of(items_[i]) = {};
+  }
+  // A full disk may have ended the transaction already.
+  if (const sqlite::Error error = connection.roll_back(); !error.ok()) {
+    return sqlite::status_of(error, "roll back");
+  }
+  writer_.forget_captured_after(committed_changes_);
+  RETURN_IF_ERROR(writer_.put_back(mark));
+  return why;
+}
+
+Status GroupApply::run_alone(std::size_t end) {
+  while (next_ < end) {
+    const Item& item = items_[next_];
+    if (options_.reconnects && item.begins_entry && !runner_.is_halted()) {
+      RETURN_IF_ERROR(reconnect());
+    }
+    const Writer::Mark mark = writer_.mark();
+    enter(item);
+    if (item.has_request && !answered_unrun(request_of(item), result_of(item))) {
+      const RequestRunner::Outcome outcome = runner_.run_alone(request_of(item), result_of(item));
+      CHECK(outcome != RequestRunner::Outcome::kUngroup);
+      if (outcome == RequestRunner::Outcome::kTrouble) {
+        can_retry_ = runner_.can_retry();
+        if (!can_retry_ || runner_.is_halted()) return runner_.trouble();
+        return give_up(mark, runner_.trouble());
+      }
+      keep(request_of(item), result_of(item));
+      limit_results(item);
+      note_changes(item);
+      commit_kept();
+    }
+    next_++;
+  }
+  return {};
+}
+
+}  // namespace rqlite::execution

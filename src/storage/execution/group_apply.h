@@ -1,0 +1,125 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <utility>
+#include <vector>
+
+#include "storage/command/command.h"
+#include "storage/command/result.h"
+#include "storage/dedup/client_sessions.h"
+#include "storage/execution/request_runner.h"
+#include "storage/execution/writer.h"
+
+namespace rqlite::execution {
+
+// Applies entries in order. To clients each request commits by itself. On disk many share one
+// transaction, which is twenty times as fast. A request that cannot share one runs alone, between
+// two groups. If that shows only while a group runs, the group is rolled back and its requests run
+// alone. Results and content always equal those of running each request alone. A request whose
+// idempotency key is known does not run again.
+//
+// Threads: one at a time.
+class GroupApply {
+ public:
+  // An entry's command, whose bytes must stay valid until run() returns ok, and its results.
+  struct Work {
+    command::Command command;
+    std::vector<command::RequestResult> results;
+    // Where the rows that it changed are in the writer's sqlite::ChangeCapture, if it has one. They
+    // stay there until take().
+    std::size_t changes_begin = 0;
+    std::size_t changes_end = 0;
+  };
+
+  // A longer transaction saves no more time, and delays its first client.
+  static constexpr std::size_t kGroupMax = 4096;
+
+  // No result depends on these. Tests prove that by setting them differently on each member.
+  struct Options {
+    std::size_t group_max = kGroupMax;  // requests that share a transaction; 0: all run alone
+    bool reconnects = false;  // before each entry that begins with a request that runs alone
+  };
+
+  // `writer` and `outcomes` must outlive *this.
+  GroupApply(Writer& writer, dedup::ClientSessions& outcomes, const Options& options)
+      : writer_(writer), outcomes_(outcomes), options_(options), runner_(writer) {}
+
+  // Sets the next entries. Precondition: the previous ones are finished.
+  void start(std::vector<Work> work);
+
+  // Returns ok once all entries are committed. Otherwise this node had an error. If can_retry(),
+  // the next call continues where this one stopped. If not, it is unknown how much of an entry is
+  // applied, and only a restart, which replays the log, repairs that.
+  Status run();
+  [[nodiscard]] bool can_retry() const { return can_retry_; }
+
+  // Drops unfinished entries. Only committed changes stay in the database.
+  void abandon();
+
+  // Precondition for both: run() returned ok.
+  [[nodiscard]] std::vector<Work>& work() { return work_; }
+  std::vector<Work> take();
+
+  // How many groups were committed, and how many were split. For the status.
+  [[nodiscard]] std::uint64_t groups() const { return groups_; }
+  [[nodiscard]] std::uint64_t ungrouped() const { return ungrouped_; }
+
+ private:
+  // A request of an entry. The first one, or an entry without requests, also begins the entry.
+  struct Item {
+    std::size_t work;
+    std::size_t request;
+    bool begins_entry;
+    bool has_request;
+  };
+
+  void enter(const Item& item);
+  [[nodiscard]] const command::Header& header_of(const Item& item) const {
+    return work_[item.work].command.header;
+  }
+  [[nodiscard]] BytesView request_of(const Item& item) const;
+  [[nodiscard]] command::RequestResult& result_of(const Item& item);
+  [[nodiscard]] bool is_groupable(const Item& item);
+  // Whether it can share the open transaction.
+  [[nodiscard]] bool fits(const Item& item) {
+    return is_groupable(item) && (!item.has_request || writer_.is_set_up_for(header_of(item)));
+  }
+  Status run_items();
+  Status reconnect();
+  Status run_group();
+  Status run_alone(std::size_t end);
+  Status give_up(const Writer::Mark& mark, const Status& why);
+
+  // Whether the request must not run, because its key is known or it was refused. If so, sets
+  // `result`.
+  bool answered_unrun(BytesView request, command::RequestResult& result);
+  // Counts the request's statements, and keeps the result under its key if it has one.
+  void keep(BytesView request, const command::RequestResult& result);
+  // Drops the item's rows if all results together would exceed what one request may return.
+  void limit_results(const Item& item);
+  // Notes that the rows captured since the last call belong to the item.
+  void note_changes(const Item& item);
+  // Commits the counts, the kept results and the captured rows.
+  void commit_kept();
+  void forget_changes();
+
+  Writer& writer_;
+  dedup::ClientSessions& outcomes_;
+  const Options options_;
+  RequestRunner runner_;
+  std::vector<Work> work_;
+  std::vector<Item> items_;
+  std::size_t next_ = 0;  // the first item that is not committed
+  bool can_retry_ = true;
+  // Where the captured rows of each entry end; not committed yet.
+  std::vector<std::pair<std::size_t, std::size_t>> captured_;  // an index in work_, and the place
+  std::size_t committed_changes_ = 0;                          // the size of the committed ones
+  DatabaseCounts counts_;                                      // not committed yet
+  std::uint64_t result_bytes_ = 0;                             // of all results in work_
+  std::uint64_t committed_result_bytes_ = 0;
+  std::uint64_t groups_ = 0;
+  std::uint64_t ungrouped_ = 0;
+};
+
+}  // namespace rqlite::execution

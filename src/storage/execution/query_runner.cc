@@ -1,0 +1,318 @@
+#include "storage/execution/query_runner.h"
+
+#include <algorithm>
+#include <bit>
+#include <chrono>
+
+#include "storage/command/command.h"
+#include "storage/execution/description.h"
+#include "storage/execution/slowest_statements.h"
+#include "storage/execution/statement_runner.h"
+#include "storage/sqlite/allocation_guard.h"
+
+namespace rqlite::execution {
+
+using sqlite::Error;
+using sqlite::Fault;
+using sqlite::Statement;
+
+namespace {
+
+constexpr const char* kTimedOut = "query timeout";
+constexpr const char* kWouldWrite = "attempt to change database via query operation";
+
+// Limits for a short read. What matters is the time that it takes on a thread that serves other
+// clients, but that is known too late. So statements, steps and bytes are limited, and the clock is
+// checked between steps, because a disk may be slow.
+constexpr int kShortStatements = 32;
+constexpr int kShortWatches = 5;  // each after a number of steps
+constexpr std::size_t kShortBytes = 32 * 1024;
+constexpr std::chrono::microseconds kShortTimeMax{2000};
+// A result up to this size can be kept in memory until its client takes it.
+constexpr std::size_t kSmallBytes = 256 * 1024;
+
+// Shows a request its own session while this object exists.
+class SessionScope {
+ public:
+  SessionScope(sqlite::Connection& connection, const command::Session& session)
+      : connection_(connection) {
+    connection_.restore_counters({session.last_insert_rowid, session.changes, 0});
+    connection_.set_foreign_keys(session.foreign_keys.value_or(foreign_keys_));
+  }
+  ~SessionScope() {
+    connection_.restore_counters({});
+    connection_.set_foreign_keys(foreign_keys_);
+  }
+  SessionScope(const SessionScope&) = delete;
+  SessionScope& operator=(const SessionScope&) = delete;
+
+ private:
+  sqlite::Connection& connection_;
+  const bool foreign_keys_ = connection_.foreign_keys();
+};
+
+Error bind_for_query(Statement& statement, const std::vector<command::Parameter>& parameters,
+                     std::size_t& used, command::RequestFlags flags) {
+  if (flags.native) return bind_exactly(statement, parameters);
+  return bind_parameters(statement, parameters, used, Shortage::kTellsRest);
+}
+
+}  // namespace
+
+// Watches the statements of a request during its lifetime.
+class QueryRunner::Watch {
+ public:
+  explicit Watch(QueryRunner& runner) : runner_(runner) {
+    Nanos at_most = Nanos::max();
+    if (runner.deadline_ != TimePoint::max()) at_most = runner.deadline_ - start_;
+    if (runner.must_be_short_) at_most = std::min<Nanos>(at_most, kShortTimeMax);
+    runner.connection_.watch([this] { return expired(); }, at_most);
+    runner.watch_ = this;
+  }
+  ~Watch() {
+    runner_.connection_.end_watch();
+    runner_.watch_ = nullptr;
+  }
+  Watch(const Watch&) = delete;
+  Watch& operator=(const Watch&) = delete;
+
+  // Whether the query must stop. Records the reason.
+  bool expired() {
+    runner_.stopped_ = runner_.connection_.ended();
+    if (runner_.stopped_ != nullptr) return true;
+    if (!runner_.sink_->is_wanted()) return runner_.unwanted_ = true;
+    if (!runner_.must_be_short_ && runner_.deadline_ == TimePoint::max()) return false;
+    const TimePoint now = runner_.clock_.now();
+    if (now >= runner_.deadline_) return runner_.timed_out_ = true;
+    if (!runner_.must_be_short_) return false;
+    return runner_.too_long_ = ++count_ > kShortWatches || now - start_ > kShortTimeMax;
+  }
+
+ private:
+  QueryRunner& runner_;
+  const TimePoint start_ = runner_.clock_.now();
+  int count_ = 0;
+  const sqlite::AllocationGuard guard_{
+      [this](std::size_t bytes) { return runner_.reserve(bytes); }};
+};
+
+Status QueryRunner::run(const Query& query, TimePoint deadline, QuerySink& sink,
+                        MemoryBudget::Share* memory) {
+  must_be_short_ = false;
+  bytes_max_.reset();
+  memory_ = memory;
+  return run_request(query, deadline, sink);
+}
+
+bool QueryRunner::run_if_small(const Query& query, TimePoint deadline, QuerySink& sink,
+                               Status& status) {
+  must_be_short_ = false;
+  bytes_max_ = kSmallBytes;
+  status = run_request(query, deadline, sink);
+  return !too_long_;
+}
+
+bool QueryRunner::run_if_short(const Query& query, TimePoint deadline, QuerySink& sink,
+                               Status& status) {
+  must_be_short_ = true;
+  bytes_max_ = kShortBytes;
+  status = run_request(query, deadline, sink);
+  return !too_long_;
+}
+
+bool QueryRunner::reserve(std::size_t bytes) {
+  const auto gives_up = [this] { return watch_->expired(); };
+  if (bytes_max_ || (memory_ != nullptr && !memory_->wait_to_hold(bytes, gives_up))) {
+    lacks_memory_ = true;
+  }
+  return !lacks_memory_;
+}
+
+Status QueryRunner::run_request(const Query& query, TimePoint deadline, QuerySink& sink) {
+  deadline_ = deadline;
+  sink_ = &sink;
+  sink.begin(/*may_block=*/!bytes_max_);
+  // Nothing has run yet, so the whole request is too late.
+  if (deadline_ != TimePoint::max() && clock_.now() >= deadline_) {
+    return {Code::kDeadline, "context deadline exceeded"};
+  }
+  const std::optional<command::Command> decoded = command::decode_command(query.request);
+  if (!decoded || decoded->requests.size() != 1) {
+    return {Code::kInvalid, "the request is malformed"};
+  }
+  command::RequestReader reader(decoded->requests.front());
+  command::RequestFlags flags = reader.flags();
+  flags.qualify_columns = query.qualify_columns;
+  std::optional<SessionScope> session;
+  if (flags.has_own_session()) session.emplace(connection_, reader.session());
+  counts_ = {};
+  const bool unified = reader.flags().unified;
+  std::uint64_t& count = unified ? counts_.requests : counts_.queries;
+  if (reader.flags().transaction) {
+    (unified ? counts_.request_transactions : counts_.query_transactions)++;
+    if (Error error = connection_.execute_prepared("BEGIN"); !error.ok()) {
+      return sqlite::status_of(error, "query");
+    }
+  }
+  Watch watch(*this);
+  int statements = 0;
+  bool begins_last = false;  // the last statement began a transaction
+  while (!unwanted_ && reader.next()) {
+    if (reader.sql().empty()) continue;
+    const bool was_open = !connection_.is_autocommit();
+    too_long_ = must_be_short_ && ++statements > kShortStatements;
+    if (too_long_) break;
+    const TimePoint start = clock_.now();
+    timed_out_ = timed_out_ || start >= deadline_;
+    count++;
+    if (timed_out_) {
+      counts_.query_errors++;
+      sink.failed(kTimedOut, {});
+      continue;
+    }
+    Error error = run_text(reader.sql(), reader.parameters(), flags, sink);
+    if (lacks_memory_ && bytes_max_) {
+      too_long_ = true;
+      break;
+    }
+    if (lacks_memory_) error = {Fault::kInterrupt, kTimedOut};  // it has given up waiting
+    // The alarm interrupts without calling expired(), and uses its own clock.
+    if (error.fault == Fault::kInterrupt && !watch.expired()) {
+      (must_be_short_ ? too_long_ : timed_out_) = true;
+    }
+    if (stopped_ != nullptr) {
+      sink.failed(stopped_, {});
+      break;
+    }
+    if (too_long_) break;
+    // SQLite only does what this server wants.
+    if (error.fault == Fault::kReadOnly) {
+      error = {error.fault, kWouldWrite};
+      if (flags.native) error.codes = sqlite::kReadOnlyError;
+    }
+    if (error.fault == Fault::kInterrupt) error = {error.fault, kTimedOut};
+    begins_last = !was_open && !connection_.is_autocommit();
+    const Nanos all = clock_.now() - start;
+    SlowestStatements::of_process().note("read", reader.sql(), all, start + all);
+    if (slow_log_.is_slow(all)) slow_log_.add("read", reader.sql(), reader.parameters(), all);
+    if (error.ok()) {
+      const std::chrono::duration<double> took = all;
+      sink.done(reader.flags().timings ? took.count() : 0);
+    } else {
+      counts_.query_errors++;
+      sink.failed(std::move(error.text), error.codes);
+    }
+  }
+  (void)connection_.roll_back();  // the request's transaction, or one that a statement began
+  if (stopped_ != nullptr) return {Code::kUnavailable, stopped_};
+  // The client would expect its next request to be part of that transaction.
+  if (begins_last && !too_long_) return {Code::kInvalid, kLeftOpen};
+  if (timed_out_ && reader.flags().transaction) {
+    return {Code::kDeadline, "sql: transaction has already been committed or rolled back"};
+  }
+  return reader.ok() ? Status() : Status(Code::kInvalid, "the request is malformed");
+}
+
+Error QueryRunner::run_text(BytesView sql, const std::vector<command::Parameter>& parameters,
+                            command::RequestFlags flags, QuerySink& sink) {
+  if (flags.describes) {
+    too_long_ = must_be_short_ && sql.size() > kShortBytes;
+    return too_long_ ? Error() : describe(connection_, sql, sink);
+  }
+  std::size_t used = 0;
+  Error error;
+  sqlite::StatementCache::Entry* cached = cache_.find(sql);
+  if (must_be_short_) {
+    too_long_ = cached == nullptr || !cached->shape.single || cached->length.is_long();
+    if (too_long_) {
+      if (cached != nullptr) cached->length.note_run(false);
+      return {};
+    }
+  }
+  if (cached != nullptr && cached->shape.single) {
+    const TimePoint start = must_be_short_ ? clock_.now() : TimePoint();
+    if (!cached->statement.has_value()) {
+      std::string_view rest = cached->sql;
+      cached->statement = connection_.prepare(rest, true, error);
+      if (!error.ok()) return error;
+    }
+    if (!cached->statement.has_value()) {
+      sink.columns({}, {});
+      return {};
+    }
+    error = bind_for_query(cached->statement, parameters, used, flags);
+    if (error.ok()) error = run_last(cached->statement, cached->shape.first, flags, sink);
+    cached->statement.reset();
+    cached->statement.clear_bindings();
+    if (must_be_short_) {
+      const bool is_late = clock_.now() - start > sqlite::RunLength::kLong;
+      cached->length.note_run(too_long_ || lacks_memory_ || is_late);
+    }
+    return error;
+  }
+  std::string_view rest = sql;
+  while (true) {
+    const std::string_view before = rest;
+    const sqlite::Keyword keyword = sqlite::first_keyword(before);
+    if (is_answered_when_prepared(keyword)) {
+      error = connection_.refresh_schema();
+      if (!error.ok()) return error;
+    }
+    Statement statement = connection_.prepare(rest, false, error);
+    if (!error.ok()) return error;
+    const bool last = rest.find_first_not_of(" \t\r\n\f") == std::string_view::npos;
+    if (!statement.has_value()) {
+      if (last || rest.size() == before.size()) {
+        sink.columns({}, {});
+        return {};
+      }
+      continue;
+    }
+    error = bind_for_query(statement, parameters, used, flags);
+    if (!error.ok()) return error;
+    if (last) return run_last(statement, keyword, flags, sink);
+  }
+}
+
+bool QueryRunner::is_too_large(std::span<const sqlite::ValueView> row) {
+  for (const sqlite::ValueView& value : row) bytes_ += sizeof(std::int64_t) + value.bytes.size();
+  return bytes_ > *bytes_max_;
+}
+
+Error QueryRunner::run_last(Statement& statement, sqlite::Keyword keyword,
+                            command::RequestFlags flags, QuerySink& sink) {
+  // A read-only connection rejects writes itself, and more precisely than SQLite's test for
+  // statements, which also reports harmless ones as writes: a DROP TABLE IF EXISTS without a table,
+  // or the EXPLAIN of an INSERT. Only VACUUM INTO would create a file.
+  if (keyword == sqlite::Keyword::kVacuum || keyword == sqlite::Keyword::kVacuumInto)
+    return {Fault::kReadOnly, kWouldWrite};
+  if (writes_ == Writes::kRefused && !statement.is_read_only() &&
+      keyword != sqlite::Keyword::kExplain) {
+    return {Fault::kStatement, kWouldWrite};
+  }
+  Error error;
+  Statement::Step step = statement.step(error);
+  if (step == Statement::Step::kError) return error;
+  std::vector<std::string> names;
+  std::vector<std::string> types;
+  describe_columns(statement, step == Statement::Step::kRow, flags, names, types);
+  row_.resize(names.size());
+  sink.columns(std::move(names), std::move(types));
+  while (step == Statement::Step::kRow) {
+    statement.read_row(row_);
+    if (lacks_memory_) return {};
+    if (bytes_max_ && is_too_large(row_)) {
+      too_long_ = true;
+      return {};
+    }
+    unwanted_ = !sink.row(row_);
+    if (unwanted_) return {};
+    if (const std::size_t kept = sink.kept_bytes(); kept >= sqlite::AllocationGuard::kLargeBytes) {
+      if (!reserve(std::bit_ceil(kept))) return {};  // in few steps
+    }
+    step = statement.step(error);
+  }
+  return error;
+}
+
+}  // namespace rqlite::execution

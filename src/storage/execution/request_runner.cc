@@ -1,0 +1,418 @@
+#include "storage/execution/request_runner.h"
+
+#include <algorithm>
+
+#include "common/base/log.h"
+#include "storage/execution/replay.h"
+#include "storage/sqlite/sql_text.h"
+
+namespace rqlite::execution {
+
+using command::RequestReader;
+using command::RequestResult;
+using sqlite::Error;
+using sqlite::Fault;
+
+namespace {
+
+// SQLite's text for a commit with foreign key violations.
+constexpr const char* kForeignKeyFailed = "FOREIGN KEY constraint failed";
+constexpr const char* kConflict = "others have changed what the transaction saw";
+constexpr const char* kMalformed = "a request in the log is malformed";
+// At most, because a request may end early, and empty texts have no results.
+constexpr std::size_t kResultsReserved = 4096;
+
+// The steps that a replayed request gets. Other writes may have added rows since it ran on its
+// branch. The floor is some seconds.
+std::uint64_t steps_for_replay(std::uint64_t branch_steps) {
+  constexpr std::uint64_t kFactor = 8;
+  constexpr std::uint64_t kFloor = 1'000'000'000;
+  return kFactor * std::min(branch_steps, UINT64_MAX / (2 * kFactor)) + kFloor;
+}
+
+// PRAGMA foreign_keys outlives its request only as a statement of its own, not inside a longer text
+// such as a dump.
+bool is_lone_pragma(BytesView sql) {
+  const sqlite::SqlShape shape = sqlite::shape_of(sql);
+  return shape.single && shape.first == sqlite::Keyword::kPragma;
+}
+
+bool is_about_savepoint(sqlite::SqlShape shape) {
+  using enum sqlite::Keyword;
+  return shape.single &&
+         (shape.first == kSavepoint || shape.first == kRelease || shape.first == kRollback);
+}
+
+command::StatementResult& add_result(RequestResult& result) {
+  std::vector<command::StatementResult>& all = result.statements;
+  // Another processor has used this memory last, for an earlier response. Without the prefetch, a
+  // twentieth of a bulk request's time goes to waiting for it.
+  constexpr std::size_t kAhead = 4;
+  if (all.size() + kAhead < all.capacity()) {
+    const command::StatementResult* const later = all.data() + all.size() + kAhead;
+    __builtin_prefetch(later, /*for writing*/ 1);
+    __builtin_prefetch(&later->codes, 1);
+  }
+  return all.emplace_back();
+}
+
+void tell_of_excess(BytesView sql, const std::string& error) {
+  constexpr std::size_t kBytesMax = 300;
+  log("store", "a write is not stored: {}: {}", error, one_line(sql, kBytesMax));
+}
+
+void fail_request(RequestResult& result, std::string error) {
+  result.statements.clear();
+  result.error = std::move(error);
+}
+
+// The commit of a native request has a result of its own if it fails.
+void add_failed_commit(RequestResult& result, std::string error, sqlite::ErrorCodes codes) {
+  command::StatementResult& commit = result.statements.emplace_back();
+  commit.error = std::move(error);
+  commit.codes = codes;
+}
+
+}  // namespace
+
+bool RequestRunner::runs_in_transaction(BytesView request) {
+  return can_run_inside(request, false);
+}
+
+bool RequestRunner::is_groupable(BytesView request) { return can_run_inside(request, true); }
+
+bool RequestRunner::can_run_inside(BytesView request, bool beside_others) {
+  RequestReader reader(request);
+  if (reader.flags().script || !reader.session().setup.empty()) return false;
+  const std::optional<bool>& foreign_keys = reader.session().foreign_keys;
+  if (beside_others && foreign_keys && *foreign_keys != writer_.foreign_keys()) return false;
+  const char* last = nullptr;
+  while (reader.next_sql()) {
+    // A request that repeats a text has it once.
+    if (last != nullptr && reader.sql().data() == last) continue;
+    last = reader.sql().data();
+    const sqlite::StatementCache::Entry* entry = writer_.cache().find(reader.sql());
+    const sqlite::SqlShape shape = entry != nullptr ? entry->shape : sqlite::shape_of(reader.sql());
+    // A replayed request cannot end its transaction with a savepoint.
+    if (!beside_others && reader.flags().replayed && is_about_savepoint(shape)) continue;
+    if (!sqlite::is_groupable(shape)) return false;
+    if (!beside_others) continue;
+    // After a schema change, later requests of the group would be planned differently than on a
+    // member that has just started.
+    if (shape.first == sqlite::Keyword::kDefinition) return false;
+    if (entry != nullptr && entry->writes_virtual_table) return false;
+  }
+  return true;
+}
+
+RequestRunner::Outcome RequestRunner::in_trouble(Fault fault, const std::string& text) {
+  trouble_ = sqlite::status_of({fault, text}, "apply");
+  return Outcome::kTrouble;
+}
+
+// Runs one of the server's own transaction statements.
+RequestRunner::Outcome RequestRunner::control(const char* sql) {
+  const Error error = writer_.connection().execute_prepared(sql);
+  if (error.ok()) return Outcome::kDone;
+  return in_trouble(error.fault == Fault::kStatement ? Fault::kStorage : error.fault, error.text);
+}
+
+RequestRunner::Outcome RequestRunner::run_alone(BytesView request, RequestResult& result) {
+  CHECK(writer_.connection().is_autocommit());
+  can_retry_ = true;
+  RequestReader reader(request);
+  if (!progress_) {
+    begin_request(reader);
+    progress_.emplace(writer_);
+  }
+  for (std::size_t i = 0; i < progress_->place().texts; i++) reader.next();
+  const Outcome outcome = run_rest_alone(reader, result);
+  if (outcome == Outcome::kTrouble && can_retry_) {
+    const Status status = progress_->go_back();
+    can_retry_ = status.ok();
+    if (!can_retry_) trouble_ = status.with_context(trouble_.text());
+  }
+  // If nothing is committed, the caller starts again from the beginning.
+  if (outcome == Outcome::kTrouble && can_retry_ && !progress_->is_at_start()) {
+    result.statements.resize(progress_->place().results);
+  } else {
+    progress_.reset();
+  }
+  return outcome;
+}
+
+RequestRunner::Outcome RequestRunner::run_rest_alone(RequestReader& reader, RequestResult& result) {
+  sqlite::Connection& connection = writer_.connection();
+  // Read the schema now. If SQLite did it later, between two of the client's statements and on this
+  // node only, that would reset PRAGMA defer_foreign_keys.
+  if (const Error error = connection.refresh_schema(); !error.ok()) {
+    return in_trouble(error.fault == Fault::kStatement ? Fault::kStorage : error.fault, error.text);
+  }
+  if (progress_->is_at_start() && !reader.session().setup.empty()) {
+    const Error error = connection.run_setup(reader.session().setup);
+    if (!error.ok() && error.fault != Fault::kStatement) return in_trouble(error.fault, error.text);
+    result.error = error.text;
+    if (!error.ok()) return end_alone(reader, result);
+  }
+  bool failed = false;
+  if (!reader.flags().transaction) {
+    const Outcome outcome = run_statements(reader, false, false, result, failed);
+    return outcome == Outcome::kDone ? end_alone(reader, result) : outcome;
+  }
+
+  // If the request has ended its transaction itself, it goes on without one.
+  if (progress_->is_at_start()) {
+    if (Outcome outcome = control("BEGIN"); outcome != Outcome::kDone) return outcome;
+  }
+  Outcome outcome = run_statements(reader, true, false, result, failed);
+  if (outcome != Outcome::kDone) return outcome;
+  if (failed) {
+    if (!connection.is_autocommit()) outcome = control("ROLLBACK");
+    return outcome == Outcome::kDone ? end_alone(reader, result) : outcome;
+  }
+  const Error committed = connection.commit();
+  if (committed.fault == Fault::kStatement) {
+    // A foreign key violation, or the request ended the transaction itself.
+    if (reader.flags().native) {
+      add_failed_commit(result, committed.text, committed.codes);
+    } else {
+      fail_alone(result, committed.text);
+    }
+    if (!connection.is_autocommit()) outcome = control("ROLLBACK");
+  } else if (!committed.ok()) {
+    outcome = in_trouble(committed.fault, committed.text);
+  }
+  return outcome == Outcome::kDone ? end_alone(reader, result) : outcome;
+}
+
+RequestRunner::Outcome RequestRunner::end_alone(const RequestReader& reader,
+                                                RequestResult& result) {
+  if (!writer_.connection().is_autocommit()) {
+    if (Outcome outcome = control("ROLLBACK"); outcome != Outcome::kDone) return outcome;
+    // If a text failed inside its own transaction, its error is the better message.
+    const bool told = (result.statements.size() == 1 && !result.statements.front().error.empty()) ||
+                      writer_.connection().meter().exceeded() != sqlite::Meter::Limit::kNone;
+    if (!told) fail_alone(result, kLeftOpen);
+  }
+  if (reader.flags().script && result.error.empty()) {
+    const Error error = writer_.save_own_session(result.session);
+    if (!error.ok()) return in_trouble(error.fault, error.text);
+  }
+  // The checks for groups do not matter to a request that ran alone.
+  trouble_ = writer_.end_request();
+  if (trouble_.ok()) return Outcome::kDone;
+  can_retry_ = false;  // the request is done, and the writer may have no connection
+  return Outcome::kTrouble;
+}
+
+void RequestRunner::fail_alone(RequestResult& result, std::string error) {
+  if (writer_.level() >= command::kSecondLevel) error += progress_->stored();
+  fail_request(result, std::move(error));
+}
+
+void RequestRunner::begin_request(const RequestReader& reader) {
+  if (reader.flags().has_own_session()) writer_.begin_own_session(reader.session(), reader.flags());
+  sqlite::Budget budget = writer_.budget();
+  if (const std::optional<std::uint64_t> on_branch = reader.branch_steps()) {
+    const std::uint64_t steps = steps_for_replay(*on_branch);
+    budget.steps = budget.steps == 0 ? steps : std::min(budget.steps, steps);
+  }
+  // Each commit writes its pages to the WAL again.
+  if (!reader.flags().transaction) budget.charges_rewrites = true;
+  writer_.begin_request(budget);
+}
+
+bool RequestRunner::is_beyond_budget(const RequestReader& reader, std::size_t result) const {
+  return excess_ && excess_->request == reader.statements().data() && result >= excess_->result;
+}
+
+bool RequestRunner::is_interrupted_at(std::size_t statement) {
+  writer_.running().reach(statement);
+  return writer_.running().is_interrupted() || (expired_ && expired_());
+}
+
+RequestRunner::Outcome RequestRunner::run_in_group(BytesView request, RequestResult& result) {
+  RequestReader reader(request);
+  begin_request(reader);
+  bool failed = false;
+  const Outcome outcome = reader.flags().transaction
+                              ? run_atomic_in_group(reader, result)
+                              : run_statements(reader, false, true, result, failed);
+  writer_.end_own_session();
+  return outcome;
+}
+
+RequestRunner::Outcome RequestRunner::run_atomic_in_group(RequestReader& reader,
+                                                          RequestResult& result) {
+  if (Outcome outcome = control("SAVEPOINT request"); outcome != Outcome::kDone) return outcome;
+  bool failed = false;
+  Outcome outcome = run_statements(reader, true, true, result, failed);
+  if (outcome != Outcome::kDone) return outcome;
+  if (!failed && writer_.connection().has_deferred_violations()) {
+    if (reader.flags().native) {
+      add_failed_commit(result, kForeignKeyFailed, sqlite::kForeignKeyError);
+    } else {
+      fail_request(result, kForeignKeyFailed);
+    }
+    failed = true;
+  }
+  if (failed) outcome = control("ROLLBACK TO request");
+  if (outcome == Outcome::kDone) outcome = control("RELEASE request");
+  return outcome;
+}
+
+RequestRunner::Outcome RequestRunner::run_statements(RequestReader& reader, bool atomic,
+                                                     bool in_group, RequestResult& result,
+                                                     bool& failed) {
+  if (reader.flags().replayed) return replay(reader, in_group, result, failed);
+  sqlite::Connection& connection = writer_.connection();
+  Progress::Place place;
+  std::function<void(const StatementRunner::Place&)> between;
+  if (!in_group) {
+    place = progress_->place();
+    between = [this, &place](const StatementRunner::Place& at) {
+      progress_->reach({place.texts, place.results, at.offset, at.used});
+    };
+  }
+  StatementRunner runner(connection, writer_.cache(), slow_log(), writer_.clock(),
+                         std::move(between));
+  // A request that halted goes on in the middle of its first text.
+  StatementRunner::Place from{place.offset, place.used};
+  const command::RequestFlags flags = reader.flags();
+  const bool is_fourth_level = writer_.level() >= command::kFourthLevel;
+  const bool every_error_ends = flags.native || is_fourth_level;
+  const sqlite::Meter& meter = connection.meter();
+  result.statements.reserve(reader.count_up_to(kResultsReserved));
+  while (reader.next()) {
+    // An empty text has no result; one of blanks and comments has an empty result.
+    if (reader.sql().empty()) {
+      place.texts++;
+      continue;
+    }
+    command::StatementResult& each = add_result(result);
+    const bool foreign_keys = !in_group && writer_.foreign_keys();
+    const bool is_too_late = place.results >= reader.runs_max();
+    if (is_too_late || is_beyond_budget(reader, place.results)) {
+      if (is_too_late) {
+        leave_out(reader, each);
+      } else {
+        each.error = excess_->error;
+        writer_.abort_request();
+      }
+      failed = true;
+      if (atomic || flags.script) break;
+      place = {place.texts + 1, place.results + 1};
+      continue;
+    }
+    if (is_interrupted_at(place.texts)) return in_trouble(Fault::kInterrupt, "interrupted");
+    const bool in_own_transaction = !in_group && !atomic && !connection.is_autocommit();
+    const Fault fault = runner.run(reader.sql(), reader.parameters(), flags, from, each);
+    from = {};
+    if (fault != Fault::kNone) return in_trouble(fault, each.error);
+    runner.count_result(each);
+    const bool has_failed = !each.error.empty() && !(each.is_local && is_fourth_level);
+    if (has_failed && meter.exceeded() != sqlite::Meter::Limit::kNone) {
+      // A virtual table does a part of its work at the commit, which a group puts off.
+      if (in_group && runner.take_virtual_table_written()) return Outcome::kUngroup;
+      each = {};
+      each.error = meter.excess().text;
+      if (!expired_) tell_of_excess(reader.sql(), each.error);
+      excess_ = {reader.statements().data(), place.results, each.error};
+      writer_.abort_request();
+    } else if (has_failed && is_fourth_level && in_own_transaction && connection.is_autocommit() &&
+               runner.had_too_many_rows()) {
+      // That has rolled the transaction back, so the rest of it must not be stored alone.
+      excess_ = {reader.statements().data(), place.results + 1, each.error};
+    }
+    place = {place.texts + 1, place.results + 1};
+    const bool ends = has_failed && (every_error_ends || !runner.failed_to_compile());
+    failed = failed || ends;
+    if (in_group) {
+      if (must_ungroup(runner)) return Outcome::kUngroup;
+      // Alone, the failed statement would have changed nothing.
+      if (!expired_ && !atomic && runner.take_half_done()) return Outcome::kUngroup;
+      // Alone, its commit would have failed here.
+      if (!expired_ && !atomic && connection.has_deferred_violations() && writer_.foreign_keys()) {
+        return Outcome::kUngroup;
+      }
+    } else if (flags.script && has_failed &&
+               (flags.bails || in_own_transaction ||
+                sqlite::is_server_error(each.codes.extended))) {
+      // If the request halts from here on, none of its statements is left to run.
+      if (!connection.is_autocommit() && control("ROLLBACK") != Outcome::kDone) {
+        return Outcome::kTrouble;
+      }
+      progress_->reach({place.texts + reader.count_up_to(SIZE_MAX), place.results}, true);
+      break;
+    } else {
+      if (writer_.foreign_keys() != foreign_keys && is_lone_pragma(reader.sql())) {
+        writer_.keep_foreign_keys();
+      }
+      progress_->reach(place, !each.error.empty());
+    }
+    if (atomic && failed) break;
+  }
+  runner.time_repeats();
+  if (!reader.ok()) return in_trouble(Fault::kStorage, kMalformed);
+  return Outcome::kDone;
+}
+
+RequestRunner::Outcome RequestRunner::replay(RequestReader& reader, bool in_group,
+                                             RequestResult& result, bool& failed) {
+  const auto refuse = [&](std::string error, std::optional<std::uint64_t> conflict) {
+    result.error = std::move(error);
+    result.conflict = conflict;
+    failed = true;
+    return Outcome::kDone;
+  };
+  if (reader.runs_max() != UINT64_MAX) return refuse("execute timeout", std::nullopt);
+  // No entry came between the branch's view and this one, so reads would see the same again.
+  const bool is_unchanged = writer_.index() == reader.moment().index + 1;
+  StatementRunner runner(writer_.connection(), writer_.cache(), slow_log(), writer_.clock(),
+                         nullptr);
+  TransactionRunner transaction(writer_, runner, reader.moment());
+  std::uint64_t number = 0;
+  for (; reader.next(); number++) {
+    if (is_unchanged && reader.trace().only_reads) continue;
+    if (is_interrupted_at(number)) return in_trouble(Fault::kInterrupt, "interrupted");
+    command::StatementResult each;
+    const Fault fault = transaction.run_again(reader, number, each);
+    if (fault != Fault::kNone) return in_trouble(fault, each.error);
+    if (in_group && must_ungroup(runner)) return Outcome::kUngroup;
+    if (const sqlite::Meter& meter = writer_.connection().meter();
+        meter.exceeded() != sqlite::Meter::Limit::kNone) {
+      const bool has_become_slow =
+          meter.exceeded() == sqlite::Meter::Limit::kSteps &&
+          meter.budget().steps > reader.branch_steps().value_or(UINT64_MAX);
+      return has_become_slow ? refuse(kConflict, number)
+                             : refuse(meter.excess().text, std::nullopt);
+    }
+    if (!transaction.agrees(reader, each)) return refuse(kConflict, number);
+  }
+  runner.time_repeats();
+  if (!reader.ok()) return in_trouble(Fault::kStorage, kMalformed);
+  if (writer_.connection().has_deferred_violations()) return refuse(kConflict, number);
+  return Outcome::kDone;
+}
+
+// Sets the result of a statement that timed out before this entry was proposed.
+void RequestRunner::leave_out(const RequestReader& reader, command::StatementResult& result) {
+  Error ignored;
+  // Without the cache, which differs between members.
+  const StatementKind kind = kind_of_first(writer_.connection(), nullptr, reader.sql(), ignored);
+  const bool read = reader.flags().unified && kind == StatementKind::kRead;
+  const bool queries = read || kind == StatementKind::kReturningWrite;
+  result.error = queries ? "query timeout" : "execute timeout";
+  if (read) result.rows = std::make_unique<command::Rows>();
+}
+
+bool RequestRunner::must_ungroup(StatementRunner& runner) {
+  // OR ROLLBACK and RAISE(ROLLBACK) end the transaction. A temporary table changes the session, and
+  // new statistics change other requests' plans. A virtual table can see where transactions end.
+  if (expired_) return writer_.connection().is_autocommit();
+  const sqlite::Connection& connection = writer_.connection();
+  return connection.is_autocommit() || connection.session_changed() ||
+         connection.schema_changed() || runner.take_virtual_table_written();
+}
+
+}  // namespace rqlite::execution

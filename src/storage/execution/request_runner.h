@@ -1,0 +1,114 @@
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+
+#include "common/base/result.h"
+#include "storage/command/command.h"
+#include "storage/command/request.h"
+#include "storage/command/result.h"
+#include "storage/execution/progress.h"
+#include "storage/execution/statement_runner.h"
+#include "storage/execution/writer.h"
+#include "storage/sqlite/error.h"
+
+namespace rqlite::execution {
+
+// Runs one client request on the writing connection: alone, as the client expects, or in a
+// transaction shared with others, with exactly the same result and effect.
+//
+// The statement that exceeds the entry's budget fails and changes nothing, and so do all later ones
+// of its request. An open transaction of the request is rolled back.
+class RequestRunner {
+ public:
+  explicit RequestRunner(Writer& writer) : writer_(writer) {}
+
+  // Whether the request can run inside a transaction of the server's.
+  bool runs_in_transaction(BytesView request);
+  // Whether it can also share one with other requests, as far as is known before it runs.
+  bool is_groupable(BytesView request);
+
+  enum class Outcome {
+    kDone,     // it ran; `result` has what its statements did, or their errors
+    kUngroup,  // it cannot share a transaction: roll back the group, run all alone
+    kTrouble,  // this node had an error, see trouble(); ignore the result
+  };
+
+  // Preconditions: no transaction is open; the connection has only the writer's session state. Each
+  // statement commits by itself, or the whole request with the flag `transaction`. If the request
+  // leaves a transaction open, it is rolled back and the request fails.
+  //
+  // After kTrouble, if is_halted(), a part is committed. Then the next call must be for the same
+  // request and result, and does the rest. If not, and can_retry(), nothing is committed.
+  Outcome run_alone(BytesView request, command::RequestResult& result);
+  [[nodiscard]] bool is_halted() const { return progress_.has_value(); }
+  [[nodiscard]] bool can_retry() const { return can_retry_; }
+  // Forgets all about earlier requests, also one that halted.
+  void abandon() {
+    progress_.reset();
+    excess_.reset();
+  }
+
+  // Precondition: a transaction is open, without foreign key violations. After kUngroup it may have
+  // ended.
+  Outcome run_in_group(BytesView request, command::RequestResult& result);
+
+  // Calls `expired` before and while statements run; true stops them with kTrouble. Null ends the
+  // watch. A watched request is only a dry run: in a group it continues as long as the transaction
+  // is open, even if it could not share one.
+  void watch(const std::function<bool()>& expired, Nanos at_most = Nanos::max()) {
+    expired_ = expired;
+    if (expired) {
+      writer_.connection().watch(expired, at_most);
+    } else {
+      writer_.connection().end_watch();
+    }
+  }
+
+  // The reason of the last kTrouble.
+  [[nodiscard]] const Status& trouble() const { return trouble_; }
+
+ private:
+  // Where a request has exceeded its budget. That rolls back its group, and the statement need not
+  // run a second time when the request runs alone.
+  struct Excess {
+    const char* request;  // its encoded statements
+    std::size_t result;   // of that statement, from 0
+    std::string error;
+  };
+
+  Outcome run_statements(command::RequestReader& reader, bool atomic, bool in_group,
+                         command::RequestResult& result, bool& failed);
+  // The same for a replayed request.
+  Outcome replay(command::RequestReader& reader, bool in_group, command::RequestResult& result,
+                 bool& failed);
+  // A dry run logs nothing.
+  [[nodiscard]] SlowLog slow_log() const { return expired_ ? SlowLog() : writer_.slow_log(); }
+  void begin_request(const command::RequestReader& reader);
+  // Whether the statement with this result, or an earlier one, has exceeded the budget.
+  [[nodiscard]] bool is_beyond_budget(const command::RequestReader& reader,
+                                      std::size_t result) const;
+  // Call before each statement. Whether this node wants the request to stop.
+  [[nodiscard]] bool is_interrupted_at(std::size_t statement);
+  void leave_out(const command::RequestReader& reader, command::StatementResult& result);
+  Outcome run_atomic_in_group(command::RequestReader& reader, command::RequestResult& result);
+  Outcome run_rest_alone(command::RequestReader& reader, command::RequestResult& result);
+  // Fails the whole request that runs alone.
+  void fail_alone(command::RequestResult& result, std::string error);
+  Outcome end_alone(const command::RequestReader& reader, command::RequestResult& result);
+  Outcome in_trouble(sqlite::Fault fault, const std::string& text);
+  Outcome control(const char* sql);
+  [[nodiscard]] bool must_ungroup(StatementRunner& runner);
+  bool can_run_inside(BytesView request, bool beside_others);
+
+  Writer& writer_;
+  std::function<bool()> expired_;
+  Status trouble_;
+  std::optional<Progress> progress_;  // of the request that runs alone, or has halted
+  std::optional<Excess> excess_;
+  bool can_retry_ = true;
+};
+
+}  // namespace rqlite::execution

@@ -1,0 +1,40 @@
+#include "storage/execution/slowest_statements.h"
+
+#include <algorithm>
+
+namespace rqlite::execution {
+
+SlowestStatements& SlowestStatements::of_process() {
+  static SlowestStatements statements;
+  return statements;
+}
+
+std::vector<SlowestStatements::Entry> SlowestStatements::entries(TimePoint now) {
+  MutexLock lock(mutex_);
+  forget_old(now);
+  return entries_;
+}
+
+void SlowestStatements::add(std::string_view kind, BytesView sql, Nanos took, TimePoint now) {
+  sql = sql.substr(0, kSqlBytesMax);
+  MutexLock lock(mutex_);
+  forget_old(now);
+  auto entry = std::ranges::find(entries_, sql, &Entry::sql);
+  if (entry == entries_.end()) {
+    if (entries_.size() == kEntriesMax) {
+      if (took <= entries_.back().took) return;
+      entries_.pop_back();
+    }
+    entry = entries_.insert(entries_.end(), {kind, std::string(sql), took, 0, now});
+  }
+  entry->took = std::max(entry->took, took);
+  entry->runs++;
+  entry->last = now;
+  std::ranges::sort(entries_, std::ranges::greater(), &Entry::took);
+}
+
+void SlowestStatements::forget_old(TimePoint now) {
+  std::erase_if(entries_, [now](const Entry& each) { return now - each.last > kKept; });
+}
+
+}  // namespace rqlite::execution

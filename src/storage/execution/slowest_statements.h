@@ -1,0 +1,52 @@
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "common/base/bytes.h"
+#include "common/base/clock.h"
+#include "common/base/mutex.h"
+
+namespace rqlite::execution {
+
+// The statements that took longest of late, each text once. Thread-safe.
+class SlowestStatements {
+ public:
+  static constexpr std::size_t kEntriesMax = 20;
+  static constexpr std::size_t kSqlBytesMax = 4096;  // of longer texts, only the start is kept
+  static constexpr std::chrono::hours kKept{1};
+  // Shorter runs are not worth a lock.
+  static constexpr std::chrono::milliseconds kShortest{10};
+
+  struct Entry {
+    std::string_view kind;  // "read" or "write"
+    std::string sql;
+    Nanos took;          // the longest run
+    std::uint64_t runs;  // that were not too short
+    TimePoint last;      // the end of the last one
+  };
+
+  // Those of all connections of the process.
+  static SlowestStatements& of_process();
+
+  // `kind` must be a constant.
+  void note(std::string_view kind, BytesView sql, Nanos took, TimePoint now) {
+    if (took >= kShortest) add(kind, sql, took, now);
+  }
+
+  // The slowest first.
+  [[nodiscard]] std::vector<Entry> entries(TimePoint now) EXCLUDES(mutex_);
+
+ private:
+  void add(std::string_view kind, BytesView sql, Nanos took, TimePoint now) EXCLUDES(mutex_);
+  void forget_old(TimePoint now) REQUIRES(mutex_);
+
+  Mutex mutex_;
+  std::vector<Entry> entries_ GUARDED_BY(mutex_);  // the slowest first
+};
+
+}  // namespace rqlite::execution

@@ -1,0 +1,487 @@
+#include "storage/execution/statement_runner.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <chrono>
+#include <map>
+#include <memory>
+#include <utility>
+
+#include "common/base/duration.h"
+#include "common/base/file_system.h"
+#include "common/base/log.h"
+#include "common/base/text.h"
+#include "storage/execution/query_runner.h"
+#include "storage/execution/slowest_statements.h"
+#include "storage/sqlite/copy_target.h"
+
+namespace rqlite::execution {
+
+using command::Parameter;
+using command::StatementResult;
+using sqlite::Error;
+using sqlite::Fault;
+using sqlite::Statement;
+
+namespace {
+
+// A statement that blocks other writes for this long is logged.
+constexpr std::chrono::seconds kSlow{1};
+// So many repeats of a statement that takes less than this are timed together.
+constexpr int kUntimedMax = 16;
+constexpr std::chrono::microseconds kTiny{3};
+
+void tell_of_slow(BytesView sql, std::chrono::nanoseconds took) {
+  constexpr std::size_t kBytesMax = 200;
+  log("store", "other writes waited {} for a statement: {}",
+      format_duration(std::chrono::ceil<std::chrono::milliseconds>(took)),
+      one_line(sql, kBytesMax));
+}
+
+// Beyond ASCII, SQLite allows every character in a name.
+bool begins_with_letter(std::string_view name) {
+  const char c = name.front();
+  return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') ||
+         (static_cast<unsigned char>(c) >= 0x80);
+}
+
+// The type of a column without a declared one.
+std::string type_of(const sqlite::ValueView& value) {
+  switch (value.type) {
+    case sqlite::ValueType::kNull:
+      return "";
+    case sqlite::ValueType::kInteger:
+      return "integer";
+    case sqlite::ValueType::kReal:
+      return "real";
+    case sqlite::ValueType::kText:
+    case sqlite::ValueType::kBlob:
+      return "text";
+  }
+  return "";
+}
+
+// Collects the rows of a read in a unified request.
+class RowsCollector final : public QuerySink {
+ public:
+  RowsCollector(command::Rows& rows, std::size_t bytes_max) : rows_(rows), bytes_max_(bytes_max) {}
+
+  void begin(bool) override {}
+  void columns(std::vector<std::string> names, std::vector<std::string> types) override {
+    rows_.columns = std::move(names);
+    rows_.types = std::move(types);
+  }
+  bool row(std::span<const sqlite::ValueView> values) override {
+    for (const sqlite::ValueView& value : values) rows_.add(value);
+    rows_.count++;
+    return !too_many();
+  }
+  void done(double) override {}
+  void failed(std::string, sqlite::ErrorCodes) override {}
+  void finished(const Status&, raft::Index) override {}
+
+  [[nodiscard]] bool too_many() const { return rows_.values.size() > bytes_max_; }
+
+ private:
+  command::Rows& rows_;
+  const std::size_t bytes_max_;
+};
+
+}  // namespace
+
+Error bind_parameters(Statement& statement, std::span<const Parameter> parameters,
+                      std::size_t& used, Shortage shortage) {
+  bool any_named = false;
+  for (const Parameter& parameter : parameters) {
+    if (parameter.name.empty()) continue;
+    any_named = true;
+    if (begins_with_letter(parameter.name)) continue;
+    return {Fault::kStatement,
+            fmt::format("name \"{}\" does not begin with a letter", parameter.name)};
+  }
+  const auto wanted = static_cast<std::size_t>(statement.parameter_count());
+  if (wanted == 0) return {};
+  const std::size_t left = parameters.size() - used;
+  if (left < wanted) {
+    const std::size_t got = shortage == Shortage::kTellsAll ? parameters.size() : left;
+    return {Fault::kStatement,
+            fmt::format("not enough args to execute query: want {} got {}", wanted, got)};
+  }
+  for (std::size_t i = 0; i < wanted; i++) {
+    const Parameter& parameter = parameters[used + i];
+    if (!parameter.name.empty()) continue;
+    if (Error error = statement.bind(static_cast<int>(i) + 1, parameter.value); !error.ok()) {
+      return error;
+    }
+  }
+  used += wanted;
+  if (!any_named) return {};
+  // Named values apply to every statement of the text.
+  for (const Parameter& parameter : parameters) {
+    if (parameter.name.empty()) continue;
+    for (std::size_t i = 1; i <= wanted; i++) {
+      const std::string_view name = statement.parameter_name(static_cast<int>(i));
+      if (name.empty() || name.front() == '?' || name.substr(1) != parameter.name) continue;
+      if (Error error = statement.bind(static_cast<int>(i), parameter.value); !error.ok()) {
+        return error;
+      }
+    }
+  }
+  return {};
+}
+
+Error bind_exactly(Statement& statement, std::span<const Parameter> parameters) {
+  const auto refusal = [](std::string text) {
+    return Error{
+        .fault = Fault::kStatement, .text = std::move(text), .codes = sqlite::kParameterError};
+  };
+  const auto wanted = static_cast<std::size_t>(statement.parameter_count());
+  const auto positional = static_cast<std::size_t>(
+      std::ranges::count_if(parameters, [](const Parameter& each) { return each.name.empty(); }));
+  const bool any_named = positional < parameters.size();
+  if (positional > wanted || (positional < wanted && !any_named)) {
+    return refusal(
+        fmt::format("the statement has {} parameters, and got {} values", wanted, positional));
+  }
+  // The values by name, and whether a parameter has taken them.
+  std::map<BytesView, std::pair<const sqlite::ValueView*, bool>> named;
+  int index = 0;
+  for (const Parameter& each : parameters) {
+    if (!each.name.empty()) {
+      named[each.name] = {&each.value, false};
+    } else if (Error error = statement.bind(++index, each.value); !error.ok()) {
+      return error;
+    }
+  }
+  for (std::size_t i = 1; any_named && i <= wanted; i++) {
+    // Numbers that "?5" passes over have no names, either.
+    const std::string_view name = statement.parameter_name(static_cast<int>(i));
+    if (name.empty()) continue;
+    auto value = named.find(name);
+    if (value == named.end()) value = named.find(name.substr(1));
+    if (value == named.end()) {
+      if (i <= positional) continue;
+      return refusal(fmt::format("no value for the parameter {}", name));
+    }
+    value->second.second = true;
+    if (Error error = statement.bind(static_cast<int>(i), *value->second.first); !error.ok()) {
+      return error;
+    }
+  }
+  for (const auto& [name, value] : named) {
+    if (!value.second) return refusal(fmt::format("the statement has no parameter {}", name));
+  }
+  return {};
+}
+
+void describe_columns(const Statement& statement, bool first_row, command::RequestFlags flags,
+                      std::vector<std::string>& columns, std::vector<std::string>& types) {
+  const int count = statement.column_count();
+  for (int i = 0; i < count; i++) {
+    columns.push_back(flags.qualify_columns ? statement.qualified_column_name(i)
+                                            : statement.column_name(i));
+    std::string type = statement.declared_type(i);
+    if (!flags.native) {
+      type = type.empty() && first_row ? type_of(statement.column(i)) : to_lower(type);
+    }
+    types.push_back(std::move(type));
+  }
+}
+
+StatementKind kind_of_first(sqlite::Connection& connection, sqlite::StatementCache* cache,
+                            BytesView sql, Error& error) {
+  sqlite::StatementCache::Entry* cached = cache == nullptr ? nullptr : cache->find(sql);
+  const sqlite::SqlShape shape = cached != nullptr ? cached->shape : sqlite::shape_of(sql);
+  auto kind_of = [&](const Statement& first) {
+    if (!error.ok()) return StatementKind::kNone;
+    // SQLite's test looks at the explained statement, but EXPLAIN itself never changes anything.
+    if (!first.has_value() || shape.first == sqlite::Keyword::kExplain) return StatementKind::kRead;
+    const bool has_columns = first.column_count() > 0;
+    if (!first.is_read_only()) {
+      return has_columns ? StatementKind::kReturningWrite : StatementKind::kWrite;
+    }
+    // SQLite's test also reports a DROP IF EXISTS without a target as a read.
+    const bool reads = has_columns || (shape.first != sqlite::Keyword::kOther &&
+                                       shape.first != sqlite::Keyword::kDefinition);
+    return reads ? StatementKind::kRead : StatementKind::kWrite;
+  };
+  if (cached != nullptr && shape.single) {
+    if (!cached->statement.has_value()) {
+      std::string_view rest = cached->sql;
+      cached->statement = connection.prepare(rest, true, error);
+    }
+    return kind_of(cached->statement);
+  }
+  std::string_view rest = sql;
+  const Statement first = connection.prepare(rest, false, error);
+  return kind_of(first);
+}
+
+Fault StatementRunner::run(BytesView sql, const std::vector<Parameter>& parameters,
+                           const command::RequestFlags& flags, const Place& from,
+                           StatementResult& result) {
+  const bool is_repeat = !tiny_sql_.empty() && sql == tiny_sql_;
+  if (!is_repeat) time_repeats();
+  if (!timed_until_) timed_until_ = clock_.now();
+  flags_ = flags;
+  ran_as_query_ = false;
+  was_local_ = false;
+  had_too_many_rows_ = false;
+  cache_.forget_prepared_unless(connection_.compile_stamp());
+  // Only a text that writes has more than one place to go on from.
+  Error error = flags.unified && from.offset == 0 ? run_unified(sql, parameters, result)
+                                                  : run_all(sql, parameters, from, result);
+  Nanos took{};
+  const bool times_each = flags.timings || slow_log_.is_on();
+  if (++untimed_ == kUntimedMax || !is_repeat || times_each) {
+    const int runs = untimed_;
+    took = note_time(sql, runs);
+    if (slow_log_.is_slow(took)) slow_log_.add(kind(), sql, parameters, took);
+    const bool is_tiny = took < runs * kTiny && !times_each;
+    if (!is_tiny || !is_repeat) tiny_sql_ = is_tiny ? sql : BytesView();
+  }
+  if (!error.ok()) {
+    const bool read = flags.unified && result.rows != nullptr;
+    result = {};
+    result.error = std::move(error.text);
+    result.codes = error.codes;
+    result.is_local = was_local_ && ran_as_query_;
+    if (read) result.rows = std::make_unique<command::Rows>();
+    if (error.fault != Fault::kStatement && error.fault != Fault::kReadOnly) return error.fault;
+  } else if (flags.timings) {
+    result.seconds = std::chrono::duration<double>(took).count();
+  }
+  return Fault::kNone;
+}
+
+Nanos StatementRunner::note_time(BytesView sql, int runs) {
+  const TimePoint now = clock_.now();
+  const Nanos took = now - *std::exchange(timed_until_, now);
+  untimed_ = 0;
+  if (took >= kSlow && !is_on_branch_) tell_of_slow(sql, took);
+  SlowestStatements::of_process().note(kind(), sql, took, now);
+  if (sqlite::StatementCache::Entry* cached = cache_.find(sql)) {
+    cached->length.note_run(took / runs);
+  }
+  return took;
+}
+
+void StatementRunner::time_repeats() {
+  if (untimed_ > 0) (void)note_time(tiny_sql_, untimed_);
+}
+
+Error StatementRunner::run_unified(BytesView sql, const std::vector<Parameter>& parameters,
+                                   StatementResult& result) {
+  const sqlite::StatementCache::Entry* cached = cache_.find(sql);
+  const bool was_prepared = cached != nullptr && cached->statement.has_value();
+  const bool autocommit = connection_.is_autocommit();
+  Error error;
+  if (cached == nullptr && sqlite::first_keyword(sql) == sqlite::Keyword::kOptimize) {
+    error = forget_used_tables();
+    if (!error.ok()) return error;
+  }
+  ran_as_query_ =
+      flags_.describes || kind_of_first(connection_, &cache_, sql, error) == StatementKind::kRead;
+  failed_to_compile_ = !error.ok();
+  if (failed_to_compile_) return error;
+  if (ran_as_query_) {
+    result.rows = std::make_unique<command::Rows>();
+    RowsCollector rows(*result.rows, rows_bytes_max());
+    QueryRunner query(connection_, cache_, clock_, QueryRunner::Writes::kRefused);
+    const sqlite::Connection::LocalScope scope(connection_);
+    error = query.run_text(sql, parameters, flags_, rows);
+    was_local_ = scope.is_local();
+    if (error.ok() && rows.too_many()) error = too_many_rows();
+  } else {
+    error = run_all(sql, parameters, {}, result);
+    // A write that fails after its first row is not a failed read.
+    if (!error.ok()) result.rows = nullptr;
+  }
+  // A statement that was prepared before a schema change may fail to compile only now, while it
+  // runs. Report that as a compile error, as a replica that has just started would. A failed
+  // statement has not changed the schema, unless it ended the transaction, so compiling again gives
+  // the same answer.
+  if (was_prepared && error.fault == Fault::kStatement && !was_local_ &&
+      connection_.is_autocommit() == autocommit) {
+    Error again;
+    std::string_view rest = sql;
+    (void)connection_.prepare(rest, false, again);
+    if (again.fault == Fault::kStatement) {
+      failed_to_compile_ = true;
+      result.rows = nullptr;
+      return again;
+    }
+  }
+  return error;
+}
+
+Error StatementRunner::run_all(BytesView sql, std::span<const Parameter> parameters,
+                               const Place& from, StatementResult& result) {
+  sqlite::StatementCache::Entry* cached = cache_.find(sql);
+  if (cached == nullptr || !cached->shape.single)
+    return run_uncached(sql, parameters, from, result);
+  if (!cached->statement.has_value()) {
+    Error error;
+    std::string_view rest = cached->sql;
+    cached->statement = connection_.prepare(rest, true, error);
+    // Blanks and comments do nothing, and have an empty result.
+    if (!error.ok() || !cached->statement.has_value()) return error;
+  }
+  return run_cached(*cached, parameters, from.used, result);
+}
+
+Error StatementRunner::run_cached(sqlite::StatementCache::Entry& cached,
+                                  std::span<const Parameter> parameters, std::size_t used,
+                                  StatementResult& result) {
+  Error error = run_one(cached.statement, cached.shape.first, parameters, used, result);
+  cached.statement.clear_bindings();
+  // SQLite reports this only while it prepares a statement, so keep it with the statement.
+  cached.writes_virtual_table |= connection_.take_virtual_table_written();
+  virtual_table_written_ |= cached.writes_virtual_table;
+  return error;
+}
+
+Error StatementRunner::run_uncached(BytesView sql, std::span<const Parameter> parameters,
+                                    const Place& from, StatementResult& result) {
+  Error error;
+  std::size_t used = from.used;
+  std::string_view rest = sql.substr(from.offset);
+  while (!rest.empty()) {
+    const std::string_view before = rest;
+    const sqlite::Keyword keyword = sqlite::first_keyword(rest);
+    if (keyword == sqlite::Keyword::kOptimize) error = forget_used_tables();
+    if (!error.ok()) return error;
+    Statement statement = connection_.prepare(rest, false, error);
+    if (!error.ok()) return error;
+    result = {};
+    was_local_ = false;
+    if (!statement.has_value()) {
+      if (rest.size() == before.size() || rest.empty()) break;
+      continue;
+    }
+    error = run_one(statement, keyword, parameters, used, result);
+    if (!error.ok()) return error;
+    if (rest.find_first_not_of(" \t\r\n\f") == std::string_view::npos) break;
+    if (between_) between_({sql.size() - rest.size(), used});
+  }
+  return {};
+}
+
+// Below level 4, PRAGMA optimize considers the tables that this connection has used, which differ
+// between members.
+Error StatementRunner::forget_used_tables() {
+  Error error = connection_.forget_schema();
+  return error.ok() ? connection_.refresh_schema() : error;
+}
+
+Error StatementRunner::too_many_rows() {
+  had_too_many_rows_ = true;
+  std::string text = "too many rows for a request that writes: read them with a query";
+  if (rows_bytes_max() < rows_bytes_max_) {
+    text += fmt::format(". The memory sets a limit of {} for the rows of a request",
+                        format_bytes(connection_.meter().budget().result_bytes()));
+  }
+  return {Fault::kStatement, std::move(text)};
+}
+
+std::size_t StatementRunner::rows_bytes_max() const {
+  return std::min<std::uint64_t>(rows_bytes_max_, connection_.meter().result_bytes_left());
+}
+
+void StatementRunner::count_result(StatementResult& result) {
+  sqlite::Meter& meter = connection_.meter();
+  if (was_local_) meter.change_account();
+  // No statement that has changed rows gets here with too many: collect_rows() undoes it.
+  if (result.rows && result.rows->bytes() > meter.result_bytes_left()) {
+    result = {.error = too_many_rows().text, .is_local = was_local_};
+  }
+  // RAISE() can make an error as large as any value.
+  constexpr std::size_t kCutErrorBytes = 256;
+  if (result.error.size() > std::max<std::uint64_t>(kCutErrorBytes, meter.result_bytes_left())) {
+    result.error = one_line(result.error, kCutErrorBytes);
+  }
+  meter.add_result_bytes(result.bytes());
+  if (was_local_) meter.change_account();
+}
+
+bool StatementRunner::take_virtual_table_written() {
+  const bool uncached = connection_.take_virtual_table_written();
+  return std::exchange(virtual_table_written_, false) || uncached;
+}
+
+Error StatementRunner::run_one(Statement& statement, sqlite::Keyword keyword,
+                               std::span<const Parameter> parameters, std::size_t& used,
+                               StatementResult& result) {
+  Error error = flags_.native ? bind_exactly(statement, parameters)
+                              : bind_parameters(statement, parameters, used, Shortage::kTellsAll);
+  if (!error.ok()) return error;
+  const bool autocommit = connection_.is_autocommit();
+  // VACUUM attaches a file, which is forbidden to all other statements.
+  const bool vacuums =
+      keyword == sqlite::Keyword::kVacuum || keyword == sqlite::Keyword::kVacuumInto;
+  if (vacuums) connection_.set_vacuum_allowed(true);
+  // Step before asking about the result: the first step may prepare the statement again.
+  const std::int64_t rowid = connection_.last_insert_rowid();
+  if (keyword == sqlite::Keyword::kVacuumInto && autocommit) {
+    const Status may = sqlite::check_copy_here(statement.sql(), connection_.path());
+    if (!may.ok()) error = {Fault::kStatement, may.text(), false, sqlite::kGenericError};
+  }
+  const sqlite::Connection::LocalScope scope(connection_);
+  const Statement::Step first = error.ok() ? statement.step(error) : Statement::Step::kError;
+  if (vacuums) {
+    connection_.set_vacuum_allowed(false);
+    // VACUUM changes it.
+    connection_.set_last_insert_rowid(rowid);
+  }
+  if (keyword == sqlite::Keyword::kVacuumInto && autocommit && !error.ok() &&
+      error.fault != Fault::kInterrupt) {
+    // Whether the other file can be written depends on this node only. The rest of the text runs
+    // anyway, as it does on other members, and after a restart that applies it again.
+    log("store", "VACUUM INTO failed on this node: {}", error.text);
+    result.codes = error.codes;
+    result.error = std::exchange(error, {}).text;
+    result.is_local = true;
+  }
+  was_local_ = scope.is_local() || result.is_local;
+  const bool changes_rows = keyword == sqlite::Keyword::kOther && !statement.is_read_only();
+  const bool is_exact = flags_.native || flags_.script;
+  const bool returning = first != Statement::Step::kError && statement.column_count() > 0 &&
+                         (changes_rows || is_exact);
+  if (returning) {
+    result.rows = std::make_unique<command::Rows>();
+    describe_columns(statement, first == Statement::Step::kRow, {.native = flags_.native},
+                     result.rows->columns, result.rows->types);
+    if (first == Statement::Step::kRow) error = collect_rows(statement, result);
+  }
+  statement.reset();
+  if (scope.is_local() && !vacuums && error.fault == Fault::kStatement) {
+    result = {.error = std::move(error.text), .codes = error.codes, .is_local = true};
+    return {};
+  }
+  half_done_ = half_done_ || (error.fault == Fault::kStatement && !error.is_constraint &&
+                              !statement.is_read_only());
+  if (error.ok() && (is_exact ? changes_rows : !returning)) {
+    result.last_insert_id = connection_.last_insert_rowid();
+    result.rows_affected = connection_.changes();
+  }
+  return error;
+}
+
+Error StatementRunner::collect_rows(Statement& statement, StatementResult& result) {
+  const auto columns = static_cast<int>(result.rows->columns.size());
+  const std::uint64_t left = connection_.meter().result_bytes_left();
+  const std::size_t bytes_max =
+      std::min(rows_bytes_max_, left - std::min(left, result.rows->bytes()));
+  Error error;
+  do {
+    for (int i = 0; i < columns; i++) result.rows->add(statement.column(i));
+    result.rows->count++;
+    // All changes were made before the first row. An interrupt undoes them.
+    if (result.rows->values.size() > bytes_max) connection_.interrupt();
+  } while (statement.step(error) == Statement::Step::kRow);
+  if (result.rows->values.size() > bytes_max) return too_many_rows();
+  return error;
+}
+
+}  // namespace rqlite::execution

@@ -1,0 +1,152 @@
+#pragma once
+
+#include <cstddef>
+#include <functional>
+#include <span>
+#include <utility>
+#include <vector>
+
+#include "storage/command/request.h"
+#include "storage/command/result.h"
+#include "storage/execution/slow_log.h"
+#include "storage/sqlite/connection.h"
+#include "storage/sqlite/statement_cache.h"
+
+namespace rqlite::execution {
+
+// The error of a request that does not end a transaction which it began.
+inline constexpr const char* kLeftOpen =
+    "the request left a transaction open, which was rolled back: a transaction ends with its "
+    "request";
+
+// Runs the SQL text of one client statement on the writing connection, and returns what it did.
+//
+// If the text has several SQL statements, they run in order until one fails, and the result is that
+// of the last one. Parameters are bound as by bind_parameters(). In a unified request, a text that
+// begins with a read is a query, and runs as in QueryRunner.
+class StatementRunner {
+ public:
+  // A place between two SQL statements of a text.
+  struct Place {
+    std::size_t offset = 0;
+    std::size_t used = 0;  // parameters bound before it
+  };
+
+  // `between`, if set, is called when a text comes to such a place.
+  StatementRunner(sqlite::Connection& connection, sqlite::StatementCache& cache, SlowLog slow_log,
+                  const Clock& clock, std::function<void(const Place&)> between)
+      : connection_(connection),
+        cache_(cache),
+        slow_log_(slow_log),
+        clock_(clock),
+        between_(std::move(between)) {}
+
+  // Runs the text from `from` on. kNone: the statement ran, or failed through its own fault;
+  // `result` has the error. Anything else is an error of this node, whose text is in `result`.
+  sqlite::Fault run(BytesView sql, const std::vector<command::Parameter>& parameters,
+                    const command::RequestFlags& flags, const Place& from,
+                    command::StatementResult& result);
+
+  // Takes the last text's result from the request's budget. One that is beyond it becomes an error.
+  void count_result(command::StatementResult& result);
+
+  // Call this after the last text, for the statistics: repeats of one may not be timed yet.
+  void time_repeats();
+
+  // Whether the last text of a unified request failed because its first statement does not compile.
+  [[nodiscard]] bool failed_to_compile() const { return failed_to_compile_; }
+
+  // Whether the last text of a unified request ran as a query.
+  [[nodiscard]] bool ran_as_query() const { return ran_as_query_; }
+
+  // The connection is that of a branch, for which no other write waits. A statement fails if its
+  // rows exceed `rows_bytes_max`.
+  void runs_on_branch(std::size_t rows_bytes_max) {
+    is_on_branch_ = true;
+    rows_bytes_max_ = rows_bytes_max;
+  }
+  // Whether the last text failed for that reason, or for its budget.
+  [[nodiscard]] bool had_too_many_rows() const { return had_too_many_rows_; }
+
+  // Whether a statement since the last call wrote to a virtual table.
+  bool take_virtual_table_written();
+
+  // Whether, since the last call, a statement failed in a way that may leave some of its changes in
+  // an open transaction.
+  bool take_half_done() { return std::exchange(half_done_, false); }
+
+ private:
+  // Notes how long the `runs` of `sql` since the last call took together, and returns that.
+  Nanos note_time(BytesView sql, int runs);
+  [[nodiscard]] const char* kind() const {
+    return is_on_branch_ && ran_as_query_ ? "read" : "write";
+  }
+  sqlite::Error run_unified(BytesView sql, const std::vector<command::Parameter>& parameters,
+                            command::StatementResult& result);
+  sqlite::Error forget_used_tables();
+  sqlite::Error too_many_rows();
+  // For the next statement.
+  [[nodiscard]] std::size_t rows_bytes_max() const;
+  sqlite::Error run_all(BytesView sql, std::span<const command::Parameter> parameters,
+                        const Place& from, command::StatementResult& result);
+  sqlite::Error run_cached(sqlite::StatementCache::Entry& cached,
+                           std::span<const command::Parameter> parameters, std::size_t used,
+                           command::StatementResult& result);
+  sqlite::Error run_uncached(BytesView sql, std::span<const command::Parameter> parameters,
+                             const Place& from, command::StatementResult& result);
+  sqlite::Error run_one(sqlite::Statement& statement, sqlite::Keyword keyword,
+                        std::span<const command::Parameter> parameters, std::size_t& used,
+                        command::StatementResult& result);
+  sqlite::Error collect_rows(sqlite::Statement& statement, command::StatementResult& result);
+
+  sqlite::Connection& connection_;
+  sqlite::StatementCache& cache_;
+  const SlowLog slow_log_;
+  const Clock& clock_;
+  const std::function<void(const Place&)> between_;
+  command::RequestFlags flags_;  // of the text that runs
+  // Every member holds a result in memory while it applies the entry. Queries, whose results go
+  // only to the client, have no such limit.
+  std::size_t rows_bytes_max_ = 256 << 20;
+  bool had_too_many_rows_ = false;
+  bool is_on_branch_ = false;
+  bool ran_as_query_ = false;
+  bool was_local_ = false;  // the last statement's result may differ between members
+  bool virtual_table_written_ = false;
+  bool failed_to_compile_ = false;
+  bool half_done_ = false;
+  // Asking for the time takes a good part of a tiny statement's. So the repeats of one are timed
+  // together, unless a client or the slow log wants the time of each.
+  std::optional<TimePoint> timed_until_;
+  Bytes tiny_sql_;  // of the last statement, if that was tiny
+  int untimed_ = 0;
+};
+
+// The kind of the first statement of `sql`: a read, a write, or a write that returns rows. kNone,
+// with an error, if it does not compile. A statement in `cache` may be from before a change of the
+// schema, which only running it shows; null: compiles the text in any case.
+enum class StatementKind { kNone, kRead, kWrite, kReturningWrite };
+StatementKind kind_of_first(sqlite::Connection& connection, sqlite::StatementCache* cache,
+                            BytesView sql, sqlite::Error& error);
+
+// Binds a client's values to a statement's parameters: positional ones by index, named ones to
+// :name, @name and $name. `used` is how many values earlier statements of the text took, and grows
+// by those of this one. If there are too few values, the error for a write says how many there are
+// in total, and for a read how many are left.
+enum class Shortage { kTellsAll, kTellsRest };
+sqlite::Error bind_parameters(sqlite::Statement& statement,
+                              std::span<const command::Parameter> parameters, std::size_t& used,
+                              Shortage shortage);
+
+// The same for a native request. Each parameter needs one value, and each value a parameter. A name
+// may have its prefix.
+sqlite::Error bind_exactly(sqlite::Statement& statement,
+                           std::span<const command::Parameter> parameters);
+
+// Returns the names and types of a result, after the first step. `first_row`: whether there is a
+// row, whose values give the types of columns without a declared one.
+void describe_columns(const sqlite::Statement& statement, bool first_row,
+                      command::RequestFlags flags, std::vector<std::string>& columns,
+                      std::vector<std::string>& types);
+
+}  // namespace rqlite::execution

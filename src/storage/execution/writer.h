@@ -1,0 +1,191 @@
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "common/base/clock.h"
+#include "common/base/result.h"
+#include "storage/command/command.h"
+#include "storage/execution/database_counts.h"
+#include "storage/execution/running_request.h"
+#include "storage/execution/slow_log.h"
+#include "storage/sqlite/connection.h"
+#include "storage/sqlite/entry_vfs.h"
+#include "storage/sqlite/statement_cache.h"
+
+namespace rqlite::execution {
+
+// The state of the writing connection that SQL can see, besides the database. It is replicated: a
+// node that starts from a snapshot gets the same state.
+struct SessionState {
+  sqlite::ChangeCounters counters;
+  // Set by a client's PRAGMA foreign_keys; nullopt: the entry decides.
+  std::optional<bool> foreign_keys;
+
+  friend bool operator==(const SessionState&, const SessionState&) = default;
+};
+
+// The only writing connection, with its clock, its statements and its session. Settings and
+// temporary tables last only for the request that made them. So a statement's effect depends only
+// on the database, the session state and the entry, on every replica. Work that only one member
+// does must use for_dry_runs().
+//
+// Threads: one at a time, except for counts(), table_writes() and running().
+class Writer {
+ public:
+  struct Options {
+    std::string path;  // of the main file
+    // Its `foreign_keys` decides for entries of the first level.
+    sqlite::ConnectionSettings connection = {};
+    SlowLog slow_log = {};
+    sqlite::ChangeCapture* capture = nullptr;  // collects the changed rows; null: nobody wants them
+    int watch_steps = sqlite::Connection::kWatchSteps;  // see Connection::ask_every()
+    const Clock& clock = system_clock();                // measures how long statements take
+  };
+
+  static Result<std::unique_ptr<Writer>> open(const Options& options, const SessionState& state);
+
+  // close() closes the connection, so that the files can be replaced. reopen() opens it again with
+  // `state` as its session. Precondition: no transaction is open. Call nothing else in between.
+  void close();
+  Status reopen(const SessionState& state) { return connect(state); }
+
+  // Replaces the connection by a new one, which no later entry can tell from the old one.
+  // Precondition: no transaction is open.
+  Status reconnect();
+
+  // A writer with a connection of its own to the same database, and with the same session state.
+  // Its caller must roll back all changes, and must not keep it while this one writes.
+  Result<Writer*> for_dry_runs();
+
+  // Makes the settings of the connection those of an entry. Precondition: no transaction is open.
+  void set_up_for(const command::Header& entry);
+  // Whether they are already.
+  [[nodiscard]] bool is_set_up_for(const command::Header& entry) const {
+    return settings_of(entry) == settings_;
+  }
+  // Starts an entry, which sets SQL's current time and the seed of its random numbers.
+  // Precondition: is_set_up_for() it.
+  void begin_entry(const command::Header& entry);
+  // The budget of each of its requests.
+  [[nodiscard]] const sqlite::Budget& budget() const { return entry_.budget; }
+  // Its index; 0 if it is not in the log.
+  [[nodiscard]] std::uint64_t index() const { return entry_.index; }
+  // The cluster's level at that entry.
+  [[nodiscard]] std::uint32_t level() const { return settings_.level; }
+
+  [[nodiscard]] sqlite::Connection& connection() { return *connection_; }
+  [[nodiscard]] sqlite::StatementCache& cache() { return *cache_; }
+  [[nodiscard]] sqlite::ChangeCapture* capture() { return options_.capture; }
+  // The size of what it has collected, and a way to drop what came after that.
+  [[nodiscard]] std::size_t captured() const {
+    return options_.capture == nullptr ? 0 : options_.capture->size();
+  }
+  void forget_captured_after(std::size_t size) {
+    if (options_.capture != nullptr) options_.capture->forget_after(size);
+  }
+  [[nodiscard]] const SlowLog& slow_log() const { return options_.slow_log; }
+  [[nodiscard]] const Clock& clock() const { return options_.clock; }
+  [[nodiscard]] bool foreign_keys() const;
+
+  // Gives the request that runs next a session of its own, until end_own_session() or
+  // end_request(). The statements of a replayed one cannot begin or end a transaction. Does
+  // nothing if a request that halted has one already. The caller runs the session's setup.
+  void begin_own_session(const command::Session& session, command::RequestFlags flags);
+  void end_own_session();
+  // Sets `to` to that session as it is now, as text, or to kLostSession. Precondition: no
+  // transaction is open.
+  sqlite::Error save_own_session(std::string& to);
+
+  // Holds the request that runs next to `budget`.
+  void begin_request(const sqlite::Budget& budget);
+  // Call when it has exceeded that. From then on, the session is the same whether or not the last
+  // statement has run: its counters are those from before the request.
+  void abort_request();
+  [[nodiscard]] RunningRequest& running() { return *running_; }
+
+  // A number that grows whenever the schema or its statistics may have changed.
+  [[nodiscard]] std::uint64_t schema_generation() const { return schema_generation_; }
+  // See sqlite::EntryVfs.
+  void set_watcher(sqlite::FileWatcher* watcher);
+
+  struct OwnSession {
+    sqlite::ChangeCounters shared;  // to go back to
+    std::optional<bool> foreign_keys;
+    bool is_guarded = false;
+    bool is_kept = false;
+  };
+  // Saves the session and the place in the entry; put_back() restores them after a rollback.
+  struct Mark {
+    SessionState state;
+    sqlite::EntryRandom random;
+    command::Header entry;
+    std::optional<OwnSession> own;
+    sqlite::Meter::State meter;
+    sqlite::Connection::SessionChanges session_changes;
+  };
+  [[nodiscard]] Mark mark() const;
+  Status put_back(const Mark& mark);
+  // The same in the middle of a request, whose later statements still use its session.
+  Status go_back(const Mark& mark);
+
+  [[nodiscard]] SessionState state() const;
+
+  // Keeps the current PRAGMA foreign_keys beyond this request, unless it has a session of its own.
+  void keep_foreign_keys() {
+    if (!own_) kept_foreign_keys_ = connection_->foreign_keys();
+  }
+
+  // Ends a request. If it changed the session, a new connection replaces the old one. Precondition:
+  // no transaction is open.
+  Status end_request();
+
+  // The counts of requests that ran, and were committed if they changed anything.
+  void count(const DatabaseCounts& counts) noexcept { tally_.add(counts); }
+  [[nodiscard]] DatabaseCounts counts() const noexcept { return tally_.read(); }
+  [[nodiscard]] sqlite::TableWrites& table_writes() { return table_writes_; }
+
+ private:
+  // What an entry decides about its statements, beside its requests. The same on every member.
+  struct Settings {
+    std::uint32_t level = command::kFirstLevel;
+    bool foreign_keys = false;
+
+    friend bool operator==(const Settings&, const Settings&) = default;
+  };
+
+  Writer(Options options, std::shared_ptr<RunningRequest> running)
+      : options_(std::move(options)),
+        running_(std::move(running)),
+        vfs_(options_.connection.base_vfs) {
+    vfs_.leave_read_marks();
+  }
+  [[nodiscard]] Settings settings_of(const command::Header& entry) const;
+  void apply_settings();
+  Status connect(const SessionState& state);
+  void restore(const Mark& mark);
+  // After a schema change: makes the next request plan as on a member that has just started.
+  Status plan_afresh();
+
+  const Options options_;
+  const std::shared_ptr<RunningRequest> running_;  // shared with `dry_runs_`
+  sqlite::EntryVfs vfs_;
+  sqlite::FileWatcher* watcher_ = nullptr;
+  std::unique_ptr<sqlite::Connection> connection_;
+  std::unique_ptr<sqlite::StatementCache> cache_;
+  Settings settings_{command::kFirstLevel, options_.connection.foreign_keys};
+  bool told_of_foreign_keys_ = false;
+  command::Header entry_;  // the current one
+  // When the current request began.
+  sqlite::ChangeCounters counters_before_;
+  sqlite::EntryRandom random_before_;
+  std::optional<bool> kept_foreign_keys_;
+  std::optional<OwnSession> own_;
+  std::uint64_t schema_generation_ = 0;
+  DatabaseTally tally_;
+  sqlite::TableWrites table_writes_;
+  std::unique_ptr<Writer> dry_runs_;  // null until the next one after a change of the schema
+};
+
+}  // namespace rqlite::execution

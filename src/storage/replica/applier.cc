@@ -1,0 +1,316 @@
+#include "storage/replica/applier.h"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+#include "common/base/log.h"
+
+namespace rqlite::replica {
+namespace {
+
+using namespace std::chrono_literals;
+
+// Between two retries while the disk is full.
+constexpr auto kPause = 200ms;
+// How late an expired deadline may be noticed.
+constexpr auto kExpiryStep = 50ms;
+
+// Whether the error may be temporary.
+bool is_held_up(const Status& status) {
+  return status.code() == Code::kDiskFull || status.code() == Code::kUnavailable;
+}
+
+void fail_proposals(std::vector<raft::Committed>& entries, const Status& why) {
+  for (raft::Committed& entry : entries) {
+    if (entry.proposal) entry.proposal->failed(why);
+  }
+}
+
+}  // namespace
+
+Applier::Applier(Machine& machine, AppliedIndex& applied, const Clock& clock, Listener& listener,
+                 Nanos look_every)
+    : machine_(machine),
+      running_(machine.writer().running()),
+      applied_(applied),
+      clock_(clock),
+      listener_(listener),
+      look_every_(look_every),
+      snapshots_due_(machine.snapshots_due()) {}
+
+bool Applier::apply(std::vector<raft::Committed> entries) {
+  for (raft::Committed& entry : entries) {
+    if (entry.proposal) entry.proposal->committed();
+  }
+  {
+    MutexLock lock(mutex_);
+    if (failed_.ok() && !ended_) {
+      if (waiting_.empty()) {
+        waiting_ = std::move(entries);
+      } else {
+        std::move(entries.begin(), entries.end(), std::back_inserter(waiting_));
+      }
+      return true;
+    }
+  }
+  fail_proposals(entries, {Code::kUnknown, "the node is stopping"});
+  return false;
+}
+
+void Applier::apply_inline() {
+  if (!machine_mutex_.try_lock()) return;
+  MutexLock machine(machine_mutex_, std::adopt_lock);
+  std::vector<raft::Committed> entry;
+  {
+    MutexLock lock(mutex_);
+    if (waiting_.size() != 1 || unfinished_ || expects_work_ || stopping_) return;
+    // This thread's client must not wait for the entry of another.
+    const raft::Proposal* proposal = waiting_.front().proposal.get();
+    if (proposal == nullptr || !proposal->is_of_this_thread()) return;
+    entry = std::exchange(waiting_, {});
+    is_lent_ = true;
+  }
+  const TimePoint began = clock_.now();
+  const TimePoint due = machine_.snapshots_due();
+  const Status status = machine_.apply(std::move(entry));
+  if (status.ok()) note_applied(began);
+  const bool needs_snapshot = machine_.snapshots_due() < due;
+  MutexLock lock(mutex_);
+  is_lent_ = false;
+  // work() retries or reports what has failed, and takes snapshots.
+  if (!status.ok()) unfinished_ = status;
+  if (needs_snapshot) expects_work_ = true;
+}
+
+void Applier::note_applied(TimePoint began) {
+  last_took_ns_ = (clock_.now() - began).count();
+  listener_.on_applied(machine_.now().index);
+}
+
+bool Applier::has_work() {
+  MutexLock lock(mutex_);
+  if (is_lent_) return false;
+  if (stopping_ || installing_) return true;
+  return stalled_.ok() && (!waiting_.empty() || unfinished_ || expects_work_);
+}
+
+void Applier::expect_work() {
+  MutexLock lock(mutex_);
+  expects_work_ = true;
+}
+
+TimePoint Applier::due() {
+  // Poll for expired deadlines only while there are waiters.
+  const Nanos pause = applied_.anybody_waits() ? Nanos(kExpiryStep) : look_every_;
+  const TimePoint look = clock_.now() + pause;
+  MutexLock lock(mutex_);
+  if (!stalled_.ok()) return retry_at_;
+  // Work that waits for the machine begins as soon as apply_inline() returns it.
+  return expects_work_ || is_lent_ ? look : std::min(look, snapshots_due_);
+}
+
+bool Applier::claim_machine() {
+  MutexLock lock(mutex_);
+  expects_work_ = true;
+  return !is_lent_;
+}
+
+void Applier::expire_waiting() {
+  applied_.expire(clock_.now());
+  listener_.expire_waiting();
+}
+
+bool Applier::work() {
+  if (!claim_machine()) {
+    expire_waiting();
+    return true;
+  }
+  MutexLock machine(machine_mutex_);
+  if (end_if_done()) {
+    run_jobs(nullptr);
+    return false;
+  }
+  Status status = apply_waiting();
+  expire_waiting();
+  listener_.on_look();
+  const bool installs = is_asked_to_install();
+  if (is_held_up(status) && !installs && !is_stopping()) return true;
+  // The snapshot also replaces entries that could not be applied.
+  if (installs && (status.ok() || is_held_up(status))) status = install();
+  if (status.ok()) run_jobs(&machine_);
+  if (status.ok()) status = machine_.poll_snapshots();
+  if (status.ok()) {
+    MutexLock lock(mutex_);
+    snapshots_due_ = machine_.snapshots_due();
+    return true;
+  }
+  // Stopping does not wait for disk space: the remaining entries are in the log.
+  is_held_up(status) && is_stopping() ? leave(status) : fail(status);
+  run_jobs(nullptr);
+  return false;
+}
+
+Status Applier::apply_waiting() {
+  std::optional<Status> unfinished;
+  std::vector<raft::Committed> entries;
+  {
+    MutexLock lock(mutex_);
+    expects_work_ = false;
+    if (!stalled_.ok() && (stopping_ || installing_ || clock_.now() < retry_at_)) return stalled_;
+    unfinished = unfinished_;
+    if (!unfinished) entries = std::exchange(waiting_, {});
+  }
+  if (!unfinished && entries.empty()) return {};
+  if (unfinished && !is_held_up(*unfinished)) return *unfinished;
+  const TimePoint began = clock_.now();
+  const Status status = unfinished ? machine_.resume() : machine_.apply(std::move(entries));
+  if (is_held_up(status)) stall(status);
+  RETURN_IF_ERROR(status);
+  {
+    MutexLock lock(mutex_);
+    if (!stalled_.ok()) log("store", "entries are applied again");
+    stalled_ = {};
+    unfinished_.reset();
+  }
+  note_applied(began);
+  return {};
+}
+
+void Applier::stall(const Status& why) {
+  {
+    // First: a client that is told may try another write at once.
+    MutexLock lock(mutex_);
+    if (stalled_.ok()) log("store", "entries wait to be applied: {}", why.text());
+    stalled_ = why;
+    unfinished_ = why;
+    retry_at_ = clock_.now() + kPause;
+  }
+  // The stall may last, so tell the waiting clients now that the outcome is unknown.
+  const Status unknown(Code::kUnknown,
+                       why.text() +
+                           ": the write is stored in the log and is applied when this is over. Do "
+                           "not send it again, unless it had an Idempotency-Key");
+  machine_.tell_waiting(unknown);
+  run_jobs(nullptr);
+  MutexLock lock(mutex_);
+  fail_proposals(waiting_, unknown);
+}
+
+std::optional<snapshot::ReceivedSnapshot> Applier::expect(
+    std::optional<snapshot::ReceivedSnapshot> received) {
+  MutexLock lock(mutex_);
+  return std::exchange(expected_, std::move(received));
+}
+
+Status Applier::begin_install(const raft::Snapshot& snapshot) {
+  std::vector<raft::Committed> passed_over;
+  {
+    MutexLock lock(mutex_);
+    if (!expected_ || expected_->record.index != snapshot.index ||
+        expected_->record.term != snapshot.term) {
+      return {Code::kFailed,
+              "the content of a snapshot at " + snapshot.index.to_string() + " is not here"};
+    }
+    passed_over = std::exchange(waiting_, {});
+    installing_ = std::exchange(expected_, std::nullopt);
+    // The Raft thread waits for the installation, and must not wait for a long request.
+    running_.interrupt();
+  }
+  fail_proposals(passed_over, {Code::kUnknown, "leadership lost while committing log"});
+  return {};
+}
+
+bool Applier::is_asked_to_install() {
+  MutexLock lock(mutex_);
+  return installing_.has_value();
+}
+
+std::optional<Status> Applier::installed() {
+  MutexLock lock(mutex_);
+  if (!installing_) return Status();
+  if (!ended_) return std::nullopt;
+  return failed_.ok() ? Status(Code::kFailed, "the node is stopping") : failed_;
+}
+
+Status Applier::install() {
+  std::optional<snapshot::ReceivedSnapshot> received;
+  {
+    MutexLock lock(mutex_);
+    received = installing_;
+    running_.resume();
+  }
+  RETURN_IF_ERROR(machine_.install(*received));
+  {
+    MutexLock lock(mutex_);
+    stalled_ = {};
+    unfinished_.reset();
+    installing_.reset();
+  }
+  listener_.on_applied(machine_.now().index);
+  return {};
+}
+
+void Applier::run_between(Job job) {
+  {
+    MutexLock lock(mutex_);
+    if (!ended_ && stalled_.ok()) {
+      jobs_.push_back(std::move(job));
+      expects_work_ = true;
+      return;
+    }
+  }
+  job(nullptr);
+}
+
+void Applier::run_jobs(Machine* machine) {
+  std::vector<Job> jobs;
+  {
+    MutexLock lock(mutex_);
+    jobs.swap(jobs_);
+  }
+  for (const Job& job : jobs) job(machine);
+}
+
+Status Applier::stalled() {
+  MutexLock lock(mutex_);
+  return failed_.ok() ? stalled_ : failed_;
+}
+
+void Applier::stop() {
+  MutexLock lock(mutex_);
+  stopping_ = true;
+}
+
+bool Applier::is_stopping() {
+  MutexLock lock(mutex_);
+  return stopping_;
+}
+
+bool Applier::end_if_done() {
+  MutexLock lock(mutex_);
+  ended_ = stopping_ && waiting_.empty() && !unfinished_;
+  return ended_;
+}
+
+void Applier::leave(const Status& why) {
+  // The entries are in the log, and a restart applies them.
+  const Status unknown(Code::kUnknown, why.text());
+  machine_.tell_waiting(unknown);
+  std::vector<raft::Committed> left;
+  {
+    MutexLock lock(mutex_);
+    failed_ = why;
+    ended_ = true;
+    left = std::exchange(waiting_, {});
+  }
+  fail_proposals(left, unknown);
+  applied_.close(why);
+}
+
+void Applier::fail(const Status& why) {
+  leave(why);
+  listener_.on_failure(why);
+}
+
+}  // namespace rqlite::replica

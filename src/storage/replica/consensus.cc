@@ -1,0 +1,173 @@
+#include "storage/replica/consensus.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "common/base/log.h"
+#include "common/base/random.h"
+#include "storage/replica/last_write_before.h"
+
+namespace rqlite::replica {
+namespace {
+
+using std::chrono::nanoseconds;
+
+constexpr int kHeartbeatsPerTimeout = 10;
+
+std::uint64_t rounded_up(nanoseconds time, nanoseconds tick) {
+  return static_cast<std::uint64_t>(
+      std::max<std::int64_t>(1, (time + tick - nanoseconds(1)) / tick));
+}
+
+// Time for the next write of a client that waits for each: its entry then tells followers what is
+// committed, and saves half of the messages.
+constexpr nanoseconds kUpdateDelay = std::chrono::milliseconds(1);
+// How often a leader with a full disk asks the same member to take over.
+constexpr auto kHandoverPause = std::chrono::seconds(10);
+// The default timeout of clients.
+constexpr auto kCommitPatience = std::chrono::seconds(30);
+// Disk space that the log leaves free when it grows for a member that catches up.
+constexpr std::uint64_t kFreeBesideLog = std::uint64_t{1} << 30;
+
+}  // namespace
+
+Ticks in_ticks(nanoseconds heartbeat, nanoseconds election, nanoseconds lease, nanoseconds commit) {
+  const nanoseconds tick = std::min(heartbeat / kHeartbeatsPerTimeout, 2 * commit);
+  return {tick, rounded_up(heartbeat, tick), rounded_up(election, tick), rounded_up(lease, tick)};
+}
+
+Result<std::unique_ptr<Consensus>> Consensus::start(Options options, FileSystem& files,
+                                                    raft::Transport& transport,
+                                                    raft::StateMachine& machine,
+                                                    const snapshot::SnapshotRecord& record) {
+  std::unique_ptr<Consensus> made(new Consensus(std::move(options), files));
+  const Options& with = made->options_;
+  const Ticks ticks = in_ticks(with.heartbeat_timeout, with.election_timeout, with.lease_timeout,
+                               with.commit_timeout);
+  const raft::Snapshot snapshot{record.index, record.term, record.conf_state,
+                                encode_snapshot_record(record)};
+  raft::Core::Options core;
+  core.id = with.id;
+  core.election_ticks = ticks.election;
+  core.campaign_ticks = ticks.campaign;
+  core.lease_ticks = ticks.lease;
+  core.timeout_seed = random_from_system();
+  core.log_level = with.log_level;
+  raft::Core::Builder builder(core, snapshot);
+  LastWriteBefore last_write(record.index, builder);
+  raft::SegmentLog::Recovered recovered;
+  Result<std::unique_ptr<raft::SegmentLog>> log = raft::SegmentLog::open(
+      files, made->segment_maker_,
+      {.directory = with.log_directory, .segment_bytes = with.log_segment_bytes}, snapshot,
+      last_write, recovered);
+  if (!log.ok()) return log.error();
+  made->log_ = std::move(*log);
+  if (!recovered.torn.empty()) {
+    rqlite::log("raft", "removed an incomplete write from before a crash: {}", recovered.torn);
+  }
+  made->last_write_before_start_ = last_write.found();
+  made->core_ = builder.start(recovered.hard_state.value_or(raft::HardState{}));
+  made->log_end_at_start_ = made->core_->status().last;
+  raft::Driver::Options driver;
+  driver.id = with.id;
+  driver.handover_pause_ticks = static_cast<std::uint64_t>(kHandoverPause / ticks.tick) + 1;
+  driver.on_handover = with.on_handover;
+  driver.patience_ticks = static_cast<std::uint64_t>(kCommitPatience / ticks.tick) + 1;
+  driver.on_stuck = with.on_stuck;
+  made->driver_ = std::make_unique<raft::Driver>(driver, *made->core_, *made->log_, transport,
+                                                 machine, record.conf_state);
+  const nanoseconds update_delay = std::min(kUpdateDelay, with.commit_timeout);
+  made->thread_ = std::make_unique<raft::DriverThread>(
+      *made->driver_, made->reader_,
+      raft::DriverThread::Options{ticks.tick, update_delay, with.apply_timeout}, with.on_failure);
+  return made;
+}
+
+Consensus::~Consensus() {
+  if (thread_) stop();  // it gives the reader no more work
+}
+
+void Consensus::propose_change(raft::ChangeKind kind, raft::RaftId id, Bytes context,
+                               std::unique_ptr<raft::Proposal> proposal) {
+  // Shared because std::function copies the callback, which runs once.
+  auto shared = std::make_shared<std::unique_ptr<raft::Proposal>>(std::move(proposal));
+  const bool taken =
+      thread_->call([kind, id, context = std::move(context), shared](raft::Driver& driver) {
+        driver.propose_change(kind, id, context, std::move(*shared));
+      });
+  if (!taken) (*shared)->failed({Code::kUnavailable, "store not open"});
+}
+
+void Consensus::snapshot_taken(const snapshot::SnapshotRecord& record, std::uint64_t trailing) {
+  raft::Driver::Retention retention = options_.retention;
+  retention.entries = trailing;
+  const Result<std::uint64_t> free = files_.free_bytes(options_.log_directory);
+  retention.catch_up_bytes = retention.bytes;
+  if (free.ok() && *free > kFreeBesideLog) retention.catch_up_bytes += *free - kFreeBesideLog;
+  thread_->call([record, retention](raft::Driver& driver) {
+    driver.snapshot_taken(
+        {record.index, record.term, record.conf_state, encode_snapshot_record(record)},
+        driver.releasable(record.index, retention));
+  });
+}
+
+void Consensus::campaign() {
+  thread_->call([](raft::Driver& driver) { driver.campaign(); });
+}
+
+void Consensus::step_now(MakeMessage make, std::function<void()> then) {
+  const bool taken = thread_->call([make = std::move(make), then](raft::Driver& driver) {
+    driver.step(make(driver.status().term));
+    (void)driver.round();  // the thread's next round reports a failure again
+    then();
+  });
+  if (!taken) then();
+}
+
+void Consensus::transfer(raft::RaftId to) {
+  thread_->call([to](raft::Driver& driver) { driver.transfer(to); });
+}
+
+void Consensus::request_snapshot() {
+  thread_->call([](raft::Driver& driver) { driver.request_snapshot(); });
+}
+
+void Consensus::report_unreachable(raft::RaftId id) {
+  thread_->call([id](raft::Driver& driver) { driver.report_unreachable(id); });
+}
+
+void Consensus::report_snapshot(raft::RaftId id, bool arrived) {
+  thread_->call([id, arrived](raft::Driver& driver) { driver.report_snapshot(id, arrived); });
+}
+
+void Consensus::keep_log_after(raft::RaftId member, raft::Index index) {
+  thread_->call([member, index](raft::Driver& driver) { driver.keep_after(member, index); });
+}
+
+void Consensus::matches(std::vector<raft::RaftId> members,
+                        std::function<void(const Matches&)> then) {
+  const bool taken = thread_->call([members = std::move(members), then](raft::Driver& driver) {
+    Matches matches;
+    for (const raft::RaftId id : members) matches.emplace_back(id, driver.matched(id));
+    then(matches);
+  });
+  if (!taken) then({});
+}
+
+void Consensus::members(std::function<void(const raft::Members&)> then) {
+  const bool taken = thread_->call([this, then](raft::Driver&) {
+    // After a start, the first round delivers the entries that were committed before.
+    const auto tell = [then](raft::Driver& driver) { then(driver.members()); };
+    if (!thread_->call(tell)) then({});
+  });
+  if (!taken) then({});
+}
+
+void Consensus::close() {
+  reader_.finish();
+  driver_.reset();
+  core_.reset();
+  log_.reset();
+}
+
+}  // namespace rqlite::replica

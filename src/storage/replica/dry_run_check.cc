@@ -1,0 +1,84 @@
+#include "storage/replica/dry_run_check.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "storage/command/level.h"
+#include "storage/command/request.h"
+#include "storage/execution/dry_run.h"
+#include "storage/replica/machine.h"
+
+namespace rqlite::replica {
+namespace {
+
+// More than all members have in flight.
+constexpr std::size_t kCheckedBatchesMax = 256;
+
+bool has_no_budget(const command::Header& header, const Resources& resources) {
+  return header.level < command::kFourthLevel && resources.write_timeout > Nanos(0);
+}
+
+Status check_request(Machine& machine, const command::Header& header, bool enforces_budget,
+                     BytesView request, const std::function<Status()>& ended) {
+  using Loops = execution::DryRun::Loops;
+  if (machine.has_applied(request)) return {};
+  const Result<execution::Writer*> writer = machine.writer().for_dry_runs();
+  if (!writer.ok()) return writer.error();
+  execution::DryRun dry_run(**writer);
+  if (!dry_run.has_loop(request, header, enforces_budget ? Loops::kAll : Loops::kOfWrites)) {
+    return {};
+  }
+  Status fit = dry_run.check_fit(request, header, [&] { return !ended().ok(); });
+  RETURN_IF_ERROR(ended());
+  // The members will stop the request themselves, and keep its earlier statements.
+  if (fit.code() == Code::kTooLarge && !enforces_budget) return {};
+  return fit;
+}
+
+}  // namespace
+
+bool DryRunCheck::is_needed(const command::Header& header, const Resources& resources) {
+  return resources.is_short_of_space() || has_no_budget(header, resources);
+}
+
+Status DryRunCheck::run(Machine& machine, const command::Header& header, const Resources& resources,
+                        const std::optional<command::StreamPlace>& place, Bytes& batch,
+                        const std::function<Status()>& ended) {
+  const std::optional<command::Command> decoded = command::decode_command(batch);
+  if (!decoded) return {};
+  const std::vector<BytesView>& requests = decoded->requests;
+  const auto before = std::ranges::find_if(checked_, [&](const Checked& each) {
+    return each.place == place && each.refusals.size() == requests.size();
+  });
+  Refusals refusals = before == checked_.end() ? Refusals() : before->refusals;
+  const bool enforces_budget = has_no_budget(header, resources);
+  command::Header bounded = header;
+  if (enforces_budget) bounded.budget = resources.budget_for(batch.size());
+  while (refusals.size() < requests.size()) {
+    Status fit = check_request(machine, bounded, enforces_budget, requests[refusals.size()], ended);
+    if (fit.code() == Code::kDiskFull && place && !resources.is_disk_full()) {
+      refusals.emplace_back("disk is full: the request needs more space than is free");
+    } else if (fit.ok() || fit.code() == Code::kTooLarge) {
+      refusals.push_back(fit.text());
+    } else {
+      return fit;
+    }
+  }
+  if (place && before == checked_.end()) {
+    if (checked_.size() == kCheckedBatchesMax) checked_.pop_front();
+    checked_.push_back({*place, refusals});
+  }
+  if (std::ranges::all_of(refusals, &std::string::empty)) return {};
+  Bytes changed;
+  for (std::size_t i = 0; i < requests.size(); i++) {
+    if (refusals[i].empty()) {
+      command::append_request(changed, requests[i]);
+    } else {
+      command::append_refused_request(changed, refusals[i]);
+    }
+  }
+  batch = std::move(changed);
+  return {};
+}
+
+}  // namespace rqlite::replica

@@ -1,0 +1,51 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "common/base/bytes.h"
+#include "common/base/status.h"
+#include "storage/command/command.h"
+#include "storage/replica/resources.h"
+
+namespace rqlite::replica {
+
+class Machine;
+
+// Keeps writes out of the log that no budget in their entry can stop. It takes as long as the
+// write, so it is only for two cases:
+// - The leader is_short_of_space(). Only a dry run can tell how many pages a statement changes, and
+//   all later entries would wait for space that may never come.
+// - The cluster's level is below 4, so that entries have no budget.
+//
+// Threads: that which applies entries, between two batches.
+class DryRunCheck {
+ public:
+  [[nodiscard]] static bool is_needed(const command::Header& header, const Resources& resources);
+
+  // Returns kDiskFull if a request in `batch` does not fit. In the batch of a queue, which has a
+  // `place`, such a request is replaced by one that fails, unless the disk is full for all. So is
+  // any request that exceeds the budget that its entry cannot have. Returns the error of `ended` as
+  // soon as it is one.
+  Status run(Machine& machine, const command::Header& header, const Resources& resources,
+             const std::optional<command::StreamPlace>& place, Bytes& batch,
+             const std::function<Status()>& ended);
+
+ private:
+  // For each request, why it does not fit; empty if it does.
+  using Refusals = std::vector<std::string>;
+  struct Checked {
+    command::StreamPlace place;
+    Refusals refusals;
+  };
+
+  // A queue sends a batch again while the first copy is being checked.
+  std::deque<Checked> checked_;
+};
+
+}  // namespace rqlite::replica

@@ -1,0 +1,409 @@
+#include "storage/replica/machine.h"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+#include "common/base/check.h"
+#include "storage/command/command.h"
+#include "storage/command/request.h"
+#include "storage/dedup/outcome_journal.h"
+#include "storage/raft/members.h"
+#include "storage/replica/cluster_view.h"
+#include "storage/replica/membership.h"
+#include "storage/sqlite/change_capture.h"
+
+namespace rqlite::replica {
+namespace {
+
+// A batch ends with the entry that takes it to this size. Its results are all in memory at once,
+// and may be many times larger.
+constexpr std::size_t kBatchEndsAtBytes = 1 << 20;
+
+// Limit for the former members, which must fit into the snapshot record.
+constexpr std::size_t kFormerBytesMax = 16 << 10;
+
+void drop_oldest(std::vector<snapshot::FormerMember>& former) {
+  std::size_t bytes = 0;
+  auto first = former.end();
+  while (first != former.begin() && bytes <= kFormerBytesMax) {
+    --first;
+    bytes += first->node_id.size() + 32;
+  }
+  if (bytes > kFormerBytesMax) former.erase(former.begin(), first + 1);
+}
+
+constexpr const char* kForwardedTooLate =
+    "a forwarded write came too late: the member that sent it has had an answer, was started "
+    "again, or is no member";
+
+}  // namespace
+
+Machine::Machine(execution::Writer& writer, snapshot::Snapshotter& snapshotter,
+                 snapshot::SetAside& set_aside, AppliedIndex& applied,
+                 dedup::ClientSessions& outcomes, const snapshot::SnapshotRecord& state,
+                 raft::RaftId self, Options options)
+    : writer_(writer),
+      snapshotter_(snapshotter),
+      applied_(applied),
+      set_aside_(set_aside),
+      outcomes_(outcomes),
+      groups_(writer, outcomes, options.groups),
+      incoming_(set_aside, state.state.incoming),
+      now_{state.index, state.term, state.conf_state, state.state},
+      last_command_(state.index.value()),
+      last_write_(state.index.value()),
+      self_(self),
+      options_(std::move(options)) {
+  applied_.advance(now_.index);
+}
+
+void Machine::listen(BatchListener* listener) {
+  MutexLock lock(mutex_);
+  listener_ = listener;
+}
+
+Status Machine::apply(std::vector<raft::Committed> entries) {
+  CHECK(batch_.empty() && todo_.empty() && !entries.empty());
+  CHECK(entries.front().index == now_.index.next());
+  todo_.assign(std::make_move_iterator(entries.begin()), std::make_move_iterator(entries.end()));
+  return resume();
+}
+
+Status Machine::take_batch() {
+  places_.clear();
+  std::vector<execution::GroupApply::Work> work;
+  batch_.reserve(todo_.size());  // decoded commands are views into it
+  bool ends = false;
+  for (std::size_t bytes = 0; !todo_.empty() && !ends && bytes < kBatchEndsAtBytes;) {
+    bytes += todo_.front().payload().size();
+    const raft::Committed& entry = batch_.emplace_back(std::move(todo_.front()));
+    todo_.pop_front();
+    execution::GroupApply::Work& next = work.emplace_back();
+    Place& place = places_.emplace_back();
+    ends = entry.kind == raft::EntryKind::kChange;
+    if (ends && !entry.context.empty() && !decode_membership_change(entry.context)) {
+      return {Code::kFailed,
+              "entry " + entry.index.to_string() +
+                  " of the log changes the members in a way that this release does not "
+                  "know: start the one that wrote it. Nothing is lost"};
+    }
+    // The first entry of a leader's term, and membership changes, carry no command.
+    if (entry.kind == raft::EntryKind::kNormal && !entry.payload().empty()) {
+      std::optional<command::Command> command = command::decode_command(entry.payload());
+      const std::string name = "entry " + entry.index.to_string() + " of the log";
+      if (!command) {
+        return {Code::kFailed, name +
+                                   " is not a command that this release knows: start the one that "
+                                   "wrote it. Nothing is lost"};
+      }
+      command->header.index = entry.index.value();
+      RETURN_IF_ERROR(options_.skipped.leave_out(entry.index.value(), *command));
+      if (const auto* raise = std::get_if<command::LevelRaise>(&command->task);
+          raise != nullptr && raise->level > options_.level_max && batch_.size() == 1) {
+        return {Code::kFailed, command::needs_later_release(name, raise->level, raise->release)};
+      }
+      if (batch_.size() > 1 && begins_batch(*command)) {
+        todo_.push_front(std::move(batch_.back()));
+        batch_.pop_back();
+        work.pop_back();
+        places_.pop_back();
+        break;
+      }
+      batch_appended_at_ = WallTime(std::chrono::milliseconds(command->header.unix_milliseconds));
+      task_ = command->task;
+      ends = command->has_task();
+      if (now_.state.awaits_backup && !command->requests.empty()) {
+        // It uses up neither its place in a queue's stream nor its number, so it can come again.
+        place.is_refused = true;
+        command->requests.clear();
+        command->place.reset();
+        command->origin.reset();
+      }
+      if (command->origin) {
+        place.origin = command->origin;
+        place.forwarded = admit(*command->origin, entry.index);
+        if (place.forwarded != dedup::ForwardedWrites::Admission::kNew) command->requests.clear();
+      }
+      if (command->place) {
+        place.place = command->place;
+        place.requests = command->requests.size();
+        place.admission = admit(*command, entry.index);
+        if (place.admission != dedup::QueueSessions::Admission::kNew) command->requests.clear();
+      }
+      place.is_command = true;
+      place.may_write = traits_of(task_).may_write || !command->requests.empty();
+      next.command = std::move(*command);
+    }
+  }
+  groups_.start(std::move(work));
+  return {};
+}
+
+bool Machine::begins_batch(const command::Command& command) const {
+  if (command.has_task()) return traits_of(command.task).begins_batch;
+  return command.origin && outcomes_.forwarded().begins_epoch(*command.origin);
+}
+
+dedup::ForwardedWrites::Admission Machine::admit(const command::Origin& origin, raft::Index index) {
+  if (!now_.state.members.contains(raft::RaftId(origin.member))) {
+    return dedup::ForwardedWrites::Admission::kStale;
+  }
+  return outcomes_.forwarded().admit(origin, index);
+}
+
+dedup::QueueSessions::Admission Machine::admit(const command::Command& command, raft::Index index) {
+  return outcomes_.admit(*command.place, command.requests.size(), index);
+}
+
+Status Machine::resume() {
+  while (true) {
+    if (!batch_.empty()) {
+      RETURN_IF_ERROR(change_files());
+      if (Status status = groups_.run(); !status.ok()) return stopped(status);
+      RETURN_IF_ERROR(pass_changes());
+      finish_batch();
+    }
+    if (now_.state.level > command::kLevelMax) return make_way();
+    if (todo_.empty()) return {};
+    RETURN_IF_ERROR(take_batch());
+  }
+}
+
+Status Machine::stopped(const Status& status) const {
+  if (groups_.can_retry()) return status.with_context("entry " + now_.index.next().to_string());
+  return {Code::kFailed, status.text() +
+                             ". A request is half applied; a restart applies it again from the "
+                             "last snapshot"};
+}
+
+Status Machine::make_way() {
+  RETURN_IF_ERROR(snapshotter_.take_now(now_));
+  return {Code::kSuperseded, "the cluster has level " + std::to_string(now_.state.level)};
+}
+
+Status Machine::poll_snapshots() {
+  RETURN_IF_ERROR(snapshotter_.poll(now_));
+  // A snapshot in progress may still need a file.
+  if (snapshotter_.is_idle()) {
+    set_aside_.remove_old(snapshotter_.last().state.incoming, now_.state.incoming);
+  }
+  return {};
+}
+
+Status Machine::pass_changes() {
+  if (options_.changes == nullptr) return {};
+  std::vector<EntryChanges> changes;
+  std::size_t bytes = 0;
+  for (std::size_t i = 0; i < batch_.size(); i++) {
+    const execution::GroupApply::Work& work = groups_.work()[i];
+    std::uint64_t rows_before = 0;
+    for (std::size_t at = work.changes_begin; at < work.changes_end;) {
+      Result<Bytes> rows =
+          writer_.capture()->take_rows(at, work.changes_end, options_.changes_bytes_max);
+      if (!rows.ok()) return rows.error();
+      const bool continues = at < work.changes_end;
+      const std::uint64_t first = rows_before;
+      if (continues) rows_before += sqlite::count_rows(*rows);
+      bytes += rows->size();
+      changes.push_back({batch_[i].index, std::move(*rows), first, continues});
+      if (bytes < options_.changes_bytes_max) continue;
+      const raft::Index whole(batch_[i].index.value() - (continues ? 1 : 0));
+      RETURN_IF_ERROR(options_.changes->add(changes, whole));
+      changes.clear();
+      bytes = 0;
+    }
+  }
+  return options_.changes->add(changes, batch_.back().index);
+}
+
+void Machine::finish_batch() {
+  std::vector<execution::GroupApply::Work> work = groups_.take();
+  std::vector<raft::Committed> batch = std::exchange(batch_, {});
+  std::size_t bytes = 0;
+  std::uint64_t last_command = last_command_;
+  std::uint64_t last_write = last_write_;
+  for (std::size_t i = 0; i < batch.size(); i++) {
+    bytes += batch[i].payload().size();
+    if (batch[i].kind == raft::EntryKind::kChange) apply_change(batch[i]);
+    if (places_[i].place && places_[i].admission == dedup::QueueSessions::Admission::kNew) {
+      outcomes_.applied(*places_[i].place, batch[i].index, work[i].results);
+    }
+    if (places_[i].origin) keep_forwarded(batch[i], places_[i], work[i]);
+    if (places_[i].is_command) last_command = batch[i].index.value();
+    if (places_[i].may_write) last_write = batch[i].index.value();
+  }
+  now_.index = batch.back().index;
+  now_.term = batch.back().term;
+  now_.state.session = writer_.state();
+  incoming_.passed(now_.term);
+  now_.state.incoming = incoming_.file();
+  finish_task();
+  if (std::exchange(got_backup_, false)) {
+    now_.state.awaits_backup = false;
+    if (options_.on_members) options_.on_members(now_);
+  }
+  appended_at_ = batch_appended_at_;
+  snapshotter_.applied_bytes(bytes);
+  if (options_.on_batch) options_.on_batch();
+  // Release readers first, so that a client that is told of its write can read it.
+  applied_.advance(now_.index);
+  last_command_ = last_command;
+  last_write_ = last_write;
+  if (!refusal_.empty() && batch.front().proposal) {
+    batch.front().proposal->failed({Code::kUnavailable, std::exchange(refusal_, {})});
+  }
+  for (std::size_t i = 0; i < batch.size(); i++) tell(batch[i], places_[i], work[i]);
+}
+
+void Machine::keep_forwarded(const raft::Committed& entry, Place& at,
+                             const execution::GroupApply::Work& work) {
+  switch (at.forwarded) {
+    case dedup::ForwardedWrites::Admission::kNew:
+      return outcomes_.forwarded().applied(*at.origin, entry.index, work.results.front());
+    case dedup::ForwardedWrites::Admission::kSeen:
+      outcomes_.forwarded().repeated(*at.origin);
+      // Look it up now: a later entry may say that it was answered, and the outcome is dropped.
+      if (entry.proposal) at.answer = outcomes_.forwarded().find(*at.origin);
+      return;
+    case dedup::ForwardedWrites::Admission::kStale:
+      return;
+  }
+}
+
+// Passes the entry's outcome to its writer.
+void Machine::tell(raft::Committed& entry, Place& at, execution::GroupApply::Work& work) {
+  auto* proposal = static_cast<WriteProposal*>(entry.proposal.get());
+  const bool waits = proposal != nullptr && proposal->waits();
+  if (at.is_refused) {
+    if (waits) proposal->failed({Code::kUnavailable, kAwaitsBackup});
+    return;
+  }
+  if (at.origin && at.forwarded != dedup::ForwardedWrites::Admission::kNew) {
+    if (!waits) return;
+    if (!at.answer) return proposal->failed({Code::kUnknown, kForwardedTooLate});
+    work.results.resize(1);
+    work.results.front() = std::move(at.answer->result);
+    return proposal->applied(at.answer->index, std::move(work.results));
+  }
+  if (!at.place) {
+    if (waits) proposal->applied(entry.index, std::move(work.results));
+    return;
+  }
+  switch (at.admission) {
+    case dedup::QueueSessions::Admission::kNew:
+      if (waits) {
+        proposal->applied(entry.index, std::move(work.results));
+      } else if (raft::RaftId(at.place->member) == self_) {
+        MutexLock lock(mutex_);
+        if (listener_ == nullptr) return;
+        listener_->on_stream_applied(at.place->epoch, at.place->first, entry.index,
+                                     std::move(work.results));
+      }
+      return;
+    case dedup::QueueSessions::Admission::kSeen:
+      if (waits) proposal->applied(entry.index, results_before(at, entry.payload()));
+      return;
+    case dedup::QueueSessions::Admission::kEarly:
+      if (waits) proposal->failed({Code::kUnavailable, "a batch before it is missing"});
+      return;
+    case dedup::QueueSessions::Admission::kLate:
+      if (waits) proposal->failed({Code::kUnavailable, "its queue has been started anew since"});
+      return;
+  }
+}
+
+bool Machine::has_applied(BytesView request) const {
+  const command::RequestReader reader(request);
+  return !reader.key().empty() &&
+         outcomes_.keys()
+             .find(reader.key(), dedup::fingerprint_of(reader.statements(), reader.flags()))
+             .has_value();
+}
+
+// The results of the first time that `batch` was applied, as far as they are kept: failures, and
+// the results of requests with an idempotency key.
+std::vector<command::RequestResult> Machine::results_before(const Place& at, BytesView batch) {
+  std::vector<command::RequestResult> results(at.requests);
+  const std::optional<command::Command> decoded = command::decode_command(batch);
+  CHECK(decoded && decoded->requests.size() == results.size());
+  const raft::RaftId member(at.place->member);
+  for (std::size_t i = 0; i < results.size(); i++) {
+    const command::RequestReader request(decoded->requests[i]);
+    if (!request.key().empty()) {
+      auto known = outcomes_.keys().find(
+          request.key(), dedup::fingerprint_of(request.statements(), request.flags()));
+      if (known) {
+        results[i] = std::move(*known);
+        // As far as this node knows, this was the request that ran.
+        using Key = command::RequestResult::Key;
+        if (results[i].key == Key::kReplayed) results[i].key = Key::kFirst;
+        continue;
+      }
+    }
+    const dedup::QueueSessions::Verdict verdict = outcomes_.verdict(member, at.place->first + i);
+    switch (verdict.state) {
+      case dedup::QueueSessions::Verdict::State::kApplied:
+        break;
+      case dedup::QueueSessions::Verdict::State::kFailed:
+        if (auto kept = command::decode_result(verdict.result)) results[i] = std::move(*kept);
+        break;
+      case dedup::QueueSessions::Verdict::State::kUnknown:
+        results[i].error = "executed before; what came of it is not kept any more";
+        break;
+    }
+  }
+  return results;
+}
+
+void Machine::apply_change(const raft::Committed& entry) {
+  now_.conf_state = entry.conf_state;
+  if (std::optional<MembershipChange> change = decode_membership_change(entry.context)) {
+    now_.state.members.insert_or_assign(change->raft_id, std::move(change->member));
+  }
+  const raft::Members members = raft::decode_members(entry.conf_state);
+  std::vector<snapshot::FormerMember>& former = now_.state.former;
+  std::erase_if(now_.state.members, [&](const auto& each) {
+    if (members.contains(each.first)) return false;
+    former.push_back({each.first, each.second.node_id});
+    return true;
+  });
+  drop_oldest(former);
+  outcomes_.members_changed(known_nodes(now_.state));
+  if (options_.on_members) options_.on_members(now_);
+}
+
+Status Machine::install(const snapshot::ReceivedSnapshot& received) {
+  tell_waiting({Code::kUnknown, "leadership lost while committing log"});
+  batch_.clear();
+  todo_.clear();
+  task_ = {};
+  refusal_.clear();
+  got_backup_ = false;
+  incoming_.drop();
+  groups_.abandon();
+  if (received.incoming) {
+    RETURN_IF_ERROR(set_aside_.adopt(*received.incoming, received.record.state.incoming->file));
+  }
+  RETURN_IF_ERROR(snapshotter_.install(received));
+  incoming_.go_on_with(snapshotter_.last().state.incoming);
+  if (options_.changes != nullptr)
+    RETURN_IF_ERROR(options_.changes->skip(snapshotter_.last().index));
+  const snapshot::SnapshotRecord& record = snapshotter_.last();
+  now_ = {record.index, record.term, record.conf_state, record.state};
+  if (options_.on_members) options_.on_members(now_);
+  applied_.advance(now_.index);
+  last_command_ = last_write_ = now_.index.value();
+  return {};
+}
+
+void Machine::tell_waiting(const Status& why) {
+  for (raft::Committed& entry : batch_) {
+    if (entry.proposal) entry.proposal->failed(why);
+  }
+  for (raft::Committed& entry : todo_) {
+    if (entry.proposal) entry.proposal->failed(why);
+  }
+}
+
+}  // namespace rqlite::replica

@@ -1,0 +1,374 @@
+#include "storage/replica/maintenance.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <charconv>
+#include <memory>
+#include <string_view>
+#include <utility>
+
+#include "common/base/duration.h"
+#include "common/base/log.h"
+#include "storage/command/request.h"
+#include "storage/replica/store.h"
+#include "storage/sqlite/maintenance.h"
+
+namespace rqlite::replica {
+
+namespace {
+
+using std::chrono::milliseconds;
+using namespace std::chrono_literals;
+
+// In the year 2255, before 64-bit nanoseconds overflow.
+constexpr std::int64_t kMillisecondsMax = 9'000'000'000'000;
+
+std::int64_t to_milliseconds(WallTime time) {
+  return std::chrono::duration_cast<milliseconds>(time.time_since_epoch()).count();
+}
+
+// Removes and returns the text up to `end`. Nullopt if there is no `end`.
+std::optional<std::string_view> take(std::string_view& text, char end) {
+  const std::size_t at = text.find(end);
+  if (at == std::string_view::npos) return std::nullopt;
+  const std::string_view word = text.substr(0, at);
+  text.remove_prefix(at + 1);
+  return word;
+}
+
+std::optional<WallTime> parse_time(std::string_view word) {
+  std::int64_t number = 0;
+  const auto [stop, error] = std::from_chars(word.data(), word.data() + word.size(), number);
+  const bool whole = error == std::errc() && stop == word.data() + word.size();
+  if (!whole || number < 0 || number > kMillisecondsMax) return std::nullopt;
+  return WallTime(milliseconds(number));
+}
+
+std::optional<MaintenanceTask> parse_task(std::string_view word) {
+  for (const MaintenanceTask task : kMaintenanceTasks) {
+    if (word == name_of(task)) return task;
+  }
+  return std::nullopt;
+}
+
+// Long enough for any use, and far below an overflow.
+constexpr Nanos kIntervalMax = std::chrono::hours(24 * 365 * 50);
+
+constexpr Nanos kRetryAfterFailure = 10min;
+// While there is no leader, or this node is not ready.
+constexpr Nanos kLookAgain = 1s;
+
+}  // namespace
+
+const char* name_of(MaintenanceTask task) {
+  switch (task) {
+    case MaintenanceTask::kVacuum:
+      return "vacuum";
+    case MaintenanceTask::kOptimize:
+      return "optimize";
+    case MaintenanceTask::kScrub:
+      return "scrub";
+  }
+  return "";
+}
+
+Bytes encode_maintenance(const MaintenanceRecord& record) {
+  Bytes text;
+  for (const MaintenanceTask task : kMaintenanceTasks) {
+    const std::optional<MaintenanceTimes>& times = record[task];
+    if (!times) continue;
+    text += fmt::format("{} {} {}\n", name_of(task), to_milliseconds(times->since),
+                        times->last ? std::to_string(to_milliseconds(*times->last)) : "-");
+  }
+  return text;
+}
+
+std::optional<MaintenanceRecord> decode_maintenance(BytesView text) {
+  MaintenanceRecord record;
+  while (!text.empty()) {
+    const auto name = take(text, ' ');
+    const auto since_word = take(text, ' ');
+    const auto last_word = take(text, '\n');
+    if (!name || !since_word || !last_word) return std::nullopt;
+    const std::optional<MaintenanceTask> task = parse_task(*name);
+    const std::optional<WallTime> since = parse_time(*since_word);
+    const std::optional<WallTime> last =
+        *last_word == "-" ? std::optional<WallTime>() : parse_time(*last_word);
+    const bool fine = task && since && (last || *last_word == "-") && !record[*task];
+    if (!fine) return std::nullopt;
+    record[*task] = MaintenanceTimes{*since, last};
+  }
+  return record;
+}
+
+MaintenanceSchedule::MaintenanceSchedule(Nanos interval, WallTime since, WallTime wall_now,
+                                         TimePoint now)
+    : interval_(std::min(interval, kIntervalMax)) {
+  // Compare before subtracting: the difference of distant times could overflow.
+  Nanos passed = Nanos::zero();
+  if (since < wall_now) {
+    passed = since + interval_ <= wall_now ? interval_ : Nanos(wall_now - since);
+  }
+  due_ = now + (interval_ - passed);
+}
+
+void MaintenanceSchedule::look_again(TimePoint now, Nanos pause) {
+  due_ = now + std::min(interval_, pause);
+}
+
+Maintenance::Maintenance(const Options& options, FileSystem& files, std::string path,
+                         const Clock& clock, MaintenanceTarget& target)
+    : files_(files), path_(std::move(path)), clock_(clock), target_(target) {
+  load(options);
+  const bool any = std::max({options.vacuum_interval, options.optimize_interval,
+                             options.scrub_interval}) > Nanos::zero();
+  if (any) thread_ = Thread("maintenance", [this] { run(); });
+}
+
+void Maintenance::load(const Options& options) {
+  MaintenanceRecord before;
+  if (const Result<bool> exists = files_.exists(path_); exists.ok() && *exists) {
+    const Result<Bytes> text = files_.read_file(path_);
+    const auto read = text.ok() ? decode_maintenance(*text) : std::nullopt;
+    if (read) {
+      before = *read;
+    } else {
+      log("store", "cannot read {}, restarting the maintenance schedule", path_);
+    }
+  }
+  const WallTime now = clock_.wall_now();
+  MaintenanceRecord record;
+  {
+    MutexLock lock(mutex_);
+    const auto switch_on = [&](MaintenanceTask task, Nanos interval) REQUIRES(mutex_) {
+      if (interval <= Nanos::zero()) return;
+      MaintenanceTimes times = before[task].value_or(MaintenanceTimes{now, {}});
+      times.since = std::min(times.since, now);
+      record[task] = times;
+      tasks_[task].schedule.emplace(interval, times.since, now, clock_.now());
+    };
+    switch_on(MaintenanceTask::kVacuum, options.vacuum_interval);
+    switch_on(MaintenanceTask::kOptimize, options.optimize_interval);
+    switch_on(MaintenanceTask::kScrub, options.scrub_interval);
+    record_ = record;
+  }
+  if (record == before) return;
+  const Status written = record == MaintenanceRecord()
+                             ? files_.remove(path_)
+                             : files_.replace_file(path_, encode_maintenance(record));
+  if (!written.ok()) log("store", "maintenance times are not kept: {}", written.text());
+}
+
+void Maintenance::stop() {
+  {
+    MutexLock lock(mutex_);
+    stopping_ = true;
+  }
+  changed_.notify_all();
+  thread_.join();
+}
+
+Maintenance::Report Maintenance::report() {
+  Report report;
+  const TimePoint now = clock_.now();
+  const WallTime wall_now = clock_.wall_now();
+  MutexLock lock(mutex_);
+  for (const MaintenanceTask task : kMaintenanceTasks) {
+    const Task& from = tasks_[task];
+    TaskReport& to = report[task];
+    to.is_on = from.schedule.has_value();
+    to.runs = from.runs;
+    to.failures = from.failures;
+    to.last_duration = from.last_duration;
+    if (!to.is_on) continue;
+    to.next = wall_now + std::chrono::duration_cast<WallTime::duration>(from.schedule->due() - now);
+    if (record_[task]) to.last = record_[task]->last;
+  }
+  return report;
+}
+
+void Maintenance::run() {
+  while (const std::optional<MaintenanceTask> task = next()) attend(*task);
+}
+
+std::optional<MaintenanceTask> Maintenance::next() {
+  MutexLock lock(mutex_);
+  while (!stopping_) {
+    std::optional<MaintenanceTask> first;
+    for (const MaintenanceTask task : kMaintenanceTasks) {
+      if (!tasks_[task].schedule) continue;
+      if (!first || tasks_[task].schedule->due() < tasks_[*first].schedule->due()) first = task;
+    }
+    const TimePoint due = tasks_[*first].schedule->due();
+    if (clock_.now() >= due) return first;
+    clock_.wait_until(changed_, mutex_, due);
+  }
+  return std::nullopt;
+}
+
+void Maintenance::attend(MaintenanceTask task) {
+  const Status may = target_.may_maintain();
+  const TimePoint began = clock_.now();
+  if (!may.ok()) {
+    MutexLock lock(mutex_);
+    MaintenanceSchedule& schedule = *tasks_[task].schedule;
+    if (may.code() == Code::kNotLeader) {
+      schedule.restart(began);
+    } else {
+      schedule.look_again(began, kLookAgain);
+    }
+    return;
+  }
+  if (const std::optional<Status> outcome = carry_out(task)) {
+    settle(task, *outcome, clock_.now() - began);
+  }
+}
+
+std::optional<Status> Maintenance::carry_out(MaintenanceTask task) {
+  const auto planned = plan(task);
+  if (!planned) return std::nullopt;
+  if (!planned->ok()) return planned->error();
+  const WallTime now = clock_.wall_now();
+  const Status noted =
+      change_record([task, now](MaintenanceRecord& record) { record[task]->since = now; });
+  if (!noted.ok() || !**planned) return noted;
+  return do_work(**planned);
+}
+
+std::optional<Result<MaintenanceTarget::Work>> Maintenance::plan(MaintenanceTask task) {
+  target_.plan(task, [this](Result<MaintenanceTarget::Work> planned) {
+    MutexLock lock(mutex_);
+    planned_ = std::move(planned);
+    changed_.notify_all();  // under the lock: the destructor may run as soon as it is free
+  });
+  MutexLock lock(mutex_);
+  while (!planned_ && !stopping_) changed_.wait(mutex_);
+  return std::exchange(planned_, std::nullopt);
+}
+
+std::optional<Status> Maintenance::do_work(const MaintenanceTarget::Work& work) {
+  work([this](Status outcome) {
+    MutexLock lock(mutex_);
+    outcome_ = std::move(outcome);
+    changed_.notify_all();
+  });
+  MutexLock lock(mutex_);
+  while (!outcome_ && !stopping_) changed_.wait(mutex_);
+  return std::exchange(outcome_, std::nullopt);
+}
+
+void Maintenance::settle(MaintenanceTask task, const Status& outcome, Nanos took) {
+  {
+    MutexLock lock(mutex_);
+    Task& done = tasks_[task];
+    done.last_duration = took;
+    if (outcome.ok()) {
+      done.runs++;
+      done.schedule->restart(clock_.now());
+    } else {
+      done.failures++;
+      done.schedule->look_again(clock_.now(), kRetryAfterFailure);
+    }
+  }
+  if (!outcome.ok()) {
+    return log("store", "auto-{} failed: {}", name_of(task), outcome.text());
+  }
+  log("store", "auto-{} took {}", name_of(task), format_duration(took));
+  const WallTime now = clock_.wall_now();
+  const Status noted =
+      change_record([task, now](MaintenanceRecord& record) { record[task]->last = now; });
+  if (!noted.ok()) log("store", "maintenance times are not kept: {}", noted.text());
+}
+
+Status Maintenance::change_record(const std::function<void(MaintenanceRecord&)>& change) {
+  Bytes text;
+  {
+    MutexLock lock(mutex_);
+    change(record_);
+    text = encode_maintenance(record_);
+  }
+  return files_.replace_file(path_, text);
+}
+
+namespace {
+
+// Rows that ANALYZE reads of each index. SQLite recommends 100 to 1000.
+constexpr int kAnalysisLimit = 1000;
+
+// Reports the outcome of a batch with one request.
+class OneRequest final : public WriteCallback {
+ public:
+  explicit OneRequest(std::function<void(Status)> then) : then_(std::move(then)) {}
+
+  void applied(raft::Index, std::vector<command::RequestResult> results) override {
+    std::string error = results.front().error;
+    for (const command::StatementResult& each : results.front().statements) {
+      if (error.empty()) error = each.error;
+    }
+    then_(error.empty() ? Status() : Status(Code::kFailed, error));
+  }
+  void failed(const Status& why) override { then_(why); }
+
+ private:
+  const std::function<void(Status)> then_;
+};
+
+Result<std::vector<std::string>> plan_analyses(sqlite::Connection& connection) {
+  Result<std::vector<std::string>> statements = sqlite::wanted_analyses(connection);
+  if (statements.ok() && !statements->empty()) {
+    statements->insert(statements->begin(),
+                       fmt::format("PRAGMA analysis_limit={}", kAnalysisLimit));
+  }
+  return statements;
+}
+
+}  // namespace
+
+Status MaintenanceWork::may_maintain() {
+  if (Status may = store_.may_write(); !may.ok()) return may;
+  if (!store_.is_ready()) return {Code::kUnavailable, "store not ready"};
+  return {};
+}
+
+void MaintenanceWork::plan(MaintenanceTask task, std::function<void(Result<Work>)> then) {
+  switch (task) {
+    case MaintenanceTask::kVacuum: {
+      const Status room = check_room_for_vacuum();
+      if (!room.ok()) return then(room);
+      return then(run({"VACUUM"}));
+    }
+    case MaintenanceTask::kOptimize:
+      return store_.dry_run(
+          [this, then = std::move(then)](const Result<execution::Writer*>& writer) {
+            if (!writer.ok()) return then(writer.error());
+            Result<std::vector<std::string>> statements = plan_analyses((*writer)->connection());
+            if (!statements.ok()) return then(statements.error());
+            then(statements->empty() ? Work() : run(std::move(*statements)));
+          });
+    case MaintenanceTask::kScrub:
+      return then(store_.options().scrub);
+  }
+}
+
+MaintenanceWork::Work MaintenanceWork::run(std::vector<std::string> statements) {
+  return [this, statements = std::move(statements)](std::function<void(Status)> then) {
+    Bytes batch;
+    {
+      command::RequestBuilder request(batch, {});
+      for (const std::string& statement : statements) request.begin_statement(statement);
+    }
+    store_.write(std::move(batch), std::make_unique<OneRequest>(std::move(then)));
+  };
+}
+
+// A member whose disk fills up during VACUUM would stall there, and all writes with it.
+Status MaintenanceWork::check_room_for_vacuum() {
+  const Resources now = store_.resources();
+  if (now.free_bytes >= now.bytes_for_vacuum()) return {};
+  return {Code::kDiskFull,
+          fmt::format("it takes {} bytes of room in {}, where {} are free", now.bytes_for_vacuum(),
+                      store_.paths().directory, now.free_bytes)};
+}
+
+}  // namespace rqlite::replica

@@ -1,0 +1,181 @@
+#include "storage/replica/proposer.h"
+
+#include <chrono>
+#include <utility>
+
+#include "storage/execution/dry_run.h"
+#include "storage/replica/machine.h"
+
+namespace rqlite::replica {
+namespace {
+
+constexpr std::chrono::milliseconds kMeasureEvery{100};
+
+// Whether `batch`, from another node, is one well-formed request. A malformed entry would stop
+// every member.
+bool is_forwardable(BytesView batch, const command::Origin& origin) {
+  const std::optional<command::Command> decoded = command::decode_command(batch);
+  if (!decoded || decoded->has_task() || decoded->place || decoded->origin) return false;
+  if (decoded->requests.size() != 1) return false;
+  command::RequestReader reader(decoded->requests.front());
+  while (reader.next()) continue;
+  return reader.ok() && origin.answered_below <= origin.number;
+}
+
+Status not_forwardable() { return {Code::kInvalid, "what was forwarded is not one write"}; }
+
+}  // namespace
+
+Proposer::Proposer(Consensus& consensus, ApplyThread& apply_thread, ClusterView& view,
+                   std::function<Resources()> measure, const Clock& clock, bool foreign_keys)
+    : consensus_(consensus),
+      apply_thread_(apply_thread),
+      view_(view),
+      measure_(std::move(measure)),
+      clock_(clock),
+      foreign_keys_(foreign_keys),
+      resources_(measure_()),
+      seeds_(random_from_system()) {}
+
+Resources Proposer::resources() {
+  const TimePoint now = clock_.now();
+  {
+    MutexLock lock(mutex_);
+    if (now < measure_at_) return resources_;
+    measure_at_ = now + kMeasureEvery;
+  }
+  const Resources measured = measure_();
+  MutexLock lock(mutex_);
+  return resources_ = measured;
+}
+
+command::Header Proposer::make_header() {
+  command::Header header;
+  header.level = view_.level();
+  header.foreign_keys = foreign_keys_ && header.level >= command::kSecondLevel;
+  header.unix_milliseconds =
+      std::chrono::duration_cast<std::chrono::milliseconds>(clock_.wall_now().time_since_epoch())
+          .count();
+  {
+    MutexLock lock(mutex_);
+    header.seed = seeds_.next();
+  }
+  return header;
+}
+
+command::Header Proposer::make_header(const Resources& resources, BytesView batch) {
+  command::Header header = make_header();
+  if (header.level >= command::kFourthLevel && !batch.empty()) {
+    header.budget = resources.budget_for(batch.size());
+  }
+  return header;
+}
+
+void Proposer::write(Bytes batch, const std::optional<command::StreamPlace>& place,
+                     std::unique_ptr<WriteCallback> callback) {
+  submit({std::move(batch), place, std::nullopt, TimePoint::max(), std::move(callback)});
+}
+
+void Proposer::write_request(Bytes request, const WriteOptions& options,
+                             std::unique_ptr<WriteCallback> callback) {
+  const auto& [origin, timeout] = options;
+  if (origin && !is_forwardable(request, *origin)) return callback->failed(not_forwardable());
+  const TimePoint deadline = timeout > Nanos(0) ? later(clock_.now(), timeout) : TimePoint::max();
+  submit({std::move(request), std::nullopt, origin, deadline, std::move(callback)});
+}
+
+void Proposer::submit(Write write) {
+  const Resources now = resources();
+  if (const command::Header header = make_header(now, write.batch);
+      write.batch.empty() ||
+      (write.deadline == TimePoint::max() && !DryRunCheck::is_needed(header, now))) {
+    return propose(std::move(write), header);
+  }
+  // Only the leader proposes, so only it needs the dry run.
+  if (Status status = may_write(); !status.ok()) return write.callback->failed(status);
+  // Shared because std::function copies the job, which runs once.
+  auto waiting = std::make_shared<Write>(std::move(write));
+  apply_thread_.run_between([this, waiting](Machine* machine) {
+    if (machine == nullptr) {
+      return waiting->callback->failed({Code::kUnavailable, "store not ready"});
+    }
+    const Resources then = resources();
+    const command::Header header = make_header(then, waiting->batch);
+    const Status status = dry_run(*machine, header, then, *waiting);
+    if (!status.ok()) return waiting->callback->failed(status);
+    propose(std::move(*waiting), header);
+  });
+}
+
+Status Proposer::dry_run(Machine& machine, const command::Header& header,
+                         const Resources& resources, Write& write) {
+  // Do not run a repetition: its outcome would say nothing about the first copy.
+  if (write.origin && machine.has_applied(*write.origin)) return {};
+  if (write.deadline != TimePoint::max()) {
+    RETURN_IF_ERROR(leave_out_what_is_slow(machine, header, write));
+  }
+  if (!DryRunCheck::is_needed(header, resources)) return {};
+  return dry_run_check_.run(machine, header, resources, write.place, write.batch,
+                            [this] { return view_.leads(); });
+}
+
+Status Proposer::leave_out_what_is_slow(Machine& machine, const command::Header& header,
+                                        Write& write) {
+  const BytesView request = command::first_request(write.batch);
+  if (machine.has_applied(request)) return {};
+  const Result<execution::Writer*> writer = machine.writer().for_dry_runs();
+  if (!writer.ok()) return writer.error();
+  const Result<std::optional<std::uint64_t>> ran = execution::DryRun(**writer).count_in_time(
+      request, header, [&] { return clock_.now() >= write.deadline; },
+      write.deadline - clock_.now());
+  if (!ran.ok()) return ran.error();
+  if (*ran) write.batch = command::limited_to(write.batch, **ran);
+  return {};
+}
+
+void Proposer::propose(Write write, const command::Header& header) {
+  propose(write.origin ? command::encode_command(std::move(write.batch), header, *write.origin)
+                       : command::encode_command(std::move(write.batch), header, write.place),
+          std::move(write.callback));
+}
+
+void Proposer::put(const command::Piece& piece, std::unique_ptr<WriteCallback> callback) {
+  propose(command::encode_command(piece, make_header()), std::move(callback));
+}
+
+void Proposer::put(const command::Replacement& replacement,
+                   std::unique_ptr<WriteCallback> callback) {
+  propose(command::encode_command(replacement, make_header()), std::move(callback));
+}
+
+void Proposer::put(const command::LevelRaise& raise, std::unique_ptr<WriteCallback> callback) {
+  propose(command::encode_command(raise, make_header()), std::move(callback));
+}
+
+void Proposer::put(const command::ScrubStep& step, std::unique_ptr<WriteCallback> callback) {
+  propose(command::encode_command(step, make_header()), std::move(callback));
+}
+
+void Proposer::propose(Bytes command, std::unique_ptr<WriteCallback> callback) {
+  // A joining node's Raft core may know the leader's id, but not yet its address.
+  if (view_.is_joining() && !view_.leader()) {
+    return callback->failed({Code::kNoLeader, "leader not found"});
+  }
+  if (Status stalled = apply_thread_.stalled(); !stalled.ok()) {
+    // A follower's full disk says nothing about the leader's.
+    if (Status leads = view_.leads(); !leads.ok()) return callback->failed(leads);
+    const bool full = stalled.code() == Code::kDiskFull;
+    return callback->failed(full ? Status(Code::kDiskFull, "disk is full") : stalled);
+  }
+  proposed_++;
+  proposed_bytes_ += command.size();
+  consensus_.propose(std::make_unique<WriteProposal>(std::move(command), std::move(callback)));
+}
+
+Status Proposer::may_write() {
+  RETURN_IF_ERROR(view_.leads());
+  if (view_.hands_over()) return {Code::kUnavailable, "leadership transfer in progress"};
+  return apply_thread_.stalled();
+}
+
+}  // namespace rqlite::replica

@@ -1,0 +1,98 @@
+#pragma once
+
+#include <atomic>
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+
+#include "common/base/bytes.h"
+#include "common/base/clock.h"
+#include "common/base/mutex.h"
+#include "common/base/random.h"
+#include "common/base/status.h"
+#include "storage/command/command.h"
+#include "storage/replica/apply_thread.h"
+#include "storage/replica/cluster_view.h"
+#include "storage/replica/consensus.h"
+#include "storage/replica/dry_run_check.h"
+#include "storage/replica/resources.h"
+#include "storage/replica/write.h"
+
+namespace rqlite::replica {
+
+class Machine;
+
+// Proposes writes as commands for the log, with the time, the random seed and the budget that all
+// replicas use to execute them. Database documents the methods' guarantees.
+//
+// Thread-safe; nothing blocks.
+class Proposer {
+ public:
+  // All must outlive *this. `foreign_keys`: whether this node enforces foreign keys as the leader.
+  // `measure` is called from any thread, at most ten times a second.
+  Proposer(Consensus& consensus, ApplyThread& apply_thread, ClusterView& view,
+           std::function<Resources()> measure, const Clock& clock, bool foreign_keys);
+
+  void write(Bytes batch, const std::optional<command::StreamPlace>& place,
+             std::unique_ptr<WriteCallback> callback);
+  // With a timeout, makes a dry run first, to find the statements that are too slow.
+  void write_request(Bytes request, const WriteOptions& options,
+                     std::unique_ptr<WriteCallback> callback);
+  // The pieces of a new database, and finally the entry that installs it.
+  void put(const command::Piece& piece, std::unique_ptr<WriteCallback> callback);
+  void put(const command::Replacement& replacement, std::unique_ptr<WriteCallback> callback);
+  // Raises the cluster's level.
+  void put(const command::LevelRaise& raise, std::unique_ptr<WriteCallback> callback);
+  // A step of a scrub.
+  void put(const command::ScrubStep& step, std::unique_ptr<WriteCallback> callback);
+
+  // Why nothing can be written now: ok, kNotLeader, kNoLeader, kUnavailable or kDiskFull.
+  [[nodiscard]] Status may_write();
+
+  // Commands handed to consensus, and their bytes.
+  [[nodiscard]] std::uint64_t proposed() const { return proposed_; }
+  [[nodiscard]] std::uint64_t proposed_bytes() const { return proposed_bytes_; }
+
+ private:
+  // Requests on their way into one entry.
+  struct Write {
+    Bytes batch;
+    std::optional<command::StreamPlace> place;
+    std::optional<command::Origin> origin;
+    TimePoint deadline = TimePoint::max();  // of its statements
+    std::unique_ptr<WriteCallback> callback;
+  };
+
+  [[nodiscard]] Resources resources() EXCLUDES(mutex_);
+  [[nodiscard]] command::Header make_header() EXCLUDES(mutex_);
+  // With the budget for a batch of requests.
+  [[nodiscard]] command::Header make_header(const Resources& resources, BytesView batch);
+  void submit(Write write);
+  // The dry runs of a write, between two batches. They may change it. If they fail, so does it.
+  Status dry_run(Machine& machine, const command::Header& header, const Resources& resources,
+                 Write& write);
+  Status leave_out_what_is_slow(Machine& machine, const command::Header& header, Write& write);
+  void propose(Write write, const command::Header& header);
+  void propose(Bytes command, std::unique_ptr<WriteCallback> callback);
+
+  Consensus& consensus_;
+  ApplyThread& apply_thread_;
+  ClusterView& view_;
+  const std::function<Resources()> measure_;
+  const Clock& clock_;
+
+  const bool foreign_keys_;
+  std::atomic<std::uint64_t> proposed_{0};
+  std::atomic<std::uint64_t> proposed_bytes_{0};
+
+  DryRunCheck dry_run_check_;  // used between two batches
+
+  Mutex mutex_;
+  Resources resources_ GUARDED_BY(mutex_);
+  TimePoint measure_at_ GUARDED_BY(mutex_);
+  Random seeds_ GUARDED_BY(mutex_);
+};
+
+}  // namespace rqlite::replica

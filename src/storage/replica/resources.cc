@@ -1,0 +1,52 @@
+#include "storage/replica/resources.h"
+
+#include <algorithm>
+#include <chrono>
+
+namespace rqlite::replica {
+namespace {
+
+// Work that grows in step with the database, or with the request itself, is not endless. It gets
+// these steps for each byte, beyond those of the timeout.
+constexpr std::uint64_t kStepsPerDatabaseByte = 16;
+constexpr std::uint64_t kStepsPerRequestByte = 64;
+
+// A write that stores little more than it carries always has its budget. If the disk is full, it
+// waits for space.
+constexpr std::uint64_t kDiskBytesMin = 1 << 20;
+constexpr std::uint64_t kDiskBytesPerRequestByte = 16;
+// A parameter, a value made from it, and the row.
+constexpr std::uint64_t kMemoryPerRequestByte = 3;
+
+constexpr std::uint64_t kFullBelowBytes = 16 << 20;
+
+}  // namespace
+
+sqlite::Budget Resources::budget_for(std::size_t batch_bytes) const {
+  sqlite::Budget budget;
+  if (write_timeout > Nanos(0)) {
+    const double in_time = std::chrono::duration<double>(write_timeout).count() *
+                           static_cast<double>(steps_per_second);
+    budget.steps = static_cast<std::uint64_t>(std::min(in_time, 1e18)) +
+                   kStepsPerDatabaseByte * database_bytes + kStepsPerRequestByte * batch_bytes;
+  }
+  if (free_bytes != UINT64_MAX) {
+    // The rest is for the log, and for what the count leaves out.
+    budget.disk_bytes =
+        std::max(free_bytes / 10 * 9, kDiskBytesMin + kDiskBytesPerRequestByte * batch_bytes);
+    budget.charges_rewrites = is_short_of_space();
+  }
+  if (memory_bytes != 0) {
+    // Requests and results have half of the memory, and a value may exist twice while it grows.
+    budget.memory_bytes = std::max(memory_bytes / 3, kMemoryPerRequestByte * batch_bytes);
+  }
+  return budget;
+}
+
+bool Resources::is_short_of_space() const {
+  return free_bytes < 2 * database_bytes + kFullBelowBytes;
+}
+
+bool Resources::is_disk_full() const { return free_bytes < kFullBelowBytes; }
+
+}  // namespace rqlite::replica

@@ -1,0 +1,32 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+
+#include "common/base/clock.h"
+#include "storage/sqlite/budget.h"
+
+namespace rqlite::replica {
+
+// What a node has for applying writes. The leader derives the budget of each entry from its own.
+struct Resources {
+  Nanos write_timeout{0};  // 0: no limit
+  std::uint64_t steps_per_second = 0;
+  std::uint64_t memory_bytes = 0;         // 0: no limit
+  std::uint64_t free_bytes = UINT64_MAX;  // by which the database's files can grow
+  std::uint64_t database_bytes = 0;       // with the WAL
+
+  // The budget of each request in a batch of `batch_bytes`.
+  [[nodiscard]] sqlite::Budget budget_for(std::size_t batch_bytes) const;
+
+  // A budget bounds what a request adds. But the WAL also takes each page that it changes, and
+  // members cannot count pages alike. Returns whether both might not fit.
+  [[nodiscard]] bool is_short_of_space() const;
+  // Whether so little is free that no write is to blame for finding no space.
+  [[nodiscard]] bool is_disk_full() const;
+
+  // VACUUM writes a copy of the database to a temporary file, and then to the WAL.
+  [[nodiscard]] std::uint64_t bytes_for_vacuum() const { return 2 * database_bytes; }
+};
+
+}  // namespace rqlite::replica

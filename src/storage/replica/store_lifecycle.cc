@@ -1,0 +1,322 @@
+// How a store starts and stops.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <future>
+#include <utility>
+
+#include "common/base/file_size_limit.h"
+#include "common/base/file_system.h"
+#include "common/base/log.h"
+#include "storage/command/command.h"
+#include "storage/raft/members.h"
+#include "storage/replica/identity.h"
+#include "storage/replica/store.h"
+#include "storage/snapshot/recovery.h"
+#include "storage/sqlite/extensions.h"
+#include "storage/sqlite/maintenance.h"
+
+namespace rqlite::replica {
+namespace {
+
+using namespace std::chrono_literals;
+
+// How often to check for expired proposals: often enough that they wait only a little longer.
+Nanos look_every(std::chrono::nanoseconds apply_timeout) {
+  if (apply_timeout == 0ns) return 1s;
+  return std::clamp<Nanos>(apply_timeout / 8, 5ms, 1s);
+}
+
+void on_stuck(bool is_stuck) {
+  if (is_stuck) {
+    log("store",
+        "no majority of the members stores this leader's entries: their disks may be full. Writes "
+        "are refused until one does");
+  } else {
+    log("store", "a majority stores this node's entries again, or another node leads");
+  }
+}
+
+// Shorter reads are not ended when the WAL cannot be truncated.
+constexpr Nanos kReadMayHoldWal = 1s;
+constexpr const char* kReadEnded =
+    "the read was ended, because the write-ahead log could not be cut while it ran";
+
+}  // namespace
+
+Store::Store(Options options, FileSystem& files, const Clock& clock)
+    : options_(std::move(options)),
+      files_(files),
+      clock_(clock),
+      paths_(options_.directory),
+      set_aside_(files, paths_, options_.connection.base_vfs, options_.connection.extensions),
+      view_(clock),
+      replacer_(*this, set_aside_, files_, paths_, clock_) {}
+
+Store::~Store() { close(0s); }
+
+Result<std::unique_ptr<Store>> Store::open(Options options, FileSystem& files, const Clock& clock,
+                                           std::optional<snapshot::DirectoryLock> lock) {
+  std::unique_ptr<Store> store(new Store(std::move(options), files, clock));
+  if (lock) store->lock_.emplace(std::move(*lock));
+  if (Status status = store->start(); !status.ok()) return status;
+  return store;
+}
+
+Status Store::start() {
+  RETURN_IF_ERROR(files_.make_directories(paths_.raft()));
+  if (!lock_) {
+    Result<snapshot::DirectoryLock> lock = snapshot::DirectoryLock::take(paths_.lock());
+    if (!lock.ok()) return lock.error();
+    lock_.emplace(std::move(*lock));
+  }
+  RETURN_IF_ERROR(clear_scratch());
+  if (const Result<std::uint64_t> free = files_.free_bytes(paths_.directory); free.ok()) {
+    file_bytes_max_ = file_size_limit(paths_.scratch(), *free);
+  }
+  RETURN_IF_ERROR(found_if_new());
+  if (options_.changes != nullptr) {
+    sqlite::ChangeCapture::Options capture = options_.capture;
+    capture.store = {.files = &files_, .path = paths_.scratch() + "/changed-rows"};
+    capture_.emplace(std::move(capture));
+  }
+  Result<snapshot::SnapshotRecord> record = recover();
+  if (!record.ok()) return blame_snapshot_slot(record.error());
+  view_.begin(raft_id_, record->index == raft::Index());
+  on_members({record->index, record->term, record->conf_state, record->state});
+
+  outcomes_.restore(record->state.positions, known_nodes(record->state));
+  bool known = true;
+  Result<std::unique_ptr<dedup::OutcomeJournal>> journal = dedup::OutcomeJournal::open(
+      files_, paths_.raft(), record->state.journal, [this, &known](dedup::OutcomeRecord each) {
+        known = outcomes_.restore(std::move(each)) && known;
+      });
+  if (!journal.ok()) return journal.error();
+  if (!known) return dedup::unknown_outcomes();
+  journal_ = std::move(*journal);
+
+  for (const std::string& extension : options_.connection.extensions) {
+    RETURN_IF_ERROR(sqlite::check_shared_library(files_, extension)
+                        .with_context("failed to create on-disk database"));
+  }
+  if (options_.changes != nullptr) RETURN_IF_ERROR(options_.changes->skip(record->index));
+  // SQLite would let other users read a file that it creates. It gives the WAL the same
+  // permissions.
+  const Result<bool> has_main = files_.exists(paths_.main());
+  if (!has_main.ok()) return has_main.error();
+  if (!*has_main) {
+    RETURN_IF_ERROR(files_.open(paths_.main(), FileSystem::Open::kCreateOrTruncate).status());
+  }
+  const TimePoint began = clock_.now();
+  Result<std::unique_ptr<execution::Writer>> writer = execution::Writer::open(
+      {paths_.main(), options_.connection, options_.slow_log, capture_ ? &*capture_ : nullptr},
+      record->state.session);
+  if (!writer.ok()) return writer.error().with_context("failed to create on-disk database");
+  writer_ = std::move(*writer);
+  opening_took_ = clock_.now() - began;
+  writer_settings_ = sqlite::read_figures(writer_->connection()).settings;
+  writer_foreign_keys_ = writer_->foreign_keys();
+  applied_term_ = record->term.value();
+  Result<std::unique_ptr<snapshot::Snapshotter>> snapshotter = snapshot::Snapshotter::open(
+      {files_, helper_, copier_, *writer_, *snapshot_slot_, outcomes_, *journal_, clock_,
+       [this] { apply_thread_->wake(); },
+       [this](const snapshot::SnapshotRecord& taken, bool replaced) {
+         on_snapshot(taken, replaced);
+       },
+       [this](bool out) { readers_->keep_out(out); },
+       [this] { readers_->end_reads(clock_.now() - kReadMayHoldWal, kReadEnded); },
+       [this] { return options_.changes == nullptr ? Status() : options_.changes->sync(); }},
+      paths_, options_.snapshots, *record, options_.connection.base_vfs);
+  if (!snapshotter.ok()) return snapshotter.error();
+  snapshotter_ = std::move(*snapshotter);
+  machine_ = std::make_unique<Machine>(
+      *writer_, *snapshotter_, set_aside_, applied_, outcomes_, *record, raft_id_,
+      Machine::Options{
+          .level_max = options_.level_max,
+          .on_members = [this](const snapshot::Snapshotter::Applied& now) { on_members(now); },
+          .on_batch =
+              [this] {
+                writer_foreign_keys_ = writer_->foreign_keys();
+                readers_->set_foreign_keys(writer_foreign_keys_);
+              },
+          .on_scrub_step = [this](
+                               raft::Index at,
+                               const command::ScrubStep& step) { scrub_reader_->begin(at, step); },
+          .changes = options_.changes});
+  Applier::Listener& listener = *this;
+  applier_ = std::make_unique<Applier>(*machine_, applied_, clock_, listener,
+                                       look_every(options_.consensus.apply_timeout));
+  apply_thread_ = std::make_unique<ApplyThread>(*applier_, clock_, listener);
+  apply_watch_ = std::make_unique<ApplyWatch>(writer_->running(), clock_, options_.write_timeout);
+  readers_ = std::make_unique<execution::ReaderPool>(
+      execution::ReaderPool::Options{.path = paths_.main(),
+                                     .connection = options_.connection,
+                                     .connections_max = options_.read_connections_max,
+                                     .slow_log = options_.slow_log,
+                                     .budget = options_.budget,
+                                     .clock = clock_});
+  readers_->set_foreign_keys(writer_foreign_keys_);
+  scrub_reader_ = std::make_unique<execution::ScrubReader>(*readers_);
+  Reads::Log& log = *this;
+  reads_ = std::make_unique<Reads>(log, view_, *readers_, applied_, clock_);
+  RETURN_IF_ERROR(start_consensus(*record));
+  maintenance_ = std::make_unique<Maintenance>(options_.maintenance, files_, paths_.maintenance(),
+                                               clock_, maintenance_work_);
+  watch_thread_ = Thread("apply-watch", [this] { watch_applying(); });
+  return {};
+}
+
+void Store::watch_applying() {
+  while (watch_pause_.sleep(ApplyWatch::kInterval)) {
+    applier_->expire_waiting();
+    const bool is_unstoppable = apply_watch_->look() == ApplyWatch::Finding::kIgnoresInterrupt;
+    if (is_unstoppable && is_closing_ && options_.on_unstoppable) options_.on_unstoppable();
+  }
+}
+
+Result<snapshot::SnapshotRecord> Store::recover() {
+  Result<snapshot::SnapshotRecord> record =
+      recover_database(files_, paths_, *snapshot_slot_, options_.connection.base_vfs);
+  if (!record.ok() || !options_.recovery) return record;
+  PeersRecovery recovery({.node = {raft_id_, options_.node_id, options_.raft_address},
+                          .peers = options_.recovery->peers,
+                          .file = options_.recovery->file,
+                          .done_file = options_.recovery->done_file,
+                          .connection = options_.connection,
+                          .log_segment_bytes = options_.consensus.log_segment_bytes,
+                          .capture = capture_ ? &*capture_ : nullptr,
+                          .changes = options_.changes,
+                          .skipped = options_.recovery->skipped},
+                         files_, paths_, *snapshot_slot_, clock_);
+  if (Status status = recovery.run(*record); !status.ok()) {
+    return status.with_context("failed to recover node");
+  }
+  return recover_database(files_, paths_, *snapshot_slot_, options_.connection.base_vfs);
+}
+
+// With a damaged record the store falls back to the previous one, whose files may be gone. Then the
+// missing file is not the real cause.
+Status Store::blame_snapshot_slot(const Status& why) const {
+  const std::optional<std::uint64_t> at = snapshot_slot_->damaged_at();
+  if (why.code() != Code::kFailed || !at) return why;
+  return why.with_context(fmt::format("{} is damaged at byte {}", paths_.snapshot(), *at));
+}
+
+Status Store::clear_scratch() {
+  RETURN_IF_ERROR(files_.make_directories(paths_.set_aside()));
+  RETURN_IF_ERROR(files_.make_directories(paths_.scratch()));
+  Result<std::vector<std::string>> left = files_.list(paths_.scratch());
+  if (!left.ok()) return left.error();
+  for (const std::string& name : *left) {
+    RETURN_IF_ERROR(files_.remove(paths_.scratch() + "/" + name));
+  }
+  return {};
+}
+
+Status Store::found_if_new() {
+  Result<raft::RaftId> id = read_or_make_raft_id(files_, paths_);
+  if (!id.ok()) return id.error();
+  raft_id_ = *id;
+  snapshot::SnapshotRecord record;
+  Result<SlotFile> slot = SlotFile::open(files_, paths_.snapshot(), encode_snapshot_record(record));
+  if (!slot.ok()) return slot.error();
+  snapshot_slot_.emplace(std::move(*slot));
+  const std::optional<snapshot::SnapshotRecord> found =
+      snapshot::decode_snapshot_record(snapshot_slot_->value());
+  resumed_ = found && found->index != raft::Index();
+  if (!found || resumed_ || !options_.founds) return {};
+
+  // Create the log first: a node with a snapshot record but no log has lost its log.
+  RETURN_IF_ERROR(blame_snapshot_slot(raft::SegmentLog::make(
+      files_, helper_,
+      {.directory = paths_.log(), .segment_bytes = options_.consensus.log_segment_bytes})));
+  RETURN_IF_ERROR(files_.sync_directory(paths_.raft()));
+  record = founding_record(make_cluster_id(),
+                           {{raft_id_, snapshot::Member{options_.node_id, options_.raft_address}}});
+  record.state.level = command::kLevelMax;
+  record.state.secret = make_secret();
+  return snapshot_slot_->replace(encode_snapshot_record(record));
+}
+
+snapshot::SnapshotRecord Store::founding_record(
+    const std::string& cluster_id, std::map<raft::RaftId, snapshot::Member> members) const {
+  // The founding members take the log's first index, as if a snapshot had brought them.
+  snapshot::SnapshotRecord record;
+  record.index = raft::Index(1);
+  record.term = raft::Term(1);
+  raft::Members parts;
+  for (const auto& [id, member] : members) parts.voters.push_back(id);
+  record.conf_state = raft::encode_members(parts);
+  record.state.cluster_id = cluster_id;
+  record.state.members = std::move(members);
+  return record;
+}
+
+Status Store::start_consensus(const snapshot::SnapshotRecord& record) {
+  Consensus::Options options = options_.consensus;
+  options.id = raft_id_;
+  options.log_directory = paths_.log();
+  options.on_failure = [this](const Status& why) { on_failure(why); };
+  options.on_handover = [this](raft::RaftId to) { on_handover(to); };
+  options.on_stuck = on_stuck;
+  raft::Transport& transport = options_.transport == nullptr ? no_transport_ : *options_.transport;
+  // Its threads may call back before consensus_ is set below. Then consensus() waits for this lock.
+  MutexLock lock(mutex_);
+  Result<std::unique_ptr<Consensus>> consensus =
+      Consensus::start(std::move(options), files_, transport, *apply_thread_, record);
+  if (!consensus.ok()) return blame_snapshot_slot(consensus.error());
+  consensus_ = std::move(*consensus);
+  machine_->started_after_write(record.index, consensus_->last_write_before_start());
+  proposer_ = std::make_unique<Proposer>(
+      *consensus_, *apply_thread_, view_, [this] { return resources(); }, clock_,
+      options_.connection.foreign_keys);
+  const raft::Core::Status status = consensus_->status();
+  view_.core_started(status);
+  log_end_at_start_ = status.last.value();
+  last_snapshot_ = record;
+  last_snapshot_at_ = snapshot_written_at();
+  // The only voter need not wait for an election timeout.
+  if (raft::decode_members(record.conf_state).voters == std::vector{raft_id_}) {
+    consensus_->campaign();
+  }
+  return {};
+}
+
+void Store::take_last_snapshot(std::chrono::nanoseconds timeout) {
+  if (!apply_thread_->stalled().ok()) return;
+  auto done = std::make_shared<std::promise<void>>();
+  const std::future<void> taken = done->get_future();
+  snapshotter_->request([done](const snapshot::Snapshotter::Outcome&) { done->set_value(); });
+  for (Nanos waited{0}; waited < timeout && apply_thread_->stalled().ok();
+       waited += ApplyWatch::kInterval) {
+    if (taken.wait_for(ApplyWatch::kInterval) == std::future_status::ready) return;
+  }
+}
+
+void Store::close(std::chrono::nanoseconds patience) {
+  if (!apply_thread_ || !consensus_) return;
+  if (maintenance_) maintenance_->stop();
+  is_closing_ = true;
+  begin_stop();
+  consensus_->stop();  // it remains, to refuse requests from threads that still run
+  reads_->stop();
+  // Optional: saves the next start from replaying the log.
+  if (patience > 0s && !failed_) take_last_snapshot(patience);
+  apply_thread_->stop();
+  watch_pause_.stop();
+  watch_thread_.join();
+  applied_.close({Code::kUnavailable, "store not open"});
+  readers_->close();
+  scrub_reader_->stop();
+  consensus_->close();
+  snapshotter_.reset();  // waits for its helper, which may wake the apply thread
+  apply_thread_.reset();
+  applier_.reset();
+  machine_.reset();
+  journal_.reset();
+  writer_.reset();
+  maintenance_.reset();  // nothing can call it back any more
+  lock_.reset();
+}
+
+}  // namespace rqlite::replica

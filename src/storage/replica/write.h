@@ -1,0 +1,85 @@
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "common/base/bytes.h"
+#include "common/base/clock.h"
+#include "common/base/status.h"
+#include "storage/command/command.h"
+#include "storage/command/result.h"
+#include "storage/raft/types.h"
+
+namespace rqlite::replica {
+
+// Receives the outcome of a batch of requests. The store calls either applied() or failed(), once,
+// on one of its threads. Must not block.
+class WriteCallback {
+ public:
+  virtual ~WriteCallback() = default;
+
+  // The batch is in the log on disk and in the database. One result for each request, in order.
+  virtual void applied(raft::Index index, std::vector<command::RequestResult> results) = 0;
+
+  // The batch was not applied here. kUnknown: it may have been applied, or still be. Any other
+  // code: it never will be.
+  virtual void failed(const Status& why) = 0;
+
+  // The batch is committed. May be called before applied(), or before failed() with kUnknown.
+  virtual void committed() {}
+};
+
+// Receives the results of this node's queue batches that no WriteCallback waits for: another node
+// proposed them, or the callback already got kUnknown. Called on a store thread. Must not block.
+class BatchListener {
+ public:
+  virtual ~BatchListener() = default;
+  virtual void on_stream_applied(std::uint64_t epoch, std::uint64_t first, raft::Index index,
+                                 std::vector<command::RequestResult> results) = 0;
+};
+
+// How to write one request.
+struct WriteOptions {
+  // Set if the request may come several times, because another node may have forwarded it. All
+  // copies have the same origin. Whichever leader they reach, the request is applied once, and a
+  // repetition gets the result of the first copy. An error concerns only this copy: an earlier one
+  // may still be applied. kUnknown: it came so late that its result is no longer kept.
+  std::optional<command::Origin> origin = std::nullopt;
+  // How long its statements together may run; those that are too slow fail. Zero or less: no limit.
+  Nanos timeout{0};
+};
+
+// The destination of a write queue's batches.
+class BatchSink {
+ public:
+  virtual ~BatchSink() = default;
+  // Proposes encoded requests (command/request.h), at least one, as one log entry. Each batch is
+  // applied once and in order. A repeated batch gets the results of its first execution. A batch
+  // whose predecessor is missing fails with kUnavailable. From any thread.
+  virtual void write(Bytes batch, std::uint64_t epoch, std::uint64_t first,
+                     std::unique_ptr<WriteCallback> callback) = 0;
+  // Calls applied(), without results, once the leader has applied everything up to `index`, which
+  // this node has applied already; or failed() if that is not known in time. From any thread.
+  virtual void confirm(raft::Index index, std::unique_ptr<WriteCallback> callback) = 0;
+  // Once listen(nullptr) returns, the old listener is not called any more.
+  virtual void listen(BatchListener* listener) = 0;
+};
+
+// Waits for an entry without results. Once it is applied, so are all entries before it.
+class Barrier final : public WriteCallback {
+ public:
+  using Then = std::function<void(const Status&, raft::Index)>;
+  explicit Barrier(Then then) : then_(std::move(then)) {}
+  void applied(raft::Index index, std::vector<command::RequestResult>) override {
+    then_({}, index);
+  }
+  void failed(const Status& why) override { then_(why, {}); }
+
+ private:
+  const Then then_;
+};
+
+}  // namespace rqlite::replica

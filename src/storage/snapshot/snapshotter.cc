@@ -1,0 +1,484 @@
+#include "storage/snapshot/snapshotter.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "common/base/check.h"
+#include "common/base/log.h"
+#include "storage/snapshot/frozen_main.h"
+#include "storage/snapshot/recovery.h"
+
+namespace rqlite::snapshot {
+namespace {
+
+using namespace std::chrono_literals;
+
+// After an attempt that readers blocked.
+constexpr std::chrono::milliseconds kRetryAfter = 100ms;
+constexpr std::chrono::milliseconds kRetryWhenFull = 1s;
+
+}  // namespace
+
+Snapshotter::Snapshotter(Dependencies deps, const DatabaseFiles& paths, Options options,
+                         SnapshotRecord last, const char* base_vfs)
+    : deps_(std::move(deps)),
+      paths_(paths),
+      options_(options),
+      base_vfs_(base_vfs),
+      past_(std::make_shared<Past>(options.past_bytes_max)),
+      readers_({deps_.files, deps_.copier, deps_.clock, deps_.wake, paths.scratch(),
+                options.wal_bytes_for_reads, counters_.copies}),
+      main_syncs_(sqlite::DatabaseFile::kMain, options.unsynced_main_bytes_max, at_once_, *past_),
+      wal_syncs_(sqlite::DatabaseFile::kWal, options.unsynced_wal_bytes_max, deps_.helper, *past_),
+      last_(std::move(last)) {
+  next_look_ = due_ = later(deps_.clock.now(), options_.interval);
+  deps_.writer.set_watcher(&wal_syncs_);
+}
+
+Snapshotter::~Snapshotter() {
+  deps_.writer.set_watcher(nullptr);
+  past_->close("its node has stopped");
+  if (copy_) copy_->cancel();
+  wait_for_helper();
+  drop_copy();
+  close_guard();
+  guard_.reset();
+}
+
+Result<std::unique_ptr<Snapshotter>> Snapshotter::open(Dependencies deps,
+                                                       const DatabaseFiles& paths, Options options,
+                                                       const SnapshotRecord& last,
+                                                       const char* base_vfs) {
+  std::unique_ptr<Snapshotter> made(
+      new Snapshotter(std::move(deps), paths, options, last, base_vfs));
+  if (Status status = made->open_files(); !status.ok()) return status;
+  return made;
+}
+
+Status Snapshotter::open_files() {
+  // The guard's connection stays open, which keeps SQLite's shared memory in place while the
+  // writer's connection is replaced.
+  Result<std::unique_ptr<sqlite::Connection>> guard =
+      sqlite::Connection::open_reader(paths_.main(), false, base_vfs_);
+  if (!guard.ok()) return guard.error();
+  guard_ = std::move(*guard);
+  Result<std::unique_ptr<sqlite::Connection>> checkpointer =
+      sqlite::Connection::open_writer(paths_.main(), checkpoint_vfs_, false);
+  if (!checkpointer.ok()) return checkpointer.error();
+  checkpointer_ = std::move(*checkpointer);
+  Result<std::uint64_t> page_bytes = guard_->page_bytes();
+  if (!page_bytes.ok()) return page_bytes.error();
+  page_bytes_ = *page_bytes;
+  // Opened once and kept open: closing any descriptor of a file releases all locks that this
+  // process holds on it, including SQLite's.
+  FileSystem& files = deps_.files;
+  Result<std::unique_ptr<File>> main = files.open(paths_.main(), FileSystem::Open::kExisting);
+  if (!main.ok()) return main.error();
+  main_file_ = std::move(*main);
+  Result<std::unique_ptr<File>> wal = files.open(paths_.wal(), FileSystem::Open::kExisting);
+  if (!wal.ok()) return wal.error();
+  wal_file_ = std::move(*wal);
+  past_->open(main_file_, wal_file_);
+  main_syncs_.open(main_file_);
+  wal_syncs_.open(wal_file_);
+  // Where the file system allows it. Later, the second name must not be that of an earlier WAL.
+  (void)files.link(paths_.wal(), paths_.kept_wal());
+  RETURN_IF_ERROR(files.sync_directory(paths_.raft()));
+  // The initial main file and both file names must be as durable as what follows.
+  RETURN_IF_ERROR(main_file_->sync_data());
+  return files.sync_directory(paths_.directory);
+}
+
+void Snapshotter::wait_for_helper() {
+  MutexLock lock(mutex_);
+  while (helper_jobs_ > 0) idle_.wait(mutex_);
+}
+
+// Abandons the snapshot in progress, which is no longer of use.
+void Snapshotter::abandon_this() {
+  if (copy_) copy_->cancel();
+  wait_for_helper();
+  drop_copy();
+  bool ready = false;
+  const Status left = take_helper_result(ready);
+  if (phase_ == Phase::kSavingOutcomes && !left.ok()) deps_.outcomes.drop_unsaved();
+  close_guard();
+  phase_ = Phase::kIdle;
+}
+
+Status Snapshotter::take_now(const Applied& applied) {
+  if (applied.index == last_.index) return {};
+  if (readers_.is_read()) return {Code::kUnavailable, "snapshot: the last one is still being read"};
+  abandon_this();
+  RETURN_IF_ERROR(renew_guard());
+  Status status = move_all(applied);
+  if (status.ok()) close_guard();
+  if (status.code() == Code::kUnavailable) deps_.end_reads();
+  return status;
+}
+
+Result<std::unique_ptr<View>> Snapshotter::take_view(raft::Index index) {
+  execution::Writer& writer = deps_.writer;
+  std::optional<sqlite::WalIndex> wal = writer.connection().wal_index();
+  if (!wal) return Status(Code::kUnavailable, "the index of the WAL cannot be read");
+  return past_->take_view(std::move(wal->regions), wal_bytes(wal->frames, page_bytes_),
+                          {index, writer.schema_generation(), writer.foreign_keys()});
+}
+
+void Snapshotter::request(Callback done) {
+  {
+    MutexLock lock(mutex_);
+    asked_.push_back(std::move(done));
+  }
+  deps_.wake();
+}
+
+std::uint64_t Snapshotter::wal_bytes_now() const {
+  return wal_bytes(deps_.writer.connection().wal_position().frames, page_bytes_);
+}
+
+// Whether anything was written since the WAL was copied completely. If not, the WAL may still hold
+// old frames, but the next write overwrites them, so no later frame can depend on them.
+bool Snapshotter::wal_has_news() const {
+  return deps_.writer.connection().wal_position().commits != moved_commits_;
+}
+
+bool Snapshotter::is_wanted(const Applied& applied) const {
+  const TimePoint now = deps_.clock.now();
+  if (applied.index == last_.index || now < not_before_) return false;
+  if (!answering_.empty() || readers_.has_waiting()) return true;
+  if (log_bytes_ >= options_.urgent_log_bytes) return true;
+  const std::uint64_t wal = wal_has_news() ? wal_bytes_now() : 0;
+  if (options_.wal_bytes_max > 0 && wal >= options_.urgent_wal_bytes) return true;
+  if (now < next_look_) return false;
+  return applied.index.value() - last_.index.value() >= options_.entries_max ||
+         (options_.wal_bytes_max > 0 && wal >= options_.wal_bytes_max);
+}
+
+bool Snapshotter::is_for_wal(const Applied& applied) const {
+  return answering_.empty() && !readers_.has_waiting() && log_bytes_ < options_.urgent_log_bytes &&
+         applied.index.value() - last_.index.value() < options_.entries_max;
+}
+
+Status Snapshotter::checkpoint(sqlite::FileWatcher& watcher) {
+  checkpoint_vfs_.set_watcher(&watcher);
+  const TimePoint start = deps_.clock.now();
+  past_->begin_checkpoint(intent_.wal_bytes);
+  const Result<sqlite::Connection::Checkpoint> done = checkpointer_->checkpoint_passive();
+  past_->end_checkpoint();
+  counters_.last_checkpoint_ns = (deps_.clock.now() - start).count();
+  counters_.checkpoints++;
+  if (!done.ok()) {
+    counters_.failed_checkpoints++;
+    return done.error();
+  }
+  if (done->copied_frames < 0) return readers_in_the_way();
+  count(*done);
+  const std::uint64_t copied =
+      wal_bytes(static_cast<std::uint64_t>(done->copied_frames), page_bytes_);
+  CHECK(copied <= intent_.wal_bytes);  // the guard reads at N, so no later frame is copied
+  return copied == intent_.wal_bytes ? Status() : readers_in_the_way();
+}
+
+void Snapshotter::count(const sqlite::Connection::Checkpoint& done) {
+  if (done.copied_frames != done.wal_frames) counters_.partial_checkpoints++;
+  // Copied frames stay counted until the WAL restarts with another header.
+  if (intent_.wal_header != counted_wal_header_) {
+    counted_wal_header_ = intent_.wal_header;
+    counted_frames_ = 0;
+  }
+  const std::uint64_t before = counted_frames_;
+  counted_frames_ = std::max(before, static_cast<std::uint64_t>(done.copied_frames));
+  counters_.moved_frames += counted_frames_ - before;
+}
+
+Status Snapshotter::sync(WriteBehind& file, Status (WriteBehind::*how)()) {
+  const TimePoint start = deps_.clock.now();
+  Status status = (file.*how)();
+  syncing_ += deps_.clock.now() - start;
+  return status;
+}
+
+void Snapshotter::held_for(Nanos time) {
+  counters_.longest_hold_ns = std::max(counters_.longest_hold_ns.load(), time.count());
+}
+
+Status Snapshotter::poll(const Applied& applied) {
+  if (phase_ == Phase::kIdle) {
+    take_requests();
+    readers_.take_requests();
+    if (applied.index == last_.index && !answering_.empty()) answer({{}, /*nothing_new=*/true});
+    if (applied.index == last_.index) readers_.hand_out(main_file_, last_);
+    const bool held = readers_.is_read();
+    if (held && !answering_.empty()) {
+      answer({{Code::kUnavailable,
+               "snapshot: the last one is still being read, for a backup or another member"},
+              false});
+    }
+    const bool wanted = !held && is_wanted(applied);
+    if (const TimePoint now = deps_.clock.now(); now >= due_) {
+      if (now >= next_look_) {
+        next_look_ = later(now, options_.interval);
+        readers_.end_copies_if_full();
+        std::erase_if(left_, [](const Left& each) { return !each.guard->is_open_elsewhere(); });
+      }
+      due_ = next_look_;
+    }
+    const TimePoint next = readers_.make_way(
+        main_file_, {[&] { return is_wanted(applied); }, [this] { return wal_bytes_now(); }});
+    due_ = std::min(due_, next);
+    shrink_wal();
+    rounds_ = 0;
+    round_bytes_ = 0;
+    if (!wanted) return {};
+    began_ = deps_.clock.now();
+    syncing_ = {};
+    for_wal_ = is_for_wal(applied);
+    // The WAL may have restarted since. And without news it could restart while it is copied.
+    const bool moves = std::exchange(moves_, false) && wal_has_news() &&
+                       wal_bytes_now() >= options_.wal_bytes_for_reads;
+    return moves ? begin_move() : begin(applied);
+  }
+  bool ready = false;
+  if (Status status = take_helper_result(ready); !status.ok()) {
+    if (phase_ == Phase::kMoving) return give_up_moving(status);
+    if (phase_ == Phase::kSavingOutcomes) deps_.outcomes.drop_unsaved();
+    return give_up(status);
+  }
+  if (phase_ == Phase::kMoving) {
+    readers_.take_requests();
+    (void)readers_.refuse_late();  // copying may take minutes
+  }
+  if (!ready) return {};
+  if (phase_ == Phase::kMoving) return go_on_moving(applied);
+  if (phase_ != Phase::kSyncingWal) return begin(applied);
+  copy();
+  return {};
+}
+
+void Snapshotter::take_requests() {
+  MutexLock lock(mutex_);
+  for (Callback& each : std::exchange(asked_, {})) answering_.push_back(std::move(each));
+}
+
+void Snapshotter::shrink_wal() {
+  const sqlite::Connection::WalPosition at = deps_.writer.connection().wal_position();
+  const auto free_bytes = [this] {
+    const Result<std::uint64_t> free = deps_.files.free_bytes(paths_.directory);
+    return free.ok() ? *free : 0;
+  };
+  const WalShrinker::Wal wal{wal_bytes(at.frames, page_bytes_), at.commits};
+  if (const std::optional<std::uint64_t> size = shrinker_.cut(deps_.clock.now(), wal, free_bytes)) {
+    past_->before_truncate(sqlite::DatabaseFile::kWal, *size);
+    // If this fails, the file keeps its size until the next snapshot.
+    if (!wal_file_->truncate(*size).ok()) shrinker_.set_file_bytes(0);
+  }
+  due_ = std::min(due_, shrinker_.due());
+}
+
+// Writes most outcomes to the journal while client writes continue.
+void Snapshotter::save_outcomes() {
+  phase_ = Phase::kSavingOutcomes;
+  dedup::ClientSessions& outcomes = deps_.outcomes;
+  if (outcomes.unsaved_dropped() || deps_.journal.wants_rewrite(outcomes.record_bytes())) {
+    run_on_helper([this, all = outcomes.take_all()] { return deps_.journal.rewrite(all); });
+  } else {
+    run_on_helper([this, news = outcomes.take_unsaved()] { return deps_.journal.append(news); });
+  }
+}
+
+Status Snapshotter::save_rest() {
+  dedup::ClientSessions& outcomes = deps_.outcomes;
+  const Status status = outcomes.unsaved_dropped() ? deps_.journal.rewrite(outcomes.take_all())
+                                                   : deps_.journal.append(outcomes.take_unsaved());
+  if (!status.ok()) outcomes.drop_unsaved();
+  return status;
+}
+
+Status Snapshotter::put_record(const SnapshotRecord& record) {
+  if (deps_.save_changes) RETURN_IF_ERROR(deps_.save_changes());
+  return deps_.slot.replace(encode_snapshot_record(record));
+}
+
+Status Snapshotter::note_state(const Applied& applied, SnapshotRecord& record) {
+  record.index = applied.index;
+  record.term = applied.term;
+  record.conf_state = applied.conf_state;
+  record.state = applied.state;
+  record.state.positions = deps_.outcomes.positions();
+  RETURN_IF_ERROR(save_rest());
+  record.state.journal = deps_.journal.extent();
+  return {};
+}
+
+Status Snapshotter::begin(const Applied& applied) {
+  if (Status status = renew_guard(); !status.ok()) return give_up(status);
+  log_bytes_ = 0;
+  // If the WAL restarted since the last snapshot, nothing of it is copied yet.
+  if (wal_bytes_now() < copied_bytes_ || rounds_ == 0) copied_bytes_ = 0;
+  const bool much_kept = deps_.outcomes.unsaved_bytes() > options_.held_outcomes_bytes_max ||
+                         deps_.outcomes.unsaved_dropped() ||
+                         deps_.journal.wants_rewrite(deps_.outcomes.record_bytes());
+  if (much_kept && rounds_ < kRoundsMax) {
+    rounds_++;
+    save_outcomes();
+    return {};
+  }
+  const std::uint64_t left = wal_has_news() ? wal_bytes_now() - copied_bytes_ : 0;
+  const bool gains = left < std::exchange(round_bytes_, left) / 2;
+  if (!gains) rounds_++;
+  if (left <= options_.held_bytes_max || rounds_ > kRoundsMax) return finish(applied);
+  if (Status status = make_intent(applied); !status.ok()) return give_up(status);
+  phase_ = Phase::kSyncingWal;
+  run_on_helper([this] {
+    RETURN_IF_ERROR(sync(wal_syncs_, &WriteBehind::sync_data_in_pieces));
+    return put_record(intent_);
+  });
+  return {};
+}
+
+Status Snapshotter::make_intent(const Applied& applied) {
+  RETURN_IF_ERROR(sqlite::status_of(deps_.writer.connection().end_stray_read(), "checkpoint"));
+  intent_ = {};
+  intent_.phase = SnapshotRecord::Phase::kIntent;
+  RETURN_IF_ERROR(note_state(applied, intent_));
+  intent_.wal_bytes = wal_bytes_now();
+  intent_.wal_header.resize(kWalHeaderBytes);
+  Result<std::size_t> got =
+      wal_file_->read(0, intent_.wal_header.data(), intent_.wal_header.size());
+  if (!got.ok()) return got.error();
+  return *got == kWalHeaderBytes ? Status() : Status(Code::kFailed, "the WAL has no header");
+}
+
+void Snapshotter::copy() {
+  copied_bytes_ = intent_.wal_bytes;
+  phase_ = Phase::kCopying;
+  run_on_helper([this] {
+    RETURN_IF_ERROR(checkpoint(main_syncs_));
+    return sync(main_syncs_, &WriteBehind::sync_data_in_pieces);
+  });
+}
+
+Status Snapshotter::finish(const Applied& applied) {
+  const TimePoint start = deps_.clock.now();
+  const Status status = move_all(applied);
+  if (!status.ok()) {
+    held_for(deps_.clock.now() - start);
+    return give_up(status);
+  }
+  note_taken(start);
+  return {};
+}
+
+void Snapshotter::note_taken(TimePoint start) {
+  held_for(deps_.clock.now() - start);
+  close_guard();
+  phase_ = Phase::kIdle;
+  disk_full_ = false;
+  counters_.taken++;
+  if (for_wal_) counters_.taken_for_wal++;
+  const TimePoint now = deps_.clock.now();
+  counters_.last_hold_ns = (now - start).count();
+  counters_.last_took_ns = (now - began_).count();
+  counters_.last_sync_ns = syncing_.count();
+  answer({});
+  if (missed_restart_) {
+    end_or_leave_reads();
+  } else {
+    over_limit_since_.reset();
+    moves_ = false;
+  }
+  readers_.hand_out(main_file_, last_);
+}
+
+Status Snapshotter::move_all(const Applied& applied) {
+  if (wal_has_news()) {
+    RETURN_IF_ERROR(make_intent(applied));
+    RETURN_IF_ERROR(sync(wal_syncs_, &WriteBehind::sync_data));
+    RETURN_IF_ERROR(put_record(intent_));
+    RETURN_IF_ERROR(checkpoint(*past_));  // no syncs in between, because writes wait
+    RETURN_IF_ERROR(sync(main_syncs_, &WriteBehind::sync_data));
+    counters_.last_bytes = intent_.wal_bytes;
+    moved_commits_ = deps_.writer.connection().wal_position().commits;
+    missed_restart_ = std::exchange(moved_wal_header_, intent_.wal_header) == intent_.wal_header;
+    if (missed_restart_) counters_.missed_restarts++;
+    if (Result<std::uint64_t> size = wal_file_->size(); size.ok()) shrinker_.set_file_bytes(*size);
+  } else {
+    // The entries since the last snapshot wrote nothing, so the main file is also current for them.
+    intent_ = last_;
+    counters_.last_bytes = 0;
+    RETURN_IF_ERROR(note_state(applied, intent_));
+  }
+  intent_.phase = SnapshotRecord::Phase::kComplete;
+  intent_.wal_bytes = 0;
+  intent_.wal_header.clear();
+  RETURN_IF_ERROR(put_record(intent_));
+  deps_.writer.connection().let_others_leave_wal();
+  last_ = intent_;
+  deps_.on_taken(last_, /*replaced=*/false);
+  return deps_.journal.drop_old();
+}
+
+Status Snapshotter::give_up(const Status& why) {
+  const bool full = why.code() == Code::kDiskFull;
+  if (!full && why.code() != Code::kUnavailable) return why;
+  if (full && !std::exchange(disk_full_, true)) log("snapshot", "waiting for room: {}", why.text());
+  counters_.blocked++;
+  if (full) {
+    counters_.full_disks++;
+    readers_.end_copies_if_full();
+  }
+  if (!full) end_or_leave_reads();
+  if (for_wal_) counters_.blocked_for_wal++;
+  phase_ = Phase::kIdle;
+  next_look_ = due_ = not_before_ = deps_.clock.now() + (full ? kRetryWhenFull : kRetryAfter);
+  answer({why, false});
+  return {};
+}
+
+void Snapshotter::answer(const Outcome& outcome) {
+  for (const Callback& each : std::exchange(answering_, {})) each(outcome);
+}
+
+void Snapshotter::run_on(Executor& executor, std::function<Status()> work) {
+  {
+    MutexLock lock(mutex_);
+    helper_jobs_++;
+  }
+  executor.post([this, work = std::move(work)] {
+    Status status = work();
+    {
+      MutexLock lock(mutex_);
+      helper_result_ = std::move(status);
+    }
+    deps_.wake();
+    // Must come last: once the destructor sees this, *this may be gone.
+    MutexLock lock(mutex_);
+    if (--helper_jobs_ == 0) idle_.notify_all();
+  });
+}
+
+Status Snapshotter::take_helper_result(bool& ready) {
+  MutexLock lock(mutex_);
+  ready = helper_result_.has_value();
+  return ready ? *std::exchange(helper_result_, std::nullopt) : Status();
+}
+
+Status Snapshotter::renew_guard() {
+  const std::uint64_t commits = deps_.writer.connection().wal_position().commits;
+  // If nothing was written since, a new guard might find all frames copied and not hold the WAL.
+  if (guarding_ && commits == guarded_commits_) return {};
+  close_guard();
+  guarding_ = true;
+  guarded_commits_ = commits;
+  // A transaction's view begins with its first read. This one does not parse the schema.
+  return sqlite::status_of(guard_->execute("BEGIN; PRAGMA schema_version"), "snapshot");
+}
+
+void Snapshotter::close_guard() {
+  if (!std::exchange(guarding_, false)) return;
+  // An error here cannot leave the read transaction open.
+  (void)guard_->execute("ROLLBACK");
+}
+
+}  // namespace rqlite::snapshot

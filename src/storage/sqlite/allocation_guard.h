@@ -1,0 +1,38 @@
+#pragma once
+
+#include <cstddef>
+#include <functional>
+#include <utility>
+
+// In src/storage/sqlite/amalgamation/sqlite.c.
+extern "C" void rqlite_guard_allocations(void* guard, int (*permits)(void*, std::size_t),
+                                         std::size_t from_bytes);
+
+namespace rqlite::sqlite {
+
+// While this object exists, SQLite asks before it allocates much on this thread. That is the only
+// moment to learn of a large value, because SQLite loads or computes it in a single step.
+//
+// If `permits` returns false, SQLite acts as if there were no memory: it may roll back the open
+// transaction, and what the statement returns is worthless. `permits` may block. Guards do not
+// nest.
+class AllocationGuard {
+ public:
+  static constexpr std::size_t kLargeBytes = 1 << 20;
+
+  explicit AllocationGuard(std::function<bool(std::size_t bytes)> permits)
+      : permits_(std::move(permits)) {
+    const auto ask = [](void* self, std::size_t bytes) -> int {
+      return static_cast<AllocationGuard*>(self)->permits_(bytes) ? 1 : 0;
+    };
+    rqlite_guard_allocations(this, ask, kLargeBytes);
+  }
+  ~AllocationGuard() { rqlite_guard_allocations(nullptr, nullptr, 0); }
+  AllocationGuard(const AllocationGuard&) = delete;
+  AllocationGuard& operator=(const AllocationGuard&) = delete;
+
+ private:
+  const std::function<bool(std::size_t)> permits_;
+};
+
+}  // namespace rqlite::sqlite

@@ -1,0 +1,35 @@
+// SQLite's tokenizer and the tables of its parser, without the parser's actions: for
+// src/storage/sqlite/grammar.h. sqlite.c includes this file after SQLite.
+
+// The length of the token at `text`, which ends with a NUL. `kind` is 0 for a blank or a comment.
+// `other_kind` is what the token is where `kind` does not fit, or the same.
+long long rqlite_next_token(const char *text, int *kind, int *other_kind) {
+  const long long length = sqlite3GetToken((const unsigned char *)text, kind);
+  if (*kind == TK_SPACE || *kind == TK_COMMENT) *kind = 0;
+  // SQLite looks ahead to tell these keywords from names.
+  *other_kind = *kind == TK_WINDOW || *kind == TK_OVER || *kind == TK_FILTER ? TK_ID : *kind;
+  return length;
+}
+
+// Gives a token, or 0 for the end of the text, to the parser whose stack is `states`. It begins as
+// one zero. Returns the new size of the stack; 0 after a syntax error, or if the stack exceeds
+// `room`; -1 if the text is whole.
+int rqlite_parse_token(unsigned short *states, int size, int room, int kind) {
+  if (kind >= YYNTOKEN || kind == TK_ILLEGAL) return 0;
+  while (size < room) {
+    YYACTIONTYPE action = yy_find_shift_action((YYCODETYPE)kind, states[size - 1]);
+    if (action >= YY_MIN_REDUCE) {
+      const int rule = action - YY_MIN_REDUCE;
+      size += yyRuleInfoNRhs[rule];  // which is negative
+      states[size] = yy_find_reduce_action(states[size - 1], yyRuleInfoLhs[rule]);
+      size++;
+    } else if (action <= YY_MAX_SHIFTREDUCE) {
+      if (action > YY_MAX_SHIFT) action += YY_MIN_REDUCE - YY_MIN_SHIFTREDUCE;
+      states[size] = action;
+      return size + 1;
+    } else {
+      return action == YY_ACCEPT_ACTION ? -1 : 0;
+    }
+  }
+  return 0;
+}

@@ -1,0 +1,577 @@
+#include "storage/sqlite/connection.h"
+
+#include <fmt/format.h>
+#include <sqlite3.h>
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "common/base/check.h"
+#include "common/base/memory_limit.h"
+#include "common/base/text.h"
+#include "storage/sqlite/entry_vfs.h"
+#include "storage/sqlite/limited_change.h"
+#include "storage/sqlite/sql_text.h"
+
+// In src/storage/sqlite/amalgamation/sqlite.c.
+extern "C" void rqlite_set_changes(sqlite3* database, sqlite3_int64 changes);
+extern "C" std::uint64_t rqlite_wal_frames(sqlite3* database);
+extern "C" int rqlite_has_deferred_violations(sqlite3* database);
+extern "C" int rqlite_savepoints(sqlite3* database);
+extern "C" std::uint32_t rqlite_commits(sqlite3* database);
+extern "C" int rqlite_is_open_elsewhere(sqlite3* database);
+extern "C" int rqlite_has_temporary_database(sqlite3* database);
+extern "C" void rqlite_forget_interrupt(sqlite3* database);
+extern "C" unsigned long long rqlite_schema_stamp(sqlite3* database);
+extern "C" void rqlite_hide_history(sqlite3* database, int hidden);
+
+namespace rqlite::sqlite {
+namespace {
+
+// Nearly every statement is shorter than this.
+constexpr std::size_t kFirstStatementBytes = 16 << 10;
+
+constexpr int kBusyTimeoutMs = 5000;
+constexpr int kWriterCacheKiB = 16 * 1024;
+
+// Functions of SQLite's former user authentication, for old clients. There are never any users.
+int add_user_functions(sqlite3* database) {
+  static constexpr std::array<std::pair<const char*, int>, 5> kNames{{{"authenticate", 2},
+                                                                      {"auth_user_add", 3},
+                                                                      {"auth_user_change", 3},
+                                                                      {"auth_user_delete", 1},
+                                                                      {"auth_enabled", 0}}};
+  int code = SQLITE_OK;
+  for (const auto& [name, arguments] : kNames) {
+    if (code != SQLITE_OK) break;
+    code = sqlite3_create_function(
+        database, name, arguments, SQLITE_UTF8, nullptr,
+        [](sqlite3_context* context, int, sqlite3_value**) { sqlite3_result_int(context, 0); },
+        nullptr, nullptr);
+  }
+  return code;
+}
+
+Connection* self(sqlite3_context* context) {
+  return static_cast<Connection*>(sqlite3_user_data(context));
+}
+
+// Sets a flag for the duration of a scope.
+class Scoped {
+ public:
+  explicit Scoped(bool& flag) : flag_(flag), before_(std::exchange(flag, true)) {}
+  ~Scoped() { flag_ = before_; }
+
+ private:
+  bool& flag_;
+  const bool before_;
+};
+
+// Whether the statement changes nothing that members share, and its work may differ between them.
+bool is_local(const Statement& statement, bool reads_local) {
+  const Keyword keyword = first_keyword(statement.sql());
+  if (keyword == Keyword::kVacuumInto) return true;
+  if (!statement.is_read_only()) return false;
+  return reads_local || ((keyword == Keyword::kPragma || keyword == Keyword::kExplain) &&
+                         statement.column_count() > 0 && ends_with_local_report(statement.sql()));
+}
+
+// Whether this is SQLite's error for an UPDATE or DELETE with ORDER BY or LIMIT.
+bool may_be_limited_change(std::string_view error) {
+  return equal_ignoring_case(error, "near \"ORDER\": syntax error") ||
+         equal_ignoring_case(error, "near \"LIMIT\": syntax error");
+}
+
+}  // namespace
+
+Result<std::unique_ptr<Connection>> Connection::open_writer(const std::string& path, EntryVfs& vfs,
+                                                            bool foreign_keys,
+                                                            const Extensions& extensions) {
+  keep_wal_locks();
+  std::unique_ptr<Connection> connection(new Connection(AlarmThread::instance()));
+  connection->vfs_ = &vfs;
+  const int code =
+      sqlite3_open_v2(path.c_str(), &connection->database_,
+                      SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE | SQLITE_OPEN_NOMUTEX, vfs.name());
+  Error error = connection->error_of(code);
+  if (error.ok()) error = connection->set_up(/*writer=*/true, foreign_keys, extensions);
+  if (!error.ok()) return status_of(error, "open " + path);
+  return connection;
+}
+
+Result<std::unique_ptr<Connection>> Connection::open_reader(const std::string& path,
+                                                            bool foreign_keys, const char* base_vfs,
+                                                            const Extensions& extensions,
+                                                            Alarm& alarm) {
+  keep_wal_locks();
+  std::unique_ptr<Connection> connection(new Connection(alarm));
+  const int code = sqlite3_open_v2(path.c_str(), &connection->database_,
+                                   SQLITE_OPEN_READONLY | SQLITE_OPEN_NOMUTEX, base_vfs);
+  Error error = connection->error_of(code);
+  if (error.ok()) error = connection->set_up(/*writer=*/false, foreign_keys, extensions);
+  if (!error.ok()) return status_of(error, "open " + path);
+  return connection;
+}
+
+Connection::Connection(Alarm& alarm) : alarm_(alarm) { alarm_.add(bell_); }
+
+Connection::~Connection() {
+  alarm_.remove(bell_);
+  schema_version_ = {};
+  prepared_.clear();
+  close_with_extensions(database_);
+}
+
+Error Connection::set_up(bool writer, bool foreign_keys, const Extensions& extensions) {
+  meter_.emplace(database_);
+  sqlite3_extended_result_codes(database_, 1);
+  sqlite3_busy_timeout(database_, kBusyTimeoutMs);
+  // Closing the last connection must not checkpoint: only snapshots do.
+  sqlite3_db_config(database_, SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 1, nullptr);
+  // SQL must not be able to corrupt the file.
+  sqlite3_db_config(database_, SQLITE_DBCONFIG_DEFENSIVE, 1, nullptr);
+  sqlite3_db_config(database_, SQLITE_DBCONFIG_ENABLE_FKEY, foreign_keys ? 1 : 0, nullptr);
+  std::string pragmas = "PRAGMA synchronous=OFF;";
+  if (writer) {
+    pragmas +=
+        fmt::format("PRAGMA journal_mode=WAL; PRAGMA wal_autocheckpoint=0; PRAGMA cache_size=-{};",
+                    kWriterCacheKiB);
+  } else {
+    // The read opens the WAL and its index. From now on this connection reads those files, even if
+    // others replace them under the same names.
+    pragmas += "PRAGMA query_only=ON; SELECT 1 FROM sqlite_schema;";
+  }
+  // SQLite silently opens a file that it cannot write as read-only.
+  if (writer && sqlite3_db_readonly(database_, "main") == 1) {
+    return {Fault::kStorage, "the file cannot be written"};
+  }
+  bell_.database = database_;
+  if (Error error = execute(pragmas); !error.ok()) return error;
+  // Before the extensions, because one of them may have real ones.
+  if (const int code = add_user_functions(database_); code != SQLITE_OK) return error_of(code);
+  // Before the server's own functions, so that no extension can replace these.
+  if (Error error = load_extensions(database_, extensions); !error.ok()) return error;
+  sqlite3_set_authorizer(
+      database_,
+      [](void* connection, int action, const char* first, const char* second, const char* schema,
+         const char*) {
+        return static_cast<Connection*>(connection)->authorize(action, first, second, schema);
+      },
+      this);
+  if (!writer) {
+    static const std::uint64_t kCompileBytesMax = memory_limit() / 3;
+    meter_->limit_compiling(kCompileBytesMax);
+    return {};
+  }
+  // This hook replaces autocheckpoint, which uses the same one.
+  sqlite3_wal_hook(
+      database_,
+      [](void* connection, sqlite3*, const char*, int frames) {
+        WalPosition& position = static_cast<Connection*>(connection)->wal_position_;
+        position.frames = static_cast<std::uint32_t>(frames);
+        position.commits++;
+        return SQLITE_OK;
+      },
+      this);
+  sqlite3_commit_hook(
+      database_,
+      [](void* connection) { return static_cast<Connection*>(connection)->may_commit() ? 0 : 1; },
+      this);
+  sqlite3_update_hook(
+      database_,
+      [](void* connection, int, const char*, const char* table, sqlite3_int64) {
+        auto* writing = static_cast<Connection*>(connection);
+        if (writing->internal_) return;
+        writing->random_.note_row();
+        if (writing->table_writes_ != nullptr) writing->table_writes_->note_row(table);
+      },
+      this);
+  return add_functions();
+}
+
+Connection::WalPosition Connection::wal_position() {
+  CHECK(is_autocommit());
+  // SQLite reports a commit only when a statement runs to its end. A statement that failed may have
+  // committed part of its changes (OR FAIL), which would go unreported.
+  (void)execute_prepared("SELECT 1");
+  return wal_position_;
+}
+
+void Connection::let_others_leave_wal() {
+  // Words of the WAL's index: "WAL-mode File Format", 2.1, and amalgamation/CMakeLists.txt.
+  constexpr int kIndexBytes = 32768, kFrames = 4, kCopiedForOthers = 24, kCopied = 33;
+  sqlite3_file* file = nullptr;
+  sqlite3_file_control(database_, "main", SQLITE_FCNTL_FILE_POINTER, &file);
+  volatile void* region = nullptr;
+  if (file->pMethods->xShmMap(file, 0, kIndexBytes, 0, &region) != SQLITE_OK) return;
+  auto* const words = static_cast<volatile std::uint32_t*>(region);
+  if (words != nullptr && words[kCopied] == words[kFrames])
+    words[kCopiedForOthers] = words[kFrames];
+}
+
+std::string Connection::path() const { return sqlite3_db_filename(database_, "main"); }
+
+void Connection::cut_wal() {
+  constexpr std::int64_t kMuch = 1 << 20;
+  sqlite3_file* wal = nullptr;
+  sqlite3_int64 bytes = 0;
+  sqlite3_file_control(database_, "main", SQLITE_FCNTL_JOURNAL_POINTER, &wal);
+  if (wal == nullptr || wal->pMethods == nullptr) return;
+  if (wal->pMethods->xFileSize(wal, &bytes) != SQLITE_OK || bytes <= kMuch) return;
+  if (vfs_->wal_end() < bytes) return;
+  const Result<std::uint64_t> page = page_bytes();
+  if (!page.ok()) return;
+  // The WAL has a header, and one for each frame: SQLite's "WAL-mode File Format", 4.1.
+  const std::uint64_t used = 32 + rqlite_wal_frames(database_) * (24 + *page);
+  if (used + kMuch < static_cast<std::uint64_t>(bytes)) {
+    wal->pMethods->xTruncate(wal, static_cast<sqlite3_int64>(used));
+  }
+}
+
+Error Connection::add_functions() {
+  // Not marked deterministic, because they return a new value for each call within a statement.
+  int code = sqlite3_create_function(
+      database_, "random", 0, SQLITE_UTF8, this,
+      [](sqlite3_context* context, int, sqlite3_value**) {
+        sqlite3_result_int64(context, static_cast<sqlite3_int64>(self(context)->random_.next()));
+      },
+      nullptr, nullptr);
+  if (code == SQLITE_OK) {
+    code = sqlite3_create_function(
+        database_, "randomblob", 1, SQLITE_UTF8, this,
+        [](sqlite3_context* context, int, sqlite3_value** arguments) {
+          const sqlite3_int64 size = std::max<sqlite3_int64>(1, sqlite3_value_int64(arguments[0]));
+          if (size > sqlite3_limit(self(context)->database_, SQLITE_LIMIT_LENGTH, -1)) {
+            return sqlite3_result_error_toobig(context);
+          }
+          auto* blob = static_cast<char*>(sqlite3_malloc64(static_cast<sqlite3_uint64>(size)));
+          if (blob == nullptr) return sqlite3_result_error_nomem(context);
+          for (sqlite3_int64 at = 0; at < size; at += 8) {
+            const std::uint64_t bits = self(context)->random_.next();
+            std::memcpy(blob + at, &bits,
+                        static_cast<std::size_t>(std::min<sqlite3_int64>(8, size - at)));
+          }
+          sqlite3_result_blob64(context, blob, static_cast<sqlite3_uint64>(size), sqlite3_free);
+        },
+        nullptr, nullptr);
+  }
+  if (code == SQLITE_OK) {
+    code = sqlite3_create_function(
+        database_, "total_changes", 0, SQLITE_UTF8, this,
+        [](sqlite3_context* context, int, sqlite3_value**) {
+          sqlite3_result_int64(context, self(context)->counters().total_changes);
+        },
+        nullptr, nullptr);
+  }
+  return error_of(code);
+}
+
+Error Connection::find_virtual_tables() {
+  const Scoped known(virtual_tables_known_);  // because this function prepares a statement itself
+  const Scoped internal(internal_);
+  std::string_view sql = "SELECT name FROM sqlite_schema WHERE type = 'table' AND rootpage = 0";
+  Error error;
+  Statement statement = prepare(sql, false, error);
+  if (!error.ok()) return error;
+  while (statement.step(error) == Statement::Step::kRow) {
+    virtual_tables_.insert(to_lower(statement.column(0).bytes));
+  }
+  return error;
+}
+
+bool Connection::take_virtual_table_written() {
+  return std::exchange(virtual_table_written_, false);
+}
+
+Statement Connection::prepare(std::string_view& sql, bool reused, Error& error) {
+  if (!virtual_tables_known_ && vfs_ != nullptr) {
+    error = find_virtual_tables();
+    if (!error.ok()) return {};
+    virtual_tables_known_ = true;
+  }
+  sqlite3_stmt* statement = nullptr;
+  const char* tail = nullptr;
+  constexpr std::size_t kLengthMax = 1'000'000'000;
+  if (sql.size() > kLengthMax) {
+    error = {.fault = Fault::kStatement,
+             .text = sqlite3_errstr(SQLITE_TOOBIG),
+             .codes = {.extended = SQLITE_TOOBIG}};
+    return {};
+  }
+  writes_ = false;
+  reads_local_ = false;
+  reads_own_ = nullptr;
+  // SQLite copies the whole text if it does not end with a zero. In a text with many statements,
+  // that would be the whole rest for each. So pass only the beginning, and more only if the first
+  // statement may continue after it.
+  int code = SQLITE_OK;
+  std::size_t bytes = 0;
+  do {
+    sqlite3_finalize(statement);
+    bytes = std::min(sql.size(), std::max(kFirstStatementBytes, bytes * 8));
+    code = sqlite3_prepare_v3(database_, sql.data(), static_cast<int>(bytes),
+                              reused ? SQLITE_PREPARE_PERSISTENT : 0, &statement, &tail);
+  } while (bytes < sql.size() && code != SQLITE_NOMEM &&
+           (code != SQLITE_OK || tail == sql.data() + bytes));
+  error = error_of(code);
+  if (!error.ok() && may_be_limited_change(error.text)) {
+    return prepare_limited_change(sql, reused, error);
+  }
+  if (tail != nullptr) sql.remove_prefix(static_cast<std::size_t>(tail - sql.data()));
+  Statement prepared(this, statement);
+  if (hides_history_ && prepared.has_value()) prepared.is_local_ = is_local(prepared, reads_local_);
+  // Statements that change the schema write to SQLite's own tables first.
+  if (table_writes_ != nullptr && writes_ && !internal_ && !first_written_.starts_with("sqlite_") &&
+      !prepared.is_read_only()) {
+    prepared.table_ = first_written_;
+  }
+  // A virtual table prepares statements that write when it is first used, even by a read.
+  if (writes_ && reads_own_ != nullptr && vfs_ != nullptr && !prepared.is_read_only()) {
+    error = {Fault::kStatement, fmt::format("a statement that writes cannot read {}", reads_own_)};
+    return {};
+  }
+  return prepared;
+}
+
+Statement Connection::prepare_limited_change(std::string_view& sql, bool reused, Error& error) {
+  std::size_t end = 0;
+  Error own;
+  const std::optional<std::string> rewritten = [&] {
+    const Scoped internal(internal_);
+    return rewrite_limited_change(*this, sql, end, own);
+  }();
+  if (!own.ok()) error = std::move(own);
+  if (!rewritten) return {};
+  error = {};
+  std::string_view text = *rewritten;
+  Statement statement = prepare(text, reused, error);
+  if (error.ok()) sql.remove_prefix(end);
+  return statement;
+}
+
+Error Connection::refresh_schema() {
+  return execute_prepared("SELECT 1 FROM sqlite_schema LIMIT 1");
+}
+
+void Connection::set_capture(ChangeCapture* capture) {
+  capture_ = capture;
+  if (capture != nullptr) capture->attach(database_);
+}
+
+Error Connection::execute(std::string_view sql) {
+  const Scoped internal(internal_);
+  while (!sql.empty()) {
+    Error error;
+    Statement statement = prepare(sql, false, error);
+    if (!error.ok()) return error;
+    if (!statement.has_value()) return {};
+    while (true) {
+      const Statement::Step step = statement.step(error);
+      if (step == Statement::Step::kError) return error;
+      if (step == Statement::Step::kDone) break;
+    }
+  }
+  return {};
+}
+
+Error Connection::execute_prepared(std::string_view sql) {
+  const Scoped internal(internal_);
+  Error error;
+  Statement& statement = prepared_[sql];
+  if (!statement.has_value()) {
+    std::string_view rest = sql;
+    statement = prepare(rest, true, error);
+    if (!error.ok()) return error;
+  }
+  while (statement.step(error) == Statement::Step::kRow) {
+  }
+  statement.reset();
+  return error;
+}
+
+bool Connection::is_open_elsewhere() const { return rqlite_is_open_elsewhere(database_) != 0; }
+
+std::uint32_t Connection::commits() const { return rqlite_commits(database_); }
+
+Error Connection::commit() {
+  const std::uint32_t before = commits();
+  Error error = execute_prepared("COMMIT");
+  // SQLite may report an interrupt although the commit has taken effect.
+  const bool committed = commits() != before && error.fault != Fault::kStorage;
+  return committed ? Error() : error;
+}
+
+Error Connection::write_out() { return error_of(sqlite3_db_cacheflush(database_)); }
+
+Error Connection::roll_back() {
+  Error error;
+  while (!is_autocommit()) {
+    rqlite_forget_interrupt(database_);
+    error = execute("ROLLBACK");
+    if (!error.ok() && error.fault != Fault::kInterrupt) break;
+  }
+  return is_autocommit() ? Error() : error;
+}
+
+bool Connection::is_autocommit() const { return sqlite3_get_autocommit(database_) != 0; }
+
+bool Connection::has_written() const {
+  return sqlite3_txn_state(database_, "main") == SQLITE_TXN_WRITE;
+}
+
+int Connection::open_savepoints() const { return rqlite_savepoints(database_); }
+
+bool Connection::has_deferred_violations() const {
+  return rqlite_has_deferred_violations(database_) != 0;
+}
+
+std::int64_t Connection::last_insert_rowid() const { return sqlite3_last_insert_rowid(database_); }
+
+void Connection::set_last_insert_rowid(std::int64_t rowid) {
+  sqlite3_set_last_insert_rowid(database_, rowid);
+}
+
+std::int64_t Connection::changes() const { return sqlite3_changes64(database_); }
+
+ChangeCounters Connection::counters() const {
+  return {last_insert_rowid(), changes(),
+          total_changes_before_ + sqlite3_total_changes64(database_)};
+}
+
+void Connection::restore_counters(const ChangeCounters& wanted) {
+  rqlite_set_changes(database_, wanted.changes);
+  sqlite3_set_last_insert_rowid(database_, wanted.last_insert_rowid);
+  total_changes_before_ = wanted.total_changes - sqlite3_total_changes64(database_);
+}
+
+Connection::SessionChanges Connection::session_changes() const {
+  // Below level 4, a connection whose temporary database is open but empty stays, as in the
+  // releases that share such a cluster.
+  return {settings_changed_,
+          hides_history_ ? rqlite_has_temporary_database(database_) != 0 : temporary_object_made_};
+}
+
+bool Connection::undo_settings(const SessionChanges& earlier) {
+  const Scoped internal(internal_);
+  return settings_.undo_from(database_, earlier.settings);
+}
+
+std::uint64_t Connection::compile_stamp() const {
+  if (!hides_history_) return 0;
+  constexpr int kSettingsShift = 48;  // above the counts of the schema
+  // The budget for memory decides what can be prepared.
+  return rqlite_schema_stamp(database_) + (settings_changed_ << kSettingsShift) +
+         Random(meter_->budget().memory_bytes).next();
+}
+
+void Connection::hide_history(bool hidden) {
+  hides_history_ = hidden;
+  rqlite_hide_history(database_, hidden ? 1 : 0);
+}
+
+void Connection::change_account() {
+  meter_->change_account();
+  std::swap(random_, other_random_);
+}
+
+bool Connection::take_schema_changed() { return std::exchange(schema_changed_, false); }
+
+Error Connection::forget_schema() { return execute("PRAGMA writable_schema=RESET"); }
+
+bool Connection::foreign_keys() const {
+  int on = 0;
+  sqlite3_db_config(database_, SQLITE_DBCONFIG_ENABLE_FKEY, -1, &on);
+  return on != 0;
+}
+
+void Connection::set_foreign_keys(bool on) {
+  // A change makes SQLite prepare all statements again.
+  if (on != foreign_keys()) {
+    sqlite3_db_config(database_, SQLITE_DBCONFIG_ENABLE_FKEY, on ? 1 : 0, nullptr);
+  }
+}
+
+void Connection::interrupt() { sqlite3_interrupt(database_); }
+
+void Connection::watch(std::function<bool()> expired, Nanos at_most) {
+  expired_ = std::move(expired);
+  int (*const ask)(void*) = [](void* self) {
+    return static_cast<Connection*>(self)->expired_() ? 1 : 0;
+  };
+  sqlite3_progress_handler(database_, watch_steps_, ask, this);
+  if (at_most == Nanos::max()) return;
+  bell_.at = later(std::chrono::steady_clock::now(), at_most).time_since_epoch().count();
+  alarm_.wake();
+}
+
+void Connection::end_watch() {
+  sqlite3_progress_handler(database_, 0, nullptr, nullptr);
+  alarm_.end_limit(bell_);
+}
+
+void Connection::end(const char* why) {
+  bell_.ended = why;
+  interrupt();
+  alarm_.wake();
+}
+
+Result<std::uint64_t> Connection::page_bytes() {
+  const Scoped internal(internal_);
+  std::string_view sql = "PRAGMA page_size";
+  Error error;
+  Statement statement = prepare(sql, false, error);
+  if (!error.ok() || statement.step(error) != Statement::Step::kRow) {
+    return status_of({Fault::kStorage, error.text}, "page size");
+  }
+  return static_cast<std::uint64_t>(statement.column(0).integer);
+}
+
+std::int64_t Connection::schema_version() {
+  const Scoped internal(internal_);
+  Error error;
+  if (!schema_version_.has_value()) {
+    std::string_view sql = "PRAGMA schema_version";
+    schema_version_ = prepare(sql, true, error);
+    if (!error.ok()) return -1;
+  }
+  const bool read = schema_version_.step(error) == Statement::Step::kRow;
+  const std::int64_t version = read ? schema_version_.column(0).integer : -1;
+  schema_version_.reset();
+  return version;
+}
+
+Error Connection::end_stray_read() {
+  // The next statement that reads ends it.
+  return sqlite3_txn_state(database_, nullptr) == SQLITE_TXN_NONE ? Error() : refresh_schema();
+}
+
+Result<Connection::Checkpoint> Connection::checkpoint_passive() {
+  Checkpoint result{0, 0};
+  int code = SQLITE_OK;
+  // It does not begin while another connection is writing the header of the WAL's index.
+  for (int waited_ms = 0; waited_ms < 100; waited_ms += sqlite3_sleep(1)) {
+    code = sqlite3_wal_checkpoint_v2(database_, nullptr, SQLITE_CHECKPOINT_PASSIVE,
+                                     &result.wal_frames, &result.copied_frames);
+    if (code != SQLITE_BUSY || result.wal_frames >= 0) break;
+  }
+  const Error error = error_of(code);
+  // A lock held by another connection is the usual reason for a partial checkpoint.
+  if (!error.ok() && error.fault != Fault::kBusy) return status_of(error, "checkpoint");
+  return result;
+}
+
+Error Connection::error_of(int code) {
+  if (code == SQLITE_OK) return {};
+  Error error = sqlite::error_of(
+      database_, code, vfs_ == nullptr ? std::nullopt : std::optional(vfs_->take_trouble()));
+  if (meter_) {
+    if (Error excess = meter_->take_compile_excess(); !excess.ok()) return excess;
+  }
+  if (const char* why = std::exchange(commit_refusal_, nullptr)) error.text = why;
+  if (capture_ == nullptr || capture_->trouble().ok() || error.ok()) return error;
+  const Status& why = capture_->trouble();
+  return {why.code() == Code::kDiskFull ? Fault::kDiskFull : Fault::kTemporary, why.text()};
+}
+
+}  // namespace rqlite::sqlite

@@ -1,0 +1,372 @@
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "common/base/clock.h"
+#include "common/base/result.h"
+#include "storage/sqlite/alarm_thread.h"
+#include "storage/sqlite/branch_vfs.h"
+#include "storage/sqlite/change_capture.h"
+#include "storage/sqlite/entry_vfs.h"
+#include "storage/sqlite/error.h"
+#include "storage/sqlite/extensions.h"
+#include "storage/sqlite/meter.h"
+#include "storage/sqlite/randomness.h"
+#include "storage/sqlite/setting_history.h"
+#include "storage/sqlite/statement.h"
+#include "storage/sqlite/table_writes.h"
+
+struct sqlite3;
+
+namespace rqlite::sqlite {
+
+// What a connection remembers of the changes made through it. SQL statements and clients' results
+// show these values, so a connection that replaces another one takes them over.
+struct ChangeCounters {
+  std::int64_t last_insert_rowid = 0;
+  std::int64_t changes = 0;        // rows changed by the last statement that could change any
+  std::int64_t total_changes = 0;  // rows changed by all statements
+
+  friend bool operator==(const ChangeCounters&, const ChangeCounters&) = default;
+};
+
+// The node's settings for all its connections to one database.
+struct ConnectionSettings {
+  // Whether foreign keys are enforced, as the flag -fk says. The leader's value is in each log
+  // entry and decides for its statements on all members. A client's PRAGMA foreign_keys replaces
+  // it, which is replicated state.
+  bool foreign_keys = false;
+  // Loaded by every connection that runs clients' SQL. All members need the same.
+  Extensions extensions = {};
+  const char* base_vfs = nullptr;  // SQLite's; null: the system's
+};
+
+// A connection to the database file, configured for the server: WAL mode, no syncs and no automatic
+// checkpoints, and forbidden statements are refused. One thread at a time.
+class Connection {
+ public:
+  // Opens a connection that writes or checkpoints. It takes the time from `vfs` and all randomness
+  // from seed(). Creates the file if there is none. `vfs` must outlive the connection.
+  static Result<std::unique_ptr<Connection>> open_writer(const std::string& path, EntryVfs& vfs,
+                                                         bool foreign_keys,
+                                                         const Extensions& extensions = {});
+
+  // Opens a read-only connection. `base_vfs` as in EntryVfs.
+  static Result<std::unique_ptr<Connection>> open_reader(const std::string& path, bool foreign_keys,
+                                                         const char* base_vfs = nullptr,
+                                                         const Extensions& extensions = {},
+                                                         Alarm& alarm = AlarmThread::instance());
+
+  ~Connection();
+  Connection(const Connection&) = delete;
+  Connection& operator=(const Connection&) = delete;
+
+  // Prepares the first statement of `sql` and advances `sql` past it. For an empty statement, the
+  // result has no value. `reused` hints that the statement will run many times.
+  Statement prepare(std::string_view& sql, bool reused, Error& error);
+
+  // Makes the connection notice schema changes by others. Otherwise it only does so when a
+  // statement that reads a table runs. Call before preparing a statement that
+  // is_answered_when_prepared().
+  Error refresh_schema();
+
+  // Runs all of `sql`, which must come from the server and not from a client.
+  Error execute(std::string_view sql);
+  // The same for a single statement that runs often, and therefore stays prepared. `sql` must be a
+  // constant.
+  Error execute_prepared(std::string_view sql);
+
+  // Commits the open transaction. After an error it is not committed, except perhaps after
+  // kStorage.
+  Error commit();
+  // A number that grows with each commit that writes something.
+  [[nodiscard]] std::uint32_t commits() const;
+  // Writes the changes of the open transaction to the WAL, as its commit would.
+  Error write_out();
+  // Rolls back the open transaction, if there is one, even if a late interrupt arrives.
+  Error roll_back();
+
+  // Whether no transaction is open.
+  [[nodiscard]] bool is_autocommit() const;
+  [[nodiscard]] std::string path() const;  // of the main file
+  // Whether the open transaction has begun to write to the database.
+  [[nodiscard]] bool has_written() const;
+  [[nodiscard]] int open_savepoints() const;
+  // Whether there are foreign key violations that would make the commit fail.
+  [[nodiscard]] bool has_deferred_violations() const;
+
+  [[nodiscard]] ChangeCounters counters() const;
+  // The counters after the last change; cheaper than counters().
+  [[nodiscard]] std::int64_t last_insert_rowid() const;
+  [[nodiscard]] std::int64_t changes() const;
+  void set_last_insert_rowid(std::int64_t rowid);
+  // Sets what counters() returns.
+  void restore_counters(const ChangeCounters& counters);
+
+  // Seeds an entry's randomness: random(), randomblob(), and rowids that SQLite chooses at random.
+  void seed(std::uint64_t seed) { random_ = EntryRandom(seed); }
+  // The current state of the generator.
+  [[nodiscard]] EntryRandom random() const { return random_; }
+  void set_random(EntryRandom random) { random_ = random; }
+
+  // From now on `capture`, which must outlive the connection, collects the changed rows.
+  void set_capture(ChangeCapture* capture);
+
+  // Holds the statements of clients to a budget.
+  [[nodiscard]] Meter& meter() { return *meter_; }
+
+  // What clients' statements have left on this connection only. No rollback undoes it.
+  struct SessionChanges {
+    std::uint64_t settings = 0;  // PRAGMAs that may have changed one
+    bool has_temporary_database = false;
+
+    friend bool operator==(const SessionChanges&, const SessionChanges&) = default;
+  };
+  [[nodiscard]] SessionChanges session_changes() const;
+  // Whether there are any, so that only a new connection is like all others.
+  [[nodiscard]] bool session_changed() const { return session_changes() != SessionChanges(); }
+  // After a rollback: restores the settings that PRAGMAs have changed within transactions since
+  // `earlier`. Returns false if SQLite fails.
+  [[nodiscard]] bool undo_settings(const SessionChanges& earlier);
+
+  // Whether a client's PRAGMA has set `name`, which is in lower case.
+  [[nodiscard]] bool has_set(std::string_view name) const { return settings_.has_set(name); }
+
+  // A setup is SQL that gives a new connection the settings and the temporary objects of this one,
+  // except for PRAGMA foreign_keys. Precondition of these two: is_autocommit().
+  //
+  // Sets `to` to nullopt if the temporary database is too large for that, or has a virtual table.
+  Error save_setup(std::optional<std::string>& to);
+  // Runs `sql` as a client's, since clients keep it. It cannot change the main database.
+  Error run_setup(std::string_view sql);
+  // While this is on, a commit fails with kCommitRefusedError if it would leave no setup to save.
+  void limit_temporary_data(bool limited) { limits_temporary_data_ = limited; }
+  // Each request of a script takes its setup through the log.
+  static constexpr std::int64_t kKeptTemporaryBytesMax = 1 << 20;
+
+  // A number that changes with the schema in memory, and with each setting. A statement that was
+  // prepared under another one may not be what its text means now: SQLite notices only changes of
+  // the tables that it reads, and the server rewrites and checks a statement only in prepare().
+  [[nodiscard]] std::uint64_t compile_stamp() const;
+  // From now on, statements act as if none had run before, as cluster level 4 demands: PRAGMA
+  // optimize, FTS5's counters, and the two functions above. It also turns on LocalScope.
+  void hide_history(bool hidden);
+
+  // Whether a statement prepared since the last call changes the schema or its statistics. The
+  // connection then plans queries by what it has in memory. It may return and store rows in another
+  // order than a connection that has just read the schema, such as that of a restarted member.
+  bool take_schema_changed();
+  [[nodiscard]] bool schema_changed() const { return schema_changed_; }
+  // Makes the next statement read the schema again, so that it is planned as on a new connection.
+  Error forget_schema();
+
+  // Whether a statement prepared since the last call writes to a virtual table. Such a table may
+  // buffer changes until the commit, so its content can reveal where transactions began and ended.
+  bool take_virtual_table_written();
+
+  // Whether a statement prepared since the last call reads a column or calls a function whose value
+  // may differ between members, because it shows the connection, the host or the file's layout.
+  bool take_local_read() { return std::exchange(local_read_, false); }
+  // Whether such a statement changes a setting of the connection.
+  bool take_setting_changed() { return std::exchange(setting_changed_, false); }
+
+  // While this is on, statements that begin or end a transaction are refused when they are
+  // prepared.
+  void guard_transaction(bool guarded) { transaction_guarded_ = guarded; }
+  // While this is on, a PRAGMA that would change a setting is prepared as an empty statement.
+  void ignore_settings(bool ignored) { settings_ignored_ = ignored; }
+
+  // From now on, statements that write cannot read how the database lies in its file, which differs
+  // between members. Call before preparing any statement that runs later.
+  void hide_layout(bool hidden) { layout_hidden_ = hidden; }
+  // Whether the name of a table decides if such statements may read it, as below cluster level 4.
+  void judge_by_name(bool by_name) { judges_by_name_ = by_name; }
+
+  // Is around one statement of a request. If that is a read whose work may differ between members,
+  // it draws on the meter's other account and on other random numbers until the scope ends. So it
+  // cannot change how the request's writes end.
+  class LocalScope {
+   public:
+    explicit LocalScope(Connection& connection) : connection_(connection) {
+      connection_.locality_ = Locality::kShared;
+    }
+    ~LocalScope() {
+      if (is_local()) connection_.change_account();
+      connection_.locality_ = Locality::kUnwatched;
+    }
+    LocalScope(const LocalScope&) = delete;
+    LocalScope& operator=(const LocalScope&) = delete;
+
+    // Whether such a read has begun.
+    [[nodiscard]] bool is_local() const { return connection_.locality_ == Locality::kLocal; }
+
+   private:
+    Connection& connection_;
+  };
+
+  // While this object exists, statements are only prepared to check their text: none is refused,
+  // and no PRAGMA takes effect, as some otherwise do when prepared. These statements must not be
+  // run.
+  class TextOnly {
+   public:
+    explicit TextOnly(Connection& connection) : connection_(connection) {
+      connection_.text_only_ = true;
+    }
+    ~TextOnly() { connection_.text_only_ = false; }
+    TextOnly(const TextOnly&) = delete;
+    TextOnly& operator=(const TextOnly&) = delete;
+
+   private:
+    Connection& connection_;
+  };
+
+  // The savepoint of a request that shares a transaction with others. SQL functions that run SQL
+  // themselves must not touch it.
+  static constexpr std::string_view kRequestSavepoint = "request";
+
+  // VACUUM attaches a file, which is otherwise refused: call with true before it and false after.
+  void set_vacuum_allowed(bool allowed) { vacuum_allowed_ = allowed; }
+
+  [[nodiscard]] bool foreign_keys() const;
+  // Sets PRAGMA foreign_keys. Precondition: is_autocommit().
+  void set_foreign_keys(bool on);
+
+  // Counts the rows that clients' statements write, from now on. `writes` must outlive it.
+  void count_rows(TableWrites& writes) { table_writes_ = &writes; }
+
+  // Makes a running statement fail with Fault::kInterrupt. Thread-safe.
+  void interrupt();
+  // From now on calls `expired` at least every kWatchSteps SQLite steps, or as ask_every() says,
+  // and interrupts the statement if it returns true. As one step may take long, it also interrupts
+  // statements that still run `at_most` after now, with a short delay.
+  static constexpr int kWatchSteps = 1000;
+  void ask_every(int steps) { watch_steps_ = steps; }
+  void watch(std::function<bool()> expired, Nanos at_most = Nanos::max());
+  void end_watch();
+  // From now on, a statement fails with kTooBigError instead of loading or computing a larger
+  // value. Unlike a lack of memory, that ends no transaction. Returns the limit so far.
+  int limit_values(int bytes_max);
+  // Interrupts the running statement and all later ones until allow(). Thread-safe. `why` must be a
+  // constant. ended() returns it, or null.
+  void end(const char* why);
+  void allow() { alarm_.allow(bell_); }
+  [[nodiscard]] const char* ended() const { return bell_.ended; }
+
+  // The extent of the WAL after the commits on this connection and on those that it replaced.
+  struct WalPosition {
+    std::uint32_t frames = 0;   // since the WAL was last restarted
+    std::uint64_t commits = 0;  // commits that wrote frames
+  };
+  // Precondition: is_autocommit().
+  WalPosition wal_position();
+  void set_wal_position(WalPosition position) { wal_position_ = position; }
+
+  [[nodiscard]] std::optional<WalIndex> wal_index() const { return copy_wal_index(database_); }
+
+  // If all of the WAL is in the main file, tells other programs so, until the next write. They then
+  // read without the WAL, and do not keep it from restarting. Only for the writing connection.
+  void let_others_leave_wal();
+
+  // Truncates the WAL after its last commit if a rolled-back transaction left much data there: on a
+  // full disk, other files would have no space. What is left from before the WAL restarted stays,
+  // because freeing it at once may take seconds. Precondition: is_autocommit().
+  void cut_wal();
+
+  // Whether another process has the database open.
+  [[nodiscard]] bool is_open_elsewhere() const;
+
+  // The page size of the database file.
+  Result<std::uint64_t> page_bytes();
+
+  // A number that changes with the main database's schema; -1 if it cannot be read.
+  std::int64_t schema_version();
+
+  // After a write to a virtual table, a conflict clause's ROLLBACK leaves a read transaction open
+  // that no statement began, and that would stop a checkpoint. Precondition: is_autocommit().
+  Error end_stray_read();
+
+  struct Checkpoint {
+    int wal_frames;     // in the WAL
+    int copied_frames;  // of these, already in the main file; -1: a lock kept it from beginning
+  };
+  // Copies as much of the WAL into the main file as readers allow, without syncing or waiting.
+  // Precondition: is_autocommit().
+  Result<Checkpoint> checkpoint_passive();
+
+  // The error for `code`, which a call on this connection returned.
+  Error error_of(int code);
+
+ private:
+  friend class Statement;
+
+  enum class Locality : std::uint8_t { kUnwatched, kShared, kLocal };
+
+  explicit Connection(Alarm& alarm);
+  void change_account();
+  Error set_up(bool writer, bool foreign_keys, const Extensions& extensions);
+  Error add_functions();
+  // SQLite's authorizer callback, called for each action that it compiles.
+  int authorize(int action, const char* first, const char* second, const char* schema);
+  int authorize_pragma(const char* schema, std::string_view name, const char* value);
+  // SQLite's commit hook. Returns false to roll back instead.
+  bool may_commit();
+  // Prepares a statement that SQLite's parser does not support (limited_change.h).
+  Statement prepare_limited_change(std::string_view& sql, bool reused, Error& error);
+  // Whether the statement being prepared comes from a function that a running statement calls.
+  [[nodiscard]] bool is_nested() const;
+  Error find_virtual_tables();
+
+  sqlite3* database_ = nullptr;
+  EntryVfs* vfs_ = nullptr;           // only for a writer
+  ChangeCapture* capture_ = nullptr;  // null: nobody wants the changed rows
+  std::optional<Meter> meter_;        // from set_up() on
+  EntryRandom random_;
+  EntryRandom other_random_;  // see LocalScope
+  Locality locality_ = Locality::kUnwatched;
+  bool hides_history_ = false;
+  bool temporary_object_made_ = false;
+  std::int64_t total_changes_before_ = 0;  // of the connections that this one replaced
+  WalPosition wal_position_;
+  Statement schema_version_;
+  std::map<std::string_view, Statement> prepared_;  // for execute_prepared()
+  std::function<bool()> expired_;
+  int watch_steps_ = kWatchSteps;
+  Alarm& alarm_;
+  Alarm::Bell bell_;
+  bool text_only_ = false;
+  bool layout_hidden_ = false;
+  bool judges_by_name_ = false;
+  TableWrites* table_writes_ = nullptr;
+  bool internal_ = false;             // a statement of the server runs: nothing is refused
+  sqlite3_stmt* stepping_ = nullptr;  // the statement in sqlite3_step()
+  bool vacuum_allowed_ = false;
+  bool transaction_guarded_ = false;
+  bool settings_ignored_ = false;
+  bool local_read_ = false;
+  bool setting_changed_ = false;
+  std::uint64_t settings_changed_ = 0;
+  SettingHistory settings_;
+  std::int64_t temporary_bytes_ = 0;  // after the last commit
+  bool limits_temporary_data_ = false;
+  bool is_setting_up_ = false;
+  const char* commit_refusal_ = nullptr;  // until error_of() has told it
+  bool schema_changed_ = false;
+  // About the last prepared statement:
+  bool writes_ = false;
+  std::string first_written_;  // the table, if `writes_`
+  bool reads_local_ = false;
+  const char* reads_own_ = nullptr;  // what it reads that other members do not have, for an error
+  bool virtual_table_written_ = false;
+  bool virtual_tables_known_ = false;
+  std::set<std::string> virtual_tables_;  // lower-case names, perhaps also of dropped tables
+};
+
+}  // namespace rqlite::sqlite

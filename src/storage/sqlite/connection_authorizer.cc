@@ -1,0 +1,166 @@
+// What the statements of clients may do: SQLite's authorizer callback, and what it notes.
+#include <sqlite3.h>
+
+#include <algorithm>
+#include <initializer_list>
+#include <string_view>
+
+#include "common/base/text.h"
+#include "storage/sqlite/connection.h"
+#include "storage/sqlite/sql_text.h"
+
+// In src/storage/sqlite/amalgamation/sqlite.c.
+extern "C" const char* rqlite_provider_of(sqlite3* database, const char* table, const char* schema);
+
+namespace rqlite::sqlite {
+namespace {
+
+// Whether `function` returns an address in the process, or takes one to call.
+bool reaches_into_process(std::string_view function) {
+  return equal_ignoring_case(function, "fts3_tokenizer");
+}
+
+bool contains(std::initializer_list<std::string_view> names, std::string_view name) {
+  return std::ranges::any_of(
+      names, [name](std::string_view each) { return equal_ignoring_case(name, each); });
+}
+
+// Tables whose content depends on the connection or the host, and not on the database.
+bool tells_of_process(std::string_view table) {
+  return contains(
+      {"pragma_data_version", "pragma_database_list", "pragma_module_list", "pragma_function_list",
+       "pragma_collation_list", "pragma_busy_timeout", "pragma_cache_size", "pragma_cache_spill",
+       "pragma_mmap_size", "pragma_temp_store", "pragma_temp_store_directory", "pragma_threads",
+       "pragma_lock_status"},
+      table);
+}
+
+// Tables whose content depends on where the rows lie in the file. Members may have equal rows in
+// files of different sizes. What PRAGMA optimize does depends on earlier statements of the
+// connection.
+bool tells_of_layout(std::string_view table) {
+  return contains({"pragma_page_count", "pragma_freelist_count", "pragma_optimize", "dbstat"},
+                  table);
+}
+
+// Tables that the planner reads: the schema, and statistics.
+bool informs_planner(std::string_view table) {
+  return equal_ignoring_case(table.substr(0, 7), "sqlite_") &&
+         !equal_ignoring_case(table, "sqlite_sequence");
+}
+
+// Whether members with equal rows may have different values in the column.
+bool is_local_column(std::string_view table, std::string_view column) {
+  if (informs_planner(table)) return equal_ignoring_case(column, "rootpage");
+  return tells_of_process(table) || tells_of_layout(table) ||
+         contains({"pragma_compile_options", "pragma_integrity_check", "pragma_quick_check",
+                   "pragma_schema_version", "pragma_max_page_count", "pragma_query_only"},
+                  table);
+}
+
+}  // namespace
+
+int Connection::authorize_pragma(const char* schema, std::string_view name, const char* value) {
+  const bool has_value = value != nullptr;
+  if (is_forbidden_pragma(name, has_value)) return SQLITE_DENY;
+  const bool is_setting = has_value && !leaves_session_alone(name);
+  if (!is_setting) return SQLITE_OK;
+  if (settings_ignored_) return SQLITE_IGNORE;
+  if (vfs_ != nullptr) {
+    // A guarded transaction is a whole request, which starts again on a new connection.
+    const bool may_be_undone = !is_autocommit() && !transaction_guarded_;
+    internal_ = true;
+    settings_.note({settings_changed_, schema, name, value}, may_be_undone ? database_ : nullptr);
+    internal_ = false;
+  }
+  settings_changed_++;
+  setting_changed_ = true;
+  return SQLITE_OK;
+}
+
+int Connection::authorize(int action, const char* first, const char* second, const char* schema) {
+  if (internal_) return SQLITE_OK;
+  if (text_only_) return action == SQLITE_PRAGMA ? SQLITE_IGNORE : SQLITE_OK;
+  switch (action) {
+    case SQLITE_ATTACH:
+    case SQLITE_DETACH:
+      return vacuum_allowed_ ? SQLITE_OK : SQLITE_DENY;
+    case SQLITE_TRANSACTION:
+      // An extension function may run SQL, but must not end the transaction that others share with
+      // it. VACUUM has its own transactions.
+      return (transaction_guarded_ || is_nested()) && !vacuum_allowed_ ? SQLITE_DENY : SQLITE_OK;
+    case SQLITE_SAVEPOINT:
+      return is_nested() && equal_ignoring_case(second, kRequestSavepoint) ? SQLITE_DENY
+                                                                           : SQLITE_OK;
+    case SQLITE_FUNCTION:
+      reads_local_ |= contains({"sqlite_compileoption_get", "sqlite_compileoption_used"}, second);
+      local_read_ |= reads_local_;
+      return reaches_into_process(second) ? SQLITE_DENY : SQLITE_OK;
+    case SQLITE_READ: {
+      const char* provider = rqlite_provider_of(database_, first, schema);
+      reads_local_ |= is_local_column(provider, second == nullptr ? "" : second);
+      local_read_ |= reads_local_;
+      const char* table = judges_by_name_ ? first : provider;
+      if (tells_of_process(table)) reads_own_ = "what only this connection knows";
+      if (layout_hidden_ && tells_of_layout(table)) reads_own_ = "what differs between members";
+      return SQLITE_OK;
+    }
+    case SQLITE_PRAGMA:
+      return authorize_pragma(schema, first, second);
+    case SQLITE_CREATE_TEMP_INDEX:
+    case SQLITE_CREATE_TEMP_TABLE:
+    case SQLITE_CREATE_TEMP_TRIGGER:
+    case SQLITE_CREATE_TEMP_VIEW:
+      temporary_object_made_ = true;
+      return SQLITE_OK;
+    case SQLITE_CREATE_VTABLE:
+      temporary_object_made_ |= schema != nullptr && std::string_view(schema) == "temp";
+      virtual_tables_.insert(to_lower(first));
+      virtual_table_written_ = true;
+      return SQLITE_OK;
+    case SQLITE_DROP_VTABLE:
+      virtual_table_written_ = true;
+      return SQLITE_OK;
+    case SQLITE_ALTER_TABLE:
+      virtual_tables_known_ = false;  // it may rename a virtual table
+      return SQLITE_OK;
+    case SQLITE_ANALYZE:
+      // It writes its statistics without asking. Those in memory would outlive a rollback.
+      schema_changed_ = true;
+      return SQLITE_OK;
+    case SQLITE_INSERT:
+    case SQLITE_UPDATE:
+    case SQLITE_DELETE:
+      if (!writes_) first_written_ = first;
+      writes_ = true;
+      if (!virtual_tables_.empty() && virtual_tables_.contains(to_lower(first))) {
+        virtual_table_written_ = true;
+      }
+      if (informs_planner(first)) schema_changed_ = true;
+      return SQLITE_OK;
+    default:
+      return SQLITE_OK;
+  }
+}
+
+int Connection::limit_values(int bytes_max) {
+  return sqlite3_limit(database_, SQLITE_LIMIT_LENGTH, bytes_max);
+}
+
+bool Connection::is_nested() const {
+  if (stepping_ == nullptr) return false;
+  // On the first step of a statement, SQLite may prepare it again. Statements that control
+  // transactions call no functions.
+  switch (shape_of(sqlite3_sql(stepping_)).first) {
+    case Keyword::kBegin:
+    case Keyword::kCommit:
+    case Keyword::kRollback:
+    case Keyword::kSavepoint:
+    case Keyword::kRelease:
+      return false;
+    default:
+      return true;
+  }
+}
+
+}  // namespace rqlite::sqlite

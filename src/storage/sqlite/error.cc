@@ -1,0 +1,82 @@
+#include "storage/sqlite/error.h"
+
+#include <sqlite3.h>
+
+// In src/storage/sqlite/amalgamation/sqlite.c.
+extern "C" int rqlite_take_out_of_memory();
+
+namespace rqlite::sqlite {
+namespace {
+
+Fault fault_of(int extended, int system_error, bool cannot_write,
+               const EntryVfs::Trouble& trouble) {
+  switch (extended & 0xff) {
+    case SQLITE_OK:
+    case SQLITE_ROW:
+    case SQLITE_DONE:
+      return Fault::kNone;
+    case SQLITE_INTERRUPT:
+      return Fault::kInterrupt;
+    case SQLITE_READONLY:
+      return cannot_write ? Fault::kStorage : Fault::kReadOnly;
+    case SQLITE_BUSY:
+    case SQLITE_PROTOCOL:
+      return Fault::kBusy;
+    case SQLITE_FULL:
+      if (trouble.temporary_file) return Fault::kTemporary;
+      return trouble.disk_full ? Fault::kDiskFull : Fault::kStatement;
+    case SQLITE_IOERR:
+    case SQLITE_CANTOPEN:
+      if (trouble.temporary_file || extended == SQLITE_IOERR_GETTEMPPATH) return Fault::kTemporary;
+      return trouble.disk_full || is_no_room(system_error) ? Fault::kDiskFull : Fault::kStorage;
+    case SQLITE_NOMEM:
+      return rqlite_take_out_of_memory() != 0 ? Fault::kStorage : Fault::kStatement;
+    case SQLITE_CORRUPT:
+      return extended == SQLITE_CORRUPT ? Fault::kStorage : Fault::kStatement;
+    case SQLITE_NOTADB:
+    case SQLITE_NOLFS:
+      return Fault::kStorage;
+    default:
+      return Fault::kStatement;
+  }
+}
+
+}  // namespace
+
+Error error_of(sqlite3* database, int code, const std::optional<EntryVfs::Trouble>& trouble) {
+  const int primary = code & 0xff;
+  if (primary == SQLITE_OK || primary == SQLITE_ROW || primary == SQLITE_DONE) return {};
+  const int extended = database != nullptr ? sqlite3_extended_errcode(database) : code;
+  const int system_error = database != nullptr ? sqlite3_system_errno(database) : 0;
+  const int known = (extended & 0xff) == primary ? extended : code;
+  // An extension's tables may be read-only in a writable file.
+  const bool cannot_write =
+      trouble.has_value() && database != nullptr &&
+      (known != SQLITE_READONLY || sqlite3_db_readonly(database, "main") == 1);
+  const bool is_about_file = primary == SQLITE_IOERR || primary == SQLITE_CANTOPEN;
+  return {fault_of(known, system_error, cannot_write, trouble.value_or(EntryVfs::Trouble())),
+          database != nullptr ? sqlite3_errmsg(database) : sqlite3_errstr(code),
+          primary == SQLITE_CONSTRAINT && known != SQLITE_CONSTRAINT_DATATYPE,
+          {known, is_about_file ? system_error : 0}};
+}
+
+Status status_of(const Error& error, const std::string& what) {
+  switch (error.fault) {
+    case Fault::kNone:
+      return {};
+    case Fault::kInterrupt:
+    case Fault::kBusy:
+      return {Code::kUnavailable, what + ": " + error.text};
+    case Fault::kDiskFull:
+      return {Code::kDiskFull, what + ": disk is full"};
+    case Fault::kTemporary:
+      return {Code::kUnavailable, what + ": a temporary file cannot be written: " + error.text};
+    case Fault::kStatement:
+    case Fault::kReadOnly:
+    case Fault::kStorage:
+      return {Code::kFailed, what + ": " + error.text};
+  }
+  return {Code::kFailed, what};
+}
+
+}  // namespace rqlite::sqlite

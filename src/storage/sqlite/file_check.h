@@ -1,0 +1,40 @@
+#pragma once
+
+#include <string>
+
+#include "common/base/file_system.h"
+#include "common/base/status.h"
+#include "storage/sqlite/extensions.h"
+
+namespace rqlite::sqlite {
+
+// How much of a file check_file() reads.
+enum class CheckDepth {
+  // The header, and whether the file is at least as long as the header says.
+  kHeader,
+  // Every page and every record of the tables: PRAGMA quick_check. Reads the file once, a gigabyte
+  // in two seconds.
+  kPages,
+  // Also each index against its table: PRAGMA integrity_check. Ten times slower. An index that does
+  // not match its table goes unnoticed until a row is deleted, which then fails on every member as
+  // damage to the file. So use this for data from outside.
+  kIndexes,
+};
+
+// Checks that the file at `path` is a complete and sound SQLite database that can replace another
+// one: it has the exact size, and no page or schema that SQLite would fail on, as far as SQLite's
+// own check detects that (3.40 misses an index entry with extra bytes). Both journal modes are
+// accepted. Needs only the file itself, leaves nothing beside it and does not change it. Its schema
+// is not trusted, but may use `extensions`. Blocks while it reads; uses about 2 MiB of memory and a
+// little for each page. Nothing may write to the file meanwhile.
+//
+// kInvalid: the data is invalid, and a one-line text, "invalid SQLite data: ...", says why. This
+// includes a schema that needs a missing function or collation. Any other code: this node could not
+// read the file.
+//
+// `base_vfs` must see the same files as `files`; null is the operating system's.
+Status check_file(FileSystem& files, const std::string& path,
+                  CheckDepth depth = CheckDepth::kIndexes, const char* base_vfs = nullptr,
+                  const Extensions& extensions = {});
+
+}  // namespace rqlite::sqlite

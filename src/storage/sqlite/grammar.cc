@@ -1,0 +1,150 @@
+#include "storage/sqlite/grammar.h"
+
+#include <algorithm>
+#include <initializer_list>
+#include <utility>
+
+#include "common/base/text.h"
+
+// In src/storage/sqlite/amalgamation/grammar.c.
+extern "C" long long rqlite_next_token(const char* text, int* kind, int* other_kind);
+extern "C" int rqlite_parse_token(unsigned short* states, int size, int capacity, int kind);
+
+namespace rqlite::sqlite {
+namespace {
+
+constexpr int kEndOfText = 0;
+
+int kind_of_word(const char* word) {
+  int kind = 0;
+  int other_kind = 0;
+  rqlite_next_token(word, &kind, &other_kind);
+  return kind;
+}
+
+// Gives the parser a token. Returns whether it fits.
+bool shift(std::vector<std::uint16_t>& states, int kind) {
+  constexpr int kGrowthMax = 16;  // by rules without a token
+  if (states.empty()) return false;
+  const int size = static_cast<int>(states.size());
+  states.resize(states.size() + kGrowthMax);
+  const int after = rqlite_parse_token(states.data(), size, size + kGrowthMax, kind);
+  states.resize(static_cast<std::size_t>(std::max(after, 0)));
+  return after != 0;
+}
+
+bool is_one_of(std::string_view word, std::initializer_list<std::string_view> words) {
+  return std::ranges::any_of(
+      words, [word](std::string_view each) { return equal_ignoring_case(word, each); });
+}
+
+}  // namespace
+
+template <typename Use>
+void Grammar::read(std::string_view lines, const Use& use) {
+  // What an open token had so far does not matter.
+  std::string text = std::exchange(opening_, "");
+  text.append(lines).append("\n");
+  std::ranges::replace(text, '\0', '\1');  // no token either, but not the end of the text
+  for (std::size_t at = 0; at < text.size();) {
+    Token token;
+    const auto length =
+        static_cast<std::size_t>(rqlite_next_token(&text[at], &token.kind, &token.other_kind));
+    token.text = std::string_view(text).substr(at, length);
+    at += length;
+    if (at == text.size() && token.text.starts_with("/*")) {
+      opening_ = "/* ";
+    } else if (at == text.size() && token.kind != 0) {
+      opening_ = token.text.substr(token.text.find_first_of("'\"`["), 1);
+      has_tokens_ = true;
+    } else if (token.kind != 0 && !use(token)) {
+      return;
+    }
+  }
+}
+
+void Grammar::add(std::string_view lines) {
+  read(lines, [this](const Token& token) {
+    if (add_token(token)) statement_ = {};
+    return true;
+  });
+}
+
+Grammar::Fit Grammar::fit_of(std::string_view lines) const {
+  Grammar trial = *this;
+  std::size_t fitting = 0;
+  trial.read(lines, [&](const Token& token) {
+    if (token.text == ";" && trial.statement_.tokens == 0) return false;
+    const bool ends = trial.add_token(token);
+    if (!trial.is_broken()) fitting++;
+    return !ends && !trial.is_broken();
+  });
+  // A quoted text that is still open fits where any does.
+  if (!trial.opening_.empty() && trial.opening_.front() != '/') {
+    if (shift(trial.statement_.states, kind_of_word("\"name\""))) fitting++;
+  }
+  return fitting == 0 ? Fit::kNothing : trial.is_broken() ? Fit::kPart : Fit::kAll;
+}
+
+bool Grammar::add_token(const Token& token) {
+  has_tokens_ = true;
+  Statement& it = statement_;
+  const bool is_semicolon = token.text == ";";
+  const bool ends = is_semicolon && (!it.is_trigger || it.is_after_body);
+  if (token.text == "(") it.parentheses++;
+  if (token.text == ")") it.parentheses--;
+  if (it.parentheses == 0) note_word(token.text);
+  it.is_after_end = equal_ignoring_case(token.text, "end");
+  it.is_after_body = it.is_after_end && it.is_after_semicolon;
+  it.is_after_semicolon = is_semicolon;
+  parse(token);
+  it.tokens++;
+  return ends;
+}
+
+void Grammar::note_word(std::string_view word) {
+  Statement& it = statement_;
+  if (it.is_in_head) {
+    it.is_trigger = it.tokens > 0 && equal_ignoring_case(word, "trigger");
+    it.is_in_head = is_one_of(word, {"explain", "query", "plan", "create", "temp", "temporary"});
+  }
+  if (it.tokens == 0) it.begins_with_with = equal_ignoring_case(word, "with");
+  if (it.tokens == 0 || it.begins_with_with) {
+    it.changes_rows = it.changes_rows || is_one_of(word, {"update", "delete"});
+  }
+  if (!it.changes_rows) return;
+  it.has_where = it.has_where || equal_ignoring_case(word, "where");
+  // The server adds these clauses to SQLite's grammar (limited_change.h), as a SELECT has them.
+  if (is_one_of(word, {"order", "limit"}) && is_complete()) {
+    States selects{0};
+    shift(selects, kind_of_word("SELECT"));
+    shift(selects, kind_of_word("1"));
+    if (States as_it_is = it.states; !shift(as_it_is, kind_of_word(std::string(word).c_str()))) {
+      it.states = std::move(selects);
+    }
+  }
+}
+
+void Grammar::parse(const Token& token) {
+  States& states = statement_.states;
+  if (token.other_kind == token.kind) {
+    shift(states, token.kind);
+  } else if (States before = states; !shift(states, token.kind)) {
+    states = std::move(before);
+    shift(states, token.other_kind);
+  }
+}
+
+bool Grammar::is_complete() const {
+  static const int kSemicolon = kind_of_word(";");
+  States states = statement_.states;
+  return statement_.tokens > 0 && opening_.empty() && shift(states, kSemicolon) &&
+         shift(states, kEndOfText);
+}
+
+bool Grammar::is_inside() const {
+  return !opening_.empty() || statement_.parentheses > 0 ||
+         (statement_.is_trigger && !statement_.is_after_end);
+}
+
+}  // namespace rqlite::sqlite

@@ -1,0 +1,176 @@
+#include "storage/sqlite/meter.h"
+
+#include <fmt/format.h>
+#include <sqlite3.h>
+
+#include <chrono>
+#include <utility>
+
+#include "common/base/check.h"
+#include "common/base/file_system.h"
+
+// In src/storage/sqlite/amalgamation/meter.c.
+extern "C" RqliteMeter* rqlite_meter(sqlite3* database);
+
+namespace rqlite::sqlite {
+namespace {
+
+// Half of the range, so that no sum overflows.
+constexpr std::int64_t kUnlimited = INT64_MAX / 2;
+
+std::int64_t limit_of(std::uint64_t amount) {
+  return amount == 0 ? kUnlimited
+                     : static_cast<std::int64_t>(std::min<std::uint64_t>(amount, kUnlimited));
+}
+
+std::uint64_t measure_steps_per_second() {
+  // Runs this short are seldom preempted, and the quickest one counts.
+  constexpr int kRuns = 8;
+  constexpr const char* kCount =
+      "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 5000) "
+      "SELECT count(*) FROM n";
+  // A slower result would be that of an overloaded machine, which may be quick again later.
+  double best = 100e6;
+  sqlite3* database = nullptr;
+  CHECK(sqlite3_open(":memory:", &database) == SQLITE_OK);
+  Meter meter(database);
+  meter.set_counting(true);
+  for (int i = 0; i < kRuns; i++) {
+    meter.start({});
+    const auto began = std::chrono::steady_clock::now();
+    CHECK(sqlite3_exec(database, kCount, nullptr, nullptr, nullptr) == SQLITE_OK);
+    const std::chrono::duration<double> took = std::chrono::steady_clock::now() - began;
+    if (took.count() > 0) {
+      best = std::max(best, static_cast<double>(meter.steps_used()) / took.count());
+    }
+  }
+  sqlite3_close(database);
+  return static_cast<std::uint64_t>(best);
+}
+
+}  // namespace
+
+Meter::Meter(sqlite3* database) : database_(database), counters_(*rqlite_meter(database)) {
+  start({});
+}
+
+void Meter::set_budget(const Budget& budget) {
+  if (budget.value_bytes() != budget_.value_bytes()) {
+    sqlite3_limit(database_, SQLITE_LIMIT_LENGTH, static_cast<int>(budget.value_bytes()));
+  }
+  budget_ = budget;
+}
+
+void Meter::start(const Budget& budget) {
+  set_budget(budget);
+  result_bytes_left_ = budget.result_bytes();
+  counters_.stop = kRqliteMeterRuns;
+  // Most requests end before their first check.
+  constexpr std::int64_t kStepsToFirstCheck = 4096;
+  counters_.steps_to_check = std::min(limit_of(budget.steps), kStepsToFirstCheck);
+  counters_.steps_after_check = limit_of(budget.steps) - counters_.steps_to_check;
+  counters_.disk_bytes_max = limit_of(budget.disk_bytes);
+  counters_.disk_bytes = 0;
+  counters_.database_bytes = 0;
+  counters_.memory_bytes_max = budget.memory_bytes == 0 ? 0 : limit_of(budget.memory_bytes);
+  counters_.charges_rewrites = budget.charges_rewrites ? 1 : 0;
+  limit_compiling(budget.memory_bytes);
+  other_ = {counters_, result_bytes_left_};
+}
+
+void Meter::limit_compiling(std::uint64_t bytes) {
+  // SQLite's modules prepare statements when they are first used, which must never fail.
+  constexpr std::int64_t kBytesMin = 1 << 20;
+  // The count leaves out a good part of SQLite's allocations, and the allocator keeps these small
+  // blocks for the thread afterwards.
+  constexpr int kMargin = 4;
+  counters_.compile_bytes_max = bytes == 0 ? 0 : std::max(limit_of(bytes) / kMargin, kBytesMin);
+}
+
+void Meter::change_account() {
+  std::swap(counters_, other_.counters);
+  std::swap(result_bytes_left_, other_.result_bytes_left);
+}
+
+void Meter::restore(const State& state) {
+  set_budget(state.budget);
+  counters_ = state.current.counters;
+  result_bytes_left_ = state.current.result_bytes_left;
+  other_ = state.other;
+}
+
+void Meter::interrupt_while(const std::atomic<bool>& flag) {
+  counters_.owner = &flag;
+  counters_.is_interrupted = [](const void* owner) {
+    return static_cast<const std::atomic<bool>*>(owner)->load() ? 1 : 0;
+  };
+}
+
+std::uint64_t Meter::steps_used() const {
+  return static_cast<std::uint64_t>(limit_of(budget_.steps) - counters_.steps_after_check -
+                                    counters_.steps_to_check);
+}
+
+Meter::Limit Meter::exceeded() const {
+  switch (counters_.stop) {
+    case kRqliteMeterSteps:
+      return Limit::kSteps;
+    case kRqliteMeterDisk:
+      return Limit::kDisk;
+    case kRqliteMeterMemory:
+      return Limit::kMemory;
+    case kRqliteMeterRuns:
+    case kRqliteMeterInterrupted:
+      break;
+  }
+  return Limit::kNone;
+}
+
+Error Meter::excess() const {
+  const auto error = [](std::string text) { return Error{Fault::kStatement, std::move(text)}; };
+  switch (exceeded()) {
+    case Limit::kSteps:
+      return error(
+          fmt::format("execute timeout: the request exceeds its limit of {} steps (-write-timeout)",
+                      budget_.steps));
+    case Limit::kDisk:
+      return error(fmt::format("disk is full: the request exceeds its limit of {} of disk space",
+                               format_bytes(budget_.disk_bytes)));
+    case Limit::kMemory:
+      return error(fmt::format("out of memory: the request exceeds its limit of {} for values",
+                               format_bytes(budget_.memory_bytes)));
+    case Limit::kNone:
+      break;
+  }
+  return {};
+}
+
+void Meter::explain(Error& error) const {
+  const bool is_of_node = error.fault != Fault::kStatement && error.fault != Fault::kInterrupt;
+  if (counters_.is_on == 0 || is_of_node) return;
+  if (counters_.stop == kRqliteMeterInterrupted) {
+    error = {Fault::kInterrupt, "interrupted"};
+  } else if (exceeded() != Limit::kNone) {
+    error = excess();
+  } else if (error.text == sqlite3_errstr(SQLITE_TOOBIG) &&
+             budget_.value_bytes() < Budget::kValueBytesMax) {
+    error.text += fmt::format(": the memory sets a limit of {} for a value or a row",
+                              format_bytes(budget_.value_bytes()));
+  }
+}
+
+Error Meter::take_compile_excess() {
+  if (std::exchange(counters_.has_compiled_too_much, 0) == 0) return {};
+  return {
+      .fault = Fault::kStatement,
+      .text = fmt::format("out of memory: the statement exceeds the limit of {} for compiling",
+                          format_bytes(static_cast<std::uint64_t>(counters_.compile_bytes_max))),
+      .codes = kTooBigError};
+}
+
+std::uint64_t steps_per_second() {
+  static const std::uint64_t kMeasured = measure_steps_per_second();
+  return kMeasured;
+}
+
+}  // namespace rqlite::sqlite

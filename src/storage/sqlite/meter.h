@@ -1,0 +1,87 @@
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+
+#include "storage/sqlite/amalgamation/meter.h"
+#include "storage/sqlite/budget.h"
+#include "storage/sqlite/error.h"
+
+struct sqlite3;
+
+namespace rqlite::sqlite {
+
+// Holds the statements of clients on one connection to a budget. amalgamation/meter.c does the
+// counting, and has its rules.
+//
+// A statement that exceeds the budget fails like one that is interrupted: if it writes, SQLite
+// rolls back the whole transaction. All later statements fail, until the next start().
+//
+// Threads: that of the connection.
+class Meter {
+ public:
+  enum class Limit { kNone, kSteps, kDisk, kMemory };
+
+  // `database` must outlive *this. There is no budget until start().
+  explicit Meter(sqlite3* database);
+
+  // Begins to count from zero.
+  void start(const Budget& budget);
+  // Whether the statement that steps next counts. Those of the server do not.
+  void set_counting(bool counts) { counters_.is_on = counts ? 1 : 0; }
+  // Statements that count fail with Fault::kInterrupt while `flag` is set. It must outlive *this.
+  void interrupt_while(const std::atomic<bool>& flag);
+
+  // Limits only the memory for preparing a statement, on a connection that has no budgets.
+  void limit_compiling(std::uint64_t bytes);
+
+  // Work that differs between members has an account of its own, with the same budget. Each call
+  // changes to the other account.
+  void change_account();
+
+  [[nodiscard]] std::uint64_t steps_used() const;
+  // The limit that a statement has exceeded since start().
+  [[nodiscard]] Limit exceeded() const;
+  // The error of that statement, and of all later ones. Ok if there was none.
+  [[nodiscard]] Error excess() const;
+  // Makes the error of a statement name its cause, if that is the budget or an interrupt. SQLite's
+  // modules report these in their own words.
+  void explain(Error& error) const;
+  // The error of the last call into SQLite, if that failed at the limit for preparing. Else ok.
+  [[nodiscard]] Error take_compile_excess();
+
+  // For the rows that the request returns.
+  [[nodiscard]] std::uint64_t result_bytes_left() const { return result_bytes_left_; }
+  void add_result_bytes(std::uint64_t bytes) {
+    result_bytes_left_ -= std::min(bytes, result_bytes_left_);
+  }
+  [[nodiscard]] const Budget& budget() const { return budget_; }
+
+  struct Account {
+    RqliteMeter counters{};
+    std::uint64_t result_bytes_left = 0;
+  };
+  // For a request that goes back to an earlier statement.
+  struct State {
+    Budget budget;
+    Account current;
+    Account other;
+  };
+  [[nodiscard]] State state() const { return {budget_, {counters_, result_bytes_left_}, other_}; }
+  void restore(const State& state);
+
+ private:
+  void set_budget(const Budget& budget);
+
+  sqlite3* const database_;
+  RqliteMeter& counters_;
+  Budget budget_;
+  std::uint64_t result_bytes_left_ = 0;
+  Account other_;
+};
+
+// How many steps this machine makes in a second, in a statement whose steps are quick. The first
+// call takes some milliseconds. Thread-safe.
+std::uint64_t steps_per_second();
+
+}  // namespace rqlite::sqlite

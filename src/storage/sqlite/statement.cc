@@ -1,0 +1,172 @@
+#include "storage/sqlite/statement.h"
+
+#include <sqlite3.h>
+
+#include <utility>
+
+#include "storage/sqlite/connection.h"
+#include "storage/sqlite/randomness.h"
+
+// In src/storage/sqlite/amalgamation/sqlite.c.
+extern "C" int rqlite_has_short_steps(sqlite3_stmt* statement);
+extern "C" int rqlite_has_loop(sqlite3_stmt* statement);
+
+namespace rqlite::sqlite {
+
+Statement::~Statement() { sqlite3_finalize(statement_); }
+
+Statement::Statement(Statement&& other) noexcept
+    : connection_(other.connection_),
+      statement_(std::exchange(other.statement_, nullptr)),
+      is_local_(other.is_local_),
+      table_(std::move(other.table_)) {}
+
+Statement& Statement::operator=(Statement&& other) noexcept {
+  std::swap(connection_, other.connection_);
+  std::swap(statement_, other.statement_);
+  std::swap(is_local_, other.is_local_);
+  std::swap(table_, other.table_);
+  return *this;
+}
+
+bool Statement::is_read_only() const { return sqlite3_stmt_readonly(statement_) != 0; }
+
+bool Statement::has_short_steps() const { return rqlite_has_short_steps(statement_) != 0; }
+
+std::size_t Statement::memory_bytes() const {
+  return static_cast<unsigned>(sqlite3_stmt_status(statement_, SQLITE_STMTSTATUS_MEMUSED, 0));
+}
+
+bool Statement::has_loop() const { return rqlite_has_loop(statement_) != 0; }
+
+int Statement::parameter_count() const { return sqlite3_bind_parameter_count(statement_); }
+
+std::string_view Statement::parameter_name(int index) const {
+  const char* name = sqlite3_bind_parameter_name(statement_, index);
+  return name == nullptr ? std::string_view() : name;
+}
+
+Error Statement::bind(int index, const ValueView& value) {
+  int code = SQLITE_OK;
+  // A null pointer would bind NULL, not an empty text or blob.
+  const char* bytes = value.bytes.data() == nullptr ? "" : value.bytes.data();
+  switch (value.type) {
+    case ValueType::kNull:
+      code = sqlite3_bind_null(statement_, index);
+      break;
+    case ValueType::kInteger:
+      code = sqlite3_bind_int64(statement_, index, value.integer);
+      break;
+    case ValueType::kReal:
+      code = sqlite3_bind_double(statement_, index, value.real);
+      break;
+    case ValueType::kText:
+      code = sqlite3_bind_text64(statement_, index, bytes, value.bytes.size(), SQLITE_STATIC,
+                                 SQLITE_UTF8);
+      break;
+    case ValueType::kBlob:
+      code = sqlite3_bind_blob64(statement_, index, bytes, value.bytes.size(), SQLITE_STATIC);
+      break;
+  }
+  return connection_->error_of(code);
+}
+
+void Statement::clear_bindings() { sqlite3_clear_bindings(statement_); }
+
+Statement::Step Statement::step(Error& error) {
+  if (is_local_ && connection_->locality_ == Connection::Locality::kShared) {
+    connection_->locality_ = Connection::Locality::kLocal;
+    connection_->change_account();
+  }
+  sqlite3_stmt* const outer = std::exchange(connection_->stepping_, statement_);
+  const RandomnessScope randomness(connection_->vfs_ == nullptr ? nullptr : &connection_->random_);
+  ChangeCapture* const capture = connection_->capture_;
+  if (capture != nullptr) capture->before_step(statement_);
+  connection_->meter_->set_counting(!connection_->internal_);
+  sqlite3* const database = connection_->database_;
+  TableWrites* const writes = table_.empty() ? nullptr : connection_->table_writes_;
+  if (writes != nullptr && sqlite3_stmt_busy(statement_) == 0) {
+    writes->begin_statement(table_, sqlite3_total_changes64(database));
+  }
+  const int code = sqlite3_step(statement_);
+  if (writes != nullptr && code == SQLITE_DONE) {
+    writes->end_statement(sqlite3_changes64(database), sqlite3_total_changes64(database));
+  }
+  connection_->stepping_ = outer;
+  if (capture != nullptr && code != SQLITE_ROW) {
+    capture->after_step(statement_, code != SQLITE_DONE);
+  }
+  if (code == SQLITE_ROW) return Step::kRow;
+  if (code == SQLITE_DONE) return Step::kDone;
+  error = connection_->error_of(code);
+  connection_->meter_->explain(error);
+  return Step::kError;
+}
+
+void Statement::reset() { sqlite3_reset(statement_); }
+
+std::string_view Statement::sql() const { return sqlite3_sql(statement_); }
+
+int Statement::column_count() const { return sqlite3_column_count(statement_); }
+
+std::string Statement::column_name(int column) const {
+  const char* name = sqlite3_column_name(statement_, column);
+  return name == nullptr ? "" : name;
+}
+
+std::string Statement::qualified_column_name(int column) const {
+  const char* table = sqlite3_column_table_name(statement_, column);
+  return (table == nullptr ? std::string() : std::string(table) + ".") + column_name(column);
+}
+
+std::string Statement::declared_type(int column) const {
+  const char* type = sqlite3_column_decltype(statement_, column);
+  return type == nullptr ? "" : type;
+}
+
+ValueView Statement::column(int column) const {
+  ValueView value;
+  read_column(column, value);
+  return value;
+}
+
+void Statement::read_row(std::span<ValueView> row) const {
+  for (std::size_t i = 0; i < row.size(); i++) read_column(static_cast<int>(i), row[i]);
+}
+
+// Sets only the members that `to.type` needs. Copying a whole value that was written a moment ago
+// would wait until the writes are done, which takes longer than reading the value.
+void Statement::read_column(int column, ValueView& to) const {
+  // An unprotected value, which is safe because only one thread at a time uses a connection.
+  // Fetching it once saves a lookup in each of the calls below.
+  sqlite3_value* value = sqlite3_column_value(statement_, column);
+  to.bytes = {};
+  switch (sqlite3_value_type(value)) {
+    case SQLITE_INTEGER:
+      to.type = ValueType::kInteger;
+      to.integer = sqlite3_value_int64(value);
+      return;
+    case SQLITE_FLOAT:
+      to.type = ValueType::kReal;
+      to.real = sqlite3_value_double(value);
+      return;
+    case SQLITE_TEXT: {
+      const auto* text = reinterpret_cast<const char*>(sqlite3_value_text(value));
+      to.type = ValueType::kText;
+      // Null: there is no memory, and the next step fails.
+      if (text != nullptr) to.bytes = {text, static_cast<std::size_t>(sqlite3_value_bytes(value))};
+      return;
+    }
+    case SQLITE_BLOB: {
+      const auto* blob = static_cast<const char*>(sqlite3_value_blob(value));
+      const auto size = static_cast<std::size_t>(sqlite3_value_bytes(value));
+      to.type = ValueType::kBlob;
+      to.bytes = blob == nullptr ? BytesView("") : BytesView(blob, size);
+      return;
+    }
+    default:
+      to.type = ValueType::kNull;
+  }
+}
+
+}  // namespace rqlite::sqlite

@@ -1,0 +1,156 @@
+#include "tools/csv/table_file.h"
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include "tools/csv/encoding_detector.h"
+#include "tools/csv/file_kind.h"
+#include "tools/csv/separator.h"
+
+namespace rqlite::csv {
+namespace {
+
+constexpr std::size_t kPieceBytes = 1 << 20;
+
+// Reads the piece of `file` at `offset` into `piece`; it is empty at the end.
+Status read_piece(File& file, std::uint64_t offset, Bytes& piece) {
+  piece.resize(kPieceBytes);
+  const Result<std::size_t> got = file.read(offset, piece.data(), piece.size());
+  piece.resize(got.ok() ? *got : 0);
+  return got.status();
+}
+
+// Decodes a file piece by piece.
+class Text {
+ public:
+  Text(File& file, const Survey& survey, std::function<Status(std::uint64_t bytes)> on_read)
+      : file_(file),
+        offset_(survey.mark_bytes),
+        decoder_(survey.encoding),
+        can_fail_(survey.encoding != Encoding::kUtf8),
+        on_read_(std::move(on_read)) {}
+
+  Status append_to(Bytes& to) {
+    const std::size_t before = to.size();
+    while (to.size() == before) {
+      RETURN_IF_ERROR(read_piece(file_, offset_, piece_));
+      if (piece_.empty()) return decoder_.finish();
+      offset_ += piece_.size();
+      RETURN_IF_ERROR(on_read_(offset_));
+      const Status status = decoder_.decode(piece_, to);
+      if (can_fail_) {
+        const auto begin = to.begin() + static_cast<std::ptrdiff_t>(before);
+        line_ += static_cast<std::uint64_t>(std::count(begin, to.end(), '\n'));
+      }
+      if (status.code() == Code::kInvalid) {
+        return status.with_context("line " + std::to_string(line_));
+      }
+      RETURN_IF_ERROR(status);
+    }
+    return {};
+  }
+
+ private:
+  File& file_;
+  std::uint64_t offset_;
+  TextDecoder decoder_;
+  const bool can_fail_;     // UTF-8 was checked before
+  std::uint64_t line_ = 1;  // where the decoded text ends, if it can fail
+  Bytes piece_;
+  const std::function<Status(std::uint64_t bytes)> on_read_;
+};
+
+bool contains(const std::vector<std::string>& texts, std::string_view text) {
+  return std::ranges::find(texts, text) != texts.end();
+}
+
+std::size_t most_frequent_size(const std::vector<std::vector<std::string>>& rows) {
+  std::map<std::size_t, std::size_t> counts;
+  for (const auto& row : rows) {
+    const bool is_blank = std::ranges::all_of(row, &std::string::empty);
+    if (!is_blank) counts[row.size()]++;
+  }
+  const auto most =
+      std::ranges::max_element(counts, {}, &std::pair<const std::size_t, std::size_t>::second);
+  return most == counts.end() ? 0 : most->first;
+}
+
+}  // namespace
+
+Result<TableFile> TableFile::open(std::unique_ptr<File> file, Known known,
+                                  const std::function<Status(std::uint64_t bytes)>& on_read) {
+  TableFile table(std::move(file));
+  const Result<std::uint64_t> size = table.file_->size();
+  if (!size.ok()) return size.error();
+  table.bytes_ = *size;
+  RETURN_IF_ERROR(table.find_encoding(known.encoding));
+  RETURN_IF_ERROR(table.find_separator(known.separator));
+  RETURN_IF_ERROR(table.look_at_rows(known.nulls, on_read));
+  return table;
+}
+
+Status TableFile::find_encoding(std::optional<Encoding> known) {
+  EncodingDetector detector;
+  Bytes piece;
+  for (std::uint64_t offset = 0;; offset += piece.size()) {
+    RETURN_IF_ERROR(read_piece(*file_, offset, piece));
+    if (piece.empty()) break;
+    const std::string kind = offset == 0 ? other_kind(piece) : "";
+    if (!kind.empty()) return invalid(kind);
+    detector.add(piece);
+  }
+  if (known == Encoding::kUtf8) RETURN_IF_ERROR(detector.check_utf8());
+  const Result<EncodingDetector::Found> found = detector.finish();
+  if (!found.ok() && !known) return found.error();
+  survey_.encoding = known.value_or(found.ok() ? found->encoding : Encoding::kUtf8);
+  // A mark of another encoding than the given one is text.
+  if (found.ok() && found->encoding == survey_.encoding) survey_.mark_bytes = found->mark_bytes;
+  if (!known) survey_.encoding_examples = found->examples;
+  return {};
+}
+
+Status TableFile::find_separator(std::optional<char> known) {
+  Bytes start;
+  RETURN_IF_ERROR(Text(*file_, survey_, [](std::uint64_t) { return Status(); }).append_to(start));
+  const std::optional<char> declared = declared_separator(start);
+  survey_.declares_separator = declared.has_value();
+  survey_.separator = known ? *known : declared ? *declared : detect_separator(start);
+  return {};
+}
+
+Status TableFile::look_at_rows(const std::vector<std::string>& nulls,
+                               const std::function<Status(std::uint64_t bytes)>& on_read) {
+  RowReader reader = rows(on_read);
+  Row row;
+  while (true) {
+    const Result<bool> has_row = reader.next(row);
+    if (!has_row.ok()) return has_row.error();
+    if (!*has_row) break;
+    if (survey_.first_rows.size() < kFirstRows) {
+      survey_.first_rows.emplace_back(row.fields.begin(), row.fields.end());
+      look_for_blanks(row);
+    }
+    for (std::size_t i = 0; !nulls.empty() && i < row.fields.size(); i++) {
+      if (!row.are_quoted[i] && contains(nulls, row.fields[i])) survey_.has_plain_null = true;
+    }
+  }
+  survey_.has_blanks_after_separators = fields_after_blank_ > 1 && fields_without_blank_ == 0;
+  survey_.usual_fields = most_frequent_size(survey_.first_rows);
+  survey_.undoubled_quote_line = reader.undoubled_quote_line();
+  return {};
+}
+
+void TableFile::look_for_blanks(const Row& row) {
+  for (std::size_t i = 1; i < row.fields.size(); i++) {
+    if (row.fields[i].empty() || row.are_quoted[i]) continue;
+    (row.fields[i].front() == ' ' ? fields_after_blank_ : fields_without_blank_)++;
+  }
+}
+
+RowReader TableFile::rows(std::function<Status(std::uint64_t bytes)> on_read) const {
+  const auto text = std::make_shared<Text>(*file_, survey_, std::move(on_read));
+  return {[text](Bytes& to) { return text->append_to(to); }, survey_.separator};
+}
+
+}  // namespace rqlite::csv

@@ -1,0 +1,167 @@
+// Commands that write what a node has to a file.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <memory>
+#include <utility>
+
+#include "common/base/secrets.h"
+#include "common/base/text.h"
+#include "tools/output/sql_literal.h"
+#include "tools/shell/commands.h"
+#include "tools/shell/json_node.h"
+#include "tools/shell/session.h"
+#include "tools/shell/words.h"
+#include "tools/terminal/progress_bar.h"
+
+namespace rqlite::shell {
+namespace {
+
+// A file that gets the body of a response.
+class Download {
+ public:
+  // Creates the file if there is none. What it holds stays until the first data arrive.
+  static Result<std::unique_ptr<Download>> create(const std::string& path) {
+    std::FILE* const stream = std::fopen(path.c_str(), "ae");
+    if (stream == nullptr) return status_from_errno("open " + path, errno);
+    return std::make_unique<Download>(path, stream);
+  }
+
+  Download(std::string path, std::FILE* stream) : path_(std::move(path)), stream_(stream) {}
+  ~Download() {
+    if (stream_ != nullptr) (void)std::fclose(stream_);
+  }
+  Download(const Download&) = delete;
+
+  Status write(BytesView data) {
+    if (!has_data_) {
+      // Empties it. What is no file, such as /dev/stdout, opens the same way.
+      stream_ = std::freopen(path_.c_str(), "we", stream_);
+      if (stream_ == nullptr) return status_from_errno("open " + path_, errno);
+      has_data_ = true;
+    }
+    if (std::fwrite(data.data(), 1, data.size(), stream_) == data.size()) return {};
+    return status_from_errno("write " + path_, errno);
+  }
+
+  Status close() {
+    RETURN_IF_ERROR(write({}));  // there may have been no data
+    if (std::fclose(std::exchange(stream_, nullptr)) == 0) return {};
+    return status_from_errno("write " + path_, errno);
+  }
+
+  [[nodiscard]] bool has_data() const { return has_data_; }
+
+ private:
+  const std::string path_;
+  std::FILE* stream_;
+  bool has_data_ = false;
+};
+
+// Writes the response to a GET of `url` to the file.
+Status download(Session& session, std::string url, const std::string& path) {
+  Result<std::unique_ptr<Download>> file = Download::create(path);
+  if (!file.ok()) return file.error();
+  terminal::ProgressBar progress("receiving");
+  const Result<curl::Response> response = session.request_any(
+      {.url = std::move(url),
+       .on_piece = [&](BytesView piece) { return (*file)->write(piece); },
+       .on_progress =
+           [&](const curl::Progress& now) { progress.show(now.received, now.to_receive); }},
+      NodeClient::Limit::kStandstill);
+  progress.clear();
+  if (!response.ok()) {
+    if ((*file)->has_data()) session.console().explain(path + " is incomplete");
+    return response.error();
+  }
+  if (response->status != 200) {
+    session.console().explain(response->body);
+    return {Code::kFailed, "server responded with: " + status_text(response->status)};
+  }
+  return (*file)->close();
+}
+
+// The tables and views of the list `wanted`, which may be in any case, with their exact names.
+Result<std::string> exact_names(Session& session, std::string_view wanted) {
+  std::string exact;
+  for (const std::string& name : split_list(wanted)) {
+    const Result<output::SqlResponse> found = session.query(
+        "SELECT name FROM sqlite_master WHERE type IN ('table', 'view') AND name COLLATE NOCASE "
+        "= " +
+        output::text_literal(name));
+    if (!found.ok()) return found.error();
+    const output::SqlResult& names = found->results.front();
+    if (names.rows() == 0) {
+      return invalid("there is no table or view " + name +
+                     ". If this belongs to the name of the file, put that in quotes");
+    }
+    exact += (exact.empty() ? "" : ",") + std::string(names.cells.front().text);
+  }
+  return exact;
+}
+
+// Appends what `url` of a node returns to the diagnostics.
+Status append_page(Session& session, const std::string& url, StreamSink& to) {
+  const Result<curl::Response> response = session.node().send_to_url({.url = url});
+  if (!response.ok() && response.error().code() == Code::kUnknown) return response.error();
+  const bool has_body = response.ok() && response->status == 200;
+  // Nodes of earlier releases show their whole command line.
+  to.write(without_secrets(
+      fmt::format("\n{}\nURL: {}\nStatus: {}\n\n{}", std::string(41, '='), url,
+                  response.ok() ? status_text(response->status) : response.error().text(),
+                  has_body ? response->body : "")));
+  return {};
+}
+
+}  // namespace
+
+Status back_up(Session& session, const std::string& argument) {
+  if (argument.empty()) return invalid("please specify an output file for the backup");
+  RETURN_IF_ERROR(download(session, "db/backup", single_name(argument)));
+  session.say("backup file written successfully\n");
+  return {};
+}
+
+Status dump_sql(Session& session, const std::string& argument) {
+  if (argument.empty()) return invalid("please specify an output file for the SQL text");
+  std::string_view tables = argument;
+  const std::optional<std::string> file = take_word(tables);
+  std::string url = "db/backup?fmt=sql";
+  if (!trimmed(tables).empty()) {
+    const Result<std::string> names = exact_names(session, tables);
+    if (!names.ok()) return names.error();
+    url += "&tables=" + percent_encode(*names);
+  }
+  RETURN_IF_ERROR(download(session, std::move(url), *file));
+  session.say("SQL text file written successfully\n");
+  return {};
+}
+
+Status dump_system(Session& session, const std::string& argument) {
+  if (argument.empty()) return invalid("please specify an output file for the sysdump");
+  const std::string path = single_name(argument);
+  const std::unique_ptr<std::FILE, int (*)(std::FILE*)> file(std::fopen(path.c_str(), "we"),
+                                                             &std::fclose);
+  if (!file) return status_from_errno("open " + path, errno);
+  Result<curl::Response> response = session.node().send({.url = "nodes"});
+  if (!response.ok()) return response.error();
+  if (response->body.empty()) {
+    session.console().explain("the node responded with " + status_text(response->status));
+    return {Code::kFailed, "EOF"};
+  }
+  const Result<JsonNode> nodes = parse_json(std::move(response->body));
+  if (!nodes.ok()) return nodes.error();
+  StreamSink sink(file.get());
+  for (const JsonMember& each : nodes->members) {
+    const JsonNode* const address = each.value.find("api_addr");
+    if (address == nullptr || address->text.empty()) continue;
+    for (const char* page : {"/status?pretty", "/nodes?pretty", "/readyz", "/debug/vars"}) {
+      RETURN_IF_ERROR(append_page(session, address->text + page, sink));
+    }
+  }
+  sink.flush();
+  return sink.error() == 0 ? Status() : status_from_errno("write " + path, sink.error());
+}
+
+}  // namespace rqlite::shell

@@ -1,0 +1,140 @@
+#include "tools/shell/commands.h"
+
+#include <algorithm>
+#include <array>
+
+#include "common/base/edit_distance.h"
+#include "common/base/text.h"
+
+namespace rqlite::shell {
+namespace {
+
+constexpr std::array kCommands{
+    Command{".backup", ".backup FILE", "Write the database to a SQLite file", back_up,
+            /*copies_data=*/true},
+    Command{".bail", ".bail [on|off]", "Show or set stopping a script at its first error",
+            show_or_set_bail},
+    Command{".blobarray", ".blobarray [on|off]", "Show or set output of BLOBs as byte arrays",
+            show_or_set_blobarray},
+    Command{".boot", ".boot FILE", "Boot a new node from a SQLite file", boot_from,
+            /*copies_data=*/true},
+    Command{".changes", ".changes [on|off]", "Show or set output of the last insert ID",
+            show_or_set_changes},
+    Command{".consistency", ".consistency [none|weak|linearizable|strong]",
+            "Show or set the read consistency of .tables, .indexes and .schema",
+            show_or_set_consistency},
+    Command{".describe", ".describe [TABLE]",
+            "List the columns of a table, or all tables and views", describe_table},
+    Command{".dump", ".dump FILE [TABLE,TABLE...]", "Write the database, or tables, as SQL text",
+            dump_sql, /*copies_data=*/true},
+    Command{".exit", ".exit", "Leave the shell", nullptr},
+    Command{".expvar", ".expvar [KEY]", "Show the counters of the node", show_expvar},
+    Command{".extensions", ".extensions", "List the loaded SQLite extensions", show_extensions},
+    Command{".forcewrites", ".forcewrites [on|off]",
+            "Show or set sending every statement as a write", show_or_set_forcewrites},
+    Command{".headers", ".headers [on|off]", "Show or set output of the columns' names",
+            show_or_set_headers},
+    Command{".help", ".help", "Show this list", show_help},
+    Command{".import", ".import [OPTIONS] FILE TABLE",
+            "Import a CSV file. Options: --dry-run, --separator X, --encoding NAME, --skip N, "
+            "--header, --no-header, --columns A,B, --null TEXT, --decimal X, --dates ORDER",
+            import_file, /*copies_data=*/true},
+    Command{".indexes", ".indexes [TABLE]", "Show the SQL of the indexes", show_indexes},
+    Command{".leader", ".leader", "Show the leader of the cluster", show_leader},
+    Command{".mode", ".mode [MODE]",
+            "Show or set the output mode: box, column, csv, insert [TABLE], json, line, list, "
+            "markdown, quote, table or tabs",
+            show_or_set_mode},
+    Command{".nodes", ".nodes [all]", "Show the voting nodes, or all nodes, of the cluster",
+            show_nodes},
+    Command{".nullvalue", ".nullvalue [TEXT]", "Show or set the text for NULL", show_or_set_null},
+    Command{".once", ".once FILE", "Write the next result to a file", set_output_once},
+    Command{".output", ".output [FILE]", "Write results to a file, or again to stdout", set_output},
+    Command{".pager", ".pager [on|off|COMMAND]",
+            "Show or set the program for results that do not fit the screen", show_or_set_pager},
+    Command{".queue", ".queue [SEQUENCE_NUMBER]",
+            "Show what became of a queued write, or the state of the queue", show_queue},
+    Command{".quit", ".quit", "Leave the shell", nullptr},
+    Command{".read", ".read FILE", "Run the statements in a file", read_statements},
+    Command{".ready", ".ready", "Show whether the node is ready", check_ready},
+    Command{".reap", ".reap", "Remove snapshots that are no longer needed", reap_snapshots},
+    Command{".remove", ".remove NODEID", "Remove a node from the cluster", remove_node},
+    Command{".restore", ".restore FILE", "Replace the database by a SQLite file, or run SQL text",
+            restore_from, /*copies_data=*/true},
+    Command{".schema", ".schema [TABLE]", "Show the SQL of tables, indexes, views and triggers",
+            show_schema},
+    Command{".separator", ".separator [TEXT]", "Show or set what separates values in csv and list",
+            show_or_set_separator},
+    Command{".show", ".show", "Show the settings of the shell", show_settings},
+    Command{".snapshot", ".snapshot [N]", "Take a snapshot, leaving N entries in the log",
+            take_snapshot},
+    Command{".status", ".status [KEY]", "Show the state of the node", show_status},
+    Command{".stepdown", ".stepdown [NODEID]", "Let another node, or this one, become the leader",
+            change_leader},
+    Command{".sysdump", ".sysdump FILE", "Write diagnostics of all nodes to a file", dump_system},
+    Command{".tables", ".tables [PATTERN]", "List the tables. In a pattern, % stands for any text",
+            show_tables},
+    Command{".timer", ".timer [on|off]", "Show or set output of the time that statements take",
+            show_or_set_timer},
+    // Habits from other shells.
+    Command{".header", "", "", show_or_set_headers},
+    Command{".index", "", "", show_indexes},
+    Command{".indices", "", "", show_indexes},
+    Command{".table", "", "", show_tables},
+    Command{"exit", "", "", nullptr},
+    Command{"help", "", "", show_help},
+    Command{"quit", "", "", nullptr},
+    Command{"\\?", "", "", show_help},
+    Command{"\\d", "", "", describe_table},
+    Command{"\\di", "", "", show_indexes},
+    Command{"\\dt", "", "", show_tables},
+    Command{"\\i", "", "", read_statements},
+    Command{"\\o", "", "", set_output},
+    Command{"\\q", "", "", nullptr},
+    Command{"\\timing", "", "", show_or_set_timer},
+    Command{"\\x", "", "", toggle_lines},
+};
+
+// The first word of a line. People end commands with a `;`, too.
+std::string_view first_word(std::string_view line) {
+  const std::string_view word = line.substr(0, line.find(' '));
+  return word.size() < line.size() ? word : word.substr(0, word.find_last_not_of(';') + 1);
+}
+
+}  // namespace
+
+std::span<const Command> commands() { return kCommands; }
+
+const Command* find_command(std::string_view line) {
+  const std::string_view word = first_word(line);
+  for (const Command& each : kCommands) {
+    if (equal_ignoring_case(word, each.name)) return &each;
+  }
+  return nullptr;
+}
+
+bool is_command(std::string_view line) {
+  return line.starts_with('.') || line.starts_with('\\') || find_command(line) != nullptr;
+}
+
+bool is_data_command_of_sqlite3(std::string_view line) {
+  // From sqlite3's manual. It also takes the beginning of a name.
+  constexpr std::array<std::string_view, 13> kNames{
+      ".archive", ".cd",        ".clone",   ".connection", ".dbconfig", ".excel", ".load",
+      ".open",    ".parameter", ".recover", ".save",       ".shell",    ".system"};
+  const std::string word = to_lower(first_word(line));
+  return word.size() > 2 &&
+         std::ranges::any_of(kNames, [&](std::string_view each) { return each.starts_with(word); });
+}
+
+Status unknown_command(std::string_view line) {
+  const std::string word = to_lower(first_word(line));
+  const auto nearest = std::ranges::min_element(
+      kCommands, {}, [&](const Command& each) { return edit_distance(word, each.name); });
+  std::string text = "unknown command " + word + ". ";
+  if (edit_distance(word, nearest->name) <= 2)
+    text += "Did you mean " + std::string(nearest->name) + "? ";
+  return invalid(text + ".help lists all commands");
+}
+
+}  // namespace rqlite::shell

@@ -1,0 +1,85 @@
+#pragma once
+
+#include <span>
+#include <string>
+#include <string_view>
+
+#include "common/base/status.h"
+
+namespace rqlite::shell {
+
+class Session;
+
+// A word at the start of a line that is not SQL.
+struct Command {
+  std::string_view name;
+  std::string_view syntax;  // empty: .help does not list it
+  std::string_view description;
+  // `argument` is everything after the blank that follows the name. The session writes an error.
+  // Null: leaves the shell.
+  Status (*run)(Session& session, const std::string& argument);
+  bool copies_data = false;  // the rest of a script may rely on the copy
+};
+
+// All commands, ordered by name.
+std::span<const Command> commands();
+
+// The command at the start of `line`, in any case; nullptr if there is none of this name.
+const Command* find_command(std::string_view line);
+// Whether the line is a command, perhaps an unknown one, and not SQL.
+bool is_command(std::string_view line);
+// Whether it is a command that only sqlite3 has, and that copies data or changes what later
+// statements work on.
+bool is_data_command_of_sqlite3(std::string_view line);
+// The error for an unknown command, with the nearest known one.
+Status unknown_command(std::string_view line);
+
+// In settings_commands.cc.
+Status show_or_set_bail(Session& session, const std::string& argument);
+Status show_or_set_blobarray(Session& session, const std::string& argument);
+Status show_or_set_changes(Session& session, const std::string& argument);
+Status show_or_set_consistency(Session& session, const std::string& argument);
+Status show_or_set_forcewrites(Session& session, const std::string& argument);
+Status show_or_set_headers(Session& session, const std::string& argument);
+Status show_or_set_mode(Session& session, const std::string& argument);
+Status show_or_set_null(Session& session, const std::string& argument);
+Status show_or_set_pager(Session& session, const std::string& argument);
+Status show_or_set_separator(Session& session, const std::string& argument);
+Status show_or_set_timer(Session& session, const std::string& argument);
+Status set_output(Session& session, const std::string& argument);
+Status set_output_once(Session& session, const std::string& argument);
+Status toggle_lines(Session& session, const std::string& argument);
+Status show_settings(Session& session, const std::string& argument);
+Status show_help(Session& session, const std::string& argument);
+
+// In node_commands.cc.
+Status show_expvar(Session& session, const std::string& argument);
+Status show_extensions(Session& session, const std::string& argument);
+Status show_indexes(Session& session, const std::string& argument);
+Status show_leader(Session& session, const std::string& argument);
+Status show_nodes(Session& session, const std::string& argument);
+Status show_queue(Session& session, const std::string& argument);
+Status show_schema(Session& session, const std::string& argument);
+Status show_status(Session& session, const std::string& argument);
+Status show_tables(Session& session, const std::string& argument);
+Status describe_table(Session& session, const std::string& argument);
+Status check_ready(Session& session, const std::string& argument);
+Status reap_snapshots(Session& session, const std::string& argument);
+Status remove_node(Session& session, const std::string& argument);
+Status take_snapshot(Session& session, const std::string& argument);
+Status change_leader(Session& session, const std::string& argument);
+
+// In backup_commands.cc.
+Status back_up(Session& session, const std::string& argument);
+Status dump_sql(Session& session, const std::string& argument);
+Status dump_system(Session& session, const std::string& argument);
+
+// In file_commands.cc.
+Status boot_from(Session& session, const std::string& argument);
+Status read_statements(Session& session, const std::string& argument);
+Status restore_from(Session& session, const std::string& argument);
+
+// In import_command.cc.
+Status import_file(Session& session, const std::string& argument);
+
+}  // namespace rqlite::shell

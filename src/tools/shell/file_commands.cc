@@ -1,0 +1,214 @@
+// Commands that send what a file has to a node.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "common/base/file_system.h"
+#include "common/base/text.h"
+#include "tools/shell/commands.h"
+#include "tools/shell/json_node.h"
+#include "tools/shell/session.h"
+#include "tools/shell/statement_input.h"
+#include "tools/shell/words.h"
+#include "tools/terminal/progress_bar.h"
+
+namespace rqlite::shell {
+namespace {
+
+constexpr std::string_view kSqliteHeader("SQLite format 3\0", 16);
+
+// An upload of a file, followed by `tail`.
+curl::Upload upload_of(File& file, std::uint64_t size, std::string tail) {
+  const std::uint64_t total = size + tail.size();
+  return {[&file, size, tail = std::move(tail)](std::uint64_t offset, char* to,
+                                                std::size_t bytes) -> Result<std::size_t> {
+            if (offset >= size) return tail.copy(to, bytes, offset - size);
+            return file.read(offset, to, std::min<std::uint64_t>(bytes, size - offset));
+          },
+          total};
+}
+
+struct InputFile {
+  std::unique_ptr<File> file;
+  std::uint64_t size = 0;
+  Bytes start;  // its first bytes
+  Bytes end;    // its last bytes
+};
+
+Result<InputFile> open_input(const std::string& path) {
+  Result<std::unique_ptr<File>> file = posix_file_system().open(path, FileSystem::Open::kReadOnly);
+  if (!file.ok()) return file.error();
+  const Result<std::uint64_t> size = (*file)->size();
+  if (!size.ok()) return size.error();
+  InputFile input{.file = *std::move(file), .size = *size, .start = Bytes(16, '\0'), .end = {}};
+  const Result<std::size_t> got = input.file->read(0, input.start.data(), input.start.size());
+  if (!got.ok()) return got.error();
+  input.start.resize(*got);
+  input.end.resize(std::min<std::uint64_t>(*size, 4));
+  const Result<std::size_t> last =
+      input.file->read(*size - input.end.size(), input.end.data(), input.end.size());
+  if (!last.ok()) return last.error();
+  return input;
+}
+
+// kInvalid if a database has changes that are not in its file yet: they are in a second file while
+// a program uses the database, or if it crashed.
+Status check_that_file_is_whole(const std::string& path) {
+  constexpr std::uint64_t kWalHeaderBytes = 32;
+  constexpr std::string_view kJournalMagic = "\xd9\xd5\x05\xf9\x20\xa1\x63\xd7";
+  const Result<InputFile> wal = open_input(path + "-wal");
+  const Result<InputFile> journal = open_input(path + "-journal");
+  const bool has_wal = wal.ok() && wal->size > kWalHeaderBytes;
+  if (!has_wal && !(journal.ok() && journal->start.starts_with(kJournalMagic))) return {};
+  return invalid(path + " lacks the changes in " + path + (has_wal ? "-wal" : "-journal") +
+                 ". End the program that uses it, or make a whole copy with: sqlite3 '" + path +
+                 "' \"VACUUM INTO 'copy.db'\"");
+}
+
+// The state of the node, which must have a database.
+Result<JsonNode> state_of_node(Session& session) {
+  Result<curl::Response> response = session.request({.url = "status"});
+  if (!response.ok()) return response.error();
+  Result<JsonNode> state = parse_json(std::move(response->body));
+  if (state.ok() && state->find("store") == nullptr) {
+    return Status(Code::kFailed, "unexpected server response: store status not found");
+  }
+  return state;
+}
+
+// What the shell appends to SQL text. Dumps switch foreign keys off, and a node keeps this setting.
+std::string restore_setting(const JsonNode& state, const InputFile& input) {
+  const JsonNode* const keys = state.find_path("store.db_conf.fk_constraints");
+  const bool has_keys = keys != nullptr && keys->text == "true";
+  // The last statement may lack its `;`, and a comment its line end.
+  std::string sql = trimmed(input.end).ends_with(';') ? "" : "\n;";
+  sql += has_keys ? "PRAGMA foreign_keys=ON;" : "PRAGMA foreign_keys=OFF;";
+  const bool is_little = input.start.starts_with("\xff\xfe");
+  if (!is_little && !input.start.starts_with("\xfe\xff")) return sql;
+  std::string utf16;
+  for (const char c : sql) utf16 += is_little ? std::string{c, '\0'} : std::string{'\0', c};
+  return utf16;
+}
+
+// Runs the lines of a file, up to one that would leave the shell.
+Status run_script(Session& session, File& file, const std::string& name) {
+  Place place{.file = std::make_shared<const std::string>(name)};
+  ScriptReader script([&file, offset = std::uint64_t{0}](char* to, std::size_t size) mutable {
+    Result<std::size_t> got = file.read(offset, to, size);
+    if (got.ok()) offset += *got;
+    return got;
+  });
+  while (!session.is_interrupted()) {
+    const Result<std::optional<ScriptReader::Piece>> piece = script.next();
+    if (!piece.ok()) {
+      session.script().stop();
+      return piece.error();
+    }
+    if (!*piece) break;
+    place.line = (*piece)->line;
+    const std::string& text = (*piece)->text;
+    const bool is_blank = trimmed(text).empty() || trimmed(text).starts_with("--");
+    if (!is_blank && !session.run_part(text, place, [&script] { return script.peek(); })) break;
+  }
+  if (session.is_interrupted()) session.script().stop();
+  return {};
+}
+
+// Says what became of SQL text. Returns whether all of it succeeded.
+Result<bool> say_counts(Session& session, Bytes body) {
+  const Result<output::SqlResponse> parsed = output::SqlResponse::parse(std::move(body));
+  if (!parsed.ok()) return parsed.error();
+  if (!parsed->error.empty()) return Status(Code::kFailed, parsed->error);
+  for (const output::SqlResult& result : parsed->results) {
+    if (!result.error.empty()) {
+      session.set_failed();
+      session.say("Error: " + result.error + "\n");
+      return false;
+    }
+    session.say(fmt::format("last inserted ID: {}\nrows affected: {}\n", result.last_insert_id,
+                            result.rows_affected));
+  }
+  return true;
+}
+
+}  // namespace
+
+Status boot_from(Session& session, const std::string& argument) {
+  if (argument.empty()) return invalid("please specify an input file to boot with");
+  RETURN_IF_ERROR(session.check_outside_transaction());
+  const std::string path = single_name(argument);
+  const Result<InputFile> input = open_input(path);
+  if (!input.ok() || input->start != kSqliteHeader) {
+    if (!input.ok()) session.console().explain(input.error().text());
+    return invalid(path + " is not a valid SQLite file");
+  }
+  RETURN_IF_ERROR(check_that_file_is_whole(path));
+  RETURN_IF_ERROR(state_of_node(session).status());
+  terminal::ProgressBar progress("sending");
+  const Result<curl::Response> response = session.request_any(
+      {.method = "POST",
+       .url = "boot",
+       .headers = {{"Content-Type", "application/octet-stream"}},
+       .upload = upload_of(*input->file, input->size, ""),
+       .on_progress = [&](const curl::Progress& now) { progress.show(now.sent, now.to_send); }},
+      NodeClient::Limit::kNone);
+  progress.clear();
+  if (!response.ok()) return response.error();
+  if (response->status != 200) {
+    return {Code::kFailed, fmt::format("boot failed, status code: {}, {}",
+                                       status_text(response->status), response->body)};
+  }
+  session.say("Node booted successfully.\n");
+  return {};
+}
+
+Status restore_from(Session& session, const std::string& argument) {
+  if (argument.empty()) return invalid("please specify an input file to restore from");
+  RETURN_IF_ERROR(session.check_outside_transaction());
+  const std::string path = single_name(argument);
+  const Result<InputFile> input = open_input(path);
+  if (!input.ok()) return input.error();
+  const bool is_database = input->start.starts_with("SQLite format");
+  if (is_database) RETURN_IF_ERROR(check_that_file_is_whole(path));
+  const Result<JsonNode> state = state_of_node(session);
+  if (!state.ok()) return state.error();
+  terminal::ProgressBar progress("sending");
+  Result<curl::Response> response = session.request_any(
+      {.method = "POST",
+       .url = "db/load",
+       .headers = {{"Content-Type", is_database ? "application/octet-stream" : "text/plain"}},
+       .upload =
+           upload_of(*input->file, input->size, is_database ? "" : restore_setting(*state, *input)),
+       .on_progress = [&](const curl::Progress& now) { progress.show(now.sent, now.to_send); }},
+      NodeClient::Limit::kNone);
+  progress.clear();
+  if (!response.ok()) return response.error();
+  if (response->status != 200) {
+    session.console().explain(response->body);
+    return {Code::kFailed, "server responded with: " + status_text(response->status)};
+  }
+  if (!is_database) {
+    const Result<bool> is_done = say_counts(session, std::move(response->body));
+    if (!is_done.ok() || !*is_done) return is_done.status();
+  }
+  session.say("Database restored successfully.\n");
+  return {};
+}
+
+Status read_statements(Session& session, const std::string& argument) {
+  constexpr int kDepthMax = 20;
+  if (argument.empty()) return invalid("please specify an input file to read from");
+  const Result<std::unique_ptr<File>> file =
+      posix_file_system().open(single_name(argument), FileSystem::Open::kReadOnly);
+  if (!file.ok()) return file.error();
+  int& depth = session.files_open();
+  if (depth == kDepthMax) return invalid("too many files that read each other");
+  depth++;
+  const Status status = run_script(session, **file, single_name(argument));
+  depth--;
+  return status;
+}
+
+}  // namespace rqlite::shell

@@ -1,0 +1,66 @@
+#include "tools/shell/line_reader.h"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+namespace rqlite::shell {
+
+Result<std::optional<std::string>> LineReader::next() {
+  while (true) {
+    const std::size_t end = text_.find('\n', searched_);
+    if (end != Bytes::npos) {
+      std::string line = text_.substr(begin_, end - begin_);
+      begin_ = searched_ = end + 1;
+      return std::optional(std::move(line));
+    }
+    if (is_complete_) {
+      if (begin_ == text_.size()) return std::optional<std::string>();
+      std::string line = text_.substr(begin_);
+      begin_ = searched_ = text_.size();
+      return std::optional(std::move(line));
+    }
+    text_.erase(0, begin_);
+    begin_ = 0;
+    searched_ = text_.size();
+    RETURN_IF_ERROR(read_more());
+  }
+}
+
+Status LineReader::read_more() {
+  std::array<char, 64 << 10> buffer;
+  const Result<std::size_t> got = source_(buffer.data(), buffer.size());
+  if (!got.ok()) return got.error();
+  is_complete_ = *got == 0;
+  const BytesView piece(buffer.data(), *got);
+  if (decoder_) return decode(piece);
+
+  // A byte-order mark has up to three bytes, of which the first one is never ASCII.
+  start_ += piece;
+  const bool may_be_mark = !start_.empty() && static_cast<unsigned char>(start_.front()) >= 0xef;
+  if (may_be_mark && start_.size() < 3 && !is_complete_) return {};
+  const bool is_little = start_.starts_with("\xff\xfe");
+  const bool is_big = start_.starts_with("\xfe\xff");
+  decoder_.emplace(is_little ? csv::Encoding::kUtf16Little
+                   : is_big  ? csv::Encoding::kUtf16Big
+                             : csv::Encoding::kUtf8);
+  const std::size_t mark = is_little || is_big ? 2 : start_.starts_with("\xef\xbb\xbf") ? 3 : 0;
+  const Bytes start = std::exchange(start_, {});
+  return decode(BytesView(start).substr(mark));
+}
+
+Status LineReader::decode(BytesView piece) {
+  const std::size_t decoded = text_.size();
+  RETURN_IF_ERROR(decoder_->decode(piece, text_));
+  const auto added = text_.begin() + static_cast<std::ptrdiff_t>(decoded);
+  if (!has_returns_only_) {
+    // A return at the end may get its line feed with the next piece.
+    const std::size_t end = text_.find('\r', decoded);
+    if (end == Bytes::npos || end + 1 == text_.size()) return {};
+    has_returns_only_ = text_.find('\n', decoded) == Bytes::npos;
+  }
+  if (*has_returns_only_) std::replace(added, text_.end(), '\r', '\n');
+  return {};
+}
+
+}  // namespace rqlite::shell

@@ -1,0 +1,149 @@
+#include "tools/shell/node_client.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <string_view>
+#include <utility>
+
+#include "common/base/log.h"
+#include "common/base/random.h"
+
+namespace rqlite::shell {
+namespace {
+
+constexpr int kMovedPermanently = 301;
+constexpr int kRedirectsMax = 21;
+
+constexpr std::array<std::pair<int, std::string_view>, 27> kReasons{{
+    {200, "OK"},
+    {201, "Created"},
+    {202, "Accepted"},
+    {204, "No Content"},
+    {301, "Moved Permanently"},
+    {302, "Found"},
+    {304, "Not Modified"},
+    {307, "Temporary Redirect"},
+    {308, "Permanent Redirect"},
+    {400, "Bad Request"},
+    {401, "Unauthorized"},
+    {403, "Forbidden"},
+    {404, "Not Found"},
+    {405, "Method Not Allowed"},
+    {408, "Request Timeout"},
+    {409, "Conflict"},
+    {411, "Length Required"},
+    {413, "Request Entity Too Large"},
+    {415, "Unsupported Media Type"},
+    {421, "Misdirected Request"},
+    {422, "Unprocessable Entity"},
+    {429, "Too Many Requests"},
+    {431, "Request Header Fields Too Large"},
+    {500, "Internal Server Error"},
+    {502, "Bad Gateway"},
+    {503, "Service Unavailable"},
+    {504, "Gateway Timeout"},
+}};
+
+// With it, a host recognizes a write that another one has received before.
+std::string new_key() {
+  return fmt::format("rqlite-shell-{:016x}{:016x}", random_from_system(), random_from_system());
+}
+
+}  // namespace
+
+std::string status_text(int status) {
+  const auto known = std::ranges::find(kReasons, status, &std::pair<int, std::string_view>::first);
+  if (known == kReasons.end()) return std::to_string(status);
+  return fmt::format("{} {}", status, known->second);
+}
+
+NodeClient::NodeClient(HttpSender& sender, Options options)
+    : sender_(sender), options_(std::move(options)) {}
+
+Result<curl::Response> NodeClient::send(curl::Request request, Limit limit) {
+  if (limit == Limit::kTimeout) request.timeout = options_.timeout;
+  if (limit == Limit::kStandstill) {
+    request.stall_timeout = std::chrono::ceil<std::chrono::seconds>(options_.timeout);
+  }
+  if (options_.hosts.size() > 1 && request.method == "POST") {
+    request.headers.emplace_back("Idempotency-Key", new_key());
+  }
+  bool has_data = false;  // part of a response was used: another host must not begin again
+  if (request.on_piece) {
+    request.on_piece = [&has_data, on_piece = std::move(request.on_piece)](BytesView piece) {
+      has_data = true;
+      return on_piece(piece);
+    };
+  }
+  for (std::size_t i = 0; i < options_.hosts.size(); i++) {
+    const std::size_t host = (current_ + i) % options_.hosts.size();
+    Result<curl::Response> response = send_to(options_.hosts[host], request);
+    if (response.ok()) {
+      current_ = host;
+      return response;
+    }
+    if (is_cancelled_) return Status(Code::kUnknown, "interrupted");
+    const Code code = response.error().code();
+    const bool is_network =
+        code == Code::kUnavailable || code == Code::kDeadline || code == Code::kInvalid;
+    if (!is_network || has_data) return response;
+    std::string why = response.error().text();
+    if (why.find("certificate problem") != std::string::npos) {
+      why += ". -c names the CA to trust, -i accepts any certificate";
+    }
+    log("client", "host '{}' is unavailable, retrying with the next available host: {}",
+        options_.hosts[host], why);
+  }
+  log("client", "none of the available hosts are responsive");
+  return Status(Code::kUnavailable, "no host available to perform the request");
+}
+
+Result<curl::Response> NodeClient::send_once(curl::Request request) {
+  request.timeout = options_.timeout;
+  Result<curl::Response> response = send_to(host(), std::move(request));
+  if (!response.ok() && is_cancelled_) return Status(Code::kUnknown, "interrupted");
+  return response;
+}
+
+Result<curl::Response> NodeClient::send_to(const std::string& host, curl::Request request) {
+  if (!options_.mistake.empty()) return invalid(options_.mistake);
+  // A port alone is one of this machine.
+  const std::string address = host.starts_with(':') ? "localhost" + host : host;
+  request.url = options_.scheme + "://" + address + options_.prefix + request.url;
+  request.login = options_.login;
+  return follow(request);
+}
+
+Result<curl::Response> NodeClient::ask_briefly(const std::string& path) {
+  return send_to(host(), {.url = path, .timeout = std::chrono::seconds(2)});
+}
+
+Result<curl::Response> NodeClient::send_to_url(curl::Request request) {
+  request.login = options_.login;
+  request.timeout = options_.timeout;
+  return follow(request);
+}
+
+Result<curl::Response> NodeClient::follow(curl::Request& request) {
+  for (int redirects = 0;; redirects++) {
+    Result<curl::Response> response = sender_.send(request);
+    const bool is_redirect = response.ok() && response->status == kMovedPermanently &&
+                             !response->redirect_url.empty() && redirects < kRedirectsMax;
+    if (!is_redirect) return response;
+    request.url = response->redirect_url;
+  }
+}
+
+void NodeClient::cancel() {
+  is_cancelled_ = true;
+  sender_.cancel();
+}
+
+void NodeClient::resume() {
+  is_cancelled_ = false;
+  sender_.resume();
+}
+
+}  // namespace rqlite::shell

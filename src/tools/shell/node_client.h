@@ -1,0 +1,72 @@
+#pragma once
+
+#include <atomic>
+#include <chrono>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "common/base/result.h"
+#include "common/curl/client.h"
+#include "tools/shell/http_sender.h"
+
+namespace rqlite::shell {
+
+// Sends requests to a node, and to others if it does not answer.
+class NodeClient {
+ public:
+  struct Options {
+    std::vector<std::string> hosts;  // "host:port"; the first one is asked first
+    std::string scheme = "http";
+    std::string prefix = "/";  // before the path of each request
+    std::string login = {};    // "name:password"; empty: none
+    std::string mistake = {};  // why no host can be asked with these options; empty: they are right
+    std::chrono::nanoseconds timeout = std::chrono::seconds(30);  // 0: none
+  };
+
+  // `sender` must outlive *this.
+  NodeClient(HttpSender& sender, Options options);
+
+  // How long a request may take. Files of any size need a limit for standstill only, and a server
+  // may check an uploaded database for long.
+  enum class Limit : std::uint8_t { kTimeout, kStandstill, kNone };
+
+  // Sends `request`, whose URL is a path such as "db/query", to the current host, and to the others
+  // in their order if it cannot be reached. A host that answers becomes the current one. Follows
+  // permanent redirects. Sets login, timeout, and for writes a key with which a host can tell that
+  // it has executed the request before.
+  //
+  // Returns the response, whatever its status. kUnavailable: no host answered; the log has the
+  // reasons. kUnknown: cancel() was called. Others come from the request's functions.
+  Result<curl::Response> send(curl::Request request, Limit limit = Limit::kTimeout);
+
+  // The same for a request that must not be repeated, so only to the current host.
+  Result<curl::Response> send_once(curl::Request request);
+
+  // Asks the current host for `path` without patience, and without a word about failures.
+  Result<curl::Response> ask_briefly(const std::string& path);
+
+  // Sends a request to another node of the cluster, as it is.
+  Result<curl::Response> send_to_url(curl::Request request);
+
+  [[nodiscard]] const std::string& host() const { return options_.hosts[current_]; }
+  [[nodiscard]] std::string url() const { return options_.scheme + "://" + host(); }
+
+  // Ends the current request, and those that follow until resume(). Any thread.
+  void cancel();
+  void resume();
+
+ private:
+  Result<curl::Response> send_to(const std::string& host, curl::Request request);
+  Result<curl::Response> follow(curl::Request& request);
+
+  HttpSender& sender_;
+  const Options options_;
+  std::size_t current_ = 0;  // in options_.hosts
+  std::atomic<bool> is_cancelled_{false};
+};
+
+// "503 Service Unavailable".
+std::string status_text(int status);
+
+}  // namespace rqlite::shell

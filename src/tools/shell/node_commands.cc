@@ -1,0 +1,173 @@
+#include <fmt/format.h>
+
+#include <utility>
+
+#include "common/base/json_text.h"
+#include "common/base/text.h"
+#include "tools/output/sql_literal.h"
+#include "tools/shell/commands.h"
+#include "tools/shell/json_node.h"
+#include "tools/shell/session.h"
+#include "tools/shell/words.h"
+
+namespace rqlite::shell {
+namespace {
+
+Result<JsonNode> get_json(Session& session, std::string url) {
+  Result<curl::Response> response = session.request({.url = std::move(url)});
+  if (!response.ok()) return response.error();
+  return parse_json(std::move(response->body));
+}
+
+// Writes the object at `url`, or only its member `key`.
+Status show_object(Session& session, std::string url, const std::string& key = "") {
+  Result<JsonNode> object = get_json(session, std::move(url));
+  if (!object.ok()) return object.error();
+  if (!key.empty())
+    std::erase_if(object->members, [&](const auto& each) { return each.name != key; });
+  session.say(key_value_text(*object));
+  return {};
+}
+
+std::string text_or_zero(const JsonNode& object, std::string_view name) {
+  const JsonNode* const value = object.find(name);
+  return value == nullptr ? "0" : value->text;
+}
+
+Bytes json_with_id(const std::string& id) {
+  JsonMembers members;
+  members.add("id", id);
+  return members.to_json();
+}
+
+// The end of a WHERE clause that limits a query to the name in `argument`, in any case, or to those
+// that match if it has a `%`; empty without an argument.
+std::string condition(const std::string& column, const std::string& argument) {
+  if (argument.empty()) return "";
+  const std::string name = single_name(argument);
+  const bool is_pattern = name.find('%') != std::string::npos;
+  return " AND " + column + (is_pattern ? " LIKE " : " COLLATE NOCASE = ") +
+         output::text_literal(name);
+}
+
+const curl::Headers kJsonBody{{"Content-Type", "application/json"}};
+
+}  // namespace
+
+Status show_expvar(Session& session, const std::string& argument) {
+  return show_object(session, "debug/vars", argument);
+}
+
+Status show_status(Session& session, const std::string& argument) {
+  return show_object(session, "status", argument);
+}
+
+Status show_nodes(Session& session, const std::string& argument) {
+  return show_object(session, argument.empty() ? "nodes" : "nodes?nonvoters");
+}
+
+Status show_queue(Session& session, const std::string& argument) {
+  if (argument.empty()) return show_object(session, "db/queue");
+  if (!to_number(argument)) return invalid("invalid sequence number: " + argument);
+  return show_object(session, "db/queue?sequence_number=" + argument);
+}
+
+Status show_leader(Session& session, const std::string& /*argument*/) {
+  const Result<JsonNode> nodes = get_json(session, "nodes");
+  if (!nodes.ok()) return nodes.error();
+  for (const JsonMember& each : nodes->members) {
+    const JsonNode* const leads = each.value.find("leader");
+    if (leads == nullptr || leads->text != "true") continue;
+    session.say(key_value_text(each.value));
+    return {};
+  }
+  return {Code::kNoLeader, "no leader found"};
+}
+
+Status show_extensions(Session& session, const std::string& /*argument*/) {
+  const Result<JsonNode> extensions = get_json(session, "status?key=extensions");
+  if (!extensions.ok()) return extensions.error();
+  const JsonNode* const names = extensions->find("names");
+  if (names == nullptr) return {};
+  for (const JsonNode& each : names->items) session.say(each.text + "\n");
+  return {};
+}
+
+Status show_tables(Session& session, const std::string& argument) {
+  return session.run_query("SELECT name FROM sqlite_master WHERE type = 'table'" +
+                           condition("name", argument) + " ORDER BY name");
+}
+
+Status show_indexes(Session& session, const std::string& argument) {
+  return session.run_query("SELECT sql FROM sqlite_master WHERE type = 'index'" +
+                           condition("tbl_name", argument));
+}
+
+Status show_schema(Session& session, const std::string& argument) {
+  return session.run_query("SELECT sql FROM sqlite_master WHERE sql IS NOT NULL" +
+                           condition("tbl_name", argument) + " ORDER BY rowid");
+}
+
+Status describe_table(Session& session, const std::string& argument) {
+  if (argument.empty()) {
+    return session.run_query(
+        "SELECT name, type FROM sqlite_master WHERE type IN ('table', 'view') ORDER BY name");
+  }
+  return session.run_query(
+      "SELECT name, type, iif(\"notnull\", 'NOT NULL', '') AS \"null\", ifnull(dflt_value, '') AS "
+      "\"default\", "
+      "iif(pk, 'PRIMARY KEY', '') AS \"key\" FROM pragma_table_xinfo(" +
+      output::text_literal(single_name(argument)) + ") WHERE hidden <> 1");
+}
+
+Status check_ready(Session& session, const std::string& /*argument*/) {
+  const Result<curl::Response> response = session.node().send({.url = "readyz"});
+  if (!response.ok()) return response.error();
+  const bool is_ready = response->status == 200;
+  session.say(is_ready ? "ready\n" : "not ready\n");
+  if (!is_ready) session.set_failed();
+  return {};
+}
+
+Status reap_snapshots(Session& session, const std::string& /*argument*/) {
+  Result<curl::Response> response = session.request({.method = "POST", .url = "reap"});
+  if (!response.ok()) return response.error();
+  const Result<JsonNode> counts = parse_json(std::move(response->body));
+  if (!counts.ok()) return counts.error();
+  session.say(fmt::format("snapshots reaped: {}, WALs checkpointed: {}\n",
+                          text_or_zero(*counts, "snapshots_reaped"),
+                          text_or_zero(*counts, "wals_checkpointed")));
+  return {};
+}
+
+Status remove_node(Session& session, const std::string& argument) {
+  if (argument.empty()) return invalid("please specify the ID of the node to remove");
+  const Result<curl::Response> response = session.request_any(
+      {.method = "DELETE", .url = "remove", .headers = kJsonBody, .body = json_with_id(argument)});
+  if (!response.ok()) return response.error();
+  if (response->status != 200) {
+    session.console().explain(response->body);
+    return {Code::kFailed, "server responded with: " + status_text(response->status)};
+  }
+  session.console().explain(response->header("X-Rqlite-Warning").value_or(""));
+  return {};
+}
+
+Status take_snapshot(Session& session, const std::string& argument) {
+  if (!argument.empty() && !to_number(argument)) {
+    return invalid("invalid trailing logs value: " + argument);
+  }
+  const std::string entries = argument.empty() ? "0" : argument;
+  return session.request({.method = "POST", .url = "snapshot?trailing_logs=" + entries}).status();
+}
+
+Status change_leader(Session& session, const std::string& argument) {
+  curl::Request request{.method = "POST", .url = "leader?wait=true"};
+  if (!argument.empty()) {
+    request.headers = kJsonBody;
+    request.body = json_with_id(argument);
+  }
+  return session.request(std::move(request)).status();
+}
+
+}  // namespace rqlite::shell

@@ -1,0 +1,294 @@
+#include "tools/shell/options.h"
+
+#include <fmt/format.h>
+
+#include <array>
+#include <cstdint>
+#include <limits>
+#include <utility>
+
+#include "common/base/duration.h"
+#include "common/base/text.h"
+#include "tools/shell/commands.h"
+#include "tools/shell/words.h"
+
+namespace rqlite::shell {
+namespace {
+
+struct Option {
+  char letter;  // 0: none
+  std::string_view name;
+  std::string_view default_text;  // that usage() shows; empty: none
+  std::string_view description;
+  bool takes_value = true;
+};
+
+constexpr std::array<Option, 16> kOptions{{
+    {'h', "help", "", "display help information", false},
+    {'a', "alternatives", "", "comma-separated list of 'host:port' pairs to use as fallback"},
+    {'s', "scheme", "http", "protocol scheme (http or https)"},
+    {'H', "host", "127.0.0.1", "rqlited host address"},
+    {'p', "port", "4001", "rqlited host port"},
+    {'P', "prefix", "/", "rqlited HTTP URL prefix; ends with a slash"},
+    {'i', "insecure", "false", "do not verify rqlited HTTPS certificate", false},
+    {'c', "ca-cert", "", "path to trusted X.509 root CA certificate"},
+    {'d', "client-cert", "", "path to client X.509 certificate for mTLS"},
+    {'k', "client-key", "", "path to client X.509 key for mTLS"},
+    {'u', "user", "",
+     "set basic auth credentials in form username:password. Other users of this machine can read "
+     "it; the environment variable RQLITE_USER is safer"},
+    {'v', "version", "", "display CLI version", false},
+    {'t', "http-timeout", "30s", "longest time for a request, such as 90 or 1m30s; 0 for no limit"},
+    {0, "command", "",
+     "run a statement or a dot-command and exit, printing only results. Can be repeated"},
+    {'e', "exit-on-error", "false",
+     "exit with status 1 if any statement or command failed, and not always with 0. Errors do not "
+     "end the session",
+     false},
+    {0, "bail", "false", "stop a script at its first error, and exit with status 1", false},
+}};
+
+const Option* find_letter(char letter) {
+  for (const Option& each : kOptions) {
+    if (each.letter != 0 && each.letter == letter) return &each;
+  }
+  return nullptr;
+}
+
+const Option* find_name(std::string_view name) {
+  for (const Option& each : kOptions) {
+    if (each.name == name) return &each;
+  }
+  return nullptr;
+}
+
+Status parse_switch(const std::optional<std::string>& value, bool& to) {
+  if (!value || *value == "true") {
+    to = true;
+  } else if (*value == "false") {
+    to = false;
+  } else {
+    return invalid("`" + *value + "' couldn't converted to a bool");
+  }
+  return {};
+}
+
+Status parse_port(const std::string& value, std::string& to) {
+  const bool is_number =
+      !value.empty() && value.find_first_not_of("0123456789") == std::string::npos;
+  if (!is_number) return invalid("`" + value + "' couldn't converted to an uint");
+  const std::optional<std::uint64_t> port = to_number(value);
+  if (!port || *port > std::numeric_limits<std::uint16_t>::max()) return invalid("value overflow");
+  to = std::to_string(*port);
+  return {};
+}
+
+// A plain number stands for seconds.
+Status parse_timeout(const std::string& value, std::chrono::nanoseconds& to) {
+  const std::optional<std::uint64_t> seconds = to_number(value);
+  const auto parsed = parse_duration(seconds ? value + "s" : value);
+  if (!parsed) return invalid("time: invalid duration \"" + value + "\"");
+  to = std::max(*parsed, std::chrono::nanoseconds(0));
+  return {};
+}
+
+class Parser {
+ public:
+  Parser(const std::vector<std::string>& arguments,
+         const std::function<bool(const std::string& path)>& file_exists)
+      : arguments_(arguments), file_exists_(file_exists) {}
+
+  Result<Options> parse() {
+    for (; next_ < arguments_.size(); next_++) {
+      const std::string& argument = arguments_[next_];
+      if (argument.starts_with("--") && argument.size() > 2) {
+        RETURN_IF_ERROR(parse_long(argument));
+      } else if (argument.starts_with('-') && argument.size() > 1 && argument != "--") {
+        RETURN_IF_ERROR(parse_letters(argument));
+      }
+    }
+    return std::move(options_);
+  }
+
+ private:
+  Status parse_long(const std::string& argument) {
+    const std::size_t equals = argument.find('=');
+    const std::string name = argument.substr(2, equals - 2);
+    const Option* option = find_name(name);
+    if (option == nullptr) return invalid("undefined option --" + name);
+    std::optional<std::string> value;
+    if (equals != std::string::npos) value = argument.substr(equals + 1);
+    return set(*option, std::move(value));
+  }
+
+  Status parse_letters(const std::string& argument) {
+    for (std::size_t at = 1; at < argument.size(); at++) {
+      const Option* option = find_letter(argument[at]);
+      if (option == nullptr) return invalid(fmt::format("undefined option -{}", argument[at]));
+      const bool has_equals = at + 1 < argument.size() && argument[at + 1] == '=';
+      std::optional<std::string> value;
+      if (has_equals) {
+        value = argument.substr(at + 2);
+      } else if (option->takes_value && at + 1 < argument.size()) {
+        value = argument.substr(at + 1);
+      }
+      const bool is_last = option->takes_value || has_equals;
+      RETURN_IF_ERROR(set(*option, std::move(value)));
+      if (is_last) break;
+    }
+    return {};
+  }
+
+  // `value` is the attached one. Otherwise it is the next argument, unless that is an option.
+  Status set(const Option& option, std::optional<std::string> value) {
+    if (!option.takes_value) return set_switch(option.letter, value);
+    if (!value && next_ + 1 < arguments_.size() && !arguments_[next_ + 1].starts_with('-')) {
+      value = arguments_[++next_];
+    }
+    return set_value(option, value.value_or(""));
+  }
+
+  Status set_switch(char letter, const std::optional<std::string>& value) {
+    switch (letter) {
+      case 'h':
+        return parse_switch(value, options_.wants_help);
+      case 'v':
+        return parse_switch(value, options_.wants_version);
+      case 'e':
+        return parse_switch(value, options_.exit_on_error);
+      case 'i':
+        return parse_switch(value, options_.insecure);
+      default:
+        return parse_switch(value, options_.bail);
+    }
+  }
+
+  Status set_value(const Option& option, const std::string& value) {
+    switch (option.letter) {
+      case 'a':
+        options_.alternatives = split_list(value);
+        break;
+      case 's':
+        options_.scheme = value;
+        options_.has_address = true;
+        break;
+      case 'H':
+        options_.host = value;
+        options_.has_address = true;
+        break;
+      case 'p':
+        options_.has_address = true;
+        return parse_port(value, options_.port);
+      case 'P':
+        options_.prefix = value;
+        break;
+      case 'c':
+        if (is_command(value)) {
+          options_.commands.push_back(value);
+        } else {
+          options_.ca_cert = value;
+        }
+        break;
+      case 'd':
+        options_.client_cert = value;
+        break;
+      case 'k':
+        options_.client_key = value;
+        break;
+      case 'u':
+        options_.user = value;
+        break;
+      case 't':
+        return parse_timeout(value, options_.timeout);
+      default:
+        options_.commands.push_back(value);
+    }
+    return {};
+  }
+
+  [[nodiscard]] bool is_command(const std::string& value) const {
+    const bool has_blank = value.find_first_of(" \t\r\n") != std::string::npos;
+    return (has_blank || find_command(value) != nullptr) && !file_exists_(value);
+  }
+
+  const std::vector<std::string>& arguments_;
+  const std::function<bool(const std::string& path)>& file_exists_;
+  std::size_t next_ = 0;
+  Options options_;
+};
+
+// The scheme before the first colon, in lower case; empty if the text has none.
+std::string scheme_of(std::string_view url) {
+  const std::size_t colon = url.find(':');
+  if (colon == std::string_view::npos) return {};
+  const std::string scheme = to_lower(url.substr(0, colon));
+  const auto is_letter = [](char c) { return c >= 'a' && c <= 'z'; };
+  for (std::size_t i = 0; i < scheme.size(); i++) {
+    const char c = scheme[i];
+    const bool is_later = is_digit(c) || c == '+' || c == '-' || c == '.';
+    if (!is_letter(c) && (i == 0 || !is_later)) return {};
+  }
+  return scheme;
+}
+
+}  // namespace
+
+Result<Options> parse_options(const std::vector<std::string>& arguments,
+                              const std::function<bool(const std::string& path)>& file_exists) {
+  return Parser(arguments, file_exists).parse();
+}
+
+std::string usage() {
+  std::string text = "Options:\n";
+  for (const Option& each : kOptions) {
+    text += "\n  ";
+    if (each.letter != 0) text += fmt::format("-{}, ", each.letter);
+    text += fmt::format("--{}", each.name);
+    if (!each.default_text.empty()) text += fmt::format("[={}]", each.default_text);
+    text += fmt::format("\n      {}\n", each.description);
+  }
+  return text;
+}
+
+Status apply_host_variable(const std::string& value, Options& options) {
+  const auto malformed = [&](const std::string& why) {
+    return invalid("parse \"" + value + "\": " + why);
+  };
+  const std::string scheme = scheme_of(value);
+  if (!scheme.empty() && scheme != "http" && scheme != "https") {
+    return invalid("unsupported protocol " + scheme);
+  }
+  std::string_view rest = value;
+  if (!scheme.empty()) rest.remove_prefix(scheme.size() + 1);
+  if (!rest.starts_with("//")) {
+    if (value.starts_with(':')) return malformed("missing protocol scheme");
+    const std::string_view first_part = rest.substr(0, rest.find('/'));
+    if (scheme.empty() && first_part.find(':') != std::string_view::npos) {
+      return malformed("first path segment in URL cannot contain colon");
+    }
+    return invalid("RQLITE_HOST does not contain a hostname");
+  }
+  rest = rest.substr(2, rest.find_first_of("/?#", 2) - 2);
+  rest.remove_prefix(rest.rfind('@') + 1);  // 0 if there is none
+  const std::size_t colon = rest.find(':', rest.starts_with('[') ? rest.find(']') : 0);
+  const std::string_view host = trimmed(rest.substr(0, colon), "[]");
+  if (host.empty()) return invalid("RQLITE_HOST does not contain a hostname");
+  if (colon != std::string_view::npos && colon + 1 < rest.size()) {
+    const std::string port(rest.substr(colon + 1));
+    if (port.find_first_not_of("0123456789") != std::string::npos) {
+      return malformed("invalid port \":" + port + "\" after host");
+    }
+    options.port = port;
+  }
+  options.host = host;
+  if (!scheme.empty()) options.scheme = scheme;
+  return {};
+}
+
+std::string address_of(const Options& options) {
+  const std::string host(trimmed(options.host, "[]"));
+  const bool is_ipv6 = host.find(':') != std::string::npos;
+  return (is_ipv6 ? "[" + host + "]:" : host + ":") + options.port;
+}
+
+}  // namespace rqlite::shell

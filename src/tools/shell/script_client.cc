@@ -1,0 +1,191 @@
+#include "tools/shell/script_client.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "common/base/json_text.h"
+#include "common/base/text.h"
+
+namespace rqlite::shell {
+namespace {
+
+constexpr int kStatusOk = 200;
+constexpr int kStatusUnauthorized = 401;
+constexpr int kStatusNotFound = 404;
+constexpr int kStatusConflict = 409;
+constexpr int kStatusNotCommitted = 422;
+constexpr int kStatusNotImplemented = 501;
+
+constexpr std::string_view kLostSession = "-- lost";
+constexpr std::string_view kWouldWrite = "attempt to change database via query operation";
+
+}  // namespace
+
+Status refusal(const curl::Response& response) {
+  return {Code::kFailed,
+          fmt::format("server responded with {}: {}", status_text(response.status), response.body)};
+}
+
+Result<output::SqlResponse> results_in(Result<curl::Response> response) {
+  if (!response.ok()) return response.error();
+  if (response->status != kStatusOk) return refusal(*response);
+  const std::string start = response->body.substr(0, 200);
+  Result<output::SqlResponse> parsed = output::SqlResponse::parse(std::move(response->body));
+  if (!parsed.ok()) {
+    return Status(Code::kFailed, "unexpected server response: " + without_line_end(start));
+  }
+  if (!parsed->error.empty()) return Status(Code::kFailed, parsed->error);
+  return parsed;
+}
+
+curl::Request ScriptClient::request_to(std::string url, const Texts& texts) const {
+  const auto add = [&url](std::string_view parameter) {
+    url.append(url.find('?') == std::string::npos ? "?" : "&").append(parameter);
+  };
+  add("verbatim=");
+  if (settings_.timer) add("timings=");
+  // Only as lists of bytes can BLOBs be told from texts.
+  if (settings_.style.mode == output::Mode::kInsert ||
+      settings_.style.mode == output::Mode::kQuote) {
+    add("blob_array=");
+  }
+  curl::Request request{.method = "POST", .url = std::move(url), .body = "["};
+  for (const std::string_view each : texts) {
+    if (request.body.size() > 1) request.body += ',';
+    append_json_string(request.body, each);
+  }
+  request.body += ']';
+  return request;
+}
+
+curl::Request ScriptClient::request_for(Bytes statements) const {
+  if (!has_state()) return {.method = "POST", .url = "db/execute", .body = std::move(statements)};
+  Bytes body = "[";
+  append_json_string(body, session_);
+  body.append(",").append(statements, 1);
+  return {.method = "POST", .url = "db/script?session=&last=", .body = std::move(body)};
+}
+
+Result<curl::Response> ScriptClient::send_with_session(const std::string& url, Texts statements) {
+  statements.insert(statements.begin(), session_);
+  Result<curl::Response> response = node_.send(request_to(url, statements));
+  const int status = response.ok() ? response->status : 0;
+  if (status == kStatusUnauthorized) {
+    why_no_sessions_ = "the user needs the permissions query and execute";
+  } else if (status == kStatusNotFound || status == kStatusNotImplemented) {
+    why_no_sessions_ = "the cluster needs level 4 or higher";
+  }
+  return response;
+}
+
+ScriptClient::Response ScriptClient::keep_session(Response response) {
+  if (!response.ok() || response->session.empty()) return response;
+  const bool is_lost = response->session == kLostSession;
+  has_lost_session_ = has_lost_session_ || is_lost;
+  session_ = is_lost ? "" : response->session;
+  return response;
+}
+
+ScriptClient::Response ScriptClient::run(const Texts& statements, Follows follows) {
+  std::string url = "db/script?session=";
+  if (follows == Follows::kNothing) url += "&last=";
+  if (follows == Follows::kMore || settings_.bail) url += "&bail=";
+  return keep_session(results_in(send_with_session(url, statements)));
+}
+
+Result<std::vector<std::string>> ScriptClient::ask(const Texts& queries, const Texts& before) {
+  const auto asked = [&]() -> Response {
+    if (is_in_transaction()) {
+      return results_in(node_.send_once(request_to("db/transaction/" + transaction_, queries)));
+    }
+    if (why_no_sessions_.empty()) {
+      Texts texts = before;
+      texts.insert(texts.end(), queries.begin(), queries.end());
+      if (!before.empty()) texts.emplace_back("ROLLBACK");
+      // The next request goes on from the session so far.
+      Response response = results_in(send_with_session("db/script?session=&last=", texts));
+      if (why_no_sessions_.empty() || !before.empty()) return response;
+    }
+    if (!before.empty()) return Status(Code::kFailed, why_no_sessions_);
+    return results_in(node_.send(request_to("db/query", queries)));
+  };
+  const Response response = asked();
+  if (!response.ok()) return response.error();
+  std::vector<std::string> values;
+  for (std::size_t i = before.size(); i < response->results.size(); i++) {
+    const output::SqlResult& result = response->results[i];
+    if (!result.error.empty()) return Status(Code::kFailed, result.error);
+    for (std::size_t row = 0; row < result.rows(); row++) {
+      values.emplace_back(result.row(row)[0].text);
+    }
+  }
+  return values;
+}
+
+Status ScriptClient::begin() {
+  // An earlier release would ignore the parameters, and take the session for a statement.
+  RETURN_IF_ERROR(ask({"SELECT 1"}).status());
+  if (!why_no_sessions_.empty()) return invalid(why_no_sessions_);
+  const Response response =
+      results_in(send_with_session("db/transaction?session=&interactive=", {}));
+  if (response.ok()) transaction_ = response->transaction;
+  return response.status();
+}
+
+ScriptClient::Response ScriptClient::add(std::string_view statement) { return call("", statement); }
+
+ScriptClient::Response ScriptClient::commit(std::string_view statement) {
+  return keep_session(call("/commit", statement));
+}
+
+ScriptClient::Response ScriptClient::call(const std::string& action, std::string_view statement) {
+  curl::Request request = request_to("db/transaction/" + transaction_ + action,
+                                     statement.empty() ? Texts() : Texts{statement});
+  // Another host would run the statement a second time.
+  Result<curl::Response> response =
+      statement.empty() ? node_.send(std::move(request)) : node_.send_once(std::move(request));
+  if (!response.ok()) return response.error();
+  const int status = response->status;
+  const bool tells_state = status == kStatusOk || status == kStatusNotFound ||
+                           status == kStatusConflict || status == kStatusNotCommitted;
+  Response parsed = output::SqlResponse::parse(response->body);
+  if (!parsed.ok()) return refusal(*response);
+  if (!tells_state) return Status(Code::kFailed, parsed->error);
+  transaction_ = parsed->transaction;
+  return parsed;
+}
+
+void ScriptClient::keep_counters() {
+  const Result<std::vector<std::string>> counters =
+      ask({"SELECT last_insert_rowid() || ' ' || changes()"});
+  if (!counters.ok() || counters->size() != 1) return;
+  const std::string_view first_line = std::string_view(session_).substr(0, session_.find('\n'));
+  const std::string rest = session_.empty() ? " default" : session_.substr(first_line.rfind(' '));
+  session_ = "-- session " + counters->front() + rest;
+}
+
+void ScriptClient::roll_back() {
+  if (!is_in_transaction()) return;
+  // If this fails, the transaction expires.
+  (void)call("/rollback", "");
+  transaction_.clear();
+}
+
+ScriptClient::Response ScriptClient::run_plainly(const Texts& statements, bool is_transaction) {
+  // In rqlite, only /db/execute undoes everything after any error. It returns no rows.
+  const char* const url = is_transaction          ? "db/execute?transaction="
+                          : settings_.forcewrites ? "db/execute"
+                                                  : "db/request";
+  Result<curl::Response> response = node_.send(request_to(url, statements));
+  if (response.ok() && response->status == kStatusUnauthorized && !settings_.forcewrites) {
+    Response read = results_in(
+        node_.send(request_to(is_transaction ? "db/query?transaction=" : "db/query", statements)));
+    const auto writes = [](const output::SqlResult& each) { return each.error == kWouldWrite; };
+    if (read.ok() && std::ranges::none_of(read->results, writes)) return read;
+  }
+  return results_in(std::move(response));
+}
+
+}  // namespace rqlite::shell

@@ -1,0 +1,90 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "common/base/result.h"
+#include "tools/output/results.h"
+#include "tools/shell/node_client.h"
+#include "tools/shell/settings.h"
+
+namespace rqlite::shell {
+
+// Sends statements to a node as one connection would run them. It keeps the session, which each
+// request takes along, and the name of a transaction that is open on the server.
+//
+// An error means that there are no results. With kUnknown and kUnavailable, the statements may
+// have run.
+class ScriptClient {
+ public:
+  using Texts = std::vector<std::string_view>;
+  using Response = Result<output::SqlResponse>;
+
+  // Both must outlive *this.
+  ScriptClient(NodeClient& node, const Settings& settings) : node_(node), settings_(settings) {}
+
+  // Runs statements that leave no transaction open. With kMore, the first error ends them, and the
+  // server refuses a commit after which it could not return the session.
+  enum class Follows : std::uint8_t { kMore, kNothing };
+  Response run(const Texts& statements, Follows follows);
+
+  // Runs queries of the shell's own, with the session or transaction if there is one, and returns
+  // the first value of all their rows. `before`, if not empty, is the beginning of a transaction,
+  // which runs first and is rolled back; if it fails, there are no values.
+  Result<std::vector<std::string>> ask(const Texts& queries, const Texts& before = {});
+
+  // A transaction on the server. `statement` may be empty. Only roll_back() ends a transaction for
+  // certain: afterwards, see is_in_transaction().
+  Status begin();
+  Response add(std::string_view statement);
+  Response commit(std::string_view statement);
+  void roll_back();
+  // Makes last_insert_rowid() and changes() of the transaction outlast its rollback, as in SQLite.
+  void keep_counters();
+  [[nodiscard]] bool is_in_transaction() const { return !transaction_.empty(); }
+
+  // A request for the JSON list `statements`, with the session if that matters. The session stays
+  // as it is.
+  [[nodiscard]] curl::Request request_for(Bytes statements) const;
+
+  // Why run() and begin() cannot work, once one of them has found that out. Empty until then.
+  [[nodiscard]] const std::string& why_no_sessions() const { return why_no_sessions_; }
+  // Runs statements by the routes of rqlite, without the session: one, or a transaction.
+  Response run_plainly(const Texts& statements, bool is_transaction);
+
+  // Whether the session has temporary objects, or settings other than that for foreign keys.
+  [[nodiscard]] bool has_setup() const { return session_.find('\n') != std::string::npos; }
+  // Whether a statement may act otherwise without the session.
+  [[nodiscard]] bool has_state() const {
+    return has_setup() || !(session_.empty() || session_.ends_with("default"));
+  }
+  [[nodiscard]] std::size_t session_bytes() const { return session_.size(); }
+  // Whether, since the last call, the server could not return the session. A new one has begun.
+  bool take_loss() { return std::exchange(has_lost_session_, false); }
+
+ private:
+  [[nodiscard]] curl::Request request_to(std::string url, const Texts& texts) const;
+  // For the routes that rqlite does not have.
+  Result<curl::Response> send_with_session(const std::string& url, Texts statements);
+  Response call(const std::string& action, std::string_view statement);
+  Response keep_session(Response response);
+
+  NodeClient& node_;
+  const Settings& settings_;
+  std::string session_;  // as in command/session.h
+  bool has_lost_session_ = false;
+  std::string transaction_;
+  std::string why_no_sessions_;
+};
+
+// The error for a response with this status: "server responded with 503 Service Unavailable: …".
+Status refusal(const curl::Response& response);
+
+// The results in a response with status 200. An error of the whole request is an error.
+Result<output::SqlResponse> results_in(Result<curl::Response> response);
+
+}  // namespace rqlite::shell

@@ -1,0 +1,426 @@
+#include "tools/shell/script_runner.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "common/base/text.h"
+#include "common/sql/statements.h"
+#include "storage/sqlite/error.h"
+#include "storage/sqlite/sql_text.h"
+#include "tools/output/sql_literal.h"
+#include "tools/shell/statement_traits.h"
+#include "tools/shell/table_rebuild.h"
+
+namespace rqlite::shell {
+namespace {
+
+using Follows = ScriptClient::Follows;
+using sql::Control;
+
+// Beyond this size of the session, units share a request, up to the next two limits.
+constexpr std::size_t kSmallSessionBytes = 4 << 10;
+constexpr std::size_t kSharingStatementsMax = 2000;
+constexpr std::size_t kSharingBytesMax = 4 << 20;
+
+constexpr const char* kRolledBack = "the transaction was rolled back";
+constexpr const char* kReliedOn = "later statements may rely on what has failed";
+constexpr const char* kTooMuchTemporaryData =
+    "the temporary tables are too large to be kept between two requests";
+
+bool has_error(const output::SqlResult& result) { return !result.error.empty(); }
+
+Status unexpected_length(std::size_t results) {
+  return {Code::kFailed, fmt::format("unexpected results length: {}", results)};
+}
+
+}  // namespace
+
+bool ScriptRunner::Statement::is_frame() const {
+  return is_in_transaction && (control == Control::kBegin || control == Control::kBeginReadOnly ||
+                               control == Control::kCommit || control == Control::kRollback);
+}
+
+bool ScriptRunner::Statement::is_change() const {
+  return control == Control::kNone && !is_dispensable(sql);
+}
+
+void ScriptRunner::refuse(std::string_view sql, const Place& place, const Status& why) {
+  catch_up();
+  if (is_stopped_) return;
+  listener_.on_error(why, place);
+  const bool matters =
+      nesting_.is_open() || protects_rows(sql) || sql::control_of(sql) != Control::kNone;
+  if (matters) return fail_script(place, Stop::kAtOnce);
+  note_failure(sql, place);
+}
+
+void ScriptRunner::fail_script(const Place& place, Stop when) {
+  if (place.is_typed) return;
+  if (when == Stop::kAtOnce) return stop_at(place, kReliedOn);
+  failure_ = place;
+}
+
+void ScriptRunner::note_failure(std::string_view sql, const Place& place) {
+  if (!is_dispensable(sql)) fail_script(place, Stop::kBeforeNextChange);
+}
+
+bool ScriptRunner::check_rebuild(std::string_view sql, const Place& place, const Peek& peek) {
+  const std::optional<std::string> table = table_dropped_by(sql);
+  if (!table || skips_transaction_ || !renames_table_to(peek(), *table)) return true;
+  send_whole_units(Follows::kMore);
+  if (is_stopped_) return false;
+  // Of the transaction so far. What waits before it can run only once.
+  ScriptClient::Texts before;
+  std::optional<bool> foreign_keys;
+  for (std::size_t i = 0; i < waiting_.size(); i++) {
+    const Statement& each = waiting_[i];
+    if (i >= whole_ && !waits_for_end_) before.push_back(each.sql);
+    const std::optional<bool> set = sqlite::foreign_keys_set_by(each.sql);
+    if (set && !each.is_in_transaction) foreign_keys = set;
+  }
+  const Result<std::vector<std::string>> now = client_.ask({"PRAGMA foreign_keys"});
+  if (!foreign_keys.value_or(!now.ok() || *now != std::vector<std::string>{"0"})) return true;
+  const Status status = check_drop_keeps_other_rows(
+      [&](const std::vector<std::string>& queries) {
+        return client_.ask({queries.begin(), queries.end()}, before);
+      },
+      *table);
+  // Without sessions, the shell may be unable to ask.
+  if (status.ok() || (status.code() != Code::kInvalid && !client_.why_no_sessions().empty())) {
+    return true;
+  }
+  stop_at(place, status.text());
+  return false;
+}
+
+bool ScriptRunner::may_go_on(bool changes_data) {
+  if (!is_stopped_ && failure_ && changes_data) {
+    stop_at(*std::exchange(failure_, std::nullopt), kReliedOn);
+  }
+  if (!is_stopped_ && client_.take_loss()) {
+    listener_.on_error(
+        invalid(kTooMuchTemporaryData + std::string(". They are dropped, and settings are reset")),
+        {});
+    stop();
+  }
+  return !is_stopped_;
+}
+
+void ScriptRunner::add(std::string sql, const Place& place, const Peek& peek) {
+  if (!may_go_on(failure_ && !is_dispensable(sql)) || !check_rebuild(sql, place, peek)) return;
+  const bool was_open = nesting_.is_open();
+  const Control control = nesting_.add(sql);
+  Statement statement{std::move(sql), place, control, was_open || nesting_.is_open(),
+                      !nesting_.is_open()};
+  if (client_.is_in_transaction() || skips_transaction_) return run_in_transaction(statement);
+  whole_bytes_ += statement.sql.size();
+  if (statement.ends_unit) {
+    whole_ = waiting_.size() + 1;
+    has_awaited_statement_ = false;
+  } else if (!has_awaited_statement_ && !statement.is_frame()) {
+    has_awaited_statement_ = place.is_typed || may_return_rows(statement.sql);
+  }
+  waiting_.push_back(std::move(statement));
+  if (client_.session_bytes() <= kSmallSessionBytes || whole_ >= kSharingStatementsMax ||
+      whole_bytes_ >= kSharingBytesMax) {
+    send_whole_units(Follows::kMore);
+  }
+}
+
+std::size_t ScriptRunner::end_of_unit(std::size_t index) const {
+  while (!waiting_[index].ends_unit) index++;
+  return index + 1;
+}
+
+bool ScriptRunner::has_change(std::size_t begin, std::size_t end) const {
+  for (std::size_t i = begin; i < end; i++) {
+    if (waiting_[i].is_change()) return true;
+  }
+  return false;
+}
+
+void ScriptRunner::note_rollback(std::size_t begin, std::size_t failed, std::size_t end) {
+  listener_.on_error(invalid(kRolledBack), {});
+  // SQLite would have kept the other statements of the transaction.
+  const bool commits = waiting_[end - 1].control != Control::kRollback;
+  for (std::size_t i = begin; i < end; i++) {
+    const Statement& each = waiting_[i];
+    if (sets_up_session(each.sql) || (commits && i != failed && each.is_change())) {
+      fail_script(waiting_[failed].place, Stop::kBeforeNextChange);
+    }
+  }
+}
+
+bool ScriptRunner::needs_session() const {
+  if (!settings_.forcewrites || client_.has_state()) return true;
+  return std::ranges::any_of(waiting_,
+                             [](const Statement& each) { return sets_up_session(each.sql); });
+}
+
+void ScriptRunner::send_whole_units(Follows follows) {
+  while (whole_ > 0 && !waits_for_end_ && may_go_on(failure_ && has_change(0, whole_))) {
+    const bool is_plain = !client_.why_no_sessions().empty() || !needs_session();
+    const std::size_t done = is_plain ? send_plainly() : send(follows);
+    waiting_.erase(waiting_.begin(), waiting_.begin() + static_cast<std::ptrdiff_t>(done));
+    whole_ -= done;
+    whole_bytes_ = 0;
+  }
+}
+
+std::size_t ScriptRunner::next_request_size() const {
+  for (std::size_t begin = 0, i = 0; i < whole_; i++) {
+    if (may_be_refused(waiting_[i].sql)) return begin > 0 ? begin : end_of_unit(i);
+    if (waiting_[i].ends_unit) begin = i + 1;
+  }
+  return whole_;
+}
+
+void ScriptRunner::on_refused_request(const Status& why, std::size_t count) {
+  const auto begin = waiting_.begin();
+  const auto end = begin + static_cast<std::ptrdiff_t>(count);
+  const auto cause = std::ranges::find_if(begin, end, may_be_refused, &Statement::sql);
+  const Place& place = (cause != end ? cause : begin)->place;
+  listener_.on_error(why, place);
+  // Without a cause, the request may have run, and changed the session.
+  const bool matters = std::ranges::any_of(begin, end, protects_rows, &Statement::sql) ||
+                       (cause == end && client_.has_setup()) || count > end_of_unit(0);
+  if (matters) return fail_script(place, Stop::kAtOnce);
+  for (auto each = begin; each != end; ++each) note_failure(each->sql, place);
+}
+
+std::size_t ScriptRunner::send(Follows follows) {
+  std::size_t count = follows == Follows::kMore ? next_request_size() : whole_;
+  ScriptClient::Texts texts;
+  for (std::size_t i = 0; i < count; i++) texts.push_back(waiting_[i].sql);
+  const ScriptClient::Response response = client_.run(texts, follows);
+  if (!client_.why_no_sessions().empty() && !client_.has_state()) return 0;
+  if (!response.ok()) {
+    on_refused_request(response.error(), count);
+    return count;
+  }
+  const std::vector<output::SqlResult>& results = response->results;
+  if (results.size() > count ||
+      (results.size() < count && std::ranges::none_of(results, has_error))) {
+    listener_.on_error(unexpected_length(results.size()), waiting_.front().place);
+    return count;
+  }
+  if (follows == Follows::kMore && results.back().code == sqlite::kCommitRefusedError.extended &&
+      !waiting_[results.size() - 1].place.is_typed) {
+    // That unit has changed nothing.
+    waits_for_end_ = true;
+    for (count = results.size() - 1; count > 0 && !waiting_[count - 1].ends_unit;) count--;
+  }
+  return show(results, count, follows == Follows::kNothing && !settings_.bail);
+}
+
+std::size_t ScriptRunner::show(const std::vector<output::SqlResult>& results, std::size_t count,
+                               bool goes_on_after_errors) {
+  count = std::min(count, results.size());
+  for (std::size_t i = 0, unit_begin = 0, unit_end = 0; i < count; i++) {
+    if (i == unit_end) unit_begin = std::exchange(unit_end, end_of_unit(i));
+    const Statement& statement = waiting_[i];
+    const output::SqlResult& result = results[i];
+    // Counts of changes that are not stored would mislead.
+    const bool is_undone = waiting_[unit_end - 1].control == Control::kRollback;
+    if (has_error(result) || result.is_table || !(is_undone || statement.is_frame())) {
+      listener_.on_result(result, statement.place);
+    }
+    if (!has_error(result)) continue;
+    if (sqlite::is_server_error(result.code)) note_failure(statement.sql, statement.place);
+    if (statement.is_in_transaction) note_rollback(unit_begin, i, unit_end);
+    if (statement.is_in_transaction || !goes_on_after_errors) return unit_end;
+  }
+  return count;
+}
+
+std::size_t ScriptRunner::send_plainly() {
+  const std::size_t end = end_of_unit(0);
+  const Statement& first = waiting_.front();
+  for (std::size_t i = 0; i < end; i++) {
+    if (const Status status = check_plain(i, end); !status.ok()) {
+      stop_at(waiting_[i].place, status.text());
+      return end;
+    }
+  }
+  std::vector<const Statement*> sent;
+  ScriptClient::Texts texts;
+  for (std::size_t i = 0; i < end; i++) {
+    // A second BEGIN fails on the node.
+    if (waiting_[i].is_frame() && (i == 0 || i + 1 == end)) continue;
+    sent.push_back(&waiting_[i]);
+    texts.push_back(waiting_[i].sql);
+  }
+  if (sent.empty() || (end > 1 && waiting_[end - 1].control == Control::kRollback)) return end;
+  const ScriptClient::Response response = client_.run_plainly(texts, first.is_in_transaction);
+  if (!response.ok()) {
+    on_refused_request(response.error(), end);
+    return end;
+  }
+  const std::vector<output::SqlResult>& results = response->results;
+  const bool has_failed = !results.empty() && has_error(results.back());
+  if (results.size() > sent.size() || (results.size() < sent.size() && !has_failed)) {
+    listener_.on_error(unexpected_length(results.size()), first.place);
+    return end;
+  }
+  for (std::size_t i = 0; i < results.size(); i++) listener_.on_result(results[i], sent[i]->place);
+  if (has_failed && first.is_in_transaction) {
+    // A BEGIN has no result.
+    note_rollback(0, results.size() - (first.is_frame() ? 0 : 1), end);
+  }
+  return end;
+}
+
+Status ScriptRunner::check_plain(std::size_t index, std::size_t unit_end) {
+  const Statement& statement = waiting_[index];
+  const std::string& why = client_.why_no_sessions();
+  if (sets_up_session(statement.sql)) {
+    const std::optional<std::string> table = sql::temporary_object_of(statement.sql);
+    for (std::size_t i = index + 1; table && i < unit_end; i++) {
+      if (equal_ignoring_case(table_dropped_by(waiting_[i].sql).value_or(""), *table)) return {};
+    }
+    return invalid("the effect of this statement would end with its request. To keep it, " + why);
+  }
+  if (statement.is_in_transaction) return {};
+  // With .forcewrites, the setting is one for the whole cluster.
+  if (settings_.forcewrites || sqlite::foreign_keys_set_by(statement.sql).value_or(true)) return {};
+  const Result<std::vector<std::string>> now = client_.ask({"PRAGMA foreign_keys"});
+  const bool are_off = now.ok() && *now == std::vector<std::string>{"0"};
+  return are_off ? Status() : invalid("foreign keys would stay on. To switch them off, " + why);
+}
+
+void ScriptRunner::catch_up() {
+  send_whole_units(Follows::kMore);
+  if (!has_awaited_statement_ || waits_for_end_ || !may_go_on(/*changes_data=*/true) ||
+      !needs_session() || !client_.why_no_sessions().empty()) {
+    return;
+  }
+  const Status begun = client_.begin();
+  if (!begun.ok() && !client_.why_no_sessions().empty()) return;
+  has_awaited_statement_ = transaction_writes_ = false;
+  std::deque<Statement> statements = std::exchange(waiting_, {});
+  if (!begun.ok()) {
+    skips_transaction_ = true;
+    listener_.on_error(begun, statements.front().place);
+    listener_.on_error(invalid(kRolledBack), {});
+    if (!statements.back().place.is_typed) fail_script(statements.front().place, Stop::kAtOnce);
+    return;
+  }
+  if (statements.front().is_frame()) statements.pop_front();
+  for (const Statement& each : statements) {
+    if (!is_stopped_) run_in_transaction(each);
+  }
+}
+
+void ScriptRunner::run_in_transaction(const Statement& statement) {
+  const bool rolls_back = statement.control == Control::kRollback;
+  if (skips_transaction_) {
+    skips_transaction_ = !statement.ends_unit;
+    if (statement.is_change()) fail_script(statement.place, Stop::kBeforeNextChange);
+    if (!statement.place.is_typed || rolls_back) return;
+    return listener_.on_error(
+        invalid(kRolledBack + std::string(skips_transaction_ ? ": end it with ROLLBACK" : "")), {});
+  }
+  if (rolls_back) {
+    client_.keep_counters();
+    client_.roll_back();
+    if (pragmas_.empty()) return;
+    ScriptClient::Texts texts{"BEGIN"};
+    texts.insert(texts.end(), pragmas_.begin(), pragmas_.end());
+    texts.emplace_back("ROLLBACK");
+    const Status status = client_.run(texts, Follows::kMore).status();
+    pragmas_.clear();
+    if (!status.ok()) stop_at(statement.place, status.text());
+    return;
+  }
+  const std::string_view sql =
+      statement.control == Control::kCommit ? std::string_view() : statement.sql;
+  const ScriptClient::Response response =
+      statement.ends_unit ? client_.commit(sql) : client_.add(sql);
+  const bool is_whole_error = !response.ok() || !response->error.empty();
+  bool has_failed = is_whole_error;
+  for (std::size_t i = 0; response.ok() && i < response->results.size(); i++) {
+    const output::SqlResult& result = response->results[i];
+    has_failed = has_failed || has_error(result);
+    listener_.on_result(result, statement.place);
+    if (has_error(result) && sqlite::is_server_error(result.code))
+      note_failure(sql, statement.place);
+  }
+  if (is_whole_error) {
+    listener_.on_error(response.ok() ? invalid(response->error) : response.error(),
+                       statement.place);
+  }
+  if (!has_failed && sqlite::may_change_session(sql)) pragmas_.emplace_back(sql);
+  transaction_writes_ = transaction_writes_ || (!has_failed && statement.is_change());
+  if (has_failed && response.ok() && client_.is_in_transaction() && statement.place.is_typed) {
+    if (statement.ends_unit) nesting_.add("BEGIN");  // the commit has left it open
+    return;
+  }
+  if (has_failed) {
+    // Without a response to its commit, it may be stored.
+    const bool is_known = response.ok() || !statement.ends_unit;
+    if (is_known && client_.is_in_transaction()) listener_.on_error(invalid(kRolledBack), {});
+    client_.roll_back();
+    // SQLite would have kept its other statements.
+    if (transaction_writes_) fail_script(statement.place, Stop::kBeforeNextChange);
+  }
+  if (client_.is_in_transaction()) return;
+  skips_transaction_ = !statement.ends_unit;
+  pragmas_.clear();
+  // Such as a conflict or a limit, which SQLite would not have had.
+  if (is_whole_error) fail_script(statement.place, Stop::kAtOnce);
+}
+
+void ScriptRunner::finish(bool shell_goes_on) {
+  send_whole_units(Follows::kMore);
+  if (std::exchange(waits_for_end_, false)) {
+    if (shell_goes_on && nesting_.is_open()) {
+      return stop_at(waiting_.front().place, kTooMuchTemporaryData);
+    }
+    send_whole_units(Follows::kNothing);
+  }
+  if (!shell_goes_on) return;
+  forget_failure();
+  may_go_on(/*changes_data=*/false);
+}
+
+void ScriptRunner::end() {
+  run_rest();
+  if (nesting_.is_open() && !skips_transaction_ && !is_stopped_) {
+    listener_.on_error(invalid("the transaction has no COMMIT, so nothing of it was run"),
+                       waiting_.empty() ? Place() : waiting_.front().place);
+  }
+  client_.roll_back();
+}
+
+void ScriptRunner::resume() {
+  if (!std::exchange(is_stopped_, false)) return;
+  if (nesting_.is_open() && !skips_transaction_) listener_.on_error(invalid(kRolledBack), {});
+  client_.roll_back();
+  nesting_ = {};
+  waiting_.clear();
+  pragmas_.clear();
+  forget_failure();
+  whole_ = 0;
+  has_awaited_statement_ = skips_transaction_ = waits_for_end_ = false;
+  is_stopped_ = false;  // the listener may have set it again
+}
+
+void ScriptRunner::stop_at(const Place& place, const std::string& why) {
+  listener_.on_error(invalid(place.is_typed ? why : "the script stops here: " + why), place);
+  stop();
+}
+
+Result<bool> ScriptRunner::is_temporary(const std::string& name) {
+  if (!client_.has_setup()) return false;
+  const std::string sql =
+      "SELECT 1 FROM temp.sqlite_schema WHERE type IN ('table', 'view') AND "
+      "name COLLATE NOCASE = " +
+      output::text_literal(name);
+  const Result<std::vector<std::string>> found = client_.ask({sql});
+  if (!found.ok()) return found.error();
+  return !found->empty();
+}
+
+}  // namespace rqlite::shell

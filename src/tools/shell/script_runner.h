@@ -1,0 +1,149 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "common/base/status.h"
+#include "common/sql/nesting.h"
+#include "tools/output/results.h"
+#include "tools/shell/script_client.h"
+#include "tools/shell/settings.h"
+
+namespace rqlite::shell {
+
+// Where a statement or a command comes from.
+struct Place {
+  std::shared_ptr<const std::string> file = nullptr;  // null: a person, or the command line
+  std::uint64_t line = 0;
+  bool is_typed = false;
+  bool is_piped = false;
+};
+
+// Decides when the statements of the shell go to the node.
+//
+// A unit is a statement outside a transaction, or a whole transaction. Each unit is one request,
+// which needs no branch and never has a conflict. There are three exceptions:
+//
+//   - Someone waits for results in the middle of a transaction: it goes on as one of the server's.
+//   - The session is large: several units share a request.
+//   - The session would be too large to keep: the rest of the script is one request.
+//
+// In a script, an error rolls back its transaction, whose other statements are skipped. For a
+// person, the transaction goes on.
+class ScriptRunner {
+ public:
+  class Listener {
+   public:
+    virtual ~Listener() = default;
+    virtual void on_result(const output::SqlResult& result, const Place& place) = 0;
+    virtual void on_error(const Status& error, const Place& place) = 0;
+  };
+
+  // All must outlive *this.
+  ScriptRunner(NodeClient& node, const Settings& settings, Listener& listener)
+      : client_(node, settings), settings_(settings), listener_(listener) {}
+
+  // Takes one statement. Its result may come later. `peek` returns a text that begins with the next
+  // statement; empty if that is not there yet.
+  using Peek = std::function<std::string()>;
+  void add(std::string sql, const Place& place, const Peek& peek);
+  // Reports that the shell does not send a statement, and stops a script that may rely on it.
+  void refuse(std::string_view sql, const Place& place, const Status& why);
+
+  // Whether someone may wait for the result of a statement that has not run.
+  [[nodiscard]] bool owes_results() const { return whole_ > 0 || has_awaited_statement_; }
+  // Runs such statements, if it can.
+  void catch_up();
+  // Whether it cannot, because statements wait for the end of the script.
+  [[nodiscard]] bool waits_for_end() const { return waits_for_end_; }
+  // A script has ended, and the shell goes on with the person who began it.
+  void end_script() { finish(/*shell_goes_on=*/true); }
+  // No statement follows. Runs all that can run.
+  void run_rest() { finish(/*shell_goes_on=*/false); }
+  // The shell ends.
+  void end();
+
+  // Stops a script after a failure that SQLite would not have had. A person who types goes on.
+  enum class Stop : std::uint8_t { kAtOnce, kBeforeNextChange };
+  void fail_script(const Place& place, Stop when);
+  // Call this before each statement or command. Returns false if the script has stopped.
+  bool may_go_on(bool changes_data);
+  // Cancels Stop::kBeforeNextChange, because the next statement comes from someone who saw the
+  // failure.
+  void forget_failure() { failure_.reset(); }
+  [[nodiscard]] bool has_unseen_failure() const { return failure_.has_value(); }
+
+  // From stop() to resume(), nothing runs. resume() rolls back what is unfinished.
+  void stop() { is_stopped_ = true; }
+  [[nodiscard]] bool is_stopped() const { return is_stopped_; }
+  void resume();
+
+  [[nodiscard]] bool is_in_transaction() const { return nesting_.is_open(); }
+  // A request that runs the JSON list `statements` with the script's settings.
+  [[nodiscard]] curl::Request request_for(Bytes statements) const {
+    return client_.request_for(std::move(statements));
+  }
+  // Whether `name` is that of a temporary table or view.
+  Result<bool> is_temporary(const std::string& name);
+
+ private:
+  struct Statement {
+    std::string sql;
+    Place place;
+    sql::Control control = sql::Control::kNone;
+    bool is_in_transaction = false;  // also if it begins or ends one
+    bool ends_unit = false;
+
+    // Whether it is the BEGIN, COMMIT or ROLLBACK of its transaction.
+    [[nodiscard]] bool is_frame() const;
+    [[nodiscard]] bool is_change() const;
+  };
+
+  // The number of statements in `waiting_` up to the end of the unit that has `index`.
+  [[nodiscard]] std::size_t end_of_unit(std::size_t index) const;
+  [[nodiscard]] bool has_change(std::size_t begin, std::size_t end) const;
+  // Reports that the error of statement `failed` has undone its unit.
+  void note_rollback(std::size_t begin, std::size_t failed, std::size_t end);
+  [[nodiscard]] bool needs_session() const;
+  void send_whole_units(ScriptClient::Follows follows);
+  // These return how many statements of `waiting_` are done with.
+  std::size_t send(ScriptClient::Follows follows);
+  std::size_t send_plainly();
+  std::size_t show(const std::vector<output::SqlResult>& results, std::size_t count,
+                   bool goes_on_after_errors);
+  // How many statements go into the next request. The node refuses a request as a whole, so a unit
+  // that it may refuse goes alone.
+  [[nodiscard]] std::size_t next_request_size() const;
+  void on_refused_request(const Status& why, std::size_t count);
+  bool check_rebuild(std::string_view sql, const Place& place, const Peek& peek);
+  // Notes a failure of the statement that SQLite would not have had.
+  void note_failure(std::string_view sql, const Place& place);
+  Status check_plain(std::size_t index, std::size_t unit_end);
+  void run_in_transaction(const Statement& statement);
+  void finish(bool shell_goes_on);
+  void stop_at(const Place& place, const std::string& why);
+
+  ScriptClient client_;
+  const Settings& settings_;
+  Listener& listener_;
+  sql::Nesting nesting_;           // after the last statement that was added
+  std::deque<Statement> waiting_;  // to be sent
+  std::size_t whole_ = 0;          // how many of them are in units that have ended
+  std::size_t whole_bytes_ = 0;    // since the last request
+  bool has_awaited_statement_ = false;
+  std::vector<std::string> pragmas_;  // of the server's transaction, whose rollback undoes none
+  bool transaction_writes_ = false;   // so SQLite would have kept something of it after an error
+  bool skips_transaction_ = false;    // it has failed
+  bool waits_for_end_ = false;
+  std::optional<Place> failure_;
+  bool is_stopped_ = false;
+};
+
+}  // namespace rqlite::shell

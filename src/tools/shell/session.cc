@@ -1,0 +1,256 @@
+#include "tools/shell/session.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "common/base/text.h"
+#include "common/base/text_encoding.h"
+#include "common/sql/statements.h"
+#include "tools/shell/commands.h"
+
+namespace rqlite::shell {
+namespace {
+
+constexpr int kUnauthorized = 401;
+
+// "1 row affected", "2 rows affected".
+std::string affected_text(const output::SqlResult& result) {
+  const bool is_one = result.rows_affected == "0" || result.rows_affected == "1";
+  return result.rows_affected + (is_one ? " row affected" : " rows affected");
+}
+
+// Takes rows until the user presses Ctrl-C.
+class UntilInterrupted final : public output::TextSink {
+ public:
+  UntilInterrupted(output::TextSink& out, const Session& session) : out_(out), session_(session) {}
+
+  void write(std::string_view text) override { out_.write(text); }
+  [[nodiscard]] bool wants_more() const override {
+    return !session_.is_interrupted() && out_.wants_more();
+  }
+
+ private:
+  output::TextSink& out_;
+  const Session& session_;
+};
+
+}  // namespace
+
+bool Session::run(std::string_view text, const Place& place, const ScriptRunner::Peek& peek) {
+  if (trimmed(text).empty() && !place.is_typed) return true;
+  is_interrupted_ = false;
+  handles_interrupts_ = false;
+  node_.resume();
+  host_at_start_ = node_.host();
+  const bool goes_on = trimmed(text).empty() || run_part(text, place, peek);
+  if (!place.is_typed) return goes_on;
+  if (!goes_on && !script_.is_stopped()) return false;
+  script_.end_script();
+  script_.catch_up();
+  node_.resume();  // for a rollback after an interrupt
+  script_.resume();
+  console_.flush_file();
+  if (script_.owes_results()) console_.explain("COMMIT runs it");
+  return true;
+}
+
+bool Session::run_part(std::string_view text, const Place& place, const ScriptRunner::Peek& peek) {
+  const Place outer = std::exchange(place_, place);
+  bool goes_on = true;
+  if (is_command(trimmed(text))) {
+    goes_on = run_command(trimmed(text));
+  } else {
+    run_statements(text, peek);
+  }
+  const bool is_comment = !is_command(trimmed(text)) && !sql::StatementReader(text).next();
+  if (!is_comment && settings_.output_lines > 0 && --settings_.output_lines == 0) {
+    script_.catch_up();
+    console_.flush_file();
+    report(set_output(*this, ""));
+  }
+  console_.flush_file();
+  place_ = outer;
+  return goes_on && !script_.is_stopped();
+}
+
+bool Session::run_command(std::string_view line) {
+  const auto fail_script = [this] {
+    script_.catch_up();  // what waits came before the failure
+    script_.fail_script(place_, ScriptRunner::Stop::kBeforeNextChange);
+  };
+  const Command* const command = find_command(line);
+  if (command == nullptr) {
+    report(unknown_command(line));
+    if (is_data_command_of_sqlite3(line)) fail_script();
+    return true;
+  }
+  if (command->run == nullptr) return false;
+  if (command->run != read_statements) {
+    script_.catch_up();
+    if (script_.waits_for_end()) {
+      report(invalid(
+          "the script stops before the statement that makes its temporary tables too large to be "
+          "kept between two requests. Only statements and .read may follow that one"));
+      script_.stop();
+    }
+    if (!script_.may_go_on(/*changes_data=*/command->copies_data)) return true;
+  }
+  const std::size_t blank = line.find(' ');
+  const bool has_argument = blank != std::string_view::npos;
+  const Status status =
+      command->run(*this, std::string(has_argument ? line.substr(blank + 1) : ""));
+  report(status);
+  if (!status.ok() && command->copies_data) fail_script();
+  return true;
+}
+
+void Session::run_statements(std::string_view text, const ScriptRunner::Peek& peek) {
+  // SQLite would run the part before it.
+  if (text.find('\0') != std::string_view::npos) {
+    script_.catch_up();
+    report(invalid("the statement has a NUL byte"));
+    if (!place_.is_typed) script_.stop();
+    return;
+  }
+  Place place = place_;
+  std::size_t counted = 0;  // the text up to here is in `place`
+  sql::StatementReader reader(text);
+  const auto peek_next = [&reader, &peek] {
+    const auto next = sql::StatementReader(reader).next();
+    return next ? std::string(next->text) : peek ? peek() : "";
+  };
+  const auto add = [&](std::string_view sql) {
+    if (const Status status = check_utf8(sql); !status.ok()) {
+      return script_.refuse(sql, place, status.with_context("the statement is not UTF-8"));
+    }
+    script_.add(std::string(sql), place, peek_next);
+  };
+  std::optional<sql::StatementReader::Statement> next = reader.next();
+  // As in rqlite, a comment alone has a result.
+  if (!next && files_open_ == 0 && settings_.output_lines == 0 && check_utf8(text).ok())
+    add(trimmed(text));
+  for (; next; next = reader.next()) {
+    place.line += std::ranges::count(text.substr(counted, next->begin - counted), '\n');
+    counted = next->begin;
+    add(trimmed(next->text));
+  }
+}
+
+Status Session::check_outside_transaction() {
+  if (!script_.is_in_transaction()) return {};
+  if (!place_.is_typed) script_.stop();
+  return invalid("this command cannot be a part of a transaction: run it before or after");
+}
+
+void Session::interrupt() {
+  const bool is_first = !is_interrupted_.exchange(true);
+  if (!is_first || !handles_interrupts_) node_.cancel();
+}
+
+void Session::on_error(const Status& error, const Place& place) {
+  console_.write_error(error.text());
+  locate(place, error.text());
+  if (error.code() == Code::kUnknown) {
+    console_.explain("The node may have received the request, and may still execute it.");
+  }
+  fail(place);
+}
+
+void Session::locate(const Place& place, std::string_view error) {
+  // Programs that pipe statements into rqlite's shell expect nothing on standard error.
+  const bool is_wanted = !place.is_piped || settings_.bail || settings_.exits_on_error ||
+                         console_.results_are_for_terminal();
+  if (place.file && is_wanted) console_.locate(*place.file, place.line, error);
+}
+
+void Session::fail(const Place& place) {
+  has_failed_ = true;
+  if (settings_.bail && !place.is_typed && (place.file || !place_.is_typed)) script_.stop();
+}
+
+void Session::say(std::string_view text) {
+  if (node_.host() == host_at_start_) console_.write(text);
+}
+
+Result<curl::Response> Session::request_any(curl::Request request, NodeClient::Limit limit) {
+  Result<curl::Response> response = node_.send(std::move(request), limit);
+  if (response.ok() && response->status == kUnauthorized) {
+    return Status(Code::kFailed, "unauthorized");
+  }
+  return response;
+}
+
+Result<curl::Response> Session::request(curl::Request request, NodeClient::Limit limit) {
+  Result<curl::Response> response = request_any(std::move(request), limit);
+  if (response.ok() && response->status / 100 != 2) {
+    response->body = trimmed(response->body);
+    return refusal(*response);
+  }
+  return response;
+}
+
+void Session::end() { script_.end(); }
+
+Result<output::SqlResponse> Session::ask(curl::Request request, const std::string& failure) {
+  Result<curl::Response> response = this->request(std::move(request));
+  if (!response.ok()) return response.error();
+  Result<output::SqlResponse> parsed = output::SqlResponse::parse(std::move(response->body));
+  if (!parsed.ok()) return parsed;
+  if (parsed->results.size() != 1) return Status(Code::kFailed, failure + parsed->error);
+  if (const std::string& error = parsed->results.front().error; !error.empty()) {
+    return Status(Code::kFailed, failure + error);
+  }
+  return parsed;
+}
+
+Result<output::SqlResponse> Session::query(const std::string& sql, const std::string& failure) {
+  return ask({.url = "db/query?level=linearizable&q=" + percent_encode(sql)}, failure);
+}
+
+Status Session::run_query(std::string_view sql) {
+  std::string url = "db/query?level=" + settings_.consistency + "&q=" + percent_encode(sql);
+  if (settings_.timer) url += "&timings=";
+  if (settings_.blobarray) url += "&blob_array=";
+  const Result<output::SqlResponse> response = results_in(node_.send({.url = std::move(url)}));
+  if (!response.ok()) return response.error();
+  const std::vector<output::SqlResult>& results = response->results;
+  if (results.size() != 1) {
+    return Status(Code::kFailed, fmt::format("unexpected results length: {}", results.size()));
+  }
+  if (!results.front().error.empty()) return Status(Code::kFailed, results.front().error);
+  on_result(results.front(), place_);
+  return {};
+}
+
+void Session::show(const output::SqlResult& table) {
+  output::TableStyle style = settings_.style;
+  style.is_for_terminal = console_.results_are_for_terminal();
+  console_.write_rows([&](output::TextSink& sink) {
+    UntilInterrupted rows(sink, *this);
+    write_table(table, style, rows);
+  });
+}
+
+void Session::on_result(const output::SqlResult& result, const Place& place) {
+  output::TextSink& out = console_.results();
+  if (!result.error.empty()) {
+    out.write("Error: " + result.error + "\n");
+    locate(place, result.error);
+    return fail(place);
+  }
+  if (result.is_table) {
+    show(result);
+    if (is_interrupted()) return report({Code::kFailed, "interrupted"});
+    if (settings_.timer) out.write(fmt::format("Run Time: {:.6f} seconds\n", result.seconds));
+    return;
+  }
+  std::string text = affected_text(result);
+  if (settings_.timer) text += fmt::format(" ({:.6f} sec)", result.seconds);
+  text += '\n';
+  if (settings_.changes) text += "last insert ID: " + result.last_insert_id + "\n";
+  out.write(text);
+}
+
+}  // namespace rqlite::shell

@@ -1,0 +1,106 @@
+#pragma once
+
+#include <atomic>
+#include <string>
+#include <string_view>
+
+#include "common/curl/client.h"
+#include "tools/output/results.h"
+#include "tools/shell/console.h"
+#include "tools/shell/node_client.h"
+#include "tools/shell/script_client.h"
+#include "tools/shell/script_runner.h"
+#include "tools/shell/settings.h"
+
+namespace rqlite::shell {
+
+// Runs statements and commands, and writes what comes of them. commands.h has the commands, which
+// use the functions below.
+//
+// Threads: any may call interrupt().
+class Session final : private ScriptRunner::Listener {
+ public:
+  // Both must outlive *this.
+  Session(NodeClient& node, Console& console) : node_(node), console_(console) {}
+
+  // Runs a command, or else statements. Returns false if it is a word to leave, or if the script
+  // has stopped. `peek`, if set, is for what follows the text.
+  bool run(std::string_view text, const Place& place = {}, const ScriptRunner::Peek& peek = {});
+  // The same for a part of a file that a command reads: an interrupt ends them all.
+  bool run_part(std::string_view text, const Place& place, const ScriptRunner::Peek& peek);
+
+  // To be called after the last line.
+  void end();
+
+  // Ends the command that is running. One that handles interrupts is first asked to end by itself.
+  void interrupt();
+
+  // Whether any statement or command failed so far.
+  [[nodiscard]] bool has_failed() const { return has_failed_; }
+
+  // For commands.
+
+  Settings& settings() { return settings_; }
+  Console& console() { return console_; }
+  NodeClient& node() { return node_; }
+  ScriptRunner& script() { return script_; }
+
+  // Call before a command that writes through other requests than those of statements. Fails, and
+  // stops the script, inside a transaction.
+  Status check_outside_transaction();
+
+  // Writes what a command has to say. Says nothing if another host has answered, as scripts expect.
+  void say(std::string_view text);
+
+  // Sends a request whose URL is a path such as "nodes". Returns the response if its status is 2xx.
+  Result<curl::Response> request(curl::Request request,
+                                 NodeClient::Limit limit = NodeClient::Limit::kTimeout);
+  // The same, but returns the response whatever its status, except 401.
+  Result<curl::Response> request_any(curl::Request request,
+                                     NodeClient::Limit limit = NodeClient::Limit::kTimeout);
+
+  // Sends a request with one statement for the command's own use, and returns its result. The error
+  // of the statement follows `failure`, such as "the table cannot be created: ".
+  Result<output::SqlResponse> ask(curl::Request request, const std::string& failure);
+  // The same for the query `sql`, linearizable.
+  Result<output::SqlResponse> query(const std::string& sql, const std::string& failure = "");
+  // Writes the result of the query `sql`, with the chosen consistency.
+  Status run_query(std::string_view sql);
+
+  // Writes rows as the settings say, until the user interrupts it.
+  void show(const output::SqlResult& table);
+
+  // Whether the user wants the command to end. The command has to call handle_interrupts() before.
+  [[nodiscard]] bool is_interrupted() const { return is_interrupted_; }
+  void handle_interrupts() { handles_interrupts_ = true; }
+
+  void set_failed() { fail(place_); }
+
+  // How many files `.read` is reading: one may name others.
+  [[nodiscard]] int& files_open() { return files_open_; }
+
+ private:
+  // Returns false if the command is a word to leave.
+  bool run_command(std::string_view line);
+  void run_statements(std::string_view text, const ScriptRunner::Peek& peek);
+  void on_result(const output::SqlResult& result, const Place& place) override;
+  void on_error(const Status& error, const Place& place) override;
+  void report(const Status& status) {
+    if (!status.ok()) on_error(status, place_);
+  }
+  void locate(const Place& place, std::string_view error);
+  void fail(const Place& place);
+
+  NodeClient& node_;
+  Console& console_;
+  Settings settings_;
+  std::string host_at_start_;  // of the current command
+  ScriptRunner script_{node_, settings_, *this};
+  Place place_;  // of what runs
+  bool has_failed_ = false;
+  int files_open_ = 0;
+  std::atomic<bool> is_interrupted_{false};
+  std::atomic<bool> handles_interrupts_{false};
+};
+
+}  // namespace rqlite::shell

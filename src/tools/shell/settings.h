@@ -1,0 +1,23 @@
+#pragma once
+
+#include <string>
+
+#include "tools/output/output_mode.h"
+
+namespace rqlite::shell {
+
+// What the user can set with commands.
+struct Settings {
+  bool bail = false;
+  bool blobarray = false;
+  bool changes = false;
+  bool exits_on_error = false;  // only by the option
+  bool forcewrites = false;
+  bool timer = false;
+  std::string consistency = "weak";
+  std::string output = "stdout";  // or the file that gets the results
+  int output_lines = 0;           // how many lines it is for, with the current one; 0: for all
+  output::TableStyle style;
+};
+
+}  // namespace rqlite::shell

@@ -1,0 +1,170 @@
+#include "tools/shell/statement_input.h"
+
+#include "common/base/text.h"
+#include "common/sql/statements.h"
+#include "tools/shell/commands.h"
+
+namespace rqlite::shell {
+
+using sqlite::Grammar;
+
+Result<std::optional<ScriptReader::Piece>> ScriptReader::next() {
+  if (ready_.empty() && failure_.ok()) failure_ = read_pieces();
+  if (ready_.empty() && !failure_.ok()) return failure_;
+  if (ready_.empty()) return std::optional<Piece>();
+  Piece piece = std::move(ready_.front());
+  ready_.pop_front();
+  return std::optional(std::move(piece));
+}
+
+std::string ScriptReader::peek() {
+  constexpr std::chrono::milliseconds kMoment{250};
+  for (std::size_t i = 0;; i++) {
+    if (i == ready_.size() && failure_.ok() &&
+        (!ahead_.empty() || lines_.has_text() || waiter_(kMoment))) {
+      failure_ = read_pieces();
+    }
+    if (i == ready_.size()) return "";
+    if (sql::StatementReader(ready_[i].text).next()) return ready_[i].text;
+  }
+}
+
+Status ScriptReader::read_pieces() {
+  const std::size_t first = ready_.size();
+  bool is_in_doubt = false;
+  do {
+    const Result<End> end = read_piece();
+    if (!end.ok()) {
+      ready_.resize(first);
+      return end.error();
+    }
+    if (is_in_doubt && *end == End::kSemicolon) {
+      // Everything up to that `;` is one wrong statement, of which no part must run.
+      for (std::size_t i = first + 1; i < ready_.size(); i++) {
+        ready_[first].text.append("\n").append(ready_[i].text);
+      }
+      ready_.resize(first + 1);
+    }
+    is_in_doubt = *end == End::kDoubtful || (is_in_doubt && *end == End::kNoStatement);
+  } while (is_in_doubt);
+  return {};
+}
+
+Result<ScriptReader::End> ScriptReader::read_piece() {
+  const Result<bool> has_line = read_ahead(0);
+  if (!has_line.ok()) return has_line.error();
+  if (!*has_line) return End::kLine;
+  Piece& piece = ready_.emplace_back(Piece{take_line(), lines_taken_});
+  if (is_command(trimmed(piece.text))) return End::kLine;
+  Grammar statement;
+  statement.add(piece.text);
+  while (!statement.is_empty()) {
+    const Result<std::size_t> count = lines_that_continue(statement);
+    if (!count.ok()) return count.error();
+    if (*count == 0) break;
+    for (std::size_t i = 0; i < *count; i++) {
+      statement.add(ahead_.front());
+      piece.text.append("\n").append(take_line());
+    }
+  }
+  if (!statement.has_tokens()) return End::kNoStatement;
+  uses_semicolons_ = statement.is_empty();
+  if (uses_semicolons_) return End::kSemicolon;
+  return statement.is_complete() || ahead_.empty() ? End::kLine : End::kDoubtful;
+}
+
+bool ScriptReader::has_next_now() {
+  if (!ready_.empty()) return true;
+  if (!has_next_within({})) return false;
+  const Result<bool> has_line = read_ahead(0);
+  if (!has_line.ok()) failure_ = has_line.error();
+  return has_line.ok() && *has_line;
+}
+
+bool ScriptReader::has_next_within(std::chrono::milliseconds time) const {
+  return !ready_.empty() || !ahead_.empty() || lines_.has_text() || waiter_(time);
+}
+
+Result<bool> ScriptReader::read_ahead(std::size_t index) {
+  if (index < ahead_.size()) return true;
+  Result<std::optional<std::string>> line = lines_.next();
+  if (!line.ok()) return line.error();
+  if (*line) ahead_.push_back(**std::move(line));
+  return index < ahead_.size();
+}
+
+std::string ScriptReader::take_line() {
+  std::string line = std::move(ahead_.front());
+  ahead_.pop_front();
+  lines_taken_++;
+  return line;
+}
+
+Result<std::size_t> ScriptReader::lines_that_continue(const Grammar& statement) {
+  const bool is_inside = statement.is_inside();
+  const bool may_end = !is_inside && (statement.is_broken() || statement.is_complete());
+  const bool needs_person = is_typed_ && statement.changes_all_rows();
+  Grammar alone;
+  std::string lines;
+  for (std::size_t index = 0;; index++) {
+    if (may_end && (index > 0 || !needs_person) && index == ahead_.size() && !lines_.has_text() &&
+        !waiter_(patience_after(statement))) {
+      has_paused_ = true;
+      return std::size_t{0};
+    }
+    const Result<bool> has_line = read_ahead(index);
+    if (!has_line.ok()) return has_line.error();
+    if (!*has_line) return std::size_t{0};
+    if (is_inside) return std::size_t{1};
+    alone.add(ahead_[index]);
+    lines.append(index == 0 ? "" : "\n").append(ahead_[index]);
+    if (alone.has_tokens()) return continues(statement, lines, alone) ? index + 1 : 0;
+  }
+}
+
+bool ScriptReader::continues(const Grammar& statement, std::string_view lines,
+                             const Grammar& alone) {
+  using enum Grammar::Fit;
+  const Grammar::Fit as_rest = statement.fit_of(lines);
+  const bool is_complete = statement.is_complete();
+  if (!is_complete && as_rest != kNothing) return true;
+  const std::string_view last_line = trimmed(lines.substr(lines.rfind('\n') + 1));
+  if (as_rest == kNothing ? is_command(last_line) : find_command(last_line) != nullptr)
+    return false;
+  const Grammar::Fit as_start = Grammar().fit_of(lines);
+  if (!is_complete) return as_start == kNothing;
+  // A word such as BEGIN or VACUUM could also be a name.
+  if (as_start != kNothing) return as_start == kPart && as_rest == kAll;
+  const bool ends_with_semicolon = alone.is_empty();
+  // What fits nowhere may be a misspelt condition.
+  return as_rest != kNothing || statement.changes_rows() || ends_with_semicolon;
+}
+
+std::chrono::milliseconds ScriptReader::patience_after(const Grammar& statement) const {
+  using namespace std::chrono_literals;
+  if (is_typed_) return 0s;
+  if (uses_semicolons_ && statement.changes_rows()) return 10s;
+  return has_paused_ && !statement.changes_all_rows() ? 0s : 1s;
+}
+
+bool TypedStatement::add(std::string_view line, bool is_followed) {
+  const std::string_view words = trimmed(line);
+  const bool is_first = text_.empty();
+  if (is_first) {
+    text_ = words;
+    if (words.empty()) return false;
+  } else {
+    text_.append("\n").append(line);
+  }
+  if (is_command(words) && (is_first || (grammar_.is_empty() && !grammar_.is_inside()))) {
+    return !is_followed;
+  }
+  grammar_.add(line);
+  if (is_followed) return false;
+  if (grammar_.is_empty() && grammar_.has_tokens()) return true;
+  const bool may_end = grammar_.is_empty() || grammar_.is_broken() || grammar_.is_complete();
+  const bool needs_more = !may_end || grammar_.is_inside() || grammar_.changes_all_rows();
+  return words.empty() || (is_first && !needs_more);
+}
+
+}  // namespace rqlite::shell

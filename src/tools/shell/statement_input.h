@@ -1,0 +1,107 @@
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "common/base/result.h"
+#include "storage/sqlite/grammar.h"
+#include "tools/shell/line_reader.h"
+
+namespace rqlite::shell {
+
+// Reads a script, and finds the line ends at which a statement ends.
+//
+// A statement ends at its `;`. As in scripts for rqlite, it also ends with a line if SQLite's
+// grammar says that it is complete, and that the next token cannot continue it.
+class ScriptReader {
+ public:
+  // Whether there is more to read, or the end, within this time.
+  using Waiter = std::function<bool(std::chrono::milliseconds)>;
+
+  explicit ScriptReader(
+      LineReader::Source source, Waiter waiter = [](std::chrono::milliseconds) { return true; })
+      : lines_(std::move(source)), waiter_(std::move(waiter)) {}
+
+  // A command, or lines with any number of whole statements.
+  struct Piece {
+    std::string text;
+    std::uint64_t line = 0;  // of its beginning, from 1
+  };
+  // Returns nullopt at the end.
+  Result<std::optional<Piece>> next();
+
+  // The text of the next piece with a statement, if that is there within a moment; else empty.
+  std::string peek();
+
+  // The lines come from a person, so no pause ends a statement that would change all rows. An empty
+  // line does.
+  void set_typed() { is_typed_ = true; }
+
+  // Whether another piece has begun to arrive.
+  bool has_next_now();
+  // Whether next() has something to begin with within this time.
+  [[nodiscard]] bool has_next_within(std::chrono::milliseconds time) const;
+
+ private:
+  enum class End : std::uint8_t {
+    kNoStatement,  // only blanks and comments
+    kSemicolon,
+    kLine,
+    kDoubtful,  // after a syntax error, before a line that can begin a statement
+  };
+  // Adds at least one piece to `ready_`, unless the script has ended.
+  Status read_pieces();
+  // Adds a piece to `ready_`, unless the script has ended; then the result is kLine.
+  Result<End> read_piece();
+  // Whether there is such a line in `ahead_`, after reading one if necessary.
+  Result<bool> read_ahead(std::size_t index);
+  std::string take_line();
+  // How many lines of `ahead_` certainly belong to the statement; 0: it ends before them.
+  Result<std::size_t> lines_that_continue(const sqlite::Grammar& statement);
+  // `lines` are blanks and comments, and then the first line with a token. `alone` has only them.
+  static bool continues(const sqlite::Grammar& statement, std::string_view lines,
+                        const sqlite::Grammar& alone);
+  // Another program may wait for the result before it sends more.
+  [[nodiscard]] std::chrono::milliseconds patience_after(const sqlite::Grammar& statement) const;
+
+  LineReader lines_;
+  const Waiter waiter_;
+  std::deque<std::string> ahead_;  // lines that are read, but in no piece
+  std::deque<Piece> ready_;
+  std::uint64_t lines_taken_ = 0;
+  Status failure_;  // of reading, after the pieces in `ready_`
+  bool is_typed_ = false;
+  bool uses_semicolons_ = false;  // the last statement had one
+  bool has_paused_ = false;       // after a statement without one
+};
+
+// Collects the lines that a person types or pastes until they are to be sent.
+//
+// A first line is sent at once, as rqlite's users expect, unless it is incomplete or would change
+// all rows. The lines after it are sent when a `;` finishes the statement, or by an empty line.
+// Pasted lines are sent together.
+class TypedStatement {
+ public:
+  // Takes the next line. `is_followed`: more lines were pasted with it. Returns whether text() is
+  // to be sent now.
+  bool add(std::string_view line, bool is_followed);
+
+  [[nodiscard]] const std::string& text() const { return text_; }
+  void clear() {
+    text_.clear();
+    grammar_ = {};
+  }
+
+ private:
+  std::string text_;
+  sqlite::Grammar grammar_;  // of text_
+};
+
+}  // namespace rqlite::shell

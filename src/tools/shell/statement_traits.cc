@@ -1,0 +1,46 @@
+#include "tools/shell/statement_traits.h"
+
+#include <string>
+
+#include "common/base/text.h"
+#include "common/sql/scanner.h"
+#include "common/sql/statements.h"
+#include "storage/sqlite/sql_text.h"
+
+namespace rqlite::shell {
+
+bool may_return_rows(std::string_view statement) {
+  sql::Scanner scanner(statement);
+  const std::string first = to_lower(scanner.next());
+  if (first == "pragma") return !sqlite::may_change_session(statement);
+  if (first == "select" || first == "values" || first == "with" || first == "explain") return true;
+  for (std::string_view word = scanner.next(); !word.empty(); word = scanner.next()) {
+    if (equal_ignoring_case(word, "returning")) return true;
+  }
+  return false;
+}
+
+bool sets_up_session(std::string_view statement) {
+  return sql::temporary_object_of(statement) || sqlite::changes_meaning_of_sql(statement);
+}
+
+bool protects_rows(std::string_view statement) {
+  return sets_up_session(statement) || sqlite::foreign_keys_set_by(statement).has_value() ||
+         sqlite::first_keyword(statement) == sqlite::Keyword::kAttach;
+}
+
+bool may_be_refused(std::string_view statement) {
+  return sqlite::first_keyword(statement) == sqlite::Keyword::kVacuumInto ||
+         sqlite::forbidden(statement).has_value();
+}
+
+bool is_dispensable(std::string_view statement) {
+  const std::string first = to_lower(sql::Scanner(statement).next());
+  if (first != "pragma") {
+    return first.empty() || first == "select" || first == "values" || first == "explain";
+  }
+  const std::string name = to_lower(sqlite::pragma_name(statement));
+  return sqlite::forbidden(statement) && name != "query_only" && name != "writable_schema";
+}
+
+}  // namespace rqlite::shell

@@ -1,0 +1,182 @@
+#include "services/backup/config.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "fakes/captured_log.h"
+
+namespace rqlite::backup {
+namespace {
+
+using namespace std::chrono_literals;
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+using ::testing::IsEmpty;
+
+constexpr const char* kS3 = R"("type":"s3","sub":{"bucket":"b","path":"p/db.gz"})";
+constexpr const char* kFile = R"("type":"file","sub":{"dir":"/srv/backups","name":"db.gz"})";
+
+std::string object(const std::string& members) { return "{" + members + "}"; }
+
+std::string error_of_backup(const std::string& members) {
+  return BackupConfig::parse(object(members)).status().text();
+}
+std::string error_of_restore(const std::string& members) {
+  return RestoreConfig::parse(object(members)).status().text();
+}
+std::string error_of_file(const std::string& dir, const std::string& name) {
+  return error_of_backup(R"("type":"file","interval":"1m","sub":{"dir":")" + dir + R"(","name":")" +
+                         name + R"("})");
+}
+
+TEST(BackupConfigTest, HasItsDefaults) {
+  const Result<BackupConfig> config =
+      BackupConfig::parse(object(std::string(R"("interval":"1m30s",)") + kS3));
+  ASSERT_TRUE(config.ok()) << config.error().text();
+  EXPECT_EQ(config->interval, 90s);
+  EXPECT_FALSE(config->timestamp);
+  EXPECT_TRUE(config->compress);
+  EXPECT_FALSE(config->vacuum);
+  EXPECT_EQ(config->keep, 0u);
+  EXPECT_FALSE(config->verify);
+  EXPECT_EQ(name_of(config->place), "p/db.gz");
+}
+
+TEST(BackupConfigTest, TakesAllSettings) {
+  const Result<BackupConfig> config = BackupConfig::parse(object(
+      std::string(R"("version":1,"interval":60000000000,"timestamp":true,"no_compress":true,)"
+                  R"("vacuum":true,"keep":3,"replaces":"42","verify":"restore","other":[],)") +
+      kFile));
+  ASSERT_TRUE(config.ok()) << config.error().text();
+  EXPECT_EQ(config->interval, 1min);
+  EXPECT_TRUE(config->timestamp);
+  EXPECT_FALSE(config->compress);
+  EXPECT_TRUE(config->vacuum);
+  EXPECT_EQ(config->keep, 3u);
+  EXPECT_EQ(config->replaces, "42");
+  EXPECT_TRUE(config->verify);
+}
+
+TEST(VariablesTest, MustBeSet) {
+  const Environment environment = [](const std::string& name) -> std::optional<std::string> {
+    if (name == "KEY") return "value";
+    if (name == "EMPTY") return "";
+    return std::nullopt;
+  };
+  CapturedLog log;
+  EXPECT_EQ(*with_variables("$KEY-${EMPTY}-$1-$?-$", environment), "value----$");
+  EXPECT_THAT(log.lines(), ElementsAre(HasSubstr("variable EMPTY is empty")));
+  EXPECT_EQ(with_variables("$KEY ${NO_KEY} $NEITHER", environment).error().text(),
+            "the environment variable NO_KEY is not set");
+}
+
+TEST(BackupConfigTest, RefusesInvalidSettings) {
+  EXPECT_EQ(error_of_backup(std::string(R"("interval":"1m","version":2,)") + kS3),
+            "invalid version");
+  EXPECT_EQ(error_of_backup(R"("interval":"1m","type":"S3","sub":{})"), "unsupported storage type");
+  EXPECT_EQ(error_of_backup(R"("interval":"1m","sub":{})"), "unsupported storage type");
+  EXPECT_EQ(error_of_backup(kS3), "invalid interval");
+  EXPECT_EQ(error_of_backup(std::string(R"("interval":"-1m",)") + kS3), "invalid interval");
+  EXPECT_EQ(error_of_backup(std::string(R"("interval":0,)") + kS3), "invalid interval");
+  EXPECT_EQ(error_of_backup(std::string(R"("interval":true,)") + kS3), "invalid duration");
+  EXPECT_EQ(error_of_backup(std::string(R"("interval":"5",)") + kS3),
+            "time: invalid duration \"5\"");
+  EXPECT_EQ(error_of_backup(R"("interval":"1m","type":"s3")"), "unexpected end of JSON input");
+  EXPECT_EQ(error_of_backup(R"("interval":"1m","type":"s3","sub":{"path":"p"})"),
+            "bucket is missing");
+  EXPECT_TRUE(BackupConfig::parse("{} x").error().text().starts_with("invalid JSON: "));
+}
+
+TEST(BackupConfigTest, KeepNeedsTimeStamps) {
+  EXPECT_EQ(error_of_backup(std::string(R"("interval":"1m","keep":3,)") + kS3),
+            "keep requires timestamp");
+  EXPECT_EQ(error_of_backup(std::string(R"("interval":"1m","timestamp":true,"keep":0,)") + kS3),
+            "keep must be greater than 0");
+  EXPECT_EQ(error_of_backup(std::string(R"("interval":"1m","verify":"all",)") + kS3),
+            "invalid verify \"all\": must be \"restore\"");
+}
+
+TEST(BackupConfigTest, ADirectoryIsAbsoluteAndANamePlain) {
+  EXPECT_EQ(error_of_file("/srv", "db.gz"), "");
+  EXPECT_EQ(error_of_file("srv", "db.gz"), "directory path must be absolute: srv");
+  for (const std::string name : {"a/b", "..", "a..b", ".", ""}) {
+    EXPECT_EQ(
+        error_of_file("/srv", name),
+        "invalid file parameter: " + name + " (must be a simple filename without path separators)");
+  }
+  EXPECT_TRUE(error_of_file("/srv", "METADATA.json").starts_with("invalid file parameter: "));
+}
+
+TEST(PlaceTest, IsShownAsUrl) {
+  const auto s3 = [](const std::string& endpoint) {
+    const auto config =
+        BackupConfig::parse(R"({"interval":"1m","type":"s3","sub":{"bucket":"b","path":"p/x",)"
+                            R"("endpoint":")" +
+                            endpoint + R"("}})");
+    return text_of(config->place);
+  };
+  EXPECT_EQ(s3(""), "s3://b/p/x");
+  EXPECT_EQ(s3("s3.eu-west-1.amazonaws.com"), "s3://b/p/x");
+  EXPECT_EQ(s3("minio.example.com/"), "https://minio.example.com/b/p/x");
+  EXPECT_EQ(s3("http://localhost:9000"), "http://localhost:9000/b/p/x");
+  EXPECT_EQ(text_of(GcsConfig{.bucket = "b", .name = "x"}), "gs://b/x");
+  EXPECT_EQ(text_of(DirectoryConfig{"/srv", "x"}), "dir:/srv, file:x");
+}
+
+TEST(RestoreConfigTest, TakesTheFileOfABackup) {
+  const Result<RestoreConfig> config = RestoreConfig::parse(
+      object(std::string(R"("interval":7,"keep":"x","continue_on_failure":true,)") + kS3));
+  ASSERT_TRUE(config.ok()) << config.error().text();
+  EXPECT_EQ(config->timeout, 30s);
+  EXPECT_TRUE(config->continue_on_failure);
+  EXPECT_EQ(config->time, std::nullopt);
+}
+
+TEST(RestoreConfigTest, ChoosesATime) {
+  const auto time_in = [](const std::string& text) {
+    return RestoreConfig::parse(object(R"("time":")" + text + R"(",)" + kS3));
+  };
+  EXPECT_EQ(time_in("latest")->time, WallTime::max());
+  EXPECT_EQ(time_in("2026-07-05T12:00:00Z")->time,
+            WallTime(std::chrono::sys_days(std::chrono::year(2026) / 7 / 5) + 12h));
+  EXPECT_TRUE(time_in("yesterday").error().text().starts_with("invalid time \"yesterday\": "));
+  EXPECT_FALSE(time_in("").ok());
+}
+
+TEST(RestoreConfigTest, RefusesDirectoriesAndNoTime) {
+  EXPECT_EQ(error_of_restore(kFile), "unsupported storage type");
+  EXPECT_EQ(error_of_restore(std::string(R"("timeout":"0s",)") + kS3), "invalid interval");
+}
+
+TEST(BackupConfigTest, OneFileWithAllKeysServesBothFlagsWithoutWarnings) {
+  CapturedLog log;
+  const std::string all =
+      R"("version":1,"interval":"1h","timestamp":true,"no_compress":true,"vacuum":true,"keep":3,)"
+      R"("replaces":"1","verify":"restore","timeout":"1h","continue_on_failure":true,)"
+      R"("time":"latest","type":"gcs","sub":{"project_id":"p","bucket":"b","name":"n",)"
+      R"("credentials_path":"/c","endpoint":"http://h"})";
+  EXPECT_EQ(error_of_backup(all), "");
+  EXPECT_EQ(error_of_restore(all), "");
+  EXPECT_THAT(log.lines(), IsEmpty());
+}
+
+TEST(BackupConfigTest, WarnsOfUnknownKeys) {
+  CapturedLog log;
+  EXPECT_EQ(error_of_backup(std::string(R"("interval":"1h","timestamps":true,)") + kS3), "");
+  EXPECT_EQ(error_of_restore(R"("type":"s3","sub":{"bucket":"b","path":"p","endpiont":"h"})"), "");
+  EXPECT_THAT(log.lines(),
+              ElementsAre(R"(WARNING: -auto-backup: the unknown key "timestamps" is ignored; )"
+                          R"(the closest known key is "timestamp")",
+                          R"(WARNING: -auto-restore, in sub: the unknown key "endpiont" is )"
+                          R"(ignored; the closest known key is "endpoint")"));
+}
+
+TEST(BackupConfigTest, WarnsOfHalfAKey) {
+  CapturedLog log;
+  EXPECT_EQ(error_of_restore(R"("type":"s3","sub":{"bucket":"b","path":"p","access_key_id":"i"})"),
+            "");
+  EXPECT_THAT(log.lines(), ElementsAre(HasSubstr("only one of access_key_id and")));
+}
+
+}  // namespace
+}  // namespace rqlite::backup

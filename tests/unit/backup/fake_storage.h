@@ -1,0 +1,98 @@
+#pragma once
+
+#include <gtest/gtest.h>
+
+#include <chrono>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "services/backup/storage.h"
+#include "services/backup/uploader.h"
+
+namespace rqlite::backup {
+
+class FakeDatabase final : public Database {
+ public:
+  bool leads() override { return is_leader; }
+  Version version() override { return now; }
+  std::uint64_t seen() override { return now.index + 2; }  // two entries that change nothing
+  std::uint64_t term_start() override { return term_began; }
+  Status confirm_leadership() override { return of_confirmation; }
+  Status copy(bool vacuum, const OnPiece& take) override {
+    if (failures > 0) {
+      failures--;
+      return {Code::kUnavailable, "readers"};
+    }
+    if (on_copy) on_copy();
+    return take(vacuum ? "vacuumed" : "content");
+  }
+  Status check_copy(const std::string& path) override {
+    checked = path;
+    return of_copy;
+  }
+
+  bool is_leader = true;
+  Version now{5, "c"};
+  std::uint64_t term_began = UINT64_MAX;
+  Status of_confirmation;
+  int failures = 0;
+  std::function<void()> on_copy;
+  std::string checked;  // the last copy
+  Status of_copy;
+};
+
+class FakeStorage final : public Storage {
+ public:
+  Result<std::optional<Stored>> find(const std::string& name) override {
+    asked.push_back(name);
+    if (!find_failure.ok()) return find_failure;
+    if (!objects.contains(name)) return std::optional<Stored>();
+    return std::optional(
+        Stored{versions[name], std::to_string(versions[name].index), false, stored_at});
+  }
+  Status put(const std::string& name, File& content, const Version& version,
+             const std::optional<Stored>& replaced) override {
+    if (!failure.ok()) return failure;
+    EXPECT_EQ(replaced, *find(name));
+    Bytes bytes(*content.size(), '\0');
+    EXPECT_EQ(*content.read(0, bytes.data(), bytes.size()), bytes.size());
+    add(name, version, bytes);
+    if (on_put) on_put();
+    return {};
+  }
+  Result<std::vector<std::string>> list() override {
+    if (!list_failure.ok()) return list_failure;
+    return names();
+  }
+  Status remove(const std::string& name) override {
+    objects.erase(name);
+    return {};
+  }
+  Status get(const std::string& name, const OnPiece& take, std::chrono::nanoseconds) override {
+    return failure.ok() ? take(objects[name]) : failure;
+  }
+
+  void add(const std::string& name, const Version& version, const Bytes& content = "earlier") {
+    objects[name] = content;
+    versions[name] = version;
+  }
+  [[nodiscard]] std::vector<std::string> names() const {
+    std::vector<std::string> names;
+    for (const auto& [name, content] : objects) names.push_back(name);
+    return names;
+  }
+
+  std::vector<std::string> asked;  // of find()
+  Status failure;                  // of put() and get()
+  Status find_failure;
+  Status list_failure;
+  WallTime stored_at;  // of all objects
+  std::function<void()> on_put;
+  std::map<std::string, Bytes> objects;
+  std::map<std::string, Version> versions;
+};
+
+}  // namespace rqlite::backup

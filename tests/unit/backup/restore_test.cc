@@ -1,0 +1,161 @@
+#include "services/backup/restore.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <map>
+#include <utility>
+
+#include "common/base/gzip.h"
+#include "fakes/captured_log.h"
+#include "fakes/fake_clock.h"
+#include "fakes/fake_sleeper.h"
+#include "fakes/sim_file_system.h"
+#include "services/backup/object_names.h"
+
+namespace rqlite::backup {
+namespace {
+
+using namespace std::chrono_literals;
+
+class FakeObjects final : public Storage {
+ public:
+  Result<std::optional<Stored>> find(const std::string& name) override {
+    if (descriptions.contains(name)) return std::optional(descriptions[name]);
+    return objects.contains(name) ? std::optional(Stored{{objects[name].size(), "c"}, ""})
+                                  : std::nullopt;
+  }
+  Status put(const std::string&, File&, const Version&, const std::optional<Stored>&) override {
+    return {};
+  }
+  Status remove(const std::string&) override { return {}; }
+  Result<std::vector<std::string>> list() override {
+    if (!list_failure.ok()) return std::exchange(list_failure, Status());
+    std::vector<std::string> names;
+    for (const auto& [name, content] : objects) names.push_back(name);
+    return names;
+  }
+  Status get(const std::string& name, const OnPiece& take, std::chrono::nanoseconds) override {
+    if (!objects.contains(name)) return {Code::kFailed, "not found"};
+    for (const char c : objects[name]) {
+      RETURN_IF_ERROR(take({&c, 1}));
+      if (failures > 0) return failures--, Status(Code::kUnavailable, "the server answered 503");
+    }
+    return {};
+  }
+
+  std::map<std::string, Bytes> objects;
+  std::map<std::string, Stored> descriptions;  // by default, the index is the size
+  int failures = 0;     // how many more downloads break off after the first byte
+  Status list_failure;  // of the next list()
+};
+
+class RestoreTest : public ::testing::Test {
+ protected:
+  // The content of the downloaded file, or the error.
+  std::string fetch(std::optional<WallTime> time = {}, bool timestamp = false) {
+    const RestoreConfig config{
+        .place = S3Config{.bucket = "b", .path = "db"}, .time = time, .timestamp = timestamp};
+    const Result<Downloaded> done = download(config, storage_, files_, clock_, sleeper_, "/file");
+    if (!done.ok()) return done.error().text();
+    last_ = done->last;
+    return *files_.read_file("/file");
+  }
+
+  SimFileSystem files_;
+  FakeClock clock_;
+  FakeSleeper sleeper_{clock_};
+  FakeObjects storage_;
+  std::optional<Version> last_;  // in the storage
+};
+
+TEST_F(RestoreTest, WritesPlainAndCompressedBackups) {
+  storage_.objects["db"] = "plain";
+  EXPECT_EQ(fetch(), "plain");
+  Bytes packed;
+  Gzip gzip;
+  gzip.add("was compressed", packed);
+  gzip.finish(packed);
+  storage_.objects["db"] = packed;
+  EXPECT_EQ(fetch(), "was compressed");
+  storage_.objects["db"].pop_back();
+  EXPECT_EQ(fetch(), "unexpected EOF");
+  storage_.objects["db"] = "x";
+  EXPECT_EQ(fetch(), "x");
+}
+
+TEST_F(RestoreTest, TemporaryErrorsAreRetriedWithinTheTimeout) {
+  storage_.objects["db"] = "plain";
+  storage_.failures = 4;
+  EXPECT_EQ(fetch(), "plain");
+  storage_.failures = 1000;
+  const TimePoint began = clock_.now();
+  EXPECT_EQ(fetch(), "the server answered 503");
+  EXPECT_LE(clock_.now(), began + RestoreConfig().timeout);
+  EXPECT_GT(clock_.now(), began + RestoreConfig().timeout / 2);
+}
+
+TEST_F(RestoreTest, ChoosesByTime) {
+  storage_.objects = {{"20260101000000_db", "first"}, {"20260102000000_db", "second"}};
+  EXPECT_EQ(fetch(WallTime::max()), "second");
+  EXPECT_EQ(fetch(parse_time("2026-01-01T12:00:00Z")), "first");
+  EXPECT_EQ(last_, (Version{6, "c"})) << "the second one";
+  EXPECT_EQ(fetch(parse_time("2025-01-01T12:00:00Z")),
+            "there is no backup with a time stamp up to 2025-01-01T12:00:00Z");
+  EXPECT_EQ(fetch(), "not found");
+}
+
+TEST_F(RestoreTest, WaitsUntilItCanSeeTheBackups) {
+  storage_.objects = {{"20260101000000_db", "first"}};
+  storage_.list_failure = {Code::kUnavailable, "the server answered 503"};
+  EXPECT_EQ(fetch({}, true), "first");
+  storage_.list_failure = {Code::kDeadline, "nothing came for two minutes"};
+  EXPECT_EQ(fetch(WallTime::max()), "first");
+  // Without the right to list objects, there is only the one with the configured name.
+  storage_.list_failure = listing_denied({Code::kFailed, "the server answered 403"});
+  EXPECT_EQ(fetch({}, true), "not found");
+}
+
+TEST_F(RestoreTest, TimestampConfigFindsNewestBackupWithOrWithoutStamp) {
+  const auto with_timestamp = [this] { return fetch({}, true); };
+  EXPECT_EQ(with_timestamp(), "not found");
+  storage_.objects = {{"20260101000000_db", "first"}, {"20260102000000_db", "second"}};
+  EXPECT_EQ(with_timestamp(), "second");
+  storage_.objects["db"] = "named";
+  const auto with_named = [&](Version version, const char* time) {
+    storage_.descriptions["db"] = {
+        .version = std::move(version), .mark = "", .at = *parse_time(time)};
+    return with_timestamp();
+  };
+  EXPECT_EQ(with_named({5, "c"}, "2026-01-03T00:00:00Z"), "second") << "a later copy of an old one";
+  EXPECT_EQ(with_named({7, "c"}, "2026-01-01T00:00:00Z"), "named");
+  EXPECT_EQ(with_named({99, "former"}, "2026-01-01T00:00:00Z"), "second");
+  EXPECT_EQ(with_named({}, "2026-01-03T00:00:00Z"), "named") << "somebody has put it there";
+}
+
+TEST_F(RestoreTest, WarnsIfTheConfiguredNameIsNotTheNewestBackup) {
+  CapturedLog log;
+  storage_.objects = {{"db", "old"}, {"20260101000000_db", "newer"}};
+  EXPECT_EQ(fetch(), "old");
+  EXPECT_THAT(log.lines(),
+              ::testing::ElementsAre(::testing::HasSubstr("20260101000000_db is newer")));
+}
+
+TEST_F(RestoreTest, ReadsItsConfiguration) {
+  const Environment environment = [](const std::string& name) {
+    return name.starts_with("AWS_") ? std::nullopt : std::optional(name + "!");
+  };
+  EXPECT_EQ(read_restore_config("/none", files_, environment).error().text(),
+            "failed to read auto-restore file: open /none: no such file or directory");
+  EXPECT_TRUE(files_.replace_file("/r.json", "{}").ok());
+  EXPECT_EQ(read_restore_config("/r.json", files_, environment).error().text(),
+            "failed to parse auto-restore file: unsupported storage type");
+  EXPECT_TRUE(
+      files_.replace_file("/r.json", R"({"type":"s3","sub":{"bucket":"$BUCKET","path":"${PATH}"}})")
+          .ok());
+  EXPECT_EQ(text_of(read_restore_config("/r.json", files_, environment)->place),
+            "s3://BUCKET!/PATH!");
+}
+
+}  // namespace
+}  // namespace rqlite::backup

@@ -1,0 +1,414 @@
+#include "services/backup/uploader.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <map>
+
+#include "backup/fake_storage.h"
+#include "common/base/gzip.h"
+#include "fakes/captured_log.h"
+#include "fakes/fake_clock.h"
+#include "fakes/fake_sleeper.h"
+#include "fakes/sim_file_system.h"
+#include "services/backup/object_names.h"
+
+namespace rqlite::backup {
+namespace {
+
+using namespace std::chrono_literals;
+using ::testing::AllOf;
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+using ::testing::IsEmpty;
+using ::testing::StartsWith;
+
+class UploaderTest : public ::testing::Test {
+ protected:
+  UploaderTest() {
+    EXPECT_TRUE(files_.make_directories("/scratch").ok());
+    clock_.set_wall(*parse_time("2026-07-05T12:00:00Z"));
+    use({.place = DirectoryConfig{"/srv", "db"}, .interval = 1min, .compress = false});
+  }
+
+  void use(BackupConfig config) {
+    uploader_ = std::make_unique<Uploader>(
+        std::move(config),
+        Uploader::Dependencies{database_, storage_, files_, clock_, sleeper_, origins_,
+                               [] { return "/scratch/1"; }, 0, "/scratch/forks"});
+  }
+  // Changes the data, and checks a minute later.
+  void next() {
+    clock_.advance(1min);
+    database_.now.index++;
+    uploader_->check();
+  }
+
+  CapturedLog log_;
+  SimFileSystem files_;
+  FakeClock clock_;
+  FakeSleeper sleeper_{clock_};
+  FakeDatabase database_;
+  FakeStorage storage_;
+  std::vector<Version> origins_;
+  std::unique_ptr<Uploader> uploader_;
+};
+
+TEST_F(UploaderTest, StoresWhatIsNew) {
+  uploader_->check();
+  EXPECT_EQ(storage_.objects["db"], "content");
+  EXPECT_EQ(storage_.versions["db"], (Version{5, "c"}));
+  const UploadReport report = uploader_->report();
+  EXPECT_EQ(report.uploads, 1u);
+  EXPECT_EQ(report.unknown_there, 1u);
+  EXPECT_EQ(report.last_index, 5u);
+  EXPECT_EQ(report.bytes, 7u);
+  EXPECT_EQ(format_time(report.last_at), "2026-07-05T12:00:00Z");
+  EXPECT_THAT(log_.lines(),
+              ElementsAre("failed to get current ID from dir:/srv, file:db: there is no backup yet",
+                          "completed auto upload of 7 B to dir:/srv, file:db in 0s"));
+  EXPECT_THAT(*files_.list("/scratch"), IsEmpty());
+}
+
+TEST_F(UploaderTest, StoresNothingTwice) {
+  uploader_->check();
+  uploader_->check();
+  EXPECT_EQ(uploader_->report().uploads, 1u);
+  EXPECT_EQ(uploader_->report().skipped, 1u);
+}
+
+TEST_F(UploaderTest, ADeletedBackupOfAnIdleDatabaseIsMadeAgain) {
+  uploader_->check();
+  storage_.find_failure = Status(Code::kUnavailable, "no route");
+  uploader_->check();
+  EXPECT_EQ(uploader_->report().uploads, 1u) << "nobody knows that it is gone";
+  EXPECT_FALSE(uploader_->report().is_failing);
+  storage_.find_failure = {};
+  storage_.objects.clear();
+  uploader_->check();
+  EXPECT_EQ(uploader_->report().uploads, 2u);
+}
+
+TEST_F(UploaderTest, AnOlderBackupThatCameLateIsReplaced) {
+  uploader_->check();
+  storage_.add("db", {4, "c"});
+  uploader_->check();
+  EXPECT_EQ(uploader_->report().uploads, 2u);
+}
+
+TEST_F(UploaderTest, AnUntouchedSystemIsNotStored) {
+  database_.now.index = 0;
+  uploader_->check();
+  EXPECT_EQ(uploader_->report().skipped, 1u);
+  EXPECT_THAT(storage_.objects, IsEmpty());
+}
+
+TEST_F(UploaderTest, OnlyTheLeaderStores) {
+  database_.is_leader = false;
+  uploader_->check();
+  EXPECT_EQ(uploader_->report().checks, 0u);
+  EXPECT_THAT(storage_.objects, IsEmpty());
+}
+
+TEST_F(UploaderTest, BackupStoredByAnEarlierRunIsNotUploadedAgain) {
+  storage_.add("db", {5, "c"});
+  uploader_->check();
+  uploader_->check();
+  EXPECT_EQ(uploader_->report().skipped_there, 2u);
+  EXPECT_EQ(storage_.objects["db"], "earlier");
+}
+
+TEST_F(UploaderTest, AnotherLeaderMayHaveStoredIt) {
+  uploader_->check();
+  database_.is_leader = false;
+  uploader_->check();
+  database_.is_leader = true;
+  database_.now = {7, "c"};
+  storage_.add("db", database_.now);
+  uploader_->check();
+  EXPECT_EQ(uploader_->report().skipped_there, 1u);
+  EXPECT_EQ(storage_.objects["db"], "earlier");
+}
+
+TEST_F(UploaderTest, WithStampsTheNewestBackupCounts) {
+  use({.place = DirectoryConfig{"/srv", "db"}, .interval = 1min, .timestamp = true});
+  storage_.add("20200101000000_db", {3, "c"});
+  storage_.add("20250101000000_db", {5, "c"});
+  storage_.add("db", {4, "c"});
+  uploader_->check();
+  EXPECT_EQ(uploader_->report().skipped_there, 1u);
+  storage_.objects.clear();
+  uploader_->check();
+  EXPECT_EQ(uploader_->report().uploads, 1u) << "there is none";
+}
+
+TEST_F(UploaderTest, NeverReplacesTheBackupOfAnotherCluster) {
+  storage_.add("db", {5, "another"});
+  uploader_->check();
+  EXPECT_EQ(storage_.objects["db"], "earlier");
+  EXPECT_TRUE(uploader_->report().is_failing);
+  EXPECT_EQ(uploader_->report().failed_uploads, 1u);
+  EXPECT_THAT(log_.lines().back(),
+              AllOf(StartsWith("failed to upload to dir:/srv, file:db: the last backup there is of "
+                               "another cluster, another"),
+                    HasSubstr(R"("replaces": "another")")));
+
+  use({.place = DirectoryConfig{"/srv", "db"}, .interval = 1min, .replaces = "another"});
+  uploader_->check();
+  EXPECT_EQ(uploader_->report().uploads, 1u);
+}
+
+TEST_F(UploaderTest, ReplacesTheBackupFromWhichItsClusterWasRestored) {
+  origins_ = {{4, "another"}};
+  use({.place = DirectoryConfig{"/srv", "db"}, .interval = 1min});
+  storage_.add("db", {4, "another"});
+  uploader_->check();
+  EXPECT_EQ(uploader_->report().uploads, 1u);
+}
+
+TEST_F(UploaderTest, AnotherNodeMayStoreANewerBackupDuringTheCopy) {
+  database_.on_copy = [this] { storage_.add("db", {99, "c"}); };
+  uploader_->check();
+  EXPECT_EQ(storage_.objects["db"], "earlier");
+  EXPECT_THAT(log_.lines().back(), HasSubstr("newer than the data of this node"));
+}
+
+// As after a pause of the leader: its copy is old by then, though its database is not.
+TEST_F(UploaderTest, CopyIsNotNewerBecauseItsNodeHasCaughtUp) {
+  database_.on_copy = [this] {
+    storage_.add("db", {99, "c"});
+    database_.now.index = 100;
+  };
+  uploader_->check();
+  EXPECT_EQ(storage_.objects["db"], "earlier");
+  uploader_->check();
+  EXPECT_EQ(storage_.objects["db"], "content");
+}
+
+TEST_F(UploaderTest, OldDataNeverReplacesABackupWhoseIndexItReaches) {
+  storage_.add("db", {20, "c"});
+  database_.term_began = 5;
+  database_.now.index = 30;
+  uploader_->check();
+  EXPECT_THAT(log_.lines().back(), HasSubstr("has writes that this node lacks"));
+
+  database_.term_began = 40;  // a restart
+  database_.now.index = 41;
+  use({.place = DirectoryConfig{"/srv", "db"}, .interval = 1min, .compress = false});
+  next();
+  EXPECT_EQ(storage_.objects["db"], "earlier");
+
+  use({.place = DirectoryConfig{"/srv", "db"}, .compress = false, .replaces = "20"});
+  next();
+  next();
+  EXPECT_EQ(storage_.versions["db"], database_.now);
+}
+
+TEST_F(UploaderTest, BackupOfTheNextLeaderIsNoFork) {
+  storage_.add("db", {20, "c"});
+  database_.term_began = 5;
+  database_.of_confirmation = {Code::kNotLeader, "not leader"};
+  uploader_->check();
+  database_.term_began = database_.now.index = 30;
+  next();
+  EXPECT_EQ(storage_.objects["db"], "content");
+}
+
+TEST_F(UploaderTest, ReplacesNothingThatItCannotSee) {
+  storage_.find_failure = Status(Code::kUnavailable, "no route");
+  uploader_->check();
+  EXPECT_THAT(storage_.objects, IsEmpty());
+  EXPECT_EQ(log_.lines().back(),
+            "failed to upload to dir:/srv, file:db: cannot see whose backup is there: no route");
+}
+
+TEST_F(UploaderTest, ReplacesNoBackupWithoutACluster) {
+  storage_.add("db", {3, ""});
+  uploader_->check();
+  EXPECT_EQ(storage_.objects["db"], "earlier");
+  EXPECT_THAT(log_.lines().back(),
+              AllOf(HasSubstr("names no cluster"), HasSubstr(R"("replaces": "3")")));
+}
+
+TEST_F(UploaderTest, StoresNothingIfTheListingFails) {
+  use({.place = DirectoryConfig{"/srv", "db"}, .interval = 1min, .timestamp = true, .keep = 1});
+  storage_.add("20250101000000_db", {900, "another"});
+  for (const Code code : {Code::kUnavailable, Code::kDeadline, Code::kFailed}) {
+    storage_.list_failure = {code, "down"};
+    next();
+    EXPECT_THAT(storage_.names(), ElementsAre("20250101000000_db"));
+    EXPECT_TRUE(uploader_->report().is_failing);
+  }
+}
+
+TEST_F(UploaderTest, KeyThatMayNotListStoresUnderNewNames) {
+  use({.place = DirectoryConfig{"/srv", "db"}, .interval = 1min, .timestamp = true, .keep = 1});
+  storage_.list_failure = listing_denied({Code::kFailed, "403"});
+  next();
+  next();
+  clock_.advance(1min);
+  uploader_->check();
+  EXPECT_THAT(storage_.names(), ElementsAre("20260705120100_db", "20260705120200_db"));
+}
+
+TEST_F(UploaderTest, BackupOfTheSameSecondIsReplacedOnlyIfItIsTheClustersOwn) {
+  use({.place = DirectoryConfig{"/srv", "db"}, .interval = 1min, .timestamp = true});
+  storage_.list_failure = listing_denied({Code::kFailed, "403"});
+  storage_.add("20260705120000_db", {3, "another"});
+  uploader_->check();
+  EXPECT_EQ(uploader_->report().uploads, 0u);
+  storage_.add("20260705120000_db", {3, "c"});
+  uploader_->check();
+  EXPECT_EQ(uploader_->report().uploads, 1u);
+}
+
+TEST_F(UploaderTest, BackupThatANewerLeaderStoresDuringTheUploadIsNotDeleted) {
+  use({.place = DirectoryConfig{"/srv", "db"}, .interval = 1min, .timestamp = true, .keep = 1});
+  storage_.on_put = [this] { storage_.add("20260705120030_db", {99, "c"}); };
+  uploader_->check();
+  EXPECT_THAT(storage_.names(), ElementsAre("20260705120000_db", "20260705120030_db"));
+}
+
+TEST_F(UploaderTest, CompressesAndVacuums) {
+  use({.place = DirectoryConfig{"/srv", "db"}, .interval = 1min, .vacuum = true});
+  uploader_->check();
+  Bytes plain;
+  Gunzip gunzip([&](BytesView piece) {
+    plain += piece;
+    return Status();
+  });
+  EXPECT_TRUE(gunzip.add(storage_.objects["db"]).ok());
+  EXPECT_TRUE(gunzip.finish().ok());
+  EXPECT_EQ(plain, "vacuumed");
+}
+
+TEST_F(UploaderTest, KeepsTheLastOnesWithStamps) {
+  storage_.objects["20200101000000_other"] = "not ours";
+  use({.place = DirectoryConfig{"/srv", "db"}, .interval = 1min, .timestamp = true, .keep = 2});
+  for (int i = 0; i < 4; i++) next();
+  EXPECT_THAT(*storage_.list(),
+              ElementsAre("20200101000000_other", "20260705120300_db", "20260705120400_db"));
+}
+
+TEST_F(UploaderTest, ACopyIsTriedAgain) {
+  database_.failures = 10;
+  uploader_->check();
+  EXPECT_EQ(uploader_->report().copies, 1u);
+  EXPECT_EQ(sleeper_.elapsed(), 5s);
+  database_.failures = 11;
+  next();
+  EXPECT_EQ(uploader_->report().failed_copies, 1u);
+  EXPECT_EQ(uploader_->report().failed_uploads, 0u);
+  EXPECT_TRUE(uploader_->report().is_failing);
+  EXPECT_EQ(log_.lines().back(), "failed to upload to dir:/srv, file:db: readers");
+}
+
+TEST_F(UploaderTest, AFailedUploadIsTriedAtTheNextCheck) {
+  storage_.failure = {Code::kUnavailable, "no route"};
+  uploader_->check();
+  EXPECT_EQ(uploader_->report().failed_uploads, 1u);
+  EXPECT_TRUE(uploader_->report().is_failing);
+  storage_.failure = {};
+  uploader_->check();
+  EXPECT_EQ(uploader_->report().uploads, 1u);
+  EXPECT_FALSE(uploader_->report().is_failing);
+}
+
+TEST_F(UploaderTest, LeavesRoomForTheDatabase) {
+  files_.set_capacity(files_.used_bytes() + (1 << 20));
+  uploader_->check();
+  EXPECT_EQ(uploader_->report().failed_copies, 1u);
+  EXPECT_EQ(log_.lines().back(),
+            "failed to upload to dir:/srv, file:db: there is no disk space for a copy of the "
+            "database");
+}
+
+TEST_F(UploaderTest, IntervalCountsFromTheLastBackup) {
+  const auto due_after_start = [this](std::chrono::nanoseconds age) {
+    storage_.stored_at = clock_.wall_now() - age;
+    use({.place = DirectoryConfig{"/srv", "db"}, .interval = 24h});
+    return uploader_->watch();
+  };
+  EXPECT_EQ(due_after_start(0h), 0h) << "there is none";
+  storage_.add("db", {4, "c"});
+  EXPECT_EQ(due_after_start(23h), 1h);
+  EXPECT_EQ(due_after_start(25h), 0h);
+  EXPECT_EQ(due_after_start(-5h), 24h) << "the clocks differ";
+  storage_.add("db", {4, "another"});
+  EXPECT_EQ(due_after_start(1h), 0h) << "so that the refusal shows";
+  EXPECT_EQ(uploader_->report().newest_at, std::nullopt);
+}
+
+TEST_F(UploaderTest, EachNewLeaderLooksOnceWhenItHasData) {
+  database_.now.index = 0;
+  EXPECT_EQ(uploader_->watch(), std::nullopt);
+  database_.now.index = 5;
+  EXPECT_EQ(uploader_->watch(), 0s);
+  clock_.advance(1h);
+  EXPECT_EQ(uploader_->watch(), std::nullopt);
+  database_.is_leader = false;
+  EXPECT_EQ(uploader_->watch(), std::nullopt);
+  database_.is_leader = true;
+  EXPECT_EQ(uploader_->watch(), 0s);
+}
+
+TEST_F(UploaderTest, NewLeaderLooksAgainAfterAnOutage) {
+  storage_.find_failure = {Code::kUnavailable, "down"};
+  EXPECT_EQ(uploader_->watch(), std::nullopt);
+  EXPECT_TRUE(uploader_->report().is_failing);
+  EXPECT_FALSE(uploader_->report().has_looked);
+  storage_.find_failure = {};
+  EXPECT_EQ(uploader_->watch(), std::nullopt);
+  clock_.advance(Uploader::kLookAgainAfter);
+  EXPECT_EQ(uploader_->watch(), 0s);
+}
+
+TEST_F(UploaderTest, OldBackupIsOverdueOnlyIfItLacksData) {
+  const WallTime then = storage_.stored_at = clock_.wall_now() - 100h;
+  storage_.add("db", {5, "c"});
+  uploader_->check();
+  EXPECT_EQ(uploader_->report().newest_at, then);
+  EXPECT_EQ(uploader_->report().complete_at, clock_.wall_now());
+
+  use({.place = DirectoryConfig{"/srv", "db"}, .interval = 1min});
+  storage_.failure = {Code::kUnavailable, "down"};
+  next();
+  EXPECT_EQ(uploader_->report().complete_at, then);
+  storage_.failure = {};
+  next();
+  EXPECT_EQ(uploader_->report().complete_at, clock_.wall_now());
+  database_.is_leader = false;
+  uploader_->check();
+  EXPECT_EQ(uploader_->report().complete_at, std::nullopt);
+}
+
+TEST_F(UploaderTest, FollowerLooksOnlyWhenItExpectsANewerBackup) {
+  use({.place = DirectoryConfig{"/srv", "db"}, .interval = 1h});
+  database_.is_leader = false;
+  storage_.stored_at = clock_.wall_now();
+  storage_.add("db", {4, "c"});
+  const auto looks_after = [this](std::chrono::nanoseconds time) {
+    clock_.advance(time);
+    EXPECT_EQ(uploader_->watch(), std::nullopt);
+    return !std::exchange(storage_.asked, {}).empty();
+  };
+  EXPECT_TRUE(looks_after(0s));
+  EXPECT_EQ(uploader_->report().newest_at, storage_.stored_at);
+  EXPECT_FALSE(looks_after(59min));
+  EXPECT_TRUE(looks_after(1min));
+  EXPECT_FALSE(looks_after(59s));
+  storage_.add("db", {5, "c"});
+  EXPECT_TRUE(looks_after(1s));
+  EXPECT_FALSE(looks_after(100h)) << "nothing was written";
+}
+
+TEST(NextCheckTest, LeavesOutWhatWasDueMeanwhile) {
+  const TimePoint start{1h};
+  EXPECT_EQ(next_check(start, 10s, start), start + 10s);
+  EXPECT_EQ(next_check(start, 10s, start + 10s), start + 20s);
+  EXPECT_EQ(next_check(start, 10s, start + 35s), start + 40s);
+  EXPECT_EQ(next_check(start, std::chrono::nanoseconds::max(), start), TimePoint::max());
+}
+
+}  // namespace
+}  // namespace rqlite::backup

@@ -1,0 +1,142 @@
+// What an entry does must not depend on what its connection has done before.
+#include <gtest/gtest.h>
+
+#include <string>
+#include <vector>
+
+#include "fakes/captured_log.h"
+#include "fakes/machine_fixture.h"
+#include "fakes/random_statements.h"
+#include "fakes/seeds.h"
+#include "storage/execution/writer.h"
+
+namespace rqlite::execution {
+namespace {
+
+using replica::MachineOnDisk;
+using replica::TestEntry;
+
+// One member keeps its connection and groups requests. The other has a new one for every entry.
+class TwoMembers {
+ public:
+  explicit TwoMembers(bool foreign_keys = false)
+      : old_(old_files_, {.foreign_keys = foreign_keys}),
+        new_(new_files_, {.foreign_keys = foreign_keys, .group_max = 0, .reconnects = true}) {
+    EXPECT_TRUE(old_.open().ok());
+    EXPECT_TRUE(new_.open().ok());
+  }
+
+  void apply(const TestEntry& entry) {
+    SCOPED_TRACE(replica::sql_of(entry));
+    ASSERT_EQ(old_.apply(entry).text(), "");
+    ASSERT_EQ(new_.apply(entry).text(), "");
+    ASSERT_EQ(replica::text_of(old_.results[0]), replica::text_of(new_.results[0]));
+    ASSERT_EQ(old_.writer().state(), new_.writer().state());
+    // Those of the last request. Below a budget, no result would show a difference.
+    const sqlite::Meter& meter = new_.writer().connection().meter();
+    if (new_.results[0].size() != 1 || !new_.results[0][0].ok() || meter.budget().steps == 0)
+      return;
+    if (new_.results[0][0].key != command::RequestResult::Key::kFirst || entry[0].origin) return;
+    const sqlite::Meter::State one = old_.writer().connection().meter().state();
+    ASSERT_EQ(old_.writer().connection().meter().steps_used(), meter.steps_used());
+    ASSERT_EQ(one.current.counters.disk_bytes, meter.state().current.counters.disk_bytes);
+  }
+  // Each list of statements is a unified request in a transaction.
+  void apply_each(const std::vector<std::vector<std::string>>& requests) {
+    for (const std::vector<std::string>& sql : requests) {
+      apply({{.sql = sql, .transaction = true, .unified = true, .budget = {.steps = 1 << 30}}});
+    }
+    compare();
+  }
+  void compare() { EXPECT_EQ(old_.dump() + old_.kept(), new_.dump() + new_.kept()); }
+
+ private:
+  SimFileSystem old_files_;
+  SimFileSystem new_files_;
+  MachineOnDisk old_;
+  MachineOnDisk new_;
+};
+
+TEST(WriterHistoryTest, ViewWithoutTablesIsDefinedAnew) {
+  TwoMembers().apply_each({{"CREATE VIEW v AS SELECT * FROM (SELECT 1)"},
+                           {"SELECT * FROM v"},
+                           {"DROP VIEW v", "CREATE VIEW v AS SELECT 2", "SELECT * FROM v"}});
+}
+
+TEST(WriterHistoryTest, ViewComesToReadWhatAWriteMustNot) {
+  TwoMembers().apply_each({{"CREATE TABLE t(a)", "CREATE VIEW v AS SELECT a FROM t"},
+                           {"INSERT INTO t SELECT * FROM v"},
+                           {"DROP VIEW v", "CREATE VIEW v AS SELECT count(*) FROM dbstat"},
+                           {"INSERT INTO t SELECT * FROM v"}});
+}
+
+TEST(WriterHistoryTest, TableOfALimitedDeleteLosesItsRowids) {
+  const std::string pop = "DELETE FROM q ORDER BY a LIMIT 1";
+  TwoMembers().apply_each(
+      {{"CREATE TABLE q(a)"},
+       {pop},
+       {"DROP TABLE q", "CREATE TABLE q(a PRIMARY KEY) WITHOUT ROWID", "INSERT INTO q VALUES(1)"},
+       {pop}});
+}
+
+TEST(WriterHistoryTest, TemporaryDatabaseIsOpenedInAnyWay) {
+  for (const char* opens : {"CREATE TRIGGER temp.x AFTER INSERT ON u BEGIN DELETE FROM u; END",
+                            "ALTER TABLE other RENAME TO w", "SELECT * FROM sqlite_temp_master"}) {
+    TwoMembers().apply_each({{"CREATE TABLE u(a)", "CREATE TABLE other(a)"},
+                             {opens},
+                             {"INSERT INTO u VALUES(1)"},
+                             {"PRAGMA temp_store=MEMORY", "INSERT INTO u VALUES(2)"}});
+  }
+}
+
+TEST(WriterHistoryTest, SettingIsChangedByAStatementThatIsOnlyPrepared) {
+  TwoMembers().apply_each({{"CREATE TABLE t(a)", "INSERT INTO t VALUES(1), (2)"},
+                           {"SELECT a FROM t"},
+                           {"EXPLAIN PRAGMA reverse_unordered_selects=1", "SELECT a FROM t"}});
+}
+
+TEST(WriterHistoryTest, OptimizeStandsBehindAnotherPragma) {
+  TwoMembers().apply_each(
+      {{"CREATE TABLE o(a, b)", "CREATE INDEX oa ON o(a)", "INSERT INTO o VALUES(1, 1), (2, 2)",
+        "ANALYZE"},
+       {"INSERT INTO o WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 5000) "
+        "SELECT i, i FROM n"},
+       {"UPDATE o SET b = 0 WHERE a = 5"},
+       {"PRAGMA analysis_limit=400; PRAGMA optimize"}});
+}
+
+TEST(WriterHistoryTest, FullTextSearchShowsItsCounters) {
+  const std::vector<std::string> reads = {"SELECT f FROM f('x')", "SELECT f FROM f('*reads')"};
+  TwoMembers().apply_each(
+      {{"CREATE VIRTUAL TABLE f USING fts5(a)", "INSERT INTO f VALUES('x')"}, reads, reads});
+}
+
+TEST(WriterHistoryTest, NewConnectionsGiveTheSameResultsAndCounts) {
+  const CapturedLog quiet;
+  for (const std::uint64_t seed : seeds(15)) {
+    SCOPED_TRACE("seed " + std::to_string(seed));
+    replica::RandomStatements statements(seed + 9000);
+    TwoMembers members(/*foreign_keys=*/seed % 2 == 0);
+    members.apply(replica::RandomStatements::schema());
+    for (int i = 0; i < 100; i++) ASSERT_NO_FATAL_FAILURE(members.apply(statements.entry()));
+    members.compare();
+  }
+}
+
+TEST(WriterHistoryTest, SettingOfAnAttemptOnAFullDiskIsUndone) {
+  SimFileSystem files;
+  MachineOnDisk machine(files, {});
+  ASSERT_TRUE(machine.open().ok());
+  ASSERT_TRUE(machine.apply({{{"CREATE TABLE t(a)", "CREATE TABLE z(a)"}}}).ok());
+  files.set_capacity(files.used_bytes() + 100'000);
+  const Status full = machine.apply(
+      {{{"INSERT INTO t VALUES(0)", "BEGIN", "INSERT INTO t VALUES('A' LIKE 'a')",
+         "PRAGMA case_sensitive_like=ON", "INSERT INTO z VALUES(zeroblob(500000))", "COMMIT"}}});
+  ASSERT_EQ(full.code(), Code::kDiskFull) << full.text();
+  files.set_capacity(std::nullopt);
+  ASSERT_EQ(machine.resume().text(), "");
+  EXPECT_NE(machine.dump().find("\nt:\n0|\n1|\nz:"), std::string::npos);
+}
+
+}  // namespace
+}  // namespace rqlite::execution

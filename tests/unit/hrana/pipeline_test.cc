@@ -1,0 +1,212 @@
+#include "api/hrana/pipeline.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "common/json/json.h"
+#include "hrana/scripted_database.h"
+
+namespace rqlite::hrana {
+namespace {
+
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+using ::testing::IsEmpty;
+using ::testing::Not;
+using transactions::State;
+
+class PipelineTest : public ::testing::Test {
+ protected:
+  // Sends the requests on the stream of the last ones, and returns the response's body.
+  std::string send(const std::string& requests, Client client = {}) {
+    const net::Response response =
+        database->ask(R"({"baton":)" + baton + R"(,"requests":[)" + requests + "]}",
+                      Form::kPipeline, std::move(client));
+    EXPECT_EQ(check_json(response.body).text(), "");
+    status = response.status;
+    const std::size_t begin = response.body.find(':') + 1;
+    if (status == 200) baton = response.body.substr(begin, response.body.find(',') - begin);
+    return response.body;
+  }
+  std::string execute(const std::vector<std::string>& texts) {
+    std::string requests;
+    for (const std::string& sql : texts) {
+      requests +=
+          (requests.empty() ? "" : ",") + (R"({"type":"execute","stmt":{"sql":")" + sql + "\"}}");
+    }
+    return send(requests);
+  }
+  std::string script(const std::string& sql, Client client = {}) {
+    return send(R"({"type":"sequence","sql":")" + sql + "\"}", std::move(client));
+  }
+
+  std::shared_ptr<ScriptedDatabase> database = std::make_shared<ScriptedDatabase>();
+  std::string baton = "null";
+  int status = 0;
+};
+
+TEST_F(PipelineTest, TransactionBeginsWithFirstStatementAndContinuesWithBaton) {
+  execute({"BEGIN IMMEDIATE"});
+  EXPECT_THAT(database->asked, IsEmpty());
+  execute({"a"});
+  execute({"b", "COMMIT", "c"});
+  EXPECT_THAT(database->asked, ElementsAre("begin a", "step b", "commit", "run c"));
+}
+
+TEST_F(PipelineTest, NoStatementRunsOutsideTransactionThatCannotBegin) {
+  database->begins_fail = {Code::kFull, "too many"};
+  EXPECT_THAT(execute({"BEGIN", "a", "b", "ROLLBACK", "SAVEPOINT s", "c"}),
+              HasSubstr("SQLITE_BUSY"));
+  EXPECT_THAT(database->asked, ElementsAre("begin a", "begin b", "begin SAVEPOINT s"));
+}
+
+TEST_F(PipelineTest, ExpiredTransactionEndsStreamBeforeNextStatement) {
+  execute({"BEGIN", "a"});
+  database->steps_end = State::kGone;
+  EXPECT_THAT(execute({"b", "c"}), HasSubstr("STREAM_EXPIRED"));
+  EXPECT_EQ(status, 400);
+  EXPECT_THAT(database->asked, ElementsAre("begin a", "step b"));
+}
+
+TEST_F(PipelineTest, ClientIsNotInvitedToRepeatRequestThatHasWritten) {
+  database->steps_end = State::kGone;
+  EXPECT_THAT(execute({"a", "BEGIN", "b", "c"}), HasSubstr("TRANSACTION_ABORTED"));
+  database->begins_fail = {Code::kNoLeader, "leader not found"};
+  EXPECT_THAT(execute({"a", "BEGIN", "b", "ROLLBACK"}), HasSubstr("SERVER_UNAVAILABLE"));
+  EXPECT_EQ(status, 200);
+  execute({"BEGIN", "b"});
+  EXPECT_EQ(status, 503);
+}
+
+TEST_F(PipelineTest, RequestThatFindsNoLeaderAfterItsCommitNeverGets503) {
+  database->runs_fail = {Code::kNoLeader, "leader not found"};
+  for (const State outcome : {State::kCommitted, State::kUnknown}) {
+    database->commits_end = outcome;
+    EXPECT_THAT(execute({"BEGIN", "a", "COMMIT", "b"}), HasSubstr("SERVER_UNAVAILABLE"));
+    EXPECT_EQ(status, 200);
+  }
+}
+
+TEST_F(PipelineTest, WriteWithoutAnswerHasUnknownOutcome) {
+  database->runs_fail = {Code::kUnknown, "leadership lost"};
+  EXPECT_THAT(execute({"a"}), HasSubstr("OUTCOME_UNKNOWN"));
+  database->commits_end = State::kUnknown;
+  EXPECT_THAT(execute({"BEGIN", "a", "COMMIT"}), HasSubstr("OUTCOME_UNKNOWN"));
+}
+
+TEST_F(PipelineTest, RepeatedRequestGetsOutcomeOfItsCommit) {
+  execute({"BEGIN", "a"});
+  for (const auto& [state, code] : {std::pair(State::kCommitted, "TRANSACTION_COMMITTED"),
+                                    {State::kUnknown, "OUTCOME_UNKNOWN"},
+                                    {State::kConflict, "STREAM_EXPIRED"},
+                                    {State::kGone, "STREAM_EXPIRED"}}) {
+    database->ended = {state, "why"};
+    EXPECT_THAT(execute({"b", "COMMIT", "c"}), HasSubstr(code));
+    EXPECT_EQ(database->asked.back(), "step b");
+  }
+  EXPECT_THAT(execute({"COMMIT"}), HasSubstr("STREAM_EXPIRED"));
+}
+
+TEST_F(PipelineTest, RollbackAfterLostCommitFailsAndCloseDoesNot) {
+  execute({"BEGIN", "a"});
+  const std::string open = baton;
+  for (const auto& [state, words] :
+       {std::pair(State::kCommitted, "is committed"), {State::kUnknown, "OUTCOME_UNKNOWN"}}) {
+    database->ended = {state, "why"};
+    EXPECT_THAT(execute({"ROLLBACK"}), HasSubstr(words));
+    baton = open;
+    EXPECT_THAT(send(R"({"type":"close"})"), Not(HasSubstr("error")));
+    baton = open;
+  }
+}
+
+TEST_F(PipelineTest, ForgottenTransactionHasUnknownOutcomeOnlyIfRequestCommitsIt) {
+  send(R"({"type":"store_sql","sql_id":1,"sql":"END"})");
+  execute({"SAVEPOINT s"});
+  database->is_forgotten = true;
+  EXPECT_THAT(execute({"b"}), HasSubstr("STREAM_EXPIRED"));
+  const std::string step = R"({"type":"execute","stmt":{"sql":"b"}},)";
+  for (const std::string& response :
+       {execute({"COMMIT"}), execute({"b", "COMMIT"}), execute({"RELEASE s"}), script("b; COMMIT"),
+        send(step + R"({"type":"execute","stmt":{"sql_id":1}})")}) {
+    EXPECT_THAT(response, HasSubstr("OUTCOME_UNKNOWN"));
+  }
+  baton = "null";
+  EXPECT_THAT(execute({"BEGIN", "a", "b", "COMMIT"}), HasSubstr("STREAM_EXPIRED"));
+}
+
+TEST_F(PipelineTest, ConflictIsBusyAndOneRollbackSucceedsAfterIt) {
+  database->commits_end = State::kConflict;
+  EXPECT_THAT(execute({"BEGIN", "a", "COMMIT"}), HasSubstr("SQLITE_BUSY"));
+  EXPECT_THAT(execute({"ROLLBACK"}), Not(HasSubstr("error")));
+  EXPECT_THAT(execute({"ROLLBACK"}), HasSubstr("cannot rollback - no transaction is active"));
+}
+
+TEST_F(PipelineTest, LastReleaseCommitsTransactionThatSavepointBegan) {
+  execute({"SAVEPOINT s", "a", "RELEASE s", "BEGIN", "SAVEPOINT t", "RELEASE t"});
+  send(R"({"type":"close"})");
+  EXPECT_THAT(database->asked,
+              ElementsAre("begin SAVEPOINT s", "step a", "step RELEASE s", "commit",
+                          "begin SAVEPOINT t", "step RELEASE t", "rollback"));
+  EXPECT_EQ(baton, "null");
+}
+
+TEST_F(PipelineTest, WholeTransactionInScriptIsOneRequest) {
+  script("a; BEGIN; b; c; COMMIT; BEGIN; d; ROLLBACK");
+  EXPECT_THAT(database->asked, ElementsAre("run a;", "atomic b; c;", "begin d;", "rollback"));
+}
+
+TEST_F(PipelineTest, FailedWholeTransactionCannotBeCommittedLater) {
+  EXPECT_THAT(script("BEGIN; a; bad; COMMIT; b"), HasSubstr("SQLite error: failed"));
+  EXPECT_THAT(execute({"c"}), HasSubstr("send ROLLBACK"));
+  EXPECT_THAT(execute({"COMMIT"}), HasSubstr("cannot commit"));
+  EXPECT_THAT(database->asked, ElementsAre("atomic a; bad;"));
+}
+
+TEST_F(PipelineTest, BatchWhoseStepsGoOnAfterErrorUsesBranch) {
+  send(R"({"type":"batch","batch":{"steps":[{"stmt":{"sql":"BEGIN"}},{"stmt":{"sql":"bad"}},
+      {"condition":{"type":"ok","step":1},"stmt":{"sql":"a"}},
+      {"condition":{"type":"or","conds":[{"type":"is_autocommit"},{"type":"error","step":1}]},"stmt":{"sql":"COMMIT"}},
+      {"condition":{"type":"error","step":2},"stmt":{"sql":"b"}}]}})");
+  EXPECT_THAT(database->asked, ElementsAre("begin bad", "commit"));
+}
+
+TEST_F(PipelineTest, UserWhoMayNotWriteOnlyReads) {
+  script("a; BEGIN; b; COMMIT", {.user = "", .may_write = false});
+  EXPECT_THAT(database->asked, ElementsAre("read a;", "read b;"));
+}
+
+TEST_F(PipelineTest, StoredTextsAndForeignKeysTravelInBaton) {
+  send(R"({"type":"store_sql","sql_id":5,"sql":"a"})");
+  execute({"PRAGMA foreign_keys = ON", "BEGIN", "PRAGMA foreign_keys = 0", "COMMIT"});
+  EXPECT_EQ(
+      state_in(baton.substr(1, baton.size() - 2)).value_or(StreamState()).session.foreign_keys,
+      true);
+  const std::string use = R"({"type":"execute","stmt":{"sql_id":5}})";
+  EXPECT_THAT(send(use + R"(,{"type":"close_sql","sql_id":5},)" + use),
+              HasSubstr("no text is stored"));
+  EXPECT_THAT(database->asked, ElementsAre("run a"));
+}
+
+TEST_F(PipelineTest, MalformedRequestRunsNothing) {
+  const std::string first = R"({"type":"execute","stmt":{"sql":"a"}},)";
+  const auto with_argument = [](const std::string& value) {
+    return R"({"type":"execute","stmt":{"sql":"?","args":[)" + value + "]}}";
+  };
+  for (const std::string& bad :
+       {std::string("{"), std::string("{}"), std::string(R"({"type":"new"})"),
+        std::string(R"({"type":"batch"})"), with_argument(R"({"type":"integer","value":1})"),
+        with_argument(R"({"type":"integer","value":"9223372036854775808"})"),
+        with_argument(R"({"type":"blob","base64":"A"})"), with_argument("1"),
+        std::string(
+            R"({"type":"batch","batch":{"steps":[{"condition":{"type":"ok","step":0}}]}})")}) {
+    EXPECT_THAT(send(first + bad), HasSubstr("PROTO_ERROR")) << bad;
+    EXPECT_EQ(status, 400);
+  }
+  baton = R"("no baton")";
+  EXPECT_THAT(execute({"a"}), HasSubstr("BATON_INVALID"));
+  EXPECT_THAT(database->asked, IsEmpty());
+}
+
+}  // namespace
+}  // namespace rqlite::hrana

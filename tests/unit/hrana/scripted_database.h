@@ -1,0 +1,93 @@
+#pragma once
+
+#include <deque>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "api/hrana/pipeline.h"
+#include "common/base/check.h"
+#include "services/transactions/outcomes.h"
+
+namespace rqlite::hrana {
+
+// A database that notes what it is asked. Statements succeed, unless they contain "bad".
+class ScriptedDatabase final : public Database,
+                               public std::enable_shared_from_this<ScriptedDatabase> {
+ public:
+  // Answers `body`, with all the work that this takes.
+  net::Response ask(Bytes body, Form form = Form::kPipeline, Client client = {}) {
+    std::vector<net::Response> responses;
+    answer(shared_from_this(), std::move(client), std::move(body), form,
+           [&responses](net::Response response) { responses.push_back(std::move(response)); });
+    for (; !posted_.empty(); posted_.pop_front()) posted_.front()();
+    CHECK(responses.size() == 1);
+    return std::move(responses.front());
+  }
+
+  void run(Bytes request, bool reads_only, requests::Requests::Then then) override {
+    const bool is_atomic =
+        command::RequestReader(command::first_request(request)).flags().transaction;
+    command::RequestResult result = note(reads_only  ? "read"
+                                         : is_atomic ? "atomic"
+                                                     : "run",
+                                         request);
+    if (!runs_fail.ok()) return then(runs_fail);
+    then(requests::Requests::Response{raft::Index(7), std::move(result)});
+  }
+  void call(transactions::Call call, transactions::Then then) override {
+    using End = transactions::Call::End;
+    const char* const what = call.name.empty()          ? "begin"
+                             : call.end == End::kNone   ? "step"
+                             : call.end == End::kCommit ? "commit"
+                                                        : "rollback";
+    transactions::Reply reply{
+        .state = transactions::State::kOpen, .name = "name", .result = note(what, call.request)};
+    if (call.name.empty() && !begins_fail.ok()) return then(begins_fail);
+    if (call.end == End::kCommit) reply.state = commits_end;
+    if (call.end == End::kRollBack) reply.state = transactions::State::kRolledBack;
+    if (call.end == End::kNone && !call.name.empty()) reply.state = steps_end;
+    if (!call.name.empty() && ended) {
+      return then(ended->reply_to_later(call.end));
+    }
+    if (!call.name.empty() && is_forgotten) {
+      return then(transactions::no_such_transaction(transactions::Stored::kUnknown));
+    }
+    reply.savepoints = asked.back().find("RELEASE") == std::string::npos ? 1 : 0;
+    then(std::move(reply));
+  }
+  Status check_size(std::size_t, bool) const override { return {}; }
+  bool knows_scripts() const override { return has_scripts; }
+  void post(std::function<void()> work) override { posted_.push_back(std::move(work)); }
+
+  std::vector<std::string> asked;  // "run SELECT 1"
+  bool has_scripts = false;
+  Status runs_fail;
+  Status begins_fail;
+  transactions::State steps_end = transactions::State::kOpen;
+  transactions::State commits_end = transactions::State::kCommitted;
+  // If set, the transaction has ended before each call that names it.
+  std::optional<transactions::Ending> ended;
+  bool is_forgotten = false;
+
+ private:
+  command::RequestResult note(std::string what, BytesView request) {
+    CHECK(request.empty() || command::is_one_request(request));
+    command::RequestResult result;
+    command::RequestReader reader(command::first_request(request));
+    while (reader.next()) {
+      what.append(" ").append(reader.sql());
+      result.statements.emplace_back().error =
+          reader.sql().find("bad") == BytesView::npos ? "" : "failed";
+    }
+    asked.push_back(std::move(what));
+    return result;
+  }
+
+  std::deque<std::function<void()>> posted_;
+};
+
+}  // namespace rqlite::hrana

@@ -1,0 +1,116 @@
+#include "api/http/origin_policy.h"
+
+#include <gtest/gtest.h>
+
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "fakes/fake_headers.h"
+
+namespace rqlite::http {
+namespace {
+
+using Fields = std::vector<std::pair<std::string, std::string>>;
+
+constexpr const char* kPage = "https://app.example";
+
+// Why a request with these fields is refused; empty if it is allowed.
+std::string refusal(const std::string& allowed, Fields fields, const char* method = "POST") {
+  FakeHeaders headers;
+  headers.fields = std::move(fields);
+  net::Request request;
+  request.method = method;
+  request.headers = &headers;
+  return OriginPolicy(allowed).refusal(request).value_or("");
+}
+
+bool passes(Fields fields, const char* method = "POST") {
+  return refusal("", std::move(fields), method).empty();
+}
+
+TEST(OriginPolicyTest, RequestsWithoutBrowserHeadersPass) {
+  EXPECT_TRUE(passes({}));
+  EXPECT_TRUE(passes({{"Host", "db:4001"}}));
+  EXPECT_TRUE(passes({{"Host", "db:4001"}, {"Sec-Fetch-Mode", "cors"}}));  // as Node.js sends it
+}
+
+TEST(OriginPolicyTest, ABrowserSaysWhichSiteAPageIsOf) {
+  for (const char* method : {"GET", "POST", "DELETE"}) {
+    EXPECT_TRUE(passes({{"Sec-Fetch-Site", "same-origin"}}, method));
+    EXPECT_TRUE(passes({{"Sec-Fetch-Site", "none"}}, method));
+    EXPECT_FALSE(passes({{"Sec-Fetch-Site", "cross-site"}}, method));
+    EXPECT_FALSE(passes({{"Sec-Fetch-Site", "same-site"}}, method));
+    EXPECT_FALSE(passes({{"Sec-Fetch-Site", "same-origin"}, {"Sec-Fetch-Site", "cross-site"}}));
+  }
+  // Behind a proxy, Host may differ, but Sec-Fetch-Site decides.
+  EXPECT_TRUE(passes({{"Sec-Fetch-Site", "same-origin"}, {"Origin", kPage}, {"Host", "db:4001"}}));
+}
+
+TEST(OriginPolicyTest, ALinkMayBeFollowedButNotEmbedded) {
+  const auto visit = [](const char* mode, const char* dest, const char* method) {
+    return passes(
+        {{"Sec-Fetch-Site", "cross-site"}, {"Sec-Fetch-Mode", mode}, {"Sec-Fetch-Dest", dest}},
+        method);
+  };
+  EXPECT_TRUE(visit("navigate", "document", "GET"));
+  EXPECT_FALSE(visit("navigate", "document", "POST"));  // a form
+  EXPECT_FALSE(visit("navigate", "iframe", "GET"));
+  EXPECT_FALSE(visit("no-cors", "image", "GET"));
+  EXPECT_FALSE(visit("no-cors", "script", "GET"));
+}
+
+TEST(OriginPolicyTest, OriginMustEqualHostWithoutFetchMetadata) {
+  const auto from = [](const char* origin, const char* host) {
+    return passes({{"Origin", origin}, {"Host", host}});
+  };
+  EXPECT_TRUE(from("http://db:4001", "db:4001"));
+  EXPECT_TRUE(from("http://DB.example:4001", "db.EXAMPLE:4001"));
+  EXPECT_TRUE(from("http://[::1]:4001", "[::1]:4001"));
+  EXPECT_TRUE(from("http://db", "db:80"));
+  EXPECT_TRUE(from("https://db", "db:443"));
+  EXPECT_TRUE(from("https://db:443", "db"));
+  EXPECT_FALSE(from("http://db:4002", "db:4001"));
+  EXPECT_FALSE(from("http://db", "db:443"));
+  EXPECT_FALSE(from("http://db", "db:4001"));
+  EXPECT_FALSE(from("http://evil.example", "db:4001"));
+  EXPECT_FALSE(from("http://db:4001.evil.example", "db:4001"));
+  EXPECT_FALSE(from("null", "null"));
+  EXPECT_FALSE(from("", ""));
+  EXPECT_FALSE(passes({{"Origin", "http://db"}}));
+  EXPECT_FALSE(passes({{"Origin", "http://db"}, {"Origin", kPage}, {"Host", "db"}}));
+}
+
+TEST(OriginPolicyTest, AProxyTellsWhichHostTheBrowserAsked) {
+  const auto through = [](const char* forwarded) {
+    return passes({{"Origin", kPage}, {"Host", "10.0.0.1:4001"}, {"X-Forwarded-Host", forwarded}});
+  };
+  EXPECT_TRUE(through("app.example"));
+  EXPECT_TRUE(through("app.example, inner.example"));
+  EXPECT_FALSE(through("inner.example, app.example"));
+}
+
+TEST(OriginPolicyTest, PagesOfTheAllowedOriginPass) {
+  const Fields fields = {{"Sec-Fetch-Site", "cross-site"}, {"Origin", kPage}, {"Host", "db"}};
+  EXPECT_EQ(refusal(kPage, fields), "");
+  EXPECT_EQ(refusal("*", fields), "");
+  EXPECT_EQ(refusal("*", {{"Sec-Fetch-Site", "cross-site"}}, "GET"), "");
+  EXPECT_NE(refusal("https://other.example", fields), "");
+  EXPECT_EQ(refusal("null", {{"Origin", "null"}, {"Host", "db"}}), "");
+}
+
+TEST(OriginPolicyTest, BrowsersMayAskWhatIsAllowed) {
+  EXPECT_TRUE(passes({{"Sec-Fetch-Site", "cross-site"}, {"Origin", kPage}}, "OPTIONS"));
+}
+
+TEST(OriginPolicyTest, TheClientHearsWhatToChange) {
+  EXPECT_EQ(refusal("", {{"Origin", kPage}, {"Host", "db:4001"}}),
+            "a web page of https://app.example sent this request to db:4001, and "
+            "-http-allow-origin does not allow that");
+  EXPECT_EQ(
+      refusal("", {{"Sec-Fetch-Site", "cross-site"}}, "GET"),
+      "a web page of another origin sent this request, and -http-allow-origin does not allow that");
+}
+
+}  // namespace
+}  // namespace rqlite::http

@@ -1,0 +1,82 @@
+#pragma once
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <chrono>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "queue/queue_fixture.h"
+#include "services/queue/pipeline.h"
+
+namespace rqlite::queue {
+
+// Limits in these tests: 3 batches and 100 bytes in flight. All requests of a batch have the same
+// one-character name, which also names the batch. The stream begins with 10.
+class PipelineTest : public ::testing::Test {
+ protected:
+  void add(const std::string& batch) {
+    std::vector<Request> requests;
+    for (const char name : batch) {
+      requests.push_back({next_, Bytes(1, name), nullptr});
+      first_of_.try_emplace(batch, next_);
+      next_++;
+    }
+    pipeline_.add(std::move(requests), now() - std::chrono::milliseconds(5), now());
+  }
+  // Sends all batches that are due, and returns them in order.
+  std::vector<std::string> send() {
+    std::vector<std::string> sent;
+    while (const std::optional<Pipeline::Send> each = pipeline_.next_to_send(now())) {
+      attempt_of_[each->first] = each->attempt;
+      const auto own = first_of_.find(each->batch);
+      const bool refused = own == first_of_.end() || own->second != each->first;
+      sent.push_back(refused ? refusals_in(each->batch) : each->batch);
+    }
+    return sent;
+  }
+  void add_and_send(const std::vector<std::string>& batches) {
+    for (const std::string& batch : batches) {
+      ASSERT_TRUE(pipeline_.has_room());
+      add(batch);
+      ASSERT_THAT(send(), ::testing::ElementsAre(batch));
+    }
+  }
+
+  static std::string refusals_in(const Bytes& batch) {
+    std::string all;
+    for (const std::string& each : names_in(batch)) all += each;
+    return all;
+  }
+
+  bool fail(const std::string& batch, Code code = Code::kUnavailable) {
+    return pipeline_.failed(first_of_[batch], {code, "because"}, now());
+  }
+  // Commits the batch's last attempt.
+  void commit(const std::string& batch) {
+    pipeline_.committed(first_of_[batch], attempt_of_[first_of_[batch]]);
+  }
+  // Returns whether it was in flight.
+  bool apply(const std::string& batch) {
+    return pipeline_.applied(first_of_[batch], {}, now()).has_value();
+  }
+  void apply_here(const std::string& batch) {
+    pipeline_.applied_here(first_of_[batch], {kHere, {}});
+  }
+  // The time until the next send.
+  std::chrono::nanoseconds pause() { return *pipeline_.due() - now(); }
+  [[nodiscard]] TimePoint now() const { return TimePoint(time_); }
+
+  static constexpr raft::Index kHere{77};
+
+  std::chrono::nanoseconds time_ = std::chrono::hours(1);
+  std::uint64_t next_ = 10;
+  std::map<std::string, std::uint64_t> first_of_;
+  std::map<std::uint64_t, std::uint64_t> attempt_of_;
+  Pipeline pipeline_{{.batches = 3, .bytes = 100}};
+};
+
+}  // namespace rqlite::queue

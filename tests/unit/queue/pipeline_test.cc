@@ -1,0 +1,253 @@
+#include "services/queue/pipeline.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "queue/pipeline_fixture.h"
+
+namespace rqlite::queue {
+namespace {
+
+using namespace std::chrono_literals;
+using ::testing::ElementsAre;
+using ::testing::IsEmpty;
+
+// Room.
+
+TEST_F(PipelineTest, EachBatchIsSentOnceAndTakenOutWhenItIsApplied) {
+  add("ab");
+  EXPECT_EQ(pipeline_.due(), TimePoint());
+  EXPECT_THAT(send(), ElementsAre("ab"));
+  EXPECT_EQ(pipeline_.due(), std::nullopt);
+  EXPECT_THAT(send(), IsEmpty());
+  EXPECT_EQ(pipeline_.requests(), 2u);
+  EXPECT_EQ(pipeline_.bytes(), 2u);
+  EXPECT_TRUE(apply("ab"));
+  EXPECT_EQ(pipeline_.batches(), 0u);
+  EXPECT_EQ(pipeline_.requests(), 0u);
+  EXPECT_EQ(pipeline_.bytes(), 0u);
+}
+
+TEST_F(PipelineTest, TheOldestIsOfTheFirstBatchThatIsNotApplied) {
+  add_and_send({"a"});
+  time_ += 1s;
+  add_and_send({"b"});
+  EXPECT_EQ(now() - pipeline_.oldest(), 1s + 5ms);
+  (void)fail("a");
+  EXPECT_EQ(now() - pipeline_.oldest(), 1s + 5ms);
+  EXPECT_TRUE(apply("a"));
+  EXPECT_EQ(now() - pipeline_.oldest(), 5ms);
+}
+
+TEST_F(PipelineTest, SendNamesPositionOfBatch) {
+  add_and_send({"ab", "c"});
+  (void)fail("ab");
+  const std::optional<Pipeline::Send> again = pipeline_.next_to_send(now() + 1s);
+  EXPECT_EQ(again->first, 10u);
+  EXPECT_EQ(again->attempt, 3u);
+  EXPECT_EQ(again->batch, "ab");
+}
+
+TEST_F(PipelineTest, NumberOfBatchesInFlightIsLimited) {
+  add_and_send({"a", "b", "c"});
+  EXPECT_FALSE(pipeline_.has_room());
+  EXPECT_TRUE(apply("a"));
+  EXPECT_TRUE(pipeline_.has_room());
+}
+
+TEST_F(PipelineTest, BytesInFlightAreLimited) {
+  add_and_send({std::string(99, 'a')});
+  EXPECT_TRUE(pipeline_.has_room());
+  add_and_send({"b"});
+  EXPECT_FALSE(pipeline_.has_room());
+}
+
+TEST_F(PipelineTest, SingleBatchCanExceedByteLimit) {
+  add_and_send({std::string(200, 'a')});
+  EXPECT_FALSE(pipeline_.has_room());
+  EXPECT_TRUE(apply(std::string(200, 'a')));
+  EXPECT_TRUE(pipeline_.has_room());
+}
+
+TEST_F(PipelineTest, NoBatchIsSentAfterLostOne) {
+  add_and_send({"a", "b"});
+  (void)fail("a");
+  EXPECT_FALSE(pipeline_.has_room());
+  time_ += 20ms;
+  EXPECT_THAT(send(), ElementsAre("a"));
+  // The first attempt to send b is not answered yet.
+  EXPECT_FALSE(pipeline_.has_room());
+  (void)fail("b");
+  EXPECT_THAT(send(), ElementsAre("b"));
+  EXPECT_TRUE(pipeline_.has_room());
+}
+
+// Retries.
+
+TEST_F(PipelineTest, FailedBatchIsResentUnchanged) {
+  for (const Code code : {Code::kNotLeader, Code::kNoLeader, Code::kUnavailable, Code::kFull,
+                          Code::kDiskFull, Code::kDeadline, Code::kUnknown, Code::kFailed}) {
+    add_and_send({"abc"});
+    EXPECT_FALSE(fail("abc", code));
+    EXPECT_THAT(send(), IsEmpty());
+    EXPECT_EQ(pause(), 20ms);
+    time_ += 20ms;
+    EXPECT_THAT(send(), ElementsAre("abc"));
+    EXPECT_TRUE(apply("abc"));
+    first_of_.clear();
+  }
+}
+
+TEST_F(PipelineTest, PauseBetweenRetriesGrowsUntilSuccess) {
+  add_and_send({"a"});
+  for (const auto expected : {20ms, 40ms, 80ms, 160ms, 320ms, 640ms, 1000ms, 1000ms}) {
+    (void)fail("a");
+    EXPECT_EQ(pause(), expected);
+    time_ += expected;
+    EXPECT_THAT(send(), ElementsAre("a"));
+  }
+  EXPECT_TRUE(apply("a"));
+  add_and_send({"b"});
+  (void)fail("b");
+  EXPECT_EQ(pause(), 20ms);
+}
+
+TEST_F(PipelineTest, BatchesAfterLostOneAreResentInOrder) {
+  add_and_send({"a", "b", "c"});
+  for (const char* batch : {"c", "a", "b"}) (void)fail(batch);
+  time_ += 1s;
+  EXPECT_THAT(send(), ElementsAre("a", "b", "c"));
+}
+
+TEST_F(PipelineTest, FailuresOfLaterBatchesDoNotExtendPause) {
+  add_and_send({"a", "b", "c"});
+  for (const char* batch : {"a", "b", "c"}) (void)fail(batch);
+  EXPECT_EQ(pause(), 20ms);
+}
+
+TEST_F(PipelineTest, BatchAfterLostOneIsResentWithoutPause) {
+  add_and_send({"a", "b"});
+  (void)fail("a");
+  time_ += 20ms;
+  EXPECT_THAT(send(), ElementsAre("a"));
+  (void)fail("b");
+  EXPECT_THAT(send(), ElementsAre("b"));
+}
+
+// Otherwise it would be sent and refused in a busy loop, until the first batch is done.
+TEST_F(PipelineTest, RefusedBatchPausesWhileOtherIsInFlight) {
+  add_and_send({"a", "b"});
+  for (const auto expected : {20ms, 40ms}) {
+    (void)fail("b");
+    EXPECT_THAT(send(), IsEmpty());
+    EXPECT_EQ(pause(), expected);
+    time_ += expected;
+    EXPECT_THAT(send(), ElementsAre("b"));
+  }
+}
+
+TEST_F(PipelineTest, AppliedBatchEndsPause) {
+  add_and_send({"a", "b"});
+  (void)fail("b");
+  EXPECT_TRUE(apply("a"));
+  EXPECT_THAT(send(), ElementsAre("b"));
+}
+
+// Outcomes.
+
+TEST_F(PipelineTest, ABatchIsAppliedOnce) {
+  add_and_send({"a"});
+  (void)fail("a", Code::kUnknown);
+  EXPECT_TRUE(apply("a"));
+  EXPECT_FALSE(apply("a"));
+  EXPECT_FALSE(fail("a", Code::kTooLarge));
+  commit("a");
+  EXPECT_EQ(pipeline_.due(), std::nullopt);
+  EXPECT_EQ(pipeline_.batches(), 0u);
+}
+
+TEST_F(PipelineTest, AppliedBatchReturnsRequestsAndDuration) {
+  add_and_send({"ab"});
+  time_ += 20ms;
+  (void)fail("ab");
+  time_ += 20ms;
+  send();
+  const std::optional<Pipeline::CompletedBatch> completed = pipeline_.applied(10, {}, now());
+  EXPECT_EQ(completed->took, 40ms);
+  ASSERT_EQ(completed->requests.size(), 2u);
+  EXPECT_EQ(completed->requests[0].number, 10u);
+  EXPECT_EQ(completed->requests[1].number, 11u);
+}
+
+TEST_F(PipelineTest, NothingIsAppliedBeforeTheFirstBatch) {
+  EXPECT_EQ(pipeline_.applied_to(), 0u);
+  EXPECT_EQ(pipeline_.committed_to(), 0u);
+  add("a");
+  EXPECT_EQ(pipeline_.applied_to(), 9u);
+  EXPECT_EQ(pipeline_.committed_to(), 9u);
+}
+
+// Answers may overtake each other.
+TEST_F(PipelineTest, AppliedBatchImpliesEarlierOnes) {
+  add_and_send({"ab", "c", "de"});
+  EXPECT_TRUE(apply("c"));
+  EXPECT_EQ(pipeline_.applied_to(), 12u);
+  EXPECT_EQ(pipeline_.committed_to(), 12u);
+  EXPECT_TRUE(apply("ab"));
+  EXPECT_EQ(pipeline_.applied_to(), 12u);
+  EXPECT_TRUE(apply("de"));
+  EXPECT_EQ(pipeline_.applied_to(), 14u);
+}
+
+TEST_F(PipelineTest, TakesRemainingRequests) {
+  add_and_send({"ab", "c"});
+  add("d");
+  const std::vector<Request> left = pipeline_.take_all();
+  ASSERT_EQ(left.size(), 4u);
+  EXPECT_EQ(left[3].number, 13u);
+  EXPECT_EQ(pipeline_.requests() + pipeline_.bytes() + pipeline_.batches(), 0u);
+  EXPECT_EQ(pipeline_.due(), std::nullopt);
+}
+
+// What can never be stored.
+
+TEST_F(PipelineTest, UnstorableBatchIsReplacedByFailingRequests) {
+  for (const Code code : {Code::kInvalid, Code::kTooLarge}) {
+    add_and_send({"abc"});
+    EXPECT_TRUE(fail("abc", code));
+    EXPECT_THAT(send(), ElementsAre("(because)(because)(because)"));
+    EXPECT_TRUE(apply("abc"));
+    EXPECT_EQ(pipeline_.bytes(), 0u);
+    first_of_.clear();
+  }
+}
+
+TEST_F(PipelineTest, BatchesAfterUnstorableOneAreResent) {
+  add_and_send({"a", "b"});
+  EXPECT_TRUE(fail("a", Code::kTooLarge));
+  EXPECT_FALSE(fail("b"));
+  EXPECT_THAT(send(), ElementsAre("(because)", "b"));
+}
+
+TEST_F(PipelineTest, RefusedReplacementIsResentAfterPause) {
+  add_and_send({"a"});
+  EXPECT_TRUE(fail("a", Code::kTooLarge));
+  EXPECT_THAT(send(), ElementsAre("(because)"));
+  EXPECT_FALSE(fail("a", Code::kTooLarge));
+  EXPECT_THAT(send(), IsEmpty());
+  EXPECT_EQ(pause(), 20ms);
+}
+
+TEST(PipelineStatementsTest, NoBatchFollowsOneWithManyStatements) {
+  for (const std::size_t statements : {9u, 10u}) {
+    Pipeline pipeline({.statements = 10});
+    std::vector<Request> requests;
+    requests.push_back({1, "x", nullptr, statements});
+    pipeline.add(std::move(requests), TimePoint(), TimePoint());
+    ASSERT_TRUE(pipeline.next_to_send(TimePoint()).has_value());
+    EXPECT_EQ(pipeline.has_room(), statements < 10);
+  }
+}
+
+}  // namespace
+}  // namespace rqlite::queue

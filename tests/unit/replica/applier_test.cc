@@ -1,0 +1,232 @@
+#include "storage/replica/applier.h"
+
+#include <gtest/gtest.h>
+
+#include <future>
+#include <thread>
+
+#include "fakes/fake_clock.h"
+#include "fakes/machine_fixture.h"
+#include "storage/replica/apply_thread.h"
+
+namespace rqlite::replica {
+namespace {
+
+using namespace std::chrono_literals;
+
+const TestEntry kCreateApplied = {{.sql = {"CREATE TABLE t(id INTEGER PRIMARY KEY, v)"}}};
+const TestEntry kInsertApplied = {{.sql = {"INSERT INTO t(v) VALUES(hex(zeroblob(20000)))"}}};
+
+// An applier whose member has the table t, as entry 2 of the log.
+class ApplierTest : public ::testing::Test, private Applier::Listener {
+ protected:
+  void SetUp() override {
+    ASSERT_TRUE(member_.open().ok());
+    ASSERT_TRUE(member_.apply(kCreateApplied).ok());
+    applier_.emplace(member_.machine(), applied_, clock_, listener(), 1s);
+  }
+
+  // An entry that notes how its writer was told of it.
+  raft::Committed entry_at(std::uint64_t index, const TestEntry& entry) {
+    raft::Committed made;
+    made.index = raft::Index(index);
+    made.term = raft::Term(1);
+    made.proposal = std::make_unique<WriteProposal>(
+        command_of(entry, index),
+        std::make_unique<Barrier>([this](const Status& told, raft::Index) {
+          told_.push_back(told.code());
+          on_told_();
+        }));
+    return made;
+  }
+  std::vector<raft::Committed> batch_at(std::uint64_t index, const TestEntry& entry) {
+    std::vector<raft::Committed> entries;
+    entries.push_back(entry_at(index, entry));
+    return entries;
+  }
+  void apply(std::uint64_t index, const TestEntry& entry) {
+    (void)applier_->apply(batch_at(index, entry));
+  }
+  Applier::Listener& listener() { return *this; }
+  void fill_disk() { files_.set_capacity(files_.used_bytes()); }
+  void make_room() { files_.set_capacity(std::nullopt); }
+
+  // A snapshot of another member, which has applied all entries up to `index`.
+  snapshot::ReceivedSnapshot snapshot_at(std::uint64_t index) {
+    SimFileSystem files;
+    MachineOnDisk other(files, {});
+    EXPECT_TRUE(other.open().ok());
+    EXPECT_TRUE(other.apply(kCreateApplied).ok());
+    while (other.index() + 1 < index) EXPECT_TRUE(other.apply(kInsertApplied).ok());
+    EXPECT_TRUE(other.snapshot().ok());
+    return *member_.receive(other.send());
+  }
+  Status install(const snapshot::ReceivedSnapshot& received) {
+    applier_->expect(received);
+    const snapshot::SnapshotRecord& record = received.record;
+    RETURN_IF_ERROR(applier_->begin_install({record.index, record.term, record.conf_state, ""}));
+    (void)applier_->work();
+    return applier_->installed().value_or(Status(Code::kUnavailable, "it is not installed yet"));
+  }
+
+  SimFileSystem files_;
+  FakeClock clock_;
+  MachineOnDisk member_{files_, {}};
+  AppliedIndex applied_;
+  std::optional<Applier> applier_;
+  std::vector<Code> told_;  // of each write
+  int expiries_ = 0;
+  std::function<void()> on_told_ = [] {};
+
+ private:
+  void on_applied(raft::Index) override {}
+  void on_look() override {}
+  void expire_waiting() override { expiries_++; }
+  void on_status(const raft::Core::Status&) override {}
+  void on_snapshot_wanted() override {}
+  void on_failure(const Status& why) override { ADD_FAILURE() << why.text(); }
+};
+
+TEST_F(ApplierTest, EntriesWaitForDiskSpaceInOrder) {
+  fill_disk();
+  apply(3, kInsertApplied);
+  (void)applier_->work();
+  EXPECT_EQ(applier_->stalled().code(), Code::kDiskFull);
+  EXPECT_EQ(told_, std::vector{Code::kUnknown});
+  apply(4, kInsertApplied);
+  make_room();
+  applier_->apply_inline();  // which must not overtake
+  clock_.advance(1s);
+  (void)applier_->work();
+  (void)applier_->work();
+  EXPECT_TRUE(applier_->stalled().ok());
+  EXPECT_EQ(told_.back(), Code::kOk);
+  EXPECT_EQ(member_.machine().now().index, raft::Index(4));
+}
+
+TEST_F(ApplierTest, SnapshotReplacesEntriesThatWaitForDiskSpace) {
+  const snapshot::ReceivedSnapshot received = snapshot_at(6);
+  fill_disk();
+  apply(3, kInsertApplied);
+  (void)applier_->work();
+  apply(4, kInsertApplied);
+  make_room();
+  ASSERT_TRUE(install(received).ok());
+  EXPECT_TRUE(applier_->stalled().ok());
+  EXPECT_EQ(told_, (std::vector{Code::kUnknown, Code::kUnknown}));
+  apply(7, kInsertApplied);
+  (void)applier_->work();
+  EXPECT_EQ(told_.back(), Code::kOk);
+  EXPECT_EQ(member_.machine().now().index, raft::Index(7));
+}
+
+TEST_F(ApplierTest, JobsAreRefusedWhileEntriesWaitForDiskSpace) {
+  fill_disk();
+  apply(3, kInsertApplied);
+  (void)applier_->work();
+  bool was_refused = false;
+  applier_->run_between([&](Machine* machine) { was_refused = machine == nullptr; });
+  EXPECT_TRUE(was_refused);
+}
+
+TEST_F(ApplierTest, StopDoesNotWaitForDiskSpace) {
+  fill_disk();
+  apply(3, kInsertApplied);
+  (void)applier_->work();
+  applier_->stop();
+  EXPECT_FALSE(applier_->work());
+  apply(4, kInsertApplied);
+  EXPECT_EQ(told_, (std::vector{Code::kUnknown, Code::kUnknown}));
+}
+
+TEST_F(ApplierTest, ThreadAppliesItsOwnEntryInline) {
+  apply(3, kInsertApplied);
+  applier_->apply_inline();
+  EXPECT_EQ(told_, std::vector{Code::kOk});
+}
+
+TEST_F(ApplierTest, EntryOfAnotherThreadIsNotAppliedInline) {
+  std::thread([this] { apply(3, kInsertApplied); }).join();
+  applier_->apply_inline();
+  apply(4, kInsertApplied);
+  applier_->apply_inline();
+  EXPECT_TRUE(told_.empty());
+  EXPECT_TRUE(applier_->has_work());
+}
+
+TEST_F(ApplierTest, InlineEntryThatFindsDiskFullIsAppliedLater) {
+  fill_disk();
+  apply(3, kInsertApplied);
+  applier_->apply_inline();
+  make_room();
+  ASSERT_TRUE(applier_->has_work());
+  ASSERT_TRUE(applier_->work());
+  EXPECT_EQ(told_, std::vector{Code::kOk});
+  EXPECT_EQ(member_.machine().now().index, raft::Index(3));
+}
+
+TEST_F(ApplierTest, DeadlinesExpireAndJobsWaitWhileAnEntryIsAppliedInline) {
+  bool has_run = false;
+  on_told_ = [&] {
+    applier_->run_between([&](Machine*) { has_run = true; });
+    clock_.advance(1h);
+    EXPECT_TRUE(applier_->work());
+    EXPECT_EQ(expiries_, 1);
+    EXPECT_FALSE(has_run);
+    // The apply thread sleeps.
+    EXPECT_FALSE(applier_->has_work());
+    EXPECT_GT(applier_->due(), clock_.now());
+  };
+  apply(3, kInsertApplied);
+  applier_->apply_inline();
+  ASSERT_TRUE(applier_->has_work());
+  ASSERT_TRUE(applier_->work());
+  EXPECT_TRUE(has_run);
+}
+
+class InlineCommitTest : public ApplierTest {
+ protected:
+  void SetUp() override {
+    ApplierTest::SetUp();
+    on_told_ = [this] { applied_on_.set_value(std::this_thread::get_id()); };
+    thread_.emplace(*applier_, clock_, listener());
+    ASSERT_TRUE(thread_->accept_inline());
+  }
+  // The thread calls the fixture, so it must end before the destructor begins.
+  void TearDown() override { thread_.reset(); }
+
+  std::promise<std::thread::id> applied_on_;
+  std::optional<ApplyThread> thread_;
+};
+
+TEST_F(InlineCommitTest, OnlyOneRunsAtATime) {
+  EXPECT_FALSE(thread_->accept_inline());
+  thread_->apply(batch_at(3, kInsertApplied));
+  thread_->apply_inline();
+  applied_on_.get_future().wait();
+}
+
+TEST_F(InlineCommitTest, CommitOnAnotherThreadEndsTheWait) {
+  std::thread raft([this, entries = batch_at(3, kInsertApplied)]() mutable {
+    clock_.await_sleeper(clock_.now() + 2ms);
+    thread_->apply(std::move(entries));
+  });
+  thread_->apply_inline();
+  raft.join();
+  applied_on_.get_future().wait();
+  EXPECT_EQ(told_, std::vector{Code::kOk});
+}
+
+TEST_F(InlineCommitTest, ApplyThreadTakesAnEntryThatIsCommittedLate) {
+  std::thread time([this] {
+    clock_.await_sleeper(clock_.now() + 2ms);
+    clock_.advance(2ms);
+  });
+  thread_->apply_inline();
+  time.join();
+  thread_->apply(batch_at(3, kInsertApplied));
+  EXPECT_NE(applied_on_.get_future().get(), std::this_thread::get_id());
+}
+
+}  // namespace
+}  // namespace rqlite::replica

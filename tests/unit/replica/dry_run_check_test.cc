@@ -1,0 +1,107 @@
+#include "storage/replica/dry_run_check.h"
+
+#include <gtest/gtest.h>
+
+#include "fakes/machine_fixture.h"
+#include "storage/command/request.h"
+
+namespace rqlite::replica {
+namespace {
+
+// It adds nothing, but changes a row on each of 200 pages.
+constexpr const char* kScattered = "UPDATE t SET n = 1";
+constexpr command::StreamPlace kQueued{.member = 1, .epoch = 5, .first = 5};
+
+class DryRunCheckTest : public ::testing::Test {
+ protected:
+  void SetUp() override {
+    ASSERT_TRUE(machine_.open().ok());
+    ASSERT_TRUE(
+        machine_
+            .apply({{{"CREATE TABLE t(id INTEGER PRIMARY KEY AUTOINCREMENT, n, v)",
+                      "INSERT INTO t(n, v) WITH c(i) AS (SELECT 1 UNION ALL SELECT i + 1 "
+                      "FROM c LIMIT 200) SELECT 0, zeroblob(3000) FROM c",
+                      "CREATE TABLE fires(a)",
+                      "CREATE TRIGGER r AFTER INSERT ON fires BEGIN UPDATE t SET n = 1; END"}}})
+            .ok());
+    files_.set_capacity(files_.used_bytes() + 200'000);
+  }
+
+  // For each request "ok" or "refused", or the error of the batch.
+  std::string check(const std::vector<std::string>& requests,
+                    const std::optional<command::StreamPlace>& place = std::nullopt) {
+    TestEntry entry;
+    for (const std::string& sql : requests) entry.push_back({{sql}});
+    Bytes batch = batch_of(entry);
+    const Status status = check_.run(machine_.machine(), {}, resources_, place, batch, [this] {
+      asked_++;
+      return Status();
+    });
+    if (!status.ok()) return status.text();
+    std::string text;
+    command::any_request(batch, [&text](BytesView request) {
+      text += command::RequestReader(request).refusal().empty() ? "ok " : "refused ";
+      return false;
+    });
+    return text;
+  }
+
+  SimFileSystem files_;
+  MachineOnDisk machine_{files_, {}};
+  Resources resources_{.free_bytes = 1 << 30};
+  DryRunCheck check_;
+  int asked_ = 0;  // grows with each dry run
+};
+
+TEST_F(DryRunCheckTest, WriteThatChangesTooManyPagesIsRefused) {
+  const std::string before = machine_.dump();
+  EXPECT_EQ(check({kScattered}), "apply: disk is full");
+  EXPECT_EQ(check({"INSERT INTO fires VALUES(1)"}), "apply: disk is full");
+  EXPECT_EQ(check({"UPDATE t SET n = 1 WHERE id < 5"}), "ok ");
+  EXPECT_EQ(machine_.dump(), before);
+}
+
+TEST_F(DryRunCheckTest, LeaderEnforcesTheBudgetThatAnEntryBelowLevel4CannotHave) {
+  constexpr const char* kEndless =
+      "WITH c(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM c) SELECT count(*) FROM c";
+  resources_.write_timeout = std::chrono::seconds(1);
+  resources_.steps_per_second = 100'000;
+  EXPECT_TRUE(DryRunCheck::is_needed({.level = command::kThirdLevel}, resources_));
+  EXPECT_FALSE(DryRunCheck::is_needed({.level = command::kFourthLevel}, resources_));
+  EXPECT_EQ(check({kEndless}), "refused ");
+  EXPECT_EQ(check({"SELECT count(*) FROM t", kEndless, "INSERT INTO t(n) VALUES(1)"}, kQueued),
+            "ok refused ok ");
+}
+
+TEST_F(DryRunCheckTest, LeaderEnforcesTheLimitOfAValueBelowLevel4) {
+  resources_.write_timeout = std::chrono::seconds(1);
+  resources_.steps_per_second = 100'000'000;
+  resources_.memory_bytes = 6'000'000;
+  EXPECT_EQ(check({"SELECT max(length(hex(zeroblob(id * 10000)))) FROM t"}), "refused ");
+  EXPECT_EQ(check({"SELECT max(length(hex(zeroblob(id)))) FROM t"}), "ok ");
+}
+
+TEST_F(DryRunCheckTest, StatementsWithoutLoopsDoNotRunTwice) {
+  EXPECT_EQ(check({"INSERT INTO t(n) VALUES(1), (2)", "UPDATE t SET n = 1 WHERE id = 7",
+                   "INSERT INTO t(id) VALUES(7) ON CONFLICT DO UPDATE SET n = n + 1"}),
+            "ok ok ok ");
+  EXPECT_EQ(asked_, 0);
+}
+
+TEST_F(DryRunCheckTest, QueuedWriteFailsAloneAndOnce) {
+  const std::vector<std::string> batch = {"INSERT INTO t(n) VALUES(1)", kScattered};
+  EXPECT_EQ(check(batch, kQueued), "ok refused ");
+  asked_ = 0;
+  EXPECT_EQ(check(batch, kQueued), "ok refused ");
+  EXPECT_EQ(asked_, 0);
+}
+
+TEST_F(DryRunCheckTest, QueuedWriteWaitsIfTheDiskIsFullForAll) {
+  resources_.free_bytes = 200'000;
+  EXPECT_EQ(check({kScattered}, kQueued), "apply: disk is full");
+  files_.set_capacity(std::nullopt);
+  EXPECT_EQ(check({kScattered}, kQueued), "ok ");
+}
+
+}  // namespace
+}  // namespace rqlite::replica

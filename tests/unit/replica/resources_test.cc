@@ -1,0 +1,54 @@
+#include "storage/replica/resources.h"
+
+#include <gtest/gtest.h>
+
+#include <chrono>
+
+namespace rqlite::replica {
+namespace {
+
+constexpr std::uint64_t kGiga = 1'000'000'000;
+constexpr Resources kUsualNode{.write_timeout = std::chrono::seconds(10),
+                               .steps_per_second = kGiga,
+                               .memory_bytes = 3 * kGiga,
+                               .free_bytes = 100 * kGiga};
+
+TEST(ResourcesTest, BudgetFollowsTimeoutDiskAndMemory) {
+  EXPECT_EQ(kUsualNode.budget_for(0), (sqlite::Budget{10 * kGiga, 90 * kGiga, kGiga}));
+}
+
+TEST(ResourcesTest, WhatIsUnknownOrSwitchedOffSetsNoLimit) {
+  EXPECT_EQ(Resources().budget_for(100), sqlite::Budget());
+}
+
+TEST(ResourcesTest, LargerDatabaseAndLargerRequestGetMoreSteps) {
+  Resources large = kUsualNode;
+  large.database_bytes = 100 * kGiga;
+  EXPECT_GT(large.budget_for(0).steps, 1000 * kGiga);
+  EXPECT_GT(kUsualNode.budget_for(kGiga).steps, 50 * kGiga);
+}
+
+TEST(ResourcesTest, RequestCanAlwaysStoreWhatItCarries) {
+  const sqlite::Budget budget =
+      Resources{.memory_bytes = 1, .free_bytes = 0}.budget_for(50'000'000);
+  EXPECT_GT(budget.disk_bytes, 2 * 50'000'000);
+  EXPECT_GT(budget.value_bytes(), 50'000'000);
+}
+
+TEST(ResourcesTest, LongestTimeoutDoesNotOverflow) {
+  Resources patient = kUsualNode;
+  patient.write_timeout = Nanos::max();
+  EXPECT_GE(patient.budget_for(0).steps, kGiga * kGiga);
+}
+
+TEST(ResourcesTest, SpaceIsShortUnlessAllPagesFitBesideTheBudget) {
+  Resources node = kUsualNode;
+  node.database_bytes = 49 * kGiga;
+  EXPECT_FALSE(node.is_short_of_space());
+  node.database_bytes = 51 * kGiga;
+  EXPECT_TRUE(node.is_short_of_space());
+  EXPECT_FALSE(node.is_disk_full());
+}
+
+}  // namespace
+}  // namespace rqlite::replica

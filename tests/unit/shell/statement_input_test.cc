@@ -1,0 +1,109 @@
+#include "tools/shell/statement_input.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <string>
+#include <vector>
+
+namespace rqlite::shell {
+namespace {
+
+using ::testing::ElementsAre;
+
+LineReader::Source source_of(std::string_view text) {
+  return [text](char* to, std::size_t size) mutable -> Result<std::size_t> {
+    const std::size_t got = text.copy(to, size);
+    text.remove_prefix(got);
+    return got;
+  };
+}
+
+// With the number of its first line before each.
+std::vector<std::string> pieces_of(std::string_view script) {
+  ScriptReader reader(source_of(script));
+  std::vector<std::string> pieces;
+  while (const std::optional<ScriptReader::Piece> piece = *reader.next()) {
+    pieces.push_back(std::to_string(piece->line) + " " + piece->text);
+  }
+  return pieces;
+}
+
+TEST(ScriptReaderTest, ATokenThatContinuesAStatementBelongsToIt) {
+  for (const std::string script :
+       {"DELETE FROM t\n-- old\n\nWHERE a < 2;", "DELETE FROM t WHERE a\n > 2",
+        "DELETE FROM t\n/* a\nSELECT 1\n*/ WHERE a\nIN (2)", "ALTER TABLE t\n RENAME TO w;",
+        "DELETE FROM t\nORDER BY a\nLIMIT 1", "ROLLBACK\nTO\nSAVEPOINT s", "SELECT 1\n;",
+        "INSERT INTO t\nSELECT *\nFROM u", "ALTER TABLE t ADD c TIMESTAMP\nWITH TIME ZONE",
+        "SELECT a\n, exit\nFROM t", "INSERT INTO t VALUES('a\n.tables\n')"}) {
+    EXPECT_THAT(pieces_of(script), ElementsAre("1 " + script));
+  }
+}
+
+TEST(ScriptReaderTest, NoPartOfAWrongStatementRuns) {
+  for (const std::string script : {"DELETE FROM t\nWHRE a = 1", "DELETE FROM t\nWHERE a = = 1",
+                                   "EXPLAN\nDELETE FROM t;", "INSERT INTO t VALUES(1)\n(2);"}) {
+    EXPECT_THAT(pieces_of(script), ElementsAre("1 " + script));
+  }
+  EXPECT_THAT(pieces_of("SELECT 1;\nEXPLAN\nDELETE FROM t\nWHERE a;"),
+              ElementsAre("1 SELECT 1;", "2 EXPLAN\nDELETE FROM t\nWHERE a;"));
+}
+
+TEST(ScriptReaderTest, WithoutSemicolonsALineIsAStatement) {
+  EXPECT_THAT(pieces_of("SELECT * FROM t\nBEGIN\nDELETE FROM t\n\n-- done\nEND\nSELEC\nVACUUM\n"
+                        "DELETE FROM t\n.tables\nSELECT 1\nexit"),
+              ElementsAre("1 SELECT * FROM t", "2 BEGIN", "3 DELETE FROM t", "4 ", "5 -- done",
+                          "6 END", "7 SELEC", "8 VACUUM", "9 DELETE FROM t", "10 .tables",
+                          "11 SELECT 1", "12 exit"));
+}
+
+TEST(ScriptReaderTest, APauseEndsOnlyACompleteStatement) {
+  std::deque<std::string> lines{"INSERT INTO t\n", "VALUES(1)\n", "SELECT 1\n", ""};
+  std::vector<std::int64_t> waits;
+  ScriptReader reader(
+      [&lines](char* to, std::size_t size) -> Result<std::size_t> {
+        const std::size_t got = lines.front().copy(to, size);
+        lines.pop_front();
+        return got;
+      },
+      [&waits](std::chrono::milliseconds time) {
+        waits.push_back(time.count());
+        return false;
+      });
+  EXPECT_EQ(reader.next()->value_or(ScriptReader::Piece()).text, "INSERT INTO t\nVALUES(1)");
+  EXPECT_EQ(reader.next()->value_or(ScriptReader::Piece()).text, "SELECT 1");
+  EXPECT_THAT(waits, ElementsAre(1000, 0)) << "the other program waits for each result";
+}
+
+TEST(TypedStatementTest, AWholeLineIsSentAtOnce) {
+  TypedStatement statement;
+  EXPECT_TRUE(statement.add(" SELECT * FROM foo ", false));
+  EXPECT_EQ(statement.text(), "SELECT * FROM foo");
+  statement.clear();
+  EXPECT_TRUE(statement.add(".tables", false));
+  statement.clear();
+  EXPECT_FALSE(statement.add("  ", false)) << "there is nothing to send";
+}
+
+TEST(TypedStatementTest, UnfinishedStatementContinuesUntilSemicolonOrEmptyLine) {
+  TypedStatement statement;
+  EXPECT_FALSE(statement.add("SELECT a,", false));
+  EXPECT_FALSE(statement.add("b FROM foo", false));
+  EXPECT_TRUE(statement.add("WHERE id = 1;", false));
+  EXPECT_EQ(statement.text(), "SELECT a,\nb FROM foo\nWHERE id = 1;");
+  statement.clear();
+  EXPECT_FALSE(statement.add("DELETE FROM foo", false));
+  EXPECT_TRUE(statement.add("", false));
+}
+
+TEST(TypedStatementTest, PastedLinesBelongTogether) {
+  TypedStatement statement;
+  EXPECT_FALSE(statement.add("SELECT id FROM foo", true));
+  EXPECT_FALSE(statement.add("", true));
+  EXPECT_FALSE(statement.add("WHERE id = 1;", true));
+  EXPECT_FALSE(statement.add(".mode list", true));
+  EXPECT_TRUE(statement.add("SELECT 1;", false));
+}
+
+}  // namespace
+}  // namespace rqlite::shell

@@ -1,0 +1,179 @@
+#include "simulation/sim_api.h"
+
+#include <chrono>
+#include <string>
+#include <utility>
+
+#include "common/base/check.h"
+#include "simulation/sim_node.h"
+#include "storage/command/command.h"
+
+namespace rqlite::simulation {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr std::uint64_t kTimeoutMs = 800;
+
+queue::WriteQueue::Limits any_limits(Random& random) {
+  return {.waiting = {.capacity = 2 + random.below(20),
+                      .bytes_max = 4 << 10,
+                      .batch_size = 1 + random.below(8),
+                      .batch_bytes_max = 100 + random.below(1000),
+                      .timeout = std::chrono::milliseconds(1 + random.below(100))},
+          .under_way = {.batches = 1 + random.below(4), .bytes = 4 << 10}};
+}
+
+}  // namespace
+
+// A client's write on its way to the leader.
+class SimApi::Write final : public forwarding::ClientRequest {
+ public:
+  Write(SimApi& api, Bytes request, requests::Requests::Then then)
+      : api_(api), request_(std::move(request)), then_(std::move(then)) {}
+
+  net::CallHandle send(const replica::Leader& to, const forwarding::Copy& copy,
+                       std::shared_ptr<forwarding::RelayedRequest> relayed) override {
+    CHECK(copy.origin);
+    // May arrive after this member has ended.
+    const auto propose = [&world = api_.world_, request = request_, origin = *copy.origin](
+                             SimNode& there, std::unique_ptr<replica::WriteCallback> answer) {
+      there.propose(encode(world, request, origin), std::move(answer));
+    };
+    const auto ms = std::chrono::duration_cast<std::chrono::milliseconds>(copy.timeout).count();
+    SimCalls& calls = api_.node_.calls();
+    const std::uint64_t call = calls.call(
+        to.id, static_cast<std::uint64_t>(ms), propose, [this, relayed](SimCalls::End end) {
+          if (!end.status.ok()) return relayed->failed({end.status, end.lost_connection, end.sent});
+          confirm(end.index, std::move(end.results));
+        });
+    return net::CallHandle(
+        [&calls, call] { calls.later(0, [&calls, call] { calls.give_up(call); }); });
+  }
+  void run_here(const std::optional<command::Origin>& origin, OnFailure rejected) override {
+    CHECK(origin);
+    api_.node_.calls().later(0, [this, origin = *origin, rejected = std::move(rejected)] {
+      api_.node_.propose(encode(api_.world_, request_, origin),
+                         std::make_unique<AnswerHere>(*this, rejected));
+    });
+  }
+  void fail(const Status& why) override {
+    end(Status(why.code() == Code::kUnknown ? Code::kUnknown : Code::kUnavailable, why.text()));
+  }
+
+ private:
+  // Answers on the member that runs the write. `rejected` keeps the write alive.
+  class AnswerHere final : public replica::WriteCallback {
+   public:
+    AnswerHere(Write& write, OnFailure rejected) : write_(write), rejected_(std::move(rejected)) {}
+    void applied(raft::Index index, std::vector<command::RequestResult> results) override {
+      write_.confirm(index, std::move(results));
+    }
+    void failed(const Status& why) override { rejected_(why); }
+
+   private:
+    Write& write_;
+    const OnFailure rejected_;
+  };
+
+  static Bytes encode(SimWorld& world, const Bytes& request, const command::Origin& origin) {
+    return command::encode_command(Bytes(request), world.header(), origin);
+  }
+  void confirm(raft::Index index, std::vector<command::RequestResult> results) {
+    if (results.size() != 1) return api_.world_.checker.fail("a write gets not one result");
+    end(requests::Requests::Response{index, std::move(results.front())});
+  }
+  // Only the first answer reaches the client.
+  void end(Result<requests::Requests::Response> response) {
+    if (const auto then = std::exchange(then_, nullptr)) then(std::move(response));
+  }
+
+  SimApi& api_;
+  const Bytes request_;
+  requests::Requests::Then then_;
+};
+
+SimApi::SimApi(SimNode& node, SimWorld& world, queue::SequenceNumbers numbers)
+    : node_(node),
+      world_(world),
+      origins_(node.id(), numbers.first()),
+      proxy_(static_cast<forwarding::LeaderProxy::Dependencies&>(*this), origins_, counters_,
+             world.clock, {.retry = {1s, 50ms}, .at_once = 1 + world.random.below(4)}),
+      queue_(std::make_unique<queue::WriteQueue>(any_limits(world.random), std::move(numbers),
+                                                 static_cast<replica::BatchSink&>(*this),
+                                                 world.clock)) {}
+
+void SimApi::close() {
+  world_.figures.repeated += counters_.retries.sum() + queue_->report().resends;
+  queue_.reset();
+}
+
+void SimApi::work() {
+  if (const auto due = queue_->due(); due && *due <= world_.clock.now()) queue_->work();
+}
+
+void SimApi::write(Bytes request, Done done) {
+  forward(std::move(request), [&world = world_, done = std::move(done)](
+                                  const Result<requests::Requests::Response>& response) {
+    if (!response.ok()) return done(response.error());
+    const std::vector<command::StatementResult>& results = response->result.statements;
+    const bool is_of_insert = results.size() == 1 && results[0].rows_affected == 1;
+    if (!is_of_insert) world.checker.fail("a client gets the answer of another write");
+    done({});
+  });
+}
+
+void SimApi::forward(Bytes request, requests::Requests::Then then) {
+  proxy_.forward(
+      forwarding::RequestKind::kExecute,
+      {.repeat = forwarding::Repeat::kWrite, .timeout = std::chrono::milliseconds(kTimeoutMs)},
+      std::make_unique<Write>(*this, std::move(request), std::move(then)));
+}
+
+std::optional<replica::Leader> SimApi::leader() { return node_.database().view().leader(); }
+
+bool SimApi::later(Nanos delay, std::function<void()> work) {
+  if (!node_.runs()) return false;
+  const auto ms = std::chrono::duration_cast<std::chrono::milliseconds>(delay).count();
+  node_.calls().later(static_cast<std::uint64_t>(ms), std::move(work));
+  return true;
+}
+
+void SimApi::on_leader(SimCalls::Work work, std::unique_ptr<replica::WriteCallback> callback) {
+  const std::optional<replica::Leader> to = leader();
+  if (!to) return callback->failed({Code::kNoLeader, "leader not found"});
+  if (to->is_self) return work(node_, std::move(callback));
+  const auto waiting =
+      std::make_shared<std::unique_ptr<replica::WriteCallback>>(std::move(callback));
+  node_.calls().call(to->id, kTimeoutMs, std::move(work), [waiting](SimCalls::End end) {
+    if (!end.status.ok()) return (*waiting)->failed(end.status);
+    (*waiting)->applied(end.index, std::move(end.results));
+  });
+}
+
+void SimApi::write(Bytes batch, std::uint64_t epoch, std::uint64_t first,
+                   std::unique_ptr<replica::WriteCallback> callback) {
+  const command::StreamPlace place{node_.id().value(), epoch, first};
+  on_leader(
+      [&world = world_, batch = std::move(batch), place](
+          SimNode& there, std::unique_ptr<replica::WriteCallback> answer) {
+        there.propose(command::encode_command(Bytes(batch), world.header(), place),
+                      std::move(answer));
+      },
+      std::move(callback));
+}
+
+void SimApi::confirm(raft::Index index, std::unique_ptr<replica::WriteCallback> callback) {
+  on_leader(
+      [index](SimNode& there, const std::unique_ptr<replica::WriteCallback>& answer) {
+        if (!there.leads() || there.database().index() < index) {
+          return answer->failed({Code::kUnavailable, "the leader has not applied it yet"});
+        }
+        answer->applied(index, {});
+      },
+      std::move(callback));
+}
+
+void SimApi::listen(replica::BatchListener* listener) { node_.database().listen(listener); }
+
+}  // namespace rqlite::simulation

@@ -1,0 +1,63 @@
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+
+#include "cluster/forwarding/leader_proxy.h"
+#include "common/base/file_system.h"
+#include "services/queue/write_queue.h"
+#include "services/requests/requests.h"
+#include "simulation/sim_calls.h"
+#include "simulation/sim_world.h"
+#include "storage/dedup/forwarded_writes.h"
+#include "storage/replica/write.h"
+
+namespace rqlite::simulation {
+
+class SimNode;
+
+// What a simulated member does for its clients: the real proxy to the leader and the real write
+// queue.
+class SimApi final : private forwarding::LeaderProxy::Dependencies, private replica::BatchSink {
+ public:
+  // Both must outlive it.
+  SimApi(SimNode& node, SimWorld& world, queue::SequenceNumbers numbers);
+  // Ends the queue. Precondition: the member has ended, but its database is still there.
+  void close();
+
+  // Inserts a row through the leader. `done` gets what the client is told: ok, kUnknown if the
+  // write may be stored, or why it is not.
+  using Done = std::function<void(const Status&)>;
+  void write(Bytes request, Done done);
+  // The same for any request, with its result.
+  void forward(Bytes request, requests::Requests::Then then);
+  [[nodiscard]] queue::WriteQueue& queue() { return *queue_; }
+
+  void leader_changed() { proxy_.leader_changed(); }
+  // Does what is due.
+  void work();
+
+ private:
+  class Write;
+
+  std::optional<replica::Leader> leader() override;
+  bool later(Nanos delay, std::function<void()> work) override;
+
+  void write(Bytes batch, std::uint64_t epoch, std::uint64_t first,
+             std::unique_ptr<replica::WriteCallback> callback) override;
+  void confirm(raft::Index index, std::unique_ptr<replica::WriteCallback> callback) override;
+  void listen(replica::BatchListener* listener) override;
+  // Runs `work` on the leader, which may be this member.
+  void on_leader(SimCalls::Work work, std::unique_ptr<replica::WriteCallback> callback);
+
+  SimNode& node_;
+  SimWorld& world_;
+  dedup::OriginNumbers origins_;
+  forwarding::Counters counters_;
+  forwarding::LeaderProxy proxy_;
+  std::unique_ptr<queue::WriteQueue> queue_;
+};
+
+}  // namespace rqlite::simulation

@@ -1,0 +1,228 @@
+#include "simulation/sim_clients.h"
+
+#include <fmt/format.h>
+
+#include <chrono>
+#include <utility>
+
+#include "simulation/bank.h"
+#include "storage/command/request.h"
+
+namespace rqlite::simulation {
+namespace {
+
+constexpr std::uint64_t kClientsPerMember = 3;
+
+Bytes insert(std::uint64_t client, std::uint64_t seq) {
+  Bytes request;
+  command::RequestBuilder builder(request, {});
+  builder.begin_statement("INSERT INTO w(client, seq, r) VALUES(?, ?, random())");
+  for (const std::uint64_t value : {client, seq}) {
+    builder.add_value(sqlite::ValueView::of_integer(static_cast<std::int64_t>(value)));
+  }
+  return request;
+}
+
+// The rows' seq, by id.
+std::vector<std::uint64_t> rows_of(const std::string& content) {
+  std::vector<std::uint64_t> rows;
+  constexpr std::string_view kTable = "\nw:\n";
+  std::size_t at = content.find(kTable);
+  if (at == std::string::npos) return rows;  // while the cluster awaited its backup
+  at += kTable.size();
+  while (at < content.size() && content[at] >= '0' && content[at] <= '9') {
+    const std::size_t client_at = content.find('|', at) + 1;
+    rows.push_back(std::stoull(content.substr(content.find('|', client_at) + 1)));
+    at = content.find('\n', at) + 1;
+  }
+  return rows;
+}
+
+}  // namespace
+
+std::vector<std::string> SimClients::schema(bool has_transactions) {
+  std::vector<std::string> sql = {
+      "CREATE TABLE IF NOT EXISTS w(id INTEGER PRIMARY KEY AUTOINCREMENT, client, seq, r)",
+      // Keeps reads short: long ones move to a thread, whose pace no seed decides.
+      "CREATE INDEX IF NOT EXISTS ws ON w(seq)"};
+  if (has_transactions) sql.insert(sql.end(), bank::schema().begin(), bank::schema().end());
+  return sql;
+}
+
+class SimClients::QueueWaiter final : public queue::Waiter {
+ public:
+  QueueWaiter(SimClients& clients, Shared write) : clients_(clients), write_(std::move(write)) {}
+  void applied(std::uint64_t, raft::Index, command::RequestResult result) override {
+    // Of a batch that was sent again, only failures are kept.
+    const bool is_kept = !result.statements.empty();
+    if (!result.error.empty() || (is_kept && result.statements[0].rows_affected != 1)) {
+      clients_.world_.checker.fail("a queued write gets the result of another: " + result.error);
+    }
+    clients_.end(*write_, {});
+  }
+  void failed(std::uint64_t, const Status& why) override { clients_.end(*write_, why); }
+
+ private:
+  SimClients& clients_;
+  const Shared write_;
+};
+
+class SimClients::RoomWaiter final : public queue::AdmissionWaiter {
+ public:
+  RoomWaiter(SimClients& clients, Shared write, std::unique_ptr<queue::Waiter> waiter)
+      : clients_(clients), write_(std::move(write)), waiter_(std::move(waiter)) {}
+  std::unique_ptr<queue::Waiter> accepted(std::uint64_t number) override {
+    write_->number = number;
+    if (!waiter_) write_->outcome = Outcome::kQueued;
+    return std::move(waiter_);
+  }
+  void refused(const Status& why) override { clients_.end(*write_, why); }
+
+ private:
+  SimClients& clients_;
+  const Shared write_;
+  std::unique_ptr<queue::Waiter> waiter_;
+};
+
+SimClients::SimClients(SimWorld& world, const std::vector<std::unique_ptr<SimNode>>& members)
+    : world_(world), members_(members) {}
+
+void SimClients::set_active(bool active) {
+  active_ = active;
+  current_.resize(members_.size() * kClientsPerMember);
+}
+
+void SimClients::work() {
+  // Some transactions must have no other write between their view and their commit.
+  const double eagerness = world_.has_transactions ? 0.001 : 0.05;
+  for (std::uint64_t client = 0; client < current_.size(); client++) {
+    const Shared& write = current_[client];
+    if (write && write->outcome == Outcome::kWaits) {
+      if (is_home_up(*write)) continue;
+      write->outcome = Outcome::kUnknown;
+      world_.figures.unknown++;
+    }
+    if (active_ && world_.random.chance(eagerness)) begin(client);
+  }
+}
+
+void SimClients::begin(std::uint64_t client) {
+  SimNode& home = *members_[client % members_.size()];
+  if (!home.runs()) return;
+  auto write = std::make_shared<Write>(Write{.seq = all_.size(),
+                                             .client = client,
+                                             .home = &home,
+                                             .life = home.life(),
+                                             .begun_ms = world_.now_ms});
+  all_.push_back(write);
+  current_[client] = write;
+  Bytes request = insert(client, write->seq);
+  if (world_.random.chance(0.4)) {
+    return push(home, write, std::move(request), world_.random.chance(0.6));
+  }
+  home.api().write(std::move(request), [this, write](const Status& told) { end(*write, told); });
+}
+
+void SimClients::push(SimNode& home, const Shared& write, Bytes request, bool waits) {
+  world_.figures.queued++;
+  std::unique_ptr<queue::Waiter> waiter;
+  if (waits) waiter = std::make_unique<QueueWaiter>(*this, write);
+  const Result<std::uint64_t> number = home.api().queue().push(request, waiter);
+  if (number.ok()) {
+    write->number = *number;
+    if (!waits && write->outcome == Outcome::kWaits) write->outcome = Outcome::kQueued;
+    return;
+  }
+  if (world_.random.chance(0.3)) return end(*write, number.error());
+  home.api().queue().push_when_room(
+      std::move(request), std::make_unique<RoomWaiter>(*this, write, std::move(waiter)),
+      world_.clock.now() + std::chrono::milliseconds(world_.random.below(2000)));
+}
+
+void SimClients::end(Write& write, const Status& status) {
+  // The client has lost its connection to a member that crashed.
+  if (!is_home_up(write)) return;
+  if (write.outcome != Outcome::kWaits) {
+    return world_.checker.fail(fmt::format("write {} gets a second verdict", write.seq));
+  }
+  if (status.ok()) {
+    write.outcome = Outcome::kStored;
+    last_stored_ = Stored{write.seq, write.begun_ms};
+    world_.figures.acknowledged++;
+  } else if (status.code() == Code::kUnknown) {
+    write.outcome = Outcome::kUnknown;
+    world_.figures.unknown++;
+  } else {
+    write.outcome = Outcome::kNotStored;
+    world_.figures.refused++;
+  }
+}
+
+void SimClients::stopped(const SimNode& node, const queue::WriteQueue::Left& left) {
+  for (const Shared& write : all_) {
+    if (write->home != &node || write->outcome != Outcome::kQueued) continue;
+    if (write->number >= left.not_stored.first && write->number <= left.not_stored.last) {
+      write->outcome = Outcome::kNotStored;
+    }
+  }
+}
+
+void SimClients::judge(const std::vector<std::string>& contents) {
+  std::vector<std::uint64_t> rows;
+  for (const std::string& content : contents) {
+    for (const std::uint64_t seq : rows_of(content)) rows.push_back(seq);
+  }
+  std::map<std::uint64_t, int> times;
+  for (const std::uint64_t seq : rows) times[seq]++;
+  for (const Shared& write : all_) {
+    judge(*write, times[write->seq]);
+    const int captured = world_.receiver.inserts(write->seq);
+    if (!world_.captures_changes || captured == times[write->seq]) continue;
+    world_.checker.fail(fmt::format("write {} has {} rows, and the receiver of changes got {}",
+                                    write->seq, times[write->seq], captured));
+  }
+  judge_order(rows);
+}
+
+void SimClients::judge(const Write& write, int rows) {
+  const auto fail = [this, &write, rows](const char* what) {
+    world_.checker.fail(fmt::format("write {} of client {} {}, and has {} rows", write.seq,
+                                    write.client, what, rows));
+  };
+  switch (write.outcome) {
+    case Outcome::kWaits:
+      return fail("has no answer");
+    case Outcome::kStored:
+      return rows == 1 ? void() : fail("was acknowledged");
+    case Outcome::kNotStored:
+      return rows == 0 ? void() : fail("was refused");
+    case Outcome::kQueued:
+      if (is_home_up(write) && rows != 1) return fail("was queued");
+      [[fallthrough]];
+    case Outcome::kUnknown:
+      return rows <= 1 ? void() : fail("has an unknown outcome");
+  }
+}
+
+void SimClients::judge_order(const std::vector<std::uint64_t>& rows) {
+  std::map<std::uint64_t, std::uint64_t> stored;  // the last one, by client
+  std::map<std::pair<const SimNode*, std::uint64_t>, std::uint64_t> queued;  // by start of a member
+  for (const std::uint64_t seq : rows) {
+    const Write& write = *all_[seq];
+    if (write.outcome == Outcome::kStored) {
+      std::uint64_t& last = stored[write.client];
+      if (seq < last) {
+        world_.checker.fail(fmt::format("client {} wrote {} before {}", write.client, seq, last));
+      }
+      last = seq;
+    }
+    if (write.number == 0) continue;
+    std::uint64_t& last = queued[{write.home, write.life}];
+    if (write.number < last) {
+      world_.checker.fail(fmt::format("write {} was queued before one that it follows", seq));
+    }
+    last = write.number;
+  }
+}
+
+}  // namespace rqlite::simulation

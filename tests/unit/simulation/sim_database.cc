@@ -1,0 +1,387 @@
+#include "simulation/sim_database.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <chrono>
+#include <functional>
+#include <utility>
+
+#include "simulation/sqlite_memory.h"
+#include "storage/command/command.h"
+#include "storage/snapshot/recovery.h"
+
+namespace rqlite::simulation {
+namespace {
+
+// Members compare their content at each multiple of this index.
+constexpr std::uint64_t kCompareEvery = 64;
+
+// The first lines that differ.
+std::string difference(const std::string& one, const std::string& other) {
+  const auto [at, unused] = std::ranges::mismatch(one, other);
+  const std::size_t begin = one.rfind('\n', static_cast<std::size_t>(at - one.begin())) + 1;
+  const auto line = [begin](const std::string& text) {
+    return text.substr(begin, std::min<std::size_t>(200, text.find('\n', begin) - begin));
+  };
+  return fmt::format("'{}' instead of '{}'", line(one), line(other));
+}
+
+// While one exists, reads do not fail, and there is memory: failures are for the member, not for
+// those who check it.
+class Respite {
+ public:
+  explicit Respite(SimFileSystem& files)
+      : files_(files),
+        reads_(files.fail_read_after(std::nullopt)),
+        allocations_(limit_sqlite_memory(std::nullopt)) {}
+  ~Respite() {
+    files_.fail_read_after(reads_);
+    limit_sqlite_memory(allocations_);
+  }
+  Respite(const Respite&) = delete;
+  Respite& operator=(const Respite&) = delete;
+
+ private:
+  SimFileSystem& files_;
+  const std::optional<std::uint64_t> reads_;
+  const std::optional<std::uint64_t> allocations_;
+};
+
+// One member runs each request alone, and each entry on a new connection.
+execution::GroupApply::Options groups_of(raft::RaftId id) {
+  if (id != raft::RaftId(2)) return {};
+  return {.group_max = 0, .reconnects = true};
+}
+
+raft::Snapshot raft_snapshot(const snapshot::SnapshotRecord& record) {
+  return {record.index, record.term, record.conf_state, encode_snapshot_record(record)};
+}
+
+}  // namespace
+
+SimDatabase::SimDatabase(raft::RaftId id, SimFileSystem& files, const char* vfs, SimWorld& world)
+    : id_(id),
+      files_(files),
+      vfs_(vfs),
+      world_(world),
+      set_aside_(files, paths_, vfs, no_extensions_),
+      view_(world.clock) {}
+
+SimDatabase::~SimDatabase() {
+  finish_helper();
+  applied_.close({Code::kUnavailable, "the member crashed"});
+  applier_.reset();
+  machine_.reset();
+  snapshotter_.reset();
+  readers_.reset();
+}
+
+Status SimDatabase::open(const snapshot::SnapshotRecord& founded) {
+  // After a crash, a file may still have a name there that it had before it became the database.
+  RETURN_IF_ERROR(files_.remove_all(paths_.scratch()));
+  for (const std::string& folder : {paths_.raft(), paths_.set_aside(), paths_.scratch()}) {
+    RETURN_IF_ERROR(files_.make_directories(folder));
+  }
+  Result<SlotFile> slot =
+      SlotFile::open(files_, paths_.snapshot(), encode_snapshot_record(founded));
+  if (!slot.ok()) return slot.error();
+  slot_.emplace(std::move(*slot));
+  Result<snapshot::SnapshotRecord> record = recover_database(files_, paths_, *slot_, vfs_);
+  if (!record.ok()) return record.error();
+  if (world_.captures_changes) RETURN_IF_ERROR(open_changes(*record));
+  RETURN_IF_ERROR(open_files(*record));
+  machine_ = std::make_unique<replica::Machine>(
+      *writer_, *snapshotter_, set_aside_, applied_, outcomes_, *record, id_,
+      replica::Machine::Options{
+          .groups = groups_of(id_),
+          .on_members = [this](const snapshot::Snapshotter::Applied& now) { on_members(now); },
+          .on_batch = [this] { on_batch(); },
+          .on_scrub_step = [this](raft::Index at,
+                                  const command::ScrubStep& step) { on_scrub_step(at, step); },
+          .changes = changes_ ? &changes_->queue() : nullptr,
+          .changes_bytes_max = 300});
+  replica::Applier::Listener& listener = *this;
+  applier_ = std::make_unique<replica::Applier>(*machine_, applied_, world_.clock, listener,
+                                                std::chrono::milliseconds(100));
+  view_.begin(id_, record->index == raft::Index());
+  on_members({record->index, record->term, record->conf_state, record->state});
+  publish(*record);
+  restored();
+  return {};
+}
+
+Status SimDatabase::open_changes(const snapshot::SnapshotRecord& record) {
+  Result<std::unique_ptr<SimChanges>> changes =
+      SimChanges::open(id_, files_, paths_.changes(), world_);
+  if (!changes.ok()) return changes.error();
+  changes_ = std::move(*changes);
+  capture_.emplace(sqlite::ChangeCapture::Options{
+      .store = {.files = &files_, .path = paths_.scratch() + "/changed-rows", .memory_max = 200}});
+  return changes_->queue().skip(record.index);
+}
+
+Status SimDatabase::open_files(const snapshot::SnapshotRecord& record) {
+  Random& random = world_.random;
+  auto writer = execution::Writer::open({.path = paths_.main(),
+                                         .connection = {.base_vfs = vfs_},
+                                         .capture = capture_ ? &*capture_ : nullptr,
+                                         .clock = world_.clock},
+                                        record.state.session);
+  if (!writer.ok()) return writer.error();
+  writer_ = std::move(*writer);
+  outcomes_.restore(record.state.positions, known_nodes(record.state));
+  auto journal = dedup::OutcomeJournal::open(
+      files_, paths_.raft(), record.state.journal,
+      [this](dedup::OutcomeRecord each) { CHECK(outcomes_.restore(std::move(each))); },
+      /*rewrite_from=*/random.below(20'000));
+  if (!journal.ok()) return journal.error();
+  journal_ = std::move(*journal);
+  readers_ = std::make_unique<execution::ReaderPool>(
+      execution::ReaderPool::Options{.path = paths_.main(),
+                                     .connection = {.base_vfs = vfs_},
+                                     .alarm = alarm_,
+                                     .clock = world_.clock});
+  snapshot::Snapshotter::Options options;
+  options.entries_max = 30 + random.below(200);
+  options.interval = std::chrono::milliseconds(100 + random.below(2000));
+  options.held_bytes_max = random.chance(0.5) ? 0 : 1 << 20;
+  options.held_outcomes_bytes_max = random.below(2000);
+  options.unsynced_wal_bytes_max = 1 + random.below(1'000'000);
+  options.unsynced_main_bytes_max = 1 + random.below(100'000);
+  if (world_.has_transactions) {
+    // Many views see a checkpoint. Some are lost, and the WAL's file is cut under others.
+    options.entries_max = 5 + random.below(30);
+    options.interval = std::chrono::milliseconds(20 + random.below(300));
+    options.past_bytes_max = random.below(random.chance(0.5) ? 30'000 : 1'000'000);
+    if (random.chance(0.5)) options.wal_bytes_kept = random.below(100'000);
+    options.wal_bytes_freed_at_once = 10'000 + random.below(500'000);
+  }
+  auto snapshotter = snapshot::Snapshotter::open(
+      {files_, helper_, copier_, *writer_, *slot_, outcomes_, *journal_, world_.clock,
+       [this] { applier_->expect_work(); },
+       [this](const snapshot::SnapshotRecord& taken, bool replaced) { on_taken(taken, replaced); },
+       [this](bool out) { readers_->keep_out(out); }, [] {},
+       [this] { return changes_ ? changes_->queue().sync() : Status(); }},
+      paths_, options, record, vfs_);
+  if (!snapshotter.ok()) return snapshotter.error();
+  snapshotter_ = std::move(*snapshotter);
+  return {};
+}
+
+raft::Snapshot SimDatabase::snapshot() const { return raft_snapshot(snapshotter_->last()); }
+
+std::string SimDatabase::text() {
+  const Respite respite(files_);
+  return replica::dump_database(paths_.main(), vfs_);
+}
+
+void SimDatabase::take_view(std::function<void(Result<std::unique_ptr<snapshot::View>>)> then) {
+  applier_->run_between([then = std::move(then)](replica::Machine* machine) {
+    if (machine == nullptr) return then(Status(Code::kUnavailable, "store not ready"));
+    then(machine->take_view());
+  });
+}
+
+void SimDatabase::finish_helper() {
+  while (!helper_.idle()) helper_.run_one();
+}
+
+void SimDatabase::apply(std::vector<raft::Committed> entries) {
+  for (raft::Committed& each : entries) waiting_.push_back(std::move(each));
+}
+
+void SimDatabase::snapshot_wanted() {
+  snapshotter_->request([](const snapshot::Snapshotter::Outcome&) {});
+}
+
+void SimDatabase::pass_on() {
+  while (!waiting_.empty()) {
+    std::vector<raft::Committed> batch = next_batch();
+    if (batch.empty()) return;
+    world_.figures.entries += batch.size();
+    if (applier_->apply(std::move(batch)) && world_.random.chance(0.7)) applier_->apply_inline();
+  }
+}
+
+std::vector<raft::Committed> SimDatabase::next_batch() {
+  Random& random = world_.random;
+  std::vector<raft::Committed> batch;
+  if (must_arrive_ && index() != passed_on_) return batch;
+  must_arrive_ = false;
+  for (std::uint64_t left = 1 + random.below(random.chance(0.5) ? 1 : 20);
+       left > 0 && !waiting_.empty() && !must_arrive_; left--) {
+    std::optional<command::Command> command;
+    if (const raft::Committed& next = waiting_.front();
+        next.kind == raft::EntryKind::kNormal && !next.payload().empty()) {
+      command = command::decode_command(next.payload());
+    }
+    const bool is_load = command && std::holds_alternative<command::Replacement>(command->task);
+    must_arrive_ = is_load;
+    if (is_load && index() != passed_on_) return batch;
+    if (is_load) {
+      world_.loads.try_emplace(waiting_.front().index.value(), SimWorld::Load{text()});
+      world_.load_ms = world_.now_ms;
+      finish_helper();  // which it would wait for
+    }
+    note(waiting_.front(), command);
+    batch.push_back(std::move(waiting_.front()));
+    waiting_.pop_front();
+    passed_on_ = batch.back().index;
+    must_arrive_ = is_load || passed_on_.value() % kCompareEvery == 0;
+  }
+  return batch;
+}
+
+Status SimDatabase::work() {
+  Random& random = world_.random;
+  limit_sqlite_memory(std::exchange(allocations_left_, std::nullopt));
+  pass_on();
+  if (random.chance(0.5) && (applier_->has_work() || world_.clock.now() >= work_due_)) {
+    if (must_arrive_) finish_helper();  // which a load would wait for
+    const bool was_stalled = !applier_->stalled().ok();
+    (void)applier_->work();
+    work_due_ = applier_->due();
+    if (!was_stalled && !applier_->stalled().ok()) world_.figures.stalls++;
+  }
+  limit_sqlite_memory(std::nullopt);
+  if (random.chance(0.3)) helper_.run_one();
+  if (changes_) changes_->work(view_.leader() && view_.leader()->is_self);
+  if (index() >= replays_until_ &&
+      std::exchange(replays_until_, raft::Index(UINT64_MAX)) != raft::Index(UINT64_MAX)) {
+    set_aside_.let_go_of_leftovers();
+  }
+  return failure_;
+}
+
+void SimDatabase::note(const raft::Committed& entry,
+                       const std::optional<command::Command>& command) {
+  const std::uint64_t proposal = command ? command->header.seed : 0;
+  // The member that proposed a change of members has its data in another form.
+  const BytesView content =
+      entry.kind == raft::EntryKind::kChange ? BytesView(entry.context) : entry.payload();
+  world_.entries.try_emplace(entry.index.value(), entry.payload());
+  digest_ = world_.checker.applies(id_, digest_, {entry.index, entry.term, entry.kind, content},
+                                   proposal);
+  world_.digests[entry.index.value()] = digest_;
+}
+
+void SimDatabase::restored() {
+  const raft::Index at = index();
+  passed_on_ = at;
+  digest_ = at <= raft::Index(1) ? raft::RaftChecker::kNothingApplied : world_.digests[at.value()];
+  world_.checker.restores(id_, at, digest_);
+  look_for_load();  // a crash may have come between its effect and the end of its entry
+}
+
+void SimDatabase::on_members(const snapshot::Snapshotter::Applied& now) {
+  view_.members_changed("c", replica::Membership(now.state.members, now.conf_state), now.index,
+                        now.state.former);
+}
+
+void SimDatabase::on_batch() {
+  look_for_load();
+  compare();
+}
+
+void SimDatabase::look_for_load() {
+  const auto found = world_.loads.find(index().value());
+  if (found == world_.loads.end() || found->second.is_effective) return;
+  if (found->second.before == text()) return;
+  found->second.is_effective = true;
+  world_.figures.loads++;
+}
+
+void SimDatabase::on_scrub_step(raft::Index at, const command::ScrubStep& step) {
+  const Respite respite(files_);
+  auto reader = sqlite::Connection::open_reader(paths_.main(), false, vfs_);
+  if (!reader.ok() || !(*reader)->execute("BEGIN").ok()) return;
+  const Result<execution::ContentDigest> digest =
+      execution::digest_content(**reader, step.from, step.bytes_max);
+  if (!digest.ok()) return;
+  const auto [known, is_new] = world_.scrubbed.try_emplace(at.value(), *digest);
+  if (is_new) {
+    world_.next_to_scrub = digest->next;
+    return;
+  }
+  world_.figures.scrubbed++;
+  if (known->second == *digest) return;
+  world_.checker.fail(
+      fmt::format("a scrub finds other rows on {} at entry {}", id_.value(), at.value()));
+}
+
+void SimDatabase::compare() {
+  if (index().value() % kCompareEvery != 0) return;
+  std::string all = text();
+  for (const dedup::OutcomeRecord& each : outcomes_.records()) all += *each;
+  const sqlite::ChangeCounters counters = writer_->state().counters;
+  all +=
+      fmt::format("{} {} {}", counters.last_insert_rowid, counters.changes, counters.total_changes);
+  const auto [known, is_new] = world_.contents.try_emplace(index().value(), all);
+  if (is_new) return;
+  world_.figures.compared++;
+  if (known->second == all) return;
+  world_.checker.fail(fmt::format("{} has other content than another member at entry {}: {}",
+                                  id_.value(), index().value(), difference(all, known->second)));
+}
+
+Status SimDatabase::restore(const raft::Snapshot& snapshot) {
+  if (!staged_ || staged_->record.index != snapshot.index) return {Code::kFailed, "no content"};
+  for (raft::Committed& each : waiting_) {
+    if (each.proposal) each.proposal->failed({Code::kUnknown, "a snapshot took its place"});
+  }
+  waiting_.clear();
+  must_arrive_ = false;
+  finish_helper();
+  snapshot::ReceivedSnapshot received{staged_->record, staged_->kept, {}, {}};
+  RETURN_IF_ERROR(put_aside(staged_->file, received.file));
+  if (staged_->record.state.incoming) {
+    RETURN_IF_ERROR(put_aside(staged_->incoming, received.incoming));
+  }
+  applier_->expect(std::move(received));
+  RETURN_IF_ERROR(applier_->begin_install(snapshot));
+  while (!applier_->installed()) (void)applier_->work();
+  RETURN_IF_ERROR(*applier_->installed());
+  restored();
+  world_.figures.installed++;
+  return {};
+}
+
+Status SimDatabase::put_aside(BytesView content, std::optional<command::Replacement>& file) {
+  const std::string path = set_aside_.reserve(file.emplace());
+  file->bytes = content.size();
+  Result<std::unique_ptr<File>> opened = files_.open(path, FileSystem::Open::kCreateOrTruncate);
+  if (!opened.ok()) return opened.error();
+  RETURN_IF_ERROR((*opened)->write(0, content));
+  RETURN_IF_ERROR((*opened)->sync_data());
+  return files_.sync_directory(paths_.set_aside());
+}
+
+void SimDatabase::on_taken(const snapshot::SnapshotRecord& record, bool replaced) {
+  if (!replaced) world_.figures.snapshots++;
+  publish(record);
+  taken_ = {raft_snapshot(record), replaced};
+}
+
+void SimDatabase::publish(const snapshot::SnapshotRecord& record) {
+  const Result<Bytes> main = files_.read_file(paths_.main());
+  if (!main.ok()) return;  // the disk is about to fail for good
+  auto content = std::make_shared<SimWorld::Content>(SimWorld::Content{record, *main, {}, {}});
+  if (const auto& extent = record.state.journal; extent.sequence != 0) {
+    const Result<Bytes> journal =
+        files_.read_file(dedup::OutcomeJournal::file_of(paths_.raft(), extent));
+    if (!journal.ok()) return;
+    CHECK(dedup::OutcomeJournal::read_records(
+        BytesView(*journal).substr(0, extent.bytes), extent,
+        [&](dedup::OutcomeRecord each) { content->kept.push_back(std::move(each)); }));
+  }
+  if (const auto& incoming = record.state.incoming) {
+    content->incoming.resize(incoming->bytes);
+    const Result<std::size_t> got =
+        set_aside_.read(incoming->file, 0, content->incoming.data(), incoming->bytes);
+    if (!got.ok() || *got != incoming->bytes) return;
+  }
+  world_.snapshots[{id_, record.index.value()}] = std::move(content);
+}
+
+}  // namespace rqlite::simulation

@@ -1,0 +1,155 @@
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "common/base/slot_file.h"
+#include "common/base/worker.h"
+#include "fakes/machine_fixture.h"
+#include "fakes/silent_alarm.h"
+#include "fakes/sim_file_system.h"
+#include "raft/raft_checker.h"
+#include "simulation/sim_changes.h"
+#include "simulation/sim_world.h"
+#include "storage/dedup/client_sessions.h"
+#include "storage/dedup/outcome_journal.h"
+#include "storage/execution/reader_pool.h"
+#include "storage/execution/writer.h"
+#include "storage/raft/state_machine.h"
+#include "storage/replica/applied_index.h"
+#include "storage/replica/applier.h"
+#include "storage/replica/cluster_view.h"
+#include "storage/replica/machine.h"
+#include "storage/snapshot/database_files.h"
+#include "storage/snapshot/set_aside.h"
+#include "storage/snapshot/snapshotter.h"
+#include "storage/sqlite/change_capture.h"
+
+namespace rqlite::simulation {
+
+// The real state machine of a simulated member: SQLite, snapshots and sessions on a simulated disk.
+// work() does what the apply thread does, but only now and then.
+class SimDatabase final : public raft::StateMachine, private replica::Applier::Listener {
+ public:
+  SimDatabase(raft::RaftId id, SimFileSystem& files, const char* vfs, SimWorld& world);
+  ~SimDatabase() override;
+
+  // Opens the data directory; an empty one begins with `founded`.
+  Status open(const snapshot::SnapshotRecord& founded);
+  // Reads run on connections of this pool.
+  [[nodiscard]] execution::ReaderPool& readers() { return *readers_; }
+  [[nodiscard]] replica::AppliedIndex& applied() { return applied_; }
+  [[nodiscard]] replica::ClusterView& view() { return view_; }
+  void listen(replica::BatchListener* listener) { machine_->listen(listener); }
+  [[nodiscard]] snapshot::SetAside& set_aside() { return set_aside_; }
+  [[nodiscard]] const snapshot::DatabaseFiles& paths() const { return paths_; }
+  // Null if this cluster captures no changes.
+  [[nodiscard]] SimChanges* changes() { return changes_.get(); }
+  // SQLite gets no more memory after `allocations` while the next entries are applied.
+  void limit_memory(std::uint64_t allocations) { allocations_left_ = allocations; }
+  // The entries up to `last` were in the log at the start.
+  void replays_until(raft::Index last) { replays_until_ = last; }
+
+  // Takes a view between two batches.
+  void take_view(std::function<void(Result<std::unique_ptr<snapshot::View>>)> then);
+
+  // Does some of what waits. An error ends the member.
+  Status work();
+
+  [[nodiscard]] raft::Snapshot snapshot() const;
+  // The last snapshot, once after it was taken, and whether it replaced the database.
+  std::optional<std::pair<raft::Snapshot, bool>> take_taken() {
+    return std::exchange(taken_, std::nullopt);
+  }
+  [[nodiscard]] bool takes_snapshot() const { return !snapshotter_->is_idle(); }
+  [[nodiscard]] raft::Index index() const { return machine_->now().index; }
+  [[nodiscard]] bool awaits_backup() const { return machine_->now().state.awaits_backup; }
+  [[nodiscard]] const std::optional<snapshot::IncomingFile>& incoming() const {
+    return machine_->now().state.incoming;
+  }
+  // All rows and the schema.
+  [[nodiscard]] std::string text();
+
+  // Keeps the content that came with a snapshot message until the core has decided about it.
+  void stage(std::shared_ptr<const SimWorld::Content> content) { staged_ = std::move(content); }
+
+  void apply(std::vector<raft::Committed> entries) override;
+  Status restore(const raft::Snapshot& snapshot) override;
+  void snapshot_wanted() override;
+  [[nodiscard]] Status stalled() override { return applier_->stalled(); }
+  void status_changed(const raft::Core::Status& status) override { view_.core_changed(status); }
+
+ private:
+  Status open_files(const snapshot::SnapshotRecord& record);
+  Status open_changes(const snapshot::SnapshotRecord& record);
+  void on_applied(raft::Index) override {}
+  void on_look() override {}
+  void expire_waiting() override {}
+  void on_status(const raft::Core::Status&) override {}
+  void on_snapshot_wanted() override {}
+  void on_failure(const Status& why) override { failure_ = why; }
+
+  // Passes committed entries on to the applier, in batches of random size.
+  void pass_on();
+  // Takes the next ones that wait. A batch ends at each index at which members compare their
+  // content, and around a load.
+  std::vector<raft::Committed> next_batch();
+  void note(const raft::Committed& entry, const std::optional<command::Command>& command);
+  void on_batch();
+  void on_members(const snapshot::Snapshotter::Applied& now);
+  void on_scrub_step(raft::Index at, const command::ScrubStep& step);
+  // Notes whether the last entry has replaced the database.
+  void look_for_load();
+  void restored();
+  // Compares the content with that of the members that were at this index before.
+  void compare();
+  // Stores a file of another member's snapshot.
+  Status put_aside(BytesView content, std::optional<command::Replacement>& file);
+  void on_taken(const snapshot::SnapshotRecord& record, bool replaced);
+  // Makes the last snapshot available to other members.
+  void publish(const snapshot::SnapshotRecord& record);
+  void finish_helper();
+
+  const raft::RaftId id_;
+  SimFileSystem& files_;
+  const char* const vfs_;
+  SimWorld& world_;
+  const snapshot::DatabaseFiles paths_{"/data"};
+  const sqlite::Extensions no_extensions_;
+  replica::SlowExecutor helper_{true};
+  InlineExecutor copier_;
+  SilentAlarm alarm_;
+  snapshot::SetAside set_aside_;
+  replica::AppliedIndex applied_;
+  replica::ClusterView view_;
+  dedup::ClientSessions outcomes_;
+  std::optional<SlotFile> slot_;
+  std::unique_ptr<dedup::OutcomeJournal> journal_;
+  std::optional<sqlite::ChangeCapture> capture_;
+  std::unique_ptr<SimChanges> changes_;
+  std::unique_ptr<execution::Writer> writer_;
+  std::unique_ptr<execution::ReaderPool> readers_;
+  std::unique_ptr<snapshot::Snapshotter> snapshotter_;
+  std::unique_ptr<replica::Machine> machine_;
+  std::unique_ptr<replica::Applier> applier_;
+
+  std::deque<raft::Committed> waiting_;
+  raft::Index passed_on_;
+  bool must_arrive_ = false;  // what was passed on, before anything else
+  raft::Index replays_until_;
+  TimePoint work_due_{};
+  std::optional<std::uint64_t> allocations_left_;
+  std::shared_ptr<const SimWorld::Content> staged_;
+  std::optional<std::pair<raft::Snapshot, bool>> taken_;
+  Status failure_;
+  raft::RaftChecker::Digest digest_ = 0;
+};
+
+}  // namespace rqlite::simulation

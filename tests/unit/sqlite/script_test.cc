@@ -1,0 +1,57 @@
+#include "storage/sqlite/script.h"
+
+#include <gtest/gtest.h>
+
+#include <string>
+
+namespace rqlite::sqlite {
+namespace {
+
+std::string wrapped(std::string sql) {
+  wrap_in_transaction(sql);
+  return sql;
+}
+
+std::string with_comments_ended(std::string sql) {
+  end_comments_at_returns(sql);
+  return sql;
+}
+
+TEST(WrapInTransactionTest, SeveralStatementsBecomeOneTransaction) {
+  EXPECT_EQ(wrapped("CREATE TABLE t(a); INSERT INTO t VALUES(1);\n"),
+            "BEGIN;CREATE TABLE t(a); INSERT INTO t VALUES(1);COMMIT;\n");
+  EXPECT_EQ(wrapped("SELECT 1; SELECT 2 -- two"), "BEGIN;SELECT 1; SELECT 2 -- two\n;COMMIT;");
+  EXPECT_EQ(wrapped("SELECT 1; PRAGMA user_version=3; SELECT 2;"),
+            "BEGIN;SELECT 1; PRAGMA user_version=3; SELECT 2;COMMIT;");
+}
+
+TEST(WrapInTransactionTest, SettingsThatNeedToBeOutsideStayThere) {
+  EXPECT_EQ(
+      wrapped("PRAGMA foreign_keys=OFF; SELECT 1; SELECT 2; PRAGMA main.Foreign_Keys=ON;"),
+      "PRAGMA foreign_keys=OFF; BEGIN;SELECT 1; SELECT 2;COMMIT; PRAGMA main.Foreign_Keys=ON;");
+}
+
+TEST(WrapInTransactionTest, OtherTextsStayAsTheyAre) {
+  for (const std::string sql :
+       {"", "SELECT 1", "SELECT 1;;", "BEGIN; SELECT 1; SELECT 2; COMMIT;",
+        "SELECT 1; SELECT 2; SAVEPOINT a; RELEASE a", "SELECT 1; SELECT 2; VACUUM",
+        "SELECT 1; PRAGMA foreign_keys=ON; SELECT 2", "PRAGMA foreign_keys=ON"}) {
+    EXPECT_EQ(wrapped(sql), sql);
+  }
+}
+
+TEST(EndCommentsAtReturnsTest, OnlyCommentsChange) {
+  EXPECT_EQ(with_comments_ended("SELECT 1; -- it's one\rSELECT '--\r', \"--\r\", [--\r], `--\r`;\r"
+                                "/* --\r */ -- b\r--c"),
+            "SELECT 1; -- it's one\nSELECT '--\r', \"--\r\", [--\r], `--\r`;\r"
+            "/* --\r */ -- b\n--c");
+}
+
+TEST(EndCommentsAtReturnsTest, ALineFeedAnywhereMeansThatLinesEndThere) {
+  for (const std::string sql : {"-- a\rSELECT 1\n", "-- a\r\nSELECT 1", "\n-- a\r", "", "-- a"}) {
+    EXPECT_EQ(with_comments_ended(sql), sql);
+  }
+}
+
+}  // namespace
+}  // namespace rqlite::sqlite
