@@ -14,7 +14,7 @@ foreach(file IN LISTS FILES)
   string(APPEND table "    {\"${name}\", view(kFile${count}, sizeof kFile${count} - 1)},\n")
   math(EXPR count "${count} + 1")
 endforeach()
-file(WRITE "${OUT}" "#include \"http/console.h\"
+file(WRITE "${OUT}" "#include \"api/http/console.h\"
 
 #include <array>
 #include <cstddef>
