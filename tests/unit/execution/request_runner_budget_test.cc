@@ -301,6 +301,16 @@ TEST_P(BudgetTest, RewrittenRowsCountIfSpaceIsShortOrEachStatementCommits) {
               ElementsAre("", kOutOfDisk));
 }
 
+TEST_P(BudgetTest, RewrittenRowsCountAfterASavepoint) {
+  prepare({"INSERT INTO t SELECT zeroblob(9000) FROM n LIMIT 500"});
+  const std::string some = "UPDATE t SET a = randomblob(9000) WHERE rowid < 80";
+  EXPECT_THAT(errors({{.sql = {some, some}, .transaction = true}}, {.disk_bytes = 1'000'000}),
+              ElementsAre("", ""));
+  EXPECT_THAT(errors({{.sql = {"SAVEPOINT a", some, "SAVEPOINT b", some}, .transaction = true}},
+                     {.disk_bytes = 1'000'000}),
+              ElementsAre("", "", "", kOutOfDisk));
+}
+
 TEST_P(BudgetTest, VacuumIntoTakesNothingFromTheBudgetOfWrites) {
   const auto steps_of = [this](std::vector<std::string> sql) {
     sql.emplace_back("INSERT INTO t VALUES(1)");

@@ -48,6 +48,7 @@ static int may_expand(const struct sqlite3_value *);
 static int fail_like_allocation(struct sqlite3_value *);
 static void charge_conversion(const struct sqlite3_value *);
 static void release_values(struct VdbeFrame *);
+static int64_t open_savepoint(struct sqlite3 *);
 static void undo_refunds(struct sqlite3 *, int64_t database_bytes);
 static int64_t argument_bytes(const struct sqlite3_context *);
 static int64_t result_bytes(const struct sqlite3_context *);
@@ -328,6 +329,12 @@ static void refund(sqlite3 *db, int64_t *charged, int64_t bytes) {
   bytes = MIN(bytes, *charged);
   *charged -= bytes;
   db->meter.disk_bytes -= bytes;
+}
+
+// Called by SAVEPOINT, whose journal keeps each page that is written again. Returns the count for undo_refunds().
+static int64_t open_savepoint(sqlite3 *db) {
+  if (counts(db) && db->nVdbeExec == 1) db->meter.charges_rewrites = 1;
+  return db->meter.database_bytes;
 }
 
 // Called by ROLLBACK TO, which brings deleted rows back. `database_bytes`: the count at its savepoint.

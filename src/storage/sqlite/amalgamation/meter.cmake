@@ -174,7 +174,7 @@ replace_in_source("        Trigger *pAct = fkActionTrigger(pParse, pTab, pFKey, 
 
 # Disk space.
 replace_in_source("        pNew->nDeferredCons = db->nDeferredCons;"
-  "        pNew->nCharged = db->meter.database_bytes;
+  "        pNew->nCharged = open_savepoint(db);
         pNew->nDeferredCons = db->nDeferredCons;")
 replace_in_source("        db->nDeferredCons = pSavepoint->nDeferredCons;"
   "        undo_refunds(db, pSavepoint->nCharged);
