@@ -101,7 +101,7 @@ TimePoint KeptRequest::deadline_of(LocalNode& node, const net::Request& request)
   return later(node.clock().now(), timeout_of(request.parameters));
 }
 
-KeptRequest::KeptRequest(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply,
+KeptRequest::KeptRequest(LocalNode& node, net::Request&& request, std::shared_ptr<net::Reply> reply,
                          RequestOptions options, TimePoint deadline, Again again)
     : node_(node),
       request_(std::move(request)),
@@ -125,7 +125,7 @@ ForwardedWrite KeptRequest::as_write() {
           }};
 }
 
-void write_on_leader(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply,
+void write_on_leader(LocalNode& node, net::Request&& request, std::shared_ptr<net::Reply> reply,
                      WriteHere run_here, std::optional<TimePoint> deadline) {
   const RequestOptions options(request.parameters, node.counters());
   if (is_for_leader(node, request, Repeat::kWrite)) {

@@ -60,7 +60,7 @@ class KeptRequest : public std::enable_shared_from_this<KeptRequest> {
   // When the `timeout` of a request ends that arrives now.
   static TimePoint deadline_of(LocalNode& node, const net::Request& request);
 
-  KeptRequest(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply,
+  KeptRequest(LocalNode& node, net::Request&& request, std::shared_ptr<net::Reply> reply,
               RequestOptions options, TimePoint deadline, Again again);
 
   // For the connection's thread.
@@ -85,7 +85,7 @@ using WriteHere = void (*)(LocalNode& node, net::Request& request,
                            std::optional<ForwardedWrite> forwarded);
 // Has the leader answer a request that writes; `run_here` does if it is this node. `deadline`:
 // that of an earlier attempt, see KeptRequest.
-void write_on_leader(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply,
+void write_on_leader(LocalNode& node, net::Request&& request, std::shared_ptr<net::Reply> reply,
                      WriteHere run_here, std::optional<TimePoint> deadline = std::nullopt);
 // Reports a failure to the node that forwarded the request; null if none did.
 OnRejected refusal_of(const net::Request& request, const std::shared_ptr<net::Reply>& reply);

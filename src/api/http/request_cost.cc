@@ -1,7 +1,9 @@
 #include "api/http/request_cost.h"
 
 #include <algorithm>
+#include <array>
 #include <bit>
+#include <cstring>
 #include <optional>
 
 #include "common/base/text.h"
@@ -84,22 +86,38 @@ std::uint64_t cost_of_escaped_sql(BytesView escaped) {
   return decode_json_string(escaped.data(), sql) ? cost_of_sql(sql) : 0;
 }
 
-// Calls `on_string` with the content of each string in `json`, and `on_other` with each byte
-// outside of strings.
-template <typename OnString, typename OnOther>
-void scan_json(BytesView json, const OnString& on_string, const OnOther& on_other) {
-  for (std::size_t at = 0; at < json.size(); at++) {
-    if (json[at] != '"') {
-      on_other(json[at]);
+// The closing quote of the string whose content begins at `at`; null if there is none.
+const char* end_of_string(const char* at, const char* end) {
+  for (;; at++) {
+    at = static_cast<const char*>(std::memchr(at, '"', static_cast<std::size_t>(end - at)));
+    if (at == nullptr) return nullptr;
+    // A quote after an odd number of backslashes is a part of the string.
+    const char* before = at - 1;
+    while (*before == '\\') before--;
+    if ((at - before) % 2 == 1) return at;
+  }
+}
+
+// Calls `on_string` with the content of each string in `json`, and `on_mark` with each bracket,
+// brace, comma and colon outside of strings.
+template <typename OnString, typename OnMark>
+void scan_json(BytesView json, const OnString& on_string, const OnMark& on_mark) {
+  static constexpr std::array<bool, 256> kMatters = [] {
+    std::array<bool, 256> matters{};
+    for (const char c : std::string_view("\"[]{},:")) matters[static_cast<unsigned char>(c)] = true;
+    return matters;
+  }();
+  const char* const end = json.data() + json.size();
+  for (const char* at = json.data(); at != end; at++) {
+    if (!kMatters[static_cast<unsigned char>(*at)]) continue;
+    if (*at != '"') {
+      on_mark(*at);
       continue;
     }
-    const std::size_t begin = at + 1;
-    // A quote after an odd number of backslashes is a part of the string.
-    do {
-      at = json.find('"', at + 1);
-      if (at == BytesView::npos) return;
-    } while ((at - json.find_last_not_of('\\', at - 1)) % 2 == 0);
-    on_string(json.substr(begin, at - begin));
+    const char* const begin = at + 1;
+    at = end_of_string(begin, end);
+    if (at == nullptr) return;
+    on_string(BytesView(begin, at));
   }
 }
 
@@ -113,22 +131,20 @@ std::uint64_t cost_of_list(BytesView json) {
   std::uint64_t names_max = 0;
   std::uint64_t sql_max = 0;
   const auto on_string = [&](BytesView text) {
-    if (parameters == 0) sql_max = std::max(sql_max, cost_of_escaped_sql(text));
+    if (parameters > 0 || text.size() < RequestCost::kSmallBytes) return;
+    sql_max = std::max(sql_max, cost_of_escaped_sql(text));
   };
   scan_json(json, on_string, [&](char c) {
-    if (c == '[' || c == '{') {
-      depth++;
-    } else if (c == ']' || c == '}') {
-      depth--;
+    if (c == ',') {
+      if (depth == 2) parameters_max = std::max(parameters_max, ++parameters);
+      if (depth == 1) {
+        statements++;
+        parameters = names = 0;
+      }
     } else if (c == ':') {
       names_max = std::max(names_max, ++names);
-    } else if (c != ',') {
-      return;
-    } else if (depth == 1) {
-      statements++;
-      parameters = names = 0;
-    } else if (depth == 2) {
-      parameters_max = std::max(parameters_max, ++parameters);
+    } else {
+      depth += c == '[' || c == '{' ? 1 : -1;
     }
     separators++;
   });
@@ -156,7 +172,7 @@ std::uint64_t cost_of_hrana(BytesView json) {
     last = text;
   };
   scan_json(json, on_string, [&](char c) {
-    if (c != '{' && c != '[' && c != ',' && c != ':') return;
+    if (c == '}' || c == ']') return;
     separators++;
     if (c == '{') objects++;
     is_value = c == ':';

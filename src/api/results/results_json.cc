@@ -1,6 +1,7 @@
 #include "api/results/results_json.h"
 
 #include <algorithm>
+#include <array>
 #include <numeric>
 #include <tuple>
 #include <utility>
@@ -89,15 +90,19 @@ void ResultsJson::add_without_rows(const command::StatementResult& result) {
     json_ += '}';
     return;
   }
+  // In one piece, because a bulk request has thousands of these.
+  constexpr std::string_view kId = "\"last_insert_id\":";
+  constexpr std::string_view kAffected = "\"rows_affected\":";
+  std::array<char, kId.size() + kAffected.size() + 2 * kPlainNumberBytes + 1> counts;
+  char* end = counts.data();
   if (result.last_insert_id != 0) {
-    json_ += "\"last_insert_id\":";
-    append_json_integer(json_, result.last_insert_id);
+    end = write_plain_integer(std::ranges::copy(kId, end).out, result.last_insert_id);
   }
   if (result.rows_affected != 0) {
-    if (json_.back() != '{') json_ += ',';
-    json_ += "\"rows_affected\":";
-    append_json_integer(json_, result.rows_affected);
+    if (end != counts.data()) *end++ = ',';
+    end = write_plain_integer(std::ranges::copy(kAffected, end).out, result.rows_affected);
   }
+  json_.append(counts.data(), static_cast<std::size_t>(end - counts.data()));
   append_time(result.seconds);
   if (format_.associative) json_ += json_.back() == '{' ? "\"rows\":null" : ",\"rows\":null";
   json_ += '}';

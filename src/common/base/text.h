@@ -35,8 +35,13 @@ inline bool equal_ignoring_case(std::string_view a, std::string_view b) {
 inline constexpr std::string_view kJsonBlanks = " \t\r\n";
 
 // `text` without leading and trailing blanks.
-constexpr std::string_view trimmed(std::string_view text,
-                                   std::string_view blanks = " \t\r\n\v\f") noexcept {
+constexpr std::string_view trimmed(std::string_view text) noexcept {
+  const auto is_whitespace = [](char c) { return c == ' ' || (c >= '\t' && c <= '\r'); };
+  while (!text.empty() && is_whitespace(text.front())) text.remove_prefix(1);
+  while (!text.empty() && is_whitespace(text.back())) text.remove_suffix(1);
+  return text;
+}
+constexpr std::string_view trimmed(std::string_view text, std::string_view blanks) noexcept {
   const std::size_t start = text.find_first_not_of(blanks);
   if (start == std::string_view::npos) return {};
   return text.substr(start, text.find_last_not_of(blanks) - start + 1);

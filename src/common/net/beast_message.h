@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <memory>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "common/base/bytes.h"
@@ -58,11 +59,10 @@ struct GrowingBody {
   };
 };
 
-// Implements Headers with Beast's fields: borrowed if `Fields` is a reference, else copied.
-template <typename Fields>
-class MessageHeaders final : public Headers {
+// Implements Headers with Beast's fields. A std::shared_ptr must own it.
+class MessageHeaders final : public Headers, public std::enable_shared_from_this<MessageHeaders> {
  public:
-  explicit MessageHeaders(const boost::beast::http::fields& fields) : fields_(fields) {}
+  explicit MessageHeaders(boost::beast::http::fields fields) : fields_(std::move(fields)) {}
   [[nodiscard]] std::vector<std::string_view> values(std::string_view name) const override {
     std::vector<std::string_view> values;
     const auto [first, last] = fields_.equal_range(name);
@@ -71,14 +71,10 @@ class MessageHeaders final : public Headers {
     }
     return values;
   }
-  [[nodiscard]] std::shared_ptr<const Headers> keep() const override {
-    return std::make_shared<MessageHeaders<boost::beast::http::fields>>(fields_);
-  }
+  [[nodiscard]] std::shared_ptr<const Headers> keep() const override { return shared_from_this(); }
 
  private:
-  const Fields fields_;
+  const boost::beast::http::fields fields_;
 };
-
-using BorrowedHeaders = MessageHeaders<const boost::beast::http::fields&>;
 
 }  // namespace rqlite::net

@@ -175,8 +175,8 @@ void Connection::go_on() {
 void Connection::admit() {
   std::optional<Request> request = read_head();
   if (!request) return;
-  const BorrowedHeaders headers(reader_.fields());
-  request->headers = &headers;
+  const auto headers = std::make_shared<MessageHeaders>(reader_.fields());
+  request->headers = headers.get();
   state_ = State::kHandling;
   deadline_ = TimePoint::max();
   admitting_ = true;
@@ -260,8 +260,8 @@ void Connection::handle() {
   RequestReader::Message message = reader_.take();
   request->body = std::move(message.body());
   request->taken = std::move(sink_);
-  const BorrowedHeaders headers(message);
-  request->headers = &headers;
+  const auto headers = std::make_shared<MessageHeaders>(std::move(message.base()));
+  request->headers = headers.get();
   const auto reply = std::make_shared<ConnectionReply>(shared_from_this());
   const bool is_solo = lane_->kind == Lane::Kind::kSolo;
   InlineCommit work(/*accepts=*/is_solo);

@@ -373,8 +373,11 @@ bool RequestReader::next() {
 bool RequestReader::next_sql() {
   try {
     if (std::optional<protozero::pbf_reader> statement = next_statement()) {
-      while (statement->next(RequestStatementField::kSql,
-                             protozero::pbf_wire_type::length_delimited)) {
+      // The text, if there is one, is the first field.
+      if (statement->next() &&
+          statement->tag_and_type() ==
+              protozero::tag_and_type(RequestStatementField::kSql,
+                                      protozero::pbf_wire_type::length_delimited)) {
         sql_ = bytes_of(statement->get_view());
       }
       return true;
@@ -413,9 +416,10 @@ void RequestReader::read_statement(protozero::pbf_reader statement) {
   };
   using protozero::pbf_wire_type;
   using protozero::tag_and_type;
-  while (statement.next()) {
+  for (bool is_first = true; statement.next(); is_first = false) {
     switch (statement.tag_and_type()) {
       case tag_and_type(RequestStatementField::kSql, pbf_wire_type::length_delimited):
+        if (!is_first) throw protozero::exception();  // next_sql() would miss it
         sql_ = bytes_of(statement.get_view());
         break;
       case tag_and_type(RequestStatementField::kNull, pbf_wire_type::varint):

@@ -68,7 +68,7 @@ Error Statement::bind(int index, const ValueView& value) {
       code = sqlite3_bind_blob64(statement_, index, bytes, value.bytes.size(), SQLITE_STATIC);
       break;
   }
-  return connection_->error_of(code);
+  return code == SQLITE_OK ? Error() : connection_->error_of(code);
 }
 
 void Statement::clear_bindings() { sqlite3_clear_bindings(statement_); }
@@ -86,11 +86,11 @@ Statement::Step Statement::step(Error& error) {
   sqlite3* const database = connection_->database_;
   TableWrites* const writes = table_.empty() ? nullptr : connection_->table_writes_;
   if (writes != nullptr && sqlite3_stmt_busy(statement_) == 0) {
-    writes->begin_statement(table_, sqlite3_total_changes64(database));
+    writes->begin_statement(sqlite3_total_changes64(database));
   }
   const int code = sqlite3_step(statement_);
   if (writes != nullptr && code == SQLITE_DONE) {
-    writes->end_statement(sqlite3_changes64(database), sqlite3_total_changes64(database));
+    writes->end_statement(table_, sqlite3_changes64(database), sqlite3_total_changes64(database));
   }
   connection_->stepping_ = outer;
   if (capture != nullptr && code != SQLITE_ROW) {

@@ -2,6 +2,8 @@
 
 #include <atomic>
 #include <cstdint>
+#include <cstring>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -22,20 +24,27 @@ namespace rqlite::sqlite {
 class TableWrites {
  public:
   // `total_changes` is the connection's counter at that moment.
-  void begin_statement(const std::string& table, std::int64_t total_changes) {
-    unreported_ = table;
+  void begin_statement(std::int64_t total_changes) {
     total_changes_ = total_changes;
+    reported_ = 0;
+    if (!earlier_tables_.empty()) earlier_tables_.clear();
   }
   void note_row(const char* table) EXCLUDES(mutex_) {
-    if (!unreported_.empty() && unreported_ == table) unreported_.clear();
-    add(table, 1);
-  }
-  void end_statement(std::int64_t changes, std::int64_t total_changes) EXCLUDES(mutex_) {
-    // After EXPLAIN, `changes` is that of an earlier statement.
-    if (!unreported_.empty() && changes > 0 && total_changes != total_changes_) {
-      add(unreported_.c_str(), static_cast<std::uint64_t>(changes));
+    if (std::strcmp(table_.c_str(), table) != 0) {
+      if (reported_ > 0) earlier_tables_.insert(table_);
+      turn_to(table);
     }
-    unreported_.clear();
+    reported_++;
+    add(1);
+  }
+  // `table`: the statement's own.
+  void end_statement(const std::string& table, std::int64_t changes, std::int64_t total_changes)
+      EXCLUDES(mutex_) {
+    // After EXPLAIN, `changes` is that of an earlier statement, but the total has not grown.
+    if (changes <= 0 || total_changes - total_changes_ <= reported_) return;
+    if (reported_ > 0 && (table_ == table || earlier_tables_.contains(table))) return;
+    if (table_ != table) turn_to(table.c_str());
+    add(static_cast<std::uint64_t>(changes));
   }
 
   [[nodiscard]] std::vector<TopList::Entry> highest(std::size_t tables_max) EXCLUDES(mutex_) {
@@ -46,8 +55,7 @@ class TableWrites {
   }
 
  private:
-  void add(const char* table, std::uint64_t rows) EXCLUDES(mutex_) {
-    if (table_ != table) turn_to(table);
+  void add(std::uint64_t rows) {
     rows_.store(rows_.load(std::memory_order_relaxed) + rows, std::memory_order_relaxed);
   }
   void turn_to(const char* table) EXCLUDES(mutex_) {
@@ -57,8 +65,10 @@ class TableWrites {
     table_ = name_ = table;
   }
 
-  std::string unreported_;          // the running statement's table, until the hook reports it
-  std::int64_t total_changes_ = 0;  // before that statement
+  // Of the running statement.
+  std::int64_t total_changes_ = 0;        // before it
+  std::int64_t reported_ = 0;             // rows
+  std::set<std::string> earlier_tables_;  // of these, before table_
 
   // Most rows follow one of the same table, so that they need no lock.
   std::string table_;                   // of the last row
