@@ -26,121 +26,29 @@ foreach(name acos acosh asin asinh atan atan2 atanh cos cosh exp log log10 log2 
   string(APPEND math_names "__typeof__(${name}) cr_${name};\n#define ${name} cr_${name}\n")
 endforeach()
 
+# Applies patches/ in the order of the names; see docs/internals/sqlite-patches.md. A hunk may move to other
+# line numbers, as in another version of SQLite, but all of its lines must match.
+find_program(PATCH patch)
+if(NOT PATCH)
+  message(FATAL_ERROR "The program patch is not here, scripts/setup installs it.")
+endif()
+file(GLOB patches CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/patches/*.patch)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${patches})
+set(copy ${CMAKE_CURRENT_BINARY_DIR}/sqlite3.c)
 file(READ ${folder}/sqlite3.c source)
-function(replace_in_source before after)
-  string(REPLACE "${before}" "${after}" patched "${source}")
-  if(patched STREQUAL source)
-    message(FATAL_ERROR "${folder}/sqlite3.c has no '${before}' to replace")
+file(WRITE ${copy} "${source}")
+foreach(patch IN LISTS patches)
+  # With --force, patch asks nothing, and never reverses a patch that seems to be applied already.
+  execute_process(
+    COMMAND ${PATCH} --unified --fuzz=0 --force --no-backup-if-mismatch --reject-file=- ${copy} ${patch}
+    RESULT_VARIABLE failed OUTPUT_VARIABLE output ERROR_VARIABLE output)
+  if(failed)
+    message(FATAL_ERROR "${patch} does not apply to ${folder}/sqlite3.c:\n${output}")
   endif()
-  set(source "${patched}" PARENT_SCOPE)
-endfunction()
+endforeach()
+file(READ ${copy} source)
 
-# SQLite's random numbers get another name, for src/storage/sqlite/randomness.cc replaces them: it makes them
-# equal on all members.
-replace_in_source("SQLITE_API void sqlite3_randomness(int N, void *pBuf){"
-  "SQLITE_API void sqlite3_own_randomness(int N, void *pBuf){")
-
-# Only this server may move its WAL into the database: the database must be at the index of a snapshot
-# when the node starts. Other programs do so when they close the file and no one else has it open, such as
-# after the node was killed.
-#
-# 1. To a program that opens the file later, the WAL is empty, because its header has another magic number.
-#    This server also knows SQLite's own, of earlier releases.
-replace_in_source("#define WAL_MAGIC 0x377f0682" "#define WAL_MAGIC 0x52514c00")
-replace_in_source("if( (magic&0xFFFFFFFE)!=WAL_MAGIC"
-  "if( ((magic&0xFFFFFFFE)!=WAL_MAGIC && (magic&0xFFFFFFFE)!=0x377f0682)")
-# 2. For a program that has the file open, shared memory says that everything is moved already. This server
-#    keeps the true number in a field that SQLite does not use. Readers take the number only as a hint where
-#    to look; the highest one makes them look everywhere.
-replace_in_source("u32 nBackfill;                  /* Number of WAL frames backfilled into DB */"
-  "u32 nBackfillForOthers;")
-replace_in_source("u32 notUsed0;                   /* Available for future enhancements */" "u32 nBackfill;")
-#    Between a snapshot and the next write, they get the true number: see Connection::let_others_leave_wal().
-replace_in_source("  if( SQLITE_OK!=(rc = walRestartLog(pWal)) ){"
-  "  AtomicStore(&walCkptInfo(pWal)->nBackfillForOthers, 0xffffffff);
-  if( SQLITE_OK!=(rc = walRestartLog(pWal)) ){")
-
-# One write for each frame of the WAL. SQLite writes the page before its header, in case the process ends in
-# between; this server then uses only frames that were synced.
-replace_in_source("  if( iOffset<p->iSyncPoint
-   && iOffset+WAL_FRAME_HDRSIZE+p->szPage>=p->iSyncPoint"
-  "  if( p->iSyncPoint==0 && p->szPage<=8192 ){
-    u8 aWhole[WAL_FRAME_HDRSIZE+8192];
-    memcpy(aWhole, aFrame, WAL_FRAME_HDRSIZE);
-    memcpy(&aWhole[WAL_FRAME_HDRSIZE], pData, p->szPage);
-    rc = walWriteToLog(p, aWhole, WAL_FRAME_HDRSIZE+p->szPage, iOffset);
-  }else if( iOffset<p->iSyncPoint
-   && iOffset+WAL_FRAME_HDRSIZE+p->szPage>=p->iSyncPoint")
-
-# SQLite ignores an interrupt while it reads the statistics of the tables, and then plans without them for
-# as long as the connection exists. Reading the schema has to fail instead, and is repeated.
-replace_in_source("      sqlite3AnalysisLoad(db, iDb);"
-  "      rc = sqlite3AnalysisLoad(db, iDb);
-      if( rc!=SQLITE_INTERRUPT ) rc = SQLITE_OK;")
-
-# After an interrupt, SQLite may go on preparing a statement with half of its parts, and find an error in
-# them. That must stay an interrupt, or a client would get the error for a statement that is right.
-replace_in_source("    pParse->zErrMsg = zMsg;
-    pParse->rc = SQLITE_ERROR;
-    pParse->pWith = 0;"
-  "    pParse->zErrMsg = zMsg;
-    if( pParse->rc!=SQLITE_INTERRUPT ) pParse->rc = SQLITE_ERROR;
-    pParse->pWith = 0;")
-# The same while a virtual table declares its columns, as pragma_table_info does at its first use.
-replace_in_source("    sqlite3DbFree(db, sParse.zErrMsg);
-    rc = SQLITE_ERROR;"
-  "    sqlite3DbFree(db, sParse.zErrMsg);
-    rc = sParse.rc==SQLITE_INTERRUPT ? SQLITE_INTERRUPT : SQLITE_ERROR;")
-
-# The rowid of a new row may come from src/storage/sqlite/rowids.h. AUTOINCREMENT notes it in the next instruction.
-replace_in_source("      pMem->u.i = v;
-    }
-#endif
-    if( pC->useRandomRowid ){"
-  "      if( rowid_source==0 ) pMem->u.i = v;
-    }
-#endif
-    if( rowid_source!=0 && !pC->useRandomRowid ){
-      rc = ask_for_rowid(p, pOp, pC, &v);
-      if( rc ) goto abort_due_to_error;
-    }
-    if( pC->useRandomRowid ){")
-replace_in_source("  x.nKey = pKey->u.i;"
-  "  x.nKey = pKey->u.i;
-  if( rowid_source!=0 && pOp->p4type==P4_TABLE && pC->iDb==0 && (pOp->p5 & OPFLAG_ISUPDATE)==0 ){
-    note_row_inserted(rowid_source, pOp->p4.pTab->zName, x.nKey);
-  }")
-
-# Processors give "not a number" different bits, and geopoly alone stores them.
-replace_in_source("(GeoCoord)(A*x0 + B*y0 + E)" "transformed(A, x0, B, y0, E)")
-replace_in_source("(GeoCoord)(C*x0 + D*y0 + F)" "transformed(C, x0, D, y0, F)")
-replace_in_source("x - r*geopolySine(rAngle-0.5*GEOPOLY_PI)"
-  "coordinate(x - r*geopolySine(rAngle-0.5*GEOPOLY_PI))")
-replace_in_source("y + r*geopolySine(rAngle)" "coordinate(y + r*geopolySine(rAngle))")
-
-# A row that an index names is missing from its table. SQL alone can bring that about, for example with a
-# partial index and PRAGMA case_sensitive_like, and then does so on every member. SQLite's code for a missing
-# index entry tells this from a malformed page.
-replace_in_source("  if( res!=0 ) return SQLITE_CORRUPT_BKPT;
-#ifdef SQLITE_TEST"
-  "  if( res!=0 ) return SQLITE_CORRUPT_INDEX;
-#ifdef SQLITE_TEST")
-replace_in_source("    if( pOp->p2==0 ){
-      rc = SQLITE_CORRUPT_BKPT;"
-  "    if( pOp->p2==0 ){
-      rc = SQLITE_CORRUPT_INDEX;
-      goto abort_due_to_error;")
-
-# SQL must not see what a connection has done before. FTS5 shows the id of its cursor, and a count of reads.
-replace_in_source("pCsr->iCsrId = ++pGlobal->iNextId;" "pCsr->iCsrId = pCsr->pNext ? pCsr->pNext->iCsrId + 1 : 1;")
-replace_in_source("  return p->nRead;" "  return hides_history(p->pConfig->db) ? 0 : p->nRead;")
-# PRAGMA optimize considers the tables that the connection has planned queries for.
-replace_in_source("        if( (pTab->tabFlags & TF_MaybeReanalyze)!=0 ){"
-  "        if( (pTab->tabFlags & TF_MaybeReanalyze)!=0 && !hides_history(db) ){")
-replace_in_source("struct sqlite3 {\n" "struct sqlite3 {\n  int bHidesHistory;\n")
-
-include(meter.cmake)
-
+# Writes the file only if it differs, so configuring again compiles nothing.
 file(CONFIGURE OUTPUT ${CMAKE_SOURCE_DIR}/build/sqlite/sqlite3_patched.c CONTENT "${math_names}${source}" @ONLY)
 
 # The same compiler and flags in every preset: the compiler cache then needs one object for all, tests
