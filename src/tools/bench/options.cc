@@ -8,8 +8,8 @@ namespace rqlite::bench {
 namespace {
 
 constexpr const char* kAbout =
-    "\nrqbench sends a statement to a node again and again, and measures how fast it answers.\n"
-    "\nUsage: rqbench [arguments] <SQL statement>\n";
+    "\nrqbench sends a statement to a node repeatedly, and measures how fast the node "
+    "responds.\n\nUsage: rqbench [arguments] <SQL statement>\n";
 
 // Four times the largest request that a node accepts by default.
 constexpr std::int64_t kBodyBytesMax = 1 << 30;
@@ -19,7 +19,7 @@ constexpr std::int64_t kThreadsMax = 256;
 void declare(Flags& flags, Options& to) {
   flags.add("a", &to.address, "Node address");
   flags.add("b", &to.copies, "Copies of the statement in each request");
-  flags.add("c", &to.connections, "Connections that send requests at the same time");
+  flags.add("c", &to.connections, "Number of concurrent connections");
   flags.add("d", &to.duration, "Send requests for this long, instead of -n requests");
   flags.add("json", &to.json, "Print the results as JSON");
   flags.add("latency", &to.shows_latencies, "Print latency percentiles, as -c and -d also do");
@@ -28,7 +28,7 @@ void declare(Flags& flags, Options& to) {
   flags.add("o", &to.oneshot, "Statement to execute once, before the requests");
   flags.add("p", &to.path, "Endpoint to send the requests to");
   flags.add("q", &to.is_queued, "Use queued writes");
-  flags.add("t", &to.transport, "Transport to use. There is only http");
+  flags.add("t", &to.transport, "Transport to use. Only http is supported");
   flags.add("threads", &to.threads, "Threads that share the connections");
   flags.add("x", &to.is_transaction, "Execute each request as a transaction. Not with -q");
 }

@@ -38,12 +38,12 @@ constexpr std::array<Option, 16> kOptions{{
      "set basic auth credentials in form username:password. Other users of this machine can read "
      "it; the environment variable RQLITE_USER is safer"},
     {'v', "version", "", "display CLI version", false},
-    {'t', "http-timeout", "30s", "longest time for a request, such as 90 or 1m30s; 0 for no limit"},
+    {'t', "http-timeout", "30s", "request timeout, such as 90 or 1m30s; 0 for no limit"},
     {0, "command", "",
      "run a statement or a dot-command and exit, printing only results. Can be repeated"},
     {'e', "exit-on-error", "false",
-     "exit with status 1 if any statement or command failed, and not always with 0. Errors do not "
-     "end the session",
+     "exit with status 1 if any statement or command failed, instead of 0. Errors do not end the "
+     "session",
      false},
     {0, "bail", "false", "stop a script at its first error, and exit with status 1", false},
 }};

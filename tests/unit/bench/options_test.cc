@@ -12,7 +12,7 @@ using ::testing::HasSubstr;
 using ::testing::StartsWith;
 
 constexpr const char* kUsageStart =
-    "\nrqbench sends a statement to a node again and again, and measures how fast it answers.\n"
+    "\nrqbench sends a statement to a node repeatedly, and measures how fast the node responds.\n"
     "\nUsage: rqbench [arguments] <SQL statement>\n  -a string\n";
 
 // The options of a valid command line that ends with the statement "s".
