@@ -81,25 +81,24 @@ void AutomaticBackups::add_to(http::MetricsText& text) const {
   const auto running = service();
   if (!running) return;
   const backup::UploadReport report = running->report();
-  text.counter("rqlite_backups_total", "Automatic backups that are in the storage.",
+  text.counter("rqlite_backups_total", "Automatic backups that this node uploaded.",
                http::metric_value(report.uploads));
-  text.counter("rqlite_backup_failures_total", "Tries to make an automatic backup that failed.",
+  text.counter("rqlite_backup_failures_total", "Failed automatic backup attempts.",
                http::metric_value(report.failed_copies + report.failed_uploads));
   text.gauge("rqlite_backup_failing",
-             "1 if this node leads, and the last try to make an automatic backup failed.",
+             "1 if this node is the leader and its last automatic backup attempt failed.",
              report.is_failing ? 1 : 0);
   text.gauge("rqlite_backup_last_timestamp_seconds",
-             "Time of the last automatic backup since the start, in seconds since 1970; 0: none.",
+             "Unix time of the last automatic backup since this node started; 0 if there is none.",
              http::metric_value(report.last_at.time_since_epoch()));
   text.gauge("rqlite_backup_newest_timestamp_seconds",
-             "Time of the cluster's newest backup in the storage, in seconds since 1970; 0: none "
-             "is known.",
+             "Unix time of the cluster's newest stored backup; 0 if none is known.",
              http::metric_value(report.newest_at.value_or(WallTime()).time_since_epoch()));
   const Nanos incomplete_for =
       report.complete_at ? clock_.wall_now() - *report.complete_at : Nanos::zero();
   const Nanos interval = running->config().interval;
   text.gauge("rqlite_backup_overdue_seconds",
-             "On the leader: for how long the next automatic backup has been due.",
+             "Time by which the next automatic backup is overdue, on the leader.",
              http::metric_value(std::max(incomplete_for, interval) - interval));
   text.gauge("rqlite_backup_last_bytes", "Size of the last automatic backup.",
              http::metric_value(report.last_bytes));
@@ -107,9 +106,10 @@ void AutomaticBackups::add_to(http::MetricsText& text) const {
              "Time that the upload of the last automatic backup took.",
              http::metric_value(report.last_took));
   const auto verification = running->verification();
-  text.gauge("rqlite_backup_unusable",
-             "1 if this node leads, and the last backup that it has verified cannot be restored.",
-             verification && !verification->outcome.ok() ? 1 : 0);
+  text.gauge(
+      "rqlite_backup_unusable",
+      "1 if this node is the leader and the last backup that it verified cannot be restored.",
+      verification && !verification->outcome.ok() ? 1 : 0);
 }
 
 void AutomaticBackups::add_to(http::CounterMaps& maps) const {

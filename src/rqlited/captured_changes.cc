@@ -93,9 +93,10 @@ void CapturedChanges::add_to(http::MetricsText& text) const {
   if (!service_) return;
   const cdc::Service::Report report = service_->report();
   text.gauge("rqlite_cdc_waiting_requests",
-             "Requests that the changes need which the receiver does not have yet.",
+             "Requests needed to deliver the pending changes to the receiver.",
              static_cast<double>(report.length));
-  text.gauge("rqlite_cdc_delivered_index", "Newest log entry whose changes the receiver has.",
+  text.gauge("rqlite_cdc_delivered_index",
+             "Index of the last Raft log entry whose changes were delivered to the receiver.",
              static_cast<double>(report.delivered));
   for (const auto& [name, count] : report.counters) {
     const std::string_view key = name;

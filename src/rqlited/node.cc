@@ -119,10 +119,10 @@ Status Node::start(const std::function<bool()>& stop_is_wanted) {
       http::add_tls_metrics(text, "rqlite_node_", "other nodes", *node_tls_.accepting);
     }
     const net::Server::Report report = server_->report();
-    text.gauge("rqlite_http_connections", "Open connections of clients.",
+    text.gauge("rqlite_http_connections", "Open client connections.",
                static_cast<double>(report.connections));
     text.counter("rqlite_http_turned_away_total",
-                 "Connections that were closed, or closed for others, because there were too many.",
+                 "Client connections refused or evicted at the connection limit.",
                  static_cast<double>(report.turned_away));
     http::add_memory_metrics(text, budget_.report());
     backups_.add_to(text);

@@ -227,15 +227,13 @@ void ProcessStatus::add_to(http::DebugVars& vars) const {
 }
 
 void ProcessStatus::add_to(http::MetricsText& text) const {
-  text.gauge("rqlite_build_info", "The version that runs; always 1.");
+  text.gauge("rqlite_build_info", "Version and commit of the running server; always 1.");
   text.sample(1, fmt::format("version=\"{}\",commit=\"{}\"", kVersion, kCommit));
   // Names and meanings are those of Prometheus's client libraries.
-  text.gauge("process_start_time_seconds", "Start of the process, since 1970.",
+  text.gauge("process_start_time_seconds", "Unix time at which the process started.",
              std::chrono::duration<double>(started_at_.time_since_epoch()).count());
-  text.gauge("process_resident_memory_bytes", "Memory that the process has in use.",
-             resident_bytes());
-  text.counter("process_cpu_seconds_total", "Processor time that the process has used.",
-               cpu_seconds());
+  text.gauge("process_resident_memory_bytes", "Resident memory of the process.", resident_bytes());
+  text.counter("process_cpu_seconds_total", "CPU time that the process has used.", cpu_seconds());
   text.gauge("process_threads", "Threads of the process.", static_cast<double>(threads()));
 }
 

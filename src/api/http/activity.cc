@@ -242,7 +242,8 @@ void add_memory_metrics(MetricsText& text, const MemoryBudget::Report& report) {
   text.counter("rqlite_large_requests_refused_total",
                "Requests that got a 503, because -request-memory was used up.",
                metric_value(report.refusals));
-  text.counter("rqlite_large_requests_waits_total", "Times that a read waited for that memory.",
+  text.counter("rqlite_large_requests_waits_total",
+               "Times that a read waited for memory under -request-memory.",
                metric_value(report.waits));
 }
 

@@ -140,16 +140,17 @@ void add_transfers(MetricsText& text, const Cluster::Report& report) {
   const auto& [out, in] = std::pair(report.snapshots_out, report.snapshots_in);
   const std::string to = "direction=\"out\"";
   const std::string from = "direction=\"in\"";
-  text.gauge("rqlite_snapshot_transfers_running", "Snapshots on their way between members.");
+  text.gauge("rqlite_snapshot_transfers_running", "Snapshot transfers in progress.");
   text.sample(metric_value(out.running), to);
   text.sample(in.running ? 1 : 0, from);
   text.counter("rqlite_snapshot_transfers_total",
-               "Snapshots that went to members or came from one, by what became of them.");
+               "Snapshot transfers to or from other members, by outcome.");
   text.sample(metric_value(out.arrived), to + ",result=\"done\"");
   text.sample(metric_value(out.failed), to + ",result=\"failed\"");
   text.sample(metric_value(in.arrived), from + ",result=\"done\"");
   text.sample(metric_value(in.failed), from + ",result=\"failed\"");
-  text.counter("rqlite_snapshot_transfer_bytes_total", "Bytes of such snapshots.");
+  text.counter("rqlite_snapshot_transfer_bytes_total",
+               "Snapshot bytes sent to or received from other members.");
   text.sample(metric_value(out.bytes), to);
   text.sample(metric_value(in.bytes), from);
 }
@@ -162,13 +163,13 @@ void add_forwarded(MetricsText& text, const port::Counters& counters) {
     }
   };
   text.counter("rqlite_forwarded_requests_total",
-               "Requests of clients that this node passed on to the leader.");
+               "Client requests that this node forwarded to the leader.");
   for_each(counters.proxy.forwarded);
   text.counter("rqlite_forwarded_failures_total",
-               "Of these, those that the leader could not be asked or did not answer.");
+               "Forwarded requests for which the leader was unreachable or did not respond.");
   for_each(counters.proxy.failed);
   text.counter("rqlite_received_forwards_total",
-               "Requests of clients that other nodes passed on to this one.");
+               "Client requests that other nodes forwarded to this node.");
   for_each(counters.received);
 }
 
@@ -223,7 +224,7 @@ void add_peer_metrics(MetricsText& text, const std::vector<Peer>& peers,
   metrics.gauge("rqlite_peer_connected", "1 if there is a stream to the member.",
                 [](const Peer& peer) { return peer.connected ? 1 : 0; });
   metrics.gauge("rqlite_peer_lag_entries",
-                "Entries of this leader's log that the member is not known to have in its own.",
+                "Entries of this leader's log that the member has not acknowledged.",
                 [&](const Peer& peer) -> std::optional<double> {
                   if (!matches) return std::nullopt;
                   for (const auto& [id, matched] : *matches) {
@@ -233,39 +234,38 @@ void add_peer_metrics(MetricsText& text, const std::vector<Peer>& peers,
                   return std::nullopt;
                 });
   metrics.gauge("rqlite_peer_round_trip_seconds",
-                "Time to the member and back, as the system has seen it of late.",
+                "Recent round-trip time to the member, as measured by the operating system.",
                 [](const Peer& peer) -> std::optional<double> {
                   if (!peer.round_trip) return std::nullopt;
                   return metric_value(*peer.round_trip);
                 });
   metrics.gauge("rqlite_peer_last_contact_seconds",
-                "Time since the last message of the member's consensus.",
+                "Time since the last Raft message from the member.",
                 [](const Peer& peer) -> std::optional<double> {
                   if (peer.heard_at == TimePoint()) return std::nullopt;
                   return metric_value(std::chrono::steady_clock::now() - peer.heard_at);
                 });
-  metrics.counter("rqlite_peer_sent_bytes_total", "Bytes of messages that went to the member.",
+  metrics.counter("rqlite_peer_sent_bytes_total", "Bytes of messages sent to the member.",
                   &Peer::sent_bytes);
-  metrics.counter("rqlite_peer_sent_messages_total", "Messages that went to the member.",
-                  &Peer::sent);
-  metrics.counter("rqlite_peer_lost_messages_total", "Messages to the member that could not leave.",
-                  &Peer::lost);
-  metrics.counter("rqlite_peer_received_messages_total", "Messages that came from the member.",
+  metrics.counter("rqlite_peer_sent_messages_total", "Messages sent to the member.", &Peer::sent);
+  metrics.counter("rqlite_peer_lost_messages_total",
+                  "Messages that this node failed to send to the member.", &Peer::lost);
+  metrics.counter("rqlite_peer_received_messages_total", "Messages received from the member.",
                   &Peer::received);
-  metrics.counter("rqlite_peer_connects_total", "Times that a stream to the member was begun.",
-                  &Peer::connects);
+  metrics.counter("rqlite_peer_connects_total",
+                  "Times that this node started a stream to the member.", &Peer::connects);
 }
 
 void add_cluster_metrics(MetricsText& text, Cluster& cluster, replica::Store* store,
                          const Matches& matches) {
   const Cluster::Report report = cluster.report();
-  text.gauge("rqlite_peer_port_connections", "Open connections of other nodes.",
+  text.gauge("rqlite_peer_port_connections", "Open connections from other nodes.",
              metric_value(report.port.connections));
   text.counter("rqlite_peer_port_turned_away_total",
-               "Connections of other nodes that were closed because there were too many.",
+               "Connections from other nodes closed at the connection limit.",
                metric_value(report.port.turned_away));
   text.counter("rqlite_raft_failed_heartbeats_total",
-               "Messages that could not leave for a member while this node led.",
+               "Messages that this node, as leader, failed to send to a member.",
                metric_value(cluster.counters().failed_heartbeats));
   add_forwarded(text, cluster.counters());
   if (store == nullptr) return;

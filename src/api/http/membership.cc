@@ -441,14 +441,15 @@ JsonTree scrub_status(const replica::Damage::Report& damage, scrub::Scrubber& sc
 }
 
 void add_damage_metrics(MetricsText& text, const replica::Damage::Report& damage) {
-  text.gauge("rqlite_database_differs",
-             "1 while this node's database differs from the others and waits to be replaced.",
-             damage.tables.empty() ? 0 : 1);
+  text.gauge(
+      "rqlite_database_differs",
+      "1 while this node's database has diverged from the other members and awaits replacement.",
+      damage.tables.empty() ? 0 : 1);
   text.counter("rqlite_database_differences_total",
-               "Scrubs that found this node's database to differ from the others.",
+               "Scrubs that found that this node's database had diverged.",
                metric_value(damage.found));
   text.counter("rqlite_database_replacements_total",
-               "Times that this node's database was replaced because of that.",
+               "Times that this node's database was replaced because it had diverged.",
                metric_value(damage.repaired));
 }
 

@@ -70,24 +70,25 @@ constexpr std::array<std::string_view, queue::kFlushReasons> kReasons = {
 
 void add_queue_metrics(MetricsText& text, queue::WriteQueue& queue) {
   const queue::Report report = queue.report();
-  text.gauge("rqlite_queue_depth", "Accepted requests that wait to leave in a batch.",
+  text.gauge("rqlite_queue_depth", "Accepted requests waiting to be flushed in a batch.",
              metric_value(report.depth));
-  text.gauge("rqlite_queue_bytes", "Encoded bytes of the requests that wait.",
+  text.gauge("rqlite_queue_bytes", "Encoded size of the requests in the write queue.",
              metric_value(report.bytes));
-  text.gauge("rqlite_queue_capacity", "Requests that may wait.",
+  text.gauge("rqlite_queue_capacity", "Maximum number of requests in the write queue.",
              metric_value(queue.limits().capacity));
-  text.gauge("rqlite_queue_in_flight", "Requests in batches that are on their way.",
+  text.gauge("rqlite_queue_in_flight", "Requests in batches that are in flight.",
              metric_value(report.in_flight));
-  text.gauge("rqlite_queue_waiting_for_room", "Requests that wait for room in the queue.",
+  text.gauge("rqlite_queue_waiting_for_room",
+             "Requests waiting for free capacity in the write queue.",
              metric_value(report.waiting_for_room));
   text.gauge("rqlite_queue_oldest_age_seconds",
-             "Age of the oldest request that waits or is on its way.",
+             "Age of the oldest request that is queued or in flight.",
              metric_value(report.oldest_age));
   text.counter("rqlite_queue_requests_total", "Requests that were accepted.",
                metric_value(report.requests));
   text.counter("rqlite_queue_batches_total", "Batches that were applied.",
                metric_value(report.batches));
-  text.counter("rqlite_queue_flushes_total", "Batches that left the queue, by what made them due.");
+  text.counter("rqlite_queue_flushes_total", "Batches flushed from the write queue, by trigger.");
   for (std::size_t i = 0; i < kReasons.size(); i++) {
     text.sample(metric_value(report.flushes[i]), kReasons[i]);
   }
@@ -98,18 +99,17 @@ void add_queue_metrics(MetricsText& text, queue::WriteQueue& queue) {
   text.sample(metric_value(report.refused_large), "reason=\"too_large\"");
   text.sample(metric_value(report.refused_stopping), "reason=\"stopping\"");
   text.counter("rqlite_queue_failed_requests_total",
-               "Requests that were executed and of which something failed.",
+               "Queued requests that were executed with at least one error.",
                metric_value(report.failed_requests));
-  text.counter("rqlite_queue_replayed_requests_total",
-               "Requests that were answered with the outcome of an earlier one of the same "
-               "idempotency key.",
-               metric_value(report.replayed_requests));
+  text.counter(
+      "rqlite_queue_replayed_requests_total",
+      "Requests answered with the outcome of an earlier request with the same idempotency key.",
+      metric_value(report.replayed_requests));
   text.histogram("rqlite_queue_batch_requests", "Requests in a batch.", report.batch_requests);
-  text.histogram("rqlite_queue_wait_seconds", "Time of a request in the queue.",
+  text.histogram("rqlite_queue_wait_seconds", "Time that a request spent in the write queue.",
                  report.queue_seconds);
   text.histogram("rqlite_queue_commit_seconds",
-                 "Time of a batch from leaving the queue until it was applied.",
-                 report.commit_seconds);
+                 "Latency of a batch, from its flush until it was applied.", report.commit_seconds);
 }
 
 void add_maintenance_metrics(MetricsText& text, const replica::Maintenance::Report& report) {
@@ -119,46 +119,49 @@ void add_maintenance_metrics(MetricsText& text, const replica::Maintenance::Repo
     }
   };
   using TaskReport = replica::Maintenance::TaskReport;
-  text.counter("rqlite_maintenance_runs_total", "Maintenance that was done by itself, by task.");
+  text.counter("rqlite_maintenance_runs_total", "Automatic maintenance runs, by task.");
   for_each([](const TaskReport& task) { return metric_value(task.runs); });
-  text.counter("rqlite_maintenance_failures_total", "Tries of maintenance that failed, by task.");
+  text.counter("rqlite_maintenance_failures_total", "Failed maintenance attempts, by task.");
   for_each([](const TaskReport& task) { return metric_value(task.failures); });
-  text.gauge("rqlite_maintenance_last_seconds", "Time that the last try took, by task.");
+  text.gauge("rqlite_maintenance_last_seconds",
+             "Duration of the last maintenance attempt, by task.");
   for_each([](const TaskReport& task) { return metric_value(task.last_duration); });
 }
 
 void add_store(MetricsText& text, replica::Store& store) {
   const replica::Store::Report report = store.report();
-  text.gauge("rqlite_store_ready", "1 if this node can serve.", store.is_ready() ? 1 : 0);
+  text.gauge("rqlite_store_ready", "1 if this node is ready to serve requests.",
+             store.is_ready() ? 1 : 0);
   text.gauge("rqlite_store_stalled",
              "1 while entries cannot be stored or applied here, as when the disk is full.",
              report.stalled ? 1 : 0);
   text.gauge("rqlite_raft_commit_stalled",
-             "1 while this node leads and no majority stores what it sends.", report.stuck ? 1 : 0);
-  text.gauge("rqlite_raft_leader", "1 if this node leads.",
+             "1 while this node is the leader and no majority stores its entries.",
+             report.stuck ? 1 : 0);
+  text.gauge("rqlite_raft_leader", "1 if this node is the leader.",
              report.raft.role == raft::Role::kLeader ? 1 : 0);
-  text.gauge("rqlite_raft_term", "Term of the consensus protocol.",
-             metric_value(report.raft.term.value()));
-  text.counter("rqlite_raft_elections_total", "Elections in which this node stood.",
+  text.gauge("rqlite_raft_term", "Current Raft term.", metric_value(report.raft.term.value()));
+  text.counter("rqlite_raft_elections_total", "Elections in which this node was a candidate.",
                metric_value(report.cluster.elections));
   text.counter("rqlite_raft_leader_changes_total",
-               "Times that another leader, or none, was known than before.",
+               "Leader changes that this node observed, including the loss of a leader.",
                metric_value(report.cluster.leader_changes));
-  text.gauge("rqlite_raft_last_log_index", "Newest entry of the log.",
+  text.gauge("rqlite_raft_last_log_index", "Index of the last Raft log entry.",
              metric_value(report.raft.last.value()));
-  text.gauge("rqlite_raft_commit_index", "Newest entry known to be stored for good.",
+  text.gauge("rqlite_raft_commit_index", "Raft commit index.",
              metric_value(report.raft.commit.value()));
-  text.gauge("rqlite_raft_applied_index", "Newest entry that is in the database.",
+  text.gauge("rqlite_raft_applied_index",
+             "Index of the last Raft log entry applied to the database.",
              metric_value(report.applied.value()));
-  text.gauge("rqlite_snapshot_index", "Newest entry in the last snapshot.",
+  text.gauge("rqlite_snapshot_index", "Index of the last Raft log entry in the latest snapshot.",
              metric_value(report.snapshot_index.value()));
   text.counter("rqlite_snapshots_total", "Snapshots that were taken.",
                metric_value(report.snapshots_taken));
   text.counter("rqlite_snapshots_blocked_total",
-               "Tries to take a snapshot that a reader or a full disk was in the way of.",
+               "Snapshot attempts blocked by a reader or a full disk.",
                metric_value(report.snapshots_blocked));
   text.counter("rqlite_database_copies_total",
-               "Copies of the database file for backups and members that read it slowly.",
+               "Copies of the database file made for slow backups and snapshot transfers.",
                metric_value(report.snapshots->copies));
   text.counter("rqlite_database_moves_total",
                "Times that the database moved to new files, because another program read old ones.",
@@ -189,19 +192,18 @@ Bytes metrics_text(LocalNode& node, const Matches& matches) {
   if (store != nullptr) {
     add_store(text, *store);
     text.histogram("rqlite_write_seconds",
-                   "Time of a plain write from its arrival until it was applied on this node.",
+                   "Latency of a plain write, from its arrival until this node applied it.",
                    counters.write_seconds.read());
     text.histogram("rqlite_read_seconds",
-                   "Time of a read from its arrival until its last row left for the client.",
+                   "Latency of a read, from its arrival until this node sent its last row.",
                    counters.read_seconds.read());
-    text.histogram("rqlite_disk_sync_seconds", "Time that a sync of a file took.",
-                   sync_seconds().read());
+    text.histogram("rqlite_disk_sync_seconds", "Duration of a file sync.", sync_seconds().read());
     text.gauge(
         "rqlite_time_seconds", "This node's clock, in seconds since 1970.",
         std::chrono::duration<double>(std::chrono::system_clock::now().time_since_epoch()).count());
     const DiskUsage disk = node.disk().last();
     if (disk.free_bytes) {
-      text.gauge("rqlite_disk_free_bytes", "Room on the disk that has the data directory.",
+      text.gauge("rqlite_disk_free_bytes", "Free space on the disk of the data directory.",
                  metric_value(*disk.free_bytes));
     }
     text.gauge("rqlite_wal_bytes",

@@ -26,13 +26,12 @@ void add_tls_metrics(MetricsText& text, const std::string& prefix, const std::st
   text.counter(prefix + "tls_failed_handshakes_total", "TLS handshakes that failed.",
                static_cast<double>(report.failed_handshakes));
   text.counter(prefix + "tls_reloads_total",
-               "Times that a new certificate was taken from its files.",
+               "Times that this node reloaded the certificate from its files.",
                static_cast<double>(report.reloads));
-  text.counter(prefix + "tls_failed_reloads_total",
-               "Times that the certificate's files could not be used.",
+  text.counter(prefix + "tls_failed_reloads_total", "Failed attempts to reload the certificate.",
                static_cast<double>(report.failed_reloads));
   text.gauge(prefix + "tls_certificate_expiry_timestamp_seconds",
-             "End of the certificate's time, in seconds since 1970.",
+             "Unix time at which the certificate expires.",
              std::chrono::duration<double>(report.expires.time_since_epoch()).count());
 }
 

@@ -194,17 +194,18 @@ json::JsonTree transactions_status(LocalNode& node) {
 
 void add_transaction_metrics(MetricsText& text, LocalNode& node) {
   const transactions::Host::Report report = node.transactions().host().report();
-  text.gauge("rqlite_transactions_open",
-             "Transactions over several requests that are open on this node.",
+  text.gauge("rqlite_transactions_open", "Multi-request transactions that are open on this node.",
              metric_value(report.open));
-  text.gauge("rqlite_transactions_oldest_seconds", "Age of the oldest of them.",
+  text.gauge("rqlite_transactions_oldest_seconds", "Age of the oldest open transaction.",
              metric_value(report.oldest));
-  text.gauge("rqlite_transactions_held_bytes", "Memory and temporary files that they hold.",
+  text.gauge("rqlite_transactions_held_bytes",
+             "Size of the memory and temporary files that open transactions hold.",
              metric_value(report.held_bytes));
-  text.gauge("rqlite_transactions_kept_bytes", "Memory for overwritten pages that they still need.",
+  text.gauge("rqlite_transactions_kept_bytes",
+             "Memory for overwritten pages that open transactions still need.",
              metric_value(node.database().past_bytes()));
-  text.counter("rqlite_transactions_waits_total", "Times that a transaction waited for its turn.",
-               metric_value(report.waits));
+  text.counter("rqlite_transactions_waits_total",
+               "Times that a transaction waited for an advisory lock.", metric_value(report.waits));
   text.counter("rqlite_transactions_ended_total",
                "Transactions that have ended, by their outcome.");
   for (const auto& [name, count] : endings_in(report)) {
