@@ -136,7 +136,8 @@ void AutoRestore::remember_origin() {
   FileSystem& files = posix_file_system();
   for (const backup::Version& origin : backup::read_versions(files, origins_path(file()))) {
     const Status added = backup::add_origin(files, paths_.backup_origins(), origin);
-    if (!added.ok()) log("store", "cannot note the origin of the data: {}", added.text());
+    if (!added.ok())
+      log("store", "cannot record the origin of the restored data: {}", added.text());
   }
 }
 

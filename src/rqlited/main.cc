@@ -142,7 +142,7 @@ int run(const std::vector<std::string>& arguments) {
   while (true) {
     Status status = node->start(stop_is_wanted);
     if (node->was_removed()) {
-      log("rqlited", "this node was removed from its cluster, and joins it as a new one");
+      log("rqlited", "this node was removed from its cluster, and rejoins it as a new member");
       node->stop(false);
       node.emplace(line.options);
       status = node->start(stop_is_wanted);

@@ -43,7 +43,7 @@ std::uint32_t level_max() {
     log("rqlited", "{}: starting {}", why.text(), later->program);
     log("rqlited", "{} does not start: {}", later->program, start(*later));
   }
-  log("rqlited", "this node cannot go on, so it stops: {}", why.text());
+  log("rqlited", "this node cannot continue, so it exits: {}", why.text());
   std::_Exit(1);
 }
 
@@ -436,7 +436,7 @@ Status Node::open_to_all() {
   const Status begun = cluster_->starts().begin(
       posix_file_system(), store_->paths().raft() + "/starts", store_->cluster_id(),
       {static_cast<std::uint32_t>(random_from_system()), store_->consensus().log_end_at_start()});
-  if (!begun.ok()) warn("store", "this start is not recorded: {}", begun.text());
+  if (!begun.ok()) warn("store", "cannot record this start of the node: {}", begun.text());
   cluster_->open(*store_, numbers->first());
   services_ = std::make_unique<Services>(*store_, *cluster_, transaction_limits(), clock_);
   scrubber_ = &services_->scrubber;

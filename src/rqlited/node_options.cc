@@ -162,7 +162,7 @@ Result<NodeTls> NodeTls::open(const Options& options, FileSystem& files, const C
     // Other nodes may join this one later. It then forwards its clients' requests to them.
     if (!options.auth.empty()) {
       warn("rqlited",
-           "passwords go to other nodes in clear, if there are any, because -node-cert and "
+           "this node sends passwords to any other nodes in cleartext, because -node-cert and "
            "-node-key are not set");
     }
     return tls;

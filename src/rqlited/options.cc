@@ -409,8 +409,8 @@ std::vector<std::string> Options::warnings() const {
   std::vector<std::string> texts;
   if (bootstrap_expect > 0 && is_alone()) {
     texts.push_back(
-        "-bootstrap-expect does nothing without -join or -disco-mode: a new node is a cluster of "
-        "its own then, and waits for nobody");
+        "-bootstrap-expect does nothing without -join or -disco-mode: a new node bootstraps a "
+        "single-node cluster and does not wait for other nodes");
   }
   if (!known_log_level(raft_log_level)) {
     texts.push_back("-raft-log-level " + raft_log_level +
@@ -418,8 +418,8 @@ std::vector<std::string> Options::warnings() const {
   }
   if (!join_as.empty() && auth.empty()) {
     texts.push_back(
-        "-join-as does nothing without -auth, which has the password: this node joins "
-        "as nobody in particular");
+        "-join-as does nothing without -auth, which has the password: this node joins without "
+        "credentials");
   }
   // rqlite accepts these, and a node that stays alone does not need a host.
   if (raft_adv_addr.starts_with(':')) {
@@ -427,7 +427,7 @@ std::vector<std::string> Options::warnings() const {
                     ", which has no host: set -raft-adv-addr");
   }
   if (http_adv_addr.starts_with(':')) {
-    texts.push_back("clients that other nodes send to this one cannot reach it at " +
+    texts.push_back("clients that other nodes redirect to this node cannot reach it at " +
                     http_adv_addr + ", which has no host: set -http-adv-addr");
   }
   return texts;

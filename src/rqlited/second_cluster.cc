@@ -80,11 +80,12 @@ void SecondCluster::finish(const Options& options, replica::Store& store,
       replica::decide_fresh_start(store.files(), store.paths(), store.cluster_id());
   if (!kept.ok()) {
     state_ = State::kKept;
-    warn("store", "cannot put the data of the new cluster away: {}", kept.error().text());
+    warn("store", "cannot archive the data of the new cluster: {}", kept.error().text());
     return;
   }
   state_ = State::kBack;
-  log("cluster", "the new cluster has no data, so this node joins that of the node at {}", member_);
+  log("cluster", "the new cluster has no data, so this node joins the cluster of the node at {}",
+      member_);
 }
 
 }  // namespace rqlite::rqlited

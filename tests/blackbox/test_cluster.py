@@ -172,7 +172,7 @@ def test_nodes_authenticate_when_they_join(make_member, home):
     second.start()
     # As a follower the one that nobody told to join does so, too.
     for node in (first, second):
-        assert "WARNING: passwords go to other nodes in clear" in node.log()
+        assert "WARNING: this node sends passwords to any other nodes in cleartext" in node.log()
     login = basic("ops", "pw")
     assert second.client.send("POST", "/db/execute", [TABLE], login).results == [{}]
     # The leader looks at the login, too.

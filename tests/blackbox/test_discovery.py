@@ -152,7 +152,7 @@ def test_dns_server_records_bootstrap_cluster(make_nodes, names):
     names.serve(*records[:2])
     launch(nodes[:2])
     for node in nodes[:2]:
-        eventually(lambda: "2 of 3 nodes that it takes are there" in node.log())
+        eventually(lambda: "2 of 3 expected nodes are reachable" in node.log())
         assert node.client.status("disco.last_addresses") == [each.raft_address
                                                               for each in nodes[:2]]
         assert node.client.status("store.nodes") == []
@@ -302,7 +302,7 @@ def test_node_removed_before_first_data_joins_with_new_raft_id(make_nodes, store
     first.client.must("DELETE FROM t", "VACUUM")
     second.launch()
     wait_until_one([first, second])
-    assert "this node was removed from its cluster, and joins it as a new one" in second.log()
+    assert "this node was removed from its cluster, and rejoins it as a new member" in second.log()
 
 
 def test_signal_stops_node_joining_through_store(make_nodes, store):

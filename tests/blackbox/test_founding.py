@@ -65,7 +65,7 @@ def test_node_serves_status_before_bootstrap_and_is_not_ready(make_founders):
     first, second, _ = make_founders(3)
     launch([first, second])
     for node in (first, second):
-        eventually(lambda: "cannot found a cluster yet: 2 of 3 nodes that it takes are there"
+        eventually(lambda: "waiting to bootstrap: 2 of 3 expected nodes are reachable"
                    in node.log())
         assert node.client.send("GET", "/status").status == 200
         assert node.client.send("GET", "/readyz").status == 503
@@ -192,7 +192,7 @@ def test_bootstrap_timeout_is_fatal(make_founders):
 def test_signal_stops_bootstrap(make_founders, number):
     first, _ = make_founders(2)
     first.launch()
-    eventually(lambda: "cannot found a cluster yet" in first.log())
+    eventually(lambda: "waiting to bootstrap" in first.log())
     first.signal(number)
     assert first.wait(within=5) == 1
     assert first.log().endswith("clustering failure: boot canceled\n")
@@ -256,7 +256,7 @@ def test_bootstrap_with_auth_needs_join_credentials(make_founders, home):
     anonymous = make_founders(2, "-auth", str(users))
     launch(anonymous)
     for node in anonymous:
-        for text in ("unauthorized", "cannot found a cluster yet"):
+        for text in ("unauthorized", "waiting to bootstrap"):
             eventually(lambda text=text: text in node.log())
         node.kill()
         node.flags += ("-join-as", "node")

@@ -261,7 +261,7 @@ def check_that_it_ends(node, *why):
         code, log = node.fail_to_start()
         assert code == 1, (code, log)
         last = log.splitlines()[-1]
-        assert "this node cannot go on, so it stops: " in last
+        assert "this node cannot continue, so it exits: " in last
         assert all(each in last for each in why), last
         assert "panicked" not in log
 

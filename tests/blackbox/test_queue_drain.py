@@ -211,7 +211,7 @@ def test_stop_with_unstored_writes_reports_their_numbers(stuck, number):
 def test_stop_on_full_disk_is_orderly(stuck):
     node = stuck("100ms").node
     assert node.stop() == 1
-    assert "this node cannot go on" not in node.log()
+    assert "this node cannot continue" not in node.log()
     assert node.log().splitlines()[-1].endswith(" rqlite server stopped")
 
 

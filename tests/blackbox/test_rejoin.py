@@ -38,7 +38,7 @@ def rejoin(nodes, node):
     assert node.stop() == 0
     nodes[0].client.must([INSERT, "while it was away"])
     node.start()
-    assert "this node was removed from its cluster, and joins it as a new one" in node.log()
+    assert "this node was removed from its cluster, and rejoins it as a new member" in node.log()
     assert "rqlite server stopped" not in node.log()  # it goes on
     assert identity(node) != before
     eventually(lambda: members(nodes[0]) == ["1", "2", "3"])
@@ -128,7 +128,7 @@ def test_node_removed_before_first_data_rejoins_with_new_raft_id(make_member, sm
             second.client.query(["SELECT 1"]).status) == (503, 503)
     before = identity(second)
     remove(first, "2")
-    eventually(lambda: "this node was removed from its cluster, and joins it as a new one"
+    eventually(lambda: "this node was removed from its cluster, and rejoins it as a new member"
                in second.log())
     first.client.must("DELETE FROM t WHERE v <> 'kept'", "VACUUM")
     eventually(second.is_ready, within=60)
@@ -208,7 +208,7 @@ def test_node_that_missed_its_removal_logs_possible_cause(trio):
     forget_to_join(trio[2])
     trio[2].launch()
     eventually(lambda: "no leader is known for 10s: 2 of 2 other voters can be reached; if they have "
-               "one, this node was removed while it did not run" in trio[2].log())
+               "one, this node was removed while it was down" in trio[2].log())
 
 
 def test_discarded_data_does_not_bootstrap_new_cluster(trio):

@@ -88,7 +88,7 @@ def test_node_names_long_write_and_stops_during_it(make_member):
     eventually(lambda: f"other writes wait for request {name}, which has run for" in node.log())
     assert node.rows("none") == 0
     assert node.stop() == 0
-    assert f"interrupting request {name} to stop: {ENDLESS}" in node.log()
+    assert f"interrupting request {name} to shut down: {ENDLESS}" in node.log()
 
 
 def test_node_is_not_ready_while_a_write_outlasts_its_write_timeout(make_member):
@@ -117,7 +117,7 @@ def test_recovery_leaves_out_request_that_no_member_can_apply(make_member):
     assert code == 1 and "only a recovery can leave out a request" in log
     put(survivor, peers(survivor))
     survivor.start()
-    assert f"leaving out request {name}" in survivor.log() and not skip.exists()
+    assert f"skipping request {name}" in survivor.log() and not skip.exists()
     survivor.client.must([INSERT, "after"])
     shutil.rmtree(trio[1].data)
     forget_to_join(trio[1])

@@ -222,7 +222,7 @@ void slow_query(LocalNode& node, net::Request request, std::shared_ptr<net::Repl
       return reply->send(net::Response::text(400, "threshold must not be negative"));
     }
     execution::SlowLog::change_threshold(threshold);
-    log("http", "-slow-query is {} from now on", format_duration(threshold));
+    log("http", "-slow-query is now {}", format_duration(threshold));
   }
   JsonTree tree;
   tree["threshold"] = JsonTree::text(format_duration(node.activity().slow_log().threshold()));

@@ -220,7 +220,7 @@ void Founder::say(const FoundingRound& round, const std::vector<std::string>& ad
     case FoundingRound::Ending::kWaits:
     case FoundingRound::Ending::kDropped:
       if (std::exchange(said_, round.why()) != said_ && !said_.empty()) {
-        log("cluster-bootstrap", "cannot found a cluster yet: {}", said_);
+        log("cluster-bootstrap", "waiting to bootstrap: {}", said_);
       }
       return;
     case FoundingRound::Ending::kCluster:

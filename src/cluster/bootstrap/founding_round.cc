@@ -91,7 +91,7 @@ void FoundingRound::decide() {
   if (own == views_.end()) return end(Ending::kWaits, "this node does not answer itself");
   if (!own->second.cluster_id.empty()) return end(Ending::kCluster, "");
   if (own->second.attempt) return resume(*own->second.attempt);
-  if (is_of_cluster()) return end(Ending::kCluster, "a node is of a cluster already");
+  if (is_of_cluster()) return end(Ending::kCluster, "a node already belongs to a cluster");
   begin();
 }
 
@@ -107,7 +107,7 @@ void FoundingRound::resume(const Attempt& attempt) {
     const auto place = std::distance(attempt.parties.begin(), attempt.parties.find(self_.id));
     rank = 1 + kRoundsForOthers * static_cast<int>(place);
   }
-  if (patience_ < rank) return wait_for_another("another node is founding a cluster");
+  if (patience_ < rank) return wait_for_another("another node is bootstrapping a cluster");
   prepare(attempt);
 }
 
@@ -165,7 +165,7 @@ void FoundingRound::begin() {
   std::vector<const FounderView*> parties = candidates();
   const auto bound = std::erase_if(parties, [](const FounderView* each) { return each->attempt; });
   if (parties.size() + bound < needed) return explain_too_few(parties.size() + bound, needed);
-  if (parties.size() < needed) return wait_for_another("other nodes are founding a cluster");
+  if (parties.size() < needed) return wait_for_another("other nodes are bootstrapping a cluster");
   parties.resize(needed);
   Attempt attempt;
   std::uint64_t round = 0;
@@ -179,7 +179,8 @@ void FoundingRound::begin() {
   }
   if (rank && bound > 0) *rank += kRoundsForOthers;
   if (!rank || patience_ < *rank) {
-    return wait_for_another("node " + parties.front()->identity.node_id + " is to begin");
+    return wait_for_another("node " + parties.front()->identity.node_id +
+                            " is expected to start the bootstrap");
   }
   attempt.awaits_backup = std::any_of(views_.begin(), views_.end(),
                                       [](const auto& each) { return each.second.awaits_backup; });
@@ -189,7 +190,7 @@ void FoundingRound::begin() {
 }
 
 void FoundingRound::explain_too_few(std::size_t there, std::size_t needed) {
-  std::string text = fmt::format("{} of {} nodes that it takes are there", there, needed);
+  std::string text = fmt::format("{} of {} expected nodes are reachable", there, needed);
   for (const auto& [id, view] : views_) {
     if (!view.wants_vote || view.expect == self_.expect) continue;
     text += fmt::format(", node {} expects {} nodes and this one {}", view.identity.node_id,
@@ -245,7 +246,7 @@ void FoundingRound::take_promises(const std::vector<Reply>& replies) {
       objection_ =
           fmt::format("the node at {} does not agree: {}", calls_[i].address, replies[i].failure);
       if (attempt_->awaits_backup) {
-        objection_ += "; to begin with a backup, all nodes must run this release";
+        objection_ += "; to bootstrap from a backup, all nodes must run this release";
       }
     }
     if (!vote) continue;
@@ -262,11 +263,12 @@ void FoundingRound::take_promises(const std::vector<Reply>& replies) {
     }
   }
   if (granted.size() < attempt_->majority()) {
-    if (another_acts) return wait_for_another("another node is founding a cluster");
-    return end(Ending::kWaits,
-               fmt::format("{} of {} nodes that were to found a cluster answer; if the others were "
-                           "emptied meanwhile, this node's data directory has to be emptied, too",
-                           granted.size(), attempt_->parties.size()));
+    if (another_acts) return wait_for_another("another node is bootstrapping a cluster");
+    return end(
+        Ending::kWaits,
+        fmt::format("{} of {} nodes of the unfinished bootstrap respond; if the data directories "
+                    "of the others were emptied since, empty this node's data directory, too",
+                    granted.size(), attempt_->parties.size()));
   }
   if (accepted) return ask_for(accepted->verdict, granted);
   const bool found = granted.size() == attempt_->parties.size() && all_can_found;
@@ -288,7 +290,7 @@ void FoundingRound::take_accepts(const std::vector<Reply>& replies) {
     if (each.vote->kind == AnswerKind::kGranted) accepts++;
   }
   if (accepts >= attempt_->majority()) return tell(verdict_);
-  wait_for_another("another node goes on with the cluster that this one was founding");
+  wait_for_another("another node continues the bootstrap that this node started");
 }
 
 void FoundingRound::tell(Verdict verdict) {

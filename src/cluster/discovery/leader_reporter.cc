@@ -62,7 +62,7 @@ bool LeaderReporter::must_write_now() {
   if (entry.ok() && !entry->is_claim()) return false;
   log("disco", "{} {}, although this node leads a cluster: writing it again",
       deps_.store.place(key_),
-      !*value ? "is gone" : (entry.ok() ? "is claimed by node " + entry->id : "makes no sense"));
+      !*value ? "is gone" : (entry.ok() ? "is claimed by node " + entry->id : "is malformed"));
   return true;
 }
 

@@ -72,8 +72,8 @@ Registration::Outcome Registration::act(Step step, const LeaderEntry& entry) {
       if (entry.addr == self_.raft_address && !std::exchange(has_explained_own_, true)) {
         log("disco",
             "{} names this node's own address {} (node {}), but its data directory belongs to no "
-            "cluster: it waits until another member leads and updates the key. If that cluster is "
-            "gone for good, delete the key.",
+            "cluster: it waits until another member leads and updates the key. If that cluster no "
+            "longer exists, delete the key.",
             deps_.store.place(key_), entry.addr, entry.id);
       }
       return wait_for_next_look();
@@ -107,14 +107,14 @@ Registration::Outcome Registration::claim(Step step) {
 
 Registration::Outcome Registration::confirm() {
   log("disco",
-      "{} is claimed by this node, which looks at it again in {} s before it founds a cluster",
+      "{} is claimed by this node, which checks it again in {} s before it bootstraps a cluster",
       deps_.store.place(key_),
       std::chrono::duration_cast<std::chrono::seconds>(kConfirmTime).count());
   if (wait(kConfirmTime) == Outcome::kStopped) return Outcome::kStopped;
   const Result<std::optional<LeaderEntry>> entry = look();
   if (!entry.ok()) return wait_for_next_look();
   if (*entry != own_claim_) {
-    log("disco", "{} has changed in the meantime, so this node does not found a cluster",
+    log("disco", "{} has changed in the meantime, so this node does not bootstrap a cluster",
         deps_.store.place(key_));
     // Two nodes that overwrite each other's claims must not do so in step.
     return wait_for_next_look();
@@ -144,9 +144,9 @@ void Registration::explain_failed_join(const LeaderEntry& entry, const Status& w
   failed_joins_++;
   log("disco",
       "could not join through {}, which {} names as {} ({} in a row): {}. This node keeps trying. "
-      "If that cluster is gone for good, delete the key.",
+      "If that cluster no longer exists, delete the key.",
       entry.addr, deps_.store.place(key_),
-      entry.is_claim() ? "about to found a cluster" : "the leader", failed_joins_, why.text());
+      entry.is_claim() ? "about to bootstrap a cluster" : "the leader", failed_joins_, why.text());
 }
 
 Registration::Outcome Registration::wait(Nanos time) {

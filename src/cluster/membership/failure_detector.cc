@@ -106,16 +106,16 @@ std::string why_no_leader(std::chrono::nanoseconds time, raft::RaftId self,
   if (own != nullptr && !own->votes) {
     // A non-voter sends nothing by itself, and so has no connections.
     return "no leader is known for " + format_duration(time) +
-           ": no voter sends this node anything. None can reach it, or it was removed while it did "
-           "not run: then start it again with -join";
+           ": no voter sends this node anything. Either no voter can reach it, or it was removed "
+           "while it was down: in that case, start it again with -join";
   }
   const bool votes = own != nullptr;
   const bool is_majority = there + (votes ? 1 : 0) > membership.voters() / 2;
   // This majority should have a leader.
   if (is_majority) {
     text +=
-        "; if they have one, this node was removed while it did not run, or another one has taken "
-        "its place: start it again with -join";
+        "; if they have one, this node was removed while it was down, or another node has replaced "
+        "it: start it again with -join";
   }
   return text;
 }

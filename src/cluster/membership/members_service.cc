@@ -121,7 +121,8 @@ void MembersService::raise_if_all_support_it(JoinProbe& levels, std::uint32_t le
     if (who != nullptr && who->ok() && (*who)->raft_id == id && (*who)->release.level_max >= level)
       continue;
     if (std::exchange(level_kept_by_, entry.member.node_id) != entry.member.node_id) {
-      log("cluster", "the cluster gets level {} as soon as node {} runs a release that supports it",
+      log("cluster",
+          "the cluster upgrades to level {} as soon as node {} runs a release that supports it",
           level, entry.member.node_id);
     }
     return;

@@ -420,7 +420,7 @@ void Cluster::look_for_backup() {
                if (!meta.ok() || !meta->has_backup) return;
                members_->hand_over(node_id, [node_id](const Status& status) {
                  if (!status.ok()) return;
-                 log("cluster", "node {} leads, because it has the backup to begin with", node_id);
+                 log("cluster", "node {} leads, because it has the backup to restore", node_id);
                });
              });
   }

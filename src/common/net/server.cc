@@ -245,8 +245,8 @@ void Server::Impl::note_limit() {
   if (now < next_note_) return;
   next_note_ = now + 1min;
   warn("http",
-       "all {} connections to {} are in use, so idle ones are closed for new ones; closed or "
-       "refused so far: {}",
+       "all {} connections to {} are in use, so this node closes idle connections to accept new "
+       "ones; closed or refused so far: {}",
        options_.limits.connections_max, address_, turned_away_.load());
 }
 

@@ -90,7 +90,7 @@ std::unique_ptr<Storage> BackupService::open_storage() {
                                                   connections_.network(), pause_});
   }
   if (!usable.ok()) {
-    warn("uploader", "there can be no backups in {} before this is corrected: {}",
+    warn("uploader", "cannot store backups in {} until this is corrected: {}",
          text_of(config_.place), usable.text());
   }
   return storage;

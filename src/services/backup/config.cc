@@ -192,8 +192,8 @@ Result<Bytes> with_variables(BytesView text, const Environment& environment) {
     // No error, because one template may serve machines with keys and machines with a role.
     if (value && value->empty()) {
       warn("rqlited",
-           "the environment variable {} is empty, so a setting of backups that consists of it gets "
-           "its default, such as other credentials",
+           "the environment variable {} is empty, so a backup setting that consists only of this "
+           "variable uses its default, such as other credentials",
            name);
     }
     return value;

@@ -149,7 +149,7 @@ Status DirectoryStorage::make_way(const std::string& name, const std::optional<S
     const std::string kept = path(with_stamp(name + ".unknown", deps_.clock.wall_now()));
     RETURN_IF_ERROR(deps_.files.rename(path(name), kept));
     warn("uploader",
-         "{} was not the backup that was stored there, or none at all, and is now called {}",
+         "{} was not the expected backup, or not a backup at all, so this node renamed it to {}",
          path(name), kept);
   }
   // After a crash, METADATA.json describes the old file, and this one the new.

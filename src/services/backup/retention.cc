@@ -24,7 +24,7 @@ Result<std::vector<std::string>> Retention::own_backups(const Claim& claim) {
       if (!*stored) continue;
       versions_[name] = (*stored)->version;
       if ((*stored)->version.cluster != claim.cluster) {
-        log("uploader", "the backup {} stays: it does not have the id of this cluster", name);
+        log("uploader", "keeping the backup {}: it does not have the ID of this cluster", name);
       }
     }
     listed[name] = versions_[name];

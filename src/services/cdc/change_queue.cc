@@ -142,7 +142,8 @@ Result<bool> ChangeQueue::recover_last() {
   state_.seen = std::max(state_.seen, state_.last);
   offset_ = unfinished.value_or(offset_);
   if (offset_ < *size) {
-    log("cdc-service", "{} is cut to {} bytes: a crash left the rest incomplete", name, offset_);
+    log("cdc-service", "truncating {} to {} bytes: a crash left the rest incomplete", name,
+        offset_);
     if (Status status = file_->truncate(offset_); !status.ok()) return status;
   }
   // A sync of the last process may have failed. The next one must cover these records all the same.

@@ -147,8 +147,8 @@ Status Transmitter::take_missed(const Gap& gap) {
   await_nothing();
   if (!helps) {
     log("cdc-service",
-        "no member has captured the changes of the entries {} to {}: they were made before, or the "
-        "members that had them are gone",
+        "no member has captured the changes of the entries {} to {}: they were made before capture "
+        "started, or the members that had them are gone",
         after.next().value(), gap.to.value());
     passed_ = gap.to;
     return {};
@@ -276,12 +276,12 @@ void Transmitter::note_failure(const Status& why, TimePoint now) {
     next_size_complaint_ = next_complaint_ = now + kComplaintInterval;
     return log("cdc-service",
                "no changes are sent: a row of entry {} is too large for {}. Raise the limit of the "
-               "receiver, or of a proxy before it, above {} bytes",
+               "receiver, or of a proxy in front of it, above {} bytes",
                batch_.front().index.value(), shown_endpoint(config_.endpoint), body().size());
   }
   if (now < next_complaint_) return;
   next_complaint_ = now + kComplaintInterval;
-  log("cdc-service", "{} has not accepted changes for a minute, they wait on the disk: {}",
+  log("cdc-service", "{} has not accepted changes for a minute; they remain queued on disk: {}",
       shown_endpoint(config_.endpoint), why.text());
 }
 

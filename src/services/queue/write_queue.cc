@@ -263,7 +263,7 @@ void WriteQueue::extend_numbers() {
     numbers_.set_bound(*bound);
   } else {
     extend_at_ = clock_.now() + kExtendAgain;
-    log("queue", "cannot extend the sequence numbers: {}", bound.error().text());
+    log("queue", "cannot reserve more sequence numbers: {}", bound.error().text());
   }
 }
 
@@ -389,7 +389,8 @@ void WriteQueue::on_failed(std::uint64_t first, const Status& why) {
     counts_.count_failure(why.code());
     never = pipeline_.failed(first, why, clock_.now());
   }
-  if (never) log("queue", "the batch from {} on cannot be stored: {}", first, why.text());
+  if (never)
+    log("queue", "cannot store the batch that starts at sequence number {}: {}", first, why.text());
   changed_.notify_one();
 }
 

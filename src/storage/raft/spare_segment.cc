@@ -35,11 +35,11 @@ void SpareSegment::make(std::uint64_t sequence) {
                                       options_.bytes, recycled);
   MutexLock lock(mutex_);
   if (made.ok()) {
-    if (!failure_.ok()) log("raft", "the log has room again");
+    if (!failure_.ok()) log("raft", "the Raft log has free space again");
     failure_ = {};
     spare_ = std::move(*made);
   } else {
-    if (failure_.ok()) log("raft", "cannot make a log segment: {}", made.error().text());
+    if (failure_.ok()) log("raft", "cannot create a log segment: {}", made.error().text());
     failure_ = made.error();
   }
   making_ = false;

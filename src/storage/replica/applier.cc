@@ -169,7 +169,7 @@ Status Applier::apply_waiting() {
   RETURN_IF_ERROR(status);
   {
     MutexLock lock(mutex_);
-    if (!stalled_.ok()) log("store", "entries are applied again");
+    if (!stalled_.ok()) log("store", "resumed applying log entries");
     stalled_ = {};
     unfinished_.reset();
   }
@@ -181,7 +181,7 @@ void Applier::stall(const Status& why) {
   {
     // First: a client that is told may try another write at once.
     MutexLock lock(mutex_);
-    if (stalled_.ok()) log("store", "entries wait to be applied: {}", why.text());
+    if (stalled_.ok()) log("store", "paused applying log entries: {}", why.text());
     stalled_ = why;
     unfinished_ = why;
     retry_at_ = clock_.now() + kPause;

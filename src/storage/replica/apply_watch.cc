@@ -45,7 +45,7 @@ ApplyWatch::Finding ApplyWatch::look() {
   const TimePoint stop_began = stop_began_;
   if (stop_began <= now &&
       (request->time >= kStopWaitsForRequest || now - stop_began >= kStopWaitsForAll)) {
-    log("store", "interrupting request {} to stop: {}", request->name(), request->sql);
+    log("store", "interrupting request {} to shut down: {}", request->name(), request->sql);
     running_.interrupt();
     interrupted_at_ = now;
   }

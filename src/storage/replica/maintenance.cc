@@ -157,7 +157,7 @@ void Maintenance::load(const Options& options) {
   const Status written = record == MaintenanceRecord()
                              ? files_.remove(path_)
                              : files_.replace_file(path_, encode_maintenance(record));
-  if (!written.ok()) log("store", "maintenance times are not kept: {}", written.text());
+  if (!written.ok()) log("store", "cannot save the maintenance times: {}", written.text());
 }
 
 void Maintenance::stop() {
@@ -278,7 +278,7 @@ void Maintenance::settle(MaintenanceTask task, const Status& outcome, Nanos took
   const WallTime now = clock_.wall_now();
   const Status noted =
       change_record([task, now](MaintenanceRecord& record) { record[task]->last = now; });
-  if (!noted.ok()) log("store", "maintenance times are not kept: {}", noted.text());
+  if (!noted.ok()) log("store", "cannot save the maintenance times: {}", noted.text());
 }
 
 Status Maintenance::change_record(const std::function<void(MaintenanceRecord&)>& change) {

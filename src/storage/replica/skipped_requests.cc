@@ -70,7 +70,7 @@ Status SkippedRequests::leave_out(std::uint64_t index, command::Command& command
                           each->second, command.requests.size())};
     }
     command.requests[each->second - 1] = request_that_is_skipped();
-    log("store", "leaving out request {}.{}", index, each->second);
+    log("store", "skipping request {}.{}", index, each->second);
   }
   return {};
 }

@@ -344,14 +344,15 @@ void Store::query(execution::Query query, std::unique_ptr<execution::QuerySink> 
 }
 
 void Store::replace_damaged(std::vector<std::string> tables) {
-  log("store", "tables that differ from those of the other members: {}. The database is replaced",
+  log("store",
+      "tables that differ from those of the other members: {}. This node replaces its database",
       fmt::join(tables, ", "));
   damage_.found(std::move(tables), snapshotter_->counters().exchanged);
 }
 
 void Store::repair(Consensus& consensus) {
   if (damage_.is_over(snapshotter_->counters().exchanged)) {
-    log("store", "the database was replaced by that of the other members");
+    log("store", "this node replaced its database with that of the other members");
   } else if (!is_leader()) {
     consensus.request_snapshot();
   }

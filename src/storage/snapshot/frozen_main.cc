@@ -91,7 +91,8 @@ bool MainFileReaders::member_waits() const {
 
 void MainFileReaders::end_backup(const std::shared_ptr<FrozenBytes>& holder) {
   log("snapshot",
-      "ended a backup: others need the database file, and there is no disk space for a copy");
+      "canceled a backup: other operations need the database file, and there is no disk space for "
+      "a copy");
   holder->end({Code::kDiskFull, "the backup took too long, and there is no disk space for a copy"});
   hold_->release(holder);
 }
@@ -121,7 +122,8 @@ void MainFileReaders::end_copies_if_full() {
   if (copies_.empty()) return;
   const Result<std::uint64_t> free = deps_.files.free_bytes(deps_.scratch);
   if (!free.ok() || *free >= kFreeBesideCopies / 2) return;
-  log("snapshot", "ended {} backups: the disk is nearly full of their copies", copies_.size());
+  log("snapshot", "canceled {} backups: their copies of the database have nearly filled the disk",
+      copies_.size());
   for (const auto& each : std::exchange(copies_, {})) {
     const std::shared_ptr<FrozenBytes> bytes = each.lock();
     if (!bytes) continue;

@@ -150,7 +150,8 @@ Result<SnapshotRecord> recover_database(FileSystem& files, const DatabaseFiles& 
     if (Status status = slot.replace(encode_snapshot_record(*record)); !status.ok()) return status;
   }
   if (record->phase == SnapshotRecord::Phase::kReplace) {
-    log("snapshot", "replacing the database, as was decided at {}", record->index.to_string());
+    log("snapshot", "finishing the database replacement that was decided at index {}",
+        record->index.to_string());
     if (Status status = put_in_place(files, paths, record->replacement); !status.ok()) {
       return status;
     }

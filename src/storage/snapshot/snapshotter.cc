@@ -422,7 +422,8 @@ Status Snapshotter::move_all(const Applied& applied) {
 Status Snapshotter::give_up(const Status& why) {
   const bool full = why.code() == Code::kDiskFull;
   if (!full && why.code() != Code::kUnavailable) return why;
-  if (full && !std::exchange(disk_full_, true)) log("snapshot", "waiting for room: {}", why.text());
+  if (full && !std::exchange(disk_full_, true))
+    log("snapshot", "waiting for free disk space: {}", why.text());
   counters_.blocked++;
   if (full) {
     counters_.full_disks++;

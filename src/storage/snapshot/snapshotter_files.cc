@@ -151,9 +151,10 @@ Status Snapshotter::go_on_moving(const Applied& applied) {
 }
 
 Status Snapshotter::give_up_moving(const Status& why) {
-  warn("snapshot",
-       "cannot move to new database files: {}. {} grows until all programs that read {} have ended",
-       why.text(), paths_.wal(), paths_.main());
+  warn(
+      "snapshot",
+      "cannot move to new database files: {}. {} grows until all programs that read {} have exited",
+      why.text(), paths_.wal(), paths_.main());
   drop_copy();
   move_not_before_ = deps_.clock.now() + kMoveAgainAfter;
   return give_up(readers_in_the_way());

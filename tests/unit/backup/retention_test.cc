@@ -64,7 +64,7 @@ TEST_F(RetentionTest, AsksAndLogsOnceForABackupThatStays) {
   EXPECT_TRUE(store(2).ok());
   EXPECT_THAT(
       log_.lines(),
-      ElementsAre("the backup 20260101000000_db stays: it does not have the id of this cluster"));
+      ElementsAre("keeping the backup 20260101000000_db: it does not have the ID of this cluster"));
   storage_.asked.clear();
   EXPECT_TRUE(store(3).ok());
   EXPECT_THAT(storage_.asked, ElementsAre(of_day(3)));

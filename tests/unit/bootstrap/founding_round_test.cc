@@ -118,7 +118,7 @@ TEST_F(FoundingRoundTest, NodeOfEarlierReleasePreventsBootstrapWithBackup) {
   grant(round, 0);
   EXPECT_EQ(round.outcome(), FoundingRound::Ending::kDropped);
   EXPECT_EQ(round.why(),
-            "the node at host:3 does not agree: the request cannot be read; to begin with a "
+            "the node at host:3 does not agree: the request cannot be read; to bootstrap from a "
             "backup, all nodes must run this release");
 }
 
@@ -134,14 +134,14 @@ TEST_F(FoundingRoundTest, TooFewNodesWait) {
   const FoundingRound round = look(all_three);
   EXPECT_TRUE(round.calls().empty());
   EXPECT_EQ(round.outcome(), FoundingRound::Ending::kWaits);
-  EXPECT_EQ(round.why(), "2 of 3 nodes that it takes are there");
+  EXPECT_EQ(round.why(), "2 of 3 expected nodes are reachable");
   EXPECT_EQ(round.silent().at("host:3"), "connection refused");
 }
 
 TEST_F(FoundingRoundTest, MajorityOfJoinListMustAgree) {
   there_are(2, 2);
   EXPECT_EQ(look({"host:1", "host:2", "host:3", "host:4"}).why(),
-            "2 of 3 nodes that it takes are there");
+            "2 of 3 expected nodes are reachable");
   there_are(3, 2);
   FoundingRound round = look({"host:1", "host:2", "host:3", "host:4", "host:5"});
   grant(round, 1);
@@ -153,7 +153,7 @@ TEST_F(FoundingRoundTest, JoinListIncludesAddressesOfAllNodes) {
   there_are(3, 3);
   node(2).addresses = {"host:4", "host:5", "host:6"};
   node(3).addresses = {"host:7"};
-  EXPECT_EQ(look(all_three).why(), "3 of 4 nodes that it takes are there");
+  EXPECT_EQ(look(all_three).why(), "3 of 4 expected nodes are reachable");
   EXPECT_EQ(asked,
             (Addresses{"host:1", "host:2", "host:3", "host:4", "host:5", "host:6", "host:7"}));
 }
@@ -161,7 +161,7 @@ TEST_F(FoundingRoundTest, JoinListIncludesAddressesOfAllNodes) {
 TEST_F(FoundingRoundTest, ANodeAtSeveralAddressesCountsOnce) {
   there_are(2, 3);
   views["alias:1"] = node(1);
-  EXPECT_EQ(look({"host:1", "alias:1", "host:2"}).why(), "2 of 3 nodes that it takes are there");
+  EXPECT_EQ(look({"host:1", "alias:1", "host:2"}).why(), "2 of 3 expected nodes are reachable");
 }
 
 // A name with A and AAAA records, where one address family does not work.
@@ -191,10 +191,10 @@ TEST_F(FoundingRoundTest, ASilentNodeWithTwoFamiliesCountsOnceAndIsNotForgotten)
   // Two of three are a majority.
   EXPECT_TRUE(look(list).attempt());
   list.push_back("10.0.0.4:4002");
-  EXPECT_EQ(look(list).why(), "2 of 3 nodes that it takes are there");
+  EXPECT_EQ(look(list).why(), "2 of 3 expected nodes are reachable");
   // It answers at neither family, and the list has only its name.
   list.back() = "host:4";
-  EXPECT_EQ(look(list).why(), "2 of 3 nodes that it takes are there");
+  EXPECT_EQ(look(list).why(), "2 of 3 expected nodes are reachable");
 }
 
 TEST_F(FoundingRoundTest, OwnAddressMayBeMissingInList) {
@@ -215,7 +215,7 @@ TEST_F(FoundingRoundTest, NodeWithLowestIdProposesAndOthersWait) {
   const FoundingRound waits = look(all_three, 0, 2);
   EXPECT_TRUE(waits.calls().empty());
   EXPECT_TRUE(waits.waits_for_another());
-  EXPECT_EQ(waits.why(), "node n1 is to begin");
+  EXPECT_EQ(waits.why(), "node n1 is expected to start the bootstrap");
   EXPECT_FALSE(look(all_three, 2, 2).calls().empty());
   EXPECT_TRUE(look(all_three, 2, 3).calls().empty());
   EXPECT_FALSE(look(all_three, 4, 3).calls().empty());
@@ -242,14 +242,14 @@ TEST_F(FoundingRoundTest, ReadOnlyAndJoiningNodesDoNotCount) {
   grant(round, 1);
   EXPECT_EQ(round.calls().size(), 3u);
   node(3).wants_vote = false;
-  EXPECT_EQ(look({"host:1", "host:2", "host:3"}).why(), "2 of 3 nodes that it takes are there");
+  EXPECT_EQ(look({"host:1", "host:2", "host:3"}).why(), "2 of 3 expected nodes are reachable");
 }
 
 TEST_F(FoundingRoundTest, NodeWithOtherExpectedNumberIsReported) {
   there_are(3, 3);
   node(2).expect = 2;
   EXPECT_EQ(look(all_three).why(),
-            "2 of 3 nodes that it takes are there, node n2 expects 2 nodes and this one 3");
+            "2 of 3 expected nodes are reachable, node n2 expects 2 nodes and this one 3");
 }
 
 TEST_F(FoundingRoundTest, DuplicateNodeIdIsNotMemberTwice) {
@@ -260,7 +260,7 @@ TEST_F(FoundingRoundTest, DuplicateNodeIdIsNotMemberTwice) {
   node(3).identity.node_id = "n2";
   node(4).identity.node_id = "n2";
   EXPECT_EQ(look({"host:1", "host:2", "host:3", "host:4"}).why(),
-            "2 of 3 nodes that it takes are there");
+            "2 of 3 expected nodes are reachable");
 }
 
 TEST_F(FoundingRoundTest, BallotExceedsAllPromisedOnes) {
@@ -369,7 +369,7 @@ TEST_F(FoundingRoundTest, NodeWithVoteForOtherAttemptIsNotAsked) {
   ASSERT_TRUE(round.attempt());
   EXPECT_FALSE(round.attempt()->parties.contains(raft::RaftId(2)));
   node(3).attempt = node(2).attempt;
-  EXPECT_EQ(look(all, 2).why(), "other nodes are founding a cluster");
+  EXPECT_EQ(look(all, 2).why(), "other nodes are bootstrapping a cluster");
 }
 
 }  // namespace

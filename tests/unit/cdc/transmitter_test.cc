@@ -153,7 +153,7 @@ TEST_F(TransmitterTest, ComplainsOnceAMinuteWithoutThePassword) {
   CapturedLog log;
   run(125s);
   const std::string line =
-      "http://u:xxxxx@h/ has not accepted changes for a minute, they wait on the disk: HTTP "
+      "http://u:xxxxx@h/ has not accepted changes for a minute; they remain queued on disk: HTTP "
       "request failed with status 500";
   EXPECT_THAT(log.lines(), ElementsAre(line, line));
 }

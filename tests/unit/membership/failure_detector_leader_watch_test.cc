@@ -63,8 +63,8 @@ std::string why(const std::set<raft::RaftId>& reached, const std::string& addres
 }
 
 constexpr const char* kOut =
-    "; if they have one, this node was removed while it did not run, or another one has taken its "
-    "place: start it again with -join";
+    "; if they have one, this node was removed while it was down, or another node has replaced "
+    "it: start it again with -join";
 
 TEST(WhyNoLeader, NamesUnreachableVoters) {
   EXPECT_EQ(why({}), "no leader is known for 10s: 0 of 2 other voters can be reached");
@@ -77,10 +77,10 @@ TEST(WhyNoLeader, MentionsPossibleRemovalIfMajorityIsReachable) {
 }
 
 TEST(WhyNoLeader, ReadOnlyNodeReportsMissingMessages) {
-  EXPECT_EQ(
-      why({}, "there:3", kReader),
-      "no leader is known for 10s: no voter sends this node anything. None can reach it, or it "
-      "was removed while it did not run: then start it again with -join");
+  EXPECT_EQ(why({}, "there:3", kReader),
+            "no leader is known for 10s: no voter sends this node anything. Either no voter can "
+            "reach it, or it "
+            "was removed while it was down: in that case, start it again with -join");
 }
 
 TEST(WhyNoLeader, MentionsChangedAddress) {

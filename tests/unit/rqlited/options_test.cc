@@ -450,10 +450,11 @@ TEST(OptionsTest, AnAdvertisedAddressWithoutAHostIsTakenWithAWarning) {
   EXPECT_THAT(options({"/d"}).warnings(), IsEmpty());
   EXPECT_THAT(
       options({"-raft-addr=:4002", "-http-addr=:4001", "/d"}).warnings(),
-      ElementsAre("other nodes cannot reach this one at :4002, which has no host: set "
-                  "-raft-adv-addr",
-                  "clients that other nodes send to this one cannot reach it at :4001, which has "
-                  "no host: set -http-adv-addr"));
+      ElementsAre(
+          "other nodes cannot reach this one at :4002, which has no host: set "
+          "-raft-adv-addr",
+          "clients that other nodes redirect to this node cannot reach it at :4001, which has "
+          "no host: set -http-adv-addr"));
   EXPECT_THAT(options({"-raft-addr=:4002", "-raft-adv-addr=h:4002", "-http-addr=:4001",
                        "-http-adv-addr=h:4001", "/d"})
                   .warnings(),
