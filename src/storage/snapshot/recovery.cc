@@ -20,7 +20,7 @@ Status damaged(const std::string& what) {
 
 // A program may still have the shared memory open since a run of an earlier release. When it closes
 // the database, it would move that run's WAL into it. This makes it believe that there is nothing
-// to move; see amalgamation/CMakeLists.txt.
+// to move; see amalgamation/patches/.
 void disarm_other_programs(FileSystem& files, const DatabaseFiles& paths) {
   constexpr std::uint64_t kBackfilled = 96;  // SQLite's "WAL-mode File Format", 2.1
   const Result<std::unique_ptr<File>> shm = files.open(paths.shm(), FileSystem::Open::kExisting);

@@ -25,7 +25,7 @@ constexpr int kRegionBytes = 32768;
 constexpr std::uint32_t kFramesPerRegion = 4096;
 constexpr std::uint32_t kFramesOfHeader = 34;
 constexpr std::size_t kFrameCountAt = 16;
-// How many frames are in the main file; moved there by amalgamation/CMakeLists.txt.
+// How many frames are in the main file; moved there by amalgamation/patches/.
 constexpr std::size_t kCopiedCountAt = 132;
 
 std::atomic<std::uint64_t> next_branch{1};

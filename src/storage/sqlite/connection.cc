@@ -199,7 +199,7 @@ Connection::WalPosition Connection::wal_position() {
 }
 
 void Connection::let_others_leave_wal() {
-  // Words of the WAL's index: "WAL-mode File Format", 2.1, and amalgamation/CMakeLists.txt.
+  // Words of the WAL's index: "WAL-mode File Format", 2.1, and amalgamation/patches/.
   constexpr int kIndexBytes = 32768, kFrames = 4, kCopiedForOthers = 24, kCopied = 33;
   sqlite3_file* file = nullptr;
   sqlite3_file_control(database_, "main", SQLITE_FCNTL_FILE_POINTER, &file);

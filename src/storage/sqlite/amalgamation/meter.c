@@ -1,4 +1,4 @@
-// Counts what a request uses, inside of SQLite. meter.cmake puts the calls into SQLite's source, and
+// Counts what a request uses, inside of SQLite. The patches put the calls into SQLite's source, and
 // sqlite.c includes this file twice: before that source for the declarations, and after it.
 //
 // All members must stop a request at the same step. So a count depends only on the statement and on the
