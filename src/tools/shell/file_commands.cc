@@ -137,7 +137,7 @@ Result<bool> say_counts(Session& session, Bytes body) {
 
 Status boot_from(Session& session, const std::string& argument) {
   if (argument.empty()) return invalid("please specify an input file to boot with");
-  RETURN_IF_ERROR(session.check_outside_transaction());
+  RETURN_IF_ERROR(session.check_may_change_data());
   const std::string path = single_name(argument);
   const Result<InputFile> input = open_input(path);
   if (!input.ok() || input->start != kSqliteHeader) {
@@ -166,7 +166,7 @@ Status boot_from(Session& session, const std::string& argument) {
 
 Status restore_from(Session& session, const std::string& argument) {
   if (argument.empty()) return invalid("please specify an input file to restore from");
-  RETURN_IF_ERROR(session.check_outside_transaction());
+  RETURN_IF_ERROR(session.check_may_change_data());
   const std::string path = single_name(argument);
   const Result<InputFile> input = open_input(path);
   if (!input.ok()) return input.error();

@@ -188,7 +188,7 @@ std::string ImportArguments::to_go_on(std::uint64_t rows,
 Status import_file(Session& session, const std::string& argument) {
   Result<ImportArguments> arguments = ImportArguments::parse(argument);
   if (!arguments.ok()) return arguments.error();
-  RETURN_IF_ERROR(session.check_outside_transaction());
+  RETURN_IF_ERROR(session.check_may_change_data());
   const Result<bool> is_temporary = session.script().is_temporary(arguments->table);
   if (!is_temporary.ok()) return is_temporary.error();
   if (*is_temporary) {

@@ -95,7 +95,7 @@ bool Session::run_command(std::string_view line) {
           "kept between two requests. Only statements and .read may follow that one"));
       script_.stop();
     }
-    if (!script_.may_go_on(/*changes_data=*/command->copies_data)) return true;
+    if (!script_.may_go_on(/*changes_data=*/false)) return true;
   }
   const std::size_t blank = line.find(' ');
   const bool has_argument = blank != std::string_view::npos;
@@ -138,7 +138,8 @@ void Session::run_statements(std::string_view text, const ScriptRunner::Peek& pe
   }
 }
 
-Status Session::check_outside_transaction() {
+Status Session::check_may_change_data() {
+  if (!script_.may_go_on(/*changes_data=*/true)) return invalid("the command was not run");
   if (!script_.is_in_transaction()) return {};
   if (!place_.is_typed) script_.stop();
   return invalid("this command cannot be a part of a transaction: run it before or after");

@@ -46,8 +46,8 @@ class Session final : private ScriptRunner::Listener {
   ScriptRunner& script() { return script_; }
 
   // Call before a command that writes through other requests than those of statements. Fails, and
-  // stops the script, inside a transaction.
-  Status check_outside_transaction();
+  // stops the script, inside a transaction, or after a failure that the script must not pass.
+  Status check_may_change_data();
 
   // Writes what a command has to say. Says nothing if another host has answered, as scripts expect.
   void say(std::string_view text);
