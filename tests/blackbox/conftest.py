@@ -22,6 +22,25 @@ from storages import S3, Backups
 # test would inherit that.
 signal.signal(signal.SIGINT, signal.default_int_handler)
 
+# `scripts/test` leaves out tests that start a cluster, mount a disk, or need a browser, etcd or Go.
+SLOW_FIXTURES = {"make_member", "browser", "small_disk", "small_disks", "hanging_disk", "names",
+                 "backups", "s3"}
+SLOW_FILES = {"test_discovery.py", "test_otlp.py"}
+# Its scenarios for clusters.
+QUICK_FILES = {"test_cluster.py"}
+
+
+def pytest_configure(config):
+    config.addinivalue_line("markers", "slow: runs with `scripts/test all`, but not with `scripts/test`")
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_collection_modifyitems(items):
+    for item in items:
+        is_slow = item.path.name in SLOW_FILES or SLOW_FIXTURES & set(item.fixturenames)
+        if is_slow and item.path.name not in QUICK_FILES:
+            item.add_marker("slow")
+
 
 def empty_database():
     """Its file. SQLite writes none before there is something to write."""

@@ -12,7 +12,7 @@ import pytest
 
 from node import ROOT, run
 
-SOURCE = ROOT / "tests" / "fakes" / "extension.c"
+SOURCE = ROOT / "tests/unit/fakes/extension.c"
 
 
 @pytest.fixture(scope="session")
