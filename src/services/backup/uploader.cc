@@ -67,9 +67,7 @@ Claim Uploader::claim_of(const Version& version) {
 
 bool Uploader::is_of_copy(const Version& stored, const Claim& claim) {
   const std::uint64_t start = deps_.database.term_start();
-  if (stored.cluster != claim.cluster || stored.index <= start || sent_.contains(stored.index)) {
-    return false;
-  }
+  if (stored.cluster != claim.cluster || stored.index <= std::max(start, sent_)) return false;
   // It could also be that of the next leader.
   return deps_.database.confirm_leadership().ok() && deps_.database.term_start() == start;
 }
@@ -260,10 +258,8 @@ Status Uploader::store(const std::string& name, File& content, const Claim& clai
     if (!there.ok()) return there.error().with_context(kCannotSee);
     if (*there) RETURN_IF_ERROR(may_replace(**there, claim));
   }
-  sent_.insert(claim.changed);  // the storage may have it even if put() fails
-  RETURN_IF_ERROR(deps_.storage.put(name, content, {claim.changed, claim.cluster}, *there));
-  sent_ = {claim.changed};
-  return {};
+  sent_ = claim.changed;  // the storage may have it even if put() fails
+  return deps_.storage.put(name, content, {claim.changed, claim.cluster}, *there);
 }
 
 TimePoint next_check(TimePoint start, std::chrono::nanoseconds interval, TimePoint now) {

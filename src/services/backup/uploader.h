@@ -5,7 +5,6 @@
 #include <functional>
 #include <memory>
 #include <optional>
-#include <set>
 #include <string>
 #include <vector>
 
@@ -107,8 +106,8 @@ class Uploader {
   Result<std::optional<Stored>> last_backup();
   // Returns last_backup(), and notes it for the report, and in `claim` if it is a fork.
   Result<std::optional<Stored>> look(Claim& claim) EXCLUDES(mutex_);
-  // Only this leader can have made a backup with entries of its term. Any other one is from a copy
-  // of the cluster, even once this node has reached its index.
+  // Only this leader can have made a backup with entries of its term. A later one than its own is
+  // from a copy of the cluster, even once this node has reached its index.
   bool is_of_copy(const Version& stored, const Claim& claim);
   // Whether another node should have stored a newer backup than the known one by now.
   [[nodiscard]] bool expects_newer(const Version& version) const;
@@ -136,7 +135,7 @@ class Uploader {
   std::optional<Stored> newest_;  // of this cluster
   TimePoint next_look_{};
   std::vector<Version> forks_;
-  std::set<std::uint64_t> sent_;  // indexes of the last stored backup, and of later attempts
+  std::uint64_t sent_ = 0;  // the highest index that this node has tried to store
 
   mutable Mutex mutex_;
   UploadReport report_ GUARDED_BY(mutex_);

@@ -204,6 +204,16 @@ TEST_F(UploaderTest, OldDataNeverReplacesABackupWhoseIndexItReaches) {
   EXPECT_EQ(storage_.versions["db"], database_.now);
 }
 
+TEST_F(UploaderTest, OwnEarlierBackupIsNoForkAfterTheNewestIsDeleted) {
+  use({.place = DirectoryConfig{"/srv", "db"}, .interval = 1min, .timestamp = true});
+  database_.term_began = 2;
+  next();
+  next();
+  storage_.objects.erase(storage_.names().back());
+  next();
+  EXPECT_EQ(uploader_->report().uploads, 3u);
+}
+
 TEST_F(UploaderTest, BackupOfTheNextLeaderIsNoFork) {
   storage_.add("db", {20, "c"});
   database_.term_began = 5;
