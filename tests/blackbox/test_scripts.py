@@ -173,7 +173,9 @@ def test_stopped_script_runs_no_command(node, shell, tmp_path, command):
 
 
 @pytest.mark.parametrize("first", [
-    [".backup /nonexistent/copy"], [".dump"], [".save copy"], [".open scratch"],
+    [".backup /nonexistent/copy"], [".dump"], [".save copy"], [".open scratch"], [".back copy"],
+    [".bail yes"], [".read '|cat a.sql'"], [".once --bom copy.csv"],
+    ["CREATE TABLE copy AS SELECT * FROM child WHERE p REGEXP '1'"],
     ["BEGIN", "DROP TABLE copy", "CREATE TABLE copy AS SELECT * FROM child", "COMMIT"],
     ["BEGIN", "CREATE TABLE copy AS SELECT * FROM child", "SELECT 1", ".headers on", "DROP TABLE nil",
      "COMMIT"],
@@ -198,6 +200,20 @@ def test_comment_does_not_use_up_once(shell, tmp_path, comment, is_piped):
     (tmp_path / "script").write_text(script)
     shell.run(script if is_piped else f".read {tmp_path / 'script'}\n")
     assert (tmp_path / "out").read_text() == "1\n2\n"
+
+
+def test_hash_comment_costs_no_statement(node, shell):
+    done = shell.run("# try it\nBEGIN;\n# all of them\nDELETE FROM child;\nROLLBACK;\n", "--bail")
+    assert (done.returncode, children(node)) == (0, 2)
+
+
+@pytest.mark.parametrize("command, content", [(".restore", "DROP TABLE nil;\n"), (".read", ".exit 1\n")])
+@pytest.mark.parametrize("then", ["DELETE FROM child", ".backup {}", ".once {}"])
+def test_file_that_fails_stops_the_script(node, shell, tmp_path, command, content, then):
+    file = tmp_path / "file"
+    file.write_text(content)
+    assert shell.run(lines([f"{command} {file}", then.format(file)])).returncode == 1
+    assert (children(node), file.read_text()) == (2, content)
 
 
 def test_import_has_the_settings_of_its_script(node, shell, tmp_path):

@@ -61,6 +61,7 @@ class Download {
 
 // Writes the response to a GET of `url` to the file.
 Status download(Session& session, std::string url, const std::string& path) {
+  RETURN_IF_ERROR(session.check_may_write_file());
   Result<std::unique_ptr<Download>> file = Download::create(path);
   if (!file.ok()) return file.error();
   terminal::ProgressBar progress("receiving");

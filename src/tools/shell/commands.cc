@@ -11,13 +11,13 @@ namespace {
 
 constexpr std::array kCommands{
     Command{".backup", ".backup FILE", "Write the database to a SQLite file", back_up,
-            /*copies_data=*/true},
+            /*is_relied_on=*/true},
     Command{".bail", ".bail [on|off]", "Show or set whether a script stops at its first error",
-            show_or_set_bail},
+            show_or_set_bail, /*is_relied_on=*/true},
     Command{".blobarray", ".blobarray [on|off]", "Show or set output of BLOBs as byte arrays",
             show_or_set_blobarray},
     Command{".boot", ".boot FILE", "Boot a new node from a SQLite file", boot_from,
-            /*copies_data=*/true},
+            /*is_relied_on=*/true},
     Command{".changes", ".changes [on|off]", "Show or set output of the last insert ID",
             show_or_set_changes},
     Command{".consistency", ".consistency [none|weak|linearizable|strong]",
@@ -26,7 +26,7 @@ constexpr std::array kCommands{
     Command{".describe", ".describe [TABLE]",
             "List the columns of a table, or all tables and views", describe_table},
     Command{".dump", ".dump FILE [TABLE,TABLE...]", "Write the database, or tables, as SQL text",
-            dump_sql, /*copies_data=*/true},
+            dump_sql, /*is_relied_on=*/true},
     Command{".exit", ".exit", "Leave the shell", nullptr},
     Command{".expvar", ".expvar [KEY]", "Show the counters of the node", show_expvar},
     Command{".extensions", ".extensions", "List the loaded SQLite extensions", show_extensions},
@@ -39,7 +39,7 @@ constexpr std::array kCommands{
     Command{".import", ".import [OPTIONS] FILE TABLE",
             "Import a CSV file. Options: --dry-run, --separator X, --encoding NAME, --skip N, "
             "--header, --no-header, --columns A,B, --null TEXT, --decimal X, --dates ORDER",
-            import_file, /*copies_data=*/true},
+            import_file, /*is_relied_on=*/true},
     Command{".indexes", ".indexes [TABLE]", "Show the SQL of the indexes", show_indexes},
     Command{".leader", ".leader", "Show the leader of the cluster", show_leader},
     Command{".mode", ".mode [MODE]",
@@ -49,20 +49,22 @@ constexpr std::array kCommands{
     Command{".nodes", ".nodes [all]", "Show the voting nodes, or all nodes, of the cluster",
             show_nodes},
     Command{".nullvalue", ".nullvalue [TEXT]", "Show or set the text for NULL", show_or_set_null},
-    Command{".once", ".once FILE", "Write the next result to a file", set_output_once},
+    Command{".once", ".once FILE", "Write the next result to a file", set_output_once,
+            /*is_relied_on=*/true},
     Command{".output", ".output [FILE]", "Write results to a file, or to stdout if FILE is omitted",
-            set_output},
+            set_output, /*is_relied_on=*/true},
     Command{".pager", ".pager [on|off|COMMAND]",
             "Show or set the program for results that do not fit the screen", show_or_set_pager},
     Command{".queue", ".queue [SEQUENCE_NUMBER]",
             "Show the outcome of a queued write, or the state of the queue", show_queue},
     Command{".quit", ".quit", "Leave the shell", nullptr},
-    Command{".read", ".read FILE", "Run the statements in a file", read_statements},
+    Command{".read", ".read FILE", "Run the statements in a file", read_statements,
+            /*is_relied_on=*/true},
     Command{".ready", ".ready", "Show whether the node is ready", check_ready},
     Command{".reap", ".reap", "Remove snapshots that are no longer needed", reap_snapshots},
     Command{".remove", ".remove NODEID", "Remove a node from the cluster", remove_node},
     Command{".restore", ".restore FILE", "Replace the database with a SQLite file, or run SQL text",
-            restore_from, /*copies_data=*/true},
+            restore_from, /*is_relied_on=*/true},
     Command{".schema", ".schema [TABLE]", "Show the SQL of tables, indexes, views and triggers",
             show_schema},
     Command{".separator", ".separator [TEXT]",
@@ -90,8 +92,8 @@ constexpr std::array kCommands{
     Command{"\\d", "", "", describe_table},
     Command{"\\di", "", "", show_indexes},
     Command{"\\dt", "", "", show_tables},
-    Command{"\\i", "", "", read_statements},
-    Command{"\\o", "", "", set_output},
+    Command{"\\i", "", "", read_statements, /*is_relied_on=*/true},
+    Command{"\\o", "", "", set_output, /*is_relied_on=*/true},
     Command{"\\q", "", "", nullptr},
     Command{"\\timing", "", "", show_or_set_timer},
     Command{"\\x", "", "", toggle_lines},
@@ -99,7 +101,7 @@ constexpr std::array kCommands{
 
 // The first word of a line. People end commands with a `;`, too.
 std::string_view first_word(std::string_view line) {
-  const std::string_view word = line.substr(0, line.find(' '));
+  const std::string_view word = line.substr(0, line.find_first_of(" \t"));
   return word.size() < line.size() ? word : word.substr(0, word.find_last_not_of(';') + 1);
 }
 
@@ -120,12 +122,14 @@ bool is_command(std::string_view line) {
 }
 
 bool is_data_command_of_sqlite3(std::string_view line) {
-  // From sqlite3's manual. It also takes the beginning of a name.
-  constexpr std::array<std::string_view, 13> kNames{
-      ".archive", ".cd",        ".clone",   ".connection", ".dbconfig", ".excel", ".load",
-      ".open",    ".parameter", ".recover", ".save",       ".shell",    ".system"};
+  // From sqlite3's manual.
+  constexpr auto kNames = std::to_array<std::string_view>(
+      {".archive",  ".backup",  ".bail",   ".cd",        ".clone",  ".connection",
+       ".dbconfig", ".dump",    ".excel",  ".exit",      ".import", ".load",
+       ".once",     ".open",    ".output", ".parameter", ".quit",   ".read",
+       ".recover",  ".restore", ".save",   ".shell",     ".system"});
   const std::string word = to_lower(first_word(line));
-  return word.size() > 2 &&
+  return word.size() > 1 &&
          std::ranges::any_of(kNames, [&](std::string_view each) { return each.starts_with(word); });
 }
 

@@ -18,7 +18,7 @@ struct Command {
   // `argument` is everything after the blank that follows the name. The session writes an error.
   // Null: leaves the shell.
   Status (*run)(Session& session, const std::string& argument);
-  bool copies_data = false;  // the rest of a script may rely on the copy
+  bool is_relied_on = false;  // later statements may destroy rows if it fails
 };
 
 // All commands, ordered by name.
@@ -28,8 +28,10 @@ std::span<const Command> commands();
 const Command* find_command(std::string_view line);
 // Whether the line is a command, perhaps an unknown one, and not SQL.
 bool is_command(std::string_view line);
-// Whether it is a command that only sqlite3 has, and that copies data or changes what later
-// statements work on.
+// Whether sqlite3 would skip this line between two statements.
+inline bool is_hash_comment(std::string_view line) { return line.starts_with('#'); }
+// Whether sqlite3, which also takes the beginning of a name, would run it as a command on which
+// later statements may rely.
 bool is_data_command_of_sqlite3(std::string_view line);
 // The error for an unknown command, with the nearest known one.
 Status unknown_command(std::string_view line);

@@ -124,6 +124,7 @@ Result<bool> say_counts(Session& session, Bytes body) {
   for (const output::SqlResult& result : parsed->results) {
     if (!result.error.empty()) {
       session.set_failed();
+      session.fail_script();
       session.say("Error: " + result.error + "\n");
       return false;
     }

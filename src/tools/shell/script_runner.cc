@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 #include "common/base/text.h"
@@ -28,6 +29,15 @@ constexpr const char* kRolledBack = "the transaction was rolled back";
 constexpr const char* kReliedOn = "later statements may rely on what has failed";
 constexpr const char* kTooMuchTemporaryData =
     "the temporary tables are too large to be kept between two requests";
+
+// Whether the program sqlite3, which has more extensions, might not have had this error.
+bool differs_in_sqlite3(const output::SqlResult& result) {
+  constexpr auto kMissing =
+      std::to_array<std::string_view>({"no such function", "no such module", "no such collation",
+                                       "no such table: generate_series"});
+  return sqlite::is_server_error(result.code) ||
+         std::ranges::any_of(kMissing, [&](auto each) { return result.error.starts_with(each); });
+}
 
 bool has_error(const output::SqlResult& result) { return !result.error.empty(); }
 
@@ -228,7 +238,7 @@ std::size_t ScriptRunner::show(const std::vector<output::SqlResult>& results, st
       listener_.on_result(result, statement.place);
     }
     if (!has_error(result)) continue;
-    if (sqlite::is_server_error(result.code)) note_failure(statement.sql, statement.place);
+    if (differs_in_sqlite3(result)) note_failure(statement.sql, statement.place);
     if (statement.is_in_transaction) note_rollback(unit_begin, i, unit_end);
     if (statement.is_in_transaction || !goes_on_after_errors) return unit_end;
   }
@@ -344,8 +354,7 @@ void ScriptRunner::run_in_transaction(const Statement& statement) {
     const output::SqlResult& result = response->results[i];
     has_failed = has_failed || has_error(result);
     listener_.on_result(result, statement.place);
-    if (has_error(result) && sqlite::is_server_error(result.code))
-      note_failure(sql, statement.place);
+    if (has_error(result) && differs_in_sqlite3(result)) note_failure(sql, statement.place);
   }
   if (is_whole_error) {
     listener_.on_error(response.ok() ? invalid(response->error) : response.error(),

@@ -57,6 +57,7 @@ bool Session::run(std::string_view text, const Place& place, const ScriptRunner:
 }
 
 bool Session::run_part(std::string_view text, const Place& place, const ScriptRunner::Peek& peek) {
+  if (is_hash_comment(text)) return true;
   const Place outer = std::exchange(place_, place);
   bool goes_on = true;
   if (is_command(trimmed(text))) {
@@ -76,17 +77,23 @@ bool Session::run_part(std::string_view text, const Place& place, const ScriptRu
 }
 
 bool Session::run_command(std::string_view line) {
-  const auto fail_script = [this] {
-    script_.catch_up();  // what waits came before the failure
-    script_.fail_script(place_, ScriptRunner::Stop::kBeforeNextChange);
-  };
   const Command* const command = find_command(line);
   if (command == nullptr) {
     report(unknown_command(line));
     if (is_data_command_of_sqlite3(line)) fail_script();
     return true;
   }
-  if (command->run == nullptr) return false;
+  const std::size_t blank = line.find_first_of(" \t");
+  const std::string argument(blank == std::string_view::npos ? "" : line.substr(blank + 1));
+  if (command->run == nullptr) {
+    // As in sqlite3, a file reports a failure with `.exit 1`.
+    if (files_open_ > 0 && to_number(trimmed(argument)).value_or(0) != 0) {
+      script_.catch_up();
+      report(invalid("the script stops here: " + std::string(line)));
+      script_.stop();
+    }
+    return false;
+  }
   if (command->run != read_statements) {
     script_.catch_up();
     if (script_.waits_for_end()) {
@@ -97,13 +104,15 @@ bool Session::run_command(std::string_view line) {
     }
     if (!script_.may_go_on(/*changes_data=*/false)) return true;
   }
-  const std::size_t blank = line.find(' ');
-  const bool has_argument = blank != std::string_view::npos;
-  const Status status =
-      command->run(*this, std::string(has_argument ? line.substr(blank + 1) : ""));
+  const Status status = command->run(*this, argument);
   report(status);
-  if (!status.ok() && command->copies_data) fail_script();
+  if (!status.ok() && command->is_relied_on) fail_script();
   return true;
+}
+
+void Session::fail_script() {
+  script_.catch_up();  // what waits came before the failure
+  script_.fail_script(place_, ScriptRunner::Stop::kBeforeNextChange);
 }
 
 void Session::run_statements(std::string_view text, const ScriptRunner::Peek& peek) {
@@ -138,8 +147,12 @@ void Session::run_statements(std::string_view text, const ScriptRunner::Peek& pe
   }
 }
 
+Status Session::check_may_write_file() {
+  return script_.may_go_on(/*changes_data=*/true) ? Status() : invalid("the command was not run");
+}
+
 Status Session::check_may_change_data() {
-  if (!script_.may_go_on(/*changes_data=*/true)) return invalid("the command was not run");
+  RETURN_IF_ERROR(check_may_write_file());
   if (!script_.is_in_transaction()) return {};
   if (!place_.is_typed) script_.stop();
   return invalid("this command cannot be a part of a transaction: run it before or after");

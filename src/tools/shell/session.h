@@ -48,6 +48,10 @@ class Session final : private ScriptRunner::Listener {
   // Call before a command that writes through other requests than those of statements. Fails, and
   // stops the script, inside a transaction, or after a failure that the script must not pass.
   Status check_may_change_data();
+  // The same for a command that overwrites a file, which may be inside a transaction.
+  Status check_may_write_file();
+  // The current command has failed, so a script stops before its next change.
+  void fail_script();
 
   // Writes what a command has to say. Says nothing if another host has answered, as scripts expect.
   void say(std::string_view text);

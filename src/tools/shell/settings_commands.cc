@@ -128,7 +128,11 @@ Status show_or_set_pager(Session& session, const std::string& argument) {
 Status set_output(Session& session, const std::string& argument) {
   const std::string file = single_name(argument);
   const bool is_file = !file.empty() && file != "stdout";
+  if (file.starts_with('|') || file.starts_with("--")) {
+    return invalid("options and pipes are not supported here. For such a file name, begin with ./");
+  }
   if (is_file) {
+    RETURN_IF_ERROR(session.check_may_write_file());
     RETURN_IF_ERROR(session.console().turn_results_to(file));
   } else {
     session.console().turn_results_back();

@@ -55,6 +55,7 @@ Result<ScriptReader::End> ScriptReader::read_piece() {
   if (!has_line.ok()) return has_line.error();
   if (!*has_line) return End::kLine;
   Piece& piece = ready_.emplace_back(Piece{take_line(), lines_taken_});
+  if (is_hash_comment(piece.text)) return End::kNoStatement;
   if (is_command(trimmed(piece.text))) return End::kLine;
   Grammar statement;
   statement.add(piece.text);
@@ -156,7 +157,8 @@ bool TypedStatement::add(std::string_view line, bool is_followed) {
   } else {
     text_.append("\n").append(line);
   }
-  if (is_command(words) && (is_first || (grammar_.is_empty() && !grammar_.is_inside()))) {
+  if ((is_command(words) || is_hash_comment(line)) &&
+      (is_first || (grammar_.is_empty() && !grammar_.is_inside()))) {
     return !is_followed;
   }
   grammar_.add(line);
