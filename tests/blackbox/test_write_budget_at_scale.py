@@ -12,10 +12,13 @@ pytestmark = pytest.mark.skipif(not os.environ.get("RQLITE_AT_SCALE"), reason="R
 NUMBERS = "WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n)"
 # Each write with the limits that may end it.
 WRITES = {
-    "endless": (f"INSERT INTO t(v) {NUMBERS} SELECT i FROM n WHERE i < 0", ["-write-timeout", "took too long"]),
+    "endless": (f"INSERT INTO t(v) {NUMBERS} SELECT i FROM n WHERE i < 0",
+                ["-write-timeout", "took too long"]),
     "huge value": ("INSERT INTO t(v) VALUES(randomblob(900000000))", ["the memory sets a limit"]),
     "growing value": (f"INSERT INTO t(v) {NUMBERS} SELECT group_concat(hex(zeroblob(9000))) FROM n",
                       ["the memory sets a limit", "out of memory"]),
+    "JSONB": (f"INSERT INTO t(v) {NUMBERS} SELECT jsonb_group_array(printf('%2000d', i)) FROM n",
+              ["out of memory"]),
     "rows": (f"INSERT INTO t(v) {NUMBERS} SELECT zeroblob(9000) FROM n", ["of disk space", "at most"]),
     "sorter": (f"INSERT INTO t(v) {NUMBERS} SELECT zeroblob(9000) FROM n ORDER BY -i",
                ["of disk space", "at most"]),
@@ -61,6 +64,16 @@ def test_write_beyond_a_limit_names_it_and_the_cluster_goes_on(small_trio, way):
     small_trio.leader(within=120).new_client(300).must([INSERT, -1])
     small_trio.wait_until_equal()
     assert [member.rows() for member in small_trio] == [len(WRITES) + 1] * 3
+
+
+def test_results_without_memory_for_their_text_end_no_node(make_node):
+    node = make_node()
+    node.wrapper = ["prlimit", f"--data={1 << 30}"]
+    node.start()
+    node.client.must(TABLE, "CREATE TABLE wide(customer_identifier, created_at_timestamp, is_deleted_flag)",
+                     f"INSERT INTO wide {NUMBERS} SELECT 1, NULL, 0 FROM n LIMIT 1950")
+    assert "error" in node.client.request([[INSERT, 1], "SELECT * FROM wide a, wide b"], "associative").json
+    assert node.client.value("SELECT count(*) FROM t") == 1
 
 
 @pytest.mark.parametrize("rows, value, write", [

@@ -4,11 +4,13 @@
 
 #include <algorithm>
 #include <atomic>
+#include <new>
 #include <optional>
 #include <utility>
 
 #include "common/base/file_system.h"
 #include "common/base/json_text.h"
+#include "common/base/log.h"
 
 namespace rqlite::http {
 namespace {
@@ -147,7 +149,7 @@ results::ResultsJson::Text format_within(std::uint64_t bytes_max, results::Resul
                                          results::ResultsJson::Envelope envelope) {
   // A text that grows has two buffers for a moment, the new one twice as large as the old.
   const std::size_t text_max = (bytes_max - std::min(bytes_max, bytes_of(result))) / 3;
-  {
+  try {
     results::ResultFormat compact = format;
     compact.pretty = false;
     results::ResultsJson json(compact);
@@ -160,6 +162,9 @@ results::ResultsJson::Text format_within(std::uint64_t bytes_max, results::Resul
         return {*std::move(indented), std::move(text.impossible)};
       }
     }
+  } catch (const std::bad_alloc&) {
+    // Only this response fails: nothing else is half done.
+    log("http", "there is no memory for the text of a write's results");
   }
   envelope.error = why_no_results(result);
   return results::ResultsJson(format).finish(envelope);

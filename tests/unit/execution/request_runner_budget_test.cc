@@ -385,6 +385,16 @@ TEST_P(BudgetTest, ValuesAreBoundedOneByOneAndTogether) {
   }
 }
 
+TEST_P(BudgetTest, TermsOfAFullTextDocumentAreBounded) {
+  prepare({"CREATE VIRTUAL TABLE f4 USING fts4(a)", "CREATE VIRTUAL TABLE f5 USING fts5(a)"});
+  for (const std::string table : {"f4", "f5"}) {
+    const std::string insert =
+        "INSERT INTO " + table + " SELECT group_concat(i, ' ') FROM (SELECT i FROM n LIMIT ";
+    EXPECT_EQ(error_of(insert + "100000)", {.memory_bytes = 2'000'000}), kOutOfMemory) << table;
+    EXPECT_EQ(error_of(insert + "1000)", {.memory_bytes = 2'000'000}), "") << table;
+  }
+}
+
 TEST_P(BudgetTest, RowsOfAllStatementsOfARequestAreBounded) {
   const std::string read = "SELECT randomblob(400000)";
   EXPECT_THAT(errors({{.sql = {read, read, read}, .unified = true}}),

@@ -45,6 +45,8 @@ static int more_work(void);
 static int bytes_differ(const unsigned char *, const unsigned char *, int count);
 static void end_free_steps(struct Vdbe *);
 static int may_expand(const struct sqlite3_value *);
+static int may_hold(struct sqlite3 *, int64_t bytes);
+static int is_stopped(const struct sqlite3 *);
 static int fail_like_allocation(struct sqlite3_value *);
 static void charge_conversion(const struct sqlite3_value *);
 static void release_values(struct VdbeFrame *);
@@ -124,6 +126,15 @@ static int may_expand(const Mem *zeroblob) {
   return 0;
 }
 
+// Called by a module before it adds to the `bytes` that it holds outside of registers.
+static int may_hold(sqlite3 *db, int64_t bytes) {
+  if (!counts(db) || !limits_memory(db) || bytes <= db->meter.memory_bytes_max) return 1;
+  stop_meter(&db->meter, kRqliteMeterMemory);
+  return 0;
+}
+
+static int is_stopped(const sqlite3 *db) { return counts(db) && db->meter.stop != kRqliteMeterRuns; }
+
 // SQLite's functions expect just this state after a value got no memory.
 static int fail_like_allocation(Mem *value) {
   sqlite3VdbeMemSetNull(value);
@@ -164,7 +175,8 @@ static int64_t memory_of_register(const Mem *value) {
   if ((value->flags & MEM_Agg) != 0) {
     void (*const step)(sqlite3_context *, int, sqlite3_value **) = value->u.pDef->xSFunc;
     if (step == groupConcatStep) return ((const GroupConcatCtx *)value->z)->str.nChar;
-    if (step == jsonArrayStep || step == jsonObjectStep) return ((const JsonString *)value->z)->nUsed;
+    // At the end, the text may be translated to JSONB.
+    if (step == jsonArrayStep || step == jsonObjectStep) return 2 * ((const JsonString *)value->z)->nUsed;
     const Mem *kept = 0;
     if (step == minmaxStep) kept = (const Mem *)value->z;
     if (step == last_valueStepFunc) kept = ((const struct LastValueCtx *)value->z)->pVal;
