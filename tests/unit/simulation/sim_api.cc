@@ -130,7 +130,10 @@ void SimApi::forward(Bytes request, requests::Requests::Then then) {
       std::make_unique<Write>(*this, std::move(request), std::move(then)));
 }
 
-std::optional<replica::Leader> SimApi::leader() { return node_.database().view().leader(); }
+std::optional<replica::Leader> SimApi::leader() {
+  // After close(), requests end while the database is being destroyed.
+  return queue_ ? node_.database().view().leader() : std::nullopt;
+}
 
 bool SimApi::later(Nanos delay, std::function<void()> work) {
   if (!node_.runs()) return false;
