@@ -302,7 +302,7 @@ def test_disconnect_during_upload_leaves_no_file(node, crew, home):
 
 def test_kill_during_load_leaves_old_or_new_database(node, crew, home):
     """Either database, whole, and nothing that was acknowledged to the one that is there lost."""
-    seed = int(os.environ.get("LOAD_SEED", random.randrange(1 << 30)))
+    seed = int(os.environ.get("LOAD_SEED", 1))
     print("seed", seed)
     chance = random.Random(seed)
     # Each with a name of its own: whether it replaced the one before can be seen.

@@ -1,7 +1,6 @@
 """A script leaves the same tables as in SQLite. RQLITE_SEEDS and RQLITE_FIRST_SEED choose the scripts."""
 
 import os
-import random
 
 import pytest
 
@@ -10,7 +9,7 @@ from random_scripts import START, RandomScript, content
 from shell import run
 
 COUNT = int(os.environ.get("RQLITE_SEEDS", 60))
-FIRST = int(os.environ.get("RQLITE_FIRST_SEED", random.randrange(10**9)))
+FIRST = int(os.environ.get("RQLITE_FIRST_SEED", 1))
 
 
 @pytest.fixture

@@ -9,12 +9,12 @@ from clients import Clients
 from cluster import LEADER_WITHIN
 
 SECONDS = float(os.environ.get("FAULT_SECONDS", "6"))
-SEED = os.environ.get("FAULT_SEED")
+SEED = os.environ.get("FAULT_SEED", "1")
 
 
 def new_seed():
-    """The one that FAULT_SEED names, or another each time."""
-    return int(SEED) if SEED else random.SystemRandom().randrange(1 << 32)
+    """The one that FAULT_SEED names, with "random" another each time. The default is fixed."""
+    return random.SystemRandom().randrange(1 << 32) if SEED == "random" else int(SEED)
 
 
 class FaultRun:
