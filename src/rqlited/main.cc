@@ -97,6 +97,7 @@ void say_hello(const std::vector<std::string>& arguments, const CommandLine& lin
       kVersion, sqlite_version(), kCommit, compiler(), compiler());
   log("rqlited", "c++20, target architecture is {}, operating system target is linux",
       architecture());
+  log("rqlited", "this is rqlite++ {}", kRelease);
   std::string command;
   for (const std::string& argument : arguments) command += (command.empty() ? "" : " ") + argument;
   log("rqlited", "launch command: {}", command);

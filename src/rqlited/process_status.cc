@@ -190,6 +190,7 @@ ProcessStatus::ProcessStatus(const Clock& clock)
 void ProcessStatus::add_to(JsonTree& tree) const {
   JsonTree& build = tree["build"];
   build["version"] = JsonTree::text(kVersion);
+  build["release"] = JsonTree::text(kRelease);
   build["commit"] = JsonTree::text(kCommit);
   build["build_time"] = JsonTree::text("unknown");  // builds are reproducible
   build["compiler_command"] = JsonTree::text(compiler());

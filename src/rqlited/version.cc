@@ -8,6 +8,7 @@
 namespace rqlite::rqlited {
 
 const char* const kVersion = RQLITE_VERSION;
+const char* const kRelease = RQLITE_RELEASE;
 const char* const kCommit = RQLITE_COMMIT;
 
 std::string sqlite_version() { return sqlite::library_version(); }

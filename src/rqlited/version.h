@@ -4,8 +4,9 @@
 
 namespace rqlite::rqlited {
 
-// Set by the build with -DRQLITE_VERSION and -DRQLITE_COMMIT; "10" and "unknown" by default.
-extern const char* const kVersion;
+// From cmake/version.cmake.
+extern const char* const kVersion;  // that of rqlite, which clients check
+extern const char* const kRelease;  // our own
 extern const char* const kCommit;
 
 // "rqlited <version> <os> <architecture> <runtime> sqlite<version> (commit …, compiler …)".

@@ -94,7 +94,7 @@ def test_status_can_be_indented(client):
 def test_status_has_all_expected_keys(start_node):
     node = start_node()
     status = node.client.status()
-    assert set(status["build"]) == {"build_time", "commit", "compiler_command",
+    assert set(status["build"]) == {"build_time", "commit", "release", "compiler_command",
                                     "compiler_toolchain", "version"}
     assert set(status["os"]) == {"executable", "hostname", "page_size", "pid", "ppid"}
     assert set(status["runtime"]) == {"GOARCH", "GOMAXPROCS", "GOOS", "kubernetes_hint", "num_cpu",

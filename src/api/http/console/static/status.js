@@ -125,6 +125,7 @@ function showFigures() {
   const figures = {
     "Raft state": state, "Leader": store.leader?.addr || "none",
     "Version": build.version,
+    "Release": build.release,
     "Uptime": duration(Date.parse(node.current_time) - Date.parse(node.start_time)),
     "Data directory": store.dir_size_friendly, "API address": cluster.api_addr,
     "Raft address": store.addr, "Nodes": health(), "Last backup": lastBackup(nodeStatus),
