@@ -1,6 +1,7 @@
 """Budgets at full size. These take minutes and 20 GB of disk, so they run only with RQLITE_AT_SCALE=1."""
 
 import os
+import re
 
 import pytest
 
@@ -10,19 +11,16 @@ from members import CALM, INSERT, TABLE
 pytestmark = pytest.mark.skipif(not os.environ.get("RQLITE_AT_SCALE"), reason="RQLITE_AT_SCALE is not set")
 
 NUMBERS = "WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n)"
-# Each write with the limits that may end it.
 WRITES = {
-    "endless": (f"INSERT INTO t(v) {NUMBERS} SELECT i FROM n WHERE i < 0",
-                ["-write-timeout", "took too long"]),
-    "huge value": ("INSERT INTO t(v) VALUES(randomblob(900000000))", ["the memory sets a limit"]),
-    "growing value": (f"INSERT INTO t(v) {NUMBERS} SELECT group_concat(hex(zeroblob(9000))) FROM n",
-                      ["the memory sets a limit", "out of memory"]),
-    "JSONB": (f"INSERT INTO t(v) {NUMBERS} SELECT jsonb_group_array(printf('%2000d', i)) FROM n",
-              ["out of memory"]),
-    "rows": (f"INSERT INTO t(v) {NUMBERS} SELECT zeroblob(9000) FROM n", ["of disk space", "at most"]),
-    "sorter": (f"INSERT INTO t(v) {NUMBERS} SELECT zeroblob(9000) FROM n ORDER BY -i",
-               ["of disk space", "at most"]),
+    "endless": f"INSERT INTO t(v) {NUMBERS} SELECT i FROM n WHERE i < 0",
+    "huge value": "INSERT INTO t(v) VALUES(randomblob(900000000))",
+    "growing value": f"INSERT INTO t(v) {NUMBERS} SELECT group_concat(printf('%90000d', i)) FROM n",
+    "JSONB": f"INSERT INTO t(v) {NUMBERS} SELECT jsonb_group_array(printf('%2000d', i)) FROM n",
+    "rows": f"INSERT INTO t(v) {NUMBERS} SELECT zeroblob(9000) FROM n",
+    "sorter": f"INSERT INTO t(v) {NUMBERS} SELECT zeroblob(9000) FROM n ORDER BY -i",
 }
+# Which limit comes first depends on the machine.
+NAMES_A_LIMIT = re.compile(r'"error":"[^"]*(limit of \d|limit is \d|-request-memory)')
 WAYS = {
     "plain": lambda client, sql: client.execute([sql]),
     "atomic": lambda client, sql: client.execute([sql], "transaction"),
@@ -51,11 +49,11 @@ def small_trio(make_member, home):
 
 @pytest.mark.parametrize("way", WAYS)
 def test_write_beyond_a_limit_names_it_and_the_cluster_goes_on(small_trio, way):
-    for number, (name, (sql, limits)) in enumerate(WRITES.items()):
+    for number, (name, sql) in enumerate(WRITES.items()):
         client = small_trio[number % 2].new_client(300)
         text = WAYS[way](client, sql).text
         print(name, text)
-        assert "error" in text and any(limit in text for limit in limits), name
+        assert NAMES_A_LIMIT.search(text), name
         client.must([INSERT, number])
     for member in small_trio:
         member.kill()
