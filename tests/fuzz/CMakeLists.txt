@@ -4,6 +4,11 @@ function(rqlite_fuzzer name)
   target_link_libraries(${name}_fuzz PRIVATE ${ARGN})
   target_link_options(${name}_fuzz PRIVATE -fsanitize=fuzzer)
   add_dependencies(fuzzers ${name}_fuzz)
+  # Beside the unit tests, it runs each input of its corpus once.
+  if(RQLITE_TESTS)
+    add_test(NAME ${name}_fuzz COMMAND ${name}_fuzz -runs=0 ${CMAKE_CURRENT_SOURCE_DIR}/corpus/${name})
+    add_dependencies(unit_tests ${name}_fuzz)
+  endif()
 endfunction()
 
 add_custom_target(fuzzers)

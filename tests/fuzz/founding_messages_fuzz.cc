@@ -7,7 +7,7 @@
 #include "common/base/check.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
-  using namespace rqlite::membership;
+  using namespace rqlite::bootstrap;
   if (size == 0) return 0;
   const std::string_view bytes(reinterpret_cast<const char*>(data) + 1, size - 1);
   // What is understood survives being written and read.
