@@ -248,13 +248,13 @@ void AutoRestore::loaded(replica::Store& store, const Status& status) {
   pause_after_failure_ = std::min(2 * pause_after_failure_, kRestorePauseMax);
 }
 
-void AutoRestore::add_to(http::CounterMaps& maps) const {
-  http::put(maps["downloader"], {{"num_downloads_ok", downloads_.done},
-                                 {"num_downloads_fail", downloads_.failed},
-                                 {"download_bytes", downloads_.bytes}});
-  http::put(maps["store"], {{"num_auto_restores", restores_},
-                            {"num_auto_restores_failed", failed_restores_},
-                            {"num_auto_restores_skipped", skipped_restores_}});
+void AutoRestore::add_to(monitoring::CounterMaps& maps) const {
+  monitoring::put(maps["downloader"], {{"num_downloads_ok", downloads_.done},
+                                       {"num_downloads_fail", downloads_.failed},
+                                       {"download_bytes", downloads_.bytes}});
+  monitoring::put(maps["store"], {{"num_auto_restores", restores_},
+                                  {"num_auto_restores_failed", failed_restores_},
+                                  {"num_auto_restores_skipped", skipped_restores_}});
 }
 
 }  // namespace rqlite::rqlited

@@ -7,7 +7,7 @@
 #include <optional>
 #include <string>
 
-#include "api/http/metrics.h"
+#include "api/monitoring/writers.h"
 #include "common/base/clock.h"
 #include "common/base/pause.h"
 #include "common/base/status.h"
@@ -59,7 +59,7 @@ class AutoRestore {
            const std::function<bool()>& stop_is_wanted);
 
   // For /debug/vars.
-  void add_to(http::CounterMaps& maps) const;
+  void add_to(monitoring::CounterMaps& maps) const;
 
  private:
   [[nodiscard]] std::string file() const { return paths_.restore() + "/backup.sqlite"; }

@@ -77,34 +77,32 @@ void AutomaticBackups::add_to(json::JsonTree& tree) const {
   }
 }
 
-void AutomaticBackups::add_to(http::MetricsText& text) const {
+void AutomaticBackups::add_to(monitoring::MetricsText& text) const {
   const auto running = service();
   if (!running) return;
   const backup::UploadReport report = running->report();
   text.counter("rqlite_backups_total", "Automatic backups that this node uploaded.",
-               http::metric_value(report.uploads));
+               report.uploads);
   text.counter("rqlite_backup_failures_total", "Failed automatic backup attempts.",
-               http::metric_value(report.failed_copies + report.failed_uploads));
+               report.failed_copies + report.failed_uploads);
   text.gauge("rqlite_backup_failing",
              "1 if this node is the leader and its last automatic backup attempt failed.",
              report.is_failing ? 1 : 0);
   text.gauge("rqlite_backup_last_timestamp_seconds",
              "Unix time of the last automatic backup since this node started; 0 if there is none.",
-             http::metric_value(report.last_at.time_since_epoch()));
+             report.last_at.time_since_epoch());
   text.gauge("rqlite_backup_newest_timestamp_seconds",
              "Unix time of the cluster's newest stored backup; 0 if none is known.",
-             http::metric_value(report.newest_at.value_or(WallTime()).time_since_epoch()));
+             report.newest_at.value_or(WallTime()).time_since_epoch());
   const Nanos incomplete_for =
       report.complete_at ? clock_.wall_now() - *report.complete_at : Nanos::zero();
   const Nanos interval = running->config().interval;
   text.gauge("rqlite_backup_overdue_seconds",
              "Time by which the next automatic backup is overdue, on the leader.",
-             http::metric_value(std::max(incomplete_for, interval) - interval));
-  text.gauge("rqlite_backup_last_bytes", "Size of the last automatic backup.",
-             http::metric_value(report.last_bytes));
+             std::max(incomplete_for, interval) - interval);
+  text.gauge("rqlite_backup_last_bytes", "Size of the last automatic backup.", report.last_bytes);
   text.gauge("rqlite_backup_last_seconds",
-             "Time that the upload of the last automatic backup took.",
-             http::metric_value(report.last_took));
+             "Time that the upload of the last automatic backup took.", report.last_took);
   const auto verification = running->verification();
   text.gauge(
       "rqlite_backup_unusable",
@@ -112,20 +110,20 @@ void AutomaticBackups::add_to(http::MetricsText& text) const {
       verification && !verification->outcome.ok() ? 1 : 0);
 }
 
-void AutomaticBackups::add_to(http::CounterMaps& maps) const {
+void AutomaticBackups::add_to(monitoring::CounterMaps& maps) const {
   const auto running = service();
   if (!running) return;
   const backup::UploadReport report = running->report();
-  http::put(maps["uploader"], {{"num_uploads_ok", report.uploads},
-                               {"num_uploads_fail", report.failed_uploads},
-                               {"num_uploads_skipped", report.skipped},
-                               {"num_uploads_skipped_id", report.skipped_there},
-                               {"num_sum_get_fail", report.unknown_there},
-                               {"total_upload_bytes", report.bytes},
-                               {"last_upload_bytes", report.last_bytes}});
-  http::put(maps["store"], {{"num_provider_checks", report.checks},
-                            {"num_provider_provides", report.copies},
-                            {"num_provider_provides_fail", report.failed_copies}});
+  monitoring::put(maps["uploader"], {{"num_uploads_ok", report.uploads},
+                                     {"num_uploads_fail", report.failed_uploads},
+                                     {"num_uploads_skipped", report.skipped},
+                                     {"num_uploads_skipped_id", report.skipped_there},
+                                     {"num_sum_get_fail", report.unknown_there},
+                                     {"total_upload_bytes", report.bytes},
+                                     {"last_upload_bytes", report.last_bytes}});
+  monitoring::put(maps["store"], {{"num_provider_checks", report.checks},
+                                  {"num_provider_provides", report.copies},
+                                  {"num_provider_provides_fail", report.failed_copies}});
 }
 
 }  // namespace rqlite::rqlited

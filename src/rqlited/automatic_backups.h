@@ -3,7 +3,7 @@
 #include <memory>
 #include <optional>
 
-#include "api/http/metrics.h"
+#include "api/monitoring/writers.h"
 #include "common/base/clock.h"
 #include "common/base/mutex.h"
 #include "common/base/pause.h"
@@ -34,8 +34,8 @@ class AutomaticBackups {
 
   // For /status, /metrics and /debug/vars.
   void add_to(json::JsonTree& tree) const EXCLUDES(mutex_);
-  void add_to(http::MetricsText& text) const EXCLUDES(mutex_);
-  void add_to(http::CounterMaps& maps) const EXCLUDES(mutex_);
+  void add_to(monitoring::MetricsText& text) const EXCLUDES(mutex_);
+  void add_to(monitoring::CounterMaps& maps) const EXCLUDES(mutex_);
 
  private:
   // Null: there are no backups.

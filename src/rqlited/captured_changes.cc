@@ -89,7 +89,7 @@ void CapturedChanges::add_to(json::JsonTree& tree) const {
   }
 }
 
-void CapturedChanges::add_to(http::MetricsText& text) const {
+void CapturedChanges::add_to(monitoring::MetricsText& text) const {
   if (!service_) return;
   const cdc::Service::Report report = service_->report();
   text.gauge("rqlite_cdc_waiting_requests",
@@ -111,7 +111,7 @@ void CapturedChanges::add_to(http::MetricsText& text) const {
   }
 }
 
-void CapturedChanges::add_to(http::CounterMaps& maps) const {
+void CapturedChanges::add_to(monitoring::CounterMaps& maps) const {
   if (!service_) return;
   for (const auto& [name, count] : service_->report().counters) maps["cdc.service"][name] = count;
 }

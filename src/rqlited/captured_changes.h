@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "api/http/metrics.h"
+#include "api/monitoring/writers.h"
 #include "common/base/clock.h"
 #include "common/base/status.h"
 #include "common/json/json_tree.h"
@@ -40,8 +40,8 @@ class CapturedChanges {
 
   // For /status, /metrics and /debug/vars.
   void add_to(json::JsonTree& tree) const;
-  void add_to(http::MetricsText& text) const;
-  void add_to(http::CounterMaps& maps) const;
+  void add_to(monitoring::MetricsText& text) const;
+  void add_to(monitoring::CounterMaps& maps) const;
 
  private:
   cdc::Config config_;

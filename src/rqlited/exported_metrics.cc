@@ -10,7 +10,7 @@ namespace rqlite::rqlited {
 ExportedMetrics::ExportedMetrics(const Options& options, const Clock& clock)
     : options_(options), clock_(clock), created_at_(clock.wall_now()) {}
 
-void ExportedMetrics::start(std::function<http::CounterMaps()> counters) {
+void ExportedMetrics::start(std::function<monitoring::CounterMaps()> counters) {
   if (options_.otlp_endpoint.empty()) return;
   exporter_ = std::make_unique<otlp::Exporter>(
       otlp::Exporter::Options{.endpoint = options_.otlp_endpoint,

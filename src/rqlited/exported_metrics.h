@@ -4,7 +4,7 @@
 #include <functional>
 #include <memory>
 
-#include "api/http/metrics.h"
+#include "api/monitoring/writers.h"
 #include "api/otlp/exporter.h"
 #include "common/base/clock.h"
 #include "common/json/json_tree.h"
@@ -21,7 +21,7 @@ class ExportedMetrics {
   ExportedMetrics(const Options& options, const Clock& clock);
 
   // Sends what `counters` returns at each interval. Another thread calls it until stop().
-  void start(std::function<http::CounterMaps()> counters);
+  void start(std::function<monitoring::CounterMaps()> counters);
   // Reads the counters for the last time. Call it before the store closes, which has some of them.
   void stop();
   // Sends them. Call it last, because it may wait some seconds for the collector.

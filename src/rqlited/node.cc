@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "api/http/status.h"
-#include "api/http/tls_status.h"
+#include "api/monitoring/subsystems.h"
 #include "cluster/port/cluster.h"
 #include "common/base/log.h"
 #include "common/base/memory_limit.h"
@@ -28,6 +28,14 @@
 
 namespace rqlite::rqlited {
 namespace {
+
+std::string describe_tls(const net::TlsContext::Options& options) {
+  std::string text = "cert " + options.certificate_file + ", key " + options.key_file;
+  if (!options.ca_file.empty()) text += ", CA cert " + options.ca_file;
+  text += options.verify_client ? ", mutual TLS enabled" : ", mutual TLS disabled";
+  if (!options.common_name.empty()) text += ", required client CN \"" + options.common_name + "\"";
+  return text;
+}
 
 using namespace std::chrono_literals;
 
@@ -106,25 +114,19 @@ Status Node::start(const std::function<bool()>& stop_is_wanted) {
     if (!options_.http_allow_origin.empty()) {
       tree["http"]["allow_origin"] = json::JsonTree::text(options_.http_allow_origin);
     }
-    http::add_tls_status(tree["http"]["tls"], tls_.get());
-    if (discovery_) tree["disco"] = http::disco_status(discovery_->report());
+    monitoring::add_tls_status(tree["http"]["tls"], tls_.get());
+    if (discovery_) tree["disco"] = monitoring::disco_status(discovery_->report());
     backups_.add_to(tree);
     changes_.add_to(tree);
     exported_.add_to(tree);
   };
-  api.process_metrics = [this, process](http::MetricsText& text) {
+  api.process_metrics = [this, process](monitoring::MetricsText& text) {
     process->add_to(text);
-    if (tls_) http::add_tls_metrics(text, "rqlite_http_", "clients", *tls_);
+    if (tls_) monitoring::add_tls_metrics(text, "rqlite_http_", "clients", *tls_);
     if (node_tls_.accepting) {
-      http::add_tls_metrics(text, "rqlite_node_", "other nodes", *node_tls_.accepting);
+      monitoring::add_tls_metrics(text, "rqlite_node_", "other nodes", *node_tls_.accepting);
     }
-    const net::Server::Report report = server_->report();
-    text.gauge("rqlite_http_connections", "Open client connections.",
-               static_cast<double>(report.connections));
-    text.counter("rqlite_http_turned_away_total",
-                 "Client connections refused or evicted at the connection limit.",
-                 static_cast<double>(report.turned_away));
-    http::add_memory_metrics(text, budget_.report());
+    monitoring::add_client_metrics(text, server_->report(), budget_.report());
     backups_.add_to(text);
     changes_.add_to(text);
   };
@@ -135,12 +137,12 @@ Status Node::start(const std::function<bool()>& stop_is_wanted) {
                 memory_limit_counts_untouched(), allocatable_bytes};
   api.identity = {(options_.http_cert.empty() ? "http://" : "https://") + options_.http_adv_addr,
                   kVersion};
-  api.process_vars.counters = [this](http::CounterMaps& maps) {
+  api.process_counters = [this](monitoring::CounterMaps& maps) {
     restore_.add_to(maps);
     backups_.add_to(maps);
     changes_.add_to(maps);
   };
-  api.process_vars.values = [process](http::DebugVars& vars) { process->add_to(vars); };
+  api.process_vars = [process](monitoring::DebugVars& vars) { process->add_to(vars); };
   api_ = std::make_unique<http::Api>(std::move(api), std::move(*credentials), clock_);
   RETURN_IF_ERROR(open_cluster(shares));
   RETURN_IF_ERROR(changes_.open(options_, clock_));
@@ -222,7 +224,7 @@ Status Node::open_tls() {
       net::TlsContext::open(std::move(tls), posix_file_system(), clock_);
   if (!opened.ok()) return opened.error();
   tls_ = std::move(*opened);
-  log("http", "secure HTTPS server enabled with {}", http::describe(tls_->options()));
+  log("http", "secure HTTPS server enabled with {}", describe_tls(tls_->options()));
   return {};
 }
 

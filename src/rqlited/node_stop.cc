@@ -5,6 +5,7 @@
 #include <memory>
 #include <utility>
 
+#include "api/http/status.h"
 #include "cluster/membership/leaver.h"
 #include "common/base/log.h"
 #include "common/base/pause.h"

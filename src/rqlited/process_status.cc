@@ -217,7 +217,7 @@ void ProcessStatus::add_to(JsonTree& tree) const {
   runtime["kubernetes_hint"] = JsonTree::boolean(std::getenv("KUBERNETES_SERVICE_HOST") != nullptr);
 }
 
-void ProcessStatus::add_to(http::DebugVars& vars) const {
+void ProcessStatus::add_to(monitoring::DebugVars& vars) const {
   Bytes arguments = "[";
   for (const std::string& each : arguments_) {
     if (arguments.size() > 1) arguments += ',';
@@ -227,7 +227,7 @@ void ProcessStatus::add_to(http::DebugVars& vars) const {
   vars["memstats"] = memory();
 }
 
-void ProcessStatus::add_to(http::MetricsText& text) const {
+void ProcessStatus::add_to(monitoring::MetricsText& text) const {
   text.gauge("rqlite_build_info", "Version and commit of the running server; always 1.");
   text.sample(1, fmt::format("version=\"{}\",commit=\"{}\"", kVersion, kCommit));
   // Names and meanings are those of Prometheus's client libraries.

@@ -3,7 +3,7 @@
 #include <string>
 #include <vector>
 
-#include "api/http/metrics.h"
+#include "api/monitoring/writers.h"
 #include "common/base/clock.h"
 #include "common/json/json_tree.h"
 
@@ -16,8 +16,8 @@ class ProcessStatus {
   explicit ProcessStatus(const Clock& clock);
 
   void add_to(json::JsonTree& tree) const;
-  void add_to(http::MetricsText& text) const;
-  void add_to(http::DebugVars& vars) const;
+  void add_to(monitoring::MetricsText& text) const;
+  void add_to(monitoring::DebugVars& vars) const;
 
  private:
   const Clock& clock_;

@@ -178,17 +178,6 @@ std::vector<TopList::Entry> Activity::writers() {
   return writes_.highest(kShown);
 }
 
-JsonTree counts_of(const std::vector<TopList::Entry>& entries, const std::string& name,
-                   const std::string& count) {
-  std::vector<JsonTree> list;
-  for (const auto& [who, times] : entries) {
-    JsonTree& each = list.emplace_back();
-    each[name] = JsonTree::text(who);
-    each[count] = JsonTree::number(times);
-  }
-  return JsonTree::array(std::move(list));
-}
-
 void activity(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply) {
   Activity& activity = node.activity();
   if (request.method == "GET") {
@@ -234,17 +223,6 @@ std::string first_statement(const net::Request& request) {
     return execution::one_line(request.parameters.text("q", ""), kSqlBytesMax);
   }
   return execution::one_line(first_sql(Bytes(request.body, 0, 4 * kSqlBytesMax)), kSqlBytesMax);
-}
-
-void add_memory_metrics(MetricsText& text, const MemoryBudget::Report& report) {
-  text.gauge("rqlite_large_requests_bytes", "Size of the large requests and results in memory.",
-             metric_value(report.bytes));
-  text.counter("rqlite_large_requests_refused_total",
-               "Requests that got a 503, because -request-memory was used up.",
-               metric_value(report.refusals));
-  text.counter("rqlite_large_requests_waits_total",
-               "Times that a read waited for memory under -request-memory.",
-               metric_value(report.waits));
 }
 
 }  // namespace rqlite::http

@@ -9,7 +9,6 @@
 #include <vector>
 
 #include "common/base/clock.h"
-#include "common/base/memory_budget.h"
 #include "common/base/mutex.h"
 #include "common/base/top_list.h"
 #include "common/json/json_tree.h"
@@ -19,7 +18,6 @@
 namespace rqlite::http {
 
 class LocalNode;
-class MetricsText;
 
 // Who causes the load: counts writes by user and client address, lists the requests that run, and
 // logs those that take long. Each node knows its own clients, and the nodes that forward to it.
@@ -91,13 +89,6 @@ class Activity {
 void activity(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply);
 // GET and POST /slow-query: shows or sets the threshold of the slow log.
 void slow_query(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply);
-
-// What large requests and results hold of their memory.
-void add_memory_metrics(MetricsText& text, const MemoryBudget::Report& report);
-
-// A list such as [{"table": "t", "rows": 5}].
-json::JsonTree counts_of(const std::vector<TopList::Entry>& entries, const std::string& name,
-                         const std::string& count);
 
 // The first statement in the body of a request, or in its parameter `q`, for people.
 std::string first_statement(const net::Request& request);

@@ -12,7 +12,6 @@
 #include "api/http/libsql.h"
 #include "api/http/load.h"
 #include "api/http/membership.h"
-#include "api/http/metrics.h"
 #include "api/http/query.h"
 #include "api/http/queue_state.h"
 #include "api/http/request_options.h"

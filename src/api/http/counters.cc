@@ -38,16 +38,16 @@ constexpr std::array<std::string_view, kStoreCounters> kStoreNames = {
 
 }  // namespace
 
-Counts Counters::read() const {
-  Counts counts;
+monitoring::Counts Counters::read() const {
+  monitoring::Counts counts;
   for (std::size_t i = 0; i < kCounters; i++) {
     counts.emplace(kNames[i], values_[i].load(std::memory_order_relaxed));
   }
   return counts;
 }
 
-Counts Counters::read_store() const {
-  Counts counts;
+monitoring::Counts Counters::read_store() const {
+  monitoring::Counts counts;
   for (std::size_t i = 0; i < kStoreCounters; i++) {
     counts.emplace(kStoreNames[i], of_store_[i].load(std::memory_order_relaxed));
   }

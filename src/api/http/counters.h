@@ -4,10 +4,8 @@
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
-#include <functional>
-#include <map>
-#include <string>
 
+#include "api/monitoring/writers.h"
 #include "common/base/histogram.h"
 
 namespace rqlite::http {
@@ -50,9 +48,6 @@ enum class StoreCounter : std::uint8_t {
 inline constexpr std::size_t kStoreCounters =
     static_cast<std::size_t>(StoreCounter::kUserSnapshotsFailed) + 1;
 
-// By name.
-using Counts = std::map<std::string, std::uint64_t, std::less<>>;
-
 // Counts since the start of the process. Thread-safe.
 class Counters {
  public:
@@ -74,8 +69,8 @@ class Counters {
   SharedHistogram read_seconds;
 
   // The values of all Counters, and of all StoreCounters.
-  [[nodiscard]] Counts read() const;
-  [[nodiscard]] Counts read_store() const;
+  [[nodiscard]] monitoring::Counts read() const;
+  [[nodiscard]] monitoring::Counts read_store() const;
 
  private:
   std::array<std::atomic<std::uint64_t>, kCounters> values_{};

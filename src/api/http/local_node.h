@@ -9,11 +9,11 @@
 
 #include "api/http/activity.h"
 #include "api/http/counters.h"
-#include "api/http/disk_usage.h"
-#include "api/http/metrics.h"
 #include "api/http/request_cost.h"
 #include "api/http/request_memory.h"
 #include "api/http/upload.h"
+#include "api/monitoring/disk_usage.h"
+#include "api/monitoring/writers.h"
 #include "common/base/clock.h"
 #include "common/base/worker.h"
 #include "common/json/json_tree.h"
@@ -68,8 +68,9 @@ class LocalNode {
     // Adds to `/status` what neither the store nor the queue knows.
     std::function<void(json::JsonTree&)> process_status;
     // The same for `/metrics` and `/debug/vars`.
-    std::function<void(MetricsText&)> process_metrics;
-    ProcessVars process_vars;
+    std::function<void(monitoring::MetricsText&)> process_metrics;
+    std::function<void(monitoring::CounterMaps&)> process_counters;
+    std::function<void(monitoring::DebugVars&)> process_vars;
   };
 
   // Who sends a request, for the routes that need more than the check of their permissions.
@@ -137,7 +138,7 @@ class LocalNode {
   // Receives a body that may be too large for memory. Null: the store is not open.
   std::shared_ptr<Upload> new_upload();
   // Precondition for its refresh(): is_open().
-  [[nodiscard]] DiskMeter& disk() { return disk_; }
+  [[nodiscard]] monitoring::DiskMeter& disk() { return disk_; }
   // Blocks until all received pieces of bodies are in their files, and the disk's usage is read. If
   // the server has stopped, nothing refers to it or to the store afterwards.
   void finish_disk_work() {
@@ -162,9 +163,10 @@ class LocalNode {
   std::atomic<bool> is_open_{false};
   std::atomic<port::Cluster*> shown_cluster_{nullptr};
   Worker disk_reader_{"disk-usage"};
-  DiskMeter disk_{
-      [this](bool with_details) { return read_disk_usage(parts_->store, with_details); },
-      disk_reader_, clock_};
+  monitoring::DiskMeter disk_{[this](bool with_details) {
+                                return monitoring::read_disk_usage(parts_->store, with_details);
+                              },
+                              disk_reader_, clock_};
 };
 
 }  // namespace rqlite::http

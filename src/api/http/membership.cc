@@ -12,15 +12,16 @@
 
 #include "api/http/proxy_to_leader.h"
 #include "api/http/request_options.h"
+#include "api/monitoring/subsystems.h"
 #include "cluster/port/cluster.h"
 #include "common/base/duration.h"
 #include "common/base/log.h"
 #include "common/base/mutex.h"
 #include "common/base/text.h"
 #include "common/base/text_encoding.h"
-#include "common/json/dates.h"
 #include "common/json/json.h"
 #include "common/json/json_tree.h"
+#include "services/scrub/scrubber.h"
 #include "storage/replica/cluster_member.h"
 
 namespace rqlite::http {
@@ -378,28 +379,6 @@ void remove(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> r
   remove_here(node, request, reply, std::move(refusal));
 }
 
-namespace {
-
-template <typename Texts>
-JsonTree list_of(const Texts& texts) {
-  std::vector<JsonTree> list;
-  for (const std::string& each : texts) list.push_back(JsonTree::text(each));
-  return JsonTree::array(std::move(list));
-}
-
-void add_findings(JsonTree& tree, const scrub::Scrubber::Report& report) {
-  tree["differing"] = JsonTree();
-  for (const auto& [node, tables] : report.damaged) tree["differing"][node] = list_of(tables);
-  tree["disputed"] = list_of(report.disputed);
-  tree["damaged"] = JsonTree();
-  for (const auto& [table, finding] : report.findings) {
-    tree["damaged"][table] = JsonTree::text(finding);
-  }
-  tree["left_out"] = list_of(report.left_out);
-}
-
-}  // namespace
-
 void start_scrub(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply) {
   if (command_leader(node, request, reply, "")) return;
   if (!node.is_open()) return reply->send(not_open_yet());
@@ -417,40 +396,10 @@ void start_scrub(LocalNode& node, net::Request request, std::shared_ptr<net::Rep
       return reply->send(net::Response::text(500, status.text()));
     }
     JsonTree found;
-    add_findings(found, node.scrubber().report());
+    monitoring::add_findings(found, node.scrubber().report());
     answer(found);
   });
   if (!waits) answer(JsonTree());
-}
-
-JsonTree scrub_status(const replica::Damage::Report& damage, scrub::Scrubber& scrubber) {
-  const scrub::Scrubber::Report report = scrubber.report();
-  JsonTree tree;
-  tree["running"] = JsonTree::boolean(report.is_running);
-  tree["parts_compared"] = JsonTree::number(report.parts);
-  tree["runs"] = JsonTree::number(report.runs);
-  tree["unfinished_runs"] = JsonTree::number(report.failures);
-  if (report.last) {
-    tree["last_ended"] = JsonTree::text(json::date_of_time(*report.last));
-    tree["last_duration"] = JsonTree::text(format_duration(report.last_took));
-  }
-  add_findings(tree, report);
-  tree["tables_to_replace"] = list_of(damage.tables);
-  tree["replacements"] = JsonTree::number(damage.repaired);
-  return tree;
-}
-
-void add_damage_metrics(MetricsText& text, const replica::Damage::Report& damage) {
-  text.gauge(
-      "rqlite_database_differs",
-      "1 while this node's database has diverged from the other members and awaits replacement.",
-      damage.tables.empty() ? 0 : 1);
-  text.counter("rqlite_database_differences_total",
-               "Scrubs that found that this node's database had diverged.",
-               metric_value(damage.found));
-  text.counter("rqlite_database_replacements_total",
-               "Times that this node's database was replaced because it had diverged.",
-               metric_value(damage.repaired));
 }
 
 }  // namespace rqlite::http

@@ -4,13 +4,9 @@
 #include <string>
 
 #include "api/http/local_node.h"
-#include "api/http/metrics.h"
 #include "common/base/bytes.h"
 #include "common/base/result.h"
-#include "common/json/json_tree.h"
 #include "common/net/message.h"
-#include "services/scrub/scrubber.h"
-#include "storage/replica/damage.h"
 
 namespace rqlite::http {
 
@@ -36,12 +32,5 @@ void remove(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> r
 // POST /scrub: makes the leader compare the databases of the members. With the parameter `wait`,
 // answers with what was found.
 void start_scrub(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply);
-
-// The section of /status about scrubs: those that this node led, and damage found in its own
-// database.
-json::JsonTree scrub_status(const replica::Damage::Report& damage, scrub::Scrubber& scrubber);
-
-// Adds the damage found in this node's database to /metrics.
-void add_damage_metrics(MetricsText& text, const replica::Damage::Report& damage);
 
 }  // namespace rqlite::http

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "api/http/request_options.h"
+#include "api/monitoring/subsystems.h"
 #include "common/base/duration.h"
 #include "common/base/text.h"
 #include "common/json/json_tree.h"
@@ -155,7 +156,7 @@ JsonTree last_failures(const std::vector<dedup::QueueSessions::FailedRequest>& f
 
 net::Response whole_queue(const net::Request& request, LocalNode& node, queue::WriteQueue& queue) {
   const queue::Report report = queue.report();
-  JsonTree tree = queue_figures(report, queue.limits());
+  JsonTree tree = monitoring::queue_statistics(report, queue.limits());
   tree["capacity"] = JsonTree::number(queue.limits().capacity);
   tree["waiting_for_room"] = JsonTree::number(report.waiting_for_room);
   tree["accepted"] = JsonTree::number(report.accepted);
@@ -169,19 +170,6 @@ net::Response whole_queue(const net::Request& request, LocalNode& node, queue::W
 }
 
 }  // namespace
-
-JsonTree queue_figures(const queue::Report& report, const queue::Batcher::Limits& limits) {
-  JsonTree tree;
-  tree["batch_size"] = JsonTree::number(limits.batch_size);
-  tree["max_bytes"] = JsonTree::number(limits.bytes_max);
-  tree["timeout"] = JsonTree::text(format_duration(limits.timeout));
-  tree["depth"] = JsonTree::number(report.depth);
-  tree["bytes"] = JsonTree::number(report.bytes);
-  tree["in_flight"] = JsonTree::number(report.in_flight);
-  tree["applied"] = JsonTree::number(report.applied);
-  tree["failed_requests"] = JsonTree::number(report.failed_requests);
-  return tree;
-}
 
 void queue_state(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply) {
   if (!node.is_open()) return reply->send(not_open_yet());

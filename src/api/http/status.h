@@ -3,18 +3,25 @@
 #include <memory>
 
 #include "api/http/local_node.h"
-#include "api/http/metrics.h"
-#include "cluster/discovery/address_lookup.h"
-#include "common/json/json_tree.h"
+#include "api/monitoring/writers.h"
 #include "common/net/message.h"
 
 namespace rqlite::http {
 
-// The section `disco` of `/status`.
-json::JsonTree disco_status(const discovery::DiscoReport& report);
-
 // GET /status: the state of the node, as one JSON object with sorted keys.
 void status(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply);
+
+// GET /metrics: the metrics for Prometheus.
+void metrics(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply);
+// The same text, but a leader does not say how far the members' logs match.
+Bytes metrics_text(LocalNode& node);
+
+// GET /debug/vars: the counters of all subsystems, and the values of the process.
+void debug_vars(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply);
+monitoring::CounterMaps counter_maps(LocalNode& node);
+
+// GET /debug/pprof: the server does not profile itself; use `perf` or a similar tool.
+void profile(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply);
 
 // GET /readyz: whether the node can serve, with one line for each part that can, up to the first
 // that cannot.

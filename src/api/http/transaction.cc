@@ -2,7 +2,6 @@
 
 #include <fmt/format.h>
 
-#include <array>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -12,10 +11,8 @@
 #include "api/http/query.h"
 #include "api/http/request_options.h"
 #include "api/http/sql_request.h"
-#include "common/base/duration.h"
 #include "common/base/text.h"
 #include "services/transactions/transactions.h"
-#include "storage/replica/database.h"
 
 namespace rqlite::http {
 namespace {
@@ -141,16 +138,6 @@ net::Response response_to(Call::End wanted, const Result<transactions::Reply>& r
   return response;
 }
 
-// The transactions that have ended, by the name of their outcome.
-std::array<std::pair<std::string_view, std::uint64_t>, 5> endings_in(
-    const transactions::Host::Report& report) {
-  return {{{"committed", report.committed},
-           {"rolled_back", report.rolled_back},
-           {"conflict", report.conflicts},
-           {"aborted", report.aborted},
-           {"unknown", report.unknown}}};
-}
-
 }  // namespace
 
 void transaction(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply) {
@@ -176,41 +163,6 @@ void transaction(LocalNode& node, net::Request request, std::shared_ptr<net::Rep
         };
         is_large ? reply->post_long(std::move(respond)) : reply->post(std::move(respond));
       });
-}
-
-json::JsonTree transactions_status(LocalNode& node) {
-  using json::JsonTree;
-  const transactions::Host::Report report = node.transactions().host().report();
-  JsonTree tree;
-  tree["open"] = JsonTree::number(report.open);
-  tree["oldest"] = JsonTree::text(format_duration(report.oldest));
-  tree["held_bytes"] = JsonTree::number(report.held_bytes);
-  tree["kept_bytes"] = JsonTree::number(node.database().past_bytes());
-  tree["waits"] = JsonTree::number(report.waits);
-  for (const auto& [name, count] : endings_in(report))
-    tree["ended"][name] = JsonTree::number(count);
-  return tree;
-}
-
-void add_transaction_metrics(MetricsText& text, LocalNode& node) {
-  const transactions::Host::Report report = node.transactions().host().report();
-  text.gauge("rqlite_transactions_open", "Multi-request transactions that are open on this node.",
-             metric_value(report.open));
-  text.gauge("rqlite_transactions_oldest_seconds", "Age of the oldest open transaction.",
-             metric_value(report.oldest));
-  text.gauge("rqlite_transactions_held_bytes",
-             "Size of the memory and temporary files that open transactions hold.",
-             metric_value(report.held_bytes));
-  text.gauge("rqlite_transactions_kept_bytes",
-             "Memory for overwritten pages that open transactions still need.",
-             metric_value(node.database().past_bytes()));
-  text.counter("rqlite_transactions_waits_total",
-               "Times that a transaction waited for an advisory lock.", metric_value(report.waits));
-  text.counter("rqlite_transactions_ended_total",
-               "Transactions that have ended, by their outcome.");
-  for (const auto& [name, count] : endings_in(report)) {
-    text.sample(metric_value(count), fmt::format("outcome=\"{}\"", name));
-  }
 }
 
 }  // namespace rqlite::http

@@ -3,8 +3,6 @@
 #include <memory>
 
 #include "api/http/local_node.h"
-#include "api/http/metrics.h"
-#include "common/json/json_tree.h"
 #include "common/net/message.h"
 
 namespace rqlite::http {
@@ -19,10 +17,5 @@ namespace rqlite::http {
 //
 // A commit has status 200 only if the transaction is committed.
 void transaction(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply);
-
-// The transactions that run on this node, for /status and /metrics. Precondition: the store is
-// open.
-json::JsonTree transactions_status(LocalNode& node);
-void add_transaction_metrics(MetricsText& text, LocalNode& node);
 
 }  // namespace rqlite::http

@@ -49,9 +49,10 @@ class ApiTest : public ::testing::Test {
             .identity = {.api_url = "http://localhost:4001", .version = "v1"},
             .process_status =
                 [](json::JsonTree& tree) { tree["build"]["version"] = json::JsonTree::text("v1"); },
-            .process_metrics = [](MetricsText& text) { text.gauge("up", "Whether it runs.", 1); },
-            .process_vars = {.counters = [](CounterMaps&) {},
-                             .values = [](DebugVars& vars) { vars["cmdline"] = "[]"; }}},
+            .process_metrics =
+                [](monitoring::MetricsText& text) { text.gauge("up", "Whether it runs.", 1); },
+            .process_counters = [](monitoring::CounterMaps&) {},
+            .process_vars = [](monitoring::DebugVars& vars) { vars["cmdline"] = "[]"; }},
            nullptr,
            clock_};
   net::Response response_;

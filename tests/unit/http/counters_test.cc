@@ -6,7 +6,7 @@ namespace rqlite::http {
 namespace {
 
 TEST(CountersTest, AreAllThereFromTheStart) {
-  const Counts counts = Counters().read();
+  const auto counts = Counters().read();
   EXPECT_EQ(counts.size(), kCounters);
   for (const auto& [name, count] : counts) EXPECT_EQ(count, 0u) << name;
 }
@@ -17,7 +17,7 @@ TEST(CountersTest, EachCountsUnderItsOwnName) {
   counters.add(Counter::kReadyz, 2);
   counters.add(Counter::kRequestStatements, 3);
   counters.add(Counter::kUserSnapshots, 4);
-  const Counts counts = counters.read();
+  const auto counts = counters.read();
   EXPECT_EQ(counts.at("auth_fail"), 1u);
   EXPECT_EQ(counts.at("num_readyz"), 2u);
   EXPECT_EQ(counts.at("request_stmts_rx"), 3u);
@@ -28,7 +28,7 @@ TEST(CountersTest, SuccessesAndFailuresAreCountedSeparately) {
   Counters counters;
   counters.add(StoreCounter::kBackups);
   counters.add(StoreCounter::kUserSnapshotsFailed);
-  const Counts counts = counters.read_store();
+  const auto counts = counters.read_store();
   EXPECT_EQ(counts.size(), kStoreCounters);
   EXPECT_EQ(counts.at("num_backups"), 1u);
   EXPECT_EQ(counts.at("num_user_snapshots"), 0u);

@@ -1,13 +1,12 @@
-#include "api/http/cluster_figures.h"
-
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <utility>
 
+#include "api/monitoring/subsystems.h"
 #include "storage/raft/members.h"
 
-namespace rqlite::http {
+namespace rqlite::monitoring {
 namespace {
 
 using ::testing::HasSubstr;
@@ -22,7 +21,7 @@ peer::RaftTransport::PeerReport report_of(raft::RaftId id) {
   return report;
 }
 
-TEST(ClusterFiguresTest, NonMembersHaveNoSeries) {
+TEST(ClusterMetricsTest, NonMembersHaveNoSeries) {
   const replica::Membership members({{kKnown, {"two", "host:2", true}}},
                                     raft::encode_members({{kKnown}, {}}));
   MetricsText text;
@@ -34,4 +33,4 @@ TEST(ClusterFiguresTest, NonMembersHaveNoSeries) {
 }
 
 }  // namespace
-}  // namespace rqlite::http
+}  // namespace rqlite::monitoring

@@ -1,5 +1,3 @@
-#include "api/http/cluster_figures.h"
-
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -7,19 +5,12 @@
 #include <chrono>
 #include <functional>
 #include <numeric>
-#include <string>
 #include <utility>
-#include <vector>
 
-#include "cluster/port/cluster.h"
+#include "api/monitoring/subsystems.h"
 #include "common/base/duration.h"
-#include "common/net/tls_context.h"
-#include "storage/replica/store.h"
 
-namespace rqlite::http {
-
-using json::JsonTree;
-
+namespace rqlite::monitoring {
 namespace {
 
 using forwarding::RequestKind;
@@ -118,13 +109,13 @@ class PeerMetrics {
   void counter(std::string_view name, std::string_view help, std::uint64_t Peer::* of_peer) {
     if (peers_.empty()) return;
     text_.counter(name, help);
-    for (const auto& [peer, label] : peers_) text_.sample(metric_value(peer->*of_peer), label);
+    for (const auto& [peer, label] : peers_) text_.sample(peer->*of_peer, label);
   }
-  using Value = std::function<std::optional<double>(const Peer&)>;
+  using Value = std::function<std::optional<MetricsText::Value>(const Peer&)>;
   void gauge(std::string_view name, std::string_view help, const Value& value) {
     bool begun = false;
     for (const auto& [peer, label] : peers_) {
-      const std::optional<double> known = value(*peer);
+      const std::optional<MetricsText::Value> known = value(*peer);
       if (!known) continue;
       if (!std::exchange(begun, true)) text_.gauge(name, help);
       text_.sample(*known, label);
@@ -141,25 +132,24 @@ void add_transfers(MetricsText& text, const Cluster::Report& report) {
   const std::string to = "direction=\"out\"";
   const std::string from = "direction=\"in\"";
   text.gauge("rqlite_snapshot_transfers_running", "Snapshot transfers in progress.");
-  text.sample(metric_value(out.running), to);
+  text.sample(out.running, to);
   text.sample(in.running ? 1 : 0, from);
   text.counter("rqlite_snapshot_transfers_total",
                "Snapshot transfers to or from other members, by outcome.");
-  text.sample(metric_value(out.arrived), to + ",result=\"done\"");
-  text.sample(metric_value(out.failed), to + ",result=\"failed\"");
-  text.sample(metric_value(in.arrived), from + ",result=\"done\"");
-  text.sample(metric_value(in.failed), from + ",result=\"failed\"");
+  text.sample(out.arrived, to + ",result=\"done\"");
+  text.sample(out.failed, to + ",result=\"failed\"");
+  text.sample(in.arrived, from + ",result=\"done\"");
+  text.sample(in.failed, from + ",result=\"failed\"");
   text.counter("rqlite_snapshot_transfer_bytes_total",
                "Snapshot bytes sent to or received from other members.");
-  text.sample(metric_value(out.bytes), to);
-  text.sample(metric_value(in.bytes), from);
+  text.sample(out.bytes, to);
+  text.sample(in.bytes, from);
 }
 
 void add_forwarded(MetricsText& text, const port::Counters& counters) {
   const auto for_each = [&](const forwarding::CountByKind& counts) {
     for (std::size_t i = 0; i < kKinds.size(); i++) {
-      text.sample(metric_value(counts[static_cast<RequestKind>(i)]),
-                  fmt::format("kind=\"{}\"", kKinds[i]));
+      text.sample(counts[static_cast<RequestKind>(i)], fmt::format("kind=\"{}\"", kKinds[i]));
     }
   };
   text.counter("rqlite_forwarded_requests_total",
@@ -225,25 +215,21 @@ void add_peer_metrics(MetricsText& text, const std::vector<Peer>& peers,
                 [](const Peer& peer) { return peer.connected ? 1 : 0; });
   metrics.gauge("rqlite_peer_lag_entries",
                 "Entries of this leader's log that the member has not acknowledged.",
-                [&](const Peer& peer) -> std::optional<double> {
+                [&](const Peer& peer) -> std::optional<MetricsText::Value> {
                   if (!matches) return std::nullopt;
                   for (const auto& [id, matched] : *matches) {
-                    if (id == peer.id)
-                      return metric_value(last.value() - std::min(last, matched).value());
+                    if (id == peer.id) return last.value() - std::min(last, matched).value();
                   }
                   return std::nullopt;
                 });
   metrics.gauge("rqlite_peer_round_trip_seconds",
                 "Recent round-trip time to the member, as measured by the operating system.",
-                [](const Peer& peer) -> std::optional<double> {
-                  if (!peer.round_trip) return std::nullopt;
-                  return metric_value(*peer.round_trip);
-                });
+                [](const Peer& peer) { return peer.round_trip; });
   metrics.gauge("rqlite_peer_last_contact_seconds",
                 "Time since the last Raft message from the member.",
-                [](const Peer& peer) -> std::optional<double> {
+                [](const Peer& peer) -> std::optional<MetricsText::Value> {
                   if (peer.heard_at == TimePoint()) return std::nullopt;
-                  return metric_value(std::chrono::steady_clock::now() - peer.heard_at);
+                  return std::chrono::steady_clock::now() - peer.heard_at;
                 });
   metrics.counter("rqlite_peer_sent_bytes_total", "Bytes of messages sent to the member.",
                   &Peer::sent_bytes);
@@ -260,13 +246,13 @@ void add_cluster_metrics(MetricsText& text, Cluster& cluster, replica::Store* st
                          const Matches& matches) {
   const Cluster::Report report = cluster.report();
   text.gauge("rqlite_peer_port_connections", "Open connections from other nodes.",
-             metric_value(report.port.connections));
+             report.port.connections);
   text.counter("rqlite_peer_port_turned_away_total",
                "Connections from other nodes closed at the connection limit.",
-               metric_value(report.port.turned_away));
+               report.port.turned_away);
   text.counter("rqlite_raft_failed_heartbeats_total",
                "Messages that this node, as leader, failed to send to a member.",
-               metric_value(cluster.counters().failed_heartbeats));
+               cluster.counters().failed_heartbeats);
   add_forwarded(text, cluster.counters());
   if (store == nullptr) return;
   const raft::Index last = store->report().raft.last;
@@ -274,4 +260,4 @@ void add_cluster_metrics(MetricsText& text, Cluster& cluster, replica::Store* st
   add_peer_metrics(text, report.peers, store->membership(), last, matches);
 }
 
-}  // namespace rqlite::http
+}  // namespace rqlite::monitoring

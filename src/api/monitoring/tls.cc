@@ -1,10 +1,6 @@
-#include "api/http/tls_status.h"
+#include "api/monitoring/subsystems.h"
 
-#include <chrono>
-
-namespace rqlite::http {
-
-using json::JsonTree;
+namespace rqlite::monitoring {
 
 void add_tls_status(JsonTree& tree, const net::TlsContext* tls) {
   tree["enabled"] = JsonTree::text(tls != nullptr ? "true" : "false");
@@ -22,25 +18,15 @@ void add_tls_metrics(MetricsText& text, const std::string& prefix, const std::st
                      const net::TlsContext& tls) {
   const net::TlsContext::Report report = tls.report();
   text.counter(prefix + "tls_handshakes_total", "TLS handshakes that " + who + " have begun.",
-               static_cast<double>(report.sessions));
+               report.sessions);
   text.counter(prefix + "tls_failed_handshakes_total", "TLS handshakes that failed.",
-               static_cast<double>(report.failed_handshakes));
+               report.failed_handshakes);
   text.counter(prefix + "tls_reloads_total",
-               "Times that this node reloaded the certificate from its files.",
-               static_cast<double>(report.reloads));
+               "Times that this node reloaded the certificate from its files.", report.reloads);
   text.counter(prefix + "tls_failed_reloads_total", "Failed attempts to reload the certificate.",
-               static_cast<double>(report.failed_reloads));
+               report.failed_reloads);
   text.gauge(prefix + "tls_certificate_expiry_timestamp_seconds",
-             "Unix time at which the certificate expires.",
-             std::chrono::duration<double>(report.expires.time_since_epoch()).count());
+             "Unix time at which the certificate expires.", report.expires.time_since_epoch());
 }
 
-std::string describe(const net::TlsContext::Options& options) {
-  std::string text = "cert " + options.certificate_file + ", key " + options.key_file;
-  if (!options.ca_file.empty()) text += ", CA cert " + options.ca_file;
-  text += options.verify_client ? ", mutual TLS enabled" : ", mutual TLS disabled";
-  if (!options.common_name.empty()) text += ", required client CN \"" + options.common_name + "\"";
-  return text;
-}
-
-}  // namespace rqlite::http
+}  // namespace rqlite::monitoring

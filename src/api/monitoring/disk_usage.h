@@ -15,7 +15,7 @@ namespace rqlite::replica {
 class Store;
 }
 
-namespace rqlite::http {
+namespace rqlite::monitoring {
 
 // What `/metrics` and `/status` can learn only from the disk.
 struct DiskUsage {
@@ -68,4 +68,4 @@ class DiskMeter {
   bool wants_details_ GUARDED_BY(mutex_) = false;                  // one of them does
 };
 
-}  // namespace rqlite::http
+}  // namespace rqlite::monitoring

@@ -1,8 +1,8 @@
 #include <gtest/gtest.h>
 
-#include "api/http/status.h"
+#include "api/monitoring/subsystems.h"
 
-namespace rqlite::http {
+namespace rqlite::monitoring {
 namespace {
 
 using namespace std::chrono_literals;
@@ -50,4 +50,4 @@ TEST(DiscoStatusTest, LastResultIsShownIfPresent) {
 }
 
 }  // namespace
-}  // namespace rqlite::http
+}  // namespace rqlite::monitoring

@@ -1,4 +1,4 @@
-#include "api/http/disk_usage.h"
+#include "api/monitoring/disk_usage.h"
 
 #include <algorithm>
 #include <utility>
@@ -6,7 +6,7 @@
 #include "common/base/file_system.h"
 #include "storage/replica/store.h"
 
-namespace rqlite::http {
+namespace rqlite::monitoring {
 
 DiskUsage read_disk_usage(replica::Store& store, bool with_details) {
   const snapshot::DatabaseFiles& paths = store.paths();
@@ -67,4 +67,4 @@ void DiskMeter::read() {
   for (const std::function<void()>& each : waiting) each();
 }
 
-}  // namespace rqlite::http
+}  // namespace rqlite::monitoring

@@ -1,4 +1,4 @@
-#include "api/http/disk_usage.h"
+#include "api/monitoring/disk_usage.h"
 
 #include <gtest/gtest.h>
 
@@ -6,7 +6,7 @@
 
 #include "fakes/fake_clock.h"
 
-namespace rqlite::http {
+namespace rqlite::monitoring {
 namespace {
 
 // Each reading finds a WAL of one more byte.
@@ -76,4 +76,4 @@ TEST_F(DiskMeterTest, NobodyWaitsForAReadingThatHangs) {
 }
 
 }  // namespace
-}  // namespace rqlite::http
+}  // namespace rqlite::monitoring

@@ -1,8 +1,8 @@
+#include "api/monitoring/writers.h"
+
 #include <gtest/gtest.h>
 
-#include "api/http/metrics.h"
-
-namespace rqlite::http {
+namespace rqlite::monitoring {
 namespace {
 
 TEST(MetricsTextTest, EveryMetricHasItsHelpAndItsType) {
@@ -44,4 +44,4 @@ TEST(MetricsTextTest, AHistogramsBucketsAddUp) {
 }
 
 }  // namespace
-}  // namespace rqlite::http
+}  // namespace rqlite::monitoring

@@ -1,0 +1,96 @@
+#include <array>
+#include <numeric>
+
+#include "api/monitoring/subsystems.h"
+#include "common/base/duration.h"
+
+namespace rqlite::monitoring {
+namespace {
+
+// In the order of queue::FlushReason.
+constexpr std::array<std::string_view, queue::kFlushReasons> kReasons = {
+    "reason=\"size\"", "reason=\"time\"", "reason=\"waiter\"", "reason=\"drain\""};
+
+}  // namespace
+
+JsonTree queue_statistics(const queue::Report& report, const queue::Batcher::Limits& limits) {
+  JsonTree tree;
+  tree["batch_size"] = JsonTree::number(limits.batch_size);
+  tree["max_bytes"] = JsonTree::number(limits.bytes_max);
+  tree["timeout"] = JsonTree::text(format_duration(limits.timeout));
+  tree["depth"] = JsonTree::number(report.depth);
+  tree["bytes"] = JsonTree::number(report.bytes);
+  tree["in_flight"] = JsonTree::number(report.in_flight);
+  tree["applied"] = JsonTree::number(report.applied);
+  tree["failed_requests"] = JsonTree::number(report.failed_requests);
+  return tree;
+}
+
+JsonTree queue_status(queue::WriteQueue& queue) {
+  const queue::Report report = queue.report();
+  JsonTree tree = queue_statistics(report, queue.limits());
+  tree["max_size"] = JsonTree::number(queue.limits().capacity);
+  tree["sequence_number"] = JsonTree::number(report.persisted);
+  return tree;
+}
+
+void add_queue_metrics(MetricsText& text, queue::WriteQueue& queue) {
+  const queue::Report report = queue.report();
+  text.gauge("rqlite_queue_depth", "Accepted requests waiting to be flushed in a batch.",
+             report.depth);
+  text.gauge("rqlite_queue_bytes", "Encoded size of the requests in the write queue.",
+             report.bytes);
+  text.gauge("rqlite_queue_capacity", "Maximum number of requests in the write queue.",
+             queue.limits().capacity);
+  text.gauge("rqlite_queue_in_flight", "Requests in batches that are in flight.", report.in_flight);
+  text.gauge("rqlite_queue_waiting_for_room",
+             "Requests waiting for free capacity in the write queue.", report.waiting_for_room);
+  text.gauge("rqlite_queue_oldest_age_seconds",
+             "Age of the oldest request that is queued or in flight.", report.oldest_age);
+  text.counter("rqlite_queue_requests_total", "Requests that were accepted.", report.requests);
+  text.counter("rqlite_queue_batches_total", "Batches that were applied.", report.batches);
+  text.counter("rqlite_queue_flushes_total", "Batches flushed from the write queue, by trigger.");
+  for (std::size_t i = 0; i < kReasons.size(); i++) {
+    text.sample(report.flushes[i], kReasons[i]);
+  }
+  text.counter("rqlite_queue_resends_total", "Batches that were sent again.", report.resends);
+  text.counter("rqlite_queue_refused_requests_total", "Requests that were refused, by reason.");
+  text.sample(report.refused_full, "reason=\"full\"");
+  text.sample(report.refused_large, "reason=\"too_large\"");
+  text.sample(report.refused_stopping, "reason=\"stopping\"");
+  text.counter("rqlite_queue_failed_requests_total",
+               "Queued requests that were executed with at least one error.",
+               report.failed_requests);
+  text.counter(
+      "rqlite_queue_replayed_requests_total",
+      "Requests answered with the outcome of an earlier request with the same idempotency key.",
+      report.replayed_requests);
+  text.histogram("rqlite_queue_batch_requests", "Requests in a batch.", report.batch_requests);
+  text.histogram("rqlite_queue_wait_seconds", "Time that a request spent in the write queue.",
+                 report.queue_seconds);
+  text.histogram("rqlite_queue_commit_seconds",
+                 "Latency of a batch, from its flush until it was applied.", report.commit_seconds);
+}
+
+void add_queue_counts(CounterMaps& maps, const queue::Report& report) {
+  using queue::AttemptFailure;
+  const auto at = [](const auto& counts, auto why) {
+    return counts[static_cast<std::size_t>(why)];
+  };
+  put(maps["http"],
+      {{"queued_executions_num_stmts_rx", report.statements_sent},
+       {"queued_executions_num_stmts_tx", report.statements_applied},
+       {"queued_executions_ok", report.batches},
+       {"queued_executions_failed", std::reduce(report.failures.begin(), report.failures.end())},
+       {"queued_executions_no_leader", at(report.failures, AttemptFailure::kNoLeader)},
+       {"queued_executions_not_leader", at(report.failures, AttemptFailure::kNotLeader)},
+       {"queued_executions_leadership_lost", at(report.failures, AttemptFailure::kLost)},
+       {"queued_executions_unknown_error", at(report.failures, AttemptFailure::kOther)}});
+  put(maps["queue"], {{"objects_rx", report.statements_accepted},
+                      {"objects_tx", report.statements_sent},
+                      {"num_timeout", at(report.flushes, queue::FlushReason::kTime)},
+                      // The queue is told to flush only when the node stops.
+                      {"num_flush", at(report.flushes, queue::FlushReason::kDrain)}});
+}
+
+}  // namespace rqlite::monitoring
