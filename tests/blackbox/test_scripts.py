@@ -176,6 +176,8 @@ def test_stopped_script_runs_no_command(node, shell, tmp_path, command):
     [".backup /nonexistent/copy"], [".dump"], [".save copy"], [".open scratch"], [".back copy"],
     [".bail yes"], [".read '|cat a.sql'"], [".once --bom copy.csv"],
     ["CREATE TABLE copy AS SELECT * FROM child WHERE p REGEXP '1'"],
+    [".forcewrites on", "CREATE TABLE copy AS SELECT * FROM child, GENERATE_SERIES(1, 1)"],
+    [".once /dev/full", "SELECT * FROM child"],
     ["BEGIN", "DROP TABLE copy", "CREATE TABLE copy AS SELECT * FROM child", "COMMIT"],
     ["BEGIN", "CREATE TABLE copy AS SELECT * FROM child", "SELECT 1", ".headers on", "DROP TABLE nil",
      "COMMIT"],
@@ -235,6 +237,31 @@ def test_pasted_script_stops_like_any_other(node, tmp_path, pasted, term):
     assert children(node) == 2
     terminal.type(".quit\r")
     assert terminal.end() == 0
+
+
+@pytest.mark.parametrize("keys, left", [
+    (["DELETE FROM child WHERE p > 0\r AND 'a\tb' = 'ab';\r"], 2),
+    (["ATTACH 'x' AS x; DELETE FROM child;\r"], 2),
+    (["/* old\r", "\r", "DELETE FROM child; */ DELETE FROM child WHERE p = 1;\r"], 1),
+], ids=["unmarked paste", "one line", "empty line"])
+def test_no_part_of_typed_input_runs_alone(node, tmp_path, keys, left):
+    terminal = Terminal("-p", node.port, home=tmp_path)
+    terminal.wait_for("> ")
+    for each in keys[:-1]:
+        terminal.type(each)
+        terminal.wait_for("...> ")
+    terminal.type(keys[-1])
+    terminal.wait_for("stops here" if "ATTACH" in keys[0] else "affected")
+    terminal.wait_for("> ")
+    terminal.type(".quit\r")
+    assert (terminal.end(), children(node)) == (0, left)
+
+
+def test_hash_line_neither_ends_nor_joins_statements(node, shell):
+    shell.run("INSERT INTO child SELECT * FROM child\n# one\nWHERE p = 1;\n")
+    assert children(node) == 2
+    shell.run("DELETE FROM child WHERE p = 1\n# don't\nINSERT INTO child VALUES(1), (2)\n")
+    assert children(node) == 3
 
 
 def test_libsql_sequence_in_a_transaction_keeps_its_rows(node):

@@ -73,8 +73,10 @@ def test_pasted_lines_are_read_as_one_text(terminal):
 
 
 def test_tab_completes_names_and_commands(terminal):
-    terminal.type("SELECT cust\tFROM ord\t\r")
-    assert "SELECT customer FROM orders" in terminal.wait_for("| Ann      |")
+    terminal.type("SELECT cust\tFROM ord\t")
+    terminal.wait_for("SELECT customer FROM orders")
+    terminal.type("\r")
+    terminal.wait_for("| Ann      |")
     terminal.wait_for(terminal.prompt)
     terminal.type(".re\t\t")
     terminal.wait_for(".restore")

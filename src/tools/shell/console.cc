@@ -71,12 +71,13 @@ Status Console::turn_results_to(const std::string& path) {
   return {};
 }
 
-void Console::flush_file() {
-  if (!file_) return;
+Status Console::flush_file() {
+  if (!file_) return {};
   file_->sink.flush();
-  if (file_->sink.error() == 0) return;
-  write_error(status_from_errno("the results are incomplete", file_->sink.error()).text());
+  const int error = file_->sink.error();
+  if (error == 0) return {};
   turn_results_back();
+  return status_from_errno("the results are incomplete", error);
 }
 
 }  // namespace rqlite::shell

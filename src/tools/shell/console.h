@@ -61,7 +61,7 @@ class Console {
   Status turn_results_to(const std::string& path);
   void turn_results_back() { file_.reset(); }
   // Writes everything that is buffered for the file.
-  void flush_file();
+  Status flush_file();
 
  private:
   class Escaping final : public output::TextSink {

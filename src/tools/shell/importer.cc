@@ -76,6 +76,11 @@ Status Importer::run() {
       .decimal_separator = arguments_.decimal_separator,
       .date_order = arguments_.date_order});
   for (const std::string& note : plan_.notes) say_line(note);
+  const std::string& shown_with = session_.settings().style.separator;
+  if (!shown_with.empty() && shown_with != std::string(1, file_->survey().separator) &&
+      !arguments_.known.separator) {
+    say_line(".separator is only for results; --separator sets that of the file");
+  }
   if (arguments_.is_dry_run) return try_out();
   if (plan_.creates_table) RETURN_IF_ERROR(create_table());
 

@@ -30,13 +30,21 @@ constexpr const char* kReliedOn = "later statements may rely on what has failed"
 constexpr const char* kTooMuchTemporaryData =
     "the temporary tables are too large to be kept between two requests";
 
-// Whether the program sqlite3, which has more extensions, might not have had this error.
-bool differs_in_sqlite3(const output::SqlResult& result) {
+// Whether the error is about an extension, which the program sqlite3 may have.
+bool lacks_extension(const output::SqlResult& result) {
   constexpr auto kMissing =
-      std::to_array<std::string_view>({"no such function", "no such module", "no such collation",
-                                       "no such table: generate_series"});
-  return sqlite::is_server_error(result.code) ||
-         std::ranges::any_of(kMissing, [&](auto each) { return result.error.starts_with(each); });
+      std::to_array<std::string_view>({"no such function", "no such module", "no such collation"});
+  constexpr auto kTables = std::to_array<std::string_view>(
+      {"bytecode", "completion", "fsdir", "generate_series", "sqlite_dbdata", "sqlite_dbpage",
+       "sqlite_dbptr", "sqlite_stmt", "tables_used", "zipfile"});
+  const std::string error = to_lower(result.error);
+  return std::ranges::any_of(kMissing, [&](auto each) { return error.starts_with(each); }) ||
+         std::ranges::any_of(
+             kTables, [&](auto each) { return error == "no such table: " + std::string(each); });
+}
+
+bool differs_in_sqlite3(const output::SqlResult& result) {
+  return sqlite::is_server_error(result.code) || lacks_extension(result);
 }
 
 bool has_error(const output::SqlResult& result) { return !result.error.empty(); }
@@ -275,6 +283,10 @@ std::size_t ScriptRunner::send_plainly() {
     return end;
   }
   for (std::size_t i = 0; i < results.size(); i++) listener_.on_result(results[i], sent[i]->place);
+  // Earlier releases give no codes on these routes.
+  if (has_failed && lacks_extension(results.back())) {
+    note_failure(sent[results.size() - 1]->sql, sent[results.size() - 1]->place);
+  }
   if (has_failed && first.is_in_transaction) {
     // A BEGIN has no result.
     note_rollback(0, results.size() - (first.is_frame() ? 0 : 1), end);

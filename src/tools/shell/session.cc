@@ -51,7 +51,7 @@ bool Session::run(std::string_view text, const Place& place, const ScriptRunner:
   script_.catch_up();
   node_.resume();  // for a rollback after an interrupt
   script_.resume();
-  console_.flush_file();
+  flush_results();
   if (script_.owes_results()) console_.explain("COMMIT runs it");
   return true;
 }
@@ -68,10 +68,10 @@ bool Session::run_part(std::string_view text, const Place& place, const ScriptRu
   const bool is_comment = !is_command(trimmed(text)) && !sql::StatementReader(text).next();
   if (!is_comment && settings_.output_lines > 0 && --settings_.output_lines == 0) {
     script_.catch_up();
-    console_.flush_file();
+    flush_results();
     report(set_output(*this, ""));
   }
-  console_.flush_file();
+  flush_results();
   place_ = outer;
   return goes_on && !script_.is_stopped();
 }
@@ -110,6 +110,12 @@ bool Session::run_command(std::string_view line) {
   return true;
 }
 
+void Session::flush_results() {
+  const Status status = console_.flush_file();
+  report(status);
+  if (!status.ok()) fail_script();
+}
+
 void Session::fail_script() {
   script_.catch_up();  // what waits came before the failure
   script_.fail_script(place_, ScriptRunner::Stop::kBeforeNextChange);
@@ -143,6 +149,8 @@ void Session::run_statements(std::string_view text, const ScriptRunner::Peek& pe
   for (; next; next = reader.next()) {
     place.line += std::ranges::count(text.substr(counted, next->begin - counted), '\n');
     counted = next->begin;
+    // Nobody sees the result of a statement before the next one of its line runs.
+    place.is_typed = place_.is_typed && !sql::StatementReader(reader).next();
     add(trimmed(next->text));
   }
 }

@@ -84,6 +84,7 @@ class Session final : private ScriptRunner::Listener {
   [[nodiscard]] int& files_open() { return files_open_; }
 
  private:
+  void flush_results();
   // Returns false if the command is a word to leave.
   bool run_command(std::string_view line);
   void run_statements(std::string_view text, const ScriptRunner::Peek& peek);

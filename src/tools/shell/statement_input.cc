@@ -117,8 +117,10 @@ Result<std::size_t> ScriptReader::lines_that_continue(const Grammar& statement) 
     if (!has_line.ok()) return has_line.error();
     if (!*has_line) return std::size_t{0};
     if (is_inside) return std::size_t{1};
-    alone.add(ahead_[index]);
-    lines.append(index == 0 ? "" : "\n").append(ahead_[index]);
+    const std::string_view line =
+        is_hash_comment(ahead_[index]) && !alone.is_inside() ? std::string_view() : ahead_[index];
+    alone.add(line);
+    lines.append(index == 0 ? "" : "\n").append(line);
     if (alone.has_tokens()) return continues(statement, lines, alone) ? index + 1 : 0;
   }
 }
@@ -151,6 +153,7 @@ std::chrono::milliseconds ScriptReader::patience_after(const Grammar& statement)
 bool TypedStatement::add(std::string_view line, bool is_followed) {
   const std::string_view words = trimmed(line);
   const bool is_first = text_.empty();
+  const bool is_pasted = std::exchange(is_followed_, is_followed);
   if (is_first) {
     text_ = words;
     if (words.empty()) return false;
@@ -161,12 +164,19 @@ bool TypedStatement::add(std::string_view line, bool is_followed) {
       (is_first || (grammar_.is_empty() && !grammar_.is_inside()))) {
     return !is_followed;
   }
+  const bool begins_statement = grammar_.is_empty() && !grammar_.is_inside();
   grammar_.add(line);
   if (is_followed) return false;
   if (grammar_.is_empty() && grammar_.has_tokens()) return true;
+  if (is_pasted && grammar_.is_broken() && !grammar_.is_inside()) {
+    // The last line of a script without `;`.
+    Grammar alone;
+    alone.add(line);
+    if (alone.has_tokens() && alone.is_complete() && !alone.changes_all_rows()) return true;
+  }
   const bool may_end = grammar_.is_empty() || grammar_.is_broken() || grammar_.is_complete();
   const bool needs_more = !may_end || grammar_.is_inside() || grammar_.changes_all_rows();
-  return words.empty() || (is_first && !needs_more);
+  return words.empty() ? !grammar_.is_inside() : begins_statement && !needs_more;
 }
 
 }  // namespace rqlite::shell

@@ -85,7 +85,8 @@ class ScriptReader {
 // Collects the lines that a person types or pastes until they are to be sent.
 //
 // A first line is sent at once, as rqlite's users expect, unless it is incomplete or would change
-// all rows. The lines after it are sent when a `;` finishes the statement, or by an empty line.
+// all rows. The lines after it are sent when a `;` finishes the statement, or by an empty line
+// outside of quotes, comments and triggers.
 // Pasted lines are sent together.
 class TypedStatement {
  public:
@@ -97,11 +98,13 @@ class TypedStatement {
   void clear() {
     text_.clear();
     grammar_ = {};
+    is_followed_ = false;
   }
 
  private:
   std::string text_;
-  sqlite::Grammar grammar_;  // of text_
+  sqlite::Grammar grammar_;   // of text_
+  bool is_followed_ = false;  // the last line
 };
 
 }  // namespace rqlite::shell

@@ -24,6 +24,11 @@ std::optional<char32_t> KeyReader::next() {
   }
   if (is_pasting_) return next_pasted();
   if (bytes_.empty() || may_become(kPasteBegins)) return std::nullopt;
+  if (bytes_.front() == '\t' && has_waiting_line()) {
+    pasted_ = bytes_.substr(0, 1);
+    bytes_.erase(0, 1);
+    return kPasted;
+  }
   const auto first = static_cast<unsigned char>(bytes_.front());
   const std::size_t expected = first >= 0xf8   ? 1
                                : first >= 0xf0 ? 4
@@ -57,7 +62,8 @@ std::optional<char32_t> KeyReader::next_pasted() {
 }
 
 std::optional<bool> KeyReader::has_pasted_line() {
-  if (!is_pasting_) return false;
+  // Terminals mark nothing while a statement runs, and some never do.
+  if (!is_pasting_) return !bytes_.empty() && static_cast<unsigned char>(bytes_.front()) >= '\t';
   if (bytes_.starts_with(kPasteEnds)) {
     is_pasting_ = false;
     bytes_.erase(0, kPasteEnds.size());

@@ -33,6 +33,10 @@ class KeyReader {
 
  private:
   [[nodiscard]] bool may_become(std::string_view mark) const;
+  // Nobody types the rest of a line, and its end, before the editor has taken the first key.
+  [[nodiscard]] bool has_waiting_line() const {
+    return bytes_.find_first_of("\r\n") != Bytes::npos;
+  }
   std::optional<char32_t> next_pasted();
 
   Bytes bytes_;
