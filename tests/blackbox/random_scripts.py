@@ -86,13 +86,17 @@ class RandomScript:
         self._random = random.Random(seed)
         self._database = new_database()
         self._statements = []
+        self._failed = set()  # indexes of statements
         self._run_all()
         self.expected = content(lambda sql: [list(row) for row in self._database.execute(sql)])
         self._database.close()
         ends = [";\n"] * 4 + ["; ", "\n;\n", "; -- done\n", *[f";\n{each}\n" for each in commands]]
         if has_lines_without_semicolons and self._random.random() < 0.3:
             ends += ["\n"] * 20
-        self.text = "".join(self._spread(each) + self._random.choice(ends) for each in self._statements)
+        # As in sqlite3, an error would end its line.
+        line_ends = [each for each in ends if "\n" in each]
+        self.text = "".join(self._spread(each) + self._random.choice(line_ends if i in self._failed else ends)
+                            for i, each in enumerate(self._statements))
 
     def _run_all(self):
         self._run(["INSERT", "INTO", "log", "VALUES", "(", "0", ")"])  # sets the counters
@@ -127,6 +131,7 @@ class RandomScript:
         try:
             self._database.execute(" ".join(tokens)).fetchall()
         except sqlite3.Error:
+            self._failed.add(len(self._statements) - 1)
             if is_inside:
                 self._database.rollback()
                 self._statements += [] if tokens[0] in ("COMMIT", "END") else [["ROLLBACK"]]

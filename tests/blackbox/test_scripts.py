@@ -178,6 +178,7 @@ def test_stopped_script_runs_no_command(node, shell, tmp_path, command):
     ["CREATE TABLE copy AS SELECT * FROM child WHERE p REGEXP '1'"],
     [".forcewrites on", "CREATE TABLE copy AS SELECT * FROM child, GENERATE_SERIES(1, 1)"],
     [".once /dev/full", "SELECT * FROM child"],
+    ["BEGIN", ".output /dev/full", "SELECT * FROM child", ".output stdout"],
     ["BEGIN", "DROP TABLE copy", "CREATE TABLE copy AS SELECT * FROM child", "COMMIT"],
     ["BEGIN", "CREATE TABLE copy AS SELECT * FROM child", "SELECT 1", ".headers on", "DROP TABLE nil",
      "COMMIT"],
@@ -241,9 +242,12 @@ def test_pasted_script_stops_like_any_other(node, tmp_path, pasted, term):
 
 @pytest.mark.parametrize("keys, left", [
     (["DELETE FROM child WHERE p > 0\r AND 'a\tb' = 'ab';\r"], 2),
-    (["ATTACH 'x' AS x; DELETE FROM child;\r"], 2),
+    (["UPDATE child SET p = 0; DELETE FROM child;\r"], 2),
+    (["DELETE FROM child\r\n", "WHERE p = 1;\r\n"], 1),
+    (["\033[200~SELECT 1;\nDELETE FROM child WHERE p > 0\n\033[201~", "AND p = 1;\r"], 1),
+    (["DELETE FROM child WHERE p = 1\r# don't\r.tables\r"], 1),
     (["/* old\r", "\r", "DELETE FROM child; */ DELETE FROM child WHERE p = 1;\r"], 1),
-], ids=["unmarked paste", "one line", "empty line"])
+], ids=["unmarked paste", "one line", "CRLF", "two pastes", "no semicolon", "empty line"])
 def test_no_part_of_typed_input_runs_alone(node, tmp_path, keys, left):
     terminal = Terminal("-p", node.port, home=tmp_path)
     terminal.wait_for("> ")
@@ -251,10 +255,15 @@ def test_no_part_of_typed_input_runs_alone(node, tmp_path, keys, left):
         terminal.type(each)
         terminal.wait_for("...> ")
     terminal.type(keys[-1])
-    terminal.wait_for("stops here" if "ATTACH" in keys[0] else "affected")
+    terminal.wait_for("was not run" if "UPDATE" in keys[0] else "affected")
     terminal.wait_for("> ")
     terminal.type(".quit\r")
     assert (terminal.end(), children(node)) == (0, left)
+
+
+def test_error_ends_its_line(node, shell):
+    shell.run("INSERT INTO parent VALUES(1); DELETE FROM child;\nINSERT INTO child VALUES(1);\n")
+    assert children(node) == 3
 
 
 def test_hash_line_neither_ends_nor_joins_statements(node, shell):

@@ -149,9 +149,15 @@ void Session::run_statements(std::string_view text, const ScriptRunner::Peek& pe
   for (; next; next = reader.next()) {
     place.line += std::ranges::count(text.substr(counted, next->begin - counted), '\n');
     counted = next->begin;
-    // Nobody sees the result of a statement before the next one of its line runs.
-    place.is_typed = place_.is_typed && !sql::StatementReader(reader).next();
+    const std::uint64_t failures = failures_;
     add(trimmed(next->text));
+    if (!sql::StatementReader(reader).next()) break;
+    // As in sqlite3, an error ends its line. One in a script's transaction undoes all of that.
+    if (place.is_typed || !script_.is_in_transaction()) script_.catch_up();
+    flush_results();
+    if (failures_ == failures || (script_.is_in_transaction() && !place.is_typed)) continue;
+    if (place.is_typed) console_.explain("The rest of the line was not run.");
+    break;
   }
 }
 
@@ -188,7 +194,7 @@ void Session::locate(const Place& place, std::string_view error) {
 }
 
 void Session::fail(const Place& place) {
-  has_failed_ = true;
+  failures_++;
   if (settings_.bail && !place.is_typed && (place.file || !place_.is_typed)) script_.stop();
 }
 

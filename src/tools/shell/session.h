@@ -36,7 +36,7 @@ class Session final : private ScriptRunner::Listener {
   void interrupt();
 
   // Whether any statement or command failed so far.
-  [[nodiscard]] bool has_failed() const { return has_failed_; }
+  [[nodiscard]] bool has_failed() const { return failures_ > 0; }
 
   // For commands.
 
@@ -52,6 +52,8 @@ class Session final : private ScriptRunner::Listener {
   Status check_may_write_file();
   // The current command has failed, so a script stops before its next change.
   void fail_script();
+  // Writes out the results that go to a file. An error is a failure of the script.
+  void flush_results();
 
   // Writes what a command has to say. Says nothing if another host has answered, as scripts expect.
   void say(std::string_view text);
@@ -84,7 +86,6 @@ class Session final : private ScriptRunner::Listener {
   [[nodiscard]] int& files_open() { return files_open_; }
 
  private:
-  void flush_results();
   // Returns false if the command is a word to leave.
   bool run_command(std::string_view line);
   void run_statements(std::string_view text, const ScriptRunner::Peek& peek);
@@ -102,7 +103,7 @@ class Session final : private ScriptRunner::Listener {
   std::string host_at_start_;  // of the current command
   ScriptRunner script_{node_, settings_, *this};
   Place place_;  // of what runs
-  bool has_failed_ = false;
+  std::uint64_t failures_ = 0;
   int files_open_ = 0;
   std::atomic<bool> is_interrupted_{false};
   std::atomic<bool> handles_interrupts_{false};

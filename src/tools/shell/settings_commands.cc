@@ -131,6 +131,7 @@ Status set_output(Session& session, const std::string& argument) {
   if (file.starts_with('|') || file.starts_with("--")) {
     return invalid("options and pipes are not supported here. For such a file name, begin with ./");
   }
+  session.flush_results();
   if (is_file) {
     RETURN_IF_ERROR(session.check_may_write_file());
     RETURN_IF_ERROR(session.console().turn_results_to(file));

@@ -160,11 +160,14 @@ bool TypedStatement::add(std::string_view line, bool is_followed) {
   } else {
     text_.append("\n").append(line);
   }
-  if ((is_command(words) || is_hash_comment(line)) &&
-      (is_first || (grammar_.is_empty() && !grammar_.is_inside()))) {
+  const bool is_between = grammar_.is_empty() && !grammar_.is_inside();
+  if (is_hash_comment(line) && !grammar_.is_inside()) return is_between && !is_followed;
+  const bool is_after_statement =
+      !grammar_.is_inside() && (grammar_.is_complete() || grammar_.is_broken());
+  if (is_between ? is_command(words) : is_after_statement && find_command(words) != nullptr) {
+    grammar_ = {};
     return !is_followed;
   }
-  const bool begins_statement = grammar_.is_empty() && !grammar_.is_inside();
   grammar_.add(line);
   if (is_followed) return false;
   if (grammar_.is_empty() && grammar_.has_tokens()) return true;
@@ -176,7 +179,9 @@ bool TypedStatement::add(std::string_view line, bool is_followed) {
   }
   const bool may_end = grammar_.is_empty() || grammar_.is_broken() || grammar_.is_complete();
   const bool needs_more = !may_end || grammar_.is_inside() || grammar_.changes_all_rows();
-  return words.empty() ? !grammar_.is_inside() : begins_statement && !needs_more;
+  if (words.empty()) return !grammar_.is_inside();
+  // After statements with `;`, a change without one may be unfinished.
+  return is_between && !needs_more && (is_first || !grammar_.changes_rows());
 }
 
 }  // namespace rqlite::shell

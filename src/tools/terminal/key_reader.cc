@@ -29,6 +29,8 @@ std::optional<char32_t> KeyReader::next() {
     bytes_.erase(0, 1);
     return kPasted;
   }
+  // The terminal driver may swap the two.
+  if (bytes_.starts_with("\r\n") || bytes_.starts_with("\n\r")) bytes_.erase(0, 1);
   const auto first = static_cast<unsigned char>(bytes_.front());
   const std::size_t expected = first >= 0xf8   ? 1
                                : first >= 0xf0 ? 4

@@ -25,6 +25,8 @@ class KeyReader {
   // kPasted, up to a line end, which follows as a '\r'.
   std::optional<char32_t> next();
 
+  [[nodiscard]] bool is_empty() const { return bytes_.empty(); }
+
   // The text for the last kPasted.
   [[nodiscard]] const Bytes& pasted() const { return pasted_; }
 

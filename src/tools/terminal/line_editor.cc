@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 #include <histedit.h>
+#include <poll.h>
 #include <signal.h>
 #include <sys/ioctl.h>
 #include <unistd.h>
@@ -116,6 +117,7 @@ class LineEditor::Implementation {
       while (line.text.ends_with('\n') || line.text.ends_with('\r')) line.text.pop_back();
       line.is_followed = has_pasted_line();
     }
+    was_followed_ = line.is_followed;
     if (!line.is_followed) write(KeyReader::kDoNotMarkPastes);
     return line;
   }
@@ -220,6 +222,10 @@ class LineEditor::Implementation {
   }
 
   bool has_pasted_line() {
+    // A long paste arrives in pieces.
+    constexpr int kNextPieceMs = 100;
+    pollfd input{.fd = STDIN_FILENO, .events = POLLIN, .revents = 0};
+    if (keys_.is_empty() && poll(&input, 1, was_followed_ ? kNextPieceMs : 0) > 0) read_bytes();
     while (true) {
       if (const std::optional<bool> known = keys_.has_pasted_line()) return *known;
       if (!read_bytes()) return false;
@@ -324,6 +330,7 @@ class LineEditor::Implementation {
   KeyReader keys_;
   std::wstring prompt_;
   bool is_dropped_ = false;
+  bool was_followed_ = false;  // the last line
 };
 
 LineEditor::LineEditor(Completer completer, const History& history)
