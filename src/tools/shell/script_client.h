@@ -27,10 +27,10 @@ class ScriptClient {
   // Both must outlive *this.
   ScriptClient(NodeClient& node, const Settings& settings) : node_(node), settings_(settings) {}
 
-  // Runs statements that leave no transaction open. With kMore, the first error ends them, and the
-  // server refuses a commit after which it could not return the session.
+  // Runs statements that leave no transaction open. With kMore, the server refuses a commit after
+  // which it could not return the session. `bails`: the first error ends the request.
   enum class Follows : std::uint8_t { kMore, kNothing };
-  Response run(const Texts& statements, Follows follows);
+  Response run(const Texts& statements, Follows follows, bool bails);
 
   // Runs queries of the shell's own, with the session or transaction if there is one, and returns
   // the first value of all their rows. `before`, if not empty, is the beginning of a transaction,

@@ -184,6 +184,16 @@ void ScriptRunner::send_whole_units(Follows follows) {
     waiting_.erase(waiting_.begin(), waiting_.begin() + static_cast<std::ptrdiff_t>(done));
     whole_ -= done;
     whole_bytes_ = 0;
+    skip_rest_of_line();
+  }
+}
+
+void ScriptRunner::skip_rest_of_line() {
+  while (!is_stopped_ && !waiting_.empty() && waiting_.front().place.group == failed_group_) {
+    // Later statements were taken for a part of this transaction.
+    if (waiting_.front().is_in_transaction) return stop_at(waiting_.front().place, kReliedOn);
+    waiting_.pop_front();
+    whole_--;
   }
 }
 
@@ -212,7 +222,13 @@ std::size_t ScriptRunner::send(Follows follows) {
   std::size_t count = follows == Follows::kMore ? next_request_size() : whole_;
   ScriptClient::Texts texts;
   for (std::size_t i = 0; i < count; i++) texts.push_back(waiting_[i].sql);
-  const ScriptClient::Response response = client_.run(texts, follows);
+  // The node knows no lines, so with several statements on one, every error must end the request.
+  const auto is_same_line = [](const Statement& a, const Statement& b) {
+    return a.place.group == b.place.group && a.ends_unit;
+  };
+  const bool bails = follows == Follows::kMore || settings_.bail ||
+                     std::ranges::adjacent_find(waiting_, is_same_line) != waiting_.end();
+  const ScriptClient::Response response = client_.run(texts, follows, bails);
   if (!client_.why_no_sessions().empty() && !client_.has_state()) return 0;
   if (!response.ok()) {
     on_refused_request(response.error(), count);
@@ -230,7 +246,7 @@ std::size_t ScriptRunner::send(Follows follows) {
     waits_for_end_ = true;
     for (count = results.size() - 1; count > 0 && !waiting_[count - 1].ends_unit;) count--;
   }
-  return show(results, count, follows == Follows::kNothing && !settings_.bail);
+  return show(results, count, !bails);
 }
 
 std::size_t ScriptRunner::show(const std::vector<output::SqlResult>& results, std::size_t count,
@@ -246,6 +262,7 @@ std::size_t ScriptRunner::show(const std::vector<output::SqlResult>& results, st
       listener_.on_result(result, statement.place);
     }
     if (!has_error(result)) continue;
+    failed_group_ = statement.place.group;
     if (differs_in_sqlite3(result)) note_failure(statement.sql, statement.place);
     if (statement.is_in_transaction) note_rollback(unit_begin, i, unit_end);
     if (statement.is_in_transaction || !goes_on_after_errors) return unit_end;
@@ -283,6 +300,7 @@ std::size_t ScriptRunner::send_plainly() {
     return end;
   }
   for (std::size_t i = 0; i < results.size(); i++) listener_.on_result(results[i], sent[i]->place);
+  if (has_failed) failed_group_ = sent[results.size() - 1]->place.group;
   // Earlier releases give no codes on these routes.
   if (has_failed && lacks_extension(results.back())) {
     note_failure(sent[results.size() - 1]->sql, sent[results.size() - 1]->place);
@@ -351,7 +369,7 @@ void ScriptRunner::run_in_transaction(const Statement& statement) {
     ScriptClient::Texts texts{"BEGIN"};
     texts.insert(texts.end(), pragmas_.begin(), pragmas_.end());
     texts.emplace_back("ROLLBACK");
-    const Status status = client_.run(texts, Follows::kMore).status();
+    const Status status = client_.run(texts, Follows::kMore, /*bails=*/true).status();
     pragmas_.clear();
     if (!status.ok()) stop_at(statement.place, status.text());
     return;
@@ -365,6 +383,7 @@ void ScriptRunner::run_in_transaction(const Statement& statement) {
   for (std::size_t i = 0; response.ok() && i < response->results.size(); i++) {
     const output::SqlResult& result = response->results[i];
     has_failed = has_failed || has_error(result);
+    if (has_error(result)) failed_group_ = statement.place.group;
     listener_.on_result(result, statement.place);
     if (has_error(result) && differs_in_sqlite3(result)) note_failure(sql, statement.place);
   }

@@ -24,6 +24,8 @@ struct Place {
   std::uint64_t line = 0;
   bool is_typed = false;
   bool is_piped = false;
+  // Statements that follow each other on a line have the same one, from 1.
+  std::uint64_t group = 0;
 };
 
 // Decides when the statements of the shell go to the node.
@@ -36,7 +38,7 @@ struct Place {
 //   - The session would be too large to keep: the rest of the script is one request.
 //
 // In a script, an error rolls back its transaction, whose other statements are skipped. For a
-// person, the transaction goes on.
+// person, the transaction goes on. As in sqlite3, an error also skips the rest of its line.
 class ScriptRunner {
  public:
   class Listener {
@@ -56,6 +58,11 @@ class ScriptRunner {
   void add(std::string sql, const Place& place, const Peek& peek);
   // Reports that the shell does not send a statement, and stops a script that may rely on it.
   void refuse(std::string_view sql, const Place& place, const Status& why);
+
+  // Whether a statement has failed that makes the rest of the line at `place` be skipped.
+  [[nodiscard]] bool skips(const Place& place) const {
+    return place.group == failed_group_ && (place.is_typed || !nesting_.is_open());
+  }
 
   // Whether someone may wait for the result of a statement that has not run.
   [[nodiscard]] bool owes_results() const { return whole_ > 0 || has_awaited_statement_; }
@@ -111,6 +118,8 @@ class ScriptRunner {
   [[nodiscard]] bool has_change(std::size_t begin, std::size_t end) const;
   // Reports that the error of statement `failed` has undone its unit.
   void note_rollback(std::size_t begin, std::size_t failed, std::size_t end);
+  // Removes the waiting statements that follow a failed one on its line.
+  void skip_rest_of_line();
   [[nodiscard]] bool needs_session() const;
   void send_whole_units(ScriptClient::Follows follows);
   // These return how many statements of `waiting_` are done with.
@@ -143,6 +152,7 @@ class ScriptRunner {
   bool skips_transaction_ = false;    // it has failed
   bool waits_for_end_ = false;
   std::optional<Place> failure_;
+  std::optional<std::uint64_t> failed_group_;  // of the last statement that SQLite has refused
   bool is_stopped_ = false;
 };
 

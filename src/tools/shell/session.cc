@@ -130,6 +130,7 @@ void Session::run_statements(std::string_view text, const ScriptRunner::Peek& pe
     return;
   }
   Place place = place_;
+  place.group = ++groups_;
   std::size_t counted = 0;  // the text up to here is in `place`
   sql::StatementReader reader(text);
   const auto peek_next = [&reader, &peek] {
@@ -149,13 +150,11 @@ void Session::run_statements(std::string_view text, const ScriptRunner::Peek& pe
   for (; next; next = reader.next()) {
     place.line += std::ranges::count(text.substr(counted, next->begin - counted), '\n');
     counted = next->begin;
-    const std::uint64_t failures = failures_;
     add(trimmed(next->text));
     if (!sql::StatementReader(reader).next()) break;
-    // As in sqlite3, an error ends its line. One in a script's transaction undoes all of that.
-    if (place.is_typed || !script_.is_in_transaction()) script_.catch_up();
+    if (place.is_typed) script_.catch_up();
     flush_results();
-    if (failures_ == failures || (script_.is_in_transaction() && !place.is_typed)) continue;
+    if (!script_.skips(place)) continue;
     if (place.is_typed) console_.explain("The rest of the line was not run.");
     break;
   }
@@ -194,7 +193,7 @@ void Session::locate(const Place& place, std::string_view error) {
 }
 
 void Session::fail(const Place& place) {
-  failures_++;
+  has_failed_ = true;
   if (settings_.bail && !place.is_typed && (place.file || !place_.is_typed)) script_.stop();
 }
 

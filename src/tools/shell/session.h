@@ -36,7 +36,7 @@ class Session final : private ScriptRunner::Listener {
   void interrupt();
 
   // Whether any statement or command failed so far.
-  [[nodiscard]] bool has_failed() const { return failures_ > 0; }
+  [[nodiscard]] bool has_failed() const { return has_failed_; }
 
   // For commands.
 
@@ -103,7 +103,8 @@ class Session final : private ScriptRunner::Listener {
   std::string host_at_start_;  // of the current command
   ScriptRunner script_{node_, settings_, *this};
   Place place_;  // of what runs
-  std::uint64_t failures_ = 0;
+  bool has_failed_ = false;
+  std::uint64_t groups_ = 0;  // see Place
   int files_open_ = 0;
   std::atomic<bool> is_interrupted_{false};
   std::atomic<bool> handles_interrupts_{false};
