@@ -243,12 +243,14 @@ def test_pasted_script_stops_like_any_other(node, tmp_path, pasted, term):
 @pytest.mark.parametrize("keys, left", [
     (["DELETE FROM child WHERE p > 0\r AND 'a\tb' = 'ab';\r"], 2),
     (["UPDATE child SET p = 0; DELETE FROM child;\r"], 2),
-    (["DELETE FROM child\r", ".tables\r", "\003DELETE FROM child WHERE p = 1\r"], 1),
+    (["DELETE FROM child\r", ".tables\rDELETE FROM child WHERE p = 1;\r"], 1),
+    (["ATTACH 'x' AS x; UPDATE parent SET id = id; DELETE FROM child;\r"], 2),
     (["DELETE FROM child\r\n", "WHERE p = 1;\r\n"], 1),
     (["\033[200~SELECT 1;\nDELETE FROM child WHERE p > 0\n\033[201~", "AND p = 1;\r"], 1),
     (["DELETE FROM child WHERE p = 1\r# don't\r.tables\r"], 1),
     (["/* old\r", "\r", "DELETE FROM child; */ DELETE FROM child WHERE p = 1;\r"], 1),
-], ids=["unmarked paste", "one line", "command", "CRLF", "two pastes", "no semicolon", "empty line"])
+], ids=["unmarked paste", "one line", "command", "refusal",
+        "CRLF", "two pastes", "no semicolon", "empty line"])
 def test_no_part_of_typed_input_runs_alone(node, tmp_path, keys, left):
     terminal = Terminal("-p", node.port, home=tmp_path)
     terminal.wait_for("> ")
@@ -266,10 +268,15 @@ def test_no_part_of_typed_input_runs_alone(node, tmp_path, keys, left):
 @pytest.mark.parametrize("text, left", [
     ("INSERT INTO parent VALUES(1); DELETE FROM child;", 2),
     ("BEGIN; INSERT INTO parent VALUES(1); COMMIT; DELETE FROM child;", 2),
+    ("INSERT INTO parent VALUES(1); DROP TABLE child; ALTER TABLE parent RENAME TO child;", 2),
+    ("SELECT 'a' REGEXP 'a'; CREATE TABLE copy AS SELECT * FROM child;\nDELETE FROM child;", 2),
+    ("BEGIN;\nINSERT INTO parent VALUES(1); COMMIT; BEGIN;\nDELETE FROM child;\nROLLBACK;", 2),
+    ("BEGIN;\nINSERT INTO parent VALUES(1); COMMIT;\nDELETE FROM child;\nROLLBACK;", 2),
+    (".bail on\nSELECT 1;\nVACUUM INTO '/nonexistent/copy';\nDELETE FROM child;", 2),
     ("PRAGMA synchronous=OFF; BEGIN;\nDELETE FROM child;\nROLLBACK;", 2),
     ("DROP TABLE nil;\nSELECT 1; INSERT INTO child VALUES(1);", 3),
     ("BEGIN;\nINSERT INTO parent VALUES(1);\nROLLBACK; INSERT INTO child VALUES(1);", 3),
-], ids=["own", "transaction", "pragma", "earlier", "rollback"])
+], ids=["own", "transaction", "rebuild", "extension", "begin", "commit", "copy", "pragma", "earlier", "rollback"])
 def test_error_ends_only_its_own_line(node, shell, temporary_bytes, text, left):
     copy = f"CREATE TEMP TABLE k AS SELECT randomblob({temporary_bytes});\n" if temporary_bytes else ""
     done = shell.run(f"{copy}{text}\n")

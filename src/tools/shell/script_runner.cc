@@ -70,7 +70,10 @@ void ScriptRunner::refuse(std::string_view sql, const Place& place, const Status
   listener_.on_error(why, place);
   const bool matters =
       nesting_.is_open() || protects_rows(sql) || sql::control_of(sql) != Control::kNone;
-  if (matters) return fail_script(place, Stop::kAtOnce);
+  if (matters) {
+    fail_line(place, /*as_in_sqlite3=*/false);
+    return fail_script(place, Stop::kAtOnce);
+  }
   note_failure(sql, place);
 }
 
@@ -81,7 +84,9 @@ void ScriptRunner::fail_script(const Place& place, Stop when) {
 }
 
 void ScriptRunner::note_failure(std::string_view sql, const Place& place) {
-  if (!is_dispensable(sql)) fail_script(place, Stop::kBeforeNextChange);
+  if (is_dispensable(sql)) return;
+  fail_line(place, /*as_in_sqlite3=*/false);
+  fail_script(place, Stop::kBeforeNextChange);
 }
 
 bool ScriptRunner::check_rebuild(std::string_view sql, const Place& place, const Peek& peek) {
@@ -127,7 +132,9 @@ bool ScriptRunner::may_go_on(bool changes_data) {
 }
 
 void ScriptRunner::add(std::string sql, const Place& place, const Peek& peek) {
-  if (!may_go_on(failure_ && !is_dispensable(sql)) || !check_rebuild(sql, place, peek)) return;
+  if (!may_go_on(failure_ && !is_dispensable(sql)) || skips(sql, place)) return;
+  // The check runs the statements that wait, and one of this line may fail.
+  if (!check_rebuild(sql, place, peek) || skips(sql, place)) return;
   const bool was_open = nesting_.is_open();
   const Control control = nesting_.add(sql);
   Statement statement{std::move(sql), place, control, was_open || nesting_.is_open(),
@@ -161,6 +168,10 @@ bool ScriptRunner::has_change(std::size_t begin, std::size_t end) const {
 
 void ScriptRunner::note_rollback(std::size_t begin, std::size_t failed, std::size_t end) {
   listener_.on_error(invalid(kRolledBack), {});
+  // sqlite3 would have skipped an end on the same line, and so stayed in the transaction.
+  if (failed + 1 < end && waiting_[failed].place.group == waiting_[end - 1].place.group) {
+    fail_script(waiting_[failed].place, Stop::kBeforeNextChange);
+  }
   // SQLite would have kept the other statements of the transaction.
   const bool commits = waiting_[end - 1].control != Control::kRollback;
   for (std::size_t i = begin; i < end; i++) {
@@ -184,17 +195,25 @@ void ScriptRunner::send_whole_units(Follows follows) {
     waiting_.erase(waiting_.begin(), waiting_.begin() + static_cast<std::ptrdiff_t>(done));
     whole_ -= done;
     whole_bytes_ = 0;
-    skip_rest_of_line();
+    while (!waiting_.empty() && skips(waiting_.front().sql, waiting_.front().place)) {
+      if (waiting_.front().is_in_transaction) return stop();
+      waiting_.pop_front();
+      whole_--;
+    }
   }
 }
 
-void ScriptRunner::skip_rest_of_line() {
-  while (!is_stopped_ && !waiting_.empty() && waiting_.front().place.group == failed_group_) {
-    // Later statements were taken for a part of this transaction.
-    if (waiting_.front().is_in_transaction) return stop_at(waiting_.front().place, kReliedOn);
-    waiting_.pop_front();
-    whole_--;
+bool ScriptRunner::skips(std::string_view sql, const Place& place) {
+  // The rest of a script's failed transaction is skipped anyway, up to its end.
+  if (!failed_line_ || failed_line_->group != place.group ||
+      (skips_transaction_ && !place.is_typed)) {
+    return false;
   }
+  if (!std::exchange(failed_line_->is_reported, true)) listener_.on_rest_of_line_skipped(place);
+  const bool matters = sql::control_of(sql) != Control::kNone ||
+                       (!failed_line_->as_in_sqlite3 && !is_dispensable(sql));
+  if (matters && !is_stopped_) fail_script(place, Stop::kAtOnce);
+  return true;
 }
 
 std::size_t ScriptRunner::next_request_size() const {
@@ -214,7 +233,10 @@ void ScriptRunner::on_refused_request(const Status& why, std::size_t count) {
   // Without a cause, the request may have run, and changed the session.
   const bool matters = std::ranges::any_of(begin, end, protects_rows, &Statement::sql) ||
                        (cause == end && client_.has_setup()) || count > end_of_unit(0);
-  if (matters) return fail_script(place, Stop::kAtOnce);
+  if (matters) {
+    fail_line(place, /*as_in_sqlite3=*/false);
+    return fail_script(place, Stop::kAtOnce);
+  }
   for (auto each = begin; each != end; ++each) note_failure(each->sql, place);
 }
 
@@ -228,6 +250,12 @@ std::size_t ScriptRunner::send(Follows follows) {
   };
   const bool bails = follows == Follows::kMore || settings_.bail ||
                      std::ranges::adjacent_find(waiting_, is_same_line) != waiting_.end();
+  // Only some members may fail to make a copy, so that error cannot end a request.
+  for (std::size_t i = 0; bails && i + 1 < count && follows == Follows::kNothing; i++) {
+    if (sqlite::first_keyword(texts[i]) != sqlite::Keyword::kVacuumInto) continue;
+    stop_at(waiting_[i].place, kTooMuchTemporaryData);
+    return count;
+  }
   const ScriptClient::Response response = client_.run(texts, follows, bails);
   if (!client_.why_no_sessions().empty() && !client_.has_state()) return 0;
   if (!response.ok()) {
@@ -262,7 +290,7 @@ std::size_t ScriptRunner::show(const std::vector<output::SqlResult>& results, st
       listener_.on_result(result, statement.place);
     }
     if (!has_error(result)) continue;
-    failed_group_ = statement.place.group;
+    fail_line(statement.place, !differs_in_sqlite3(result) && !statement.is_in_transaction);
     if (differs_in_sqlite3(result)) note_failure(statement.sql, statement.place);
     if (statement.is_in_transaction) note_rollback(unit_begin, i, unit_end);
     if (statement.is_in_transaction || !goes_on_after_errors) return unit_end;
@@ -300,7 +328,10 @@ std::size_t ScriptRunner::send_plainly() {
     return end;
   }
   for (std::size_t i = 0; i < results.size(); i++) listener_.on_result(results[i], sent[i]->place);
-  if (has_failed) failed_group_ = sent[results.size() - 1]->place.group;
+  if (has_failed) {
+    fail_line(sent[results.size() - 1]->place,
+              !lacks_extension(results.back()) && !first.is_in_transaction);
+  }
   // Earlier releases give no codes on these routes.
   if (has_failed && lacks_extension(results.back())) {
     note_failure(sent[results.size() - 1]->sql, sent[results.size() - 1]->place);
@@ -342,6 +373,7 @@ void ScriptRunner::catch_up() {
   std::deque<Statement> statements = std::exchange(waiting_, {});
   if (!begun.ok()) {
     skips_transaction_ = true;
+    fail_line(statements.back().place, /*as_in_sqlite3=*/false);
     listener_.on_error(begun, statements.front().place);
     listener_.on_error(invalid(kRolledBack), {});
     if (!statements.back().place.is_typed) fail_script(statements.front().place, Stop::kAtOnce);
@@ -359,6 +391,7 @@ void ScriptRunner::run_in_transaction(const Statement& statement) {
     skips_transaction_ = !statement.ends_unit;
     if (statement.is_change()) fail_script(statement.place, Stop::kBeforeNextChange);
     if (!statement.place.is_typed || rolls_back) return;
+    fail_line(statement.place, /*as_in_sqlite3=*/false);
     return listener_.on_error(
         invalid(kRolledBack + std::string(skips_transaction_ ? ": end it with ROLLBACK" : "")), {});
   }
@@ -383,7 +416,6 @@ void ScriptRunner::run_in_transaction(const Statement& statement) {
   for (std::size_t i = 0; response.ok() && i < response->results.size(); i++) {
     const output::SqlResult& result = response->results[i];
     has_failed = has_failed || has_error(result);
-    if (has_error(result)) failed_group_ = statement.place.group;
     listener_.on_result(result, statement.place);
     if (has_error(result) && differs_in_sqlite3(result)) note_failure(sql, statement.place);
   }
@@ -391,6 +423,7 @@ void ScriptRunner::run_in_transaction(const Statement& statement) {
     listener_.on_error(response.ok() ? invalid(response->error) : response.error(),
                        statement.place);
   }
+  if (has_failed) fail_line(statement.place, /*as_in_sqlite3=*/false);
   if (!has_failed && sqlite::may_change_session(sql)) pragmas_.emplace_back(sql);
   transaction_writes_ = transaction_writes_ || (!has_failed && statement.is_change());
   if (has_failed && response.ok() && client_.is_in_transaction() && statement.place.is_typed) {

@@ -46,6 +46,7 @@ class ScriptRunner {
     virtual ~Listener() = default;
     virtual void on_result(const output::SqlResult& result, const Place& place) = 0;
     virtual void on_error(const Status& error, const Place& place) = 0;
+    virtual void on_rest_of_line_skipped(const Place& place) = 0;
   };
 
   // All must outlive *this.
@@ -58,11 +59,6 @@ class ScriptRunner {
   void add(std::string sql, const Place& place, const Peek& peek);
   // Reports that the shell does not send a statement, and stops a script that may rely on it.
   void refuse(std::string_view sql, const Place& place, const Status& why);
-
-  // Whether a statement has failed that makes the rest of the line at `place` be skipped.
-  [[nodiscard]] bool skips(const Place& place) const {
-    return place.group == failed_group_ && (place.is_typed || !nesting_.is_open());
-  }
 
   // Whether someone may wait for the result of a statement that has not run.
   [[nodiscard]] bool owes_results() const { return whole_ > 0 || has_awaited_statement_; }
@@ -118,8 +114,13 @@ class ScriptRunner {
   [[nodiscard]] bool has_change(std::size_t begin, std::size_t end) const;
   // Reports that the error of statement `failed` has undone its unit.
   void note_rollback(std::size_t begin, std::size_t failed, std::size_t end);
-  // Removes the waiting statements that follow a failed one on its line.
-  void skip_rest_of_line();
+  // `as_in_sqlite3`: that program would have failed here too, with the same effect.
+  void fail_line(const Place& place, bool as_in_sqlite3) {
+    failed_line_ = {place.group, as_in_sqlite3};
+  }
+  // Whether the statement follows a failed one on its line. If the script would then differ from
+  // sqlite3, it stops.
+  bool skips(std::string_view sql, const Place& place);
   [[nodiscard]] bool needs_session() const;
   void send_whole_units(ScriptClient::Follows follows);
   // These return how many statements of `waiting_` are done with.
@@ -152,7 +153,12 @@ class ScriptRunner {
   bool skips_transaction_ = false;    // it has failed
   bool waits_for_end_ = false;
   std::optional<Place> failure_;
-  std::optional<std::uint64_t> failed_group_;  // of the last statement that SQLite has refused
+  struct FailedLine {
+    std::uint64_t group;
+    bool as_in_sqlite3;
+    bool is_reported = false;
+  };
+  std::optional<FailedLine> failed_line_;
   bool is_stopped_ = false;
 };
 

@@ -154,9 +154,6 @@ void Session::run_statements(std::string_view text, const ScriptRunner::Peek& pe
     if (!sql::StatementReader(reader).next()) break;
     if (place.is_typed) script_.catch_up();
     flush_results();
-    if (!script_.skips(place)) continue;
-    if (place.is_typed) console_.explain("The rest of the line was not run.");
-    break;
   }
 }
 
@@ -183,6 +180,10 @@ void Session::on_error(const Status& error, const Place& place) {
     console_.explain("The node may have received the request, and may still execute it.");
   }
   fail(place);
+}
+
+void Session::on_rest_of_line_skipped(const Place& place) {
+  if (place.is_typed) console_.explain("The rest of the line was not run.");
 }
 
 void Session::locate(const Place& place, std::string_view error) {

@@ -91,6 +91,7 @@ class Session final : private ScriptRunner::Listener {
   void run_statements(std::string_view text, const ScriptRunner::Peek& peek);
   void on_result(const output::SqlResult& result, const Place& place) override;
   void on_error(const Status& error, const Place& place) override;
+  void on_rest_of_line_skipped(const Place& place) override;
   void report(const Status& status) {
     if (!status.ok()) on_error(status, place_);
   }

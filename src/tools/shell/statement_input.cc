@@ -163,8 +163,10 @@ bool TypedStatement::add(std::string_view line, bool is_followed) {
   const bool is_between = grammar_.is_empty() && !grammar_.is_inside();
   if (is_hash_comment(line) && !grammar_.is_inside()) return is_between && !is_followed;
   const bool is_after_statement =
-      is_pasted && !grammar_.is_inside() && (grammar_.is_complete() || grammar_.is_broken());
+      !grammar_.is_inside() && (grammar_.is_complete() || grammar_.is_broken());
   if (is_between ? is_command(words) : is_after_statement && find_command(words) != nullptr) {
+    // A typed command does not confirm the statement that waits, and must not split it.
+    if (!is_between && !is_pasted) text_ = words;
     grammar_ = {};
     return !is_followed;
   }
