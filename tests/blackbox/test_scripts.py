@@ -243,7 +243,7 @@ def test_pasted_script_stops_like_any_other(node, tmp_path, pasted, term):
 @pytest.mark.parametrize("keys, left", [
     (["DELETE FROM child WHERE p > 0\r AND 'a\tb' = 'ab';\r"], 2),
     (["UPDATE child SET p = 0; DELETE FROM child;\r"], 2),
-    (["DELETE FROM child\r", ".tables\rDELETE FROM child WHERE p = 1;\r"], 1),
+    (["DELETE FROM child\r", ".tab\rDELETE FROM child WHERE p = 1;\r"], 1),
     (["ATTACH 'x' AS x; UPDATE parent SET id = id; DELETE FROM child;\r"], 2),
     (["DELETE FROM child\r\n", "WHERE p = 1;\r\n"], 1),
     (["\033[200~SELECT 1;\nDELETE FROM child WHERE p > 0\n\033[201~", "AND p = 1;\r"], 1),
@@ -272,11 +272,15 @@ def test_no_part_of_typed_input_runs_alone(node, tmp_path, keys, left):
     ("SELECT 'a' REGEXP 'a'; CREATE TABLE copy AS SELECT * FROM child;\nDELETE FROM child;", 2),
     ("BEGIN;\nINSERT INTO parent VALUES(1); COMMIT; BEGIN;\nDELETE FROM child;\nROLLBACK;", 2),
     ("BEGIN;\nINSERT INTO parent VALUES(1); COMMIT;\nDELETE FROM child;\nROLLBACK;", 2),
+    ("BEGIN;\nSELECT 1;\n.headers on\nINSERT INTO parent VALUES(1); COMMIT;\nDELETE FROM child;\nROLLBACK;",
+     2),
+    ("CREATE TABLE copy AS SELECT * FROM child WHERE p REGEXP '.';\nDELETE FROM child;", 2),
     (".bail on\nSELECT 1;\nVACUUM INTO '/nonexistent/copy';\nDELETE FROM child;", 2),
     ("PRAGMA synchronous=OFF; BEGIN;\nDELETE FROM child;\nROLLBACK;", 2),
     ("DROP TABLE nil;\nSELECT 1; INSERT INTO child VALUES(1);", 3),
     ("BEGIN;\nINSERT INTO parent VALUES(1);\nROLLBACK; INSERT INTO child VALUES(1);", 3),
-], ids=["own", "transaction", "rebuild", "extension", "begin", "commit", "copy", "pragma", "earlier", "rollback"])
+], ids=["own", "transaction", "rebuild", "read", "begin", "commit", "server's commit", "extension", "copy",
+        "pragma", "earlier", "rollback"])
 def test_error_ends_only_its_own_line(node, shell, temporary_bytes, text, left):
     copy = f"CREATE TEMP TABLE k AS SELECT randomblob({temporary_bytes});\n" if temporary_bytes else ""
     done = shell.run(f"{copy}{text}\n")

@@ -88,10 +88,10 @@ ScriptClient::Response ScriptClient::keep_session(Response response) {
   return response;
 }
 
-ScriptClient::Response ScriptClient::run(const Texts& statements, Follows follows, bool bails) {
+ScriptClient::Response ScriptClient::run(const Texts& statements, Follows follows) {
   std::string url = "db/script?session=";
   if (follows == Follows::kNothing) url += "&last=";
-  if (bails) url += "&bail=";
+  url += "&bail=";
   return keep_session(results_in(send_with_session(url, statements)));
 }
 

@@ -126,8 +126,7 @@ class ScriptRunner {
   // These return how many statements of `waiting_` are done with.
   std::size_t send(ScriptClient::Follows follows);
   std::size_t send_plainly();
-  std::size_t show(const std::vector<output::SqlResult>& results, std::size_t count,
-                   bool goes_on_after_errors);
+  std::size_t show(const std::vector<output::SqlResult>& results, std::size_t count);
   // How many statements go into the next request. The node refuses a request as a whole, so a unit
   // that it may refuse goes alone.
   [[nodiscard]] std::size_t next_request_size() const;

@@ -130,6 +130,7 @@ class TypedInput final : public Input {
       if (line.end == terminal::LineEditor::Line::End::kDropped) {
         statement_.clear();
       } else if (statement_.add(line.text, line.is_followed)) {
+        if (statement_.has_discarded()) out_.write("The lines before this command were not run.\n");
         // Pasted lines are a script, which may have commands.
         lines_.emplace([rest = std::string_view(statement_.text())](
                            char* to, std::size_t size) mutable -> Result<std::size_t> {

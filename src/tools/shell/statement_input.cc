@@ -164,8 +164,10 @@ bool TypedStatement::add(std::string_view line, bool is_followed) {
   if (is_hash_comment(line) && !grammar_.is_inside()) return is_between && !is_followed;
   const bool is_after_statement =
       !grammar_.is_inside() && (grammar_.is_complete() || grammar_.is_broken());
-  if (is_between ? is_command(words) : is_after_statement && find_command(words) != nullptr) {
+  const bool is_one = is_between || !is_pasted ? is_command(words) : find_command(words) != nullptr;
+  if (is_one && (is_between || is_after_statement)) {
     // A typed command does not confirm the statement that waits, and must not split it.
+    has_discarded_ = has_discarded_ || (!is_between && !is_pasted);
     if (!is_between && !is_pasted) text_ = words;
     grammar_ = {};
     return !is_followed;

@@ -95,16 +95,19 @@ class TypedStatement {
   bool add(std::string_view line, bool is_followed);
 
   [[nodiscard]] const std::string& text() const { return text_; }
+  // Whether a command has taken the place of the lines before it.
+  [[nodiscard]] bool has_discarded() const { return has_discarded_; }
   void clear() {
     text_.clear();
     grammar_ = {};
-    is_followed_ = false;
+    is_followed_ = has_discarded_ = false;
   }
 
  private:
   std::string text_;
   sqlite::Grammar grammar_;   // of text_
   bool is_followed_ = false;  // the last line
+  bool has_discarded_ = false;
 };
 
 }  // namespace rqlite::shell
