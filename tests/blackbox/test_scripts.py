@@ -274,12 +274,11 @@ def test_no_part_of_typed_input_runs_alone(node, tmp_path, keys, left):
     ("BEGIN;\nINSERT INTO parent VALUES(1); COMMIT;\nDELETE FROM child;\nROLLBACK;", 2),
     ("BEGIN;\nSELECT 1;\n.headers on\nINSERT INTO parent VALUES(1); COMMIT;\nDELETE FROM child;\nROLLBACK;",
      2),
-    ("CREATE TABLE copy AS SELECT * FROM child WHERE p REGEXP '.';\nDELETE FROM child;", 2),
     (".bail on\nSELECT 1;\nVACUUM INTO '/nonexistent/copy';\nDELETE FROM child;", 2),
     ("PRAGMA synchronous=OFF; BEGIN;\nDELETE FROM child;\nROLLBACK;", 2),
     ("DROP TABLE nil;\nSELECT 1; INSERT INTO child VALUES(1);", 3),
     ("BEGIN;\nINSERT INTO parent VALUES(1);\nROLLBACK; INSERT INTO child VALUES(1);", 3),
-], ids=["own", "transaction", "rebuild", "read", "begin", "commit", "server's commit", "extension", "copy",
+], ids=["own", "transaction", "rebuild", "read", "begin", "commit", "server's commit", "copy",
         "pragma", "earlier", "rollback"])
 def test_error_ends_only_its_own_line(node, shell, temporary_bytes, text, left):
     copy = f"CREATE TEMP TABLE k AS SELECT randomblob({temporary_bytes});\n" if temporary_bytes else ""
@@ -287,6 +286,24 @@ def test_error_ends_only_its_own_line(node, shell, temporary_bytes, text, left):
     # The rest of a script whose session cannot be kept stops at an error.
     has_stopped = temporary_bytes > 1 << 20 and done.returncode == 1
     assert children(node) == (2 if has_stopped else left)
+
+
+def test_ordinary_error_does_not_cost_a_large_temporary_table(node, shell):
+    node.client.must(LARGE)
+    before = children(node)
+    shell.run(lines([*THROUGH_COPY[:2], "DROP INDEX nil", *THROUGH_COPY[2:]]))
+    assert children(node) == before
+
+
+@pytest.mark.parametrize("rest", [["ATTACH 'x' AS x", THROUGH_COPY[3]],
+                                  ["BEGIN", "DROP INDEX nil", THROUGH_COPY[3], "COMMIT"]])
+def test_stopped_script_saves_its_temporary_tables(node, shell, tmp_path, rest):
+    done = shell.run(lines([THROUGH_COPY[0], "DELETE FROM child", *rest]), TMPDIR=str(tmp_path))
+    [saved] = tmp_path.glob("rqlite-tables-*.sql")
+    assert done.returncode == 1 and f".read {saved}".encode() in done.stdout
+    assert saved.stat().st_mode & 0o077 == 0
+    shell(f".read {saved}", THROUGH_COPY[3])
+    assert children(node) == 2
 
 
 def test_hash_line_neither_ends_nor_joins_statements(node, shell):

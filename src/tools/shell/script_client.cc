@@ -88,10 +88,10 @@ ScriptClient::Response ScriptClient::keep_session(Response response) {
   return response;
 }
 
-ScriptClient::Response ScriptClient::run(const Texts& statements, Follows follows) {
+ScriptClient::Response ScriptClient::run(const Texts& statements, Follows follows, bool bails) {
   std::string url = "db/script?session=";
   if (follows == Follows::kNothing) url += "&last=";
-  url += "&bail=";
+  if (bails) url += "&bail=";
   return keep_session(results_in(send_with_session(url, statements)));
 }
 

@@ -27,10 +27,10 @@ class ScriptClient {
   // Both must outlive *this.
   ScriptClient(NodeClient& node, const Settings& settings) : node_(node), settings_(settings) {}
 
-  // Runs statements that leave no transaction open, up to the first error. With kMore, the server
-  // refuses a commit after which it could not return the session.
+  // Runs statements that leave no transaction open. With kMore, the server refuses a commit after
+  // which it could not return the session. `bails`: the first error ends the request.
   enum class Follows : std::uint8_t { kMore, kNothing };
-  Response run(const Texts& statements, Follows follows);
+  Response run(const Texts& statements, Follows follows, bool bails);
 
   // Runs queries of the shell's own, with the session or transaction if there is one, and returns
   // the first value of all their rows. `before`, if not empty, is the beginning of a transaction,
@@ -58,6 +58,10 @@ class ScriptClient {
 
   // Whether the session has temporary objects, or settings other than that for foreign keys.
   [[nodiscard]] bool has_setup() const { return session_.find('\n') != std::string::npos; }
+  // The SQL that restores them.
+  [[nodiscard]] std::string_view setup() const {
+    return has_setup() ? std::string_view(session_).substr(session_.find('\n') + 1) : "";
+  }
   // Whether a statement may act otherwise without the session.
   [[nodiscard]] bool has_state() const {
     return has_setup() || !(session_.empty() || session_.ends_with("default"));

@@ -93,6 +93,13 @@ class ScriptRunner {
   [[nodiscard]] curl::Request request_for(Bytes statements) const {
     return client_.request_for(std::move(statements));
   }
+  // The SQL that makes the script's temporary tables again, if a failure has kept it from ending as
+  // written; otherwise empty. They may have the only copy of rows.
+  [[nodiscard]] std::string_view abandoned_tables() const {
+    const std::string_view setup = client_.setup();
+    const bool has_rows = setup.find("INSERT") != std::string_view::npos;
+    return has_rows && (is_stopped_ || failure_) ? setup : std::string_view();
+  }
   // Whether `name` is that of a temporary table or view.
   Result<bool> is_temporary(const std::string& name);
 
@@ -126,7 +133,8 @@ class ScriptRunner {
   // These return how many statements of `waiting_` are done with.
   std::size_t send(ScriptClient::Follows follows);
   std::size_t send_plainly();
-  std::size_t show(const std::vector<output::SqlResult>& results, std::size_t count);
+  std::size_t show(const std::vector<output::SqlResult>& results, std::size_t count,
+                   bool goes_on_after_errors);
   // How many statements go into the next request. The node refuses a request as a whole, so a unit
   // that it may refuse goes alone.
   [[nodiscard]] std::size_t next_request_size() const;

@@ -18,6 +18,7 @@
 #include <utility>
 
 #include "common/base/file_system.h"
+#include "common/base/random.h"
 #include "common/base/text.h"
 #include "common/sql/one_line.h"
 #include "common/sql/statements.h"
@@ -320,8 +321,26 @@ class Shell {
     return names;
   }
 
+  // Returns whether there were any.
+  bool save_abandoned_tables() {
+    const std::string_view sql = session_.script().abandoned_tables();
+    if (sql.empty()) return false;
+    const std::string folder = environment_variable("TMPDIR");
+    const std::string path = fmt::format("{}/rqlite-tables-{:016x}.sql",
+                                         folder.empty() ? "/tmp" : folder, random_from_system());
+    umask(S_IRWXG | S_IRWXO);
+    const Status saved = posix_file_system().replace_file(path, std::string(sql) + "\n");
+    console_.write_error(saved.ok()
+                             ? "the script has not ended as written. To get its temporary tables "
+                               "back: .read " +
+                                   path
+                             : "the script's temporary tables are lost: " + saved.text());
+    return true;
+  }
+
   int finish(bool is_connected) {
     session_.end();
+    const bool has_abandoned = save_abandoned_tables();
     out_.flush();
     // A reader that has seen enough, such as `head`, is no error.
     if (out_.error() != 0 && out_.error() != EPIPE) {
@@ -329,7 +348,7 @@ class Shell {
     }
     const bool has_failed = !is_connected || session_.has_failed() || out_.error() != 0;
     const bool tells_failure = options_.exit_on_error || options_.bail;
-    return (tells_failure && has_failed) || session_.script().is_stopped() ? 1 : 0;
+    return (tells_failure && has_failed) || session_.script().is_stopped() || has_abandoned ? 1 : 0;
   }
 
   const Options options_;
