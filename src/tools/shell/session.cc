@@ -36,6 +36,10 @@ class UntilInterrupted final : public output::TextSink {
   const Session& session_;
 };
 
+bool has_only_comments(std::string_view text) {
+  return !is_command(trimmed(text)) && !sql::StatementReader(text).next();
+}
+
 }  // namespace
 
 bool Session::run(std::string_view text, const Place& place, const ScriptRunner::Peek& peek) {
@@ -65,8 +69,7 @@ bool Session::run_part(std::string_view text, const Place& place, const ScriptRu
   } else {
     run_statements(text, peek);
   }
-  const bool is_comment = !is_command(trimmed(text)) && !sql::StatementReader(text).next();
-  if (!is_comment && settings_.output_lines > 0 && --settings_.output_lines == 0) {
+  if (settings_.output_lines > 0 && !has_only_comments(text) && --settings_.output_lines == 0) {
     script_.catch_up();
     flush_results();
     report(set_output(*this, ""));
@@ -147,11 +150,12 @@ void Session::run_statements(std::string_view text, const ScriptRunner::Peek& pe
   // As in rqlite, a comment alone has a result.
   if (!next && files_open_ == 0 && settings_.output_lines == 0 && check_utf8(text).ok())
     add(trimmed(text));
-  for (; next; next = reader.next()) {
+  while (next) {
     place.line += std::ranges::count(text.substr(counted, next->begin - counted), '\n');
     counted = next->begin;
     add(trimmed(next->text));
-    if (!sql::StatementReader(reader).next()) break;
+    next = reader.next();
+    if (!next) break;
     if (place.is_typed) script_.catch_up();
     flush_results();
   }
