@@ -329,18 +329,14 @@ std::size_t ScriptRunner::send_plainly() {
     return end;
   }
   for (std::size_t i = 0; i < results.size(); i++) listener_.on_result(results[i], sent[i]->place);
-  if (has_failed) {
-    fail_line(sent[results.size() - 1]->place,
-              !lacks_extension(results.back()) && !first.is_in_transaction);
-  }
+  if (!has_failed) return end;
+  const Statement& failed = *sent[results.size() - 1];
   // Earlier releases give no codes on these routes.
-  if (has_failed && lacks_extension(results.back())) {
-    note_failure(sent[results.size() - 1]->sql, sent[results.size() - 1]->place);
-  }
-  if (has_failed && first.is_in_transaction) {
-    // A BEGIN has no result.
-    note_rollback(0, results.size() - (first.is_frame() ? 0 : 1), end);
-  }
+  const bool differs = lacks_extension(results.back());
+  fail_line(failed.place, !differs && !first.is_in_transaction);
+  if (differs) note_failure(failed.sql, failed.place);
+  // A BEGIN has no result.
+  if (first.is_in_transaction) note_rollback(0, results.size() - (first.is_frame() ? 0 : 1), end);
   return end;
 }
 
