@@ -12,7 +12,7 @@ constexpr std::size_t kReasonBytesMax = 500;
 void offer_snapshot(SnapshotSource& source, net::Request request,
                     std::shared_ptr<net::Reply> reply) {
   const auto from = sender_of(request);
-  if (!from) return reply->send(bad_request("nobody asks"));
+  if (!from) return reply->send(bad_request("the request names no sender"));
   const bool takes_incoming = number_of(request, "incoming") == 1;
   source.offer(*from, takes_incoming, [reply](Result<SnapshotOffer> offer) {
     reply->send(offer.ok() ? content(encode(*offer)) : failure(offer.error()));
@@ -35,7 +35,8 @@ void send_part(SnapshotSource& source, net::Request request, std::shared_ptr<net
 void end_transfer(SnapshotSource& source, net::Request request, std::shared_ptr<net::Reply> reply) {
   const auto from = sender_of(request);
   const auto arrived = number_of(request, "arrived");
-  if (!from || !arrived) return reply->send(bad_request("nobody says so"));
+  if (!from || !arrived)
+    return reply->send(bad_request("the request names no sender or no outcome"));
   source.done(*from, number_of(request, "id").value_or(0), *arrived != 0,
               message_in(BytesView(request.body).substr(0, kReasonBytesMax)));
   reply->send(net::Response::bare(200));
