@@ -69,6 +69,17 @@ def test_write_that_would_fill_the_disk_fails_and_queue_goes_on(start_node, smal
     assert node.client.rows("SELECT v FROM t") == [[1]]
 
 
+def test_request_with_many_commits_does_not_fill_the_disk(start_node, small_disk):
+    node = start_node(directory=small_disk / "node")
+    node.client.must(TABLE)
+    dump = "".join(f"INSERT INTO t(v) VALUES({i});\n" for i in range(30000))
+    assert "error" not in node.client.send("POST", "/db/load", dump, {"Content-Type": "text/plain"}).text
+    node.client.must(*["VACUUM", "UPDATE t SET v = v + 1 WHERE v % 50 = 0"] * 100)
+    node.kill()
+    node.start()
+    assert node.client.value("SELECT count(*) FROM t") == 30000
+
+
 def test_value_that_would_exhaust_the_memory_fails(make_node):
     node = make_node()
     node.wrapper = ["prlimit", f"--data={2 << 30}"]

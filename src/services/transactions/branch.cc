@@ -204,7 +204,7 @@ Result<bool> Branch::begin(std::unique_ptr<snapshot::View> view, Record& record,
 
 execution::StatementRunner Branch::new_runner() {
   execution::StatementRunner runner(writer_->connection(), writer_->cache(), options_.slow_log,
-                                    clock_, nullptr);
+                                    clock_);
   runner.runs_on_branch(options_.rows_bytes_max);
   return runner;
 }

@@ -56,16 +56,19 @@ enum FlagBits : std::uint32_t {
   kScript = 128,
   kBails = 256,
   kKeepsSession = 512,
+  kAllOrNothing = 1024,
 };
 constexpr std::uint32_t kKnownFlags = kTransaction | kTimings | kUnified | kQualify | kNative |
-                                      kReplayed | kDescribes | kScript | kBails | kKeepsSession;
+                                      kReplayed | kDescribes | kScript | kBails | kKeepsSession |
+                                      kAllOrNothing;
 
 std::uint32_t bits_of(RequestFlags flags) {
   return (flags.transaction ? kTransaction : 0u) | (flags.timings ? kTimings : 0u) |
          (flags.unified ? kUnified : 0u) | (flags.qualify_columns ? kQualify : 0u) |
          (flags.native ? kNative : 0u) | (flags.replayed ? kReplayed : 0u) |
          (flags.describes ? kDescribes : 0u) | (flags.script ? kScript : 0u) |
-         (flags.bails ? kBails : 0u) | (flags.keeps_session ? kKeepsSession : 0u);
+         (flags.bails ? kBails : 0u) | (flags.keeps_session ? kKeepsSession : 0u) |
+         (flags.is_all_or_nothing ? kAllOrNothing : 0u);
 }
 
 RequestFlags flags_of(std::uint32_t bits) {
@@ -78,7 +81,8 @@ RequestFlags flags_of(std::uint32_t bits) {
           .describes = (bits & kDescribes) != 0,
           .script = (bits & kScript) != 0,
           .bails = (bits & kBails) != 0,
-          .keeps_session = (bits & kKeepsSession) != 0};
+          .keeps_session = (bits & kKeepsSession) != 0,
+          .is_all_or_nothing = (bits & kAllOrNothing) != 0};
 }
 
 BytesView bytes_of(protozero::data_view view) { return {view.data(), view.size()}; }

@@ -38,6 +38,8 @@ struct RequestFlags {
   // With `script`: a commit fails, and ends the request, if it would leave more temporary data than
   // a session can hold. Without this flag, the session is lost then.
   bool keeps_session = false;
+  // With `script`: every error ends the request and undoes all of it, also what it has committed.
+  bool is_all_or_nothing = false;
 
   // Whether the request's Session takes the place of that which all others share.
   [[nodiscard]] bool has_own_session() const { return native || replayed || script; }
@@ -91,7 +93,7 @@ struct Trace {
 //    12 varint  steps on its branch
 //    13 bytes   setup of the Session
 //   flags: 1 transaction, 2 timings, 4 unified, 8 qualify_columns, 16 native, 32 replayed,
-//          64 describes, 128 script, 256 bails, 512 keeps_session
+//          64 describes, 128 script, 256 bails, 512 keeps_session, 1024 is_all_or_nothing
 //   The order of fields matters: parameters of all types are in their order, and all other fields
 //   of a request precede its statements.
 //

@@ -17,7 +17,16 @@ Result<std::optional<std::uint64_t>> DryRun::count_in_time(BytesView request,
     return Status(Code::kInvalid,
                   "db_timeout needs statements that run in a transaction, each on its own");
   }
-  return run(request, header, expired, at_most, Changes::kStayInCache);
+  std::optional<std::uint64_t> count;
+  const Status status =
+      run(request, header, expired, at_most, Mode::kInTransaction, [&](const Run& done) {
+        if (!done.timed_out) return done.trouble;
+        // A replayed request has no results of statements, and fails as a whole.
+        count = std::max<std::uint64_t>(done.result.statements.size(), 1) - 1;
+        return Status();
+      });
+  if (!status.ok()) return status;
+  return count;
 }
 
 bool DryRun::has_loop(BytesView request, const command::Header& header, Loops loops) {
@@ -45,52 +54,59 @@ bool DryRun::has_loop(BytesView request, const command::Header& header, Loops lo
 Status DryRun::check_fit(BytesView request, const command::Header& header,
                          const std::function<bool()>& cancelled) {
   writer_.set_up_for(header);
-  if (!runner_.runs_in_transaction(request)) return {};
-  return run(request, header, cancelled, Nanos::max(), Changes::kGoToDisk).status();
+  const Mode mode = runner_.is_groupable(request) ? Mode::kInTransaction : Mode::kAlone;
+  return run(request, header, cancelled, Nanos::max(), mode,
+             [this](const Run& done) { return done.timed_out ? Status() : fit_of(done); });
 }
 
-Result<std::optional<std::uint64_t>> DryRun::run(BytesView request, const command::Header& header,
-                                                 const std::function<bool()>& expired,
-                                                 Nanos at_most, Changes changes) {
+Status DryRun::fit_of(const Run& run) {
   sqlite::Connection& connection = writer_.connection();
-  // Reading the schema is not a part of any statement.
-  sqlite::Error error = connection.refresh_schema();
-  if (error.ok()) error = connection.execute_prepared("BEGIN");
-  if (!error.ok()) return sqlite::status_of(error, "apply");
-  const Writer::Mark mark = writer_.mark();
-  writer_.begin_entry(header);
-  bool timed_out = false;
-  runner_.watch([&] { return timed_out = timed_out || expired(); }, at_most);
-  writer_.running().begin(0, 1, request);
-  command::RequestResult result;
-  const RequestRunner::Outcome outcome = runner_.run_in_group(request, result);
-  writer_.running().end();
-  runner_.watch(nullptr);
-  // The time may have run out during a step.
-  timed_out = timed_out || (outcome == RequestRunner::Outcome::kTrouble && expired());
-
-  Status fit;
-  if (changes == Changes::kGoToDisk && !timed_out) {
-    if (connection.meter().exceeded() == sqlite::Meter::Limit::kDisk) {
-      fit = {Code::kDiskFull, connection.meter().excess().text};
-    } else if (connection.meter().exceeded() != sqlite::Meter::Limit::kNone) {
-      fit = {Code::kTooLarge, connection.meter().excess().text};
-    } else if (const auto too_big = std::ranges::find(result.statements, sqlite::kTooBigError,
-                                                      &command::StatementResult::codes);
-               too_big != result.statements.end()) {
-      fit = {Code::kTooLarge, too_big->error};
-    } else if (!connection.is_autocommit()) {
-      fit = sqlite::status_of(connection.write_out(), "apply");
-    }
+  const sqlite::Meter& meter = connection.meter();
+  if (meter.exceeded() != sqlite::Meter::Limit::kNone) {
+    const bool is_disk = meter.exceeded() == sqlite::Meter::Limit::kDisk;
+    return {is_disk ? Code::kDiskFull : Code::kTooLarge, meter.excess().text};
   }
-  RETURN_IF_ERROR(sqlite::status_of(connection.roll_back(), "roll back"));
-  RETURN_IF_ERROR(writer_.put_back(mark));
-  RETURN_IF_ERROR(fit);
-  // A replayed request has no results of statements, and fails as a whole.
-  if (timed_out) return std::optional(std::max<std::uint64_t>(result.statements.size(), 1) - 1);
-  if (outcome == RequestRunner::Outcome::kTrouble) return runner_.trouble();
-  // With kUngroup, nothing more can be learnt.
-  return std::optional<std::uint64_t>();
+  const auto& results = run.result.statements;
+  const auto too_big =
+      std::ranges::find(results, sqlite::kTooBigError, &command::StatementResult::codes);
+  if (too_big != results.end()) return {Code::kTooLarge, too_big->error};
+  if (!run.trouble.ok() || connection.is_autocommit()) return run.trouble;
+  return sqlite::status_of(connection.write_out(), "apply");
+}
+
+Status DryRun::run(BytesView request, const command::Header& header,
+                   const std::function<bool()>& expired, Nanos at_most, Mode mode,
+                   const std::function<Status(const Run&)>& inspect) {
+  // Reading the schema is not a part of any statement.
+  RETURN_IF_ERROR(sqlite::status_of(writer_.connection().refresh_schema(), "apply"));
+  RETURN_IF_ERROR(writer_.hold_commits());
+  const Result<Writer::Mark> mark = writer_.mark();
+  if (!mark.ok()) return mark.error();
+  Run run;
+  if (mode == Mode::kInTransaction) {
+    run.trouble = sqlite::status_of(writer_.connection().execute_prepared("BEGIN"), "apply");
+  }
+  if (run.trouble.ok()) {
+    writer_.begin_entry(header);
+    runner_.watch([&] { return run.timed_out = run.timed_out || expired(); }, at_most);
+    writer_.running().begin(0, 1, request);
+    if (mode == Mode::kAlone) {
+      run.trouble = runner_.run_alone(request, run.result);
+    } else if (runner_.run_in_group(request, run.result) == RequestRunner::Outcome::kTrouble) {
+      run.trouble = runner_.trouble();
+    }
+    writer_.running().end();
+    runner_.watch(nullptr);
+  }
+  // The time may have run out during a step.
+  run.timed_out = run.timed_out || (!run.trouble.ok() && expired());
+  const Status inspected = inspect(run);
+  if (const Status undone = writer_.put_back(*mark); !undone.ok()) {
+    writer_.close();
+    return undone;
+  }
+  writer_.publish();  // nothing is pending any more
+  return inspected;
 }
 
 }  // namespace rqlite::execution

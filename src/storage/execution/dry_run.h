@@ -13,7 +13,7 @@
 
 namespace rqlite::execution {
 
-// Runs a request before it is proposed, and rolls it back. So the leader can decide, once, what
+// Runs a request before it is proposed, and undoes it. So the leader can decide, once, what
 // only its own clock or disk can tell. Other writes may come between the dry run and the entry.
 //
 // Threads: that which applies entries, between two batches.
@@ -36,18 +36,25 @@ class DryRun {
   enum class Loops { kOfWrites, kAll };
   bool has_loop(BytesView request, const command::Header& header, Loops loops);
   // Returns kDiskFull if the disk has no space for the request's changes, and kTooLarge if it
-  // exceeds another limit of the header's budget. Returns ok if it fits, if no dry run is possible,
-  // and as soon as `cancelled` returns true.
+  // exceeds another limit of the header's budget. Returns ok if it fits, and as soon as `cancelled`
+  // returns true.
   Status check_fit(BytesView request, const command::Header& header,
                    const std::function<bool()>& cancelled);
 
  private:
-  enum class Changes { kStayInCache, kGoToDisk };
+  struct Run {
+    command::RequestResult result;
+    Status trouble;  // an error of this node
+    bool timed_out = false;
+  };
+  enum class Mode : std::uint8_t { kInTransaction, kAlone };
 
-  // As count_in_time(). Precondition: the request runs in a transaction.
-  Result<std::optional<std::uint64_t>> run(BytesView request, const command::Header& header,
-                                           const std::function<bool()>& expired, Nanos at_most,
-                                           Changes changes);
+  // Runs the request, calls `inspect`, and undoes all. Returns the error of `inspect`, or of
+  // undoing.
+  Status run(BytesView request, const command::Header& header, const std::function<bool()>& expired,
+             Nanos at_most, Mode mode, const std::function<Status(const Run&)>& inspect);
+  // Precondition: the request has run, and did not time out.
+  Status fit_of(const Run& run);
 
   Writer& writer_;
   RequestRunner runner_;

@@ -27,7 +27,6 @@ void GroupApply::start(std::vector<Work> work) {
   work_ = std::move(work);
   items_.clear();
   next_ = 0;
-  can_retry_ = true;
   result_bytes_ = committed_result_bytes_ = 0;
   runner_.abandon();
   for (std::size_t i = 0; i < work_.size(); i++) {
@@ -57,7 +56,9 @@ void GroupApply::abandon() {
 }
 
 Status GroupApply::run() {
+  RETURN_IF_ERROR(writer_.hold_commits());
   Status status = run_items();
+  writer_.publish();
   if (status.code() == Code::kFailed) {
     if (const std::optional<RunningRequest::Report> last = writer_.running().report()) {
       status = {Code::kFailed, status.text() + ", in request " + last->name()};
@@ -70,25 +71,18 @@ Status GroupApply::run() {
 Status GroupApply::run_items() {
   while (next_ < items_.size()) {
     const Item& first = items_[next_];
-    if (!runner_.is_halted() && first.has_request) {
+    if (first.has_request) {
       writer_.set_up_for(header_of(first));
       // A higher level counts more as a change of the session.
-      if (writer_.connection().session_changed()) RETURN_IF_ERROR(reconnect());
+      if (writer_.connection().session_changed()) RETURN_IF_ERROR(writer_.reconnect());
     }
-    const bool alone = runner_.is_halted() || !is_groupable(first);
-    RETURN_IF_ERROR(alone ? run_alone(next_ + 1) : run_group());
+    RETURN_IF_ERROR(is_groupable(first) ? run_group() : run_alone(next_ + 1));
   }
   return {};
 }
 
-Status GroupApply::reconnect() {
-  Status status = writer_.reconnect();
-  can_retry_ = status.ok();
-  return status;
-}
-
 void GroupApply::enter(const Item& item) {
-  if (item.begins_entry && !runner_.is_halted()) writer_.begin_entry(header_of(item));
+  if (item.begins_entry) writer_.begin_entry(header_of(item));
   if (item.has_request) {
     writer_.running().begin(header_of(item).index, item.request + 1, request_of(item));
   }
@@ -108,7 +102,9 @@ bool GroupApply::is_groupable(const Item& item) {
 }
 
 Status GroupApply::run_group() {
-  const Writer::Mark mark = writer_.mark();
+  const Result<Writer::Mark> marked = writer_.mark();
+  if (!marked.ok()) return marked.error();
+  const Writer::Mark& mark = *marked;
   sqlite::Connection& connection = writer_.connection();
   const sqlite::Error begun = connection.execute_prepared("BEGIN");
   if (!begun.ok()) return give_up(mark, sqlite::status_of(begun, "apply"));
@@ -201,9 +197,8 @@ void GroupApply::commit_kept() {
   writer_.count(std::exchange(counts_, {}));
 }
 
-// Rolls back the group. Returns `why`, or the rollback's error.
+// Undoes the group or the request. Returns `why`, or the error of undoing it.
 Status GroupApply::give_up(const Writer::Mark& mark, const Status& why) {
-  sqlite::Connection& connection = writer_.connection();
   outcomes_.roll_back_keys();
   counts_ = {};
   result_bytes_ = committed_result_bytes_;
@@ -211,31 +206,21 @@ Status GroupApply::give_up(const Writer::Mark& mark, const Status& why) {
   for (std::size_t i = next_; i < items_.size(); i++) {
     if (items_[i].has_request) result_of(items_[i]) = {};
   }
-  // A full disk may have ended the transaction already.
-  if (const sqlite::Error error = connection.roll_back(); !error.ok()) {
-    return sqlite::status_of(error, "roll back");
-  }
-  writer_.forget_captured_after(committed_changes_);
-  RETURN_IF_ERROR(writer_.put_back(mark));
+  if (writer_.is_open()) RETURN_IF_ERROR(writer_.put_back(mark));
   return why;
 }
 
 Status GroupApply::run_alone(std::size_t end) {
   while (next_ < end) {
     const Item& item = items_[next_];
-    if (options_.reconnects && item.begins_entry && !runner_.is_halted()) {
-      RETURN_IF_ERROR(reconnect());
-    }
-    const Writer::Mark mark = writer_.mark();
+    if (options_.reconnects && item.begins_entry) RETURN_IF_ERROR(writer_.reconnect());
     enter(item);
     if (item.has_request && !answered_unrun(request_of(item), result_of(item))) {
-      const RequestRunner::Outcome outcome = runner_.run_alone(request_of(item), result_of(item));
-      CHECK(outcome != RequestRunner::Outcome::kUngroup);
-      if (outcome == RequestRunner::Outcome::kTrouble) {
-        can_retry_ = runner_.can_retry();
-        if (!can_retry_ || runner_.is_halted()) return runner_.trouble();
-        return give_up(mark, runner_.trouble());
-      }
+      const Result<Writer::Mark> mark = writer_.mark();
+      if (!mark.ok()) return mark.error();
+      Status status = runner_.run_alone(request_of(item), result_of(item));
+      if (status.ok()) status = runner_.end_request(request_of(item), *mark, result_of(item));
+      if (!status.ok()) return give_up(*mark, status);
       keep(request_of(item), result_of(item));
       limit_results(item);
       note_changes(item);

@@ -49,10 +49,10 @@ class GroupApply {
   void start(std::vector<Work> work);
 
   // Returns ok once all entries are committed. Otherwise this node had an error. If can_retry(),
-  // the next call continues where this one stopped. If not, it is unknown how much of an entry is
-  // applied, and only a restart, which replays the log, repairs that.
+  // the next call continues with the request that failed, of which nothing is left. If not, only a
+  // restart, which replays the log, can go on. Readers see the changes when the call returns.
   Status run();
-  [[nodiscard]] bool can_retry() const { return can_retry_; }
+  [[nodiscard]] bool can_retry() const { return writer_.is_open(); }
 
   // Drops unfinished entries. Only committed changes stay in the database.
   void abandon();
@@ -86,7 +86,6 @@ class GroupApply {
     return is_groupable(item) && (!item.has_request || writer_.is_set_up_for(header_of(item)));
   }
   Status run_items();
-  Status reconnect();
   Status run_group();
   Status run_alone(std::size_t end);
   Status give_up(const Writer::Mark& mark, const Status& why);
@@ -111,7 +110,6 @@ class GroupApply {
   std::vector<Work> work_;
   std::vector<Item> items_;
   std::size_t next_ = 0;  // the first item that is not committed
-  bool can_retry_ = true;
   // Where the captured rows of each entry end; not committed yet.
   std::vector<std::pair<std::size_t, std::size_t>> captured_;  // an index in work_, and the place
   std::size_t committed_changes_ = 0;                          // the size of the committed ones

@@ -88,7 +88,7 @@ sqlite::Fault TransactionRunner::run(const command::RequestReader& reader,
   writer_.begin_entry(
       {.unix_milliseconds = moment_.unix_milliseconds, .seed = moment_.seed + number});
   const sqlite::RowidScope scope(rowids);
-  return runner_.run(reader.sql(), reader.parameters(), flags, {}, result);
+  return runner_.run(reader.sql(), reader.parameters(), flags, result);
 }
 
 sqlite::Fault TransactionRunner::run_again(const command::RequestReader& reader,

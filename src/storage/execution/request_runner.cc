@@ -66,6 +66,14 @@ void fail_request(RequestResult& result, std::string error) {
   result.error = std::move(error);
 }
 
+// Whether the request has an error that all members have.
+bool has_shared_error(const RequestResult& result) {
+  return !result.error.empty() ||
+         std::ranges::any_of(result.statements, [](const command::StatementResult& each) {
+           return !each.error.empty() && !each.is_local;
+         });
+}
+
 // The commit of a native request has a result of its own if it fails.
 void add_failed_commit(RequestResult& result, std::string error, sqlite::ErrorCodes codes) {
   command::StatementResult& commit = result.statements.emplace_back();
@@ -117,59 +125,47 @@ RequestRunner::Outcome RequestRunner::control(const char* sql) {
   return in_trouble(error.fault == Fault::kStatement ? Fault::kStorage : error.fault, error.text);
 }
 
-RequestRunner::Outcome RequestRunner::run_alone(BytesView request, RequestResult& result) {
+Status RequestRunner::run_alone(BytesView request, RequestResult& result) {
   CHECK(writer_.connection().is_autocommit());
-  can_retry_ = true;
   RequestReader reader(request);
-  if (!progress_) {
-    begin_request(reader);
-    progress_.emplace(writer_);
-  }
-  for (std::size_t i = 0; i < progress_->place().texts; i++) reader.next();
-  const Outcome outcome = run_rest_alone(reader, result);
-  if (outcome == Outcome::kTrouble && can_retry_) {
-    const Status status = progress_->go_back();
-    can_retry_ = status.ok();
-    if (!can_retry_) trouble_ = status.with_context(trouble_.text());
-  }
-  // If nothing is committed, the caller starts again from the beginning.
-  if (outcome == Outcome::kTrouble && can_retry_ && !progress_->is_at_start()) {
-    result.statements.resize(progress_->place().results);
-  } else {
-    progress_.reset();
-  }
-  return outcome;
+  begin_request(reader);
+  stored_ = StoredStatements(writer_.connection().commits());
+  Outcome outcome = run_setup_and_statements(reader, result);
+  if (outcome == Outcome::kDone) outcome = close_alone(reader, result);
+  CHECK(outcome != Outcome::kUngroup);
+  return outcome == Outcome::kDone ? Status() : trouble_;
 }
 
-RequestRunner::Outcome RequestRunner::run_rest_alone(RequestReader& reader, RequestResult& result) {
+Status RequestRunner::end_request(BytesView request, const Writer::Mark& mark,
+                                  RequestResult& result) {
+  const RequestReader reader(request);
+  if (!reader.flags().is_all_or_nothing || !has_shared_error(result)) return writer_.end_request();
+  result.session = command::to_text(reader.session());
+  return writer_.put_back(mark);
+}
+
+RequestRunner::Outcome RequestRunner::run_setup_and_statements(RequestReader& reader,
+                                                               RequestResult& result) {
   sqlite::Connection& connection = writer_.connection();
   // Read the schema now. If SQLite did it later, between two of the client's statements and on this
   // node only, that would reset PRAGMA defer_foreign_keys.
   if (const Error error = connection.refresh_schema(); !error.ok()) {
     return in_trouble(error.fault == Fault::kStatement ? Fault::kStorage : error.fault, error.text);
   }
-  if (progress_->is_at_start() && !reader.session().setup.empty()) {
+  if (!reader.session().setup.empty()) {
     const Error error = connection.run_setup(reader.session().setup);
     if (!error.ok() && error.fault != Fault::kStatement) return in_trouble(error.fault, error.text);
     result.error = error.text;
-    if (!error.ok()) return end_alone(reader, result);
+    if (!error.ok()) return Outcome::kDone;
   }
   bool failed = false;
-  if (!reader.flags().transaction) {
-    const Outcome outcome = run_statements(reader, false, false, result, failed);
-    return outcome == Outcome::kDone ? end_alone(reader, result) : outcome;
-  }
+  if (!reader.flags().transaction) return run_statements(reader, false, false, result, failed);
 
-  // If the request has ended its transaction itself, it goes on without one.
-  if (progress_->is_at_start()) {
-    if (Outcome outcome = control("BEGIN"); outcome != Outcome::kDone) return outcome;
-  }
-  Outcome outcome = run_statements(reader, true, false, result, failed);
+  Outcome outcome = control("BEGIN");
+  if (outcome == Outcome::kDone) outcome = run_statements(reader, true, false, result, failed);
   if (outcome != Outcome::kDone) return outcome;
-  if (failed) {
-    if (!connection.is_autocommit()) outcome = control("ROLLBACK");
-    return outcome == Outcome::kDone ? end_alone(reader, result) : outcome;
-  }
+  // If the request has ended its transaction itself, it has gone on without one.
+  if (failed) return connection.is_autocommit() ? outcome : control("ROLLBACK");
   const Error committed = connection.commit();
   if (committed.fault == Fault::kStatement) {
     // A foreign key violation, or the request ended the transaction itself.
@@ -182,11 +178,11 @@ RequestRunner::Outcome RequestRunner::run_rest_alone(RequestReader& reader, Requ
   } else if (!committed.ok()) {
     outcome = in_trouble(committed.fault, committed.text);
   }
-  return outcome == Outcome::kDone ? end_alone(reader, result) : outcome;
+  return outcome;
 }
 
-RequestRunner::Outcome RequestRunner::end_alone(const RequestReader& reader,
-                                                RequestResult& result) {
+RequestRunner::Outcome RequestRunner::close_alone(const RequestReader& reader,
+                                                  RequestResult& result) {
   if (!writer_.connection().is_autocommit()) {
     if (Outcome outcome = control("ROLLBACK"); outcome != Outcome::kDone) return outcome;
     // If a text failed inside its own transaction, its error is the better message.
@@ -198,15 +194,17 @@ RequestRunner::Outcome RequestRunner::end_alone(const RequestReader& reader,
     const Error error = writer_.save_own_session(result.session);
     if (!error.ok()) return in_trouble(error.fault, error.text);
   }
-  // The checks for groups do not matter to a request that ran alone.
-  trouble_ = writer_.end_request();
-  if (trouble_.ok()) return Outcome::kDone;
-  can_retry_ = false;  // the request is done, and the writer may have no connection
-  return Outcome::kTrouble;
+  return Outcome::kDone;
+}
+
+Error RequestRunner::pass(std::size_t texts, StoredStatements::Text last) {
+  if (!writer_.connection().is_autocommit()) return {};
+  stored_.reach(texts, last, writer_.connection().commits());
+  return writer_.compact_wal();
 }
 
 void RequestRunner::fail_alone(RequestResult& result, std::string error) {
-  if (writer_.level() >= command::kSecondLevel) error += progress_->stored();
+  if (writer_.level() >= command::kSecondLevel) error += stored_.to_text();
   fail_request(result, std::move(error));
 }
 
@@ -217,8 +215,6 @@ void RequestRunner::begin_request(const RequestReader& reader) {
     const std::uint64_t steps = steps_for_replay(*on_branch);
     budget.steps = budget.steps == 0 ? steps : std::min(budget.steps, steps);
   }
-  // Each commit writes its pages to the WAL again.
-  if (!reader.flags().transaction) budget.charges_rewrites = true;
   writer_.begin_request(budget);
 }
 
@@ -266,33 +262,25 @@ RequestRunner::Outcome RequestRunner::run_statements(RequestReader& reader, bool
                                                      bool& failed) {
   if (reader.flags().replayed) return replay(reader, in_group, result, failed);
   sqlite::Connection& connection = writer_.connection();
-  Progress::Place place;
-  std::function<void(const StatementRunner::Place&)> between;
-  if (!in_group) {
-    place = progress_->place();
-    between = [this, &place](const StatementRunner::Place& at) {
-      progress_->reach({place.texts, place.results, at.offset, at.used});
-    };
-  }
+  std::size_t texts = 0;  // before the current one; an empty text has no result
+  StatementRunner::Between between;
+  if (!in_group) between = [&] { return pass(texts, StoredStatements::Text::kGoesOn); };
   StatementRunner runner(connection, writer_.cache(), slow_log(), writer_.clock(),
                          std::move(between));
-  // A request that halted goes on in the middle of its first text.
-  StatementRunner::Place from{place.offset, place.used};
+  if (expired_) runner.skip_copies();
   const command::RequestFlags flags = reader.flags();
   const bool is_fourth_level = writer_.level() >= command::kFourthLevel;
   const bool every_error_ends = flags.native || is_fourth_level;
   const sqlite::Meter& meter = connection.meter();
   result.statements.reserve(reader.count_up_to(kResultsReserved));
-  while (reader.next()) {
-    // An empty text has no result; one of blanks and comments has an empty result.
-    if (reader.sql().empty()) {
-      place.texts++;
-      continue;
-    }
+  for (; reader.next(); texts++) {
+    // A text of whitespace and comments has an empty result.
+    if (reader.sql().empty()) continue;
+    const std::size_t number = result.statements.size();
     command::StatementResult& each = add_result(result);
     const bool foreign_keys = !in_group && writer_.foreign_keys();
-    const bool is_too_late = place.results >= reader.runs_max();
-    if (is_too_late || is_beyond_budget(reader, place.results)) {
+    const bool is_too_late = number >= reader.runs_max();
+    if (is_too_late || is_beyond_budget(reader, number)) {
       if (is_too_late) {
         leave_out(reader, each);
       } else {
@@ -301,13 +289,11 @@ RequestRunner::Outcome RequestRunner::run_statements(RequestReader& reader, bool
       }
       failed = true;
       if (atomic || flags.script) break;
-      place = {place.texts + 1, place.results + 1};
       continue;
     }
-    if (is_interrupted_at(place.texts)) return in_trouble(Fault::kInterrupt, "interrupted");
+    if (is_interrupted_at(texts)) return in_trouble(Fault::kInterrupt, "interrupted");
     const bool in_own_transaction = !in_group && !atomic && !connection.is_autocommit();
-    const Fault fault = runner.run(reader.sql(), reader.parameters(), flags, from, each);
-    from = {};
+    const Fault fault = runner.run(reader.sql(), reader.parameters(), flags, each);
     if (fault != Fault::kNone) return in_trouble(fault, each.error);
     runner.count_result(each);
     const bool has_failed = !each.error.empty() && !(each.is_local && is_fourth_level);
@@ -317,14 +303,13 @@ RequestRunner::Outcome RequestRunner::run_statements(RequestReader& reader, bool
       each = {};
       each.error = meter.excess().text;
       if (!expired_) tell_of_excess(reader.sql(), each.error);
-      excess_ = {reader.statements().data(), place.results, each.error};
+      excess_ = {reader.statements().data(), number, each.error};
       writer_.abort_request();
     } else if (has_failed && is_fourth_level && in_own_transaction && connection.is_autocommit() &&
                runner.had_too_many_rows()) {
       // That has rolled the transaction back, so the rest of it must not be stored alone.
-      excess_ = {reader.statements().data(), place.results + 1, each.error};
+      excess_ = {reader.statements().data(), number + 1, each.error};
     }
-    place = {place.texts + 1, place.results + 1};
     const bool ends = has_failed && (every_error_ends || !runner.failed_to_compile());
     failed = failed || ends;
     if (in_group) {
@@ -336,19 +321,19 @@ RequestRunner::Outcome RequestRunner::run_statements(RequestReader& reader, bool
         return Outcome::kUngroup;
       }
     } else if (flags.script && has_failed &&
-               (flags.bails || in_own_transaction ||
+               (flags.bails || flags.is_all_or_nothing || in_own_transaction ||
                 sqlite::is_server_error(each.codes.extended))) {
-      // If the request halts from here on, none of its statements is left to run.
       if (!connection.is_autocommit() && control("ROLLBACK") != Outcome::kDone) {
         return Outcome::kTrouble;
       }
-      progress_->reach({place.texts + reader.count_up_to(SIZE_MAX), place.results}, true);
       break;
     } else {
       if (writer_.foreign_keys() != foreign_keys && is_lone_pragma(reader.sql())) {
         writer_.keep_foreign_keys();
       }
-      progress_->reach(place, !each.error.empty());
+      using enum StoredStatements::Text;
+      const Error error = pass(texts, each.error.empty() ? kEnded : kFailed);
+      if (!error.ok()) return in_trouble(error.fault, error.text);
     }
     if (atomic && failed) break;
   }
@@ -368,8 +353,7 @@ RequestRunner::Outcome RequestRunner::replay(RequestReader& reader, bool in_grou
   if (reader.runs_max() != UINT64_MAX) return refuse("execute timeout", std::nullopt);
   // No entry came between the branch's view and this one, so reads would see the same again.
   const bool is_unchanged = writer_.index() == reader.moment().index + 1;
-  StatementRunner runner(writer_.connection(), writer_.cache(), slow_log(), writer_.clock(),
-                         nullptr);
+  StatementRunner runner(writer_.connection(), writer_.cache(), slow_log(), writer_.clock());
   TransactionRunner transaction(writer_, runner, reader.moment());
   std::uint64_t number = 0;
   for (; reader.next(); number++) {

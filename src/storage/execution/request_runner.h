@@ -9,8 +9,8 @@
 #include "storage/command/command.h"
 #include "storage/command/request.h"
 #include "storage/command/result.h"
-#include "storage/execution/progress.h"
 #include "storage/execution/statement_runner.h"
+#include "storage/execution/stored_statements.h"
 #include "storage/execution/writer.h"
 #include "storage/sqlite/error.h"
 
@@ -40,16 +40,13 @@ class RequestRunner {
   // statement commits by itself, or the whole request with the flag `transaction`. If the request
   // leaves a transaction open, it is rolled back and the request fails.
   //
-  // After kTrouble, if is_halted(), a part is committed. Then the next call must be for the same
-  // request and result, and does the rest. If not, and can_retry(), nothing is committed.
-  Outcome run_alone(BytesView request, command::RequestResult& result);
-  [[nodiscard]] bool is_halted() const { return progress_.has_value(); }
-  [[nodiscard]] bool can_retry() const { return can_retry_; }
-  // Forgets all about earlier requests, also one that halted.
-  void abandon() {
-    progress_.reset();
-    excess_.reset();
-  }
+  // An error is one of this node. Writer::put_back() or, without an error, end_request() must
+  // follow.
+  Status run_alone(BytesView request, command::RequestResult& result);
+  // Keeps what the request has done, or goes back to `mark` if it is all or nothing and has failed.
+  Status end_request(BytesView request, const Writer::Mark& mark, command::RequestResult& result);
+  // Forgets all about earlier requests.
+  void abandon() { excess_.reset(); }
 
   // Precondition: a transaction is open, without foreign key violations. After kUngroup it may have
   // ended.
@@ -94,10 +91,13 @@ class RequestRunner {
   [[nodiscard]] bool is_interrupted_at(std::size_t statement);
   void leave_out(const command::RequestReader& reader, command::StatementResult& result);
   Outcome run_atomic_in_group(command::RequestReader& reader, command::RequestResult& result);
-  Outcome run_rest_alone(command::RequestReader& reader, command::RequestResult& result);
+  Outcome run_setup_and_statements(command::RequestReader& reader, command::RequestResult& result);
+  // Call after a statement of a request that runs alone.
+  sqlite::Error pass(std::size_t texts, StoredStatements::Text last);
   // Fails the whole request that runs alone.
   void fail_alone(command::RequestResult& result, std::string error);
-  Outcome end_alone(const command::RequestReader& reader, command::RequestResult& result);
+  // Rolls back a transaction that the request has left open, and saves its session.
+  Outcome close_alone(const command::RequestReader& reader, command::RequestResult& result);
   Outcome in_trouble(sqlite::Fault fault, const std::string& text);
   Outcome control(const char* sql);
   [[nodiscard]] bool must_ungroup(StatementRunner& runner);
@@ -106,9 +106,8 @@ class RequestRunner {
   Writer& writer_;
   std::function<bool()> expired_;
   Status trouble_;
-  std::optional<Progress> progress_;  // of the request that runs alone, or has halted
+  StoredStatements stored_;  // of the request that runs alone
   std::optional<Excess> excess_;
-  bool can_retry_ = true;
 };
 
 }  // namespace rqlite::execution

@@ -219,8 +219,7 @@ StatementKind kind_of_first(sqlite::Connection& connection, sqlite::StatementCac
 }
 
 Fault StatementRunner::run(BytesView sql, const std::vector<Parameter>& parameters,
-                           const command::RequestFlags& flags, const Place& from,
-                           StatementResult& result) {
+                           const command::RequestFlags& flags, StatementResult& result) {
   const bool is_repeat = !tiny_sql_.empty() && sql == tiny_sql_;
   if (!is_repeat) time_repeats();
   if (!timed_until_) timed_until_ = clock_.now();
@@ -229,9 +228,8 @@ Fault StatementRunner::run(BytesView sql, const std::vector<Parameter>& paramete
   was_local_ = false;
   had_too_many_rows_ = false;
   cache_.forget_prepared_unless(connection_.compile_stamp());
-  // Only a text that writes has more than one place to go on from.
-  Error error = flags.unified && from.offset == 0 ? run_unified(sql, parameters, result)
-                                                  : run_all(sql, parameters, from, result);
+  Error error =
+      flags.unified ? run_unified(sql, parameters, result) : run_all(sql, parameters, result);
   Nanos took{};
   const bool times_each = flags.timings || slow_log_.is_on();
   if (++untimed_ == kUntimedMax || !is_repeat || times_each) {
@@ -294,7 +292,7 @@ Error StatementRunner::run_unified(BytesView sql, const std::vector<Parameter>& 
     was_local_ = scope.is_local();
     if (error.ok() && rows.too_many()) error = too_many_rows();
   } else {
-    error = run_all(sql, parameters, {}, result);
+    error = run_all(sql, parameters, result);
     // A write that fails after its first row is not a failed read.
     if (!error.ok()) result.rows = nullptr;
   }
@@ -317,10 +315,9 @@ Error StatementRunner::run_unified(BytesView sql, const std::vector<Parameter>& 
 }
 
 Error StatementRunner::run_all(BytesView sql, std::span<const Parameter> parameters,
-                               const Place& from, StatementResult& result) {
+                               StatementResult& result) {
   sqlite::StatementCache::Entry* cached = cache_.find(sql);
-  if (cached == nullptr || !cached->shape.single)
-    return run_uncached(sql, parameters, from, result);
+  if (cached == nullptr || !cached->shape.single) return run_uncached(sql, parameters, result);
   if (!cached->statement.has_value()) {
     Error error;
     std::string_view rest = cached->sql;
@@ -328,12 +325,12 @@ Error StatementRunner::run_all(BytesView sql, std::span<const Parameter> paramet
     // Blanks and comments do nothing, and have an empty result.
     if (!error.ok() || !cached->statement.has_value()) return error;
   }
-  return run_cached(*cached, parameters, from.used, result);
+  return run_cached(*cached, parameters, result);
 }
 
 Error StatementRunner::run_cached(sqlite::StatementCache::Entry& cached,
-                                  std::span<const Parameter> parameters, std::size_t used,
-                                  StatementResult& result) {
+                                  std::span<const Parameter> parameters, StatementResult& result) {
+  std::size_t used = 0;
   Error error = run_one(cached.statement, cached.shape.first, parameters, used, result);
   cached.statement.clear_bindings();
   // SQLite reports this only while it prepares a statement, so keep it with the statement.
@@ -343,10 +340,10 @@ Error StatementRunner::run_cached(sqlite::StatementCache::Entry& cached,
 }
 
 Error StatementRunner::run_uncached(BytesView sql, std::span<const Parameter> parameters,
-                                    const Place& from, StatementResult& result) {
+                                    StatementResult& result) {
   Error error;
-  std::size_t used = from.used;
-  std::string_view rest = sql.substr(from.offset);
+  std::size_t used = 0;
+  std::string_view rest = sql;
   while (!rest.empty()) {
     const std::string_view before = rest;
     const sqlite::Keyword keyword = sqlite::first_keyword(rest);
@@ -363,7 +360,8 @@ Error StatementRunner::run_uncached(BytesView sql, std::span<const Parameter> pa
     error = run_one(statement, keyword, parameters, used, result);
     if (!error.ok()) return error;
     if (rest.find_first_not_of(" \t\r\n\f") == std::string_view::npos) break;
-    if (between_) between_({sql.size() - rest.size(), used});
+    if (between_) error = between_();
+    if (!error.ok()) return error;
   }
   return {};
 }
@@ -415,7 +413,7 @@ Error StatementRunner::run_one(Statement& statement, sqlite::Keyword keyword,
                                StatementResult& result) {
   Error error = flags_.native ? bind_exactly(statement, parameters)
                               : bind_parameters(statement, parameters, used, Shortage::kTellsAll);
-  if (!error.ok()) return error;
+  if (!error.ok() || (skips_copies_ && keyword == sqlite::Keyword::kVacuumInto)) return error;
   const bool autocommit = connection_.is_autocommit();
   // VACUUM attaches a file, which is forbidden to all other statements.
   const bool vacuums =

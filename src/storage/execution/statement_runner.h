@@ -26,26 +26,21 @@ inline constexpr const char* kLeftOpen =
 // begins with a read is a query, and runs as in QueryRunner.
 class StatementRunner {
  public:
-  // A place between two SQL statements of a text.
-  struct Place {
-    std::size_t offset = 0;
-    std::size_t used = 0;  // parameters bound before it
-  };
+  // Called between two SQL statements of a text. An error ends the text.
+  using Between = std::function<sqlite::Error()>;
 
-  // `between`, if set, is called when a text comes to such a place.
   StatementRunner(sqlite::Connection& connection, sqlite::StatementCache& cache, SlowLog slow_log,
-                  const Clock& clock, std::function<void(const Place&)> between)
+                  const Clock& clock, Between between = nullptr)
       : connection_(connection),
         cache_(cache),
         slow_log_(slow_log),
         clock_(clock),
         between_(std::move(between)) {}
 
-  // Runs the text from `from` on. kNone: the statement ran, or failed through its own fault;
+  // Runs the text. kNone: the statement ran, or failed through its own fault;
   // `result` has the error. Anything else is an error of this node, whose text is in `result`.
   sqlite::Fault run(BytesView sql, const std::vector<command::Parameter>& parameters,
-                    const command::RequestFlags& flags, const Place& from,
-                    command::StatementResult& result);
+                    const command::RequestFlags& flags, command::StatementResult& result);
 
   // Takes the last text's result from the request's budget. One that is beyond it becomes an error.
   void count_result(command::StatementResult& result);
@@ -68,6 +63,9 @@ class StatementRunner {
   // Whether the last text failed for that reason, or for its budget.
   [[nodiscard]] bool had_too_many_rows() const { return had_too_many_rows_; }
 
+  // In a dry run, VACUUM INTO does nothing, because no rollback would remove its file.
+  void skip_copies() { skips_copies_ = true; }
+
   // Whether a statement since the last call wrote to a virtual table.
   bool take_virtual_table_written();
 
@@ -88,12 +86,12 @@ class StatementRunner {
   // For the next statement.
   [[nodiscard]] std::size_t rows_bytes_max() const;
   sqlite::Error run_all(BytesView sql, std::span<const command::Parameter> parameters,
-                        const Place& from, command::StatementResult& result);
+                        command::StatementResult& result);
   sqlite::Error run_cached(sqlite::StatementCache::Entry& cached,
-                           std::span<const command::Parameter> parameters, std::size_t used,
+                           std::span<const command::Parameter> parameters,
                            command::StatementResult& result);
   sqlite::Error run_uncached(BytesView sql, std::span<const command::Parameter> parameters,
-                             const Place& from, command::StatementResult& result);
+                             command::StatementResult& result);
   sqlite::Error run_one(sqlite::Statement& statement, sqlite::Keyword keyword,
                         std::span<const command::Parameter> parameters, std::size_t& used,
                         command::StatementResult& result);
@@ -103,13 +101,14 @@ class StatementRunner {
   sqlite::StatementCache& cache_;
   const SlowLog slow_log_;
   const Clock& clock_;
-  const std::function<void(const Place&)> between_;
+  const Between between_;
   command::RequestFlags flags_;  // of the text that runs
   // Every member holds a result in memory while it applies the entry. Queries, whose results go
   // only to the client, have no such limit.
   std::size_t rows_bytes_max_ = 256 << 20;
   bool had_too_many_rows_ = false;
   bool is_on_branch_ = false;
+  bool skips_copies_ = false;
   bool ran_as_query_ = false;
   bool was_local_ = false;  // the last statement's result may differ between members
   bool virtual_table_written_ = false;

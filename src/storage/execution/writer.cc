@@ -18,13 +18,19 @@ Status Writer::connect(const SessionState& state) {
   if (connection_) position = connection_->wal_position();
   if (cache_) cache_->clear();
   dry_runs_.reset();
-  connection_.reset();
+  // The WAL's index must outlive the old connection for as long as commits are pending.
+  std::unique_ptr<sqlite::Connection> old = std::move(connection_);
+  if (!pending_.is_active()) old.reset();
   kept_foreign_keys_ = state.foreign_keys;
   own_.reset();
   schema_generation_++;
   Result<std::unique_ptr<sqlite::Connection>> opened =
       sqlite::Connection::open_writer(options_.path, vfs_, false, options_.connection.extensions);
-  if (!opened.ok()) return opened.error();
+  const Status status = opened.ok() ? pending_.move_to(**opened) : opened.error();
+  if (!status.ok()) {
+    pending_.abandon();
+    return status;
+  }
   connection_ = std::move(*opened);
   connection_->set_wal_position(position);
   connection_->ask_every(options_.watch_steps);
@@ -38,20 +44,21 @@ Status Writer::connect(const SessionState& state) {
 }
 
 void Writer::close() {
+  pending_.abandon();
   dry_runs_.reset();
   cache_->clear();
   connection_.reset();
 }
 
 Status Writer::reconnect() {
-  const Mark now = mark();
-  RETURN_IF_ERROR(connect(now.state));
-  restore(now);
+  const Mark before = now();
+  RETURN_IF_ERROR(connect(before.state));
+  restore(before);
   return {};
 }
 
 Result<Writer*> Writer::for_dry_runs() {
-  if (!dry_runs_ || dry_runs_->connection_ == nullptr) {
+  if (!dry_runs_ || !dry_runs_->is_open()) {
     dry_runs_.reset(new Writer(
         {.path = options_.path, .connection = options_.connection, .clock = options_.clock},
         running_));
@@ -106,7 +113,6 @@ void Writer::begin_entry(const command::Header& entry) {
 }
 
 void Writer::begin_own_session(const command::Session& session, command::RequestFlags flags) {
-  if (own_) return;
   own_ = {connection_->counters(), session.foreign_keys, flags.replayed, flags.keeps_session};
   connection_->restore_counters({session.last_insert_rowid, session.changes, 0});
   apply_settings();
@@ -149,9 +155,15 @@ bool Writer::foreign_keys() const { return connection_->foreign_keys(); }
 
 SessionState Writer::state() const { return {connection_->counters(), kept_foreign_keys_}; }
 
-Writer::Mark Writer::mark() const {
-  return {state(), connection_->random(),        entry_,
-          own_,    connection_->meter().state(), connection_->session_changes()};
+Writer::Mark Writer::now() const {
+  return {state(), connection_->random(), entry_, connection_->meter().state(), captured()};
+}
+
+Result<Writer::Mark> Writer::mark() {
+  const Status status = pending_.set_undo_point(budget().disk_bytes);
+  if (status.ok()) return now();
+  close();
+  return status;
 }
 
 void Writer::restore(const Mark& mark) {
@@ -160,28 +172,19 @@ void Writer::restore(const Mark& mark) {
   entry_ = mark.entry;
   vfs_.set_time(entry_.unix_milliseconds);
   kept_foreign_keys_ = mark.state.foreign_keys;
-  own_ = mark.own;
+  own_.reset();
   connection_->restore_counters(mark.state.counters);
   connection_->meter().restore(mark.meter);
 }
 
-Status Writer::go_back(const Mark& mark) {
-  connection_->cut_wal();
-  restore(mark);
-  const sqlite::Connection::SessionChanges changes = connection_->session_changes();
-  if (changes == mark.session_changes) return {};
-  if (mark.session_changes == sqlite::Connection::SessionChanges()) {
-    RETURN_IF_ERROR(reconnect());
-    apply_settings();
-    return {};
-  }
-  // The rollback has emptied a temporary database that is new.
-  if (connection_->undo_settings(mark.session_changes)) return {};
-  return {Code::kFailed, "a PRAGMA of the request cannot be undone"};
-}
-
 Status Writer::put_back(const Mark& mark) {
-  RETURN_IF_ERROR(go_back(mark));
+  // A full disk may have ended the transaction already.
+  RETURN_IF_ERROR(sqlite::status_of(connection_->roll_back(), "roll back"));
+  forget_captured_after(mark.captured);
+  restore(mark);
+  // Virtual tables keep what they have committed in memory.
+  if (pending_.undo() || connection_->session_changed()) RETURN_IF_ERROR(reconnect());
+  connection_->cut_wal();
   apply_settings();
   return plan_afresh();
 }

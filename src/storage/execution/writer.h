@@ -12,6 +12,7 @@
 #include "storage/execution/slow_log.h"
 #include "storage/sqlite/connection.h"
 #include "storage/sqlite/entry_vfs.h"
+#include "storage/sqlite/pending_commits.h"
 #include "storage/sqlite/statement_cache.h"
 
 namespace rqlite::execution {
@@ -50,6 +51,8 @@ class Writer {
   // `state` as its session. Precondition: no transaction is open. Call nothing else in between.
   void close();
   Status reopen(const SessionState& state) { return connect(state); }
+  // Whether it has a connection. Some errors of this node close it.
+  [[nodiscard]] bool is_open() const { return connection_ != nullptr; }
 
   // Replaces the connection by a new one, which no later entry can tell from the old one.
   // Precondition: no transaction is open.
@@ -90,8 +93,8 @@ class Writer {
   [[nodiscard]] bool foreign_keys() const;
 
   // Gives the request that runs next a session of its own, until end_own_session() or
-  // end_request(). The statements of a replayed one cannot begin or end a transaction. Does
-  // nothing if a request that halted has one already. The caller runs the session's setup.
+  // end_request(). The statements of a replayed one cannot begin or end a transaction. The caller
+  // runs the session's setup.
   void begin_own_session(const command::Session& session, command::RequestFlags flags);
   void end_own_session();
   // Sets `to` to that session as it is now, as text, or to kLostSession. Precondition: no
@@ -110,25 +113,24 @@ class Writer {
   // See sqlite::EntryVfs.
   void set_watcher(sqlite::FileWatcher* watcher);
 
-  struct OwnSession {
-    sqlite::ChangeCounters shared;  // to go back to
-    std::optional<bool> foreign_keys;
-    bool is_guarded = false;
-    bool is_kept = false;
-  };
-  // Saves the session and the place in the entry; put_back() restores them after a rollback.
+  // The state between two requests.
   struct Mark {
     SessionState state;
     sqlite::EntryRandom random;
     command::Header entry;
-    std::optional<OwnSession> own;
     sqlite::Meter::State meter;
-    sqlite::Connection::SessionChanges session_changes;
+    std::size_t captured;
   };
-  [[nodiscard]] Mark mark() const;
+  // Other connections see the commits from here on only after publish().
+  Status hold_commits() { return pending_.begin(*connection_); }
+  void publish() { pending_.publish(); }
+  // put_back() undoes all that followed the last mark(): the open transaction, commits, and changes
+  // of the session. Precondition: commits are held.
+  Result<Mark> mark();
   Status put_back(const Mark& mark);
-  // The same in the middle of a request, whose later statements still use its session.
-  Status go_back(const Mark& mark);
+  // Call between two statements outside of a transaction, so that a request with many commits does
+  // not fill the disk. After an error, only put_back() may follow.
+  sqlite::Error compact_wal() { return pending_.compact(budget().disk_bytes); }
 
   [[nodiscard]] SessionState state() const;
 
@@ -155,6 +157,13 @@ class Writer {
     friend bool operator==(const Settings&, const Settings&) = default;
   };
 
+  struct OwnSession {
+    sqlite::ChangeCounters shared;  // to go back to
+    std::optional<bool> foreign_keys;
+    bool is_guarded = false;
+    bool is_kept = false;
+  };
+
   Writer(Options options, std::shared_ptr<RunningRequest> running)
       : options_(std::move(options)),
         running_(std::move(running)),
@@ -164,6 +173,7 @@ class Writer {
   [[nodiscard]] Settings settings_of(const command::Header& entry) const;
   void apply_settings();
   Status connect(const SessionState& state);
+  [[nodiscard]] Mark now() const;
   void restore(const Mark& mark);
   // After a schema change: makes the next request plan as on a member that has just started.
   Status plan_afresh();
@@ -172,6 +182,7 @@ class Writer {
   const std::shared_ptr<RunningRequest> running_;  // shared with `dry_runs_`
   sqlite::EntryVfs vfs_;
   sqlite::FileWatcher* watcher_ = nullptr;
+  sqlite::PendingCommits pending_;
   std::unique_ptr<sqlite::Connection> connection_;
   std::unique_ptr<sqlite::StatementCache> cache_;
   Settings settings_{command::kFirstLevel, options_.connection.foreign_keys};

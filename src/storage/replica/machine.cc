@@ -172,9 +172,8 @@ Status Machine::resume() {
 
 Status Machine::stopped(const Status& status) const {
   if (groups_.can_retry()) return status.with_context("entry " + now_.index.next().to_string());
-  return {Code::kFailed, status.text() +
-                             ". A request is half applied; a restart applies it again from the "
-                             "last snapshot"};
+  return {Code::kFailed,
+          status.text() + ". A restart applies the log again from the last snapshot"};
 }
 
 Status Machine::make_way() {

@@ -44,7 +44,9 @@ sqlite::Budget Resources::budget_for(std::size_t batch_bytes) const {
 }
 
 bool Resources::is_short_of_space() const {
-  return free_bytes < 2 * database_bytes + kFullBelowBytes;
+  // The WAL may hold each page twice: as the request last committed it, and as its current
+  // statement writes it. A third copy is in a statement's journal, or in the file of VACUUM.
+  return free_bytes < 3 * database_bytes + kFullBelowBytes;
 }
 
 bool Resources::is_disk_full() const { return free_bytes < kFullBelowBytes; }

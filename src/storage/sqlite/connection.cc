@@ -17,6 +17,7 @@
 // In src/storage/sqlite/amalgamation/sqlite.c.
 extern "C" void rqlite_set_changes(sqlite3* database, sqlite3_int64 changes);
 extern "C" std::uint64_t rqlite_wal_frames(sqlite3* database);
+extern "C" std::uint64_t rqlite_take_unreported_frames(sqlite3* database);
 extern "C" int rqlite_has_deferred_violations(sqlite3* database);
 extern "C" int rqlite_savepoints(sqlite3* database);
 extern "C" std::uint32_t rqlite_commits(sqlite3* database);
@@ -191,10 +192,11 @@ Error Connection::set_up(bool writer, bool foreign_keys, const Extensions& exten
 }
 
 Connection::WalPosition Connection::wal_position() {
-  CHECK(is_autocommit());
   // SQLite reports a commit only when a statement runs to its end. A statement that failed may have
   // committed part of its changes (OR FAIL), which would go unreported.
-  (void)execute_prepared("SELECT 1");
+  if (const std::uint64_t frames = rqlite_take_unreported_frames(database_); frames > 0) {
+    wal_position_ = {static_cast<std::uint32_t>(frames), wal_position_.commits + 1};
+  }
   return wal_position_;
 }
 
@@ -445,16 +447,11 @@ void Connection::restore_counters(const ChangeCounters& wanted) {
   total_changes_before_ = wanted.total_changes - sqlite3_total_changes64(database_);
 }
 
-Connection::SessionChanges Connection::session_changes() const {
+bool Connection::session_changed() const {
   // Below level 4, a connection whose temporary database is open but empty stays, as in the
   // releases that share such a cluster.
-  return {settings_changed_,
-          hides_history_ ? rqlite_has_temporary_database(database_) != 0 : temporary_object_made_};
-}
-
-bool Connection::undo_settings(const SessionChanges& earlier) {
-  const Scoped internal(internal_);
-  return settings_.undo_from(database_, earlier.settings);
+  return settings_changed_ > 0 ||
+         (hides_history_ ? rqlite_has_temporary_database(database_) != 0 : temporary_object_made_);
 }
 
 std::uint64_t Connection::compile_stamp() const {

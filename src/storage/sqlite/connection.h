@@ -123,20 +123,9 @@ class Connection {
   // Holds the statements of clients to a budget.
   [[nodiscard]] Meter& meter() { return *meter_; }
 
-  // What clients' statements have left on this connection only. No rollback undoes it.
-  struct SessionChanges {
-    std::uint64_t settings = 0;  // PRAGMAs that may have changed one
-    bool has_temporary_database = false;
-
-    friend bool operator==(const SessionChanges&, const SessionChanges&) = default;
-  };
-  [[nodiscard]] SessionChanges session_changes() const;
-  // Whether there are any, so that only a new connection is like all others.
-  [[nodiscard]] bool session_changed() const { return session_changes() != SessionChanges(); }
-  // After a rollback: restores the settings that PRAGMAs have changed within transactions since
-  // `earlier`. Returns false if SQLite fails.
-  [[nodiscard]] bool undo_settings(const SessionChanges& earlier);
-
+  // Whether clients' statements have left settings or temporary objects on this connection. No
+  // rollback undoes that, so only a new connection is like all others.
+  [[nodiscard]] bool session_changed() const;
   // Whether a client's PRAGMA has set `name`, which is in lower case.
   [[nodiscard]] bool has_set(std::string_view name) const { return settings_.has_set(name); }
 
@@ -265,7 +254,6 @@ class Connection {
     std::uint32_t frames = 0;   // since the WAL was last restarted
     std::uint64_t commits = 0;  // commits that wrote frames
   };
-  // Precondition: is_autocommit().
   WalPosition wal_position();
   void set_wal_position(WalPosition position) { wal_position_ = position; }
 
@@ -305,6 +293,7 @@ class Connection {
   Error error_of(int code);
 
  private:
+  friend class PendingCommits;
   friend class Statement;
 
   enum class Locality : std::uint8_t { kUnwatched, kShared, kLocal };

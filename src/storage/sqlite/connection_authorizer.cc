@@ -66,13 +66,7 @@ int Connection::authorize_pragma(const char* schema, std::string_view name, cons
   const bool is_setting = has_value && !leaves_session_alone(name);
   if (!is_setting) return SQLITE_OK;
   if (settings_ignored_) return SQLITE_IGNORE;
-  if (vfs_ != nullptr) {
-    // A guarded transaction is a whole request, which starts again on a new connection.
-    const bool may_be_undone = !is_autocommit() && !transaction_guarded_;
-    internal_ = true;
-    settings_.note({settings_changed_, schema, name, value}, may_be_undone ? database_ : nullptr);
-    internal_ = false;
-  }
+  if (vfs_ != nullptr) settings_.note(schema, name, value);
   settings_changed_++;
   setting_changed_ = true;
   return SQLITE_OK;

@@ -191,7 +191,7 @@ TEST(CommandTest, RequestWithUnknownFieldIsRefused) {
     return reader.ok();
   };
   EXPECT_TRUE(is_read([](auto& to) { to.add_uint32(1, 1023); }, true));
-  EXPECT_FALSE(is_read([](auto& to) { to.add_uint32(1, 1024); }, true));
+  EXPECT_FALSE(is_read([](auto& to) { to.add_uint32(1, 2048); }, true));
   EXPECT_FALSE(is_read([](auto& to) { to.add_string(9, "new"); }, true));
   EXPECT_FALSE(is_read([](auto& to) { to.add_string(9, "new"); }, false));
   EXPECT_FALSE(is_read([](auto& to) { protozero::pbf_writer(to, 2).add_string(9, "new"); }, false));

@@ -291,14 +291,13 @@ TEST_P(BudgetTest, SpaceThatIsGivenBackDoesNotCount) {
             "");
 }
 
-TEST_P(BudgetTest, RewrittenRowsCountIfSpaceIsShortOrEachStatementCommits) {
+TEST_P(BudgetTest, RewrittenRowsCountIfSpaceIsShort) {
   prepare({"INSERT INTO t SELECT zeroblob(9000) FROM n LIMIT 500"});
   const std::string some = "UPDATE t SET a = randomblob(9000) WHERE rowid < 80";
   EXPECT_THAT(errors({{.sql = {some, some}, .transaction = true}},
                      {.disk_bytes = 1'000'000, .charges_rewrites = true}),
               ElementsAre("", kOutOfDisk));
-  EXPECT_THAT(errors({{.sql = {some, some}}}, {.disk_bytes = 1'000'000}),
-              ElementsAre("", kOutOfDisk));
+  EXPECT_THAT(errors({{.sql = {some, some}}}, {.disk_bytes = 1'000'000}), ElementsAre("", ""));
 }
 
 TEST_P(BudgetTest, RewrittenRowsCountAfterASavepoint) {

@@ -30,7 +30,7 @@ class StatementTimingTest : public ::testing::Test {
       return false;
     });
     command::StatementResult result;
-    EXPECT_EQ(runner_->run(sql, {}, flags, {}, result), sqlite::Fault::kNone);
+    EXPECT_EQ(runner_->run(sql, {}, flags, result), sqlite::Fault::kNone);
     connection.end_watch();
     return result.seconds;
   }

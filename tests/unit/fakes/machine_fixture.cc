@@ -83,6 +83,7 @@ std::string sql_of(const TestEntry& entry) {
                           request.origin->answered_below);
     }
     if (request.runs_max != UINT64_MAX) text += fmt::format(" of {} statements", request.runs_max);
+    if (request.is_all_or_nothing) text += ", all or nothing,";
     if (request.setup) text += " of a script after " + *request.setup;
     text += request.key.empty() ? ":\n" : " " + request.key + ":\n";
     for (const std::string& sql : request.sql) text += "  " + sql + "\n";
@@ -264,7 +265,8 @@ Bytes batch_of(const TestEntry& entry) {
                                       {.transaction = request.transaction,
                                        .unified = request.unified,
                                        .script = request.setup.has_value(),
-                                       .keeps_session = request.setup.has_value()},
+                                       .keeps_session = request.setup.has_value(),
+                                       .is_all_or_nothing = request.is_all_or_nothing},
                                       request.key);
       if (request.setup) builder.set_session({.setup = *request.setup});
       for (const std::string& sql : request.sql) builder.begin_statement(sql);

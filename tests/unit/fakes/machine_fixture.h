@@ -56,6 +56,7 @@ struct TestRequest {
   // Of an entry's first request. With one, the entry has the highest level; otherwise the first.
   sqlite::Budget budget = {};
   std::optional<std::string> setup = {};  // it is a part of a script, with this in its session
+  bool is_all_or_nothing = false;         // with `setup`
 };
 using TestEntry = std::vector<TestRequest>;
 // The same write as forwarded by `origin`.

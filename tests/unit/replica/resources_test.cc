@@ -43,9 +43,9 @@ TEST(ResourcesTest, LongestTimeoutDoesNotOverflow) {
 
 TEST(ResourcesTest, SpaceIsShortUnlessAllPagesFitBesideTheBudget) {
   Resources node = kUsualNode;
-  node.database_bytes = 49 * kGiga;
+  node.database_bytes = 33 * kGiga;
   EXPECT_FALSE(node.is_short_of_space());
-  node.database_bytes = 51 * kGiga;
+  node.database_bytes = 34 * kGiga;
   EXPECT_TRUE(node.is_short_of_space());
   EXPECT_FALSE(node.is_disk_full());
 }

@@ -81,7 +81,9 @@ TEST_F(SnapshotHelperTest, ARollbackDoesNotFreeALargeWalAtOnce) {
   ASSERT_TRUE(machine_.snapshot().ok());
   apply(insert_row(1));
   execution::Writer& writer = machine_.writer();
-  ASSERT_TRUE(writer.put_back(writer.mark()).ok());
+  ASSERT_TRUE(writer.hold_commits().ok());
+  ASSERT_TRUE(writer.put_back(*writer.mark()).ok());
+  writer.publish();
   EXPECT_GT(wal_bytes(), 2'500'000u);
 }
 

@@ -79,7 +79,11 @@ static float transformed(double x_factor, float x, double y_factor, float y, dou
 struct sqlite3;
 static int hides_history(const struct sqlite3 *);
 
+struct Wal;
+static void publish(struct Wal *);
+
 #include "meter.c"
+#include "pending_commits.h"
 
 #define malloc(bytes) noting_malloc(bytes)
 #define realloc(memory, bytes) noting_realloc(memory, bytes)
@@ -87,6 +91,7 @@ static int hides_history(const struct sqlite3 *);
 
 #include "grammar.c"
 #include "meter.c"
+#include "pending_commits.c"
 
 // Gives way to src/storage/sqlite/randomness.cc, where that is linked in.
 __attribute__((weak)) void sqlite3_randomness(int size, void *to) {
@@ -106,11 +111,14 @@ int rqlite_has_deferred_violations(sqlite3 *database) {
   return database->nDeferredCons + database->nDeferredImmCons != 0;
 }
 
-// How many frames of the main database's WAL are committed, as the connection knows.
+// How many frames of the main database's WAL are committed.
 unsigned long rqlite_wal_frames(sqlite3 *database) {
-  const Wal *wal = sqlite3BtreePager(database->aDb[0].pBt)->pWal;
-  return wal != 0 ? wal->hdr.mxFrame : 0;
+  Wal *wal = wal_of(database);
+  return wal != 0 ? walIndexHdr(wal)->mxFrame : 0;
 }
+
+// The same if SQLite has not reported the last commit to the WAL hook, which it then never does. Otherwise 0.
+unsigned long rqlite_take_unreported_frames(sqlite3 *database) { return sqlite3WalCallback(wal_of(database)); }
 
 // Whether another process has the main database's file open: SQLite then holds a lock on it.
 int rqlite_is_open_elsewhere(sqlite3 *database) {
@@ -123,8 +131,8 @@ int rqlite_is_open_elsewhere(sqlite3 *database) {
 
 // A number that grows with each transaction that is committed to the main database's WAL.
 unsigned int rqlite_commits(sqlite3 *database) {
-  const Wal *wal = sqlite3BtreePager(database->aDb[0].pBt)->pWal;
-  return wal != 0 ? wal->hdr.iChange : 0;
+  Wal *wal = wal_of(database);
+  return wal != 0 ? walIndexHdr(wal)->iChange : 0;
 }
 
 // Functions whose calls take no longer than reading their arguments.

@@ -1,4 +1,4 @@
-#include "storage/execution/progress.h"
+#include "storage/execution/stored_statements.h"
 
 #include <gtest/gtest.h>
 
@@ -10,14 +10,14 @@
 namespace rqlite::execution {
 namespace {
 
-class ProgressTest : public ::testing::Test {
+class StoredStatementsTest : public ::testing::Test {
  protected:
   void SetUp() override { ASSERT_EQ(applier_.apply({"CREATE TABLE t(a UNIQUE)"}), "ok"); }
 
   RequestApplier applier_;
 };
 
-TEST_F(ProgressTest, ErrorOfLeftOpenTransactionNamesStoredStatements) {
+TEST_F(StoredStatementsTest, ErrorOfLeftOpenTransactionNamesStoredStatements) {
   EXPECT_EQ(applier_.apply({"INSERT INTO t VALUES(1)", "BEGIN", "INSERT INTO t VALUES(2)"}),
             std::string(kLeftOpen) + ". Stored: statement 1");
   EXPECT_EQ(applier_.apply({"BEGIN", "INSERT INTO t VALUES(2)"}), kLeftOpen);
@@ -26,7 +26,7 @@ TEST_F(ProgressTest, ErrorOfLeftOpenTransactionNamesStoredStatements) {
   EXPECT_EQ(applier_.read("SELECT a FROM t"), "1,3");
 }
 
-TEST_F(ProgressTest, ErrorOfLostTransactionNamesStoredStatements) {
+TEST_F(StoredStatementsTest, ErrorOfLostTransactionNamesStoredStatements) {
   const command::RequestFlags atomic{.transaction = true};
   const std::string lost = "cannot commit - no transaction is active";
   EXPECT_EQ(
@@ -63,7 +63,7 @@ void expect_same_rows_after_full_disk(const std::vector<std::string>& request) {
   }
 }
 
-TEST(Progress, RequestContinuesAfterFullDisk) {
+TEST(FullDisk, RequestStartsAgain) {
   expect_same_rows_after_full_disk({
       "INSERT INTO t VALUES(1); INSERT INTO t SELECT hex(zeroblob(3000)); INSERT INTO t VALUES(2)",
       "CREATE TEMP TABLE kept AS SELECT count(*) AS n FROM t",
@@ -75,7 +75,7 @@ TEST(Progress, RequestContinuesAfterFullDisk) {
   });
 }
 
-TEST(Progress, SettingsOfARolledBackTransactionAreUndone) {
+TEST(FullDisk, SettingsOfARolledBackTransactionAreUndone) {
   const std::string store_settings =
       "INSERT INTO t SELECT ('a' LIKE 'A') || (SELECT * FROM pragma_recursive_triggers) || "
       "(SELECT * FROM pragma_analysis_limit) || (SELECT * FROM pragma_secure_delete) || n "
@@ -94,7 +94,7 @@ TEST(Progress, SettingsOfARolledBackTransactionAreUndone) {
 }
 
 // PRAGMA optimize analyses what has no statistics, so it must not find those of its first attempt.
-TEST(Progress, StatisticsAreStoredAfterFullDisk) {
+TEST(FullDisk, StatisticsAreStoredAfterFullDisk) {
   const std::vector<std::string> schema = {
       "CREATE TABLE t(a); CREATE INDEX ta ON t(a); INSERT INTO t VALUES(1); ANALYZE",
       "CREATE TABLE u(a); CREATE INDEX ua ON u(a); INSERT INTO u VALUES(2)"};

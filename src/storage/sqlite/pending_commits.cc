@@ -1,0 +1,110 @@
+#include "storage/sqlite/pending_commits.h"
+
+#include <sqlite3.h>
+
+#include <algorithm>
+
+#include "common/base/check.h"
+
+// In src/storage/sqlite/amalgamation/.
+extern "C" int rqlite_hold_commits(sqlite3* database, RqlitePending* pending, int goes_on);
+extern "C" void rqlite_publish_commits(sqlite3* database);
+extern "C" void rqlite_set_undo_point(RqlitePending* pending);
+extern "C" int rqlite_undo_commits(RqlitePending* pending);
+extern "C" std::uint32_t rqlite_pending_frames(sqlite3* database, int after_undo_point);
+extern "C" std::uint64_t rqlite_wal_frames(sqlite3* database);
+extern "C" int rqlite_wal_page_bytes(sqlite3* database);
+extern "C" int rqlite_compact_wal(sqlite3* database, std::uint32_t frames,
+                                  std::uint32_t obsolete_min);
+
+namespace rqlite::sqlite {
+namespace {
+
+// How many obsolete frames are worth rewriting all `frames` for. Up to twice as many stay.
+std::uint32_t obsolete_frames_min(std::uint32_t frames, std::uint64_t disk_bytes, int page_bytes) {
+  constexpr std::uint32_t kFew = 512;
+  constexpr std::uint64_t kPartOfDisk = 32;
+  const std::uint32_t worth_it = std::max(kFew, frames / 4);
+  if (disk_bytes == 0) return worth_it;
+  const std::uint64_t affordable =
+      disk_bytes / kPartOfDisk / static_cast<std::uint64_t>(page_bytes);
+  return static_cast<std::uint32_t>(std::clamp<std::uint64_t>(affordable, 1, worth_it));
+}
+
+}  // namespace
+
+Status PendingCommits::begin(Connection& connection) {
+  CHECK(!is_active());
+  examined_of_all_ = 0;
+  return attach(connection);
+}
+
+Status PendingCommits::attach(Connection& connection) {
+  const int goes_on = is_active() ? 1 : 0;
+  if (rqlite_hold_commits(connection.database_, &headers_, goes_on) == 0) {
+    // The first read opens the WAL.
+    RETURN_IF_ERROR(status_of(connection.refresh_schema(), "read the schema"));
+    const int has_wal = rqlite_hold_commits(connection.database_, &headers_, goes_on);
+    CHECK(has_wal != 0);
+  }
+  connection_ = &connection;
+  return {};
+}
+
+void PendingCommits::publish() {
+  if (is_active()) rqlite_publish_commits(connection_->database_);
+  connection_ = nullptr;
+}
+
+Status PendingCommits::move_to(Connection& connection) {
+  if (!is_active()) return {};
+  RETURN_IF_ERROR(attach(connection));
+  // It has read the published schema.
+  connection.virtual_tables_known_ = false;
+  Error error = connection.forget_schema();
+  if (error.ok()) error = connection.refresh_schema();
+  return status_of(error, "read the schema");
+}
+
+Status PendingCommits::set_undo_point(std::uint64_t disk_bytes) {
+  if (const Error error = compact(From::kLastPublished, examined_of_all_, disk_bytes);
+      !error.ok()) {
+    return {Code::kFailed, "compact the WAL: " + error.text};
+  }
+  rqlite_set_undo_point(&headers_);
+  undo_position_ = connection_->wal_position();
+  examined_since_undo_point_ = 0;
+  return {};
+}
+
+Error PendingCommits::compact(std::uint64_t disk_bytes) {
+  return compact(From::kUndoPoint, examined_since_undo_point_, disk_bytes);
+}
+
+Error PendingCommits::compact(From from, std::uint32_t& examined, std::uint64_t disk_bytes) {
+  sqlite3* const database = connection_->database_;
+  const int after_undo_point = from == From::kUndoPoint ? 1 : 0;
+  const std::uint32_t frames = rqlite_pending_frames(database, after_undo_point);
+  if (frames <= examined) return {};
+  const std::uint32_t obsolete_min =
+      obsolete_frames_min(frames, disk_bytes, rqlite_wal_page_bytes(database));
+  if (frames - examined < obsolete_min) return {};
+  const std::uint64_t commits = connection_->wal_position().commits;
+  if (const int code = rqlite_compact_wal(database, frames, obsolete_min); code != SQLITE_OK) {
+    // SQLite has run no statement, so the connection has no text for the error.
+    const Fault fault = code == SQLITE_FULL ? Fault::kDiskFull : Fault::kStorage;
+    return {fault, sqlite3_errstr(code)};
+  }
+  connection_->set_wal_position({static_cast<std::uint32_t>(rqlite_wal_frames(database)), commits});
+  examined = rqlite_pending_frames(database, after_undo_point);
+  return {};
+}
+
+bool PendingCommits::undo() {
+  if (rqlite_undo_commits(&headers_) == 0) return false;
+  (void)connection_->wal_position();  // so that SQLite reports none of them later
+  connection_->set_wal_position(undo_position_);
+  return true;
+}
+
+}  // namespace rqlite::sqlite
