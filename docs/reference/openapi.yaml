@@ -211,6 +211,7 @@ paths:
         - $ref: "#/components/parameters/bail"
         - $ref: "#/components/parameters/session"
         - $ref: "#/components/parameters/last"
+        - $ref: "#/components/parameters/atomic"
         - $ref: "#/components/parameters/level"
         - $ref: "#/components/parameters/freshness"
         - $ref: "#/components/parameters/freshness_strict"
@@ -1106,6 +1107,11 @@ components:
       name: associative
       in: query
       description: Return each row as an object.
+      schema: {$ref: "#/components/schemas/Switch"}
+    atomic:
+      name: atomic
+      in: query
+      description: Every error ends the request and undoes all of it, also its committed transactions.
       schema: {$ref: "#/components/schemas/Switch"}
     bail:
       name: bail

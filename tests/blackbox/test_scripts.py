@@ -288,11 +288,23 @@ def test_error_ends_only_its_own_line(node, shell, temporary_bytes, text, left):
     assert children(node) == (2 if has_stopped else left)
 
 
-def test_ordinary_error_does_not_cost_a_large_temporary_table(node, shell):
+@pytest.mark.parametrize("options", [[], ["--bail"]])
+@pytest.mark.parametrize("failure", [["DROP INDEX nil"], ["INSERT INTO child SELECT regexp(p, p) FROM k"],
+                                     ["VACUUM", "BEGIN", "DROP INDEX nil", "COMMIT"]])
+def test_error_undoes_the_rest_of_a_script_with_a_large_temporary_table(node, shell, failure, options):
     node.client.must(LARGE)
     before = children(node)
-    shell.run(lines([*THROUGH_COPY[:2], "DROP INDEX nil", *THROUGH_COPY[2:]]))
-    assert children(node) == before
+    done = shell.run(lines(["DELETE FROM parent WHERE id = 1", *THROUGH_COPY[:3], *failure, THROUGH_COPY[3]]),
+                     *options)
+    assert done.returncode == 1 and b"has undone all of them" in done.stdout
+    assert children(node) == before - 1
+
+
+def test_atomic_script_is_undone_with_its_commits_and_keeps_its_session(node):
+    session = post(node, "/db/script?session", ["", THROUGH_COPY[0]]).json["session"]
+    failed = post(node, "/db/script?session&atomic", [session, "DELETE FROM k", *THROUGH_COPY[1:], "DROP INDEX nil"])
+    assert ["error" in each for each in failed.results] == [False] * 4 + [True]
+    assert children(node) == 2 and failed.json["session"] == session
 
 
 @pytest.mark.parametrize("rest", [["ATTACH 'x' AS x", THROUGH_COPY[3]],
@@ -327,7 +339,7 @@ def test_last_request_of_a_script_ends_at_an_error_of_the_server(node, shell):
     before = children(node)
     done = shell.run(lines([THROUGH_COPY[0], "INSERT INTO k SELECT randomblob(2000000)", REFUSED_COPY,
                             "DELETE FROM child"]))
-    assert done.returncode == 1 and b"may rely on" in done.stdout
+    assert done.returncode == 1 and b"has undone all of them" in done.stdout
     assert children(node) == before
 
 

@@ -201,6 +201,7 @@ void unified_here(LocalNode& node, net::Request& request, std::shared_ptr<net::R
     }
     flags.script = true;
     flags.bails = request.parameters.has("bail");
+    flags.is_all_or_nothing = request.parameters.has("atomic");
     if (request.parameters.has("session")) {
       route.texts = requests::Texts::kAfterSession;
       flags.keeps_session = !request.parameters.has("last");

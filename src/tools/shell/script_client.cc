@@ -88,10 +88,9 @@ ScriptClient::Response ScriptClient::keep_session(Response response) {
   return response;
 }
 
-ScriptClient::Response ScriptClient::run(const Texts& statements, Follows follows, bool bails) {
-  std::string url = "db/script?session=";
-  if (follows == Follows::kNothing) url += "&last=";
-  if (bails) url += "&bail=";
+ScriptClient::Response ScriptClient::run(const Texts& statements, Follows follows) {
+  const std::string url =
+      follows == Follows::kMore ? "db/script?session=&bail=" : "db/script?session=&last=&atomic=";
   return keep_session(results_in(send_with_session(url, statements)));
 }
 

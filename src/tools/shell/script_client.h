@@ -27,10 +27,12 @@ class ScriptClient {
   // Both must outlive *this.
   ScriptClient(NodeClient& node, const Settings& settings) : node_(node), settings_(settings) {}
 
-  // Runs statements that leave no transaction open. With kMore, the server refuses a commit after
-  // which it could not return the session. `bails`: the first error ends the request.
+  // Runs statements that leave no transaction open, up to the first error. With kMore, the server
+  // refuses a commit after which it could not return the session. With kNothing, an error undoes
+  // all statements, because temporary tables that end with the request may have the only copy of
+  // rows.
   enum class Follows : std::uint8_t { kMore, kNothing };
-  Response run(const Texts& statements, Follows follows, bool bails);
+  Response run(const Texts& statements, Follows follows);
 
   // Runs queries of the shell's own, with the session or transaction if there is one, and returns
   // the first value of all their rows. `before`, if not empty, is the beginning of a transaction,

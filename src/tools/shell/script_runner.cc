@@ -244,20 +244,14 @@ std::size_t ScriptRunner::send(Follows follows) {
   std::size_t count = follows == Follows::kMore ? next_request_size() : whole_;
   ScriptClient::Texts texts;
   for (std::size_t i = 0; i < count; i++) texts.push_back(waiting_[i].sql);
-  // The node knows no lines, so with several statements on one, every error must end the request.
-  const auto is_same_line = [](const Statement& a, const Statement& b) {
-    return a.place.group == b.place.group && a.ends_unit;
-  };
-  const bool bails = follows == Follows::kMore || settings_.bail ||
-                     std::ranges::adjacent_find(waiting_, is_same_line) != waiting_.end();
   // Only some members may fail to make a copy, so that error cannot end a request.
-  for (std::size_t i = 0; bails && i + 1 < count && follows == Follows::kNothing; i++) {
+  for (std::size_t i = 0; i + 1 < count && follows == Follows::kNothing; i++) {
     if (sqlite::first_keyword(texts[i]) != sqlite::Keyword::kVacuumInto) continue;
     stop_at(waiting_[i].place,
             kTooMuchTemporaryData + std::string(", so VACUUM INTO must be the last statement"));
     return count;
   }
-  const ScriptClient::Response response = client_.run(texts, follows, bails);
+  const ScriptClient::Response response = client_.run(texts, follows);
   if (!client_.why_no_sessions().empty() && !client_.has_state()) return 0;
   if (!response.ok()) {
     on_refused_request(response.error(), count);
@@ -269,17 +263,24 @@ std::size_t ScriptRunner::send(Follows follows) {
     listener_.on_error(unexpected_length(results.size()), waiting_.front().place);
     return count;
   }
+  if (follows == Follows::kNothing && has_error(results.back()) &&
+      sqlite::first_keyword(texts[results.size() - 1]) != sqlite::Keyword::kVacuumInto) {
+    listener_.on_result(results.back(), waiting_[results.size() - 1].place);
+    stop_at(waiting_.front().place,
+            kTooMuchTemporaryData + std::string(", so this statement and all later ones ran as one "
+                                                "request. Its error has undone all of them"));
+    return count;
+  }
   if (follows == Follows::kMore && results.back().code == sqlite::kCommitRefusedError.extended &&
       !waiting_[results.size() - 1].place.is_typed) {
     // That unit has changed nothing.
     waits_for_end_ = true;
     for (count = results.size() - 1; count > 0 && !waiting_[count - 1].ends_unit;) count--;
   }
-  return show(results, count, !bails);
+  return show(results, count);
 }
 
-std::size_t ScriptRunner::show(const std::vector<output::SqlResult>& results, std::size_t count,
-                               bool goes_on_after_errors) {
+std::size_t ScriptRunner::show(const std::vector<output::SqlResult>& results, std::size_t count) {
   count = std::min(count, results.size());
   for (std::size_t i = 0, unit_begin = 0, unit_end = 0; i < count; i++) {
     if (i == unit_end) unit_begin = std::exchange(unit_end, end_of_unit(i));
@@ -294,7 +295,7 @@ std::size_t ScriptRunner::show(const std::vector<output::SqlResult>& results, st
     fail_line(statement.place, !differs_in_sqlite3(result) && !statement.is_in_transaction);
     if (differs_in_sqlite3(result)) note_failure(statement.sql, statement.place);
     if (statement.is_in_transaction) note_rollback(unit_begin, i, unit_end);
-    if (statement.is_in_transaction || !goes_on_after_errors) return unit_end;
+    return unit_end;
   }
   return count;
 }
@@ -403,7 +404,7 @@ void ScriptRunner::run_in_transaction(const Statement& statement) {
     ScriptClient::Texts texts{"BEGIN"};
     texts.insert(texts.end(), pragmas_.begin(), pragmas_.end());
     texts.emplace_back("ROLLBACK");
-    const Status status = client_.run(texts, Follows::kMore, /*bails=*/true).status();
+    const Status status = client_.run(texts, Follows::kMore).status();
     pragmas_.clear();
     if (!status.ok()) stop_at(statement.place, status.text());
     return;

@@ -35,7 +35,8 @@ struct Place {
 //
 //   - Someone waits for results in the middle of a transaction: it goes on as one of the server's.
 //   - The session is large: several units share a request.
-//   - The session would be too large to keep: the rest of the script is one request.
+//   - The session would be too large to keep: the rest of the script is one request, which an
+//     error undoes as a whole.
 //
 // In a script, an error rolls back its transaction, whose other statements are skipped. For a
 // person, the transaction goes on. As in sqlite3, an error also skips the rest of its line.
@@ -133,8 +134,7 @@ class ScriptRunner {
   // These return how many statements of `waiting_` are done with.
   std::size_t send(ScriptClient::Follows follows);
   std::size_t send_plainly();
-  std::size_t show(const std::vector<output::SqlResult>& results, std::size_t count,
-                   bool goes_on_after_errors);
+  std::size_t show(const std::vector<output::SqlResult>& results, std::size_t count);
   // How many statements go into the next request. The node refuses a request as a whole, so a unit
   // that it may refuse goes alone.
   [[nodiscard]] std::size_t next_request_size() const;
