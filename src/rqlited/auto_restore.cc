@@ -33,16 +33,6 @@ constexpr auto kOutcomeComesWithin = 1s;
 
 constexpr const char* kDownloadFailed = "failed to download auto-restore file";
 
-class LoadOutcome final : public replica::WriteCallback {
- public:
-  explicit LoadOutcome(std::function<void(Status)> tell) : tell_(std::move(tell)) {}
-  void applied(raft::Index, std::vector<command::RequestResult>) override { tell_({}); }
-  void failed(const Status& why) override { tell_(why); }
-
- private:
-  const std::function<void(Status)> tell_;
-};
-
 }  // namespace
 
 AutoRestore::AutoRestore(const Options& options, const Clock& clock)
@@ -200,7 +190,7 @@ void AutoRestore::look_after_load(replica::Store& store) {
   if (gave_up_ && clock_.now() >= *leads_since_ + kOthersMayHaveIt) {
     begins_empty_ = true;
     load_.emplace(pause_);
-    store.begin_empty(std::make_unique<LoadOutcome>(load_->taker()));
+    store.begin_empty(replica::on_done(load_->taker()));
   }
 }
 
@@ -222,7 +212,7 @@ void AutoRestore::begin_load(replica::Store& store) {
   store.on_reader(
       [&store, path, tell = load_->taker()](const Result<execution::ReaderPool::Reader>& reader) {
         if (!reader.ok()) return tell(reader.error());
-        store.restore(path, std::make_unique<LoadOutcome>(tell));
+        store.restore(path, replica::on_done(tell));
       });
 }
 

@@ -18,17 +18,18 @@ namespace {
 bool is_empty(replica::Store& store, queue::WriteQueue& queue) {
   const queue::Report waiting = queue.report();
   if (waiting.depth + waiting.in_flight + waiting.waiting_for_room > 0) return false;
-  auto pages = std::make_shared<std::promise<std::int64_t>>();
-  std::future<std::int64_t> counted = pages->get_future();
-  store.on_reader([pages](const Result<execution::ReaderPool::Reader>& reader) {
-    std::int64_t count = INT64_MAX;
-    if (reader.ok()) {
-      for (const auto& [name, value] : sqlite::read_figures(reader->connection()).memory) {
-        if (name == "page_count") count = value;
-      }
-    }
-    pages->set_value(count);
-  });
+  std::promise<std::int64_t> pages;
+  std::future<std::int64_t> counted = pages.get_future();
+  store.on_reader(
+      [pages = std::move(pages)](const Result<execution::ReaderPool::Reader>& reader) mutable {
+        std::int64_t count = INT64_MAX;
+        if (reader.ok()) {
+          for (const auto& [name, value] : sqlite::read_figures(reader->connection()).memory) {
+            if (name == "page_count") count = value;
+          }
+        }
+        pages.set_value(count);
+      });
   return counted.get() <= 1;
 }
 

@@ -40,9 +40,7 @@ std::uint64_t StoreCopy::term_start() { return store_.term_start().value(); }
 
 Status StoreCopy::confirm_leadership() {
   const Awaited<Status> confirmed(pause_);
-  store_.write(
-      {}, std::make_unique<replica::Barrier>(
-              [done = confirmed.taker()](const Status& status, raft::Index) { done(status); }));
+  store_.write({}, replica::on_done(confirmed.taker()));
   return confirmed.wait_until(TimePoint::max()).value_or(stopping());
 }
 

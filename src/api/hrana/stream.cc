@@ -36,8 +36,7 @@ bool is_change(std::string_view sql, const command::StatementResult& result) {
 template <typename Value>
 std::function<void(Value)> posted(Database& database, std::function<void(Value)> then) {
   return [&database, then = std::move(then)](Value value) {
-    database.post(
-        [then, kept = std::make_shared<Value>(std::move(value))] { then(std::move(*kept)); });
+    database.post([then, value = std::move(value)]() mutable { then(std::move(value)); });
   };
 }
 

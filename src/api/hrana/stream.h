@@ -13,6 +13,7 @@
 #include "api/hrana/request.h"
 #include "api/hrana/result.h"
 #include "common/base/bytes.h"
+#include "common/base/unique_function.h"
 #include "common/sql/control.h"
 #include "services/requests/requests.h"
 #include "services/requests/statements.h"
@@ -33,7 +34,7 @@ class Database {
   // Whether run() accepts scripts (command::RequestFlags::script).
   [[nodiscard]] virtual bool knows_scripts() const = 0;
   // Runs `work` later, on a thread that serves the request: after a large result, on another one.
-  virtual void post(std::function<void()> work) = 0;
+  virtual void post(UniqueFunction<void()> work) = 0;
 };
 
 struct Client {

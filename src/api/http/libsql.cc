@@ -40,7 +40,7 @@ class ClusterDatabase final : public hrana::Database {
     node_.transactions().call(std::move(call), noting_size(std::move(then)));
   }
   bool knows_scripts() const override { return node_.member().level() >= command::kFourthLevel; }
-  void post(std::function<void()> work) override {
+  void post(UniqueFunction<void()> work) override {
     is_large_ ? reply_->post_long(std::move(work)) : reply_->post(std::move(work));
   }
 

@@ -67,7 +67,7 @@ class QueryReply final : public execution::QuerySink {
     reply_->on_gone([gone = gone_] { *gone = true; });
   }
   bool is_wanted() override { return (!gone_ || !*gone_) && !reply_->stop_switch().is_on(); }
-  bool post(std::function<void()> work) override {
+  bool post(UniqueFunction<void()> work) override {
     reply_->post(std::move(work));
     return true;
   }
@@ -177,7 +177,7 @@ class UnifiedClient final : public requests::Client {
   std::unique_ptr<replica::WriteCallback> writes() override {
     return make_write_reply(options_, reply_, served_by_, forwarded_);
   }
-  void post(std::function<void()> work) override { reply_->post(std::move(work)); }
+  void post(UniqueFunction<void()> work) override { reply_->post(std::move(work)); }
 
  private:
   const RequestOptions options_;

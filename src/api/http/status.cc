@@ -135,16 +135,16 @@ void look_at_store(const net::Parameters& parameters, std::shared_ptr<net::Reply
   query.timeout = query.linearizable_timeout;
   auto sink = std::make_unique<ReadinessSink>(reply, sync);
   if (!sync || !behind) return store.query(std::move(query), std::move(sink));
-  const auto waiting =
-      std::make_shared<std::pair<execution::Query, std::unique_ptr<ReadinessSink>>>(
-          std::move(query), std::move(sink));
-  store.when_applied(*behind, waiting->first.timeout,
-                     [&store, reply, waiting](const Status& status) {
-                       if (!status.ok()) return waiting->second->finished(status, {});
-                       reply->post([&store, waiting] {
-                         store.query(std::move(waiting->first), std::move(waiting->second));
-                       });
-                     });
+  const Nanos timeout = query.timeout;
+  store.when_applied(
+      *behind, timeout,
+      [&store, reply, query = std::move(query),
+       sink = std::move(sink)](const Status& status) mutable {
+        if (!status.ok()) return sink->finished(status, {});
+        reply->post([&store, query = std::move(query), sink = std::move(sink)]() mutable {
+          store.query(std::move(query), std::move(sink));
+        });
+      });
 }
 
 }  // namespace

@@ -157,9 +157,8 @@ void transaction(LocalNode& node, net::Request request, std::shared_ptr<net::Rep
       *std::move(call), [reply, options, wanted](Result<transactions::Reply> outcome) {
         // Not on the thread that has applied the entry.
         const bool is_large = outcome.ok() && outcome->result.is_large();
-        auto respond = [reply, options, wanted,
-                        kept = std::make_shared<Result<transactions::Reply>>(std::move(outcome))] {
-          reply->send(response_to(wanted, *kept, options));
+        auto respond = [reply, options, wanted, outcome = std::move(outcome)]() mutable {
+          reply->send(response_to(wanted, outcome, options));
         };
         is_large ? reply->post_long(std::move(respond)) : reply->post(std::move(respond));
       });

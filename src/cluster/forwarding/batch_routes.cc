@@ -10,18 +10,13 @@
 namespace rqlite::forwarding {
 namespace {
 
-// Answers with the results of a batch.
-class BatchReply final : public replica::WriteCallback {
- public:
-  explicit BatchReply(std::shared_ptr<net::Reply> reply) : reply_(std::move(reply)) {}
-  void applied(raft::Index index, std::vector<command::RequestResult> results) override {
-    reply_->send(peer::content(encode(peer::BatchResults{index, std::move(results)})));
-  }
-  void failed(const Status& why) override { reply_->send(peer::failure_as_leader(why)); }
-
- private:
-  const std::shared_ptr<net::Reply> reply_;
-};
+std::unique_ptr<replica::WriteCallback> results_to(std::shared_ptr<net::Reply> reply) {
+  return replica::on_outcome([reply = std::move(reply)](Result<replica::Applied> outcome) {
+    if (!outcome.ok()) return reply->send(peer::failure_as_leader(outcome.error()));
+    reply->send(
+        peer::content(encode(peer::BatchResults{outcome->index, std::move(outcome->results)})));
+  });
+}
 
 void write_batch(replica::Store& store, CountByKind& received, net::Request request,
                  std::shared_ptr<net::Reply> reply) {
@@ -42,14 +37,14 @@ void write_batch(replica::Store& store, CountByKind& received, net::Request requ
     return reply->send(peer::bad_request("the batch cannot be read"));
   received[RequestKind::kExecute]++;
   store.write(std::move(request.body), {.member = from->value(), .epoch = *epoch, .first = *first},
-              std::make_unique<BatchReply>(std::move(reply)));
+              results_to(std::move(reply)));
 }
 
 void confirm_applied(replica::Store& store, net::Request request,
                      std::shared_ptr<net::Reply> reply) {
   const auto index = peer::number_of(request, "index");
   if (!index) return reply->send(peer::bad_request("there is no such index"));
-  store.confirm(raft::Index(*index), std::make_unique<BatchReply>(std::move(reply)));
+  store.confirm(raft::Index(*index), results_to(std::move(reply)));
 }
 
 }  // namespace

@@ -65,18 +65,10 @@ class OwnStore final : public membership::MembershipLog,
   bool has_secret() override { return store_.has_secret(); }
   void raise_level(std::uint32_t level) override {
     // If the entry is lost, the leader tries again later.
-    class IgnoreResult final : public replica::WriteCallback {
-      void applied(raft::Index, std::vector<command::RequestResult>) override {}
-      void failed(const Status&) override {}
-    };
-    store_.raise_level(level, version_, std::make_unique<IgnoreResult>());
+    store_.raise_level(level, version_, replica::on_done([](const Status&) {}));
   }
 
-  void put_barrier(Done done) override {
-    store_.write(
-        {}, std::make_unique<replica::Barrier>(
-                [done = std::move(done)](const Status& status, raft::Index) { done(status); }));
-  }
+  void put_barrier(Done done) override { store_.write({}, replica::on_done(std::move(done))); }
 
   void freeze(Nanos patience, snapshot::FreezeCallback done) override {
     store_.freeze(patience, snapshot::MainFileReader::kMember, std::move(done));

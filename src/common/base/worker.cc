@@ -17,7 +17,7 @@ Worker::~Worker() {
   thread_.join();
 }
 
-void Worker::post(std::function<void()> work) {
+void Worker::post(UniqueFunction<void()> work) {
   {
     MutexLock lock(mutex_);
     waiting_.push_back(std::move(work));
@@ -26,21 +26,21 @@ void Worker::post(std::function<void()> work) {
 }
 
 void Worker::finish() {
-  // Shared, because the waiting thread may continue before set_value() has returned.
-  const auto done = std::make_shared<std::promise<void>>();
-  post([done] { done->set_value(); });
-  done->get_future().wait();
+  std::promise<void> done;
+  const std::future<void> finished = done.get_future();
+  post([done = std::move(done)]() mutable { done.set_value(); });
+  finished.wait();
 }
 
 void Worker::run() {
-  while (std::function<void()> work = next()) work();
+  while (UniqueFunction<void()> work = next()) work();
 }
 
-std::function<void()> Worker::next() {
+UniqueFunction<void()> Worker::next() {
   MutexLock lock(mutex_);
   while (waiting_.empty() && !stopping_) changed_.wait(mutex_);
   if (waiting_.empty()) return {};
-  std::function<void()> work = std::move(waiting_.front());
+  UniqueFunction<void()> work = std::move(waiting_.front());
   waiting_.pop_front();
   return work;
 }

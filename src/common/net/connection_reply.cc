@@ -141,9 +141,9 @@ void ConnectionReply::upgrade(std::string protocol,
   });
 }
 
-void ConnectionReply::post(std::function<void()> work) { asio::post(executor_, std::move(work)); }
+void ConnectionReply::post(UniqueFunction<void()> work) { asio::post(executor_, std::move(work)); }
 
-void ConnectionReply::post_long(std::function<void()> work) {
+void ConnectionReply::post_long(UniqueFunction<void()> work) {
   asio::post(large_executor_, std::move(work));
 }
 

@@ -68,18 +68,6 @@ class QueryResult final : public execution::QuerySink {
   std::size_t bytes_ = 0;
 };
 
-class WriteResult final : public replica::WriteCallback {
- public:
-  explicit WriteResult(Requests::Then then) : then_(std::move(then)) {}
-  void applied(raft::Index index, std::vector<command::RequestResult> results) override {
-    then_(Requests::Response{index, std::move(results.front())});
-  }
-  void failed(const Status& why) override { then_(why); }
-
- private:
-  const Requests::Then then_;
-};
-
 // Gets the whole result at once.
 class WholeResult final : public Client {
  public:
@@ -87,9 +75,12 @@ class WholeResult final : public Client {
       : then_(std::move(then)), is_wanted_(std::move(is_wanted)) {}
   std::unique_ptr<execution::QuerySink> reads() override { return whole_result(then_, is_wanted_); }
   std::unique_ptr<replica::WriteCallback> writes() override {
-    return std::make_unique<WriteResult>(then_);
+    return replica::on_outcome([then = then_](Result<replica::Applied> outcome) {
+      if (!outcome.ok()) return then(outcome.error());
+      then(Requests::Response{outcome->index, std::move(outcome->results.front())});
+    });
   }
-  void post(std::function<void()> work) override { work(); }
+  void post(UniqueFunction<void()> work) override { work(); }
 
  private:
   const Requests::Then then_;

@@ -4,6 +4,7 @@
 #include <memory>
 #include <optional>
 
+#include "common/base/unique_function.h"
 #include "storage/command/command.h"
 #include "storage/execution/query.h"
 #include "storage/replica/write.h"
@@ -22,7 +23,7 @@ class Client {
   virtual std::unique_ptr<execution::QuerySink> reads() = 0;
   virtual std::unique_ptr<replica::WriteCallback> writes() = 0;
   // Runs `work` on the client's thread, where a short read runs, too.
-  virtual void post(std::function<void()> work) = 0;
+  virtual void post(UniqueFunction<void()> work) = 0;
 };
 
 // Runs a request on this node: as a query if all its statements only read, otherwise as a write.

@@ -155,13 +155,13 @@ Status Scrubber::read_part(Bytes& from) {
 
 Result<raft::Index> Scrubber::put_step(BytesView from) {
   RETURN_IF_ERROR(store_.may_write());
-  auto promise = std::make_shared<std::promise<Result<raft::Index>>>();
-  std::future<Result<raft::Index>> future = promise->get_future();
-  store_.scrub(
-      {from, options_.part_bytes},
-      std::make_unique<replica::Barrier>([promise](const Status& status, raft::Index index) {
-        promise->set_value(status.ok() ? Result<raft::Index>(index) : Result<raft::Index>(status));
-      }));
+  std::promise<Result<raft::Index>> promise;
+  std::future<Result<raft::Index>> future = promise.get_future();
+  store_.scrub({from, options_.part_bytes},
+               replica::on_outcome(
+                   [promise = std::move(promise)](const Result<replica::Applied>& step) mutable {
+                     promise.set_value(step.ok() ? Result<raft::Index>(step->index) : step.error());
+                   }));
   return await(std::move(future), *pause_).value_or(membership::stopping());
 }
 

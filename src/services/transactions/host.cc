@@ -222,13 +222,11 @@ void Host::run(const Open& transaction, std::unique_ptr<snapshot::View> view) {
                                                   *transaction->rowids, transaction->result))) {
     return conclude(transaction);
   }
-  // Shared because std::function copies its work.
-  auto next_view = std::make_shared<std::unique_ptr<snapshot::View>>(std::move(view));
-  deps_.run([this, transaction, next_view](Status status) {
+  deps_.run([this, transaction, view = std::move(view)](Status status) mutable {
     Transaction& it = *transaction;
     // The client has not asked for a move, so that takes none of its statements' time.
-    if (status.ok() && *next_view) {
-      status = move_to(it, std::move(*next_view), watch_for(it, limits_.running_max));
+    if (status.ok() && view) {
+      status = move_to(it, std::move(view), watch_for(it, limits_.running_max));
     }
     const TimePoint moved = clock_.now();
     Nanos at_most = limits_.running_max - it.running;
@@ -404,8 +402,9 @@ void Host::end(const Open& transaction, const Ending& ending, const Status& refu
 
 void Host::release(std::unique_ptr<Branch> branch) {
   if (branch->is_light()) return branches_.give_back(std::move(branch));
-  deps_.run([this, heavy = std::make_shared<std::unique_ptr<Branch>>(std::move(branch))](
-                const Status&) { branches_.give_back(std::move(*heavy)); });
+  deps_.run([this, heavy = std::move(branch)](const Status&) mutable {
+    branches_.give_back(std::move(heavy));
+  });
 }
 
 Nanos Host::age_max_of(const Transaction& transaction) const {

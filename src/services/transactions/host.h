@@ -13,6 +13,7 @@
 #include "common/base/clock.h"
 #include "common/base/mutex.h"
 #include "common/base/result.h"
+#include "common/base/unique_function.h"
 #include "services/requests/requests.h"
 #include "services/transactions/branch_pool.h"
 #include "services/transactions/budget.h"
@@ -49,7 +50,7 @@ class Host {
     virtual void take_view(execution::Level level, OnView then) = 0;
     [[nodiscard]] virtual raft::Index applied_index() = 0;
     // Calls `work` on a thread that may block, or with the reason why there is none.
-    virtual void run(std::function<void(const Status&)> work) = 0;
+    virtual void run(UniqueFunction<void(const Status&)> work) = 0;
     // Has the leader put `request` into the log, once.
     virtual void commit(Bytes request, requests::Requests::Then then) = 0;
     // Runs `work` after `delay`, not on this stack. False: it never will, because the node stops.

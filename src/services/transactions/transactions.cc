@@ -120,7 +120,7 @@ void Transactions::take_view(execution::Level level, OnView then) {
 
 raft::Index Transactions::applied_index() { return node_.database.applied_index(); }
 
-void Transactions::run(std::function<void(const Status&)> work) {
+void Transactions::run(UniqueFunction<void(const Status&)> work) {
   node_.database.on_reader([work = std::move(work)](Result<execution::ReaderPool::Reader> reader) {
     // Only the thread is needed, so the connection goes back at once.
     const Status status = decltype(reader)(std::move(reader)).status();

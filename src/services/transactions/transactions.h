@@ -49,7 +49,7 @@ class Transactions final : private Host::Dependencies {
 
   void take_view(execution::Level level, OnView then) override;
   raft::Index applied_index() override;
-  void run(std::function<void(const Status&)> work) override;
+  void run(UniqueFunction<void(const Status&)> work) override;
   void commit(Bytes request, requests::Requests::Then then) override;
   bool later(Nanos delay, std::function<void()> work) override;
 

@@ -18,6 +18,7 @@
 #include "common/base/mutex.h"
 #include "common/base/result.h"
 #include "common/base/thread.h"
+#include "common/base/unique_function.h"
 #include "storage/execution/slow_log.h"
 #include "storage/sqlite/connection.h"
 #include "storage/sqlite/statement_cache.h"
@@ -81,7 +82,7 @@ class ReaderPool {
   };
 
   // A read; called with a reader, or with the reason why there is none.
-  using Job = std::function<void(Result<Reader>)>;
+  using Job = UniqueFunction<void(Result<Reader>)>;
 
   explicit ReaderPool(Options options)
       : options_(std::move(options)), foreign_keys_(options_.connection.foreign_keys) {}

@@ -273,10 +273,8 @@ void ScrubReader::begin(raft::Index at, const command::ScrubStep& step) {
     if (taken) (void)taken->connection().roll_back();
     return finish(at, std::move(held));
   }
-  // Shared because std::function copies the work.
-  auto reader = std::make_shared<ReaderPool::Reader>(*std::move(taken));
   worker_.post([this, at, from = Bytes(step.from), bytes_max = step.bytes_max,
-                reader = std::move(reader)]() mutable {
+                reader = std::optional(*std::move(taken))]() mutable {
     Result<ContentDigest> digest = digest_content(reader->connection(), from, bytes_max);
     (void)reader->connection().roll_back();
     reader.reset();  // first: the next step may come immediately

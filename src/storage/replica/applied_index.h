@@ -1,12 +1,12 @@
 #pragma once
 
-#include <functional>
 #include <map>
 #include <vector>
 
 #include "common/base/clock.h"
 #include "common/base/mutex.h"
 #include "common/base/status.h"
+#include "common/base/unique_function.h"
 #include "storage/raft/types.h"
 
 namespace rqlite::replica {
@@ -17,7 +17,7 @@ namespace rqlite::replica {
 // expire() or close(). It gets ok, or kDeadline if its deadline passed first.
 class AppliedIndex {
  public:
-  using Callback = std::function<void(const Status&)>;
+  using Callback = UniqueFunction<void(const Status&)>;
 
   // Calls `done` once everything up to `index` is applied, immediately if it already is.
   void when(raft::Index index, TimePoint deadline, Callback done) EXCLUDES(mutex_);

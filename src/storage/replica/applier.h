@@ -2,12 +2,12 @@
 
 #include <atomic>
 #include <cstdint>
-#include <functional>
 #include <optional>
 #include <vector>
 
 #include "common/base/clock.h"
 #include "common/base/mutex.h"
+#include "common/base/unique_function.h"
 #include "storage/raft/state_machine.h"
 #include "storage/replica/applied_index.h"
 #include "storage/replica/machine.h"
@@ -83,7 +83,7 @@ class Applier {
 
   // Runs `job` between two batches. If this is stalled or stops, calls `job` with null instead,
   // immediately or later.
-  using Job = std::function<void(Machine*)>;
+  using Job = UniqueFunction<void(Machine*)>;
   void run_between(Job job) EXCLUDES(mutex_);
 
   // Why entries cannot be applied, for now or for good; ok if they can.

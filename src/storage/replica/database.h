@@ -11,6 +11,7 @@
 #include "common/base/bytes.h"
 #include "common/base/result.h"
 #include "common/base/status.h"
+#include "common/base/unique_function.h"
 #include "storage/dedup/queue_sessions.h"
 #include "storage/execution/query.h"
 #include "storage/execution/reader_pool.h"
@@ -56,7 +57,7 @@ class Database {
   [[nodiscard]] virtual raft::Index applied_index() = 0;
   // Calls `then` once everything up to `index` is applied here, or with kDeadline after `timeout`.
   virtual void when_applied(raft::Index index, std::chrono::nanoseconds timeout,
-                            std::function<void(const Status&)> then) = 0;
+                            UniqueFunction<void(const Status&)> then) = 0;
 
   // The outcome of request `number` of this node's queue.
   [[nodiscard]] virtual dedup::QueueSessions::Verdict verdict(std::uint64_t number) = 0;

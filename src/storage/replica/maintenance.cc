@@ -296,23 +296,15 @@ namespace {
 // Rows that ANALYZE reads of each index. SQLite recommends 100 to 1000.
 constexpr int kAnalysisLimit = 1000;
 
-// Reports the outcome of a batch with one request.
-class OneRequest final : public WriteCallback {
- public:
-  explicit OneRequest(std::function<void(Status)> then) : then_(std::move(then)) {}
-
-  void applied(raft::Index, std::vector<command::RequestResult> results) override {
-    std::string error = results.front().error;
-    for (const command::StatementResult& each : results.front().statements) {
-      if (error.empty()) error = each.error;
-    }
-    then_(error.empty() ? Status() : Status(Code::kFailed, error));
+// The first error of a batch with one request.
+Status status_of(const Result<Applied>& outcome) {
+  if (!outcome.ok()) return outcome.error();
+  std::string error = outcome->results.front().error;
+  for (const command::StatementResult& each : outcome->results.front().statements) {
+    if (error.empty()) error = each.error;
   }
-  void failed(const Status& why) override { then_(why); }
-
- private:
-  const std::function<void(Status)> then_;
-};
+  return error.empty() ? Status() : Status(Code::kFailed, error);
+}
 
 Result<std::vector<std::string>> plan_analyses(sqlite::Connection& connection) {
   Result<std::vector<std::string>> statements = sqlite::wanted_analyses(connection);
@@ -358,7 +350,10 @@ MaintenanceWork::Work MaintenanceWork::run(std::vector<std::string> statements) 
       command::RequestBuilder request(batch, {});
       for (const std::string& statement : statements) request.begin_statement(statement);
     }
-    store_.write(std::move(batch), std::make_unique<OneRequest>(std::move(then)));
+    store_.write(std::move(batch),
+                 on_outcome([then = std::move(then)](const Result<Applied>& outcome) {
+                   then(status_of(outcome));
+                 }));
   };
 }
 

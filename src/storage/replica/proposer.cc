@@ -93,17 +93,13 @@ void Proposer::submit(Write write) {
   }
   // Only the leader proposes, so only it needs the dry run.
   if (Status status = may_write(); !status.ok()) return write.callback->failed(status);
-  // Shared because std::function copies the job, which runs once.
-  auto waiting = std::make_shared<Write>(std::move(write));
-  apply_thread_.run_between([this, waiting](Machine* machine) {
-    if (machine == nullptr) {
-      return waiting->callback->failed({Code::kUnavailable, "store not ready"});
-    }
+  apply_thread_.run_between([this, write = std::move(write)](Machine* machine) mutable {
+    if (machine == nullptr) return write.callback->failed({Code::kUnavailable, "store not ready"});
     const Resources then = resources();
-    const command::Header header = make_header(then, waiting->batch);
-    const Status status = dry_run(*machine, header, then, *waiting);
-    if (!status.ok()) return waiting->callback->failed(status);
-    propose(std::move(*waiting), header);
+    const command::Header header = make_header(then, write.batch);
+    const Status status = dry_run(*machine, header, then, write);
+    if (!status.ok()) return write.callback->failed(status);
+    propose(std::move(write), header);
   });
 }
 

@@ -89,18 +89,19 @@ void Reads::strong(execution::Query query, std::unique_ptr<execution::QuerySink>
 void Reads::put_barrier() {
   std::vector<Waiting> reads = strong_.take();
   if (reads.empty()) return;
-  auto applied = [this, reads = std::move(reads)](Status status, raft::Index index) {
+  auto applied = [this, reads = std::move(reads)](const Result<Applied>& barrier) {
+    Status status = barrier.status();
     if (status.code() == Code::kUnknown) status = why_not_confirmed(status);
     if (status.ok()) strong_term_ = log_.applied_term().value();
     for (const Waiting& read : reads) {
       if (!status.ok()) {
         read->second->finished(status, {});
       } else {
-        run_on_caller(read, index);
+        run_on_caller(read, barrier->index);
       }
     }
   };
-  log_.put_barrier(std::make_unique<Barrier>(std::move(applied)));
+  log_.put_barrier(on_outcome(std::move(applied)));
 }
 
 void Reads::run_in_pool(execution::Query query, std::unique_ptr<execution::QuerySink> sink,

@@ -15,17 +15,6 @@ constexpr std::chrono::seconds kGiveUpEvery{1};
 
 }  // namespace
 
-// Waits for one piece.
-class FileSender::Sent final : public WriteCallback {
- public:
-  explicit Sent(FileSender& sender) : sender_(sender) { sender_.begin_one(); }
-  void applied(raft::Index, std::vector<command::RequestResult>) override { sender_.ended({}); }
-  void failed(const Status& why) override { sender_.ended(why); }
-
- private:
-  FileSender& sender_;
-};
-
 FileSender::FileSender(FileSystem& files, std::string path, const command::Replacement& file,
                        Propose propose)
     : files_(files), path_(std::move(path)), file_(file), propose_(std::move(propose)) {}
@@ -45,7 +34,7 @@ Status FileSender::run() {
 
   // Tell the members to drop the pieces. If that fails too, the next leader's first entry or the
   // next file does it.
-  propose_({.file = file_.file, .offset = 0, .bytes = {}}, std::make_unique<Sent>(*this));
+  propose_({.file = file_.file, .offset = 0, .bytes = {}}, begin_one());
   (void)wait_until_left(0);
   // The database is unchanged for certain: only the entry after the pieces would have replaced it.
   const Code code = status.code() == Code::kUnknown ? Code::kUnavailable : status.code();
@@ -57,13 +46,14 @@ Status FileSender::send(File& file, std::uint64_t offset) {
   const Result<std::size_t> got = file.read(offset, bytes.data(), bytes.size());
   if (!got.ok()) return got.error();
   if (*got != bytes.size()) return {Code::kFailed, path_ + " is shorter than it was"};
-  propose_({file_.file, offset, bytes}, std::make_unique<Sent>(*this));
+  propose_({file_.file, offset, bytes}, begin_one());
   return {};
 }
 
-void FileSender::begin_one() {
+std::unique_ptr<WriteCallback> FileSender::begin_one() {
   MutexLock lock(mutex_);
   on_their_way_++;
+  return on_done([this](const Status& status) { ended(status); });
 }
 
 void FileSender::ended(const Status& status) {
@@ -122,8 +112,7 @@ void Replacer::give_up_orphan(const std::optional<snapshot::IncomingFile>& incom
   const TimePoint now = clock_.now();
   if (now < next_give_up_) return;
   next_give_up_ = later(now, kGiveUpEvery);
-  log_.put(command::Piece{incoming->file, 0, {}},
-           std::make_unique<Barrier>([](const Status&, raft::Index) {}));
+  log_.put(command::Piece{incoming->file, 0, {}}, on_done([](const Status&) {}));
 }
 
 }  // namespace rqlite::replica

@@ -87,10 +87,9 @@ class FileSender {
   Status run();
 
  private:
-  class Sent;
-
   Status send(File& file, std::uint64_t offset);
-  void begin_one() EXCLUDES(mutex_);
+  // Counts a piece as in flight, until the callback is called.
+  std::unique_ptr<WriteCallback> begin_one() EXCLUDES(mutex_);
   void ended(const Status& status) EXCLUDES(mutex_);
   // Blocks until at most `count` pieces are in flight. Returns the first failure.
   Status wait_until_left(int count) EXCLUDES(mutex_);

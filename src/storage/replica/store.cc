@@ -82,12 +82,11 @@ void Store::write(Bytes batch, std::uint64_t epoch, std::uint64_t first,
 
 void Store::confirm(raft::Index index, std::unique_ptr<WriteCallback> callback) {
   if (Status status = view_.leads(); !status.ok()) return callback->failed(status);
-  // Shared because std::function copies the callback, which runs once.
-  const auto waiting = std::make_shared<std::unique_ptr<WriteCallback>>(std::move(callback));
-  when_applied(index, kConfirmPatience, [waiting, index](const Status& status) {
-    if (status.ok()) return (*waiting)->applied(index, {});
-    (*waiting)->failed({Code::kUnavailable, "the leader has not applied it yet"});
-  });
+  when_applied(index, kConfirmPatience,
+               [callback = std::move(callback), index](const Status& status) {
+                 if (status.ok()) return callback->applied(index, {});
+                 callback->failed({Code::kUnavailable, "the leader has not applied it yet"});
+               });
 }
 
 void Store::found(const std::string& cluster_id,
@@ -149,11 +148,9 @@ void Store::begin_with(snapshot::ReceivedSnapshot received, Consensus::MakeMessa
 }
 
 void Store::change_members(raft::ChangeKind kind, const MembershipChange& change, Done done) {
-  auto waiting = std::make_unique<Barrier>(
-      [done = std::move(done)](const Status& status, raft::Index) { done(status); });
   Bytes context = kind == raft::ChangeKind::kRemove ? Bytes() : encode_membership_change(change);
   consensus_->propose_change(kind, change.raft_id, std::move(context),
-                             std::make_unique<WriteProposal>(Bytes(), std::move(waiting)));
+                             std::make_unique<WriteProposal>(Bytes(), on_done(std::move(done))));
 }
 
 void Store::deliver(raft::RaftId from, Bytes message) {

@@ -157,7 +157,7 @@ class Store final : public Database,
   [[nodiscard]] std::uint64_t past_bytes() const override { return snapshotter_->past_bytes(); }
   [[nodiscard]] raft::Index applied_index() override { return applied_.value(); }
   void when_applied(raft::Index index, std::chrono::nanoseconds timeout,
-                    std::function<void(const Status&)> then) override {
+                    UniqueFunction<void(const Status&)> then) override {
     applied_.when(index, later(clock_.now(), timeout), std::move(then));
   }
   [[nodiscard]] dedup::QueueSessions::Verdict verdict(std::uint64_t number) override;

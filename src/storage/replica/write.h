@@ -1,6 +1,5 @@
 #pragma once
 
-#include <functional>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -8,7 +7,8 @@
 
 #include "common/base/bytes.h"
 #include "common/base/clock.h"
-#include "common/base/status.h"
+#include "common/base/result.h"
+#include "common/base/unique_function.h"
 #include "storage/command/command.h"
 #include "storage/command/result.h"
 #include "storage/raft/types.h"
@@ -68,18 +68,15 @@ class BatchSink {
   virtual void listen(BatchListener* listener) = 0;
 };
 
-// Waits for an entry without results. Once it is applied, so are all entries before it.
-class Barrier final : public WriteCallback {
- public:
-  using Then = std::function<void(const Status&, raft::Index)>;
-  explicit Barrier(Then then) : then_(std::move(then)) {}
-  void applied(raft::Index index, std::vector<command::RequestResult>) override {
-    then_({}, index);
-  }
-  void failed(const Status& why) override { then_(why, {}); }
-
- private:
-  const Then then_;
+// What WriteCallback::applied() receives.
+struct Applied {
+  raft::Index index;
+  std::vector<command::RequestResult> results;
 };
+
+// A callback that passes either outcome to `then`.
+std::unique_ptr<WriteCallback> on_outcome(UniqueFunction<void(Result<Applied>)> then);
+// The same for an entry whose results do not matter.
+std::unique_ptr<WriteCallback> on_done(UniqueFunction<void(const Status&)> then);
 
 }  // namespace rqlite::replica

@@ -24,8 +24,8 @@ class FakeReply : public net::Reply {
                Takeover) override {
     ADD_FAILURE() << "nobody asked for an upgrade";
   }
-  void post(std::function<void()> work) override { work(); }
-  void post_long(std::function<void()> work) override { work(); }
+  void post(UniqueFunction<void()> work) override { work(); }
+  void post_long(UniqueFunction<void()> work) override { work(); }
   void send_after(std::chrono::nanoseconds, LateResponse) override {}
   void on_gone(std::function<void()>) override {}
 

@@ -26,13 +26,13 @@ namespace rqlite::replica {
 class SlowExecutor final : public Executor {
  public:
   explicit SlowExecutor(bool slow) : slow_(slow) {}
-  void post(std::function<void()> work) override {
+  void post(UniqueFunction<void()> work) override {
     if (!slow_) return work();
     waiting_.push_back(std::move(work));
   }
   void run_one() {
     if (waiting_.empty()) return;
-    std::function<void()> work = std::move(waiting_.front());
+    UniqueFunction<void()> work = std::move(waiting_.front());
     waiting_.pop_front();
     work();
   }
@@ -40,7 +40,7 @@ class SlowExecutor final : public Executor {
 
  private:
   const bool slow_;
-  std::deque<std::function<void()>> waiting_;
+  std::deque<UniqueFunction<void()>> waiting_;
 };
 
 // A log entry in a test: one request for each list of SQL texts.

@@ -61,7 +61,7 @@ class ScriptedDatabase final : public Database,
   }
   Status check_size(std::size_t, bool) const override { return {}; }
   bool knows_scripts() const override { return has_scripts; }
-  void post(std::function<void()> work) override { posted_.push_back(std::move(work)); }
+  void post(UniqueFunction<void()> work) override { posted_.push_back(std::move(work)); }
 
   std::vector<std::string> asked;  // "run SELECT 1"
   bool has_scripts = false;
@@ -87,7 +87,7 @@ class ScriptedDatabase final : public Database,
     return result;
   }
 
-  std::deque<std::function<void()>> posted_;
+  std::deque<UniqueFunction<void()>> posted_;
 };
 
 }  // namespace rqlite::hrana

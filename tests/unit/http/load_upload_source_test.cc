@@ -13,17 +13,17 @@ namespace {
 // Runs its work only when run() is called.
 class LateExecutor final : public Executor {
  public:
-  void post(std::function<void()> work) override { waiting_.push_back(std::move(work)); }
+  void post(UniqueFunction<void()> work) override { waiting_.push_back(std::move(work)); }
   void run() {
     while (!waiting_.empty()) {
-      const std::function<void()> next = std::move(waiting_.front());
+      const UniqueFunction<void()> next = std::move(waiting_.front());
       waiting_.pop_front();
       next();
     }
   }
 
  private:
-  std::deque<std::function<void()>> waiting_;
+  std::deque<UniqueFunction<void()>> waiting_;
 };
 
 class UploadSourceTest : public testing::Test {

@@ -17,22 +17,22 @@ class DiskMeterTest : public ::testing::Test, private Executor {
   }
   void run_next() {
     ASSERT_FALSE(posted_.empty());
-    const std::function<void()> work = std::move(posted_.front());
+    const UniqueFunction<void()> work = std::move(posted_.front());
     posted_.pop_front();
     work();
   }
 
   FakeClock clock_;
-  std::deque<std::function<void()>> posted_;
-  std::function<void()> while_reading_;
+  std::deque<UniqueFunction<void()>> posted_;
+  UniqueFunction<void()> while_reading_;
   std::uint64_t readings_ = 0;
   int answered_ = 0;
   DiskMeter meter_{[this](bool with_details) { return read(with_details); }, *this, clock_};
 
  private:
-  void post(std::function<void()> work) override { posted_.push_back(std::move(work)); }
+  void post(UniqueFunction<void()> work) override { posted_.push_back(std::move(work)); }
   DiskUsage read(bool with_details) {
-    if (while_reading_) std::exchange(while_reading_, nullptr)();
+    if (while_reading_) std::exchange(while_reading_, {})();
     DiskUsage usage;
     usage.wal_bytes = ++readings_;
     if (with_details) usage.details = DiskUsage::Details{};

@@ -31,12 +31,11 @@ class ApplierTest : public ::testing::Test, private Applier::Listener {
     raft::Committed made;
     made.index = raft::Index(index);
     made.term = raft::Term(1);
-    made.proposal = std::make_unique<WriteProposal>(
-        command_of(entry, index),
-        std::make_unique<Barrier>([this](const Status& told, raft::Index) {
-          told_.push_back(told.code());
-          on_told_();
-        }));
+    made.proposal = std::make_unique<WriteProposal>(command_of(entry, index),
+                                                    on_done([this](const Status& told) {
+                                                      told_.push_back(told.code());
+                                                      on_told_();
+                                                    }));
     return made;
   }
   std::vector<raft::Committed> batch_at(std::uint64_t index, const TestEntry& entry) {

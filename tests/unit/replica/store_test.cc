@@ -64,7 +64,7 @@ class PromisedNumber : public execution::QuerySink {
 // Work posted to a client's thread, such as a server's: the test runs it when it wants.
 class Desk {
  public:
-  void post(std::function<void()> work) {
+  void post(UniqueFunction<void()> work) {
     MutexLock lock(mutex_);
     works_.push_back(std::move(work));
     posted_.notify_one();
@@ -74,7 +74,7 @@ class Desk {
     return works_.size();
   }
   void run_next() {
-    std::function<void()> work;
+    UniqueFunction<void()> work;
     {
       MutexLock lock(mutex_);
       while (works_.empty()) posted_.wait(mutex_);
@@ -87,14 +87,14 @@ class Desk {
  private:
   Mutex mutex_;
   CondVar posted_;
-  std::deque<std::function<void()>> works_ GUARDED_BY(mutex_);
+  std::deque<UniqueFunction<void()>> works_ GUARDED_BY(mutex_);
 };
 
 class NumberAtDesk final : public PromisedNumber {
  public:
   NumberAtDesk(Desk& desk, std::promise<std::string> to)
       : PromisedNumber(std::move(to)), desk_(desk) {}
-  bool post(std::function<void()> work) override {
+  bool post(UniqueFunction<void()> work) override {
     desk_.post(std::move(work));
     return true;
   }

@@ -37,7 +37,7 @@ class SimCalls::Answer final : public replica::WriteCallback {
 
 void SimCalls::run() {
   while (!timers_.empty() && timers_.begin()->first <= world_.now_ms) {
-    const std::function<void()> work = std::move(timers_.begin()->second);
+    const UniqueFunction<void()> work = std::move(timers_.begin()->second);
     timers_.erase(timers_.begin());
     work();
   }

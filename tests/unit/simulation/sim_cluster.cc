@@ -98,8 +98,9 @@ void SimCluster::create_tables() {
   for (int i = 0; i < 20 && world_.tables_index == 0; i++) {
     if (SimNode* node = leader_of(nodes_)) {
       propose(*node, {{.sql = SimClients::schema(world_.has_transactions)}},
-              std::make_unique<replica::Barrier>([this](const Status& status, raft::Index index) {
-                if (status.ok() && world_.tables_index == 0) world_.tables_index = index.value();
+              replica::on_outcome([this](const Result<replica::Applied>& made) {
+                if (made.ok() && world_.tables_index == 0)
+                  world_.tables_index = made->index.value();
               }));
     }
     advance(500);

@@ -25,7 +25,7 @@ class WhenFresh final : public execution::QuerySink {
   bool row(std::span<const sqlite::ValueView>) override { return true; }
   void done(double) override {}
   void failed(std::string, sqlite::ErrorCodes) override {}
-  bool post(std::function<void()> work) override {
+  bool post(UniqueFunction<void()> work) override {
     if (node_.runs()) node_.calls().later(0, std::move(work));
     return true;
   }
@@ -77,7 +77,7 @@ void SimHost::take_view(execution::Level level, OnView then) {
 
 raft::Index SimHost::applied_index() { return node_.database().applied().value(); }
 
-void SimHost::run(std::function<void(const Status&)> work) {
+void SimHost::run(UniqueFunction<void(const Status&)> work) {
   soon([&random = world_.random, work = std::move(work)] {
     if (random.chance(0.003)) return work({Code::kUnavailable, "no thread can be started"});
     if (random.chance(0.02)) limit_sqlite_memory(random.below(random.chance(0.5) ? 30 : 500));
@@ -91,15 +91,19 @@ void SimHost::commit(Bytes request, requests::Requests::Then then) {
 }
 
 bool SimHost::later(Nanos delay, std::function<void()> work) {
+  return after(delay, std::move(work));
+}
+
+bool SimHost::after(Nanos delay, UniqueFunction<void()> work) {
   if (!node_.runs()) return false;
   const auto ms = std::chrono::ceil<std::chrono::milliseconds>(delay).count();
   node_.calls().later(static_cast<std::uint64_t>(ms) + world_.random.below(3), std::move(work));
   return true;
 }
 
-void SimHost::soon(std::function<void()> work) {
+void SimHost::soon(UniqueFunction<void()> work) {
   const std::uint64_t ms = world_.random.chance(0.02) ? world_.random.below(100) : 0;
-  (void)later(std::chrono::milliseconds(ms), std::move(work));
+  after(std::chrono::milliseconds(ms), std::move(work));
 }
 
 }  // namespace rqlite::simulation

@@ -10,7 +10,7 @@ namespace {
 constexpr std::size_t kPieceBytes = 12 << 10;
 
 std::unique_ptr<replica::WriteCallback> ignored() {
-  return std::make_unique<replica::Barrier>([](const Status&, raft::Index) {});
+  return replica::on_done([](const Status&) {});
 }
 
 Status write_file(FileSystem& files, const std::string& path, BytesView content) {
@@ -61,8 +61,7 @@ void SimLoader::send_next() {
     const command::Piece piece{replacement_.file, sent_,
                                BytesView(file_).substr(sent_, kPieceBytes)};
     sent_ += piece.bytes.size();
-    return put(piece, std::make_unique<replica::Barrier>(
-                          [this](const Status& status, raft::Index) { sent(status); }));
+    return put(piece, replica::on_done([this](const Status& status) { sent(status); }));
   }
   put(replacement_, std::make_unique<replica::ReplacementWrite>(
                         set_aside_, replacement_, replica::ReplacementWrite::Way::kPieces,

@@ -25,7 +25,7 @@ const raft::SegmentLog::Options kSimLogOptions{.directory = "/data/raft/log",
 // Checks that a read finds a write that was acknowledged before it began.
 class SeesWrite final : public execution::QuerySink {
  public:
-  SeesWrite(SimWorld& world, std::deque<std::function<void()>>& posted, std::uint64_t seq,
+  SeesWrite(SimWorld& world, std::deque<UniqueFunction<void()>>& posted, std::uint64_t seq,
             std::uint64_t begun_ms)
       : world_(world), posted_(posted), seq_(seq), begun_ms_(begun_ms) {}
 
@@ -37,7 +37,7 @@ class SeesWrite final : public execution::QuerySink {
   }
   void done(double) override {}
   void failed(std::string, sqlite::ErrorCodes) override { count_ = 1; }
-  bool post(std::function<void()> work) override {
+  bool post(UniqueFunction<void()> work) override {
     posted_.push_back(std::move(work));
     return true;
   }
@@ -53,7 +53,7 @@ class SeesWrite final : public execution::QuerySink {
 
  private:
   SimWorld& world_;
-  std::deque<std::function<void()>>& posted_;
+  std::deque<UniqueFunction<void()>>& posted_;
   const std::uint64_t seq_;
   const std::uint64_t begun_ms_;
   std::int64_t count_ = 0;

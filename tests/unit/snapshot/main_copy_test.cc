@@ -13,7 +13,7 @@ namespace {
 // Runs the work when the test says so.
 class LaterExecutor final : public Executor {
  public:
-  void post(std::function<void()> work) override { waiting_.push_back(std::move(work)); }
+  void post(UniqueFunction<void()> work) override { waiting_.push_back(std::move(work)); }
   // Returns how much there was.
   int run_all() {
     int count = 0;
@@ -22,7 +22,7 @@ class LaterExecutor final : public Executor {
   }
 
  private:
-  std::deque<std::function<void()>> waiting_;
+  std::deque<UniqueFunction<void()>> waiting_;
 };
 
 class MainCopyTest : public ::testing::Test {

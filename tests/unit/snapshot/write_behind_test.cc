@@ -45,12 +45,12 @@ class WriteBehindTest : public ::testing::Test, private Executor, private sqlite
   }
 
   const std::shared_ptr<SyncedFile> file_ = std::make_shared<SyncedFile>();
-  std::vector<std::function<void()>> jobs_;
+  std::vector<UniqueFunction<void()>> jobs_;
   int heard_ = 0;
   WriteBehind behind_{DatabaseFile::kWal, 3 * kPage, *this, *this};
 
  private:
-  void post(std::function<void()> work) override { jobs_.push_back(std::move(work)); }
+  void post(UniqueFunction<void()> work) override { jobs_.push_back(std::move(work)); }
   void before_write(DatabaseFile, std::uint64_t, std::uint64_t) override { heard_++; }
   void before_truncate(DatabaseFile, std::uint64_t) override { heard_++; }
 };

@@ -120,9 +120,11 @@ class HostThreadsTest : public ::testing::Test, private Host::Dependencies {
  private:
   void take_view(execution::Level, OnView then) override { store_->take_view(std::move(then)); }
   raft::Index applied_index() override { return store_->applied_index(); }
-  void run(std::function<void(const Status&)> work) override {
+  void run(UniqueFunction<void(const Status&)> work) override {
     store_->on_reader(
-        [work](const Result<execution::ReaderPool::Reader>& reader) { work(reader.status()); });
+        [work = std::move(work)](const Result<execution::ReaderPool::Reader>& reader) {
+          work(reader.status());
+        });
   }
   void commit(Bytes request, requests::Requests::Then then) override {
     store_->write_request(std::move(request), {}, std::make_unique<Committed>(std::move(then)));

@@ -1,0 +1,29 @@
+#include "storage/replica/write.h"
+
+namespace rqlite::replica {
+namespace {
+
+class OutcomeCallback final : public WriteCallback {
+ public:
+  explicit OutcomeCallback(UniqueFunction<void(Result<Applied>)> then) : then_(std::move(then)) {}
+  void applied(raft::Index index, std::vector<command::RequestResult> results) override {
+    then_(Applied{index, std::move(results)});
+  }
+  void failed(const Status& why) override { then_(why); }
+
+ private:
+  const UniqueFunction<void(Result<Applied>)> then_;
+};
+
+}  // namespace
+
+std::unique_ptr<WriteCallback> on_outcome(UniqueFunction<void(Result<Applied>)> then) {
+  return std::make_unique<OutcomeCallback>(std::move(then));
+}
+
+std::unique_ptr<WriteCallback> on_done(UniqueFunction<void(const Status&)> then) {
+  return on_outcome(
+      [then = std::move(then)](const Result<Applied>& outcome) { then(outcome.status()); });
+}
+
+}  // namespace rqlite::replica
