@@ -1111,7 +1111,7 @@ components:
     atomic:
       name: atomic
       in: query
-      description: Every error ends the request and undoes all of it, also its committed transactions.
+      description: Every error ends the request and undoes all of it, also its committed transactions. Errors that only some members may have do not.
       schema: {$ref: "#/components/schemas/Switch"}
     bail:
       name: bail
@@ -1612,6 +1612,7 @@ components:
         results: {type: array, items: {$ref: "#/components/schemas/Result"}}
         error: {type: string, description: Why the request failed as a whole.}
         transaction: {type: string, description: "The transaction's name, while it is open."}
+        undone: {type: boolean, description: "A script has run, and nothing of it is stored."}
         session: {type: string, description: "With `session`, the first string of the next request."}
         time: {type: number, description: "With `timings`, in seconds."}
         sequence_number: {type: integer, format: int64, description: With `queue`.}

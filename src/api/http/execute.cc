@@ -28,9 +28,12 @@ class ResultsReply final : public net::ResponseMaker {
 
  private:
   net::Response answer() {
-    if (!result_.error.empty()) return failed_request(options_, result_.error);
+    if (!result_.error.empty() && !result_.is_undone())
+      return failed_request(options_, result_.error);
     results::ResultsJson::Envelope envelope = options_.envelope();
+    envelope.error = result_.error;
     envelope.session = result_.session;
+    envelope.is_undone = result_.is_undone();
     if (options_.raft_index) envelope.raft_index = index_.value();
     return results_response(
         format_within(options_.memory_bytes_max, options_.format, result_, envelope), served_by_);

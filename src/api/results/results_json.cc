@@ -268,7 +268,7 @@ ResultsJson::Text ResultsJson::take() {
 
 ResultsJson::Text ResultsJson::finish(const Envelope& envelope) && {
   Text text;
-  if (!envelope.error.empty() && !keeps_results_) {
+  if (!envelope.error.empty() && !keeps_results_ && !envelope.is_undone) {
     json_ = "{\"results\":[";
   } else {
     text.impossible = std::move(impossible_);
@@ -282,6 +282,7 @@ ResultsJson::Text ResultsJson::finish(const Envelope& envelope) && {
     json_ += ",\"transaction\":";
     append_json_string(json_, envelope.transaction);
   }
+  if (envelope.is_undone) json_ += ",\"undone\":true";
   if (!envelope.session.empty()) {
     json_ += ",\"session\":";
     append_json_string(json_, envelope.session);

@@ -57,6 +57,7 @@ class ResultsJson {
     std::uint64_t raft_index = 0;  // left out if 0
     std::string transaction = {};  // its name, while it is open
     std::string session = {};      // of a script
+    bool is_undone = false;        // the same; the error then follows the results
   };
   // The text, or the reason why a value cannot be written as JSON.
   struct Text {

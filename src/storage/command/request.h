@@ -35,8 +35,9 @@ struct RequestFlags {
   // them. The result has the session for the next part.
   bool script = false;
   bool bails = false;  // with `script`: every error ends the request
-  // With `script`: a commit fails, and ends the request, if it would leave more temporary data than
-  // a session can hold. Without this flag, the session is lost then.
+  // With `script`: the request is undone if it leaves more temporary data than a session can hold.
+  // Without this flag, the session is lost then. Unless the request is all or nothing, the first
+  // commit of too much data fails already, and ends it.
   bool keeps_session = false;
   // With `script`: every error ends the request and undoes all of it, also what it has committed.
   bool is_all_or_nothing = false;

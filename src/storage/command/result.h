@@ -75,6 +75,8 @@ struct RequestResult {
 
   // Whether the request and all its statements succeeded.
   [[nodiscard]] bool ok() const;
+  // Whether it is a part of a script that has run, and was undone with its commits.
+  [[nodiscard]] bool is_undone() const { return !error.empty() && !session.empty(); }
   // Whether it takes so long to format that other clients must not wait for it.
   [[nodiscard]] bool is_large() const;
   // Whether it failed on all members.

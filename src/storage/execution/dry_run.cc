@@ -105,7 +105,7 @@ Status DryRun::run(BytesView request, const command::Header& header,
     writer_.close();
     return undone;
   }
-  writer_.publish();  // nothing is pending any more
+  RETURN_IF_ERROR(writer_.publish());  // nothing is pending any more
   return inspected;
 }
 

@@ -58,7 +58,7 @@ void GroupApply::abandon() {
 Status GroupApply::run() {
   RETURN_IF_ERROR(writer_.hold_commits());
   Status status = run_items();
-  writer_.publish();
+  if (Status published = writer_.publish(); !published.ok()) status = std::move(published);
   if (status.code() == Code::kFailed) {
     if (const std::optional<RunningRequest::Report> last = writer_.running().report()) {
       status = {Code::kFailed, status.text() + ", in request " + last->name()};
@@ -200,6 +200,8 @@ void GroupApply::commit_kept() {
 // Undoes the group or the request. Returns `why`, or the error of undoing it.
 Status GroupApply::give_up(const Writer::Mark& mark, const Status& why) {
   outcomes_.roll_back_keys();
+  // A text that has exceeded its budget may have committed a part, which has to run again.
+  if (!why.ok()) runner_.abandon();
   counts_ = {};
   result_bytes_ = committed_result_bytes_;
   captured_.clear();

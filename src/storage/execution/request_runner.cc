@@ -18,6 +18,9 @@ namespace {
 // SQLite's text for a commit with foreign key violations.
 constexpr const char* kForeignKeyFailed = "FOREIGN KEY constraint failed";
 constexpr const char* kConflict = "others have changed what the transaction saw";
+constexpr const char* kUndone = "nothing is changed: a statement of an atomic request has failed";
+constexpr const char* kSessionTooLarge =
+    "nothing is changed: the temporary tables are too large to be kept between two requests";
 constexpr const char* kMalformed = "a request in the log is malformed";
 // At most, because a request may end early, and empty texts have no results.
 constexpr std::size_t kResultsReserved = 4096;
@@ -139,7 +142,14 @@ Status RequestRunner::run_alone(BytesView request, RequestResult& result) {
 Status RequestRunner::end_request(BytesView request, const Writer::Mark& mark,
                                   RequestResult& result) {
   const RequestReader reader(request);
-  if (!reader.flags().is_all_or_nothing || !has_shared_error(result)) return writer_.end_request();
+  const command::RequestFlags flags = reader.flags();
+  if (flags.is_all_or_nothing && has_shared_error(result)) {
+    if (result.error.empty()) result.error = kUndone;
+  } else if (flags.keeps_session && result.session == command::kLostSession) {
+    fail_request(result, kSessionTooLarge);
+  } else {
+    return writer_.end_request();
+  }
   result.session = command::to_text(reader.session());
   return writer_.put_back(mark);
 }
@@ -172,7 +182,7 @@ RequestRunner::Outcome RequestRunner::run_setup_and_statements(RequestReader& re
     if (reader.flags().native) {
       add_failed_commit(result, committed.text, committed.codes);
     } else {
-      fail_alone(result, committed.text);
+      fail_alone(reader, result, committed.text);
     }
     if (!connection.is_autocommit()) outcome = control("ROLLBACK");
   } else if (!committed.ok()) {
@@ -188,7 +198,7 @@ RequestRunner::Outcome RequestRunner::close_alone(const RequestReader& reader,
     // If a text failed inside its own transaction, its error is the better message.
     const bool told = (result.statements.size() == 1 && !result.statements.front().error.empty()) ||
                       writer_.connection().meter().exceeded() != sqlite::Meter::Limit::kNone;
-    if (!told) fail_alone(result, kLeftOpen);
+    if (!told) fail_alone(reader, result, kLeftOpen);
   }
   if (reader.flags().script && result.error.empty()) {
     const Error error = writer_.save_own_session(result.session);
@@ -203,8 +213,11 @@ Error RequestRunner::pass(std::size_t texts, StoredStatements::Text last) {
   return writer_.compact_wal();
 }
 
-void RequestRunner::fail_alone(RequestResult& result, std::string error) {
-  if (writer_.level() >= command::kSecondLevel) error += stored_.to_text();
+void RequestRunner::fail_alone(const RequestReader& reader, RequestResult& result,
+                               std::string error) {
+  if (writer_.level() >= command::kSecondLevel && !reader.flags().is_all_or_nothing) {
+    error += stored_.to_text();
+  }
   fail_request(result, std::move(error));
 }
 

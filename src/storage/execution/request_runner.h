@@ -43,7 +43,8 @@ class RequestRunner {
   // An error is one of this node. Writer::put_back() or, without an error, end_request() must
   // follow.
   Status run_alone(BytesView request, command::RequestResult& result);
-  // Keeps what the request has done, or goes back to `mark` if it is all or nothing and has failed.
+  // Keeps what the request has done, or goes back to `mark`: if it is all or nothing and has
+  // failed, or if it has to keep a session that is too large.
   Status end_request(BytesView request, const Writer::Mark& mark, command::RequestResult& result);
   // Forgets all about earlier requests.
   void abandon() { excess_.reset(); }
@@ -95,7 +96,8 @@ class RequestRunner {
   // Call after a statement of a request that runs alone.
   sqlite::Error pass(std::size_t texts, StoredStatements::Text last);
   // Fails the whole request that runs alone.
-  void fail_alone(command::RequestResult& result, std::string error);
+  void fail_alone(const command::RequestReader& reader, command::RequestResult& result,
+                  std::string error);
   // Rolls back a transaction that the request has left open, and saves its session.
   Outcome close_alone(const command::RequestReader& reader, command::RequestResult& result);
   Outcome in_trouble(sqlite::Fault fault, const std::string& text);

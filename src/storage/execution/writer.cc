@@ -88,7 +88,7 @@ void Writer::apply_settings() {
   const bool shared = kept_foreign_keys_.value_or(settings_.foreign_keys);
   connection_->set_foreign_keys(own_ ? own_->foreign_keys.value_or(shared) : shared);
   connection_->guard_transaction(own_ && own_->is_guarded);
-  connection_->limit_temporary_data(own_ && own_->is_kept);
+  connection_->limit_temporary_data(own_ && own_->limits_commits);
   connection_->hide_layout(settings_.level >= command::kSecondLevel);
   connection_->judge_by_name(settings_.level < command::kFourthLevel);
   connection_->hide_history(settings_.level >= command::kFourthLevel);
@@ -113,7 +113,8 @@ void Writer::begin_entry(const command::Header& entry) {
 }
 
 void Writer::begin_own_session(const command::Session& session, command::RequestFlags flags) {
-  own_ = {connection_->counters(), session.foreign_keys, flags.replayed, flags.keeps_session};
+  own_ = {connection_->counters(), session.foreign_keys, flags.replayed,
+          flags.keeps_session && !flags.is_all_or_nothing};
   connection_->restore_counters({session.last_insert_rowid, session.changes, 0});
   apply_settings();
 }
@@ -154,6 +155,12 @@ void Writer::abort_request() {
 bool Writer::foreign_keys() const { return connection_->foreign_keys(); }
 
 SessionState Writer::state() const { return {connection_->counters(), kept_foreign_keys_}; }
+
+Status Writer::publish() {
+  const Status status = pending_.publish();
+  if (!status.ok()) close();
+  return status;
+}
 
 Writer::Mark Writer::now() const {
   return {state(), connection_->random(), entry_, connection_->meter().state(), captured()};

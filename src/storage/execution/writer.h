@@ -123,7 +123,7 @@ class Writer {
   };
   // Other connections see the commits from here on only after publish().
   Status hold_commits() { return pending_.begin(*connection_); }
-  void publish() { pending_.publish(); }
+  Status publish();
   // put_back() undoes all that followed the last mark(): the open transaction, commits, and changes
   // of the session. Precondition: commits are held.
   Result<Mark> mark();
@@ -161,7 +161,7 @@ class Writer {
     sqlite::ChangeCounters shared;  // to go back to
     std::optional<bool> foreign_keys;
     bool is_guarded = false;
-    bool is_kept = false;
+    bool limits_commits = false;
   };
 
   Writer(Options options, std::shared_ptr<RunningRequest> running)

@@ -8,9 +8,9 @@
 
 // In src/storage/sqlite/amalgamation/.
 extern "C" int rqlite_hold_commits(sqlite3* database, RqlitePending* pending, int goes_on);
-extern "C" void rqlite_publish_commits(sqlite3* database);
+extern "C" int rqlite_publish_commits(sqlite3* database);
 extern "C" void rqlite_set_undo_point(RqlitePending* pending);
-extern "C" int rqlite_undo_commits(RqlitePending* pending);
+extern "C" int rqlite_undo_commits(sqlite3* database);
 extern "C" std::uint32_t rqlite_pending_frames(sqlite3* database, int after_undo_point);
 extern "C" std::uint64_t rqlite_wal_frames(sqlite3* database);
 extern "C" int rqlite_wal_page_bytes(sqlite3* database);
@@ -51,9 +51,18 @@ Status PendingCommits::attach(Connection& connection) {
   return {};
 }
 
-void PendingCommits::publish() {
-  if (is_active()) rqlite_publish_commits(connection_->database_);
+Status PendingCommits::publish() {
+  constexpr int kWaitMaxMs = 60'000;
+  if (!is_active()) return {};
+  int code = rqlite_publish_commits(connection_->database_);
+  for (int waited_ms = 0; code == SQLITE_BUSY && waited_ms < kWaitMaxMs;
+       waited_ms += sqlite3_sleep(1)) {
+    code = rqlite_publish_commits(connection_->database_);
+  }
+  if (code != SQLITE_OK)
+    return {Code::kFailed, std::string("publish commits: ") + sqlite3_errstr(code)};
   connection_ = nullptr;
+  return {};
 }
 
 Status PendingCommits::move_to(Connection& connection) {
@@ -101,7 +110,7 @@ Error PendingCommits::compact(From from, std::uint32_t& examined, std::uint64_t 
 }
 
 bool PendingCommits::undo() {
-  if (rqlite_undo_commits(&headers_) == 0) return false;
+  if (rqlite_undo_commits(connection_->database_) == 0) return false;
   (void)connection_->wal_position();  // so that SQLite reports none of them later
   connection_->set_wal_position(undo_position_);
   return true;

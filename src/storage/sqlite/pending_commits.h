@@ -17,9 +17,6 @@ namespace rqlite::sqlite {
 // of
 //   an entry, so the WAL would otherwise grow with each commit of a request.
 //
-// Undone frames stay valid in the WAL's file. So another connection must keep the WAL's index
-// alive, or whoever opens the database next must discard the WAL.
-//
 // Threads: that of the connection. No other connection may write while this is active.
 class PendingCommits {
  public:
@@ -31,7 +28,8 @@ class PendingCommits {
   Status begin(Connection& connection);
   [[nodiscard]] bool is_active() const { return connection_ != nullptr; }
   // These three do nothing unless is_active().
-  void publish();
+  // After an error, only abandon() may follow.
+  Status publish();
   // Hands the commits over to a new connection. The old one may only be closed afterwards.
   Status move_to(Connection& connection);
   // Drops all commits. The connection may only be closed afterwards.

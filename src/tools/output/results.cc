@@ -126,6 +126,8 @@ Result<SqlResponse> SqlResponse::parse(Bytes body) {
         response.transaction = text_of(field.value());
       } else if (name == "session") {
         response.session = text_of(field.value());
+      } else if (name == "undone") {
+        response.is_undone = field.value().get_bool();
       } else if (name == "results") {
         for (auto each : field.value().get_array()) {
           response.results.push_back(result_of(each.value()));

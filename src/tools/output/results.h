@@ -59,6 +59,7 @@ class SqlResponse {
   std::vector<SqlResult> results;
   std::string transaction;  // its name, while it is open
   std::string session;      // of a script; empty: none
+  bool is_undone = false;   // a script has run, and nothing of it is stored
 
  private:
   struct Memory;

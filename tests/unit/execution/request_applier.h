@@ -52,6 +52,7 @@ class RequestApplier {
     groups_->start(std::move(work));
     return groups_->run();
   }
+  Status reconnect() { return writer_->reconnect(); }
   Status resume() { return groups_->run(); }
   std::string result() {
     const std::vector<GroupApply::Work> work = groups_->take();

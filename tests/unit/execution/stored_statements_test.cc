@@ -38,6 +38,14 @@ TEST_F(StoredStatementsTest, ErrorOfLostTransactionNamesStoredStatements) {
   EXPECT_EQ(applier_.read("SELECT a FROM t"), "1,2,4");
 }
 
+TEST_F(StoredStatementsTest, UndoneScriptHasStoredNothing) {
+  const command::RequestFlags atomic{.unified = true, .script = true, .is_all_or_nothing = true};
+  EXPECT_EQ(applier_.apply({"INSERT INTO t VALUES(1)", "BEGIN"}, atomic), kLeftOpen);
+  // The only connection is replaced, so SQLite rebuilds the WAL's index from its file.
+  ASSERT_TRUE(applier_.reconnect().ok());
+  EXPECT_EQ(applier_.read("SELECT a FROM t"), "");
+}
+
 // What runs alone commits piece by piece. Wherever the disk is full, each piece is stored once.
 void expect_same_rows_after_full_disk(const std::vector<std::string>& request) {
   std::string all_ok = "ok";

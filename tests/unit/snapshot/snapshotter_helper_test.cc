@@ -83,7 +83,7 @@ TEST_F(SnapshotHelperTest, ARollbackDoesNotFreeALargeWalAtOnce) {
   execution::Writer& writer = machine_.writer();
   ASSERT_TRUE(writer.hold_commits().ok());
   ASSERT_TRUE(writer.put_back(*writer.mark()).ok());
-  writer.publish();
+  ASSERT_TRUE(writer.publish().ok());
   EXPECT_GT(wal_bytes(), 2'500'000u);
 }
 

@@ -17,11 +17,12 @@ static void set_undo_point(struct RqlitePending *pending) {
   memcpy(pending->undo_point, pending->newest, sizeof(WalIndexHdr));
 }
 
+// The caller holds the write lock. A reader that finds the header torn takes that lock to look again, and would
+// otherwise rebuild the index from the file.
 static void publish(Wal *wal) {
   if (wal->pPending == 0) return;
   set_undo_point(wal->pPending);
   WalIndexHdr *shared = (WalIndexHdr *)wal->apWiData[0];
-  if (memcmp(shared, wal->pPending->newest, sizeof *shared) == 0) return;
   // In the order of walIndexWriteHdr(), by which readers notice a torn header.
   memcpy(&shared[1], wal->pPending->newest, sizeof *shared);
   walShmBarrier(wal);
@@ -40,20 +41,33 @@ int rqlite_hold_commits(sqlite3 *database, struct RqlitePending *pending, int go
   return 1;
 }
 
-void rqlite_publish_commits(sqlite3 *database) {
+// SQLITE_BUSY: a reader has the write lock for a moment. Precondition: no transaction writes.
+int rqlite_publish_commits(sqlite3 *database) {
   Wal *wal = wal_of(database);
-  publish(wal);
+  if (memcmp((const void *)wal->apWiData[0], wal->pPending->newest, sizeof(WalIndexHdr)) != 0) {
+    const int code = walLockExclusive(wal, WAL_WRITE_LOCK, 1);
+    if (code != SQLITE_OK) return code;
+    publish(wal);
+    walUnlockExclusive(wal, WAL_WRITE_LOCK, 1);
+  }
   wal->pPending = 0;
+  return SQLITE_OK;
 }
 
 void rqlite_set_undo_point(struct RqlitePending *pending) { set_undo_point(pending); }
 
 // Returns whether there were any commits to undo. SQLite removes their frames from the index when it writes
 // the next one, as it does after a writer has crashed.
-int rqlite_undo_commits(struct RqlitePending *pending) {
+int rqlite_undo_commits(sqlite3 *database) {
+  Wal *wal = wal_of(database);
+  struct RqlitePending *pending = wal->pPending;
   if (memcmp(pending->newest, pending->undo_point, sizeof(WalIndexHdr)) == 0) return 0;
   memcpy(pending->newest, pending->undo_point, sizeof(WalIndexHdr));
   memcpy(pending->newest + kRqliteWalHeaderWords, pending->undo_point, sizeof(WalIndexHdr));
+  // Whoever rebuilds the index stops at a frame without a page number. The server never does that with these
+  // frames, so an error does not matter.
+  const u8 no_page[4] = {0};
+  (void)sqlite3OsWrite(wal->pWalFd, no_page, sizeof no_page, walFrameOffset(frames_in(pending->newest) + 1, wal->szPage));
   return 1;
 }
 
