@@ -2,6 +2,7 @@
 
 import json
 import subprocess
+import threading
 
 import pytest
 
@@ -296,14 +297,84 @@ def test_error_undoes_the_rest_of_a_script_with_a_large_temporary_table(node, sh
     before = children(node)
     done = shell.run(lines(["DELETE FROM parent WHERE id = 1", *THROUGH_COPY[:3], *failure, THROUGH_COPY[3]]),
                      *options)
-    assert done.returncode == 1 and b"has undone all of them" in done.stdout
+    assert done.returncode == 1 and b"nothing from this statement on is stored" in done.stdout
     assert children(node) == before - 1
+
+
+@pytest.mark.parametrize("later", [".tables", "DROP INDEX nil"])
+def test_script_goes_on_once_its_large_temporary_table_is_dropped(node, shell, later):
+    node.client.must(LARGE)
+    before = children(node)
+    done = shell.run(f"{'; '.join(THROUGH_COPY)} WHERE p IS NULL; DROP TABLE k;\n" + lines([later]))
+    assert done.returncode == 0 and children(node) == before - 2
+
+
+def test_file_that_leaves_a_person_with_a_large_temporary_table_changes_nothing(node, tmp_path):
+    node.client.must(LARGE)
+    before = children(node)
+    (tmp_path / "first.sql").write_text(lines(THROUGH_COPY[:3]))
+    terminal = Terminal("-p", node.port, home=tmp_path)
+    terminal.wait_for("> ")
+    terminal.type(f".read {tmp_path}/first.sql\r")
+    terminal.wait_for("nothing from this statement on is stored")
+    terminal.wait_for("> ")
+    terminal.type(".quit\r")
+    assert terminal.end() == 0
+    assert children(node) == before
+
+
+def test_readers_never_bring_an_undone_script_back(node):
+    def read():
+        client = node.new_client()
+        while not done.is_set():
+            seen.add(client.send("GET", "/db/query?level=none&q=SELECT+count(*)+FROM+child").results[0]["values"][0][0])
+
+    done, seen = threading.Event(), set()
+    readers = [threading.Thread(target=read) for _ in range(3)]
+    for each in readers:
+        each.start()
+    try:
+        for _ in range(300):
+            node.client.must("INSERT INTO parent VALUES(NULL)")
+            assert post(node, "/db/script?atomic", ["INSERT INTO child VALUES(1)", "DROP INDEX nil"]).json["undone"]
+    finally:
+        done.set()
+        for each in readers:
+            each.join()
+    assert seen == {2} and children(node) == 2
+
+
+def test_request_is_undone_if_its_session_has_too_much_sql(node):
+    response = post(node, "/db/script?session", [
+        "", "CREATE TEMP TABLE k AS SELECT value FROM json_each('[" + "1," * 4000 + "1]')",
+        f"ALTER TABLE k ADD b DEFAULT '{'x' * 3000}'", "DELETE FROM child"]).json
+    assert "too large to be kept" in response["error"] and response["results"] == []
+    assert children(node) == 2
+
+
+LOCAL_ERROR = "SELECT * FROM pragma_integrity_check('nil')"
+ADD_CHILD = "INSERT INTO child VALUES(1)"
+
+
+@pytest.mark.parametrize("temporary_bytes", [12000, 2000000])
+@pytest.mark.parametrize("script", [[LOCAL_ERROR, ADD_CHILD], [ADD_CHILD, LOCAL_ERROR],
+                                    ["BEGIN", LOCAL_ERROR, ADD_CHILD, "COMMIT"]])
+def test_error_of_one_member_neither_repeats_nor_undoes_a_statement(node, shell, temporary_bytes, script):
+    done = shell.run(lines([f"CREATE TEMP TABLE k AS SELECT randomblob({temporary_bytes})", *script]))
+    assert b"no such table: nil" in done.stdout and b"ERR!" not in done.stdout
+    assert children(node) == 3
+
+
+def test_bail_stops_at_an_error_of_one_member(node, shell):
+    done = shell.run(lines(["CREATE TEMP TABLE k AS SELECT randomblob(12000)", LOCAL_ERROR, ADD_CHILD]), "--bail")
+    assert done.returncode == 1 and children(node) == 2
 
 
 def test_atomic_script_is_undone_with_its_commits_and_keeps_its_session(node):
     session = post(node, "/db/script?session", ["", THROUGH_COPY[0]]).json["session"]
     failed = post(node, "/db/script?session&atomic", [session, "DELETE FROM k", *THROUGH_COPY[1:], "DROP INDEX nil"])
     assert ["error" in each for each in failed.results] == [False] * 4 + [True]
+    assert "nothing is changed" in failed.json["error"] and failed.json["undone"]
     assert children(node) == 2 and failed.json["session"] == session
 
 
@@ -339,7 +410,7 @@ def test_last_request_of_a_script_ends_at_an_error_of_the_server(node, shell):
     before = children(node)
     done = shell.run(lines([THROUGH_COPY[0], "INSERT INTO k SELECT randomblob(2000000)", REFUSED_COPY,
                             "DELETE FROM child"]))
-    assert done.returncode == 1 and b"has undone all of them" in done.stdout
+    assert done.returncode == 1 and b"nothing from this statement on is stored" in done.stdout
     assert children(node) == before
 
 

@@ -21,6 +21,15 @@ constexpr int kStatusNotImplemented = 501;
 constexpr std::string_view kLostSession = "-- lost";
 constexpr std::string_view kWouldWrite = "attempt to change database via query operation";
 
+Result<output::SqlResponse> parse_results(Result<curl::Response> response) {
+  if (!response.ok()) return response.error();
+  if (response->status != kStatusOk) return refusal(*response);
+  const std::string start = response->body.substr(0, 200);
+  Result<output::SqlResponse> parsed = output::SqlResponse::parse(std::move(response->body));
+  if (parsed.ok()) return parsed;
+  return Status(Code::kFailed, "unexpected server response: " + without_line_end(start));
+}
+
 }  // namespace
 
 Status refusal(const curl::Response& response) {
@@ -29,14 +38,8 @@ Status refusal(const curl::Response& response) {
 }
 
 Result<output::SqlResponse> results_in(Result<curl::Response> response) {
-  if (!response.ok()) return response.error();
-  if (response->status != kStatusOk) return refusal(*response);
-  const std::string start = response->body.substr(0, 200);
-  Result<output::SqlResponse> parsed = output::SqlResponse::parse(std::move(response->body));
-  if (!parsed.ok()) {
-    return Status(Code::kFailed, "unexpected server response: " + without_line_end(start));
-  }
-  if (!parsed->error.empty()) return Status(Code::kFailed, parsed->error);
+  Result<output::SqlResponse> parsed = parse_results(std::move(response));
+  if (parsed.ok() && !parsed->error.empty()) return Status(Code::kFailed, parsed->error);
   return parsed;
 }
 
@@ -82,16 +85,18 @@ Result<curl::Response> ScriptClient::send_with_session(const std::string& url, T
 
 ScriptClient::Response ScriptClient::keep_session(Response response) {
   if (!response.ok() || response->session.empty()) return response;
-  const bool is_lost = response->session == kLostSession;
-  has_lost_session_ = has_lost_session_ || is_lost;
-  session_ = is_lost ? "" : response->session;
+  session_ = response->session == kLostSession ? "" : response->session;
   return response;
 }
 
-ScriptClient::Response ScriptClient::run(const Texts& statements, Follows follows) {
-  const std::string url =
-      follows == Follows::kMore ? "db/script?session=&bail=" : "db/script?session=&last=&atomic=";
-  return keep_session(results_in(send_with_session(url, statements)));
+ScriptClient::Response ScriptClient::run(const Texts& statements, Mode mode) {
+  std::string url =
+      mode == Mode::kOneByOne ? "db/script?session=&bail=" : "db/script?session=&atomic=";
+  if (mode == Mode::kAtomicAndLast) url += "&last=";
+  Response response = parse_results(send_with_session(url, statements));
+  const bool has_failed_whole = response.ok() && !response->error.empty() && !response->is_undone;
+  if (has_failed_whole) return Status(Code::kFailed, response->error);
+  return keep_session(std::move(response));
 }
 
 Result<std::vector<std::string>> ScriptClient::ask(const Texts& queries, const Texts& before) {

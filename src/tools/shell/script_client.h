@@ -27,12 +27,17 @@ class ScriptClient {
   // Both must outlive *this.
   ScriptClient(NodeClient& node, const Settings& settings) : node_(node), settings_(settings) {}
 
-  // Runs statements that leave no transaction open, up to the first error. With kMore, the server
-  // refuses a commit after which it could not return the session. With kNothing, an error undoes
-  // all statements, because temporary tables that end with the request may have the only copy of
-  // rows.
-  enum class Follows : std::uint8_t { kMore, kNothing };
-  Response run(const Texts& statements, Follows follows);
+  enum class Mode : std::uint8_t {
+    // The server refuses the first commit after which it could not return the session.
+    kOneByOne,
+    // An error undoes all statements. Temporary tables may have any size in between.
+    kAtomic,
+    kAtomicAndLast,  // and also at the end
+  };
+  // Runs statements that leave no transaction open, up to the first error that all members have. A
+  // response that is_undone has failed at its last result, or if it has none, because the session
+  // was too large.
+  Response run(const Texts& statements, Mode mode);
 
   // Runs queries of the shell's own, with the session or transaction if there is one, and returns
   // the first value of all their rows. `before`, if not empty, is the beginning of a transaction,
@@ -69,8 +74,6 @@ class ScriptClient {
     return has_setup() || !(session_.empty() || session_.ends_with("default"));
   }
   [[nodiscard]] std::size_t session_bytes() const { return session_.size(); }
-  // Whether, since the last call, the server could not return the session. A new one has begun.
-  bool take_loss() { return std::exchange(has_lost_session_, false); }
 
  private:
   [[nodiscard]] curl::Request request_to(std::string url, const Texts& texts) const;
@@ -82,7 +85,6 @@ class ScriptClient {
   NodeClient& node_;
   const Settings& settings_;
   std::string session_;  // as in command/session.h
-  bool has_lost_session_ = false;
   std::string transaction_;
   std::string why_no_sessions_;
 };

@@ -17,7 +17,7 @@
 namespace rqlite::shell {
 namespace {
 
-using Follows = ScriptClient::Follows;
+using Mode = ScriptClient::Mode;
 using sql::Control;
 
 // Beyond this size of the session, units share a request, up to the next two limits.
@@ -27,8 +27,6 @@ constexpr std::size_t kSharingBytesMax = 4 << 20;
 
 constexpr const char* kRolledBack = "the transaction was rolled back";
 constexpr const char* kReliedOn = "later statements may rely on what has failed";
-constexpr const char* kTooMuchTemporaryData =
-    "the temporary tables are too large to be kept between two requests";
 
 // Whether the error is about an extension, which the program sqlite3 may have.
 bool lacks_extension(const output::SqlResult& result) {
@@ -92,14 +90,14 @@ void ScriptRunner::note_failure(std::string_view sql, const Place& place) {
 bool ScriptRunner::check_rebuild(std::string_view sql, const Place& place, const Peek& peek) {
   const std::optional<std::string> table = table_dropped_by(sql);
   if (!table || skips_transaction_ || !renames_table_to(peek(), *table)) return true;
-  send_whole_units(Follows::kMore);
+  send_whole_units();
   if (is_stopped_) return false;
   // Of the transaction so far. What waits before it can run only once.
   ScriptClient::Texts before;
   std::optional<bool> foreign_keys;
   for (std::size_t i = 0; i < waiting_.size(); i++) {
     const Statement& each = waiting_[i];
-    if (i >= whole_ && !waits_for_end_) before.push_back(each.sql);
+    if (i >= whole_ && !holds_units_) before.push_back(each.sql);
     const std::optional<bool> set = sqlite::foreign_keys_set_by(each.sql);
     if (set && !each.is_in_transaction) foreign_keys = set;
   }
@@ -122,12 +120,6 @@ bool ScriptRunner::may_go_on(bool changes_data) {
   if (!is_stopped_ && failure_ && changes_data) {
     stop_at(*std::exchange(failure_, std::nullopt), kReliedOn);
   }
-  if (!is_stopped_ && client_.take_loss()) {
-    listener_.on_error(
-        invalid(kTooMuchTemporaryData + std::string(". They are dropped, and settings are reset")),
-        {});
-    stop();
-  }
   return !is_stopped_;
 }
 
@@ -147,11 +139,20 @@ void ScriptRunner::add(std::string sql, const Place& place, const Peek& peek) {
   } else if (!has_awaited_statement_ && !statement.is_frame()) {
     has_awaited_statement_ = place.is_typed || may_return_rows(statement.sql);
   }
+  may_fit_again_ = drops_temporary_table(statement.sql) || may_fit_again_;
   waiting_.push_back(std::move(statement));
   if (client_.session_bytes() <= kSmallSessionBytes || whole_ >= kSharingStatementsMax ||
       whole_bytes_ >= kSharingBytesMax) {
-    send_whole_units(Follows::kMore);
+    send_whole_units();
   }
+  if (!nesting_.is_open() && std::exchange(may_fit_again_, false)) send_held_units(Mode::kAtomic);
+}
+
+bool ScriptRunner::drops_temporary_table(std::string_view sql) {
+  if (const std::optional<std::string> made = sql::temporary_object_of(sql))
+    temporary_names_.insert(to_lower(*made));
+  const std::optional<std::string> dropped = table_dropped_by(sql);
+  return dropped && temporary_names_.erase(to_lower(*dropped)) > 0;
 }
 
 std::size_t ScriptRunner::end_of_unit(std::size_t index) const {
@@ -188,13 +189,22 @@ bool ScriptRunner::needs_session() const {
                              [](const Statement& each) { return sets_up_session(each.sql); });
 }
 
-void ScriptRunner::send_whole_units(Follows follows) {
-  while (whole_ > 0 && !waits_for_end_ && may_go_on(failure_ && has_change(0, whole_))) {
+ScriptClient::Texts ScriptRunner::first_texts(std::size_t count) const {
+  ScriptClient::Texts texts;
+  for (std::size_t i = 0; i < count; i++) texts.push_back(waiting_[i].sql);
+  return texts;
+}
+
+void ScriptRunner::drop_first(std::size_t count) {
+  waiting_.erase(waiting_.begin(), waiting_.begin() + static_cast<std::ptrdiff_t>(count));
+  whole_ -= count;
+  whole_bytes_ = 0;
+}
+
+void ScriptRunner::send_whole_units() {
+  while (whole_ > 0 && !holds_units_ && may_go_on(failure_ && has_change(0, whole_))) {
     const bool is_plain = !client_.why_no_sessions().empty() || !needs_session();
-    const std::size_t done = is_plain ? send_plainly() : send(follows);
-    waiting_.erase(waiting_.begin(), waiting_.begin() + static_cast<std::ptrdiff_t>(done));
-    whole_ -= done;
-    whole_bytes_ = 0;
+    drop_first(is_plain ? send_plainly() : send());
     while (!waiting_.empty() && skips(waiting_.front().sql, waiting_.front().place)) {
       if (waiting_.front().is_in_transaction) return stop();
       waiting_.pop_front();
@@ -220,19 +230,27 @@ std::size_t ScriptRunner::next_request_size() const {
   for (std::size_t begin = 0, i = 0; i < whole_; i++) {
     if (may_be_refused(waiting_[i].sql)) return begin > 0 ? begin : end_of_unit(i);
     if (waiting_[i].ends_unit) begin = i + 1;
+    // A read of what differs between members cannot end a request by its error.
+    if (settings_.bail && may_return_rows(waiting_[i].sql)) return end_of_unit(i);
   }
   return whole_;
+}
+
+const Place& ScriptRunner::place_of_refusal(std::size_t count) const {
+  const auto end = waiting_.begin() + static_cast<std::ptrdiff_t>(count);
+  const auto cause = std::ranges::find_if(waiting_.begin(), end, may_be_refused, &Statement::sql);
+  return (cause != end ? *cause : waiting_.front()).place;
 }
 
 void ScriptRunner::on_refused_request(const Status& why, std::size_t count) {
   const auto begin = waiting_.begin();
   const auto end = begin + static_cast<std::ptrdiff_t>(count);
-  const auto cause = std::ranges::find_if(begin, end, may_be_refused, &Statement::sql);
-  const Place& place = (cause != end ? cause : begin)->place;
+  const bool has_cause = std::ranges::any_of(begin, end, may_be_refused, &Statement::sql);
+  const Place& place = place_of_refusal(count);
   listener_.on_error(why, place);
   // Without a cause, the request may have run, and changed the session.
   const bool matters = std::ranges::any_of(begin, end, protects_rows, &Statement::sql) ||
-                       (cause == end && client_.has_setup()) || count > end_of_unit(0);
+                       (!has_cause && client_.has_setup()) || count > end_of_unit(0);
   if (matters) {
     fail_line(place, /*as_in_sqlite3=*/false);
     return fail_script(place, Stop::kAtOnce);
@@ -240,47 +258,83 @@ void ScriptRunner::on_refused_request(const Status& why, std::size_t count) {
   for (auto each = begin; each != end; ++each) note_failure(each->sql, place);
 }
 
-std::size_t ScriptRunner::send(Follows follows) {
-  std::size_t count = follows == Follows::kMore ? next_request_size() : whole_;
-  ScriptClient::Texts texts;
-  for (std::size_t i = 0; i < count; i++) texts.push_back(waiting_[i].sql);
-  // Only some members may fail to make a copy, so that error cannot end a request.
-  for (std::size_t i = 0; i + 1 < count && follows == Follows::kNothing; i++) {
-    if (sqlite::first_keyword(texts[i]) != sqlite::Keyword::kVacuumInto) continue;
-    stop_at(waiting_[i].place,
-            kTooMuchTemporaryData + std::string(", so VACUUM INTO must be the last statement"));
-    return count;
-  }
-  const ScriptClient::Response response = client_.run(texts, follows);
+std::size_t ScriptRunner::send() {
+  std::size_t count = next_request_size();
+  const ScriptClient::Response response = client_.run(first_texts(count), Mode::kOneByOne);
   if (!client_.why_no_sessions().empty() && !client_.has_state()) return 0;
   if (!response.ok()) {
     on_refused_request(response.error(), count);
     return count;
   }
   const std::vector<output::SqlResult>& results = response->results;
+  const bool was_too_large = response->is_undone;
+  if (was_too_large && waiting_.front().place.is_typed) {
+    on_refused_request(invalid(response->error), count);
+    return count;
+  }
+  if (was_too_large) {
+    holds_units_ = true;
+    return 0;
+  }
   if (results.size() > count ||
       (results.size() < count && std::ranges::none_of(results, has_error))) {
     listener_.on_error(unexpected_length(results.size()), waiting_.front().place);
     return count;
   }
-  if (follows == Follows::kNothing && has_error(results.back()) &&
-      sqlite::first_keyword(texts[results.size() - 1]) != sqlite::Keyword::kVacuumInto) {
-    listener_.on_result(results.back(), waiting_[results.size() - 1].place);
-    stop_at(waiting_.front().place,
-            kTooMuchTemporaryData + std::string(", so this statement and all later ones ran as one "
-                                                "request. Its error has undone all of them"));
-    return count;
-  }
-  if (follows == Follows::kMore && results.back().code == sqlite::kCommitRefusedError.extended &&
+  if (results.back().code == sqlite::kCommitRefusedError.extended &&
       !waiting_[results.size() - 1].place.is_typed) {
     // That unit has changed nothing.
-    waits_for_end_ = true;
+    holds_units_ = true;
     for (count = results.size() - 1; count > 0 && !waiting_[count - 1].ends_unit;) count--;
   }
-  return show(results, count);
+  return show(*response, count, /*is_atomic=*/false);
 }
 
-std::size_t ScriptRunner::show(const std::vector<output::SqlResult>& results, std::size_t count) {
+void ScriptRunner::send_held_units(Mode mode) {
+  send_whole_units();
+  const bool is_last = mode == Mode::kAtomicAndLast;
+  if (!holds_units_ || (whole_ == tried_ && !is_last) || !may_go_on(/*changes_data=*/true)) return;
+  // No undo removes a copy, and since only some members may fail to make it, that ends no request.
+  for (std::size_t i = 0; i < whole_; i++) {
+    if (sqlite::first_keyword(waiting_[i].sql) != sqlite::Keyword::kVacuumInto) continue;
+    if (!is_last) return;
+    if (i + 1 < whole_) return stop_held_units("VACUUM INTO is not the last of them");
+  }
+  const ScriptClient::Response response = client_.run(first_texts(whole_), mode);
+  if (!response.ok()) {
+    const Code code = response.error().code();
+    listener_.on_error(response.error(), place_of_refusal(whole_));
+    const bool may_have_run = code == Code::kUnknown || code == Code::kUnavailable;
+    return may_have_run ? stop_at(waiting_.front().place, kReliedOn)
+                        : stop_held_units("the request has failed");
+  }
+  const std::vector<output::SqlResult>& results = response->results;
+  if (response->is_undone && results.empty()) {
+    tried_ = whole_;
+  } else if (response->is_undone && results.size() <= whole_) {
+    listener_.on_result(results.back(), waiting_[results.size() - 1].place);
+    stop_held_units("one of them has failed");
+  } else if (results.size() != whole_) {
+    listener_.on_error(unexpected_length(results.size()), waiting_.front().place);
+    stop();
+  } else {
+    holds_units_ = false;
+    tried_ = 0;
+    drop_first(show(*response, whole_, /*is_atomic=*/true));
+  }
+}
+
+void ScriptRunner::stop_held_units(const std::string& why) {
+  stop_at(
+      waiting_.front().place,
+      fmt::format("nothing from this statement on is stored. The temporary tables are too large to "
+                  "be kept between two requests, so these statements have to run as one, but {}",
+                  why));
+}
+
+std::size_t ScriptRunner::show(const output::SqlResponse& response, std::size_t count,
+                               bool is_atomic) {
+  const std::vector<output::SqlResult>& results = response.results;
   count = std::min(count, results.size());
   for (std::size_t i = 0, unit_begin = 0, unit_end = 0; i < count; i++) {
     if (i == unit_end) unit_begin = std::exchange(unit_end, end_of_unit(i));
@@ -292,8 +346,11 @@ std::size_t ScriptRunner::show(const std::vector<output::SqlResult>& results, st
       listener_.on_result(result, statement.place);
     }
     if (!has_error(result)) continue;
-    fail_line(statement.place, !differs_in_sqlite3(result) && !statement.is_in_transaction);
     if (differs_in_sqlite3(result)) note_failure(statement.sql, statement.place);
+    // After an error that only some members may have, later statements have run, and must not run
+    // again. A request without a session in its response has only read.
+    if (is_atomic || (i + 1 < results.size() && !response.session.empty())) continue;
+    fail_line(statement.place, !differs_in_sqlite3(result) && !statement.is_in_transaction);
     if (statement.is_in_transaction) note_rollback(unit_begin, i, unit_end);
     return unit_end;
   }
@@ -359,9 +416,15 @@ Status ScriptRunner::check_plain(std::size_t index, std::size_t unit_end) {
   return are_off ? Status() : invalid("foreign keys would stay on. To switch them off, " + why);
 }
 
+void ScriptRunner::catch_up_or_stop() {
+  catch_up();
+  if (holds_units_ && !is_stopped_)
+    stop_held_units("these tables are still there at a command, or at the end of the input");
+}
+
 void ScriptRunner::catch_up() {
-  send_whole_units(Follows::kMore);
-  if (!has_awaited_statement_ || waits_for_end_ || !may_go_on(/*changes_data=*/true) ||
+  send_held_units(Mode::kAtomic);
+  if (!has_awaited_statement_ || holds_units_ || !may_go_on(/*changes_data=*/true) ||
       !needs_session() || !client_.why_no_sessions().empty()) {
     return;
   }
@@ -404,7 +467,7 @@ void ScriptRunner::run_in_transaction(const Statement& statement) {
     ScriptClient::Texts texts{"BEGIN"};
     texts.insert(texts.end(), pragmas_.begin(), pragmas_.end());
     texts.emplace_back("ROLLBACK");
-    const Status status = client_.run(texts, Follows::kMore).status();
+    const Status status = client_.run(texts, Mode::kOneByOne).status();
     pragmas_.clear();
     if (!status.ok()) stop_at(statement.place, status.text());
     return;
@@ -447,18 +510,13 @@ void ScriptRunner::run_in_transaction(const Statement& statement) {
   if (is_whole_error) fail_script(statement.place, Stop::kAtOnce);
 }
 
-void ScriptRunner::finish(bool shell_goes_on) {
-  send_whole_units(Follows::kMore);
-  if (std::exchange(waits_for_end_, false)) {
-    if (shell_goes_on && nesting_.is_open()) {
-      return stop_at(waiting_.front().place, kTooMuchTemporaryData);
-    }
-    send_whole_units(Follows::kNothing);
-  }
-  if (!shell_goes_on) return;
+void ScriptRunner::end_script() {
+  send_held_units(Mode::kAtomic);
+  if (holds_units_) catch_up_or_stop();
   forget_failure();
-  may_go_on(/*changes_data=*/false);
 }
+
+void ScriptRunner::run_rest() { send_held_units(Mode::kAtomicAndLast); }
 
 void ScriptRunner::end() {
   run_rest();
@@ -477,8 +535,8 @@ void ScriptRunner::resume() {
   waiting_.clear();
   pragmas_.clear();
   forget_failure();
-  whole_ = 0;
-  has_awaited_statement_ = skips_transaction_ = waits_for_end_ = false;
+  whole_ = tried_ = 0;
+  has_awaited_statement_ = skips_transaction_ = holds_units_ = false;
   is_stopped_ = false;  // the listener may have set it again
 }
 

@@ -6,6 +6,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -35,8 +36,8 @@ struct Place {
 //
 //   - Someone waits for results in the middle of a transaction: it goes on as one of the server's.
 //   - The session is large: several units share a request.
-//   - The session would be too large to keep: the rest of the script is one request, which an
-//     error undoes as a whole.
+//   - The session would be too large to keep: units are held, and go as one atomic request when the
+//     session fits again, or the shell ends.
 //
 // In a script, an error rolls back its transaction, whose other statements are skipped. For a
 // person, the transaction goes on. As in sqlite3, an error also skips the rest of its line.
@@ -65,12 +66,12 @@ class ScriptRunner {
   [[nodiscard]] bool owes_results() const { return whole_ > 0 || has_awaited_statement_; }
   // Runs such statements, if it can.
   void catch_up();
-  // Whether it cannot, because statements wait for the end of the script.
-  [[nodiscard]] bool waits_for_end() const { return waits_for_end_; }
+  // The same, but stops the script if it cannot, because its temporary tables are too large.
+  void catch_up_or_stop();
   // A script has ended, and the shell goes on with the person who began it.
-  void end_script() { finish(/*shell_goes_on=*/true); }
+  void end_script();
   // No statement follows. Runs all that can run.
-  void run_rest() { finish(/*shell_goes_on=*/false); }
+  void run_rest();
   // The shell ends.
   void end();
 
@@ -130,21 +131,29 @@ class ScriptRunner {
   // sqlite3, it stops.
   bool skips(std::string_view sql, const Place& place);
   [[nodiscard]] bool needs_session() const;
-  void send_whole_units(ScriptClient::Follows follows);
+  void send_whole_units();
   // These return how many statements of `waiting_` are done with.
-  std::size_t send(ScriptClient::Follows follows);
+  std::size_t send();
   std::size_t send_plainly();
-  std::size_t show(const std::vector<output::SqlResult>& results, std::size_t count);
+  std::size_t show(const output::SqlResponse& response, std::size_t count, bool is_atomic);
+  // Runs the held units. They stay held if they leave too large a session, unless they are the
+  // last.
+  void send_held_units(ScriptClient::Mode mode);
+  void stop_held_units(const std::string& why);
+  [[nodiscard]] ScriptClient::Texts first_texts(std::size_t count) const;
+  void drop_first(std::size_t count);
+  // Whether the statement drops a table that the script has created as a temporary one.
+  bool drops_temporary_table(std::string_view sql);
   // How many statements go into the next request. The node refuses a request as a whole, so a unit
   // that it may refuse goes alone.
   [[nodiscard]] std::size_t next_request_size() const;
+  [[nodiscard]] const Place& place_of_refusal(std::size_t count) const;
   void on_refused_request(const Status& why, std::size_t count);
   bool check_rebuild(std::string_view sql, const Place& place, const Peek& peek);
   // Notes a failure of the statement that SQLite would not have had.
   void note_failure(std::string_view sql, const Place& place);
   Status check_plain(std::size_t index, std::size_t unit_end);
   void run_in_transaction(const Statement& statement);
-  void finish(bool shell_goes_on);
   void stop_at(const Place& place, const std::string& why);
 
   ScriptClient client_;
@@ -158,7 +167,10 @@ class ScriptRunner {
   std::vector<std::string> pragmas_;  // of the server's transaction, whose rollback undoes none
   bool transaction_writes_ = false;   // so SQLite would have kept something of it after an error
   bool skips_transaction_ = false;    // it has failed
-  bool waits_for_end_ = false;
+  bool holds_units_ = false;          // the session would be too large after the first one
+  std::size_t tried_ = 0;             // how many held statements left too large a session
+  bool may_fit_again_ = false;        // one of the others drops a temporary table
+  std::set<std::string> temporary_names_;  // in lower case
   std::optional<Place> failure_;
   struct FailedLine {
     std::uint64_t group;

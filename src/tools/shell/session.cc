@@ -70,7 +70,7 @@ bool Session::run_part(std::string_view text, const Place& place, const ScriptRu
     run_statements(text, peek);
   }
   if (settings_.output_lines > 0 && !has_only_comments(text) && --settings_.output_lines == 0) {
-    script_.catch_up();
+    script_.catch_up_or_stop();
     flush_results();
     report(set_output(*this, ""));
   }
@@ -98,13 +98,7 @@ bool Session::run_command(std::string_view line) {
     return false;
   }
   if (command->run != read_statements) {
-    script_.catch_up();
-    if (script_.waits_for_end()) {
-      report(invalid(
-          "the script stops before the statement that makes its temporary tables too large to be "
-          "kept between two requests. Only statements and .read may follow that one"));
-      script_.stop();
-    }
+    script_.catch_up_or_stop();
     if (!script_.may_go_on(/*changes_data=*/false)) return true;
   }
   const Status status = command->run(*this, argument);
