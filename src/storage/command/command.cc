@@ -29,7 +29,6 @@ struct CommandField {
     kSteps = 21,
     kDiskBytes = 22,
     kMemoryBytes = 23,
-    kChargesRewrites = 24,
   };
 };
 
@@ -59,7 +58,6 @@ Bytes encode_command(Bytes batch, const Header& header, const std::optional<Stre
   if (budget.steps != 0) writer.add_uint64(CommandField::kSteps, budget.steps);
   if (budget.disk_bytes != 0) writer.add_uint64(CommandField::kDiskBytes, budget.disk_bytes);
   if (budget.memory_bytes != 0) writer.add_uint64(CommandField::kMemoryBytes, budget.memory_bytes);
-  if (budget.charges_rewrites) writer.add_bool(CommandField::kChargesRewrites, true);
   if (place) {
     writer.add_fixed64(CommandField::kEpoch, place->epoch);
     writer.add_fixed64(CommandField::kFirst, place->first);
@@ -185,10 +183,6 @@ std::optional<Command> decode_command(BytesView bytes) {
           break;
         case protozero::tag_and_type(CommandField::kMemoryBytes, protozero::pbf_wire_type::varint):
           command.header.budget.memory_bytes = reader.get_uint64();
-          break;
-        case protozero::tag_and_type(CommandField::kChargesRewrites,
-                                     protozero::pbf_wire_type::varint):
-          command.header.budget.charges_rewrites = reader.get_bool();
           break;
         case protozero::tag_and_type(CommandField::kRaise, protozero::pbf_wire_type::varint):
           if (!raise) raise.emplace();

@@ -34,7 +34,6 @@ sqlite::Budget Resources::budget_for(std::size_t batch_bytes) const {
     // The rest is for the log, and for what the count leaves out.
     budget.disk_bytes =
         std::max(free_bytes / 10 * 9, kDiskBytesMin + kDiskBytesPerRequestByte * batch_bytes);
-    budget.charges_rewrites = is_short_of_space();
   }
   if (memory_bytes != 0) {
     // Requests and results have half of the memory, and a value may exist twice while it grows.

@@ -14,8 +14,6 @@ struct Budget {
   std::uint64_t disk_bytes = 0;
   // For the values that a statement holds at one time, and for preparing it.
   std::uint64_t memory_bytes = 0;
-  // The disk has no space for the whole database in the WAL, so rows that replace others count too.
-  bool charges_rewrites = false;
 
   // SQLite's own limit for a value or a row.
   static constexpr std::uint64_t kValueBytesMax = 1'000'000'000;

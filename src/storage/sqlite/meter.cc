@@ -73,7 +73,7 @@ void Meter::start(const Budget& budget) {
   counters_.disk_bytes = 0;
   counters_.database_bytes = 0;
   counters_.memory_bytes_max = budget.memory_bytes == 0 ? 0 : limit_of(budget.memory_bytes);
-  counters_.charges_rewrites = budget.charges_rewrites ? 1 : 0;
+  counters_.charges_rewrites = 0;
   limit_compiling(budget.memory_bytes);
   other_ = {counters_, result_bytes_left_};
 }

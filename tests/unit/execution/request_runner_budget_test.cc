@@ -291,12 +291,11 @@ TEST_P(BudgetTest, SpaceThatIsGivenBackDoesNotCount) {
             "");
 }
 
-TEST_P(BudgetTest, RewrittenRowsCountIfSpaceIsShort) {
+TEST_P(BudgetTest, RewrittenRowsDoNotCount) {
   prepare({"INSERT INTO t SELECT zeroblob(9000) FROM n LIMIT 500"});
   const std::string some = "UPDATE t SET a = randomblob(9000) WHERE rowid < 80";
-  EXPECT_THAT(errors({{.sql = {some, some}, .transaction = true}},
-                     {.disk_bytes = 1'000'000, .charges_rewrites = true}),
-              ElementsAre("", kOutOfDisk));
+  EXPECT_THAT(errors({{.sql = {some, some}, .transaction = true}}, {.disk_bytes = 1'000'000}),
+              ElementsAre("", ""));
   EXPECT_THAT(errors({{.sql = {some, some}}}, {.disk_bytes = 1'000'000}), ElementsAre("", ""));
 }
 

@@ -25,7 +25,8 @@ struct RqliteMeter {
   int64_t disk_bytes_max;
   int64_t disk_bytes;      // in all b-trees and sorters
   int64_t database_bytes;  // the part of these in the main and the temporary database
-  int charges_rewrites;    // a row that replaces another one still takes space in the WAL
+  int charges_rewrites;    // a row that replaces another one still takes space in a savepoint's
+                           // journal
 
   int64_t memory_bytes_max;  // 0: no limit
 
