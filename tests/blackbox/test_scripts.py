@@ -309,6 +309,22 @@ def test_script_goes_on_once_its_large_temporary_table_is_dropped(node, shell, l
     assert done.returncode == 0 and children(node) == before - 2
 
 
+def test_statement_that_is_held_back_starts_from_the_same_session(node, shell):
+    node.client.must(LARGE)
+    shell.run(lines(["CREATE TEMP TABLE k(p)", "INSERT INTO parent VALUES(77)",
+                     "INSERT INTO k SELECT (SELECT last_insert_rowid()) FROM child",
+                     "INSERT INTO child SELECT DISTINCT p FROM k", "DROP TABLE k"]))
+    assert node.client.value("SELECT max(p) FROM child") == 77
+
+
+@pytest.mark.parametrize("failure", [".nothing", ".read nothing.sql"])
+def test_statements_before_a_failed_command_have_run_or_are_named(node, shell, failure):
+    done = shell.run(lines(["CREATE TEMP TABLE k AS SELECT randomblob(12000)", ADD_CHILD, failure]), "--bail")
+    assert done.returncode == 1 and children(node) == 3
+    done = shell.run(lines(["CREATE TEMP TABLE k AS SELECT randomblob(2000000)", ADD_CHILD, failure]), "--bail")
+    assert b"line 1: nothing from this statement on is stored" in done.stderr and children(node) == 3
+
+
 def test_file_that_leaves_a_person_with_a_large_temporary_table_changes_nothing(node, tmp_path):
     node.client.must(LARGE)
     before = children(node)

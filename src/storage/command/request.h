@@ -37,7 +37,7 @@ struct RequestFlags {
   bool bails = false;  // with `script`: every error ends the request
   // With `script`: the request is undone if it leaves more temporary data than a session can hold.
   // Without this flag, the session is lost then. Unless the request is all or nothing, the first
-  // commit of too much data fails already, and ends it.
+  // commit of too much data is its end.
   bool keeps_session = false;
   // With `script`: every error ends the request and undoes all of it, also what it has committed.
   bool is_all_or_nothing = false;

@@ -147,6 +147,10 @@ Status RequestRunner::end_request(BytesView request, const Writer::Mark& mark,
     if (result.error.empty()) result.error = kUndone;
   } else if (flags.keeps_session && result.session == command::kLostSession) {
     fail_request(result, kSessionTooLarge);
+  } else if (flags.keeps_session && !result.statements.empty() &&
+             result.statements.back().codes == sqlite::kCommitRefusedError) {
+    // Its rollback has restored neither counters nor settings, and the client will try again.
+    fail_request(result, result.statements.back().error);
   } else {
     return writer_.end_request();
   }

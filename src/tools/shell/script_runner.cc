@@ -26,6 +26,8 @@ constexpr std::size_t kSharingStatementsMax = 2000;
 constexpr std::size_t kSharingBytesMax = 4 << 20;
 
 constexpr const char* kRolledBack = "the transaction was rolled back";
+constexpr const char* kAllOrNone =
+    "the statements from here on were sent together, and either all or none of them are stored";
 constexpr const char* kReliedOn = "later statements may rely on what has failed";
 
 // Whether the error is about an extension, which the program sqlite3 may have.
@@ -139,20 +141,13 @@ void ScriptRunner::add(std::string sql, const Place& place, const Peek& peek) {
   } else if (!has_awaited_statement_ && !statement.is_frame()) {
     has_awaited_statement_ = place.is_typed || may_return_rows(statement.sql);
   }
-  may_fit_again_ = drops_temporary_table(statement.sql) || may_fit_again_;
+  drops_table_ = drops_table_ || table_dropped_by(statement.sql);
   waiting_.push_back(std::move(statement));
   if (client_.session_bytes() <= kSmallSessionBytes || whole_ >= kSharingStatementsMax ||
       whole_bytes_ >= kSharingBytesMax) {
     send_whole_units();
   }
-  if (!nesting_.is_open() && std::exchange(may_fit_again_, false)) send_held_units(Mode::kAtomic);
-}
-
-bool ScriptRunner::drops_temporary_table(std::string_view sql) {
-  if (const std::optional<std::string> made = sql::temporary_object_of(sql))
-    temporary_names_.insert(to_lower(*made));
-  const std::optional<std::string> dropped = table_dropped_by(sql);
-  return dropped && temporary_names_.erase(to_lower(*dropped)) > 0;
+  if (!nesting_.is_open() && std::exchange(drops_table_, false) && holds_units_) try_held_units();
 }
 
 std::size_t ScriptRunner::end_of_unit(std::size_t index) const {
@@ -259,7 +254,7 @@ void ScriptRunner::on_refused_request(const Status& why, std::size_t count) {
 }
 
 std::size_t ScriptRunner::send() {
-  std::size_t count = next_request_size();
+  const std::size_t count = next_request_size();
   const ScriptClient::Response response = client_.run(first_texts(count), Mode::kOneByOne);
   if (!client_.why_no_sessions().empty() && !client_.has_state()) return 0;
   if (!response.ok()) {
@@ -274,18 +269,14 @@ std::size_t ScriptRunner::send() {
   }
   if (was_too_large) {
     holds_units_ = true;
+    tried_ = 0;
+    tries_ = 0;
     return 0;
   }
   if (results.size() > count ||
       (results.size() < count && std::ranges::none_of(results, has_error))) {
     listener_.on_error(unexpected_length(results.size()), waiting_.front().place);
     return count;
-  }
-  if (results.back().code == sqlite::kCommitRefusedError.extended &&
-      !waiting_[results.size() - 1].place.is_typed) {
-    // That unit has changed nothing.
-    holds_units_ = true;
-    for (count = results.size() - 1; count > 0 && !waiting_[count - 1].ends_unit;) count--;
   }
   return show(*response, count, /*is_atomic=*/false);
 }
@@ -298,38 +289,52 @@ void ScriptRunner::send_held_units(Mode mode) {
   for (std::size_t i = 0; i < whole_; i++) {
     if (sqlite::first_keyword(waiting_[i].sql) != sqlite::Keyword::kVacuumInto) continue;
     if (!is_last) return;
-    if (i + 1 < whole_) return stop_held_units("VACUUM INTO is not the last of them");
+    if (has_change(i + 1, whole_))
+      return stop_at(waiting_[i].place, "no change may follow this VACUUM INTO");
   }
   const ScriptClient::Response response = client_.run(first_texts(whole_), mode);
   if (!response.ok()) {
-    const Code code = response.error().code();
+    // Only a statement that the server always refuses proves that nothing has run.
+    const auto is_refused = [](const Statement& each) {
+      return sqlite::forbidden(each.sql).has_value();
+    };
+    holds_units_ = std::any_of(waiting_.begin(),
+                               waiting_.begin() + static_cast<std::ptrdiff_t>(whole_), is_refused);
+    const bool may_be_stored = !holds_units_;
     listener_.on_error(response.error(), place_of_refusal(whole_));
-    const bool may_have_run = code == Code::kUnknown || code == Code::kUnavailable;
-    return may_have_run ? stop_at(waiting_.front().place, kReliedOn)
-                        : stop_held_units("the request has failed");
+    return may_be_stored ? stop_at(waiting_.front().place, kAllOrNone) : stop();
   }
   const std::vector<output::SqlResult>& results = response->results;
-  if (response->is_undone && results.empty()) {
+  if (response->is_undone) {
     tried_ = whole_;
-  } else if (response->is_undone && results.size() <= whole_) {
-    listener_.on_result(results.back(), waiting_[results.size() - 1].place);
-    stop_held_units("one of them has failed");
-  } else if (results.size() != whole_) {
-    listener_.on_error(unexpected_length(results.size()), waiting_.front().place);
-    stop();
-  } else {
-    holds_units_ = false;
-    tried_ = 0;
-    drop_first(show(*response, whole_, /*is_atomic=*/true));
+    tries_++;
+    if (results.empty() && !is_last) return;
+    if (results.empty() || results.size() > whole_) {
+      listener_.on_error(invalid(response->error), waiting_.front().place);
+    } else {
+      listener_.on_result(results.back(), waiting_[results.size() - 1].place);
+    }
+    return stop();
   }
+  holds_units_ = false;
+  if (results.size() == whole_) return drop_first(show(*response, whole_, /*is_atomic=*/true));
+  listener_.on_error(unexpected_length(results.size()), waiting_.front().place);
+  stop_at(waiting_.front().place, kAllOrNone);
 }
 
-void ScriptRunner::stop_held_units(const std::string& why) {
-  stop_at(
-      waiting_.front().place,
-      fmt::format("nothing from this statement on is stored. The temporary tables are too large to "
-                  "be kept between two requests, so these statements have to run as one, but {}",
-                  why));
+void ScriptRunner::try_held_units() {
+  constexpr int kFreeTries = 4;
+  send_whole_units();
+  if (tries_ < kFreeTries || whole_ >= 2 * tried_) send_held_units(Mode::kAtomic);
+}
+
+void ScriptRunner::stop() {
+  is_stopped_ = true;
+  if (!std::exchange(holds_units_, false)) return;
+  listener_.on_error(
+      invalid("nothing from this statement on is stored: the temporary tables are too large to be "
+              "kept between two requests, so these statements can only run together"),
+      waiting_.front().place);
 }
 
 std::size_t ScriptRunner::show(const output::SqlResponse& response, std::size_t count,
@@ -417,13 +422,13 @@ Status ScriptRunner::check_plain(std::size_t index, std::size_t unit_end) {
 }
 
 void ScriptRunner::catch_up_or_stop() {
+  send_held_units(Mode::kAtomic);
+  if (holds_units_) stop();
   catch_up();
-  if (holds_units_ && !is_stopped_)
-    stop_held_units("these tables are still there at a command, or at the end of the input");
 }
 
 void ScriptRunner::catch_up() {
-  send_held_units(Mode::kAtomic);
+  try_held_units();
   if (!has_awaited_statement_ || holds_units_ || !may_go_on(/*changes_data=*/true) ||
       !needs_session() || !client_.why_no_sessions().empty()) {
     return;
@@ -512,7 +517,7 @@ void ScriptRunner::run_in_transaction(const Statement& statement) {
 
 void ScriptRunner::end_script() {
   send_held_units(Mode::kAtomic);
-  if (holds_units_) catch_up_or_stop();
+  if (holds_units_) stop();
   forget_failure();
 }
 
@@ -535,7 +540,7 @@ void ScriptRunner::resume() {
   waiting_.clear();
   pragmas_.clear();
   forget_failure();
-  whole_ = tried_ = 0;
+  whole_ = 0;
   has_awaited_statement_ = skips_transaction_ = holds_units_ = false;
   is_stopped_ = false;  // the listener may have set it again
 }

@@ -6,7 +6,6 @@
 #include <functional>
 #include <memory>
 #include <optional>
-#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -86,7 +85,7 @@ class ScriptRunner {
   [[nodiscard]] bool has_unseen_failure() const { return failure_.has_value(); }
 
   // From stop() to resume(), nothing runs. resume() rolls back what is unfinished.
-  void stop() { is_stopped_ = true; }
+  void stop();
   [[nodiscard]] bool is_stopped() const { return is_stopped_; }
   void resume();
 
@@ -139,11 +138,10 @@ class ScriptRunner {
   // Runs the held units. They stay held if they leave too large a session, unless they are the
   // last.
   void send_held_units(ScriptClient::Mode mode);
-  void stop_held_units(const std::string& why);
+  // The same with kAtomic, but so seldom that the work of all attempts stays linear.
+  void try_held_units();
   [[nodiscard]] ScriptClient::Texts first_texts(std::size_t count) const;
   void drop_first(std::size_t count);
-  // Whether the statement drops a table that the script has created as a temporary one.
-  bool drops_temporary_table(std::string_view sql);
   // How many statements go into the next request. The node refuses a request as a whole, so a unit
   // that it may refuse goes alone.
   [[nodiscard]] std::size_t next_request_size() const;
@@ -169,8 +167,8 @@ class ScriptRunner {
   bool skips_transaction_ = false;    // it has failed
   bool holds_units_ = false;          // the session would be too large after the first one
   std::size_t tried_ = 0;             // how many held statements left too large a session
-  bool may_fit_again_ = false;        // one of the others drops a temporary table
-  std::set<std::string> temporary_names_;  // in lower case
+  int tries_ = 0;
+  bool drops_table_ = false;  // the last unit, so the session may fit again
   std::optional<Place> failure_;
   struct FailedLine {
     std::uint64_t group;

@@ -82,6 +82,7 @@ bool Session::run_part(std::string_view text, const Place& place, const ScriptRu
 bool Session::run_command(std::string_view line) {
   const Command* const command = find_command(line);
   if (command == nullptr) {
+    script_.catch_up();  // what waits came before the failure
     report(unknown_command(line));
     if (is_data_command_of_sqlite3(line)) fail_script();
     return true;
@@ -91,7 +92,7 @@ bool Session::run_command(std::string_view line) {
   if (command->run == nullptr) {
     // As in sqlite3, a file reports a failure with `.exit 1`.
     if (files_open_ > 0 && to_number(trimmed(argument)).value_or(0) != 0) {
-      script_.catch_up();
+      script_.catch_up_or_stop();
       report(invalid("the script stops here: " + std::string(line)));
       script_.stop();
     }
@@ -102,6 +103,7 @@ bool Session::run_command(std::string_view line) {
     if (!script_.may_go_on(/*changes_data=*/false)) return true;
   }
   const Status status = command->run(*this, argument);
+  if (!status.ok()) script_.catch_up();
   report(status);
   if (!status.ok() && command->is_relied_on) fail_script();
   return true;
