@@ -69,6 +69,22 @@ def test_write_that_would_fill_the_disk_fails_and_queue_goes_on(start_node, smal
     assert node.client.rows("SELECT v FROM t") == [[1]]
 
 
+@pytest.mark.parametrize("statements", [
+    [f"UPDATE t SET v = 1 WHERE rowid = {2 * i}" for i in range(1, 4000)],
+    ["INSERT INTO t(rowid) VALUES" + ", ".join(f"({2 * i + 1})" for i in range(4000))],
+], ids=["by key", "values"])
+def test_small_changes_to_more_pages_than_fit_are_refused(start_node, small_disk, statements):
+    node = start_node(directory=small_disk / "node")
+    node.client.must("CREATE TABLE t(v, b)",
+                     f"INSERT INTO t(rowid, v, b) {NUMBERS} SELECT 2 * i, 0, zeroblob(3000) FROM n LIMIT 4000")
+    assert node.client.send("POST", "/snapshot").status == 200
+    node.stop()
+    node.start()
+    (small_disk / "other").write_bytes(bytes(shutil.disk_usage(small_disk).free - (12 << 20)))
+    assert "disk is full" in node.client.execute(statements).text
+    node.client.must("INSERT INTO t(v) VALUES(1)")
+
+
 def test_request_with_many_commits_does_not_fill_the_disk(start_node, small_disk):
     node = start_node(directory=small_disk / "node")
     node.client.must(TABLE)

@@ -18,6 +18,7 @@ Result<std::optional<std::uint64_t>> DryRun::count_in_time(BytesView request,
                   "db_timeout needs statements that run in a transaction, each on its own");
   }
   std::optional<std::uint64_t> count;
+  runner_.stay_in_group(true);
   const Status status =
       run(request, header, expired, at_most, Mode::kInTransaction, [&](const Run& done) {
         if (!done.timed_out) return done.trouble;
@@ -54,24 +55,36 @@ bool DryRun::has_loop(BytesView request, const command::Header& header, Loops lo
 Status DryRun::check_fit(BytesView request, const command::Header& header,
                          const std::function<bool()>& cancelled) {
   writer_.set_up_for(header);
-  const Mode mode = runner_.is_groupable(request) ? Mode::kInTransaction : Mode::kAlone;
-  return run(request, header, cancelled, Nanos::max(), mode,
-             [this](const Run& done) { return done.timed_out ? Status() : fit_of(done); });
+  runner_.stay_in_group(false);
+  // As on the members: in a group if possible, and otherwise once more, alone.
+  bool must_run_alone = !runner_.is_groupable(request);
+  const auto fit_in = [&](Mode mode) {
+    return run(request, header, cancelled, Nanos::max(), mode, [&](const Run& done) {
+      must_run_alone = done.must_run_alone;
+      return done.timed_out ? Status() : fit_of(done);
+    });
+  };
+  const Status in_group = must_run_alone ? Status() : fit_in(Mode::kInTransaction);
+  if (!must_run_alone || (!in_group.ok() && in_group.code() != Code::kTooLarge)) return in_group;
+  // A statement that has exceeded its budget does not run again.
+  const Status alone = fit_in(Mode::kAlone);
+  return alone.ok() ? in_group : alone;
 }
 
 Status DryRun::fit_of(const Run& run) {
   sqlite::Connection& connection = writer_.connection();
   const sqlite::Meter& meter = connection.meter();
-  if (meter.exceeded() != sqlite::Meter::Limit::kNone) {
-    const bool is_disk = meter.exceeded() == sqlite::Meter::Limit::kDisk;
-    return {is_disk ? Code::kDiskFull : Code::kTooLarge, meter.excess().text};
-  }
+  // The disk comes first, because the members store a part of a request that exceeds another limit.
+  if (meter.exceeded() == sqlite::Meter::Limit::kDisk)
+    return {Code::kDiskFull, meter.excess().text};
+  RETURN_IF_ERROR(run.trouble);
+  if (!connection.is_autocommit())
+    RETURN_IF_ERROR(sqlite::status_of(connection.write_out(), "apply"));
+  if (!meter.excess().ok()) return {Code::kTooLarge, meter.excess().text};
   const auto& results = run.result.statements;
   const auto too_big =
       std::ranges::find(results, sqlite::kTooBigError, &command::StatementResult::codes);
-  if (too_big != results.end()) return {Code::kTooLarge, too_big->error};
-  if (!run.trouble.ok() || connection.is_autocommit()) return run.trouble;
-  return sqlite::status_of(connection.write_out(), "apply");
+  return too_big == results.end() ? Status() : Status(Code::kTooLarge, too_big->error);
 }
 
 Status DryRun::run(BytesView request, const command::Header& header,
@@ -92,8 +105,10 @@ Status DryRun::run(BytesView request, const command::Header& header,
     writer_.running().begin(0, 1, request);
     if (mode == Mode::kAlone) {
       run.trouble = runner_.run_alone(request, run.result);
-    } else if (runner_.run_in_group(request, run.result) == RequestRunner::Outcome::kTrouble) {
-      run.trouble = runner_.trouble();
+    } else {
+      const RequestRunner::Outcome outcome = runner_.run_in_group(request, run.result);
+      if (outcome == RequestRunner::Outcome::kTrouble) run.trouble = runner_.trouble();
+      run.must_run_alone = outcome == RequestRunner::Outcome::kUngroup;
     }
     writer_.running().end();
     runner_.watch(nullptr);

@@ -31,8 +31,8 @@ class DryRun {
                                                      const std::function<bool()>& expired,
                                                      Nanos at_most = Nanos::max());
 
-  // Whether a statement of the request has a loop, as SQLite compiles it with its triggers, or does
-  // not compile yet. All other statements change as many rows as they name.
+  // Whether a statement of the request has a loop or a trigger, as SQLite compiles it, or does not
+  // compile yet. All other statements change one row at most.
   enum class Loops { kOfWrites, kAll };
   bool has_loop(BytesView request, const command::Header& header, Loops loops);
   // Returns kDiskFull if the disk has no space for the request's changes, and kTooLarge if it
@@ -46,6 +46,7 @@ class DryRun {
     command::RequestResult result;
     Status trouble;  // an error of this node
     bool timed_out = false;
+    bool must_run_alone = false;
   };
   enum class Mode : std::uint8_t { kInTransaction, kAlone };
 

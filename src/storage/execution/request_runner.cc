@@ -332,9 +332,10 @@ RequestRunner::Outcome RequestRunner::run_statements(RequestReader& reader, bool
     if (in_group) {
       if (must_ungroup(runner)) return Outcome::kUngroup;
       // Alone, the failed statement would have changed nothing.
-      if (!expired_ && !atomic && runner.take_half_done()) return Outcome::kUngroup;
+      if (!stays_in_group_ && !atomic && runner.take_half_done()) return Outcome::kUngroup;
       // Alone, its commit would have failed here.
-      if (!expired_ && !atomic && connection.has_deferred_violations() && writer_.foreign_keys()) {
+      if (!stays_in_group_ && !atomic && connection.has_deferred_violations() &&
+          writer_.foreign_keys()) {
         return Outcome::kUngroup;
       }
     } else if (flags.script && has_failed &&
@@ -410,7 +411,7 @@ void RequestRunner::leave_out(const RequestReader& reader, command::StatementRes
 bool RequestRunner::must_ungroup(StatementRunner& runner) {
   // OR ROLLBACK and RAISE(ROLLBACK) end the transaction. A temporary table changes the session, and
   // new statistics change other requests' plans. A virtual table can see where transactions end.
-  if (expired_) return writer_.connection().is_autocommit();
+  if (stays_in_group_) return writer_.connection().is_autocommit();
   const sqlite::Connection& connection = writer_.connection();
   return connection.is_autocommit() || connection.session_changed() ||
          connection.schema_changed() || runner.take_virtual_table_written();

@@ -54,8 +54,7 @@ class RequestRunner {
   Outcome run_in_group(BytesView request, command::RequestResult& result);
 
   // Calls `expired` before and while statements run; true stops them with kTrouble. Null ends the
-  // watch. A watched request is only a dry run: in a group it continues as long as the transaction
-  // is open, even if it could not share one.
+  // watch. A watched request is only a dry run.
   void watch(const std::function<bool()>& expired, Nanos at_most = Nanos::max()) {
     expired_ = expired;
     if (expired) {
@@ -64,6 +63,10 @@ class RequestRunner {
       writer_.connection().end_watch();
     }
   }
+
+  // For a dry run that only takes the time: in a group, a request continues as long as the
+  // transaction is open, even if it could not share one.
+  void stay_in_group(bool stays) { stays_in_group_ = stays; }
 
   // The reason of the last kTrouble.
   [[nodiscard]] const Status& trouble() const { return trouble_; }
@@ -107,6 +110,7 @@ class RequestRunner {
 
   Writer& writer_;
   std::function<bool()> expired_;
+  bool stays_in_group_ = false;
   Status trouble_;
   StoredStatements stored_;  // of the request that runs alone
   std::optional<Excess> excess_;

@@ -18,14 +18,25 @@ bool has_no_budget(const command::Header& header, const Resources& resources) {
   return header.level < command::kFourthLevel && resources.write_timeout > Nanos(0);
 }
 
-Status check_request(Machine& machine, const command::Header& header, bool enforces_budget,
+// Whether the request fits if each of its statements changes only one row, of any size.
+bool has_few_statements(BytesView request, const command::Header& header,
+                        const Resources& resources) {
+  // The budget bounds a single row.
+  const std::uint64_t few =
+      std::max<std::uint64_t>(1, resources.free_bytes / 2 / header.budget.value_bytes());
+  return command::RequestReader(request).count_up_to(few + 1) <= few;
+}
+
+Status check_request(Machine& machine, const command::Header& header, const Resources& resources,
                      BytesView request, const std::function<Status()>& ended) {
+  const bool enforces_budget = has_no_budget(header, resources);
   using Loops = execution::DryRun::Loops;
   if (machine.has_applied(request)) return {};
   const Result<execution::Writer*> writer = machine.writer().for_dry_runs();
   if (!writer.ok()) return writer.error();
   execution::DryRun dry_run(**writer);
-  if (!dry_run.has_loop(request, header, enforces_budget ? Loops::kAll : Loops::kOfWrites)) {
+  if ((!resources.is_short_of_space() || has_few_statements(request, header, resources)) &&
+      !dry_run.has_loop(request, header, enforces_budget ? Loops::kAll : Loops::kOfWrites)) {
     return {};
   }
   Status fit = dry_run.check_fit(request, header, [&] { return !ended().ok(); });
@@ -51,11 +62,10 @@ Status DryRunCheck::run(Machine& machine, const command::Header& header, const R
     return each.place == place && each.refusals.size() == requests.size();
   });
   Refusals refusals = before == checked_.end() ? Refusals() : before->refusals;
-  const bool enforces_budget = has_no_budget(header, resources);
   command::Header bounded = header;
-  if (enforces_budget) bounded.budget = resources.budget_for(batch.size());
+  if (has_no_budget(header, resources)) bounded.budget = resources.budget_for(batch.size());
   while (refusals.size() < requests.size()) {
-    Status fit = check_request(machine, bounded, enforces_budget, requests[refusals.size()], ended);
+    Status fit = check_request(machine, bounded, resources, requests[refusals.size()], ended);
     if (fit.code() == Code::kDiskFull && place && !resources.is_disk_full()) {
       refusals.emplace_back("disk is full: the request needs more space than is free");
     } else if (fit.ok() || fit.code() == Code::kTooLarge) {

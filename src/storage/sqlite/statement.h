@@ -47,7 +47,7 @@ class Statement {
   // Whether it can be interrupted soon at any time: no single step of it takes longer the more rows
   // there are. False if it must be prepared again first.
   [[nodiscard]] bool has_short_steps() const;
-  // Whether it, or a trigger or foreign key action of it, goes through rows.
+  // Whether it goes through rows, or has a trigger or a foreign key action.
   [[nodiscard]] bool has_loop() const;
   // Of its program, with those of its triggers. It may differ between members.
   [[nodiscard]] std::size_t memory_bytes() const;

@@ -155,6 +155,19 @@ TEST_F(GroupApplyCommitsTest, DryRunFindsWhatDoesNotFitAndLeavesNothing) {
   EXPECT_FALSE(machine_.writer().foreign_keys());
 }
 
+TEST_F(GroupApplyCommitsTest, DryRunGoesOnWhereverTheMembersDo) {
+  ASSERT_TRUE(machine_.apply({{{"CREATE VIRTUAL TABLE words USING fts5(w)"}}}).ok());
+  files_.set_capacity(files_.used_bytes() + kDatabaseBytes / 10);
+  for (const char* first :
+       {"INSERT OR ROLLBACK INTO t(id) VALUES(1)", "INSERT INTO words VALUES('one')",
+        "INSERT INTO t(b) VALUES(zeroblob(2000000000))"}) {
+    const TestRequest request{
+        .sql = {first, kSparseUpdate, "INSERT INTO t(b) VALUES(zeroblob(500000))"},
+        .budget = kBudget};
+    EXPECT_EQ(dry_run(request).code(), Code::kDiskFull) << first;
+  }
+}
+
 // Recovery replays the WAL of an unfinished snapshot by its checksums.
 TEST_F(GroupApplyCommitsTest, CompactedWalSurvivesACrashDuringItsSnapshot) {
   for (const std::uint64_t seed : seeds(12)) {

@@ -82,7 +82,7 @@ TEST_F(DryRunCheckTest, LeaderEnforcesTheLimitOfAValueBelowLevel4) {
 }
 
 TEST_F(DryRunCheckTest, StatementsWithoutLoopsDoNotRunTwice) {
-  EXPECT_EQ(check({"INSERT INTO t(n) VALUES(1), (2)", "UPDATE t SET n = 1 WHERE id = 7",
+  EXPECT_EQ(check({"INSERT INTO t(n) VALUES(1)", "UPDATE t SET n = 1 WHERE id = 7",
                    "INSERT INTO t(id) VALUES(7) ON CONFLICT DO UPDATE SET n = n + 1"}),
             "ok ok ok ");
   EXPECT_EQ(asked_, 0);

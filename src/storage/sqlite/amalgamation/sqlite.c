@@ -214,6 +214,7 @@ static int has_loop(const Op *steps, int count) {
       case OP_RowSetRead:
       case OP_SorterNext:
       case OP_VNext:
+      case OP_Yield:
       // These have their loop inside.
       case OP_Clear:
       case OP_Destroy:
@@ -225,12 +226,10 @@ static int has_loop(const Op *steps, int count) {
   return 0;
 }
 
-// Whether the statement, or a trigger or foreign key action of it, goes through rows.
+// Whether the statement goes through rows, or has a trigger or a foreign key action.
 int rqlite_has_loop(sqlite3_stmt *statement) {
   const Vdbe *program = (const Vdbe *)statement;
-  for (const SubProgram *each = program->pProgram; each != 0; each = each->pNext) {
-    if (has_loop(each->aOp, each->nOp)) return 1;
-  }
+  if (program->pProgram != 0) return 1;
   // The first instruction jumps to a prologue at the end, which looks up the counters of AUTOINCREMENT.
   const int prologue = program->aOp[0].p2;
   return has_loop(program->aOp, prologue > 1 ? prologue : program->nOp);
