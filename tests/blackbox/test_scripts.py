@@ -339,6 +339,47 @@ def test_file_that_leaves_a_person_with_a_large_temporary_table_changes_nothing(
     assert children(node) == before
 
 
+def paste(node, home, typed, pasted, expected):
+    terminal = Terminal("-p", node.port, home=home, TMPDIR=str(home))
+    terminal.wait_for("> ")
+    terminal.type(typed + "\r")
+    terminal.wait_for("\n")
+    terminal.wait_for("> ")
+    terminal.paste(lines(pasted))
+    terminal.wait_for(expected)
+    terminal.wait_for("> ")
+    terminal.type(".quit\r")
+    return terminal.end()
+
+
+def test_script_that_ends_a_typed_transaction_keeps_its_large_temporary_table(node, tmp_path):
+    node.client.must(LARGE)
+    before = children(node)
+    paste(node, tmp_path, "BEGIN;", [THROUGH_COPY[0], "COMMIT", *THROUGH_COPY[1:], "DROP TABLE k", "SELECT 6 * 7"], "| 42")
+    assert children(node) == before
+
+
+def test_bail_stops_pasted_statements_that_share_a_request(node, tmp_path):
+    paste(node, tmp_path, ".bail on", ["CREATE TEMP TABLE k AS SELECT randomblob(12000)", "DROP INDEX nil",
+                                       "DELETE FROM child", ".tables"], "no such index")
+    assert children(node) == 2
+
+
+def test_tables_of_a_stopped_script_are_saved_when_the_person_leaves(node, tmp_path):
+    paste(node, tmp_path, ".headers on", [THROUGH_COPY[0], "DELETE FROM child", "ATTACH 'x' AS x", THROUGH_COPY[3]], "stops here")
+    [saved] = tmp_path.glob("rqlite-tables-*.sql")
+    assert "VALUES(1,1),(2,2)" in saved.read_text()
+
+
+@pytest.mark.parametrize("parks_children", [False, True])
+def test_rebuild_is_checked_after_the_statements_that_are_held_back(node, shell, parks_children):
+    node.client.must(LARGE)
+    before = children(node)
+    park = ["DELETE FROM child"] if parks_children else []
+    done = shell.run(lines([THROUGH_COPY[0], *park, *REBUILD[2:6], *([THROUGH_COPY[3]] if park else [])]))
+    assert done.returncode == (0 if parks_children else 1) and children(node) == before
+
+
 def test_readers_never_bring_an_undone_script_back(node):
     def read():
         client = node.new_client()

@@ -107,9 +107,17 @@ Result<std::vector<std::string>> ScriptClient::ask(const Texts& queries, const T
     if (why_no_sessions_.empty()) {
       Texts texts = before;
       texts.insert(texts.end(), queries.begin(), queries.end());
-      if (!before.empty()) texts.emplace_back("ROLLBACK");
+      // An error is the only way to undo an atomic request.
+      if (!before.empty()) texts.emplace_back("SELECT RAISE(IGNORE)");
       // The next request goes on from the session so far.
-      Response response = results_in(send_with_session("db/script?session=&last=", texts));
+      Response response =
+          before.empty()
+              ? results_in(send_with_session("db/script?session=&last=", texts))
+              : parse_results(send_with_session("db/script?session=&last=&atomic=", texts));
+      if (response.ok() && !before.empty()) {
+        if (!response->is_undone) return Status(Code::kFailed, response->error);
+        if (response->results.size() == texts.size()) response->results.pop_back();
+      }
       if (why_no_sessions_.empty() || !before.empty()) return response;
     }
     if (!before.empty()) return Status(Code::kFailed, why_no_sessions_);

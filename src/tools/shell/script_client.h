@@ -40,8 +40,8 @@ class ScriptClient {
   Response run(const Texts& statements, Mode mode);
 
   // Runs queries of the shell's own, with the session or transaction if there is one, and returns
-  // the first value of all their rows. `before`, if not empty, is the beginning of a transaction,
-  // which runs first and is rolled back; if it fails, there are no values.
+  // the first value of all their rows. `before`, if not empty, runs first and is undone; if it
+  // fails, there are no values.
   Result<std::vector<std::string>> ask(const Texts& queries, const Texts& before = {});
 
   // A transaction on the server. `statement` may be empty. Only roll_back() ends a transaction for

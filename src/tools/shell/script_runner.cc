@@ -26,8 +26,6 @@ constexpr std::size_t kSharingStatementsMax = 2000;
 constexpr std::size_t kSharingBytesMax = 4 << 20;
 
 constexpr const char* kRolledBack = "the transaction was rolled back";
-constexpr const char* kAllOrNone =
-    "the statements from here on were sent together, and either all or none of them are stored";
 constexpr const char* kReliedOn = "later statements may rely on what has failed";
 
 // Whether the error is about an extension, which the program sqlite3 may have.
@@ -94,12 +92,12 @@ bool ScriptRunner::check_rebuild(std::string_view sql, const Place& place, const
   if (!table || skips_transaction_ || !renames_table_to(peek(), *table)) return true;
   send_whole_units();
   if (is_stopped_) return false;
-  // Of the transaction so far. What waits before it can run only once.
+  // The held units and the transaction so far. No undo would remove a copy.
   ScriptClient::Texts before;
   std::optional<bool> foreign_keys;
   for (std::size_t i = 0; i < waiting_.size(); i++) {
     const Statement& each = waiting_[i];
-    if (i >= whole_ && !holds_units_) before.push_back(each.sql);
+    if (sqlite::first_keyword(each.sql) != sqlite::Keyword::kVacuumInto) before.push_back(each.sql);
     const std::optional<bool> set = sqlite::foreign_keys_set_by(each.sql);
     if (set && !each.is_in_transaction) foreign_keys = set;
   }
@@ -126,6 +124,11 @@ bool ScriptRunner::may_go_on(bool changes_data) {
 }
 
 void ScriptRunner::add(std::string sql, const Place& place, const Peek& peek) {
+  // A script follows what a person has begun, so nobody sees its errors before more runs.
+  for (std::size_t i = 0; !place.is_typed && i < waiting_.size() && waiting_[i].place.is_typed;
+       i++) {
+    waiting_[i].place.is_typed = false;
+  }
   if (!may_go_on(failure_ && !is_dispensable(sql)) || skips(sql, place)) return;
   // The check runs the statements that wait, and one of this line may fail.
   if (!check_rebuild(sql, place, peek) || skips(sql, place)) return;
@@ -292,6 +295,12 @@ void ScriptRunner::send_held_units(Mode mode) {
     if (has_change(i + 1, whole_))
       return stop_at(waiting_[i].place, "no change may follow this VACUUM INTO");
   }
+  const auto stop_in_doubt = [this] {
+    stop_at(waiting_.front().place,
+            fmt::format("this statement and the next {} were sent together, and either all or none "
+                        "of them are stored. No later one has run",
+                        whole_ - 1));
+  };
   const ScriptClient::Response response = client_.run(first_texts(whole_), mode);
   if (!response.ok()) {
     // Only a statement that the server always refuses proves that nothing has run.
@@ -302,7 +311,7 @@ void ScriptRunner::send_held_units(Mode mode) {
                                waiting_.begin() + static_cast<std::ptrdiff_t>(whole_), is_refused);
     const bool may_be_stored = !holds_units_;
     listener_.on_error(response.error(), place_of_refusal(whole_));
-    return may_be_stored ? stop_at(waiting_.front().place, kAllOrNone) : stop();
+    return may_be_stored ? stop_in_doubt() : stop();
   }
   const std::vector<output::SqlResult>& results = response->results;
   if (response->is_undone) {
@@ -319,7 +328,7 @@ void ScriptRunner::send_held_units(Mode mode) {
   holds_units_ = false;
   if (results.size() == whole_) return drop_first(show(*response, whole_, /*is_atomic=*/true));
   listener_.on_error(unexpected_length(results.size()), waiting_.front().place);
-  stop_at(waiting_.front().place, kAllOrNone);
+  stop_in_doubt();
 }
 
 void ScriptRunner::try_held_units() {
@@ -518,6 +527,7 @@ void ScriptRunner::run_in_transaction(const Statement& statement) {
 void ScriptRunner::end_script() {
   send_held_units(Mode::kAtomic);
   if (holds_units_) stop();
+  has_abandoned_tables_ = !abandoned_tables().empty();
   forget_failure();
 }
 
@@ -532,7 +542,14 @@ void ScriptRunner::end() {
   client_.roll_back();
 }
 
+std::string_view ScriptRunner::abandoned_tables() const {
+  if (!is_stopped_ && !failure_ && !has_abandoned_tables_) return {};
+  const std::string_view setup = client_.setup();
+  return setup.find("INSERT") != std::string_view::npos ? setup : std::string_view();
+}
+
 void ScriptRunner::resume() {
+  has_abandoned_tables_ = !abandoned_tables().empty();
   if (!std::exchange(is_stopped_, false)) return;
   if (nesting_.is_open() && !skips_transaction_) listener_.on_error(invalid(kRolledBack), {});
   client_.roll_back();

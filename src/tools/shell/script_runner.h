@@ -96,11 +96,7 @@ class ScriptRunner {
   }
   // The SQL that makes the script's temporary tables again, if a failure has kept it from ending as
   // written; otherwise empty. They may have the only copy of rows.
-  [[nodiscard]] std::string_view abandoned_tables() const {
-    const std::string_view setup = client_.setup();
-    const bool has_rows = setup.find("INSERT") != std::string_view::npos;
-    return has_rows && (is_stopped_ || failure_) ? setup : std::string_view();
-  }
+  [[nodiscard]] std::string_view abandoned_tables() const;
   // Whether `name` is that of a temporary table or view.
   Result<bool> is_temporary(const std::string& name);
 
@@ -177,6 +173,7 @@ class ScriptRunner {
   };
   std::optional<FailedLine> failed_line_;
   bool is_stopped_ = false;
+  bool has_abandoned_tables_ = false;  // an earlier script has left them to a person
 };
 
 }  // namespace rqlite::shell

@@ -195,7 +195,9 @@ void Session::locate(const Place& place, std::string_view error) {
 
 void Session::fail(const Place& place) {
   has_failed_ = true;
-  if (settings_.bail && !place.is_typed && (place.file || !place_.is_typed)) script_.stop();
+  // An error without a place belongs to the current input.
+  const bool has_place = place.file || place.line != 0;
+  if (settings_.bail && !(has_place ? place : place_).is_typed && !place.is_typed) script_.stop();
 }
 
 void Session::say(std::string_view text) {
