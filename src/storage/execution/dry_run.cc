@@ -53,7 +53,8 @@ bool DryRun::has_loop(BytesView request, const command::Header& header, Loops lo
 }
 
 Status DryRun::check_fit(BytesView request, const command::Header& header,
-                         const std::function<bool()>& cancelled) {
+                         const std::function<bool()>& cancelled,
+                         const std::function<bool()>& is_space_left) {
   writer_.set_up_for(header);
   runner_.stay_in_group(false);
   // As on the members: in a group if possible, and otherwise once more, alone.
@@ -61,7 +62,7 @@ Status DryRun::check_fit(BytesView request, const command::Header& header,
   const auto fit_in = [&](Mode mode) {
     return run(request, header, cancelled, Nanos::max(), mode, [&](const Run& done) {
       must_run_alone = done.must_run_alone;
-      return done.timed_out ? Status() : fit_of(done);
+      return done.timed_out ? Status() : fit_of(done, is_space_left);
     });
   };
   const Status in_group = must_run_alone ? Status() : fit_in(Mode::kInTransaction);
@@ -71,7 +72,7 @@ Status DryRun::check_fit(BytesView request, const command::Header& header,
   return alone.ok() ? in_group : alone;
 }
 
-Status DryRun::fit_of(const Run& run) {
+Status DryRun::fit_of(const Run& run, const std::function<bool()>& is_space_left) {
   sqlite::Connection& connection = writer_.connection();
   const sqlite::Meter& meter = connection.meter();
   // The disk comes first, because the members store a part of a request that exceeds another limit.
@@ -80,6 +81,7 @@ Status DryRun::fit_of(const Run& run) {
   RETURN_IF_ERROR(run.trouble);
   if (!connection.is_autocommit())
     RETURN_IF_ERROR(sqlite::status_of(connection.write_out(), "apply"));
+  if (!is_space_left()) return {Code::kDiskFull, "disk is full"};
   if (!meter.excess().ok()) return {Code::kTooLarge, meter.excess().text};
   const auto& results = run.result.statements;
   const auto too_big =

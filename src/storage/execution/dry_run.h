@@ -35,11 +35,12 @@ class DryRun {
   // compile yet. All other statements change one row at most.
   enum class Loops { kOfWrites, kAll };
   bool has_loop(BytesView request, const command::Header& header, Loops loops);
-  // Returns kDiskFull if the disk has no space for the request's changes, and kTooLarge if it
-  // exceeds another limit of the header's budget. Returns ok if it fits, and as soon as `cancelled`
-  // returns true.
+  // Returns kDiskFull if the disk has no space for the request's changes, or if `is_space_left`
+  // returns false while they are on it, and kTooLarge if it exceeds another limit of the header's
+  // budget. Returns ok if it fits, and as soon as `cancelled` returns true.
   Status check_fit(BytesView request, const command::Header& header,
-                   const std::function<bool()>& cancelled);
+                   const std::function<bool()>& cancelled,
+                   const std::function<bool()>& is_space_left);
 
  private:
   struct Run {
@@ -55,7 +56,7 @@ class DryRun {
   Status run(BytesView request, const command::Header& header, const std::function<bool()>& expired,
              Nanos at_most, Mode mode, const std::function<Status(const Run&)>& inspect);
   // Precondition: the request has run, and did not time out.
-  Status fit_of(const Run& run);
+  Status fit_of(const Run& run, const std::function<bool()>& is_space_left);
 
   Writer& writer_;
   RequestRunner runner_;

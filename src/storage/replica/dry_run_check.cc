@@ -14,6 +14,11 @@ namespace {
 // More than all members have in flight.
 constexpr std::size_t kCheckedBatchesMax = 256;
 
+// On a full disk, the entry of such a batch waits for space, or makes the leader step down.
+constexpr std::size_t kSmallBatchBytes = 64 << 10;
+// The log keeps a segment of this size in reserve.
+constexpr std::size_t kSpareSegmentBytes = 16 << 20;
+
 bool has_no_budget(const command::Header& header, const Resources& resources) {
   return header.level < command::kFourthLevel && resources.write_timeout > Nanos(0);
 }
@@ -27,29 +32,39 @@ bool has_few_statements(BytesView request, const command::Header& header,
   return command::RequestReader(request).count_up_to(few + 1) <= few;
 }
 
-Status check_request(Machine& machine, const command::Header& header, const Resources& resources,
-                     BytesView request, const std::function<Status()>& ended) {
+}  // namespace
+
+Status DryRunCheck::check_request(Machine& machine, const command::Header& header,
+                                  const Resources& resources, BytesView request,
+                                  std::size_t batch_bytes,
+                                  const std::function<Status()>& ended) const {
   const bool enforces_budget = has_no_budget(header, resources);
   using Loops = execution::DryRun::Loops;
   if (machine.has_applied(request)) return {};
   const Result<execution::Writer*> writer = machine.writer().for_dry_runs();
   if (!writer.ok()) return writer.error();
   execution::DryRun dry_run(**writer);
-  if ((!resources.is_short_of_space() || has_few_statements(request, header, resources)) &&
+  const bool is_bounded =
+      (batch_bytes <= kSmallBatchBytes ||
+       resources.budget_for(batch_bytes).disk_bytes + batch_bytes <= resources.free_bytes) &&
+      has_few_statements(request, header, resources);
+  if ((is_bounded || !resources.is_short_of_space(batch_bytes)) &&
       !dry_run.has_loop(request, header, enforces_budget ? Loops::kAll : Loops::kOfWrites)) {
     return {};
   }
-  Status fit = dry_run.check_fit(request, header, [&] { return !ended().ok(); });
+  const auto log_has_space = [&] {
+    return batch_bytes < kSpareSegmentBytes || measure_().free_bytes >= batch_bytes;
+  };
+  Status fit = dry_run.check_fit(request, header, [&] { return !ended().ok(); }, log_has_space);
   RETURN_IF_ERROR(ended());
   // The members will stop the request themselves, and keep its earlier statements.
   if (fit.code() == Code::kTooLarge && !enforces_budget) return {};
   return fit;
 }
 
-}  // namespace
-
-bool DryRunCheck::is_needed(const command::Header& header, const Resources& resources) {
-  return resources.is_short_of_space() || has_no_budget(header, resources);
+bool DryRunCheck::is_needed(const command::Header& header, const Resources& resources,
+                            std::size_t batch_bytes) {
+  return resources.is_short_of_space(batch_bytes) || has_no_budget(header, resources);
 }
 
 Status DryRunCheck::run(Machine& machine, const command::Header& header, const Resources& resources,
@@ -65,7 +80,8 @@ Status DryRunCheck::run(Machine& machine, const command::Header& header, const R
   command::Header bounded = header;
   if (has_no_budget(header, resources)) bounded.budget = resources.budget_for(batch.size());
   while (refusals.size() < requests.size()) {
-    Status fit = check_request(machine, bounded, resources, requests[refusals.size()], ended);
+    Status fit =
+        check_request(machine, bounded, resources, requests[refusals.size()], batch.size(), ended);
     if (fit.code() == Code::kDiskFull && place && !resources.is_disk_full()) {
       refusals.emplace_back("disk is full: the request needs more space than is free");
     } else if (fit.ok() || fit.code() == Code::kTooLarge) {

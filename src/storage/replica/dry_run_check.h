@@ -6,6 +6,7 @@
 #include <functional>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "common/base/bytes.h"
@@ -26,7 +27,11 @@ class Machine;
 // Threads: that which applies entries, between two batches.
 class DryRunCheck {
  public:
-  [[nodiscard]] static bool is_needed(const command::Header& header, const Resources& resources);
+  // `measure` returns the resources as they are at that moment.
+  explicit DryRunCheck(std::function<Resources()> measure) : measure_(std::move(measure)) {}
+
+  [[nodiscard]] static bool is_needed(const command::Header& header, const Resources& resources,
+                                      std::size_t batch_bytes);
 
   // Returns kDiskFull if a request in `batch` does not fit. In the batch of a queue, which has a
   // `place`, such a request is replaced by one that fails, unless the disk is full for all. So is
@@ -44,6 +49,11 @@ class DryRunCheck {
     Refusals refusals;
   };
 
+  Status check_request(Machine& machine, const command::Header& header, const Resources& resources,
+                       BytesView request, std::size_t batch_bytes,
+                       const std::function<Status()>& ended) const;
+
+  const std::function<Resources()> measure_;
   // A queue sends a batch again while the first copy is being checked.
   std::deque<Checked> checked_;
 };

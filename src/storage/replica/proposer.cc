@@ -87,8 +87,8 @@ void Proposer::write_request(Bytes request, const WriteOptions& options,
 void Proposer::submit(Write write) {
   const Resources now = resources();
   if (const command::Header header = make_header(now, write.batch);
-      write.batch.empty() ||
-      (write.deadline == TimePoint::max() && !DryRunCheck::is_needed(header, now))) {
+      write.batch.empty() || (write.deadline == TimePoint::max() &&
+                              !DryRunCheck::is_needed(header, now, write.batch.size()))) {
     return propose(std::move(write), header);
   }
   // Only the leader proposes, so only it needs the dry run.
@@ -110,7 +110,7 @@ Status Proposer::dry_run(Machine& machine, const command::Header& header,
   if (write.deadline != TimePoint::max()) {
     RETURN_IF_ERROR(leave_out_what_is_slow(machine, header, write));
   }
-  if (!DryRunCheck::is_needed(header, resources)) return {};
+  if (!DryRunCheck::is_needed(header, resources, write.batch.size())) return {};
   return dry_run_check_.run(machine, header, resources, write.place, write.batch,
                             [this] { return view_.leads(); });
 }

@@ -87,7 +87,7 @@ class Proposer {
   std::atomic<std::uint64_t> proposed_{0};
   std::atomic<std::uint64_t> proposed_bytes_{0};
 
-  DryRunCheck dry_run_check_;  // used between two batches
+  DryRunCheck dry_run_check_{measure_};  // used between two batches
 
   Mutex mutex_;
   Resources resources_ GUARDED_BY(mutex_);

@@ -11,8 +11,8 @@ namespace {
 constexpr std::uint64_t kStepsPerDatabaseByte = 16;
 constexpr std::uint64_t kStepsPerRequestByte = 64;
 
-// A write that stores little more than it carries always has its budget. If the disk is full, it
-// waits for space.
+// A write that stores little more than it carries always has its budget. If the disk is full, a
+// small one waits for space.
 constexpr std::uint64_t kDiskBytesMin = 1 << 20;
 constexpr std::uint64_t kDiskBytesPerRequestByte = 16;
 // A parameter, a value made from it, and the row.
@@ -42,10 +42,12 @@ sqlite::Budget Resources::budget_for(std::size_t batch_bytes) const {
   return budget;
 }
 
-bool Resources::is_short_of_space() const {
+bool Resources::is_short_of_space(std::size_t batch_bytes) const {
   // The WAL may hold each page twice: as the request last committed it, and as its current
   // statement writes it. A third copy is in a statement's journal, or in the file of VACUUM.
-  return free_bytes < 3 * database_bytes + kFullBelowBytes;
+  // The batch takes space in the log, and has a budget in any case.
+  return free_bytes <
+         3 * database_bytes + kFullBelowBytes + (1 + kDiskBytesPerRequestByte) * batch_bytes;
 }
 
 bool Resources::is_disk_full() const { return free_bytes < kFullBelowBytes; }

@@ -21,7 +21,7 @@ struct Resources {
 
   // A budget bounds what a request adds. But the WAL also takes each page that it changes, and
   // members cannot count pages alike. Returns whether both might not fit.
-  [[nodiscard]] bool is_short_of_space() const;
+  [[nodiscard]] bool is_short_of_space(std::size_t batch_bytes = 0) const;
   // Whether so little is free that no write is to blame for finding no space.
   [[nodiscard]] bool is_disk_full() const;
 

@@ -69,7 +69,8 @@ class GroupApplyCommitsTest : public ::testing::Test {
     const std::optional<command::Command> command = command::decode_command(bytes);
     if (!command) return invalid("not a command");
     return DryRun(**machine_.writer().for_dry_runs())
-        .check_fit(command->requests.front(), command->header, [] { return false; });
+        .check_fit(
+            command->requests.front(), command->header, [] { return false; }, [] { return true; });
   }
 
   static std::string text_of(const std::vector<command::RequestResult>& results) {

@@ -49,7 +49,7 @@ class DryRunCheckTest : public ::testing::Test {
   SimFileSystem files_;
   MachineOnDisk machine_{files_, {}};
   Resources resources_{.free_bytes = 1 << 30};
-  DryRunCheck check_;
+  DryRunCheck check_{[this] { return Resources{.free_bytes = *files_.free_bytes("/data")}; }};
   int asked_ = 0;  // grows with each dry run
 };
 
@@ -66,8 +66,8 @@ TEST_F(DryRunCheckTest, LeaderEnforcesTheBudgetThatAnEntryBelowLevel4CannotHave)
       "WITH c(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM c) SELECT count(*) FROM c";
   resources_.write_timeout = std::chrono::seconds(1);
   resources_.steps_per_second = 100'000;
-  EXPECT_TRUE(DryRunCheck::is_needed({.level = command::kThirdLevel}, resources_));
-  EXPECT_FALSE(DryRunCheck::is_needed({.level = command::kFourthLevel}, resources_));
+  EXPECT_TRUE(DryRunCheck::is_needed({.level = command::kThirdLevel}, resources_, 0));
+  EXPECT_FALSE(DryRunCheck::is_needed({.level = command::kFourthLevel}, resources_, 0));
   EXPECT_EQ(check({kEndless}), "refused ");
   EXPECT_EQ(check({"SELECT count(*) FROM t", kEndless, "INSERT INTO t(n) VALUES(1)"}, kQueued),
             "ok refused ok ");
@@ -86,6 +86,17 @@ TEST_F(DryRunCheckTest, StatementsWithoutLoopsDoNotRunTwice) {
                    "INSERT INTO t(id) VALUES(7) ON CONFLICT DO UPDATE SET n = n + 1"}),
             "ok ok ok ");
   EXPECT_EQ(asked_, 0);
+}
+
+TEST_F(DryRunCheckTest, LargeWriteMustFitBesideItsEntry) {
+  const auto check_value = [this](std::size_t bytes, std::uint64_t free_bytes) {
+    files_.set_capacity(files_.used_bytes() + free_bytes);
+    resources_.free_bytes = free_bytes;
+    return check({"INSERT INTO t(v) VALUES('" + std::string(bytes, 'x') + "')"});
+  };
+  EXPECT_EQ(check_value(300'000, 200'000), "apply: disk is full");
+  EXPECT_EQ(check_value(17'000'000, 20'000'000), "disk is full");
+  EXPECT_EQ(check_value(17'000'000, 40'000'000), "ok ");
 }
 
 TEST_F(DryRunCheckTest, QueuedWriteFailsAloneAndOnce) {
