@@ -100,6 +100,7 @@ ScriptClient::Response ScriptClient::run(const Texts& statements, Mode mode) {
 }
 
 Result<std::vector<std::string>> ScriptClient::ask(const Texts& queries, const Texts& before) {
+  std::size_t first = 0;  // the result of the first query
   const auto asked = [&]() -> Response {
     if (is_in_transaction()) {
       return results_in(node_.send_once(request_to("db/transaction/" + transaction_, queries)));
@@ -118,15 +119,17 @@ Result<std::vector<std::string>> ScriptClient::ask(const Texts& queries, const T
         if (!response->is_undone) return Status(Code::kFailed, response->error);
         if (response->results.size() == texts.size()) response->results.pop_back();
       }
-      if (why_no_sessions_.empty() || !before.empty()) return response;
+      if (why_no_sessions_.empty()) {
+        first = before.size();
+        return response;
+      }
     }
-    if (!before.empty()) return Status(Code::kFailed, why_no_sessions_);
     return results_in(node_.send(request_to("db/query", queries)));
   };
   const Response response = asked();
   if (!response.ok()) return response.error();
   std::vector<std::string> values;
-  for (std::size_t i = before.size(); i < response->results.size(); i++) {
+  for (std::size_t i = first; i < response->results.size(); i++) {
     const output::SqlResult& result = response->results[i];
     if (!result.error.empty()) return Status(Code::kFailed, result.error);
     for (std::size_t row = 0; row < result.rows(); row++) {

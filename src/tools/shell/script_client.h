@@ -41,7 +41,7 @@ class ScriptClient {
 
   // Runs queries of the shell's own, with the session or transaction if there is one, and returns
   // the first value of all their rows. `before`, if not empty, runs first and is undone; if it
-  // fails, there are no values.
+  // fails, there are no values. Without sessions, the queries see only what is committed.
   Result<std::vector<std::string>> ask(const Texts& queries, const Texts& before = {});
 
   // A transaction on the server. `statement` may be empty. Only roll_back() ends a transaction for

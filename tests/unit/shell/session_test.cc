@@ -196,6 +196,16 @@ TEST_F(SessionTest, ANodeWithoutSessionsGetsPlainRequests) {
   EXPECT_THAT(sender_.take_requests(), ElementsAre());
 }
 
+TEST_F(SessionTest, WithoutSessionsARebuildIsCheckedOnCommittedRows) {
+  sender_.respond(404, "");
+  for (const char* value : {"1", "\"SELECT 'child'\"", "\"child\""}) {
+    sender_.respond(200, std::string(R"({"results":[{"columns":["a"],"types":[""],"values":[[)") +
+                             value + "]]}]}");
+  }
+  EXPECT_FALSE(session_.run("BEGIN; DROP TABLE parent; ALTER TABLE next RENAME TO parent; COMMIT"));
+  EXPECT_THAT(out_.take(), HasSubstr("the rows of child"));
+}
+
 TEST_F(SessionTest, QuitCommandsEndSession) {
   for (const char* word : {"exit", ".EXIT", "quit now", ".quit", "exit;", "\\q"}) {
     EXPECT_FALSE(session_.run(word)) << word;
