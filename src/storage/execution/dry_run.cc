@@ -53,8 +53,7 @@ bool DryRun::has_loop(BytesView request, const command::Header& header, Loops lo
 }
 
 Status DryRun::check_fit(BytesView request, const command::Header& header,
-                         const std::function<bool()>& cancelled,
-                         const std::function<bool()>& is_space_left) {
+                         const std::function<bool()>& cancelled, const IsSpaceLeft& is_space_left) {
   writer_.set_up_for(header);
   runner_.stay_in_group(false);
   // As on the members: in a group if possible, and otherwise once more, alone.
@@ -72,7 +71,7 @@ Status DryRun::check_fit(BytesView request, const command::Header& header,
   return alone.ok() ? in_group : alone;
 }
 
-Status DryRun::fit_of(const Run& run, const std::function<bool()>& is_space_left) {
+Status DryRun::fit_of(const Run& run, const IsSpaceLeft& is_space_left) {
   sqlite::Connection& connection = writer_.connection();
   const sqlite::Meter& meter = connection.meter();
   // The disk comes first, because the members store a part of a request that exceeds another limit.
@@ -81,7 +80,10 @@ Status DryRun::fit_of(const Run& run, const std::function<bool()>& is_space_left
   RETURN_IF_ERROR(run.trouble);
   if (!connection.is_autocommit())
     RETURN_IF_ERROR(sqlite::status_of(connection.write_out(), "apply"));
-  if (!is_space_left()) return {Code::kDiskFull, "disk is full"};
+  const Result<std::uint64_t> bytes = connection.database_bytes();
+  if (!bytes.ok()) return bytes.error();
+  if (!is_space_left(*bytes - std::min(*bytes, run.bytes_before)))
+    return {Code::kDiskFull, "disk is full"};
   if (!meter.excess().ok()) return {Code::kTooLarge, meter.excess().text};
   const auto& results = run.result.statements;
   const auto too_big =
@@ -94,10 +96,13 @@ Status DryRun::run(BytesView request, const command::Header& header,
                    const std::function<Status(const Run&)>& inspect) {
   // Reading the schema is not a part of any statement.
   RETURN_IF_ERROR(sqlite::status_of(writer_.connection().refresh_schema(), "apply"));
+  const Result<std::uint64_t> bytes = writer_.connection().database_bytes();
+  if (!bytes.ok()) return bytes.error();
   RETURN_IF_ERROR(writer_.hold_commits());
   const Result<Writer::Mark> mark = writer_.mark();
   if (!mark.ok()) return mark.error();
   Run run;
+  run.bytes_before = *bytes;
   if (mode == Mode::kInTransaction) {
     run.trouble = sqlite::status_of(writer_.connection().execute_prepared("BEGIN"), "apply");
   }

@@ -35,17 +35,19 @@ class DryRun {
   // compile yet. All other statements change one row at most.
   enum class Loops { kOfWrites, kAll };
   bool has_loop(BytesView request, const command::Header& header, Loops loops);
+  // Is called with the bytes by which the next checkpoint would extend the main file.
+  using IsSpaceLeft = std::function<bool(std::uint64_t growth)>;
   // Returns kDiskFull if the disk has no space for the request's changes, or if `is_space_left`
   // returns false while they are on it, and kTooLarge if it exceeds another limit of the header's
   // budget. Returns ok if it fits, and as soon as `cancelled` returns true.
   Status check_fit(BytesView request, const command::Header& header,
-                   const std::function<bool()>& cancelled,
-                   const std::function<bool()>& is_space_left);
+                   const std::function<bool()>& cancelled, const IsSpaceLeft& is_space_left);
 
  private:
   struct Run {
     command::RequestResult result;
-    Status trouble;  // an error of this node
+    Status trouble;                  // an error of this node
+    std::uint64_t bytes_before = 0;  // of the database
     bool timed_out = false;
     bool must_run_alone = false;
   };
@@ -56,7 +58,7 @@ class DryRun {
   Status run(BytesView request, const command::Header& header, const std::function<bool()>& expired,
              Nanos at_most, Mode mode, const std::function<Status(const Run&)>& inspect);
   // Precondition: the request has run, and did not time out.
-  Status fit_of(const Run& run, const std::function<bool()>& is_space_left);
+  Status fit_of(const Run& run, const IsSpaceLeft& is_space_left);
 
   Writer& writer_;
   RequestRunner runner_;

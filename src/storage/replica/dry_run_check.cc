@@ -52,10 +52,10 @@ Status DryRunCheck::check_request(Machine& machine, const command::Header& heade
       !dry_run.has_loop(request, header, enforces_budget ? Loops::kAll : Loops::kOfWrites)) {
     return {};
   }
-  const auto log_has_space = [&] {
-    return batch_bytes < kSpareSegmentBytes || measure_().free_bytes >= batch_bytes;
+  const auto is_space_left = [&](std::uint64_t growth) {
+    return measure_().free_bytes >= growth + (batch_bytes < kSpareSegmentBytes ? 0 : batch_bytes);
   };
-  Status fit = dry_run.check_fit(request, header, [&] { return !ended().ok(); }, log_has_space);
+  Status fit = dry_run.check_fit(request, header, [&] { return !ended().ok(); }, is_space_left);
   RETURN_IF_ERROR(ended());
   // The members will stop the request themselves, and keep its earlier statements.
   if (fit.code() == Code::kTooLarge && !enforces_budget) return {};

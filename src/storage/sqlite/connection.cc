@@ -513,13 +513,21 @@ void Connection::end(const char* why) {
   alarm_.wake();
 }
 
-Result<std::uint64_t> Connection::page_bytes() {
+Result<std::uint64_t> Connection::page_bytes() { return number_of("PRAGMA page_size"); }
+
+Result<std::uint64_t> Connection::database_bytes() {
+  const Result<std::uint64_t> pages = number_of("PRAGMA page_count");
+  const Result<std::uint64_t> bytes = pages.ok() ? page_bytes() : pages;
+  return bytes.ok() ? *pages * *bytes : bytes;
+}
+
+Result<std::uint64_t> Connection::number_of(std::string_view sql) {
   const Scoped internal(internal_);
-  std::string_view sql = "PRAGMA page_size";
+  const std::string what(sql);
   Error error;
   Statement statement = prepare(sql, false, error);
   if (!error.ok() || statement.step(error) != Statement::Step::kRow) {
-    return status_of({Fault::kStorage, error.text}, "page size");
+    return status_of({Fault::kStorage, error.text}, what);
   }
   return static_cast<std::uint64_t>(statement.column(0).integer);
 }

@@ -273,6 +273,8 @@ class Connection {
 
   // The page size of the database file.
   Result<std::uint64_t> page_bytes();
+  // The size of all its pages, as this connection sees them.
+  Result<std::uint64_t> database_bytes();
 
   // A number that changes with the main database's schema; -1 if it cannot be read.
   std::int64_t schema_version();
@@ -312,6 +314,8 @@ class Connection {
   // Whether the statement being prepared comes from a function that a running statement calls.
   [[nodiscard]] bool is_nested() const;
   Error find_virtual_tables();
+  // The result of a query of the server's.
+  Result<std::uint64_t> number_of(std::string_view sql);
 
   sqlite3* database_ = nullptr;
   EntryVfs* vfs_ = nullptr;           // only for a writer

@@ -70,7 +70,8 @@ class GroupApplyCommitsTest : public ::testing::Test {
     if (!command) return invalid("not a command");
     return DryRun(**machine_.writer().for_dry_runs())
         .check_fit(
-            command->requests.front(), command->header, [] { return false; }, [] { return true; });
+            command->requests.front(), command->header, [] { return false; },
+            [](std::uint64_t) { return true; });
   }
 
   static std::string text_of(const std::vector<command::RequestResult>& results) {

@@ -88,15 +88,16 @@ TEST_F(DryRunCheckTest, StatementsWithoutLoopsDoNotRunTwice) {
   EXPECT_EQ(asked_, 0);
 }
 
-TEST_F(DryRunCheckTest, LargeWriteMustFitBesideItsEntry) {
+TEST_F(DryRunCheckTest, LargeWriteMustFitInLogWalAndMainFile) {
   const auto check_value = [this](std::size_t bytes, std::uint64_t free_bytes) {
     files_.set_capacity(files_.used_bytes() + free_bytes);
     resources_.free_bytes = free_bytes;
     return check({"INSERT INTO t(v) VALUES('" + std::string(bytes, 'x') + "')"});
   };
   EXPECT_EQ(check_value(300'000, 200'000), "apply: disk is full");
-  EXPECT_EQ(check_value(17'000'000, 20'000'000), "disk is full");
-  EXPECT_EQ(check_value(17'000'000, 40'000'000), "ok ");
+  EXPECT_EQ(check_value(3'000'000, 5'000'000), "disk is full");
+  EXPECT_EQ(check_value(17'000'000, 40'000'000), "disk is full");
+  EXPECT_EQ(check_value(17'000'000, 55'000'000), "ok ");
 }
 
 TEST_F(DryRunCheckTest, QueuedWriteFailsAloneAndOnce) {
