@@ -206,6 +206,17 @@ TEST_F(SessionTest, WithoutSessionsARebuildIsCheckedOnCommittedRows) {
   EXPECT_THAT(out_.take(), HasSubstr("the rows of child"));
 }
 
+TEST_F(SessionTest, WithoutSessionsARebuildGoesOnIfItsTransactionHasMovedTheRows) {
+  sender_.respond(404, "");
+  for (const char* value : {"1", "\"SELECT 'child'\"", "\"child\""}) {
+    sender_.respond(200, std::string(R"({"results":[{"columns":["a"],"types":[""],"values":[[)") +
+                             value + "]]}]}");
+  }
+  run("BEGIN; DELETE FROM [Child]; DROP TABLE parent; ALTER TABLE next RENAME TO parent; COMMIT",
+      200, R"({"results":[{},{},{}]})");
+  EXPECT_FALSE(session_.has_failed());
+}
+
 TEST_F(SessionTest, QuitCommandsEndSession) {
   for (const char* word : {"exit", ".EXIT", "quit now", ".quit", "exit;", "\\q"}) {
     EXPECT_FALSE(session_.run(word)) << word;
