@@ -14,8 +14,9 @@ namespace {
 // More than all members have in flight.
 constexpr std::size_t kCheckedBatchesMax = 256;
 
-// On a full disk, the entry of such a batch waits for space, or makes the leader step down.
-constexpr std::size_t kSmallBatchBytes = 64 << 10;
+// The least budget of such a request exceeds the free space only on a disk that is full for all.
+// Its entry then waits for space, or makes the leader step down.
+constexpr std::size_t kSmallRequestBytes = 768 << 10;
 // The log keeps a segment of this size in reserve.
 constexpr std::size_t kSpareSegmentBytes = 16 << 20;
 
@@ -45,7 +46,7 @@ Status DryRunCheck::check_request(Machine& machine, const command::Header& heade
   if (!writer.ok()) return writer.error();
   execution::DryRun dry_run(**writer);
   const bool is_bounded =
-      (batch_bytes <= kSmallBatchBytes ||
+      (request.size() <= kSmallRequestBytes ||
        resources.budget_for(batch_bytes).disk_bytes + batch_bytes <= resources.free_bytes) &&
       has_few_statements(request, header, resources);
   if ((is_bounded || !resources.is_short_of_space(batch_bytes)) &&

@@ -94,7 +94,7 @@ TEST_F(DryRunCheckTest, LargeWriteMustFitInLogWalAndMainFile) {
     resources_.free_bytes = free_bytes;
     return check({"INSERT INTO t(v) VALUES('" + std::string(bytes, 'x') + "')"});
   };
-  EXPECT_EQ(check_value(300'000, 200'000), "apply: disk is full");
+  EXPECT_EQ(check_value(900'000, 500'000), "apply: disk is full");
   EXPECT_EQ(check_value(3'000'000, 5'000'000), "disk is full");
   EXPECT_EQ(check_value(17'000'000, 40'000'000), "disk is full");
   EXPECT_EQ(check_value(17'000'000, 55'000'000), "ok ");
