@@ -321,7 +321,8 @@ def test_statement_that_is_held_back_starts_from_the_same_session(node, shell):
 def test_statements_before_a_failed_command_have_run_or_are_named(node, shell, failure):
     done = shell.run(lines(["CREATE TEMP TABLE k AS SELECT randomblob(12000)", ADD_CHILD, failure]), "--bail")
     assert done.returncode == 1 and children(node) == 3
-    done = shell.run(lines(["CREATE TEMP TABLE k AS SELECT randomblob(2000000)", ADD_CHILD, failure]), "--bail")
+    script = ["CREATE TEMP TABLE k AS SELECT randomblob(2000000)", ADD_CHILD, failure]
+    done = shell.run(lines(script), "--bail")
     assert b"line 1: nothing from this statement on is stored" in done.stderr and children(node) == 3
 
 
@@ -355,7 +356,8 @@ def paste(node, home, typed, pasted, expected):
 def test_script_that_ends_a_typed_transaction_keeps_its_large_temporary_table(node, tmp_path):
     node.client.must(LARGE)
     before = children(node)
-    paste(node, tmp_path, "BEGIN;", [THROUGH_COPY[0], "COMMIT", *THROUGH_COPY[1:], "DROP TABLE k", "SELECT 6 * 7"], "| 42")
+    pasted = [THROUGH_COPY[0], "COMMIT", *THROUGH_COPY[1:], "DROP TABLE k", "SELECT 6 * 7"]
+    paste(node, tmp_path, "BEGIN;", pasted, "| 42")
     assert children(node) == before
 
 
@@ -366,7 +368,8 @@ def test_bail_stops_pasted_statements_that_share_a_request(node, tmp_path):
 
 
 def test_tables_of_a_stopped_script_are_saved_when_the_person_leaves(node, tmp_path):
-    paste(node, tmp_path, ".headers on", [THROUGH_COPY[0], "DELETE FROM child", "ATTACH 'x' AS x", THROUGH_COPY[3]], "stops here")
+    pasted = [THROUGH_COPY[0], "DELETE FROM child", "ATTACH 'x' AS x", THROUGH_COPY[3]]
+    paste(node, tmp_path, ".headers on", pasted, "stops here")
     [saved] = tmp_path.glob("rqlite-tables-*.sql")
     assert "VALUES(1,1),(2,2)" in saved.read_text()
 
@@ -384,7 +387,8 @@ def test_readers_never_bring_an_undone_script_back(node):
     def read():
         client = node.new_client()
         while not done.is_set():
-            seen.add(client.send("GET", "/db/query?level=none&q=SELECT+count(*)+FROM+child").results[0]["values"][0][0])
+            counted = client.send("GET", "/db/query?level=none&q=SELECT+count(*)+FROM+child")
+            seen.add(counted.results[0]["values"][0][0])
 
     done, seen = threading.Event(), set()
     readers = [threading.Thread(target=read) for _ in range(3)]
@@ -393,7 +397,8 @@ def test_readers_never_bring_an_undone_script_back(node):
     try:
         for _ in range(300):
             node.client.must("INSERT INTO parent VALUES(NULL)")
-            assert post(node, "/db/script?atomic", ["INSERT INTO child VALUES(1)", "DROP INDEX nil"]).json["undone"]
+            failed = post(node, "/db/script?atomic", ["INSERT INTO child VALUES(1)", "DROP INDEX nil"])
+            assert failed.json["undone"]
     finally:
         done.set()
         for each in readers:
@@ -423,13 +428,15 @@ def test_error_of_one_member_neither_repeats_nor_undoes_a_statement(node, shell,
 
 
 def test_bail_stops_at_an_error_of_one_member(node, shell):
-    done = shell.run(lines(["CREATE TEMP TABLE k AS SELECT randomblob(12000)", LOCAL_ERROR, ADD_CHILD]), "--bail")
+    script = ["CREATE TEMP TABLE k AS SELECT randomblob(12000)", LOCAL_ERROR, ADD_CHILD]
+    done = shell.run(lines(script), "--bail")
     assert done.returncode == 1 and children(node) == 2
 
 
 def test_atomic_script_is_undone_with_its_commits_and_keeps_its_session(node):
     session = post(node, "/db/script?session", ["", THROUGH_COPY[0]]).json["session"]
-    failed = post(node, "/db/script?session&atomic", [session, "DELETE FROM k", *THROUGH_COPY[1:], "DROP INDEX nil"])
+    statements = [session, "DELETE FROM k", *THROUGH_COPY[1:], "DROP INDEX nil"]
+    failed = post(node, "/db/script?session&atomic", statements)
     assert ["error" in each for each in failed.results] == [False] * 4 + [True]
     assert "nothing is changed" in failed.json["error"] and failed.json["undone"]
     assert children(node) == 2 and failed.json["session"] == session

@@ -76,7 +76,8 @@ def test_write_that_would_fill_the_disk_fails_and_queue_goes_on(start_node, smal
 def test_small_changes_to_more_pages_than_fit_are_refused(start_node, small_disk, statements):
     node = start_node(directory=small_disk / "node")
     node.client.must("CREATE TABLE t(v, b)",
-                     f"INSERT INTO t(rowid, v, b) {NUMBERS} SELECT 2 * i, 0, zeroblob(3000) FROM n LIMIT 4000")
+                     f"INSERT INTO t(rowid, v, b) {NUMBERS} "
+                     "SELECT 2 * i, 0, zeroblob(3000) FROM n LIMIT 4000")
     assert node.client.send("POST", "/snapshot").status == 200
     node.stop()
     node.start()
