@@ -105,16 +105,7 @@ bool ScriptRunner::check_rebuild(std::string_view sql, const Place& place, const
   if (!foreign_keys.value_or(!now.ok() || *now != std::vector<std::string>{"0"})) return true;
   const Status status = check_drop_keeps_other_rows(
       [&](const std::vector<std::string>& queries) {
-        Result<std::vector<std::string>> values =
-            client_.ask({queries.begin(), queries.end()}, before);
-        // Committed rows say nothing about a table that the transaction may have changed.
-        if (values.ok() && !client_.why_no_sessions().empty()) {
-          std::erase_if(*values, [&before](const std::string& child) {
-            return std::ranges::any_of(
-                before, [&child](std::string_view each) { return has_name(each, child); });
-          });
-        }
-        return values;
+        return client_.ask({queries.begin(), queries.end()}, before);
       },
       *table);
   // Without sessions, the shell may be unable to ask.

@@ -44,14 +44,6 @@ bool renames_table_to(std::string_view statement, std::string_view name) {
   return take_words(scanner, {"rename", "to"}) && equal_ignoring_case(take_name(scanner), name);
 }
 
-bool has_name(std::string_view statement, std::string_view name) {
-  sql::Scanner scanner(statement);
-  for (std::string_view token = scanner.next(); !token.empty(); token = scanner.next()) {
-    if (equal_ignoring_case(sql::unquoted(token), name)) return true;
-  }
-  return false;
-}
-
 Status check_drop_keeps_other_rows(const Ask& ask, const std::string& table) {
   // For each key with an action, a query that names its table if a row has that key.
   const Result<std::vector<std::string>> queries = ask({fmt::format(

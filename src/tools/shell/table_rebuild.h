@@ -18,8 +18,6 @@ namespace rqlite::shell {
 std::optional<std::string> table_dropped_by(std::string_view statement);
 // Whether the statement gives a table this name.
 bool renames_table_to(std::string_view statement, std::string_view name);
-// Whether any token of the statement is this name.
-bool has_name(std::string_view statement, std::string_view name);
 
 // Runs queries where the DROP TABLE will run, and returns the first value of all their rows.
 using Ask = std::function<Result<std::vector<std::string>>(const std::vector<std::string>&)>;

@@ -206,15 +206,21 @@ TEST_F(SessionTest, WithoutSessionsARebuildIsCheckedOnCommittedRows) {
   EXPECT_THAT(out_.take(), HasSubstr("the rows of child"));
 }
 
-TEST_F(SessionTest, WithoutSessionsARebuildGoesOnIfItsTransactionHasMovedTheRows) {
+TEST_F(SessionTest, WithoutSessionsARebuildIsCheckedInADryRunOfItsTransaction) {
   sender_.respond(404, "");
-  for (const char* value : {"1", "\"SELECT 'child'\"", "\"child\""}) {
-    sender_.respond(200, std::string(R"({"results":[{"columns":["a"],"types":[""],"values":[[)") +
-                             value + "]]}]}");
+  sender_.respond(200, R"({"results":[{"columns":["a"],"types":[""],"values":[[1]]}]})");
+  for (const char* value : {"SELECT 'child'", "child"}) {
+    sender_.respond(
+        200, std::string(R"({"results":[{},{"columns":["a"],"types":[""],"values":[[")") + value +
+                 R"("]]},{"error":"integer overflow"}]})");
   }
-  run("BEGIN; DELETE FROM [Child]; DROP TABLE parent; ALTER TABLE next RENAME TO parent; COMMIT",
-      200, R"({"results":[{},{},{}]})");
-  EXPECT_FALSE(session_.has_failed());
+  EXPECT_FALSE(
+      session_.run("BEGIN; UPDATE child SET a = 1; DROP TABLE parent; ALTER TABLE next RENAME TO "
+                   "parent; COMMIT"));
+  EXPECT_THAT(out_.take(), HasSubstr("the rows of child"));
+  const std::string last = sender_.take_requests().back();
+  EXPECT_THAT(last, HasSubstr(R"(db/request?transaction=&verbatim= ["UPDATE child SET a = 1;",)"));
+  EXPECT_THAT(last, EndsWith(R"("ROLLBACK"])"));
 }
 
 TEST_F(SessionTest, QuitCommandsEndSession) {
