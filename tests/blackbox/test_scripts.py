@@ -516,6 +516,14 @@ def test_table_is_not_rebuilt_while_foreign_keys_would_delete_its_children(node,
     assert shell.run(lines(statements), "--bail").returncode == 0
 
 
+@pytest.mark.parametrize("between", ["\n# note\n", "\n.tables\n", "\nCREATE INDEX i ON new(name)\n",
+                                     " DROP VIEW IF EXISTS v; ", " SELECT 1;\n"])
+def test_rebuild_is_found_whatever_stands_before_its_rename(node, shell, between):
+    done = shell.run(lines(REBUILD[2:5]).rstrip() + between + lines(REBUILD[5:6]))
+    assert (done.returncode, children(node)) == (1, 2)
+    assert b"Put PRAGMA foreign_keys=OFF before" in done.stdout
+
+
 def test_rebuild_is_checked_inside_its_transaction(node, shell):
     keeps_children = ["BEGIN", THROUGH_COPY[0], "DELETE FROM child", *REBUILD[2:6], THROUGH_COPY[3], "COMMIT"]
     assert shell.run(lines(keeps_children), "--bail").returncode == 0

@@ -54,8 +54,8 @@ class ScriptRunner {
   ScriptRunner(NodeClient& node, const Settings& settings, Listener& listener)
       : client_(node, settings), settings_(settings), listener_(listener) {}
 
-  // Takes one statement. Its result may come later. `peek` returns a text that begins with the next
-  // statement; empty if that is not there yet.
+  // Takes one statement. Its result may come later. `peek` returns some of the statements that
+  // follow; empty if none is there yet.
   using Peek = std::function<std::string()>;
   void add(std::string sql, const Place& place, const Peek& peek);
   // Reports that the shell does not send a statement, and stops a script that may rely on it.

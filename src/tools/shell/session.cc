@@ -9,6 +9,7 @@
 #include "common/base/text_encoding.h"
 #include "common/sql/statements.h"
 #include "tools/shell/commands.h"
+#include "tools/shell/statement_input.h"
 
 namespace rqlite::shell {
 namespace {
@@ -133,8 +134,15 @@ void Session::run_statements(std::string_view text, const ScriptRunner::Peek& pe
   std::size_t counted = 0;  // the text up to here is in `place`
   sql::StatementReader reader(text);
   const auto peek_next = [&reader, &peek] {
-    const auto next = sql::StatementReader(reader).next();
-    return next ? std::string(next->text) : peek ? peek() : "";
+    std::string statements;
+    sql::StatementReader ahead = reader;
+    for (std::size_t i = 0; i < ScriptReader::kPeekedMax; i++) {
+      const auto next = ahead.next();
+      if (!next) return peek ? statements + peek() : statements;
+      statements.append(next->text).append("\n;");
+      if (statements.size() >= ScriptReader::kPeekedBytesMax) break;
+    }
+    return statements;
   };
   const auto add = [&](std::string_view sql) {
     if (const Status status = check_utf8(sql); !status.ok()) {

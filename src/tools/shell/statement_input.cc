@@ -19,14 +19,21 @@ Result<std::optional<ScriptReader::Piece>> ScriptReader::next() {
 
 std::string ScriptReader::peek() {
   constexpr std::chrono::milliseconds kMoment{250};
-  for (std::size_t i = 0;; i++) {
+  std::string statements;
+  for (std::size_t i = 0, count = 0; count < kPeekedMax && statements.size() < kPeekedBytesMax;
+       i++) {
     if (i == ready_.size() && failure_.ok() &&
         (!ahead_.empty() || lines_.has_text() || waiter_(kMoment))) {
       failure_ = read_pieces();
     }
-    if (i == ready_.size()) return "";
-    if (sql::StatementReader(ready_[i].text).next()) return ready_[i].text;
+    if (i == ready_.size()) break;
+    const std::string& text = ready_[i].text;
+    if (is_hash_comment(text) || is_command(trimmed(text)) || !sql::StatementReader(text).next())
+      continue;
+    statements.append(text).append("\n;");
+    count++;
   }
+  return statements;
 }
 
 Status ScriptReader::read_pieces() {

@@ -37,7 +37,10 @@ class ScriptReader {
   // Returns nullopt at the end.
   Result<std::optional<Piece>> next();
 
-  // The text of the next piece with a statement, if that is there within a moment; else empty.
+  // The next statements, without the commands between them. Ends at a pause of the input, and with
+  // the piece that reaches one of these limits.
+  static constexpr std::size_t kPeekedMax = 100;
+  static constexpr std::size_t kPeekedBytesMax = 64 << 10;
   std::string peek();
 
   // The lines come from a person, so no pause ends a statement that would change all rows. An empty

@@ -7,6 +7,7 @@
 
 #include "common/base/text.h"
 #include "common/sql/scanner.h"
+#include "common/sql/statements.h"
 #include "tools/output/sql_literal.h"
 
 namespace rqlite::shell {
@@ -37,11 +38,16 @@ std::optional<std::string> table_dropped_by(std::string_view statement) {
   return take_name(scanner);
 }
 
-bool renames_table_to(std::string_view statement, std::string_view name) {
-  sql::Scanner scanner(statement);
-  if (!take_words(scanner, {"alter", "table"})) return false;
-  take_name(scanner);
-  return take_words(scanner, {"rename", "to"}) && equal_ignoring_case(take_name(scanner), name);
+bool renames_table_to(std::string_view statements, std::string_view name) {
+  sql::StatementReader reader(statements);
+  while (const std::optional<sql::StatementReader::Statement> each = reader.next()) {
+    sql::Scanner scanner(each->text);
+    if (!take_words(scanner, {"alter", "table"})) continue;
+    take_name(scanner);
+    if (take_words(scanner, {"rename", "to"}) && equal_ignoring_case(take_name(scanner), name))
+      return true;
+  }
+  return false;
 }
 
 Status check_drop_keeps_other_rows(const Ask& ask, const std::string& table) {

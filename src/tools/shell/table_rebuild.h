@@ -16,8 +16,8 @@ namespace rqlite::shell {
 
 // The table of a DROP TABLE; nullopt for any other statement.
 std::optional<std::string> table_dropped_by(std::string_view statement);
-// Whether the statement gives a table this name.
-bool renames_table_to(std::string_view statement, std::string_view name);
+// Whether one of the statements gives a table this name.
+bool renames_table_to(std::string_view statements, std::string_view name);
 
 // Runs queries where the DROP TABLE will run, and returns the first value of all their rows.
 using Ask = std::function<Result<std::vector<std::string>>(const std::vector<std::string>&)>;
