@@ -7,7 +7,6 @@
 
 #include "common/base/json_text.h"
 #include "common/base/text.h"
-#include "common/sql/control.h"
 
 namespace rqlite::shell {
 namespace {
@@ -125,7 +124,7 @@ Result<std::vector<std::string>> ScriptClient::ask(const Texts& queries, const T
         return response;
       }
     }
-    return ask_plainly(queries, before);
+    return results_in(node_.send(request_to("db/query", queries)));
   };
   const Response response = asked();
   if (!response.ok()) return response.error();
@@ -138,29 +137,6 @@ Result<std::vector<std::string>> ScriptClient::ask(const Texts& queries, const T
     }
   }
   return values;
-}
-
-ScriptClient::Response ScriptClient::ask_plainly(const Texts& queries, const Texts& before) {
-  Texts texts;
-  for (const std::string_view each : before) {
-    using enum sql::Control;
-    const sql::Control control = sql::control_of(each);
-    if (control == kCommit || control == kRollback) return invalid(why_no_sessions_);
-    if (control != kBegin && control != kBeginReadOnly) texts.push_back(each);
-  }
-  if (texts.empty()) return results_in(node_.send(request_to("db/query", queries)));
-  const std::size_t first = texts.size();
-  texts.insert(texts.end(), queries.begin(), queries.end());
-  // Only an error at run time, such as this overflow, undoes the request and keeps its results. If
-  // a server goes on after it, the ROLLBACK still undoes all.
-  texts.insert(texts.end(), {"SELECT abs(-9223372036854775807 - 1)", "ROLLBACK"});
-  Response response = results_in(node_.send(request_to("db/request?transaction=", texts)));
-  if (!response.ok()) return response;
-  std::vector<output::SqlResult>& results = response->results;
-  results.resize(std::min(results.size(), first + queries.size()));
-  results.erase(results.begin(),
-                results.begin() + static_cast<std::ptrdiff_t>(std::min(first, results.size())));
-  return response;
 }
 
 Status ScriptClient::begin() {

@@ -41,7 +41,8 @@ class ScriptClient {
 
   // Runs queries of the shell's own, with the session or transaction if there is one, and returns
   // the first value of all their rows. `before`, if not empty, runs first and is undone; if it
-  // fails, there are no values. Without sessions, it must be the beginning of one transaction.
+  // fails, there are no values. Without sessions, the queries see only what is committed: there, an
+  // undone request would change last_insert_rowid() and changes() for the next one.
   Result<std::vector<std::string>> ask(const Texts& queries, const Texts& before = {});
 
   // A transaction on the server. `statement` may be empty. Only roll_back() ends a transaction for
@@ -79,8 +80,6 @@ class ScriptClient {
   [[nodiscard]] curl::Request request_to(std::string url, const Texts& texts) const;
   // For the routes that rqlite does not have.
   Result<curl::Response> send_with_session(const std::string& url, Texts statements);
-  // ask() for a node without sessions. Returns the results of `queries`.
-  Response ask_plainly(const Texts& queries, const Texts& before);
   Response call(const std::string& action, std::string_view statement);
   Response keep_session(Response response);
 

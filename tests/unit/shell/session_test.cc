@@ -202,25 +202,11 @@ TEST_F(SessionTest, WithoutSessionsARebuildIsCheckedOnCommittedRows) {
     sender_.respond(200, std::string(R"({"results":[{"columns":["a"],"types":[""],"values":[[)") +
                              value + "]]}]}");
   }
-  EXPECT_FALSE(session_.run("BEGIN; DROP TABLE parent; ALTER TABLE next RENAME TO parent; COMMIT"));
-  EXPECT_THAT(out_.take(), HasSubstr("the rows of child"));
-}
-
-TEST_F(SessionTest, WithoutSessionsARebuildIsCheckedInADryRunOfItsTransaction) {
-  sender_.respond(404, "");
-  sender_.respond(200, R"({"results":[{"columns":["a"],"types":[""],"values":[[1]]}]})");
-  for (const char* value : {"SELECT 'child'", "child"}) {
-    sender_.respond(
-        200, std::string(R"({"results":[{},{"columns":["a"],"types":[""],"values":[[")") + value +
-                 R"("]]},{"error":"integer overflow"}]})");
-  }
   EXPECT_FALSE(
       session_.run("BEGIN; UPDATE child SET a = 1; DROP TABLE parent; ALTER TABLE next RENAME TO "
                    "parent; COMMIT"));
   EXPECT_THAT(out_.take(), HasSubstr("the rows of child"));
-  const std::string last = sender_.take_requests().back();
-  EXPECT_THAT(last, HasSubstr(R"(db/request?transaction=&verbatim= ["UPDATE child SET a = 1;",)"));
-  EXPECT_THAT(last, EndsWith(R"("ROLLBACK"])"));
+  EXPECT_THAT(sender_.take_requests(), testing::Each(testing::Not(HasSubstr("UPDATE"))));
 }
 
 TEST_F(SessionTest, QuitCommandsEndSession) {
