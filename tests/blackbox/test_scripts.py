@@ -524,6 +524,64 @@ def test_rebuild_is_found_whatever_stands_before_its_rename(node, shell, between
     assert b"Put PRAGMA foreign_keys=OFF before" in done.stdout
 
 
+def parents(node):
+    return node.client.value("SELECT count(*) FROM parent")
+
+
+FAILING_COPY = ["CREATE TABLE new(id INTEGER PRIMARY KEY, name NOT NULL)", REBUILD[3]]
+
+
+@pytest.mark.parametrize("statements", [
+    [REBUILD[0], *FAILING_COPY, *REBUILD[4:6]],
+    [REBUILD[0], "CREATE TABLE new(; " + REBUILD[3], *REBUILD[4:6]],
+    [REBUILD[0], FAILING_COPY[0], "BEGIN", FAILING_COPY[1], "COMMIT", "BEGIN", *REBUILD[4:7]],
+    [REBUILD[0], "CREATE TEMP TABLE shares_requests AS SELECT zeroblob(9000)", *FAILING_COPY, *REBUILD[4:6]],
+    [".forcewrites on", "DELETE FROM child", *FAILING_COPY, ".tables", REBUILD[4]],
+])
+def test_table_is_not_dropped_after_its_copy_has_failed(node, shell, tmp_path, statements):
+    done = shell.run(lines(statements), TMPDIR=str(tmp_path))
+    assert done.returncode == 1 and b"has failed to copy its rows" in done.stdout
+    assert parents(node) == 2
+
+
+@pytest.mark.parametrize("end", [[], ["DROP TABLE k"]])
+def test_temporary_copy_is_saved_if_its_rows_did_not_get_back(node, shell, tmp_path, end):
+    statements = [*THROUGH_COPY[:2], "CREATE TABLE child(p CHECK(p > 1))", THROUGH_COPY[3], *end]
+    assert shell.run(lines(statements), TMPDIR=str(tmp_path)).returncode == 1
+    [saved] = tmp_path.glob("rqlite-tables-*.sql")
+    shell(f".read {saved}", "INSERT INTO child SELECT p + 1 FROM k;")
+    assert children(node) == 2
+
+
+def test_other_errors_do_not_keep_a_table(node, shell):
+    node.client.must("CREATE TABLE empty(a)")
+    shell("DROP TABLE nil;", "INSERT INTO nil SELECT * FROM gone, empty;", "DROP TABLE IF EXISTS gone;",
+          "DROP TABLE empty;", FAMILY[1] + ";", "DROP TABLE child;", "DROP TABLE parent;")
+    assert node.client.value("SELECT count(*) FROM sqlite_master") == 0
+
+
+def test_rebuild_may_put_the_children_back_itself(node, shell):
+    statements = ["CREATE TABLE k AS SELECT * FROM child", *REBUILD[2:6], THROUGH_COPY[3], "DROP TABLE k"]
+    node.client.must("CREATE UNIQUE INDEX i ON child(p)")
+    assert (shell.run(lines(statements), "--bail").returncode, children(node)) == (0, 2)
+    node.client.must("CREATE TABLE grandchild(c REFERENCES child(p) ON DELETE CASCADE)",
+                     "INSERT INTO grandchild VALUES(1)")
+    done = shell.run(lines(statements))
+    assert done.returncode == 1 and b"the rows of grandchild" in done.stdout
+
+
+@pytest.mark.parametrize("statements", [
+    ["CREATE TABLE k AS SELECT * FROM parent", REBUILD[4], FAMILY[0], "INSERT INTO parent SELECT * FROM k"],
+    [*REBUILD[2:6], "UPDATE child SET p = (SELECT max(id) FROM parent)"],
+    ["CREATE TABLE k AS SELECT nil FROM child", *REBUILD[2:6], THROUGH_COPY[3]],
+    [*(each.replace("CREATE", "CREATE TEMP") for each in FAMILY), *REBUILD[2:6]],
+])
+def test_other_forms_of_a_rebuild_are_stopped(node, shell, tmp_path, statements):
+    done = shell.run(lines(statements), TMPDIR=str(tmp_path))
+    assert (done.returncode, children(node)) == (1, 2)
+    assert b"Put PRAGMA foreign_keys=OFF before" in done.stdout
+
+
 def test_rebuild_is_checked_inside_its_transaction(node, shell):
     keeps_children = ["BEGIN", THROUGH_COPY[0], "DELETE FROM child", *REBUILD[2:6], THROUGH_COPY[3], "COMMIT"]
     assert shell.run(lines(keeps_children), "--bail").returncode == 0

@@ -110,7 +110,8 @@ Status run_script(Session& session, File& file, const std::string& name) {
     place.line = (*piece)->line;
     const std::string& text = (*piece)->text;
     const bool is_blank = trimmed(text).empty() || trimmed(text).starts_with("--");
-    if (!is_blank && !session.run_part(text, place, [&script] { return script.peek(); })) break;
+    if (!is_blank && !session.run_part(text, place, std::bind_front(&ScriptReader::peek, &script)))
+      break;
   }
   if (session.is_interrupted()) session.script().stop();
   return {};

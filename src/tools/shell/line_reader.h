@@ -25,6 +25,8 @@ class LineReader {
   Result<std::optional<std::string>> next();
   // Whether next() has something to begin with.
   [[nodiscard]] bool has_text() const { return begin_ < text_.size(); }
+  // Up to `bytes` of the text after the last line. It calls the source only if `may_read` agrees.
+  BytesView peek(std::size_t bytes, const std::function<bool()>& may_read);
 
  private:
   Status read_more();
@@ -37,6 +39,7 @@ class LineReader {
   std::size_t begin_ = 0;     // of the next line in text_
   std::size_t searched_ = 0;  // text_ has no line feed from begin_ to here
   bool is_complete_ = false;
+  Status failure_;                        // of peek(), which next() reports when it gets there
   std::optional<bool> has_returns_only_;  // known from the first line on that ends with one
 };
 

@@ -12,7 +12,7 @@
 #include "storage/sqlite/sql_text.h"
 #include "tools/output/sql_literal.h"
 #include "tools/shell/statement_traits.h"
-#include "tools/shell/table_rebuild.h"
+#include "tools/shell/table_statements.h"
 
 namespace rqlite::shell {
 namespace {
@@ -87,34 +87,34 @@ void ScriptRunner::note_failure(std::string_view sql, const Place& place) {
   fail_script(place, Stop::kBeforeNextChange);
 }
 
-bool ScriptRunner::check_rebuild(std::string_view sql, const Place& place, const Peek& peek) {
-  const std::optional<std::string> table = table_dropped_by(sql);
-  if (!table || skips_transaction_ || !renames_table_to(peek(), *table)) return true;
-  send_whole_units();
-  if (is_stopped_) return false;
+void ScriptRunner::note_failed_copy(std::string_view sql, const Place& place) {
+  if (!place.is_typed) guard_.note_failure(sql);
+}
+
+Status ScriptRunner::check_drop(const TableName& table, const Peek& peek) {
+  // Asking repeats the statements that wait, so it must be rare in a long transaction.
+  if (!waiting_.empty() && !guard_.has_failed_copy_of(table) && !guard_.is_rebuilt(table, peek())) {
+    return {};
+  }
   // The held units and the transaction so far. No undo would remove a copy.
   ScriptClient::Texts before;
   std::optional<bool> foreign_keys;
-  for (std::size_t i = 0; i < waiting_.size(); i++) {
-    const Statement& each = waiting_[i];
+  for (const Statement& each : waiting_) {
     if (sqlite::first_keyword(each.sql) != sqlite::Keyword::kVacuumInto) before.push_back(each.sql);
     const std::optional<bool> set = sqlite::foreign_keys_set_by(each.sql);
     if (set && !each.is_in_transaction) foreign_keys = set;
   }
+  const DropGuard::Ask ask = [&](const std::vector<std::string>& queries) {
+    return client_.ask({queries.begin(), queries.end()}, before);
+  };
+  RETURN_IF_ERROR(guard_.check_copy(table, ask));
   const Result<std::vector<std::string>> now = client_.ask({"PRAGMA foreign_keys"});
-  if (!foreign_keys.value_or(!now.ok() || *now != std::vector<std::string>{"0"})) return true;
-  const Status status = check_drop_keeps_other_rows(
-      [&](const std::vector<std::string>& queries) {
-        return client_.ask({queries.begin(), queries.end()}, before);
-      },
-      *table);
-  // Without sessions, the shell may be unable to ask.
-  if (status.ok() || (status.code() != Code::kInvalid && !client_.why_no_sessions().empty())) {
-    return true;
-  }
+  if (!foreign_keys.value_or(!now.ok() || *now != std::vector<std::string>{"0"})) return {};
+  Status status = guard_.check_rebuild(table, ask, peek);
   const std::string& why = client_.why_no_sessions();
-  stop_at(place, status.text() + (why.empty() ? "" : ". For that, " + why));
-  return false;
+  if (why.empty()) return status;
+  // Without sessions, the shell may be unable to ask.
+  return status.code() == Code::kInvalid ? invalid(status.text() + ". For that, " + why) : Status();
 }
 
 bool ScriptRunner::may_go_on(bool changes_data) {
@@ -131,8 +131,14 @@ void ScriptRunner::add(std::string sql, const Place& place, const Peek& peek) {
     waiting_[i].place.is_typed = false;
   }
   if (!may_go_on(failure_ && !is_dispensable(sql)) || skips(sql, place)) return;
-  // The check runs the statements that wait, and one of this line may fail.
-  if (!check_rebuild(sql, place, peek) || skips(sql, place)) return;
+  const std::optional<TableName> dropped = table_dropped_by(sql);
+  if (dropped && !skips_transaction_) {
+    send_whole_units();
+    if (!may_go_on(/*changes_data=*/true) || skips(sql, place)) return;
+    const Status status = check_drop(*dropped, peek);
+    if (!status.ok()) return stop_at(place, status.text());
+  }
+  guard_.note(sql);
   const bool was_open = nesting_.is_open();
   const Control control = nesting_.add(sql);
   Statement statement{std::move(sql), place, control, was_open || nesting_.is_open(),
@@ -145,7 +151,7 @@ void ScriptRunner::add(std::string sql, const Place& place, const Peek& peek) {
   } else if (!has_awaited_statement_ && !statement.is_frame()) {
     has_awaited_statement_ = place.is_typed || may_return_rows(statement.sql);
   }
-  drops_table_ = drops_table_ || table_dropped_by(statement.sql);
+  drops_table_ = drops_table_ || dropped;
   waiting_.push_back(std::move(statement));
   if (client_.session_bytes() <= kSmallSessionBytes || whole_ >= kSharingStatementsMax ||
       whole_bytes_ >= kSharingBytesMax) {
@@ -219,6 +225,7 @@ bool ScriptRunner::skips(std::string_view sql, const Place& place) {
     return false;
   }
   if (!std::exchange(failed_line_->is_reported, true)) listener_.on_rest_of_line_skipped(place);
+  note_failed_copy(sql, place);
   const bool matters = sql::control_of(sql) != Control::kNone ||
                        (!failed_line_->as_in_sqlite3 && !is_dispensable(sql));
   if (matters && !is_stopped_) fail_script(place, Stop::kAtOnce);
@@ -361,6 +368,7 @@ std::size_t ScriptRunner::show(const output::SqlResponse& response, std::size_t 
       listener_.on_result(result, statement.place);
     }
     if (!has_error(result)) continue;
+    note_failed_copy(statement.sql, statement.place);
     if (differs_in_sqlite3(result)) note_failure(statement.sql, statement.place);
     // After an error that only some members may have, later statements have run, and must not run
     // again. A request without a session in its response has only read.
@@ -404,6 +412,7 @@ std::size_t ScriptRunner::send_plainly() {
   for (std::size_t i = 0; i < results.size(); i++) listener_.on_result(results[i], sent[i]->place);
   if (!has_failed) return end;
   const Statement& failed = *sent[results.size() - 1];
+  note_failed_copy(failed.sql, failed.place);
   // Earlier releases give no codes on these routes.
   const bool differs = lacks_extension(results.back());
   fail_line(failed.place, !differs && !first.is_in_transaction);
@@ -419,7 +428,8 @@ Status ScriptRunner::check_plain(std::size_t index, std::size_t unit_end) {
   if (sets_up_session(statement.sql)) {
     const std::optional<std::string> table = sql::temporary_object_of(statement.sql);
     for (std::size_t i = index + 1; table && i < unit_end; i++) {
-      if (equal_ignoring_case(table_dropped_by(waiting_[i].sql).value_or(""), *table)) return {};
+      const std::optional<TableName> dropped = table_dropped_by(waiting_[i].sql);
+      if (dropped && equal_ignoring_case(dropped->name, *table)) return {};
     }
     return invalid("the effect of this statement would end with its request. To keep it, " + why);
   }
@@ -503,7 +513,10 @@ void ScriptRunner::run_in_transaction(const Statement& statement) {
     listener_.on_error(response.ok() ? invalid(response->error) : response.error(),
                        statement.place);
   }
-  if (has_failed) fail_line(statement.place, /*as_in_sqlite3=*/false);
+  if (has_failed) {
+    fail_line(statement.place, /*as_in_sqlite3=*/false);
+    note_failed_copy(sql, statement.place);
+  }
   if (!has_failed && sqlite::may_change_session(sql)) pragmas_.emplace_back(sql);
   transaction_writes_ = transaction_writes_ || (!has_failed && statement.is_change());
   if (has_failed && response.ok() && client_.is_in_transaction() && statement.place.is_typed) {
@@ -544,7 +557,7 @@ void ScriptRunner::end() {
 }
 
 std::string_view ScriptRunner::abandoned_tables() const {
-  if (!is_stopped_ && !failure_ && !has_abandoned_tables_) return {};
+  if (!is_stopped_ && !has_unseen_failure() && !has_abandoned_tables_) return {};
   const std::string_view setup = client_.setup();
   return setup.find("INSERT") != std::string_view::npos ? setup : std::string_view();
 }

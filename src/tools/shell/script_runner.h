@@ -3,7 +3,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
-#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -13,6 +12,7 @@
 #include "common/base/status.h"
 #include "common/sql/nesting.h"
 #include "tools/output/results.h"
+#include "tools/shell/drop_guard.h"
 #include "tools/shell/script_client.h"
 #include "tools/shell/settings.h"
 
@@ -54,9 +54,8 @@ class ScriptRunner {
   ScriptRunner(NodeClient& node, const Settings& settings, Listener& listener)
       : client_(node, settings), settings_(settings), listener_(listener) {}
 
-  // Takes one statement. Its result may come later. `peek` returns some of the statements that
-  // follow; empty if none is there yet.
-  using Peek = std::function<std::string()>;
+  // Takes one statement. Its result may come later.
+  using Peek = DropGuard::Peek;
   void add(std::string sql, const Place& place, const Peek& peek);
   // Reports that the shell does not send a statement, and stops a script that may rely on it.
   void refuse(std::string_view sql, const Place& place, const Status& why);
@@ -81,8 +80,11 @@ class ScriptRunner {
   bool may_go_on(bool changes_data);
   // Cancels Stop::kBeforeNextChange, because the next statement comes from someone who saw the
   // failure.
-  void forget_failure() { failure_.reset(); }
-  [[nodiscard]] bool has_unseen_failure() const { return failure_.has_value(); }
+  void forget_failure() {
+    failure_.reset();
+    guard_.forget_failures();
+  }
+  [[nodiscard]] bool has_unseen_failure() const { return failure_ || guard_.has_failed_copy(); }
 
   // From stop() to resume(), nothing runs. resume() rolls back what is unfinished.
   void stop();
@@ -143,7 +145,8 @@ class ScriptRunner {
   [[nodiscard]] std::size_t next_request_size() const;
   [[nodiscard]] const Place& place_of_refusal(std::size_t count) const;
   void on_refused_request(const Status& why, std::size_t count);
-  bool check_rebuild(std::string_view sql, const Place& place, const Peek& peek);
+  Status check_drop(const TableName& table, const Peek& peek);
+  void note_failed_copy(std::string_view sql, const Place& place);
   // Notes a failure of the statement that SQLite would not have had.
   void note_failure(std::string_view sql, const Place& place);
   Status check_plain(std::size_t index, std::size_t unit_end);
@@ -165,6 +168,7 @@ class ScriptRunner {
   std::size_t tried_ = 0;             // how many held statements left too large a session
   int tries_ = 0;
   bool drops_table_ = false;  // the last unit, so the session may fit again
+  DropGuard guard_;
   std::optional<Place> failure_;
   struct FailedLine {
     std::uint64_t group;

@@ -9,12 +9,13 @@
 #include "common/base/text_encoding.h"
 #include "common/sql/statements.h"
 #include "tools/shell/commands.h"
-#include "tools/shell/statement_input.h"
 
 namespace rqlite::shell {
 namespace {
 
 constexpr int kUnauthorized = 401;
+// How far the shell looks beyond a DROP TABLE.
+constexpr std::size_t kPeekedBytes = 64 << 10;
 
 // "1 row affected", "2 rows affected".
 std::string affected_text(const output::SqlResult& result) {
@@ -43,7 +44,7 @@ bool has_only_comments(std::string_view text) {
 
 }  // namespace
 
-bool Session::run(std::string_view text, const Place& place, const ScriptRunner::Peek& peek) {
+bool Session::run(std::string_view text, const Place& place, const Peek& peek) {
   if (trimmed(text).empty() && !place.is_typed) return true;
   is_interrupted_ = false;
   handles_interrupts_ = false;
@@ -61,7 +62,7 @@ bool Session::run(std::string_view text, const Place& place, const ScriptRunner:
   return true;
 }
 
-bool Session::run_part(std::string_view text, const Place& place, const ScriptRunner::Peek& peek) {
+bool Session::run_part(std::string_view text, const Place& place, const Peek& peek) {
   if (is_hash_comment(text)) return true;
   const Place outer = std::exchange(place_, place);
   bool goes_on = true;
@@ -121,7 +122,7 @@ void Session::fail_script() {
   script_.fail_script(place_, ScriptRunner::Stop::kBeforeNextChange);
 }
 
-void Session::run_statements(std::string_view text, const ScriptRunner::Peek& peek) {
+void Session::run_statements(std::string_view text, const Peek& peek) {
   // SQLite would run the part before it.
   if (text.find('\0') != std::string_view::npos) {
     script_.catch_up();
@@ -133,16 +134,11 @@ void Session::run_statements(std::string_view text, const ScriptRunner::Peek& pe
   place.group = ++groups_;
   std::size_t counted = 0;  // the text up to here is in `place`
   sql::StatementReader reader(text);
-  const auto peek_next = [&reader, &peek] {
-    std::string statements;
-    sql::StatementReader ahead = reader;
-    for (std::size_t i = 0; i < ScriptReader::kPeekedMax; i++) {
-      const auto next = ahead.next();
-      if (!next) return peek ? statements + peek() : statements;
-      statements.append(next->text).append("\n;");
-      if (statements.size() >= ScriptReader::kPeekedBytesMax) break;
-    }
-    return statements;
+  std::optional<sql::StatementReader::Statement> next = reader.next();
+  const auto peek_next = [&] {
+    std::string ahead(text.substr(next->end, kPeekedBytes));
+    if (peek && ahead.size() < kPeekedBytes) ahead += "\n" + peek(kPeekedBytes - ahead.size());
+    return ahead;
   };
   const auto add = [&](std::string_view sql) {
     if (const Status status = check_utf8(sql); !status.ok()) {
@@ -150,7 +146,6 @@ void Session::run_statements(std::string_view text, const ScriptRunner::Peek& pe
     }
     script_.add(std::string(sql), place, peek_next);
   };
-  std::optional<sql::StatementReader::Statement> next = reader.next();
   // As in rqlite, a comment alone has a result.
   if (!next && files_open_ == 0 && settings_.output_lines == 0 && check_utf8(text).ok())
     add(trimmed(text));

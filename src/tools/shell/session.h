@@ -1,6 +1,8 @@
 #pragma once
 
 #include <atomic>
+#include <cstddef>
+#include <functional>
 #include <string>
 #include <string_view>
 
@@ -20,14 +22,17 @@ namespace rqlite::shell {
 // Threads: any may call interrupt().
 class Session final : private ScriptRunner::Listener {
  public:
+  // Returns up to this many bytes of what follows a text.
+  using Peek = std::function<std::string(std::size_t)>;
+
   // Both must outlive *this.
   Session(NodeClient& node, Console& console) : node_(node), console_(console) {}
 
   // Runs a command, or else statements. Returns false if it is a word to leave, or if the script
-  // has stopped. `peek`, if set, is for what follows the text.
-  bool run(std::string_view text, const Place& place = {}, const ScriptRunner::Peek& peek = {});
+  // has stopped.
+  bool run(std::string_view text, const Place& place = {}, const Peek& peek = {});
   // The same for a part of a file that a command reads: an interrupt ends them all.
-  bool run_part(std::string_view text, const Place& place, const ScriptRunner::Peek& peek);
+  bool run_part(std::string_view text, const Place& place, const Peek& peek);
 
   // To be called after the last line.
   void end();
@@ -88,7 +93,7 @@ class Session final : private ScriptRunner::Listener {
  private:
   // Returns false if the command is a word to leave.
   bool run_command(std::string_view line);
-  void run_statements(std::string_view text, const ScriptRunner::Peek& peek);
+  void run_statements(std::string_view text, const Peek& peek);
   void on_result(const output::SqlResult& result, const Place& place) override;
   void on_error(const Status& error, const Place& place) override;
   void on_rest_of_line_skipped(const Place& place) override;

@@ -50,7 +50,7 @@ class Input {
   virtual ~Input() = default;
   virtual std::optional<ScriptReader::Piece> next(const std::string& prompt) = 0;
   // As ScriptReader::peek().
-  virtual std::string peek() = 0;
+  virtual std::string peek(std::size_t bytes) = 0;
   // Whether the next piece has arrived, so that it was written without the result of this one.
   virtual bool has_next() = 0;
 };
@@ -63,7 +63,7 @@ class PlainInput final : public Input {
     if (is_typed) script_.set_typed();
   }
 
-  std::string peek() override { return script_.peek(); }
+  std::string peek(std::size_t bytes) override { return script_.peek(bytes); }
   bool has_next() override { return script_.has_next_now(); }
 
   std::optional<ScriptReader::Piece> next(const std::string& prompt) override {
@@ -133,18 +133,13 @@ class TypedInput final : public Input {
       } else if (statement_.add(line.text, line.is_followed)) {
         if (statement_.has_discarded()) out_.write("The lines before this command were not run.\n");
         // Pasted lines are a script, which may have commands.
-        lines_.emplace([rest = std::string_view(statement_.text())](
-                           char* to, std::size_t size) mutable -> Result<std::size_t> {
-          const std::size_t got = rest.copy(to, size);
-          rest.remove_prefix(got);
-          return got;
-        });
+        lines_.emplace(ScriptReader::of_text(statement_.text()));
         return next_of_lines().value_or(ScriptReader::Piece());
       }
     }
   }
 
-  std::string peek() override { return lines_ ? lines_->peek() : ""; }
+  std::string peek(std::size_t bytes) override { return lines_ ? lines_->peek(bytes) : ""; }
   bool has_next() override { return lines_ && lines_->has_next_now(); }
 
  private:
@@ -283,7 +278,7 @@ class Shell {
       place.line = piece->line;
       // Pasted lines are a script, up to the last one.
       place.is_typed = streams_.is_typed && !input->has_next();
-      if (session_.run(piece->text, place, [&input] { return input->peek(); })) continue;
+      if (session_.run(piece->text, place, std::bind_front(&Input::peek, input.get()))) continue;
       if (!streams_.is_typed || !session_.script().is_stopped()) break;
       node_.resume();  // for a rollback after an interrupt
       session_.script().resume();

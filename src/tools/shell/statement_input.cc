@@ -1,12 +1,19 @@
 #include "tools/shell/statement_input.h"
 
 #include "common/base/text.h"
-#include "common/sql/statements.h"
 #include "tools/shell/commands.h"
 
 namespace rqlite::shell {
 
 using sqlite::Grammar;
+
+ScriptReader ScriptReader::of_text(std::string_view text) {
+  return ScriptReader([text](char* to, std::size_t size) mutable -> Result<std::size_t> {
+    const std::size_t got = text.copy(to, size);
+    text.remove_prefix(got);
+    return got;
+  });
+}
 
 Result<std::optional<ScriptReader::Piece>> ScriptReader::next() {
   if (ready_.empty() && failure_.ok()) failure_ = read_pieces();
@@ -17,23 +24,22 @@ Result<std::optional<ScriptReader::Piece>> ScriptReader::next() {
   return std::optional(std::move(piece));
 }
 
-std::string ScriptReader::peek() {
-  constexpr std::chrono::milliseconds kMoment{250};
-  std::string statements;
-  for (std::size_t i = 0, count = 0; count < kPeekedMax && statements.size() < kPeekedBytesMax;
-       i++) {
-    if (i == ready_.size() && failure_.ok() &&
-        (!ahead_.empty() || lines_.has_text() || waiter_(kMoment))) {
-      failure_ = read_pieces();
+std::string ScriptReader::peek(std::size_t bytes) {
+  using namespace std::chrono_literals;
+  std::string text;
+  const auto add_line = [&](std::string_view line) {
+    if (text.size() < bytes) text.append(line.substr(0, bytes - text.size() - 1)).append("\n");
+  };
+  for (std::size_t i = 0; i < ready_.size() && text.size() < bytes; i++) add_line(ready_[i].text);
+  for (std::size_t i = 0; i < ahead_.size() && text.size() < bytes; i++) add_line(ahead_[i]);
+  int waits_left = 50;
+  return text.append(lines_.peek(bytes - text.size(), [&] {
+    if (waiter_(0ms)) return true;
+    while (waits_left-- > 0) {
+      if (waiter_(5ms)) return true;
     }
-    if (i == ready_.size()) break;
-    const std::string& text = ready_[i].text;
-    if (is_hash_comment(text) || is_command(trimmed(text)) || !sql::StatementReader(text).next())
-      continue;
-    statements.append(text).append("\n;");
-    count++;
-  }
-  return statements;
+    return false;
+  }));
 }
 
 Status ScriptReader::read_pieces() {

@@ -28,6 +28,8 @@ class ScriptReader {
   explicit ScriptReader(
       LineReader::Source source, Waiter waiter = [](std::chrono::milliseconds) { return true; })
       : lines_(std::move(source)), waiter_(std::move(waiter)) {}
+  // `text` must outlive the result.
+  static ScriptReader of_text(std::string_view text);
 
   // A command, or lines with any number of whole statements.
   struct Piece {
@@ -37,11 +39,8 @@ class ScriptReader {
   // Returns nullopt at the end.
   Result<std::optional<Piece>> next();
 
-  // The next statements, without the commands between them. Ends at a pause of the input, and with
-  // the piece that reaches one of these limits.
-  static constexpr std::size_t kPeekedMax = 100;
-  static constexpr std::size_t kPeekedBytesMax = 64 << 10;
-  std::string peek();
+  // Up to `bytes` of the text after the last piece. Waits for it at most 250 ms in all.
+  std::string peek(std::size_t bytes);
 
   // The lines come from a person, so no pause ends a statement that would change all rows. An empty
   // line does.

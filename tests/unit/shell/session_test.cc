@@ -154,15 +154,15 @@ TEST_F(SessionTest, EachRequestTakesTheLastSessionAlong) {
   run("PRAGMA foreign_keys=OFF", 200, R"({"results":[{}],"session":"-- session 0 0 off"})");
   run("SELECT 1", 200, R"({"results":[{}]})");
   sender_.take_requests();
-  run("DROP TABLE t", 200, R"({"results":[{}]})");
+  run("DELETE FROM t", 200, R"({"results":[{}]})");
   EXPECT_THAT(sender_.take_requests(),
-              ElementsAre(EndsWith(R"(["-- session 0 0 off","DROP TABLE t"])")));
+              ElementsAre(EndsWith(R"(["-- session 0 0 off","DELETE FROM t"])")));
 }
 
 TEST_F(SessionTest, ErrorsNameFileAndLine) {
   sender_.respond(200, R"({"results":[{}]})");
   sender_.respond(200, R"({"results":[{"error":"no such table: t"}]})");
-  session_.run("SELECT\n1; DROP TABLE t", {std::make_shared<const std::string>("up.sql"), 7});
+  session_.run("SELECT\n1; DELETE FROM t", {std::make_shared<const std::string>("up.sql"), 7});
   EXPECT_EQ(out_.take(), "0 row affected\nError: no such table: t\n");
   EXPECT_EQ(errors_.take(), "up.sql, line 8: no such table: t\n");
 }
@@ -198,7 +198,7 @@ TEST_F(SessionTest, ANodeWithoutSessionsGetsPlainRequests) {
 
 TEST_F(SessionTest, WithoutSessionsARebuildIsCheckedOnCommittedRows) {
   sender_.respond(404, "");
-  for (const char* value : {"1", "\"SELECT 'child'\"", "\"child\""}) {
+  for (const char* value : {"1", R"("main")", R"("SELECT 'child'")", R"("child"],["CASCADE")"}) {
     sender_.respond(200, std::string(R"({"results":[{"columns":["a"],"types":[""],"values":[[)") +
                              value + "]]}]}");
   }

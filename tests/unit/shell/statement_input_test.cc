@@ -11,17 +11,9 @@ namespace {
 
 using ::testing::ElementsAre;
 
-LineReader::Source source_of(std::string_view text) {
-  return [text](char* to, std::size_t size) mutable -> Result<std::size_t> {
-    const std::size_t got = text.copy(to, size);
-    text.remove_prefix(got);
-    return got;
-  };
-}
-
 // With the number of its first line before each.
 std::vector<std::string> pieces_of(std::string_view script) {
-  ScriptReader reader(source_of(script));
+  ScriptReader reader = ScriptReader::of_text(script);
   std::vector<std::string> pieces;
   while (const std::optional<ScriptReader::Piece> piece = *reader.next()) {
     pieces.push_back(std::to_string(piece->line) + " " + piece->text);
@@ -55,6 +47,29 @@ TEST(ScriptReaderTest, WithoutSemicolonsALineIsAStatement) {
               ElementsAre("1 SELECT * FROM t", "2 BEGIN", "3 DELETE FROM t", "4 ", "5 -- done",
                           "6 END", "7 SELEC", "8 VACUUM", "9 DELETE FROM t", "10 .tables",
                           "11 SELECT 1", "12 exit"));
+}
+
+TEST(ScriptReaderTest, PeekingTakesNothingAway) {
+  ScriptReader reader = ScriptReader::of_text("SELECT 1\nSELECT 2\n.tables\nSELECT (");
+  EXPECT_EQ((*reader.next())->text, "SELECT 1");
+  EXPECT_EQ(reader.peek(100), "SELECT 2\n.tables\nSELECT (");
+  EXPECT_EQ(reader.peek(12), "SELECT 2\n.ta");
+  EXPECT_EQ((*reader.next())->text, "SELECT 2");
+}
+
+TEST(ScriptReaderTest, ATrickleOfInputDoesNotProlongPeeking) {
+  std::chrono::milliseconds waited{0};
+  ScriptReader reader(
+      [](char* to, std::size_t) -> Result<std::size_t> {
+        *to = '\n';
+        return 1;
+      },
+      [&](std::chrono::milliseconds time) {
+        waited += time;
+        return time.count() > 0;
+      });
+  EXPECT_FALSE(reader.peek(64 << 10).empty());
+  EXPECT_EQ(waited.count(), 250);
 }
 
 TEST(ScriptReaderTest, APauseEndsOnlyACompleteStatement) {

@@ -1,0 +1,138 @@
+#include "tools/shell/drop_guard.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "common/base/text.h"
+#include "common/sql/scanner.h"
+#include "common/sql/statements.h"
+#include "tools/output/sql_literal.h"
+#include "tools/shell/commands.h"
+#include "tools/shell/statement_input.h"
+
+namespace rqlite::shell {
+namespace {
+
+// Whether `matches` accepts a statement that the script would run.
+bool any_statement(std::string_view script, const std::function<bool(std::string_view)>& matches) {
+  ScriptReader reader = ScriptReader::of_text(script);
+  while (true) {
+    const Result<std::optional<ScriptReader::Piece>> piece = reader.next();
+    if (!piece.ok() || !*piece) return false;
+    const std::string_view text = (*piece)->text;
+    const Command* const command = find_command(trimmed(text));
+    if (command != nullptr && command->run == nullptr) return false;  // it ends the script
+    if (is_hash_comment(text) || is_command(trimmed(text))) continue;
+    sql::StatementReader statements(text);
+    while (const std::optional<sql::StatementReader::Statement> each = statements.next()) {
+      if (matches(each->text)) return true;
+    }
+  }
+}
+
+// "main" or "temp"; empty if there is no such table.
+Result<std::string> schema_of(const TableName& table, const DropGuard::Ask& ask) {
+  const Result<std::vector<std::string>> found = ask({fmt::format(
+      R"(SELECT db FROM (SELECT 'temp' db, type, name FROM temp.sqlite_master UNION ALL
+                         SELECT 'main', type, name FROM main.sqlite_master)
+         WHERE type = 'table' AND name COLLATE NOCASE = {} AND {} IN (db, '') ORDER BY db DESC)",
+      output::text_literal(table.name), output::text_literal(table.schema))});
+  if (!found.ok()) return found.error();
+  return found->empty() ? std::string() : found->front();
+}
+
+// For each foreign key with an action by which a row refers to `parent`, two values: the table of
+// that row, and the action.
+Result<std::vector<std::string>> references_to(const std::string& schema, const std::string& parent,
+                                               const DropGuard::Ask& ask) {
+  const Result<std::vector<std::string>> queries = ask({fmt::format(
+      R"(SELECT format('SELECT * FROM (VALUES (%Q), (%Q))
+                        WHERE EXISTS (SELECT 1 FROM {0}."%w" WHERE %s)',
+                       child.name, "key".on_delete, child.name,
+                       group_concat(format('"%w" NOTNULL', "key"."from"), ' AND '))
+         FROM {0}.sqlite_master child, pragma_foreign_key_list(child.name, '{0}') "key"
+         WHERE child.type = 'table' AND "key"."table" COLLATE NOCASE = {1}
+           AND "key".on_delete IN ('CASCADE', 'SET NULL', 'SET DEFAULT')
+         GROUP BY child.name, "key".id)",
+      schema, output::text_literal(parent))});
+  return !queries.ok() || queries->empty() ? queries : ask(*queries);
+}
+
+}  // namespace
+
+void DropGuard::note(std::string_view statement) {
+  if (std::optional<RowCopy> copy = row_copy_by(statement)) {
+    for (const std::string& source : copy->sources) copies_[source].insert(copy->target);
+  }
+}
+
+void DropGuard::note_failure(std::string_view statement) {
+  if (std::optional<RowCopy> copy = row_copy_by(statement)) uncopied_.merge(copy->sources);
+}
+
+Status DropGuard::check_copy(const TableName& table, const Ask& ask) const {
+  if (!has_failed_copy_of(table)) return {};
+  const Result<std::string> schema = schema_of(table, ask);
+  if (schema.ok() && schema->empty()) return {};
+  if (schema.ok()) {
+    const Result<std::vector<std::string>> rows =
+        ask({fmt::format("SELECT 1 FROM {}.{} LIMIT 1", *schema, sql::quoted_name(table.name))});
+    if (rows.ok() && rows->empty()) return {};
+  }
+  return invalid(fmt::format(
+      "it drops the table {}, but an earlier statement has failed to copy its rows", table.name));
+}
+
+Status DropGuard::check_rebuild(const TableName& table, const Ask& ask, const Peek& peek) const {
+  std::optional<std::string> ahead;
+  const auto is_rebuild = [&] {
+    if (!ahead) ahead = peek();
+    return is_rebuilt(table, *ahead);
+  };
+  const Result<std::string> schema = schema_of(table, ask);
+  if (!schema.ok()) return is_rebuild() ? schema.status() : Status();
+  if (schema->empty()) return {};
+  std::vector<std::string> emptied{table.name};
+  for (std::size_t next = 0; next < emptied.size(); next++) {
+    const Result<std::vector<std::string>> found = references_to(*schema, emptied[next], ask);
+    if (!found.ok()) return is_rebuild() ? found.status() : Status();
+    for (std::size_t i = 0; i + 1 < found->size(); i += 2) {
+      std::string child = to_lower((*found)[i]);
+      if (std::ranges::find(emptied, child) != emptied.end()) continue;
+      if (!is_rebuild()) return {};
+      if (!is_restored(child, *ahead)) {
+        return invalid(fmt::format(
+            "it replaces the table {} while foreign keys are on, which would delete or change the "
+            "rows of {} that refer to it. Put PRAGMA foreign_keys=OFF before the DROP TABLE, "
+            "outside any transaction",
+            table.name, (*found)[i]));
+      }
+      if ((*found)[i + 1] == "CASCADE") emptied.push_back(std::move(child));
+    }
+  }
+  return {};
+}
+
+bool DropGuard::is_rebuilt(const TableName& table, std::string_view ahead) const {
+  const auto gives_name = [&](std::string_view each) {
+    return table_name_given_by(each) == table.name;
+  };
+  // A dump may drop thousands of tables, and parsing is slow.
+  const bool may_rename = to_lower(ahead).find("rename") != std::string::npos;
+  return (may_rename && any_statement(ahead, gives_name)) || is_restored(table.name, ahead);
+}
+
+bool DropGuard::is_restored(const std::string& table, std::string_view ahead) const {
+  const auto copies = copies_.find(table);
+  if (copies == copies_.end() || uncopied_.contains(table)) return false;
+  const auto is_copy = [&](const std::string& name) { return copies->second.contains(name); };
+  return any_statement(ahead, [&](std::string_view each) {
+    const std::optional<RowCopy> copy = row_copy_by(each);
+    return copy && copy->target == table && std::ranges::any_of(copy->sources, is_copy);
+  });
+}
+
+}  // namespace rqlite::shell

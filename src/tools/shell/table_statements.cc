@@ -1,0 +1,94 @@
+#include "tools/shell/table_statements.h"
+
+#include <initializer_list>
+#include <utility>
+
+#include "common/base/text.h"
+#include "common/sql/scanner.h"
+
+namespace rqlite::shell {
+namespace {
+
+// Moves `scanner` past these words if they come next.
+bool take_words(sql::Scanner& scanner, std::initializer_list<std::string_view> words) {
+  sql::Scanner ahead = scanner;
+  for (const std::string_view word : words) {
+    if (!equal_ignoring_case(ahead.next(), word)) return false;
+  }
+  scanner = ahead;
+  return true;
+}
+
+TableName take_table(sql::Scanner& scanner) {
+  std::string first = to_lower(sql::unquoted(scanner.next()));
+  if (!take_words(scanner, {"."})) return {"", std::move(first)};
+  return {std::move(first), to_lower(sql::unquoted(scanner.next()))};
+}
+
+// Moves `scanner` past the words that come before the table which a statement fills.
+bool take_verb(sql::Scanner& scanner) {
+  if (take_words(scanner, {"create"})) {
+    if (!take_words(scanner, {"temp"})) take_words(scanner, {"temporary"});
+    if (!take_words(scanner, {"table"})) return false;
+    take_words(scanner, {"if", "not", "exists"});
+    return true;
+  }
+  if (take_words(scanner, {"replace", "into"})) return true;
+  if (!take_words(scanner, {"insert"}) && !take_words(scanner, {"update"})) return false;
+  if (take_words(scanner, {"or"})) scanner.next();
+  take_words(scanner, {"into"});
+  return true;
+}
+
+bool is_name(std::string_view token) {
+  if (token.empty() || (token.front() >= '0' && token.front() <= '9')) return false;
+  return sql::is_word_character(token.front()) || token.front() == '"' || token.front() == '`' ||
+         token.front() == '[';
+}
+
+}  // namespace
+
+std::optional<TableName> table_dropped_by(std::string_view statement) {
+  sql::Scanner scanner(statement);
+  if (!take_words(scanner, {"drop", "table"})) return std::nullopt;
+  take_words(scanner, {"if", "exists"});
+  return take_table(scanner);
+}
+
+std::optional<std::string> table_name_given_by(std::string_view statement) {
+  sql::Scanner scanner(statement);
+  if (!take_words(scanner, {"alter", "table"})) return std::nullopt;
+  take_table(scanner);
+  if (!take_words(scanner, {"rename", "to"})) return std::nullopt;
+  return take_table(scanner).name;
+}
+
+std::optional<RowCopy> row_copy_by(std::string_view statement) {
+  sql::Scanner scanner(statement);
+  RowCopy copy;
+  // After WITH, the verb follows the parenthesis that closes the last query.
+  const bool has_with = take_words(scanner, {"with"});
+  if (!has_with) {
+    if (!take_verb(scanner)) return std::nullopt;
+    copy.target = take_table(scanner).name;
+  }
+  for (std::string_view token = scanner.next(); !token.empty(); token = scanner.next()) {
+    if (token == ")" && copy.target.empty() && take_verb(scanner)) {
+      copy.target = take_table(scanner).name;
+      continue;
+    }
+    const bool begins_tables =
+        equal_ignoring_case(token, "from") || equal_ignoring_case(token, "join");
+    const bool may_list_tables = !copy.sources.empty() && (token == "," || token == "(");
+    if (!begins_tables && !may_list_tables) continue;
+    sql::Scanner ahead = scanner;
+    if (begins_tables || is_name(sql::Scanner(ahead).next())) {
+      copy.sources.insert(take_table(ahead).name);
+    }
+  }
+  copy.sources.erase(copy.target);
+  if (copy.target.empty() || copy.sources.empty()) return std::nullopt;
+  return copy;
+}
+
+}  // namespace rqlite::shell

@@ -1,0 +1,45 @@
+#include "tools/shell/table_statements.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+namespace rqlite::shell {
+namespace {
+
+TEST(TableStatementsTest, DropNamesItsTable) {
+  const TableName table = table_dropped_by("drop /**/ TABLE if exists Temp . `A b`;").value();
+  EXPECT_EQ(table.schema, "temp");
+  EXPECT_EQ(table.name, "a b");
+  EXPECT_FALSE(table_dropped_by("DROP VIEW t"));
+}
+
+TEST(TableStatementsTest, OnlyARenamedTableGetsAName) {
+  EXPECT_EQ(table_name_given_by("ALTER TABLE main.n RENAME TO \"T\""), "t");
+  EXPECT_FALSE(table_name_given_by("ALTER TABLE n RENAME c TO t"));
+}
+
+TEST(TableStatementsTest, EachFormOfACopyHasItsSourceAndTarget) {
+  for (const char* statement :
+       {"INSERT INTO n SELECT * FROM t", "insert or ignore into main.N(a) select a from main.[T]",
+        "REPLACE INTO n SELECT * FROM u, t", "INSERT INTO n SELECT * FROM u LEFT JOIN 't'",
+        "INSERT INTO n SELECT * FROM (t)", "INSERT INTO n SELECT * FROM (SELECT * FROM t)",
+        "CREATE TEMP TABLE IF NOT EXISTS n AS SELECT * FROM t",
+        "UPDATE OR ABORT n SET a = (SELECT a FROM t)", "UPDATE n SET a = t.a FROM t",
+        "WITH w(a) AS (SELECT replace(a, 1, 2) FROM t) INSERT INTO n SELECT * FROM w"}) {
+    const RowCopy copy = row_copy_by(statement).value_or(RowCopy());
+    EXPECT_EQ(copy.target, "n") << statement;
+    EXPECT_THAT(copy.sources, testing::Contains("t")) << statement;
+  }
+}
+
+TEST(TableStatementsTest, OtherStatementsCopyNothing) {
+  for (const char* statement :
+       {"INSERT INTO n VALUES('FROM t', t)", "DELETE FROM t", "SELECT * FROM t",
+        "CREATE VIEW n AS SELECT * FROM t", "WITH w AS (SELECT * FROM t) SELECT * FROM w",
+        "INSERT INTO t SELECT * FROM t", "CREATE TABLE t(a, b)", ""}) {
+    EXPECT_FALSE(row_copy_by(statement)) << statement;
+  }
+}
+
+}  // namespace
+}  // namespace rqlite::shell
