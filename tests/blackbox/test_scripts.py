@@ -528,6 +528,8 @@ def parents(node):
     return node.client.value("SELECT count(*) FROM parent")
 
 
+REBUILD_CHILD = ["CREATE TABLE next AS SELECT * FROM child", "DROP TABLE child",
+                 "ALTER TABLE next RENAME TO child"]
 FAILING_COPY = ["CREATE TABLE new(id INTEGER PRIMARY KEY, name NOT NULL)", REBUILD[3]]
 
 
@@ -536,7 +538,7 @@ FAILING_COPY = ["CREATE TABLE new(id INTEGER PRIMARY KEY, name NOT NULL)", REBUI
     [REBUILD[0], "CREATE TABLE new(; " + REBUILD[3], *REBUILD[4:6]],
     [REBUILD[0], FAILING_COPY[0], "BEGIN", FAILING_COPY[1], "COMMIT", "BEGIN", *REBUILD[4:7]],
     [REBUILD[0], "CREATE TEMP TABLE shares_requests AS SELECT zeroblob(9000)", *FAILING_COPY, *REBUILD[4:6]],
-    [".forcewrites on", "DELETE FROM child", *FAILING_COPY, ".tables", REBUILD[4]],
+    [".forcewrites on", "DELETE FROM child", *FAILING_COPY, ".tables", *REBUILD[4:6]],
 ])
 def test_table_is_not_dropped_after_its_copy_has_failed(node, shell, tmp_path, statements):
     done = shell.run(lines(statements), TMPDIR=str(tmp_path))
@@ -544,9 +546,8 @@ def test_table_is_not_dropped_after_its_copy_has_failed(node, shell, tmp_path, s
     assert parents(node) == 2
 
 
-@pytest.mark.parametrize("end", [[], ["DROP TABLE k"]])
-def test_temporary_copy_is_saved_if_its_rows_did_not_get_back(node, shell, tmp_path, end):
-    statements = [*THROUGH_COPY[:2], "CREATE TABLE child(p CHECK(p > 1))", THROUGH_COPY[3], *end]
+def test_temporary_copy_is_saved_if_its_rows_did_not_get_back(node, shell, tmp_path):
+    statements = [*THROUGH_COPY[:2], "CREATE TABLE child(p CHECK(p > 1))", THROUGH_COPY[3]]
     assert shell.run(lines(statements), TMPDIR=str(tmp_path)).returncode == 1
     [saved] = tmp_path.glob("rqlite-tables-*.sql")
     shell(f".read {saved}", "INSERT INTO child SELECT p + 1 FROM k;")
@@ -555,9 +556,14 @@ def test_temporary_copy_is_saved_if_its_rows_did_not_get_back(node, shell, tmp_p
 
 def test_other_errors_do_not_keep_a_table(node, shell):
     node.client.must("CREATE TABLE empty(a)")
-    shell("DROP TABLE nil;", "INSERT INTO nil SELECT * FROM gone, empty;", "DROP TABLE IF EXISTS gone;",
-          "DROP TABLE empty;", FAMILY[1] + ";", "DROP TABLE child;", "DROP TABLE parent;")
-    assert node.client.value("SELECT count(*) FROM sqlite_master") == 0
+    shell("INSERT INTO nil SELECT * FROM empty, child;", "DROP TABLE empty;", "DROP TABLE child;",
+          "ALTER TABLE parent RENAME TO empty;")
+    assert node.client.rows("SELECT name FROM sqlite_master") == [["empty"]]
+
+
+def test_parent_and_child_may_be_replaced_together(node, shell):
+    statements = [REBUILD_CHILD[0], *REBUILD[2:6], *REBUILD_CHILD[1:]]
+    assert (shell.run(lines(statements), "--bail").returncode, children(node)) == (0, 2)
 
 
 def test_rebuild_may_put_the_children_back_itself(node, shell):
@@ -572,7 +578,11 @@ def test_rebuild_may_put_the_children_back_itself(node, shell):
 
 @pytest.mark.parametrize("statements", [
     ["CREATE TABLE k AS SELECT * FROM parent", REBUILD[4], FAMILY[0], "INSERT INTO parent SELECT * FROM k"],
-    [*REBUILD[2:6], "UPDATE child SET p = (SELECT max(id) FROM parent)"],
+    ["UPDATE parent SET id = id + (SELECT 0 FROM child)", *REBUILD[2:6],
+     "UPDATE child SET p = (SELECT max(id) FROM parent)"],
+    ["CREATE TABLE k AS SELECT * FROM child WHERE p = 1", *REBUILD[2:6], THROUGH_COPY[3]],
+    [REBUILD[4], REBUILD[0], *REBUILD_CHILD],
+    ["BEGIN", REBUILD[4], *REBUILD_CHILD, "COMMIT"],
     ["CREATE TABLE k AS SELECT nil FROM child", *REBUILD[2:6], THROUGH_COPY[3]],
     [*(each.replace("CREATE", "CREATE TEMP") for each in FAMILY), *REBUILD[2:6]],
 ])

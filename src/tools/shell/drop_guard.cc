@@ -61,10 +61,28 @@ Result<std::vector<std::string>> references_to(const std::string& schema, const 
   return !queries.ok() || queries->empty() ? queries : ask(*queries);
 }
 
+// Whether the table `copy` has at least as many rows as `table`.
+bool can_hold_all(const std::string& copy, const std::string& table, const DropGuard::Ask& ask) {
+  const Result<std::vector<std::string>> holds =
+      ask({fmt::format("SELECT 1 WHERE (SELECT count(*) FROM {}) >= (SELECT count(*) FROM {})",
+                       sql::quoted_name(copy), sql::quoted_name(table))});
+  return holds.ok() && !holds->empty();
+}
+
+// Whether the script renames a table to a name that `matches` accepts.
+bool renames_to(std::string_view script, const std::function<bool(std::string_view)>& matches) {
+  // A dump may drop thousands of tables, and parsing is slow.
+  if (to_lower(script).find("rename") == std::string::npos) return false;
+  return any_statement(script, [&](std::string_view each) {
+    const std::optional<TableRename> rename = table_rename_by(each);
+    return rename && matches(rename->to);
+  });
+}
+
 }  // namespace
 
 void DropGuard::note(std::string_view statement) {
-  if (std::optional<RowCopy> copy = row_copy_by(statement)) {
+  if (const std::optional<RowCopy> copy = row_copy_by(statement); copy && !copy->is_update) {
     for (const std::string& source : copy->sources) copies_[source].insert(copy->target);
   }
 }
@@ -73,8 +91,8 @@ void DropGuard::note_failure(std::string_view statement) {
   if (std::optional<RowCopy> copy = row_copy_by(statement)) uncopied_.merge(copy->sources);
 }
 
-Status DropGuard::check_copy(const TableName& table, const Ask& ask) const {
-  if (!has_failed_copy_of(table)) return {};
+Status DropGuard::check_copy(const TableName& table, const Ask& ask, const Peek& peek) const {
+  if (!uncopied_.contains(table.name) || !is_rebuilt(table.name, peek())) return {};
   const Result<std::string> schema = schema_of(table, ask);
   if (schema.ok() && schema->empty()) return {};
   if (schema.ok()) {
@@ -87,52 +105,66 @@ Status DropGuard::check_copy(const TableName& table, const Ask& ask) const {
 }
 
 Status DropGuard::check_rebuild(const TableName& table, const Ask& ask, const Peek& peek) const {
-  std::optional<std::string> ahead;
-  const auto is_rebuild = [&] {
-    if (!ahead) ahead = peek();
-    return is_rebuilt(table, *ahead);
+  std::optional<std::string> peeked;
+  const auto ahead = [&]() -> std::string_view {
+    return peeked ? *peeked : peeked.emplace(peek());
+  };
+  const auto unknown = [&](const Status& why) {
+    return may_rebuild(table, ahead()) ? why : Status();
   };
   const Result<std::string> schema = schema_of(table, ask);
-  if (!schema.ok()) return is_rebuild() ? schema.status() : Status();
+  if (!schema.ok()) return unknown(schema.error());
   if (schema->empty()) return {};
   std::vector<std::string> emptied{table.name};
   for (std::size_t next = 0; next < emptied.size(); next++) {
     const Result<std::vector<std::string>> found = references_to(*schema, emptied[next], ask);
-    if (!found.ok()) return is_rebuild() ? found.status() : Status();
+    if (!found.ok()) return unknown(found.error());
     for (std::size_t i = 0; i + 1 < found->size(); i += 2) {
-      std::string child = to_lower((*found)[i]);
+      const std::string child = to_lower((*found)[i]);
+      const bool is_emptied = (*found)[i + 1] == "CASCADE";
       if (std::ranges::find(emptied, child) != emptied.end()) continue;
-      if (!is_rebuild()) return {};
-      if (!is_restored(child, *ahead)) {
-        return invalid(fmt::format(
-            "it replaces the table {} while foreign keys are on, which would delete or change the "
-            "rows of {} that refer to it. Put PRAGMA foreign_keys=OFF before the DROP TABLE, "
-            "outside any transaction",
-            table.name, (*found)[i]));
-      }
-      if ((*found)[i + 1] == "CASCADE") emptied.push_back(std::move(child));
+      if (is_emptied) emptied.push_back(child);
+      if (!is_rebuilt(table.name, ahead()) && !(is_emptied && is_rebuilt(child, ahead()))) continue;
+      const std::optional<std::string> copy = restored_copy(child, is_emptied, ahead());
+      if (copy && *copy != table.name && can_hold_all(*copy, child, ask)) continue;
+      return invalid(fmt::format(
+          "it drops the table {} while foreign keys are on, which would delete or change the rows "
+          "of {} that refer to it. Put PRAGMA foreign_keys=OFF before the DROP TABLE, outside any "
+          "transaction",
+          table.name, (*found)[i]));
     }
   }
   return {};
 }
 
-bool DropGuard::is_rebuilt(const TableName& table, std::string_view ahead) const {
-  const auto gives_name = [&](std::string_view each) {
-    return table_name_given_by(each) == table.name;
-  };
-  // A dump may drop thousands of tables, and parsing is slow.
-  const bool may_rename = to_lower(ahead).find("rename") != std::string::npos;
-  return (may_rename && any_statement(ahead, gives_name)) || is_restored(table.name, ahead);
+bool DropGuard::may_rebuild(const TableName& table, std::string_view ahead) const {
+  return renames_to(ahead, [](std::string_view) { return true; }) ||
+         restored_copy(table.name, /*is_emptied=*/true, ahead);
 }
 
-bool DropGuard::is_restored(const std::string& table, std::string_view ahead) const {
+bool DropGuard::is_rebuilt(const std::string& table, std::string_view ahead) const {
+  return renames_to(ahead, [&](std::string_view name) { return name == table; }) ||
+         restored_copy(table, /*is_emptied=*/true, ahead);
+}
+
+std::optional<std::string> DropGuard::restored_copy(const std::string& table, bool is_emptied,
+                                                    std::string_view ahead) const {
   const auto copies = copies_.find(table);
-  if (copies == copies_.end() || uncopied_.contains(table)) return false;
-  const auto is_copy = [&](const std::string& name) { return copies->second.contains(name); };
-  return any_statement(ahead, [&](std::string_view each) {
+  if (copies == copies_.end() || uncopied_.contains(table)) return std::nullopt;
+  std::optional<std::string> found;
+  const auto is_copy = [&](const std::string& name) {
+    if (copies->second.contains(name)) found = name;
+    return found.has_value();
+  };
+  any_statement(ahead, [&](std::string_view each) {
+    if (const std::optional<TableRename> rename = table_rename_by(each)) {
+      return rename->to == table && is_copy(rename->from);
+    }
     const std::optional<RowCopy> copy = row_copy_by(each);
-    return copy && copy->target == table && std::ranges::any_of(copy->sources, is_copy);
+    return copy && copy->target == table && !(is_emptied && copy->is_update) &&
+           std::ranges::any_of(copy->sources, is_copy);
   });
+  return found;
 }
 
 }  // namespace rqlite::shell

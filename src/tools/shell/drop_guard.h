@@ -2,6 +2,7 @@
 
 #include <functional>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -29,24 +30,26 @@ class DropGuard {
   void note(std::string_view statement);
   void note_failure(std::string_view statement);
   [[nodiscard]] bool has_failed_copy() const { return !uncopied_.empty(); }
-  [[nodiscard]] bool has_failed_copy_of(const TableName& table) const {
-    return uncopied_.contains(table.name);
-  }
   void forget_failures() { uncopied_.clear(); }
 
-  // Fails if the table has rows that a failed statement was to copy, or that cannot be ruled out.
-  [[nodiscard]] Status check_copy(const TableName& table, const Ask& ask) const;
-  // For foreign keys that are on. kInvalid if the script rebuilds the table, and the DROP would
-  // delete or change rows of another one that the script does not put back.
+  // Fails if the script rebuilds the table, which has rows that a failed statement was to copy, or
+  // that cannot be ruled out.
+  [[nodiscard]] Status check_copy(const TableName& table, const Ask& ask, const Peek& peek) const;
+  // For foreign keys that are on. kInvalid if the DROP would delete or change rows of another table
+  // that the script does not put back, and the script rebuilds one of the two.
   [[nodiscard]] Status check_rebuild(const TableName& table, const Ask& ask,
                                      const Peek& peek) const;
 
-  // Whether the text `ahead` gives another table this name, or restores the table.
-  [[nodiscard]] bool is_rebuilt(const TableName& table, std::string_view ahead) const;
+  // If not, both checks pass. `ahead` is the text that follows the DROP.
+  [[nodiscard]] bool may_rebuild(const TableName& table, std::string_view ahead) const;
 
  private:
-  // Whether a statement of the text `ahead` fills the table from a copy that the script has made.
-  [[nodiscard]] bool is_restored(const std::string& table, std::string_view ahead) const;
+  // Whether the text `ahead` gives another table this name, or restores the table.
+  [[nodiscard]] bool is_rebuilt(const std::string& table, std::string_view ahead) const;
+  // The script's copy of the table that the text `ahead` puts back, if any. `is_emptied`: an UPDATE
+  // cannot do that.
+  [[nodiscard]] std::optional<std::string> restored_copy(const std::string& table, bool is_emptied,
+                                                         std::string_view ahead) const;
 
   std::map<std::string, std::set<std::string>> copies_;  // the targets of each source
   std::set<std::string> uncopied_;

@@ -93,9 +93,7 @@ void ScriptRunner::note_failed_copy(std::string_view sql, const Place& place) {
 
 Status ScriptRunner::check_drop(const TableName& table, const Peek& peek) {
   // Asking repeats the statements that wait, so it must be rare in a long transaction.
-  if (!waiting_.empty() && !guard_.has_failed_copy_of(table) && !guard_.is_rebuilt(table, peek())) {
-    return {};
-  }
+  if (!waiting_.empty() && !guard_.may_rebuild(table, peek())) return {};
   // The held units and the transaction so far. No undo would remove a copy.
   ScriptClient::Texts before;
   std::optional<bool> foreign_keys;
@@ -107,7 +105,7 @@ Status ScriptRunner::check_drop(const TableName& table, const Peek& peek) {
   const DropGuard::Ask ask = [&](const std::vector<std::string>& queries) {
     return client_.ask({queries.begin(), queries.end()}, before);
   };
-  RETURN_IF_ERROR(guard_.check_copy(table, ask));
+  RETURN_IF_ERROR(guard_.check_copy(table, ask, peek));
   const Result<std::vector<std::string>> now = client_.ask({"PRAGMA foreign_keys"});
   if (!foreign_keys.value_or(!now.ok() || *now != std::vector<std::string>{"0"})) return {};
   Status status = guard_.check_rebuild(table, ask, peek);
@@ -543,6 +541,7 @@ void ScriptRunner::end_script() {
   if (holds_units_) stop();
   has_abandoned_tables_ = !abandoned_tables().empty();
   forget_failure();
+  guard_.forget_failures();
 }
 
 void ScriptRunner::run_rest() { send_held_units(Mode::kAtomicAndLast); }
@@ -557,7 +556,7 @@ void ScriptRunner::end() {
 }
 
 std::string_view ScriptRunner::abandoned_tables() const {
-  if (!is_stopped_ && !has_unseen_failure() && !has_abandoned_tables_) return {};
+  if (!is_stopped_ && !failure_ && !guard_.has_failed_copy() && !has_abandoned_tables_) return {};
   const std::string_view setup = client_.setup();
   return setup.find("INSERT") != std::string_view::npos ? setup : std::string_view();
 }
@@ -571,6 +570,7 @@ void ScriptRunner::resume() {
   waiting_.clear();
   pragmas_.clear();
   forget_failure();
+  guard_.forget_failures();
   whole_ = 0;
   has_awaited_statement_ = skips_transaction_ = holds_units_ = false;
   is_stopped_ = false;  // the listener may have set it again

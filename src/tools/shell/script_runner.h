@@ -80,11 +80,8 @@ class ScriptRunner {
   bool may_go_on(bool changes_data);
   // Cancels Stop::kBeforeNextChange, because the next statement comes from someone who saw the
   // failure.
-  void forget_failure() {
-    failure_.reset();
-    guard_.forget_failures();
-  }
-  [[nodiscard]] bool has_unseen_failure() const { return failure_ || guard_.has_failed_copy(); }
+  void forget_failure() { failure_.reset(); }
+  [[nodiscard]] bool has_unseen_failure() const { return failure_.has_value(); }
 
   // From stop() to resume(), nothing runs. resume() rolls back what is unfinished.
   void stop();

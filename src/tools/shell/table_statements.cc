@@ -55,28 +55,28 @@ std::optional<TableName> table_dropped_by(std::string_view statement) {
   return take_table(scanner);
 }
 
-std::optional<std::string> table_name_given_by(std::string_view statement) {
+std::optional<TableRename> table_rename_by(std::string_view statement) {
   sql::Scanner scanner(statement);
   if (!take_words(scanner, {"alter", "table"})) return std::nullopt;
-  take_table(scanner);
+  std::string from = take_table(scanner).name;
   if (!take_words(scanner, {"rename", "to"})) return std::nullopt;
-  return take_table(scanner).name;
+  return TableRename{std::move(from), take_table(scanner).name};
 }
 
 std::optional<RowCopy> row_copy_by(std::string_view statement) {
   sql::Scanner scanner(statement);
   RowCopy copy;
-  // After WITH, the verb follows the parenthesis that closes the last query.
-  const bool has_with = take_words(scanner, {"with"});
-  if (!has_with) {
-    if (!take_verb(scanner)) return std::nullopt;
-    copy.target = take_table(scanner).name;
+  const auto take_target = [&] {
+    copy.is_update = equal_ignoring_case(sql::Scanner(scanner).next(), "update");
+    if (take_verb(scanner)) copy.target = take_table(scanner).name;
+  };
+  if (!take_words(scanner, {"with"})) {
+    take_target();
+    if (copy.target.empty()) return std::nullopt;
   }
   for (std::string_view token = scanner.next(); !token.empty(); token = scanner.next()) {
-    if (token == ")" && copy.target.empty() && take_verb(scanner)) {
-      copy.target = take_table(scanner).name;
-      continue;
-    }
+    // After WITH, the verb follows the parenthesis that closes the last query.
+    if (token == ")" && copy.target.empty()) take_target();
     const bool begins_tables =
         equal_ignoring_case(token, "from") || equal_ignoring_case(token, "join");
     const bool may_list_tables = !copy.sources.empty() && (token == "," || token == "(");

@@ -16,12 +16,18 @@ struct TableName {
 
 // The table of a DROP TABLE.
 std::optional<TableName> table_dropped_by(std::string_view statement);
-// The new name of an ALTER TABLE … RENAME TO.
-std::optional<std::string> table_name_given_by(std::string_view statement);
+
+struct TableRename {
+  std::string from;
+  std::string to;
+};
+
+std::optional<TableRename> table_rename_by(std::string_view statement);
 
 struct RowCopy {
   std::string target;
   std::set<std::string> sources;  // may also have names of columns and functions
+  bool is_update = false;
 };
 
 // What an INSERT, UPDATE or CREATE TABLE reads with FROM, and where it stores that.

@@ -7,15 +7,19 @@ namespace rqlite::shell {
 namespace {
 
 TEST(TableStatementsTest, DropNamesItsTable) {
-  const TableName table = table_dropped_by("drop /**/ TABLE if exists Temp . `A b`;").value();
+  const TableName table =
+      table_dropped_by("drop /**/ TABLE if exists Temp . `A b`;").value_or(TableName());
   EXPECT_EQ(table.schema, "temp");
   EXPECT_EQ(table.name, "a b");
   EXPECT_FALSE(table_dropped_by("DROP VIEW t"));
 }
 
 TEST(TableStatementsTest, OnlyARenamedTableGetsAName) {
-  EXPECT_EQ(table_name_given_by("ALTER TABLE main.n RENAME TO \"T\""), "t");
-  EXPECT_FALSE(table_name_given_by("ALTER TABLE n RENAME c TO t"));
+  const TableRename rename =
+      table_rename_by(R"(ALTER TABLE main.n RENAME TO "T")").value_or(TableRename());
+  EXPECT_EQ(rename.from, "n");
+  EXPECT_EQ(rename.to, "t");
+  EXPECT_FALSE(table_rename_by("ALTER TABLE n RENAME c TO t"));
 }
 
 TEST(TableStatementsTest, EachFormOfACopyHasItsSourceAndTarget) {
