@@ -9,6 +9,7 @@
 #include "common/base/text.h"
 #include "common/sql/scanner.h"
 #include "common/sql/statements.h"
+#include "storage/sqlite/grammar.h"
 #include "tools/output/sql_literal.h"
 #include "tools/shell/commands.h"
 #include "tools/shell/statement_input.h"
@@ -82,6 +83,16 @@ bool renames_to(std::string_view script, const std::function<bool(std::string_vi
 }  // namespace
 
 void DropGuard::note(std::string_view statement) {
+  if (sql::Scanner(statement).next().empty()) return;
+  // A pause in a pipe can cut a statement in two, and then neither part may look like a copy.
+  const bool is_rest =
+      !unfinished_.empty() && sqlite::Grammar().fit_of(statement) == sqlite::Grammar::Fit::kNothing;
+  if (is_rest) note_failure(unfinished_.append("\n").append(statement));
+  if (statement.ends_with(';')) {
+    unfinished_.clear();
+  } else if (!is_rest) {
+    unfinished_ = statement;
+  }
   if (const std::optional<RowCopy> copy = row_copy_by(statement); copy && !copy->is_update) {
     for (const std::string& source : copy->sources) copies_[source].insert(copy->target);
   }
