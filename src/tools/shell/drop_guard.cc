@@ -83,23 +83,18 @@ bool renames_to(std::string_view script, const std::function<bool(std::string_vi
 }  // namespace
 
 void DropGuard::note(std::string_view statement) {
-  if (sql::Scanner(statement).next().empty()) return;
-  // A pause in a pipe can cut a statement in two, and then neither part may look like a copy.
-  const bool is_rest =
-      !unfinished_.empty() && sqlite::Grammar().fit_of(statement) == sqlite::Grammar::Fit::kNothing;
-  if (is_rest) note_failure(unfinished_.append("\n").append(statement));
-  if (statement.ends_with(';')) {
-    unfinished_.clear();
-  } else if (!is_rest) {
-    unfinished_ = statement;
-  }
   if (const std::optional<RowCopy> copy = row_copy_by(statement); copy && !copy->is_update) {
     for (const std::string& source : copy->sources) copies_[source].insert(copy->target);
   }
 }
 
 void DropGuard::note_failure(std::string_view statement) {
-  if (std::optional<RowCopy> copy = row_copy_by(statement)) uncopied_.merge(copy->sources);
+  if (std::optional<RowCopy> copy = row_copy_by(statement)) return uncopied_.merge(copy->sources);
+  // Text that is no statement may be a copy after a stray line, or the part of one that came after
+  // a pause in a pipe.
+  if (sqlite::Grammar().fit_of(statement) != sqlite::Grammar::Fit::kAll) {
+    uncopied_.merge(tables_read_by(statement));
+  }
 }
 
 Status DropGuard::check_copy(const TableName& table, const Ask& ask, const Peek& peek) const {

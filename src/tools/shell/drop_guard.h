@@ -53,7 +53,6 @@ class DropGuard {
 
   std::map<std::string, std::set<std::string>> copies_;  // the targets of each source
   std::set<std::string> uncopied_;
-  std::string unfinished_;  // the last statement, if it has no `;`
 };
 
 }  // namespace rqlite::shell

@@ -63,6 +63,20 @@ std::optional<TableRename> table_rename_by(std::string_view statement) {
   return TableRename{std::move(from), take_table(scanner).name};
 }
 
+std::set<std::string> tables_read_by(std::string_view text) {
+  sql::Scanner scanner(text);
+  std::set<std::string> names;
+  for (std::string_view token = scanner.next(); !token.empty(); token = scanner.next()) {
+    const bool begins_tables =
+        equal_ignoring_case(token, "from") || equal_ignoring_case(token, "join");
+    const bool may_list_tables = !names.empty() && (token == "," || token == "(");
+    if (!begins_tables && !may_list_tables) continue;
+    sql::Scanner ahead = scanner;
+    if (begins_tables || is_name(sql::Scanner(ahead).next())) names.insert(take_table(ahead).name);
+  }
+  return names;
+}
+
 std::optional<RowCopy> row_copy_by(std::string_view statement) {
   sql::Scanner scanner(statement);
   RowCopy copy;
@@ -70,24 +84,19 @@ std::optional<RowCopy> row_copy_by(std::string_view statement) {
     copy.is_update = equal_ignoring_case(sql::Scanner(scanner).next(), "update");
     if (take_verb(scanner)) copy.target = take_table(scanner).name;
   };
-  if (!take_words(scanner, {"with"})) {
-    take_target();
-    if (copy.target.empty()) return std::nullopt;
-  }
-  for (std::string_view token = scanner.next(); !token.empty(); token = scanner.next()) {
-    // After WITH, the verb follows the parenthesis that closes the last query.
-    if (token == ")" && copy.target.empty()) take_target();
-    const bool begins_tables =
-        equal_ignoring_case(token, "from") || equal_ignoring_case(token, "join");
-    const bool may_list_tables = !copy.sources.empty() && (token == "," || token == "(");
-    if (!begins_tables && !may_list_tables) continue;
-    sql::Scanner ahead = scanner;
-    if (begins_tables || is_name(sql::Scanner(ahead).next())) {
-      copy.sources.insert(take_table(ahead).name);
+  if (take_words(scanner, {"with"})) {
+    // The verb follows the parenthesis that closes the last query.
+    for (std::string_view token = scanner.next(); !token.empty() && copy.target.empty();
+         token = scanner.next()) {
+      if (token == ")") take_target();
     }
+  } else {
+    take_target();
   }
+  if (copy.target.empty()) return std::nullopt;
+  copy.sources = tables_read_by(statement);
   copy.sources.erase(copy.target);
-  if (copy.target.empty() || copy.sources.empty()) return std::nullopt;
+  if (copy.sources.empty()) return std::nullopt;
   return copy;
 }
 

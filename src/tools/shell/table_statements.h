@@ -24,9 +24,12 @@ struct TableRename {
 
 std::optional<TableRename> table_rename_by(std::string_view statement);
 
+// The names after FROM and JOIN in any text. Some may be those of columns and functions.
+std::set<std::string> tables_read_by(std::string_view text);
+
 struct RowCopy {
   std::string target;
-  std::set<std::string> sources;  // may also have names of columns and functions
+  std::set<std::string> sources;
   bool is_update = false;
 };
 

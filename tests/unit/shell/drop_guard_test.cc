@@ -2,25 +2,24 @@
 
 #include <gtest/gtest.h>
 
-#include <initializer_list>
-
 namespace rqlite::shell {
 namespace {
 
-bool has_failed_copy(std::initializer_list<const char*> statements) {
+bool counts_as_copy(const char* failed) {
   DropGuard guard;
-  for (const char* each : statements) guard.note(each);
+  guard.note_failure(failed);
   return guard.has_failed_copy();
 }
 
-TEST(DropGuardTest, ACopyThatIsCutIntoPartsHasFailed) {
-  EXPECT_TRUE(has_failed_copy({"INSERT INTO n SELECT t.a", "-- later", "FROM t;"}));
-  EXPECT_TRUE(has_failed_copy({"INSERT INTO n(returning) SELECT t.a", ", t.b", "FROM t"}));
+TEST(DropGuardTest, TextWithASyntaxErrorMayBeACopy) {
+  EXPECT_TRUE(counts_as_copy("FROM t;"));
+  EXPECT_TRUE(counts_as_copy("GO\nINSERT INTO n SELECT * FROM t;"));
+  EXPECT_FALSE(counts_as_copy("SELEC 1"));
 }
 
-TEST(DropGuardTest, StatementsWithoutSemicolonsAreNotParts) {
-  EXPECT_FALSE(has_failed_copy({"INSERT INTO n SELECT 1", "SELECT * FROM t"}));
-  EXPECT_FALSE(has_failed_copy({"INSERT INTO n SELECT 1;", "FROM t;"}));
+TEST(DropGuardTest, OtherStatementsAreNoCopies) {
+  EXPECT_FALSE(counts_as_copy("SELECT nil FROM t;"));
+  EXPECT_FALSE(counts_as_copy("DELETE FROM t"));
 }
 
 }  // namespace
