@@ -16,14 +16,16 @@ namespace {
 // The state of a queued write until it is answered.
 struct Pending {
   Pending(const RequestOptions& request_options, const net::Parameters& parameters,
-          std::shared_ptr<net::Reply> to)
+          ClientReads reads, std::shared_ptr<net::Reply> to)
       : options(request_options),
+        client_reads(reads),
         reply(std::move(to)),
         wait(parameters.has("wait")),
         all_results(parameters.has("results")),
         timeout(parameters.duration("timeout", kDefaultTimeout)) {}
 
   const RequestOptions options;
+  const ClientReads client_reads;
   const std::shared_ptr<net::Reply> reply;
   const bool wait;
   const bool all_results;  // also when nothing failed
@@ -38,17 +40,20 @@ void note_waiting(const Pending& pending) {
   pending.options.counters->add(Counter::kQueuedExecutionsWait);
 }
 
-net::Response too_late(const Pending& pending, std::uint64_t number) {
-  pending.options.counters->add(Counter::kQueuedExecutionsWaitTimeout);
-  return queue_wait_timeout(number);
-}
-
 net::Response accepted(const Pending& pending, std::uint64_t number) {
   results::ResultsJson::Envelope envelope = pending.options.envelope();
   envelope.sequence_number = number;
   return with_number(
       net::Response::json(results::ResultsJson(pending.options.format).finish(envelope).json),
       number);
+}
+
+net::Response too_late(const Pending& pending, std::uint64_t number) {
+  pending.options.counters->add(Counter::kQueuedExecutionsWaitTimeout);
+  if (pending.client_reads == ClientReads::kBody) return queue_wait_timeout(number);
+  net::Response response = accepted(pending, number);
+  response.status = 202;
+  return response;
 }
 
 // The response to a request that the queue refused. If the node is stopping, the client may retry.
@@ -204,9 +209,15 @@ void execute_queued(LocalNode& node, net::Request& request, std::shared_ptr<net:
     }
     encoded = std::move(parsed->encoded);
   }
-  if (!node.is_open()) return reply->send(not_open_yet());
+  queue_request(node, parameters, options, std::move(encoded), ClientReads::kBody,
+                std::move(reply));
+}
 
-  auto pending = std::make_shared<Pending>(options, parameters, std::move(reply));
+void queue_request(LocalNode& node, const net::Parameters& parameters,
+                   const RequestOptions& options, Bytes encoded, ClientReads client_reads,
+                   std::shared_ptr<net::Reply> reply) {
+  if (!node.is_open()) return reply->send(not_open_yet());
+  auto pending = std::make_shared<Pending>(options, parameters, client_reads, std::move(reply));
   if (parameters.has("noleader") || node.database().may_write().code() != Code::kNoLeader) {
     return push(pending, std::move(encoded), *node.queue(), node.clock());
   }
