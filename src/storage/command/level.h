@@ -36,6 +36,9 @@ inline constexpr std::uint32_t kThirdLevel = 3;
 //   - What a table is, and not its name, decides whether a write may read it.
 //   - PRAGMA optimize and FTS5's counters ignore what the connection has done before.
 //   - Requests may be parts of a script, whose session has settings and temporary objects.
+//   - The current time of a queued request is that of its acceptance.
+//   - A member may deliver queued requests under its former Raft id. For that, the position of each
+//     former member's newest stream is kept, and a recovery records whom it leaves out.
 inline constexpr std::uint32_t kFourthLevel = 4;
 
 // The highest level that this release supports. Defined in a file of its own, so that tests can

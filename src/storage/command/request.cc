@@ -250,6 +250,12 @@ Bytes limited_to(BytesView batch, std::size_t runs_max) {
   return limited;
 }
 
+void append_with_time(Bytes& to, BytesView batch, std::int64_t unix_milliseconds) {
+  Bytes time;
+  protozero::pbf_writer(time).add_sint64(RequestField::kTime, unix_milliseconds);
+  protozero::pbf_writer(to).add_bytes_vectored(kRequestField, time, first_request(batch));
+}
+
 BytesView first_request(BytesView batch) {
   BytesView first;
   any_request(batch, [&first](BytesView request) {

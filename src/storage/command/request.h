@@ -95,6 +95,7 @@ struct Trace {
 //    13 bytes   setup of the Session
 //   flags: 1 transaction, 2 timings, 4 unified, 8 qualify_columns, 16 native, 32 replayed,
 //          64 describes, 128 script, 256 bails, 512 keeps_session, 1024 is_all_or_nothing
+//   From level 4 on, field 6 alone is the time at which a write queue accepted the request.
 //   The order of fields matters: parameters of all types are in their order, and all other fields
 //   of a request precede its statements.
 //
@@ -148,6 +149,8 @@ void append_request(Bytes& to, BytesView request,
                     const std::optional<std::uint64_t>& runs_max = std::nullopt);
 // The same for `batch`, which holds one request.
 Bytes limited_to(BytesView batch, std::size_t runs_max);
+// Appends the one request in `batch` with the current time for its statements. From level 4 on.
+void append_with_time(Bytes& to, BytesView batch, std::int64_t unix_milliseconds);
 
 // Calls `is_it` with the content of each request in `batch` until it returns true; whether it did.
 template <typename Predicate>

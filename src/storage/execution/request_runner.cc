@@ -232,7 +232,7 @@ void RequestRunner::begin_request(const RequestReader& reader) {
     const std::uint64_t steps = steps_for_replay(*on_branch);
     budget.steps = budget.steps == 0 ? steps : std::min(budget.steps, steps);
   }
-  writer_.begin_request(budget);
+  writer_.begin_request(budget, reader.moment().unix_milliseconds);
 }
 
 bool RequestRunner::is_beyond_budget(const RequestReader& reader, std::size_t result) const {

@@ -140,7 +140,9 @@ sqlite::Error Writer::save_own_session(std::string& to) {
   return {};
 }
 
-void Writer::begin_request(const sqlite::Budget& budget) {
+void Writer::begin_request(const sqlite::Budget& budget, std::int64_t unix_milliseconds) {
+  const bool has_own_time = unix_milliseconds != 0 && level() >= command::kFourthLevel;
+  vfs_.set_time(has_own_time ? unix_milliseconds : entry_.unix_milliseconds);
   connection_->meter().start(budget);
   counters_before_ = connection_->counters();
   random_before_ = connection_->random();

@@ -101,8 +101,9 @@ class Writer {
   // transaction is open.
   sqlite::Error save_own_session(std::string& to);
 
-  // Holds the request that runs next to `budget`.
-  void begin_request(const sqlite::Budget& budget);
+  // Holds the request that runs next to `budget`. From level 4 on, its current time is
+  // `unix_milliseconds`; 0: that of its entry.
+  void begin_request(const sqlite::Budget& budget, std::int64_t unix_milliseconds);
   // Call when it has exceeded that. From then on, the session is the same whether or not the last
   // statement has run: its counters are those from before the request.
   void abort_request();
