@@ -83,6 +83,11 @@ struct RequestResult {
   [[nodiscard]] bool failed_everywhere() const;
 };
 
+// The errors of a request that was sent again, and may well have succeeded the first time.
+inline constexpr BytesView kOutcomeNotKept =
+    "executed before; what came of it is not kept any more";
+inline constexpr BytesView kResultsNotKept = "executed before; its results were too large to keep";
+
 // Encodes a result for storage, in protobuf encoding. Omits `seconds` and `key`, and local errors
 // unless `local_errors`, so that all members store the same.
 Bytes encode_result(const RequestResult& result, bool local_errors = true);

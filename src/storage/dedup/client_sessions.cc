@@ -27,6 +27,11 @@ void ClientSessions::applied(const command::StreamPlace& place, raft::Index inde
   note_unsaved(std::move(kept));
 }
 
+QueueSessions::Position ClientSessions::position(raft::RaftId member, std::uint64_t epoch) {
+  MutexLock lock(mutex_);
+  return streams_.position(member, epoch);
+}
+
 QueueSessions::Verdict ClientSessions::verdict(raft::RaftId member, std::uint64_t number) {
   MutexLock lock(mutex_);
   return streams_.verdict(member, number);
@@ -46,7 +51,7 @@ std::vector<QueueSessions::FailedRequest> ClientSessions::last_failures(std::str
 void ClientSessions::members_changed(const KnownNodes& nodes) {
   forwarded_.members_changed([&](raft::RaftId id) { return nodes.members.contains(id); });
   MutexLock lock(mutex_);
-  streams_.members_changed(nodes.members, nodes.former);
+  streams_.members_changed(nodes.members, nodes.former, nodes.level);
 }
 
 void ClientSessions::commit_keys() { note_unsaved(keys_.commit()); }
@@ -110,7 +115,7 @@ void ClientSessions::restore(const SessionPositions& positions, const KnownNodes
   forwarded_.restore(positions.senders);
   MutexLock lock(mutex_);
   streams_.restore(positions.streams);
-  streams_.members_changed(nodes.members, nodes.former);
+  streams_.members_changed(nodes.members, nodes.former, nodes.level);
 }
 
 bool ClientSessions::restore(OutcomeRecord record) {

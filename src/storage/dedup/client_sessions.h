@@ -17,6 +17,7 @@ namespace rqlite::dedup {
 struct KnownNodes {
   QueueSessions::NodeIds members;
   QueueSessions::NodeIds former;
+  std::uint32_t level = command::kFirstLevel;  // of the cluster
 };
 
 // The positions of all sessions, which a snapshot stores beside their records.
@@ -31,7 +32,7 @@ struct SessionPositions {
 // forwarded write and a request with an idempotency key are executed once, and lets clients ask for
 // the outcome later.
 //
-// Threads: the apply thread, except for verdict() and last_failures().
+// Threads: the apply thread, except for position(), verdict() and last_failures().
 class ClientSessions {
  public:
   // See QueueSessions.
@@ -40,6 +41,8 @@ class ClientSessions {
   void applied(const command::StreamPlace& place, raft::Index index,
                const std::vector<command::RequestResult>& results) EXCLUDES(mutex_);
   // From any thread.
+  [[nodiscard]] QueueSessions::Position position(raft::RaftId member, std::uint64_t epoch)
+      EXCLUDES(mutex_);
   [[nodiscard]] QueueSessions::Verdict verdict(raft::RaftId member, std::uint64_t number)
       EXCLUDES(mutex_);
   [[nodiscard]] QueueSessions::Verdict verdict(std::string_view node_id, std::uint64_t number)

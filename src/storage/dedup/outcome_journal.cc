@@ -132,7 +132,7 @@ Bytes kept_result(const command::RequestResult& result, std::size_t bytes_max) {
   for (const command::StatementResult& each : result.statements) {
     if (reason.error.empty()) reason.error = each.error;
   }
-  if (reason.error.empty()) reason.error = "executed before; its results were too large to keep";
+  if (reason.error.empty()) reason.error = command::kResultsNotKept;
   reason.error.resize(std::min(reason.error.size(), bytes_max / 2));
   return command::encode_result(reason);
 }

@@ -19,7 +19,9 @@ constexpr std::size_t kResultBytesMax = 64 << 10;
 
 }  // namespace
 
-void QueueSessions::members_changed(const NodeIds& members, const NodeIds& former) {
+void QueueSessions::members_changed(const NodeIds& members, const NodeIds& former,
+                                    std::uint32_t level) {
+  is_fourth_level_ = level >= command::kFourthLevel;
   for (auto& [id, node] : nodes_) node.standing = Node::Standing::kUnknown;
   const auto note = [this](const NodeIds& all, Node::Standing standing) {
     for (const auto& [id, node_id] : all) {
@@ -42,7 +44,7 @@ QueueSessions::Admission QueueSessions::admit(const command::StreamPlace& place,
   Stream* stream = find(raft::RaftId(place.member), place.epoch);
   if (stream != nullptr && end <= stream->admitted + 1) return Admission::kSeen;
   const auto found = nodes_.find(raft::RaftId(place.member));
-  if (found == nodes_.end() || !may_write(found->second)) return Admission::kLate;
+  if (found == nodes_.end() || !may_write(found->second, place.epoch)) return Admission::kLate;
   auto& streams = found->second.streams;
   if (!streams.empty() && streams.rbegin()->first > place.epoch) return Admission::kLate;
   if (stream == nullptr) {
@@ -61,12 +63,13 @@ QueueSessions::Admission QueueSessions::admit(const command::StreamPlace& place,
   return Admission::kNew;
 }
 
-bool QueueSessions::may_write(const Node& node) const {
+bool QueueSessions::may_write(const Node& node, std::uint64_t epoch) const {
   if (node.is_member()) return true;
   return node.standing == Node::Standing::kFormer &&
          std::none_of(nodes_.begin(), nodes_.end(), [&](const auto& each) {
            const Node& other = each.second;
-           return other.is_member() && other.node_id == node.node_id && !other.streams.empty();
+           if (other.node_id != node.node_id || other.streams.empty()) return false;
+           return other.is_member() || (is_fourth_level_ && other.streams.rbegin()->first > epoch);
          });
 }
 
@@ -117,6 +120,8 @@ void QueueSessions::forget_strangers() {
   for (const auto& [id, node] : nodes_) {
     if (node.is_member()) continue;
     for (const auto& [epoch, stream] : node.streams) streams.push_back({stream.used, {id, epoch}});
+    const bool is_former = node.standing == Node::Standing::kFormer;
+    if (is_fourth_level_ && is_former && !node.streams.empty()) streams.pop_back();
   }
   if (streams.size() <= kStreamsOfStrangers) return;
   std::sort(streams.begin(), streams.end());
@@ -132,6 +137,34 @@ void QueueSessions::forget_strangers() {
 const QueueSessions::Stream* QueueSessions::Node::find(std::uint64_t number) const {
   const auto next = streams.upper_bound(number);
   return next == streams.begin() ? nullptr : &std::prev(next)->second;
+}
+
+QueueSessions::Position QueueSessions::position(raft::RaftId member, std::uint64_t epoch) const {
+  const auto found = nodes_.find(member);
+  if (found == nodes_.end()) return {};
+  const Node& node = found->second;
+  const bool has_later = node.streams.upper_bound(epoch) != node.streams.end();
+  const bool is_former = node.standing == Node::Standing::kFormer;
+  Position position{.standing = node.standing,
+                    .is_final = has_later || (is_former && !may_write(node, epoch))};
+  if (const auto stream = node.streams.find(epoch); stream != node.streams.end()) {
+    position.last = stream->second.last;
+    // Batches are admitted some time before they are applied.
+    if (stream->second.admitted != stream->second.last) position.is_final = false;
+  } else if (node.find(epoch) != nullptr ||
+             (node.is_member() && node.streams.size() < kStreamsPerMember)) {
+    // The oldest streams are forgotten first, so this one has never begun.
+    position.last = epoch - 1;
+  }
+  return position;
+}
+
+command::RequestResult QueueSessions::Verdict::to_result() const {
+  if (state == State::kApplied) return {};
+  std::optional<command::RequestResult> kept;
+  if (state == State::kFailed) kept = command::decode_result(result);
+  if (!kept) kept.emplace().error = command::kOutcomeNotKept;
+  return std::move(*kept);
 }
 
 QueueSessions::Verdict QueueSessions::verdict(raft::RaftId member, std::uint64_t number) const {

@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <deque>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -41,13 +42,15 @@ struct StreamPosition {
 //
 // Part of the replicated state: it changes alike on every member, so what is forgotten depends only
 // on applied entries. The table keeps the last four streams of each member, the 64 most recently
-// used streams of non-members, and the newest failures of each stream, up to 10,000 and 4 MiB. Not
+// used streams of non-members, and the newest failures of each stream, up to 10,000 and 4 MiB. From
+// level 4 on it also keeps each former member's newest stream, which its spool may continue. Not
 // thread-safe.
 class QueueSessions {
  public:
   // Current and former members, by Raft id, with their node ids.
   using NodeIds = std::map<raft::RaftId, std::string>;
-  void members_changed(const NodeIds& members, const NodeIds& former);
+  void members_changed(const NodeIds& members, const NodeIds& former,
+                       std::uint32_t level = command::kFirstLevel);
 
   enum class Admission {
     kNew,    // must be applied
@@ -63,9 +66,22 @@ class QueueSessions {
   std::vector<OutcomeRecord> applied(const command::StreamPlace& place, raft::Index index,
                                      const std::vector<command::RequestResult>& results);
 
+  // What a queue must know to continue a stream of an earlier start.
+  struct Position {
+    enum class Standing { kUnknown, kFormer, kMember };
+    Standing standing = Standing::kUnknown;  // of the stream's member
+    // The highest number applied, or the one before the epoch; nullopt: it may be forgotten.
+    std::optional<std::uint64_t> last = std::nullopt;
+    bool is_final = false;  // a later stream of its node has begun
+  };
+  [[nodiscard]] Position position(raft::RaftId member, std::uint64_t epoch) const;
+
   struct Verdict {
     enum class State { kUnknown, kApplied, kFailed } state = State::kUnknown;
     Bytes result;  // of a failure, as encoded by command::encode_result()
+
+    // The result of a request that is known to have been executed, as far as it is kept.
+    [[nodiscard]] command::RequestResult to_result() const;
   };
   // The outcome of request `number` in the streams of `member`, or of any node that has this node
   // id or had it as a member. kUnknown: it was never applied, or that was too long ago.
@@ -106,7 +122,8 @@ class QueueSessions {
   };
   struct Node {
     std::string node_id;
-    enum class Standing { kUnknown, kFormer, kMember } standing = Standing::kUnknown;
+    using Standing = Position::Standing;
+    Standing standing = Standing::kUnknown;
     std::map<std::uint64_t, Stream> streams;  // by epoch
 
     [[nodiscard]] bool is_member() const { return standing == Standing::kMember; }
@@ -115,13 +132,15 @@ class QueueSessions {
   };
 
   Stream* find(raft::RaftId member, std::uint64_t epoch);
-  // Whether `node` may write: it is known, and no member with its node id has replaced it.
-  [[nodiscard]] bool may_write(const Node& node) const;
+  // Whether `node` may write to this stream: it is known, and no member with its node id has
+  // replaced it. From level 4 on, that holds even if the successor has left too.
+  [[nodiscard]] bool may_write(const Node& node, std::uint64_t epoch) const;
   static void keep(Stream& stream, Failure failure);
   static Verdict verdict(const Stream& stream, std::uint64_t number);
   void forget_strangers();
 
   std::map<raft::RaftId, Node> nodes_;
+  bool is_fourth_level_ = false;
 };
 
 }  // namespace rqlite::dedup

@@ -20,19 +20,6 @@ namespace {
 // and may be many times larger.
 constexpr std::size_t kBatchEndsAtBytes = 1 << 20;
 
-// Limit for the former members, which must fit into the snapshot record.
-constexpr std::size_t kFormerBytesMax = 16 << 10;
-
-void drop_oldest(std::vector<snapshot::FormerMember>& former) {
-  std::size_t bytes = 0;
-  auto first = former.end();
-  while (first != former.begin() && bytes <= kFormerBytesMax) {
-    --first;
-    bytes += first->node_id.size() + 32;
-  }
-  if (bytes > kFormerBytesMax) former.erase(former.begin(), first + 1);
-}
-
 constexpr const char* kForwardedTooLate =
     "a forwarded write came too late: the member that sent it has had an answer, was started "
     "again, or is no member";
@@ -340,17 +327,7 @@ std::vector<command::RequestResult> Machine::results_before(const Place& at, Byt
         continue;
       }
     }
-    const dedup::QueueSessions::Verdict verdict = outcomes_.verdict(member, at.place->first + i);
-    switch (verdict.state) {
-      case dedup::QueueSessions::Verdict::State::kApplied:
-        break;
-      case dedup::QueueSessions::Verdict::State::kFailed:
-        if (auto kept = command::decode_result(verdict.result)) results[i] = std::move(*kept);
-        break;
-      case dedup::QueueSessions::Verdict::State::kUnknown:
-        results[i].error = "executed before; what came of it is not kept any more";
-        break;
-    }
+    results[i] = outcomes_.verdict(member, at.place->first + i).to_result();
   }
   return results;
 }
@@ -360,14 +337,7 @@ void Machine::apply_change(const raft::Committed& entry) {
   if (std::optional<MembershipChange> change = decode_membership_change(entry.context)) {
     now_.state.members.insert_or_assign(change->raft_id, std::move(change->member));
   }
-  const raft::Members members = raft::decode_members(entry.conf_state);
-  std::vector<snapshot::FormerMember>& former = now_.state.former;
-  std::erase_if(now_.state.members, [&](const auto& each) {
-    if (members.contains(each.first)) return false;
-    former.push_back({each.first, each.second.node_id});
-    return true;
-  });
-  drop_oldest(former);
+  retire_members(now_.state, raft::decode_members(entry.conf_state));
   outcomes_.members_changed(known_nodes(now_.state));
   if (options_.on_members) options_.on_members(now_);
 }

@@ -58,6 +58,9 @@ void Machine::finish_task() {
                  [this](const command::LevelRaise& raise) {
                    now_.state.level = std::max(now_.state.level, raise.level);
                    if (now_.state.secret.empty()) now_.state.secret = raise.secret;
+                   if (raise.level == command::kFourthLevel) {
+                     outcomes_.members_changed(known_nodes(now_.state));
+                   }
                    if (options_.on_members) options_.on_members(now_);
                  },
                  [this](const command::ScrubStep& step) {

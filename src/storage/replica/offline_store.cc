@@ -100,6 +100,7 @@ Status OfflineStore::take_snapshot(const snapshot::Snapshotter::Applied& as) {
     record.conf_state = as.conf_state;
     record.state.cluster_id = as.state.cluster_id;
     record.state.members = as.state.members;
+    record.state.former = as.state.former;
     return slot_.replace(encode_snapshot_record(record));
   }
   std::optional<Status> outcome;

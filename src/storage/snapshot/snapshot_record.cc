@@ -154,12 +154,35 @@ SnapshotRecord::Phase phase_of(std::uint32_t number) {
   throw protozero::exception();
 }
 
+// Limit for the former members, which must fit into the snapshot record.
+constexpr std::size_t kFormerBytesMax = 16 << 10;
+
+void drop_oldest(std::vector<FormerMember>& former) {
+  std::size_t bytes = 0;
+  auto first = former.end();
+  while (first != former.begin() && bytes <= kFormerBytesMax) {
+    --first;
+    bytes += first->node_id.size() + 32;
+  }
+  if (bytes > kFormerBytesMax) former.erase(former.begin(), first + 1);
+}
+
 }  // namespace
+
+void retire_members(ReplicatedState& state, const raft::Members& remaining) {
+  std::erase_if(state.members, [&](const auto& each) {
+    if (remaining.contains(each.first)) return false;
+    state.former.push_back({each.first, each.second.node_id});
+    return true;
+  });
+  drop_oldest(state.former);
+}
 
 dedup::KnownNodes known_nodes(const ReplicatedState& state) {
   dedup::KnownNodes nodes;
   for (const auto& [id, member] : state.members) nodes.members.emplace(id, member.node_id);
   for (const FormerMember& each : state.former) nodes.former.emplace(each.raft_id, each.node_id);
+  nodes.level = state.level;
   return nodes;
 }
 

@@ -12,6 +12,7 @@
 #include "storage/dedup/client_sessions.h"
 #include "storage/dedup/outcome_journal.h"
 #include "storage/execution/writer.h"
+#include "storage/raft/members.h"
 #include "storage/raft/types.h"
 
 namespace rqlite::snapshot {
@@ -64,6 +65,8 @@ struct ReplicatedState {
 };
 
 [[nodiscard]] dedup::KnownNodes known_nodes(const ReplicatedState& state);
+// Makes all members that `remaining` does not contain former members.
+void retire_members(ReplicatedState& state, const raft::Members& remaining);
 
 // Describes the content of the main file, present or future. It is the one small durable value of a
 // data directory that each step of a snapshot replaces (see snapshotter.h for the steps).

@@ -26,7 +26,7 @@ class QueueSessionsTest : public ::testing::Test {
       members_.emplace(id, node_id);
       former_.erase(raft::RaftId(id));
     }
-    table_.members_changed(members_, former_);
+    table_.members_changed(members_, former_, level_);
   }
   BatchAdmission admit(const StreamPlace& place, std::size_t requests) {
     index_ = index_.next();
@@ -47,6 +47,7 @@ class QueueSessionsTest : public ::testing::Test {
     return table_.verdict(node_id, number).state;
   }
 
+  std::uint32_t level_ = command::kThirdLevel;
   QueueSessions table_;
   QueueSessions::NodeIds members_;
   QueueSessions::NodeIds former_;
@@ -68,6 +69,33 @@ TEST_F(QueueSessionsTest, AStreamBeginsWithItsFirstBatch) {
   EXPECT_EQ(state("one", 103), State::kUnknown);
   EXPECT_EQ(apply({1, 100, 100}, 3), BatchAdmission::kNew);
   EXPECT_EQ(apply({1, 100, 103}, 2), BatchAdmission::kNew);
+}
+
+TEST_F(QueueSessionsTest, PositionOfAFormerMemberIsKeptFromLevelFour) {
+  std::uint64_t member = 10;
+  for (const std::uint32_t level : {command::kThirdLevel, command::kFourthLevel}) {
+    level_ = level;
+    const raft::RaftId first(member);
+    for (int i = 0; i < 70; i++, member++) {
+      members({{member, std::to_string(member)}});
+      apply({member, 100, 100}, 3);
+    }
+    EXPECT_EQ(table_.position(first, 100).last.value_or(0),
+              level == command::kFourthLevel ? 102u : 0u);
+  }
+}
+
+TEST_F(QueueSessionsTest, SuccessorThatHasLeftStillEndsAStreamFromLevelFour) {
+  apply({1, 100, 100}, 1);
+  members({{3, "one"}});
+  apply({3, 200, 200}, 1);
+  members({{4, "one"}});
+  EXPECT_EQ(apply({1, 100, 101}, 1), BatchAdmission::kNew);
+  level_ = command::kFourthLevel;
+  members({{4, "one"}});
+  EXPECT_EQ(apply({1, 100, 102}, 1), BatchAdmission::kLate);
+  EXPECT_TRUE(table_.position(raft::RaftId(1), 100).is_final);
+  EXPECT_EQ(apply({3, 200, 201}, 1), BatchAdmission::kNew);
 }
 
 TEST_F(QueueSessionsTest, StreamsAreIndependent) {
