@@ -222,7 +222,7 @@ std::optional<Bytes> decode_part(Bytes part) {
   return part;
 }
 
-Bytes encode(const BatchResults& results) {
+Bytes encode(const BatchResults& results, bool marks_local_errors) {
   Bytes bytes;
   protozero::pbf_writer writer(bytes);
   writer.add_uint64(1, results.index.value());
@@ -231,6 +231,9 @@ Bytes encode(const BatchResults& results) {
     if (each.key != Key::kFirst) writer.add_uint64(3, static_cast<std::uint64_t>(each.key));
     if (const std::vector<double> times = times_of(each); !times.empty()) {
       writer.add_packed_double(4, times.begin(), times.end());
+    }
+    for (std::size_t i = 0; marks_local_errors && i < each.statements.size(); i++) {
+      if (each.statements[i].is_local) writer.add_uint64(5, i);
     }
   }
   return bytes;
@@ -261,6 +264,13 @@ std::optional<BatchResults> decode_batch_results(BytesView bytes) {
       case text(4): {
         const auto times = reader.get_packed_double();
         whole = whole && !results.results.empty() && set_times(results.results.back(), times);
+        return true;
+      }
+      case varint(5): {
+        const std::uint64_t statement = reader.get_uint64();
+        whole = whole && !results.results.empty() &&
+                statement < results.results.back().statements.size();
+        if (whole) results.results.back().statements[statement].is_local = true;
         return true;
       }
       default:

@@ -145,7 +145,9 @@ struct BatchResults {
   raft::Index index;
   std::vector<command::RequestResult> results;
 };
-Bytes encode(const BatchResults& results);
+// With `marks_local_errors`, field 5 names each statement whose error only this node had. Nodes of
+// earlier releases cannot read that field, and do not ask for it.
+Bytes encode(const BatchResults& results, bool marks_local_errors = false);
 std::optional<BatchResults> decode_batch_results(BytesView bytes);
 
 // A failure between nodes is an HTTP status, with the code in this header and the text as body.

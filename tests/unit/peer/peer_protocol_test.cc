@@ -174,6 +174,14 @@ TEST(PeerProtocolTest, ReplayedRequestsOfBatchSurviveEncoding) {
   EXPECT_FALSE(decode_batch_results(BytesView("\x12\x00\x18\x03", 4)).has_value());
 }
 
+TEST(PeerProtocolTest, LocalErrorsOfBatchAreMarkedOnRequest) {
+  BatchResults results;
+  results.results.emplace_back().statements.push_back({.error = "here", .is_local = true});
+  EXPECT_FALSE(decode_batch_results(encode(results, true))->results[0].failed_everywhere());
+  EXPECT_TRUE(decode_batch_results(encode(results))->results[0].failed_everywhere());
+  EXPECT_FALSE(decode_batch_results(BytesView("\x12\x00\x28\x00", 4)).has_value());
+}
+
 TEST(PeerProtocolTest, TimingsOfBatchSurviveEncoding) {
   BatchResults results;
   results.results.resize(3);
