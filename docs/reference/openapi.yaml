@@ -95,6 +95,81 @@ paths:
         "429": {$ref: "#/components/responses/TooManyPasswords"}
         "500": {$ref: "#/components/responses/NotRepresentable"}
         "503": {$ref: "#/components/responses/Unavailable"}
+  /db/queue/failed:
+    get:
+      operationId: listDeadLetters
+      tags: [SQL]
+      summary: List the failed queued writes of this node
+      x-permissions: [query, execute]
+      parameters:
+        - $ref: "#/components/parameters/sequence_number"
+        - $ref: "#/components/parameters/from"
+        - $ref: "#/components/parameters/to"
+        - $ref: "#/components/parameters/limit"
+      responses:
+        "200":
+          description: One JSON object for each dead letter, oldest first.
+          content:
+            application/x-ndjson:
+              schema: {type: string}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "429": {$ref: "#/components/responses/TooManyPasswords"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+    post:
+      operationId: resendDeadLetters
+      tags: [SQL]
+      summary: Queue dead letters again; requires `sequence_number` or `to`
+      x-permissions: [query, execute]
+      parameters:
+        - $ref: "#/components/parameters/sequence_number"
+        - $ref: "#/components/parameters/from"
+        - $ref: "#/components/parameters/to"
+        - $ref: "#/components/parameters/force"
+        - $ref: "#/components/parameters/timeout"
+      responses:
+        "200":
+          description: The dead letters were executed and removed, or skipped.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Resent"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "429": {$ref: "#/components/responses/TooManyPasswords"}
+        "503":
+          description: Not all were executed. The request may be repeated.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Resent"}
+            text/plain:
+              schema: {type: string}
+    delete:
+      operationId: removeDeadLetters
+      tags: [SQL]
+      summary: Remove dead letters; requires `sequence_number` or `to`
+      x-permissions: [query, execute]
+      parameters:
+        - $ref: "#/components/parameters/sequence_number"
+        - $ref: "#/components/parameters/from"
+        - $ref: "#/components/parameters/to"
+      responses:
+        "200":
+          description: How many were removed.
+          content:
+            application/json:
+              schema: {type: object, required: [removed], properties: {removed: {type: integer}}}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "429": {$ref: "#/components/responses/TooManyPasswords"}
+        "500":
+          description: The disk has failed or is full.
+          content:
+            text/plain:
+              schema: {type: string}
+        "503": {$ref: "#/components/responses/Unavailable"}
   /db/query:
     get:
       operationId: queryOne
@@ -1249,6 +1324,26 @@ components:
       in: query
       description: The number of a queued write.
       schema: {type: integer, format: int64, minimum: 0}
+    from:
+      name: from
+      in: query
+      description: The lowest sequence number of a dead letter.
+      schema: {type: integer, format: int64, minimum: 0}
+    to:
+      name: to
+      in: query
+      description: The highest sequence number of a dead letter.
+      schema: {type: integer, format: int64, minimum: 0}
+    limit:
+      name: limit
+      in: query
+      description: The maximum number of dead letters to list.
+      schema: {type: integer, format: int64, minimum: 0}
+    force:
+      name: force
+      in: query
+      description: Also resend dead letters that may have been stored.
+      schema: {type: string}
     session:
       name: session
       in: query
@@ -1671,7 +1766,11 @@ components:
       additionalProperties: false
       properties:
         depth: {type: integer, description: Accepted requests that wait for a batch.}
-        bytes: {type: integer, description: Their encoded size.}
+        bytes: {type: integer, description: The encoded size of those in memory.}
+        backlog: {type: integer, description: Those that wait only in the spool.}
+        spool_bytes: {type: integer}
+        spool_max_bytes: {type: integer}
+        dead_letters: {type: integer}
         in_flight: {type: integer, description: Requests in batches that were sent.}
         waiting_for_room: {type: integer, description: Requests that wait for free capacity.}
         oldest_age: {$ref: "#/components/schemas/Duration"}
@@ -1691,6 +1790,16 @@ components:
         batch_size: {type: integer}
         max_bytes: {type: integer}
         timeout: {$ref: "#/components/schemas/Duration"}
+
+    Resent:
+      type: object
+      required: [stored, failed, skipped]
+      additionalProperties: false
+      properties:
+        stored: {type: integer}
+        failed: {type: integer, description: "Failed again, and became new dead letters."}
+        skipped: {type: integer, description: May have been stored before.}
+        error: {type: string}
 
     NodeId:
       type: object

@@ -86,7 +86,12 @@ void say_ready(const Options& options, bool is_encrypted, replica::ClusterMember
 }
 
 void say_what_is_left(const queue::WriteQueue::Left& left) {
-  const auto& [in_doubt, not_stored] = left;
+  const auto& [in_doubt, not_stored, spooled] = left;
+  if (spooled.count() > 0) {
+    log("rqlited",
+        "{} queued requests stay in the spool, numbers {} to {}: the next start delivers them",
+        spooled.count(), spooled.first, spooled.last);
+  }
   if (in_doubt.count() > 0) {
     log("rqlited",
         "the outcome of {} queued requests is unknown, numbers {} to {}: ask for them by number "

@@ -119,6 +119,14 @@ void declare_flags(Flags& flags, Options& options) {
             "Maximum time that a queued request waits for a batch to fill; 0 means until the batch "
             "is full");
   flags.add("write-queue-tx", &options.queue_tx, "Run every queued request as a transaction");
+  flags.add("write-queue-noleader", &options.queue_noleader,
+            "Accept queued requests without a leader, as if each had the parameter noleader");
+  flags.add("write-queue-spool-bytes", &options.queue_spool_bytes,
+            "Maximum size in bytes of the spool, which keeps queued requests on disk; 0 keeps them "
+            "only in memory");
+  flags.add("write-queue-failed-bytes", &options.queue_failed_bytes,
+            "Maximum size in bytes of the dead letters, which are failed queued requests; the "
+            "oldest are deleted first");
   flags.add("write-queue-drain-timeout", &options.queue_drain_timeout,
             "Maximum time that the node waits at shutdown for queued requests to be stored");
   flags.add("raft-log-level", &options.raft_log_level,

@@ -113,6 +113,7 @@ Status Node::start(const std::function<bool()>& stop_is_wanted) {
   api.raft_address = options_.raft_adv_addr;
   api.allowed_origin = options_.http_allow_origin;
   api.queue_requests_are_atomic = options_.queue_tx;
+  api.queues_without_leader = options_.queue_noleader;
   api.slow_log = slow_log_of(options_);
   auto process = std::make_shared<const ProcessStatus>(clock_);
   api.process_status = [this, process](json::JsonTree& tree) {
@@ -444,8 +445,12 @@ Status Node::open_store(std::size_t readers) {
 }
 
 Status Node::open_to_all() {
-  Result<queue::SequenceNumbers> numbers =
-      queue::SequenceNumbers::open(posix_file_system(), store_->paths().queue_numbers(), clock_);
+  Result<std::unique_ptr<queue::Spooler>> spooler =
+      queue::Spooler::open(spooler_options(), posix_file_system(), store_->sessions(), clock_);
+  if (!spooler.ok()) return spooler.error();
+  Result<queue::SequenceNumbers> numbers = queue::SequenceNumbers::open(
+      posix_file_system(), store_->paths().queue_numbers(), clock_, queue::SequenceNumbers::kBlock,
+      (*spooler)->highest_old_number());
   if (!numbers.ok()) return numbers.error();
   const Status begun = cluster_->starts().begin(
       posix_file_system(), store_->paths().raft() + "/starts", store_->cluster_id(),
@@ -457,7 +462,7 @@ Status Node::open_to_all() {
   peer::Routes routes = services_->routes();
   changes_.start(*store_, *cluster_, routes);
   cluster_->serve(std::move(routes));
-  open_queue(std::move(*numbers));
+  open_queue(std::move(*numbers), std::move(*spooler));
   api_->node().open({*store_, *queue_, *cluster_, services_->requests, services_->transactions,
                      services_->scrubber});
   return {};
@@ -481,14 +486,22 @@ void Node::start_scrub(const scrub::Scrubber::Done& done) {
   if (!waits) done({Code::kUnavailable, "store not open"});
 }
 
-void Node::open_queue(queue::SequenceNumbers numbers) {
+queue::Spooler::Options Node::spooler_options() const {
+  queue::Spool::Options spool{store_->paths().queue(), options_.queue_spool_bytes};
+  spool.segment_bytes = std::min(spool.segment_bytes, spool.bytes_max / 4);
+  return {.spool = spool,
+          .dead_letter_bytes_max = options_.queue_failed_bytes,
+          .on_failure = fail_hard};
+}
+
+void Node::open_queue(queue::SequenceNumbers numbers, std::unique_ptr<queue::Spooler> spooler) {
   queue::WriteQueue::Limits limits;
   limits.waiting.capacity = static_cast<std::size_t>(options_.queue_capacity);
   limits.waiting.batch_size = static_cast<std::size_t>(options_.queue_batch_size);
   limits.waiting.bytes_max = static_cast<std::size_t>(options_.queue_bytes_max);
   limits.waiting.timeout = options_.queue_timeout;
   queue_ = std::make_unique<queue::WriteQueue>(limits, std::move(numbers), cluster_->batch_sink(),
-                                               clock_);
+                                               clock_, std::move(spooler));
   queue_->start();
 }
 
@@ -555,7 +568,7 @@ bool Node::stop(bool leaves) {
   // Clients still get responses meanwhile, but the queue refuses new requests.
   const queue::WriteQueue::Left left = queue_->drain(options_.queue_drain_timeout);
   say_what_is_left(left);
-  const bool all_stored = left.nothing();
+  const bool all_stored = left.nothing() && left.spooled.count() == 0;
   api_->close();
   services_->transactions.host().close();  // commits that are under way go on
   const std::chrono::nanoseconds patience = all_stored ? kAnswerPatience : kLastAnswerPatience;
@@ -579,7 +592,7 @@ bool Node::stop(bool leaves) {
   store_.reset();
   server_.reset();
   exported_.send_last();
-  return all_stored;
+  return left.nothing();
 }
 
 }  // namespace rqlite::rqlited

@@ -66,8 +66,7 @@ class Node {
 
   // Answers the requests received so far, stores the queued ones, and closes the store. `leaves`:
   // if the options say so, first removes this node from its cluster; if that fails after a
-  // successful start(), the process exits. Returns false if a queued request may not have been
-  // stored.
+  // successful start(), the process exits. Returns false if a queued request may be lost.
   bool stop(bool leaves);
 
  private:
@@ -92,7 +91,8 @@ class Node {
   [[nodiscard]] transactions::Host::Limits transaction_limits() const;
   // Compares the databases of all members as soon as there is a scrubber. On any thread.
   void start_scrub(const scrub::Scrubber::Done& done);
-  void open_queue(queue::SequenceNumbers numbers);
+  [[nodiscard]] queue::Spooler::Options spooler_options() const;
+  void open_queue(queue::SequenceNumbers numbers, std::unique_ptr<queue::Spooler> spooler);
   void close_cluster();
   // Removes this node from its cluster, if it is a member. False: that failed.
   bool leave();

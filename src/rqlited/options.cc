@@ -244,6 +244,9 @@ std::optional<std::string> validate(const Options& options) {
   if (options.queue_capacity < 1) return "-write-queue-capacity must be greater than 0";
   if (options.queue_batch_size < 1) return "-write-queue-batch-size must be greater than 0";
   if (options.queue_bytes_max < 1) return "-write-queue-max-bytes must be greater than 0";
+  if (options.queue_spool_bytes > 0 && options.queue_spool_bytes < (64 << 10)) {
+    return "-write-queue-spool-bytes must be 0, or at least 65536";
+  }
   if (options.queue_timeout < Options::Duration::zero()) {
     return "-write-queue-timeout must not be negative";
   }

@@ -75,6 +75,9 @@ struct Options {
   std::uint64_t queue_bytes_max = 64 << 20;
   Duration queue_timeout{std::chrono::milliseconds(50)};
   bool queue_tx = false;
+  bool queue_noleader = false;
+  std::uint64_t queue_spool_bytes = 1 << 30;
+  std::uint64_t queue_failed_bytes = 64 << 20;
   Duration queue_drain_timeout{std::chrono::seconds(10)};
 
   std::string raft_log_level = "WARN";

@@ -14,7 +14,7 @@ from guards import basic, user
 from members import CALM, FAST, TABLE, Member, Nodes
 from name_service import NameService
 from node import Node, eventually
-from queues import BATCHES, INSERT, LOG, SLOW, Stuck, in_background
+from queues import BATCHES, INSERT, LOG, MEMORY_ONLY, SLOW, Stuck, in_background
 from shell import NAMES, Script
 from storages import S3, Backups
 
@@ -310,8 +310,8 @@ def calm_trio(make_member):
 @pytest.fixture
 def hasty_trio(make_member):
     """Three voters that stay what they are for some seconds, whatever happens, and whose stops have
-    little patience. Each queued request is a batch."""
-    return start_trio(make_member, *CALM, "-write-queue-drain-timeout", "500ms",
+    little patience. Each queued request is a batch, and there is no spool."""
+    return start_trio(make_member, *CALM, *MEMORY_ONLY, "-write-queue-drain-timeout", "500ms",
                       "-write-queue-batch-size", "1")
 
 

@@ -15,6 +15,8 @@ ACCEPTED = r'\{"results":\[\],"sequence_number":(\d+)\}'
 
 # Nothing leaves the queue by itself.
 HOLD = ("-write-queue-timeout", "1h", "-write-queue-batch-size", "100000")
+# A stop or a crash may then lose requests, and the queue never exceeds its capacity.
+MEMORY_ONLY = ("-write-queue-spool-bytes", "0")
 # Batches that may be on their way at a time.
 BATCHES = 4
 # A statement that keeps the node busy for half a second or so.
@@ -24,6 +26,12 @@ SLOW = ("WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n WHERE i < 
 
 def lines(client):
     return client.column("SELECT line FROM log ORDER BY id")
+
+
+def dead_letters(client, **selection):
+    reply = client.send("GET", target("/db/queue/failed", **selection))
+    assert reply.status == 200, reply.text
+    return [json.loads(line) for line in reply.body.splitlines()]
 
 
 def in_background(call):

@@ -9,7 +9,7 @@ import pytest
 
 from members import INSERT as TRIO_INSERT
 from node import HOST, eventually
-from queues import ACCEPTED, BATCHES, HOLD, INSERT, busy, in_background, lines
+from queues import ACCEPTED, BATCHES, HOLD, INSERT, MEMORY_ONLY, busy, in_background, lines
 
 BOTH_SIGNALS = pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGINT],
                                        ids=["SIGTERM", "SIGINT"])
@@ -166,13 +166,13 @@ def test_new_connection_during_stop_is_refused(start_queue):
     assert lines(node.client)[1:] == ["a"]
 
 
-# It has an end.
+# It has an end. test_spool.py has the stops that leave requests in the spool.
 
 @pytest.fixture
 def stuck(start_stuck):
     """Starts a node whose disk is full, with fifty requests in its queue besides."""
     def start(drain_timeout):
-        stuck = start_stuck("-write-queue-drain-timeout", drain_timeout)
+        stuck = start_stuck(*MEMORY_ONLY, "-write-queue-drain-timeout", drain_timeout)
         for n in range(50):
             assert stuck.accept(str(n))
         return stuck
@@ -366,7 +366,8 @@ def test_unconfirmed_writes_of_follower_may_be_stored_after_its_stop(hasty_trio)
 def cut_short(start_queue):
     """A node that was stopped in the middle of its work. `numbers` are those of twenty requests,
     the first four of which were persisted before."""
-    node = start_queue("-write-queue-drain-timeout", "50ms", "-write-queue-batch-size", "1")
+    node = start_queue(*MEMORY_ONLY, "-write-queue-drain-timeout", "50ms",
+                       "-write-queue-batch-size", "1")
     with busy(node):
         node.numbers = [node.client.queue([[INSERT, n]]).number for n in range(20)]
         eventually(lambda: node.client.state(node.numbers[BATCHES - 1]) == "persisted")
@@ -491,7 +492,7 @@ def test_failed_join_reports_unstored_writes(trio, flags, why):
     assert node.stop() == 0
     for other in trio[:2]:
         other.kill()
-    node.flags += (*flags, "-write-queue-drain-timeout", "100ms")
+    node.flags += (*flags, *MEMORY_ONLY, "-write-queue-drain-timeout", "100ms")
     node.launch()
     numbers = []
 

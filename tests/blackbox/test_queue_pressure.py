@@ -15,7 +15,7 @@ from disk import MEBI
 from exposition import parse
 from load import OpenLoad
 from node import eventually
-from queues import ACCEPTED, BATCHES, HOLD, INSERT, in_background, lines, run_threads
+from queues import ACCEPTED, BATCHES, HOLD, INSERT, MEMORY_ONLY, in_background, lines, run_threads
 
 # Longer, to see that nothing grows: QUEUE_OVERLOAD_SECONDS=60 pytest test_queue_pressure.py
 OVERLOAD_SECONDS = float(os.environ.get("QUEUE_OVERLOAD_SECONDS", "5"))
@@ -111,7 +111,8 @@ def test_queue_full_by_bytes_sends_batch_at_once(start_queue):
 
 @pytest.fixture
 def stuck(start_stuck):
-    stuck = start_stuck("-write-queue-max-bytes", "250000", "-write-queue-batch-size", "1")
+    stuck = start_stuck(*MEMORY_ONLY, "-write-queue-max-bytes", "250000",
+                        "-write-queue-batch-size", "1")
     stuck.fill_queue()
     return stuck
 

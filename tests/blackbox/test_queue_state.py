@@ -8,7 +8,7 @@ import pytest
 
 from bulk import pipeline
 from node import eventually
-from queues import BATCHES, HOLD, INSERT, busy, in_background, lines, run_threads
+from queues import BATCHES, HOLD, INSERT, MEMORY_ONLY, busy, in_background, lines, run_threads
 from tables import BAYS
 
 # Three results, one of each kind, the last of which is a failure.
@@ -34,7 +34,8 @@ def test_the_queue_shows_its_limits(start_queue):
     assert reply.json == {
         "depth": 0, "bytes": 0, "capacity": 7, "max_bytes": 12345, "batch_size": 5,
         "timeout": "1.5s", "in_flight": 0, "waiting_for_room": 0, "accepted": 0, "persisted": 0,
-        "applied": 0, "oldest_age": "0s", "failed_requests": 0}
+        "applied": 0, "oldest_age": "0s", "failed_requests": 0, "backlog": 0, "dead_letters": 0,
+        "spool_bytes": 0, "spool_max_bytes": 1 << 30}
 
 
 def test_queue_shows_waiting_requests(start_queue):
@@ -88,7 +89,8 @@ def test_status_and_queue_report_agree(start_queue):
     assert status == {
         "max_size": report["capacity"], "sequence_number": report["persisted"],
         **{key: report[key] for key in ("batch_size", "timeout", "depth", "bytes", "max_bytes",
-                                        "in_flight", "applied", "failed_requests")}}
+                                        "in_flight", "applied", "failed_requests", "backlog",
+                                        "dead_letters", "spool_bytes", "spool_max_bytes")}}
 
 
 @pytest.mark.parametrize("target", ["/db/queue", "/db/queue?sequence_number=1"])
@@ -308,7 +310,7 @@ def test_states_are_known_after_restart(start_queue, stop, snapshot):
 
 
 def test_lost_write_has_state_unknown(start_queue):
-    node = start_queue(*HOLD)
+    node = start_queue(*HOLD, *MEMORY_ONLY)
     stored = node.client.queue([[INSERT, "stored"]], "wait").number
     lost = [node.client.queue([[INSERT, "lost"]]).number for _ in range(3)]
     node.kill()

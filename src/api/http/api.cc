@@ -8,6 +8,7 @@
 #include "api/http/activity.h"
 #include "api/http/backup.h"
 #include "api/http/console.h"
+#include "api/http/dead_letters.h"
 #include "api/http/execute.h"
 #include "api/http/libsql.h"
 #include "api/http/load.h"
@@ -73,7 +74,7 @@ bool Api::Route::allows(std::string_view method) const {
 std::optional<net::Response> Api::find_route(net::Request& request, const Route*& route) const {
   using enum auth::Permission;
   // clang-format off
-  static const std::array<Route, 37> kRoutes{{
+  static const std::array<Route, 38> kRoutes{{
       {"/db/execute", true, "POST", {kExecute}, net::kJsonType,
        Counter::kExecutions, execute, kOfExecute},
       {"/db/query", true, "GET POST", {kQuery}, net::kJsonType, Counter::kQueries, query, kOfQuery},
@@ -86,6 +87,7 @@ std::optional<net::Response> Api::find_route(net::Request& request, const Route*
       {"/db/transaction/", true, "POST DELETE", {kQuery, kExecute}, net::kJsonType, {},
        transaction, kOfTransaction},
       {"/db/queue", false, "GET", {kExecute}, net::kJsonType, {}, queue_state},
+      {"/db/queue/failed", false, "GET POST DELETE", {kQuery, kExecute}, {}, {}, dead_letters},
       {"/db/backup", true, "GET", {kBackup}, {}, Counter::kBackups, backup, {.name = "backup"}},
       {"/db/load", true, "POST", {kLoad}, {}, Counter::kLoads, load, kOfLoad},
       {"/db/sql", true, "GET POST", {kQuery}, net::kJsonType,

@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "api/http/after_queue.h"
 #include "api/http/queued_write.h"
 #include "api/http/request_memory.h"
 #include "api/http/sql_request.h"
@@ -99,7 +100,7 @@ std::unique_ptr<replica::WriteCallback> make_write_reply(RequestOptions options,
 void execute(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply) {
   if (refuses_write(node, *reply)) return;
   if (request.parameters.has("queue")) return execute_queued(node, request, std::move(reply));
-  write_on_leader(node, std::move(request), std::move(reply), execute_here);
+  write_after_queue(node, std::move(request), std::move(reply), execute_here);
 }
 
 }  // namespace rqlite::http

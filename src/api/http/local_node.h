@@ -60,6 +60,7 @@ class LocalNode {
     std::string raft_address;                // as other nodes reach it
     std::string allowed_origin;              // -http-allow-origin: see OriginPolicy
     bool queue_requests_are_atomic = false;  // -write-queue-tx
+    bool queues_without_leader = false;      // -write-queue-noleader
     std::string copies;                      // -vacuum-into-dir: see refusal()
     std::string data_directory = {};
     RequestMemory::Options memory = {};

@@ -16,6 +16,8 @@ namespace {
 using forwarding::Repeat;
 
 constexpr std::int64_t kAttemptsMax = 100;
+// With less time than this, a forwarded write would only get an unknown outcome.
+constexpr Nanos kLastAttempt = std::chrono::milliseconds(250);
 
 Nanos timeout_of(const net::Parameters& parameters) {
   const Nanos timeout = parameters.duration("timeout", kDefaultTimeout);
@@ -62,8 +64,12 @@ void proxy_to_leader(ProxiedRequest proxied) {
   if (wants_redirect(node, request)) return redirect(proxied);
   const auto attempts =
       std::clamp<std::int64_t>(request.parameters.number("retries", 0), 1, kAttemptsMax);
+  Nanos timeout = timeout_of(request.parameters);
+  if (proxied.deadline) {
+    timeout = std::min(timeout, std::max(*proxied.deadline - node.clock().now(), kLastAttempt));
+  }
   const forwarding::RetryPolicy::Terms terms{.repeat = proxied.repeat,
-                                             .timeout = timeout_of(request.parameters),
+                                             .timeout = timeout,
                                              .within = proxied.within,
                                              .attempts = static_cast<int>(attempts),
                                              .needs_new_connection = proxied.body != nullptr};
@@ -140,6 +146,7 @@ void write_on_leader(LocalNode& node, net::Request&& request, std::shared_ptr<ne
          .reply = reply,
          .preset_type = net::kJsonType,
          .repeat = Repeat::kWrite,
+         .deadline = deadline,
          .run_here = write_here,
          .on_failure = [options](const Status& why) { return refused(options, as_outcome(why)); }});
   }

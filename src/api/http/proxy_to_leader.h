@@ -24,6 +24,8 @@ struct ProxiedRequest {
   std::string_view preset_type;  // of responses of the route; empty: none
   forwarding::Repeat repeat;
   Nanos within = Nanos::max();  // a read is not repeated once it is this old
+  // When the request's `timeout` ends, if it has waited before.
+  std::optional<TimePoint> deadline = std::nullopt;
   // Supplies a body that is not in the request.
   std::shared_ptr<net::BodySource> body = nullptr;
   // Answers the request on this node, if it leads by then. Not for Repeat::kOnce.

@@ -6,6 +6,7 @@
 #include <string>
 #include <utility>
 
+#include "api/http/after_queue.h"
 #include "api/http/execute.h"
 #include "api/http/request_options.h"
 #include "api/http/sql_request.h"
@@ -186,26 +187,31 @@ class UnifiedClient final : public requests::Client {
   const std::optional<ForwardedWrite> forwarded_;
 };
 
+// How /db/request and /db/script read a request. Adds to `flags`.
+SqlRoute unified_route(const net::Request& request, command::RequestFlags& flags) {
+  flags.unified = true;
+  flags.qualify_columns = request.parameters.has("qualify_columns");
+  SqlRoute route{.counter = Counter::kRequestStatements};
+  if (request.path != "/db/script") return route;
+  flags.script = true;
+  flags.bails = request.parameters.has("bail");
+  flags.is_all_or_nothing = request.parameters.has("atomic");
+  if (request.parameters.has("session")) {
+    route.texts = requests::Texts::kAfterSession;
+    flags.keeps_session = !request.parameters.has("last");
+  }
+  return route;
+}
+
 // `elsewhere` is called, on any thread, to have the leader answer a request that writes; null: it
 // goes to this node's store.
 void unified_here(LocalNode& node, net::Request& request, std::shared_ptr<net::Reply> reply,
                   std::optional<ForwardedWrite> forwarded, std::function<void()> elsewhere) {
   RequestOptions options(request.parameters, node);
-  command::RequestFlags& flags = options.flags;
-  flags.unified = true;
-  flags.qualify_columns = request.parameters.has("qualify_columns");
-  SqlRoute route{.counter = Counter::kRequestStatements};
-  if (request.path == "/db/script") {
-    if (flags.transaction) {
-      return reply->send(net::Response::text(400, "a script has no parameter 'transaction'"));
-    }
-    flags.script = true;
-    flags.bails = request.parameters.has("bail");
-    flags.is_all_or_nothing = request.parameters.has("atomic");
-    if (request.parameters.has("session")) {
-      route.texts = requests::Texts::kAfterSession;
-      flags.keeps_session = !request.parameters.has("last");
-    }
+  const command::RequestFlags& flags = options.flags;
+  const SqlRoute route = unified_route(request, options.flags);
+  if (flags.script && flags.transaction) {
+    return reply->send(net::Response::text(400, "a script has no parameter 'transaction'"));
   }
   std::optional<Bytes> encoded = accept_statements(node, request, options, route, *reply);
   if (!encoded) return;
@@ -224,6 +230,26 @@ void unified_here(LocalNode& node, net::Request& request, std::shared_ptr<net::R
 void unified_on_leader(LocalNode& node, net::Request& request, std::shared_ptr<net::Reply> reply,
                        std::optional<ForwardedWrite> forwarded) {
   unified_here(node, request, std::move(reply), std::move(forwarded), nullptr);
+}
+
+// Only a request that writes waits for the queue: reads must go on while it is blocked.
+void unified_after_queue(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply) {
+  command::RequestFlags flags;
+  const SqlRoute route = unified_route(request, flags);
+  Result<requests::Statements> parsed = parse_statements(request, flags, route);
+  if (!parsed.ok() || parsed->count == 0 || !node.refusal(*parsed).empty()) {
+    return write_on_leader(node, std::move(request), std::move(reply), unified_on_leader);
+  }
+  const auto encoded = std::make_shared<Bytes>(std::move(parsed->encoded));
+  const std::shared_ptr<const net::Headers> headers = request.headers->keep();
+  const auto kept = std::make_shared<net::Request>(std::move(request));
+  kept->headers = headers.get();
+  node.database().find_out_if_reads(*encoded, [&node, encoded, kept, headers, reply](bool reads) {
+    reply->post([&node, kept, headers, reply, reads] {
+      if (reads) return write_on_leader(node, std::move(*kept), reply, unified_on_leader);
+      write_after_queue(node, std::move(*kept), reply, unified_on_leader);
+    });
+  });
 }
 
 }  // namespace
@@ -274,6 +300,9 @@ void unified(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> 
   // Also if it only reads: clients can use /db/query.
   if (refuses_write(node, *reply)) return;
   if (!is_for_leader(node, request, forwarding::Repeat::kWrite) || !reads_here(node, request)) {
+    if (has_queued_writes_ahead(node, request)) {
+      return unified_after_queue(node, std::move(request), std::move(reply));
+    }
     return write_on_leader(node, std::move(request), std::move(reply), unified_on_leader);
   }
   // This node answers if the request only reads. Otherwise the leader gets this copy.
@@ -282,7 +311,7 @@ void unified(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> 
   kept->headers = headers.get();
   unified_here(node, request, reply, std::nullopt, [&node, kept, headers, reply] {
     reply->post([&node, kept, headers, reply] {
-      write_on_leader(node, std::move(*kept), reply, unified_on_leader);
+      write_after_queue(node, std::move(*kept), reply, unified_on_leader);
     });
   });
 }

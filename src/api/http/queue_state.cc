@@ -83,7 +83,7 @@ net::Response verdict(const Question& asked, std::string_view otherwise = "unkno
 }
 
 Progress progress(const Question& asked) {
-  // The queue knows only requests that this node accepted since its start.
+  // The queue knows only requests that this node accepted since its start, or found in its spool.
   return asked.node_id ? Progress::kUnknown : asked.queue->progress(asked.number);
 }
 
@@ -91,6 +91,8 @@ net::Response answer_question(const Question& asked) {
   switch (progress(asked)) {
     case Progress::kQueued:
       return state_of(asked, "queued");
+    case Progress::kReplaying:
+      return verdict(asked, "queued");
     case Progress::kPersisted:
       return state_of(asked, "persisted");
     case Progress::kSettled:

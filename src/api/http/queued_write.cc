@@ -16,14 +16,16 @@ namespace {
 // The state of a queued write until it is answered.
 struct Pending {
   Pending(const RequestOptions& request_options, const net::Parameters& parameters,
-          ClientReads reads, std::shared_ptr<net::Reply> to)
-      : options(request_options),
+          ClientReads reads, queue::WriteQueue& write_queue, std::shared_ptr<net::Reply> to)
+      : queue(write_queue),
+        options(request_options),
         client_reads(reads),
         reply(std::move(to)),
         wait(parameters.has("wait")),
         all_results(parameters.has("results")),
         timeout(parameters.duration("timeout", kDefaultTimeout)) {}
 
+  queue::WriteQueue& queue;
   const RequestOptions options;
   const ClientReads client_reads;
   const std::shared_ptr<net::Reply> reply;
@@ -32,7 +34,9 @@ struct Pending {
   const std::chrono::nanoseconds timeout;
   std::atomic<std::uint64_t> number{0};  // set when the queue accepts it
   std::atomic<bool> late{false};         // the timeout has passed
-  std::uint64_t ticket = 0;              // of the wait for room; connection's thread only
+  // Set by the timeout or by a failure, whichever comes first and so goes to the client.
+  std::atomic<bool> is_decided{false};
+  std::uint64_t ticket = 0;  // of the wait for room; connection's thread only
 };
 
 // Counts an accepted request whose client waits for the result.
@@ -48,12 +52,21 @@ net::Response accepted(const Pending& pending, std::uint64_t number) {
       number);
 }
 
-net::Response too_late(const Pending& pending, std::uint64_t number) {
-  pending.options.counters->add(Counter::kQueuedExecutionsWaitTimeout);
-  if (pending.client_reads == ClientReads::kBody) return queue_wait_timeout(number);
+// The response for a client that reads only the status, if the outcome is not known yet.
+net::Response still_queued(const Pending& pending, std::uint64_t number) {
   net::Response response = accepted(pending, number);
   response.status = 202;
   return response;
+}
+
+// Nullopt if the result is on its way to the client.
+std::optional<net::Response> too_late(Pending& pending, std::uint64_t number) {
+  if (pending.is_decided.exchange(true)) return std::nullopt;
+  pending.options.counters->add(Counter::kQueuedExecutionsWaitTimeout);
+  const bool is_spooled = pending.queue.may_acknowledge(number);
+  return is_spooled && pending.client_reads == ClientReads::kStatusOnly
+             ? still_queued(pending, number)
+             : queue_wait_timeout(number);
 }
 
 // The response to a request that the queue refused. If the node is stopping, the client may retry.
@@ -109,13 +122,45 @@ class OutcomeWaiter final : public queue::Waiter {
   void failed(std::uint64_t number, const Status& why) override {
     // Many clients read only the status. The body is the same as for an unknown outcome.
     net::Response response = refused(pending_->options, why);
-    if (why.code() != Code::kUnknown) response = as_retry_later(std::move(response));
+    const bool must_resend = pending_->client_reads == ClientReads::kStatusOnly &&
+                             !pending_->queue.may_acknowledge(number);
+    if (why.code() != Code::kUnknown || must_resend) response = as_retry_later(std::move(response));
     pending_->reply->send(with_number(std::move(response), number));
+  }
+  bool takes_failure() override {
+    return pending_->wait && pending_->client_reads == ClientReads::kBody &&
+           !pending_->is_decided.exchange(true);
   }
 
  private:
   const std::shared_ptr<Pending> pending_;
 };
+
+// Ends the wait for the outcome after the request's timeout. While a request waits for capacity and
+// has no number, the queue itself does that. Runs on the connection's thread.
+void start_timer(const std::shared_ptr<Pending>& pending) {
+  pending->reply->send_after(pending->timeout, [weak = std::weak_ptr(pending)] {
+    const auto waiting = weak.lock();
+    if (!waiting) return std::optional<net::Response>();
+    waiting->late = true;
+    const std::uint64_t number = waiting->number;
+    return number == 0 ? std::nullopt : too_late(*waiting, number);
+  });
+}
+
+// Responds to a client that does not wait. This happens at the end of the event loop's turn, so
+// that all requests of the turn share one write to the spool.
+void acknowledge(const std::shared_ptr<Pending>& pending) {
+  pending->reply->post([pending] {
+    queue::WriteQueue& queue = pending->queue;
+    const std::uint64_t number = pending->number;
+    if (queue.may_acknowledge(number)) return pending->reply->send(accepted(*pending, number));
+    start_timer(pending);
+    if (queue.add_waiter(number, std::make_unique<OutcomeWaiter>(pending))) return;
+    pending->reply->send(queue.is_settled(number) ? accepted(*pending, number)
+                                                  : queue_wait_timeout(number));
+  });
+}
 
 // Waits for capacity in the queue.
 class Admission final : public queue::AdmissionWaiter {
@@ -123,17 +168,17 @@ class Admission final : public queue::AdmissionWaiter {
   explicit Admission(std::shared_ptr<Pending> pending) : pending_(std::move(pending)) {}
 
   std::unique_ptr<queue::Waiter> accepted(std::uint64_t number) override {
+    pending_->number = number;
     if (pending_->wait) {
       note_waiting(*pending_);
-      pending_->number = number;
       // This runs on the queue's thread, the timeout on the connection's. Each sets its variable
       // (`number` or `late`) before it reads the other's, so at least one reports the timeout. Only
       // the first response counts.
       if (!pending_->late) return std::make_unique<OutcomeWaiter>(pending_);
-      pending_->reply->send(too_late(*pending_, number));
+      if (auto late = too_late(*pending_, number)) pending_->reply->send(*std::move(late));
       return nullptr;
     }
-    pending_->reply->send(http::accepted(*pending_, number));
+    acknowledge(pending_);
     return nullptr;
   }
   void refused(const Status& why) override {
@@ -157,20 +202,12 @@ bool is_checkpoint(const net::Request& request, const Result<requests::Statement
 }
 
 // Puts the request into the queue. Runs on the connection's thread.
-void push(const std::shared_ptr<Pending>& pending, Bytes encoded, queue::WriteQueue& queue,
-          const Clock& clock) {
+void push(const std::shared_ptr<Pending>& pending, Bytes encoded, const Clock& clock) {
+  queue::WriteQueue& queue = pending->queue;
   std::unique_ptr<queue::Waiter> waiter;
   if (pending->wait) {
     waiter = std::make_unique<OutcomeWaiter>(pending);
-    // Set the timer before the queue can answer. While a request waits for room and has no number,
-    // the queue itself ends the wait.
-    pending->reply->send_after(pending->timeout, [weak = std::weak_ptr(pending)] {
-      const auto waiting = weak.lock();
-      if (!waiting) return std::optional<net::Response>();
-      waiting->late = true;
-      const std::uint64_t number = waiting->number;
-      return number == 0 ? std::nullopt : std::optional(too_late(*waiting, number));
-    });
+    start_timer(pending);  // before the queue can answer
   }
   const Result<std::uint64_t> number = queue.push(encoded, waiter);
   if (number.ok()) {
@@ -178,7 +215,7 @@ void push(const std::shared_ptr<Pending>& pending, Bytes encoded, queue::WriteQu
     if (pending->wait) {
       note_waiting(*pending);
     } else {
-      pending->reply->send(accepted(*pending, *number));
+      acknowledge(pending);
     }
   } else if (number.error().code() == Code::kFull) {
     // A client that disconnects stops waiting for room. An accepted request is executed anyway.
@@ -217,9 +254,11 @@ void queue_request(LocalNode& node, const net::Parameters& parameters,
                    const RequestOptions& options, Bytes encoded, ClientReads client_reads,
                    std::shared_ptr<net::Reply> reply) {
   if (!node.is_open()) return reply->send(not_open_yet());
-  auto pending = std::make_shared<Pending>(options, parameters, client_reads, std::move(reply));
-  if (parameters.has("noleader") || node.database().may_write().code() != Code::kNoLeader) {
-    return push(pending, std::move(encoded), *node.queue(), node.clock());
+  auto pending =
+      std::make_shared<Pending>(options, parameters, client_reads, *node.queue(), std::move(reply));
+  if (parameters.has("noleader") || node.options().queues_without_leader ||
+      node.database().may_write().code() != Code::kNoLeader) {
+    return push(pending, std::move(encoded), node.clock());
   }
   // During an election the request waits, like all writes, and is not accepted yet.
   auto then = [pending, encoded, &node](bool is_there) {
@@ -228,7 +267,7 @@ void queue_request(LocalNode& node, const net::Parameters& parameters,
         return pending->reply->send(
             refused(pending->options, {Code::kNoLeader, "leader not found"}));
       }
-      push(pending, encoded, *node.queue(), node.clock());
+      push(pending, encoded, node.clock());
     });
   };
   node.cluster()->leader_proxy().await_leader(std::move(then));

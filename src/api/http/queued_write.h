@@ -13,7 +13,7 @@ namespace rqlite::http {
 enum class ClientReads {
   kBody,
   // It repeats the request after any status but 2xx, as log and metrics agents do. So a `wait` that
-  // times out gets 202.
+  // times out gets 202, and a request that fails always becomes a dead letter.
   kStatusOnly,
 };
 

@@ -11,6 +11,31 @@ namespace {
 constexpr std::array<std::string_view, queue::kFlushReasons> kReasons = {
     "reason=\"size\"", "reason=\"time\"", "reason=\"waiter\"", "reason=\"drain\""};
 
+void add_spool_metrics(MetricsText& text, const queue::Report& report) {
+  text.gauge("rqlite_queue_backlog", "Accepted requests that wait only in the spool.",
+             report.backlog);
+  text.gauge("rqlite_queue_spool_bytes",
+             "Used size of the spool segments that have unapplied requests.", report.spool_bytes);
+  text.gauge("rqlite_queue_spool_max_bytes", "Maximum size of the spool; 0 if it is disabled.",
+             report.spool_bytes_max);
+  text.counter("rqlite_queue_spool_syncs_total",
+               "Syncs of the spool, for requests that were not applied within 100 ms.",
+               report.spool_syncs);
+  text.counter("rqlite_queue_unspooled_requests_total",
+               "Requests that the spool could not take, so that their clients had to wait.",
+               report.unspooled_requests);
+  text.counter("rqlite_queue_lost_requests_total",
+               "Accepted requests whose records in the spool were missing or corrupt.",
+               report.lost_requests);
+  text.gauge("rqlite_queue_dead_letters", "Failed queued requests that this node keeps.",
+             report.dead_letters);
+  text.gauge("rqlite_queue_dead_letter_bytes", "Size of the dead letters on disk.",
+             report.dead_letter_bytes);
+  text.counter("rqlite_queue_dropped_dead_letters_total",
+               "Dead letters that were deleted to stay within their size limit.",
+               report.dropped_dead_letters);
+}
+
 }  // namespace
 
 JsonTree queue_statistics(const queue::Report& report, const queue::Batcher::Limits& limits) {
@@ -23,6 +48,10 @@ JsonTree queue_statistics(const queue::Report& report, const queue::Batcher::Lim
   tree["in_flight"] = JsonTree::number(report.in_flight);
   tree["applied"] = JsonTree::number(report.applied);
   tree["failed_requests"] = JsonTree::number(report.failed_requests);
+  tree["backlog"] = JsonTree::number(report.backlog);
+  tree["spool_bytes"] = JsonTree::number(report.spool_bytes);
+  tree["spool_max_bytes"] = JsonTree::number(report.spool_bytes_max);
+  tree["dead_letters"] = JsonTree::number(report.dead_letters);
   return tree;
 }
 
@@ -38,7 +67,8 @@ void add_queue_metrics(MetricsText& text, queue::WriteQueue& queue) {
   const queue::Report report = queue.report();
   text.gauge("rqlite_queue_depth", "Accepted requests waiting to be flushed in a batch.",
              report.depth);
-  text.gauge("rqlite_queue_bytes", "Encoded size of the requests in the write queue.",
+  text.gauge("rqlite_queue_bytes",
+             "Encoded size of the requests that wait in the memory of the write queue.",
              report.bytes);
   text.gauge("rqlite_queue_capacity", "Maximum number of requests in the write queue.",
              queue.limits().capacity);
@@ -65,6 +95,7 @@ void add_queue_metrics(MetricsText& text, queue::WriteQueue& queue) {
       "rqlite_queue_replayed_requests_total",
       "Requests answered with the outcome of an earlier request with the same idempotency key.",
       report.replayed_requests);
+  add_spool_metrics(text, report);
   text.histogram("rqlite_queue_batch_requests", "Requests in a batch.", report.batch_requests);
   text.histogram("rqlite_queue_wait_seconds", "Time that a request spent in the write queue.",
                  report.queue_seconds);

@@ -10,12 +10,14 @@
 namespace rqlite::forwarding {
 namespace {
 
-std::unique_ptr<replica::WriteCallback> results_to(std::shared_ptr<net::Reply> reply) {
-  return replica::on_outcome([reply = std::move(reply)](Result<replica::Applied> outcome) {
-    if (!outcome.ok()) return reply->send(peer::failure_as_leader(outcome.error()));
-    reply->send(
-        peer::content(encode(peer::BatchResults{outcome->index, std::move(outcome->results)})));
-  });
+std::unique_ptr<replica::WriteCallback> results_to(std::shared_ptr<net::Reply> reply,
+                                                   bool marks_local_errors = false) {
+  return replica::on_outcome(
+      [reply = std::move(reply), marks_local_errors](Result<replica::Applied> outcome) {
+        if (!outcome.ok()) return reply->send(peer::failure_as_leader(outcome.error()));
+        reply->send(peer::content(encode(
+            peer::BatchResults{outcome->index, std::move(outcome->results)}, marks_local_errors)));
+      });
 }
 
 void write_batch(replica::Store& store, CountByKind& received, net::Request request,
@@ -35,9 +37,16 @@ void write_batch(replica::Store& store, CountByKind& received, net::Request requ
     return reply->send(peer::bad_request("this is no member's batch"));
   if (!command::is_batch(request.body))
     return reply->send(peer::bad_request("the batch cannot be read"));
+  const auto former = peer::number_of(request, "former");
+  if (former &&
+      (store.level() < command::kFourthLevel || !store.was_member(raft::RaftId(*former)))) {
+    return reply->send(
+        peer::failure({Code::kUnavailable, "the leader knows no such former member"}));
+  }
   received[RequestKind::kExecute]++;
-  store.write(std::move(request.body), {.member = from->value(), .epoch = *epoch, .first = *first},
-              results_to(std::move(reply)));
+  store.write(std::move(request.body),
+              {.member = former.value_or(from->value()), .epoch = *epoch, .first = *first},
+              results_to(std::move(reply), request.parameters.has("local_errors")));
 }
 
 void confirm_applied(replica::Store& store, net::Request request,

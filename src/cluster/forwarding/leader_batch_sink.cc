@@ -19,16 +19,17 @@ constexpr std::size_t kBatchAnswerBytesMax = 256 << 20;
 
 }  // namespace
 
-void LeaderBatchSink::write(Bytes batch, std::uint64_t epoch, std::uint64_t first,
+void LeaderBatchSink::write(Bytes batch, const command::StreamPlace& place,
                             std::unique_ptr<replica::WriteCallback> callback) {
   const std::optional<replica::Leader> leader = log_.leader();
   if (leader && leader->is_self) {
-    return log_.write(std::move(batch), epoch, first, std::move(callback));
+    return log_.write(std::move(batch), place, std::move(callback));
   }
   net::Call call;
   call.method = "POST";
-  call.target = std::string(peer::kBatchPath) + "?epoch=" + std::to_string(epoch) +
-                "&first=" + std::to_string(first);
+  call.target = std::string(peer::kBatchPath) + "?epoch=" + std::to_string(place.epoch) +
+                "&first=" + std::to_string(place.first) + "&local_errors";
+  if (place.member != raft_id().value()) call.target += "&former=" + std::to_string(place.member);
   call.body = std::move(batch);
   ask_leader(leader, std::move(call), std::move(callback));
 }

@@ -33,13 +33,14 @@ class LeaderBatchSink final : public replica::BatchSink {
     virtual void pass_over(raft::RaftId heir) = 0;
     // What this node shows to other members.
     [[nodiscard]] virtual std::string pass() = 0;
-    [[nodiscard]] virtual raft::RaftId raft_id() = 0;
   };
 
   // Both must outlive it. Close the client before this is destroyed.
   LeaderBatchSink(Log& log, net::Client& client) : log_(log), client_(client) {}
 
-  void write(Bytes batch, std::uint64_t epoch, std::uint64_t first,
+  raft::RaftId raft_id() override { return log_.raft_id(); }
+  std::uint32_t cluster_level() override { return log_.cluster_level(); }
+  void write(Bytes batch, const command::StreamPlace& place,
              std::unique_ptr<replica::WriteCallback> callback) override EXCLUDES(mutex_);
   void confirm(raft::Index index, std::unique_ptr<replica::WriteCallback> callback) override
       EXCLUDES(mutex_);

@@ -30,6 +30,7 @@ class OwnStore final : public membership::MembershipLog,
       : store_(store), pass_(pass), version_(std::move(version)), release_(std::move(release)) {}
 
   raft::RaftId raft_id() override { return store_.raft_id(); }
+  std::uint32_t cluster_level() override { return store_.level(); }
   std::string pass() override { return pass_.text(); }
   std::optional<replica::Leader> leader() override { return store_.leader(); }
   std::optional<replica::Leader> heir() override { return store_.heir(); }
@@ -104,9 +105,9 @@ class OwnStore final : public membership::MembershipLog,
     store_.install(std::move(received), message, std::move(done));
   }
 
-  void write(Bytes batch, std::uint64_t epoch, std::uint64_t first,
+  void write(Bytes batch, const command::StreamPlace& place,
              std::unique_ptr<replica::WriteCallback> callback) override {
-    store_.write(std::move(batch), epoch, first, std::move(callback));
+    store_.write(std::move(batch), place, std::move(callback));
   }
   void confirm(raft::Index index, std::unique_ptr<replica::WriteCallback> callback) override {
     store_.confirm(index, std::move(callback));

@@ -145,7 +145,8 @@ class Reply {
   // Queues `work` for a thread where it may take long, such as formatting a large result.
   virtual void post_long(UniqueFunction<void()> work) = 0;
   // If no response was sent within `delay`, calls `make` and sends its result, if any. Call this at
-  // most once, on the connection's thread, which is the one that calls the handler.
+  // most once, or again from `make`, on the connection's thread, which is the one that calls the
+  // handler.
   using LateResponse = std::function<std::optional<Response>()>;
   virtual void send_after(std::chrono::nanoseconds delay, LateResponse make) = 0;
   // Calls `gone`, at most once, on the connection's thread, if the client disconnects before a

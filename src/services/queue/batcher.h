@@ -3,35 +3,14 @@
 #include <chrono>
 #include <cstdint>
 #include <deque>
-#include <memory>
 #include <optional>
 #include <vector>
 
-#include "common/base/bytes.h"
 #include "common/base/clock.h"
 #include "common/base/status.h"
-#include "storage/command/result.h"
-#include "storage/raft/types.h"
+#include "services/queue/request.h"
 
 namespace rqlite::queue {
-
-// Receives the outcome of a queued request. Called once, on a thread of the queue or the store.
-// Must not block.
-class Waiter {
- public:
-  virtual ~Waiter() = default;
-  virtual void applied(std::uint64_t number, raft::Index index, command::RequestResult result) = 0;
-  // kUnknown: the request may have been applied, or still be. Any other code: it never will be.
-  virtual void failed(std::uint64_t number, const Status& why) = 0;
-};
-
-// An accepted request.
-struct Request {
-  std::uint64_t number = 0;
-  Bytes encoded;                   // one request of command/request.h
-  std::unique_ptr<Waiter> waiter;  // may be null
-  std::size_t statements = 0;
-};
 
 // Why a batch was sent: it is large enough or the queue is full; its oldest request has waited for
 // the timeout; a client waits for an outcome; the queue is being drained.

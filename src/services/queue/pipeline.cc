@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "common/base/check.h"
-#include "storage/command/request.h"
 
 namespace rqlite::queue {
 namespace {
@@ -14,9 +13,6 @@ using namespace std::chrono_literals;
 // The delay before a retry; it doubles from the minimum to the maximum.
 constexpr std::chrono::nanoseconds kBackoffMin = 20ms;
 constexpr std::chrono::nanoseconds kBackoffMax = 1s;
-
-// Whether a retry is pointless.
-bool is_final(Code code) { return code == Code::kInvalid || code == Code::kTooLarge; }
 
 }  // namespace
 
@@ -36,17 +32,16 @@ void Pipeline::add(std::vector<Request> requests, TimePoint arrived, TimePoint n
   InFlightBatch flight;
   flight.first = requests.front().number;
   CHECK(last_added_ == 0 || flight.first == last_added_ + 1);
-  for (Request& each : requests) {
-    flight.batch += each.encoded;
+  for (const Request& each : requests) {
+    flight.bytes += each.encoded.size();
     flight.statements += each.statements;
-    each.encoded = {};
   }
   flight.requests = std::move(requests);
   flight.arrived = arrived;
   flight.taken = now;
   last_added_ = flight.last();
   requests_ += flight.requests.size();
-  bytes_ += flight.batch.size();
+  bytes_ += flight.bytes;
   if (applied_ == 0) applied_ = committed_ = flight.first - 1;
   in_flight_.push_back(std::move(flight));
 }
@@ -57,7 +52,7 @@ std::optional<TimePoint> Pipeline::due() const {
   return any ? std::optional(not_before_) : std::nullopt;
 }
 
-std::optional<Pipeline::Send> Pipeline::next_to_send(TimePoint now) {
+std::optional<Pipeline::Send> Pipeline::next_to_send(TimePoint now, std::uint32_t level) {
   if (now < not_before_) return std::nullopt;
   for (InFlightBatch& each : in_flight_) {
     if (each.attempt != 0) continue;
@@ -65,7 +60,8 @@ std::optional<Pipeline::Send> Pipeline::next_to_send(TimePoint now) {
     each.in_vain = false;
     each.asks = each.here.has_value();
     if (each.here) return Send{each.first, each.attempt, {}, each.here->index};
-    return Send{each.first, each.attempt, each.batch, std::nullopt};
+    return Send{each.first, each.attempt, encode_batch(each.requests, level, each.refusal),
+                std::nullopt};
   }
   return std::nullopt;
 }
@@ -108,7 +104,7 @@ Pipeline::CompletedBatch Pipeline::complete(std::deque<InFlightBatch>::iterator 
   committed_ = std::max(committed_, applied_);
   CompletedBatch completed{std::move(flight->requests), std::move(outcome), now - flight->taken};
   requests_ -= completed.requests.size();
-  bytes_ -= flight->batch.size();
+  bytes_ -= flight->bytes;
   in_flight_.erase(flight);
   backoff_ = {};
   not_before_ = {};
@@ -129,14 +125,8 @@ bool Pipeline::failed(std::uint64_t first, const Status& why, TimePoint now) {
     each->in_vain = true;
     each->committed = false;
   }
-  if (is_final(why.code()) && !flight->refused && !flight->here) {
-    flight->refused = true;
-    bytes_ -= flight->batch.size();
-    flight->batch.clear();
-    for (std::size_t i = 0; i < flight->requests.size(); i++) {
-      command::append_refused_request(flight->batch, why.text());
-    }
-    bytes_ += flight->batch.size();
+  if (can_never_be_stored(why) && flight->refusal.empty() && !flight->here) {
+    flight->refusal = why.text();
     return true;
   }
   // A batch that failed only because of an earlier one does not extend the delay.
@@ -157,7 +147,7 @@ std::uint64_t Pipeline::possible_to() const {
 }
 
 void Pipeline::note_progress() {
-  applied_ = std::max(applied_, in_flight_.empty() ? last_added_ : in_flight_.front().first - 1);
+  applied_ = std::max(applied_, completed_to());
   committed_ = std::max(committed_, applied_);
   for (const InFlightBatch& each : in_flight_) {
     if (!each.committed && each.last() > committed_) break;

@@ -4,12 +4,14 @@
 #include <cstdint>
 #include <deque>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "common/base/bytes.h"
 #include "common/base/clock.h"
 #include "common/base/status.h"
 #include "services/queue/batcher.h"
+#include "storage/command/level.h"
 #include "storage/command/result.h"
 #include "storage/raft/types.h"
 
@@ -61,8 +63,10 @@ class Pipeline {
 
   // When the next batch must be sent; nullopt if none is waiting for that.
   [[nodiscard]] std::optional<TimePoint> due() const;
-  // Returns the next batch to send, and marks it as sent. Nullopt if there is none now.
-  [[nodiscard]] std::optional<Send> next_to_send(TimePoint now);
+  // Returns the next batch to send to a cluster at `level`, and marks it as sent. Nullopt if there
+  // is none now.
+  [[nodiscard]] std::optional<Send> next_to_send(TimePoint now,
+                                                 std::uint32_t level = command::kFirstLevel);
 
   // The batch of this attempt is committed.
   void committed(std::uint64_t first, std::uint64_t attempt);
@@ -93,6 +97,12 @@ class Pipeline {
   // The highest number up to which all requests are applied, or committed; 0: none yet.
   [[nodiscard]] std::uint64_t applied_to() const { return applied_; }
   [[nodiscard]] std::uint64_t committed_to() const { return committed_; }
+  // The same for requests that the pipeline has returned, which may take longer.
+  [[nodiscard]] std::uint64_t completed_to() const {
+    return in_flight_.empty() ? last_added_ : in_flight_.front().first - 1;
+  }
+  // The highest number that was added; 0: none yet.
+  [[nodiscard]] std::uint64_t added_to() const { return last_added_; }
   // The highest number that may be stored if nothing more is sent: its batch was sent, and no
   // answer has ruled it out. If a batch is not stored, neither are its successors.
   [[nodiscard]] std::uint64_t possible_to() const;
@@ -101,7 +111,7 @@ class Pipeline {
   struct InFlightBatch {
     std::uint64_t first = 0;
     std::vector<Request> requests;
-    Bytes batch;
+    std::size_t bytes = 0;
     TimePoint arrived;  // of the oldest request
     TimePoint taken;
     std::uint64_t attempt = 0;  // the last one; 0: must be sent
@@ -112,7 +122,7 @@ class Pipeline {
     std::optional<BatchOutcome> here;  // set if this node has applied it
     bool asks = false;                 // the last attempt only asked whether the leader has, too
     bool in_doubt = false;             // an earlier attempt may have stored it
-    bool refused = false;              // its requests only fail
+    std::string refusal;               // if not empty, its requests only fail with it
     std::size_t statements = 0;
 
     [[nodiscard]] std::uint64_t last() const { return first + requests.size() - 1; }

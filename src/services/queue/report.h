@@ -48,13 +48,23 @@ struct Counts {
 // The status of a write queue.
 struct Report : Counts {
   std::size_t depth = 0;                  // requests that wait
-  std::size_t bytes = 0;                  // of these
+  std::size_t bytes = 0;                  // of those in memory
   std::size_t in_flight = 0;              // requests that were sent
   std::uint64_t accepted = 0;             // highest number; 0 if none
   std::uint64_t persisted = 0;            // likewise
   std::uint64_t applied = 0;              // likewise
   std::chrono::nanoseconds oldest_age{};  // of all unfinished requests
   std::size_t waiting_for_room = 0;
+  std::uint64_t backlog = 0;  // the part of `depth` that is only in the spool
+  std::uint64_t spool_bytes = 0;
+  std::uint64_t spool_bytes_max = 0;
+  std::uint64_t dead_letters = 0;
+  std::uint64_t dead_letter_bytes = 0;
+  // These only increase.
+  std::uint64_t spool_syncs = 0;
+  std::uint64_t unspooled_requests = 0;
+  std::uint64_t lost_requests = 0;
+  std::uint64_t dropped_dead_letters = 0;
 };
 
 }  // namespace rqlite::queue

@@ -14,7 +14,8 @@ Bytes encode(std::uint64_t bound) {
 }  // namespace
 
 Result<SequenceNumbers> SequenceNumbers::open(FileSystem& files, const std::string& path,
-                                              const Clock& clock, std::uint64_t block) {
+                                              const Clock& clock, std::uint64_t block,
+                                              std::uint64_t used) {
   Result<SlotFile> file = SlotFile::open(files, path, encode(0));
   if (!file.ok()) return file.error();
   if (file->value().size() != sizeof(std::uint64_t)) {
@@ -26,7 +27,7 @@ Result<SequenceNumbers> SequenceNumbers::open(FileSystem& files, const std::stri
           .count();
   // 0 is not a valid number, and a clock before 1970 is not a valid start.
   const std::uint64_t first =
-      std::max(static_cast<std::uint64_t>(std::max<std::int64_t>(now, 1)), before);
+      std::max({static_cast<std::uint64_t>(std::max<std::int64_t>(now, 1)), before, used + 1});
   if (Status status = file->replace(encode(first + block)); !status.ok()) return status;
   return SequenceNumbers(std::move(*file), block, first, first + block);
 }

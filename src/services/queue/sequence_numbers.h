@@ -19,10 +19,13 @@ namespace rqlite::queue {
 // thread-safe, except that extend() may run concurrently with next().
 class SequenceNumbers {
  public:
+  static constexpr std::uint64_t kBlock = 1'000'000'000;
+
   // `path` is the file with the bound. `block` is how many numbers one write covers, and the most
-  // that a restart can skip.
+  // that a restart can skip. Numbers up to `used` are taken, even if the file was lost.
   static Result<SequenceNumbers> open(FileSystem& files, const std::string& path,
-                                      const Clock& clock, std::uint64_t block = 1'000'000'000);
+                                      const Clock& clock, std::uint64_t block = kBlock,
+                                      std::uint64_t used = 0);
 
   // The first number of this start.
   [[nodiscard]] std::uint64_t first() const { return first_; }

@@ -4,6 +4,8 @@
 #include <utility>
 
 #include "common/base/log.h"
+#include "services/queue/due.h"
+#include "services/queue/spooled_request.h"
 #include "storage/command/request.h"
 
 namespace rqlite::queue {
@@ -17,6 +19,17 @@ constexpr std::chrono::nanoseconds kLastWordPatience = 1s;
 
 // The delay before another attempt to extend the sequence numbers.
 constexpr std::chrono::nanoseconds kExtendAgain = 1s;
+
+std::int64_t unix_milliseconds(const Clock& clock) {
+  return std::chrono::floor<std::chrono::milliseconds>(clock.wall_now().time_since_epoch()).count();
+}
+
+// The age of a spooled request. The clock may have gone back since.
+Nanos age_of(std::int64_t accepted_ms, const Clock& clock) {
+  if (accepted_ms == 0) return {};
+  return std::chrono::milliseconds(
+      std::max<std::int64_t>(0, unix_milliseconds(clock) - accepted_ms));
+}
 
 }  // namespace
 
@@ -37,19 +50,26 @@ class WriteQueue::Answer final : public replica::WriteCallback {
 };
 
 WriteQueue::WriteQueue(Limits limits, SequenceNumbers numbers, replica::BatchSink& target,
-                       const Clock& clock)
+                       const Clock& clock, std::unique_ptr<Spooler> spooler)
     : limits_(limits),
       epoch_(numbers.first()),
       target_(target),
       clock_(clock),
+      spooler_(std::move(spooler)),
+      spool_(spooler_ ? spooler_->spool() : nullptr),
       numbers_(std::move(numbers)),
       batcher_(limits.waiting),
+      backlog_(batcher_, limits.waiting),
       pipeline_(limits.under_way) {
+  if (spooler_) spooler_->attach(*this, target);
   target_.listen(this);
 }
 
 void WriteQueue::start() {
-  thread_ = Thread("queue", [this] { run(); });
+  thread_ = Thread("queue", [this] {
+    while (wait_for_work()) work_in_memory();
+  });
+  if (spooler_) spooler_->start();
 }
 
 WriteQueue::~WriteQueue() {
@@ -60,13 +80,72 @@ WriteQueue::~WriteQueue() {
   }
   changed_.notify_one();
   thread_.join();
-  (void)tell_rest();
+  if (spooler_) spooler_->stop();
+  (void)tell_rest(false);
+}
+
+Status WriteQueue::has_space(std::size_t bytes) const {
+  Status in_memory = batcher_.has_room(bytes);
+  if (spool_ == nullptr || in_memory.code() == Code::kTooLarge) return in_memory;
+  // A spool that cannot write would keep the backlog in memory.
+  const bool may_wait =
+      backlog_.has_capacity(bytes) || (backlog_.may_grow() && !spool_->has_unwritten());
+  return may_wait && spool_->has_space(bytes) ? Status() : Status(Code::kFull, "queue is full");
 }
 
 void WriteQueue::enqueue(Request request) {
+  const TimePoint now = clock_.now();
+  if (request.accepted_ms == 0) request.accepted_ms = unix_milliseconds(clock_);
+  is_idle_.store(false, std::memory_order_release);
   accepted_ = request.number;
   counts_.count_accepted(request);
-  batcher_.push(std::move(request), clock_.now());
+  if (spool_ == nullptr) return batcher_.push(std::move(request), now);
+  if (spool_->append({request.number, request.accepted_ms, request.encoded}, now)) spooler_->wake();
+  const std::size_t bytes = request.encoded.size();
+  if (backlog_.requests() == 0 && backlog_.has_capacity(bytes) &&
+      batcher_.bytes() < limits_.memory_bytes) {
+    return batcher_.push(std::move(request), now);
+  }
+  backlog_.push(bytes);
+  if (request.waiter) set_waiter(request.number, std::move(request.waiter));
+}
+
+void WriteQueue::set_waiter(std::uint64_t number, std::unique_ptr<Waiter> waiter) {
+  flush_to_ = std::max(flush_to_, number);
+  waiters_.emplace(number, std::move(waiter));
+}
+
+// While there is a backlog, only the spooler adds to the batcher, so all that it reads will fit.
+WriteQueue::Wanted WriteQueue::wanted_from_spool() {
+  MutexLock lock(mutex_);
+  if (batcher_.requests() > 0) return {};
+  return {.first = accepted_ + 1 - backlog_.requests(),
+          .requests = std::min<std::uint64_t>(backlog_.requests(), limits_.waiting.capacity),
+          .bytes = std::min(limits_.memory_bytes, limits_.waiting.bytes_max)};
+}
+
+void WriteQueue::on_spooler_progress(std::vector<Request> requests,
+                                     const Replay::Progress& replay) {
+  std::vector<std::function<void()>> settled;
+  {
+    MutexLock lock(mutex_);
+    const TimePoint now = clock_.now();
+    for (Request& each : requests) {
+      backlog_.pop(each.encoded.size());
+      flush_to_ = std::max(flush_to_, each.number);
+      const TimePoint arrived = now - age_of(each.accepted_ms, clock_);
+      batcher_.push(std::move(each), arrived);
+    }
+    if (replay.requests < replay_.requests)
+      backlog_.delivered(replay_.requests - replay.requests, !replay.is_done);
+    if (replay.failure != Code::kOk) backlog_.failed(replay.failure, now);
+    applied_index_ = std::max(applied_index_, replay.applied_index);
+    replay_ = replay;
+    settled = take_settled();
+  }
+  changed_.notify_one();
+  completed_.notify_all();
+  for (const std::function<void()>& each : settled) each();
 }
 
 Result<std::uint64_t> WriteQueue::push(Bytes& encoded, std::unique_ptr<Waiter>& waiter) {
@@ -81,7 +160,7 @@ Result<std::uint64_t> WriteQueue::push(Bytes& encoded, std::unique_ptr<Waiter>& 
       counts_.refused_stopping++;
       return shutting_down();
     }
-    if (Status status = batcher_.has_room(encoded.size()); !status.ok()) {
+    if (Status status = has_space(encoded.size()); !status.ok()) {
       if (status.code() == Code::kTooLarge) counts_.refused_large++;
       return status;
     }
@@ -89,12 +168,12 @@ Result<std::uint64_t> WriteQueue::push(Bytes& encoded, std::unique_ptr<Waiter>& 
     const std::optional<std::uint64_t> next = admissions_.empty() ? numbers_.next() : std::nullopt;
     if (!next) return Status(Code::kFull, "queue is full");
     number = *next;
-    const std::optional<TimePoint> before = batcher_.due();
+    const std::optional<TimePoint> before = batch_due();
     enqueue({number, std::move(encoded), std::move(waiter), statements});
-    const std::optional<TimePoint> due = batcher_.due();
-    send = due && *due <= clock_.now() && pipeline_.has_room() && !sending_;
+    const std::optional<TimePoint> due = batch_due();
+    send = due && *due <= clock_.now() && may_add_batch() && !sending_;
     // Wake the thread only if this request changes when it must act.
-    wake = !send && due != before && pipeline_.has_room();
+    wake = !send && due != before && may_add_batch();
   }
   if (send) send_due();
   if (wake) changed_.notify_one();
@@ -102,7 +181,7 @@ Result<std::uint64_t> WriteQueue::push(Bytes& encoded, std::unique_ptr<Waiter>& 
 }
 
 std::uint64_t WriteQueue::push_when_room(Bytes encoded, std::unique_ptr<AdmissionWaiter> waiter,
-                                         TimePoint deadline) {
+                                         TimePoint deadline, std::int64_t accepted_ms) {
   if (encoded.empty()) command::append_empty_request(encoded);
   const std::size_t statements = command::statements_in(encoded);
   std::uint64_t ticket = 0;
@@ -117,7 +196,8 @@ std::uint64_t WriteQueue::push_when_room(Bytes encoded, std::unique_ptr<Admissio
       refused = room;
     } else {
       ticket = ++tickets_;
-      admissions_.enter(ticket, {std::move(encoded), std::move(waiter), deadline, statements});
+      admissions_.enter(ticket,
+                        {std::move(encoded), std::move(waiter), deadline, statements, accepted_ms});
     }
   }
   if (ticket == 0) {
@@ -128,11 +208,47 @@ std::uint64_t WriteQueue::push_when_room(Bytes encoded, std::unique_ptr<Admissio
   return ticket;
 }
 
+bool WriteQueue::add_waiter(std::uint64_t number, std::unique_ptr<Waiter> waiter) {
+  {
+    MutexLock lock(mutex_);
+    if (number <= pipeline_.applied_to() || drained_) return false;
+    set_waiter(number, std::move(waiter));
+  }
+  send_due();
+  return true;
+}
+
+Code WriteQueue::last_failure() {
+  MutexLock lock(mutex_);
+  return backlog_.last_failure();
+}
+
+std::uint64_t WriteQueue::flush() {
+  std::uint64_t last = 0;
+  {
+    MutexLock lock(mutex_);
+    last = flush_to_ = std::max(accepted_, epoch_ - 1);
+  }
+  send_due();
+  return last;
+}
+
+std::uint64_t WriteQueue::settled_to() const {
+  return replay_.is_done ? std::max(pipeline_.applied_to(), epoch_ - 1) : replay_.settled;
+}
+
+bool WriteQueue::is_settled(std::uint64_t number) {
+  MutexLock lock(mutex_);
+  return number <= settled_to();
+}
+
 std::uint64_t WriteQueue::when_settled(std::uint64_t number, std::function<void()> settled) {
   {
     MutexLock lock(mutex_);
-    const bool own = number >= epoch_ && number <= accepted_;
-    if (own && number > pipeline_.applied_to() && !stopping_) {
+    // For flush(), the number before the epoch stands for all of the replay.
+    const bool own = (number >= epoch_ - 1 && number <= std::max(accepted_, epoch_ - 1)) ||
+                     (spooler_ && spooler_->is_replayed(number));
+    if (own && number > settled_to() && !drained_ && !stopping_) {
       settling_.emplace(number, Settling{++tickets_, std::move(settled)});
       return tickets_;
     }
@@ -158,7 +274,8 @@ void WriteQueue::stop_waiting(std::uint64_t ticket) {
 
 std::vector<std::function<void()>> WriteQueue::take_settled() {
   std::vector<std::function<void()>> settled;
-  const auto end = settling_.upper_bound(pipeline_.applied_to());
+  is_idle_.store(replay_.is_done && settled_to() >= accepted_, std::memory_order_release);
+  const auto end = settling_.upper_bound(settled_to());
   for (auto each = settling_.begin(); each != end; ++each) {
     settled.push_back(std::move(each->second.settled));
   }
@@ -168,6 +285,9 @@ std::vector<std::function<void()>> WriteQueue::take_settled() {
 
 Progress WriteQueue::progress(std::uint64_t number) {
   MutexLock lock(mutex_);
+  if (spooler_ && spooler_->is_replayed(number)) {
+    return number <= settled_to() ? Progress::kSettled : Progress::kReplaying;
+  }
   if (number < epoch_ || number > accepted_) return Progress::kUnknown;
   if (number <= pipeline_.applied_to()) return Progress::kSettled;
   return number <= pipeline_.committed_to() ? Progress::kPersisted : Progress::kQueued;
@@ -181,27 +301,35 @@ raft::Index WriteQueue::applied_index() {
 Report WriteQueue::report() {
   MutexLock lock(mutex_);
   Report report{counts_};
-  report.depth = batcher_.requests();
+  report.backlog = backlog_.requests() + replay_.requests;
+  report.depth = batcher_.requests() + report.backlog;
   report.bytes = batcher_.bytes();
   report.in_flight = pipeline_.requests();
   report.accepted = accepted_;
   auto if_any = [&](std::uint64_t number) { return number < epoch_ ? 0 : number; };
   report.persisted = if_any(pipeline_.committed_to());
   report.applied = if_any(pipeline_.applied_to());
-  if (pipeline_.batches() > 0) {
+  if (!replay_.is_done) {
+    report.oldest_age = age_of(replay_.oldest_ms, clock_);
+  } else if (pipeline_.batches() > 0) {
     report.oldest_age = clock_.now() - pipeline_.oldest();
-  } else if (report.depth > 0) {
+  } else if (batcher_.requests() > 0) {
     report.oldest_age = clock_.now() - batcher_.oldest();
   }
   report.waiting_for_room = admissions_.size();
+  report.failed_requests += replay_.failed_requests;
+  report.lost_requests = replay_.lost_requests;
+  report.spool_bytes = replay_.bytes;
+  if (spooler_) spooler_->add_to(report);
   return report;
 }
 
-void WriteQueue::run() {
-  while (wait_for_work()) work();
+void WriteQueue::work() {
+  if (spooler_ && spooler_->due().value_or(TimePoint::max()) <= clock_.now()) spooler_->work();
+  work_in_memory();
 }
 
-void WriteQueue::work() {
+void WriteQueue::work_in_memory() {
   extend_numbers();
   admit_and_expire();
   send_due();
@@ -209,23 +337,26 @@ void WriteQueue::work() {
 
 std::optional<TimePoint> WriteQueue::due() {
   MutexLock lock(mutex_);
-  return next_event();
+  return earlier(next_event(), spooler_ ? spooler_->due() : std::nullopt);
+}
+
+// The first batch of this start ends all earlier streams, so it waits for the replay.
+bool WriteQueue::may_add_batch() const {
+  return replay_.is_done && pipeline_.has_room() && !(spooler_ && spooler_->is_congested());
 }
 
 bool WriteQueue::admits_somebody() const {
   return !admissions_.empty() && !numbers_.exhausted() &&
-         batcher_.has_room(admissions_.first().encoded.size()).ok();
+         has_space(admissions_.first().encoded.size()).ok();
 }
 
 std::optional<TimePoint> WriteQueue::next_event() const {
   std::optional<TimePoint> next;
-  auto consider = [&next](std::optional<TimePoint> time) {
-    if (time && (!next || *time < *next)) next = time;
-  };
+  auto consider = [&next](std::optional<TimePoint> time) { next = earlier(next, time); };
   if (numbers_.wants_extension()) consider(extend_at_);
   if (!sending_ && !drained_) {
     consider(pipeline_.due());
-    if (pipeline_.has_room()) consider(batch_due());
+    if (may_add_batch()) consider(batch_due());
   }
   consider(admissions_.next_deadline());
   if (admits_somebody()) consider(TimePoint::min());
@@ -233,9 +364,14 @@ std::optional<TimePoint> WriteQueue::next_event() const {
 }
 
 std::optional<TimePoint> WriteQueue::batch_due() const {
-  // While requests wait for space, do not wait for a batch to fill.
-  if (!admissions_.empty() && batcher_.requests() > 0) return batcher_.oldest();
-  return batcher_.due();
+  if (batcher_.requests() == 0) return std::nullopt;
+  // While requests wait for space or in the spool, do not wait for a batch to fill.
+  const bool is_urgent = !admissions_.empty() || backlog_.requests() > 0 || is_flushing();
+  return is_urgent ? batcher_.oldest() : batcher_.due();
+}
+
+bool WriteQueue::is_flushing() const {
+  return flush_to_ > std::max(pipeline_.added_to(), epoch_ - 1);
 }
 
 bool WriteQueue::wait_for_work() {
@@ -281,10 +417,10 @@ void WriteQueue::admit_and_expire() {
     while (admits_somebody()) {
       AdmissionQueue::Entry first = admissions_.take_first();
       const std::uint64_t number = *numbers_.next();
-      // Call the waiter under the lock, so that no other request is queued between taking the
-      // number and enqueue(). The waiter must not block.
-      std::unique_ptr<Waiter> waiter = first.waiter->accepted(number);
-      enqueue({number, std::move(first.encoded), std::move(waiter), first.statements});
+      enqueue({number, std::move(first.encoded), nullptr, first.statements, first.accepted_ms});
+      // The waiter may acknowledge the request, so the spool must have it. The lock keeps the
+      // request from being sent meanwhile.
+      if (auto waiter = first.waiter->accepted(number)) set_waiter(number, std::move(waiter));
     }
   }
   for (const AdmissionQueue::Entry& each : late) {
@@ -307,7 +443,10 @@ void WriteQueue::send_due() {
       if (send->stored_at) {
         target_.confirm(*send->stored_at, std::move(answer));
       } else {
-        target_.write(std::move(send->batch), epoch_, first, std::move(answer));
+        // After a crash, the dead letter of an applied request comes from its record.
+        if (spool_ != nullptr) spool_->flush();
+        target_.write(std::move(send->batch), {target_.raft_id().value(), epoch_, first},
+                      std::move(answer));
       }
       mutex_.lock();
     }
@@ -322,17 +461,20 @@ void WriteQueue::send_due() {
 std::optional<Pipeline::Send> WriteQueue::next_to_send() {
   if (drained_ || stopping_) return std::nullopt;
   const TimePoint now = clock_.now();
-  if (std::optional<Pipeline::Send> again = pipeline_.next_to_send(now)) {
+  const std::uint32_t level = target_.cluster_level();
+  if (std::optional<Pipeline::Send> again = pipeline_.next_to_send(now, level)) {
     if (!again->stored_at) counts_.resends++;
     return again;
   }
   const std::optional<TimePoint> due = batch_due();
-  if (!due || *due > now || !pipeline_.has_room()) return std::nullopt;
+  if (!due || *due > now || !may_add_batch()) return std::nullopt;
   Batch batch = batcher_.take();
-  if (!admissions_.empty()) batch.reason = FlushReason::kSize;
+  if (is_flushing() && batch.reason == FlushReason::kTime) batch.reason = FlushReason::kWaiter;
+  if (!admissions_.empty() || backlog_.requests() > 0) batch.reason = FlushReason::kSize;
+  if (backlog_.requests() > 0) spooler_->wake();
   counts_.count_sent(batch, now);
   pipeline_.add(std::move(batch.requests), batch.arrived.front(), now);
-  return pipeline_.next_to_send(now);
+  return pipeline_.next_to_send(now, level);
 }
 
 void WriteQueue::on_committed(std::uint64_t first, std::uint64_t attempt) {
@@ -360,12 +502,35 @@ WriteQueue::CompletedBatch WriteQueue::begin_answers(Pipeline::CompletedBatch co
   answering_++;
   counts_.count_completed(completed);
   applied_index_ = std::max(applied_index_, completed.outcome.index);
+  std::vector<Request>& requests = completed.requests;
+  completed.outcome.results.resize(requests.size());
+  backlog_.delivered(requests.size(), false);
+  const std::uint64_t first = requests.front().number;
+  for (auto each = waiters_.lower_bound(first);
+       each != waiters_.end() && each->first <= requests.back().number;
+       each = waiters_.erase(each)) {
+    requests[each->first - first].waiter = std::move(each->second);
+  }
+  if (spooler_) pass_to_spooler(completed);
   return {std::move(completed), take_settled()};
+}
+
+void WriteQueue::pass_to_spooler(Pipeline::CompletedBatch& completed) {
+  std::vector<FailedRequest> failures;
+  for (std::size_t i = 0; i < completed.requests.size(); i++) {
+    Request& request = completed.requests[i];
+    const command::RequestResult& result = completed.outcome.results[i];
+    if (request.statements == 0 || !needs_dead_letter(result)) continue;
+    if (request.waiter && request.waiter->takes_failure()) continue;
+    failures.emplace_back(take_failed({target_.raft_id().value(), epoch_}, request))
+        .set_result(result);
+  }
+  spooler_->completed(std::move(failures), pipeline_.completed_to());
+  if (spool_ != nullptr && spool_->lacks_spare()) spooler_->wake();
 }
 
 void WriteQueue::finish_answers(CompletedBatch answers) {
   auto& [requests, outcome, took] = answers.completed;
-  outcome.results.resize(requests.size());
   for (std::size_t i = 0; i < requests.size(); i++) {
     if (!requests[i].waiter) continue;
     requests[i].waiter->applied(requests[i].number, outcome.index, std::move(outcome.results[i]));
@@ -391,6 +556,7 @@ void WriteQueue::on_failed(std::uint64_t first, const Status& why) {
   {
     MutexLock lock(mutex_);
     counts_.count_failure(why.code());
+    backlog_.failed(why.code(), clock_.now());
     never = pipeline_.failed(first, why, clock_.now());
   }
   if (never)
@@ -429,8 +595,8 @@ WriteQueue::Left WriteQueue::drain(std::chrono::nanoseconds patience) {
   {
     MutexLock lock(mutex_);
     TimePoint until = deadline;
-    while ((pipeline_.batches() > 0 || answering_ > 0 || batcher_.requests() > 0) && !gave_up_) {
-      if (batcher_.requests() == 0 && pipeline_.is_applied_here()) {
+    while ((pipeline_.batches() > 0 || answering_ > 0 || !is_idle()) && !gave_up_) {
+      if (pipeline_.added_to() == accepted_ && pipeline_.is_applied_here()) {
         until = std::min(until, later(clock_.now(), kLastWordPatience));
       }
       if (clock_.now() >= until) break;
@@ -442,7 +608,9 @@ WriteQueue::Left WriteQueue::drain(std::chrono::nanoseconds patience) {
   }
   stop_listening();
   answer_applied_here();
-  return tell_rest();
+  const Status closed = spooler_ ? spooler_->close() : Status();
+  if (!closed.ok()) warn("queue", "{}", closed.text());
+  return tell_rest(spool_ != nullptr && closed.ok());
 }
 
 void WriteQueue::answer_applied_here() {
@@ -466,7 +634,7 @@ void WriteQueue::give_up() {
   completed_.notify_all();
 }
 
-WriteQueue::Left WriteQueue::tell_rest() {
+WriteQueue::Left WriteQueue::tell_rest(bool is_spooled) {
   std::vector<Request> rest;
   std::vector<AdmissionQueue::Entry> refused;
   std::multimap<std::uint64_t, Settling> settling;
@@ -479,12 +647,16 @@ WriteQueue::Left WriteQueue::tell_rest() {
     settling = std::exchange(settling_, {});
     persisted = std::max(pipeline_.committed_to(), epoch_ - 1);
     possible = std::max(pipeline_.possible_to(), persisted);
-    left.in_doubt = {persisted + 1, possible};
+    if (spool_ != nullptr) possible = std::max(accepted_, possible);
+    (is_spooled && !spool_->has_unwritten() ? left.spooled : left.in_doubt) = {persisted + 1,
+                                                                               possible};
     left.not_stored = {possible + 1, std::max(accepted_, possible)};
     rest = pipeline_.take_all();
     while (batcher_.requests() > 0) {
       for (Request& request : batcher_.take().requests) rest.push_back(std::move(request));
     }
+    for (auto& [number, waiter] : std::exchange(waiters_, {}))
+      rest.push_back({number, {}, std::move(waiter)});
   }
   for (const AdmissionQueue::Entry& each : refused) each.waiter->refused(shutting_down());
   for (const auto& [number, each] : settling) each.settled();
@@ -493,12 +665,16 @@ WriteQueue::Left WriteQueue::tell_rest() {
                       "the node stops: the write is in the log and is applied by its next start");
   const Status in_doubt(Code::kUnknown,
                         "the outcome is unknown: the node stopped while the write was on its way");
+  const Status spooled(
+      Code::kUnknown,
+      "the node stops: the write is in its spool and is applied after its next start");
   const Status not_stored(Code::kUnavailable, "the node stopped before it was stored");
   for (const Request& request : rest) {
     if (!request.waiter) continue;
     const std::uint64_t number = request.number;
+    const Status& unsettled = is_spooled && spool_->is_written(number) ? spooled : in_doubt;
     request.waiter->failed(
-        number, number <= persisted ? stored : (number <= possible ? in_doubt : not_stored));
+        number, number <= persisted ? stored : (number <= possible ? unsettled : not_stored));
   }
   return left;
 }

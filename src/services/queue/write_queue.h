@@ -1,5 +1,6 @@
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <functional>
@@ -12,17 +13,20 @@
 #include "common/base/mutex.h"
 #include "common/base/thread.h"
 #include "services/queue/admission_queue.h"
+#include "services/queue/backlog.h"
 #include "services/queue/batcher.h"
 #include "services/queue/pipeline.h"
 #include "services/queue/report.h"
 #include "services/queue/sequence_numbers.h"
+#include "services/queue/spooler.h"
 #include "storage/replica/write.h"
 
 namespace rqlite::queue {
 
 // The progress of a request, as far as the queue that accepted it knows.
 enum class Progress {
-  kUnknown,    // not a number of this start
+  kUnknown,    // not a number of this start, nor of its spool
+  kReplaying,  // of an earlier start; the store may know more
   kQueued,     // waiting or in flight
   kPersisted,  // committed
   kSettled,    // applied or failed: the store knows which, from applied_index() on
@@ -32,25 +36,28 @@ enum class Progress {
 //
 // Order: requests run in the order of their numbers. Outcome: each accepted request runs exactly
 // once or fails visibly, and its waiter, if any, is called exactly once. A batch whose outcome is
-// unknown is sent again, and the store applies it only once. Bounds: Batcher::Limits and
-// Pipeline::Limits. Threads: any; only drain() blocks. A caller whose request is due sends the
+// unknown is sent again, and the store applies it only once. Durability: with a spooler, the next
+// start delivers what this one has not, before any new request. Bounds: Limits, and Backlog.
+// Threads: any; only drain() blocks. A caller whose request is due sends the
 // batch itself, and the thread that start() starts does the delayed work. Stop: the destructor
 // refuses or fails all that remains.
-class WriteQueue final : private replica::BatchListener {
+class WriteQueue final : private replica::BatchListener, private Spooler::Queue {
  public:
   struct Limits {
     Batcher::Limits waiting;
     Pipeline::Limits under_way;
+    // With a spool, requests wait only there while those in the batcher have this size.
+    std::size_t memory_bytes = 1 << 20;
   };
 
-  // `target` must outlive the queue and all its writes.
-  WriteQueue(Limits limits, SequenceNumbers numbers, replica::BatchSink& target,
-             const Clock& clock);
+  // `target` must outlive the queue and all its writes. Without a spooler, nothing is kept on disk.
+  WriteQueue(Limits limits, SequenceNumbers numbers, replica::BatchSink& target, const Clock& clock,
+             std::unique_ptr<Spooler> spooler = nullptr);
   ~WriteQueue() override;
   WriteQueue(const WriteQueue&) = delete;
   WriteQueue& operator=(const WriteQueue&) = delete;
 
-  // Starts a thread that calls work() whenever it is due. Without it, the owner does that: a
+  // Starts the threads that do work() whenever it is due. Without them, the owner does that: a
   // simulation has only one thread.
   void start();
   // Nullopt until something else happens.
@@ -62,9 +69,25 @@ class WriteQueue final : private replica::BatchListener {
   Result<std::uint64_t> push(Bytes& encoded, std::unique_ptr<Waiter>& waiter) EXCLUDES(mutex_);
 
   // Like push(), but waits for space until `deadline`, in order of arrival. Returns a ticket for
-  // stop_waiting(), or 0 if the waiter was called already.
+  // stop_waiting(), or 0 if the waiter was called already. `accepted_ms`: as in Request, if that
+  // was earlier.
   std::uint64_t push_when_room(Bytes encoded, std::unique_ptr<AdmissionWaiter> waiter,
-                               TimePoint deadline) EXCLUDES(mutex_);
+                               TimePoint deadline, std::int64_t accepted_ms = 0) EXCLUDES(mutex_);
+
+  // Writes the spool's buffer, and returns whether the client may be told that its request is
+  // accepted. If not, the spool has failed to take it, and the client has to wait for the outcome.
+  [[nodiscard]] bool may_acknowledge(std::uint64_t number) {
+    return spool_ == nullptr || spool_->is_written(number);
+  }
+  // Sets the waiter of a request that has none. Returns false if it is too late for that.
+  bool add_waiter(std::uint64_t number, std::unique_ptr<Waiter> waiter) EXCLUDES(mutex_);
+
+  // Whether all accepted requests are settled. Takes no lock.
+  [[nodiscard]] bool is_idle() const { return is_idle_.load(std::memory_order_acquire); }
+  // Why the last attempt to store a batch has failed; kOk if it has not.
+  [[nodiscard]] Code last_failure() EXCLUDES(mutex_);
+  // Sends all accepted requests without waiting for a full batch. Returns the highest number.
+  std::uint64_t flush() EXCLUDES(mutex_);
   // Calls `settled` once the request is settled: immediately, or later on a thread of the queue or
   // the target, or at shutdown on the thread that stops the queue. Must not block. Returns a
   // ticket.
@@ -73,6 +96,8 @@ class WriteQueue final : private replica::BatchListener {
   // any more, unless a call is already in progress.
   void stop_waiting(std::uint64_t ticket) EXCLUDES(mutex_);
 
+  // Whether all requests up to `number` are settled.
+  [[nodiscard]] bool is_settled(std::uint64_t number) EXCLUDES(mutex_);
   [[nodiscard]] Progress progress(std::uint64_t number) EXCLUDES(mutex_);
   // The highest log index of a settled request.
   [[nodiscard]] raft::Index applied_index() EXCLUDES(mutex_);
@@ -87,9 +112,11 @@ class WriteQueue final : private replica::BatchListener {
   };
   // The requests that are not known to be persisted when the queue stops.
   struct Left {
-    Numbers in_doubt;    // may be stored
-    Numbers not_stored;  // never will be stored
+    Numbers in_doubt;      // may be stored
+    Numbers not_stored;    // never will be stored
+    Numbers spooled = {};  // the next start delivers them
 
+    // Whether no request may be lost.
     [[nodiscard]] bool nothing() const { return in_doubt.count() + not_stored.count() == 0; }
     friend bool operator==(const Left&, const Left&) = default;
   };
@@ -103,6 +130,8 @@ class WriteQueue final : private replica::BatchListener {
   Left drain(std::chrono::nanoseconds patience) EXCLUDES(mutex_);
   void give_up() EXCLUDES(mutex_);
 
+  // Precondition: it has a spooler.
+  [[nodiscard]] DeadLetters& dead_letters() { return spooler_->dead_letters(); }
   [[nodiscard]] Report report() EXCLUDES(mutex_);
   [[nodiscard]] const Batcher::Limits& limits() const { return limits_.waiting; }
 
@@ -110,12 +139,19 @@ class WriteQueue final : private replica::BatchListener {
   // Passes the target's answer to the queue.
   class Answer;
 
-  void run() EXCLUDES(mutex_);
+  void work_in_memory() EXCLUDES(mutex_);
   // Blocks until there is work. Returns false when stopping.
   bool wait_for_work() EXCLUDES(mutex_);
   [[nodiscard]] std::optional<TimePoint> next_event() const REQUIRES(mutex_);
   // When the next batch is due, if the pipeline has room for it.
   [[nodiscard]] std::optional<TimePoint> batch_due() const REQUIRES(mutex_);
+  [[nodiscard]] bool is_flushing() const REQUIRES(mutex_);
+  // Whether a new batch may follow those in flight.
+  [[nodiscard]] bool may_add_batch() const REQUIRES(mutex_);
+  // Whether a request of this size can be accepted: ok, kFull (for now) or kTooLarge (never).
+  [[nodiscard]] Status has_space(std::size_t bytes) const REQUIRES(mutex_);
+  // All requests up to this number are settled.
+  [[nodiscard]] std::uint64_t settled_to() const REQUIRES(mutex_);
   [[nodiscard]] bool admits_somebody() const REQUIRES(mutex_);
   void extend_numbers() EXCLUDES(mutex_);
   void admit_and_expire() EXCLUDES(mutex_);
@@ -126,6 +162,10 @@ class WriteQueue final : private replica::BatchListener {
   static Status shutting_down();
   void stop_listening() EXCLUDES(mutex_);
   void enqueue(Request request) REQUIRES(mutex_);
+  void set_waiter(std::uint64_t number, std::unique_ptr<Waiter> waiter) REQUIRES(mutex_);
+  Wanted wanted_from_spool() override EXCLUDES(mutex_);
+  void on_spooler_progress(std::vector<Request> requests, const Replay::Progress& replay) override
+      EXCLUDES(mutex_);
 
   void on_committed(std::uint64_t first, std::uint64_t attempt) EXCLUDES(mutex_);
   void on_applied(std::uint64_t first, raft::Index index,
@@ -136,14 +176,15 @@ class WriteQueue final : private replica::BatchListener {
     std::vector<std::function<void()>> settled;
   };
   CompletedBatch begin_answers(Pipeline::CompletedBatch completed) REQUIRES(mutex_);
+  void pass_to_spooler(Pipeline::CompletedBatch& completed) REQUIRES(mutex_);
   void finish_answers(CompletedBatch answers) EXCLUDES(mutex_);
   void answer_applied_here() EXCLUDES(mutex_);
   void on_failed(std::uint64_t first, const Status& why) EXCLUDES(mutex_);
   void on_stream_applied(std::uint64_t epoch, std::uint64_t first, raft::Index index,
                          std::vector<command::RequestResult> results) override EXCLUDES(mutex_);
-  // Fails all remaining waiters.
-  Left tell_rest() EXCLUDES(mutex_);
-  // Removes and returns the callbacks for settled numbers.
+  // Fails all remaining waiters. `is_spooled`: the spool is synced.
+  Left tell_rest(bool is_spooled) EXCLUDES(mutex_);
+  // Updates is_idle(), and removes and returns the callbacks for settled numbers.
   std::vector<std::function<void()>> take_settled() REQUIRES(mutex_);
 
   // Constant after construction.
@@ -151,6 +192,10 @@ class WriteQueue final : private replica::BatchListener {
   const std::uint64_t epoch_;
   replica::BatchSink& target_;
   const Clock& clock_;
+  const std::unique_ptr<Spooler> spooler_;  // may be null; its locks come after mutex_
+  Spool* const spool_;                      // may be null
+
+  std::atomic<bool> is_idle_{true};  // changes under mutex_
 
   Mutex mutex_;
   CondVar changed_;    // next_event() may be earlier, or stopping_ was set
@@ -158,6 +203,11 @@ class WriteQueue final : private replica::BatchListener {
                        // sending_ was reset
   SequenceNumbers numbers_ GUARDED_BY(mutex_);
   Batcher batcher_ GUARDED_BY(mutex_);
+  Backlog backlog_ GUARDED_BY(mutex_);
+  // The waiters that are not with their requests: those of the backlog, and those that came later.
+  std::map<std::uint64_t, std::unique_ptr<Waiter>> waiters_ GUARDED_BY(mutex_);
+  std::uint64_t flush_to_ GUARDED_BY(mutex_) = 0;  // requests up to this number are due
+  Replay::Progress replay_ GUARDED_BY(mutex_);
   Pipeline pipeline_ GUARDED_BY(mutex_);
   AdmissionQueue admissions_ GUARDED_BY(mutex_);
   struct Settling {

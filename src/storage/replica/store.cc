@@ -73,13 +73,6 @@ bool Store::refuses(const Bytes& batch, WriteCallback& callback) {
   return true;
 }
 
-void Store::write(Bytes batch, std::uint64_t epoch, std::uint64_t first,
-                  std::unique_ptr<WriteCallback> callback) {
-  this->write(std::move(batch),
-              command::StreamPlace{.member = raft_id_.value(), .epoch = epoch, .first = first},
-              std::move(callback));
-}
-
 void Store::confirm(raft::Index index, std::unique_ptr<WriteCallback> callback) {
   if (Status status = view_.leads(); !status.ok()) return callback->failed(status);
   when_applied(index, kConfirmPatience,

@@ -66,7 +66,6 @@ namespace rqlite::replica {
 class Store final : public Database,
                     public ClusterMember,
                     public DataDirectory,
-                    public BatchSink,
                     private Applier::Listener,
                     private Reads::Log,
                     private Replacer::Log {
@@ -211,13 +210,13 @@ class Store final : public Database,
     replace(path, Replacer::Target::kAnyDatabase, std::move(callback));
   }
 
-  // BatchSink, for this node's write queue
-  void write(Bytes batch, std::uint64_t epoch, std::uint64_t first,
-             std::unique_ptr<WriteCallback> callback) override;
-  void confirm(raft::Index index, std::unique_ptr<WriteCallback> callback) override;
-  void listen(BatchListener* listener) override {
+  // For write queues, as in BatchSink.
+  void confirm(raft::Index index, std::unique_ptr<WriteCallback> callback);
+  void listen(BatchListener* listener) {
     if (machine_) machine_->listen(listener);  // a closed store has no results
   }
+  // Only for the methods that any thread may call.
+  [[nodiscard]] dedup::ClientSessions& sessions() { return outcomes_; }
 
   // Whether the cluster has a secret. raise_level() proposes a higher level, on behalf of
   // `release`, and a secret if there is none.

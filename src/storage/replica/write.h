@@ -56,10 +56,14 @@ struct WriteOptions {
 class BatchSink {
  public:
   virtual ~BatchSink() = default;
+  // Of this node, and of its cluster as far as the node knows. From any thread, under any lock.
+  [[nodiscard]] virtual raft::RaftId raft_id() = 0;
+  [[nodiscard]] virtual std::uint32_t cluster_level() = 0;
   // Proposes encoded requests (command/request.h), at least one, as one log entry. Each batch is
   // applied once and in order. A repeated batch gets the results of its first execution. A batch
-  // whose predecessor is missing fails with kUnavailable. From any thread.
-  virtual void write(Bytes batch, std::uint64_t epoch, std::uint64_t first,
+  // whose predecessor is missing fails with kUnavailable. The stream is this node's or, from level
+  // 4 on, a former member's. From any thread.
+  virtual void write(Bytes batch, const command::StreamPlace& place,
                      std::unique_ptr<WriteCallback> callback) = 0;
   // Calls applied(), without results, once the leader has applied everything up to `index`, which
   // this node has applied already; or failed() if that is not known in time. From any thread.

@@ -37,6 +37,8 @@ struct DatabaseFiles {
   [[nodiscard]] std::string maintenance() const { return directory + "/maintenance"; }
   // The changes that their receiver does not have yet.
   [[nodiscard]] std::string changes() const { return directory + "/cdc"; }
+  // The spool of queued writes, and their dead letters.
+  [[nodiscard]] std::string queue() const { return directory + "/queue"; }
   // The highest sequence number of queued writes.
   [[nodiscard]] std::string queue_numbers() const { return directory + "/queue-numbers"; }
   [[nodiscard]] std::string lock() const { return directory + "/lock"; }

@@ -40,9 +40,11 @@ class FakeLog final : public LeaderBatchSink::Log {
   void pass_over(raft::RaftId heir) override { passed_over_.set_value(heir); }
   std::string pass() override { return "mine"; }
   raft::RaftId raft_id() override { return kSelf; }
-  void write(Bytes batch, std::uint64_t epoch, std::uint64_t first,
+  std::uint32_t cluster_level() override { return command::kFourthLevel; }
+  void write(Bytes batch, const command::StreamPlace& place,
              std::unique_ptr<replica::WriteCallback> callback) override {
-    written_.push_back(batch + " " + std::to_string(epoch) + " " + std::to_string(first));
+    written_.push_back(batch + " " + std::to_string(place.epoch) + " " +
+                       std::to_string(place.first));
     callback->applied(raft::Index(3), {});
   }
   void confirm(raft::Index index, std::unique_ptr<replica::WriteCallback> callback) override {
@@ -98,7 +100,7 @@ class LeaderBatchSinkTest : public testing::Test {
   std::future<std::string> begin_write() {
     auto told = std::make_shared<std::promise<std::string>>();
     std::future<std::string> what = told->get_future();
-    target_.write("batch", 7, 42, std::make_unique<ToldOfWrite>(told));
+    target_.write("batch", {kSelf.value(), 7, 42}, std::make_unique<ToldOfWrite>(told));
     return what;
   }
   // Blocks until there is a result.
@@ -155,7 +157,7 @@ TEST_F(LeaderBatchSinkTest, ForwardedBatchNamesOriginAndPosition) {
   EXPECT_EQ(write(), "applied at 9, 2 results");
   ASSERT_THAT(peer.asked(), SizeIs(1));
   const peer::PeerStandIn::Asked asked = peer.asked()[0];
-  EXPECT_EQ(asked.method + " " + asked.target, "POST /peer/2/batch?epoch=7&first=42");
+  EXPECT_EQ(asked.method + " " + asked.target, "POST /peer/2/batch?epoch=7&first=42&local_errors");
   EXPECT_EQ(asked.body, "batch");
   EXPECT_EQ(asked.header(peer::kClusterHeader), "mine");
   EXPECT_EQ(asked.header(peer::kFromHeader), peer::to_text(kSelf));

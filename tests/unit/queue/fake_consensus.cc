@@ -40,7 +40,7 @@ FakeConsensus::FakeConsensus(std::uint64_t seed, Faults faults) : random_(seed),
     table->members_changed({{kMember, "node"}}, {});
 }
 
-void FakeConsensus::write(Bytes batch, std::uint64_t epoch, std::uint64_t first,
+void FakeConsensus::write(Bytes batch, const command::StreamPlace& place,
                           std::unique_ptr<replica::WriteCallback> callback) {
   Code code = Code::kOk;
   {
@@ -54,7 +54,7 @@ void FakeConsensus::write(Bytes batch, std::uint64_t epoch, std::uint64_t first,
     }
     const auto waiting =
         std::make_shared<std::unique_ptr<replica::WriteCallback>>(std::move(callback));
-    if (code == Code::kOk) return append({epoch, first, names_in(batch), waiting});
+    if (code == Code::kOk) return append({place.epoch, place.first, names_in(batch), waiting});
     if (random_.chance(0.5)) return raft_says_.push_back(to_fail(waiting, code));
     callback = std::move(*waiting);
   }

@@ -76,12 +76,13 @@ std::vector<command::RequestResult> Sent::results(const Errors& errors) const {
   return results;
 }
 
-void FakeTarget::write(Bytes batch, std::uint64_t epoch, std::uint64_t first,
+void FakeTarget::write(Bytes batch, const command::StreamPlace& place,
                        std::unique_ptr<replica::WriteCallback> callback) {
   std::function<void()> what;
   {
     MutexLock lock(mutex_);
-    sent_.push_back({std::move(batch), epoch, first, std::move(callback), std::nullopt});
+    sent_.push_back(
+        {std::move(batch), place.epoch, place.first, std::move(callback), std::nullopt});
     what = during_write_;
   }
   changed_.notify_all();

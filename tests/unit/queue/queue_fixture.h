@@ -84,7 +84,9 @@ struct Sent {
 // Keeps batches until the test answers them. Thread-safe.
 class FakeTarget final : public replica::BatchSink {
  public:
-  void write(Bytes batch, std::uint64_t epoch, std::uint64_t first,
+  raft::RaftId raft_id() override { return raft::RaftId(1); }
+  std::uint32_t cluster_level() override { return command::kFourthLevel; }
+  void write(Bytes batch, const command::StreamPlace& place,
              std::unique_ptr<replica::WriteCallback> callback) override EXCLUDES(mutex_);
   void confirm(raft::Index index, std::unique_ptr<replica::WriteCallback> callback) override
       EXCLUDES(mutex_);

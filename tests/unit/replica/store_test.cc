@@ -284,7 +284,8 @@ TEST_F(StoreTest, ACopyOfABatchHearsWhatItsKeysAndItsFailuresWere) {
     command::RequestBuilder(batch, {}, key).begin_statement(sql);
     std::promise<WriteOutcome> promise;
     std::future<WriteOutcome> outcome = promise.get_future();
-    store_->write(std::move(batch), 1, number, std::make_unique<PromisedWrite>(std::move(promise)));
+    store_->write(std::move(batch), {store_->raft_id().value(), 1, number},
+                  std::make_unique<PromisedWrite>(std::move(promise)));
     return outcome.get();
   };
   for (int copy = 0; copy < 3; copy++) {
@@ -310,7 +311,8 @@ TEST_F(StoreTest, ForgottenResultIsNotReportedAsSuccess) {
     for (int i = 0; i < requests; i++) batch += batch_of("INSERT INTO nowhere VALUES(1)");
     std::promise<WriteOutcome> promise;
     std::future<WriteOutcome> outcome = promise.get_future();
-    store_->write(std::move(batch), 1, 1, std::make_unique<PromisedWrite>(std::move(promise)));
+    store_->write(std::move(batch), {store_->raft_id().value(), 1, 1},
+                  std::make_unique<PromisedWrite>(std::move(promise)));
     return outcome.get().result;
   };
   EXPECT_EQ(queued(10'001).statements.at(0).error, "no such table: nowhere");
@@ -322,7 +324,7 @@ TEST_F(StoreTest, ABatchOfAnEarlierStartIsNotAppliedAfterOneOfALater) {
   const auto queued = [this](std::uint64_t epoch, std::uint64_t number) {
     std::promise<WriteOutcome> promise;
     std::future<WriteOutcome> outcome = promise.get_future();
-    store_->write(batch_of("INSERT INTO t VALUES(1)"), epoch, number,
+    store_->write(batch_of("INSERT INTO t VALUES(1)"), {store_->raft_id().value(), epoch, number},
                   std::make_unique<PromisedWrite>(std::move(promise)));
     return outcome.get().status.code();
   };

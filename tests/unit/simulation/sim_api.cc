@@ -21,7 +21,8 @@ queue::WriteQueue::Limits any_limits(Random& random) {
                       .batch_size = 1 + random.below(8),
                       .batch_bytes_max = 100 + random.below(1000),
                       .timeout = std::chrono::milliseconds(1 + random.below(100))},
-          .under_way = {.batches = 1 + random.below(4), .bytes = 4 << 10}};
+          .under_way = {.batches = 1 + random.below(4), .bytes = 4 << 10},
+          .memory_bytes = 100 + random.below(2000)};
 }
 
 }  // namespace
@@ -93,7 +94,8 @@ class SimApi::Write final : public forwarding::ClientRequest {
   requests::Requests::Then then_;
 };
 
-SimApi::SimApi(SimNode& node, SimWorld& world, queue::SequenceNumbers numbers)
+SimApi::SimApi(SimNode& node, SimWorld& world, queue::SequenceNumbers numbers,
+               std::unique_ptr<queue::Spooler> spooler)
     : node_(node),
       world_(world),
       origins_(node.id(), numbers.first()),
@@ -101,10 +103,13 @@ SimApi::SimApi(SimNode& node, SimWorld& world, queue::SequenceNumbers numbers)
              world.clock, {.retry = {1s, 50ms}, .at_once = 1 + world.random.below(4)}),
       queue_(std::make_unique<queue::WriteQueue>(any_limits(world.random), std::move(numbers),
                                                  static_cast<replica::BatchSink&>(*this),
-                                                 world.clock)) {}
+                                                 world.clock, std::move(spooler))) {}
+
+raft::RaftId SimApi::raft_id() { return node_.id(); }
 
 void SimApi::close() {
   world_.figures.repeated += counters_.retries.sum() + queue_->report().resends;
+  world_.figures.spool_syncs += queue_->report().spool_syncs;
   queue_.reset();
 }
 
@@ -154,9 +159,8 @@ void SimApi::on_leader(SimCalls::Work work, std::unique_ptr<replica::WriteCallba
   });
 }
 
-void SimApi::write(Bytes batch, std::uint64_t epoch, std::uint64_t first,
+void SimApi::write(Bytes batch, const command::StreamPlace& place,
                    std::unique_ptr<replica::WriteCallback> callback) {
-  const command::StreamPlace place{node_.id().value(), epoch, first};
   on_leader(
       [&world = world_, batch = std::move(batch), place](
           SimNode& there, std::unique_ptr<replica::WriteCallback> answer) {

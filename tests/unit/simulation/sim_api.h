@@ -23,7 +23,8 @@ class SimNode;
 class SimApi final : private forwarding::LeaderProxy::Dependencies, private replica::BatchSink {
  public:
   // Both must outlive it.
-  SimApi(SimNode& node, SimWorld& world, queue::SequenceNumbers numbers);
+  SimApi(SimNode& node, SimWorld& world, queue::SequenceNumbers numbers,
+         std::unique_ptr<queue::Spooler> spooler);
   // Ends the queue. Precondition: the member has ended, but its database is still there.
   void close();
 
@@ -45,7 +46,9 @@ class SimApi final : private forwarding::LeaderProxy::Dependencies, private repl
   std::optional<replica::Leader> leader() override;
   bool later(Nanos delay, std::function<void()> work) override;
 
-  void write(Bytes batch, std::uint64_t epoch, std::uint64_t first,
+  raft::RaftId raft_id() override;
+  std::uint32_t cluster_level() override { return command::kLevelMax; }
+  void write(Bytes batch, const command::StreamPlace& place,
              std::unique_ptr<replica::WriteCallback> callback) override;
   void confirm(raft::Index index, std::unique_ptr<replica::WriteCallback> callback) override;
   void listen(replica::BatchListener* listener) override;

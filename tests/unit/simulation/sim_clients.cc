@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <chrono>
 #include <utility>
 
@@ -12,14 +13,16 @@ namespace rqlite::simulation {
 namespace {
 
 constexpr std::uint64_t kClientsPerMember = 3;
+constexpr BytesView kFailingStatement = "INSERT INTO no_such_table VALUES(1)";
 
-Bytes insert(std::uint64_t client, std::uint64_t seq) {
+Bytes insert(std::uint64_t client, std::uint64_t seq, bool fails_in_part) {
   Bytes request;
   command::RequestBuilder builder(request, {});
   builder.begin_statement("INSERT INTO w(client, seq, r) VALUES(?, ?, random())");
   for (const std::uint64_t value : {client, seq}) {
     builder.add_value(sqlite::ValueView::of_integer(static_cast<std::int64_t>(value)));
   }
+  if (fails_in_part) builder.begin_statement(kFailingStatement);
   return request;
 }
 
@@ -73,7 +76,7 @@ class SimClients::RoomWaiter final : public queue::AdmissionWaiter {
       : clients_(clients), write_(std::move(write)), waiter_(std::move(waiter)) {}
   std::unique_ptr<queue::Waiter> accepted(std::uint64_t number) override {
     write_->number = number;
-    if (!waiter_) write_->outcome = Outcome::kQueued;
+    if (!waiter_) clients_.acknowledge(*write_);
     return std::move(waiter_);
   }
   void refused(const Status& why) override { clients_.end(*write_, why); }
@@ -116,11 +119,30 @@ void SimClients::begin(std::uint64_t client) {
                                              .begun_ms = world_.now_ms});
   all_.push_back(write);
   current_[client] = write;
-  Bytes request = insert(client, write->seq);
-  if (world_.random.chance(0.4)) {
-    return push(home, write, std::move(request), world_.random.chance(0.6));
-  }
-  home.api().write(std::move(request), [this, write](const Status& told) { end(*write, told); });
+  if (!world_.random.chance(0.4))
+    return write_plain(home, write, insert(client, write->seq, false));
+  const bool waits = world_.random.chance(0.5);
+  write->fails_in_part = !waits && world_.random.chance(0.1);
+  push(home, write, insert(client, write->seq, write->fails_in_part), waits);
+}
+
+void SimClients::write_plain(SimNode& home, const Shared& write, Bytes request) {
+  const auto send = [this, &home, write, request = std::move(request)] {
+    home.api().write(request, [this, write](const Status& told) { end(*write, told); });
+  };
+  // Transactions and libSQL's clients do not wait for the queue.
+  if (world_.random.chance(0.8)) return send();
+  write->after_number = home.api().queue().flush();
+  home.api().queue().when_settled(write->after_number, [&home, write, send] {
+    if (!is_home_up(*write) || !home.api().queue().is_settled(write->after_number)) return;
+    home.calls().later(0, send);
+  });
+}
+
+void SimClients::acknowledge(Write& write) {
+  write.accepted_ms = world_.now_ms;
+  const bool is_spooled = write.home->api().queue().may_acknowledge(write.number);
+  write.outcome = is_spooled ? Outcome::kQueued : Outcome::kUnknown;
 }
 
 void SimClients::push(SimNode& home, const Shared& write, Bytes request, bool waits) {
@@ -130,7 +152,7 @@ void SimClients::push(SimNode& home, const Shared& write, Bytes request, bool wa
   const Result<std::uint64_t> number = home.api().queue().push(request, waiter);
   if (number.ok()) {
     write->number = *number;
-    if (!waits && write->outcome == Outcome::kWaits) write->outcome = Outcome::kQueued;
+    if (!waits) acknowledge(*write);
     return;
   }
   if (world_.random.chance(0.3)) return end(*write, number.error());
@@ -182,6 +204,37 @@ void SimClients::judge(const std::vector<std::string>& contents) {
                                     write->seq, times[write->seq], captured));
   }
   judge_order(rows);
+  for (const auto& node : members_) {
+    if (node->runs()) check_dead_letters(*node);
+  }
+}
+
+bool SimClients::is_promised(const Write& write) {
+  return write.outcome == Outcome::kQueued &&
+         (is_home_up(write) ||
+          (write.home->runs() && !write.home->may_have_lost(write.accepted_ms)));
+}
+
+void SimClients::check_dead_letters(SimNode& node) {
+  std::map<std::uint64_t, int> letters;
+  const auto take = [&](const std::vector<queue::DeadLetter>& some) {
+    for (const queue::DeadLetter& each : some) {
+      command::RequestReader reader(command::first_request(each.encoded));
+      const bool is_exact = reader.next() && reader.sql() == kFailingStatement && !reader.next();
+      if (!is_exact || each.may_have_been_stored || ++letters[each.number] > 1) {
+        world_.checker.fail("a dead letter is wrong or repeated: " + each.error);
+      }
+    }
+    return true;
+  };
+  CHECK(node.api().queue().dead_letters().read({}, take).ok());
+  world_.figures.dead_letters += letters.size();
+  for (const Shared& write : all_) {
+    if (write->home == &node && write->fails_in_part && is_promised(*write) &&
+        !letters.contains(write->number)) {
+      world_.checker.fail(fmt::format("write {} has no dead letter", write->seq));
+    }
+  }
 }
 
 void SimClients::judge(const Write& write, int rows) {
@@ -197,7 +250,7 @@ void SimClients::judge(const Write& write, int rows) {
     case Outcome::kNotStored:
       return rows == 0 ? void() : fail("was refused");
     case Outcome::kQueued:
-      if (is_home_up(write) && rows != 1) return fail("was queued");
+      if (is_promised(write) && rows != 1) return fail("was queued");
       [[fallthrough]];
     case Outcome::kUnknown:
       return rows <= 1 ? void() : fail("has an unknown outcome");
@@ -205,8 +258,9 @@ void SimClients::judge(const Write& write, int rows) {
 }
 
 void SimClients::judge_order(const std::vector<std::uint64_t>& rows) {
-  std::map<std::uint64_t, std::uint64_t> stored;  // the last one, by client
-  std::map<std::pair<const SimNode*, std::uint64_t>, std::uint64_t> queued;  // by start of a member
+  std::map<std::uint64_t, std::uint64_t> stored;    // the last one, by client
+  std::map<const SimNode*, std::uint64_t> queued;   // the last number
+  std::map<const SimNode*, std::uint64_t> awaited;  // the highest after_number
   for (const std::uint64_t seq : rows) {
     const Write& write = *all_[seq];
     if (write.outcome == Outcome::kStored) {
@@ -216,8 +270,12 @@ void SimClients::judge_order(const std::vector<std::uint64_t>& rows) {
       }
       last = seq;
     }
+    awaited[write.home] = std::max(awaited[write.home], write.after_number);
     if (write.number == 0) continue;
-    std::uint64_t& last = queued[{write.home, write.life}];
+    if (write.number <= awaited[write.home] && is_promised(write)) {
+      world_.checker.fail(fmt::format("a plain write has overtaken the queued write {}", seq));
+    }
+    std::uint64_t& last = queued[write.home];
     if (write.number < last) {
       world_.checker.fail(fmt::format("write {} was queued before one that it follows", seq));
     }

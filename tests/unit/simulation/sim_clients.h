@@ -19,7 +19,8 @@ namespace rqlite::simulation {
 //
 // Each write gets one verdict. A stored one has one row, a refused one none, and one with an
 // unknown outcome at most one. The rows of a client, and of a queue, are in the order in which they
-// were sent.
+// were sent. A queued write that was acknowledged has one row even after a crash, unless the power
+// failed within 100 ms. Some have a second statement, which fails and becomes one dead letter.
 class SimClients {
  public:
   // Creates the table, and with transactions those of the bank.
@@ -50,10 +51,14 @@ class SimClients {
   struct Write {
     std::uint64_t seq = 0;
     std::uint64_t client = 0;
-    const SimNode* home = nullptr;
+    SimNode* home = nullptr;
     std::uint64_t life = 0;  // of its home
     std::uint64_t begun_ms = 0;
-    std::uint64_t number = 0;  // in its home's queue; 0: none
+    std::uint64_t number = 0;       // in its home's queue; 0: none
+    std::uint64_t accepted_ms = 0;  // by that queue
+    std::uint64_t after_number =
+        0;  // of a plain write: the last queued write that it has waited for
+    bool fails_in_part = false;
     Outcome outcome = Outcome::kWaits;
   };
   using Shared = std::shared_ptr<Write>;
@@ -62,6 +67,12 @@ class SimClients {
 
   void begin(std::uint64_t client);
   void push(SimNode& home, const Shared& write, Bytes request, bool waits);
+  // Tells a client that does not wait that the queue has accepted its write.
+  void acknowledge(Write& write);
+  void write_plain(SimNode& home, const Shared& write, Bytes request);
+  // Whether the queue has promised to store the write.
+  static bool is_promised(const Write& write);
+  void check_dead_letters(SimNode& node);
   void end(Write& write, const Status& status);
   // Whether the member that accepted the write still runs.
   static bool is_home_up(const Write& write) {

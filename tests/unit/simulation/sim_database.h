@@ -47,6 +47,7 @@ class SimDatabase final : public raft::StateMachine, private replica::Applier::L
   [[nodiscard]] execution::ReaderPool& readers() { return *readers_; }
   [[nodiscard]] replica::AppliedIndex& applied() { return applied_; }
   [[nodiscard]] replica::ClusterView& view() { return view_; }
+  [[nodiscard]] dedup::ClientSessions& sessions() { return outcomes_; }
   void listen(replica::BatchListener* listener) { machine_->listen(listener); }
   [[nodiscard]] snapshot::SetAside& set_aside() { return set_aside_; }
   [[nodiscard]] const snapshot::DatabaseFiles& paths() const { return paths_; }

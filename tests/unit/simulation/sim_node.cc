@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <thread>
 #include <utility>
@@ -138,18 +139,43 @@ Status SimNode::open() {
   replica::Reads::Log& own = *this;
   reads_ = std::make_unique<replica::Reads>(own, database_->view(), database_->readers(),
                                             database_->applied(), world_.clock);
-  constexpr std::uint64_t kNumbersBlock = 100;
-  Result<queue::SequenceNumbers> numbers =
-      queue::SequenceNumbers::open(files_, "/data/queue-numbers", world_.clock, kNumbersBlock);
-  if (!numbers.ok()) return numbers.error();
   calls_ = std::make_unique<SimCalls>(id_, life_, world_);
-  api_ = std::make_unique<SimApi>(*this, world_, std::move(*numbers));
+  RETURN_IF_ERROR(open_api());
   if (world_.has_transactions) host_ = std::make_unique<SimHost>(*this, world_, vfs_.name());
   loader_ = std::make_unique<SimLoader>(*this, world_, database_->set_aside(), files_,
                                         database_->paths());
   database_->replays_until(driver_->status().last);
   leader_.reset();
   return {};
+}
+
+Status SimNode::open_api() {
+  Random& random = world_.random;
+  spool_failure_ = {};
+  const queue::Spooler::Options options{
+      .spool = {.directory = kPaths.queue(),
+                .bytes_max = (16 + random.below(100)) << 10,
+                .segment_bytes = queue::kRecordsOffset + 150 + random.below(2000),
+                .free_bytes_min = 20 << 10},
+      .replay = {.batch_requests = 5 + random.below(30)},
+      .on_failure = [this](const Status& why) { spool_failure_ = why; }};
+  Result<std::unique_ptr<queue::Spooler>> spooler =
+      queue::Spooler::open(options, files_, database_->sessions(), world_.clock);
+  if (!spooler.ok()) return spooler.error();
+  if (dies_at_ms_ == 0) unsynced_from_ms_ = UINT64_MAX;
+  constexpr std::uint64_t kNumbersBlock = 100;
+  Result<queue::SequenceNumbers> numbers =
+      queue::SequenceNumbers::open(files_, kPaths.queue_numbers(), world_.clock, kNumbersBlock);
+  if (!numbers.ok()) return numbers.error();
+  api_ = std::make_unique<SimApi>(*this, world_, std::move(*numbers), std::move(*spooler));
+  world_.figures.replayed += api_->queue().report().backlog;
+  return {};
+}
+
+bool SimNode::may_have_lost(std::uint64_t accepted_ms) const {
+  return std::ranges::any_of(power_cuts_, [accepted_ms](const auto& cut) {
+    return cut.first <= accepted_ms && accepted_ms <= cut.second;
+  });
 }
 
 // What waits for an answer must go before what answers it.
@@ -183,7 +209,12 @@ void SimNode::crash() {
   world_.note(fmt::format("{} crashes", id_.value()));
   close();
   files_.fail_read_after(std::nullopt);
-  files_.crash(SimFileSystem::any_crash(world_.random), world_.random);
+  const SimFileSystem::Crash kind = SimFileSystem::any_crash(world_.random);
+  files_.crash(kind, world_.random);
+  constexpr std::uint64_t kSyncAfterMs = 100;
+  unsynced_from_ms_ = std::min(unsynced_from_ms_, world_.now_ms - kSyncAfterMs);
+  if (kind == SimFileSystem::Crash::kPower)
+    power_cuts_.emplace_back(unsynced_from_ms_, world_.now_ms);
   dies_at_ms_ = 0;
   inbox_.clear();
   to_report_ = raft::Index();
@@ -325,6 +356,7 @@ void SimNode::settle() {
   }
   calls_->run();
   api_->work();
+  if (!spool_failure_.ok()) return died_of(spool_failure_);
   loader_->work();
   if (busy_) round();
   if (runs()) tell_leader();

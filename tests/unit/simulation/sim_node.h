@@ -5,6 +5,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include "fakes/sim_file_system.h"
@@ -48,6 +49,8 @@ class SimNode final : public raft::Transport, private replica::Reads::Log {
   // Tells its clients before it ends. Returns what it knows of queued writes.
   queue::WriteQueue::Left stop();
   [[nodiscard]] bool runs() const { return runs_; }
+  // Whether a power cut may have taken a write from the spool that was accepted at this time.
+  [[nodiscard]] bool may_have_lost(std::uint64_t accepted_ms) const;
 
   // Causes disk failures, until the member crashes or its disk is mended.
   void fail_soon(Random& random);
@@ -91,6 +94,7 @@ class SimNode final : public raft::Transport, private replica::Reads::Log {
 
  private:
   Status open();
+  Status open_api();
   void close();
   raft::Driver& driver();
   void take_in(const raft::Parcel& parcel);
@@ -119,6 +123,10 @@ class SimNode final : public raft::Transport, private replica::Reads::Log {
   bool runs_ = false;
   std::uint64_t next_tick_ms_ = 0;
   std::uint64_t dies_at_ms_ = 0;  // 0: not planned
+  Status spool_failure_;
+  // A killed process may have left writes from this time on unsynced.
+  std::uint64_t unsynced_from_ms_ = UINT64_MAX;
+  std::vector<std::pair<std::uint64_t, std::uint64_t>> power_cuts_;  // from that time to the cut
   bool restless_ = false;
   bool full_ = false;
   bool busy_ = false;  // something happened since the last round

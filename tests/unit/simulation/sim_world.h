@@ -62,6 +62,9 @@ struct SimWorld {
     std::uint64_t unknown = 0;   // writes of which no client knows the outcome
     std::uint64_t queued = 0;    // writes that went through a queue
     std::uint64_t repeated = 0;  // writes and batches that were sent again
+    std::uint64_t spool_syncs = 0;
+    std::uint64_t replayed = 0;  // queued writes that a start found in its spool
+    std::uint64_t dead_letters = 0;
     std::uint64_t reads = 0;
     std::uint64_t refused_reads = 0;
     std::uint64_t joined = 0;            // members

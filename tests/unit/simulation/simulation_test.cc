@@ -82,6 +82,9 @@ void run_histories(SimCluster::Load load, std::uint64_t count) {
     sum["unknown"] += figures.unknown;
     sum["refused"] += figures.refused;
     sum["queued"] += figures.queued;
+    sum["spool syncs"] += figures.spool_syncs;
+    sum["replayed"] += figures.replayed;
+    sum["dead letters"] += figures.dead_letters;
     sum["stops"] += figures.stops;
     sum["reads"] += figures.reads;
     sum["refused reads"] += figures.refused_reads;

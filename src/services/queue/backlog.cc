@@ -1,0 +1,49 @@
+#include "services/queue/backlog.h"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+namespace rqlite::queue {
+namespace {
+
+// A healthy cluster refuses a batch now and then, for example if it overtakes another one.
+constexpr std::chrono::seconds kStalledAfter{1};
+constexpr std::uint64_t kStoredPerAdmitted = 2;
+// Clients cannot save up for a burst while a large backlog drains.
+constexpr std::uint64_t kCreditMax = 8192;
+
+}  // namespace
+
+bool Backlog::has_capacity(std::size_t bytes) const {
+  return batcher_.requests() + requests_ < limits_.capacity &&
+         batcher_.bytes() + bytes_ + bytes <= limits_.bytes_max;
+}
+
+bool Backlog::may_grow() const { return is_stalled_ || credit_ >= kStoredPerAdmitted; }
+
+void Backlog::push(std::size_t bytes) {
+  if (!has_capacity(bytes)) credit_ -= std::min(credit_, kStoredPerAdmitted);
+  requests_++;
+  bytes_ += bytes;
+}
+
+void Backlog::pop(std::size_t bytes) {
+  // The placeholder of a lost request has another size.
+  bytes_ = --requests_ == 0 ? 0 : bytes_ - std::min<std::uint64_t>(bytes_, bytes);
+}
+
+void Backlog::delivered(std::uint64_t requests, bool is_replay) {
+  last_failure_ = Code::kOk;
+  is_stalled_ = false;
+  const bool has_excess = is_replay || batcher_.requests() + requests_ > limits_.capacity ||
+                          batcher_.bytes() + bytes_ > limits_.bytes_max;
+  credit_ = has_excess ? std::min(credit_ + requests, std::max(kCreditMax, requests)) : 0;
+}
+
+void Backlog::failed(Code why, TimePoint now) {
+  if (std::exchange(last_failure_, why) == Code::kOk) failing_since_ = now;
+  is_stalled_ = is_stalled_ || why == Code::kNoLeader || now - failing_since_ >= kStalledAfter;
+}
+
+}  // namespace rqlite::queue

@@ -1,0 +1,159 @@
+#include "services/queue/dead_letter.h"
+
+#include <fmt/format.h>
+#include <xxhash.h>
+
+#include <algorithm>
+
+#include "common/sql/statements.h"
+#include "storage/command/request.h"
+#include "storage/sqlite/sql_text.h"
+
+namespace rqlite::queue {
+namespace {
+
+using Key = command::RequestResult::Key;
+
+constexpr std::size_t kErrorBytesMax = 4096;
+constexpr std::size_t kLetterHeadBytes = 5;
+enum LetterBits : std::uint8_t { kMayHaveBeenStored = 1, kStranded = 2 };
+
+// How far the results of a request tell what it has stored.
+struct RequestShape {
+  // For each text with a result. An error does not undo the earlier statements of its text.
+  std::vector<bool> has_several_statements;
+  // Then a statement that has succeeded may be rolled back, and one before an error committed.
+  bool controls_transactions = false;
+};
+
+RequestShape request_shape(BytesView request) {
+  using enum sqlite::Keyword;
+  RequestShape shape;
+  BytesView previous;
+  std::size_t count = 0;
+  for (command::RequestReader reader(request); reader.next_sql();) {
+    if (reader.sql().empty()) continue;
+    if (reader.sql().data() != previous.data()) {
+      previous = reader.sql();
+      sql::StatementReader statements(reader.sql());
+      for (count = 0; const auto each = statements.next(); count++) {
+        const sqlite::Keyword first = sqlite::first_keyword(each->text);
+        shape.controls_transactions |= first == kBegin || first == kCommit || first == kRollback ||
+                                       first == kSavepoint || first == kRelease;
+      }
+    }
+    shape.has_several_statements.push_back(count > 1);
+  }
+  return shape;
+}
+
+// Clients cannot use these keys, because they have a space.
+constexpr BytesView kResentKey = "resent ";
+constexpr BytesView kStrandedKey = "stranded ";
+
+// Copies of a client's request get the same key.
+std::string key_for_resending(const FailedRequest& failed, const command::RequestReader& request) {
+  const BytesView prefix = failed.is_stranded ? kStrandedKey : kResentKey;
+  if (request.key().empty())
+    return fmt::format("{}{:x}.{:x}", prefix, failed.stream.member, failed.number);
+  const BytesView statements = request.statements();
+  const XXH128_hash_t hash =
+      XXH3_128bits_withSeed(request.key().data(), request.key().size(),
+                            XXH3_64bits(statements.data(), statements.size()));
+  return fmt::format("{}{:x}.{:x}", prefix, hash.high64, hash.low64);
+}
+
+// The request with those texts whose results `keeps` names; with all if it is empty.
+Bytes part_of(const FailedRequest& failed, const std::vector<bool>& keeps) {
+  Bytes encoded;
+  command::RequestReader reader(command::first_request(failed.encoded));
+  {
+    command::RequestBuilder builder(encoded, {.transaction = reader.flags().transaction},
+                                    key_for_resending(failed, reader));
+    for (std::size_t result = 0; reader.next();) {
+      if (reader.sql().empty() || (!keeps.empty() && !keeps[result++])) continue;
+      builder.begin_statement(reader.sql());
+      for (const command::Parameter& each : reader.parameters()) {
+        if (!each.name.empty()) builder.add_name(each.name);
+        builder.add_value(each.value);
+      }
+    }
+  }
+  return encoded;
+}
+
+}  // namespace
+
+void FailedRequest::set_result(const command::RequestResult& result) {
+  BytesView first = result.error;
+  for (const command::StatementResult& each : result.statements) {
+    errors.push_back(!each.error.empty() && !each.is_local);
+    if (first.empty() && errors.back()) first = each.error;
+  }
+  // A letter that is resent too early must not lose its exemption from the size limit.
+  is_stranded =
+      command::RequestReader(command::first_request(encoded)).key().starts_with(kStrandedKey);
+  error = first.substr(0, kErrorBytesMax);
+  if (result.key == Key::kReused) {
+    kind = Kind::kNotExecuted;
+  } else if (result.error == command::kOutcomeNotKept || result.error == command::kResultsNotKept) {
+    kind = Kind::kUnknown;
+  }
+}
+
+bool needs_dead_letter(const command::RequestResult& result) {
+  return result.failed_everywhere() && result.key != Key::kReplayed;
+}
+
+DeadLetter make_dead_letter(const FailedRequest& failed) {
+  DeadLetter letter{.number = failed.number,
+                    .accepted_ms = failed.accepted_ms,
+                    .error = failed.error,
+                    .is_stranded = failed.is_stranded};
+  const BytesView request = command::first_request(failed.encoded);
+  const RequestShape shape = request_shape(request);
+  const std::vector<bool>& several = shape.has_several_statements;
+  const bool is_atomic = command::RequestReader(request).flags().transaction ||
+                         (several.size() == 1 && !several.front());
+  std::vector<bool> keeps;
+  if (failed.kind != FailedRequest::Kind::kExecuted) {
+    letter.may_have_been_stored = failed.kind == FailedRequest::Kind::kUnknown;
+  } else if (shape.controls_transactions ||
+             (!is_atomic && failed.errors.size() != several.size())) {
+    letter.may_have_been_stored = true;
+  } else if (!is_atomic) {
+    keeps = failed.errors;
+    for (std::size_t i = 0; i < keeps.size(); i++) {
+      letter.may_have_been_stored |= keeps[i] && several[i];
+    }
+  }
+  letter.encoded = part_of(failed, keeps);
+  return letter;
+}
+
+void append_dead_letter(Bytes& to, const SegmentHeader& header, const DeadLetter& letter) {
+  Bytes payload;
+  payload += static_cast<char>((letter.may_have_been_stored ? kMayHaveBeenStored : 0) |
+                               (letter.is_stranded ? kStranded : 0));
+  append_number(payload, static_cast<std::uint32_t>(letter.error.size()));
+  payload.append(letter.error).append(letter.encoded);
+  append_record(to, header, {letter.number, letter.accepted_ms, payload});
+}
+
+std::optional<DeadLetter> decode_dead_letter(const Record& record) {
+  if (record.payload.size() < kLetterHeadBytes) return std::nullopt;
+  const auto bits = static_cast<std::uint8_t>(record.payload[0]);
+  const auto error_bytes = load_number<std::uint32_t>(&record.payload[1]);
+  const BytesView rest = record.payload.substr(kLetterHeadBytes);
+  if (error_bytes > rest.size() || !command::is_one_request(rest.substr(error_bytes))) {
+    return std::nullopt;
+  }
+  return DeadLetter{.number = record.number,
+                    .accepted_ms = record.accepted_ms,
+                    .error = std::string(rest.substr(0, error_bytes)),
+                    .encoded = Bytes(rest.substr(error_bytes)),
+                    .may_have_been_stored = (bits & kMayHaveBeenStored) != 0,
+                    .is_stranded = (bits & kStranded) != 0};
+}
+
+}  // namespace rqlite::queue

@@ -1,0 +1,62 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "common/base/bytes.h"
+#include "services/queue/spool_segment.h"
+#include "storage/command/result.h"
+
+namespace rqlite::queue {
+
+// A queued request that has failed, with as much of its result as its dead letter needs.
+struct FailedRequest {
+  StreamId stream;
+  std::uint64_t number = 0;
+  std::int64_t accepted_ms = 0;
+  Bytes encoded;
+  std::string error = {};  // the first one
+  enum class Kind {
+    kExecuted,     // with an error
+    kNotExecuted,  // and never will be
+    kUnknown,      // it may even have succeeded
+  };
+  Kind kind = Kind::kExecuted;
+  // With kExecuted: whether each result has an error. Empty if the request has no results.
+  std::vector<bool> errors = {};
+  bool is_stranded = false;  // its stream can never continue, so no size limit applies
+
+  // Sets the members from `error` on.
+  void set_result(const command::RequestResult& result);
+};
+
+// Whether a request with this result needs a dead letter. The duplicate of a request with an
+// idempotency key does not: the original has one, unless its client got the error.
+bool needs_dead_letter(const command::RequestResult& result);
+
+// The part of a failed request that was not stored.
+struct DeadLetter {
+  std::uint64_t number = 0;
+  std::int64_t accepted_ms = 0;
+  std::string error;
+  // One request of command/request.h. It has an idempotency key of its own, so that it is stored
+  // once if it is resent twice.
+  Bytes encoded = {};
+  bool may_have_been_stored = false;  // in whole or in part
+  bool is_stranded = false;
+
+  friend bool operator==(const DeadLetter&, const DeadLetter&) = default;
+};
+
+// Keeps the failed statements, or the whole transaction. If the result does not prove which
+// statements are stored, keeps all that may be missing, and says so.
+DeadLetter make_dead_letter(const FailedRequest& failed);
+
+// The payload of a dead letter's record: u8 flags (1 may_have_been_stored, 2 is_stranded), u32
+// length of the error, the error, the request.
+void append_dead_letter(Bytes& to, const SegmentHeader& header, const DeadLetter& letter);
+std::optional<DeadLetter> decode_dead_letter(const Record& record);
+
+}  // namespace rqlite::queue

@@ -1,0 +1,262 @@
+#include "services/queue/dead_letters.h"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+#include "common/base/log.h"
+
+namespace rqlite::queue {
+namespace {
+
+// Removing a letter rewrites its segment, and the size limit deletes whole segments.
+constexpr std::uint64_t kLetterSegmentBytesMax = 1 << 20;
+constexpr std::uint64_t kLetterSegmentsMin = 8;
+
+}  // namespace
+
+Result<std::unique_ptr<DeadLetters>> DeadLetters::open(Options options, FileSystem& files) {
+  std::unique_ptr<DeadLetters> letters(new DeadLetters(std::move(options), files));
+  RETURN_IF_ERROR(letters->recover());
+  return letters;
+}
+
+Status DeadLetters::recover() {
+  const Result<std::vector<std::uint64_t>> ids = list_segments(files_, options_.directory);
+  if (!ids.ok()) return ids.error();
+  MutexLock disk(disk_mutex_);
+  for (const std::uint64_t id : *ids) {
+    next_id_ = id + 1;
+    const Result<std::optional<SegmentHeader>> header = recover_header(files_, path_of(id));
+    if (!header.ok()) return header.error();
+    if (!*header) continue;
+    Segment& segment = segments_[id] = {**header};
+    const Result<std::vector<DeadLetter>> letters = letters_of(id);
+    if (!letters.ok()) return letters.error();
+    const Result<FileStamp> stamp = files_.stamp(path_of(id));
+    if (!stamp.ok()) return stamp.error();
+    segment.is_stranded = !letters->empty() && letters->front().is_stranded;
+    segment.letters = letters->size();
+    segment.bytes = stamp->size;
+  }
+  if (!segments_.empty()) {
+    // The last process may have died between a write and its sync. A disk that fails here must not
+    // keep the node from starting.
+    const Status synced = extend(segments_.rbegin()->first, segments_.rbegin()->second, {});
+    if (!synced.ok()) warn("queue", "{}", synced.text());
+  }
+  count();
+  return {};
+}
+
+std::string DeadLetters::path_of(std::uint64_t id) const {
+  return segment_path(options_.directory, id);
+}
+
+Result<std::vector<DeadLetter>> DeadLetters::letters_of(std::uint64_t id) {
+  Result<Bytes> bytes = read_segment(files_, path_of(id), kRecordsOffset);
+  if (!bytes.ok()) return bytes.error();
+  const SegmentHeader& header = segments_.at(id).header;
+  RecordCursor cursor(header, std::move(*bytes));
+  std::vector<DeadLetter> letters;
+  for (auto record = cursor.seek(0); record && record->number <= header.last;
+       record = cursor.seek(record->number + 1)) {
+    if (auto letter = decode_dead_letter(*record)) letters.push_back(std::move(*letter));
+  }
+  return letters;
+}
+
+void DeadLetters::add(std::vector<FailedRequest> failures) {
+  MutexLock lock(mutex_);
+  for (FailedRequest& each : failures) {
+    if (options_.bytes_max == 0 && !each.is_stranded) continue;
+    usage_.pending++;
+    usage_.pending_bytes += each.encoded.size();
+    added_.push_back(std::move(each));
+  }
+}
+
+Status DeadLetters::write() {
+  // The spool's thread should not wait for a user's call without need.
+  if (usage().pending == 0) return {};
+  MutexLock disk(disk_mutex_);
+  {
+    MutexLock lock(mutex_);
+    std::ranges::move(added_, std::back_inserter(writing_));
+    added_.clear();
+  }
+  while (!writing_.empty()) RETURN_IF_ERROR(write_some());
+  return {};
+}
+
+bool DeadLetters::fits(const Segment& segment, const FailedRequest& failure) const {
+  const std::uint64_t bytes_max =
+      segment.is_stranded
+          ? kLetterSegmentBytesMax
+          : std::min(kLetterSegmentBytesMax, options_.bytes_max / kLetterSegmentsMin);
+  return segment.header.stream == failure.stream && segment.is_stranded == failure.is_stranded &&
+         segment.bytes <= kRecordsOffset + bytes_max;
+}
+
+Status DeadLetters::write_some() {
+  const Segment newest = segments_.empty() ? Segment() : segments_.rbegin()->second;
+  auto next = std::ranges::find_if(writing_, [&newest](const FailedRequest& each) {
+    return each.stream != newest.header.stream || each.number > newest.header.last;
+  });
+  if (next != writing_.end()) {
+    const bool extends = may_extend_ && fits(newest, *next);
+    const std::uint64_t id = extends ? segments_.rbegin()->first : next_id_;
+    Segment segment =
+        extends ? newest
+                : Segment{{.stream = next->stream, .first = next->number}, next->is_stranded};
+    const std::uint64_t offset = segment.bytes;
+    Bytes records;
+    for (; next != writing_.end() && fits(segment, *next); ++next) {
+      append_dead_letter(records, segment.header, make_dead_letter(*next));
+      segment.header.last = next->number;
+      segment.letters++;
+      segment.bytes = offset + records.size();
+    }
+    // Another attempt writes the same bytes to the same place, so even a failed sync does no harm.
+    may_extend_ = extends;
+    RETURN_IF_ERROR(extends ? extend(id, segment, records)
+                            : create(id, encode_header(segment.header) + records));
+    segments_[id] = segment;
+    next_id_ = id + 1;
+    may_extend_ = true;
+    trim();
+  }
+  MutexLock lock(mutex_);
+  for (auto each = writing_.begin(); each != next; ++each) {
+    usage_.pending--;
+    usage_.pending_bytes -= each->encoded.size();
+  }
+  writing_.erase(writing_.begin(), next);
+  return {};
+}
+
+Status DeadLetters::create(std::uint64_t id, BytesView content) {
+  RETURN_IF_ERROR(files_.make_directories(options_.directory));
+  RETURN_IF_ERROR(sync_names(files_, parent_directory(options_.directory)));
+  Status status = files_.replace_file(path_of(id), content);
+  has_unsynced_names_ = !status.ok();
+  // On a full disk, the unfinished file has the space that the log needs.
+  if (!status.ok()) (void)files_.remove(path_of(id) + ".new");
+  return status;
+}
+
+Status DeadLetters::extend(std::uint64_t id, const Segment& after, BytesView records) {
+  // A user may have deleted the file.
+  const Result<bool> exists = files_.exists(path_of(id));
+  if (exists.ok() && !*exists) RETURN_IF_ERROR(create(id, {}));
+  const Result<std::unique_ptr<File>> file = files_.open(path_of(id), FileSystem::Open::kExisting);
+  if (!file.ok()) return file.error();
+  RETURN_IF_ERROR((*file)->write(after.bytes - records.size(), records));
+  RETURN_IF_ERROR((*file)->sync_data());
+  RETURN_IF_ERROR((*file)->write(0, encode_header(after.header)));
+  RETURN_IF_ERROR((*file)->sync_data());
+  return sync_directory();
+}
+
+Status DeadLetters::sync_directory() {
+  if (has_unsynced_names_) RETURN_IF_ERROR(files_.sync_directory(options_.directory));
+  has_unsynced_names_ = false;
+  return {};
+}
+
+void DeadLetters::trim() {
+  std::uint64_t bytes = 0;
+  for (const auto& [id, each] : segments_) bytes += each.is_stranded ? 0 : each.bytes;
+  std::uint64_t dropped = 0;
+  for (auto each = segments_.begin(); each != std::prev(segments_.end());) {
+    const Segment& segment = each->second;
+    const bool is_excess =
+        !segment.is_stranded && options_.bytes_max > 0 && bytes > options_.bytes_max;
+    // A file that cannot be deleted stays until the next time.
+    if ((segment.letters > 0 && !is_excess) || !files_.remove(path_of(each->first)).ok()) {
+      ++each;
+      continue;
+    }
+    bytes -= segment.is_stranded ? 0 : segment.bytes;
+    dropped += segment.letters;
+    each = segments_.erase(each);
+  }
+  if (dropped > 0) {
+    warn("queue", "dropped the {} oldest dead letters to stay within -write-queue-failed-bytes",
+         dropped);
+  }
+  count();
+  MutexLock lock(mutex_);
+  usage_.dropped += dropped;
+}
+
+void DeadLetters::count() {
+  MutexLock lock(mutex_);
+  usage_.letters = usage_.bytes = 0;
+  for (const auto& [id, each] : segments_) {
+    usage_.letters += each.letters;
+    usage_.bytes += each.letters > 0 ? each.bytes : 0;
+    usage_.highest_number = std::max(usage_.highest_number, each.header.last);
+  }
+}
+
+Status DeadLetters::read(Range range, const std::function<bool(std::vector<DeadLetter>)>& take) {
+  (void)write();  // on a full disk, users need the older letters all the more
+  range.last = std::min(range.last, usage().highest_number);
+  for (std::uint64_t id = 0;; id++) {
+    std::vector<DeadLetter> letters;
+    {
+      MutexLock disk(disk_mutex_);
+      const auto next = segments_.lower_bound(id);
+      if (next == segments_.end()) return {};
+      id = next->first;
+      const SegmentHeader& header = next->second.header;
+      if (header.last < range.first || header.first > range.last) continue;
+      Result<std::vector<DeadLetter>> all = letters_of(id);
+      if (!all.ok()) return all.error();
+      letters = std::move(*all);
+    }
+    std::erase_if(letters, [&](const DeadLetter& each) { return !range.contains(each.number); });
+    if (!letters.empty() && !take(std::move(letters))) return {};
+  }
+}
+
+Result<std::uint64_t> DeadLetters::remove(Range range,
+                                          const std::function<bool(std::uint64_t)>& only) {
+  (void)write();  // as in read()
+  MutexLock disk(disk_mutex_);
+  std::uint64_t removed = 0;
+  for (auto next = segments_.begin(); next != segments_.end();) {
+    const auto current = next++;
+    auto& [id, segment] = *current;
+    if (segment.header.last < range.first || segment.header.first > range.last) continue;
+    Result<std::vector<DeadLetter>> letters = letters_of(id);
+    if (!letters.ok()) return letters.error();
+    removed += std::erase_if(*letters, [&](const DeadLetter& each) {
+      return range.contains(each.number) && (!only || only(each.number));
+    });
+    if (letters->size() == segment.letters) continue;
+    if (letters->empty() && next != segments_.end()) {
+      RETURN_IF_ERROR(files_.remove(path_of(id)));
+      has_unsynced_names_ = true;
+      segments_.erase(current);
+    } else {
+      Bytes content = encode_header(segment.header);
+      for (const DeadLetter& each : *letters) append_dead_letter(content, segment.header, each);
+      // After a failure, the file may be the shorter one. Readers skip the gap that then follows.
+      RETURN_IF_ERROR(create(id, content));
+      segment.letters = letters->size();
+      segment.bytes = content.size();
+    }
+    count();
+  }
+  if (!segments_.empty()) RETURN_IF_ERROR(sync_directory());
+  return removed;
+}
+
+DeadLetters::Usage DeadLetters::usage() {
+  MutexLock lock(mutex_);
+  return usage_;
+}
+
+}  // namespace rqlite::queue

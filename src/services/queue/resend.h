@@ -1,0 +1,30 @@
+#pragma once
+
+#include <cstdint>
+
+#include "common/base/clock.h"
+#include "common/base/status.h"
+#include "services/queue/dead_letters.h"
+#include "services/queue/write_queue.h"
+
+namespace rqlite::queue {
+
+struct ResendOptions {
+  DeadLetters::Range range;
+  bool forces = false;  // also letters that may have been stored
+  Nanos timeout{0};     // for each group of letters
+};
+
+struct Resent {
+  std::uint64_t stored = 0;
+  std::uint64_t failed = 0;   // again, so there is a new letter
+  std::uint64_t skipped = 0;  // because they may have been stored
+  Status status;              // why the other letters remain
+};
+
+// Queues dead letters again, in order and with their first time of acceptance, and removes each
+// once it is executed. A letter that a timeout or a crash leaves behind may be resent again: its
+// idempotency key prevents a duplicate. Blocks.
+Resent resend(WriteQueue& queue, const ResendOptions& options, const Clock& clock);
+
+}  // namespace rqlite::queue

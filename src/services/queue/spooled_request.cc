@@ -1,0 +1,32 @@
+#include "services/queue/spooled_request.h"
+
+#include <utility>
+
+#include "storage/command/request.h"
+
+namespace rqlite::queue {
+
+Request spooled_request(std::uint64_t number, const std::optional<Record>& record) {
+  Request request;
+  request.number = number;
+  // A malformed request in the log would stop every member.
+  if (!record || !command::is_one_request(record->payload)) {
+    command::append_refused_request(request.encoded, "lost from the spool");
+    return request;
+  }
+  request.encoded = record->payload;
+  request.statements = command::statements_in(record->payload);
+  request.accepted_ms = record->accepted_ms;
+  return request;
+}
+
+bool is_lost(const Request& request) {
+  return request.statements == 0 &&
+         !command::RequestReader(command::first_request(request.encoded)).refusal().empty();
+}
+
+FailedRequest take_failed(StreamId stream, Request& request) {
+  return {stream, request.number, request.accepted_ms, std::move(request.encoded)};
+}
+
+}  // namespace rqlite::queue

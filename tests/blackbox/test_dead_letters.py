@@ -1,0 +1,112 @@
+"""Each statement of a queued write is stored or in a dead letter, never both."""
+
+import shutil
+
+import pytest
+
+from guards import basic, user
+from queues import HOLD, INSERT, busy, dead_letters, lines
+
+PATH = "/db/queue/failed"
+ALL = f"{PATH}?to={2 ** 64 - 1}"
+GHOST = "INSERT INTO ghosts VALUES(?)"
+
+
+@pytest.fixture
+def client(emptied_queue):
+    assert emptied_queue.client.send("DELETE", ALL).status == 200
+    return emptied_queue.client
+
+
+def queue_and_settle(client, body, *flags):
+    number = client.queue(body, *flags).number
+    client.queue([], "wait")
+    return number
+
+
+def test_letter_has_only_what_was_not_stored(client):
+    body = [[INSERT, "stored"], [GHOST, 1]]
+    first = queue_and_settle(client, body)
+    second = queue_and_settle(client, body, "transaction")
+    client.queue([[GHOST, "its client has the error"]], "wait")
+    letters = dead_letters(client)
+    assert all(each.pop("time").endswith("Z") for each in letters)
+    error = "no such table: ghosts"
+    assert letters == [
+        {"sequence_number": first, "error": error, "statements": body[1:]},
+        {"sequence_number": second, "error": error, "transaction": True, "statements": body}]
+    assert client.queue_report()["dead_letters"] == 2
+
+
+def test_statements_are_a_body_that_stores_the_same_values(client):
+    values = [None, 2 ** 63 - 1, 1.0, 1e300, "", "a\"\0\n<\U0001f600", [], [0, 255]]
+    body = [[GHOST, each] for each in values] + [["INSERT INTO ghosts VALUES(:a)", {"a": 2.5}]]
+    queue_and_settle(client, body)
+    letter, = dead_letters(client)
+    assert "inexact" not in letter
+    client.must("CREATE TABLE ghosts(v)", *body, *letter["statements"])
+    rows = client.rows("SELECT typeof(v), hex(v) FROM ghosts")
+    assert rows[:len(body)] == rows[len(body):]
+
+
+def test_client_whose_wait_timed_out_leaves_a_letter(emptied_queue, client):
+    with busy(emptied_queue):
+        assert client.queue([[GHOST, 1]], "wait", timeout="1ms").status == 408
+    client.queue([], "wait")
+    assert len(dead_letters(client)) == 1
+
+
+def test_letters_are_selected_by_number(client):
+    numbers = [queue_and_settle(client, [[GHOST, n]]) for n in range(4)]
+
+    def listed(**selection):
+        return [each["sequence_number"] for each in dead_letters(client, **selection)]
+
+    assert listed(limit=2, **{"from": numbers[1]}) == numbers[1:3]
+    assert client.send("DELETE", f"{PATH}?sequence_number={numbers[2]}").json == {"removed": 1}
+    assert client.send("DELETE", f"{PATH}?to={numbers[0]}").json == {"removed": 1}
+    for query in ("", "to=", "to=-1", "from=1", "to=1&sequence_number=1", f"to={numbers[3]}&limit=1"):
+        for method in ("POST", "DELETE"):
+            assert client.send(method, f"{PATH}?{query}").status == 400, query
+    assert listed() == [numbers[1], numbers[3]]
+
+
+def test_letter_that_fails_again_shrinks(client):
+    queue_and_settle(client, [[GHOST, 1], ["INSERT INTO other VALUES(2)"]])
+    before, = dead_letters(client)
+    client.must("CREATE TABLE ghosts(v)")
+    assert client.send("POST", ALL).json == {"stored": 0, "failed": 1, "skipped": 0}
+    after, = dead_letters(client)
+    assert (after["time"], after["statements"]) == (before["time"], before["statements"][1:])
+    assert client.column("SELECT v FROM ghosts") == [1]
+
+
+def test_backlog_that_a_dropped_column_fails_is_stored_once_by_a_resend(start_queue, home):
+    node = start_queue(*HOLD)
+    node.client.must("ALTER TABLE log ADD extra")
+    for n in range(300):
+        if n == 100:
+            node.client.queue(["ALTER TABLE log DROP extra"])
+        node.client.queue([[INSERT, 2 * n], ["INSERT INTO log(line, extra) VALUES(?, 1)", 2 * n + 1]])
+    node.kill()
+    node.start()
+    node.client.must("ALTER TABLE log ADD extra")
+    assert (len(lines(node.client)), len(dead_letters(node.client))) == (400, 200)
+    failed = node.data / "queue" / "failed"
+    shutil.copytree(failed, home / "before")
+    for _ in range(2):
+        assert node.client.send("POST", ALL).json == {"stored": 200, "failed": 0, "skipped": 0}
+        assert (sorted(lines(node.client)), dead_letters(node.client)) == (list(range(600)), [])
+        # As if the node had died before it removed the letters.
+        node.kill()
+        shutil.copytree(home / "before", failed, dirs_exist_ok=True)
+        node.start()
+
+
+def test_letters_need_both_permissions(start_guarded):
+    client = start_guarded(user("reader", "query"), user("writer", "execute"),
+                           user("both", "query", "execute")).client
+    for method in ("GET", "POST", "DELETE"):
+        statuses = [client.send(method, ALL, headers=basic(name, "pw")).status
+                    for name in ("reader", "writer", "both")]
+        assert statuses == [401, 401, 200]

@@ -1,0 +1,75 @@
+#include "services/queue/dead_letter.h"
+
+#include <gtest/gtest.h>
+
+#include "storage/command/request.h"
+
+namespace rqlite::queue {
+namespace {
+
+// One character for each result: '.' success, 'x' error, 'l' error of one node.
+command::RequestResult results_like(std::string_view pattern) {
+  command::RequestResult result;
+  for (const char each : pattern) {
+    result.statements.push_back({.error = each == '.' ? "" : "error", .is_local = each == 'l'});
+  }
+  return result;
+}
+
+command::RequestResult failed_whole(BytesView error) { return {{}, std::string(error)}; }
+
+// The texts that the letter keeps, and "?" if they may have been stored.
+std::string kept_of(const std::vector<std::string>& texts, const command::RequestResult& result,
+                    bool is_transaction = false) {
+  FailedRequest failed;
+  {
+    command::RequestBuilder builder(failed.encoded, {.transaction = is_transaction});
+    for (const std::string& each : texts) builder.begin_statement(each);
+  }
+  failed.set_result(result);
+  const DeadLetter letter = make_dead_letter(failed);
+  command::RequestReader reader(command::first_request(letter.encoded));
+  EXPECT_EQ(reader.flags().transaction, is_transaction);
+  std::string kept;
+  while (reader.next()) kept.append("[").append(reader.sql()).append("]");
+  return kept + (letter.may_have_been_stored ? "?" : "");
+}
+
+TEST(DeadLetter, KeepsOnlyFailedStatements) {
+  EXPECT_EQ(kept_of({"a", "", "a", "b", "c;", "d"}, results_like(".x.xl")), "[a][c;]");
+}
+
+TEST(DeadLetter, KeepsAWholeTransaction) {
+  EXPECT_EQ(kept_of({"a", "b; c", "d"}, results_like(".x"), true), "[a][b; c][d]");
+  EXPECT_EQ(kept_of({"a", "b"}, failed_whole("FOREIGN KEY"), true), "[a][b]");
+}
+
+TEST(DeadLetter, MarksWhatTheResultsDoNotProve) {
+  EXPECT_EQ(kept_of({"a", "b; c"}, results_like(".x")), "[b; c]?");
+  EXPECT_EQ(kept_of({"BEGIN", "a", "b", "END"}, results_like("..xx")), "[BEGIN][a][b][END]?");
+  EXPECT_EQ(kept_of({"a; COMMIT", "b"}, results_like(".x"), true), "[a; COMMIT][b]?");
+  EXPECT_EQ(kept_of({"a", "b"}, failed_whole("only the first error is kept")), "[a][b]?");
+  EXPECT_EQ(kept_of({"a"}, failed_whole(command::kOutcomeNotKept), true), "[a]?");
+}
+
+TEST(DeadLetter, IdempotencyKeyDecidesWhetherTheRequestRan) {
+  command::RequestResult result = failed_whole("error");
+  result.key = command::RequestResult::Key::kReused;
+  EXPECT_EQ(kept_of({"a", "b"}, result), "[a][b]");
+  result.key = command::RequestResult::Key::kReplayed;
+  EXPECT_FALSE(needs_dead_letter(result));
+}
+
+TEST(DeadLetter, ResentLetterThatFailsGetsANewKeyAndStaysStranded) {
+  FailedRequest first;
+  command::RequestBuilder(first.encoded, {}).begin_statement("a");
+  first.is_stranded = true;
+  FailedRequest second;
+  second.encoded = make_dead_letter(first).encoded;
+  second.set_result(results_like("x"));
+  EXPECT_TRUE(second.is_stranded);
+  EXPECT_NE(make_dead_letter(second).encoded, second.encoded);
+}
+
+}  // namespace
+}  // namespace rqlite::queue

@@ -1,0 +1,81 @@
+#include "services/queue/dead_letters.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "fakes/sim_file_system.h"
+#include "queue/queue_fixture.h"
+
+namespace rqlite::queue {
+namespace {
+
+using ::testing::ElementsAre;
+
+class DeadLettersTest : public ::testing::Test {
+ protected:
+  static constexpr std::uint64_t kBytesMax = 40'000;
+
+  DeadLettersTest() { reopen(); }
+  void reopen() {
+    letters_ = std::move(*DeadLetters::open({"/data/queue/failed", kBytesMax}, files_));
+  }
+  void add(std::uint64_t first, std::uint64_t last, bool is_stranded = false) {
+    for (std::uint64_t number = first; number <= last; number++) {
+      letters_->add({{.stream = {1, 1},
+                      .number = number,
+                      .encoded = encode_request(std::string(1000, 'x')),
+                      .is_stranded = is_stranded}});
+    }
+    ASSERT_TRUE(letters_->write().ok());
+  }
+  std::vector<std::uint64_t> numbers(DeadLetters::Range range = {}) {
+    std::vector<std::uint64_t> all;
+    const auto take = [&all](const std::vector<DeadLetter>& some) {
+      for (const DeadLetter& each : some) all.push_back(each.number);
+      return true;
+    };
+    EXPECT_TRUE(letters_->read(range, take).ok());
+    return all;
+  }
+
+  SimFileSystem files_;
+  std::unique_ptr<DeadLetters> letters_;
+};
+
+TEST_F(DeadLettersTest, RemovesARangeAcrossSegments) {
+  add(1, 14);
+  EXPECT_EQ(*letters_->remove({3, 12}), 10u);
+  add(15, 15);
+  reopen();
+  EXPECT_THAT(numbers({2, 15}), ElementsAre(2, 13, 14, 15));
+  EXPECT_EQ(letters_->usage().letters, 5u);
+}
+
+TEST_F(DeadLettersTest, RemovedLetterIsNotAddedAgain) {
+  add(1, 2);
+  ASSERT_TRUE(letters_->remove({}).ok());
+  reopen();
+  add(1, 3);
+  EXPECT_THAT(numbers(), ElementsAre(3));
+}
+
+TEST_F(DeadLettersTest, LimitDropsTheOldestButNoStrandedOnes) {
+  add(1, 100, true);
+  reopen();
+  add(101, 200);
+  EXPECT_EQ(numbers({1, 100}).size(), 100u);
+  const std::vector<std::uint64_t> newest = numbers({101, 200});
+  EXPECT_EQ(newest.size(), 20u);
+  EXPECT_EQ(newest.front(), 181u);
+  EXPECT_EQ(letters_->usage().dropped, 80u);
+}
+
+TEST_F(DeadLettersTest, GoesOnIfItsFilesAreDeleted) {
+  add(1, 1);
+  ASSERT_TRUE(files_.remove_all("/data/queue/failed").ok());
+  add(2, 2);
+  EXPECT_THAT(numbers(), ElementsAre(2));
+}
+
+}  // namespace
+}  // namespace rqlite::queue
