@@ -43,11 +43,20 @@ groups:
         annotations:
           summary: "No majority stores what the leader {{ $labels.instance }} sends"
       - alert: RqliteQueueFull
-        expr: rqlite_queue_depth > 0.8 * rqlite_queue_capacity
+        expr: >-
+          (rqlite_queue_depth > 0.8 * rqlite_queue_capacity
+           unless rqlite_queue_depth > rqlite_queue_capacity and rqlite_queue_waiting_for_room == 0)
+          or rqlite_queue_spool_bytes > 0.8 * (rqlite_queue_spool_max_bytes > 0)
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "The write queue of {{ $labels.instance }} is nearly full"
+      - alert: RqliteQueuedRequestsLost
+        # A node finds most losses at its start, before the first scrape, so increase() would miss them.
+        expr: rqlite_queue_lost_requests_total > 0 or increase(rqlite_queue_dropped_dead_letters_total[1h]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has lost queued requests or dead letters"
       # These become trouble when something else fails.
       - alert: RqliteNodeDown
         expr: >-
@@ -106,6 +115,18 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Queued requests fail on {{ $labels.instance }}, and their clients may not know"
+      - alert: RqliteQueueBacklog
+        expr: rqlite_queue_backlog > 0 and rqlite_queue_oldest_age_seconds > 60
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Queued requests wait in the spool of {{ $labels.instance }}, their only copy"
+      - alert: RqliteDeadLetters
+        expr: rqlite_queue_dead_letters > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} keeps failed queued requests"
       - alert: RqliteBackupFails
         expr: rqlite_backup_failing == 1
         for: 1h
