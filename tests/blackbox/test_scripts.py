@@ -554,6 +554,12 @@ def test_temporary_copy_is_saved_if_its_rows_did_not_get_back(node, shell, tmp_p
     assert children(node) == 2
 
 
+@pytest.mark.parametrize("end", [";\nGO\n", "\ngo\n", "\r\n/\r\n"])
+def test_go_or_slash_ends_a_statement(node, shell, end):
+    assert shell.run(end.join([*REBUILD, ""]), "--bail").returncode == 0
+    assert (node.client.rows("SELECT name FROM parent"), children(node)) == ([[None], [None]], 2)
+
+
 def test_other_errors_do_not_keep_a_table(node, shell):
     node.client.must("CREATE TABLE empty(a)")
     shell("INSERT INTO nil SELECT * FROM empty, child;", "DROP TABLE empty;", "DROP TABLE child;",

@@ -22,6 +22,8 @@ class Grammar {
   [[nodiscard]] bool is_empty() const { return statement_.tokens == 0 && opening_.empty(); }
   // Whether a `;` would end the statement without a syntax error.
   [[nodiscard]] bool is_complete() const;
+  // Whether no statement, right or wrong, would be open after a `;` at the end of the last line.
+  [[nodiscard]] bool would_end_at_semicolon() const;
   // Whether it has a syntax error, whatever follows.
   [[nodiscard]] bool is_broken() const { return statement_.states.empty(); }
   // Whether a quoted text, a comment, a parenthesis or the body of a trigger is open.
@@ -66,6 +68,7 @@ class Grammar {
 
   Statement statement_;
   std::string opening_;  // of the quoted text or the comment that is open
+  bool ends_in_line_comment_ = false;
   bool has_tokens_ = false;
 };
 

@@ -7,6 +7,20 @@ namespace rqlite::shell {
 
 using sqlite::Grammar;
 
+namespace {
+
+// Whether the line is `GO` or `/`, with only whitespace and whole comments after it.
+bool is_terminator(std::string_view line) {
+  line = trimmed(line);
+  const bool is_go = equal_ignoring_case(line.substr(0, 2), "go");
+  if (!is_go && !line.starts_with('/')) return false;
+  Grammar rest;
+  rest.add(line.substr(is_go ? 2 : 1));
+  return rest.is_empty() && !rest.has_tokens();
+}
+
+}  // namespace
+
 ScriptReader ScriptReader::of_text(std::string_view text) {
   return ScriptReader([text](char* to, std::size_t size) mutable -> Result<std::size_t> {
     const std::size_t got = text.copy(to, size);
@@ -68,6 +82,7 @@ Result<ScriptReader::End> ScriptReader::read_piece() {
   if (!has_line.ok()) return has_line.error();
   if (!*has_line) return End::kLine;
   Piece& piece = ready_.emplace_back(Piece{take_line(), lines_taken_});
+  if (is_terminator(piece.text)) piece.text.clear();
   if (is_hash_comment(piece.text)) return End::kNoStatement;
   if (is_command(trimmed(piece.text))) return End::kLine;
   Grammar statement;
@@ -129,6 +144,14 @@ Result<std::size_t> ScriptReader::lines_that_continue(const Grammar& statement) 
     const Result<bool> has_line = read_ahead(index);
     if (!has_line.ok()) return has_line.error();
     if (!*has_line) return std::size_t{0};
+    if (is_terminator(ahead_[index])) {
+      Grammar before = statement;
+      if (index > 0) before.add(lines);
+      if (before.would_end_at_semicolon()) {
+        ahead_[index] = ";";
+        return index + 1;
+      }
+    }
     if (is_inside) return std::size_t{1};
     const std::string_view line =
         is_hash_comment(ahead_[index]) && !alone.is_inside() ? std::string_view() : ahead_[index];
@@ -185,7 +208,7 @@ bool TypedStatement::add(std::string_view line, bool is_followed) {
     grammar_ = {};
     return !is_followed;
   }
-  grammar_.add(line);
+  grammar_.add(is_terminator(line) && grammar_.would_end_at_semicolon() ? ";" : line);
   if (is_followed) return false;
   if (grammar_.is_empty() && grammar_.has_tokens()) return true;
   if (is_pasted && grammar_.is_broken() && !grammar_.is_inside()) {

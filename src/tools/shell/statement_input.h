@@ -19,7 +19,8 @@ namespace rqlite::shell {
 // Reads a script, and finds the line ends at which a statement ends.
 //
 // A statement ends at its `;`. As in scripts for rqlite, it also ends with a line if SQLite's
-// grammar says that it is complete, and that the next token cannot continue it.
+// grammar says that it is complete, and that the next token cannot continue it. As in sqlite3, a
+// line with only `GO` or `/` stands for a `;` that ends a statement.
 class ScriptReader {
  public:
   // Whether there is more to read, or the end, within this time.

@@ -49,6 +49,28 @@ TEST(ScriptReaderTest, WithoutSemicolonsALineIsAStatement) {
                           "11 SELECT 1", "12 exit"));
 }
 
+TEST(ScriptReaderTest, GoOrSlashEndsAStatement) {
+  for (const char* line : {"GO", " go\r", "/", "/ -- end", "Go /* end */"}) {
+    const std::string rest = std::string("\n") + line + "\nVACUUM;";
+    for (const std::string statement :
+         {"SELECT\n1", "DELETE FROM t -- all\n", "SELEC\n1", "SELECT\n(1",
+          "CREATE TRIGGER g DELETE ON t BEGIN SELECT 1;\nEND"}) {
+      EXPECT_THAT(pieces_of(statement + rest), ElementsAre("1 " + statement + "\n;", "4 VACUUM;"));
+    }
+    EXPECT_THAT(pieces_of("END; -- a" + rest), ElementsAre("1 END; -- a", "2 ", "3 VACUUM;"));
+  }
+}
+
+TEST(ScriptReaderTest, GoOrSlashIsSqlWhereSqlite3TakesItForThat) {
+  for (const std::string script :
+       {"SELECT 'a\nGO\n';", "SELECT 1\n/*\nGO\n*/;", "/*\n/\n*/", "SELECT 4 -- a\n/\n2;",
+        "SELECT 4\n-- a\n/\n2;", "SELECT 4\n/ 2;", "SELECT 1\ngo;", "SELECT 1\ngo /*\n*/;",
+        "SELECT 1\ngoal\n;",
+        "CREATE TRIGGER g DELETE ON t BEGIN SELECT CASE WHEN 1 THEN 4 END\n/\n2; END;"}) {
+    EXPECT_THAT(pieces_of(script), ElementsAre("1 " + script));
+  }
+}
+
 TEST(ScriptReaderTest, PeekingTakesNothingAway) {
   ScriptReader reader = ScriptReader::of_text("SELECT 1\nSELECT 2\n.tables\nSELECT (");
   EXPECT_EQ((*reader.next())->text, "SELECT 1");
@@ -109,6 +131,14 @@ TEST(TypedStatementTest, UnfinishedStatementContinuesUntilSemicolonOrEmptyLine) 
   statement.clear();
   EXPECT_FALSE(statement.add("DELETE FROM foo", false));
   EXPECT_TRUE(statement.add("", false));
+}
+
+TEST(TypedStatementTest, GoSendsTheStatement) {
+  TypedStatement statement;
+  EXPECT_FALSE(statement.add("SELECT 'a", false));
+  EXPECT_FALSE(statement.add("GO", false));
+  EXPECT_FALSE(statement.add("'", false));
+  EXPECT_TRUE(statement.add("GO", false));
 }
 
 TEST(TypedStatementTest, PastedLinesBelongTogether) {
