@@ -21,8 +21,6 @@ Result<std::optional<std::string>> LineReader::next() {
       return std::optional(std::move(line));
     }
     RETURN_IF_ERROR(failure_);
-    text_.erase(0, begin_);
-    begin_ = 0;
     searched_ = text_.size();
     RETURN_IF_ERROR(read_more());
   }
@@ -30,14 +28,14 @@ Result<std::optional<std::string>> LineReader::next() {
 
 BytesView LineReader::peek(std::size_t bytes, const std::function<bool()>& may_read) {
   while (text_.size() - begin_ < bytes && !is_complete_ && failure_.ok() && may_read()) {
-    text_.erase(0, begin_);
-    searched_ -= std::exchange(begin_, 0);
     failure_ = read_more();
   }
   return BytesView(text_).substr(begin_, bytes);
 }
 
 Status LineReader::read_more() {
+  text_.erase(0, begin_);
+  searched_ -= std::exchange(begin_, 0);
   std::array<char, 64 << 10> buffer;
   const Result<std::size_t> got = source_(buffer.data(), buffer.size());
   if (!got.ok()) return got.error();
