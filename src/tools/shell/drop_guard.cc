@@ -111,12 +111,8 @@ Status DropGuard::check_copy(const TableName& table, const Ask& ask, const Peek&
 }
 
 Status DropGuard::check_rebuild(const TableName& table, const Ask& ask, const Peek& peek) const {
-  std::optional<std::string> peeked;
-  const auto ahead = [&]() -> std::string_view {
-    return peeked ? *peeked : peeked.emplace(peek());
-  };
   const auto unknown = [&](const Status& why) {
-    return may_rebuild(table, ahead()) ? why : Status();
+    return may_rebuild(table, peek()) ? why : Status();
   };
   const Result<std::string> schema = schema_of(table, ask);
   if (!schema.ok()) return unknown(schema.error());
@@ -130,8 +126,8 @@ Status DropGuard::check_rebuild(const TableName& table, const Ask& ask, const Pe
       const bool is_emptied = (*found)[i + 1] == "CASCADE";
       if (std::ranges::find(emptied, child) != emptied.end()) continue;
       if (is_emptied) emptied.push_back(child);
-      if (!is_rebuilt(table.name, ahead()) && !(is_emptied && is_rebuilt(child, ahead()))) continue;
-      const std::optional<std::string> copy = restored_copy(child, is_emptied, ahead());
+      if (!is_rebuilt(table.name, peek()) && !(is_emptied && is_rebuilt(child, peek()))) continue;
+      const std::optional<std::string> copy = restored_copy(child, is_emptied, peek());
       if (copy && *copy != table.name && can_hold_all(*copy, child, ask)) continue;
       return invalid(fmt::format(
           "it drops the table {} while foreign keys are on, which would delete or change the rows "

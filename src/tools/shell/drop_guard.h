@@ -23,8 +23,8 @@ class DropGuard {
  public:
   // Runs queries where the DROP TABLE will run, and returns the first value of all their rows.
   using Ask = std::function<Result<std::vector<std::string>>(const std::vector<std::string>&)>;
-  // Returns the text that follows the DROP TABLE, as far as it is known. It may wait for that.
-  using Peek = std::function<std::string()>;
+  // Returns the text that follows the DROP TABLE, as far as it is known. The first call may wait.
+  using Peek = std::function<std::string_view()>;
 
   // Call the first for each statement of the script, and the second if it fails or is skipped.
   void note(std::string_view statement);

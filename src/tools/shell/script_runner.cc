@@ -92,8 +92,12 @@ void ScriptRunner::note_failed_copy(std::string_view sql, const Place& place) {
 }
 
 Status ScriptRunner::check_drop(const TableName& table, const Peek& peek) {
+  std::optional<std::string> peeked;
+  const DropGuard::Peek ahead = [&]() -> std::string_view {
+    return peeked ? *peeked : peeked.emplace(peek());
+  };
   // Asking repeats the statements that wait, so it must be rare in a long transaction.
-  if (!waiting_.empty() && !guard_.may_rebuild(table, peek())) return {};
+  if (!waiting_.empty() && !guard_.may_rebuild(table, ahead())) return {};
   // The held units and the transaction so far. No undo would remove a copy.
   ScriptClient::Texts before;
   std::optional<bool> foreign_keys;
@@ -105,10 +109,10 @@ Status ScriptRunner::check_drop(const TableName& table, const Peek& peek) {
   const DropGuard::Ask ask = [&](const std::vector<std::string>& queries) {
     return client_.ask({queries.begin(), queries.end()}, before);
   };
-  RETURN_IF_ERROR(guard_.check_copy(table, ask, peek));
+  RETURN_IF_ERROR(guard_.check_copy(table, ask, ahead));
   const Result<std::vector<std::string>> now = client_.ask({"PRAGMA foreign_keys"});
   if (!foreign_keys.value_or(!now.ok() || *now != std::vector<std::string>{"0"})) return {};
-  Status status = guard_.check_rebuild(table, ask, peek);
+  Status status = guard_.check_rebuild(table, ask, ahead);
   const std::string& why = client_.why_no_sessions();
   if (why.empty()) return status;
   // Without sessions, the shell may be unable to ask.

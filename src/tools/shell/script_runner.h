@@ -54,8 +54,9 @@ class ScriptRunner {
   ScriptRunner(NodeClient& node, const Settings& settings, Listener& listener)
       : client_(node, settings), settings_(settings), listener_(listener) {}
 
-  // Takes one statement. Its result may come later.
-  using Peek = DropGuard::Peek;
+  // Returns the text that follows a statement, as far as it is known. It may wait for that.
+  using Peek = std::function<std::string()>;
+  // Takes one statement. Its result may come later. Calls `peek` at most once.
   void add(std::string sql, const Place& place, const Peek& peek);
   // Reports that the shell does not send a statement, and stops a script that may rely on it.
   void refuse(std::string_view sql, const Place& place, const Status& why);

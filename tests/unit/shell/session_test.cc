@@ -66,6 +66,17 @@ TEST_F(SessionTest, SettingsChangeTheRequest) {
                   "WHERE%20type%20%3D%20%27table%27%20ORDER%20BY%20name&timings=&blob_array= "));
 }
 
+TEST_F(SessionTest, DropTableLooksAheadOnce) {
+  run("INSERT INTO n SELECT * FROM t", 200, R"({"results":[{"error":"no such table: n"}]})");
+  run("BEGIN");
+  int peeks = 0;
+  session_.run("DROP TABLE t", {}, [&](std::size_t) {
+    peeks++;
+    return "ALTER TABLE n RENAME TO t";
+  });
+  EXPECT_EQ(peeks, 1);
+}
+
 TEST_F(SessionTest, ErrorsOfStatements) {
   EXPECT_EQ(run("x", 200, R"({"results":[{"error":"near \"x\": syntax error"}]})"),
             "Error: near \"x\": syntax error\n");
