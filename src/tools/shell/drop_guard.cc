@@ -70,14 +70,18 @@ bool can_hold_all(const std::string& copy, const std::string& table, const DropG
   return holds.ok() && !holds->empty();
 }
 
-// Whether the script renames a table to a name that `matches` accepts.
-bool renames_to(std::string_view script, const std::function<bool(std::string_view)>& matches) {
+// The first table that the script renames to `name`, or to any name without one.
+std::optional<std::string> renamed_to(std::optional<std::string_view> name,
+                                      std::string_view script) {
   // A dump may drop thousands of tables, and parsing is slow.
-  if (to_lower(script).find("rename") == std::string::npos) return false;
-  return any_statement(script, [&](std::string_view each) {
+  if (to_lower(script).find("rename") == std::string::npos) return std::nullopt;
+  std::optional<std::string> found;
+  any_statement(script, [&](std::string_view each) {
     const std::optional<TableRename> rename = table_rename_by(each);
-    return rename && matches(rename->to);
+    if (rename && (!name || rename->to == *name)) found = rename->from;
+    return found.has_value();
   });
+  return found;
 }
 
 }  // namespace
@@ -89,6 +93,7 @@ void DropGuard::note(std::string_view statement) {
 }
 
 void DropGuard::note_failure(std::string_view statement) {
+  note(statement);
   if (std::optional<RowCopy> copy = row_copy_by(statement)) return uncopied_.merge(copy->sources);
   // Text that is no statement may be a copy after a stray line, or the part of one that came after
   // a pause in a pipe.
@@ -98,7 +103,7 @@ void DropGuard::note_failure(std::string_view statement) {
 }
 
 Status DropGuard::check_copy(const TableName& table, const Ask& ask, const Peek& peek) const {
-  if (!uncopied_.contains(table.name) || !is_rebuilt(table.name, peek())) return {};
+  if (!uncopied_.contains(table.name) || !renamed_to(table.name, peek())) return {};
   const Result<std::string> schema = schema_of(table, ask);
   if (schema.ok() && schema->empty()) return {};
   if (schema.ok()) {
@@ -127,8 +132,10 @@ Status DropGuard::check_rebuild(const TableName& table, const Ask& ask, const Pe
       if (std::ranges::find(emptied, child) != emptied.end()) continue;
       if (is_emptied) emptied.push_back(child);
       if (!is_rebuilt(table.name, peek()) && !(is_emptied && is_rebuilt(child, peek()))) continue;
-      const std::optional<std::string> copy = restored_copy(child, is_emptied, peek());
-      if (copy && *copy != table.name && can_hold_all(*copy, child, ask)) continue;
+      if (!uncopied_.contains(child)) {
+        const std::optional<std::string> copy = restored_copy(child, is_emptied, peek());
+        if (copy && *copy != table.name && can_hold_all(*copy, child, ask)) continue;
+      }
       return invalid(fmt::format(
           "it drops the table {} while foreign keys are on, which would delete or change the rows "
           "of {} that refer to it. Put PRAGMA foreign_keys=OFF before the DROP TABLE, outside any "
@@ -140,19 +147,17 @@ Status DropGuard::check_rebuild(const TableName& table, const Ask& ask, const Pe
 }
 
 bool DropGuard::may_rebuild(const TableName& table, std::string_view ahead) const {
-  return renames_to(ahead, [](std::string_view) { return true; }) ||
-         restored_copy(table.name, /*is_emptied=*/true, ahead);
+  return renamed_to(std::nullopt, ahead) || restored_copy(table.name, /*is_emptied=*/true, ahead);
 }
 
 bool DropGuard::is_rebuilt(const std::string& table, std::string_view ahead) const {
-  return renames_to(ahead, [&](std::string_view name) { return name == table; }) ||
-         restored_copy(table, /*is_emptied=*/true, ahead);
+  return renamed_to(table, ahead) || restored_copy(table, /*is_emptied=*/true, ahead);
 }
 
 std::optional<std::string> DropGuard::restored_copy(const std::string& table, bool is_emptied,
                                                     std::string_view ahead) const {
   const auto copies = copies_.find(table);
-  if (copies == copies_.end() || uncopied_.contains(table)) return std::nullopt;
+  if (copies == copies_.end()) return std::nullopt;
   std::optional<std::string> found;
   const auto is_copy = [&](const std::string& name) {
     if (copies->second.contains(name)) found = name;
