@@ -560,6 +560,14 @@ def test_go_or_slash_ends_a_statement(node, shell, end):
     assert (node.client.rows("SELECT name FROM parent"), children(node)) == ([[None], [None]], 2)
 
 
+@pytest.mark.parametrize("statements", [
+    ["DROP TABLE parent", "DROP TABLE child", *FAMILY[:3], "INSERT INTO child VALUES(1)", *REBUILD_CHILD],
+    [*REBUILD[2:4], "CREATE TABLE next AS SELECT 1 p", REBUILD[4], *REBUILD_CHILD[1:], REBUILD[5]],
+], ids=["reset", "swap"])
+def test_child_that_is_dropped_unread_needs_no_protection(node, shell, statements):
+    assert (shell.run(lines(statements), "--bail").returncode, children(node)) == (0, 1)
+
+
 def test_other_errors_do_not_keep_a_table(node, shell):
     node.client.must("CREATE TABLE empty(a)")
     shell("INSERT INTO nil SELECT * FROM empty, child;", "DROP TABLE empty;", "DROP TABLE child;",
@@ -591,6 +599,13 @@ def test_rebuild_may_put_the_children_back_itself(node, shell):
      "INSERT INTO parent SELECT * FROM k"],
     ["DROP INDEX nil; CREATE TABLE k AS SELECT * FROM parent", REBUILD[4], FAMILY[0],
      "INSERT INTO parent SELECT * FROM k"],
+    ["CREATE TABLE next(p CHECK(p > 1))", "INSERT INTO next SELECT * FROM child", REBUILD[4],
+     *REBUILD_CHILD[1:]],
+    ["CREATE VIEW v AS SELECT * FROM child", REBUILD[4], "CREATE TABLE next AS SELECT * FROM v",
+     "DROP VIEW v", *REBUILD_CHILD[1:]],
+    [REBUILD[4], ".read copy.sql", *REBUILD_CHILD[1:]],
+    [*REBUILD[2:6], "ALTER TABLE child RENAME TO kept", "DROP TABLE IF EXISTS child"],
+    [*REBUILD[2:6], "DROP TABLE IF EXISTS temp.child"],
     [REBUILD[4], REBUILD[0], *REBUILD_CHILD],
     ["BEGIN", REBUILD[4], *REBUILD_CHILD, "COMMIT"],
     ["CREATE TABLE k AS SELECT nil FROM child", *REBUILD[2:6], THROUGH_COPY[3]],

@@ -17,7 +17,8 @@
 namespace rqlite::shell {
 namespace {
 
-// Whether `matches` accepts a statement that the script would run.
+// Whether `matches` accepts a statement that the script would run, or a command on which later
+// statements may rely.
 bool any_statement(std::string_view script, const std::function<bool(std::string_view)>& matches) {
   ScriptReader reader = ScriptReader::of_text(script);
   while (true) {
@@ -26,6 +27,7 @@ bool any_statement(std::string_view script, const std::function<bool(std::string
     const std::string_view text = (*piece)->text;
     const Command* const command = find_command(trimmed(text));
     if (command != nullptr && command->run == nullptr) return false;  // it ends the script
+    if (command != nullptr && command->is_relied_on && matches(trimmed(text))) return true;
     if (is_hash_comment(text) || is_command(trimmed(text))) continue;
     sql::StatementReader statements(text);
     while (const std::optional<sql::StatementReader::Statement> each = statements.next()) {
@@ -68,6 +70,26 @@ bool can_hold_all(const std::string& copy, const std::string& table, const DropG
       ask({fmt::format("SELECT 1 WHERE (SELECT count(*) FROM {}) >= (SELECT count(*) FROM {})",
                        sql::quoted_name(copy), sql::quoted_name(table))});
   return holds.ok() && !holds->empty();
+}
+
+// Whether the script drops the table before anything may read it: by its name, under a new name,
+// through a view, or in a command.
+bool drops_unread(const TableName& table, std::string_view script, const DropGuard::Ask& ask) {
+  std::set<std::string> read;
+  bool is_dropped = false;
+  any_statement(script, [&](std::string_view each) {
+    read.merge(tables_read_by(each));
+    if (const std::optional<TableRename> rename = table_rename_by(each)) read.insert(rename->from);
+    const std::optional<TableName> dropped = table_dropped_by(each);
+    is_dropped = dropped && dropped->name == table.name &&
+                 (dropped->schema.empty() || dropped->schema == table.schema);
+    return is_dropped || is_command(each) || read.contains(table.name);
+  });
+  if (!is_dropped) return false;
+  const Result<std::vector<std::string>> views =
+      ask({"SELECT lower(name) FROM main.sqlite_master WHERE type = 'view'",
+           "SELECT lower(name) FROM temp.sqlite_master WHERE type = 'view'"});
+  return views.ok() && std::ranges::find_first_of(*views, read) == views->end();
 }
 
 // The first table that the script renames to `name`, or to any name without one.
@@ -133,6 +155,7 @@ Status DropGuard::check_rebuild(const TableName& table, const Ask& ask, const Pe
       if (is_emptied) emptied.push_back(child);
       if (!is_rebuilt(table.name, peek()) && !(is_emptied && is_rebuilt(child, peek()))) continue;
       if (!uncopied_.contains(child)) {
+        if (drops_unread({*schema, child}, peek(), ask)) continue;
         const std::optional<std::string> copy = restored_copy(child, is_emptied, peek());
         if (copy && *copy != table.name && can_hold_all(*copy, child, ask)) continue;
       }

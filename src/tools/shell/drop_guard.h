@@ -36,7 +36,7 @@ class DropGuard {
   // that cannot be ruled out.
   [[nodiscard]] Status check_copy(const TableName& table, const Ask& ask, const Peek& peek) const;
   // For foreign keys that are on. kInvalid if the DROP would delete or change rows of another table
-  // that the script does not put back, and the script rebuilds one of the two.
+  // that the script neither puts back nor drops unread, and the script rebuilds one of the two.
   [[nodiscard]] Status check_rebuild(const TableName& table, const Ask& ask,
                                      const Peek& peek) const;
 
