@@ -568,6 +568,15 @@ def test_child_that_is_dropped_unread_needs_no_protection(node, shell, statement
     assert (shell.run(lines(statements), "--bail").returncode, children(node)) == (0, 1)
 
 
+@pytest.mark.parametrize("second, status", [
+    ("SELECT id, 'a' FROM parent", 0), ("SELECT id, 'a' FROM parent WHERE id = 1", 1),
+    ("SELECT id + 1, 'a' FROM parent", 1), ("VALUES(1, 'a'), (2, 'a'), (3, 'a')", 1),
+])
+def test_only_a_whole_copy_makes_up_for_a_failed_one(node, shell, second, status):
+    done = shell.run(lines([REBUILD[0], *FAILING_COPY, f"INSERT INTO new {second}", *REBUILD[4:6]]))
+    assert (done.returncode, node.client.rows("SELECT id FROM parent")) == (status, [[1], [2]])
+
+
 def test_other_errors_do_not_keep_a_table(node, shell):
     node.client.must("CREATE TABLE empty(a)")
     shell("INSERT INTO nil SELECT * FROM empty, child;", "DROP TABLE empty;", "DROP TABLE child;",

@@ -72,6 +72,19 @@ bool can_hold_all(const std::string& copy, const std::string& table, const DropG
   return holds.ok() && !holds->empty();
 }
 
+// Whether the table `copy` has the rows of `table` and no others, with all their columns.
+bool has_same_rows(const std::string& copy, const TableName& table, const DropGuard::Ask& ask) {
+  const Result<std::vector<std::string>> columns = ask({fmt::format(
+      R"(SELECT group_concat(format('t."%w" COLLATE BINARY', name)) FROM pragma_table_info({}, '{}'))",
+      output::text_literal(table.name), table.schema)});
+  if (!columns.ok() || columns->empty()) return false;
+  const Result<std::vector<std::string>> same = ask({fmt::format(
+      R"(SELECT 1 WHERE (SELECT count(*) FROM {1}.{2}) = (SELECT count(*) FROM {3})
+           AND NOT EXISTS (SELECT {0} FROM {1}.{2} t EXCEPT SELECT {0} FROM {3} t))",
+      columns->front(), table.schema, sql::quoted_name(table.name), sql::quoted_name(copy))});
+  return same.ok() && !same->empty();
+}
+
 // Whether the script drops the table before anything may read it: by its name, under a new name,
 // through a view, or in a command.
 bool drops_unread(const TableName& table, std::string_view script, const DropGuard::Ask& ask) {
@@ -125,13 +138,17 @@ void DropGuard::note_failure(std::string_view statement) {
 }
 
 Status DropGuard::check_copy(const TableName& table, const Ask& ask, const Peek& peek) const {
-  if (!uncopied_.contains(table.name) || !renamed_to(table.name, peek())) return {};
+  if (!uncopied_.contains(table.name)) return {};
+  const std::optional<std::string> successor = renamed_to(table.name, peek());
+  if (!successor) return {};
   const Result<std::string> schema = schema_of(table, ask);
   if (schema.ok() && schema->empty()) return {};
   if (schema.ok()) {
     const Result<std::vector<std::string>> rows =
         ask({fmt::format("SELECT 1 FROM {}.{} LIMIT 1", *schema, sql::quoted_name(table.name))});
     if (rows.ok() && rows->empty()) return {};
+    // The success of a later copy proves nothing: it may be one of other rows or columns.
+    if (has_same_rows(*successor, {*schema, table.name}, ask)) return {};
   }
   return invalid(fmt::format(
       "it drops the table {}, but an earlier statement has failed to copy its rows", table.name));

@@ -32,8 +32,8 @@ class DropGuard {
   [[nodiscard]] bool has_failed_copy() const { return !uncopied_.empty(); }
   void forget_failures() { uncopied_.clear(); }
 
-  // Fails if the script rebuilds the table, which has rows that a failed statement was to copy, or
-  // that cannot be ruled out.
+  // Fails if a copy of the table has failed, and the script renames a table into its place that
+  // may lack some of its data.
   [[nodiscard]] Status check_copy(const TableName& table, const Ask& ask, const Peek& peek) const;
   // For foreign keys that are on. kInvalid if the DROP would delete or change rows of another table
   // that the script neither puts back nor drops unread, and the script rebuilds one of the two.
