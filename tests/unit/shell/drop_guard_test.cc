@@ -13,7 +13,8 @@ bool counts_as_copy(const char* failed) {
 
 TEST(DropGuardTest, TextWithASyntaxErrorMayBeACopy) {
   EXPECT_TRUE(counts_as_copy("FROM t;"));
-  EXPECT_TRUE(counts_as_copy("GO\nINSERT INTO n SELECT * FROM t;"));
+  EXPECT_TRUE(counts_as_copy("STRAY\nINSERT INTO n SELECT * FROM t;"));
+  EXPECT_FALSE(counts_as_copy("INSERT INTO n SELECT * FORM t;"));
   EXPECT_FALSE(counts_as_copy("SELEC 1"));
 }
 
