@@ -577,6 +577,11 @@ def test_only_a_whole_copy_makes_up_for_a_failed_one(node, shell, second, status
     assert (done.returncode, node.client.rows("SELECT id FROM parent")) == (status, [[1], [2]])
 
 
+def test_string_keeps_its_crlf(node, shell):
+    shell.run("CREATE TABLE t AS SELECT 'a\r\nb' v;\r\n")
+    assert node.client.value("SELECT v FROM t") == "a\r\nb"
+
+
 def test_other_errors_do_not_keep_a_table(node, shell):
     node.client.must("CREATE TABLE empty(a)")
     shell("INSERT INTO nil SELECT * FROM empty, child;", "DROP TABLE empty;", "DROP TABLE child;",
