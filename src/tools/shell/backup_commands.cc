@@ -10,6 +10,7 @@
 #include "common/base/text.h"
 #include "tools/output/sql_literal.h"
 #include "tools/shell/commands.h"
+#include "tools/shell/download.h"
 #include "tools/shell/json_node.h"
 #include "tools/shell/session.h"
 #include "tools/shell/words.h"
@@ -18,69 +19,28 @@
 namespace rqlite::shell {
 namespace {
 
-// A file that gets the body of a response.
-class Download {
- public:
-  // Creates the file if there is none. What it holds stays until the first data arrive.
-  static Result<std::unique_ptr<Download>> create(const std::string& path) {
-    std::FILE* const stream = std::fopen(path.c_str(), "ae");
-    if (stream == nullptr) return status_from_errno("open " + path, errno);
-    return std::make_unique<Download>(path, stream);
-  }
-
-  Download(std::string path, std::FILE* stream) : path_(std::move(path)), stream_(stream) {}
-  ~Download() {
-    if (stream_ != nullptr) (void)std::fclose(stream_);
-  }
-  Download(const Download&) = delete;
-
-  Status write(BytesView data) {
-    if (!has_data_) {
-      // Empties it. What is no file, such as /dev/stdout, opens the same way.
-      stream_ = std::freopen(path_.c_str(), "we", stream_);
-      if (stream_ == nullptr) return status_from_errno("open " + path_, errno);
-      has_data_ = true;
-    }
-    if (std::fwrite(data.data(), 1, data.size(), stream_) == data.size()) return {};
-    return status_from_errno("write " + path_, errno);
-  }
-
-  Status close() {
-    RETURN_IF_ERROR(write({}));  // there may have been no data
-    if (std::fclose(std::exchange(stream_, nullptr)) == 0) return {};
-    return status_from_errno("write " + path_, errno);
-  }
-
-  [[nodiscard]] bool has_data() const { return has_data_; }
-
- private:
-  const std::string path_;
-  std::FILE* stream_;
-  bool has_data_ = false;
-};
-
 // Writes the response to a GET of `url` to the file.
 Status download(Session& session, std::string url, const std::string& path) {
   RETURN_IF_ERROR(session.check_may_write_file());
-  Result<std::unique_ptr<Download>> file = Download::create(path);
-  if (!file.ok()) return file.error();
+  Download file(path);
+  RETURN_IF_ERROR(file.open());
   terminal::ProgressBar progress("receiving");
   const Result<curl::Response> response = session.request_any(
       {.url = std::move(url),
-       .on_piece = [&](BytesView piece) { return (*file)->write(piece); },
+       .on_piece = [&](BytesView piece) { return file.write(piece); },
        .on_progress =
            [&](const curl::Progress& now) { progress.show(now.received, now.to_receive); }},
       NodeClient::Limit::kStandstill);
   progress.clear();
   if (!response.ok()) {
-    if ((*file)->has_data()) session.console().explain(path + " is incomplete");
+    if (file.has_overwritten()) session.console().explain(path + " is incomplete");
     return response.error();
   }
   if (response->status != 200) {
     session.console().explain(response->body);
     return {Code::kFailed, "server responded with: " + status_text(response->status)};
   }
-  return (*file)->close();
+  return file.finish();
 }
 
 // The tables and views of the list `wanted`, which may be in any case, with their exact names.
