@@ -9,7 +9,7 @@ import pytest
 import sqlite_library  # noqa: F401  (before sqlite3)
 import sqlite3
 from certificates import Authority
-from node import free_ports
+from node import eventually, free_ports
 from shell import NAMES, RQLITE, Script, environment, run
 
 
@@ -242,6 +242,26 @@ def test_queue_command_shows_queued_writes(script):
     assert script(f".queue {number}") == f"sequence_number: {number}\nstate: applied\n"
     assert f"\npersisted: {number}\n" in script(".queue")
     assert script(".queue x") == "ERR! invalid sequence number: x\n"
+
+
+def test_queue_command_handles_dead_letters(start_node, tmp_path):
+    node = start_node()
+    script = Script(node, tmp_path)
+    numbers = [node.client.queue([["INSERT INTO late VALUES(?)", n]]).number for n in range(4)]
+    eventually(lambda: "dead_letters: 4\n" in script(".queue"))
+    listed = script(".queue failed")
+    assert re.findall(r"(?m)^\d+", listed) == [str(each) for each in numbers]
+    assert listed.endswith('  error: no such table: late\n  ["INSERT INTO late VALUES(?)", 3]\n')
+    done = script.run(f".queue resend {numbers[3]}\n.queue discard --to {numbers[3]}\n")
+    assert done.returncode == 1 and b"0 stored, 1 failed" in done.stdout
+    node.client.must("CREATE TABLE late(n)")
+    assert script(f".queue discard {numbers[1]}", f".queue resend --to {numbers[2]}") == (
+        f"{node.address}: 1 discarded\n{node.address}: 2 stored, 0 failed, 0 skipped\n")
+    assert node.client.column("SELECT n FROM late") == [0, 2]
+    for action in ("resend", "discard"):
+        assert f"has no dead letter {numbers[0]}" in script(f".queue {action} {numbers[0]}")
+    again = script(".queue failed").split()[0]
+    assert script(f".queue discard --to {again}", ".queue failed").endswith(" has no dead letters\n")
 
 
 def test_backup_and_restore(script, tmp_path):

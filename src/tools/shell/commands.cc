@@ -55,8 +55,10 @@ constexpr std::array kCommands{
             set_output, /*is_relied_on=*/true},
     Command{".pager", ".pager [on|off|COMMAND]",
             "Show or set the program for results that do not fit the screen", show_or_set_pager},
-    Command{".queue", ".queue [SEQUENCE_NUMBER]",
-            "Show the outcome of a queued write, or the state of the queue", show_queue},
+    Command{".queue", ".queue [NUMBER|ACTION]",
+            "Show the node's write queue, or the outcome of a queued write. Actions for dead "
+            "letters: failed [N], resend [--to] NUMBER [--force], discard [--to] NUMBER",
+            manage_queue},
     Command{".quit", ".quit", "Leave the shell", nullptr},
     Command{".read", ".read FILE", "Run the statements in a file", read_statements,
             /*is_relied_on=*/true},

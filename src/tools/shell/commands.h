@@ -60,7 +60,6 @@ Status show_extensions(Session& session, const std::string& argument);
 Status show_indexes(Session& session, const std::string& argument);
 Status show_leader(Session& session, const std::string& argument);
 Status show_nodes(Session& session, const std::string& argument);
-Status show_queue(Session& session, const std::string& argument);
 Status show_schema(Session& session, const std::string& argument);
 Status show_status(Session& session, const std::string& argument);
 Status show_tables(Session& session, const std::string& argument);
@@ -80,6 +79,9 @@ Status dump_system(Session& session, const std::string& argument);
 Status boot_from(Session& session, const std::string& argument);
 Status read_statements(Session& session, const std::string& argument);
 Status restore_from(Session& session, const std::string& argument);
+
+// In queue_command.cc.
+Status manage_queue(Session& session, const std::string& argument);
 
 // In import_command.cc.
 Status import_file(Session& session, const std::string& argument);

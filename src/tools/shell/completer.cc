@@ -103,6 +103,12 @@ terminal::Completions Completer::complete(std::string_view line) const {
       }
     };
     if (command->name == ".mode") add_matching(output::mode_names());
+    if (command->name == ".queue") {
+      const std::string_view before = trimmed(line.substr(blank, found.begin - blank));
+      if (before.empty()) add_matching(std::array{"discard", "failed", "resend"});
+      if (before == "discard" || before == "resend") add_matching(std::array{"--to"});
+      if (before.starts_with("resend")) add_matching(std::array{"--force"});
+    }
     for (const Choices& each : kChoices) {
       if (each.command == command->name) add_matching(each.words);
     }

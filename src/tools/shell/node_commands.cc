@@ -66,12 +66,6 @@ Status show_nodes(Session& session, const std::string& argument) {
   return show_object(session, argument.empty() ? "nodes" : "nodes?nonvoters");
 }
 
-Status show_queue(Session& session, const std::string& argument) {
-  if (argument.empty()) return show_object(session, "db/queue");
-  if (!to_number(argument)) return invalid("invalid sequence number: " + argument);
-  return show_object(session, "db/queue?sequence_number=" + argument);
-}
-
 Status show_leader(Session& session, const std::string& /*argument*/) {
   const Result<JsonNode> nodes = get_json(session, "nodes");
   if (!nodes.ok()) return nodes.error();

@@ -29,6 +29,9 @@ TEST_F(CompleterTest, CommandsAndTheirArguments) {
   EXPECT_THAT(words(".tab"), ElementsAre(".tables"));
   EXPECT_THAT(words(".schema o"), ElementsAre("orders"));
   EXPECT_THAT(words(".timer o"), ElementsAre("off", "on"));
+  EXPECT_THAT(words(".queue "), ElementsAre("discard", "failed", "resend"));
+  EXPECT_THAT(words(".queue discard -"), ElementsAre("--to"));
+  EXPECT_THAT(words(".queue resend 7 "), ElementsAre("--force"));
   EXPECT_THAT(words(".show "), IsEmpty());
 }
 

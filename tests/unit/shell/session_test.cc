@@ -77,6 +77,49 @@ TEST_F(SessionTest, DropTableLooksAheadOnce) {
   EXPECT_EQ(peeks, 1);
 }
 
+TEST_F(SessionTest, QueueListsDeadLettersWithEscapes) {
+  const Bytes letter = R"({"sequence_number":18446744073709551615,"time":"T","error":"a\n\u001b",)"
+                       R"("transaction":true,"may_have_been_stored":true,)"
+                       R"("statements":[["b\n\u009b",1.0,null,{"c":"d"}],["e"]]})"
+                       "\n";
+  EXPECT_EQ(run(".queue failed 1", 200, letter + letter),
+            R"(18446744073709551615  T  (transaction)  (may have been stored)
+  error: a\n\x1b
+  ["b\n\x9b", 1.0, null, {"c": "d"}]
+  ["e"]
+There are more. .queue failed N lists the first N.
+)");
+  EXPECT_EQ(sender_.last.url, "http://a:1/db/queue/failed?limit=2");
+}
+
+TEST_F(SessionTest, QueueAsksNoOtherHost) {
+  sender_.dead_hosts = {"a:1"};
+  for (const std::string rest : {"", "1", "failed", "resend 1", "discard --to 1"}) {
+    EXPECT_THAT(run(".queue " + rest), StartsWith("ERR! no complete response from a:1"));
+    EXPECT_THAT(sender_.take_requests(), ElementsAre(HasSubstr("//a:1/")));
+  }
+}
+
+TEST_F(SessionTest, QueueSendsNothingForWrongArguments) {
+  for (const std::string rest :
+       {"failed 0", "failed 1 2", "resend", "resend --force", "resend --to", "discard 1 2",
+        "discard 1 --to 2", "discard -1", "discard 1 --force", "discard 18446744073709551616"}) {
+    EXPECT_THAT(run(".queue " + rest), StartsWith("ERR! usage:"));
+  }
+  EXPECT_THAT(sender_.take_requests(), ElementsAre());
+}
+
+TEST_F(SessionTest, QueueExplainsErrors) {
+  EXPECT_THAT(run(".queue failed", 404, ""), HasSubstr("needs a newer release"));
+  EXPECT_THAT(run(".queue failed", 401, ""), HasSubstr("permissions query and execute"));
+  EXPECT_THAT(run(".queue resend 1", 503, "leader not found"), HasSubstr("leader not found"));
+  EXPECT_THAT(run(".queue resend 1", 200, R"({"skipped":1})"), HasSubstr("--force resends"));
+  EXPECT_EQ(run(".queue resend --to 7 --force", 503, R"({"stored":2,"error":"timeout"})"),
+            "a:1: 2 stored, 0 failed, 0 skipped\n"
+            "ERR! the resend was interrupted, so repeat it: timeout\n");
+  EXPECT_EQ(sender_.last.url, "http://a:1/db/queue/failed?to=7&force");
+}
+
 TEST_F(SessionTest, ErrorsOfStatements) {
   EXPECT_EQ(run("x", 200, R"({"results":[{"error":"near \"x\": syntax error"}]})"),
             "Error: near \"x\": syntax error\n");
