@@ -13,6 +13,8 @@ info:
     - **Methods.** `HEAD` works wherever `GET` does. `OPTIONS` returns 200 on any path. Other
       methods return 405, except on `/`, `/console` and `/debug/...`, which accept any.
     - **Limits.** Any request can get status 413 or 431 if its body or its headers are too large.
+    - **Compression.** A body may have `Content-Encoding: gzip`, except for `/db/load` and `/boot`.
+      Other compressions get status 415.
     - Every response has the header `X-Rqlite-Version`.
 servers:
   - url: http://localhost:4001

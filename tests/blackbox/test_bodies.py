@@ -72,9 +72,9 @@ def test_sql_ends_at_first_nul_byte(client, path):
 
 
 @pytest.mark.parametrize("path", ["/db/execute", "/db/query"])
-def test_compressed_body_is_refused(client, path):
+def test_compressed_body_without_content_encoding_is_refused(client, path):
     body = gzip.compress(b'["SELECT 1"]')
-    reply = post(client, path, body, **{"Content-Encoding": "gzip"})
+    reply = post(client, path, body)
     assert (reply.status, reply.text) == (400, "invalid JSON body\n")
 
 

@@ -8,6 +8,7 @@
 #include "api/http/activity.h"
 #include "api/http/backup.h"
 #include "api/http/console.h"
+#include "api/http/content_encoding.h"
 #include "api/http/dead_letters.h"
 #include "api/http/execute.h"
 #include "api/http/libsql.h"
@@ -245,6 +246,13 @@ void Api::decided(const Route& route, bool allowed, const std::string& user, net
   if (std::optional<net::Response> answer =
           judge(route, allowed, request.method, request.is_forwarded)) {
     return reply->send(std::move(*answer));
+  }
+  // Routes that need no permission ignore their bodies, as every GET does.
+  if (!route.needed.empty() && request.method != "GET" && route.traits.body != Body::kFile &&
+      !request.headers->values("Content-Encoding").empty()) {
+    if (auto refusal = decode_body(request, node_.memory(), cost_of(route, request), reply)) {
+      return reply->send(*std::move(refusal));
+    }
   }
   if (const Status held = hold_memory(route, request, reply); !held.ok()) {
     return reply->send(refused(RequestOptions(request.parameters, node_.counters()), held));

@@ -95,4 +95,10 @@ Status Gunzip::add(BytesView packed) {
 
 Status Gunzip::finish() { return state_->is_between_parts ? Status() : invalid("unexpected EOF"); }
 
+Status gunzip(BytesView packed, Gunzip::Take take) {
+  Gunzip stream(std::move(take));
+  RETURN_IF_ERROR(stream.add(packed));
+  return stream.finish();
+}
+
 }  // namespace rqlite

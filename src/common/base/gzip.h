@@ -51,4 +51,10 @@ class Gunzip {
   std::unique_ptr<State> state_;
 };
 
+// Whether `bytes` begin with gzip's magic number.
+[[nodiscard]] inline bool is_gzip(BytesView bytes) { return bytes.starts_with("\x1f\x8b"); }
+
+// Decompresses a whole stream, as Gunzip does.
+Status gunzip(BytesView packed, Gunzip::Take take);
+
 }  // namespace rqlite

@@ -164,6 +164,9 @@ void Connection::go_on() {
       case RequestReader::Event::kPiece:
         return pass_body_on();
       case RequestReader::Event::kWhole:
+        if (lane_ != home_.large && !lane_->stopping && reader_.has_large_content()) {
+          return move_to(*home_.large, &Connection::handle);
+        }
         return handle();
       case RequestReader::Event::kRefused:
         return refuse(reader_.refusal());

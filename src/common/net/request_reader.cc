@@ -8,6 +8,7 @@
 #include <string>
 #include <utility>
 
+#include "common/base/gzip.h"
 #include "common/base/text.h"
 
 namespace rqlite::net {
@@ -232,6 +233,18 @@ std::optional<Request> RequestReader::head() const {
 bool RequestReader::is_large() const {
   if (!has_head_ || passes_on_) return false;
   return parser_->content_length().value_or(parser_->get().body().size()) > limits_.large_bytes;
+}
+
+bool RequestReader::has_large_content() const {
+  const BytesView body = parser_->get().body();
+  if (!is_gzip(body)) return false;
+  // The size in gzip's trailer would not do: it covers only the last part, and may be wrong.
+  std::size_t bytes = 0;
+  const Status status = gunzip(body, [&](BytesView piece) {
+    bytes += piece.size();
+    return bytes > limits_.large_bytes ? Status(Code::kTooLarge, "large") : Status();
+  });
+  return status.code() == Code::kTooLarge;
 }
 
 bool RequestReader::keeps_alive() const {

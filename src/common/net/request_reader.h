@@ -64,6 +64,8 @@ class RequestReader {
   [[nodiscard]] bool has_head() const { return has_head_; }
   // Whether the body stays in memory and exceeds ServerLimits::large_bytes, or is going to.
   [[nodiscard]] bool is_large() const;
+  // Whether the body, which must be complete, is gzip and will be large when it is decompressed.
+  [[nodiscard]] bool has_large_content() const;
   // The request without body and headers; nullopt if its path is invalid.
   [[nodiscard]] std::optional<Request> head() const;
   [[nodiscard]] const boost::beast::http::fields& fields() const { return parser_->get(); }
