@@ -68,6 +68,54 @@ paths:
         "429": {$ref: "#/components/responses/TooManyPasswords"}
         "500": {$ref: "#/components/responses/NotRepresentable"}
         "503": {$ref: "#/components/responses/StatementsUnavailable"}
+  /db/rows/{table}:
+    post:
+      operationId: insertRows
+      tags: [SQL]
+      summary: Queue an INSERT for each JSON object
+      x-permissions: [execute]
+      parameters:
+        - name: table
+          in: path
+          required: true
+          description: The name of a table or view, without SQL quotes.
+          schema: {type: string, minLength: 1, maxLength: 1024}
+        - name: column
+          in: query
+          description: Store each whole object in this column. By default, the keys are the columns.
+          schema: {type: string, minLength: 1, maxLength: 1024}
+        - $ref: "#/components/parameters/transaction"
+        - $ref: "#/components/parameters/wait"
+        - $ref: "#/components/parameters/results"
+        - $ref: "#/components/parameters/noleader"
+        - $ref: "#/components/parameters/timeout"
+        - $ref: "#/components/parameters/timings"
+        - $ref: "#/components/parameters/errors"
+        - $ref: "#/components/parameters/pretty"
+        - $ref: "#/components/parameters/raft_index"
+        - $ref: "#/components/parameters/IdempotencyKey"
+      requestBody:
+        required: true
+        description: One object, an array of objects, or NDJSON. `Content-Type` is ignored.
+        content:
+          application/json:
+            schema:
+              oneOf:
+                - {type: object}
+                - {type: array, minItems: 1, items: {type: object}}
+            example: {sensor: 7, celsius: 21.5}
+      responses:
+        "200": {$ref: "#/components/responses/Results"}
+        "202":
+          $ref: "#/components/responses/Results"
+          description: The rows are queued, and `wait` timed out.
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/TooManyPasswords"}
+        "503": {$ref: "#/components/responses/StatementsUnavailable"}
   /db/queue:
     get:
       operationId: getQueue

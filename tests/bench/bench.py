@@ -39,6 +39,12 @@ for i = 1, 1000 do rows[i] = '["INSERT INTO t(a,b) VALUES(?,?)",' .. i .. ',"val
 wrk.body = "[" .. table.concat(rows, ",") .. "]"
 wrk.path = "%s"
 """
+ROWS = """wrk.method = "POST"
+local rows = {}
+for i = 1, 1000 do rows[i] = '{"a":' .. i .. ',"b":"value-' .. i .. '"}' end
+wrk.body = table.concat(rows, "\\n")
+wrk.path = "/db/rows/t"
+"""
 POINT = """local n = 0
 function request()
   n = n + 1
@@ -59,12 +65,15 @@ WORKLOADS = {
     "durable, 64 connections": (INSERT % "/db/execute", 64, 1, None),
     "bulk of 1000": (BULK % "/db/execute", 4, 1000, "SQLite in process"),
     "bulk of 1000, transaction": (BULK % "/db/execute?transaction", 4, 1000, "SQLite in process"),
+    "rows of 1000": (ROWS, 4, 1000, "SQLite in process"),
     "read none": (POINT % "none", 64, 0, "no-op GET"),
     "read weak": (POINT % "weak", 64, 0, "no-op GET"),
     "read linearizable": (POINT % "linearizable", 64, 0, "no-op GET"),
     "read strong": (POINT % "strong", 64, 0, "no-op GET"),
     "scan of 10000 rows": (SCAN, 4, 0, None),
 }
+# Their responses precede the writes, so their time includes draining the queue.
+QUEUED = {"queued", "rows of 1000"}
 
 
 def choose(text):
@@ -120,6 +129,9 @@ class Node:
                                          json.dumps(statements).encode(),
                                          {"Content-Type": "application/json"})
         return json.load(urllib.request.urlopen(request, timeout=120))
+
+    def drain_queue(self):
+        self.execute([], "?queue&wait&timeout=60s")
 
     def count(self):
         sql = urllib.parse.quote("SELECT COUNT(*) FROM t")
@@ -236,7 +248,7 @@ def run(node, script, connections, rows, seconds, drain):
     if not rows:
         return result
     if drain:
-        node.execute([], "?queue&wait&timeout=60s")
+        node.drain_queue()
     took = time.time() - start
     stored = node.count() - before
     if stored < result["total"] * rows:
@@ -276,7 +288,7 @@ def main():
             script, connections, rows, limit = WORKLOADS[name]
             rounds, others = [], collections.defaultdict(list)
             for _ in range(args.rounds):
-                rounds.append(run(node, script, connections, rows, args.seconds, name == "queued"))
+                rounds.append(run(node, script, connections, rows, args.seconds, name in QUEUED))
                 if limit:
                     others[limit].append(limits.rate(limit))
                 if peer and name in postgres.WORKLOADS:

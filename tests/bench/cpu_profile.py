@@ -89,6 +89,7 @@ def main():
             before = sum(node.processor_time() for node in nodes)
             samples, total = record(nodes, script, connections, args.seconds)
             show(name, samples, total, (sum(node.processor_time() for node in nodes) - before) * 1e6)
+            nodes[0].drain_queue()
 
 
 if __name__ == "__main__":

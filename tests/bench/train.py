@@ -11,6 +11,7 @@ def main():
         bench.create_tables(node)
         for script, connections, _, _ in bench.WORKLOADS.values():
             bench.wrk(node.port, script, connections, 2)
+            node.drain_queue()
         # It writes its records when it ends.
         node.process.send_signal(signal.SIGTERM)
         if node.process.wait(timeout=120) != 0:

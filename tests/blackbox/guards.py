@@ -28,6 +28,7 @@ LIBSQL_REFUSAL = (b'{"message":"the token must be user:password of a user who ma
 ROUTES = [
     Route("POST", "/db/execute", ["execute"], JSON),
     Route("POST", "/db/execute?queue", ["execute"], JSON),
+    Route("POST", "/db/rows/t", ["execute"], JSON),
     Route("GET", "/db/query?q=SELECT%201", ["query"], JSON),
     Route("POST", "/db/query", ["query"], JSON),
     Route("POST", "/db/request", ["query", "execute"], JSON),

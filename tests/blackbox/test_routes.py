@@ -23,6 +23,7 @@ ROUTES = [
     ("/db/execute", "POST", JSON, ["/db/executeX", "/db/execute/x"], ["/DB/execute"]),
     ("/db/query", "GET POST", JSON, ["/db/queryX"], []),
     ("/db/request", "POST", JSON, ["/db/request/x"], []),
+    ("/db/rows/", "POST", JSON, ["/db/rows/t"], ["/db/rows", "/db/rowsX"]),
     ("/db/script", "POST", JSON, [], []),
     ("/db/transaction", "POST", JSON, [], ["/db/transactionX", "/db/transaction/"]),
     ("/db/transaction/", "POST DELETE", JSON, ["/db/transaction/x", "/db/transaction/x/commit"],

@@ -17,6 +17,7 @@
 #include "api/http/query.h"
 #include "api/http/queue_state.h"
 #include "api/http/request_options.h"
+#include "api/http/rows.h"
 #include "api/http/status.h"
 #include "api/http/transaction.h"
 #include "cluster/peer/peer_protocol.h"
@@ -31,7 +32,7 @@ namespace {
 struct Traits {
   // kList: a JSON list of statements, or the parameter `q` of a GET. kListOrText: also one SQL
   // text.
-  enum class Body : std::uint8_t { kOther, kList, kListOrText, kHrana, kFile };
+  enum class Body : std::uint8_t { kOther, kList, kListOrText, kHrana, kRows, kFile };
   Body body = Body::kOther;
   bool may_write = false;             // so other members get copies of its statements
   bool counts_as_writer = false;      // its clients are listed in /status
@@ -44,6 +45,7 @@ constexpr Traits kOfQuery{.body = Body::kListOrText, .name = "query"};
 constexpr Traits kOfRequest{Body::kList, true, true, "Request"};
 constexpr Traits kOfTransaction{.body = Body::kList, .may_write = true};
 constexpr Traits kOfLibsql{.body = Body::kHrana, .may_write = true};
+constexpr Traits kOfRows{Body::kRows, true, true};
 constexpr Traits kOfLoad{Body::kFile, true, true, "load"};
 
 }  // namespace
@@ -75,7 +77,7 @@ bool Api::Route::allows(std::string_view method) const {
 std::optional<net::Response> Api::find_route(net::Request& request, const Route*& route) const {
   using enum auth::Permission;
   // clang-format off
-  static const std::array<Route, 38> kRoutes{{
+  static const std::array<Route, 39> kRoutes{{
       {"/db/execute", true, "POST", {kExecute}, net::kJsonType,
        Counter::kExecutions, execute, kOfExecute},
       {"/db/query", true, "GET POST", {kQuery}, net::kJsonType, Counter::kQueries, query, kOfQuery},
@@ -83,6 +85,8 @@ std::optional<net::Response> Api::find_route(net::Request& request, const Route*
        Counter::kRequests, unified, kOfRequest},
       {"/db/script", false, "POST", {kQuery, kExecute}, net::kJsonType,
        Counter::kRequests, unified, kOfRequest},
+      {"/db/rows/", true, "POST", {kExecute}, net::kJsonType,
+       Counter::kExecutions, insert_rows, kOfRows},
       {"/db/transaction", false, "POST", {kQuery, kExecute}, net::kJsonType, {}, transaction,
        kOfTransaction},
       {"/db/transaction/", true, "POST DELETE", {kQuery, kExecute}, net::kJsonType, {},
@@ -270,6 +274,7 @@ std::optional<RequestCost> Api::cost_of(const Route& route, const net::Request& 
   using enum RequestCost::Form;
   const Body body = route.traits.body;
   if (body == Body::kOther || body == Body::kFile) return std::nullopt;
+  if (body == Body::kRows) return node_.cost(kRows, true).with_table_name(head.path.size());
   const bool is_text = head.method == "GET" || (body == Body::kListOrText && has_text_body(head));
   return node_.cost(body == Body::kHrana ? kHrana : is_text ? kSql : kList, route.traits.may_write);
 }

@@ -185,6 +185,12 @@ std::uint64_t cost_of_hrana(BytesView json) {
 RequestCost::RequestCost(Form form, std::size_t other_members, bool counts_untouched)
     : form_(form), copies_(copies_of(form, other_members, counts_untouched)) {}
 
+RequestCost RequestCost::with_table_name(std::size_t bytes) const {
+  RequestCost cost = *this;
+  cost.table_name_bytes_ = bytes;
+  return cost;
+}
+
 std::uint64_t RequestCost::of(BytesView body) const {
   if (!may_have_mark(body)) return of_utf8(body);
   Bytes decoded(body);
@@ -195,6 +201,7 @@ std::uint64_t RequestCost::of(BytesView body) const {
 std::uint64_t RequestCost::of_utf8(BytesView body) const {
   if (form_ == Form::kSql) return of_size(body.size()) + cost_of_sql(body);
   if (form_ == Form::kHrana) return of_size(body.size()) + cost_of_hrana(body);
+  if (form_ == Form::kRows) return of_rows(body);
   std::uint64_t bytes = body.size();
   if (!check_utf8(body).ok()) {
     // The parser replaces each invalid byte by three.
@@ -202,6 +209,24 @@ std::uint64_t RequestCost::of_utf8(BytesView body) const {
     bytes += 2 * static_cast<std::uint64_t>(std::ranges::count_if(body, is_high));
   }
   return of_size(bytes) + cost_of_list(body);
+}
+
+std::uint64_t RequestCost::of_rows(BytesView body) const {
+  // How much longer than its JSON the encoding can be. Quoting may double a name.
+  constexpr std::uint64_t kMorePerValue = 8;
+  const std::uint64_t more_per_row = 32 + 2 * table_name_bytes_;
+  std::int64_t depth = 0;  // of objects
+  std::uint64_t rows = 0;
+  std::uint64_t values = 0;
+  const auto on_mark = [&](char c) {
+    if (c == '{') depth++;
+    if (c == '}') depth--;
+    if (c == '{' && depth == 1) rows++;
+    if (c == ':' && depth == 1) values++;
+  };
+  scan_json(body, [](BytesView) {}, on_mark);
+  return of_size(body.size() + more_per_row * rows + kMorePerValue * values) +
+         vector_of<command::StatementResult>(rows) + kPerResultText * rows;
 }
 
 }  // namespace rqlite::http

@@ -20,11 +20,15 @@ class RequestCost {
     kSql,    // one text
     kList,   // JSON: a list of statements
     kHrana,  // JSON of libSQL's clients
+    kRows,   // JSON objects, each of which becomes an INSERT
   };
 
   // `other_members`: how many get the request from this node. `counts_untouched`: as in
   // base/memory_limit.h.
   RequestCost(Form form, std::size_t other_members, bool counts_untouched);
+
+  // For kRows: the same for a table whose name has up to `bytes`. Each row may repeat the name.
+  [[nodiscard]] RequestCost with_table_name(std::size_t bytes) const;
 
   // The least for any body of this size.
   [[nodiscard]] std::uint64_t of_size(std::uint64_t bytes) const { return copies_ * bytes; }
@@ -36,9 +40,11 @@ class RequestCost {
 
  private:
   [[nodiscard]] std::uint64_t of_utf8(BytesView body) const;
+  [[nodiscard]] std::uint64_t of_rows(BytesView body) const;
 
   const Form form_;
   const std::uint64_t copies_;  // of each byte
+  std::uint64_t table_name_bytes_ = 0;
 };
 
 }  // namespace rqlite::http

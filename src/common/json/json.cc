@@ -16,7 +16,7 @@ bool is_hex_digit(char c) { return is_digit(c) || (to_lower(c) >= 'a' && to_lowe
 
 class Checker {
  public:
-  Checker(BytesView text, JsonRules rules) : text_(text), rules_(rules) {}
+  Checker(BytesView text, JsonRules rules) : text_(text), rules_(rules), at_(rules.from) {}
 
   Status run() {
     if (!check_value()) return error();
@@ -195,7 +195,7 @@ class Checker {
 
   const BytesView text_;
   const JsonRules rules_;
-  std::size_t at_ = 0;
+  std::size_t at_;
   std::string_view why_;
 };
 

@@ -18,6 +18,8 @@ struct JsonRules {
   bool only_first = false;
   // Allow strings with invalid UTF-8, and with escapes for half of a surrogate pair.
   bool any_text = false;
+  // The offset at which the JSON begins. Lines still count from the start of the text.
+  std::size_t from = 0;
 };
 
 // Ok if `text` is JSON; else kInvalid with place and reason: "line 2, column 7: a comma or ] is

@@ -1,0 +1,101 @@
+"""POST /db/rows/<table>. tests/unit/http/rows_body_test.cc has the details of parsing."""
+
+import gzip
+import json
+from urllib.parse import quote
+
+import pytest
+
+from queues import dead_letters
+
+TABLE = "CREATE TABLE t(a DEFAULT 'default', b)"
+OBJECTS = [{"a": 2**53 + 1, "b": "é😀\0\u2028"}, {"b": {"c": [1, None]}, "a": "x'00'"}, {},
+           {"a": 0.1, "b": ""}]
+ROWS = [[2**53 + 1, "é😀\0\u2028"], ["x'00'", '{"c":[1,null]}'], ["default", None], [0.1, ""]]
+LINES = "".join(json.dumps(each, ensure_ascii=False) + "\n" for each in OBJECTS)
+ONE_BAD_ROW = [{"a": 1}, {"unknown": 2}, {"a": 3}]
+
+
+@pytest.fixture
+def node(emptied):
+    emptied.client.must(TABLE)
+    return emptied
+
+
+def post(client, body, target="t?wait", headers=None):
+    return client.send("POST", f"/db/rows/{target}", body, headers)
+
+
+@pytest.mark.parametrize("body, headers", [
+    pytest.param(LINES, {"Content-Type": "application/x-www-form-urlencoded"}, id="lines"),
+    pytest.param(json.dumps(OBJECTS, indent=2), {"Content-Type": "text/plain"}, id="array"),
+    pytest.param(LINES.replace("\n", "\r\n\r\n").encode("utf-8-sig"), {}, id="crlf"),
+    pytest.param(LINES.encode("utf-16"), {}, id="utf-16"),
+    pytest.param(gzip.compress(LINES.encode()), {"Content-Encoding": "gzip"}, id="gzip")])
+def test_all_formats_give_the_same_rows(client, body, headers):
+    reply = post(client, body, "t", headers)
+    assert (reply.status, reply.results) == (200, [])
+    assert client.ask(reply.number, "wait").json["state"] == "applied"
+    assert client.rows("SELECT * FROM t") == ROWS
+
+
+def test_column_takes_whole_objects(client):
+    post(client, LINES, "t?wait&column=b")
+    assert [json.loads(each) for each in client.column("SELECT b FROM t")] == OBJECTS
+
+
+def test_names_are_never_sql(client):
+    name = 'é/"; PRAGMA journal_mode=off; --?'
+    quoted = '"' + name.replace('"', '""') + '"'
+    client.must(f"CREATE TABLE {quoted}({quoted})")
+    post(client, {name: 1}, quote(name, safe="") + "?wait")
+    assert client.rows(f"SELECT * FROM {quoted}") == [[1]]
+
+
+def test_invalid_request_gets_400_and_queues_nothing(client):
+    accepted = client.queue_report()["accepted"]
+    for body, target, headers, error in [
+            (LINES + '{"a":', "t", {}, "line 5"), (LINES + f'{{"a":{2**63}}}', "t", {}, "line 5"),
+            (LINES.encode("utf-16-le"), "t", {}, "line 1"), ("", "t?wait", {}, "no rows"),
+            (LINES, "", {}, "table name"), (LINES, "t%00x", {}, "table name"),
+            (LINES, "t?column", {}, "column name"), (LINES, "t", {"Idempotency-Key": "a b"}, "Key")]:
+        reply = post(client, body, target, headers)
+        assert reply.status == 400 and error in reply.text, reply.text
+    assert client.queue_report()["accepted"] == accepted
+
+
+def test_statements_larger_than_the_queue_get_413(client):
+    assert post(client, '{}{"a":1}' * 33_000, "t" * 1024).status == 413
+
+
+@pytest.mark.parametrize("target, stored", [("t?wait", [1, 3]), ("t?wait&transaction", [])])
+def test_row_fails_alone_unless_in_transaction(client, target, stored):
+    reply = post(client, ONE_BAD_ROW, target)
+    assert reply.status == 200 and "no column named unknown" in reply.results[1]["error"]
+    assert client.column("SELECT a FROM t") == stored
+
+
+def test_failed_row_becomes_a_dead_letter_even_with_wait(client):
+    number = post(client, ONE_BAD_ROW).number
+    [letter] = [each for each in dead_letters(client) if each["sequence_number"] == number]
+    assert letter["statements"] == [['INSERT INTO "t"("unknown") VALUES(?)', 2]]
+
+
+def test_write_queue_tx_makes_requests_atomic(start_node):
+    client = start_node("-write-queue-tx").client
+    client.must(TABLE)
+    assert post(client, ONE_BAD_ROW).status == 200
+    assert client.rows("SELECT * FROM t") == []
+
+
+def test_idempotency_key_stores_rows_once(client):
+    for _ in range(2):
+        assert post(client, LINES, headers={"Idempotency-Key": "rows"}).status == 200
+    assert client.rows("SELECT * FROM t") == ROWS
+
+
+def test_wait_that_times_out_gets_202(client):
+    reply = post(client, "{}" * 100_000, "t?wait&timeout=1ms")
+    assert reply.status == 202
+    client.ask(reply.number, "wait")
+    assert client.value("SELECT count(*) FROM t") == 100_000
