@@ -16,8 +16,8 @@ constexpr std::size_t kSparesMax = 2;
 constexpr std::chrono::seconds kPrepareAgain{1};
 // A sync comes early by at most this fraction of its delay.
 constexpr int kMarksPerSync = 20;
-// The records of a usual turn of an event loop.
-constexpr std::size_t kChunkBytesReserved = 4096;
+// Allocating a buffer for each turn of an event loop costs more than filling it.
+constexpr std::size_t kReusedChunkBytesMax = 64 << 10;
 
 }  // namespace
 
@@ -91,7 +91,7 @@ bool Spool::append(const Record& record, TimePoint now) {
   if (buffer_.empty() || buffer_.back().segment != segments_.back()) {
     buffer_.push_back({segments_.back(), current.header, current.end});
     buffer_.back().header.settled = settled_;
-    buffer_.back().bytes.reserve(kChunkBytesReserved);
+    buffer_.back().bytes.swap(unused_bytes_);
   }
   append_record(buffer_.back().bytes, current.header, record);
   current.header.last = buffer_.back().header.last = record.number;
@@ -131,6 +131,10 @@ void Spool::write_buffer() {
   }
   for (Chunk& each : chunks) write_chunk(each);
   flushed_ = last;
+  if (chunks.empty() || chunks.front().bytes.capacity() > kReusedChunkBytesMax) return;
+  MutexLock lock(mutex_);
+  unused_bytes_.swap(chunks.front().bytes);
+  unused_bytes_.clear();
 }
 
 void Spool::write_chunk(Chunk& chunk) {

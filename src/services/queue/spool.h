@@ -150,6 +150,7 @@ class Spool {
   std::deque<std::shared_ptr<Segment>> segments_ GUARDED_BY(mutex_);  // the last is the current one
   std::vector<std::shared_ptr<Segment>> spares_ GUARDED_BY(mutex_);
   std::vector<Chunk> buffer_ GUARDED_BY(mutex_);
+  Bytes unused_bytes_ GUARDED_BY(mutex_);  // empty, with capacity for the next chunk
   std::map<std::uint64_t, Unwritten> unwritten_ GUARDED_BY(mutex_);
   std::deque<Mark> unsynced_ GUARDED_BY(mutex_);
   std::uint64_t old_bytes_ GUARDED_BY(mutex_) = 0;
