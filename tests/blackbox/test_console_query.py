@@ -218,3 +218,11 @@ def test_saved_result_has_all_rows(page):
     eventually(lambda: table.exists() and tree.exists())
     assert table.read_text().split() == ["i", *map(str, range(1, 30001))]
     assert json.loads(tree.read_text())["values"][-1] == [30000]
+
+
+def test_script_with_separators_of_the_shell_is_refused(page, shared):
+    browser = page("CREATE TABLE users(id); INSERT INTO users VALUES(1)", tab="query")
+    browser.type("#sql", "SELECT 1;\nGO \nBEGIN;\nDELETE FROM users;\nROLLBACK;")
+    browser.click("Run")
+    browser.wait_for("Nothing was run")
+    assert shared.client.value("SELECT count(*) FROM users") == 1

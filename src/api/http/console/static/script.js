@@ -5,6 +5,7 @@ import {ask, run} from "./api.js";
 const IS_WRITE = "attempt to change database via query operation";
 const UNAUTHORIZED = 401;
 const LEVEL_TOO_LOW = [404, 501];
+const SHELL_SEPARATOR = /^[ \t]*(go|\/)[ \t]*($|--|\/\*)/im;
 
 // A statement without its comments and quotes, for the patterns below.
 const wordsOf = (sql) => sql.slice(0, 10000).replace(/--.*|\/\*[^]*?\*\/|["'`[\]]/g, " ");
@@ -18,7 +19,13 @@ const isFrame = matches(/^(begin|commit|end)\b/i);
 // The node takes the text apart, because it knows SQLite's rules.
 async function statementsOf(text, signal) {
   const reply = await ask("POST", "/db/sql?split", {body: JSON.stringify([text]), signal});
-  return JSON.parse(reply).results.map((each) => each.original);
+  const {results} = JSON.parse(reply);
+  // Such a line would make the statement beside it fail, perhaps a BEGIN, while the others run.
+  if (results.some(({error, original}) => error && SHELL_SEPARATOR.test(original))) {
+    throw new Error("Nothing was run: a statement with a syntax error has a line with only GO or /. " +
+      "End statements with a semicolon, or run the script in the shell.");
+  }
+  return results.map((each) => each.original);
 }
 
 // The statements as one transaction, in place of their own BEGIN and COMMIT. Those that the page
