@@ -13,7 +13,7 @@ from storages import directory, wait_until_stored
 
 pytestmark = NEEDS_BROWSER
 
-PAGES = ("Status", "Query", "Activity", "Schema", "Backup", "Restore")
+PAGES = ("Status", "Query", "Activity", "Queue", "Schema", "Backup", "Restore")
 
 # Would run as a script wherever it became markup.
 MARKUP = "<img src=x onerror=\"hacked=1\"><script>hacked=1</script>'`${1}`&lt;"
@@ -217,6 +217,25 @@ def test_status_page_shows_node_and_activity(page, shared):
     soon(browser, is_drawn)
     label = browser.run("return document.querySelector('.chart svg').getAttribute('aria-label')")
     assert label.startswith("Reads, requests per second: reads ")
+
+
+def test_queue_page_resends_and_discards_dead_letters(page, shared):
+    browser = page(tab="queue")
+    browser.wait_for("no dead letters")
+    assert "Backlog" in browser.text("#queue-state")
+    values = [2 ** 63 - 1, '<img src=x onerror="hacked=1">,"statements":']
+    numbers = [shared.client.queue([["INSERT INTO ghosts VALUES(?)", each]]).number for each in values]
+    shared.client.must("CREATE TABLE ghosts(v)")
+    browser.wait_for("2 dead letters")
+    for text in (*numbers, values[0], "<img src=x", "no such table: ghosts"):
+        assert str(text) in browser.text("#letters")
+    browser.click("Resend")
+    browser.wait_for(f"Request {numbers[0]} is stored")
+    browser.wait_for("1 dead letter on")
+    browser.click("Discard")
+    browser.click("Discard it")
+    browser.wait_for("no dead letters")
+    assert shared.client.column("SELECT v FROM ghosts") == values[:1]
 
 
 def test_status_page_shows_lag_and_lost_majority(browser, make_member):

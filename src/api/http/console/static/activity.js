@@ -1,11 +1,10 @@
 // The page about the statements that run now, and those that took longest.
 
 import {ask} from "./api.js";
-import {attempt, button, byId, count, duration, element} from "./page.js";
+import {attempt, button, byId, count, duration, element, whileShown} from "./page.js";
 import {planTree} from "./result.js";
 import {explain} from "./script.js";
 
-const EVERY_MS = 2000;
 const SQL_SHOWN_MAX = 1000;  // characters
 
 const shown = new Map();  // the items of both lists, so that they stay in place and keep the focus
@@ -64,13 +63,4 @@ async function refresh() {
 }
 
 // Returns what begins when the page is opened.
-export function startActivity() {
-  let timer;
-  const repeat = attempt(byId("activity-trouble"), async () => {
-    clearTimeout(timer);
-    if (byId("activity").hidden) return;
-    if (!document.hidden) await refresh();  // after an error, the user has to open the page again
-    timer = setTimeout(repeat, EVERY_MS);
-  });
-  return repeat;
-}
+export const startActivity = () => whileShown("activity", refresh);

@@ -6,7 +6,7 @@ export const apiUrl = (path) => `..${path}`;
 const PERMISSIONS = {
   "/status": "status", "/nodes": "status", "/metrics": "status", "/activity": "leader-ops",
   "/db/query": "query", "/db/sql": "query", "/db/request": "query and execute",
-  "/db/script": "query and execute",
+  "/db/script": "query and execute", "/db/queue": "execute", "/db/queue/failed": "query and execute",
   "/db/execute": "execute", "/db/backup": "backup", "/db/load": "load", "/boot": "load",
 };
 

@@ -4,6 +4,7 @@ import {isBlob, isNumber, textOf} from "./values.js";
 
 const CHARACTERS_SHOWN_MAX = 1000;  // in a cell
 const BYTES_SHOWN_MAX = 32;  // of a blob
+const REFRESH_EVERY_MS = 2000;
 
 export const byId = (id) => document.getElementById(id);
 
@@ -36,6 +37,18 @@ export function attempt(place, work) {
       place.hidden = false;
     }
   };
+}
+
+// Makes a function that calls `refresh` now and then, as long as the page with this id is shown.
+export function whileShown(id, refresh) {
+  let timer;
+  const repeat = attempt(byId(`${id}-trouble`), async () => {
+    clearTimeout(timer);
+    if (byId(id).hidden) return;
+    if (!document.hidden) await refresh();  // after an error, the user has to open the page again
+    timer = setTimeout(repeat, REFRESH_EVERY_MS);
+  });
+  return repeat;
 }
 
 // Some browsers keep nothing for a page, or have no room for it. `storage` is `sessionStorage` for
