@@ -80,7 +80,8 @@ bool has_same_rows(const std::string& copy, const TableName& table, const DropGu
   if (!columns.ok() || columns->empty()) return false;
   const Result<std::vector<std::string>> same = ask({fmt::format(
       R"(SELECT 1 WHERE (SELECT count(*) FROM {1}.{2}) = (SELECT count(*) FROM {3})
-           AND NOT EXISTS (SELECT {0} FROM {1}.{2} t EXCEPT SELECT {0} FROM {3} t))",
+           AND NOT EXISTS (SELECT {0}, count(*) FROM {1}.{2} t GROUP BY {0}
+                           EXCEPT SELECT {0}, count(*) FROM {3} t GROUP BY {0}))",
       columns->front(), table.schema, sql::quoted_name(table.name), sql::quoted_name(copy))});
   return same.ok() && !same->empty();
 }

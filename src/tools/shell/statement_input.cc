@@ -147,7 +147,9 @@ Result<std::size_t> ScriptReader::lines_that_continue(const Grammar& statement) 
     if (is_terminator(ahead_[index])) {
       Grammar before = statement;
       if (index > 0) before.add(lines);
-      if (before.would_end_at_semicolon()) {
+      const Result<bool> is_part = is_part_of(before, index);
+      if (!is_part.ok()) return is_part.error();
+      if (!*is_part) {
         ahead_[index] = ";";
         return index + 1;
       }
@@ -159,6 +161,34 @@ Result<std::size_t> ScriptReader::lines_that_continue(const Grammar& statement) 
     lines.append(index == 0 ? "" : "\n").append(line);
     if (alone.has_tokens()) return continues(statement, lines, alone) ? index + 1 : 0;
   }
+}
+
+Result<bool> ScriptReader::is_part_of(const Grammar& before, std::size_t index) {
+  using enum Grammar::Fit;
+  if (!before.would_end_at_semicolon()) return true;
+  Grammar statement = before;
+  statement.add(ahead_[index]);
+  if (statement.is_broken()) return false;
+  const bool may_end = before.is_complete() && !(is_typed_ && before.changes_all_rows());
+  Grammar alone;
+  std::string lines;
+  while (!alone.has_tokens()) {
+    if (++index == ahead_.size() && may_end && !lines_.has_text() &&
+        !waiter_(patience_after(before))) {
+      return false;
+    }
+    const Result<bool> has_line = read_ahead(index);
+    if (!has_line.ok()) return has_line.error();
+    if (!*has_line) break;
+    alone.add(ahead_[index]);
+    lines.append(ahead_[index]).append("\n");
+  }
+  if (!before.is_complete() && statement.is_complete()) return true;
+  const Grammar::Fit as_rest = statement.fit_of(lines);
+  if (as_rest == kNothing || find_command(trimmed(ahead_[index])) != nullptr) return false;
+  // As in continues(): BEGIN or REPLACE may be a name, or begin the next statement.
+  const Grammar::Fit as_start = Grammar().fit_of(lines);
+  return as_start == kNothing || (as_rest == kAll && (as_start == kPart || !before.is_complete()));
 }
 
 bool ScriptReader::continues(const Grammar& statement, std::string_view lines,
@@ -208,7 +238,11 @@ bool TypedStatement::add(std::string_view line, bool is_followed) {
     grammar_ = {};
     return !is_followed;
   }
-  grammar_.add(is_terminator(line) && grammar_.would_end_at_semicolon() ? ";" : line);
+  // The next line is not known yet, so a `/` that can be a division is one.
+  const bool ends = is_terminator(line) && grammar_.would_end_at_semicolon() &&
+                    (grammar_.fit_of(line) == Grammar::Fit::kNothing ||
+                     (grammar_.is_complete() && !words.starts_with('/')));
+  grammar_.add(ends ? ";" : line);
   if (is_followed) return false;
   if (grammar_.is_empty() && grammar_.has_tokens()) return true;
   if (is_pasted && grammar_.is_broken() && !grammar_.is_inside()) {

@@ -20,7 +20,7 @@ namespace rqlite::shell {
 //
 // A statement ends at its `;`. As in scripts for rqlite, it also ends with a line if SQLite's
 // grammar says that it is complete, and that the next token cannot continue it. As in sqlite3, a
-// line with only `GO` or `/` stands for a `;` that ends a statement.
+// line with only `GO` or `/` stands for a `;`, but not if the statement goes on after it.
 class ScriptReader {
  public:
   // Whether there is more to read, or the end, within this time.
@@ -68,6 +68,9 @@ class ScriptReader {
   std::string take_line();
   // How many lines of `ahead_` certainly belong to the statement; 0: it ends before them.
   Result<std::size_t> lines_that_continue(const sqlite::Grammar& statement);
+  // Whether the line with `GO` or `/` at this index of `ahead_` is a name or a division in the
+  // statement `before`.
+  Result<bool> is_part_of(const sqlite::Grammar& before, std::size_t index);
   // `lines` are blanks and comments, and then the first line with a token. `alone` has only them.
   static bool continues(const sqlite::Grammar& statement, std::string_view lines,
                         const sqlite::Grammar& alone);

@@ -71,6 +71,25 @@ TEST(ScriptReaderTest, GoOrSlashIsSqlWhereSqlite3TakesItForThat) {
   }
 }
 
+TEST(ScriptReaderTest, GoOrSlashIsSqlIfTheStatementGoesOnAfterIt) {
+  for (const std::string script :
+       {"UPDATE t SET r =\n(a*1.0)\n/\nb\nWHERE id=1;",
+        "UPDATE t SET r = a\n/\n\n-- c\n2 WHER id=1;", "SELECT round(a\n/\nb, 2);",
+        "SELECT a\n/\nreplace(b, 'x', '');", "SELECT a\ngo\nFROM t;",
+        "SELECT CASE WHEN a THEN\ngo\nEND;", "SELECT * FROM\ngo", "SELECT (a\n/\nend\n);"}) {
+    EXPECT_THAT(pieces_of(script), ElementsAre("1 " + script));
+  }
+  EXPECT_THAT(pieces_of("SELECT 1\n/\nBEGIN\n/\nSELECT 2\n/"),
+              ElementsAre("1 SELECT 1\n;", "3 BEGIN\n;", "5 SELECT 2\n;"));
+}
+
+TEST(TypedStatementTest, DivisionDoesNotSendTheStatement) {
+  TypedStatement statement;
+  for (const char* line : {"UPDATE t SET r = a", "/", "b"})
+    EXPECT_FALSE(statement.add(line, false));
+  EXPECT_TRUE(statement.add("WHERE id = 1;", false));
+}
+
 TEST(ScriptReaderTest, PeekingTakesNothingAway) {
   ScriptReader reader = ScriptReader::of_text("SELECT 1\nSELECT 2\n.tables\nSELECT (");
   EXPECT_EQ((*reader.next())->text, "SELECT 1");
