@@ -1,6 +1,7 @@
 #include "storage/execution/request_runner.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "common/base/log.h"
 #include "storage/execution/replay.h"
@@ -58,6 +59,34 @@ command::StatementResult& add_result(RequestResult& result) {
   }
   return all.emplace_back();
 }
+
+// Bounds the error texts of a request by its size. The schema decides how long an error is, and
+// each statement of a few bytes may have one. About 1 MiB of requests is applied at a time.
+class ErrorBudget {
+ public:
+  ErrorBudget(const sqlite::Budget& budget, std::size_t request_bytes)
+      : left_(kFloorBytes + budget.result_bytes() / 8 / kAppliedTogetherBytes *
+                                std::min(request_bytes, kAppliedTogetherBytes)) {}
+
+  // Shortens the error if it is not the first, and exceeds what is left.
+  void charge(command::StatementResult& result) {
+    if (result.error.size() <= kShortBytes || result.is_local || std::exchange(is_first_, false))
+      return;
+    if (result.error.size() <= left_) {
+      left_ -= result.error.size();
+    } else {
+      result.error = one_line(result.error, kShortBytes);
+      result.error.shrink_to_fit();
+    }
+  }
+
+ private:
+  static constexpr std::size_t kAppliedTogetherBytes = 1 << 20;
+  static constexpr std::size_t kFloorBytes = 4096;
+  static constexpr std::size_t kShortBytes = 64;
+  std::uint64_t left_;
+  bool is_first_ = true;
+};
 
 void tell_of_excess(BytesView sql, const std::string& error) {
   constexpr std::size_t kBytesMax = 300;
@@ -289,6 +318,7 @@ RequestRunner::Outcome RequestRunner::run_statements(RequestReader& reader, bool
   const bool is_fourth_level = writer_.level() >= command::kFourthLevel;
   const bool every_error_ends = flags.native || is_fourth_level;
   const sqlite::Meter& meter = connection.meter();
+  ErrorBudget errors(meter.budget(), reader.statements().size());
   result.statements.reserve(reader.count_up_to(kResultsReserved));
   for (; reader.next(); texts++) {
     // A text of whitespace and comments has an empty result.
@@ -302,6 +332,7 @@ RequestRunner::Outcome RequestRunner::run_statements(RequestReader& reader, bool
         leave_out(reader, each);
       } else {
         each.error = excess_->error;
+        errors.charge(each);
         writer_.abort_request();
       }
       failed = true;
@@ -312,6 +343,7 @@ RequestRunner::Outcome RequestRunner::run_statements(RequestReader& reader, bool
     const bool in_own_transaction = !in_group && !atomic && !connection.is_autocommit();
     const Fault fault = runner.run(reader.sql(), reader.parameters(), flags, each);
     if (fault != Fault::kNone) return in_trouble(fault, each.error);
+    errors.charge(each);
     runner.count_result(each);
     const bool has_failed = !each.error.empty() && !(each.is_local && is_fourth_level);
     if (has_failed && meter.exceeded() != sqlite::Meter::Limit::kNone) {
