@@ -11,7 +11,13 @@ namespace {
 
 // Field numbers are never reused, because snapshots contain them.
 struct ResultField {
-  enum : protozero::pbf_tag_type { kError = 1, kStatement = 2, kConflict = 3, kSession = 4 };
+  enum : protozero::pbf_tag_type {
+    kError = 1,
+    kStatement = 2,
+    kConflict = 3,
+    kSession = 4,
+    kRuns = 5
+  };
 };
 struct ResultStatementField {
   enum : protozero::pbf_tag_type {
@@ -198,6 +204,7 @@ Bytes encode_result(const RequestResult& result, bool local_errors) {
   if (!result.error.empty()) writer.add_string(ResultField::kError, result.error);
   if (result.conflict) writer.add_uint64(ResultField::kConflict, *result.conflict);
   if (!result.session.empty()) writer.add_string(ResultField::kSession, result.session);
+  writer.add_packed_uint64(ResultField::kRuns, result.runs.begin(), result.runs.end());
   for (const StatementResult& each : result.statements) {
     protozero::pbf_writer statement(writer, ResultField::kStatement);
     encode_statement(statement, each, local_errors);
@@ -219,6 +226,9 @@ std::optional<RequestResult> decode_result(BytesView encoded) {
           break;
         case bytes(ResultField::kSession):
           result.session = reader.get_string();
+          break;
+        case bytes(ResultField::kRuns):
+          for (const std::uint64_t each : reader.get_packed_uint64()) result.runs.push_back(each);
           break;
         case bytes(ResultField::kStatement):
           result.statements.push_back(decode_statement(reader.get_message()));

@@ -72,6 +72,9 @@ struct RequestResult {
   std::optional<std::uint64_t> conflict = std::nullopt;
   // Of a script: its session afterwards, as text (session.h).
   std::string session = {};
+  // From level 4 on, with `error`, if the results of a queued request were too large to keep: how
+  // many statements succeeded, how many failed after them, and so on in turn.
+  std::vector<std::uint64_t> runs = {};
 
   // Whether the request and all its statements succeeded.
   [[nodiscard]] bool ok() const;

@@ -124,13 +124,18 @@ std::optional<KeptOutcome> read_record(BytesView bytes) {
   return outcome;
 }
 
-Bytes kept_result(const command::RequestResult& result, std::size_t bytes_max) {
+Bytes kept_result(const command::RequestResult& result, std::size_t bytes_max, bool keeps_runs) {
   Bytes encoded = command::encode_result(result, /*local_errors=*/false);
   if (encoded.size() <= bytes_max) return encoded;
   command::RequestResult reason;
   reason.error = result.error;
   for (const command::StatementResult& each : result.statements) {
     if (reason.error.empty()) reason.error = each.error;
+    if (!keeps_runs) continue;
+    const bool has_failed = !each.error.empty() && !each.is_local;
+    while (reason.runs.empty() || (reason.runs.size() % 2 == 0) != has_failed)
+      reason.runs.push_back(0);
+    reason.runs.back()++;
   }
   if (reason.error.empty()) reason.error = command::kResultsNotKept;
   reason.error.resize(std::min(reason.error.size(), bytes_max / 2));

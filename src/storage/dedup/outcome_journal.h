@@ -50,8 +50,10 @@ OutcomeRecord make_record(const KeptOutcome& outcome);
 // Returns nullopt if `bytes` is not a record. The outcome is valid as long as the bytes.
 std::optional<KeptOutcome> read_record(BytesView bytes);
 
-// The part of `result` to keep: all of it or, if larger than `bytes_max`, only the error.
-Bytes kept_result(const command::RequestResult& result, std::size_t bytes_max);
+// The part of `result` to keep: all of it or, if larger than `bytes_max`, only the error, and with
+// `keeps_runs` which statements failed.
+Bytes kept_result(const command::RequestResult& result, std::size_t bytes_max,
+                  bool keeps_runs = false);
 
 // Stores the outcomes that a snapshot keeps, in a file beside the database.
 //

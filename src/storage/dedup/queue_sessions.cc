@@ -90,7 +90,7 @@ std::vector<OutcomeRecord> QueueSessions::applied(
   stream->last = place.first + results.size() - 1;
   for (std::size_t i = 0; i < results.size(); i++) {
     if (!results[i].failed_everywhere()) continue;
-    const Bytes result = kept_result(results[i], kResultBytesMax);
+    const Bytes result = kept_result(results[i], kResultBytesMax, is_fourth_level_);
     KeptOutcome outcome;
     outcome.kind = KeptOutcome::Kind::kQueued;
     outcome.member = raft::RaftId(place.member);
