@@ -46,7 +46,7 @@ void write_batch(replica::Store& store, CountByKind& received, net::Request requ
   received[RequestKind::kExecute]++;
   store.write(std::move(request.body),
               {.member = former.value_or(from->value()), .epoch = *epoch, .first = *first},
-              results_to(std::move(reply), request.parameters.has("local_errors")));
+              results_to(std::move(reply), peer::number_of(request, "local_errors") == 1u));
 }
 
 void confirm_applied(replica::Store& store, net::Request request,

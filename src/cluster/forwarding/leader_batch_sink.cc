@@ -28,7 +28,7 @@ void LeaderBatchSink::write(Bytes batch, const command::StreamPlace& place,
   net::Call call;
   call.method = "POST";
   call.target = std::string(peer::kBatchPath) + "?epoch=" + std::to_string(place.epoch) +
-                "&first=" + std::to_string(place.first) + "&local_errors";
+                "&first=" + std::to_string(place.first) + "&local_errors=1";
   if (place.member != raft_id().value()) call.target += "&former=" + std::to_string(place.member);
   call.body = std::move(batch);
   ask_leader(leader, std::move(call), std::move(callback));

@@ -157,7 +157,8 @@ TEST_F(LeaderBatchSinkTest, ForwardedBatchNamesOriginAndPosition) {
   EXPECT_EQ(write(), "applied at 9, 2 results");
   ASSERT_THAT(peer.asked(), SizeIs(1));
   const peer::PeerStandIn::Asked asked = peer.asked()[0];
-  EXPECT_EQ(asked.method + " " + asked.target, "POST /peer/2/batch?epoch=7&first=42&local_errors");
+  EXPECT_EQ(asked.method + " " + asked.target,
+            "POST /peer/2/batch?epoch=7&first=42&local_errors=1");
   EXPECT_EQ(asked.body, "batch");
   EXPECT_EQ(asked.header(peer::kClusterHeader), "mine");
   EXPECT_EQ(asked.header(peer::kFromHeader), peer::to_text(kSelf));
