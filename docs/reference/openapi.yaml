@@ -112,6 +112,7 @@ paths:
         "400": {$ref: "#/components/responses/BadRequest"}
         "401": {$ref: "#/components/responses/Unauthorized"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "408": {$ref: "#/components/responses/QueueTimeout"}
         "413": {$ref: "#/components/responses/TooLarge"}
         "422": {$ref: "#/components/responses/KeyReused"}
         "429": {$ref: "#/components/responses/TooManyPasswords"}
@@ -1392,7 +1393,7 @@ components:
     force:
       name: force
       in: query
-      description: Also resend dead letters that may have been stored.
+      description: Also resend dead letters that may have been stored, or depend on stored statements.
       schema: {type: string}
     session:
       name: session
@@ -1848,7 +1849,7 @@ components:
       properties:
         stored: {type: integer}
         failed: {type: integer, description: "Failed again, and became new dead letters."}
-        skipped: {type: integer, description: May have been stored before.}
+        skipped: {type: integer, description: "Need `force`, or are larger than the queue."}
         error: {type: string}
 
     NodeId:

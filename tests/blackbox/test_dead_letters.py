@@ -97,10 +97,39 @@ def test_backlog_that_a_dropped_column_fails_is_stored_once_by_a_resend(start_qu
     for _ in range(2):
         assert node.client.send("POST", ALL).json == {"stored": 200, "failed": 0, "skipped": 0}
         assert (sorted(lines(node.client)), dead_letters(node.client)) == (list(range(600)), [])
-        # As if the node had died before it removed the letters.
-        node.kill()
+        # As if a power cut had taken both the removal and the spool's record of the resend.
+        assert node.stop() == 0
         shutil.copytree(home / "before", failed, dirs_exist_ok=True)
         node.start()
+
+
+def test_letter_that_fails_again_displaces_no_others(start_queue):
+    client = start_queue("-write-queue-failed-bytes", "1000000").client
+    queue_and_settle(client, [[GHOST, "small"]])
+    large = queue_and_settle(client, [[GHOST, "x" * 600_000]])
+    assert client.send("POST", f"{PATH}?sequence_number={large}").json["failed"] == 1
+    assert len(dead_letters(client)) == 2
+
+
+def test_resend_skips_what_it_cannot_store_as_it_was_meant(start_queue):
+    client = start_queue("-write-queue-max-bytes", "1000").client
+    queue_and_settle(client, [[GHOST, "x" * 950]])
+    queue_and_settle(client, [[INSERT, "a"], "INSERT INTO ghosts VALUES(last_insert_rowid())"])
+    queue_and_settle(client, [[GHOST, "fine"]])
+    client.must("CREATE TABLE ghosts(v)")
+    assert client.send("POST", ALL).json == {"stored": 1, "failed": 0, "skipped": 2}
+    assert [each.get("depends_on_stored") for each in dead_letters(client)] == [None, True]
+
+
+def test_unread_list_delays_neither_reads_nor_a_resend(start_queue):
+    node = start_queue("-db-max-ro-conns", "1")
+    queue_and_settle(node.client, [[GHOST, "x" * 20_000_000]])
+    with node.connect() as stalled:
+        stalled.sendall(f"GET {PATH} HTTP/1.1\r\nHost: a\r\n\r\n".encode())
+        assert stalled.recv(12) == b"HTTP/1.1 200"
+        client = node.new_client(timeout=20)
+        assert client.value("SELECT 1") == 1
+        assert client.send("POST", ALL).json["failed"] == 1
 
 
 def test_letters_need_both_permissions(start_guarded):

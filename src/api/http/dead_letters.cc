@@ -153,6 +153,7 @@ void append_json_line(Bytes& to, const queue::DeadLetter& letter) {
   json.add("error", letter.error);
   if (reader.flags().transaction) json.add_json("transaction", "true");
   if (letter.may_have_been_stored) json.add_json("may_have_been_stored", "true");
+  if (letter.depends_on_stored) json.add_json("depends_on_stored", "true");
   const Bytes statements = statements_json(request);
   if (!reads_back_as(statements, reader.statements())) json.add_json("inexact", "true");
   json.add_json("statements", statements);
@@ -164,18 +165,20 @@ void dead_letters(LocalNode& node, net::Request request, std::shared_ptr<net::Re
   if (!selection.ok()) return reply->send(net::Response::text(400, selection.error().text()));
   if (!node.is_open()) return reply->send(not_open_yet());
   if (request.method == "POST" && refuses_write(node, *reply)) return;
-  const queue::ResendOptions resending{selection->range, request.parameters.has("force"),
+  queue::DeadLetters& letters = node.queue()->dead_letters();
+  const LetterSelection selected = *selection;
+  if (request.method == "GET") {
+    node.letter_lister().post(
+        [&letters, selected, reply] { list_letters(letters, selected, *reply); });
+  } else if (request.method == "DELETE") {
+    node.letter_changer().post(
+        [&letters, selected, reply] { reply->send(remove_letters(letters, selected.range)); });
+  } else {
+    const queue::ResendOptions options{selected.range, request.parameters.has("force"),
                                        request.parameters.duration("timeout", kDefaultTimeout)};
-  // All three wait for the disk or the client, as long reads do.
-  node.database().on_reader([&node, method = std::string(request.method), selected = *selection,
-                             resending,
-                             reply](const Result<execution::ReaderPool::Reader>& thread) {
-    if (!thread.ok()) return reply->send(retry_later(thread.error().text()));
-    queue::DeadLetters& letters = node.queue()->dead_letters();
-    if (method == "GET") return list_letters(letters, selected, *reply);
-    reply->send(method == "POST" ? resend_letters(node, resending)
-                                 : remove_letters(letters, selected.range));
-  });
+    node.letter_changer().post(
+        [&node, options, reply] { reply->send(resend_letters(node, options)); });
+  }
 }
 
 }  // namespace rqlite::http

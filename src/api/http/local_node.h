@@ -140,11 +140,17 @@ class LocalNode {
   std::shared_ptr<Upload> new_upload();
   // Precondition for its refresh(): is_open().
   [[nodiscard]] monitoring::DiskMeter& disk() { return disk_; }
-  // Blocks until all received pieces of bodies are in their files, and the disk's usage is read. If
+  // These wait for a client or the queue, so they take no reader. A client may change dead letters
+  // while it reads their list.
+  [[nodiscard]] Executor& letter_lister() { return letter_lister_; }
+  [[nodiscard]] Executor& letter_changer() { return letter_changer_; }
+  // Blocks until the work of these threads is done, and that for uploads and the disk's usage. If
   // the server has stopped, nothing refers to it or to the store afterwards.
   void finish_disk_work() {
     uploads_.finish();
     disk_reader_.finish();
+    letter_lister_.finish();
+    letter_changer_.finish();
   }
 
   // The end of the last successful /db/backup.
@@ -163,6 +169,8 @@ class LocalNode {
   std::optional<Parts> parts_;  // constant once is_open_ is set
   std::atomic<bool> is_open_{false};
   std::atomic<port::Cluster*> shown_cluster_{nullptr};
+  Worker letter_lister_{"letters-list"};
+  Worker letter_changer_{"letters-change"};
   Worker disk_reader_{"disk-usage"};
   monitoring::DiskMeter disk_{[this](bool with_details) {
                                 return monitoring::read_disk_usage(parts_->store, with_details);

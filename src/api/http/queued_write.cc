@@ -127,9 +127,10 @@ class OutcomeWaiter final : public queue::Waiter {
     if (why.code() != Code::kUnknown || must_resend) response = as_retry_later(std::move(response));
     pending_->reply->send(with_number(std::move(response), number));
   }
-  bool takes_failure() override {
-    return pending_->wait && pending_->client_reads == ClientReads::kBody &&
-           !pending_->is_decided.exchange(true);
+  bool takes_failure(const command::RequestResult& result) override {
+    const bool has_error_status = result.key == command::RequestResult::Key::kReused;
+    const bool is_read = pending_->wait && pending_->client_reads == ClientReads::kBody;
+    return (is_read || has_error_status) && !pending_->is_decided.exchange(true);
   }
 
  private:

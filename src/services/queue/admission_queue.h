@@ -33,7 +33,7 @@ class AdmissionQueue {
     std::unique_ptr<AdmissionWaiter> waiter;
     TimePoint deadline;
     std::size_t statements = 0;
-    std::int64_t accepted_ms = 0;  // of a dead letter that is resent
+    Original original = {};
   };
 
   // Tickets must increase.

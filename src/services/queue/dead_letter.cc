@@ -5,6 +5,7 @@
 
 #include <algorithm>
 
+#include "common/base/text.h"
 #include "common/sql/statements.h"
 #include "storage/command/request.h"
 #include "storage/sqlite/sql_text.h"
@@ -16,25 +17,42 @@ using Key = command::RequestResult::Key;
 
 constexpr std::size_t kErrorBytesMax = 4096;
 constexpr std::size_t kLetterHeadBytes = 5;
-enum LetterBits : std::uint8_t { kMayHaveBeenStored = 1, kStranded = 2 };
+enum LetterBits : std::uint8_t { kMayHaveBeenStored = 1, kStranded = 2, kDependsOnStored = 4 };
 
 // How far the results of a request tell what it has stored.
 struct RequestShape {
   // For each text with a result. An error does not undo the earlier statements of its text.
   std::vector<bool> has_several_statements;
+  std::vector<bool> reads_connection;  // likewise
   // Then a statement that has succeeded may be rolled back, and one before an error committed.
   bool controls_transactions = false;
 };
+
+// Whether the text may call one of SQLite's functions that report on earlier statements. In a
+// string or a comment, such a call only costs the user a confirmation.
+bool may_read_connection(BytesView sql) {
+  const std::string lower = to_lower(sql);
+  for (const BytesView name : {"last_insert_rowid", "changes"}) {
+    for (auto at = lower.find(name); at != Bytes::npos; at = lower.find(name, at + 1)) {
+      const std::size_t end = lower.find_first_not_of("\"`]( \t\r\n\f", at + name.size());
+      // The functions have no arguments, but there may be a comment.
+      if (end != Bytes::npos && BytesView(")*/-").find(lower[end]) != Bytes::npos) return true;
+    }
+  }
+  return false;
+}
 
 RequestShape request_shape(BytesView request) {
   using enum sqlite::Keyword;
   RequestShape shape;
   BytesView previous;
   std::size_t count = 0;
+  bool reads_connection = false;
   for (command::RequestReader reader(request); reader.next_sql();) {
     if (reader.sql().empty()) continue;
     if (reader.sql().data() != previous.data()) {
       previous = reader.sql();
+      reads_connection = may_read_connection(previous);
       sql::StatementReader statements(reader.sql());
       for (count = 0; const auto each = statements.next(); count++) {
         const sqlite::Keyword first = sqlite::first_keyword(each->text);
@@ -43,6 +61,7 @@ RequestShape request_shape(BytesView request) {
       }
     }
     shape.has_several_statements.push_back(count > 1);
+    shape.reads_connection.push_back(reads_connection);
   }
   return shape;
 }
@@ -50,6 +69,10 @@ RequestShape request_shape(BytesView request) {
 // Clients cannot use these keys, because they have a space.
 constexpr BytesView kResentKey = "resent ";
 constexpr BytesView kStrandedKey = "stranded ";
+
+BytesView key_of(BytesView encoded) {
+  return command::RequestReader(command::first_request(encoded)).key();
+}
 
 // Copies of a client's request get the same key.
 std::string key_for_resending(const FailedRequest& failed, const command::RequestReader& request) {
@@ -90,9 +113,13 @@ void FailedRequest::set_result(const command::RequestResult& result) {
     errors.push_back(!each.error.empty() && !each.is_local);
     if (first.empty() && errors.back()) first = each.error;
   }
+  for (std::size_t i = 0; i < result.runs.size() && errors.size() <= encoded.size(); i++) {
+    errors.insert(errors.end(), std::min<std::uint64_t>(result.runs[i], encoded.size()),
+                  i % 2 == 1);
+  }
   // A letter that is resent too early must not lose its exemption from the size limit.
-  is_stranded =
-      command::RequestReader(command::first_request(encoded)).key().starts_with(kStrandedKey);
+  is_stranded = key_of(encoded).starts_with(kStrandedKey);
+  key = result.key;
   error = first.substr(0, kErrorBytesMax);
   if (result.key == Key::kReused) {
     kind = Kind::kNotExecuted;
@@ -101,8 +128,11 @@ void FailedRequest::set_result(const command::RequestResult& result) {
   }
 }
 
-bool needs_dead_letter(const command::RequestResult& result) {
-  return result.failed_everywhere() && result.key != Key::kReplayed;
+bool needs_dead_letter(BytesView encoded, const command::RequestResult& result) {
+  if (!result.failed_everywhere()) return false;
+  const BytesView key = key_of(encoded);
+  return result.key != Key::kReplayed ||
+         !(key.starts_with(kResentKey) || key.starts_with(kStrandedKey));
 }
 
 DeadLetter make_dead_letter(const FailedRequest& failed) {
@@ -123,18 +153,27 @@ DeadLetter make_dead_letter(const FailedRequest& failed) {
     letter.may_have_been_stored = true;
   } else if (!is_atomic) {
     keeps = failed.errors;
+    bool lacks_earlier = false;
     for (std::size_t i = 0; i < keeps.size(); i++) {
       letter.may_have_been_stored |= keeps[i] && several[i];
+      letter.depends_on_stored |= keeps[i] && lacks_earlier && shape.reads_connection[i];
+      lacks_earlier |= !keeps[i];
     }
   }
-  letter.encoded = part_of(failed, keeps);
+  // The original of a duplicate may have had a letter too.
+  letter.may_have_been_stored |= failed.key == Key::kReplayed;
+  // If the request may not have run, its client may have sent it again with the same key.
+  const bool keeps_key = failed.kind != FailedRequest::Kind::kExecuted &&
+                         failed.key == Key::kFirst && !key_of(failed.encoded).empty();
+  letter.encoded = keeps_key ? failed.encoded : part_of(failed, keeps);
   return letter;
 }
 
 void append_dead_letter(Bytes& to, const SegmentHeader& header, const DeadLetter& letter) {
   Bytes payload;
   payload += static_cast<char>((letter.may_have_been_stored ? kMayHaveBeenStored : 0) |
-                               (letter.is_stranded ? kStranded : 0));
+                               (letter.is_stranded ? kStranded : 0) |
+                               (letter.depends_on_stored ? kDependsOnStored : 0));
   append_number(payload, static_cast<std::uint32_t>(letter.error.size()));
   payload.append(letter.error).append(letter.encoded);
   append_record(to, header, {letter.number, letter.accepted_ms, payload});
@@ -153,7 +192,8 @@ std::optional<DeadLetter> decode_dead_letter(const Record& record) {
                     .error = std::string(rest.substr(0, error_bytes)),
                     .encoded = Bytes(rest.substr(error_bytes)),
                     .may_have_been_stored = (bits & kMayHaveBeenStored) != 0,
-                    .is_stranded = (bits & kStranded) != 0};
+                    .is_stranded = (bits & kStranded) != 0,
+                    .depends_on_stored = (bits & kDependsOnStored) != 0};
 }
 
 }  // namespace rqlite::queue

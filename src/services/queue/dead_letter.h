@@ -17,13 +17,16 @@ struct FailedRequest {
   std::uint64_t number = 0;
   std::int64_t accepted_ms = 0;
   Bytes encoded;
-  std::string error = {};  // the first one
+  std::uint64_t resends = 0;  // the number of a dead letter that it replaces; 0: none
+  std::string error = {};     // the first one
   enum class Kind {
     kExecuted,     // with an error
     kNotExecuted,  // and never will be
     kUnknown,      // it may even have succeeded
+    kResolved,     // it was resent, and needs no new letter
   };
   Kind kind = Kind::kExecuted;
+  command::RequestResult::Key key = command::RequestResult::Key::kFirst;
   // With kExecuted: whether each result has an error. Empty if the request has no results.
   std::vector<bool> errors = {};
   bool is_stranded = false;  // its stream can never continue, so no size limit applies
@@ -32,20 +35,21 @@ struct FailedRequest {
   void set_result(const command::RequestResult& result);
 };
 
-// Whether a request with this result needs a dead letter. The duplicate of a request with an
-// idempotency key does not: the original has one, unless its client got the error.
-bool needs_dead_letter(const command::RequestResult& result);
+// Whether the request needs a dead letter. One that was resent twice has got it the first time.
+bool needs_dead_letter(BytesView encoded, const command::RequestResult& result);
 
 // The part of a failed request that was not stored.
 struct DeadLetter {
   std::uint64_t number = 0;
   std::int64_t accepted_ms = 0;
   std::string error;
-  // One request of command/request.h. It has an idempotency key of its own, so that it is stored
+  // One request of command/request.h. It has an idempotency key, so that it is stored
   // once if it is resent twice.
   Bytes encoded = {};
   bool may_have_been_stored = false;  // in whole or in part
   bool is_stranded = false;
+  // It asks its connection about earlier statements, some of which are stored and so left out.
+  bool depends_on_stored = false;
 
   friend bool operator==(const DeadLetter&, const DeadLetter&) = default;
 };
@@ -54,8 +58,8 @@ struct DeadLetter {
 // statements are stored, keeps all that may be missing, and says so.
 DeadLetter make_dead_letter(const FailedRequest& failed);
 
-// The payload of a dead letter's record: u8 flags (1 may_have_been_stored, 2 is_stranded), u32
-// length of the error, the error, the request.
+// The payload of a dead letter's record: u8 flags (1 may_have_been_stored, 2 is_stranded, 4
+// depends_on_stored), u32 length of the error, the error, the request.
 void append_dead_letter(Bytes& to, const SegmentHeader& header, const DeadLetter& letter);
 std::optional<DeadLetter> decode_dead_letter(const Record& record);
 

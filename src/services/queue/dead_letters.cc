@@ -38,6 +38,12 @@ Status DeadLetters::recover() {
     segment.is_stranded = !letters->empty() && letters->front().is_stranded;
     segment.letters = letters->size();
     segment.bytes = stamp->size;
+    Bytes intact;
+    for (const DeadLetter& each : *letters) append_dead_letter(intact, segment.header, each);
+    if (kRecordsOffset + intact.size() < segment.bytes) {
+      warn("queue", "{} has dead letters that are corrupt or were not completely written",
+           path_of(id));
+    }
   }
   if (!segments_.empty()) {
     // The last process may have died between a write and its sync. A disk that fails here must not
@@ -69,23 +75,39 @@ Result<std::vector<DeadLetter>> DeadLetters::letters_of(std::uint64_t id) {
 void DeadLetters::add(std::vector<FailedRequest> failures) {
   MutexLock lock(mutex_);
   for (FailedRequest& each : failures) {
-    if (options_.bytes_max == 0 && !each.is_stranded) continue;
-    usage_.pending++;
-    usage_.pending_bytes += each.encoded.size();
+    if (options_.bytes_max == 0 && !each.is_stranded && each.resends == 0) continue;
+    if (each.resends != 0) usage_.pending_removals++;
+    if (each.kind != FailedRequest::Kind::kResolved) {
+      usage_.pending++;
+      usage_.pending_bytes += each.encoded.size();
+    }
     added_.push_back(std::move(each));
   }
 }
 
 Status DeadLetters::write() {
   // The spool's thread should not wait for a user's call without need.
-  if (usage().pending == 0) return {};
+  if (!usage().needs_write()) return {};
   MutexLock disk(disk_mutex_);
   {
     MutexLock lock(mutex_);
-    std::ranges::move(added_, std::back_inserter(writing_));
+    for (FailedRequest& each : added_) {
+      if (each.resends != 0) replaced_.insert(each.resends);
+      if (each.kind != FailedRequest::Kind::kResolved) writing_.push_back(std::move(each));
+    }
     added_.clear();
   }
   while (!writing_.empty()) RETURN_IF_ERROR(write_some());
+  if (!replaced_.empty()) {
+    const auto is_replaced = [&all = replaced_](std::uint64_t number) {
+      return all.contains(number);
+    };
+    RETURN_IF_ERROR(remove_if({*replaced_.begin(), *replaced_.rbegin()}, is_replaced).status());
+    MutexLock lock(mutex_);
+    usage_.pending_removals -= std::exchange(replaced_, {}).size();
+  }
+  // Only now, so that a letter that has failed again displaces no others.
+  if (!segments_.empty()) trim();
   return {};
 }
 
@@ -124,7 +146,7 @@ Status DeadLetters::write_some() {
     segments_[id] = segment;
     next_id_ = id + 1;
     may_extend_ = true;
-    trim();
+    count();
   }
   MutexLock lock(mutex_);
   for (auto each = writing_.begin(); each != next; ++each) {
@@ -221,10 +243,14 @@ Status DeadLetters::read(Range range, const std::function<bool(std::vector<DeadL
   }
 }
 
-Result<std::uint64_t> DeadLetters::remove(Range range,
-                                          const std::function<bool(std::uint64_t)>& only) {
+Result<std::uint64_t> DeadLetters::remove(Range range) {
   (void)write();  // as in read()
   MutexLock disk(disk_mutex_);
+  return remove_if(range, [range](std::uint64_t number) { return range.contains(number); });
+}
+
+Result<std::uint64_t> DeadLetters::remove_if(Range range,
+                                             const std::function<bool(std::uint64_t)>& is_removed) {
   std::uint64_t removed = 0;
   for (auto next = segments_.begin(); next != segments_.end();) {
     const auto current = next++;
@@ -232,9 +258,8 @@ Result<std::uint64_t> DeadLetters::remove(Range range,
     if (segment.header.last < range.first || segment.header.first > range.last) continue;
     Result<std::vector<DeadLetter>> letters = letters_of(id);
     if (!letters.ok()) return letters.error();
-    removed += std::erase_if(*letters, [&](const DeadLetter& each) {
-      return range.contains(each.number) && (!only || only(each.number));
-    });
+    removed +=
+        std::erase_if(*letters, [&](const DeadLetter& each) { return is_removed(each.number); });
     if (letters->size() == segment.letters) continue;
     if (letters->empty() && next != segments_.end()) {
       RETURN_IF_ERROR(files_.remove(path_of(id)));

@@ -5,6 +5,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -37,7 +38,7 @@ class DeadLetters {
 
   // Takes failures for the next write(). Those of a stream must come in order.
   void add(std::vector<FailedRequest> failures) EXCLUDES(mutex_);
-  // Makes the letters of all failures so far durable.
+  // Makes the letters of all failures so far durable, and then removes those that they replace.
   Status write() EXCLUDES(disk_mutex_, mutex_);
 
   // The letters with numbers from `first` to `last`.
@@ -53,10 +54,8 @@ class DeadLetters {
   // returns false. `take` may block, and may call all methods.
   Status read(Range range, const std::function<bool(std::vector<DeadLetter>)>& take)
       EXCLUDES(disk_mutex_, mutex_);
-  // Removes the letters in `range` whose numbers `only` accepts, or all, and returns their count.
-  Result<std::uint64_t> remove(Range range,
-                               const std::function<bool(std::uint64_t)>& only = nullptr)
-      EXCLUDES(disk_mutex_, mutex_);
+  // Removes letters, and returns their count.
+  Result<std::uint64_t> remove(Range range) EXCLUDES(disk_mutex_, mutex_);
 
   struct Usage {
     std::uint64_t letters = 0;  // on disk
@@ -65,6 +64,9 @@ class DeadLetters {
     std::uint64_t highest_number = 0;
     std::size_t pending = 0;  // failures that wait for write()
     std::size_t pending_bytes = 0;
+    std::size_t pending_removals = 0;  // likewise, letters that were resent
+
+    [[nodiscard]] bool needs_write() const { return pending + pending_removals > 0; }
   };
   [[nodiscard]] Usage usage() EXCLUDES(mutex_);
 
@@ -85,6 +87,8 @@ class DeadLetters {
   [[nodiscard]] bool fits(const Segment& segment, const FailedRequest& failure) const;
   Status create(std::uint64_t id, BytesView content) REQUIRES(disk_mutex_);
   Status extend(std::uint64_t id, const Segment& after, BytesView records) REQUIRES(disk_mutex_);
+  Result<std::uint64_t> remove_if(Range range, const std::function<bool(std::uint64_t)>& is_removed)
+      REQUIRES(disk_mutex_) EXCLUDES(mutex_);
   Status sync_directory() REQUIRES(disk_mutex_);
   // Deletes segments that are empty or beyond the limit, and updates usage().
   void trim() REQUIRES(disk_mutex_) EXCLUDES(mutex_);
@@ -101,6 +105,7 @@ class DeadLetters {
   // Whether a power cut may bring back a file that was replaced or deleted.
   bool has_unsynced_names_ GUARDED_BY(disk_mutex_) = true;
   std::deque<FailedRequest> writing_ GUARDED_BY(disk_mutex_);
+  std::multiset<std::uint64_t> replaced_ GUARDED_BY(disk_mutex_);
 
   Mutex mutex_;
   std::vector<FailedRequest> added_ GUARDED_BY(mutex_);

@@ -162,13 +162,12 @@ void Replay::note_results(std::vector<Request> requests,
   std::vector<FailedRequest> failures;
   std::uint64_t lost = 0;
   for (std::size_t i = 0; i < requests.size(); i++) {
-    if (requests[i].number <= stream.settled() || !needs_dead_letter(results[i])) continue;
-    progress_.failed_requests++;
-    if (requests[i].statements > 0) {
-      failures.emplace_back(take_failed(stream.id(), requests[i])).set_result(results[i]);
-    } else if (is_lost(requests[i])) {
-      lost++;
+    if (requests[i].number <= stream.settled()) continue;
+    if (results[i].failed_everywhere()) {
+      progress_.failed_requests++;
+      if (is_lost(requests[i])) lost++;
     }
+    add_failure(failures, stream.id(), requests[i], results[i]);
   }
   note_lost(lost);
   deps_.dead_letters.add(std::move(failures));

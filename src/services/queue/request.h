@@ -21,7 +21,13 @@ class Waiter {
   virtual void failed(std::uint64_t number, const Status& why) = 0;
   // Called before applied() if the request has failed, under the queue's lock. Returns whether a
   // client will get the result. If not, the request becomes a dead letter.
-  virtual bool takes_failure() { return true; }
+  virtual bool takes_failure(const command::RequestResult& /*result*/) { return true; }
+};
+
+// The dead letter that a request repeats.
+struct Original {
+  std::uint64_t number = 0;  // 0: none
+  std::int64_t accepted_ms = 0;
 };
 
 // An accepted request.
@@ -31,6 +37,7 @@ struct Request {
   std::unique_ptr<Waiter> waiter;  // may be null
   std::size_t statements = 0;
   std::int64_t accepted_ms = 0;  // Unix time; 0: not known
+  std::uint64_t resends = 0;     // the number of that dead letter; 0: none
 };
 
 // Encodes requests as a batch for a cluster at `level`. With a `refusal`, they only fail with it.

@@ -11,20 +11,20 @@ namespace rqlite::queue {
 
 struct ResendOptions {
   DeadLetters::Range range;
-  bool forces = false;  // also letters that may have been stored
+  bool forces = false;  // also letters that may have been stored, or depend on stored statements
   Nanos timeout{0};     // for each group of letters
 };
 
 struct Resent {
   std::uint64_t stored = 0;
   std::uint64_t failed = 0;   // again, so there is a new letter
-  std::uint64_t skipped = 0;  // because they may have been stored
+  std::uint64_t skipped = 0;  // those, and letters that are larger than the queue
   Status status;              // why the other letters remain
 };
 
-// Queues dead letters again, in order and with their first time of acceptance, and removes each
-// once it is executed. A letter that a timeout or a crash leaves behind may be resent again: its
-// idempotency key prevents a duplicate. Blocks.
+// Queues dead letters again, in order and with their first time of acceptance, and waits for them.
+// The queue removes each once it is executed, also after a timeout or a crash. Until then it may be
+// resent again: its idempotency key prevents a duplicate.
 Resent resend(WriteQueue& queue, const ResendOptions& options, const Clock& clock);
 
 }  // namespace rqlite::queue

@@ -104,7 +104,8 @@ bool Spool::append(const Record& record, TimePoint now) {
 }
 
 void Spool::keep_unwritten(const Record& record) {
-  unwritten_.emplace(record.number, Unwritten{record.accepted_ms, Bytes(record.payload)});
+  unwritten_.emplace(record.number,
+                     Unwritten{record.accepted_ms, Bytes(record.payload), record.resends});
   has_unwritten_ = true;
   usage_.unwritten_requests++;
 }
@@ -300,7 +301,7 @@ Result<std::optional<Record>> Spool::read(std::uint64_t number) {
   if (!is_written(number)) {
     MutexLock lock(mutex_);
     const Unwritten& kept = unwritten_.at(number);  // only this thread erases it
-    return std::optional(Record{number, kept.accepted_ms, kept.payload});
+    return std::optional(Record{number, kept.accepted_ms, kept.payload, kept.resends});
   }
   if (number > loaded_.last) RETURN_IF_ERROR(load(number));
   return loaded_.cursor->find(number);

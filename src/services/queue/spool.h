@@ -98,6 +98,7 @@ class Spool {
   struct Unwritten {
     std::int64_t accepted_ms = 0;
     Bytes payload;
+    std::uint64_t resends = 0;
   };
   // The records up to `last` that no earlier mark covers arrived at `time`, or shortly after.
   struct Mark {

@@ -19,7 +19,7 @@ namespace {
 constexpr BytesView kMagic = "RQSPL001";
 constexpr std::size_t kBlockBytes = 4096;
 constexpr std::size_t kHeaderBytes = 56;
-constexpr std::size_t kRecordHeadBytes = 32;
+constexpr std::size_t kRecordHeadBytes = 40;
 constexpr std::size_t kAlignment = 8;
 constexpr int kReadAttempts = 3;
 static_assert(kRecordsOffset == kBlockBytes + kHeaderBytes && kRecordsOffset % kAlignment == 0);
@@ -98,6 +98,7 @@ void append_record(Bytes& to, const SegmentHeader& header, const Record& record)
   put(16, record.accepted_ms);
   put(24, static_cast<std::uint32_t>(record.payload.size()));
   put(28, short_checksum(at, seed));
+  put(32, record.resends);
   std::ranges::copy(record.payload, at + kRecordHeadBytes);
   put(0, long_checksum(at, record.payload.size(), seed));
 }
@@ -141,7 +142,10 @@ std::optional<Record> RecordCursor::record_at(std::size_t offset) const {
       load_number<std::uint32_t>(at + 28) != short_checksum(at, seed_)) {
     return std::nullopt;
   }
-  return Record{number, load_number<std::int64_t>(at + 16), {at + kRecordHeadBytes, size}};
+  return Record{number,
+                load_number<std::int64_t>(at + 16),
+                {at + kRecordHeadBytes, size},
+                load_number<std::uint64_t>(at + 32)};
 }
 
 Result<Bytes> read_segment(FileSystem& files, const std::string& path, std::uint64_t begin,

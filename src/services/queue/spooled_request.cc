@@ -17,6 +17,7 @@ Request spooled_request(std::uint64_t number, const std::optional<Record>& recor
   request.encoded = record->payload;
   request.statements = command::statements_in(record->payload);
   request.accepted_ms = record->accepted_ms;
+  request.resends = record->resends;
   return request;
 }
 
@@ -26,7 +27,17 @@ bool is_lost(const Request& request) {
 }
 
 FailedRequest take_failed(StreamId stream, Request& request) {
-  return {stream, request.number, request.accepted_ms, std::move(request.encoded)};
+  return {stream, request.number, request.accepted_ms, std::move(request.encoded), request.resends};
+}
+
+void add_failure(std::vector<FailedRequest>& to, StreamId stream, Request& request,
+                 const command::RequestResult& result) {
+  if (request.statements > 0 && needs_dead_letter(request.encoded, result) &&
+      !(request.waiter && request.waiter->takes_failure(result))) {
+    to.emplace_back(take_failed(stream, request)).set_result(result);
+  } else if (request.resends != 0) {
+    to.emplace_back(take_failed(stream, request)).kind = FailedRequest::Kind::kResolved;
+  }
 }
 
 }  // namespace rqlite::queue

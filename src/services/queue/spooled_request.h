@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <vector>
 
 #include "services/queue/dead_letter.h"
 #include "services/queue/request.h"
@@ -17,5 +18,8 @@ bool is_lost(const Request& request);
 
 // Moves the content of `request` into a failure, which has no result yet.
 FailedRequest take_failed(StreamId stream, Request& request);
+// Does that for an executed request, if its result adds a dead letter or removes one.
+void add_failure(std::vector<FailedRequest>& to, StreamId stream, Request& request,
+                 const command::RequestResult& result);
 
 }  // namespace rqlite::queue

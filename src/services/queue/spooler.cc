@@ -67,7 +67,8 @@ std::optional<TimePoint> Spooler::due() {
   if (has_failed_) return std::nullopt;
   std::optional<TimePoint> next = earlier(replay_->due(), read_again_at_);
   if (spool_) next = earlier(next, spool_->due());
-  if (is_congested_ || dead_letters_->usage().pending > 0) next = earlier(next, write_letters_at_);
+  if (is_congested_ || dead_letters_->usage().needs_write())
+    next = earlier(next, write_letters_at_);
   MutexLock lock(mutex_);
   if (is_stopping_) return std::nullopt;
   return is_woken_ ? TimePoint::min() : next;
@@ -136,7 +137,7 @@ void Spooler::write_dead_letters(TimePoint now) {
     MutexLock lock(mutex_);
     completed_to = completed_to_;
   }
-  if (is_congested_ || dead_letters_->usage().pending > 0) {
+  if (is_congested_ || dead_letters_->usage().needs_write()) {
     if (now < write_letters_at_ && (do_letters_fail_ || !is_congested_)) return;
     const Status status = dead_letters_->write();
     if (!std::exchange(do_letters_fail_, !status.ok()) && !status.ok()) {

@@ -100,7 +100,8 @@ void WriteQueue::enqueue(Request request) {
   accepted_ = request.number;
   counts_.count_accepted(request);
   if (spool_ == nullptr) return batcher_.push(std::move(request), now);
-  if (spool_->append({request.number, request.accepted_ms, request.encoded}, now)) spooler_->wake();
+  if (spool_->append({request.number, request.accepted_ms, request.encoded, request.resends}, now))
+    spooler_->wake();
   const std::size_t bytes = request.encoded.size();
   if (backlog_.requests() == 0 && backlog_.has_capacity(bytes) &&
       batcher_.bytes() < limits_.memory_bytes) {
@@ -181,7 +182,7 @@ Result<std::uint64_t> WriteQueue::push(Bytes& encoded, std::unique_ptr<Waiter>& 
 }
 
 std::uint64_t WriteQueue::push_when_room(Bytes encoded, std::unique_ptr<AdmissionWaiter> waiter,
-                                         TimePoint deadline, std::int64_t accepted_ms) {
+                                         TimePoint deadline, Original original) {
   if (encoded.empty()) command::append_empty_request(encoded);
   const std::size_t statements = command::statements_in(encoded);
   std::uint64_t ticket = 0;
@@ -197,7 +198,7 @@ std::uint64_t WriteQueue::push_when_room(Bytes encoded, std::unique_ptr<Admissio
     } else {
       ticket = ++tickets_;
       admissions_.enter(ticket,
-                        {std::move(encoded), std::move(waiter), deadline, statements, accepted_ms});
+                        {std::move(encoded), std::move(waiter), deadline, statements, original});
     }
   }
   if (ticket == 0) {
@@ -417,7 +418,8 @@ void WriteQueue::admit_and_expire() {
     while (admits_somebody()) {
       AdmissionQueue::Entry first = admissions_.take_first();
       const std::uint64_t number = *numbers_.next();
-      enqueue({number, std::move(first.encoded), nullptr, first.statements, first.accepted_ms});
+      enqueue({number, std::move(first.encoded), nullptr, first.statements,
+               first.original.accepted_ms, first.original.number});
       // The waiter may acknowledge the request, so the spool must have it. The lock keeps the
       // request from being sent meanwhile.
       if (auto waiter = first.waiter->accepted(number)) set_waiter(number, std::move(waiter));
@@ -516,14 +518,10 @@ WriteQueue::CompletedBatch WriteQueue::begin_answers(Pipeline::CompletedBatch co
 }
 
 void WriteQueue::pass_to_spooler(Pipeline::CompletedBatch& completed) {
+  const StreamId stream{target_.raft_id().value(), epoch_};
   std::vector<FailedRequest> failures;
   for (std::size_t i = 0; i < completed.requests.size(); i++) {
-    Request& request = completed.requests[i];
-    const command::RequestResult& result = completed.outcome.results[i];
-    if (request.statements == 0 || !needs_dead_letter(result)) continue;
-    if (request.waiter && request.waiter->takes_failure()) continue;
-    failures.emplace_back(take_failed({target_.raft_id().value(), epoch_}, request))
-        .set_result(result);
+    add_failure(failures, stream, completed.requests[i], completed.outcome.results[i]);
   }
   spooler_->completed(std::move(failures), pipeline_.completed_to());
   if (spool_ != nullptr && spool_->lacks_spare()) spooler_->wake();

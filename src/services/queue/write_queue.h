@@ -69,10 +69,10 @@ class WriteQueue final : private replica::BatchListener, private Spooler::Queue 
   Result<std::uint64_t> push(Bytes& encoded, std::unique_ptr<Waiter>& waiter) EXCLUDES(mutex_);
 
   // Like push(), but waits for space until `deadline`, in order of arrival. Returns a ticket for
-  // stop_waiting(), or 0 if the waiter was called already. `accepted_ms`: as in Request, if that
-  // was earlier.
+  // stop_waiting(), or 0 if the waiter was called already. The dead letter `original` is removed
+  // when the request is settled.
   std::uint64_t push_when_room(Bytes encoded, std::unique_ptr<AdmissionWaiter> waiter,
-                               TimePoint deadline, std::int64_t accepted_ms = 0) EXCLUDES(mutex_);
+                               TimePoint deadline, Original original = {}) EXCLUDES(mutex_);
 
   // Writes the spool's buffer, and returns whether the client may be told that its request is
   // accepted. If not, the spool has failed to take it, and the client has to wait for the outcome.

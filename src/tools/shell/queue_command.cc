@@ -88,6 +88,8 @@ std::string letter_text(const JsonNode& letter) {
       escaped_member(letter, "sequence_number") + "  " + escaped_member(letter, "time");
   if (escaped_member(letter, "transaction") == "true") text += "  (transaction)";
   if (escaped_member(letter, "may_have_been_stored") == "true") text += "  (may have been stored)";
+  if (escaped_member(letter, "depends_on_stored") == "true")
+    text += "  (depends on stored statements)";
   text += "\n  error: " + escaped_member(letter, "error") + "\n";
   if (const JsonNode* const statements = letter.find("statements")) {
     for (const JsonNode& each : statements->items) {
@@ -174,7 +176,9 @@ Status resend_dead_letters(Session& session, std::string_view argument) {
   if (!error.empty()) return invalid("the resend was interrupted, so repeat it: " + error);
   if (failed > 0) return invalid("writes that failed again have new numbers: see .queue failed");
   if (skipped > 0)
-    return invalid("skipped writes may have been stored already: --force resends them");
+    return invalid(
+        "check the skipped writes with .queue failed: --force resends those that fit into the "
+        "queue");
   return {};
 }
 

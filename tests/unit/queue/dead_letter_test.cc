@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "storage/command/request.h"
+#include "storage/dedup/outcome_journal.h"
 
 namespace rqlite::queue {
 namespace {
@@ -18,7 +19,8 @@ command::RequestResult results_like(std::string_view pattern) {
 
 command::RequestResult failed_whole(BytesView error) { return {{}, std::string(error)}; }
 
-// The texts that the letter keeps, and "?" if they may have been stored.
+// The texts that the letter keeps, and "?" if they may have been stored, or "!" if they depend on
+// others.
 std::string kept_of(const std::vector<std::string>& texts, const command::RequestResult& result,
                     bool is_transaction = false) {
   FailedRequest failed;
@@ -32,11 +34,17 @@ std::string kept_of(const std::vector<std::string>& texts, const command::Reques
   EXPECT_EQ(reader.flags().transaction, is_transaction);
   std::string kept;
   while (reader.next()) kept.append("[").append(reader.sql()).append("]");
-  return kept + (letter.may_have_been_stored ? "?" : "");
+  return kept + (letter.may_have_been_stored ? "?" : "") + (letter.depends_on_stored ? "!" : "");
 }
 
 TEST(DeadLetter, KeepsOnlyFailedStatements) {
   EXPECT_EQ(kept_of({"a", "", "a", "b", "c;", "d"}, results_like(".x.xl")), "[a][c;]");
+}
+
+TEST(DeadLetter, ShortenedOutcomeStillNamesTheFailedStatements) {
+  const auto shortened =
+      command::decode_result(dedup::kept_result(results_like("x.lxx."), 10, true));
+  EXPECT_EQ(kept_of({"a", "b", "c", "d", "e", "f"}, *shortened), "[a][d][e]");
 }
 
 TEST(DeadLetter, KeepsAWholeTransaction) {
@@ -57,7 +65,25 @@ TEST(DeadLetter, IdempotencyKeyDecidesWhetherTheRequestRan) {
   result.key = command::RequestResult::Key::kReused;
   EXPECT_EQ(kept_of({"a", "b"}, result), "[a][b]");
   result.key = command::RequestResult::Key::kReplayed;
-  EXPECT_FALSE(needs_dead_letter(result));
+  EXPECT_EQ(kept_of({"a"}, result), "[a]?");
+}
+
+TEST(DeadLetter, MarksStatementsThatDependOnStoredOnes) {
+  EXPECT_EQ(kept_of({"a", "LAST_INSERT_ROWID ()"}, results_like(".x")), "[LAST_INSERT_ROWID ()]!");
+  EXPECT_EQ(kept_of({"a", "changes()"}, results_like("xx")), "[a][changes()]");
+  EXPECT_EQ(kept_of({"a", "INTO changes(v)"}, results_like(".x")), "[INTO changes(v)]");
+}
+
+TEST(DeadLetter, RequestThatNeverRanKeepsTheKeyOfItsClient) {
+  FailedRequest failed;
+  command::RequestBuilder(failed.encoded, {}, "key").begin_statement("a");
+  const Bytes resent = make_dead_letter(failed).encoded;
+  failed.kind = FailedRequest::Kind::kNotExecuted;
+  EXPECT_EQ(make_dead_letter(failed).encoded, failed.encoded);
+  command::RequestResult duplicate = results_like("x");
+  duplicate.key = command::RequestResult::Key::kReplayed;
+  EXPECT_TRUE(needs_dead_letter(failed.encoded, duplicate));
+  EXPECT_FALSE(needs_dead_letter(resent, duplicate));
 }
 
 TEST(DeadLetter, ResentLetterThatFailsGetsANewKeyAndStaysStranded) {

@@ -20,8 +20,8 @@ Bytes three_records(const SegmentHeader& header) {
 
 TEST(SpoolSegment, FormatStaysTheSame) {
   const Bytes segment = encode_header(kSomeHeader) + three_records(kSomeHeader);
-  EXPECT_EQ(segment.size(), 4264u);
-  EXPECT_EQ(XXH3_64bits(segment.data(), segment.size()), 348335407616302083u);
+  EXPECT_EQ(segment.size(), 4288u);
+  EXPECT_EQ(XXH3_64bits(segment.data(), segment.size()), 7726419453325082466u);
 }
 
 TEST(SpoolSegment, CursorFindsRecordsInAnyOrder) {

@@ -288,6 +288,22 @@ TEST_F(SpoolerTest, FailureIsADeadLetterUnlessItsClientGetsIt) {
   EXPECT_THAT(letters(), ElementsAre("bad1"));
 }
 
+TEST_F(SpoolerTest, ResentLetterIsRemovedWhenItsCopyIsSettled) {
+  for (const bool restarts : {false, true}) {
+    cluster.has_fault = true;
+    push("bad");
+    settle();
+    cluster.has_fault = false;
+    queue->push_when_room(encode_request("bad"), std::make_unique<ToldRoomWaiter>(told, "bad"),
+                          TimePoint::max(), {last_number, 1});
+    work();
+    if (restarts) restart();
+    EXPECT_THAT(letters(), ElementsAre("bad"));
+    settle();
+    EXPECT_THAT(letters(), IsEmpty());
+  }
+}
+
 TEST_F(SpoolerTest, FailuresThatCannotBeWrittenHoldTheQueueBack) {
   limits.waiting = {.capacity = 5000, .batch_size = 5000};
   options.spool.segment_bytes = 1 << 20;
@@ -360,7 +376,7 @@ TEST_F(SpoolerTest, OldCopyOfTheSpoolStoresNothingTwice) {
 
 TEST(SpoolerCorruption, OneCorruptByteCostsAtMostItsRequest) {
   constexpr std::size_t kHeaderBytes = 56;
-  for (std::size_t at = 0; at < kRecordsOffset + 240; at++) {
+  for (std::size_t at = 0; at < kRecordsOffset + 280; at++) {
     if (at == kHeaderBytes + 8) at = kRecordsOffset - kHeaderBytes;  // unused
     SpooledQueue node;
     node.restart();
@@ -375,9 +391,9 @@ TEST(SpoolerCorruption, OneCorruptByteCostsAtMostItsRequest) {
     }
     node.restart();
     node.settle();
-    // A record has 42 bytes and padding.
-    if (at >= kRecordsOffset && (at - kRecordsOffset) % 48 < 42) {
-      names[(at - kRecordsOffset) / 48] = "(lost from the spool)";
+    // A record has 50 bytes and padding.
+    if (at >= kRecordsOffset && (at - kRecordsOffset) % 56 < 50) {
+      names[(at - kRecordsOffset) / 56] = "(lost from the spool)";
     }
     ASSERT_EQ(node.cluster.executed, names) << "byte " << at;
   }

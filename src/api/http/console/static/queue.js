@@ -19,11 +19,16 @@ function parseLetter(line) {
           statements: readable(line.slice(at + key.length, -1))};
 }
 
+// Why the letter should not simply be resent, if there is a reason.
+const riskOf = (letter) => letter.may_have_been_stored ? "may have been stored" :
+  letter.depends_on_stored && "depends on statements that are stored";
+
 async function resend(letter) {
-  const question = `Request ${letter.number} may have been stored. Resending it may store it twice.`;
-  if (letter.may_have_been_stored && !await confirmed(question, "Resend it")) return "";
-  const {stored, failed} =
+  const question = `Request ${letter.number} ${riskOf(letter)}. Check the database first.`;
+  if (riskOf(letter) && !await confirmed(question, "Resend it")) return "";
+  const {stored, failed, skipped} =
     JSON.parse(await ask("POST", `/db/queue/failed?force&sequence_number=${letter.number}`));
+  if (skipped) throw new Error(`Request ${letter.number} is larger than the write queue.`);
   const outcome = failed ? "failed again" : "is no longer a dead letter";
   return `Request ${letter.number} ${stored ? "is stored" : outcome}.`;
 }
@@ -39,10 +44,10 @@ function letterRow(letter) {
     byId("letter-outcome").textContent = await work(letter);
     await refresh();
   }));
-  const notes = [letter.transaction && "one transaction",
-                 letter.may_have_been_stored && "may have been stored"].filter(Boolean).join(", ");
+  const notes = [letter.transaction && "one transaction", riskOf(letter)].filter(Boolean).join(", ");
   return [element("span", {}, action("Resend", resend), " ", action("Discard", discard)),
-          letter.number, letter.time, letter.error + (notes && ` (${notes})`), letter.statements];
+          letter.number, letter.time.replace(/\.\d+/, ""), letter.error + (notes && ` (${notes})`),
+          letter.statements];
 }
 
 async function showLetters(total) {
