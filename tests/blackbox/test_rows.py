@@ -99,3 +99,27 @@ def test_wait_that_times_out_gets_202(client):
     assert reply.status == 202
     client.ask(reply.number, "wait")
     assert client.value("SELECT count(*) FROM t") == 100_000
+
+
+@pytest.mark.parametrize("key", ["oid", "ROWID", "_rowid_"])
+def test_name_of_the_rowid_must_be_a_declared_column(client, key):
+    assert "no such column" in post(client, {key: 7, "a": 1}).results[0]["error"]
+    client.must("DROP TABLE t", f"CREATE TABLE t(a, b, {key})")
+    assert post(client, {key: "1.3.6", "a": 2}).results == []
+    assert client.rows("SELECT * FROM t") == [[2, None, "1.3.6"]]
+
+
+def test_reused_key_leaves_no_dead_letter(client):
+    statuses = [post(client, {"a": n}, headers={"Idempotency-Key": "twice"}).status for n in (1, 2)]
+    assert statuses == [200, 422]
+    assert not any("idempotency" in each["error"] for each in dead_letters(client))
+
+
+def test_long_errors_of_many_rows_fit_into_memory(make_node):
+    node = make_node()
+    node.wrapper = ["prlimit", f"--data={512 << 20}"]
+    node.start()
+    node.client.must(f"CREATE TABLE t(v CHECK(v = '{'x' * 3000}'))")
+    assert post(node.client, '{"v":1}' * 200_000, "t").status == 200
+    node.client.must("DELETE FROM t")
+    assert len(dead_letters(node.client)[0]["statements"]) == 200_000

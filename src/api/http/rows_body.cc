@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "common/base/check.h"
+#include "common/base/json_text.h"
 #include "common/base/text.h"
 #include "common/base/text_encoding.h"
 #include "common/json/json.h"
@@ -82,7 +83,8 @@ class RowsEncoder {
  public:
   RowsEncoder(BytesView body, const RowsTarget& target, requests::StatementsWriter& writer)
       : body_(body),
-        insert_("INSERT INTO " + sql::quoted_name(target.table)),
+        table_(sql::quoted_name(target.table)),
+        insert_("INSERT INTO " + table_),
         takes_whole_objects_(target.column.has_value()),
         writer_(writer),
         cursor_(body) {
@@ -149,7 +151,7 @@ class RowsEncoder {
         return error_at(key, "duplicate key; column names are not case-sensitive");
       }
       columns += (columns.empty() ? "" : ",") + sql::quoted_name(name);
-      parameters += parameters.empty() ? "?" : ",?";
+      parameters += (parameters.empty() ? "" : ",") + parameter_for(name);
     }
     sql_ = keys_.empty() ? insert_ + " DEFAULT VALUES"
                          : fmt::format("{}({}) VALUES({})", insert_, columns, parameters);
@@ -157,6 +159,14 @@ class RowsEncoder {
     sql_bytes_ += sql_.size();
     if (sql_bytes_ <= kRowsSqlBytesMax) return {};
     return {Code::kTooLarge, "the request is larger than the write queue"};
+  }
+
+  // SQLite takes three names for the rowid if the table has no such column. A subquery has no
+  // rowid, so the row then fails as with any unknown column.
+  [[nodiscard]] std::string parameter_for(BytesView column) const {
+    const std::string name = to_lower(column);
+    if (name != "rowid" && name != "oid" && name != "_rowid_") return "?";
+    return fmt::format("ifnull((SELECT {} FROM (SELECT * FROM {}) WHERE 0),?)", name, table_);
   }
 
   Status add_value(BytesView json) {
@@ -185,16 +195,21 @@ class RowsEncoder {
     const char* const begin = json.data();
     const char* const end = begin + json.size();
     std::int64_t integer = 0;
-    if (const auto [stop, error] = std::from_chars(begin, end, integer); stop == end) {
-      if (error != std::errc()) {
-        return error_at(json, "an integer outside the signed 64-bit range; send it as a string");
-      }
+    const auto [stop, error] = std::from_chars(begin, end, integer);
+    if (stop == end && error == std::errc()) {
       writer_.add_value(sqlite::ValueView::of_integer(integer));
       return {};
     }
     double real = 0;
     if (std::from_chars(begin, end, real).ec != std::errc()) {
       return error_at(json, "a number outside the range of REAL; send it as a string");
+    }
+    if (stop == end) {
+      // Go and JavaScript write large floats like integers.
+      Bytes shortest;
+      append_json_real(shortest, real);
+      if (shortest != json)
+        return error_at(json, "an integer outside the signed 64-bit range; send it as a string");
     }
     writer_.add_value(sqlite::ValueView::of_real(real));
     return {};
@@ -213,6 +228,7 @@ class RowsEncoder {
   }
 
   const BytesView body_;
+  const std::string table_;   // quoted
   const std::string insert_;  // the start of every statement
   const bool takes_whole_objects_;
   requests::StatementsWriter& writer_;
