@@ -170,25 +170,32 @@ Result<bool> ScriptReader::is_part_of(const Grammar& before, std::size_t index) 
   statement.add(ahead_[index]);
   if (statement.is_broken()) return false;
   const bool may_end = before.is_complete() && !(is_typed_ && before.changes_all_rows());
+  if (!before.is_complete() && statement.is_complete()) return true;
+  // BEGIN or END may be a name, or the next statement. So read on until one reading fails.
   Grammar alone;
-  std::string lines;
-  while (!alone.has_tokens()) {
+  while (!alone.is_broken() && !(alone.has_tokens() && alone.is_empty())) {
     if (++index == ahead_.size() && may_end && !lines_.has_text() &&
         !waiter_(patience_after(before))) {
       return false;
     }
     const Result<bool> has_line = read_ahead(index);
     if (!has_line.ok()) return has_line.error();
-    if (!*has_line) break;
-    alone.add(ahead_[index]);
-    lines.append(ahead_[index]).append("\n");
+    if (!*has_line) return false;
+    const std::string& line = ahead_[index];
+    if (!alone.is_inside()) {
+      if (is_hash_comment(line)) continue;
+      if (is_terminator(line) || find_command(trimmed(line)) != nullptr) return false;
+    }
+    const bool is_first = !alone.has_tokens();
+    const Grammar::Fit as_rest = statement.fit_of(line);
+    const Grammar::Fit as_start = alone.fit_of(line);
+    statement.add(line);
+    alone.add(line);
+    if (as_rest != kNothing && as_start == kNothing && is_first) return true;
+    if (as_rest == kAll && as_start != kAll) return true;
+    if (statement.is_broken() || (statement.is_empty() && as_rest != kAll)) return false;
   }
-  if (!before.is_complete() && statement.is_complete()) return true;
-  const Grammar::Fit as_rest = statement.fit_of(lines);
-  if (as_rest == kNothing || find_command(trimmed(ahead_[index])) != nullptr) return false;
-  // As in continues(): BEGIN or REPLACE may be a name, or begin the next statement.
-  const Grammar::Fit as_start = Grammar().fit_of(lines);
-  return as_start == kNothing || (as_rest == kAll && (as_start == kPart || !before.is_complete()));
+  return !before.is_complete();
 }
 
 bool ScriptReader::continues(const Grammar& statement, std::string_view lines,

@@ -76,11 +76,21 @@ TEST(ScriptReaderTest, GoOrSlashIsSqlIfTheStatementGoesOnAfterIt) {
        {"UPDATE t SET r =\n(a*1.0)\n/\nb\nWHERE id=1;",
         "UPDATE t SET r = a\n/\n\n-- c\n2 WHER id=1;", "SELECT round(a\n/\nb, 2);",
         "SELECT a\n/\nreplace(b, 'x', '');", "SELECT a\ngo\nFROM t;",
-        "SELECT CASE WHEN a THEN\ngo\nEND;", "SELECT * FROM\ngo", "SELECT (a\n/\nend\n);"}) {
+        "SELECT CASE WHEN a THEN\ngo\nEND;", "SELECT * FROM\ngo",
+        "UPDATE t SET a=1\n/\nend\nWHERE id=1;", "UPDATE t SET a=1\n/\n# c\na\nWHERE id=1;",
+        "SELECT (a\n/\nend\n);"}) {
     EXPECT_THAT(pieces_of(script), ElementsAre("1 " + script));
   }
   EXPECT_THAT(pieces_of("SELECT 1\n/\nBEGIN\n/\nSELECT 2\n/"),
               ElementsAre("1 SELECT 1\n;", "3 BEGIN\n;", "5 SELECT 2\n;"));
+}
+
+TEST(ScriptReaderTest, NoCommentTerminatorOrWholeStatementContinuesAfterGoOrSlash) {
+  EXPECT_THAT(pieces_of("SELECT 1\n/\n#next\nVACUUM;"),
+              ElementsAre("1 SELECT 1\n;", "3 #next", "4 VACUUM;"));
+  EXPECT_THAT(pieces_of("ALTER TABLE t ADD c\nGO\nGO"),
+              ElementsAre("1 ALTER TABLE t ADD c\n;", "3 "));
+  EXPECT_THAT(pieces_of("SELECT (1\n/\nBEGIN\n/"), ElementsAre("1 SELECT (1\n;", "3 BEGIN\n;"));
 }
 
 TEST(TypedStatementTest, DivisionDoesNotSendTheStatement) {
