@@ -205,13 +205,15 @@ class RowsEncoder {
       return error_at(json, "a number outside the range of REAL; send it as a string");
     }
     if (stop == end) {
-      // Go and JavaScript write large floats like integers.
+      // Go and JavaScript write large floats like integers. As text, the digits stay as they are
+      // unless the column converts them.
       Bytes shortest;
       append_json_real(shortest, real);
       if (shortest != json)
         return error_at(json, "an integer outside the signed 64-bit range; send it as a string");
     }
-    writer_.add_value(sqlite::ValueView::of_real(real));
+    writer_.add_value(stop == end ? sqlite::ValueView::of_text(json)
+                                  : sqlite::ValueView::of_real(real));
     return {};
   }
 

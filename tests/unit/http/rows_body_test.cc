@@ -70,7 +70,7 @@ TEST_F(RowsBodyTest, ScalarsKeepTypeAndValue) {
   EXPECT_EQ(value("-9223372036854775808"), "-9223372036854775808");
   EXPECT_EQ(value("1.0"), "real:1");
   EXPECT_EQ(value("100000000000000000000E0"), "real:1e+20");
-  EXPECT_EQ(value("100000000000000000000"), "real:1e+20");
+  EXPECT_EQ(value("100000000000000000000"), "<100000000000000000000>");
   EXPECT_EQ(value("5e-324"), "real:5e-324");
   EXPECT_EQ(value("true") + value("false") + value("null"), "10null");
   EXPECT_EQ(value(R"("x'00'")"), "<x'00'>");
