@@ -192,7 +192,10 @@ void queue_state(LocalNode& node, net::Request request, std::shared_ptr<net::Rep
     return asked->reply->send(net::Response::text(400, "sequence_number is not a number"));
   }
   asked->number = *number;
-  if (!asked->node_id && parameters.has("wait")) {
+  // After a restart, the store may know the outcome before the queue has looked it up.
+  const bool is_known = progress(*asked) == Progress::kReplaying &&
+                        node.database().verdict(*number).state != QueueState::kUnknown;
+  if (!asked->node_id && !is_known && parameters.has("wait")) {
     return answer_when_settled(std::move(asked), parameters.duration("timeout", kDefaultTimeout));
   }
   asked->reply->send(answer_question(*asked));
