@@ -66,24 +66,14 @@ RequestShape request_shape(BytesView request) {
   return shape;
 }
 
-// Clients cannot use these keys, because they have a space.
-constexpr BytesView kResentKey = "resent ";
-constexpr BytesView kStrandedKey = "stranded ";
-
-BytesView key_of(BytesView encoded) {
-  return command::RequestReader(command::first_request(encoded)).key();
-}
-
-// Copies of a client's request get the same key.
+// Clients cannot use such a key, because it has a space. Copies of a client's request get the same.
 std::string key_for_resending(const FailedRequest& failed, const command::RequestReader& request) {
-  const BytesView prefix = failed.is_stranded ? kStrandedKey : kResentKey;
-  if (request.key().empty())
-    return fmt::format("{}{:x}.{:x}", prefix, failed.stream.member, failed.number);
+  if (request.key().empty()) return fmt::format("{:x} {:x}", failed.stream.member, failed.number);
   const BytesView statements = request.statements();
   const XXH128_hash_t hash =
       XXH3_128bits_withSeed(request.key().data(), request.key().size(),
                             XXH3_64bits(statements.data(), statements.size()));
-  return fmt::format("{}{:x}.{:x}", prefix, hash.high64, hash.low64);
+  return fmt::format("{:x} {:x}", hash.high64, hash.low64);
 }
 
 // The request with those texts whose results `keeps` names; with all if it is empty.
@@ -117,29 +107,25 @@ void FailedRequest::set_result(const command::RequestResult& result) {
     errors.insert(errors.end(), std::min<std::uint64_t>(result.runs[i], encoded.size()),
                   i % 2 == 1);
   }
-  // A letter that is resent too early must not lose its exemption from the size limit.
-  is_stranded = key_of(encoded).starts_with(kStrandedKey);
   key = result.key;
   error = first.substr(0, kErrorBytesMax);
   if (result.key == Key::kReused) {
     kind = Kind::kNotExecuted;
-  } else if (result.error == command::kOutcomeNotKept || result.error == command::kResultsNotKept) {
+  } else if (result.error == command::kOutcomeNotKept) {
     kind = Kind::kUnknown;
   }
 }
 
-bool needs_dead_letter(BytesView encoded, const command::RequestResult& result) {
-  if (!result.failed_everywhere()) return false;
-  const BytesView key = key_of(encoded);
-  return result.key != Key::kReplayed ||
-         !(key.starts_with(kResentKey) || key.starts_with(kStrandedKey));
+bool needs_dead_letter(const command::RequestResult& result) {
+  return result.failed_everywhere() && result.error != command::kResultsNotKept;
 }
 
 DeadLetter make_dead_letter(const FailedRequest& failed) {
   DeadLetter letter{.number = failed.number,
                     .accepted_ms = failed.accepted_ms,
                     .error = failed.error,
-                    .is_stranded = failed.is_stranded};
+                    .is_stranded = failed.is_stranded,
+                    .depends_on_stored = failed.depends_on_stored};
   const BytesView request = command::first_request(failed.encoded);
   const RequestShape shape = request_shape(request);
   const std::vector<bool>& several = shape.has_several_statements;
@@ -161,10 +147,11 @@ DeadLetter make_dead_letter(const FailedRequest& failed) {
     }
   }
   // The original of a duplicate may have had a letter too.
-  letter.may_have_been_stored |= failed.key == Key::kReplayed;
+  letter.may_have_been_stored |= failed.may_have_been_stored || failed.key == Key::kReplayed;
   // If the request may not have run, its client may have sent it again with the same key.
   const bool keeps_key = failed.kind != FailedRequest::Kind::kExecuted &&
-                         failed.key == Key::kFirst && !key_of(failed.encoded).empty();
+                         failed.key == Key::kFirst &&
+                         !command::RequestReader(request).key().empty();
   letter.encoded = keeps_key ? failed.encoded : part_of(failed, keeps);
   return letter;
 }

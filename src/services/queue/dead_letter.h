@@ -30,13 +30,16 @@ struct FailedRequest {
   // With kExecuted: whether each result has an error. Empty if the request has no results.
   std::vector<bool> errors = {};
   bool is_stranded = false;  // its stream can never continue, so no size limit applies
+  // With `is_stranded`, what it inherits from the letter that it replaces.
+  bool may_have_been_stored = false;
+  bool depends_on_stored = false;
 
-  // Sets the members from `error` on.
+  // Sets `error`, `kind`, `key` and `errors`.
   void set_result(const command::RequestResult& result);
 };
 
-// Whether the request needs a dead letter. One that was resent twice has got it the first time.
-bool needs_dead_letter(BytesView encoded, const command::RequestResult& result);
+// Whether a request with this result may lack some of its statements.
+bool needs_dead_letter(const command::RequestResult& result);
 
 // The part of a failed request that was not stored.
 struct DeadLetter {

@@ -89,14 +89,7 @@ Status DeadLetters::write() {
   // The spool's thread should not wait for a user's call without need.
   if (!usage().needs_write()) return {};
   MutexLock disk(disk_mutex_);
-  {
-    MutexLock lock(mutex_);
-    for (FailedRequest& each : added_) {
-      if (each.resends != 0) replaced_.insert(each.resends);
-      if (each.kind != FailedRequest::Kind::kResolved) writing_.push_back(std::move(each));
-    }
-    added_.clear();
-  }
+  RETURN_IF_ERROR(take_added());
   while (!writing_.empty()) RETURN_IF_ERROR(write_some());
   if (!replaced_.empty()) {
     const auto is_replaced = [&all = replaced_](std::uint64_t number) {
@@ -109,6 +102,58 @@ Status DeadLetters::write() {
   // Only now, so that a letter that has failed again displaces no others.
   if (!segments_.empty()) trim();
   return {};
+}
+
+Status DeadLetters::take_added() {
+  std::vector<FailedRequest> failures;
+  {
+    MutexLock lock(mutex_);
+    failures.swap(added_);
+  }
+  const Result<std::map<std::uint64_t, DeadLetter>> originals = originals_of(failures);
+  MutexLock lock(mutex_);
+  if (!originals.ok()) {
+    added_.insert(added_.begin(), std::make_move_iterator(failures.begin()),
+                  std::make_move_iterator(failures.end()));
+    return originals.error();
+  }
+  for (FailedRequest& each : failures) {
+    const auto original =
+        replaced_.contains(each.resends) ? originals->end() : originals->find(each.resends);
+    if (each.resends != 0) replaced_.insert(each.resends);
+    if (each.kind == FailedRequest::Kind::kResolved) continue;
+    if (original != originals->end()) {
+      each.is_stranded |= original->second.is_stranded;
+      each.may_have_been_stored = original->second.may_have_been_stored;
+      each.depends_on_stored = original->second.depends_on_stored;
+    } else if (each.resends != 0 && each.key == command::RequestResult::Key::kReplayed) {
+      // The letter was resent twice, and the first copy has replaced it.
+      usage_.pending--;
+      usage_.pending_bytes -= each.encoded.size();
+      continue;
+    }
+    writing_.push_back(std::move(each));
+  }
+  return {};
+}
+
+Result<std::map<std::uint64_t, DeadLetter>> DeadLetters::originals_of(
+    const std::vector<FailedRequest>& failures) {
+  std::set<std::uint64_t> numbers;
+  for (const FailedRequest& each : failures) {
+    if (each.kind != FailedRequest::Kind::kResolved) numbers.insert(each.resends);
+  }
+  std::map<std::uint64_t, DeadLetter> originals;
+  for (const auto& [id, segment] : segments_) {
+    if (numbers.lower_bound(segment.header.first) == numbers.upper_bound(segment.header.last))
+      continue;
+    Result<std::vector<DeadLetter>> letters = letters_of(id);
+    if (!letters.ok()) return letters.error();
+    for (DeadLetter& each : *letters) {
+      if (numbers.contains(each.number)) originals[each.number] = std::move(each);
+    }
+  }
+  return originals;
 }
 
 bool DeadLetters::fits(const Segment& segment, const FailedRequest& failure) const {
@@ -237,6 +282,11 @@ Status DeadLetters::read(Range range, const std::function<bool(std::vector<DeadL
       Result<std::vector<DeadLetter>> all = letters_of(id);
       if (!all.ok()) return all.error();
       letters = std::move(*all);
+      // These have only stayed for lack of space.
+      if (writing_.empty())
+        std::erase_if(letters, [&gone = replaced_](const DeadLetter& each) {
+          return gone.contains(each.number);
+        });
     }
     std::erase_if(letters, [&](const DeadLetter& each) { return !range.contains(each.number); });
     if (!letters.empty() && !take(std::move(letters))) return {};

@@ -82,6 +82,11 @@ class DeadLetters {
   Status recover() EXCLUDES(disk_mutex_, mutex_);
   [[nodiscard]] std::string path_of(std::uint64_t id) const;
   Result<std::vector<DeadLetter>> letters_of(std::uint64_t id) REQUIRES(disk_mutex_);
+  // Moves `added_` to `writing_` and `replaced_`.
+  Status take_added() REQUIRES(disk_mutex_) EXCLUDES(mutex_);
+  // The letters that these failures replace, by number, as far as they still exist.
+  Result<std::map<std::uint64_t, DeadLetter>> originals_of(
+      const std::vector<FailedRequest>& failures) REQUIRES(disk_mutex_);
   // Writes the first of `writing_` that fit into one segment, and removes them.
   Status write_some() REQUIRES(disk_mutex_) EXCLUDES(mutex_);
   [[nodiscard]] bool fits(const Segment& segment, const FailedRequest& failure) const;

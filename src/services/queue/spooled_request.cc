@@ -32,7 +32,7 @@ FailedRequest take_failed(StreamId stream, Request& request) {
 
 void add_failure(std::vector<FailedRequest>& to, StreamId stream, Request& request,
                  const command::RequestResult& result) {
-  if (request.statements > 0 && needs_dead_letter(request.encoded, result) &&
+  if (request.statements > 0 && needs_dead_letter(result) &&
       !(request.waiter && request.waiter->takes_failure(result))) {
     to.emplace_back(take_failed(stream, request)).set_result(result);
   } else if (request.resends != 0) {

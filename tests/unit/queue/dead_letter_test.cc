@@ -66,6 +66,7 @@ TEST(DeadLetter, IdempotencyKeyDecidesWhetherTheRequestRan) {
   EXPECT_EQ(kept_of({"a", "b"}, result), "[a][b]");
   result.key = command::RequestResult::Key::kReplayed;
   EXPECT_EQ(kept_of({"a"}, result), "[a]?");
+  EXPECT_FALSE(needs_dead_letter(failed_whole(command::kResultsNotKept)));
 }
 
 TEST(DeadLetter, MarksStatementsThatDependOnStoredOnes) {
@@ -77,23 +78,17 @@ TEST(DeadLetter, MarksStatementsThatDependOnStoredOnes) {
 TEST(DeadLetter, RequestThatNeverRanKeepsTheKeyOfItsClient) {
   FailedRequest failed;
   command::RequestBuilder(failed.encoded, {}, "key").begin_statement("a");
-  const Bytes resent = make_dead_letter(failed).encoded;
+  EXPECT_NE(make_dead_letter(failed).encoded, failed.encoded);
   failed.kind = FailedRequest::Kind::kNotExecuted;
   EXPECT_EQ(make_dead_letter(failed).encoded, failed.encoded);
-  command::RequestResult duplicate = results_like("x");
-  duplicate.key = command::RequestResult::Key::kReplayed;
-  EXPECT_TRUE(needs_dead_letter(failed.encoded, duplicate));
-  EXPECT_FALSE(needs_dead_letter(resent, duplicate));
 }
 
-TEST(DeadLetter, ResentLetterThatFailsGetsANewKeyAndStaysStranded) {
+TEST(DeadLetter, ResentLetterThatFailsGetsANewKey) {
   FailedRequest first;
   command::RequestBuilder(first.encoded, {}).begin_statement("a");
-  first.is_stranded = true;
   FailedRequest second;
   second.encoded = make_dead_letter(first).encoded;
   second.set_result(results_like("x"));
-  EXPECT_TRUE(second.is_stranded);
   EXPECT_NE(make_dead_letter(second).encoded, second.encoded);
 }
 

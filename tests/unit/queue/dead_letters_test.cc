@@ -70,6 +70,29 @@ TEST_F(DeadLettersTest, LimitDropsTheOldestButNoStrandedOnes) {
   EXPECT_EQ(letters_->usage().dropped, 80u);
 }
 
+TEST_F(DeadLettersTest, LetterThatFailsAgainHasOneSuccessorWithItsMarks) {
+  letters_->add({{.stream = {1, 1},
+                  .number = 1,
+                  .encoded = encode_request("a"),
+                  .is_stranded = true,
+                  .depends_on_stored = true}});
+  for (const std::uint64_t copy : {2, 3}) {
+    ASSERT_TRUE(letters_->write().ok());
+    letters_->add({{.stream = {1, 1},
+                    .number = copy,
+                    .encoded = encode_request("a"),
+                    .resends = 1,
+                    .key = command::RequestResult::Key::kReplayed}});
+  }
+  EXPECT_THAT(numbers(), ElementsAre(2));
+  EXPECT_FALSE(letters_->usage().needs_write());
+  const auto check = [](const std::vector<DeadLetter>& all) {
+    EXPECT_TRUE(all.front().is_stranded && all.front().depends_on_stored);
+    return true;
+  };
+  EXPECT_TRUE(letters_->read({}, check).ok());
+}
+
 TEST_F(DeadLettersTest, GoesOnIfItsFilesAreDeleted) {
   add(1, 1);
   ASSERT_TRUE(files_.remove_all("/data/queue/failed").ok());
