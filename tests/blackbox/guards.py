@@ -39,6 +39,7 @@ ROUTES = [
     *[Route("POST", path, ["query"], "application/json", LIBSQL_REFUSAL) for path in LIBSQL_PATHS],
     Route("GET", "/db/backup", ["backup"], None),
     Route("GET", "/db/queue", ["execute"], JSON),
+    *(Route(method, "/db/queue/failed", ["query", "execute"], None) for method in ("GET", "POST", "DELETE")),
     Route("GET", "/db/queue?sequence_number=1&wait", ["execute"], JSON),
     Route("POST", "/snapshot", ["snapshot"], None),
     Route("GET", "/status", ["status"], JSON),

@@ -4,7 +4,6 @@ import shutil
 
 import pytest
 
-from guards import basic, user
 from queues import HOLD, INSERT, busy, dead_letters, lines
 
 PATH = "/db/queue/failed"
@@ -130,12 +129,3 @@ def test_unread_list_delays_neither_reads_nor_a_resend(start_queue):
         client = node.new_client(timeout=20)
         assert client.value("SELECT 1") == 1
         assert client.send("POST", ALL).json["failed"] == 1
-
-
-def test_letters_need_both_permissions(start_guarded):
-    client = start_guarded(user("reader", "query"), user("writer", "execute"),
-                           user("both", "query", "execute")).client
-    for method in ("GET", "POST", "DELETE"):
-        statuses = [client.send(method, ALL, headers=basic(name, "pw")).status
-                    for name in ("reader", "writer", "both")]
-        assert statuses == [401, 401, 200]

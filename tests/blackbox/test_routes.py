@@ -36,6 +36,7 @@ ROUTES = [
     ("/db/load", "POST", None, ["/db/load/x"], []),
     ("/db/sql", "GET POST", JSON, ["/db/sqlX"], []),
     ("/db/queue", "GET", JSON, [], ["/db/queueX", "/db/queue/"]),
+    ("/db/queue/failed", "GET POST DELETE", None, [], ["/db/queue/failedX"]),
     ("/boot", "POST", None, [], ["/boot/", "/bootX"]),
     ("/snapshot", "POST", None, [], ["/snapshot/"]),
     ("/reap", "POST", None, [], ["/reap/", "/reapX"]),

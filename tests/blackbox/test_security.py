@@ -122,7 +122,8 @@ def state(node, who):
     status = ask(node, "GET", "/status", who).json
     queue = status["http"]["queue"]["_default"]
     files = sorted(str(path.relative_to(node.data)) for path in node.data.rglob("*")
-                   if path.parent.name != "log")  # which makes its next file ahead of time
+                   # The log and the spool make files ahead of time, and a failure may be a dead letter.
+                   if path.parent.name not in ("log", "queue", "failed"))
     return (status["store"]["raft"]["last_log_index"], status["store"]["snapshots"]["taken"],
             queue["sequence_number"], queue["depth"], "last_backup_time" in status, files,
             ask(node, "POST", "/db/query", who,
@@ -275,7 +276,7 @@ BODIES = [b"", b" ", b"[", b"{", b"]", b'"', b"nul", b"\x00", b"\xff\xfe", b'["'
 SENSE = {("/db/load", b""), ("/db/load", b" "), ("/db/load", b"\x00"), ("/db/load", b"\xff\xfe"),
          ("/db/execute?queue", b'["\\ud800"]'), ("/db/execute?queue", b'["\xff"]'),
          ("/db/transaction", b""), ("/db/transaction", b" "),
-         ("/leader", b""), ("/leader", b'{"a": 1}')}
+         ("/leader", b""), ("/leader", b'{"a": 1}'), ("/db/rows/t", b'{"a": 1}')}
 
 
 def test_invalid_body_returns_client_error(open_node):
