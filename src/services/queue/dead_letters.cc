@@ -13,6 +13,10 @@ namespace {
 constexpr std::uint64_t kLetterSegmentBytesMax = 1 << 20;
 constexpr std::uint64_t kLetterSegmentsMin = 8;
 
+auto is_among(const std::multiset<std::uint64_t>& numbers) {
+  return [&numbers](const DeadLetter& letter) { return numbers.contains(letter.number); };
+}
+
 }  // namespace
 
 Result<std::unique_ptr<DeadLetters>> DeadLetters::open(Options options, FileSystem& files) {
@@ -92,10 +96,8 @@ Status DeadLetters::write() {
   RETURN_IF_ERROR(take_added());
   while (!writing_.empty()) RETURN_IF_ERROR(write_some());
   if (!replaced_.empty()) {
-    const auto is_replaced = [&all = replaced_](std::uint64_t number) {
-      return all.contains(number);
-    };
-    RETURN_IF_ERROR(remove_if({*replaced_.begin(), *replaced_.rbegin()}, is_replaced).status());
+    RETURN_IF_ERROR(
+        remove_if({*replaced_.begin(), *replaced_.rbegin()}, is_among(replaced_)).status());
     MutexLock lock(mutex_);
     usage_.pending_removals -= std::exchange(replaced_, {}).size();
   }
@@ -283,10 +285,7 @@ Status DeadLetters::read(Range range, const std::function<bool(std::vector<DeadL
       if (!all.ok()) return all.error();
       letters = std::move(*all);
       // These have only stayed for lack of space.
-      if (writing_.empty())
-        std::erase_if(letters, [&gone = replaced_](const DeadLetter& each) {
-          return gone.contains(each.number);
-        });
+      if (writing_.empty()) std::erase_if(letters, is_among(replaced_));
     }
     std::erase_if(letters, [&](const DeadLetter& each) { return !range.contains(each.number); });
     if (!letters.empty() && !take(std::move(letters))) return {};
@@ -296,11 +295,11 @@ Status DeadLetters::read(Range range, const std::function<bool(std::vector<DeadL
 Result<std::uint64_t> DeadLetters::remove(Range range) {
   (void)write();  // as in read()
   MutexLock disk(disk_mutex_);
-  return remove_if(range, [range](std::uint64_t number) { return range.contains(number); });
+  return remove_if(range, [range](const DeadLetter& each) { return range.contains(each.number); });
 }
 
-Result<std::uint64_t> DeadLetters::remove_if(Range range,
-                                             const std::function<bool(std::uint64_t)>& is_removed) {
+Result<std::uint64_t> DeadLetters::remove_if(
+    Range range, const std::function<bool(const DeadLetter&)>& is_removed) {
   std::uint64_t removed = 0;
   for (auto next = segments_.begin(); next != segments_.end();) {
     const auto current = next++;
@@ -308,8 +307,7 @@ Result<std::uint64_t> DeadLetters::remove_if(Range range,
     if (segment.header.last < range.first || segment.header.first > range.last) continue;
     Result<std::vector<DeadLetter>> letters = letters_of(id);
     if (!letters.ok()) return letters.error();
-    removed +=
-        std::erase_if(*letters, [&](const DeadLetter& each) { return is_removed(each.number); });
+    removed += std::erase_if(*letters, is_removed);
     if (letters->size() == segment.letters) continue;
     if (letters->empty() && next != segments_.end()) {
       RETURN_IF_ERROR(files_.remove(path_of(id)));

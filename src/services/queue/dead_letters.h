@@ -92,7 +92,8 @@ class DeadLetters {
   [[nodiscard]] bool fits(const Segment& segment, const FailedRequest& failure) const;
   Status create(std::uint64_t id, BytesView content) REQUIRES(disk_mutex_);
   Status extend(std::uint64_t id, const Segment& after, BytesView records) REQUIRES(disk_mutex_);
-  Result<std::uint64_t> remove_if(Range range, const std::function<bool(std::uint64_t)>& is_removed)
+  Result<std::uint64_t> remove_if(Range range,
+                                  const std::function<bool(const DeadLetter&)>& is_removed)
       REQUIRES(disk_mutex_) EXCLUDES(mutex_);
   Status sync_directory() REQUIRES(disk_mutex_);
   // Deletes segments that are empty or beyond the limit, and updates usage().
