@@ -404,7 +404,7 @@ TEST_P(BudgetTest, ErrorsOfARequestAreBounded) {
       {"CREATE TRIGGER r BEFORE INSERT ON t BEGIN "
        "SELECT RAISE(ABORT, hex(zeroblob(200000))); END"});
   EXPECT_THAT(errors({{std::vector<std::string>(3, "INSERT INTO t VALUES(1)")}}),
-              ElementsAre(SizeIs(400'000), SizeIs(400'000), SizeIs(::testing::Lt(300))));
+              ElementsAre(SizeIs(400'000), SizeIs(::testing::Lt(70)), SizeIs(::testing::Lt(70))));
 }
 
 TEST_P(BudgetTest, SchemaIsReadWhateverTheLimitOfValues) {
