@@ -30,7 +30,7 @@ Result<std::unique_ptr<Spooler>> Spooler::open(Options options, FileSystem& file
   Result<std::unique_ptr<DeadLetters>> letters = DeadLetters::open(
       {options.spool.directory + "/failed", options.dead_letter_bytes_max}, files);
   if (!letters.ok()) return letters.error();
-  std::unique_ptr<Spooler> self(new Spooler(std::move(options), files, sessions, clock));
+  std::unique_ptr<Spooler> self(new Spooler(std::move(options), sessions, clock));
   self->dead_letters_ = std::move(*letters);
   self->highest_old_number_ = self->dead_letters_->usage().highest_number;
   for (const OldStream& each : found->streams) {

@@ -90,8 +90,8 @@ class Spooler {
   void add_to(Report& report);
 
  private:
-  Spooler(Options options, FileSystem& files, dedup::ClientSessions& sessions, const Clock& clock)
-      : options_(std::move(options)), files_(files), sessions_(sessions), clock_(clock) {}
+  Spooler(Options options, dedup::ClientSessions& sessions, const Clock& clock)
+      : options_(std::move(options)), sessions_(sessions), clock_(clock) {}
   bool wait_for_work() EXCLUDES(mutex_);
   void write_dead_letters(TimePoint now) EXCLUDES(mutex_);
   void note_congestion() REQUIRES(mutex_);
@@ -99,7 +99,6 @@ class Spooler {
 
   // Constant once the queue is attached.
   const Options options_;
-  FileSystem& files_;
   dedup::ClientSessions& sessions_;
   const Clock& clock_;
   OldStream::Found found_;  // until the replay takes the streams
