@@ -1,6 +1,5 @@
 #include "storage/dedup/client_sessions.h"
 
-#include <algorithm>
 #include <utility>
 
 namespace rqlite::dedup {
@@ -112,13 +111,23 @@ SessionPositions ClientSessions::positions() {
 }
 
 void ClientSessions::restore(const SessionPositions& positions, const KnownNodes& nodes) {
-  forwarded_.restore(positions.senders);
   MutexLock lock(mutex_);
-  streams_.restore(positions.streams);
-  streams_.members_changed(nodes.members, nodes.former, nodes.level);
+  restore_positions(positions, nodes, streams_);
 }
 
 bool ClientSessions::restore(OutcomeRecord record) {
+  MutexLock lock(mutex_);
+  return restore_record(std::move(record), streams_);
+}
+
+void ClientSessions::restore_positions(const SessionPositions& positions, const KnownNodes& nodes,
+                                       QueueSessions& streams) {
+  forwarded_.restore(positions.senders);
+  streams.restore(positions.streams);
+  streams.members_changed(nodes.members, nodes.former, nodes.level);
+}
+
+bool ClientSessions::restore_record(OutcomeRecord record, QueueSessions& streams) {
   const std::optional<KeptOutcome> outcome = read_record(*record);
   if (!outcome) return false;
   switch (outcome->kind) {
@@ -128,11 +137,9 @@ bool ClientSessions::restore(OutcomeRecord record) {
     case KeptOutcome::Kind::kForwarded:
       forwarded_.restore(std::move(record), *outcome);
       break;
-    case KeptOutcome::Kind::kQueued: {
-      MutexLock lock(mutex_);
-      streams_.restore(std::move(record), *outcome);
+    case KeptOutcome::Kind::kQueued:
+      streams.restore(std::move(record), *outcome);
       break;
-    }
   }
   return true;
 }
@@ -149,9 +156,16 @@ bool ClientSessions::replace(const SessionPositions& positions, const KnownNodes
   forget_unsaved();
   unsaved_dropped_ = false;
   keys_.clear();
-  restore(positions, nodes);
-  return std::all_of(records.begin(), records.end(),
-                     [this](const OutcomeRecord& each) { return restore(each); });
+  // Other threads must not see a position without its failures: they would take those requests for
+  // successful.
+  QueueSessions streams;
+  restore_positions(positions, nodes, streams);
+  for (const OutcomeRecord& each : records) {
+    if (!restore_record(each, streams)) return false;
+  }
+  MutexLock lock(mutex_);
+  std::swap(streams_, streams);
+  return true;
 }
 
 }  // namespace rqlite::dedup

@@ -86,6 +86,9 @@ class ClientSessions {
                              const std::vector<OutcomeRecord>& records) EXCLUDES(mutex_);
 
  private:
+  void restore_positions(const SessionPositions& positions, const KnownNodes& nodes,
+                         QueueSessions& streams);
+  [[nodiscard]] bool restore_record(OutcomeRecord record, QueueSessions& streams);
   void note_unsaved(std::vector<OutcomeRecord> records);
 
   void forget_unsaved();
