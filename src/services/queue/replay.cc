@@ -73,7 +73,7 @@ Status Replay::step() {
   if (const std::string why = obstacle(stream, position); !why.empty()) {
     return strand(why, !position.last || !position.is_final);
   }
-  return send(std::max(applied_, position.last.value_or(stream.id().epoch - 1)) + 1);
+  return send(std::max(applied_, position.last.value_or(stream.id().epoch - 1)) + 1, position.level);
 }
 
 std::string Replay::obstacle(const OldStream& stream, const Position& position) const {
@@ -87,7 +87,7 @@ std::string Replay::obstacle(const OldStream& stream, const Position& position) 
     case Position::Standing::kFormer:
       break;
   }
-  return deps_.target.cluster_level() < command::kFourthLevel
+  return position.level < command::kFourthLevel
              ? "a former member accepted it, and the cluster has members of an earlier release"
              : "";
 }
@@ -108,13 +108,13 @@ Result<std::vector<Request>> Replay::read_batch(std::uint64_t first, std::uint64
   return requests;
 }
 
-Status Replay::send(std::uint64_t first) {
+Status Replay::send(std::uint64_t first, std::uint32_t level) {
   Result<std::vector<Request>> requests = read_batch(first, UINT64_MAX);
   if (!requests.ok()) return requests.error();
   in_flight_ = std::move(*requests);
   if (first != refused_first_) refusal_.clear();
   const StreamId stream = streams_.front().id();
-  deps_.target.write(encode_batch(in_flight_, deps_.target.cluster_level(), refusal_),
+  deps_.target.write(encode_batch(in_flight_, level, refusal_),
                      {stream.member, stream.epoch, first},
                      replica::on_outcome([this](Result<replica::Applied> answer) {
                        {

@@ -21,7 +21,7 @@ constexpr std::size_t kResultBytesMax = 64 << 10;
 
 void QueueSessions::members_changed(const NodeIds& members, const NodeIds& former,
                                     std::uint32_t level) {
-  is_fourth_level_ = level >= command::kFourthLevel;
+  level_ = level;
   for (auto& [id, node] : nodes_) node.standing = Node::Standing::kUnknown;
   const auto note = [this](const NodeIds& all, Node::Standing standing) {
     for (const auto& [id, node_id] : all) {
@@ -69,7 +69,7 @@ bool QueueSessions::may_write(const Node& node, std::uint64_t epoch) const {
          std::none_of(nodes_.begin(), nodes_.end(), [&](const auto& each) {
            const Node& other = each.second;
            if (other.node_id != node.node_id || other.streams.empty()) return false;
-           return other.is_member() || (is_fourth_level_ && other.streams.rbegin()->first > epoch);
+           return other.is_member() || (is_fourth_level() && other.streams.rbegin()->first > epoch);
          });
 }
 
@@ -90,7 +90,7 @@ std::vector<OutcomeRecord> QueueSessions::applied(
   stream->last = place.first + results.size() - 1;
   for (std::size_t i = 0; i < results.size(); i++) {
     if (!results[i].failed_everywhere()) continue;
-    const Bytes result = kept_result(results[i], kResultBytesMax, is_fourth_level_);
+    const Bytes result = kept_result(results[i], kResultBytesMax, is_fourth_level());
     KeptOutcome outcome;
     outcome.kind = KeptOutcome::Kind::kQueued;
     outcome.member = raft::RaftId(place.member);
@@ -121,7 +121,7 @@ void QueueSessions::forget_strangers() {
     if (node.is_member()) continue;
     for (const auto& [epoch, stream] : node.streams) streams.push_back({stream.used, {id, epoch}});
     const bool is_former = node.standing == Node::Standing::kFormer;
-    if (is_fourth_level_ && is_former && !node.streams.empty()) streams.pop_back();
+    if (is_fourth_level() && is_former && !node.streams.empty()) streams.pop_back();
   }
   if (streams.size() <= kStreamsOfStrangers) return;
   std::sort(streams.begin(), streams.end());
@@ -141,12 +141,13 @@ const QueueSessions::Stream* QueueSessions::Node::find(std::uint64_t number) con
 
 QueueSessions::Position QueueSessions::position(raft::RaftId member, std::uint64_t epoch) const {
   const auto found = nodes_.find(member);
-  if (found == nodes_.end()) return {};
+  if (found == nodes_.end()) return {.level = level_};
   const Node& node = found->second;
   const bool has_later = node.streams.upper_bound(epoch) != node.streams.end();
   const bool is_former = node.standing == Node::Standing::kFormer;
   Position position{.standing = node.standing,
-                    .is_final = has_later || (is_former && !may_write(node, epoch))};
+                    .is_final = has_later || (is_former && !may_write(node, epoch)),
+                    .level = level_};
   if (const auto stream = node.streams.find(epoch); stream != node.streams.end()) {
     position.last = stream->second.last;
     // Batches are admitted some time before they are applied.

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "storage/command/command.h"
+#include "storage/command/level.h"
 #include "storage/dedup/outcome_journal.h"
 #include "storage/raft/types.h"
 
@@ -73,6 +74,9 @@ class QueueSessions {
     // The highest number applied, or the one before the epoch; nullopt: it may be forgotten.
     std::optional<std::uint64_t> last = std::nullopt;
     bool is_final = false;  // a later stream of its node has begun
+    // The cluster level in the same state. The rest of the node may learn of it later, for example
+    // while it installs a snapshot.
+    std::uint32_t level = command::kFirstLevel;
   };
   [[nodiscard]] Position position(raft::RaftId member, std::uint64_t epoch) const;
 
@@ -138,9 +142,10 @@ class QueueSessions {
   static void keep(Stream& stream, Failure failure);
   static Verdict verdict(const Stream& stream, std::uint64_t number);
   void forget_strangers();
+  [[nodiscard]] bool is_fourth_level() const { return level_ >= command::kFourthLevel; }
 
   std::map<raft::RaftId, Node> nodes_;
-  bool is_fourth_level_ = false;
+  std::uint32_t level_ = command::kFirstLevel;
 };
 
 }  // namespace rqlite::dedup

@@ -4,6 +4,7 @@
 
 #include <deque>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -22,7 +23,7 @@ class ModelCluster final : public replica::BatchSink {
   ModelCluster();
 
   raft::RaftId raft_id() override { return self; }
-  std::uint32_t cluster_level() override { return nodes.level; }
+  std::uint32_t cluster_level() override { return announced_level.value_or(nodes.level); }
   void write(Bytes batch, const command::StreamPlace& place,
              std::unique_ptr<replica::WriteCallback> callback) override;
   void confirm(raft::Index, std::unique_ptr<replica::WriteCallback>) override { ADD_FAILURE(); }
@@ -45,6 +46,7 @@ class ModelCluster final : public replica::BatchSink {
 
   raft::RaftId self{1};
   dedup::KnownNodes nodes{{{self, "node"}}, {}, command::kFourthLevel};
+  std::optional<std::uint32_t> announced_level;  // if the node's view lags behind its state
   bool has_leader = true;
   bool has_fault = true;
   std::size_t batch_bytes_max = SIZE_MAX;
