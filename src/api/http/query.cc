@@ -237,7 +237,11 @@ void unified_after_queue(LocalNode& node, net::Request request, std::shared_ptr<
   command::RequestFlags flags;
   const SqlRoute route = unified_route(request, flags);
   Result<requests::Statements> parsed = parse_statements(request, flags, route);
-  if (!parsed.ok() || parsed->count == 0 || !node.refusal(*parsed).empty()) {
+  // A leader with other flags may run what this node would refuse.
+  if (!parsed.ok() || !node.refusal(*parsed).empty()) {
+    return write_after_queue(node, std::move(request), std::move(reply), unified_on_leader);
+  }
+  if (parsed->count == 0) {
     return write_on_leader(node, std::move(request), std::move(reply), unified_on_leader);
   }
   const auto encoded = std::make_shared<Bytes>(std::move(parsed->encoded));
