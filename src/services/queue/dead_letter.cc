@@ -24,6 +24,8 @@ struct RequestShape {
   // For each text with a result. An error does not undo the earlier statements of its text.
   std::vector<bool> has_several_statements;
   std::vector<bool> reads_connection;  // likewise
+  // Likewise: it may leave settings or temporary objects, on which any later statement may depend.
+  std::vector<bool> changes_connection;
   // Then a statement that has succeeded may be rolled back, and one before an error committed.
   bool controls_transactions = false;
 };
@@ -48,20 +50,24 @@ RequestShape request_shape(BytesView request) {
   BytesView previous;
   std::size_t count = 0;
   bool reads_connection = false;
+  bool changes_connection = false;
   for (command::RequestReader reader(request); reader.next_sql();) {
     if (reader.sql().empty()) continue;
     if (reader.sql().data() != previous.data()) {
       previous = reader.sql();
       reads_connection = may_read_connection(previous);
+      changes_connection = sqlite::may_change_session(previous);
       sql::StatementReader statements(reader.sql());
       for (count = 0; const auto each = statements.next(); count++) {
         const sqlite::Keyword first = sqlite::first_keyword(each->text);
         shape.controls_transactions |= first == kBegin || first == kCommit || first == kRollback ||
                                        first == kSavepoint || first == kRelease;
+        changes_connection |= sql::temporary_object_of(each->text).has_value();
       }
     }
     shape.has_several_statements.push_back(count > 1);
     shape.reads_connection.push_back(reads_connection);
+    shape.changes_connection.push_back(changes_connection);
   }
   return shape;
 }
@@ -140,10 +146,13 @@ DeadLetter make_dead_letter(const FailedRequest& failed) {
   } else if (!is_atomic) {
     keeps = failed.errors;
     bool lacks_earlier = false;
+    bool lacks_connection_state = false;
     for (std::size_t i = 0; i < keeps.size(); i++) {
       letter.may_have_been_stored |= keeps[i] && several[i];
-      letter.depends_on_stored |= keeps[i] && lacks_earlier && shape.reads_connection[i];
+      letter.depends_on_stored |=
+          keeps[i] && (lacks_connection_state || (lacks_earlier && shape.reads_connection[i]));
       lacks_earlier |= !keeps[i];
+      lacks_connection_state |= !keeps[i] && shape.changes_connection[i];
     }
   }
   // The original of a duplicate may have had a letter too.

@@ -51,7 +51,7 @@ struct DeadLetter {
   Bytes encoded = {};
   bool may_have_been_stored = false;  // in whole or in part
   bool is_stranded = false;
-  // It asks its connection about earlier statements, some of which are stored and so left out.
+  // It may depend on what earlier statements did to its connection, and these are left out.
   bool depends_on_stored = false;
 
   friend bool operator==(const DeadLetter&, const DeadLetter&) = default;

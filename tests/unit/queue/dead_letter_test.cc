@@ -75,6 +75,14 @@ TEST(DeadLetter, MarksStatementsThatDependOnStoredOnes) {
   EXPECT_EQ(kept_of({"a", "INTO changes(v)"}, results_like(".x")), "[INTO changes(v)]");
 }
 
+TEST(DeadLetter, MarksStatementsAfterASettingOrATemporaryObjectThatIsLeftOut) {
+  EXPECT_EQ(kept_of({"PRAGMA foreign_keys=OFF", "a"}, results_like(".x")), "[a]!");
+  EXPECT_EQ(kept_of({"a; CREATE TEMP TABLE t(v)", "b", "c"}, results_like("..x")), "[c]!");
+  EXPECT_EQ(kept_of({"CREATE VIEW \"Temp\".v AS SELECT 1", "a"}, results_like(".x")), "[a]!");
+  EXPECT_EQ(kept_of({"CREATE TABLE t(temp)", "a"}, results_like(".x")), "[a]");
+  EXPECT_EQ(kept_of({"a", "PRAGMA foreign_keys=OFF"}, results_like("x.")), "[a]");
+}
+
 TEST(DeadLetter, RequestThatNeverRanKeepsTheKeyOfItsClient) {
   FailedRequest failed;
   command::RequestBuilder(failed.encoded, {}, "key").begin_statement("a");
