@@ -86,7 +86,7 @@ void say_ready(const Options& options, bool is_encrypted, replica::ClusterMember
 }
 
 void say_what_is_left(const queue::WriteQueue::Left& left) {
-  const auto& [in_doubt, not_stored, spooled] = left;
+  const auto& [in_doubt, not_stored, spooled, unkept_failures] = left;
   if (spooled.count() > 0) {
     log("rqlited",
         "{} queued requests stay in the spool, numbers {} to {}: the next start delivers them",
@@ -101,6 +101,9 @@ void say_what_is_left(const queue::WriteQueue::Left& left) {
   if (not_stored.count() > 0) {
     log("rqlited", "{} queued requests could not be stored, numbers {} to {}", not_stored.count(),
         not_stored.first, not_stored.last);
+  }
+  if (unkept_failures > 0) {
+    log("rqlited", "the dead letters of {} failed requests could not be written", unkept_failures);
   }
 }
 

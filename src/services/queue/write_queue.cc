@@ -608,7 +608,12 @@ WriteQueue::Left WriteQueue::drain(std::chrono::nanoseconds patience) {
   answer_applied_here();
   const Status closed = spooler_ ? spooler_->close() : Status();
   if (!closed.ok()) warn("queue", "{}", closed.text());
-  return tell_rest(spool_ != nullptr && closed.ok());
+  Left left = tell_rest(spool_ != nullptr && closed.ok());
+  // The next start makes dead letters from the spool.
+  if (spooler_ && (spool_ == nullptr || !closed.ok() || spool_->has_unwritten())) {
+    left.unkept_failures = spooler_->dead_letters().usage().pending;
+  }
+  return left;
 }
 
 void WriteQueue::answer_applied_here() {

@@ -115,9 +115,13 @@ class WriteQueue final : private replica::BatchListener, private Spooler::Queue 
     Numbers in_doubt;      // may be stored
     Numbers not_stored;    // never will be stored
     Numbers spooled = {};  // the next start delivers them
+    // Failed requests that are safe neither in a dead letter nor in the spool.
+    std::size_t unkept_failures = 0;
 
     // Whether no request may be lost.
-    [[nodiscard]] bool nothing() const { return in_doubt.count() + not_stored.count() == 0; }
+    [[nodiscard]] bool nothing() const {
+      return in_doubt.count() + not_stored.count() + unkept_failures == 0;
+    }
     friend bool operator==(const Left&, const Left&) = default;
   };
 

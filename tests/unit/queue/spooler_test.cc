@@ -269,6 +269,22 @@ TEST_F(SpoolerTest, StopThatStoresAllLeavesNoFile) {
   EXPECT_THAT(segment_paths(), IsEmpty());
 }
 
+TEST_F(SpoolerTest, StopReportsFailuresThatAreNowhereOnDisk) {
+  for (const bool has_spool : {true, false}) {
+    if (!has_spool) options.spool.bytes_max = 0;
+    restart();
+    settle();
+    push_many(2);
+    push("bad");
+    files.set_capacity(files.used_bytes());
+    cluster.deliver();
+    const WriteQueue::Left left = queue->drain(0s);
+    EXPECT_EQ(left.unkept_failures, has_spool ? 0u : 1u);
+    EXPECT_EQ(left.nothing(), has_spool);
+    files.set_capacity(std::nullopt);
+  }
+}
+
 TEST_F(SpoolerTest, NumbersStayAboveTheSpoolIfTheirFileIsLost) {
   restart();
   push("a");
@@ -331,6 +347,17 @@ TEST_F(SpoolerTest, FormerMembersSpoolNeedsLevelFour) {
   settle();
   EXPECT_THAT(cluster.executed, ElementsAre("a"));
   EXPECT_THAT(letters(), ElementsAre("b?"));
+}
+
+TEST_F(SpoolerTest, ReplayTakesTheClusterLevelFromTheStateWithThePositions) {
+  const auto accepted = std::chrono::floor<std::chrono::milliseconds>(clock.wall_now());
+  push("a");
+  cluster.rejoin();
+  cluster.announced_level = command::kFirstLevel;
+  restart();
+  settle();
+  EXPECT_THAT(cluster.executed, ElementsAre("a"));
+  EXPECT_THAT(cluster.times, ElementsAre(accepted.time_since_epoch().count()));
 }
 
 TEST_F(SpoolerTest, SpoolOfAnotherClusterWaitsForTheJoinAndIsNotExecuted) {
