@@ -120,7 +120,7 @@ class QueryReply final : public execution::QuerySink {
   results::ResultsJson json_;
   bool may_block_ = false;
   std::shared_ptr<const std::atomic<bool>> gone_;  // of the client; null until leave()
-  std::unique_ptr<net::BodyStream> stream_;  // once the response has begun
+  std::unique_ptr<net::BodyStream> stream_;        // once the response has begun
 };
 
 // A query with the options of a request, but without its statements.
@@ -266,7 +266,11 @@ std::optional<net::Response> without_scripts(LocalNode& node, const RequestOptio
 }
 
 execution::Level level_of(const net::Parameters& parameters, replica::ClusterMember& member) {
-  const std::string lower = to_lower(parameters.text("level", "weak"));
+  return level_named(parameters.text("level", ""), member);
+}
+
+execution::Level level_named(std::string_view name, replica::ClusterMember& member) {
+  const std::string lower = to_lower(name);
   if (lower == "none") return execution::Level::kNone;
   if (lower == "linearizable") return execution::Level::kLinearizable;
   if (lower == "strong") return execution::Level::kStrong;

@@ -159,14 +159,16 @@ void transaction(LocalNode& node, net::Request request, std::shared_ptr<net::Rep
   const Call::End wanted = call->end;
   const auto is_gone = call->begin.is_immediate ? net::watch_client(*reply) : nullptr;
   node.transactions().call(
-      *std::move(call), [reply, options, wanted](Result<transactions::Reply> outcome) {
+      *std::move(call),
+      [reply, options, wanted](Result<transactions::Reply> outcome) {
         // Not on the thread that has applied the entry.
         const bool is_large = outcome.ok() && outcome->result.is_large();
         auto respond = [reply, options, wanted, outcome = std::move(outcome)]() mutable {
           reply->send(response_to(wanted, outcome, options));
         };
         is_large ? reply->post_long(std::move(respond)) : reply->post(std::move(respond));
-      }, is_gone);
+      },
+      is_gone);
 }
 
 }  // namespace rqlite::http

@@ -116,9 +116,10 @@ void Host::call(Call call, Then then) {
     id = next_id_++;
   }
   // It begins only with the lock, so waiting uses up neither its time nor a place.
-  take_lock(id, [this, id, call = std::move(call), then = std::move(then)](const Status& status) mutable {
-    status.ok() ? serve(std::move(call), std::move(then), id) : then(status);
-  });
+  take_lock(
+      id, [this, id, call = std::move(call), then = std::move(then)](const Status& status) mutable {
+        status.ok() ? serve(std::move(call), std::move(then), id) : then(status);
+      });
 }
 
 void Host::close() {
@@ -143,9 +144,10 @@ void Host::serve(Call call, Then then, std::optional<Turns::Id> id) {
   const Begin& how = transaction->how;
   if (call.end == Call::End::kRollBack) call.request.clear();
   if (!how.reads_only) transaction->keys = keys_of(call.request);
-  const bool is_revoked = call.begin.reads_only && !how.reads_only && call.end != Call::End::kRollBack;
-  const bool may_store = call.end == Call::End::kCommit &&
-                         !(call.request.empty() && transaction->record.only_reads());
+  const bool is_revoked =
+      call.begin.reads_only && !how.reads_only && call.end != Call::End::kRollBack;
+  const bool may_store =
+      call.end == Call::End::kCommit && !(call.request.empty() && transaction->record.only_reads());
   transaction->call = std::move(call);
   transaction->then = std::move(then);
   if (is_revoked) return abort(transaction, invalid("its user may not write any more"));
@@ -208,7 +210,8 @@ Result<Host::Open> Host::begin(const Call& call, Turns::Id id) {
   return transaction;
 }
 
-std::variant<Host::Open, Result<Reply>> Host::admit(Call& call, Then& then, std::optional<Turns::Id> id) {
+std::variant<Host::Open, Result<Reply>> Host::admit(Call& call, Then& then,
+                                                    std::optional<Turns::Id> id) {
   using Phase = Transaction::Phase;
   MutexLock lock(mutex_);
   Open transaction;
@@ -531,8 +534,8 @@ void Host::sweep() {
     }
     outcomes_.tidy(now);
     turns_.tidy(now);
-    is_anything_left = !open_.empty() || !outcomes_.empty() || !turns_.empty() ||
- write_lock_.waiters() > 0;
+    is_anything_left =
+        !open_.empty() || !outcomes_.empty() || !turns_.empty() || write_lock_.waiters() > 0;
   }
   for (const auto& [transaction, why] : expired) abort(transaction, why);
   if (sleeper) release_lock(*sleeper);

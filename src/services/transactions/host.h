@@ -110,7 +110,8 @@ class Host {
   Result<Open> begin(const Call& call, Turns::Id id) REQUIRES(mutex_);
   // Makes the call the one that its transaction serves, or returns its reply. Null: the call waits
   // for the outcome of a commit.
-  std::variant<Open, Result<Reply>> admit(Call& call, Then& then, std::optional<Turns::Id> id) EXCLUDES(mutex_);
+  std::variant<Open, Result<Reply>> admit(Call& call, Then& then, std::optional<Turns::Id> id)
+      EXCLUDES(mutex_);
 
   void take_lock(Turns::Id id, WriteLock::Waiter then) EXCLUDES(mutex_);
   void release_lock(Turns::Id id) EXCLUDES(mutex_);

@@ -383,7 +383,8 @@ TEST_F(HostTest, ImmediateTransactionsRunOneAtATimeInOrderOfArrival) {
     ASSERT_TRUE(replies[i]->has_value());
     EXPECT_TRUE(i + 1 == replies.size() || !replies[i + 1]->has_value());
     EXPECT_EQ(values_in((**replies[i])->result), std::to_string(10 + i));
-    EXPECT_EQ(node.commit((**replies[i])->name, {"UPDATE t SET n = n + 1"}).state, State::kCommitted);
+    EXPECT_EQ(node.commit((**replies[i])->name, {"UPDATE t SET n = n + 1"}).state,
+              State::kCommitted);
     node.pass(0s);
   }
 }
@@ -401,9 +402,8 @@ TEST_F(HostTest, SleeperLosesTheLockAndCommitsOnlyAfterTheNextHolder) {
   EXPECT_FALSE(next->has_value());
   node.pass(1200ms);
   ASSERT_TRUE(next->has_value());
-  const auto late = node.start({.name = sleeper,
-                                .request = request_of({"UPDATE t SET n = 0"}),
-                                .end = Call::End::kCommit});
+  const auto late = node.start(
+      {.name = sleeper, .request = request_of({"UPDATE t SET n = 0"}), .end = Call::End::kCommit});
   EXPECT_FALSE(late->has_value());
   EXPECT_EQ(node.commit((**next)->name, {"UPDATE t SET n = 11"}).state, State::kCommitted);
   node.pass(0s);
