@@ -293,7 +293,7 @@ class PipelineRun final : public std::enable_shared_from_this<PipelineRun> {
 
   // A pipeline that commits may be the copy of one that has done so.
   void note_doubt(Error& error) {
-    if (error.code != kExpired && error.code != kAborted) return;
+    if (error.code != kStreamExpired && error.code != kAborted) return;
     if (!may_commit_) may_commit_ = may_commit();
     if (!*may_commit_) return;
     error = {error.message + ". If this request was sent before, it may be committed",

@@ -29,7 +29,7 @@ Error error_of(const Status& why);
 
 inline constexpr const char* kUnknownOutcome = "OUTCOME_UNKNOWN";
 inline constexpr const char* kUnavailable = "SERVER_UNAVAILABLE";
-inline constexpr const char* kExpired = "STREAM_EXPIRED";
+inline constexpr const char* kStreamExpired = "STREAM_EXPIRED";
 inline constexpr const char* kAborted = "TRANSACTION_ABORTED";
 
 // An error that ends the stream, and is the response in place of all results.

@@ -67,7 +67,7 @@ std::optional<StepResult> Stream::execute_here(Control control, std::string_view
     if (mode == Mode::kOpen || (mode != Mode::kAutocommit && !commits)) return done();
     if (mode == Mode::kExpired) {
       state_.mode = Mode::kRefused;
-      return StepResult::failed({std::string("cannot commit - ") + kEnded, kExpired});
+      return StepResult::failed({std::string("cannot commit - ") + kEnded, kStreamExpired});
     }
     if (mode == Mode::kFailed) return refused_by_sqlite(std::string("cannot commit - ") + kLost);
     return refused_by_sqlite(commits ? "cannot commit - no transaction is active"
@@ -75,7 +75,7 @@ std::optional<StepResult> Stream::execute_here(Control control, std::string_view
   }
   if (mode == Mode::kFailed) return refused_by_sqlite(std::string(kLost) + ": send ROLLBACK");
   if (mode == Mode::kExpired)
-    return StepResult::failed({std::string(kEnded) + ": send ROLLBACK", kExpired});
+    return StepResult::failed({std::string(kEnded) + ": send ROLLBACK", kStreamExpired});
   const bool begins = control == Control::kBegin || control == Control::kBeginReadOnly;
   if (begins && mode == Mode::kOpen) {
     return refused_by_sqlite("cannot start a transaction within a transaction");
@@ -430,7 +430,7 @@ StepResult Stream::transaction_is_gone(std::string why, Stored stored) {
     state_.mode = database_.has_fourth_level() ? Mode::kExpired : Mode::kFailed;
   }
   // After STREAM_EXPIRED, a program may send the whole request again.
-  return StepResult::failed({std::move(why), may_have_written_ ? kAborted : kExpired});
+  return StepResult::failed({std::move(why), may_have_written_ ? kAborted : kStreamExpired});
 }
 
 }  // namespace rqlite::hrana

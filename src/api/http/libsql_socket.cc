@@ -208,8 +208,7 @@ void libsql_socket(LocalNode& node, net::Request request, std::shared_ptr<net::R
   head.client = request.client;
   node.websockets().accept(
       request, *reply, kHranaSubprotocols,
-      [&node, reply, has_default,
-       head,
+      [&node, reply, has_default, head,
        authorization = std::string(values.size() == 1 ? values.front() : "")](
           std::shared_ptr<net::WebSocket> socket) {
         auto server =

@@ -188,7 +188,7 @@ TEST_F(PipelineTest, LastReleaseThatIsRefusedKeepsAllSavepoints) {
   database->commits_end = State::kOpen;
   execute({"SAVEPOINT s", "SAVEPOINT S", "RELEASE s", "SAVEPOINT t", "RELEASE s"});
   database->commits_end = State::kCommitted;
-  execute({"RELEASE \\" S\\"", "a"});
+  execute({"RELEASE [S]", "a"});
   EXPECT_THAT(database->asked,
               ElementsAre("begin SAVEPOINT s", "step SAVEPOINT S", "step RELEASE s",
                           "step SAVEPOINT t", "commit", "commit", "run a"));
