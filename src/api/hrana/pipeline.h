@@ -1,29 +1,27 @@
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <optional>
-#include <vector>
+#include <string_view>
 
 #include "api/hrana/request.h"
-#include "api/hrana/result.h"
 #include "api/hrana/stream.h"
-#include "common/base/unique_function.h"
+#include "common/base/bytes.h"
+#include "common/net/message.h"
 
 namespace rqlite::hrana {
 
-struct Outcome {
-  std::optional<Failure> failure = std::nullopt;  // if set, the results mean nothing
-  std::vector<RequestResult> results = {};
-  StreamState state = {};
-  bool is_closed = false;
-};
+// The form of the bodies that are posted to `path`; nullopt if it is not one of Hrana's.
+std::optional<Form> form_at(std::string_view path);
 
-// Runs `requests`, in order, on a stream with `state`. A batch or script that has BEGIN, statements
-// and COMMIT, each on condition that the one before has succeeded, runs them as one request.
+// Runs the requests in `body`, in order, on the stream that its baton continues. A batch or script
+// that has BEGIN, statements and COMMIT, each on condition that the one before has succeeded, runs
+// them as one request.
 //
-// Calls `then` once. All happens on the thread of Database::post(), and `database` is kept until
+// Calls `respond` once. All happens on the thread of Database::post(), and `database` is kept until
 // then.
-void run(std::shared_ptr<Database> database, Client client, StreamState state,
-         std::vector<Request> requests, UniqueFunction<void(Outcome)> then);
+void answer(std::shared_ptr<Database> database, Client client, Bytes body, Form form,
+            std::function<void(net::Response)> respond);
 
 }  // namespace rqlite::hrana
