@@ -73,7 +73,8 @@ Status Replay::step() {
   if (const std::string why = obstacle(stream, position); !why.empty()) {
     return strand(why, !position.last || !position.is_final);
   }
-  return send(std::max(applied_, position.last.value_or(stream.id().epoch - 1)) + 1, position.level);
+  return send(std::max(applied_, position.last.value_or(stream.id().epoch - 1)) + 1,
+              position.level);
 }
 
 std::string Replay::obstacle(const OldStream& stream, const Position& position) const {
