@@ -236,6 +236,8 @@ void DriverThread::finish_turn(Inbox& inbox) {
   is_in_turn_ = false;
   was_turn_short_ = now - began <= kOfferedTurnMax;
   due_ = std::min(tick_due_, updates_.due());
+  // applied() may have come during the turn, before the driver began to hold entries back.
+  if (holding_back_ && inbox_.applied != Index()) due_ = now;
   if (sleeps_until_ && due_ < *sleeps_until_) changed_.notify_one();
 }
 
