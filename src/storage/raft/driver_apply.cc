@@ -10,6 +10,14 @@ namespace {
 
 // The memory that an entry takes beside its data while it waits to be applied.
 constexpr std::size_t kHandedOverheadBytes = 128;
+// Nothing slows the leader down for a follower that applies slowly, so such a follower would always
+// be at its limit. It reads the other entries back from its log.
+constexpr std::size_t kFollowerUnappliedBytesMax = 2 << 20;
+
+std::size_t unapplied_limit(const Driver::Options& options, Role role) {
+  return role == Role::kLeader ? options.unapplied_bytes_max
+                               : std::min(options.unapplied_bytes_max, kFollowerUnappliedBytesMax);
+}
 
 }  // namespace
 
@@ -33,10 +41,11 @@ void Driver::hand_out(const std::vector<EntryView>& at_hand) {
     batch.push_back(hand(entry));
   }
   // Entries that did not fit earlier are read from memory or from disk.
-  while (handed_ < committed_ && unapplied_bytes_ < options_.unapplied_bytes_max) {
+  const std::size_t limit = unapplied_limit(options_, noticed_.role);
+  while (handed_ < committed_ && unapplied_bytes_ < limit) {
     const Index next = handed_.next();
     const Index tail = core_.tail_first();
-    const std::size_t room = options_.unapplied_bytes_max - unapplied_bytes_;
+    const std::size_t room = limit - unapplied_bytes_;
     if (next < tail) {
       if (std::exchange(is_reading_committed_, true)) break;
       const Core::Fetch fetch{next, std::min(tail, committed_.next()),
@@ -55,7 +64,8 @@ void Driver::hand_out(const std::vector<EntryView>& at_hand) {
 }
 
 bool Driver::may_hand(const EntryView& entry) const {
-  return entry.index == handed_.next() && unapplied_bytes_ < options_.unapplied_bytes_max;
+  return entry.index == handed_.next() &&
+         unapplied_bytes_ < unapplied_limit(options_, noticed_.role);
 }
 
 Committed Driver::hand(const EntryView& entry) {

@@ -351,6 +351,9 @@ pub unsafe extern "C" fn raft_core_ready(core: *mut Core, out: *mut ReadyView) -
 pub unsafe extern "C" fn raft_core_persisted(core: *mut Core, number: u64) {
     let core = &mut *core;
     core.node.store().persisted(core.writing_to);
+    if core.node.raft.state != StateRole::Leader {
+        core.node.store().trim_for_follower();
+    }
     core.node.on_persist_ready(number);
     core.configured_to = core.given_out;
     let takeover = &mut core.takeover;

@@ -15,6 +15,8 @@ use std::collections::VecDeque;
 
 /// Memory for an entry in the tail, besides its data.
 const ENTRY_OVERHEAD_BYTES: u64 = 128;
+/// A follower sends no entries, and needs its tail only until it has applied them.
+const FOLLOWER_TAIL_BYTES_MAX: u64 = 1 << 20;
 /// Maximum number of entries without data in one batch.
 const BARE_ENTRIES_MAX: u64 = 8192;
 /// raft-rs repeats a request with each heartbeat response, until it has sent the entries.
@@ -255,6 +257,11 @@ impl LogTail {
         let mut inner = self.inner();
         inner.persisted = index.min(inner.last);
         inner.trim(self.tail_bytes_max);
+    }
+
+    /// Makes the tail as short as that of a follower.
+    pub fn trim_for_follower(&self) {
+        self.inner().trim(self.tail_bytes_max.min(FOLLOWER_TAIL_BYTES_MAX));
     }
 
     pub fn given_out(&self, index: u64) {
