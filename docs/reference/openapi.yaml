@@ -1540,6 +1540,7 @@ components:
                     original: {type: string}
                     rewritten: {type: string, description: "If the syntax is valid, the same SQL."}
                     error: {type: string}
+                    script_error: {type: string, description: "With `split`, why the console would refuse a script with this statement."}
               time: {type: number}
     Threshold:
       description: The current threshold.

@@ -85,10 +85,11 @@ def test_each_statement_has_a_result(page, shared):
     run(browser, """-- A comment; and the rest.
         INSERT INTO t VALUES(1, ';');
         CREATE TRIGGER r AFTER INSERT ON t BEGIN DELETE FROM t WHERE a = 5; SELECT 1; END;
-        SELECT b FROM t; SLECT 2; SELECT count(*) AS n FROM t""")
-    assert browser.texts(".outcome h2")[2:] == ["SELECT b FROM t;", "SLECT 2;", "SELECT count(*) AS n FROM t"]
+        SELECT b FROM t; SELECT c; SELECT count(*) AS n FROM t""")
+    assert browser.texts(".outcome h2")[2:] == ["SELECT b FROM t;", "SELECT c;",
+                                                "SELECT count(*) AS n FROM t"]
     assert browser.texts(".outcome td") == [";", "1"]
-    assert browser.texts(".outcome .error") == ['near "SLECT": syntax error']
+    assert browser.texts(".outcome .error") == ["no such column: c"]
     assert browser.text("#query-trouble") == "1 of 5 statements failed."
     assert shared.client.value("SELECT count(*) FROM sqlite_master WHERE type = 'trigger'") == 1
 
@@ -220,9 +221,13 @@ def test_saved_result_has_all_rows(page):
     assert json.loads(tree.read_text())["values"][-1] == [30000]
 
 
-def test_script_with_separators_of_the_shell_is_refused(page, shared):
-    browser = page("CREATE TABLE users(id); INSERT INTO users VALUES(1)", tab="query")
-    browser.type("#sql", "SELECT 1;\nGO \nBEGIN;\nDELETE FROM users;\nROLLBACK;")
-    browser.click("Run")
-    browser.wait_for("Nothing was run")
-    assert shared.client.value("SELECT count(*) FROM users") == 1
+def test_script_with_a_syntax_error_or_a_terminator_line_is_refused(page, shared):
+    browser = page(SCHEMA, "query")
+    run(browser, "INSERT INTO t VALUES(1, 2)")
+    for start in ["SELECT 1;\nGO ", "# dry run", ".bail on", "CREATE TABLE t(a)\nGO",
+                  "ALTER TABLE t ADD c\nGO"]:
+        run(browser, start + "\nBEGIN;\nDELETE FROM t;\nROLLBACK;")
+        assert browser.text("#query-trouble").startswith("Nothing was run"), start
+    run(browser, "ALTER TABLE t ADD c TEXT\nGO")
+    assert "line with only GO or / in statement 1" in browser.text("#query-trouble")
+    assert shared.client.rows("SELECT * FROM t") == [[1, 2]]

@@ -42,6 +42,23 @@ def test_split_parameter_separates_statements(client):
     assert "error" in reply.results[2]
 
 
+@pytest.mark.parametrize("sql, expected", [
+    ("# dry run\nBEGIN;", "syntax error"), (".bail on\nBEGIN;", "syntax error"),
+    ("GO\nBEGIN;", "syntax error"), ("SELECT 'a; END;", "syntax error"),
+    ("CREATE TRIGGER r DELETE ON absent BEGIN SELECT 1;", "syntax error"),
+    ("ALTER TABLE absent ADD a DEFAULT 0 BEGIN;", "syntax error"),
+    ("ALTER TABLE absent ADD a TEXT -- b\r\ngo\r\nBEGIN;", "line with only GO or /"),
+    ("SELECT 4\n/ -- b\n2", "line with only GO or /"),
+    ("SELECT (4\n/\n2), '\nGO\n' /*\n/\n*/;", None), ("SELECT 1 /* a;", None), ("SELECT 1 -- a;", None),
+    ("DELETE FROM absent WHERE a RETURNING a ORDER BY a LIMIT 1;", None),
+    ("CREATE TRIGGER r DELETE ON absent BEGIN SELECT 4\n/\n2; END;", None),
+])
+def test_script_errors_need_no_schema(client, sql, expected):
+    [result] = client.send("POST", "/db/sql?split", [sql]).results
+    assert result.get("script_error") == expected
+    assert "script_error" not in client.send("POST", "/db/sql", [sql]).results[0]
+
+
 def test_timings_and_pretty_parameters_apply(client):
     reply = client.send("POST", "/db/sql?timings", ["SELECT 1", "SELECT 2"])
     assert 0 < reply.json["time"] < 5 and all("time" not in each for each in reply.results)

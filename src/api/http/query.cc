@@ -1,5 +1,6 @@
 #include "api/http/query.h"
 
+#include <algorithm>
 #include <atomic>
 #include <chrono>
 #include <optional>
@@ -21,7 +22,9 @@
 #include "storage/command/request.h"
 #include "storage/replica/cluster_member.h"
 #include "storage/replica/database.h"
+#include "storage/sqlite/grammar.h"
 #include "storage/sqlite/sql_text.h"
+#include "storage/sqlite/terminator_line.h"
 
 namespace rqlite::http {
 
@@ -327,7 +330,22 @@ void append_member(Bytes& to, std::string_view name, std::string_view text) {
   append_json_string(to, text);
 }
 
-void append_analysis(Bytes& to, sqlite::Connection& connection, BytesView sql) {
+// Why a script with this statement may not do what its author means; empty if there is no reason.
+// Unlike sqlite::syntax_error(), this reads on where the present schema has an objection.
+std::string_view script_error(BytesView statement) {
+  if (statement.ends_with(';')) statement.remove_suffix(1);
+  sqlite::Grammar grammar;
+  while (!statement.empty()) {
+    const BytesView line = statement.substr(0, statement.find('\n'));
+    if (sqlite::is_terminator_line(line) && grammar.is_complete()) return "line with only GO or /";
+    grammar.add(line);
+    statement.remove_prefix(std::min(line.size() + 1, statement.size()));
+  }
+  grammar.add("/**/");  // SQLite accepts a last comment without its end
+  return grammar.is_complete() ? "" : "syntax error";
+}
+
+void append_analysis(Bytes& to, sqlite::Connection& connection, BytesView sql, bool is_of_script) {
   to += '{';
   append_member(to, "original", sql);
   to += ',';
@@ -335,6 +353,10 @@ void append_analysis(Bytes& to, sqlite::Connection& connection, BytesView sql) {
     append_member(to, "error", *error);
   } else {
     append_member(to, "rewritten", sql);
+  }
+  if (const std::string_view error = is_of_script ? script_error(sql) : ""; !error.empty()) {
+    to += ',';
+    append_member(to, "script_error", error);
   }
   to += '}';
 }
@@ -356,7 +378,7 @@ net::Response analysis_of(BytesView encoded, const RequestOptions& options, bool
   while (texts.next()) {
     for (const BytesView sql : splits ? split(texts.sql()) : std::vector{texts.sql()}) {
       if (json.back() != '[') json += ',';
-      append_analysis(json, connection, sql);
+      append_analysis(json, connection, sql, splits);
     }
   }
   json += ']';

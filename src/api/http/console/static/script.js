@@ -5,7 +5,6 @@ import {ask, run} from "./api.js";
 const IS_WRITE = "attempt to change database via query operation";
 const UNAUTHORIZED = 401;
 const LEVEL_TOO_LOW = [404, 501];
-const SHELL_SEPARATOR = /^[ \t]*(go|\/)[ \t]*($|--|\/\*)/im;
 
 // A statement without its comments and quotes, for the patterns below.
 const wordsOf = (sql) => sql.slice(0, 10000).replace(/--.*|\/\*[^]*?\*\/|["'`[\]]/g, " ");
@@ -20,10 +19,13 @@ const isFrame = matches(/^(begin|commit|end)\b/i);
 async function statementsOf(text, signal) {
   const reply = await ask("POST", "/db/sql?split", {body: JSON.stringify([text]), signal});
   const {results} = JSON.parse(reply);
-  // Such a line would make the statement beside it fail, perhaps a BEGIN, while the others run.
-  if (results.some(({error, original}) => error && SHELL_SEPARATOR.test(original))) {
-    throw new Error("Nothing was run: a statement with a syntax error has a line with only GO or /. " +
-      "End statements with a semicolon, or run the script in the shell.");
+  // Stray text would make the statement after it fail, perhaps a BEGIN, while the others run. A
+  // single statement may as well fail by itself.
+  const wrong = results.find((each) => each.script_error && (results.length > 1 || !each.error));
+  if (wrong) {
+    const start = wrong.original.replace(/\s+/g, " ").slice(0, 80);
+    throw new Error(`Nothing was run: ${wrong.error ?? wrong.script_error} in ` +
+      `statement ${results.indexOf(wrong) + 1}: ${start}`);
   }
   return results.map((each) => each.original);
 }
