@@ -560,6 +560,34 @@ def test_go_or_slash_ends_a_statement(node, shell, end):
     assert (node.client.rows("SELECT name FROM parent"), children(node)) == ([[None], [None]], 2)
 
 
+def test_go_after_a_comment_is_no_part_of_a_type(node, shell):
+    shell.run("ALTER TABLE parent ADD zip TEXT -- on labels\nGO\nUPDATE parent SET zip = '01234'\nGO\n")
+    assert node.client.rows("SELECT DISTINCT zip FROM parent") == [["01234"]]
+
+
+@pytest.mark.parametrize("is_file", [False, True])
+@pytest.mark.parametrize("text", [
+    "DELETE FROM child WHERE p = 2\n/\nSELCT count(*) FROM child\n/\n", "UPDATE child SET p = 1\n/\nend;\n",
+    "ALTER TABLE child ADD zip TEXT\nGO\nPRINT 'added'\nGO\n"])
+def test_ambiguous_go_or_slash_stops_the_script(node, shell, tmp_path, text, is_file):
+    text = f"INSERT INTO parent VALUES(3);\n{text}DELETE FROM parent;\n"
+    (tmp_path / "script").write_text(text)
+    done = shell.run(f".read {tmp_path / 'script'}\nDELETE FROM parent;\n" if is_file else text)
+    assert done.returncode == 1 and b"the script stops here: a line with only GO or /" in done.stdout
+    assert (node.client.rows("SELECT * FROM child"), parents(node)) == ([[1], [2]], 3)
+
+
+@pytest.mark.parametrize("term", ["xterm", "dumb"])
+def test_typed_slash_confirms_no_change_of_all_rows(node, tmp_path, term):
+    terminal = Terminal("-p", node.port, home=tmp_path, TERM=term)
+    terminal.wait_for("> ")
+    for line, shown in [("UPDATE child SET p = 2", "p = 2"), ("/", "the statement was not run"), ("", "> "),
+                        ("UPDATE child SET p = p + 0", "+ 0"), ("GO", "2 rows affected"), (".quit", "bye")]:
+        terminal.type(line + "\r")
+        terminal.wait_for(shown)
+    assert (terminal.end(), node.client.rows("SELECT p FROM child")) == (0, [[1], [2]])
+
+
 @pytest.mark.parametrize("statements", [
     ["DROP TABLE parent", "DROP TABLE child", *FAMILY[:3], "INSERT INTO child VALUES(1)", *REBUILD_CHILD],
     [*REBUILD[2:4], "CREATE TABLE next AS SELECT 1 p", REBUILD[4], *REBUILD_CHILD[1:], REBUILD[5]],

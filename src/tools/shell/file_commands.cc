@@ -108,6 +108,7 @@ Status run_script(Session& session, File& file, const std::string& name) {
     }
     if (!*piece) break;
     place.line = (*piece)->line;
+    if ((*piece)->is_ambiguous && !session.refuse_ambiguous(place)) break;
     const std::string& text = (*piece)->text;
     const bool is_blank = trimmed(text).empty() || trimmed(text).starts_with("--");
     if (!is_blank && !session.run_part(text, place, std::bind_front(&ScriptReader::peek, &script)))

@@ -81,6 +81,18 @@ bool Session::run_part(std::string_view text, const Place& place, const Peek& pe
   return goes_on && !script_.is_stopped();
 }
 
+bool Session::refuse_ambiguous(const Place& place) {
+  script_.catch_up();  // what waits came before it
+  if (script_.is_stopped()) return false;
+  on_error(
+      invalid(fmt::format("{}: a line with only GO or / may end the statement or be a part of it. "
+                          "Replace that line by a semicolon, or join it with the next one",
+                          place.is_typed ? "the statement was not run" : "the script stops here")),
+      place);
+  if (!place.is_typed) script_.stop();
+  return !script_.is_stopped();
+}
+
 bool Session::run_command(std::string_view line) {
   const Command* const command = find_command(line);
   if (command == nullptr) {

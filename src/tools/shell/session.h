@@ -33,6 +33,8 @@ class Session final : private ScriptRunner::Listener {
   bool run(std::string_view text, const Place& place = {}, const Peek& peek = {});
   // The same for a part of a file that a command reads: an interrupt ends them all.
   bool run_part(std::string_view text, const Place& place, const Peek& peek);
+  // In place of these, for text that ScriptReader finds ambiguous. Stops a script.
+  bool refuse_ambiguous(const Place& place);
 
   // To be called after the last line.
   void end();

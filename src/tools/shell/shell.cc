@@ -134,6 +134,7 @@ class TypedInput final : public Input {
         if (statement_.has_discarded()) out_.write("The lines before this command were not run.\n");
         // Pasted lines are a script, which may have commands.
         lines_.emplace(ScriptReader::of_text(statement_.text()));
+        lines_->set_typed();
         return next_of_lines().value_or(ScriptReader::Piece());
       }
     }
@@ -278,7 +279,11 @@ class Shell {
       place.line = piece->line;
       // Pasted lines are a script, up to the last one.
       place.is_typed = streams_.is_typed && !input->has_next();
-      if (session_.run(piece->text, place, std::bind_front(&Input::peek, input.get()))) continue;
+      const bool goes_on =
+          piece->is_ambiguous
+              ? session_.refuse_ambiguous(place)
+              : session_.run(piece->text, place, std::bind_front(&Input::peek, input.get()));
+      if (goes_on) continue;
       if (!streams_.is_typed || !session_.script().is_stopped()) break;
       node_.resume();  // for a rollback after an interrupt
       session_.script().resume();

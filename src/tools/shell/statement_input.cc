@@ -1,22 +1,21 @@
 #include "tools/shell/statement_input.h"
 
 #include "common/base/text.h"
+#include "storage/sqlite/terminator_line.h"
 #include "tools/shell/commands.h"
 
 namespace rqlite::shell {
 
 using sqlite::Grammar;
+using sqlite::is_terminator_line;
 
 namespace {
 
-// Whether the line is `GO` or `/`, with only whitespace and whole comments after it.
-bool is_terminator(std::string_view line) {
-  line = trimmed(line);
-  const bool is_go = equal_ignoring_case(line.substr(0, 2), "go");
-  if (!is_go && !line.starts_with('/')) return false;
-  Grammar rest;
-  rest.add(line.substr(is_go ? 2 : 1));
-  return rest.is_empty() && !rest.has_tokens();
+// Whether a `;` on the next line would end the statement: it is not in quotes, in a comment or in
+// the body of a trigger.
+bool may_end_on_next_line(Grammar statement) {
+  statement.add("");  // ends a `--` comment
+  return statement.would_end_at_semicolon();
 }
 
 }  // namespace
@@ -82,13 +81,13 @@ Result<ScriptReader::End> ScriptReader::read_piece() {
   if (!has_line.ok()) return has_line.error();
   if (!*has_line) return End::kLine;
   Piece& piece = ready_.emplace_back(Piece{take_line(), lines_taken_});
-  if (is_terminator(piece.text)) piece.text.clear();
+  if (is_terminator_line(piece.text)) piece.text.clear();
   if (is_hash_comment(piece.text)) return End::kNoStatement;
   if (is_command(trimmed(piece.text))) return End::kLine;
   Grammar statement;
   statement.add(piece.text);
   while (!statement.is_empty()) {
-    const Result<std::size_t> count = lines_that_continue(statement);
+    const Result<std::size_t> count = lines_that_continue(statement, piece.is_ambiguous);
     if (!count.ok()) return count.error();
     if (*count == 0) break;
     for (std::size_t i = 0; i < *count; i++) {
@@ -96,6 +95,7 @@ Result<ScriptReader::End> ScriptReader::read_piece() {
       piece.text.append("\n").append(take_line());
     }
   }
+  if (piece.is_ambiguous) return End::kLine;
   if (!statement.has_tokens()) return End::kNoStatement;
   uses_semicolons_ = statement.is_empty();
   if (uses_semicolons_) return End::kSemicolon;
@@ -129,7 +129,8 @@ std::string ScriptReader::take_line() {
   return line;
 }
 
-Result<std::size_t> ScriptReader::lines_that_continue(const Grammar& statement) {
+Result<std::size_t> ScriptReader::lines_that_continue(const Grammar& statement,
+                                                      bool& is_ambiguous) {
   const bool is_inside = statement.is_inside();
   const bool may_end = !is_inside && (statement.is_broken() || statement.is_complete());
   const bool needs_person = is_typed_ && statement.changes_all_rows();
@@ -144,12 +145,13 @@ Result<std::size_t> ScriptReader::lines_that_continue(const Grammar& statement) 
     const Result<bool> has_line = read_ahead(index);
     if (!has_line.ok()) return has_line.error();
     if (!*has_line) return std::size_t{0};
-    if (is_terminator(ahead_[index])) {
+    if (is_terminator_line(ahead_[index])) {
       Grammar before = statement;
       if (index > 0) before.add(lines);
-      const Result<bool> is_part = is_part_of(before, index);
-      if (!is_part.ok()) return is_part.error();
-      if (!*is_part) {
+      const Result<Meaning> meaning = meaning_of_terminator(before, index);
+      if (!meaning.ok()) return meaning.error();
+      if (*meaning != Meaning::kSql) {
+        is_ambiguous = *meaning == Meaning::kAmbiguous;
         ahead_[index] = ";";
         return index + 1;
       }
@@ -163,39 +165,44 @@ Result<std::size_t> ScriptReader::lines_that_continue(const Grammar& statement) 
   }
 }
 
-Result<bool> ScriptReader::is_part_of(const Grammar& before, std::size_t index) {
+Result<ScriptReader::Meaning> ScriptReader::meaning_of_terminator(const Grammar& before,
+                                                                  std::size_t index) {
   using enum Grammar::Fit;
-  if (!before.would_end_at_semicolon()) return true;
-  Grammar statement = before;
-  statement.add(ahead_[index]);
-  if (statement.is_broken()) return false;
-  const bool may_end = before.is_complete() && !(is_typed_ && before.changes_all_rows());
-  if (!before.is_complete() && statement.is_complete()) return true;
+  if (!may_end_on_next_line(before)) return Meaning::kSql;
+  Grammar joined = before;  // as SQLite reads the text
+  joined.add(ahead_[index]);
+  if (joined.is_broken()) return Meaning::kSemicolon;
+  Grammar split;  // as sqlite3 reads it
+  Grammar gap;    // the lines since the last token
   // BEGIN or END may be a name, or the next statement. So read on until one reading fails.
-  Grammar alone;
-  while (!alone.is_broken() && !(alone.has_tokens() && alone.is_empty())) {
-    if (++index == ahead_.size() && may_end && !lines_.has_text() &&
-        !waiter_(patience_after(before))) {
-      return false;
-    }
+  while (++index < ahead_.size() || lines_.has_text() || waiter_(patience_after(before))) {
     const Result<bool> has_line = read_ahead(index);
     if (!has_line.ok()) return has_line.error();
-    if (!*has_line) return false;
+    if (!*has_line) break;
     const std::string& line = ahead_[index];
-    if (!alone.is_inside()) {
-      if (is_hash_comment(line)) continue;
-      if (is_terminator(line) || find_command(trimmed(line)) != nullptr) return false;
+    if (!gap.is_inside() && is_hash_comment(line)) continue;
+    if (!gap.is_inside() && find_command(trimmed(line)) != nullptr) break;
+    const bool ends = !gap.is_inside() && is_terminator_line(line);
+    const bool is_first = !split.has_tokens();
+    const Grammar::Fit as_rest = joined.fit_of(line);
+    const Grammar::Fit as_start = ends ? kAll : split.fit_of(line);
+    joined.add(line);
+    split.add(ends ? ";" : line);
+    gap.add(line);
+    if (!gap.has_tokens()) continue;
+    gap = {};
+    if (is_first && as_rest == kNothing) return Meaning::kSemicolon;
+    if (as_rest != kAll && as_start == kAll) return Meaning::kSemicolon;
+    // sqlite3 would run neither part.
+    if (is_first && as_start == kNothing && !before.is_complete()) return Meaning::kSql;
+    if (as_start != kAll || split.is_inside() || line.find(';') != std::string::npos) {
+      return Meaning::kAmbiguous;
     }
-    const bool is_first = !alone.has_tokens();
-    const Grammar::Fit as_rest = statement.fit_of(line);
-    const Grammar::Fit as_start = alone.fit_of(line);
-    statement.add(line);
-    alone.add(line);
-    if (as_rest != kNothing && as_start == kNothing && is_first) return true;
-    if (as_rest == kAll && as_start != kAll) return true;
-    if (statement.is_broken() || (statement.is_empty() && as_rest != kAll)) return false;
   }
-  return !before.is_complete();
+  // A person may be about to type a divisor, and then the WHERE.
+  const bool may_go_on = split.has_tokens() ? !split.is_empty() && joined.is_complete()
+                                            : is_typed_ && before.changes_all_rows();
+  return may_go_on ? Meaning::kAmbiguous : Meaning::kSemicolon;
 }
 
 bool ScriptReader::continues(const Grammar& statement, std::string_view lines,
@@ -245,10 +252,8 @@ bool TypedStatement::add(std::string_view line, bool is_followed) {
     grammar_ = {};
     return !is_followed;
   }
-  // The next line is not known yet, so a `/` that can be a division is one.
-  const bool ends = is_terminator(line) && grammar_.would_end_at_semicolon() &&
-                    (grammar_.fit_of(line) == Grammar::Fit::kNothing ||
-                     (grammar_.is_complete() && !words.starts_with('/')));
+  // ScriptReader decides what the line means, and whether the statement runs.
+  const bool ends = is_terminator_line(line) && may_end_on_next_line(grammar_);
   grammar_.add(ends ? ";" : line);
   if (is_followed) return false;
   if (grammar_.is_empty() && grammar_.has_tokens()) return true;

@@ -20,7 +20,8 @@ namespace rqlite::shell {
 //
 // A statement ends at its `;`. As in scripts for rqlite, it also ends with a line if SQLite's
 // grammar says that it is complete, and that the next token cannot continue it. As in sqlite3, a
-// line with only `GO` or `/` stands for a `;`, but not if the statement goes on after it.
+// line with only `GO` or `/` stands for a `;`. If it may also be a name or a division, the piece
+// is ambiguous: the reader never makes a complete statement go on past such a line.
 class ScriptReader {
  public:
   // Whether there is more to read, or the end, within this time.
@@ -35,7 +36,8 @@ class ScriptReader {
   // A command, or lines with any number of whole statements.
   struct Piece {
     std::string text;
-    std::uint64_t line = 0;  // of its beginning, from 1
+    std::uint64_t line = 0;     // of its beginning, from 1
+    bool is_ambiguous = false;  // it must not run, and neither may the rest of the script
   };
   // Returns nullopt at the end.
   Result<std::optional<Piece>> next();
@@ -67,10 +69,11 @@ class ScriptReader {
   Result<bool> read_ahead(std::size_t index);
   std::string take_line();
   // How many lines of `ahead_` certainly belong to the statement; 0: it ends before them.
-  Result<std::size_t> lines_that_continue(const sqlite::Grammar& statement);
-  // Whether the line with `GO` or `/` at this index of `ahead_` is a name or a division in the
-  // statement `before`.
-  Result<bool> is_part_of(const sqlite::Grammar& before, std::size_t index);
+  // Sets `is_ambiguous` if they end with a `GO` or `/` that is.
+  Result<std::size_t> lines_that_continue(const sqlite::Grammar& statement, bool& is_ambiguous);
+  // What the line with `GO` or `/` at this index of `ahead_` is to the statement `before`.
+  enum class Meaning : std::uint8_t { kSemicolon, kSql, kAmbiguous };
+  Result<Meaning> meaning_of_terminator(const sqlite::Grammar& before, std::size_t index);
   // `lines` are blanks and comments, and then the first line with a token. `alone` has only them.
   static bool continues(const sqlite::Grammar& statement, std::string_view lines,
                         const sqlite::Grammar& alone);

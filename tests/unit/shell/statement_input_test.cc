@@ -11,12 +11,13 @@ namespace {
 
 using ::testing::ElementsAre;
 
-// With the number of its first line before each.
+// With the number of its first line before each, and then a `?` if it is ambiguous.
 std::vector<std::string> pieces_of(std::string_view script) {
   ScriptReader reader = ScriptReader::of_text(script);
   std::vector<std::string> pieces;
   while (const std::optional<ScriptReader::Piece> piece = *reader.next()) {
-    pieces.push_back(std::to_string(piece->line) + " " + piece->text);
+    pieces.push_back(std::to_string(piece->line) + (piece->is_ambiguous ? "? " : " ") +
+                     piece->text);
   }
   return pieces;
 }
@@ -51,53 +52,61 @@ TEST(ScriptReaderTest, WithoutSemicolonsALineIsAStatement) {
 
 TEST(ScriptReaderTest, GoOrSlashEndsAStatement) {
   for (const char* line : {"GO", " go\r", "/", "/ -- end", "Go /* end */"}) {
-    const std::string rest = std::string("\n") + line + "\nVACUUM;";
+    const std::string rest = std::string("\n") + line + "\nCOMMIT;";
     for (const std::string statement :
-         {"SELECT\n1", "DELETE FROM t -- all\n", "SELEC\n1", "SELECT\n(1",
+         {"SELECT\n1", "DELETE FROM t -- all\n", "ALTER TABLE t\nADD c TEXT -- zip",
+          "SELECT 1\n-- a", "SELEC\n1", "SELECT\n(1",
           "CREATE TRIGGER g DELETE ON t BEGIN SELECT 1;\nEND"}) {
-      EXPECT_THAT(pieces_of(statement + rest), ElementsAre("1 " + statement + "\n;", "4 VACUUM;"));
+      EXPECT_THAT(pieces_of(statement + rest), ElementsAre("1 " + statement + "\n;", "4 COMMIT;"));
     }
-    EXPECT_THAT(pieces_of("END; -- a" + rest), ElementsAre("1 END; -- a", "2 ", "3 VACUUM;"));
+    EXPECT_THAT(pieces_of("END; -- a" + rest), ElementsAre("1 END; -- a", "2 ", "3 COMMIT;"));
   }
 }
 
 TEST(ScriptReaderTest, GoOrSlashIsSqlWhereSqlite3TakesItForThat) {
   for (const std::string script :
-       {"SELECT 'a\nGO\n';", "SELECT 1\n/*\nGO\n*/;", "/*\n/\n*/", "SELECT 4 -- a\n/\n2;",
-        "SELECT 4\n-- a\n/\n2;", "SELECT 4\n/ 2;", "SELECT 1\ngo;", "SELECT 1\ngo /*\n*/;",
-        "SELECT 1\ngoal\n;",
+       {"SELECT 'a\nGO\n';", "SELECT 1\n/*\nGO\n*/;", "/*\n/\n*/", "SELECT 4\n/ 2;",
+        "SELECT 1\ngo;", "SELECT 1\ngo /*\n*/;", "SELECT 1\ngoal\n;",
         "CREATE TRIGGER g DELETE ON t BEGIN SELECT CASE WHEN 1 THEN 4 END\n/\n2; END;"}) {
     EXPECT_THAT(pieces_of(script), ElementsAre("1 " + script));
   }
 }
 
-TEST(ScriptReaderTest, GoOrSlashIsSqlIfTheStatementGoesOnAfterIt) {
+TEST(ScriptReaderTest, GoOrSlashIsSqlIfNeitherPartIsAStatement) {
   for (const std::string script :
-       {"UPDATE t SET r =\n(a*1.0)\n/\nb\nWHERE id=1;",
-        "UPDATE t SET r = a\n/\n\n-- c\n2 WHER id=1;", "SELECT round(a\n/\nb, 2);",
-        "SELECT a\n/\nreplace(b, 'x', '');", "SELECT a\ngo\nFROM t;",
-        "SELECT CASE WHEN a THEN\ngo\nEND;", "SELECT * FROM\ngo",
-        "UPDATE t SET a=1\n/\nend\nWHERE id=1;", "UPDATE t SET a=1\n/\n# c\na\nWHERE id=1;",
-        "SELECT (a\n/\nend\n);"}) {
+       {"SELECT round(a\n/\nb, 2);", "UPDATE t SET\ngo\n= 1 WHERE id=1;"}) {
     EXPECT_THAT(pieces_of(script), ElementsAre("1 " + script));
   }
-  EXPECT_THAT(pieces_of("SELECT 1\n/\nBEGIN\n/\nSELECT 2\n/"),
-              ElementsAre("1 SELECT 1\n;", "3 BEGIN\n;", "5 SELECT 2\n;"));
+}
+
+TEST(ScriptReaderTest, GoOrSlashIsAmbiguousIfTheStatementMayGoOnAfterIt) {
+  for (const char* rest :
+       {"b\nWHERE id=1;", "\n-- c\n2 WHER id=1;", "replace(b, 'x', '');", "# c\na",
+        "/* a\nGO\n*/ .5", "end;", "end", "end\nWHRE id=1;", "go\nWHERE id=1;", "end\n/\n2",
+        "SELCT count(*) FROM t\n/", "PROMPT done\n/"}) {
+    EXPECT_EQ(pieces_of(std::string("UPDATE t SET a=1\n/\n") + rest)[0], "1? UPDATE t SET a=1\n;")
+        << rest;
+  }
+  for (const char* script :
+       {"SELECT a\ngo\nFROM t;", "SELECT 4 -- a\n/\n2;", "SELECT CASE WHEN a THEN\ngo\nEND;",
+        "ALTER TABLE t ADD c TEXT\nGO\nPRINT 'added'\nGO"}) {
+    EXPECT_THAT(pieces_of(script)[0], ::testing::StartsWith("1? ")) << script;
+  }
+}
+
+TEST(ScriptReaderTest, GoOrSlashEndsAStatementIfTheJoinedTextFailsFirst) {
+  EXPECT_THAT(pieces_of("SELECT 1\n/\nBEGIN\n/\nSELECT 2\n/\nEND\n/"),
+              ElementsAre("1 SELECT 1\n;", "3 BEGIN\n;", "5 SELECT 2\n;", "7 END\n;"));
+  EXPECT_THAT(pieces_of("SELECT 1\n/\nREPLACE\nINTO t VALUES(1);"),
+              ElementsAre("1 SELECT 1\n;", "3 REPLACE\nINTO t VALUES(1);"));
 }
 
 TEST(ScriptReaderTest, NoCommentTerminatorOrWholeStatementContinuesAfterGoOrSlash) {
-  EXPECT_THAT(pieces_of("SELECT 1\n/\n#next\nVACUUM;"),
-              ElementsAre("1 SELECT 1\n;", "3 #next", "4 VACUUM;"));
+  EXPECT_THAT(pieces_of("SELECT 1\n/\n#next\nCOMMIT;"),
+              ElementsAre("1 SELECT 1\n;", "3 #next", "4 COMMIT;"));
   EXPECT_THAT(pieces_of("ALTER TABLE t ADD c\nGO\nGO"),
               ElementsAre("1 ALTER TABLE t ADD c\n;", "3 "));
   EXPECT_THAT(pieces_of("SELECT (1\n/\nBEGIN\n/"), ElementsAre("1 SELECT (1\n;", "3 BEGIN\n;"));
-}
-
-TEST(TypedStatementTest, DivisionDoesNotSendTheStatement) {
-  TypedStatement statement;
-  for (const char* line : {"UPDATE t SET r = a", "/", "b"})
-    EXPECT_FALSE(statement.add(line, false));
-  EXPECT_TRUE(statement.add("WHERE id = 1;", false));
 }
 
 TEST(ScriptReaderTest, PeekingTakesNothingAway) {
