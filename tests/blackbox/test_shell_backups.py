@@ -1,5 +1,6 @@
 """What .backup and .dump do to the file at their path."""
 
+import contextlib
 import http.server
 import os
 import subprocess
@@ -8,6 +9,8 @@ import threading
 import pytest
 
 from shell import RQLITE, environment
+import sqlite_library  # noqa: F401  (before sqlite3)
+import sqlite3
 
 BODY = b"new" * 50000
 
@@ -20,10 +23,11 @@ def download(tmp_path):
             self.send_response(200)
             self.send_header("Content-Length", str(len(BODY) + server.missing))
             self.end_headers()
+            server.meanwhile()
             self.wfile.write(BODY)
 
-    def run(command, missing=0, **options):
-        server.missing = missing
+    def run(command, missing=0, meanwhile=lambda: None, **options):
+        server.missing, server.meanwhile = missing, meanwhile
         return subprocess.run([RQLITE, "-e", "-p", str(server.server_port), "--command", command],
                               cwd=tmp_path, env=environment(tmp_path), capture_output=True, timeout=30,
                               check=False, **options)
@@ -80,3 +84,25 @@ def test_permission_of_the_file_decides(download, old):
     done = download(".backup old")
     old.parent.chmod(0o700)
     assert (done.returncode, old.read_bytes()) == (0, BODY)
+
+
+@pytest.mark.parametrize("target", ["old", "link"])
+@pytest.mark.parametrize("name, start",
+                         [("old-wal", b""), ("old-journal", bytes.fromhex("d9d505f920a163d7"))])
+def test_database_with_changes_in_a_second_file_is_kept(download, old, target, name, start):
+    old.with_name("link").symlink_to("old")
+    second = old.with_name(name)
+    done = download(f".backup {target}", meanwhile=lambda: second.write_bytes(start + bytes(512)))
+    assert done.returncode == 1 and name.encode() in done.stdout and old.read_bytes().startswith(b"old")
+    old.unlink()
+    assert download(f".backup {target}").returncode == 1 and not old.exists()
+    second.write_bytes(b"")
+    assert download(f".backup {target}").returncode == 0
+
+
+def test_open_database_is_kept(download, tmp_path):
+    with contextlib.closing(sqlite3.connect(tmp_path / "open")) as viewer:
+        viewer.executescript("PRAGMA journal_mode=WAL; CREATE TABLE t(a); PRAGMA wal_checkpoint(TRUNCATE)")
+        done = download(".backup open")
+        assert done.returncode == 1 and b"open is in use by another program" in done.stdout
+    assert download(".backup open").returncode == 0

@@ -9,6 +9,7 @@
 #include <array>
 #include <cerrno>
 #include <filesystem>
+#include <string_view>
 #include <system_error>
 
 #include "common/base/file_system.h"
@@ -40,6 +41,24 @@ std::FILE* open_stream(const std::string& path, int flags, mode_t mode = 0) {
 
 }  // namespace
 
+std::optional<std::string> file_with_changes_of(const std::string& path) {
+  constexpr off_t kWalHeaderBytes = 32;
+  constexpr std::string_view kJournalMagic = "\xd9\xd5\x05\xf9\x20\xa1\x63\xd7";
+  // SQLite keeps these files beside the target of a link.
+  std::error_code error;
+  const std::string database = std::filesystem::is_symlink(path, error) ? past_links(path) : path;
+  struct stat file{};
+  const std::string wal = database + "-wal";
+  if (stat(wal.c_str(), &file) == 0 && file.st_size > kWalHeaderBytes) return wal;
+  const std::string journal = database + "-journal";
+  if (stat(journal.c_str(), &file) != 0 || file.st_size == 0) return std::nullopt;
+  const auto opened = posix_file_system().open(journal, FileSystem::Open::kReadOnly);
+  std::string start(kJournalMagic.size(), '\0');
+  const bool is_known = opened.ok() && (*opened)->read(0, start.data(), start.size()).ok();
+  if (is_known && start != kJournalMagic) return std::nullopt;
+  return journal;
+}
+
 Download::~Download() {
   if (staged_) (void)::unlink(staged_path_.c_str());
 }
@@ -52,6 +71,7 @@ Status Download::open() {
   if (target_ && (lstat(resolved_path_.c_str(), &target) != 0 || !S_ISREG(target.st_mode))) {
     return {};
   }
+  RETURN_IF_ERROR(check_not_in_use());
   staged_path_ = fmt::format("{}/.rqlite-partial-{:016x}", parent_directory(resolved_path_),
                              random_from_system());
   staged_.reset(open_stream(staged_path_, O_RDWR | O_CREAT | O_EXCL, target_ ? 0600 : 0666));
@@ -70,6 +90,7 @@ Status Download::finish() {
   if (staged_) {
     const bool may_rename = !target_ || adopt_permissions();
     RETURN_IF_ERROR(sync(staged_));
+    RETURN_IF_ERROR(check_not_in_use());  // a program may have opened it during the download
     if (may_rename && std::rename(staged_path_.c_str(), resolved_path_.c_str()) == 0) {
       staged_.reset();
       // A directory may be writable but not readable. A crash then leaves one of two whole files.
@@ -82,6 +103,22 @@ Status Download::finish() {
   }
   RETURN_IF_ERROR(overwrite(""));  // there may have been no data
   return sync(target_);
+}
+
+Status Download::check_not_in_use() const {
+  // In WAL mode, a connection holds a lock until it closes, also while its `-wal` file is empty.
+  struct flock lock{};
+  lock.l_type = F_WRLCK;
+  if (target_ && fcntl(fileno(target_.get()), F_GETLK, &lock) == 0 && lock.l_type != F_UNLCK) {
+    return invalid(path_ +
+                   " is in use by another program. End that program, or choose another name");
+  }
+  const std::optional<std::string> changes = file_with_changes_of(path_);
+  if (!changes) return {};
+  return invalid(
+      fmt::format("SQLite would apply the old changes in {} to the new {}. Choose another name, "
+                  "or first merge them with: sqlite3 '{}' 'PRAGMA quick_check'",
+                  *changes, path_, path_));
 }
 
 Status Download::overwrite(BytesView data) {

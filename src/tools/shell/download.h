@@ -2,6 +2,7 @@
 
 #include <cstdio>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -10,10 +11,15 @@
 
 namespace rqlite::shell {
 
+// The `-wal` or `-journal` file whose content SQLite would apply to a database at `path`; nullopt
+// if there is none.
+std::optional<std::string> file_with_changes_of(const std::string& path);
+
 // A file that gets the body of a response.
 //
 // The data are staged beside the target, which stays as it is until finish(). Devices, pipes, open
 // descriptors such as /dev/stdout, and files in unwritable directories are written directly.
+// Refuses a database that is in use, or has changes in a second file.
 class Download {
  public:
   explicit Download(std::string path) : path_(std::move(path)) {}
@@ -31,6 +37,7 @@ class Download {
  private:
   using Stream = std::unique_ptr<std::FILE, int (*)(std::FILE*)>;
 
+  Status check_not_in_use() const;
   Status overwrite(BytesView data);
   Status copy_staged();
   // Returns whether the staged file can replace the target without a change in who sees the data.

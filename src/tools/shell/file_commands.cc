@@ -8,6 +8,7 @@
 #include "common/base/file_system.h"
 #include "common/base/text.h"
 #include "tools/shell/commands.h"
+#include "tools/shell/download.h"
 #include "tools/shell/json_node.h"
 #include "tools/shell/session.h"
 #include "tools/shell/statement_input.h"
@@ -56,13 +57,9 @@ Result<InputFile> open_input(const std::string& path) {
 // kInvalid if a database has changes that are not in its file yet: they are in a second file while
 // a program uses the database, or if it crashed.
 Status check_that_file_is_whole(const std::string& path) {
-  constexpr std::uint64_t kWalHeaderBytes = 32;
-  constexpr std::string_view kJournalMagic = "\xd9\xd5\x05\xf9\x20\xa1\x63\xd7";
-  const Result<InputFile> wal = open_input(path + "-wal");
-  const Result<InputFile> journal = open_input(path + "-journal");
-  const bool has_wal = wal.ok() && wal->size > kWalHeaderBytes;
-  if (!has_wal && !(journal.ok() && journal->start.starts_with(kJournalMagic))) return {};
-  return invalid(path + " lacks the changes in " + path + (has_wal ? "-wal" : "-journal") +
+  const std::optional<std::string> changes = file_with_changes_of(path);
+  if (!changes) return {};
+  return invalid(path + " lacks the changes in " + *changes +
                  ". End the program that uses it, or make a whole copy with: sqlite3 '" + path +
                  "' \"VACUUM INTO 'copy.db'\"");
 }
