@@ -123,7 +123,7 @@ def test_acknowledged_writes_survive_kills(make_member, case):
 @pytest.mark.skipif(not AT_SCALE, reason="RQLITE_AT_SCALE is not set")
 @pytest.mark.parametrize("value_bytes, restarts", [(30, True), (1000, False)])
 def test_read_only_node_delivers_a_gibibyte_in_constant_memory(make_member, value_bytes, restarts):
-    leader, node, control = start_cluster(make_member, 3, "-raft-non-voter", "-write-queue-noleader",
+    leader, node = start_cluster(make_member, 2, "-raft-non-voter", "-write-queue-noleader",
                                           "-write-queue-spool-bytes", str(1100 * MEBI))
     idle = node.peak_mebibytes()
     leader.signal(signal.SIGSTOP)
@@ -150,9 +150,7 @@ def test_read_only_node_delivers_a_gibibyte_in_constant_memory(make_member, valu
         accepted += 1
         time.sleep(0.01)
     assert node.client.queue([], "wait").results == []
-    # Applying the rows takes memory on every member, also on one whose queue is empty.
-    growth.append(node.peak_mebibytes() - control.peak_mebibytes())
-    print(f"{accepted} requests, {accepted / (time.monotonic() - began):.0f} a second, MiB more: {growth}, "
-          f"with replication: {node.peak_mebibytes() - idle}")
+    growth.append(node.peak_mebibytes() - idle)
+    print(f"{accepted} requests, {accepted / (time.monotonic() - began):.0f} a second, MiB more: {growth}")
     assert leader.client.value("SELECT count(*) FROM log") == accepted
     assert max(growth) <= 32

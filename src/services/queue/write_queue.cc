@@ -20,6 +20,9 @@ constexpr std::chrono::nanoseconds kLastWordPatience = 1s;
 // The delay before another attempt to extend the sequence numbers.
 constexpr std::chrono::nanoseconds kExtendAgain = 1s;
 
+// A backlog keeps the pipeline full, and a batch in flight is in memory three times.
+constexpr std::size_t kBacklogBatchBytes = 256 << 10;
+
 std::int64_t unix_milliseconds(const Clock& clock) {
   return std::chrono::floor<std::chrono::milliseconds>(clock.wall_now().time_since_epoch()).count();
 }
@@ -122,7 +125,7 @@ WriteQueue::Wanted WriteQueue::wanted_from_spool() {
   if (batcher_.requests() > 0) return {};
   return {.first = accepted_ + 1 - backlog_.requests(),
           .requests = std::min<std::uint64_t>(backlog_.requests(), limits_.waiting.capacity),
-          .bytes = std::min(limits_.memory_bytes, limits_.waiting.bytes_max)};
+          .bytes = std::min({limits_.memory_bytes, limits_.waiting.bytes_max, kBacklogBatchBytes})};
 }
 
 void WriteQueue::on_spooler_progress(std::vector<Request> requests,
