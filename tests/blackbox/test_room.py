@@ -43,14 +43,13 @@ def test_write_larger_than_disk_space_fails_and_node_continues(node, ballast):
     assert node.client.rows(CONTENT) == [[3000 * ROWS]]
 
 
-def test_queued_write_larger_than_disk_space_is_kept_without_blocking_others(node, ballast):
-    number = node.client.queue([CHANGE]).number
-    node.client.must("INSERT INTO t(v) VALUES('small')")
+def test_queued_write_larger_than_disk_space_waits_and_is_not_overtaken(node, ballast):
+    assert node.client.queue([CHANGE]).status == 200
+    assert "disk is full" in node.client.execute(["INSERT INTO t(v) VALUES('small')"]).text
     assert node.client.rows(CONTENT) == [[1000 * ROWS]]
     ballast.drop()
-    resend = f"/db/queue/failed?to={number + 1000}"  # it gets a new number if it fails again
-    eventually(lambda: node.client.send("POST", resend).json["stored"], every=0.3)
-    assert node.client.rows(CONTENT) == [[3000 * ROWS]]
+    eventually(lambda: node.client.rows(CONTENT) == [[3000 * ROWS]], every=0.1)
+    assert node.client.queue_report()["dead_letters"] == 0
 
 
 def test_vacuum_without_disk_space_fails(node, ballast):

@@ -24,15 +24,6 @@ bool has_no_budget(const command::Header& header, const Resources& resources) {
   return header.level < command::kFourthLevel && resources.write_timeout > Nanos(0);
 }
 
-// Whether a queued request that does not fit waits for space, instead of failing alone. From level
-// 4 on, it becomes a dead letter, and would hold up plain writes: it waits only if those fail
-// anyway.
-bool does_queue_wait(const command::Header& header, const Resources& resources) {
-  constexpr std::uint64_t kFreeBytesMin = 1 << 20;
-  return header.level < command::kFourthLevel ? resources.is_disk_full()
-                                              : resources.free_bytes < kFreeBytesMin;
-}
-
 // Whether the request fits if each of its statements changes only one row, of any size.
 bool has_few_statements(BytesView request, const command::Header& header,
                         const Resources& resources) {
@@ -92,7 +83,7 @@ Status DryRunCheck::run(Machine& machine, const command::Header& header, const R
   while (refusals.size() < requests.size()) {
     Status fit =
         check_request(machine, bounded, resources, requests[refusals.size()], batch.size(), ended);
-    if (fit.code() == Code::kDiskFull && place && !does_queue_wait(header, resources)) {
+    if (fit.code() == Code::kDiskFull && place && !resources.is_disk_full()) {
       refusals.emplace_back("disk is full: the request needs more space than is free");
     } else if (fit.ok() || fit.code() == Code::kTooLarge) {
       refusals.push_back(fit.text());
