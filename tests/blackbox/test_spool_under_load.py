@@ -124,7 +124,7 @@ def test_acknowledged_writes_survive_kills(make_member, case):
 @pytest.mark.parametrize("value_bytes, restarts", [(30, True), (1000, False)])
 def test_read_only_node_delivers_a_gibibyte_in_constant_memory(make_member, value_bytes, restarts):
     leader, node = start_cluster(make_member, 2, "-raft-non-voter", "-write-queue-noleader",
-                                          "-write-queue-spool-bytes", str(1100 * MEBI))
+                                 "-write-queue-spool-bytes", str(1100 * MEBI))
     idle = node.peak_mebibytes()
     leader.signal(signal.SIGSTOP)
     sql = f"INSERT INTO log(line) VALUES('{'x' * value_bytes}')"
