@@ -417,6 +417,7 @@ paths:
         - $ref: "#/components/parameters/read_only"
         - $ref: "#/components/parameters/session"
         - $ref: "#/components/parameters/interactive"
+        - $ref: "#/components/parameters/immediate"
         - $ref: "#/components/parameters/db_timeout"
         - $ref: "#/components/parameters/associative"
         - $ref: "#/components/parameters/blob_array"
@@ -710,6 +711,44 @@ paths:
         "200": {$ref: "#/components/responses/Done"}
         "400": {$ref: "#/components/responses/BadRequest"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+  /version:
+    get:
+      operationId: version
+      tags: [libSQL]
+      summary: Get the server's name and version
+      x-permissions: []
+      security: []
+      responses:
+        "200":
+          description: One line.
+          content:
+            text/plain:
+              schema: {type: string}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+  /dump:
+    get:
+      operationId: dump
+      tags: [libSQL]
+      summary: Download the database as SQL
+      x-permissions: [backup]
+      security: [{}, {basic: []}, {token: []}]
+      parameters:
+        - name: preserve_row_ids
+          in: query
+          description: Not supported.
+          schema: {type: boolean, enum: [false]}
+      responses:
+        "200":
+          description: As from `/db/backup?fmt=sql`.
+          content:
+            application/sql: {}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/HranaUnauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "429": {$ref: "#/components/responses/TooManyPasswords"}
+        "500": {$ref: "#/components/responses/Failed"}
         "503": {$ref: "#/components/responses/Unavailable"}
 
   /db/backup:
@@ -1162,12 +1201,50 @@ paths:
       operationId: root
       tags: [Console]
       summary: Redirect to the console
+      description: With the handshake of a WebSocket, it begins Hrana over WebSocket instead.
       x-permissions: []
       security: []
       responses:
         "302": {$ref: "#/components/responses/ToConsole"}
         "400": {$ref: "#/components/responses/BadRequest"}
         "403": {$ref: "#/components/responses/Forbidden"}
+    post:
+      operationId: libsqlStatements
+      tags: [libSQL]
+      summary: Run statements as one transaction, with libSQL's first API
+      x-permissions: [query]
+      description: Statements that write also need the permission `execute`.
+      security: [{}, {basic: []}, {token: []}]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [statements]
+              properties:
+                statements:
+                  type: array
+                  items:
+                    oneOf:
+                      - type: string
+                      - type: object
+                        required: [q]
+                        properties:
+                          q: {type: string}
+                          params: {type: [array, object]}
+      responses:
+        "200":
+          description: For each statement, `results` with `columns`, `rows` and its counters.
+          content:
+            application/json:
+              schema: {type: array, items: {type: object, required: [results]}}
+        "400": {$ref: "#/components/responses/HranaBadRequest"}
+        "401": {$ref: "#/components/responses/HranaUnauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "429": {$ref: "#/components/responses/TooManyPasswords"}
+        "503": {$ref: "#/components/responses/HranaUnavailable"}
   /console:
     get:
       operationId: consoleRoot
@@ -1278,6 +1355,11 @@ components:
       name: freshness_strict
       in: query
       description: Also apply `freshness` to the age of the node's data. Requires `freshness`.
+      schema: {$ref: "#/components/schemas/Switch"}
+    immediate:
+      name: immediate
+      in: query
+      description: Wait for the write lock, as `BEGIN IMMEDIATE` does.
       schema: {$ref: "#/components/schemas/Switch"}
     interactive:
       name: interactive
@@ -1695,14 +1777,14 @@ components:
         application/json:
           schema: {$ref: "#/components/schemas/HranaPipelineResult"}
     HranaBadRequest:
-      description: The request or its baton is invalid, or its stream has expired.
+      description: The request or its baton is invalid.
       content:
         text/plain:
           schema: {type: string}
         application/json:
           schema: {$ref: "#/components/schemas/HranaFailure"}
     HranaUnauthorized:
-      description: The credentials are wrong or lack the permission `query`.
+      description: The credentials are wrong or lack the permission.
       content:
         application/json:
           schema: {$ref: "#/components/schemas/HranaFailure"}
@@ -2035,13 +2117,16 @@ components:
           decltype: {type: [string, "null"]}
     HranaStatementResult:
       type: object
-      required: [cols, rows, affected_row_count, last_insert_rowid]
+      required: [cols, rows, affected_row_count, last_insert_rowid, rows_read, rows_written, query_duration_ms]
       additionalProperties: false
       properties:
         cols: {$ref: "#/components/schemas/HranaColumns"}
         rows: {type: array, items: {type: array, items: {$ref: "#/components/schemas/HranaValue"}}}
         affected_row_count: {type: integer}
-        last_insert_rowid: {type: string}
+        last_insert_rowid: {type: [string, "null"], description: Only after an INSERT.}
+        rows_read: {type: integer, description: The rows that the statement has returned.}
+        rows_written: {type: integer}
+        query_duration_ms: {type: number}
     HranaBatchResult:
       description: A step that did not run is null in both arrays.
       type: object
@@ -2073,7 +2158,7 @@ components:
       additionalProperties: false
       properties:
         baton: {$ref: "#/components/schemas/HranaBaton"}
-        base_url: {type: "null"}
+        base_url: {type: [string, "null"], description: A URL that keeps `PRAGMA foreign_keys`.}
         results:
           type: array
           items:

@@ -148,6 +148,8 @@ Status Node::start(const std::function<bool()>& stop_is_wanted) {
   // A request that is alone leaves a quarter to caches, stacks and small requests.
   api.memory = {&budget_, std::max(options_.request_memory, memory_limit() / 4 * 3),
                 memory_limit_counts_untouched(), allocatable_bytes};
+  const std::size_t connections_max = std::min(net::ServerLimits().connections_max, shares.clients);
+  api.websockets = {.open_max = connections_max / 2, .budget = &budget_};
   api.identity = {(options_.http_cert.empty() ? "http://" : "https://") + options_.http_adv_addr,
                   kVersion};
   api.process_counters = [this](monitoring::CounterMaps& maps) {
@@ -173,7 +175,7 @@ Status Node::start(const std::function<bool()>& stop_is_wanted) {
   split_address(options_.http_addr, http.host, http.port);
   http.threads = http_threads();
   http.budget = &budget_;
-  http.limits.connections_max = std::min(http.limits.connections_max, shares.clients);
+  http.limits.connections_max = connections_max;
   http.headers = http_headers(options_);
   Result<std::unique_ptr<net::Server>> server = net::Server::listen(std::move(http), *api_);
   if (!server.ok()) return server.error().with_context("failed to start HTTP server");
@@ -573,7 +575,9 @@ bool Node::stop(bool leaves) {
   services_->transactions.host().close();  // commits that are under way go on
   const std::chrono::nanoseconds patience = all_stored ? kAnswerPatience : kLastAnswerPatience;
   cluster_->leader_proxy().end_after(patience);
+  const TimePoint deadline = clock_.now() + patience + kLastWordsPatience;
   server_->stop(patience + kLastWordsPatience);
+  api_->node().websockets().await_closed(deadline - clock_.now());
   api_->node().finish_disk_work();  // it refers to the server
   profiles_->write([this] { return http::metrics_text(api_->node()); });
   if (leaves && options_.raft_cluster_remove_shutdown && !leave() && has_started_) std::_Exit(1);

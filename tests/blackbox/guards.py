@@ -37,6 +37,9 @@ ROUTES = [
     Route("POST", "/db/transaction/name/commit", ["query", "execute"], JSON),
     Route("DELETE", "/db/transaction/name", ["query", "execute"], JSON),
     *[Route("POST", path, ["query"], "application/json", LIBSQL_REFUSAL) for path in LIBSQL_PATHS],
+    Route("POST", "/", ["query"], "application/json", LIBSQL_REFUSAL.replace(
+        b"true", b'"the token must be user:password of a user who may query"')),
+    Route("GET", "/dump", ["backup"], "application/json", LIBSQL_REFUSAL.replace(b"query", b"back up")),
     Route("GET", "/db/backup", ["backup"], None),
     Route("GET", "/db/queue", ["execute"], JSON),
     *(Route(method, "/db/queue/failed", ["query", "execute"], None) for method in ("GET", "POST", "DELETE")),
@@ -69,7 +72,7 @@ ROUTES = [
 ]
 
 # What everybody may ask: where the console is, and the probes of libSQL's clients.
-OPEN_PATHS = ["/", "", "/console", "/v2", "/v3", "/health"]
+OPEN_PATHS = ["/", "", "/console", "/v2", "/v3", "/health", "/version"]
 
 
 class ProgramRoute(NamedTuple):

@@ -69,14 +69,18 @@ def test_pipeline_runs_all_requests_in_order_despite_errors(stream, path):
     reply = stream.node.client.send("POST", path, {"unknown": [1], "requests": [
         execute(INSERT, "x", replication_index=None, named_args=None), execute(ONE), execute(VALUES), CLOSE]})
     assert (reply.status, reply.headers["Content-Type"]) == (200, "application/json")
-    assert reply.json == {"baton": None, "base_url": None, "results": [
+    answer = reply.json
+    for number in (0, 2):
+        assert answer["results"][number]["response"]["result"].pop("query_duration_ms") > 0
+    assert answer == {"baton": None, "base_url": None, "results": [
         {"type": "ok", "response": {"type": "execute", "result": {
-            "cols": [], "rows": [], "affected_row_count": 1, "last_insert_rowid": "1"}}},
+            "cols": [], "rows": [], "affected_row_count": 1, "last_insert_rowid": "1",
+            "rows_read": 0, "rows_written": 1}}},
         {"type": "error", "error": {"message": "SQLite error: UNIQUE constraint failed: t.id",
                                     "code": "SQLITE_CONSTRAINT"}},
         {"type": "ok", "response": {"type": "execute", "result": {
             "cols": [{"name": "v", "decltype": None}], "rows": [[{"type": "text", "value": "x"}]],
-            "affected_row_count": 0, "last_insert_rowid": "1"}}},
+            "affected_row_count": 0, "last_insert_rowid": None, "rows_read": 1, "rows_written": 0}}},
         {"type": "ok", "response": CLOSE}]}
 
 
@@ -101,9 +105,7 @@ def test_cursor_returns_lines_of_steps_that_ran_and_keeps_transaction(stream):
     assert stored(stream) == ["one"]
 
 
-def test_websocket_and_encryption_key_are_refused_with_reason(stream):
-    reply = stream.node.client.send("GET", "/", headers={"Connection": "Upgrade", "Upgrade": "websocket"})
-    assert reply.status == 400 and "use https:// or libsql://" in reply.text
+def test_encryption_key_is_refused(stream):
     assert failure(Stream(stream.node, {"x-turso-encryption-key": "k"}).send(execute(ONE)))[0] == 400
     assert stored(stream) == []
 
@@ -164,8 +166,10 @@ def test_arguments_bind_by_name_and_must_match_parameters(stream):
     named = lambda *names: [{"name": name, "value": encoded(name)} for name in names]
     assert stream.rows("SELECT :a, @b, $c, ?4", named_args=named("?4", "c", "@b", "a")) == [
         ["a", "@b", "c", "?4"]]
-    for request in (execute(INSERT), execute(INSERT, 1, 2), execute("SELECT :a", named_args=named("a", "z"))):
+    for request in (execute(INSERT), execute(INSERT, 1, 2), execute("SELECT :a", named_args=named("a", "z")),
+                    execute("INSERT INTO t VALUES(?, :a)", named_args=named("a"))):
         assert stream.code(request) == "SQLITE_RANGE"
+    assert stream.rows("EXPLAIN QUERY PLAN SELECT * FROM t WHERE id = ? OR v = :v")
     assert stored(stream) == []
 
 
@@ -177,7 +181,7 @@ def test_statement_without_want_rows_runs_and_returns_none(stream):
 @pytest.mark.parametrize("sql, code", [
     (f"{ONE}; {TWO}", "SQL_MANY_STATEMENTS"), ("ATTACH ':memory:' AS m", "SQLITE_AUTH"),
     ("PRAGMA query_only=OFF", "SQLITE_AUTH"), ("INSERT INTO t VALUES('a', 1)", "SQLITE_MISMATCH"),
-    ("ALTER TABLE t ALTER COLUMN v TO v TEXT", "SQLITE_ERROR")])
+    ("ALTER TABLE t ADD COLUMN v", "SQLITE_ERROR")])
 def test_failed_statement_has_code_and_transaction_goes_on(stream, sql, code):
     assert stream.code(sql) == code
     stream.must("BEGIN", ONE)
@@ -301,7 +305,7 @@ def test_sigterm_interrupts_endless_read_in_transaction(node):
     thread, replies = begin_endless(node, "BEGIN")
     node.signal(signal.SIGTERM)
     thread.join()
-    assert failure(replies[0])[0] in (400, 503) and "too long" not in replies[0].text
+    assert replies[0].results[1]["type"] == "error" and "too long" not in replies[0].text
     assert node.wait() == 0
 
 
@@ -318,7 +322,7 @@ def test_endless_write_with_write_timeout_fails_and_stores_nothing(start_node):
 def test_later_commit_of_two_in_conflict_fails_with_busy(stream):
     other = Stream(stream.node)
     for each, sql in ((stream, ONE), (other, TWO)):
-        each.must("BEGIN IMMEDIATE", "SELECT count(*) FROM t", sql)
+        each.must("BEGIN", "SELECT count(*) FROM t", sql)
     stream.must("COMMIT")
     error = other.error("COMMIT")
     assert error["code"] == "SQLITE_BUSY" and error["message"].startswith("database is locked")
@@ -352,6 +356,15 @@ def test_release_of_outermost_savepoint_commits(stream):
     assert stream.is_autocommit() and stored(stream) == ["one"]
 
 
+def test_refused_release_keeps_its_savepoints(start_node):
+    stream = Stream(start_node("-fk"))
+    stream.must(TABLE, *FAMILY, "SAVEPOINT a", ONE, "SAVEPOINT b", "INSERT INTO late_child VALUES(2)")
+    assert stream.code("RELEASE a") == "SQLITE_CONSTRAINT"
+    stream.must("ROLLBACK TO b", "RELEASE a", TWO)
+    assert stored(stream) == ["one", "two"]
+    stream.must("PRAGMA defer_foreign_keys=ON", "BEGIN", ORPHAN, "INSERT INTO parent VALUES(1)", "COMMIT")
+
+
 def test_used_baton_of_transaction_can_only_close_it(stream):
     stream.must("BEGIN", ONE)
     late = Stream(stream.node)
@@ -361,7 +374,7 @@ def test_used_baton_of_transaction_can_only_close_it(stream):
         assert failure(late.send(execute(sql))) == (400, "BATON_REUSED")
     closed, after = late.send(CLOSE, execute(ONE)).results
     assert (closed["type"], after["error"]["code"], late.baton) == ("ok", "STREAM_CLOSED", None)
-    assert failure(stream.send(execute("COMMIT"))) == (400, "STREAM_EXPIRED")
+    assert stream.code("COMMIT") == "STREAM_EXPIRED"
     assert stored(stream) == []
 
 
@@ -370,11 +383,12 @@ def test_expired_transaction_runs_no_further_statement_and_idle_stream_lives_on(
     idle, sleeper = Stream(node), Stream(node)
     idle.must(TABLE)
     # On a busy machine, even the first request may be too late.
-    eventually(lambda: sleeper.send(execute("BEGIN"), execute(ONE)).status == 200)
+    sleeper.send(execute("BEGIN"), execute(ONE))
     eventually(lambda: open_transactions(node) == 0)
     for sql in (TWO, TWO, "COMMIT"):
-        assert failure(sleeper.send(execute(sql))) == (400, "STREAM_EXPIRED")
-    assert idle.rows(VALUES) == []
+        assert sleeper.code(sql) == "STREAM_EXPIRED"
+    sleeper.must("ROLLBACK")
+    assert idle.rows(VALUES) == sleeper.rows(VALUES) == []
 
 
 def test_stream_survives_restart_unless_it_has_transaction(node):
@@ -385,8 +399,9 @@ def test_stream_survives_restart_unless_it_has_transaction(node):
     writer.must("BEGIN", ONE)
     node.restart()
     assert pooled.result(by_id(1))["rows"] == [[encoded(2)]] and pooled.code(ORPHAN) == "SQLITE_CONSTRAINT"
-    assert failure(writer.send(execute(TWO))) == (400, "STREAM_EXPIRED")
-    assert failure(writer.send(execute("COMMIT"))) == (400, "OUTCOME_UNKNOWN")
+    committer = Stream(node)
+    committer.baton = writer.baton
+    assert (writer.code(TWO), committer.code("COMMIT")) == ("STREAM_EXPIRED", "OUTCOME_UNKNOWN")
     assert stored(pooled) == ["two"]
 
 
@@ -427,10 +442,21 @@ def test_user_without_execute_writes_nothing(start_guarded):
     for login in (bearer("reader:secret"), bearer("ops2:pw"), bearer("writer:wrong"), None):
         other = Stream(node, login)
         other.baton = writer.baton
-        assert failure(other.send(execute("COMMIT"))) == (400, "STREAM_EXPIRED"), login
+        assert other.code("COMMIT") == "STREAM_EXPIRED", login
     assert log_index(node) == before
     writer.must("COMMIT")
     assert stored(writer) == ["one"]
+
+
+def test_user_who_loses_execute_commits_nothing(start_guarded):
+    node = start_guarded(user("ann", "query", "execute"))
+    stream, probe = Stream(node, bearer("ann:pw")), Stream(node, bearer("ann:pw"))
+    stream.must(TABLE, "BEGIN", ONE)
+    node.users.write_text(json.dumps([user("ann", "query")]))
+    node.signal(signal.SIGHUP)
+    eventually(lambda: probe.ask(execute("DELETE FROM t"))["type"] == "error")
+    assert "may not write any more" in stream.error("COMMIT")["message"]
+    assert stored(stream) == []
 
 
 # A cluster.
@@ -457,6 +483,6 @@ def test_stream_moves_between_nodes_and_ends_only_with_node_of_its_transaction(m
 
     stream.must("BEGIN", "DELETE FROM t")
     assert second.stop() == 0
-    assert failure(stream.send(execute("COMMIT"))) == (400, "OUTCOME_UNKNOWN")
+    assert stream.code("COMMIT") == "OUTCOME_UNKNOWN"
     cluster.leader()
     assert stored(stream) == ["one", "two"]

@@ -25,10 +25,8 @@ def operations():
 
 
 def route_of(method, path):
-    """As in the server, the first route that matches the path wins."""
-    route = next((each for each in routes_of_the_program()
-                  if (path.startswith(each.path) if each.is_prefix else path == each.path)), None)
-    assert route and route.serves(method, path), f"the server has no route {method} {path}"
+    route = next((each for each in routes_of_the_program() if each.serves(method, path)), None)
+    assert route, f"the server has no route {method} {path}"
     return route
 
 

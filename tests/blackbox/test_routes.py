@@ -32,6 +32,8 @@ ROUTES = [
     ("/v2", "GET", None, [], ["/v2/", "/v1", "/v1/jobs"]),
     ("/v3", "GET", None, [], ["/v3-protobuf"]),
     ("/health", "GET", None, [], ["/healthX"]),
+    ("/version", "GET", None, [], ["/version/"]),
+    ("/dump", "GET", None, ["/no-fk/dump"], ["/dump/", "/no-fk/db/backup"]),
     ("/db/backup", "GET", None, ["/db/backup/x"], []),
     ("/db/load", "POST", None, ["/db/load/x"], []),
     ("/db/sql", "GET POST", JSON, ["/db/sqlX"], []),
@@ -75,7 +77,8 @@ def test_routes_accept_documented_methods(client, path, allowed, preset, same, o
                                           ("/debug/pprof/heap", 404), ("/", 302), ("/console", 301)])
 def test_some_routes_accept_any_method(client, path, status):
     for method in ("GET", "HEAD", "POST", "DELETE", "BREW"):
-        assert client.send(method, path).status == status
+        # libSQL's first API needs a body.
+        assert client.send(method, path).status == (400 if (method, path) == ("POST", "/") else status)
 
 
 # Whom a response names as the one that served it.

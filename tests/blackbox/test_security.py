@@ -38,7 +38,7 @@ def test_requests_here_cover_all_routes_methods_and_permissions():
 def test_method_checks_cover_all_routes():
     looked_at = {path for path, *_ in METHODS}
     for route in routes_of_the_program():
-        if route.needed and route.methods:
+        if route.needed and route.methods and route.path != "/":  # which redirects all other methods
             assert route.path in looked_at or route.path + "/" in looked_at, route
 
 

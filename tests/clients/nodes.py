@@ -61,12 +61,18 @@ def a_locked_tls_node():
 
 @contextlib.contextmanager
 def a_locked_follower(*flags):
-    """A follower of three nodes that only those in CREDENTIALS may use."""
-    with credentials() as file, contextlib.ExitStack() as nodes:
+    """A follower of three nodes that only those in CREDENTIALS may use. `tls_follower` is the other
+    one, which speaks HTTPS, and `authority` the file of who issued its certificate."""
+    with credentials() as file, contextlib.ExitStack() as stack:
+        authority = Authority(stack.enter_context(tempfile.TemporaryDirectory(prefix="rqlited-tls-")), "an authority")
+        pair = authority.issue("localhost")
         flags = ("-auth", file, *flags)
-        leader = nodes.enter_context(a_node(*flags))
-        for _ in range(2):
-            follower = nodes.enter_context(a_node(*flags, "-join", leader.raft_address, "-join-as", "mary"))
+        leader = stack.enter_context(a_node(*flags))
+        flags = (*flags, "-join", leader.raft_address, "-join-as", "mary")
+        follower = stack.enter_context(a_node(*flags))
+        follower.tls_follower = stack.enter_context(
+            a_node(*flags, "-http-cert", pair.certificate, "-http-key", pair.key, tls=authority.client()))
+        follower.authority = str(authority.certificate)
         yield follower
 
 

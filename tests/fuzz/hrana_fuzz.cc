@@ -13,8 +13,11 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const Bytes body(reinterpret_cast<const char*>(data), size);
   if (const auto state = hrana::state_in(body))
     CHECK(hrana::state_in(baton_of(*state)).has_value());
-  for (const Form form : {Form::kPipeline, Form::kCursor, Form::kExecute, Form::kBatch}) {
-    const net::Response response = std::make_shared<hrana::ScriptedDatabase>()->ask(body, form);
+  for (const Form form :
+       {Form::kPipeline, Form::kCursor, Form::kExecute, Form::kBatch, Form::kStatements}) {
+    const auto database = std::make_shared<hrana::ScriptedDatabase>();
+    database->is_fourth_level = size % 2 == 0;
+    const net::Response response = database->ask({body, form});
     CHECK(check_json(response.body, {.only_first = form == Form::kCursor}).ok());
   }
   return 0;

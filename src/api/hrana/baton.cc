@@ -4,6 +4,8 @@
 #include <protozero/pbf_writer.hpp>
 
 #include "common/base/base64.h"
+#include "common/base/text.h"
+#include "storage/sqlite/sql_text.h"
 
 namespace rqlite::hrana {
 namespace {
@@ -22,19 +24,24 @@ struct BatonField {
     kForeignKeys = 8,
     kTextId = 9,  // of the text that follows
     kText = 10,
+    kIsImmediate = 11,
+    kSavepoint = 12,
+    kDeferral = 13,
   };
 };
 
 // Returns false if the field is not valid.
 bool read_baton_field(protozero::pbf_reader& reader, std::int64_t& text_id, StreamState& to) {
-  const bool has_bytes = reader.tag() == BatonField::kName || reader.tag() == BatonField::kText;
+  const bool has_bytes = reader.tag() == BatonField::kName || reader.tag() == BatonField::kText ||
+                         reader.tag() == BatonField::kSavepoint ||
+                         reader.tag() == BatonField::kDeferral;
   using enum protozero::pbf_wire_type;
   if (reader.wire_type() != (has_bytes ? length_delimited : varint)) return false;
   switch (reader.tag()) {
     case BatonField::kMode: {
       const std::uint64_t mode = reader.get_uint64();
       to.mode = static_cast<StreamState::Mode>(mode);
-      return mode <= static_cast<std::uint64_t>(StreamState::Mode::kRefused);
+      return mode <= static_cast<std::uint64_t>(StreamState::Mode::kExpired);
     }
     case BatonField::kName:
       to.transaction.name = reader.get_string();
@@ -48,6 +55,15 @@ bool read_baton_field(protozero::pbf_reader& reader, std::int64_t& text_id, Stre
     case BatonField::kIsSavepoint:
       to.transaction.is_savepoint = reader.get_uint64() != 0;
       return true;
+    case BatonField::kIsImmediate:
+      to.transaction.is_immediate = reader.get_uint64() != 0;
+      return true;
+    case BatonField::kSavepoint:
+      to.transaction.savepoints.push_back(reader.get_string());
+      return to.transaction.savepoints.size() <= StreamState::kSavepointsMax;
+    case BatonField::kDeferral:
+      to.deferral = reader.get_string();
+      return to.deferral.empty() || defers_foreign_keys(to.deferral);
     case BatonField::kLastInsertRowid:
       to.session.last_insert_rowid = reader.get_sint64();
       return true;
@@ -71,6 +87,12 @@ bool read_baton_field(protozero::pbf_reader& reader, std::int64_t& text_id, Stre
 
 }  // namespace
 
+bool defers_foreign_keys(std::string_view sql) {
+  return sqlite::first_keyword(sql) == sqlite::Keyword::kPragma && sqlite::shape_of(sql).single &&
+         equal_ignoring_case(sqlite::pragma_name(sql), "defer_foreign_keys") &&
+         sqlite::may_change_session(sql);
+}
+
 std::string baton_of(const StreamState& state) {
   Bytes encoded;
   protozero::pbf_writer to(encoded);
@@ -80,7 +102,11 @@ std::string baton_of(const StreamState& state) {
     to.add_uint64(BatonField::kCalls, state.transaction.calls);
     to.add_bool(BatonField::kReadsOnly, state.transaction.reads_only);
     to.add_bool(BatonField::kIsSavepoint, state.transaction.is_savepoint);
+    if (state.transaction.is_immediate) to.add_bool(BatonField::kIsImmediate, true);
+    for (const std::string& each : state.transaction.savepoints)
+      to.add_string(BatonField::kSavepoint, each);
   }
+  if (!state.deferral.empty()) to.add_string(BatonField::kDeferral, state.deferral);
   to.add_sint64(BatonField::kLastInsertRowid, state.session.last_insert_rowid);
   to.add_sint64(BatonField::kChanges, state.session.changes);
   if (state.session.foreign_keys)

@@ -10,6 +10,7 @@
 #include <variant>
 #include <vector>
 
+#include "api/hrana/lost_pragma.h"
 #include "common/sql/control.h"
 #include "common/sql/nesting.h"
 #include "common/sql/statements.h"
@@ -20,8 +21,6 @@ namespace {
 
 // No further statement runs when the rows of all results are this large.
 constexpr std::size_t kResponseRowsBytesMax = 256 << 20;
-
-Error protocol_error(std::string text) { return {std::move(text), "PROTO_ERROR"}; }
 
 bool holds(const Condition& condition, const std::vector<StepResult>& results, bool is_autocommit) {
   const auto is_true = [&](const Condition& each) { return holds(each, results, is_autocommit); };
@@ -83,16 +82,18 @@ bool loses_session(std::span<const Stream::Statement> script, bool is_in_transac
   return false;
 }
 
-// One HTTP request at work. Its callbacks own it.
+bool closes_stream(const Request& request) { return request.type == Request::Type::kClose; }
+
+// One pipeline at work. Its callbacks own it.
 class PipelineRun final : public std::enable_shared_from_this<PipelineRun> {
  public:
   PipelineRun(std::shared_ptr<Database> database, Client client, StreamState state,
-              std::vector<Request> requests, Form form, std::function<void(net::Response)> respond)
+              std::vector<Request> requests, UniqueFunction<void(Outcome)> then)
       : database_(std::move(database)),
-        stream_(*database_, std::move(client), std::move(state)),
+        stream_(*database_, std::move(client), std::move(state),
+                std::ranges::any_of(requests, closes_stream)),
         requests_(std::move(requests)),
-        form_(form),
-        respond_(std::move(respond)) {}
+        then_(std::move(then)) {}
 
   // Goes on until something has to be awaited, or to the response.
   void go_on() {
@@ -101,11 +102,9 @@ class PipelineRun final : public std::enable_shared_from_this<PipelineRun> {
       if (!result().error && begin_step()) return;
       finish_request();
     }
-    if (const std::optional<Failure>& failure = stream_.failure()) {
-      return respond_(response_of(may_commit() ? stream_.failure_of_commit() : *failure));
-    }
-    if (!is_closed_) result_.baton = baton_of(stream_.state());
-    respond_(response_of(result_, form_));
+    result_.failure = stream_.failure();
+    result_.state = std::move(stream_.state());
+    then_(std::move(result_));
   }
 
  private:
@@ -114,7 +113,7 @@ class PipelineRun final : public std::enable_shared_from_this<PipelineRun> {
   Request& request() { return requests_[current_]; }
   RequestResult& result() { return result_.results.back(); }
 
-  // Whether any text of the HTTP request could commit the stream's transaction.
+  // Whether any text of the pipeline could commit the stream's transaction.
   bool may_commit() {
     const auto commits = [this](const Text& text) {
       const SqlOrError sql = text_of(text);
@@ -142,7 +141,7 @@ class PipelineRun final : public std::enable_shared_from_this<PipelineRun> {
   // Returns whether go_on() will be called later; likewise the next three.
   bool begin_request() {
     result_.results.push_back({request().type});
-    if (is_closed_) return refuse({"the stream is closed", "STREAM_CLOSED"});
+    if (result_.is_closed) return refuse({"the stream is closed", "STREAM_CLOSED"});
     switch (request().type) {
       case Request::Type::kExecute:
       case Request::Type::kBatch:
@@ -170,7 +169,7 @@ class PipelineRun final : public std::enable_shared_from_this<PipelineRun> {
         result().is_autocommit = stream_.is_autocommit();
         return false;
       case Request::Type::kClose:
-        is_closed_ = true;
+        result_.is_closed = true;
         stream_.close(on_result());
         return true;
     }
@@ -211,12 +210,30 @@ class PipelineRun final : public std::enable_shared_from_this<PipelineRun> {
         continue;
       }
       const std::string_view statement = std::get<std::string_view>(sql);
-      if (!begin_atomic_steps(sql::control_of(statement))) {
+      if (is_lost_pragma(statement)) {
+        check_lost_pragma(stream_, [this, statement,
+                                    then = on_result()](std::optional<Error> error) {
+          error ? then(StepResult::failed(*std::move(error))) : stream_.execute({statement}, then);
+        });
+      } else if (!begin_atomic_steps(sql::control_of(statement))) {
         stream_.execute({statement, step.statement.arguments}, on_result());
       }
       return true;
     }
     return false;
+  }
+
+  // Whether the next step switches foreign keys off, and the stream is closed before another runs.
+  bool is_lost_pragma(std::string_view statement) {
+    if (result().steps.size() + 1 < request().steps.size() || !stream_.is_autocommit() ||
+        stream_.client().keeps_foreign_keys || stream_.state().session.foreign_keys == false ||
+        sqlite::foreign_keys_set_by(statement) != false) {
+      return false;
+    }
+    const auto later = std::span(requests_).subspan(current_ + 1);
+    const auto next = std::ranges::find_if(
+        later, [](const Request& each) { return each.type != Request::Type::kGetAutocommit; });
+    return next != later.end() && closes_stream(*next);
   }
 
   // `control` is that of the next step.
@@ -269,8 +286,18 @@ class PipelineRun final : public std::enable_shared_from_this<PipelineRun> {
       step.rows->values = {};
       step.rows->count = 0;
     }
+    if (step.error && stream_.is_in_doubt()) note_doubt(*step.error);
     if (step.rows) rows_bytes_ += step.rows->values.size();
     result().steps.push_back(std::move(step));
+  }
+
+  // A pipeline that commits may be the copy of one that has done so.
+  void note_doubt(Error& error) {
+    if (error.code != kStreamExpired && error.code != kAborted) return;
+    if (!may_commit_) may_commit_ = may_commit();
+    if (!*may_commit_) return;
+    error = {error.message + ". If this request was sent before, it may be committed",
+             kUnknownOutcome};
   }
 
   std::optional<Error> store(Text& text) {
@@ -310,36 +337,21 @@ class PipelineRun final : public std::enable_shared_from_this<PipelineRun> {
   const std::shared_ptr<Database> database_;
   Stream stream_;
   std::vector<Request> requests_;
-  const Form form_;
-  const std::function<void(net::Response)> respond_;
+  const UniqueFunction<void(Outcome)> then_;
 
   std::size_t current_ = 0;  // of the requests
-  PipelineResult result_;
+  Outcome result_;
   std::vector<Stream::Statement> atomic_;  // between BEGIN and COMMIT, while they run
   std::size_t rows_bytes_ = 0;
-  bool is_closed_ = false;
+  std::optional<bool> may_commit_;
 };
 
 }  // namespace
 
-std::optional<Form> form_at(std::string_view path) {
-  if (path == "/v2/pipeline" || path == "/v3/pipeline") return Form::kPipeline;
-  if (path == "/v3/cursor") return Form::kCursor;
-  if (path == "/v1/execute") return Form::kExecute;
-  if (path == "/v1/batch") return Form::kBatch;
-  return std::nullopt;
-}
-
-void answer(std::shared_ptr<Database> database, Client client, Bytes body, Form form,
-            std::function<void(net::Response)> respond) {
-  Result<Pipeline> pipeline = parse(body, form);
-  if (!pipeline.ok())
-    return respond(response_of(Failure{400, protocol_error(pipeline.error().text())}));
-  std::optional<StreamState> state = pipeline->baton ? state_in(*pipeline->baton) : StreamState();
-  if (!state)
-    return respond(response_of(Failure{400, {"the baton is not valid", "BATON_INVALID"}}));
-  std::make_shared<PipelineRun>(std::move(database), std::move(client), *std::move(state),
-                                std::move(pipeline->requests), form, std::move(respond))
+void run(std::shared_ptr<Database> database, Client client, StreamState state,
+         std::vector<Request> requests, UniqueFunction<void(Outcome)> then) {
+  std::make_shared<PipelineRun>(std::move(database), std::move(client), std::move(state),
+                                std::move(requests), std::move(then))
       ->go_on();
 }
 

@@ -1,27 +1,29 @@
 #pragma once
 
-#include <functional>
 #include <memory>
 #include <optional>
-#include <string_view>
+#include <vector>
 
 #include "api/hrana/request.h"
+#include "api/hrana/result.h"
 #include "api/hrana/stream.h"
-#include "common/base/bytes.h"
-#include "common/net/message.h"
+#include "common/base/unique_function.h"
 
 namespace rqlite::hrana {
 
-// The form of the bodies that are posted to `path`; nullopt if it is not one of Hrana's.
-std::optional<Form> form_at(std::string_view path);
+struct Outcome {
+  std::optional<Failure> failure = std::nullopt;  // if set, the results mean nothing
+  std::vector<RequestResult> results = {};
+  StreamState state = {};
+  bool is_closed = false;
+};
 
-// Runs the requests in `body`, in order, on the stream that its baton continues. A batch or script
-// that has BEGIN, statements and COMMIT, each on condition that the one before has succeeded, runs
-// them as one request.
+// Runs `requests`, in order, on a stream with `state`. A batch or script that has BEGIN, statements
+// and COMMIT, each on condition that the one before has succeeded, runs them as one request.
 //
-// Calls `respond` once. All happens on the thread of Database::post(), and `database` is kept until
+// Calls `then` once. All happens on the thread of Database::post(), and `database` is kept until
 // then.
-void answer(std::shared_ptr<Database> database, Client client, Bytes body, Form form,
-            std::function<void(net::Response)> respond);
+void run(std::shared_ptr<Database> database, Client client, StreamState state,
+         std::vector<Request> requests, UniqueFunction<void(Outcome)> then);
 
 }  // namespace rqlite::hrana

@@ -15,11 +15,11 @@ namespace rqlite::hrana {
 // The requests of Hrana, as their JSON has them.
 
 struct Argument {
-  std::string name;  // empty: by position
+  std::string name = {};  // empty: by position
   sqlite::ValueType type = sqlite::ValueType::kNull;
   std::int64_t integer = 0;
   double real = 0;
-  Bytes bytes;
+  Bytes bytes = {};
 
   [[nodiscard]] sqlite::ValueView view() const { return {type, integer, real, bytes}; }
 };
@@ -74,13 +74,39 @@ struct Pipeline {
 // The form of a body. All but kPipeline become a pipeline with one request.
 enum class Form {
   kPipeline,
-  kCursor,   // a batch, whose results are lines
-  kExecute,  // version 1, which has no streams
-  kBatch,    // likewise
+  kCursor,      // a batch, whose results are lines
+  kExecute,     // version 1, which has no streams
+  kBatch,       // likewise
+  kStatements,  // libSQL's first API, which is no Hrana: a batch from BEGIN to COMMIT
 };
 
 // Ignores unknown fields, and takes null for an absent one. Otherwise kInvalid, with the reason.
 // May change the capacity of `body`.
 Result<Pipeline> parse(Bytes& body, Form form);
+
+// What a client sends over a WebSocket.
+struct Message {
+  enum class Type {
+    kOpenStream,
+    kCloseStream,
+    kOpenCursor,  // `request` is its batch
+    kFetchCursor,
+    kCloseCursor,
+    kRequest,  // any other, which HTTP has too
+    kHello,
+  };
+  Type type = Type::kHello;
+  std::optional<std::string> token = std::nullopt;  // kHello
+  std::int64_t request_id = 0;
+  std::int64_t stream_id = 0;
+  std::int64_t cursor_id = 0;
+  std::uint64_t max_count = 0;  // kFetchCursor
+  Request request = {};
+};
+// The type of its request, as the protocol spells it. Precondition: it is no hello.
+std::string_view name_of(const Message& message);
+
+// As parse().
+Result<Message> parse_message(Bytes& text);
 
 }  // namespace rqlite::hrana

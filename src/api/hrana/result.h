@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "api/hrana/request.h"
-#include "common/net/message.h"
+#include "common/base/status.h"
 #include "storage/command/result.h"
 #include "storage/sqlite/error.h"
 
@@ -20,6 +20,17 @@ struct Error {
 };
 // An error with the name of SQLite's primary code.
 Error sqlite_error(std::string message, sqlite::ErrorCodes codes);
+// The same in SQLite's words, and with libSQL's prefix, because programs look for both.
+Error statement_error(const std::string& text, sqlite::ErrorCodes codes = sqlite::kGenericError);
+Error protocol_error(std::string message);
+Error unauthorized();
+// For a request that has no results.
+Error error_of(const Status& why);
+
+inline constexpr const char* kUnknownOutcome = "OUTCOME_UNKNOWN";
+inline constexpr const char* kUnavailable = "SERVER_UNAVAILABLE";
+inline constexpr const char* kStreamExpired = "STREAM_EXPIRED";
+inline constexpr const char* kAborted = "TRANSACTION_ABORTED";
 
 // An error that ends the stream, and is the response in place of all results.
 struct Failure {
@@ -32,7 +43,10 @@ struct StepResult {
   std::optional<Error> error = std::nullopt;
   std::unique_ptr<command::Rows> rows = nullptr;
   std::int64_t rows_affected = 0;
-  std::int64_t last_insert_rowid = 0;
+  // Only after an INSERT: clients with a stream for each statement remember any other value too.
+  std::optional<std::int64_t> last_insert_rowid = std::nullopt;
+  std::int64_t rows_returned = 0;  // also if the client wants none
+  double seconds = 0;
 
   static StepResult failed(Error why) { return {true, std::move(why)}; }
   [[nodiscard]] bool ok() const { return has_run && !error; }
@@ -45,14 +59,5 @@ struct RequestResult {
   bool is_autocommit = false;          // kGetAutocommit
   bool is_explain = false;             // kDescribe
 };
-
-struct PipelineResult {
-  std::optional<std::string> baton;  // nullopt: the stream is closed
-  std::vector<RequestResult> results;
-};
-
-// The response to a body of this form.
-net::Response response_of(const PipelineResult& result, Form form);
-net::Response response_of(const Failure& failure);
 
 }  // namespace rqlite::hrana

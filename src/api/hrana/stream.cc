@@ -1,9 +1,10 @@
 #include "api/hrana/stream.h"
 
-#include "common/base/check.h"
-#include "common/base/text.h"
+#include <algorithm>
+#include <array>
+
 #include "common/sql/nesting.h"
-#include "common/sql/scanner.h"
+#include "common/sql/outline.h"
 #include "storage/sqlite/sql_text.h"
 
 namespace rqlite::hrana {
@@ -15,21 +16,14 @@ using transactions::Reply;
 using transactions::State;
 using transactions::Stored;
 
-constexpr const char* kUnknownOutcome = "OUTCOME_UNKNOWN";
-constexpr const char* kUnavailable = "SERVER_UNAVAILABLE";
 constexpr const char* kLost = "the transaction was rolled back after an error";
+constexpr const char* kEnded = "the server has rolled the transaction back";
+// SQLite refuses a statement with more.
+constexpr std::size_t kParametersMax = 32766;
 
-// In SQLite's words, and with libSQL's prefix, because programs look for both.
 StepResult refused_by_sqlite(const std::string& text,
                              sqlite::ErrorCodes codes = sqlite::kGenericError) {
-  return StepResult::failed(sqlite_error("SQLite error: " + text, codes));
-}
-
-// Whether SQLite counts the rows of the statement, even if there are none.
-bool is_change(std::string_view sql, const command::StatementResult& result) {
-  const std::string word = to_lower(sql::Scanner(sql).next());
-  return word == "insert" || word == "update" || word == "delete" || word == "replace" ||
-         (word == "with" && (!result.rows || result.rows_affected > 0));
+  return StepResult::failed(statement_error(text, codes));
 }
 
 // Makes a callback that continues through Database::post().
@@ -42,12 +36,22 @@ std::function<void(Value)> posted(Database& database, std::function<void(Value)>
 
 }  // namespace
 
+bool Stream::Statement::lacks_value() const {
+  const auto positional = static_cast<std::size_t>(
+      std::ranges::count_if(arguments, [](const Argument& each) { return each.name.empty(); }));
+  return positional < arguments.size() && sql::parameters_of(sql).last_anonymous > positional;
+}
+
 void Stream::execute(const Statement& statement, Then then) {
   const Control control = sql::control_of(statement.sql);
   if (std::optional<StepResult> result = execute_here(control, statement.sql)) {
     return reply_later(*std::move(result), std::move(then));
   }
-  if (control == Control::kCommit) return commit(std::move(then));
+  // If the commit is refused, the savepoints must still be there.
+  if (control == Control::kCommit ||
+      (control == Control::kRelease && releases_last_savepoint(statement.sql))) {
+    return commit(std::move(then));
+  }
   if (control == Control::kRollback) return roll_back(std::move(then));
   run(statement, /*describes=*/false, std::move(then));
 }
@@ -59,12 +63,19 @@ std::optional<StepResult> Stream::execute_here(Control control, std::string_view
   if (commits || control == Control::kRollback) {
     if (mode == Mode::kOpen && !state_.transaction.name.empty()) return std::nullopt;
     state_.mode = Mode::kAutocommit;
+    if (mode == Mode::kOpen) state_.deferral.clear();
     if (mode == Mode::kOpen || (mode != Mode::kAutocommit && !commits)) return done();
+    if (mode == Mode::kExpired) {
+      state_.mode = Mode::kRefused;
+      return StepResult::failed({std::string("cannot commit - ") + kEnded, kStreamExpired});
+    }
     if (mode == Mode::kFailed) return refused_by_sqlite(std::string("cannot commit - ") + kLost);
     return refused_by_sqlite(commits ? "cannot commit - no transaction is active"
                                      : "cannot rollback - no transaction is active");
   }
   if (mode == Mode::kFailed) return refused_by_sqlite(std::string(kLost) + ": send ROLLBACK");
+  if (mode == Mode::kExpired)
+    return StepResult::failed({std::string(kEnded) + ": send ROLLBACK", kStreamExpired});
   const bool begins = control == Control::kBegin || control == Control::kBeginReadOnly;
   if (begins && mode == Mode::kOpen) {
     return refused_by_sqlite("cannot start a transaction within a transaction");
@@ -72,13 +83,20 @@ std::optional<StepResult> Stream::execute_here(Control control, std::string_view
   if (begins || (control == Control::kSavepoint && mode != Mode::kOpen)) {
     state_.mode = Mode::kOpen;
     state_.transaction = {
-        .name = {}, .reads_only = control == Control::kBeginReadOnly, .is_savepoint = !begins};
+        .name = {},
+        .reads_only = control == Control::kBeginReadOnly,
+        .is_savepoint = !begins,
+        .is_immediate = begins && sql::begins_immediately(sql) && database_.has_fourth_level()};
     if (begins) return done();
   }
   if (const std::optional<bool> foreign_keys = sqlite::foreign_keys_set_by(sql)) {
     // As in SQLite, it has no effect in a transaction.
     if (mode != Mode::kOpen) state_.session.foreign_keys = foreign_keys;
     return done();
+  }
+  if (control == Control::kSavepoint &&
+      state_.transaction.savepoints.size() >= StreamState::kSavepointsMax) {
+    return refused_by_sqlite("too many savepoints");
   }
   return std::nullopt;
 }
@@ -98,15 +116,24 @@ void Stream::close(Then then) {
 }
 
 void Stream::run(const Statement& statement, bool describes, Then then) {
-  requests::Statements encoded = encode({&statement, 1}, {.describes = describes});
+  if (statement.lacks_value()) {
+    return reply_later(refused_by_sqlite("no value for a parameter ?", sqlite::kParameterError),
+                       std::move(then));
+  }
+  const bool is_in_transaction =
+      state_.mode == Mode::kOpen && !(describes && state_.transaction.name.empty());
+  const bool defers = is_in_transaction && !state_.deferral.empty();
+  const std::array<Statement, 2> statements{Statement{state_.deferral}, statement};
+  requests::Statements encoded =
+      encode(std::span(statements).last(defers ? 2 : 1), state_.session, {.describes = describes});
   if (std::string why = requests::refusal(encoded, client_.copies); !why.empty()) {
     return reply_later(
         StepResult::failed(sqlite_error(std::move(why), sqlite::kNotAuthorizedError)),
         std::move(then));
   }
   const std::string_view sql = describes ? "" : statement.sql;
-  if (state_.mode == Mode::kOpen && !(describes && state_.transaction.name.empty())) {
-    return run_in_transaction(std::move(encoded.encoded), sql, std::move(then));
+  if (is_in_transaction) {
+    return run_in_transaction(std::move(encoded.encoded), sql, defers, std::move(then));
   }
   send(std::move(encoded.encoded), /*reads_only=*/false,
        [this, sql, then = std::move(then)](Result<requests::Requests::Response> response) {
@@ -114,38 +141,68 @@ void Stream::run(const Statement& statement, bool describes, Then then) {
          command::RequestResult& result = response->result;
          if (result.statements.empty())
            return then(StepResult::failed(sqlite_error(result.error, {})));
-         then(result_of(sql, std::move(result.statements.front())));
+         StepResult step = result_of(sql, std::move(result.statements.front()));
+         // As in SQLite, it lasts to the end of the next transaction, even one of one statement.
+         if (step.ok() && defers_foreign_keys(sql) && database_.has_fourth_level()) {
+           state_.deferral = sql;
+         } else if (!sql.empty() && sqlite::first_keyword(sql) != sqlite::Keyword::kPragma) {
+           state_.deferral.clear();
+         }
+         then(std::move(step));
        });
 }
 
-void Stream::run_in_transaction(Bytes request, std::string_view sql, Then then) {
+// `defers`: the first statement of `request` is the deferral.
+void Stream::run_in_transaction(Bytes request, std::string_view sql, bool defers, Then then) {
   call(Call::End::kNone, std::move(request),
-       [this, sql, then = std::move(then)](Result<Reply> reply) {
+       [this, sql, defers, then = std::move(then)](Result<Reply> reply) {
          StreamState::Transaction& transaction = state_.transaction;
          if (!reply.ok() && transaction.name.empty()) {
            if (transaction.is_savepoint) state_.mode = Mode::kFailed;
            return then(not_served(reply.error()));
          }
+         state_.deferral.clear();
          // It is not known what the transaction has done, so the client must not commit it.
          if (!reply.ok() && reply.error().code() != Code::kInvalid)
            return then(transaction_is_gone(reply.error().text(), Stored::kUnknown));
          if (!reply.ok()) return then(fail(400, {reply.error().text(), "BATON_REUSED"}));
          if (reply->state == State::kUnknown)
            return then(fail(400, {std::move(reply->why), kUnknownOutcome}));
-         if (reply->result.statements.empty() || reply->state == State::kGone) {
+         if (reply->result.statements.size() < (defers ? 2U : 1U) || reply->state == State::kGone) {
            return then(transaction_is_gone(std::move(reply->why), reply->stored));
          }
          transaction.name = reply->name;
          transaction.calls++;
-         StepResult result = result_of(sql, std::move(reply->result.statements.front()));
+         transaction.is_immediate = false;
+         StepResult result = result_of(sql, std::move(reply->result.statements.back()));
+         note_savepoints(sql, result, reply->savepoints);
          if (reply->state == State::kRolledBack) state_.mode = Mode::kAutocommit;
          if (state_.mode != Mode::kOpen || !transaction.is_savepoint || reply->savepoints > 0) {
            return then(std::move(result));
          }
+         // Below level 4, the stream does not know its savepoints.
          if (result.ok()) return commit(then);
          // The first SAVEPOINT itself has failed.
          roll_back([then, why = *result.error](StepResult) { then(StepResult::failed(why)); });
        });
+}
+
+// `open`: how many there are after the statement.
+void Stream::note_savepoints(std::string_view sql, const StepResult& result, std::size_t open) {
+  std::vector<std::string>& names = state_.transaction.savepoints;
+  if (!state_.transaction.is_savepoint || !database_.has_fourth_level()) return;
+  if (result.ok() && names.size() + 1 == open && sql::control_of(sql) == Control::kSavepoint) {
+    if (auto name = sql::savepoint_in(sql, Control::kSavepoint)) names.push_back(*std::move(name));
+  }
+  // If some are not known, none helps.
+  names.resize(open <= names.size() ? open : 0);
+}
+
+bool Stream::releases_last_savepoint(std::string_view sql) const {
+  const std::vector<std::string>& names = state_.transaction.savepoints;
+  if (state_.mode != Mode::kOpen || names.empty()) return false;
+  return sql::savepoint_in(sql, Control::kRelease) == names.front() &&
+         std::ranges::count(names, names.front()) == 1;
 }
 
 void Stream::commit(Then then) {
@@ -155,7 +212,6 @@ void Stream::commit(Then then) {
     }
     if (reply.ok() && reply->state == State::kOpen) {
       state_.transaction.calls++;
-      state_.transaction.is_savepoint = false;  // its savepoint is released
       return then(refused_by_sqlite(reply->result.error, sqlite::kForeignKeyError));
     }
     state_.mode = Mode::kRefused;
@@ -196,7 +252,10 @@ void Stream::roll_back(Then then) {
 
 bool Stream::execute_atomically(bool reads_only, std::span<const Statement> statements,
                                 std::function<void(std::vector<StepResult>)> then) {
-  if (statements.empty()) return false;
+  if (statements.empty() || !state_.deferral.empty() ||
+      std::ranges::any_of(statements, &Statement::lacks_value)) {
+    return false;
+  }
   // Encoding would already take the memory. A text that follows itself is encoded once.
   std::size_t text_bytes = 0;
   std::string_view last;
@@ -212,7 +271,7 @@ bool Stream::execute_atomically(bool reads_only, std::span<const Statement> stat
     });
     return true;
   }
-  requests::Statements encoded = encode(statements, {.transaction = true});
+  requests::Statements encoded = encode(statements, state_.session, {.transaction = true});
   if (!requests::refusal(encoded, client_.copies).empty()) return false;
   state_.mode = Mode::kAutocommit;
   send(std::move(encoded.encoded), reads_only,
@@ -242,15 +301,16 @@ bool Stream::execute_atomically(bool reads_only, std::span<const Statement> stat
 }
 
 bool Stream::execute_script(std::span<const Statement> statements, Then then) {
-  if (statements.size() < 2 || !client_.may_write || !database_.knows_scripts()) return false;
+  if (statements.size() < 2 || !client_.may_write || !database_.has_fourth_level()) return false;
   sql::Nesting nesting;
   std::vector<bool> is_in_transaction;  // before each statement
   for (const Statement& each : statements) {
     is_in_transaction.push_back(nesting.is_open());
     if (nesting.add(each.sql) == Control::kBeginReadOnly) return false;
   }
-  if (nesting.is_open()) return false;
-  requests::Statements encoded = encode(statements, {.script = true, .bails = true});
+  if (nesting.is_open() || !state_.deferral.empty()) return false;
+  requests::Statements encoded =
+      encode(statements, state_.session, {.script = true, .bails = true});
   if (!requests::refusal(encoded, client_.copies).empty()) return false;
   state_.mode = Mode::kAutocommit;
   send(std::move(encoded.encoded), /*reads_only=*/false,
@@ -276,17 +336,24 @@ bool Stream::execute_script(std::span<const Statement> statements, Then then) {
   return true;
 }
 
-requests::Statements Stream::encode(std::span<const Statement> statements,
-                                    command::RequestFlags flags) const {
+requests::Statements encode(std::span<const Stream::Statement> statements,
+                            const command::Session& session, command::RequestFlags flags) {
   flags.unified = flags.native = true;
+  flags.timings = !flags.script && !flags.describes;
   requests::StatementsWriter writer(flags);
-  writer.set_session(state_.session);
-  for (const Statement& statement : statements) {
+  writer.set_session(session);
+  for (const auto& [sql, arguments] : statements) {
     // An empty text would have no result.
-    writer.begin_statement(statement.sql.empty() ? " " : statement.sql);
-    for (const Argument& argument : statement.arguments) {
+    writer.begin_statement(sql.empty() ? " " : sql);
+    for (const Argument& argument : arguments) {
       if (!argument.name.empty()) writer.add_name(argument.name);
       writer.add_value(argument.view());
+    }
+    // EXPLAIN needs no values.
+    if (arguments.empty() && !flags.describes &&
+        sqlite::first_keyword(sql) == sqlite::Keyword::kExplain) {
+      const std::size_t count = std::min(sql::parameters_of(sql).highest, kParametersMax);
+      for (std::size_t i = 0; i < count; i++) writer.add_value(Argument().view());
     }
   }
   return writer.finish();
@@ -294,7 +361,10 @@ requests::Statements Stream::encode(std::span<const Statement> statements,
 
 void Stream::send(Bytes request, bool reads_only, requests::Requests::Then then) {
   using Response = Result<requests::Requests::Response>;
-  database_.run(std::move(request), reads_only || !client_.may_write,
+  // A follower may not have the table yet that the client has just created.
+  const bool describes = command::RequestReader(command::first_request(request)).flags().describes;
+  database_.run(std::move(request), describes ? execution::Level::kWeak : client_.level,
+                reads_only || !client_.may_write,
                 posted<Response>(database_, [this, then = std::move(then)](Response response) {
                   may_have_written_ |= response.ok() ? response->index != raft::Index()
                                                      : response.error().code() == Code::kUnknown;
@@ -304,15 +374,18 @@ void Stream::send(Bytes request, bool reads_only, requests::Requests::Then then)
 
 void Stream::call(Call::End end, Bytes request, OnReply then) {
   const StreamState::Transaction& transaction = state_.transaction;
-  database_.call({.name = transaction.name,
-                  .begin = {.reads_only = transaction.reads_only || !client_.may_write,
-                            .native = true,
-                            .session = state_.session},
-                  .user = client_.user,
-                  .number = transaction.name.empty() ? 0 : transaction.calls,
-                  .request = std::move(request),
-                  .end = end},
-                 posted(database_, std::move(then)));
+  database_.call(
+      {.name = transaction.name,
+       .begin = {.level = client_.level,
+                 .reads_only = transaction.reads_only || !client_.may_write,
+                 .native = true,
+                 .session = state_.session,
+                 .is_immediate = transaction.is_immediate && database_.has_fourth_level()},
+       .user = client_.user,
+       .number = transaction.name.empty() ? 0 : transaction.calls,
+       .request = std::move(request),
+       .end = end},
+      posted(database_, std::move(then)));
 }
 
 void Stream::reply_later(StepResult result, Then then) {
@@ -321,43 +394,28 @@ void Stream::reply_later(StepResult result, Then then) {
 
 StepResult Stream::result_of(std::string_view sql, command::StatementResult result) {
   if (!result.error.empty()) return refused_by_sqlite(result.error, result.codes);
-  if (is_change(sql, result)) {
+  const sql::Verb verb = sql::verb_of(sql);
+  // SQLite counts the rows of these statements, even if there are none.
+  if (verb != sql::Verb::kSelect && verb != sql::Verb::kOther) {
     state_.session.last_insert_rowid = result.last_insert_id;
     state_.session.changes = result.rows_affected;
   }
   StepResult step = done();
+  if (verb == sql::Verb::kInsert) step.last_insert_rowid = result.last_insert_id;
+  if (result.rows) step.rows_returned = static_cast<std::int64_t>(result.rows->count);
   step.rows = std::move(result.rows);
   step.rows_affected = result.rows_affected;
+  step.seconds = result.seconds;
   return step;
 }
 
 StepResult Stream::not_served(const Status& why) {
-  switch (why.code()) {
-    case Code::kUnknown:
-      may_have_written_ = true;
-      return StepResult::failed(
-          {"the write may or may not be stored: " + why.text(), kUnknownOutcome});
-    case Code::kFull:
-      return StepResult::failed(
-          sqlite_error("database is locked: " + why.text(), sqlite::kBusyError));
-    case Code::kDiskFull:
-      return StepResult::failed({why.text(), "SQLITE_FULL"});
-    case Code::kTooLarge:
-      return StepResult::failed({why.text(), "RESPONSE_TOO_LARGE"});
-    case Code::kOk:
-    case Code::kInvalid:
-    case Code::kDeadline:
-      return StepResult::failed(sqlite_error(why.text(), {}));
-    case Code::kNotLeader:
-    case Code::kNoLeader:
-    case Code::kUnavailable:
-    case Code::kFailed:
-    case Code::kSuperseded:
-      break;
-  }
-  // Clients and proxies may send a request again after 503.
-  if (may_have_written_) return StepResult::failed({why.text(), kUnavailable});
-  return fail(503, {why.text(), kUnavailable});
+  may_have_written_ |= why.code() == Code::kUnknown;
+  Error error = error_of(why);
+  // After 503, clients and proxies may send a request again, and some never use the stream again.
+  if (error.code == kUnavailable && is_last_ && !may_have_written_)
+    return fail(503, std::move(error));
+  return StepResult::failed(std::move(error));
 }
 
 StepResult Stream::fail(int status, Error error) {
@@ -365,19 +423,14 @@ StepResult Stream::fail(int status, Error error) {
   return StepResult::failed(std::move(error));
 }
 
-Failure Stream::failure_of_commit() const {
-  CHECK(failure_.has_value());
-  if (!is_in_doubt_) return *failure_;
-  return {failure_->status,
-          {failure_->error.message + ". If this request was sent before, it may be committed",
-           kUnknownOutcome}};
-}
-
 StepResult Stream::transaction_is_gone(std::string why, Stored stored) {
   if (stored == Stored::kYes) return fail(400, {std::move(why), "TRANSACTION_COMMITTED"});
   is_in_doubt_ = stored == Stored::kUnknown && state_.transaction.name == continued_;
-  // After STREAM_EXPIRED, the client for Go may send the whole request again.
-  return fail(400, {std::move(why), may_have_written_ ? "TRANSACTION_ABORTED" : "STREAM_EXPIRED"});
+  if (state_.mode == Mode::kOpen) {
+    state_.mode = database_.has_fourth_level() ? Mode::kExpired : Mode::kFailed;
+  }
+  // After STREAM_EXPIRED, a program may send the whole request again.
+  return StepResult::failed({std::move(why), may_have_written_ ? kAborted : kStreamExpired});
 }
 
 }  // namespace rqlite::hrana

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "api/hrana/baton.h"
+#include "api/hrana/cursor_read.h"
 #include "api/hrana/request.h"
 #include "api/hrana/result.h"
 #include "common/base/bytes.h"
@@ -21,18 +22,21 @@
 
 namespace rqlite::hrana {
 
-// The cluster, as one HTTP request of a client sees it.
+// The cluster, as one request of a client sees it.
 class Database {
  public:
   virtual ~Database() = default;
   // As in requests::Requests and transactions::Transactions. Both call back on any thread.
-  virtual void run(Bytes request, bool reads_only, requests::Requests::Then then) = 0;
+  virtual void run(Bytes request, execution::Level level, bool reads_only,
+                   requests::Requests::Then then) = 0;
   virtual void call(transactions::Call call, transactions::Then then) = 0;
   // Whether run() accepts a request of this size. Its steps may name stored texts, so it may be far
   // larger than the body.
   [[nodiscard]] virtual Status check_size(std::size_t bytes, bool reads_only) const = 0;
-  // Whether run() accepts scripts (command::RequestFlags::script).
-  [[nodiscard]] virtual bool knows_scripts() const = 0;
+  // Responds to the client with the results of `read`. Returns false if only run() can read them.
+  virtual bool stream(CursorRead read) = 0;
+  // Whether the cluster has level 4, and so scripts, the write lock, and all fields of a baton.
+  [[nodiscard]] virtual bool has_fourth_level() const = 0;
   // Runs `work` later, on a thread that serves the request: after a large result, on another one.
   virtual void post(UniqueFunction<void()> work) = 0;
 };
@@ -40,13 +44,16 @@ class Database {
 struct Client {
   std::string user;
   bool may_write = true;
-  std::string copies = {};  // as in requests::refusal()
+  std::string copies = {};                           // as in requests::refusal()
+  execution::Level level = execution::Level::kWeak;  // of its reads
+  // Whether its PRAGMA foreign_keys lasts beyond the stream.
+  bool keeps_foreign_keys = false;
 };
 
 // Behaves like an SQLite connection of the client's own. A statement outside a transaction is a
 // request to the leader. BEGIN only changes the stream's state: as in SQLite, a transaction takes
-// its view with its first statement. So no statement runs outside a transaction whose BEGIN has
-// failed.
+// its view with its first statement, and so does an immediate one the write lock. So no statement
+// runs outside a transaction whose BEGIN has failed.
 //
 // Threads: one at a time, which Database::post() chooses. One call at a time, whose callback comes
 // later, through post(). The stream and the arguments must exist until then.
@@ -56,13 +63,17 @@ class Stream {
   struct Statement {
     std::string_view sql;
     std::span<const Argument> arguments = {};
+
+    // Whether a `?` has no value. Beside named values, the cluster would bind NULL.
+    [[nodiscard]] bool lacks_value() const;
   };
   using Then = std::function<void(StepResult)>;
 
-  // `database` must outlive *this.
-  Stream(Database& database, Client client, StreamState state)
+  // `database` must outlive *this. `is_last`: the client closes the stream in this request.
+  Stream(Database& database, Client client, StreamState state, bool is_last)
       : database_(database),
         client_(std::move(client)),
+        is_last_(is_last),
         state_(std::move(state)),
         continued_(state_.transaction.name) {}
 
@@ -90,9 +101,10 @@ class Stream {
   [[nodiscard]] StreamState& state() { return state_; }
   // If set, the stream has ended, and the last result means nothing.
   [[nodiscard]] const std::optional<Failure>& failure() const { return failure_; }
-  // The failure to report if the HTTP request commits. It may be a copy of one that has done so.
-  // Precondition: failure() is set.
-  [[nodiscard]] Failure failure_of_commit() const;
+  // Whether the last transaction that has expired may have been committed by an earlier copy of
+  // this request.
+  [[nodiscard]] bool is_in_doubt() const { return is_in_doubt_; }
+  [[nodiscard]] const Client& client() const { return client_; }
 
  private:
   using Mode = StreamState::Mode;
@@ -102,19 +114,17 @@ class Stream {
   // others.
   std::optional<StepResult> execute_here(sql::Control control, std::string_view sql);
   void run(const Statement& statement, bool describes, Then then);
-  void run_in_transaction(Bytes request, std::string_view sql, Then then);
+  void run_in_transaction(Bytes request, std::string_view sql, bool defers, Then then);
+  void note_savepoints(std::string_view sql, const StepResult& result, std::size_t open);
+  [[nodiscard]] bool releases_last_savepoint(std::string_view sql) const;
   void commit(Then then);
   void roll_back(Then then);
 
-  [[nodiscard]] requests::Statements encode(std::span<const Statement> statements,
-                                            command::RequestFlags flags) const;
   void send(Bytes request, bool reads_only, requests::Requests::Then then);
   void call(transactions::Call::End end, Bytes request, OnReply then);
   void reply_later(StepResult result, Then then);
 
-  [[nodiscard]] StepResult done() const {
-    return {.has_run = true, .last_insert_rowid = state_.session.last_insert_rowid};
-  }
+  static StepResult done() { return {.has_run = true}; }
   // Also notes what the statement has changed.
   StepResult result_of(std::string_view sql, command::StatementResult result);
   // For a request that has no results.
@@ -125,11 +135,16 @@ class Stream {
 
   Database& database_;
   const Client client_;
+  const bool is_last_;
   StreamState state_;
   const std::string continued_;  // the transaction that was open before this HTTP request
   std::optional<Failure> failure_;
-  bool is_in_doubt_ = false;       // that transaction is gone, and its outcome is unknown
+  bool is_in_doubt_ = false;
   bool may_have_written_ = false;  // during this HTTP request, for good
 };
+
+// Encodes statements as a request of a stream with `session`.
+requests::Statements encode(std::span<const Stream::Statement> statements,
+                            const command::Session& session, command::RequestFlags flags);
 
 }  // namespace rqlite::hrana

@@ -5,6 +5,7 @@
 #include <string_view>
 #include <utility>
 
+#include "api/hrana/endpoint.h"
 #include "api/http/activity.h"
 #include "api/http/backup.h"
 #include "api/http/console.h"
@@ -12,6 +13,7 @@
 #include "api/http/dead_letters.h"
 #include "api/http/execute.h"
 #include "api/http/libsql.h"
+#include "api/http/libsql_socket.h"
 #include "api/http/load.h"
 #include "api/http/membership.h"
 #include "api/http/query.h"
@@ -37,6 +39,8 @@ struct Traits {
   bool may_write = false;             // so other members get copies of its statements
   bool counts_as_writer = false;      // its clients are listed in /status
   std::string_view name = "request";  // in the refusal of a forwarded request
+  // If set, other requests for its path go to a later route.
+  bool (*takes)(const net::Request&) = nullptr;
 };
 using Body = Traits::Body;
 
@@ -45,6 +49,11 @@ constexpr Traits kOfQuery{.body = Body::kListOrText, .name = "query"};
 constexpr Traits kOfRequest{Body::kList, true, true, "Request"};
 constexpr Traits kOfTransaction{.body = Body::kList, .may_write = true};
 constexpr Traits kOfLibsql{.body = Body::kHrana, .may_write = true};
+constexpr Traits kOfFirstLibsqlApi{
+    .body = Body::kHrana, .may_write = true, .takes = [](const net::Request& request) {
+      return request.method == "POST";
+    }};
+constexpr Traits kOfWebSocket{.takes = net::WebSockets::is_handshake};
 constexpr Traits kOfRows{Body::kRows, true, true};
 constexpr Traits kOfLoad{Body::kFile, true, true, "load"};
 
@@ -77,7 +86,7 @@ bool Api::Route::allows(std::string_view method) const {
 std::optional<net::Response> Api::find_route(net::Request& request, const Route*& route) const {
   using enum auth::Permission;
   // clang-format off
-  static const std::array<Route, 39> kRoutes{{
+  static const std::array<Route, 43> kRoutes{{
       {"/db/execute", true, "POST", {kExecute}, net::kJsonType,
        Counter::kExecutions, execute, kOfExecute},
       {"/db/query", true, "GET POST", {kQuery}, net::kJsonType, Counter::kQueries, query, kOfQuery},
@@ -121,6 +130,10 @@ std::optional<net::Response> Api::find_route(net::Request& request, const Route*
       {"/v2", false, "GET", {}, {}, {}, libsql_probe},
       {"/v3", false, "GET", {}, {}, {}, libsql_probe},
       {"/health", false, "GET", {}, {}, {}, libsql_probe},
+      {"/version", false, "GET", {}, {}, {}, libsql_version},
+      {"/dump", false, "GET", {kBackup}, {}, Counter::kBackups, libsql_dump},
+      {"/", false, "POST", {kQuery}, {}, {}, libsql, kOfFirstLibsqlApi},
+      {"/", false, "GET", {}, {}, {}, libsql_socket, kOfWebSocket},
       {"/", false, {}, {}, {}, {}, root},
       {"", false, {}, {}, {}, {}, root},
       {"/console", false, {}, {}, {}, {}, console_root},
@@ -137,9 +150,11 @@ std::optional<net::Response> Api::find_route(net::Request& request, const Route*
   Result<net::Parameters> parameters = net::Parameters::parse(request.raw_query);
   if (!parameters.ok()) return net::Response::text(400, parameters.error().text());
   request.parameters = std::move(*parameters);
-  const std::string_view path = request.path;
+  const std::optional<hrana::Endpoint> endpoint = hrana::endpoint_at(request.path);
+  const std::string_view path = endpoint ? endpoint->route : std::string_view(request.path);
   for (const Route& each : kRoutes) {
     if (each.is_prefix ? !path.starts_with(each.path) : path != each.path) continue;
+    if (each.traits.takes != nullptr && !each.traits.takes(request)) continue;
     route = &each;
     return std::nullopt;
   }
@@ -154,7 +169,7 @@ std::optional<auth::Login> login_of(const net::Request& request) {
   const std::vector<std::string_view> values = request.headers->values("Authorization");
   if (values.size() != 1) return std::nullopt;
   std::optional<auth::Login> login = auth::parse_basic_auth(values.front());
-  if (!login && is_for_libsql(request)) login = auth::parse_bearer_token(values.front());
+  if (!login && hrana::endpoint_at(request.path)) login = auth::parse_bearer_token(values.front());
   return login;
 }
 
@@ -182,6 +197,16 @@ std::string Api::user_of(const net::Request& request) {
   const std::optional<auth::Login> login =
       gate_.asks_for_credentials() ? login_of(request) : std::nullopt;
   return login ? auth::fingerprint_of(*login) : "";
+}
+
+std::string Api::name_of(const net::Request& request) {
+  const std::optional<auth::Login> login =
+      gate_.asks_for_credentials() ? login_of(request) : std::nullopt;
+  return login ? login->user : "";
+}
+
+void Api::may_query(const net::Request& request, std::function<void(bool)> then) {
+  may(request, {auth::Permission::kQuery}, std::move(then));
 }
 
 void Api::may_write(const net::Request& request, std::function<void(bool)> then) {
@@ -318,7 +343,7 @@ std::optional<net::Response> Api::judge(const Route& route, bool allowed, std::s
   if (!allowed && is_forwarded) {
     return net::Response::text(401, "remote " + std::string(route.traits.name) + " not authorized");
   }
-  if (!allowed && route.traits.body == Body::kHrana) return libsql_unauthorized();
+  if (!allowed && hrana::endpoint_at(route.path)) return libsql_unauthorized(route.path);
   if (!allowed) return net::Response::bare(401, route.preset_type);
   if (!route.allows(method)) return net::Response::bare(405, route.preset_type);
   return std::nullopt;

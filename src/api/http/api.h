@@ -27,8 +27,12 @@ class Api final : public net::Handler, private LocalNode::Users {
 
   [[nodiscard]] LocalNode& node() { return node_; }
 
-  // Drops the requests whose password waits to be hashed. The API holds no reply afterwards.
-  void close() { gate_.close(); }
+  // Drops the requests whose password waits to be hashed, and takes no more messages of WebSockets.
+  // The API holds no reply afterwards.
+  void close() {
+    node_.websockets().stop_receiving();
+    gate_.close();
+  }
 
   // Puts a new credentials file into effect. Precondition: the API was created with one.
   void replace_credentials(std::shared_ptr<const auth::Credentials> credentials) {
@@ -48,6 +52,8 @@ class Api final : public net::Handler, private LocalNode::Users {
   struct Route;
 
   std::string user_of(const net::Request& request) override;
+  std::string name_of(const net::Request& request) override;
+  void may_query(const net::Request& request, std::function<void(bool)> then) override;
   void may_write(const net::Request& request, std::function<void(bool)> then) override;
 
   // Parses the parameters and finds the route. Returns a response if the request ends here.

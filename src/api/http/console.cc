@@ -82,10 +82,6 @@ net::Response redirect_to_console(const net::Request& request, int status) {
 }  // namespace
 
 void root(LocalNode&, net::Request request, std::shared_ptr<net::Reply> reply) {
-  if (equal_ignoring_case(request.upgrade, "websocket")) {
-    return reply->send(
-        net::Response::text(400, "there are no WebSockets: use https:// or libsql://"));
-  }
   reply->send(redirect_to_console(request, 302));
 }
 

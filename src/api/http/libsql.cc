@@ -1,94 +1,111 @@
 #include "api/http/libsql.h"
 
-#include <atomic>
+#include <algorithm>
+#include <array>
 #include <string>
+#include <string_view>
 #include <utility>
+#include <vector>
 
-#include "api/hrana/pipeline.h"
+#include "api/auth/login.h"
+#include "api/hrana/exchange.h"
+#include "api/http/backup.h"
+#include "api/http/libsql_database.h"
 #include "api/http/request_options.h"
-#include "cluster/port/cluster.h"
-#include "services/requests/requests.h"
-#include "services/transactions/transactions.h"
+#include "common/base/base64.h"
+#include "common/base/text.h"
+#include "common/net/watch_client.h"
+#include "storage/command/level.h"
+#include "storage/replica/cluster_member.h"
 
 namespace rqlite::http {
 namespace {
 
-class ClusterDatabase final : public hrana::Database {
- public:
-  ClusterDatabase(const LocalNode& node, std::shared_ptr<net::Reply> reply)
-      : node_(node), reply_(std::move(reply)) {
-    reply_->on_gone([is_gone = is_gone_] { *is_gone = true; });
-  }
+// Whether the client reaches this node at the address in its field Host. Behind a proxy, the node
+// knows neither the scheme nor the path of the client's URL.
+bool is_direct(const LocalNode& node, const net::Headers& headers) {
+  constexpr std::array<std::string_view, 6> kOfProxies{
+      "Forwarded", "Via", "X-Forwarded-For", "X-Forwarded-Host", "X-Forwarded-Proto", "X-Real-IP"};
+  const auto is_there = [&headers](std::string_view name) { return !headers.values(name).empty(); };
+  const std::vector<std::string_view> hosts = headers.values("Host");
+  const std::string_view own = node.options().http_address;
+  // By default, nginx adds only "Connection: close".
+  return hosts.size() == 1 && hosts.front().ends_with(own.substr(own.rfind(':'))) &&
+         std::ranges::none_of(kOfProxies, is_there) && !is_there("Connection");
+}
 
-  Status check_size(std::size_t bytes, bool reads_only) const override {
-    if (bytes < RequestCost::kSmallBytes) return {};
-    const RequestCost cost = node_.cost(RequestCost::Form::kSql, /*may_write=*/!reads_only);
-    const Status fits = node_.memory().check(cost.of_size(bytes));
-    return fits.ok() ? Status() : invalid(fits.text());
+// As Exchange::base_url. The crate for Rust, on which the clients for Python are built, sends its
+// version, and so does the client for Go, which keeps its streams anyway.
+std::string base_url_for(LocalNode& node, const net::Request& request,
+                         const hrana::Endpoint& endpoint) {
+  if (request.headers->values("X-Libsql-Client-Version").empty() ||
+      !is_direct(node, *request.headers) || node.member().level() < command::kFourthLevel) {
+    return "";
   }
-  void run(Bytes request, bool reads_only, requests::Requests::Then then) override {
-    if (Status fits = check_size(request.size(), reads_only); !fits.ok()) return then(fits);
-    auto is_wanted = [reply = reply_, is_gone = is_gone_] {
-      reply->stop_switch().connect();
-      return !*is_gone && !reply->stop_switch().is_on();
-    };
-    node_.requests().run(std::move(request),
-                         {.reads_only = reads_only, .is_wanted = std::move(is_wanted)},
-                         noting_size(std::move(then)));
-  }
-  void call(transactions::Call call, transactions::Then then) override {
-    node_.transactions().call(std::move(call), noting_size(std::move(then)));
-  }
-  bool knows_scripts() const override { return node_.member().level() >= command::kFourthLevel; }
-  void post(UniqueFunction<void()> work) override {
-    is_large_ ? reply_->post_long(std::move(work)) : reply_->post(std::move(work));
-  }
+  std::string url = node.options().identity.api_url.starts_with("https:") ? "https://" : "http://";
+  url += request.headers->values("Host").front();
+  return endpoint.level.empty() ? url : url.append("/level-").append(endpoint.level);
+}
 
- private:
-  template <typename Outcome>
-  std::function<void(Result<Outcome>)> noting_size(std::function<void(Result<Outcome>)> then) {
-    return [this, then = std::move(then)](Result<Outcome> outcome) {
-      if (outcome.ok() && outcome->result.is_large()) is_large_ = true;
-      then(std::move(outcome));
-    };
-  }
-
-  std::atomic<bool> is_large_{false};  // a result, so the rest of the request is long work
-  const LocalNode& node_;
-  const std::shared_ptr<net::Reply> reply_;
-  const std::shared_ptr<std::atomic<bool>> is_gone_ = std::make_shared<std::atomic<bool>>(false);
-};
-
-net::Response libsql_failure(int status, std::string message, std::string code) {
-  return hrana::response_of(hrana::Failure{status, {std::move(message), std::move(code)}});
+net::Response libsql_failure(std::string_view path, int status, hrana::Error error) {
+  const bool is_first_api = hrana::endpoint_at(path)->form() == hrana::Form::kStatements;
+  return hrana::response_of({status, std::move(error)},
+                            is_first_api ? hrana::Form::kStatements : hrana::Form::kPipeline);
 }
 
 }  // namespace
 
-bool is_for_libsql(const net::Request& request) { return hrana::form_at(request.path).has_value(); }
-
-net::Response libsql_unauthorized() {
-  return libsql_failure(401, "the token must be user:password of a user who may query",
-                        "UNAUTHORIZED");
+net::Response libsql_unauthorized(std::string_view path) {
+  hrana::Error error = hrana::unauthorized();
+  if (path == "/dump") error.message = "the token must be user:password of a user who may back up";
+  return libsql_failure(path, 401, std::move(error));
 }
 
 void libsql(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply) {
-  if (!request.headers->values("X-Turso-Encryption-Key").empty()) {
-    return reply->send(libsql_failure(
-        400, "this server does not encrypt its data with a client's key", "PROTO_ERROR"));
+  if (const Status status = check_libsql_headers(*request.headers); !status.ok()) {
+    return reply->send(libsql_failure(request.path, 400, hrana::protocol_error(status.text())));
   }
-  const Status serves = node.is_open() ? node.cluster()->takes_writes()
-                                       : Status(Code::kUnavailable, "store not open");
-  if (!serves.ok()) return reply->send(libsql_failure(503, serves.text(), "SERVER_UNAVAILABLE"));
-  const auto body = std::make_shared<Bytes>(std::move(request.body));
-  node.users().may_write(request, [&node, reply, body, user = node.users().user_of(request),
-                                   form = *hrana::form_at(request.path)](bool may_write) {
-    reply->post([&node, reply, body, user, form, may_write] {
-      hrana::answer(std::make_shared<ClusterDatabase>(node, reply),
-                    {user, may_write, node.options().copies}, std::move(*body), form,
+  if (const Status serves = serves_libsql(node); !serves.ok()) {
+    return reply->send(libsql_failure(request.path, 503, hrana::error_of(serves)));
+  }
+  const hrana::Endpoint endpoint = *hrana::endpoint_at(request.path);
+  const auto database = std::make_shared<ClusterDatabase>(node, reply, net::watch_client(*reply));
+  const hrana::Client client = libsql_client(node, request, endpoint);
+  if (endpoint.form() == hrana::Form::kCursor) database->let_stream(request, client.level);
+  const auto exchange = std::make_shared<hrana::Exchange>(
+      hrana::Exchange{std::move(request.body), *endpoint.form(), endpoint.foreign_keys,
+                      base_url_for(node, request, endpoint)});
+  node.users().may_write(request, [reply, database, client, exchange](bool may_write) {
+    reply->post([reply, database, client = client, exchange, may_write]() mutable {
+      client.may_write = may_write;
+      hrana::answer(database, std::move(client), std::move(*exchange),
                     [reply](net::Response response) { reply->send(std::move(response)); });
     });
   });
+}
+
+// It becomes a request for /db/backup, which a leader of any release answers.
+void libsql_dump(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply) {
+  if (request.parameters.text("preserve_row_ids", "false") != "false") {
+    return reply->send(net::Response::text(
+        400, "a dump keeps only the rowids that are an INTEGER PRIMARY KEY: /db/backup keeps all"));
+  }
+  const std::vector<std::string_view> values = request.headers->values("Authorization");
+  std::string authorization(values.size() == 1 ? values.front() : "");
+  if (const std::optional<auth::Login> login = auth::parse_bearer_token(authorization)) {
+    append_base64(authorization = "Basic ", login->user + ":" + login->password);
+  }
+  const auto headers = std::make_shared<AuthorizationHeader>(std::move(authorization));
+  request.headers = headers.get();
+  request.path = "/db/backup";
+  request.raw_query = "fmt=sql";
+  request.parameters = *net::Parameters::parse(request.raw_query);
+  backup(node, std::move(request), std::move(reply));
+}
+
+void libsql_version(LocalNode& node, net::Request /*request*/, std::shared_ptr<net::Reply> reply) {
+  reply->send(
+      net::Response::text(200, "rqlited " + node.options().identity.version + " (Hrana 3)"));
 }
 
 void libsql_probe(LocalNode& node, net::Request, std::shared_ptr<net::Reply> reply) {

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <memory>
+#include <string_view>
 
 #include "api/http/local_node.h"
 #include "common/net/message.h"
@@ -11,11 +12,13 @@ namespace rqlite::http {
 
 // POST /v2/pipeline and its relatives. A user who may only query gets a stream that cannot write.
 void libsql(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply);
-// Whether the request is for one of these.
-bool is_for_libsql(const net::Request& request);
-// Their response without a login, in the form that the clients show to their users.
-net::Response libsql_unauthorized();
+// The response at `path` without a login, in the form that the clients show to their users.
+net::Response libsql_unauthorized(std::string_view path);
 
+// GET /dump: the database as SQL.
+void libsql_dump(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply);
+// GET /version.
+void libsql_version(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply);
 // GET /v2, /v3 and /health, with which clients and monitors look for a server.
 void libsql_probe(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply);
 

@@ -18,6 +18,7 @@
 #include "common/base/worker.h"
 #include "common/json/json_tree.h"
 #include "common/net/message.h"
+#include "common/net/websocket.h"
 #include "services/requests/statements.h"
 #include "storage/execution/slow_log.h"
 
@@ -64,6 +65,7 @@ class LocalNode {
     std::string copies;                      // -vacuum-into-dir: see refusal()
     std::string data_directory = {};
     RequestMemory::Options memory = {};
+    net::WebSockets::Options websockets = {};
     execution::SlowLog slow_log = {};
     Identity identity;
     // Adds to `/status` what neither the store nor the queue knows.
@@ -82,7 +84,11 @@ class LocalNode {
     // the user `*` also lets a request with a wrong password in. Empty without a login, and if the
     // node asks for none.
     [[nodiscard]] virtual std::string user_of(const net::Request& request) = 0;
-    // Calls `then` with whether the request may write, at once or later on any thread.
+    // The name that the request gives, for logs; empty as above.
+    [[nodiscard]] virtual std::string name_of(const net::Request& request) = 0;
+    // These call `then` with whether the request has that permission, at once or later on any
+    // thread.
+    virtual void may_query(const net::Request& request, std::function<void(bool)> then) = 0;
     virtual void may_write(const net::Request& request, std::function<void(bool)> then) = 0;
   };
 
@@ -122,6 +128,7 @@ class LocalNode {
   [[nodiscard]] Users& users() const { return users_; }
   [[nodiscard]] Counters& counters() { return counters_; }
   [[nodiscard]] Activity& activity() { return activity_; }
+  [[nodiscard]] net::WebSockets& websockets() { return websockets_; }
   // This node's address for clients or, if another node forwarded the request, for other nodes.
   [[nodiscard]] const std::string& served_by(const net::Request& request) const {
     return request.is_forwarded ? options_.raft_address : options_.http_address;
@@ -162,6 +169,7 @@ class LocalNode {
   Users& users_;
   const Clock& clock_;
   const RequestMemory memory_{options_.memory};
+  net::WebSockets websockets_{options_.websockets};
   Counters counters_;
   Activity activity_;
   std::atomic<std::int64_t> last_backup_{0};  // nanoseconds since 1970; 0: none

@@ -15,6 +15,7 @@
 #include "common/base/text.h"
 #include "common/json/json_tree.h"
 #include "common/net/connection_reply.h"
+#include "common/net/watch_client.h"
 #include "common/sql/statements.h"
 #include "services/requests/requests.h"
 #include "services/requests/run_here.h"
@@ -67,8 +68,7 @@ class QueryReply final : public execution::QuerySink {
   }
   void leave() override {
     reply_->stop_switch().connect();
-    gone_ = std::make_shared<std::atomic<bool>>(false);
-    reply_->on_gone([gone = gone_] { *gone = true; });
+    gone_ = net::watch_client(*reply_);
   }
   bool is_wanted() override { return (!gone_ || !*gone_) && !reply_->stop_switch().is_on(); }
   bool post(UniqueFunction<void()> work) override {
@@ -122,8 +122,8 @@ class QueryReply final : public execution::QuerySink {
   const OnRejected on_rejected_;
   results::ResultsJson json_;
   bool may_block_ = false;
-  std::shared_ptr<std::atomic<bool>> gone_;  // set when the client disconnects; null until leave()
-  std::unique_ptr<net::BodyStream> stream_;  // once the response has begun
+  std::shared_ptr<const std::atomic<bool>> gone_;  // of the client; null until leave()
+  std::unique_ptr<net::BodyStream> stream_;        // once the response has begun
 };
 
 // A query with the options of a request, but without its statements.
@@ -269,7 +269,11 @@ std::optional<net::Response> without_scripts(LocalNode& node, const RequestOptio
 }
 
 execution::Level level_of(const net::Parameters& parameters, replica::ClusterMember& member) {
-  const std::string lower = to_lower(parameters.text("level", "weak"));
+  return level_named(parameters.text("level", ""), member);
+}
+
+execution::Level level_named(std::string_view name, replica::ClusterMember& member) {
+  const std::string lower = to_lower(name);
   if (lower == "none") return execution::Level::kNone;
   if (lower == "linearizable") return execution::Level::kLinearizable;
   if (lower == "strong") return execution::Level::kStrong;

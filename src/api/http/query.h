@@ -2,6 +2,7 @@
 
 #include <memory>
 #include <optional>
+#include <string_view>
 
 #include "api/http/local_node.h"
 #include "api/http/request_options.h"
@@ -28,5 +29,7 @@ std::optional<net::Response> without_scripts(LocalNode& node, const RequestOptio
 
 // The consistency level that the parameter `level` asks for.
 execution::Level level_of(const net::Parameters& parameters, replica::ClusterMember& member);
+// The same for the value of that parameter.
+execution::Level level_named(std::string_view name, replica::ClusterMember& member);
 
 }  // namespace rqlite::http

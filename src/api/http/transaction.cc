@@ -12,6 +12,7 @@
 #include "api/http/request_options.h"
 #include "api/http/sql_request.h"
 #include "common/base/text.h"
+#include "common/net/watch_client.h"
 #include "services/transactions/transactions.h"
 
 namespace rqlite::http {
@@ -47,10 +48,13 @@ Status read_call(LocalNode& node, net::Request& request, Call& call) {
     if (parameters.has(name))
       return invalid(fmt::format("a transaction has no parameter '{}'", name));
   }
-  call.begin = {.level = level_of(parameters, node.member()),
-                .reads_only = parameters.has("read_only"),
-                .script = call.name.empty() && parameters.has("session"),
-                .is_interactive = call.name.empty() && parameters.has("interactive")};
+  if (call.name.empty()) {
+    call.begin = {.level = level_of(parameters, node.member()),
+                  .reads_only = parameters.has("read_only"),
+                  .script = parameters.has("session"),
+                  .is_interactive = parameters.has("interactive"),
+                  .is_immediate = parameters.has("immediate")};
+  }
   call.timeout = parameters.duration("db_timeout", {});
   Result<std::string> key = idempotency_key(request);
   if (!key.ok()) return key.error();
@@ -149,19 +153,22 @@ void transaction(LocalNode& node, net::Request request, std::shared_ptr<net::Rep
   if (const Status read = read_call(node, request, *call); !read.ok()) {
     return reply->send(transaction_error(options, 400, read.text()));
   }
-  if (call->begin.script || call->begin.is_interactive) {
+  if (call->begin.script || call->begin.is_interactive || call->begin.is_immediate) {
     if (auto refusal = without_scripts(node, options)) return reply->send(*std::move(refusal));
   }
   const Call::End wanted = call->end;
+  const auto is_gone = call->begin.is_immediate ? net::watch_client(*reply) : nullptr;
   node.transactions().call(
-      *std::move(call), [reply, options, wanted](Result<transactions::Reply> outcome) {
+      *std::move(call),
+      [reply, options, wanted](Result<transactions::Reply> outcome) {
         // Not on the thread that has applied the entry.
         const bool is_large = outcome.ok() && outcome->result.is_large();
         auto respond = [reply, options, wanted, outcome = std::move(outcome)]() mutable {
           reply->send(response_to(wanted, outcome, options));
         };
         is_large ? reply->post_long(std::move(respond)) : reply->post(std::move(respond));
-      });
+      },
+      is_gone);
 }
 
 }  // namespace rqlite::http

@@ -8,9 +8,7 @@
 #include "common/sql/scanner.h"
 
 namespace rqlite::sql {
-namespace {
 
-// The name in a statement about a savepoint; nullopt if it has a syntax error.
 std::optional<std::string> savepoint_in(std::string_view statement, Control control) {
   Scanner scanner(statement);
   std::string_view word = scanner.next();
@@ -23,8 +21,6 @@ std::optional<std::string> savepoint_in(std::string_view statement, Control cont
   if (word.empty() || word == ";" || (!end.empty() && end != ";")) return std::nullopt;
   return to_lower(unquoted(word));
 }
-
-}  // namespace
 
 Control Nesting::add(std::string_view statement) {
   const Control control = control_of(statement);

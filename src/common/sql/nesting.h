@@ -1,5 +1,6 @@
 #pragma once
 
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -7,6 +8,9 @@
 #include "common/sql/control.h"
 
 namespace rqlite::sql {
+
+// The name in a statement about a savepoint, in lower case; nullopt if it has a syntax error.
+std::optional<std::string> savepoint_in(std::string_view statement, Control control);
 
 // Follows a connection's transaction and savepoints through its statements, if all succeed.
 class Nesting {

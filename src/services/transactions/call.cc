@@ -30,6 +30,7 @@ struct CallField {
     kEnd = 9,
     kKey = 10,
     kInteractive = 11,
+    kImmediate = 12,
   };
 };
 struct ReplyField {
@@ -77,6 +78,9 @@ bool read_field(protozero::pbf_reader& reader, Call& call) {
     }
     case peer::varint(CallField::kInteractive):
       call.begin.is_interactive = reader.get_uint64() != 0;
+      break;
+    case peer::varint(CallField::kImmediate):
+      call.begin.is_immediate = reader.get_uint64() != 0;
       break;
     case peer::text(CallField::kUser):
       call.user = reader.get_string();
@@ -163,9 +167,10 @@ Bytes encode(const Call& call) {
         .set_session(call.begin.session);
     to.add_bytes(CallField::kSettings, settings);
     to.add_uint32(CallField::kLevel, static_cast<std::uint32_t>(call.begin.level));
-    to.add_bool(CallField::kReadsOnly, call.begin.reads_only);
     if (call.begin.is_interactive) to.add_bool(CallField::kInteractive, true);
+    if (call.begin.is_immediate) to.add_bool(CallField::kImmediate, true);
   }
+  to.add_bool(CallField::kReadsOnly, call.begin.reads_only);
   to.add_string(CallField::kName, call.name);
   to.add_string(CallField::kUser, call.user);
   if (call.number) to.add_uint64(CallField::kNumber, *call.number);

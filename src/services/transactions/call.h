@@ -25,6 +25,9 @@ struct Begin {
   // These need cluster level 4.
   bool script = false;  // as `native`. The reply to its commit has the session, if that has changed
   bool is_interactive = false;  // a person types its statements, and gets more time
+  bool is_immediate = false;    // it waits for the write lock before it takes its view
+
+  [[nodiscard]] bool needs_write_lock() const { return is_immediate && !reads_only; }
 };
 
 // One request of a client to its transaction, in any protocol.
@@ -32,6 +35,8 @@ struct Call {
   enum class End : std::uint8_t { kNone, kCommit, kRollBack };
 
   std::string name = {};  // empty: the call begins a transaction
+  // Of a later call, only `reads_only` counts: it ends a transaction that may write, because the
+  // user may not any more.
   Begin begin = {};
   std::string user = {};  // only the user who began a transaction finds it
   // If set, the call is refused unless so many came before it. A rollback is never refused.

@@ -36,6 +36,8 @@ std::vector<Turns::Key> keys_of(BytesView request) {
   return keys;
 }
 
+Status node_has_stopped() { return {Code::kUnavailable, "its node has stopped"}; }
+
 Ending aborted(const Status& why) {
   return {State::kGone, "the transaction was rolled back: " + why.text()};
 }
@@ -105,20 +107,93 @@ Host::Host(raft::RaftId self, Dependencies& dependencies, const Limits& limits,
 Host::~Host() = default;
 
 void Host::call(Call call, Then then) {
-  std::variant<Open, Result<Reply>> admitted = admit(call, then);
-  if (auto* reply = std::get_if<Result<Reply>>(&admitted)) return then(std::move(*reply));
+  if (!call.name.empty() || !call.begin.needs_write_lock()) {
+    return serve(std::move(call), std::move(then), std::nullopt);
+  }
+  Turns::Id id = 0;
+  {
+    MutexLock lock(mutex_);
+    id = next_id_++;
+  }
+  // It begins only with the lock, so waiting uses up neither its time nor a place.
+  take_lock(
+      id, [this, id, call = std::move(call), then = std::move(then)](const Status& status) mutable {
+        status.ok() ? serve(std::move(call), std::move(then), id) : then(status);
+      });
+}
+
+void Host::close() {
+  std::vector<WriteLock::Waiter> waiters;
+  {
+    MutexLock lock(mutex_);
+    is_closed_ = true;
+    waiters = write_lock_.take_late(TimePoint::max());
+  }
+  for (const WriteLock::Waiter& each : waiters) each(node_has_stopped());
+}
+
+void Host::serve(Call call, Then then, std::optional<Turns::Id> id) {
+  std::variant<Open, Result<Reply>> admitted = admit(call, then, id);
+  if (auto* reply = std::get_if<Result<Reply>>(&admitted)) {
+    if (id) release_lock(*id);
+    return then(std::move(*reply));
+  }
   const Open transaction = std::get<Open>(std::move(admitted));
   if (transaction == nullptr) return;
   keep_sweeping();
+  const Begin& how = transaction->how;
   if (call.end == Call::End::kRollBack) call.request.clear();
-  if (!transaction->how.reads_only) transaction->keys = keys_of(call.request);
+  if (!how.reads_only) transaction->keys = keys_of(call.request);
+  const bool is_revoked =
+      call.begin.reads_only && !how.reads_only && call.end != Call::End::kRollBack;
+  const bool may_store =
+      call.end == Call::End::kCommit && !(call.request.empty() && transaction->record.only_reads());
   transaction->call = std::move(call);
   transaction->then = std::move(then);
+  if (is_revoked) return abort(transaction, invalid("its user may not write any more"));
   if (Status why = check(*transaction, clock_.now()); !why.ok()) return abort(transaction, why);
-  take_turns(transaction);
+  if (!may_store || !how.needs_write_lock()) return take_turns(transaction);
+  // One that has lost the lock queues again, or its commit would cause a conflict for the holder.
+  // If it waits in vain, it may still commit.
+  take_lock(transaction->id, [this, transaction](const Status&) { take_turns(transaction); });
 }
 
-Result<Host::Open> Host::begin(const Call& call) {
+void Host::take_lock(Turns::Id id, WriteLock::Waiter then) {
+  // The holder is an open transaction, or about to be, so sweep() looks after the waiters.
+  Status status;
+  {
+    MutexLock lock(mutex_);
+    if (is_closed_) {
+      status = node_has_stopped();
+    } else if (!write_lock_.try_take(id)) {
+      if (write_lock_.waiters() < WriteLock::kWaitersMax) {
+        counts_.waits++;
+        return write_lock_.wait(id, std::move(then), clock_.now());
+      }
+      status = {Code::kFull, fmt::format("{} transactions wait for the write lock already",
+                                         write_lock_.waiters())};
+    }
+  }
+  then(status);
+}
+
+void Host::release_lock(Turns::Id id) {
+  while (true) {
+    std::optional<WriteLock::Handover> next;
+    {
+      MutexLock lock(mutex_);
+      next = write_lock_.release(id);
+    }
+    if (!next) return;
+    // Not on this stack: thousands of waiters may end one after the other.
+    const auto waiter = std::make_shared<WriteLock::Waiter>(std::move(next->waiter));
+    if (deps_.later(Nanos(0), [waiter] { (*waiter)({}); })) return;
+    (*waiter)(node_has_stopped());
+    id = next->to;
+  }
+}
+
+Result<Host::Open> Host::begin(const Call& call, Turns::Id id) {
   if (open_.size() >= limits_.open_max) {
     return Status(Code::kFull, fmt::format("{} transactions are open already", open_.size()));
   }
@@ -130,17 +205,18 @@ Result<Host::Open> Host::begin(const Call& call) {
     }
   }
   auto transaction =
-      std::make_shared<Transaction>(next_id_++, make_name(self_), call, clock_, rowids_, budget_);
+      std::make_shared<Transaction>(id, make_name(self_), call, clock_, rowids_, budget_);
   open_.emplace(transaction->name, transaction);
   return transaction;
 }
 
-std::variant<Host::Open, Result<Reply>> Host::admit(Call& call, Then& then) {
+std::variant<Host::Open, Result<Reply>> Host::admit(Call& call, Then& then,
+                                                    std::optional<Turns::Id> id) {
   using Phase = Transaction::Phase;
   MutexLock lock(mutex_);
   Open transaction;
   if (call.name.empty()) {
-    Result<Open> begun = begin(call);
+    Result<Open> begun = begin(call, id ? *id : next_id_++);
     if (!begun.ok()) return begun.error();
     transaction = std::move(*begun);
   } else if (const auto found = open_.find(call.name); found != open_.end()) {
@@ -392,6 +468,7 @@ void Host::end(const Open& transaction, const Ending& ending, const Status& refu
     }
     behind_commit.swap(transaction->behind_commit);
   }
+  if (transaction->how.needs_write_lock()) release_lock(transaction->id);
   for (const Open& each : next) take_turns(each);
   for (const auto& [wanted, then] : behind_commit) then(ending.reply_to_later(wanted));
   const Then then = std::exchange(transaction->then, nullptr);
@@ -412,7 +489,7 @@ Nanos Host::age_max_of(const Transaction& transaction) const {
 }
 
 Status Host::check(const Transaction& transaction, TimePoint now) const {
-  if (is_closed_) return {Code::kUnavailable, "its node has stopped"};
+  if (is_closed_) return node_has_stopped();
   const bool is_interactive = transaction.how.is_interactive;
   if (!is_interactive && now - transaction.idle_since >= limits_.idle_max) {
     return {Code::kDeadline, fmt::format("it had no request for {} (-transaction-idle)",
@@ -435,6 +512,8 @@ void Host::sweep() {
   is_sweeping_ = false;
   const TimePoint now = clock_.now();
   std::vector<std::pair<Open, Status>> expired;
+  std::optional<Turns::Id> sleeper;
+  std::vector<WriteLock::Waiter> late;
   bool is_anything_left = false;
   {
     MutexLock lock(mutex_);
@@ -442,7 +521,12 @@ void Host::sweep() {
       if (transaction->phase != Transaction::Phase::kIdle) continue;
       if (Status why = check(*transaction, now); !why.ok())
         expired.emplace_back(transaction, std::move(why));
+      if (write_lock_.is_awaited(transaction->id) &&
+          now - transaction->idle_since >= WriteLock::kIdleMax) {
+        sleeper = transaction->id;
+      }
     }
+    late = write_lock_.take_late(now);
     // From here on, their clients hear why.
     for (const auto& [transaction, why] : expired) {
       open_.erase(transaction->name);
@@ -450,9 +534,15 @@ void Host::sweep() {
     }
     outcomes_.tidy(now);
     turns_.tidy(now);
-    is_anything_left = !open_.empty() || !outcomes_.empty() || !turns_.empty();
+    is_anything_left =
+        !open_.empty() || !outcomes_.empty() || !turns_.empty() || write_lock_.waiters() > 0;
   }
   for (const auto& [transaction, why] : expired) abort(transaction, why);
+  if (sleeper) release_lock(*sleeper);
+  for (const WriteLock::Waiter& each : late) {
+    each({Code::kFull, fmt::format("other transactions had the write lock for {}",
+                                   format_duration(WriteLock::kWaitMax))});
+  }
   is_anything_left |= rowids_.tidy(now);
   is_anything_left |= branches_.tidy();
   if (is_anything_left && !is_closed_) keep_sweeping();

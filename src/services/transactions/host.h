@@ -7,6 +7,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <variant>
 
@@ -21,12 +22,14 @@
 #include "services/transactions/outcomes.h"
 #include "services/transactions/rowid_allocator.h"
 #include "services/transactions/turns.h"
+#include "services/transactions/write_lock.h"
 #include "storage/snapshot/past.h"
 
 namespace rqlite::transactions {
 
 // The transactions that run on this node. A transaction serves one call at a time, in these steps:
 //
+//   take_lock()   an immediate transaction waits for the write lock
 //   take_turns()  waits for others at statements that recently caused a conflict
 //   take_view()   for a new transaction, and for one that has just got a turn
 //   run()         runs the call's statements on the branch
@@ -36,7 +39,8 @@ namespace rqlite::transactions {
 // A call that meets a commit waits for its outcome, so no reply denies a commit that is stored
 // later. Only a rollback does not wait while the commit's statements run: it prevents the commit.
 //
-// No write, snapshot or thread waits for a client. Bounds: Limits.
+// No snapshot or thread waits for a client, and no write but an immediate transaction. Bounds:
+// Limits, and those of WriteLock.
 //
 // Thread-safe. Each call gets one reply, on any thread; its callback must not block.
 class Host {
@@ -75,12 +79,13 @@ class Host {
        Branch::Options branches, const Clock& clock);
   ~Host();
 
-  // Errors: kFull if too many transactions are open; kInvalid if the transaction serves another
-  // call, or expects another number; those of a read if there is no view for a new one.
+  // Errors: kFull if too many transactions are open, or the write lock stays taken; kInvalid if the
+  // transaction serves another call, or expects another number; those of a read if there is no view
+  // for a new one.
   void call(Call call, Then then) EXCLUDES(mutex_);
 
   // Stops running statements, and refuses later ones.
-  void close() { is_closed_ = true; }
+  void close() EXCLUDES(mutex_);
 
   struct Report {
     std::size_t open = 0;
@@ -92,7 +97,7 @@ class Host {
     std::uint64_t conflicts = 0;
     std::uint64_t aborted = 0;  // by the server
     std::uint64_t unknown = 0;
-    std::uint64_t waits = 0;  // for a turn
+    std::uint64_t waits = 0;  // for a turn, or for the write lock
   };
   [[nodiscard]] Report report() EXCLUDES(mutex_);
 
@@ -100,11 +105,16 @@ class Host {
   struct Transaction;
   using Open = std::shared_ptr<Transaction>;
 
-  Result<Open> begin(const Call& call) REQUIRES(mutex_);
+  // `id` is set for a new transaction that has the write lock.
+  void serve(Call call, Then then, std::optional<Turns::Id> id) EXCLUDES(mutex_);
+  Result<Open> begin(const Call& call, Turns::Id id) REQUIRES(mutex_);
   // Makes the call the one that its transaction serves, or returns its reply. Null: the call waits
   // for the outcome of a commit.
-  std::variant<Open, Result<Reply>> admit(Call& call, Then& then) EXCLUDES(mutex_);
+  std::variant<Open, Result<Reply>> admit(Call& call, Then& then, std::optional<Turns::Id> id)
+      EXCLUDES(mutex_);
 
+  void take_lock(Turns::Id id, WriteLock::Waiter then) EXCLUDES(mutex_);
+  void release_lock(Turns::Id id) EXCLUDES(mutex_);
   void take_turns(const Open& transaction) EXCLUDES(mutex_);
   void stop_waiting(const Open& transaction, std::uint64_t wait) EXCLUDES(mutex_);
   void take_view(const Open& transaction);
@@ -145,6 +155,7 @@ class Host {
   std::map<Turns::Id, Open> waiting_ GUARDED_BY(mutex_);  // for a turn
   Turns::Id next_id_ GUARDED_BY(mutex_) = 0;
   Turns turns_ GUARDED_BY(mutex_);
+  WriteLock write_lock_ GUARDED_BY(mutex_);
   Outcomes outcomes_ GUARDED_BY(mutex_);
   Report counts_ GUARDED_BY(mutex_);
 };

@@ -8,6 +8,7 @@
 
 #include "cluster/peer/peer_protocol.h"
 #include "common/base/memory_limit.h"
+#include "common/net/watch_client.h"
 #include "storage/command/level.h"
 #include "storage/command/request.h"
 #include "storage/replica/cluster_member.h"
@@ -60,11 +61,27 @@ void Transactions::add_routes(peer::Routes& routes) {
   routes.add("POST", peer::kTransactionPath, std::bind_front(&Transactions::answer, this));
 }
 
-void Transactions::call(Call call, Then then) {
+Then Transactions::unless_gone(const Call& call, IsGone is_gone, Then then) {
+  if (!is_gone || !call.name.empty() || !call.begin.needs_write_lock()) return then;
+  return [this, user = call.user, is_gone = std::move(is_gone),
+          then = std::move(then)](Result<Reply> reply) {
+    if (!*is_gone || !reply.ok() || reply->state != State::kOpen) return then(std::move(reply));
+    this->call({.name = reply->name, .user = user, .end = Call::End::kRollBack},
+               [](const Result<Reply>&) {});
+    then(Reply{.why = "the transaction was rolled back: its client has disconnected",
+               .stored = Stored::kNo});
+  };
+}
+
+void Transactions::call(Call call, Then then, const IsGone& is_gone) {
   if (call.name.empty()) {
     CHECK(call.end == Call::End::kNone);  // it may be repeated
     if (Status status = requests::has_level(node_.self, command::kThirdLevel); !status.ok())
       return then(status);
+    then = unless_gone(call, is_gone, std::move(then));
+    if (call.begin.level == execution::Level::kNone && call.begin.needs_write_lock()) {
+      call.begin.level = execution::Level::kWeak;
+    }
     if (call.begin.level == execution::Level::kNone) {
       return host_.call(std::move(call), std::move(then));
     }
@@ -96,13 +113,16 @@ void Transactions::call(Call call, Then then) {
 void Transactions::answer(const net::Request& request, std::shared_ptr<net::Reply> reply) {
   std::optional<Call> call = decode_call(request.body);
   if (!call) return reply->send(peer::bad_request("the call cannot be read"));
-  host_.call(*std::move(call),
-             [reply = std::move(reply), level = node_.self.level()](Result<Reply> outcome) {
-               if (!outcome.ok()) return reply->send(peer::failure_as_leader(outcome.error()));
-               // The other node may run a release that refuses this field.
-               if (level < command::kFourthLevel) outcome->stored = Stored::kUnknown;
-               reply->send(peer::content(encode(*std::move(outcome))));
-             });
+  Then then = [reply, level = node_.self.level()](Result<Reply> outcome) {
+    if (!outcome.ok()) return reply->send(peer::failure_as_leader(outcome.error()));
+    // The other node may run a release that refuses this field.
+    if (level < command::kFourthLevel) outcome->stored = Stored::kUnknown;
+    reply->send(peer::content(encode(*std::move(outcome))));
+  };
+  if (call->begin.needs_write_lock()) {
+    then = unless_gone(*call, net::watch_client(*reply), std::move(then));
+  }
+  host_.call(*std::move(call), std::move(then));
 }
 
 void Transactions::take_view(execution::Level level, OnView then) {

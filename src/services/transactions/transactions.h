@@ -1,5 +1,6 @@
 #pragma once
 
+#include <atomic>
 #include <functional>
 #include <memory>
 
@@ -19,8 +20,8 @@ namespace rqlite::transactions {
 
 // Brings clients' calls to the host of their transaction, from any node and for every protocol.
 //
-// A transaction begins on the leader, whose view is the newest; with level none, on this node. It
-// stays there when another node becomes the leader.
+// A transaction begins on the leader, whose view is the newest; with level none, on this node,
+// unless it needs the write lock. It stays there when another node becomes the leader.
 //
 // Thread-safe.
 class Transactions final : private Host::Dependencies {
@@ -37,8 +38,10 @@ class Transactions final : private Host::Dependencies {
   };
   Transactions(const Node& node, const Host::Limits& limits);
 
-  // As Host::call(). kUnknown: the response of the host was lost.
-  void call(Call call, Then then);
+  // As Host::call(). kUnknown: the response of the host was lost. If `is_gone` is true by the time
+  // an immediate transaction has begun, it is rolled back, so that it does not hold up the others.
+  using IsGone = std::shared_ptr<const std::atomic<bool>>;
+  void call(Call call, Then then, const IsGone& is_gone = nullptr);
   // Lets other nodes' call() reach this one.
   void add_routes(peer::Routes& routes);
 
@@ -46,6 +49,8 @@ class Transactions final : private Host::Dependencies {
 
  private:
   void answer(const net::Request& request, std::shared_ptr<net::Reply> reply);
+  // Makes `then` roll back what `call` begins for a client that is gone.
+  Then unless_gone(const Call& call, IsGone is_gone, Then then);
 
   void take_view(execution::Level level, OnView then) override;
   raft::Index applied_index() override;

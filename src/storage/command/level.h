@@ -39,6 +39,7 @@ inline constexpr std::uint32_t kThirdLevel = 3;
 //   - The current time of a queued request is that of its acceptance.
 //   - A member may deliver queued requests under its former Raft id. For that, the position of each
 //     former member's newest stream is kept, and a recovery records whom it leaves out.
+//   - libSQL's ALTER TABLE … ALTER COLUMN … TO … is a statement, and no longer a syntax error.
 inline constexpr std::uint32_t kFourthLevel = 4;
 
 // The highest level that this release supports. Defined in a file of its own, so that tests can

@@ -8,6 +8,7 @@
 
 #include "common/base/check.h"
 #include "storage/command/command.h"
+#include "storage/command/level.h"
 #include "storage/execution/statement_runner.h"
 
 namespace rqlite::execution {
@@ -231,8 +232,10 @@ std::unique_ptr<ReaderPool::Seat> ReaderPool::take_seat() {
 }
 
 Status ReaderPool::connect(Seat& seat) {
+  const bool alters_columns = level_ >= command::kFourthLevel;
   if (seat.connection) {
     seat.connection->set_foreign_keys(foreign_keys_);
+    seat.connection->allow_alter_column(alters_columns);
     return {};
   }
   auto opened =
@@ -243,6 +246,7 @@ Status ReaderPool::connect(Seat& seat) {
   if (kept_out_) changed_.notify_all();
   if (!opened.ok()) return opened.error();
   seat.connection = std::move(*opened);
+  seat.connection->allow_alter_column(alters_columns);
   seat.connected = true;
   if (closed_) seat.connection->end(kClosed);
   return {};

@@ -106,6 +106,8 @@ class ReaderPool {
 
   // Sets the PRAGMA foreign_keys that later reads see: the writer's setting.
   void set_foreign_keys(bool on) { foreign_keys_ = on; }
+  // Sets the cluster level, which decides what later reads accept as a statement.
+  void set_level(std::uint32_t level) { level_ = level; }
 
   // keep_out(true) stops opening and lending connections until keep_out(false), while another file
   // replaces the main file. Running reads continue on the old file. Waits for connections that are
@@ -152,6 +154,7 @@ class ReaderPool {
 
   const Options options_;
   std::atomic<bool> foreign_keys_;
+  std::atomic<std::uint32_t> level_{0};
   MemoryBudget no_limit_;
 
   Mutex mutex_;

@@ -92,6 +92,7 @@ void Writer::apply_settings() {
   connection_->hide_layout(settings_.level >= command::kSecondLevel);
   connection_->judge_by_name(settings_.level < command::kFourthLevel);
   connection_->hide_history(settings_.level >= command::kFourthLevel);
+  connection_->allow_alter_column(settings_.level >= command::kFourthLevel);
 }
 
 void Writer::set_up_for(const command::Header& entry) {

@@ -254,6 +254,7 @@ void Store::on_members(const snapshot::Snapshotter::Applied& applied) {
   if (applied.state.level > view_.level()) {
     log("store", "the cluster has level {}", applied.state.level);
   }
+  if (readers_) readers_->set_level(applied.state.level);
   view_.set_level(applied.state.level);
   view_.set_has_secret(has_secret);
   // A snapshot stores both: an earlier release must refuse the directory, and this node must expect

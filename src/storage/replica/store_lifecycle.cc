@@ -156,6 +156,7 @@ Status Store::start() {
                                      .budget = options_.budget,
                                      .clock = clock_});
   readers_->set_foreign_keys(writer_foreign_keys_);
+  readers_->set_level(view_.level());
   scrub_reader_ = std::make_unique<execution::ScrubReader>(*readers_);
   Reads::Log& log = *this;
   reads_ = std::make_unique<Reads>(log, view_, *readers_, applied_, clock_);

@@ -26,6 +26,8 @@ extern "C" int rqlite_has_temporary_database(sqlite3* database);
 extern "C" void rqlite_forget_interrupt(sqlite3* database);
 extern "C" unsigned long long rqlite_schema_stamp(sqlite3* database);
 extern "C" void rqlite_hide_history(sqlite3* database, int hidden);
+// In src/storage/sqlite/amalgamation/alter_column.c.
+extern "C" void rqlite_allow_alter_column(sqlite3* database, int allowed);
 
 namespace rqlite::sqlite {
 namespace {
@@ -465,6 +467,10 @@ std::uint64_t Connection::compile_stamp() const {
 void Connection::hide_history(bool hidden) {
   hides_history_ = hidden;
   rqlite_hide_history(database_, hidden ? 1 : 0);
+}
+
+void Connection::allow_alter_column(bool allowed) {
+  rqlite_allow_alter_column(database_, allowed ? 1 : 0);
 }
 
 void Connection::change_account() {

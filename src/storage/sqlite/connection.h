@@ -178,6 +178,9 @@ class Connection {
   void hide_layout(bool hidden) { layout_hidden_ = hidden; }
   // Whether the name of a table decides if such statements may read it, as below cluster level 4.
   void judge_by_name(bool by_name) { judges_by_name_ = by_name; }
+  // Whether libSQL's ALTER COLUMN … TO … is a statement, as from cluster level 4 on. Otherwise it
+  // is a syntax error, even if it is prepared already.
+  void allow_alter_column(bool allowed);
 
   // Is around one statement of a request. If that is a read whose work may differ between members,
   // it draws on the meter's other account and on other random numbers until the scope ends. So it

@@ -8,8 +8,9 @@ import sys
 from pathlib import Path
 
 import pytest
+import sqlite_vec
 
-from nodes import ROOT
+from nodes import ROOT, a_node
 from server import ADDRESS, TOKEN, URL, conflicts, rows
 
 HERE = Path(__file__).parent
@@ -17,6 +18,7 @@ BUILD = ROOT / "build/clients"
 PAGE = (ROOT / "docs/guides/libsql-clients.md").read_text()
 BLOCKS = re.findall(r"^### ([^\n]+)\n[^#]*?^```(\w+)\n(.*?)^```", PAGE, flags=re.M | re.S)
 assert len(BLOCKS) == PAGE.count("```") // 2, "each block of code needs a heading of its own"
+VECTORS = "Vector search with sqlite-vec"
 
 # What makes a program of an example, which takes the place of CODE.
 GO = """package main
@@ -74,7 +76,7 @@ tokio::try_join!(client(), client(), client(), client(), client(), client(), cli
 
 def blocks(loops):
     for heading, language, code in BLOCKS:
-        if heading.startswith("Loop") == loops:
+        if heading != VECTORS and heading.startswith("Loop") == loops:
             part = "prisma" if heading == "Prisma" else language
             yield pytest.param(part, code, id=f"part_{part}-{heading}")
 
@@ -119,3 +121,11 @@ def test_loop_meets_conflicts_and_loses_nothing(part, code, tmp_path):
     run(part, AROUND_LOOP[part].replace("CODE", code), tmp_path)
     assert rows("SELECT * FROM accounts") == [(7, 60), (8, 100)]
     assert conflicts() > before
+
+
+def test_part_python_finds_the_nearest_vector():
+    code, = (code for heading, _, code in BLOCKS if heading == VECTORS)
+    with a_node("-extensions-path", sqlite_vec.loadable_path() + ".so") as node:
+        names = {}
+        exec(code.replace("localhost:4001", node.address), names)
+    assert names["nearest"] == [(2,)]

@@ -4,9 +4,11 @@ Runs the command twice at once, each with an empty database: against one open no
 follower of three nodes that want a password. Fails if either run does. All nodes check foreign keys,
 as libSQL does. The command's environment has:
 
-  LIBSQL_URL    http://host:port
-  LIBSQL_TOKEN  user:password, or nothing for the open node
-  LIBSQL_IDLE   the seconds after which a transaction without requests is rolled back
+  LIBSQL_URL      http://host:port
+  LIBSQL_TLS_URL  https://host:port of the other follower, or nothing for the open node. Node.js, Go
+                  and Python trust its certificate
+  LIBSQL_TOKEN    user:password, or nothing for the open node
+  LIBSQL_IDLE     the seconds after which a transaction without requests is rolled back
 """
 
 import contextlib
@@ -23,15 +25,25 @@ from nodes import a_locked_follower, a_node  # noqa: E402  (found by the line ab
 
 IDLE = 2
 FLAGS = ("-fk", "-transaction-idle", f"{IDLE}s")
-SERVERS = [("one node", a_node, ""), ("through a follower", a_locked_follower, "mary:secret2")]
+
+
+def environment(node, token=""):
+    return {"LIBSQL_URL": f"http://{node.address}", "LIBSQL_TLS_URL": "", "LIBSQL_TOKEN": token,
+            "LIBSQL_IDLE": str(IDLE)}
+
+
+def environment_of_follower(node):
+    return environment(node, "mary:secret2") | {
+        "LIBSQL_TLS_URL": f"https://{node.tls_follower.address}",
+        "NODE_EXTRA_CA_CERTS": node.authority, "SSL_CERT_FILE": node.authority}
 
 
 def main(command):
     # An end from outside is an exception, so that the nodes end with us.
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(128 + signal.SIGTERM))
     with contextlib.ExitStack() as stack:
-        places = {name: {"LIBSQL_URL": f"http://{stack.enter_context(start(*FLAGS)).address}",
-                         "LIBSQL_TOKEN": token, "LIBSQL_IDLE": str(IDLE)} for name, start, token in SERVERS}
+        places = {"one node": environment(stack.enter_context(a_node(*FLAGS))),
+                  "through a follower": environment_of_follower(stack.enter_context(a_locked_follower(*FLAGS)))}
         runs = []
         for name, place in places.items():
             output = stack.enter_context(tempfile.TemporaryFile("w+"))

@@ -9,6 +9,7 @@
 #include "fakes/no_threads.h"
 #include "fakes/sim_file_system.h"
 #include "fakes/sim_vfs.h"
+#include "storage/command/level.h"
 #include "storage/sqlite/entry_vfs.h"
 
 namespace rqlite::execution {
@@ -270,6 +271,19 @@ TEST_F(ReaderPoolTest, CloseFailsLargeReadsThatWait) {
   });
   pool_.reset();
   EXPECT_EQ(status.text(), "store not open");
+}
+
+TEST_F(ReaderPoolTest, ReadersKnowAlterColumnFromTheFourthLevel) {
+  const auto error_at = [this](std::uint32_t level) {
+    pool_->set_level(level);
+    std::promise<std::string> text;
+    pool_->submit([&text](const Result<ReaderPool::Reader>& reader) {
+      text.set_value(value(*reader, "ALTER TABLE t ALTER b TO b"));
+    });
+    return text.get_future().get();
+  };
+  EXPECT_EQ(error_at(command::kThirdLevel), "near \"TO\": syntax error");
+  EXPECT_EQ(error_at(command::kFourthLevel), "no such column: b");
 }
 
 }  // namespace

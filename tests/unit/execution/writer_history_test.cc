@@ -57,6 +57,22 @@ class TwoMembers {
   MachineOnDisk new_;
 };
 
+TEST(WriterHistoryTest, AlterColumnNeedsTheFourthLevel) {
+  SimFileSystem files;
+  MachineOnDisk member(files, {});
+  ASSERT_TRUE(member.open().ok());
+  const auto is_syntax_error = [&member](const sqlite::Budget& budget) {
+    EXPECT_TRUE(member.apply({{.sql = {"ALTER TABLE x ALTER a TO a INT"}, .budget = budget}}).ok());
+    return replica::text_of(member.results[0]).find("near \"TO\": syntax error") !=
+           std::string::npos;
+  };
+  ASSERT_TRUE(member.apply({{.sql = {"CREATE TABLE x(a)"}}}).ok());
+  EXPECT_TRUE(is_syntax_error({}));
+  EXPECT_FALSE(
+      is_syntax_error({.steps = 1 << 30}));  // an entry with a budget has the highest level
+  EXPECT_TRUE(is_syntax_error({}));
+}
+
 TEST(WriterHistoryTest, ViewWithoutTablesIsDefinedAnew) {
   TwoMembers().apply_each({{"CREATE VIEW v AS SELECT * FROM (SELECT 1)"},
                            {"SELECT * FROM v"},

@@ -225,6 +225,8 @@ std::string RandomStatements::remembered() {
       "DROP TABLE stack; CREATE TABLE stack(a PRIMARY KEY) WITHOUT ROWID",
       "DROP TABLE stack; CREATE TABLE stack(a)",
       "ALTER TABLE stack ADD COLUMN c" + number(3),
+      "ALTER TABLE stack ALTER COLUMN c1 TO c1 DEFAULT " + number(3),
+      "ALTER TABLE stack ALTER COLUMN a TO a TEXT CHECK(a <> " + number(20) + ")",
       "ALTER TABLE stack RENAME TO pile; ALTER TABLE pile RENAME TO stack",
       "INSERT INTO log SELECT words, rank FROM words('word*') ORDER BY rank LIMIT 2",
       "INSERT INTO words(words, rank) VALUES('rank', 'bm25(" + number(9) + ")')",

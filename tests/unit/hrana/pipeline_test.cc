@@ -19,9 +19,8 @@ class PipelineTest : public ::testing::Test {
  protected:
   // Sends the requests on the stream of the last ones, and returns the response's body.
   std::string send(const std::string& requests, Client client = {}) {
-    const net::Response response =
-        database->ask(R"({"baton":)" + baton + R"(,"requests":[)" + requests + "]}",
-                      Form::kPipeline, std::move(client));
+    const net::Response response = database->ask(
+        {R"({"baton":)" + baton + R"(,"requests":[)" + requests + "]}"}, std::move(client));
     EXPECT_EQ(check_json(response.body).text(), "");
     status = response.status;
     const std::size_t begin = response.body.find(':') + 1;
@@ -34,7 +33,7 @@ class PipelineTest : public ::testing::Test {
       requests +=
           (requests.empty() ? "" : ",") + (R"({"type":"execute","stmt":{"sql":")" + sql + "\"}}");
     }
-    return send(requests);
+    return send(closes ? requests + R"(,{"type":"close"})" : requests);
   }
   std::string script(const std::string& sql, Client client = {}) {
     return send(R"({"type":"sequence","sql":")" + sql + "\"}", std::move(client));
@@ -43,6 +42,7 @@ class PipelineTest : public ::testing::Test {
   std::shared_ptr<ScriptedDatabase> database = std::make_shared<ScriptedDatabase>();
   std::string baton = "null";
   int status = 0;
+  bool closes = false;  // execute() ends with a close
 };
 
 TEST_F(PipelineTest, TransactionBeginsWithFirstStatementAndContinuesWithBaton) {
@@ -60,26 +60,50 @@ TEST_F(PipelineTest, NoStatementRunsOutsideTransactionThatCannotBegin) {
   EXPECT_THAT(database->asked, ElementsAre("begin a", "begin b", "begin SAVEPOINT s"));
 }
 
-TEST_F(PipelineTest, ExpiredTransactionEndsStreamBeforeNextStatement) {
-  execute({"BEGIN", "a"});
-  database->steps_end = State::kGone;
-  EXPECT_THAT(execute({"b", "c"}), HasSubstr("STREAM_EXPIRED"));
-  EXPECT_EQ(status, 400);
-  EXPECT_THAT(database->asked, ElementsAre("begin a", "step b"));
+TEST_F(PipelineTest, ImmediateTransactionAsksForTheLockFromLevelFour) {
+  database->is_fourth_level = true;
+  execute({"BEGIN EXCLUSIVE"});
+  execute({"a", "COMMIT", "BEGIN", "b"});
+  EXPECT_THAT(database->asked, ElementsAre("lock a", "commit", "begin b"));
+}
+
+TEST_F(PipelineTest, ExpiredTransactionFailsAllStatementsUntilItIsEnded) {
+  for (const bool is_fourth_level : {false, true}) {
+    for (const char* end : {"ROLLBACK", "COMMIT"}) {
+      database = std::make_shared<ScriptedDatabase>();
+      database->is_fourth_level = is_fourth_level;
+      execute({"BEGIN", "a"});
+      database->steps_end = State::kGone;
+      EXPECT_THAT(execute({"b", "c"}), HasSubstr("STREAM_EXPIRED"));
+      EXPECT_EQ(status, 200);
+      EXPECT_THAT(execute({"d"}), HasSubstr("send ROLLBACK"));
+      EXPECT_EQ(execute({end}).find("error") == std::string::npos, end == std::string("ROLLBACK"));
+      execute({"e"});
+      EXPECT_THAT(database->asked, ElementsAre("begin a", "step b", "run e"));
+    }
+  }
 }
 
 TEST_F(PipelineTest, ClientIsNotInvitedToRepeatRequestThatHasWritten) {
   database->steps_end = State::kGone;
-  EXPECT_THAT(execute({"a", "BEGIN", "b", "c"}), HasSubstr("TRANSACTION_ABORTED"));
+  EXPECT_THAT(execute({"a", "BEGIN", "b", "c", "ROLLBACK"}), HasSubstr("TRANSACTION_ABORTED"));
   database->begins_fail = {Code::kNoLeader, "leader not found"};
-  EXPECT_THAT(execute({"a", "BEGIN", "b", "ROLLBACK"}), HasSubstr("SERVER_UNAVAILABLE"));
+  closes = true;
+  EXPECT_THAT(execute({"a", "BEGIN", "b"}), HasSubstr("SERVER_UNAVAILABLE"));
   EXPECT_EQ(status, 200);
   execute({"BEGIN", "b"});
   EXPECT_EQ(status, 503);
 }
 
+TEST_F(PipelineTest, StreamThatStaysOpenSurvivesATimeWithoutLeader) {
+  database->runs_fail = {Code::kNoLeader, "leader not found"};
+  EXPECT_THAT(execute({"a"}), HasSubstr("SERVER_UNAVAILABLE"));
+  EXPECT_EQ(status, 200);
+}
+
 TEST_F(PipelineTest, RequestThatFindsNoLeaderAfterItsCommitNeverGets503) {
   database->runs_fail = {Code::kNoLeader, "leader not found"};
+  closes = true;
   for (const State outcome : {State::kCommitted, State::kUnknown}) {
     database->commits_end = outcome;
     EXPECT_THAT(execute({"BEGIN", "a", "COMMIT", "b"}), HasSubstr("SERVER_UNAVAILABLE"));
@@ -96,13 +120,15 @@ TEST_F(PipelineTest, WriteWithoutAnswerHasUnknownOutcome) {
 
 TEST_F(PipelineTest, RepeatedRequestGetsOutcomeOfItsCommit) {
   execute({"BEGIN", "a"});
+  const std::string open = baton;
   for (const auto& [state, code] : {std::pair(State::kCommitted, "TRANSACTION_COMMITTED"),
                                     {State::kUnknown, "OUTCOME_UNKNOWN"},
                                     {State::kConflict, "STREAM_EXPIRED"},
                                     {State::kGone, "STREAM_EXPIRED"}}) {
     database->ended = {state, "why"};
-    EXPECT_THAT(execute({"b", "COMMIT", "c"}), HasSubstr(code));
+    EXPECT_THAT(execute({"b", "COMMIT"}), HasSubstr(code));
     EXPECT_EQ(database->asked.back(), "step b");
+    baton = open;
   }
   EXPECT_THAT(execute({"COMMIT"}), HasSubstr("STREAM_EXPIRED"));
 }
@@ -124,13 +150,19 @@ TEST_F(PipelineTest, ForgottenTransactionHasUnknownOutcomeOnlyIfRequestCommitsIt
   send(R"({"type":"store_sql","sql_id":1,"sql":"END"})");
   execute({"SAVEPOINT s"});
   database->is_forgotten = true;
-  EXPECT_THAT(execute({"b"}), HasSubstr("STREAM_EXPIRED"));
-  const std::string step = R"({"type":"execute","stmt":{"sql":"b"}},)";
-  for (const std::string& response :
-       {execute({"COMMIT"}), execute({"b", "COMMIT"}), execute({"RELEASE s"}), script("b; COMMIT"),
-        send(step + R"({"type":"execute","stmt":{"sql_id":1}})")}) {
-    EXPECT_THAT(response, HasSubstr("OUTCOME_UNKNOWN"));
-  }
+  const std::string open = baton;
+  const auto expect_code = [&](const std::string& response, const char* code) {
+    EXPECT_THAT(response, HasSubstr(code));
+    baton = open;
+  };
+  expect_code(execute({"b"}), "STREAM_EXPIRED");
+  expect_code(execute({"COMMIT"}), "OUTCOME_UNKNOWN");
+  expect_code(execute({"b", "COMMIT"}), "OUTCOME_UNKNOWN");
+  expect_code(execute({"RELEASE s"}), "OUTCOME_UNKNOWN");
+  expect_code(script("b; COMMIT"), "OUTCOME_UNKNOWN");
+  expect_code(
+      send(R"({"type":"execute","stmt":{"sql":"b"}},{"type":"execute","stmt":{"sql_id":1}})"),
+      "OUTCOME_UNKNOWN");
   baton = "null";
   EXPECT_THAT(execute({"BEGIN", "a", "b", "COMMIT"}), HasSubstr("STREAM_EXPIRED"));
 }
@@ -149,6 +181,27 @@ TEST_F(PipelineTest, LastReleaseCommitsTransactionThatSavepointBegan) {
               ElementsAre("begin SAVEPOINT s", "step a", "step RELEASE s", "commit",
                           "begin SAVEPOINT t", "step RELEASE t", "rollback"));
   EXPECT_EQ(baton, "null");
+}
+
+TEST_F(PipelineTest, LastReleaseThatIsRefusedKeepsAllSavepoints) {
+  database->is_fourth_level = true;
+  database->commits_end = State::kOpen;
+  execute({"SAVEPOINT s", "SAVEPOINT S", "RELEASE s", "SAVEPOINT t", "RELEASE s"});
+  database->commits_end = State::kCommitted;
+  execute({"RELEASE [S]", "a"});
+  EXPECT_THAT(database->asked,
+              ElementsAre("begin SAVEPOINT s", "step SAVEPOINT S", "step RELEASE s",
+                          "step SAVEPOINT t", "commit", "commit", "run a"));
+}
+
+TEST_F(PipelineTest, DeferralReachesOnlyTheNextTransaction) {
+  database->is_fourth_level = true;
+  const std::string pragma = "PRAGMA defer_foreign_keys=1";
+  execute({pragma});
+  execute({"BEGIN", "a", "b", "COMMIT", "BEGIN", "c", "COMMIT", pragma, "d", "BEGIN", "e"});
+  EXPECT_THAT(database->asked,
+              ElementsAre("run " + pragma, "begin " + pragma + " a", "step b", "commit", "begin c",
+                          "commit", "run " + pragma, "run d", "begin e"));
 }
 
 TEST_F(PipelineTest, WholeTransactionInScriptIsOneRequest) {

@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "api/hrana/pipeline.h"
+#include "api/hrana/exchange.h"
 #include "common/base/check.h"
 #include "services/transactions/outcomes.h"
 
@@ -19,16 +19,21 @@ class ScriptedDatabase final : public Database,
                                public std::enable_shared_from_this<ScriptedDatabase> {
  public:
   // Answers `body`, with all the work that this takes.
-  net::Response ask(Bytes body, Form form = Form::kPipeline, Client client = {}) {
+  net::Response ask(Exchange exchange, Client client = {}) {
     std::vector<net::Response> responses;
-    answer(shared_from_this(), std::move(client), std::move(body), form,
+    answer(shared_from_this(), std::move(client), std::move(exchange),
            [&responses](net::Response response) { responses.push_back(std::move(response)); });
-    for (; !posted_.empty(); posted_.pop_front()) posted_.front()();
+    work();
     CHECK(responses.size() == 1);
     return std::move(responses.front());
   }
+  // Runs all that is posted.
+  void work() {
+    for (; !posted_.empty(); posted_.pop_front()) posted_.front()();
+  }
 
-  void run(Bytes request, bool reads_only, requests::Requests::Then then) override {
+  void run(Bytes request, execution::Level /*level*/, bool reads_only,
+           requests::Requests::Then then) override {
     const bool is_atomic =
         command::RequestReader(command::first_request(request)).flags().transaction;
     command::RequestResult result = note(reads_only  ? "read"
@@ -40,8 +45,8 @@ class ScriptedDatabase final : public Database,
   }
   void call(transactions::Call call, transactions::Then then) override {
     using End = transactions::Call::End;
-    const char* const what = call.name.empty()          ? "begin"
-                             : call.end == End::kNone   ? "step"
+    const char* const what = call.name.empty()        ? (call.begin.is_immediate ? "lock" : "begin")
+                             : call.end == End::kNone ? "step"
                              : call.end == End::kCommit ? "commit"
                                                         : "rollback";
     transactions::Reply reply{
@@ -56,15 +61,19 @@ class ScriptedDatabase final : public Database,
     if (!call.name.empty() && is_forgotten) {
       return then(transactions::no_such_transaction(transactions::Stored::kUnknown));
     }
-    reply.savepoints = asked.back().find("RELEASE") == std::string::npos ? 1 : 0;
+    if (call.name.empty()) savepoints_ = 0;
+    if (asked.back().find("SAVEPOINT") != std::string::npos) savepoints_++;
+    if (asked.back().find("RELEASE") != std::string::npos && savepoints_ > 0) savepoints_--;
+    reply.savepoints = savepoints_;
     then(std::move(reply));
   }
   Status check_size(std::size_t, bool) const override { return {}; }
-  bool knows_scripts() const override { return has_scripts; }
+  bool stream(CursorRead /*read*/) override { return false; }
+  bool has_fourth_level() const override { return is_fourth_level; }
   void post(UniqueFunction<void()> work) override { posted_.push_back(std::move(work)); }
 
   std::vector<std::string> asked;  // "run SELECT 1"
-  bool has_scripts = false;
+  bool is_fourth_level = false;
   Status runs_fail;
   Status begins_fail;
   transactions::State steps_end = transactions::State::kOpen;
@@ -88,6 +97,7 @@ class ScriptedDatabase final : public Database,
   }
 
   std::deque<UniqueFunction<void()>> posted_;
+  std::uint32_t savepoints_ = 0;
 };
 
 }  // namespace rqlite::hrana

@@ -223,7 +223,9 @@ void SimTellers::call_next(const Shared& teller) {
   const Plan& plan = teller->plan;
   bank::Transaction& transaction = history_[teller->number];
   Call call{.name = teller->name,
-            .begin = {.level = teller->level, .reads_only = plan.reads_only},
+            .begin = {.level = teller->level,
+                      .reads_only = plan.reads_only,
+                      .is_immediate = teller->number % 4 == 0},
             .number = teller->calls++,
             .request = take_statements(*teller)};
   const std::vector<bank::Statement>& sent = transaction.statements;

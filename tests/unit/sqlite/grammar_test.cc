@@ -43,6 +43,18 @@ TEST(GrammarTest, CompleteStatements) {
   }
 }
 
+TEST(GrammarTest, KnowsAlterColumnOfLibsql) {
+  for (const char* sql : {"ALTER TABLE t ALTER COLUMN a TO a text NOT NULL DEFAULT 'x'",
+                          "EXPLAIN ALTER TABLE main.t ALTER 'a'\nTO a",
+                          "ALTER TABLE t RENAME a TO b", "ALTER TABLE t ALTER a SET NOT NULL"}) {
+    EXPECT_TRUE(grammar_after(sql).is_complete()) << sql;
+  }
+  EXPECT_FALSE(grammar_after("ALTER TABLE t ALTER a TO").is_complete());
+  EXPECT_FALSE(grammar_after("ALTER TABLE t ALTER a TO").is_broken());
+  EXPECT_TRUE(grammar_after("ALTER TABLE t ALTER a TO a TO a").is_broken());
+  EXPECT_TRUE(grammar_after("ALTER TABLE t DROP a TO a").is_broken());
+}
+
 TEST(GrammarTest, IncompleteStatementsAreNotBroken) {
   for (const char* sql :
        {"SELECT a,", "ALTER TABLE t", "INSERT INTO t(a)", "WITH c AS (SELECT 1)", "SELECT 'a",

@@ -370,6 +370,78 @@ TEST_F(HostTest, SleepingHolderDelaysOneTransactionBriefly) {
   EXPECT_NE(node.begin({kReadFirst}), "");
 }
 
+Call immediate(const Texts& texts = {kReadFirst}) {
+  return {.begin = {.is_immediate = true}, .request = request_of(texts)};
+}
+
+TEST_F(HostTest, ImmediateTransactionsRunOneAtATimeInOrderOfArrival) {
+  std::vector<HostedMachine::Awaited> replies;
+  replies.reserve(6);
+  // More than may be open at once.
+  for (int i = 0; i < 6; i++) replies.push_back(node.start(immediate()));
+  for (std::size_t i = 0; i < replies.size(); i++) {
+    ASSERT_TRUE(replies[i]->has_value());
+    EXPECT_TRUE(i + 1 == replies.size() || !replies[i + 1]->has_value());
+    EXPECT_EQ(values_in((**replies[i])->result), std::to_string(10 + i));
+    EXPECT_EQ(node.commit((**replies[i])->name, {"UPDATE t SET n = n + 1"}).state,
+              State::kCommitted);
+    node.pass(0s);
+  }
+}
+
+TEST_F(HostTest, OnlyImmediateTransactionsThatMayWriteWaitForTheLock) {
+  node.call(immediate());
+  EXPECT_EQ(node.commit(node.begin(), {"DELETE FROM t"}).state, State::kCommitted);
+  EXPECT_EQ(node.call({.begin = {.reads_only = true, .is_immediate = true}}).state, State::kOpen);
+}
+
+TEST_F(HostTest, SleeperLosesTheLockAndCommitsOnlyAfterTheNextHolder) {
+  const std::string sleeper = node.call(immediate()).name;
+  const auto next = node.start(immediate());
+  node.pass(WriteLock::kIdleMax - 1s);
+  EXPECT_FALSE(next->has_value());
+  node.pass(1200ms);
+  ASSERT_TRUE(next->has_value());
+  const auto late = node.start(
+      {.name = sleeper, .request = request_of({"UPDATE t SET n = 0"}), .end = Call::End::kCommit});
+  EXPECT_FALSE(late->has_value());
+  EXPECT_EQ(node.commit((**next)->name, {"UPDATE t SET n = 11"}).state, State::kCommitted);
+  node.pass(0s);
+  ASSERT_TRUE(late->has_value());
+  EXPECT_EQ((**late)->state, State::kConflict);
+  EXPECT_EQ(node.call(immediate()).state, State::kOpen);
+}
+
+TEST_F(HostTest, WaitForTheLockEndsAtItsLimitOrWhenTheNodeStops) {
+  const std::string holder = node.call(immediate()).name;
+  const auto late = node.start(immediate());
+  for (Nanos passed = 0s; passed <= WriteLock::kWaitMax; passed += 1s) {
+    node.pass(1s);
+    node.run(holder, {"SELECT 1"});
+  }
+  ASSERT_TRUE(late->has_value());
+  EXPECT_EQ((*late)->error().code(), Code::kFull);
+  const auto last = node.start(immediate());
+  node.host->close();
+  ASSERT_TRUE(last->has_value());
+  EXPECT_EQ((*last)->error().code(), Code::kUnavailable);
+}
+
+TEST_F(HostTest, ImmediateTransactionThatCannotBeginLeavesTheLockFree) {
+  const Texts names = {node.begin(), node.begin(), node.begin()};
+  EXPECT_EQ((*node.start(immediate()))->error().code(), Code::kFull);
+  node.commit(names[0]);
+  EXPECT_EQ(node.call(immediate()).state, State::kOpen);
+}
+
+TEST_F(HostTest, UserWhoMayNotWriteAnyMoreCommitsNothing) {
+  const std::string name = node.begin({"DELETE FROM t"});
+  const Reply reply =
+      node.call({.name = name, .begin = {.reads_only = true}, .end = Call::End::kCommit});
+  EXPECT_THAT(reply.why, HasSubstr("may not write any more"));
+  EXPECT_EQ(node.write({"SELECT count(*) FROM t"}), "2");
+}
+
 TEST_F(HostTest, IdleTransactionExpiresAndNextCallSaysWhy) {
   const std::string name = node.begin({"DELETE FROM t"});
   node.pass(9s);

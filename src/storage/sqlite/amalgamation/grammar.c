@@ -11,11 +11,32 @@ long long rqlite_next_token(const char *text, int *kind, int *other_kind) {
   return length;
 }
 
+int rqlite_parse_token(unsigned short *states, int size, int room, int kind);
+
+// libSQL's ALTER TABLE t ALTER COLUMN c TO continues as ADD COLUMN does (alter_column.c). Before TO,
+// the parser's stack ends with ALTER, COLUMN even if that is omitted, and the name.
+#define TOKENS_OF_ALTER_COLUMN 3
+
+// Whether `state`, below the top of the stack, is that before this name.
+static int precedes_altered_column(int state) {
+  static const int kTokens[] = {TK_ALTER, TK_TABLE, TK_ID, TK_ALTER, TK_ID};
+  unsigned short states[16] = {0};
+  int size = 1;
+  for (int i = 0; i < ArraySize(kTokens); i++) {
+    size = rqlite_parse_token(states, size, ArraySize(states), kTokens[i]);
+  }
+  return state == states[size - 2];
+}
+
 // Gives a token, or 0 for the end of the text, to the parser whose stack is `states`. It begins as
 // one zero. Returns the new size of the stack; 0 after a syntax error, or if the stack exceeds
 // `room`; -1 if the text is whole.
 int rqlite_parse_token(unsigned short *states, int size, int room, int kind) {
   if (kind >= YYNTOKEN || kind == TK_ILLEGAL) return 0;
+  if (kind == TK_TO && size > TOKENS_OF_ALTER_COLUMN && precedes_altered_column(states[size - 2])) {
+    size = rqlite_parse_token(states, size - TOKENS_OF_ALTER_COLUMN, room, TK_ADD);
+    kind = TK_COLUMNKW;
+  }
   while (size < room) {
     YYACTIONTYPE action = yy_find_shift_action((YYCODETYPE)kind, states[size - 1]);
     if (action >= YY_MIN_REDUCE) {

@@ -82,6 +82,7 @@ static int hides_history(const struct sqlite3 *);
 struct Wal;
 static void publish(struct Wal *);
 
+#include "alter_column.c"
 #include "meter.c"
 #include "pending_commits.h"
 
@@ -90,6 +91,7 @@ static void publish(struct Wal *);
 #include "sqlite3_patched.c"
 
 #include "grammar.c"
+#include "alter_column.c"  // uses grammar.c
 #include "meter.c"
 #include "pending_commits.c"
 

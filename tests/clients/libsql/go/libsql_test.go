@@ -15,7 +15,24 @@ import (
 )
 
 func open(t *testing.T) *sql.DB {
-	u := os.Getenv("LIBSQL_URL")
+	return openAt(t, os.Getenv("LIBSQL_URL"))
+}
+
+// overEachProtocol runs a test over HTTP and WebSocket, and drops its table after each run.
+func overEachProtocol(t *testing.T, table string, test func(*testing.T, *sql.DB)) {
+	plain, secure := os.Getenv("LIBSQL_URL"), os.Getenv("LIBSQL_TLS_URL")
+	for _, u := range []string{plain, strings.Replace(plain, "http", "ws", 1), strings.Replace(secure, "http", "ws", 1)} {
+		if scheme, _, ok := strings.Cut(u, ":"); ok {
+			t.Run(scheme, func(t *testing.T) {
+				db := openAt(t, u)
+				defer db.Exec("DROP TABLE " + table)
+				test(t, db)
+			})
+		}
+	}
+}
+
+func openAt(t *testing.T, u string) *sql.DB {
 	if tok := os.Getenv("LIBSQL_TOKEN"); tok != "" {
 		u += "?authToken=" + tok
 	}
@@ -41,14 +58,30 @@ func wantError(t *testing.T, err error, text string) {
 	}
 }
 
-func TestValues(t *testing.T) {
-	db := open(t)
+func isSame(got, want any) bool {
+	if when, ok := want.(time.Time); ok {
+		read, ok := got.(time.Time)
+		return ok && read.Equal(when)
+	}
+	return got == want
+}
+
+func TestValues(t *testing.T) { overEachProtocol(t, "gv", values) }
+
+func values(t *testing.T, db *sql.DB) {
 	must(t, db.Ping())
 	_, err := db.Exec("CREATE TABLE gv(i INTEGER, r REAL, t TEXT, b BLOB, n, d DATETIME)")
 	must(t, err)
 	when := time.Date(2026, 5, 6, 7, 8, 9, 123000000, time.UTC)
+	var sent any = when
+	if !strings.HasSuffix(t.Name(), "/http") {
+		// Over WebSocket, the driver converts no times, in either direction.
+		_, err = db.Exec("SELECT ?", when)
+		wantError(t, err, "unsupported value type")
+		sent = when.Format("2006-01-02 15:04:05.999999999-07:00")
+	}
 	for _, blob := range [][]byte{{1}, {1, 2}, {1, 2, 3}, {0, 255, 254, 253}} {
-		res, err := db.Exec("INSERT INTO gv VALUES(?,?,?,?,?,?)", int64(9007199254740993), 0.25, "žluť \"x\"", blob, nil, when)
+		res, err := db.Exec("INSERT INTO gv VALUES(?,?,?,?,?,?)", int64(9007199254740993), 0.25, "žluť \"x\"", blob, nil, sent)
 		must(t, err)
 		id, _ := res.LastInsertId()
 		n, _ := res.RowsAffected()
@@ -60,9 +93,9 @@ func TestValues(t *testing.T) {
 		var s string
 		var b []byte
 		var nothing sql.NullString
-		var d time.Time
+		var d any
 		must(t, db.QueryRow("SELECT * FROM gv WHERE rowid=:id", sql.Named("id", id)).Scan(&i, &r, &s, &b, &nothing, &d))
-		if i != 9007199254740993 || r != 0.25 || s != "žluť \"x\"" || nothing.Valid || !d.Equal(when) {
+		if i != 9007199254740993 || r != 0.25 || s != "žluť \"x\"" || nothing.Valid || !isSame(d, sent) {
 			t.Error(i, r, s, nothing, d)
 		}
 		if !bytes.Equal(b, blob) {
@@ -105,6 +138,27 @@ func TestTransactions(t *testing.T) {
 			t.Error("a pinned connection:", err)
 		}
 	}
+}
+
+func TestCommitRollbackAndAnErrorInBetween(t *testing.T) {
+	overEachProtocol(t, "gc", func(t *testing.T, db *sql.DB) {
+		_, err := db.Exec("CREATE TABLE gc(x UNIQUE)")
+		must(t, err)
+		for x, end := range []func(*sql.Tx) error{(*sql.Tx).Rollback, (*sql.Tx).Commit} {
+			tx, err := db.Begin()
+			must(t, err)
+			_, err = tx.Exec("INSERT INTO gc VALUES(?)", x)
+			must(t, err)
+			_, err = tx.Exec("INSERT INTO gc VALUES(?)", x)
+			wantError(t, err, "UNIQUE constraint failed")
+			must(t, end(tx))
+		}
+		var stored string
+		must(t, db.QueryRow("SELECT group_concat(x) FROM gc").Scan(&stored))
+		if stored != "1" {
+			t.Errorf("stored: %s", stored)
+		}
+	})
 }
 
 func TestDriverCannotReadInfinity(t *testing.T) {

@@ -6,10 +6,13 @@ import Dialect from '@libsql/knex-libsql'
 import { LibsqlDialect } from '@libsql/kysely-libsql'
 import knex from 'knex'
 import { Kysely, Migrator, sql } from 'kysely'
-import { authToken, url } from './server.js'
+import { authToken, outwaitTransactions, socketUrls, url } from './server.js'
+
+const openKysely = (at = url) => new Kysely({ dialect: new LibsqlDialect({ url: at, authToken }) })
+const openKnex = () => knex({ client: Dialect, connection: { filename: url + (authToken ? '?authToken=' + authToken : '') }, useNullAsDefault: true })
 
 test('Kysely: schema, insert, transaction, introspection', async () => {
-  const db = new Kysely({ dialect: new LibsqlDialect({ url, authToken }) })
+  const db = openKysely()
   const provider = { getMigrations: async () => ({ a: { up: async (k) => {
     await k.schema.createTable('pets').addColumn('id', 'integer', (c) => c.primaryKey()).addColumn('name', 'text', (c) => c.notNull().unique()).execute()
     await k.schema.createTable('toys').addColumn('pet', 'integer', (c) => c.references('pets.id').notNull()).addColumn('name', 'text').execute()
@@ -32,7 +35,7 @@ test('Kysely: schema, insert, transaction, introspection', async () => {
 })
 
 test('Knex: schema, transactions, a change of a column', async () => {
-  const db = knex({ client: Dialect, connection: { filename: url + (authToken ? '?authToken=' + authToken : '') }, useNullAsDefault: true })
+  const db = openKnex()
   await db.schema.createTable('cars', (t) => { t.increments('id'); t.string('name').unique(); })
   await db.schema.createTable('wheels', (t) => { t.increments('id'); t.integer('car').references('cars.id').onDelete('CASCADE'); t.string('place'); })
   await db.transaction(async (trx) => {
@@ -49,8 +52,8 @@ test('Knex: schema, transactions, a change of a column', async () => {
 })
 
 test('a conflict is an error of both, and both go on', async () => {
-  const kysely = new Kysely({ dialect: new LibsqlDialect({ url, authToken }) })
-  const db = knex({ client: Dialect, connection: { filename: url + (authToken ? '?authToken=' + authToken : '') }, useNullAsDefault: true })
+  const kysely = openKysely()
+  const db = openKnex()
   await db.schema.createTable('counter', (t) => t.integer('n'))
   await db('counter').insert({ n: 0 })
   try {
@@ -69,3 +72,33 @@ test('a conflict is an error of both, and both go on', async () => {
     await db.destroy()
   }
 })
+
+test('Knex goes on after a transaction has expired', async (t) => {
+  const db = openKnex()
+  t.after(() => db.destroy())
+  await db.schema.createTable('naps', (table) => table.integer('n'))
+  await assert.rejects(db.transaction(async (trx) => {
+    await trx('naps').insert({ n: 1 })
+    await outwaitTransactions()
+    await trx('naps').insert({ n: 2 })
+  }), { code: 'STREAM_EXPIRED' })
+  await db.transaction((trx) => trx('naps').insert({ n: 3 }))
+  assert.deepEqual(await db('naps').pluck('n'), [3])
+})
+
+for (const [name, at, refusal] of [['http', url, /no-fk/], ['no_fk', `${url}/no-fk/`], ['ws', socketUrls[0]]]) {
+  test(`Kysely: a migration that rebuilds a table ${refusal ? 'is refused' : 'keeps the rows that refer to it'}: ${name}`, async (t) => {
+    const db = openKysely(at)
+    t.after(() => db.destroy())
+    const run = async (...statements) => { for (const each of statements) await sql.raw(each).execute(db) }
+    const [parents, children] = [`parents_${name}`, `children_${name}`]
+    await run(`CREATE TABLE ${parents}(id INTEGER PRIMARY KEY)`, `INSERT INTO ${parents} VALUES(1)`,
+      `CREATE TABLE ${children}(parent REFERENCES ${parents} ON DELETE CASCADE)`, `INSERT INTO ${children} VALUES(1), (1)`)
+    const rebuild = run('PRAGMA foreign_keys=OFF', 'CREATE TABLE rebuilt(id INTEGER PRIMARY KEY, name)',
+      `INSERT INTO rebuilt SELECT id, 'ann' FROM ${parents}`, `DROP TABLE ${parents}`,
+      `ALTER TABLE rebuilt RENAME TO ${parents}`, 'PRAGMA foreign_keys=ON')
+    await (refusal ? assert.rejects(rebuild, refusal) : rebuild)
+    assert.equal((await db.selectFrom(children).innerJoin(parents, 'id', 'parent').selectAll().execute()).length, 2)
+    if (name !== 'no_fk') await assert.rejects(run(`INSERT INTO ${children} VALUES(9)`), /FOREIGN KEY constraint failed/)
+  })
+}

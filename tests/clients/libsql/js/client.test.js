@@ -3,7 +3,7 @@
 import { test } from 'node:test'
 import assert from 'node:assert/strict'
 import { createClient } from '@libsql/client/http'
-import { authToken, outwaitTransactions, url } from './server.js'
+import { authToken, barrier, outwaitTransactions, pause, url } from './server.js'
 
 const open = (more) => createClient({ url, authToken, ...more })
 const db = open()
@@ -60,9 +60,36 @@ test('interactive transactions: commit, rollback, an error in the middle', async
   tx.close()
 })
 
-test('a second writer does not wait, and the later commit of a conflict is SQLITE_BUSY', async () => {
+test('a second writer waits for the first, and sees what it wrote', async () => {
+  await db.executeMultiple('CREATE TABLE turns(x); INSERT INTO turns VALUES(0)')
+  const [first, second] = [await db.transaction('write'), await db.transaction('write')]
+  await first.execute('UPDATE turns SET x = 1')
+  const read = second.execute('SELECT x FROM turns')
+  assert.equal(await Promise.race([read, pause(200)]), undefined)
+  await first.commit()
+  assert.equal((await read).rows[0].x, 1)
+  await second.commit()
+})
+
+test('deferred transactions that insert into one table at once have no conflict', async () => {
+  await db.executeMultiple(`CREATE TABLE crowd(id INTEGER PRIMARY KEY AUTOINCREMENT, name);
+    CREATE TABLE hats(owner REFERENCES crowd, name)`)
+  const allHaveInserted = barrier(8)
+  const ids = await Promise.all(Array.from({ length: 8 }, async (_, i) => {
+    const tx = await db.transaction('deferred')
+    const { rows: [{ id }] } = await tx.execute({ sql: 'INSERT INTO crowd(name) VALUES(?) RETURNING id', args: [i] })
+    await allHaveInserted()
+    await tx.execute({ sql: 'INSERT INTO hats VALUES(?, ?)', args: [id, i] })
+    await tx.commit()
+    return id
+  }))
+  const { rows } = await db.execute('SELECT id, crowd.name, hats.name AS hat FROM crowd JOIN hats ON owner = id ORDER BY 2')
+  assert.deepEqual(rows.map((row) => Array.from(row)), ids.map((id, i) => [id, i, i]))
+})
+
+test('a deferred writer does not wait, and the later commit of a conflict is SQLITE_BUSY', async () => {
   await db.executeMultiple('CREATE TABLE busy(x); INSERT INTO busy VALUES(0)')
-  const both = [await db.transaction('write'), await db.transaction('write')]
+  const both = [await db.transaction('write'), await db.transaction('deferred')]
   for (const [i, tx] of both.entries()) {
     await tx.execute('SELECT x FROM busy')
     await tx.execute({ sql: 'UPDATE busy SET x = ?', args: [i + 1] })
@@ -88,8 +115,14 @@ test('a transaction that was left alone is rolled back', async () => {
   await tx.execute('INSERT INTO idle VALUES(1)')
   await outwaitTransactions()
   await assert.rejects(tx.execute('INSERT INTO idle VALUES(2)'), { code: 'STREAM_EXPIRED' })
+  await assert.rejects(tx.commit(), { code: 'STREAM_EXPIRED' })
   assert.ok(tx.closed)
   assert.equal((await db.execute('SELECT count(*) AS n FROM idle')).rows[0].n, 0)
+})
+
+test('settings in the URL', async () => {
+  const checks = async (path) => (await open({ url: url + path }).execute('SELECT * FROM pragma_foreign_keys')).rows[0][0]
+  assert.deepEqual(await Promise.all(['', '/no-fk/', '/level-none/', '/no-fk/level-strong/'].map(checks)), [1, 0, 1, 0])
 })
 
 test('scripts, errors, a large result', async () => {

@@ -8,7 +8,7 @@ import { eq, relations, sql, TransactionRollbackError } from 'drizzle-orm'
 import { drizzle } from 'drizzle-orm/libsql'
 import { migrate } from 'drizzle-orm/libsql/migrator'
 import { integer, sqliteTable, text } from 'drizzle-orm/sqlite-core'
-import { authToken, barrier, url } from './server.js'
+import { authToken, url } from './server.js'
 
 const users = sqliteTable('users', {
   id: integer().primaryKey({ autoIncrement: true }),
@@ -100,10 +100,8 @@ test('a batch is stored whole or not at all', async () => {
 })
 
 test('transactions that insert into one table at once have no conflict', async () => {
-  const allHaveInserted = barrier(8)
   const made = await Promise.all(Array.from({ length: 8 }, (_, i) => db.transaction(async (tx) => {
     const [user] = await tx.insert(users).values({ name: `crowd ${i}` }).returning()
-    await allHaveInserted()
     await tx.insert(posts).values({ title: user.name, author: user.id })
     return user
   })))
@@ -113,7 +111,19 @@ test('transactions that insert into one table at once have no conflict', async (
   }
 })
 
-test('a conflict is SQLITE_BUSY', async () => {
+test('transactions that change one row at once need no retries', async () => {
+  const [{ id }] = await db.insert(users).values({ name: 'counter', settings: { count: 0 } }).returning()
+  const count = async (from) => (await from.query.users.findFirst({ where: eq(users.id, id) })).settings.count
+  await Promise.all(Array.from({ length: 16 }, async () => {
+    const own = drizzle({ connection: { url, authToken }, schema })
+    for (let i = 0; i < 3; i++) {
+      await own.transaction(async (tx) => tx.update(users).set({ settings: { count: await count(tx) + 1 } }).where(eq(users.id, id)))
+    }
+  }))
+  assert.equal(await count(db), 48)
+})
+
+test('a conflict with a plain write is SQLITE_BUSY', async () => {
   await assert.rejects(db.transaction(async (tx) => {
     const count = await tx.$count(posts)
     await db.insert(posts).values({ title: 'between', author: 1 })

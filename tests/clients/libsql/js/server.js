@@ -3,6 +3,9 @@
 export const url = process.env.LIBSQL_URL
 export const authToken = process.env.LIBSQL_TOKEN || undefined
 
+/** The URLs for WebSocket, without TLS and, if a node speaks it, with. */
+export const socketUrls = [url, process.env.LIBSQL_TLS_URL].filter(Boolean).map((each) => each.replace('http', 'ws'))
+
 export const pause = (ms) => new Promise((done) => setTimeout(done, ms))
 
 /** Waits until the node has rolled back every transaction that is open now. */

@@ -27,9 +27,19 @@ def test_client_sends_large_integers_as_reals(db):
     assert db.execute("SELECT typeof(?), typeof(?)", (2**31 - 1, 2**31)).fetchone() == ("integer", "real")
 
 
-def test_client_loses_a_setting_at_once(db):
+def test_foreign_keys_stay_off_although_the_client_closes_its_stream(db):
     db.execute("PRAGMA foreign_keys=OFF")  # sent together with `close`
+    assert db.execute("PRAGMA foreign_keys").fetchone() == (0,)
+    assert libsql.connect(URL, auth_token=TOKEN).execute("PRAGMA foreign_keys").fetchone() == (1,)
+    db.execute("PRAGMA foreign_keys=ON")
     assert db.execute("PRAGMA foreign_keys").fetchone() == (1,)
+
+
+def test_last_rowid_outlasts_an_update(db):
+    db.execute("CREATE TABLE pr(x)")
+    db.execute("INSERT INTO pr(rowid) VALUES(7)")
+    assert db.execute("UPDATE pr SET x = 1").lastrowid == 7
+    db.commit()
 
 
 def test_only_a_committed_transaction_is_stored(db):

@@ -113,8 +113,7 @@ def test_migration_rebuilds_a_table_that_others_refer_to_as_on_sqlite(engine, ch
         with Session(engine) as session, session.begin():
             session.add_all([author("ann", "one", "two"), author("bob", "three")])
         with engine.connect() as db:
-            # In one script, or the client closes its stream in between and loses the setting.
-            db.connection.executescript(f"PRAGMA foreign_keys={checks}; BEGIN")
+            db.exec_driver_sql(f"PRAGMA foreign_keys={checks}")
             with Operations(MigrationContext.configure(db)).batch_alter_table("authors") as table:
                 table.alter_column("name", type_=sa.Text, new_column_name="pen_name")
                 table.add_column(sa.Column("fee", sa.Integer, nullable=False, server_default="5"))

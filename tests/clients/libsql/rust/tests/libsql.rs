@@ -1,7 +1,7 @@
 //! The crate `libsql`, with a remote database.
 
 use libsql::{Connection, Result, TransactionBehavior, Value, named_params, params};
-use libsql_clients::connect;
+use libsql_clients::{connect, connect_at};
 
 async fn count(db: &Connection, table: &str) -> Result<i64> {
     db.query(&format!("SELECT count(*) FROM {table}"), ()).await?.next().await?.expect("a row").get(0)
@@ -61,4 +61,19 @@ async fn read_only_transaction_cannot_write() -> Result<()> {
     fails_with(tx.execute("INSERT INTO rr VALUES(1)", ()).await, "readonly");
     assert_eq!(count(&tx, "rr").await?, 0);
     tx.commit().await
+}
+
+#[tokio::test]
+async fn url_switches_foreign_keys_off_for_transactions_too() -> Result<()> {
+    let db = connect_at("/no-fk/").await?;
+    db.execute_batch(
+        "CREATE TABLE rp(id INTEGER PRIMARY KEY); CREATE TABLE rc(parent REFERENCES rp ON DELETE CASCADE);
+         INSERT INTO rp VALUES(1); INSERT INTO rc VALUES(1);",
+    )
+    .await?;
+    let tx = db.transaction().await?;
+    tx.execute("DROP TABLE rp", ()).await?;
+    tx.commit().await?;
+    assert_eq!(count(&db, "rc").await?, 1);
+    Ok(())
 }

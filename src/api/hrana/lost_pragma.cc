@@ -1,0 +1,50 @@
+#include "api/hrana/lost_pragma.h"
+
+#include <memory>
+#include <string>
+#include <utility>
+
+namespace rqlite::hrana {
+namespace {
+
+// Returns the text of a second query, which finds a table at risk, or NULL.
+constexpr std::string_view kFindTablesWithActions = R"(
+  SELECT 'SELECT name FROM (SELECT column1 AS name, column2 AS has_rows FROM (VALUES ' ||
+         group_concat(format('(%Q, EXISTS(SELECT 1 FROM main."%w"))', name, name)) ||
+         ')) WHERE has_rows LIMIT 1'
+  FROM sqlite_schema AS child
+  WHERE type = 'table' AND (SELECT foreign_keys FROM pragma_foreign_keys) AND EXISTS(
+    SELECT 1 FROM pragma_foreign_key_list(child.name)
+    WHERE on_delete NOT IN ('NO ACTION', 'RESTRICT') OR on_update NOT IN ('NO ACTION', 'RESTRICT')))";
+
+std::optional<std::string> only_text_in(const StepResult& result) {
+  if (!result.rows || result.rows->count == 0) return std::nullopt;
+  const sqlite::ValueView value = command::ValuesReader(result.rows->values).next();
+  if (value.type != sqlite::ValueType::kText) return std::nullopt;
+  return std::string(value.bytes);
+}
+
+Error rows_at_risk(const std::string& table) {
+  return {
+      "PRAGMA foreign_keys=OFF would have no effect, because this client closes its connection "
+      "after it. A migration could then delete or change the rows of \"" +
+          table +
+          "\". Append /no-fk/ to the URL, so that each connection begins with foreign keys off",
+      "SQL_INPUT_ERROR"};
+}
+
+}  // namespace
+
+void check_lost_pragma(Stream& stream, std::function<void(std::optional<Error>)> then) {
+  stream.execute({kFindTablesWithActions}, [&stream, then = std::move(then)](StepResult tables) {
+    const std::optional<std::string> query = only_text_in(tables);
+    if (!query) return then(std::move(tables.error));
+    const auto sql = std::make_shared<const std::string>(*query);
+    stream.execute({*sql}, [sql, then](StepResult found) {
+      const std::optional<std::string> table = only_text_in(found);
+      then(table ? rows_at_risk(*table) : std::move(found.error));
+    });
+  });
+}
+
+}  // namespace rqlite::hrana

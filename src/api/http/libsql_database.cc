@@ -1,0 +1,116 @@
+#include "api/http/libsql_database.h"
+
+#include "api/http/proxy_to_leader.h"
+#include "api/http/query.h"
+#include "api/http/request_options.h"
+#include "cluster/port/cluster.h"
+#include "common/base/text.h"
+#include "services/requests/requests.h"
+#include "services/transactions/transactions.h"
+#include "storage/command/level.h"
+#include "storage/replica/cluster_member.h"
+#include "storage/replica/database.h"
+
+namespace rqlite::http {
+
+template <typename Outcome>
+std::function<void(Result<Outcome>)> ClusterDatabase::noting_size(
+    std::function<void(Result<Outcome>)> then) {
+  return [this, then = std::move(then)](Result<Outcome> outcome) {
+    if (outcome.ok() && outcome->result.is_large()) is_large_ = true;
+    then(std::move(outcome));
+  };
+}
+
+void ClusterDatabase::run(Bytes request, execution::Level level, bool reads_only,
+                          requests::Requests::Then then) {
+  if (Status fits = check_size(request.size(), reads_only); !fits.ok()) return then(fits);
+  auto is_wanted = [reply = reply_, is_gone = is_gone_] {
+    reply->stop_switch().connect();
+    return !*is_gone && !reply->stop_switch().is_on();
+  };
+  node_.requests().run(
+      std::move(request),
+      {.level = level, .reads_only = reads_only, .is_wanted = std::move(is_wanted)},
+      noting_size(std::move(then)));
+}
+
+void ClusterDatabase::call(transactions::Call call, transactions::Then then) {
+  node_.transactions().call(std::move(call), noting_size(std::move(then)), is_gone_);
+}
+
+Status ClusterDatabase::check_size(std::size_t bytes, bool reads_only) const {
+  if (bytes < RequestCost::kSmallBytes) return {};
+  const RequestCost cost = node_.cost(RequestCost::Form::kSql, /*may_write=*/!reads_only);
+  const Status fits = node_.memory().check(cost.of_size(bytes));
+  return fits.ok() ? Status() : invalid(fits.text());
+}
+
+void ClusterDatabase::let_stream(const net::Request& request, execution::Level level) {
+  // A leader of an earlier release would not know all paths.
+  if (!request.is_forwarded && !has_fourth_level()) return;
+  level_ = level;
+  is_for_leader_ =
+      level != execution::Level::kNone && is_for_leader(node_, request, forwarding::Repeat::kRead);
+  request_ = is_for_leader_ ? request : net::Request();
+  request_->is_forwarded = request.is_forwarded;
+  headers_ = request.headers->keep();
+  request_->headers = headers_.get();
+}
+
+bool ClusterDatabase::stream(hrana::CursorRead read) {
+  if (!request_) return false;
+  const auto kept = std::make_shared<const hrana::CursorRead>(std::move(read));
+  const auto read_here = [&node = node_, kept, level = level_, is_gone = is_gone_](
+                             const net::Request&, std::shared_ptr<net::Reply> reply,
+                             const std::optional<command::Origin>&, OnRejected on_rejected) {
+    node.database().query(
+        {.request = kept->request, .level = level},
+        hrana::make_cursor_sink(*kept, {std::move(reply), is_gone, std::move(on_rejected)},
+                                node.clock()));
+  };
+  if (!is_for_leader_) {
+    read_here(*request_, reply_, std::nullopt, refusal_of(*request_, reply_));
+    return true;
+  }
+  proxy_to_leader({.node = node_,
+                   .request = *request_,
+                   .reply = reply_,
+                   .preset_type = {},
+                   .repeat = forwarding::Repeat::kRead,
+                   .run_here = read_here,
+                   .on_failure = [kept](const Status& why) { return kept->refused(why); }});
+  return true;
+}
+
+bool ClusterDatabase::has_fourth_level() const {
+  return node_.member().level() >= command::kFourthLevel;
+}
+
+void ClusterDatabase::post(UniqueFunction<void()> work) {
+  is_large_ ? reply_->post_long(std::move(work)) : reply_->post(std::move(work));
+}
+
+Status serves_libsql(const LocalNode& node) {
+  return node.is_open() ? node.cluster()->takes_writes()
+                        : Status(Code::kUnavailable, "store not open");
+}
+
+Status check_libsql_headers(const net::Headers& headers) {
+  if (headers.values("X-Turso-Encryption-Key").empty()) return {};
+  return invalid("this server does not encrypt its data with a client's key");
+}
+
+hrana::Client libsql_client(LocalNode& node, const net::Request& request,
+                            const hrana::Endpoint& endpoint) {
+  return {.user = node.users().user_of(request),
+          .copies = node.options().copies,
+          .level = level_named(endpoint.level, node.member())};
+}
+
+std::vector<std::string_view> AuthorizationHeader::values(std::string_view name) const {
+  if (value_.empty() || !equal_ignoring_case(name, "Authorization")) return {};
+  return {value_};
+}
+
+}  // namespace rqlite::http

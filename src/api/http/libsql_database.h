@@ -1,0 +1,78 @@
+#pragma once
+
+#include <atomic>
+#include <cstddef>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "api/hrana/endpoint.h"
+#include "api/hrana/stream.h"
+#include "api/http/local_node.h"
+#include "common/net/message.h"
+
+namespace rqlite::http {
+
+// What libSQL's routes over HTTP and over WebSocket have in common.
+
+// The cluster, for one request or message, whose reply provides the threads.
+class ClusterDatabase final : public hrana::Database {
+ public:
+  // `is_large`: even the request takes long to encode.
+  ClusterDatabase(LocalNode& node, std::shared_ptr<net::Reply> reply,
+                  std::shared_ptr<const std::atomic<bool>> is_gone, bool is_large = false)
+      : node_(node), reply_(std::move(reply)), is_gone_(std::move(is_gone)), is_large_(is_large) {}
+
+  // Makes stream() answer `request`, for which it may need the leader.
+  void let_stream(const net::Request& request, execution::Level level);
+
+  void run(Bytes request, execution::Level level, bool reads_only,
+           requests::Requests::Then then) override;
+  void call(transactions::Call call, transactions::Then then) override;
+  [[nodiscard]] Status check_size(std::size_t bytes, bool reads_only) const override;
+  bool stream(hrana::CursorRead read) override;
+  [[nodiscard]] bool has_fourth_level() const override;
+  void post(UniqueFunction<void()> work) override;
+
+ private:
+  template <typename Outcome>
+  std::function<void(Result<Outcome>)> noting_size(std::function<void(Result<Outcome>)> then);
+
+  LocalNode& node_;
+  const std::shared_ptr<net::Reply> reply_;
+  const std::shared_ptr<const std::atomic<bool>> is_gone_;
+  std::atomic<bool> is_large_;  // the request or a result, so the rest is long work
+
+  // For stream().
+  std::optional<net::Request> request_;
+  std::shared_ptr<const net::Headers> headers_;
+  execution::Level level_ = execution::Level::kWeak;
+  bool is_for_leader_ = false;
+};
+
+// Why this node runs no statements of libSQL's clients now; ok if it does.
+Status serves_libsql(const LocalNode& node);
+// An error if the client asks for a feature that this server lacks.
+Status check_libsql_headers(const net::Headers& headers);
+// The client of `request`, if it may write. Precondition: the node is open.
+hrana::Client libsql_client(LocalNode& node, const net::Request& request,
+                            const hrana::Endpoint& endpoint);
+
+// The header fields of a request that this node makes up for a client.
+class AuthorizationHeader final : public net::Headers {
+ public:
+  // Empty: the client has none.
+  explicit AuthorizationHeader(std::string value) : value_(std::move(value)) {}
+  [[nodiscard]] std::vector<std::string_view> values(std::string_view name) const override;
+  [[nodiscard]] std::shared_ptr<const net::Headers> keep() const override {
+    return std::make_shared<AuthorizationHeader>(value_);
+  }
+
+ private:
+  const std::string value_;
+};
+
+}  // namespace rqlite::http

@@ -1,0 +1,33 @@
+#pragma once
+
+#include <cstddef>
+#include <string_view>
+
+namespace rqlite::sql {
+
+// What the tokens of one statement say about it. For a statement with a syntax error, any result
+// is possible.
+
+// The main verb, which may follow common table expressions.
+enum class Verb {
+  kOther,
+  kSelect,  // and VALUES
+  kInsert,  // and REPLACE
+  kUpdate,
+  kDelete,
+};
+Verb verb_of(std::string_view statement);
+
+// The numbers that SQLite gives to the parameters, from 1.
+struct ParameterNumbers {
+  std::size_t highest = 0;
+  std::size_t last_anonymous = 0;  // of a `?` without a number; 0: there is none
+
+  friend bool operator==(const ParameterNumbers&, const ParameterNumbers&) = default;
+};
+ParameterNumbers parameters_of(std::string_view statement);
+
+// Whether a BEGIN is IMMEDIATE or EXCLUSIVE.
+bool begins_immediately(std::string_view statement);
+
+}  // namespace rqlite::sql

@@ -1,0 +1,60 @@
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <optional>
+#include <vector>
+
+#include "common/base/clock.h"
+#include "common/base/status.h"
+
+namespace rqlite::transactions {
+
+// The lock for which immediate transactions queue, first come, first served, so that they do not
+// conflict with each other. It is advisory: other writes ignore it, and the commit decides.
+//
+// Has no thread, lock or clock: the caller passes the time, and calls the waiters. Not thread-safe.
+class WriteLock {
+ public:
+  using Id = std::uint64_t;  // of a transaction
+  // Called with ok if the transaction has got the lock.
+  using Waiter = std::function<void(const Status&)>;
+
+  // A holder that has had no call for this long loses the lock to a waiter.
+  static constexpr std::chrono::seconds kIdleMax{5};
+  // Below the time for which a follower waits for the leader's response.
+  static constexpr std::chrono::seconds kWaitMax{20};
+  static constexpr std::size_t kWaitersMax = 4096;
+
+  // Returns whether `id` has the lock now.
+  bool try_take(Id id);
+  // Precondition: try_take() has failed, and there are fewer than kWaitersMax waiters.
+  void wait(Id id, Waiter waiter, TimePoint now);
+
+  struct Handover {
+    Id to;
+    Waiter waiter;
+  };
+  // If `id` has the lock, passes it to the first waiter, if any.
+  std::optional<Handover> release(Id id);
+  // Removes and returns those that have waited for kWaitMax at `now`.
+  std::vector<Waiter> take_late(TimePoint now);
+
+  // Whether `id` has the lock, and another transaction waits for it.
+  [[nodiscard]] bool is_awaited(Id id) const { return holder_ == id && !waiting_.empty(); }
+  [[nodiscard]] std::size_t waiters() const { return waiting_.size(); }
+
+ private:
+  struct Waiting {
+    Handover handover;
+    TimePoint until;
+  };
+
+  std::optional<Id> holder_;
+  std::deque<Waiting> waiting_;  // empty without a holder
+};
+
+}  // namespace rqlite::transactions

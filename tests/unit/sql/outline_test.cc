@@ -1,0 +1,33 @@
+#include "common/sql/outline.h"
+
+#include <gtest/gtest.h>
+
+namespace rqlite::sql {
+namespace {
+
+TEST(OutlineTest, VerbFollowsCommonTableExpressions) {
+  EXPECT_EQ(verb_of("/* INSERT */ values(1)"), Verb::kSelect);
+  EXPECT_EQ(verb_of("REPLACE INTO t SELECT 1"), Verb::kInsert);
+  EXPECT_EQ(
+      verb_of("WITH replace(a) AS (SELECT (1)), b AS MATERIALIZED (SELECT ')') DELETE FROM t"),
+      Verb::kDelete);
+  EXPECT_EQ(verb_of("WITH a AS (SELECT 1) UPDATE t SET v = (SELECT 1)"), Verb::kUpdate);
+  EXPECT_EQ(verb_of("EXPLAIN SELECT 1"), Verb::kOther);
+  EXPECT_EQ(verb_of("WITH a AS ("), Verb::kOther);
+}
+
+TEST(OutlineTest, ParametersAreNumberedAsBySqlite) {
+  EXPECT_EQ(parameters_of("SELECT '?', \"?\" -- ?"), ParameterNumbers());
+  EXPECT_EQ(parameters_of("SELECT ?, :a, :a, @a"), (ParameterNumbers{3, 1}));
+  EXPECT_EQ(parameters_of("SELECT ?5, $a, ?2"), (ParameterNumbers{6, 0}));
+  EXPECT_EQ(parameters_of("SELECT ?5, ? 1"), (ParameterNumbers{6, 6}));
+}
+
+TEST(OutlineTest, ImmediateAndExclusiveBeginAtOnce) {
+  EXPECT_TRUE(begins_immediately("begin /**/ Immediate;"));
+  EXPECT_TRUE(begins_immediately("BEGIN EXCLUSIVE TRANSACTION"));
+  EXPECT_FALSE(begins_immediately("BEGIN TRANSACTION immediate"));
+}
+
+}  // namespace
+}  // namespace rqlite::sql
