@@ -16,7 +16,9 @@ struct ResultField {
     kStatement = 2,
     kConflict = 3,
     kSession = 4,
-    kRuns = 5
+    kRuns = 5,
+    kRefused = 6,
+    kPartialStatement = 7,
   };
 };
 struct ResultStatementField {
@@ -205,6 +207,8 @@ Bytes encode_result(const RequestResult& result, bool local_errors) {
   if (result.conflict) writer.add_uint64(ResultField::kConflict, *result.conflict);
   if (!result.session.empty()) writer.add_string(ResultField::kSession, result.session);
   writer.add_packed_uint64(ResultField::kRuns, result.runs.begin(), result.runs.end());
+  if (result.is_refused) writer.add_bool(ResultField::kRefused, true);
+  if (result.has_partial_statement) writer.add_bool(ResultField::kPartialStatement, true);
   for (const StatementResult& each : result.statements) {
     protozero::pbf_writer statement(writer, ResultField::kStatement);
     encode_statement(statement, each, local_errors);
@@ -229,6 +233,12 @@ std::optional<RequestResult> decode_result(BytesView encoded) {
           break;
         case bytes(ResultField::kRuns):
           for (const std::uint64_t each : reader.get_packed_uint64()) result.runs.push_back(each);
+          break;
+        case number(ResultField::kRefused):
+          result.is_refused = reader.get_bool();
+          break;
+        case number(ResultField::kPartialStatement):
+          result.has_partial_statement = reader.get_bool();
           break;
         case bytes(ResultField::kStatement):
           result.statements.push_back(decode_statement(reader.get_message()));

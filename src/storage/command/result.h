@@ -75,6 +75,11 @@ struct RequestResult {
   // From level 4 on, with `error`, if the results of a queued request were too large to keep: how
   // many statements succeeded, how many failed after them, and so on in turn.
   std::vector<std::uint64_t> runs = {};
+  // From level 4 on, with `error`: the log has only a placeholder for the request. It has never
+  // run, and its idempotency key is unused.
+  bool is_refused = false;
+  // From level 4 on: a failed statement may have kept some of its changes.
+  bool has_partial_statement = false;
 
   // Whether the request and all its statements succeeded.
   [[nodiscard]] bool ok() const;

@@ -129,6 +129,7 @@ Bytes kept_result(const command::RequestResult& result, std::size_t bytes_max, b
   if (encoded.size() <= bytes_max) return encoded;
   command::RequestResult reason;
   reason.error = result.error;
+  reason.has_partial_statement = result.has_partial_statement;
   for (const command::StatementResult& each : result.statements) {
     if (reason.error.empty()) reason.error = each.error;
     if (!keeps_runs) continue;

@@ -141,6 +141,7 @@ bool GroupApply::answered_unrun(BytesView request, command::RequestResult& resul
   const command::RequestReader reader(request);
   if (!reader.refusal().empty()) {
     result.error = reader.refusal();
+    result.is_refused = writer_.level() >= command::kFourthLevel;
     return true;
   }
   if (reader.key().empty()) return false;

@@ -387,6 +387,7 @@ RequestRunner::Outcome RequestRunner::run_statements(RequestReader& reader, bool
     }
     if (atomic && failed) break;
   }
+  result.has_partial_statement = is_fourth_level && !atomic && runner.has_failed_midway();
   runner.time_repeats();
   if (!reader.ok()) return in_trouble(Fault::kStorage, kMalformed);
   return Outcome::kDone;

@@ -452,6 +452,7 @@ Error StatementRunner::run_one(Statement& statement, sqlite::Keyword keyword,
                      result.rows->columns, result.rows->types);
     if (first == Statement::Step::kRow) error = collect_rows(statement, result);
   }
+  has_failed_midway_ |= error.is_constraint && statement.has_failed_midway();
   statement.reset();
   if (scope.is_local() && !vacuums && error.fault == Fault::kStatement) {
     result = {.error = std::move(error.text), .codes = error.codes, .is_local = true};

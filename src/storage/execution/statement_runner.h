@@ -72,6 +72,8 @@ class StatementRunner {
   // Whether, since the last call, a statement failed in a way that may leave some of its changes in
   // an open transaction.
   bool take_half_done() { return std::exchange(half_done_, false); }
+  // Whether any statement so far has failed, and may have kept some of its changes.
+  [[nodiscard]] bool has_failed_midway() const { return has_failed_midway_; }
 
  private:
   // Notes how long the `runs` of `sql` since the last call took together, and returns that.
@@ -114,6 +116,7 @@ class StatementRunner {
   bool virtual_table_written_ = false;
   bool failed_to_compile_ = false;
   bool half_done_ = false;
+  bool has_failed_midway_ = false;
   // Asking for the time takes a good part of a tiny statement's. So the repeats of one are timed
   // together, unless a client or the slow log wants the time of each.
   std::optional<TimePoint> timed_until_;

@@ -10,6 +10,7 @@
 // In src/storage/sqlite/amalgamation/sqlite.c.
 extern "C" int rqlite_has_short_steps(sqlite3_stmt* statement);
 extern "C" int rqlite_has_loop(sqlite3_stmt* statement);
+extern "C" int rqlite_ended_with_fail(sqlite3_stmt* statement);
 
 namespace rqlite::sqlite {
 
@@ -38,6 +39,10 @@ std::size_t Statement::memory_bytes() const {
 }
 
 bool Statement::has_loop() const { return rqlite_has_loop(statement_) != 0; }
+
+bool Statement::has_failed_midway() const {
+  return rqlite_ended_with_fail(statement_) != 0 && has_loop();
+}
 
 int Statement::parameter_count() const { return sqlite3_bind_parameter_count(statement_); }
 

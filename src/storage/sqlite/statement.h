@@ -63,6 +63,9 @@ class Statement {
 
   // After an error, call reset().
   Step step(Error& error);
+  // After an error, and before reset(): whether the conflict resolution FAIL has ended a statement
+  // that changes several rows. The changes before the error stay.
+  [[nodiscard]] bool has_failed_midway() const;
   // Ends the execution. Any error was already returned by step().
   void reset();
 

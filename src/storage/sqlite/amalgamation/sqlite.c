@@ -237,6 +237,11 @@ int rqlite_has_loop(sqlite3_stmt *statement) {
   return has_loop(program->aOp, prologue > 1 ? prologue : program->nOp);
 }
 
+// Whether the conflict resolution FAIL has ended the statement, which is not reset yet.
+int rqlite_ended_with_fail(sqlite3_stmt *statement) {
+  return ((const Vdbe *)statement)->errorAction == OE_Fail;
+}
+
 static int hides_history(const sqlite3 *database) { return database->bHidesHistory; }
 
 // Whether statements act as if the connection had run none before them.
