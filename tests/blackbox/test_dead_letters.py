@@ -1,9 +1,12 @@
 """Each statement of a queued write is stored or in a dead letter, never both."""
 
 import shutil
+import time
 
 import pytest
 
+from disk import MEBI, Ballast
+from node import eventually
 from queues import HOLD, INSERT, busy, dead_letters, lines
 
 PATH = "/db/queue/failed"
@@ -129,3 +132,52 @@ def test_unread_list_delays_neither_reads_nor_a_resend(start_queue):
         client = node.new_client(timeout=20)
         assert client.value("SELECT 1") == 1
         assert client.send("POST", ALL).json["failed"] == 1
+
+
+@pytest.mark.parametrize("sql, stored", [
+    ("INSERT OR FAIL INTO log VALUES(NULL, 'kept'), (1, 'twice')", ["kept"]),
+    ("INSERT INTO log(line) VALUES('raises')", ["raises"]),
+    ("INSERT INTO log VALUES(NULL, 'undone'), (1, 'twice')", [])])
+def test_statement_that_has_kept_rows_is_not_resent(client, sql, stored):
+    client.must("CREATE TRIGGER r AFTER INSERT ON log WHEN new.line = 'raises' "
+                "BEGIN SELECT RAISE(FAIL, 'no'); END")
+    queue_and_settle(client, [sql])
+    assert client.send("POST", ALL).json["skipped"] == len(stored)
+    assert lines(client) == stored
+
+
+def test_request_beside_the_spool_is_acknowledged_only_with_its_letter_on_disk(start_queue):
+    node = start_queue("-write-queue-spool-bytes", "65536")
+    body = [[GHOST, "x" * 100_000]]
+    obstacle = node.data / "queue/failed"
+    obstacle.touch()
+    assert node.client.queue(body, timeout="300ms").status == 408
+    obstacle.unlink()
+    number = node.client.queue(body).number
+    node.kill()
+    node.start()
+    assert dead_letters(node.client)[-1]["sequence_number"] == number
+
+
+def test_requests_that_do_not_fit_on_the_disk_are_kept_or_get_503(start_queue, small_disk):
+    client = start_queue("-write-queue-failed-bytes", "10000", directory=small_disk / "node").client
+    client.must("CREATE TABLE sizes AS SELECT 50000000 AS bytes, zeroblob(3000000)")
+    client.send("POST", "/snapshot")
+    Ballast(small_disk).fill(20 * MEBI)
+    time.sleep(0.2)  # how often the node measures its free space
+    body = ["SELECT 1", "INSERT INTO log(line) SELECT zeroblob(bytes) FROM sizes" + " " * 4000]
+    keys = []
+
+    def is_refused():
+        reply = client.keyed(f"key{len(keys)}", body, "queue")
+        if reply.status == 200:
+            keys.append(f"key{len(keys)}")
+            client.queue([], "wait")
+        return reply.status == 503 and "disk is full" in reply.text
+
+    eventually(is_refused)
+    assert len(dead_letters(client)) == len(keys) > 2
+    queue_and_settle(client, ["UPDATE sizes SET bytes = 1"])
+    assert "error" not in client.keyed(keys[0], body).text
+    assert client.send("POST", ALL).json == {"stored": len(keys), "failed": 0, "skipped": 0}
+    assert len(lines(client)) == len(keys)

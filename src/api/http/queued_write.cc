@@ -25,6 +25,9 @@ struct Pending {
         all_results(parameters.has("results")),
         timeout(parameters.duration("timeout", kDefaultTimeout)) {}
 
+  // Other clients take status 200 for success.
+  [[nodiscard]] bool reads_results() const { return wait && client_reads == ClientReads::kBody; }
+
   queue::WriteQueue& queue;
   const RequestOptions options;
   const ClientReads client_reads;
@@ -64,6 +67,7 @@ std::optional<net::Response> too_late(Pending& pending, std::uint64_t number) {
   if (pending.is_decided.exchange(true)) return std::nullopt;
   pending.options.counters->add(Counter::kQueuedExecutionsWaitTimeout);
   const bool is_spooled = pending.queue.may_acknowledge(number);
+  if (is_spooled && !pending.wait) return accepted(pending, number);
   return is_spooled && pending.client_reads == ClientReads::kStatusOnly
              ? still_queued(pending, number)
              : queue_wait_timeout(number);
@@ -114,27 +118,43 @@ class OutcomeWaiter final : public queue::Waiter {
   explicit OutcomeWaiter(std::shared_ptr<Pending> pending) : pending_(std::move(pending)) {}
 
   void applied(std::uint64_t number, raft::Index index, command::RequestResult result) override {
+    if (result.is_refused && !has_dead_letter_ && !pending_->reads_results()) {
+      return pending_->reply->send(
+          with_number(as_retry_later(failed_request(pending_->options, result.error)), number));
+    }
     const bool is_large = result.is_large();
-    send_made(pending_->reply, is_large,
-              std::make_unique<OutcomeReply>(pending_->options, pending_->all_results, number,
-                                             index, std::move(result)));
+    auto outcome = std::make_unique<OutcomeReply>(pending_->options, pending_->all_results, number,
+                                                  index, std::move(result));
+    if (!has_dead_letter_) return send_made(pending_->reply, is_large, std::move(outcome));
+    pending_->queue.when_safe(number, [pending = pending_, number, is_large,
+                                       outcome = std::move(outcome)](bool is_safe) mutable {
+      if (!is_safe) return pending->reply->send(queue_wait_timeout(number));
+      send_made(pending->reply, is_large, std::move(outcome));
+    });
   }
   void failed(std::uint64_t number, const Status& why) override {
     // Many clients read only the status. The body is the same as for an unknown outcome.
     net::Response response = refused(pending_->options, why);
     const bool must_resend = pending_->client_reads == ClientReads::kStatusOnly &&
                              !pending_->queue.may_acknowledge(number);
-    if (why.code() != Code::kUnknown || must_resend) response = as_retry_later(std::move(response));
+    if (why.code() != Code::kUnknown || must_resend) {
+      response = as_retry_later(std::move(response));
+    } else if (!pending_->wait && !pending_->queue.may_acknowledge(number)) {
+      response = queue_wait_timeout(number);  // status 200 would promise that it is kept
+    }
     pending_->reply->send(with_number(std::move(response), number));
   }
   bool takes_failure(const command::RequestResult& result) override {
-    const bool has_error_status = result.key == command::RequestResult::Key::kReused;
-    const bool is_read = pending_->wait && pending_->client_reads == ClientReads::kBody;
-    return (is_read || has_error_status) && !pending_->is_decided.exchange(true);
+    const bool has_error_status =
+        result.is_refused || result.key == command::RequestResult::Key::kReused;
+    const bool is_told = pending_->reads_results() || has_error_status;
+    has_dead_letter_ = !is_told || pending_->is_decided.exchange(true);
+    return !has_dead_letter_;
   }
 
  private:
   const std::shared_ptr<Pending> pending_;
+  bool has_dead_letter_ = false;
 };
 
 // Ends the wait for the outcome after the request's timeout. While a request waits for capacity and
@@ -155,11 +175,13 @@ void acknowledge(const std::shared_ptr<Pending>& pending) {
   pending->reply->post([pending] {
     queue::WriteQueue& queue = pending->queue;
     const std::uint64_t number = pending->number;
-    if (queue.may_acknowledge(number)) return pending->reply->send(accepted(*pending, number));
+    if (queue.may_acknowledge(number) && !queue.is_full_of_refusals())
+      return pending->reply->send(accepted(*pending, number));
     start_timer(pending);
     if (queue.add_waiter(number, std::make_unique<OutcomeWaiter>(pending))) return;
-    pending->reply->send(queue.is_settled(number) ? accepted(*pending, number)
-                                                  : queue_wait_timeout(number));
+    queue.when_safe(number, [pending, number](bool is_safe) {
+      pending->reply->send(is_safe ? accepted(*pending, number) : queue_wait_timeout(number));
+    });
   });
 }
 

@@ -17,7 +17,7 @@ using Key = command::RequestResult::Key;
 
 constexpr std::size_t kErrorBytesMax = 4096;
 constexpr std::size_t kLetterHeadBytes = 5;
-enum LetterBits : std::uint8_t { kMayHaveBeenStored = 1, kStranded = 2, kDependsOnStored = 4 };
+enum LetterBits : std::uint8_t { kMayHaveBeenStored = 1, kPinned = 2, kDependsOnStored = 4 };
 
 // How far the results of a request tell what it has stored.
 struct RequestShape {
@@ -115,7 +115,9 @@ void FailedRequest::set_result(const command::RequestResult& result) {
   }
   key = result.key;
   error = first.substr(0, kErrorBytesMax);
-  if (result.key == Key::kReused) {
+  is_pinned = result.is_refused;
+  may_have_been_stored = result.has_partial_statement;
+  if (result.is_refused || result.key == Key::kReused) {
     kind = Kind::kNotExecuted;
   } else if (result.error == command::kOutcomeNotKept) {
     kind = Kind::kUnknown;
@@ -130,7 +132,7 @@ DeadLetter make_dead_letter(const FailedRequest& failed) {
   DeadLetter letter{.number = failed.number,
                     .accepted_ms = failed.accepted_ms,
                     .error = failed.error,
-                    .is_stranded = failed.is_stranded,
+                    .is_pinned = failed.is_pinned,
                     .depends_on_stored = failed.depends_on_stored};
   const BytesView request = command::first_request(failed.encoded);
   const RequestShape shape = request_shape(request);
@@ -168,7 +170,7 @@ DeadLetter make_dead_letter(const FailedRequest& failed) {
 void append_dead_letter(Bytes& to, const SegmentHeader& header, const DeadLetter& letter) {
   Bytes payload;
   payload += static_cast<char>((letter.may_have_been_stored ? kMayHaveBeenStored : 0) |
-                               (letter.is_stranded ? kStranded : 0) |
+                               (letter.is_pinned ? kPinned : 0) |
                                (letter.depends_on_stored ? kDependsOnStored : 0));
   append_number(payload, static_cast<std::uint32_t>(letter.error.size()));
   payload.append(letter.error).append(letter.encoded);
@@ -188,7 +190,7 @@ std::optional<DeadLetter> decode_dead_letter(const Record& record) {
                     .error = std::string(rest.substr(0, error_bytes)),
                     .encoded = Bytes(rest.substr(error_bytes)),
                     .may_have_been_stored = (bits & kMayHaveBeenStored) != 0,
-                    .is_stranded = (bits & kStranded) != 0,
+                    .is_pinned = (bits & kPinned) != 0,
                     .depends_on_stored = (bits & kDependsOnStored) != 0};
 }
 

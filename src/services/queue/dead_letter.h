@@ -29,12 +29,12 @@ struct FailedRequest {
   command::RequestResult::Key key = command::RequestResult::Key::kFirst;
   // With kExecuted: whether each result has an error. Empty if the request has no results.
   std::vector<bool> errors = {};
-  bool is_stranded = false;  // its stream can never continue, so no size limit applies
-  // With `is_stranded`, what it inherits from the letter that it replaces.
+  bool is_pinned = false;  // it has never reached the log, so the size limit does not drop it
+  // It inherits these marks, and `is_pinned`, from the letter that it replaces.
   bool may_have_been_stored = false;
   bool depends_on_stored = false;
 
-  // Sets `error`, `kind`, `key` and `errors`.
+  // Sets all that follows from the result.
   void set_result(const command::RequestResult& result);
 };
 
@@ -50,7 +50,7 @@ struct DeadLetter {
   // once if it is resent twice.
   Bytes encoded = {};
   bool may_have_been_stored = false;  // in whole or in part
-  bool is_stranded = false;
+  bool is_pinned = false;
   // It may depend on what earlier statements did to its connection, and these are left out.
   bool depends_on_stored = false;
 
@@ -61,7 +61,7 @@ struct DeadLetter {
 // statements are stored, keeps all that may be missing, and says so.
 DeadLetter make_dead_letter(const FailedRequest& failed);
 
-// The payload of a dead letter's record: u8 flags (1 may_have_been_stored, 2 is_stranded, 4
+// The payload of a dead letter's record: u8 flags (1 may_have_been_stored, 2 is_pinned, 4
 // depends_on_stored), u32 length of the error, the error, the request.
 void append_dead_letter(Bytes& to, const SegmentHeader& header, const DeadLetter& letter);
 std::optional<DeadLetter> decode_dead_letter(const Record& record);

@@ -39,7 +39,7 @@ Status DeadLetters::recover() {
     if (!letters.ok()) return letters.error();
     const Result<FileStamp> stamp = files_.stamp(path_of(id));
     if (!stamp.ok()) return stamp.error();
-    segment.is_stranded = !letters->empty() && letters->front().is_stranded;
+    segment.is_pinned = !letters->empty() && letters->front().is_pinned;
     segment.letters = letters->size();
     segment.bytes = stamp->size;
     Bytes intact;
@@ -79,7 +79,7 @@ Result<std::vector<DeadLetter>> DeadLetters::letters_of(std::uint64_t id) {
 void DeadLetters::add(std::vector<FailedRequest> failures) {
   MutexLock lock(mutex_);
   for (FailedRequest& each : failures) {
-    if (options_.bytes_max == 0 && !each.is_stranded && each.resends == 0) continue;
+    if (options_.bytes_max == 0 && !each.is_pinned && each.resends == 0) continue;
     if (each.resends != 0) usage_.pending_removals++;
     if (each.kind != FailedRequest::Kind::kResolved) {
       usage_.pending++;
@@ -125,8 +125,8 @@ Status DeadLetters::take_added() {
     if (each.resends != 0) replaced_.insert(each.resends);
     if (each.kind == FailedRequest::Kind::kResolved) continue;
     if (original != originals->end()) {
-      each.is_stranded |= original->second.is_stranded;
-      each.may_have_been_stored = original->second.may_have_been_stored;
+      each.is_pinned |= original->second.is_pinned;
+      each.may_have_been_stored |= original->second.may_have_been_stored;
       each.depends_on_stored = original->second.depends_on_stored;
     } else if (each.resends != 0 && each.key == command::RequestResult::Key::kReplayed) {
       // The letter was resent twice, and the first copy has replaced it.
@@ -160,10 +160,9 @@ Result<std::map<std::uint64_t, DeadLetter>> DeadLetters::originals_of(
 
 bool DeadLetters::fits(const Segment& segment, const FailedRequest& failure) const {
   const std::uint64_t bytes_max =
-      segment.is_stranded
-          ? kLetterSegmentBytesMax
-          : std::min(kLetterSegmentBytesMax, options_.bytes_max / kLetterSegmentsMin);
-  return segment.header.stream == failure.stream && segment.is_stranded == failure.is_stranded &&
+      segment.is_pinned ? kLetterSegmentBytesMax
+                        : std::min(kLetterSegmentBytesMax, options_.bytes_max / kLetterSegmentsMin);
+  return segment.header.stream == failure.stream && segment.is_pinned == failure.is_pinned &&
          segment.bytes <= kRecordsOffset + bytes_max;
 }
 
@@ -177,7 +176,7 @@ Status DeadLetters::write_some() {
     const std::uint64_t id = extends ? segments_.rbegin()->first : next_id_;
     Segment segment =
         extends ? newest
-                : Segment{{.stream = next->stream, .first = next->number}, next->is_stranded};
+                : Segment{{.stream = next->stream, .first = next->number}, next->is_pinned};
     const std::uint64_t offset = segment.bytes;
     Bytes records;
     for (; next != writing_.end() && fits(segment, *next); ++next) {
@@ -235,18 +234,18 @@ Status DeadLetters::sync_directory() {
 
 void DeadLetters::trim() {
   std::uint64_t bytes = 0;
-  for (const auto& [id, each] : segments_) bytes += each.is_stranded ? 0 : each.bytes;
+  for (const auto& [id, each] : segments_) bytes += each.is_pinned ? 0 : each.bytes;
   std::uint64_t dropped = 0;
   for (auto each = segments_.begin(); each != std::prev(segments_.end());) {
     const Segment& segment = each->second;
     const bool is_excess =
-        !segment.is_stranded && options_.bytes_max > 0 && bytes > options_.bytes_max;
+        !segment.is_pinned && options_.bytes_max > 0 && bytes > options_.bytes_max;
     // A file that cannot be deleted stays until the next time.
     if ((segment.letters > 0 && !is_excess) || !files_.remove(path_of(each->first)).ok()) {
       ++each;
       continue;
     }
-    bytes -= segment.is_stranded ? 0 : segment.bytes;
+    bytes -= segment.is_pinned ? 0 : segment.bytes;
     dropped += segment.letters;
     each = segments_.erase(each);
   }
@@ -261,23 +260,38 @@ void DeadLetters::trim() {
 
 void DeadLetters::count() {
   MutexLock lock(mutex_);
-  usage_.letters = usage_.bytes = 0;
+  usage_.letters = usage_.bytes = usage_.pinned_bytes = 0;
   for (const auto& [id, each] : segments_) {
     usage_.letters += each.letters;
     usage_.bytes += each.letters > 0 ? each.bytes : 0;
+    usage_.pinned_bytes += each.letters > 0 && each.is_pinned ? each.bytes : 0;
     usage_.highest_number = std::max(usage_.highest_number, each.header.last);
   }
 }
 
+std::vector<DeadLetter> DeadLetters::unwritten_letters(Range range) {
+  MutexLock disk(disk_mutex_);
+  std::vector<DeadLetter> letters;
+  for (const FailedRequest& each : writing_) {
+    // Until the successor of a resent letter is written, the original stands for it.
+    if (range.contains(each.number) && each.resends == 0 && !replaced_.contains(each.number))
+      letters.push_back(make_dead_letter(each));
+  }
+  return letters;
+}
+
 Status DeadLetters::read(Range range, const std::function<bool(std::vector<DeadLetter>)>& take) {
   (void)write();  // on a full disk, users need the older letters all the more
-  range.last = std::min(range.last, usage().highest_number);
+  const std::uint64_t written = usage().highest_number;
+  std::vector<DeadLetter> unwritten =
+      unwritten_letters({std::max(range.first, written + 1), range.last});
+  range.last = std::min(range.last, written);
   for (std::uint64_t id = 0;; id++) {
     std::vector<DeadLetter> letters;
     {
       MutexLock disk(disk_mutex_);
       const auto next = segments_.lower_bound(id);
-      if (next == segments_.end()) return {};
+      if (next == segments_.end()) break;
       id = next->first;
       const SegmentHeader& header = next->second.header;
       if (header.last < range.first || header.first > range.last) continue;
@@ -290,6 +304,8 @@ Status DeadLetters::read(Range range, const std::function<bool(std::vector<DeadL
     std::erase_if(letters, [&](const DeadLetter& each) { return !range.contains(each.number); });
     if (!letters.empty() && !take(std::move(letters))) return {};
   }
+  if (!unwritten.empty()) take(std::move(unwritten));
+  return {};
 }
 
 Result<std::uint64_t> DeadLetters::remove(Range range) {

@@ -23,14 +23,14 @@ namespace rqlite::queue {
 // they are synced. A start may report the failures of the last stream again, so the newest segment
 // stays, even when it is empty, and letters up to its `last` are ignored. A letter that a user has
 // removed therefore never returns.
-// Bounds: beyond Options::bytes_max, the oldest segments are deleted, except for stranded requests.
+// Bounds: beyond Options::bytes_max, the oldest segments are deleted, except for pinned letters.
 // Threads: any. add() and usage() do not wait for the disk; the other methods do.
 // Failure: after an error, nothing is lost, and the call may be repeated.
 class DeadLetters {
  public:
   struct Options {
     std::string directory;
-    std::uint64_t bytes_max = 64 << 20;  // 0: only stranded requests are kept
+    std::uint64_t bytes_max = 64 << 20;  // 0: only pinned letters are kept
   };
 
   // `files` must outlive it.
@@ -51,7 +51,8 @@ class DeadLetters {
     }
   };
   // Passes the letters that exist now to `take`, oldest first, one segment at a time, until it
-  // returns false. `take` may block, and may call all methods.
+  // returns false. Those that cannot be written come last. `take` may block, and may call all
+  // methods.
   Status read(Range range, const std::function<bool(std::vector<DeadLetter>)>& take)
       EXCLUDES(disk_mutex_, mutex_);
   // Removes letters, and returns their count.
@@ -60,7 +61,8 @@ class DeadLetters {
   struct Usage {
     std::uint64_t letters = 0;  // on disk
     std::uint64_t bytes = 0;
-    std::uint64_t dropped = 0;  // for the size limit, since the start
+    std::uint64_t pinned_bytes = 0;  // a part of `bytes`
+    std::uint64_t dropped = 0;       // for the size limit, since the start
     std::uint64_t highest_number = 0;
     std::size_t pending = 0;  // failures that wait for write()
     std::size_t pending_bytes = 0;
@@ -73,7 +75,7 @@ class DeadLetters {
  private:
   struct Segment {
     SegmentHeader header;
-    bool is_stranded = false;
+    bool is_pinned = false;
     std::uint64_t letters = 0;
     std::uint64_t bytes = kRecordsOffset;
   };
@@ -82,6 +84,7 @@ class DeadLetters {
   Status recover() EXCLUDES(disk_mutex_, mutex_);
   [[nodiscard]] std::string path_of(std::uint64_t id) const;
   Result<std::vector<DeadLetter>> letters_of(std::uint64_t id) REQUIRES(disk_mutex_);
+  std::vector<DeadLetter> unwritten_letters(Range range) EXCLUDES(disk_mutex_);
   // Moves `added_` to `writing_` and `replaced_`.
   Status take_added() REQUIRES(disk_mutex_) EXCLUDES(mutex_);
   // The letters that these failures replace, by number, as far as they still exist.

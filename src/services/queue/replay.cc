@@ -193,7 +193,7 @@ Status Replay::strand(const std::string& why, bool may_have_been_stored) {
     failed.error = "not delivered: " + why;
     failed.kind =
         may_have_been_stored ? FailedRequest::Kind::kUnknown : FailedRequest::Kind::kNotExecuted;
-    failed.is_stranded = true;
+    failed.is_pinned = true;
   }
   deps_.dead_letters.add(std::move(failures));
   reported_ = requests->back().number;

@@ -98,6 +98,7 @@ void Spooler::work() {
     is_woken_ = false;
   }
   write_dead_letters(clock_.now());
+  call_settling(settled_);
   replay_->work(clock_.now());
   const Replay::Progress replay = replay_->progress();
   if (spool_) {
@@ -114,6 +115,7 @@ void Spooler::completed(std::vector<FailedRequest> failures, std::uint64_t compl
   {
     MutexLock lock(mutex_);
     completed_to_ = completed_to;
+    has_refusals_ |= std::ranges::any_of(failures, &FailedRequest::is_pinned);
     if (!failures.empty()) early_[failures.front().number].swap(failures);
     if (early_.empty()) return;
     while (!early_.empty() && early_.begin()->first <= completed_to) {
@@ -129,6 +131,29 @@ void Spooler::note_congestion() {
   is_congested_ = usage.pending >= kPendingLettersMax ||
                   usage.pending_bytes >= kPendingLetterBytesMax ||
                   early_.size() >= kEarlyBatchesMax;
+  is_full_of_refusals_ = has_refusals_ && usage.pinned_bytes > options_.dead_letter_bytes_max;
+}
+
+void Spooler::when_settled(std::uint64_t number, OnSettled then) {
+  {
+    MutexLock lock(mutex_);
+    if (!is_stopping_) {
+      settling_.emplace(number, std::move(then));
+      is_woken_ = true;
+      return changed_.notify_one();
+    }
+  }
+  then(false);
+}
+
+void Spooler::call_settling(std::uint64_t last) {
+  std::multimap<std::uint64_t, OnSettled> due;
+  {
+    MutexLock lock(mutex_);
+    while (!settling_.empty() && settling_.begin()->first <= last)
+      due.insert(settling_.extract(settling_.begin()));
+  }
+  for (const auto& [number, then] : due) then(number <= settled_);
 }
 
 void Spooler::write_dead_letters(TimePoint now) {
@@ -188,8 +213,9 @@ void Spooler::stop() {
 
 Status Spooler::close() {
   stop();
+  if (!has_failed_) write_dead_letters(TimePoint::max());
+  call_settling(UINT64_MAX);
   if (has_failed_) return {Code::kFailed, "a sync of the spool has failed"};
-  write_dead_letters(TimePoint::max());
   return spool_ ? spool_->close(settled_) : Status();
 }
 

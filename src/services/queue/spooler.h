@@ -11,6 +11,7 @@
 #include "common/base/clock.h"
 #include "common/base/mutex.h"
 #include "common/base/thread.h"
+#include "common/base/unique_function.h"
 #include "services/queue/dead_letters.h"
 #include "services/queue/replay.h"
 #include "services/queue/report.h"
@@ -85,6 +86,12 @@ class Spooler {
   void completed(std::vector<FailedRequest> failures, std::uint64_t completed_to) EXCLUDES(mutex_);
   // Whether so many failures wait for the disk that no further batch may be sent.
   [[nodiscard]] bool is_congested() const { return is_congested_; }
+  // Whether the leader has refused requests of this start, and pinned letters exceed the size
+  // limit.
+  [[nodiscard]] bool is_full_of_refusals() const { return is_full_of_refusals_; }
+  // Calls `then` with true once the request is settled, or with false if the spooler stops first.
+  using OnSettled = UniqueFunction<void(bool)>;
+  void when_settled(std::uint64_t number, OnSettled then) EXCLUDES(mutex_);
 
   // Adds the statistics of the spool and the dead letters.
   void add_to(Report& report);
@@ -94,6 +101,8 @@ class Spooler {
       : options_(std::move(options)), sessions_(sessions), clock_(clock) {}
   bool wait_for_work() EXCLUDES(mutex_);
   void write_dead_letters(TimePoint now) EXCLUDES(mutex_);
+  // Calls those of `settling_` up to `last`.
+  void call_settling(std::uint64_t last) EXCLUDES(mutex_);
   void note_congestion() REQUIRES(mutex_);
   std::vector<Request> read_backlog(TimePoint now);
 
@@ -117,6 +126,7 @@ class Spooler {
   bool has_failed_ = false;
 
   std::atomic<bool> is_congested_{false};
+  std::atomic<bool> is_full_of_refusals_{false};
   std::atomic<std::uint64_t> lost_requests_{0};
 
   Mutex mutex_;
@@ -126,6 +136,8 @@ class Spooler {
   std::uint64_t completed_to_ GUARDED_BY(mutex_) = 0;
   // The failures of batches that have ended before an earlier one, by their first number.
   std::map<std::uint64_t, std::vector<FailedRequest>> early_ GUARDED_BY(mutex_);
+  bool has_refusals_ GUARDED_BY(mutex_) = false;
+  std::multimap<std::uint64_t, OnSettled> settling_ GUARDED_BY(mutex_);  // by number
 
   Thread thread_;
 };

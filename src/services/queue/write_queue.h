@@ -79,6 +79,16 @@ class WriteQueue final : private replica::BatchListener, private Spooler::Queue 
   [[nodiscard]] bool may_acknowledge(std::uint64_t number) {
     return spool_ == nullptr || spool_->is_written(number);
   }
+  // Calls `then` with true once a crash cannot lose the applied request's dead letter: immediately
+  // if the spool has the request. Or with false, if the queue stops first. It must not block.
+  void when_safe(std::uint64_t number, Spooler::OnSettled then) {
+    may_acknowledge(number) ? then(true) : spooler_->when_settled(number, std::move(then));
+  }
+  // Whether clients should wait for their outcomes, so that refused requests stay with them. The
+  // dead letters of such requests are never dropped, and would fill the disk.
+  [[nodiscard]] bool is_full_of_refusals() const {
+    return spooler_ && spooler_->is_full_of_refusals();
+  }
   // Sets the waiter of a request that has none. Returns false if it is too late for that.
   bool add_waiter(std::uint64_t number, std::unique_ptr<Waiter> waiter) EXCLUDES(mutex_);
 

@@ -47,6 +47,19 @@ TEST(DeadLetter, ShortenedOutcomeStillNamesTheFailedStatements) {
   EXPECT_EQ(kept_of({"a", "b", "c", "d", "e", "f"}, *shortened), "[a][d][e]");
 }
 
+TEST(DeadLetter, ShortenedOutcomeStillMarksAStatementThatFailedMidway) {
+  command::RequestResult result = results_like(".x..");
+  result.has_partial_statement = true;
+  const auto shortened = command::decode_result(dedup::kept_result(result, 10, true));
+  EXPECT_EQ(kept_of({"a", "b", "c", "d"}, *shortened), "[b]?");
+}
+
+TEST(DeadLetter, RefusedRequestIsKeptWholeAndUnmarked) {
+  const Bytes kept =
+      command::encode_result({.statements = {}, .error = "full", .is_refused = true});
+  EXPECT_EQ(kept_of({"BEGIN", "a", "END"}, *command::decode_result(kept)), "[BEGIN][a][END]");
+}
+
 TEST(DeadLetter, KeepsAWholeTransaction) {
   EXPECT_EQ(kept_of({"a", "b; c", "d"}, results_like(".x"), true), "[a][b; c][d]");
   EXPECT_EQ(kept_of({"a", "b"}, failed_whole("FOREIGN KEY"), true), "[a][b]");

@@ -19,12 +19,12 @@ class DeadLettersTest : public ::testing::Test {
   void reopen() {
     letters_ = std::move(*DeadLetters::open({"/data/queue/failed", kBytesMax}, files_));
   }
-  void add(std::uint64_t first, std::uint64_t last, bool is_stranded = false) {
+  void add(std::uint64_t first, std::uint64_t last, bool is_pinned = false) {
     for (std::uint64_t number = first; number <= last; number++) {
       letters_->add({{.stream = {1, 1},
                       .number = number,
                       .encoded = encode_request(std::string(1000, 'x')),
-                      .is_stranded = is_stranded}});
+                      .is_pinned = is_pinned}});
     }
     ASSERT_TRUE(letters_->write().ok());
   }
@@ -59,7 +59,7 @@ TEST_F(DeadLettersTest, RemovedLetterIsNotAddedAgain) {
   EXPECT_THAT(numbers(), ElementsAre(3));
 }
 
-TEST_F(DeadLettersTest, LimitDropsTheOldestButNoStrandedOnes) {
+TEST_F(DeadLettersTest, LimitDropsTheOldestButNoPinnedOnes) {
   add(1, 100, true);
   reopen();
   add(101, 200);
@@ -74,7 +74,7 @@ TEST_F(DeadLettersTest, LetterThatFailsAgainHasOneSuccessorWithItsMarks) {
   letters_->add({{.stream = {1, 1},
                   .number = 1,
                   .encoded = encode_request("a"),
-                  .is_stranded = true,
+                  .is_pinned = true,
                   .depends_on_stored = true}});
   for (const std::uint64_t copy : {2, 3}) {
     ASSERT_TRUE(letters_->write().ok());
@@ -87,10 +87,21 @@ TEST_F(DeadLettersTest, LetterThatFailsAgainHasOneSuccessorWithItsMarks) {
   EXPECT_THAT(numbers(), ElementsAre(2));
   EXPECT_FALSE(letters_->usage().needs_write());
   const auto check = [](const std::vector<DeadLetter>& all) {
-    EXPECT_TRUE(all.front().is_stranded && all.front().depends_on_stored);
+    EXPECT_TRUE(all.front().is_pinned && all.front().depends_on_stored);
     return true;
   };
   EXPECT_TRUE(letters_->read({}, check).ok());
+}
+
+TEST_F(DeadLettersTest, ListsLettersThatAFullDiskCannotTake) {
+  add(1, 1);
+  files_.set_capacity(files_.used_bytes());
+  letters_->add(
+      {{.stream = {1, 1}, .number = 2, .encoded = encode_request(std::string(9000, 'x'))}});
+  ASSERT_FALSE(letters_->write().ok());
+  EXPECT_THAT(numbers(), ElementsAre(1, 2));
+  files_.set_capacity(std::nullopt);
+  EXPECT_THAT(numbers(), ElementsAre(1, 2));
 }
 
 TEST_F(DeadLettersTest, GoesOnIfItsFilesAreDeleted) {
