@@ -121,7 +121,7 @@ def test_acknowledged_writes_survive_kills(make_member, case):
 
 
 @pytest.mark.skipif(not AT_SCALE, reason="RQLITE_AT_SCALE is not set")
-@pytest.mark.parametrize("value_bytes, restarts", [(30, True), (1000, False)])
+@pytest.mark.parametrize("value_bytes, restarts", [(30, True), (1000, False), (50_000, True)])
 def test_read_only_node_delivers_a_gibibyte_in_constant_memory(make_member, value_bytes, restarts):
     leader, node = start_cluster(make_member, 2, "-raft-non-voter", "-write-queue-noleader",
                                  "-write-queue-spool-bytes", str(1100 * MEBI))

@@ -82,14 +82,9 @@ Result<std::optional<Record>> OldStream::read(std::uint64_t number) {
                                              [](const Segment& each) { return each.header.first; });
   if (next == segments_.begin()) return std::optional<Record>();
   const Segment& segment = *std::prev(next);
-  if (!cursor_ || cursor_path_ != segment.path) {
-    cursor_.reset();
-    Result<Bytes> bytes = read_segment(*files_, segment.path, kRecordsOffset);
-    if (!bytes.ok()) return bytes.error();
-    cursor_.emplace(segment.header, std::move(*bytes));
-    cursor_path_ = segment.path;
-  }
-  return cursor_->find(number);
+  if (!reader_ || reader_->path() != segment.path)
+    reader_.emplace(*files_, segment.path, segment.header);
+  return reader_->find(number);
 }
 
 Status OldStream::settle(std::uint64_t number) {

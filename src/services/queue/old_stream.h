@@ -7,6 +7,7 @@
 
 #include "common/base/file_system.h"
 #include "common/base/result.h"
+#include "services/queue/segment_reader.h"
 #include "services/queue/spool_segment.h"
 
 namespace rqlite::queue {
@@ -51,9 +52,8 @@ class OldStream {
   StreamId id_;
   std::uint64_t settled_;
   std::uint64_t last_ = 0;
-  std::deque<Segment> segments_;  // by their first numbers
-  std::optional<RecordCursor> cursor_;
-  std::string cursor_path_;
+  std::deque<Segment> segments_;         // by their first numbers
+  std::optional<SegmentReader> reader_;  // of the segment that was read last
 };
 
 struct OldStream::Found {

@@ -31,7 +31,7 @@ namespace rqlite::queue {
 class Replay {
  public:
   struct Limits {
-    std::size_t batch_bytes = 512 << 10;  // a batch ends with the request that reaches this size
+    std::size_t batch_bytes = 256 << 10;  // a batch ends with the request that reaches this size
     // Well below the failures that the cluster keeps of a stream, so that a crash loses none.
     std::size_t batch_requests = 4096;
   };

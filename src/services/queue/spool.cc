@@ -229,7 +229,7 @@ void Spool::release(std::uint64_t settled) {
     }
     spares = spares_.size();
   }
-  if (loaded_.last <= settled) loaded_.cursor.reset();
+  if (reading_.segment && std::ranges::count(released, reading_.segment->path) > 0) reading_ = {};
   // The newest ones are kept, because their headers know the most.
   for (auto path = released.rbegin(); path != released.rend(); ++path) {
     if (spares++ < kSparesMax && add_spare(*path, FileSystem::Open::kExisting).ok()) continue;
@@ -303,30 +303,22 @@ Result<std::optional<Record>> Spool::read(std::uint64_t number) {
     const Unwritten& kept = unwritten_.at(number);  // only this thread erases it
     return std::optional(Record{number, kept.accepted_ms, kept.payload, kept.resends});
   }
-  if (number > loaded_.last) RETURN_IF_ERROR(load(number));
-  return loaded_.cursor->find(number);
+  if (number > reading_.last) read_on(number);
+  return reading_.reader->find(number, reading_.end);
 }
 
-// Loads the segment with this record, as far as it is written and was not loaded before.
-Status Spool::load(std::uint64_t number) {
-  Loaded next;
-  SegmentHeader header;
-  {
-    MutexLock writing(write_mutex_);
-    MutexLock lock(mutex_);
-    const auto found = std::ranges::lower_bound(segments_, number, {},
-                                                [](const auto& each) { return each->header.last; });
-    CHECK(found != segments_.end());
-    next = {*found, (*found)->flushed_last, (*found)->flushed_end};
-    header = (*found)->header;
-  }
-  loaded_.cursor.reset();
-  const std::uint64_t begin = next.segment == loaded_.segment ? loaded_.end : kRecordsOffset;
-  Result<Bytes> bytes = read_segment(files_, next.segment->path, begin, next.end);
-  if (!bytes.ok()) return bytes.error();
-  next.cursor.emplace(header, std::move(*bytes));
-  loaded_ = std::move(next);
-  return {};
+// Moves `reading_` to the segment with this record.
+void Spool::read_on(std::uint64_t number) {
+  MutexLock writing(write_mutex_);
+  MutexLock lock(mutex_);
+  const auto found = std::ranges::lower_bound(segments_, number, {},
+                                              [](const auto& each) { return each->header.last; });
+  CHECK(found != segments_.end());
+  const Segment& segment = **found;
+  if (std::exchange(reading_.segment, *found) != *found)
+    reading_.reader.emplace(files_, segment.path, segment.header);
+  reading_.last = segment.flushed_last;
+  reading_.end = segment.flushed_end;
 }
 
 Status Spool::close(std::uint64_t settled) {

@@ -14,6 +14,7 @@
 #include "common/base/file_system.h"
 #include "common/base/mutex.h"
 #include "common/base/result.h"
+#include "services/queue/segment_reader.h"
 #include "services/queue/spool_segment.h"
 
 namespace rqlite::queue {
@@ -105,12 +106,12 @@ class Spool {
     std::uint64_t last = 0;
     TimePoint time;
   };
-  // The part of a segment that read() has loaded.
-  struct Loaded {
+  // The segment that read() is in, and how far it is known to be written.
+  struct Reading {
     std::shared_ptr<Segment> segment;
     std::uint64_t last = 0;
     std::uint64_t end = 0;
-    std::optional<RecordCursor> cursor = std::nullopt;
+    std::optional<SegmentReader> reader = std::nullopt;
   };
 
   [[nodiscard]] bool fits_current(std::size_t bytes) const REQUIRES(mutex_);
@@ -126,7 +127,7 @@ class Spool {
   Status sync() EXCLUDES(write_mutex_, mutex_);
   void prepare_spares(TimePoint now) EXCLUDES(mutex_);
   Status add_spare(const std::string& path, FileSystem::Open how) EXCLUDES(mutex_);
-  Status load(std::uint64_t number) EXCLUDES(write_mutex_, mutex_);
+  void read_on(std::uint64_t number) EXCLUDES(write_mutex_, mutex_);
 
   // Constant after construction.
   const Options options_;
@@ -135,7 +136,7 @@ class Spool {
   // Touched only by the thread that calls maintain().
   std::uint64_t next_segment_id_;
   bool has_unsynced_names_ = false;
-  Loaded loaded_;
+  Reading reading_;
 
   std::atomic<std::uint64_t> flushed_{0};
   std::atomic<bool> has_unwritten_{false};

@@ -116,11 +116,12 @@ std::optional<Record> RecordCursor::seek(std::uint64_t number) {
   }
   found_ = 0;
   while (at_ + kRecordHeadBytes <= bytes_.size()) {
-    const std::optional<Record> record = record_at(at_);
-    if (!record) {
+    if (!has_head_at(at_)) {
       at_ += kAlignment;
       continue;
     }
+    const std::optional<Record> record = record_at(at_);
+    if (!record) break;
     const std::size_t size = record->payload.size();
     if (record->number >= number &&
         load_number<std::uint64_t>(&bytes_[at_]) == long_checksum(&bytes_[at_], size, seed_)) {
@@ -133,15 +134,18 @@ std::optional<Record> RecordCursor::seek(std::uint64_t number) {
   return std::nullopt;
 }
 
-// Checks the record's head, but not its payload.
+bool RecordCursor::has_head_at(std::size_t offset) const {
+  const char* const at = &bytes_[offset];
+  return load_number<std::uint64_t>(at + 8) >= first_ &&
+         load_number<std::uint32_t>(at + 28) == short_checksum(at, seed_);
+}
+
+// The record with an intact head there, unless it is cut off. Does not check its payload.
 std::optional<Record> RecordCursor::record_at(std::size_t offset) const {
   const char* const at = &bytes_[offset];
   const auto number = load_number<std::uint64_t>(at + 8);
   const auto size = load_number<std::uint32_t>(at + 24);
-  if (number < first_ || size > bytes_.size() - offset - kRecordHeadBytes ||
-      load_number<std::uint32_t>(at + 28) != short_checksum(at, seed_)) {
-    return std::nullopt;
-  }
+  if (size > bytes_.size() - offset - kRecordHeadBytes) return std::nullopt;
   return Record{number,
                 load_number<std::int64_t>(at + 16),
                 {at + kRecordHeadBytes, size},

@@ -81,8 +81,11 @@ class RecordCursor {
   }
   // Where the record ends that seek() has returned last; 0 if there was none.
   [[nodiscard]] std::size_t end() const { return end_; }
+  // After seek() has found nothing: where it would continue if there were more bytes.
+  [[nodiscard]] std::size_t position() const { return at_; }
 
  private:
+  [[nodiscard]] bool has_head_at(std::size_t offset) const;
   [[nodiscard]] std::optional<Record> record_at(std::size_t offset) const;
 
   std::uint64_t seed_;
