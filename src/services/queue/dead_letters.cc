@@ -309,9 +309,13 @@ Status DeadLetters::read(Range range, const std::function<bool(std::vector<DeadL
 }
 
 Result<std::uint64_t> DeadLetters::remove(Range range) {
-  (void)write();  // as in read()
+  const Status written = write();
+  const auto is_in_range = [range](const auto& each) { return range.contains(each.number); };
   MutexLock disk(disk_mutex_);
-  return remove_if(range, [range](const DeadLetter& each) { return range.contains(each.number); });
+  // Also after a failure, because this frees space.
+  Result<std::uint64_t> removed = remove_if(range, is_in_range);
+  if (!written.ok() && std::ranges::any_of(writing_, is_in_range)) return written;
+  return removed;
 }
 
 Result<std::uint64_t> DeadLetters::remove_if(

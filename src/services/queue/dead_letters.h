@@ -55,7 +55,7 @@ class DeadLetters {
   // methods.
   Status read(Range range, const std::function<bool(std::vector<DeadLetter>)>& take)
       EXCLUDES(disk_mutex_, mutex_);
-  // Removes letters, and returns their count.
+  // Removes letters, and returns their count. Fails if some stay because they are not written yet.
   Result<std::uint64_t> remove(Range range) EXCLUDES(disk_mutex_, mutex_);
 
   struct Usage {

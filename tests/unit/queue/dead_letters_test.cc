@@ -100,6 +100,7 @@ TEST_F(DeadLettersTest, ListsLettersThatAFullDiskCannotTake) {
       {{.stream = {1, 1}, .number = 2, .encoded = encode_request(std::string(9000, 'x'))}});
   ASSERT_FALSE(letters_->write().ok());
   EXPECT_THAT(numbers(), ElementsAre(1, 2));
+  EXPECT_FALSE(letters_->remove({2, 2}).ok());
   files_.set_capacity(std::nullopt);
   EXPECT_THAT(numbers(), ElementsAre(1, 2));
 }
