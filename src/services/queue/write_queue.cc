@@ -21,7 +21,7 @@ constexpr std::chrono::nanoseconds kLastWordPatience = 1s;
 constexpr std::chrono::nanoseconds kExtendAgain = 1s;
 
 // A backlog keeps the pipeline full, and a batch in flight is in memory three times.
-constexpr std::size_t kBacklogBatchBytes = 256 << 10;
+constexpr std::size_t kBacklogBatchBytes = 128 << 10;
 
 std::int64_t unix_milliseconds(const Clock& clock) {
   return std::chrono::floor<std::chrono::milliseconds>(clock.wall_now().time_since_epoch()).count();
