@@ -46,14 +46,12 @@ void Grammar::read(std::string_view lines, const Use& use) {
   std::string text = std::exchange(opening_, "");
   text.append(lines).append("\n");
   std::ranges::replace(text, '\0', '\1');  // no token either, but not the end of the text
-  ends_in_line_comment_ = false;
   for (std::size_t at = 0; at < text.size();) {
     Token token;
     const auto length =
         static_cast<std::size_t>(rqlite_next_token(&text[at], &token.kind, &token.other_kind));
     token.text = std::string_view(text).substr(at, length);
     at += length;
-    if (at + 1 == text.size()) ends_in_line_comment_ = token.text.starts_with("--");
     if (at == text.size() && token.text.starts_with("/*")) {
       opening_ = "/* ";
     } else if (at == text.size() && token.kind != 0) {
@@ -145,8 +143,7 @@ bool Grammar::is_complete() const {
 }
 
 bool Grammar::would_end_at_semicolon() const {
-  return is_empty() || (opening_.empty() && !ends_in_line_comment_ &&
-                        (!statement_.is_trigger || statement_.is_after_body));
+  return opening_.empty() && (!statement_.is_trigger || statement_.is_after_body);
 }
 
 bool Grammar::is_inside() const {

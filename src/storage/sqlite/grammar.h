@@ -22,7 +22,7 @@ class Grammar {
   [[nodiscard]] bool is_empty() const { return statement_.tokens == 0 && opening_.empty(); }
   // Whether a `;` would end the statement without a syntax error.
   [[nodiscard]] bool is_complete() const;
-  // Whether no statement, right or wrong, would be open after a `;` at the end of the last line.
+  // Whether no statement, right or wrong, would be open after a `;` on the next line.
   [[nodiscard]] bool would_end_at_semicolon() const;
   // Whether it has a syntax error, whatever follows.
   [[nodiscard]] bool is_broken() const { return statement_.states.empty(); }
@@ -68,7 +68,6 @@ class Grammar {
 
   Statement statement_;
   std::string opening_;  // of the quoted text or the comment that is open
-  bool ends_in_line_comment_ = false;
   bool has_tokens_ = false;
 };
 

@@ -9,17 +9,6 @@ namespace rqlite::shell {
 using sqlite::Grammar;
 using sqlite::is_terminator_line;
 
-namespace {
-
-// Whether a `;` on the next line would end the statement: it is not in quotes, in a comment or in
-// the body of a trigger.
-bool may_end_on_next_line(Grammar statement) {
-  statement.add("");  // ends a `--` comment
-  return statement.would_end_at_semicolon();
-}
-
-}  // namespace
-
 ScriptReader ScriptReader::of_text(std::string_view text) {
   return ScriptReader([text](char* to, std::size_t size) mutable -> Result<std::size_t> {
     const std::size_t got = text.copy(to, size);
@@ -168,7 +157,7 @@ Result<std::size_t> ScriptReader::lines_that_continue(const Grammar& statement,
 Result<ScriptReader::Meaning> ScriptReader::meaning_of_terminator(const Grammar& before,
                                                                   std::size_t index) {
   using enum Grammar::Fit;
-  if (!may_end_on_next_line(before)) return Meaning::kSql;
+  if (!before.would_end_at_semicolon()) return Meaning::kSql;
   Grammar joined = before;  // as SQLite reads the text
   joined.add(ahead_[index]);
   if (joined.is_broken()) return Meaning::kSemicolon;
@@ -253,7 +242,7 @@ bool TypedStatement::add(std::string_view line, bool is_followed) {
     return !is_followed;
   }
   // ScriptReader decides what the line means, and whether the statement runs.
-  const bool ends = is_terminator_line(line) && may_end_on_next_line(grammar_);
+  const bool ends = is_terminator_line(line) && grammar_.would_end_at_semicolon();
   grammar_.add(ends ? ";" : line);
   if (is_followed) return false;
   if (grammar_.is_empty() && grammar_.has_tokens()) return true;
