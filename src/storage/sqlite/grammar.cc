@@ -81,7 +81,9 @@ Grammar::Fit Grammar::fit_of(std::string_view lines) const {
   });
   // A quoted text that is still open fits where any does.
   if (!trial.opening_.empty() && trial.opening_.front() != '/') {
-    if (shift(trial.statement_.states, kind_of_word("\"name\""))) fitting++;
+    const int kind = kind_of_word("\"name\"");
+    trial.parse({.text = {}, .kind = kind, .other_kind = kind});
+    if (!trial.is_broken()) fitting++;
   }
   return fitting == 0 ? Fit::kNothing : trial.is_broken() ? Fit::kPart : Fit::kAll;
 }
@@ -109,37 +111,39 @@ void Grammar::note_word(std::string_view word) {
     it.is_in_head = is_one_of(word, {"explain", "query", "plan", "create", "temp", "temporary"});
   }
   if (it.tokens == 0) it.begins_with_with = equal_ignoring_case(word, "with");
+  if (it.tokens == 0) it.begins_with_explain = equal_ignoring_case(word, "explain");
   if (it.tokens == 0 || it.begins_with_with) {
     it.changes_rows = it.changes_rows || is_one_of(word, {"update", "delete"});
   }
-  if (!it.changes_rows) return;
+  if (!it.changes_rows && !it.begins_with_explain) return;
   it.has_where = it.has_where || equal_ignoring_case(word, "where");
   // The server adds these clauses to SQLite's grammar (limited_change.h), as a SELECT has them.
   if (is_one_of(word, {"order", "limit"}) && is_complete()) {
     States selects{0};
     shift(selects, kind_of_word("SELECT"));
     shift(selects, kind_of_word("1"));
-    if (States as_it_is = it.states; !shift(as_it_is, kind_of_word(std::string(word).c_str()))) {
-      it.states = std::move(selects);
-    }
+    it.readings.push_back(std::move(selects));
   }
 }
 
 void Grammar::parse(const Token& token) {
-  States& states = statement_.states;
-  if (token.other_kind == token.kind) {
-    shift(states, token.kind);
-  } else if (States before = states; !shift(states, token.kind)) {
-    states = std::move(before);
-    shift(states, token.other_kind);
+  std::vector<States>& readings = statement_.readings;
+  for (std::size_t i = 0, count = readings.size(); i < count; i++) {
+    if (token.other_kind != token.kind) shift(readings.emplace_back(readings[i]), token.other_kind);
+    shift(readings[i], token.kind);
   }
+  std::erase(readings, States());
+  // In the arguments of a virtual table, any token fits, so equal readings would multiply.
+  std::ranges::sort(readings);
+  readings.erase(std::ranges::unique(readings).begin(), readings.end());
 }
 
 bool Grammar::is_complete() const {
   static const int kSemicolon = kind_of_word(";");
-  States states = statement_.states;
-  return statement_.tokens > 0 && opening_.empty() && shift(states, kSemicolon) &&
-         shift(states, kEndOfText);
+  return statement_.tokens > 0 && opening_.empty() &&
+         std::ranges::any_of(statement_.readings, [](States states) {
+           return shift(states, kSemicolon) && shift(states, kEndOfText);
+         });
 }
 
 bool Grammar::would_end_at_semicolon() const {

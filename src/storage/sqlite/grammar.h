@@ -25,7 +25,7 @@ class Grammar {
   // Whether no statement, right or wrong, would be open after a `;` on the next line.
   [[nodiscard]] bool would_end_at_semicolon() const;
   // Whether it has a syntax error, whatever follows.
-  [[nodiscard]] bool is_broken() const { return statement_.states.empty(); }
+  [[nodiscard]] bool is_broken() const { return statement_.readings.empty(); }
   // Whether a quoted text, a comment, a parenthesis or the body of a trigger is open.
   [[nodiscard]] bool is_inside() const;
   // Whether it is an UPDATE or a DELETE, and whether that has no WHERE so far.
@@ -45,12 +45,14 @@ class Grammar {
     int other_kind = 0;
   };
   struct Statement {
-    States states = {0};
+    // Those without a syntax error. There are several while OVER, FILTER or WINDOW may be a name.
+    std::vector<States> readings = {States{0}};
     std::size_t tokens = 0;
     int parentheses = 0;      // that are open
     bool is_in_head = true;   // only words that may come before TRIGGER so far
     bool is_trigger = false;  // it ends with "; END;", as in sql::StatementReader
     bool begins_with_with = false;
+    bool begins_with_explain = false;
     bool changes_rows = false;
     bool has_where = false;
     bool is_after_semicolon = false;

@@ -37,10 +37,25 @@ TEST(GrammarTest, CompleteStatements) {
        {"SELECT * FROM foo", "BEGIN", "a; SELECT 1", "SELECT 'a\nb'", "SELECT 1_000", "VALUES(1)",
         "DELETE FROM t ORDER BY a DESC LIMIT 1, 2", "UPDATE t SET a = 1 RETURNING a LIMIT 1",
         "SELECT sum(a) FILTER (WHERE a) OVER w FROM t WINDOW w AS ()", "SELECT over, filter FROM t",
+        "EXPLAIN QUERY PLAN DELETE FROM t LIMIT 1",
         "CREATE VIRTUAL TABLE f USING fts5(a, tokenize = 'porter')",
         "CREATE TRIGGER t AFTER INSERT ON a BEGIN DELETE FROM b; END"}) {
     EXPECT_TRUE(grammar_after(sql).is_complete()) << sql;
   }
+}
+
+TEST(GrammarTest, WindowKeywordsMayBeAliases) {
+  for (const char* sql :
+       {"SELECT sum(a > 1) over, sum(a < 1) under FROM t", "SELECT lower(a) filter",
+        "SELECT a / 60 window\nFROM t window\nWHERE a", "SELECT sum(a) OVER\nover over"}) {
+    EXPECT_TRUE(grammar_after(sql).is_complete()) << sql;
+  }
+}
+
+TEST(GrammarTest, ReadingsDoNotMultiply) {
+  Grammar grammar = grammar_after("CREATE VIRTUAL TABLE v USING m(");
+  for (int i = 0; i < 1000; i++) grammar.add("over (window) filter");
+  EXPECT_EQ(grammar.fit_of(");"), Grammar::Fit::kAll);
 }
 
 TEST(GrammarTest, KnowsAlterColumnOfLibsql) {
