@@ -4,7 +4,21 @@
 #include <array>
 #include <utility>
 
+#include "common/sql/scanner.h"
+
 namespace rqlite::shell {
+namespace {
+
+// Whether the return at the end of `text` is a part of a string or a quoted name.
+bool ends_with_quoted_return(std::string_view text) {
+  sql::Scanner scanner(text);
+  for (std::string_view token = scanner.next(); !token.empty(); token = scanner.next()) {
+    if (token.ends_with('\r')) return true;
+  }
+  return false;
+}
+
+}  // namespace
 
 Result<std::optional<std::string>> LineReader::next() {
   while (true) {
@@ -61,11 +75,12 @@ Status LineReader::decode(BytesView piece) {
   const std::size_t decoded = text_.size();
   RETURN_IF_ERROR(decoder_->decode(piece, text_));
   const auto added = text_.begin() + static_cast<std::ptrdiff_t>(decoded);
+  if (!has_returns_only_ && text_.find('\n', decoded) != Bytes::npos) has_returns_only_ = false;
   if (!has_returns_only_) {
     // A return at the end may get its line feed with the next piece.
     const std::size_t end = text_.find('\r', decoded);
     if (end == Bytes::npos || end + 1 == text_.size()) return {};
-    has_returns_only_ = text_.find('\n', decoded) == Bytes::npos;
+    has_returns_only_ = !ends_with_quoted_return(BytesView(text_).substr(0, end + 1));
   }
   if (*has_returns_only_) std::replace(added, text_.end(), '\r', '\n');
   return {};

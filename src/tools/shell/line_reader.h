@@ -40,7 +40,7 @@ class LineReader {
   std::size_t searched_ = 0;  // text_ has no line feed from begin_ to here
   bool is_complete_ = false;
   Status failure_;                        // of peek(), which next() reports when it gets there
-  std::optional<bool> has_returns_only_;  // known from the first line on that ends with one
+  std::optional<bool> has_returns_only_;  // known from the first return or line feed on
 };
 
 }  // namespace rqlite::shell

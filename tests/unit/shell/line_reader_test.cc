@@ -36,6 +36,13 @@ TEST(LineReaderTest, ReturnsEndLinesWhereNothingElseDoes) {
   EXPECT_THAT(lines_of("a\r\nb", 2), ElementsAre("a\r", "b"));
 }
 
+TEST(LineReaderTest, KeepsReturnsOfValuesHoweverTheTextArrives) {
+  for (std::size_t piece = 1; piece < 20; piece++) {
+    EXPECT_THAT(lines_of("'a\nbc\rde\r\n'", piece), ElementsAre("'a", "bc\rde\r", "'")) << piece;
+    EXPECT_THAT(lines_of("('a\rb')", piece), ElementsAre("('a\rb')")) << piece;
+  }
+}
+
 TEST(LineReaderTest, RemovesMarksAndDecodesUtf16) {
   for (const std::size_t piece : {1, 2, 3, 1000}) {
     EXPECT_THAT(lines_of("\xef\xbb\xbf"
