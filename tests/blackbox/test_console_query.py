@@ -231,3 +231,9 @@ def test_script_with_a_syntax_error_or_a_terminator_line_is_refused(page, shared
     run(browser, "ALTER TABLE t ADD c TEXT\nGO")
     assert "line with only GO or / in statement 1" in browser.text("#query-trouble")
     assert shared.client.rows("SELECT * FROM t") == [[1, 2]]
+
+
+def test_single_query_may_have_a_division_on_its_own_line(page):
+    browser = page(SCHEMA, "query")
+    run(browser, "SELECT (SELECT 6)\n/\n(SELECT 2)")
+    assert browser.texts("#result td") == ["3"]

@@ -20,8 +20,9 @@ async function statementsOf(text, signal) {
   const reply = await ask("POST", "/db/sql?split", {body: JSON.stringify([text]), signal});
   const {results} = JSON.parse(reply);
   // Stray text would make the statement after it fail, perhaps a BEGIN, while the others run. A
-  // single statement may as well fail by itself.
-  const wrong = results.find((each) => each.script_error && (results.length > 1 || !each.error));
+  // single statement may as well fail by itself, or be a query with a / on a line of its own.
+  const isHarmless = ({error, original}) => results.length === 1 && (error || looksLikeRead(original));
+  const wrong = results.find((each) => each.script_error && !isHarmless(each));
   if (wrong) {
     const start = wrong.original.replace(/\s+/g, " ").slice(0, 80);
     throw new Error(`Nothing was run: ${wrong.error ?? wrong.script_error} in ` +
