@@ -45,6 +45,13 @@ def lines(statements):
     return "".join(each + (";\n" if each[0] != "." else "\n") for each in statements)
 
 
+@pytest.mark.parametrize("rest", ["WHERE p REGEXP '1'", ", generate_series(1, 1)", "ORDER BY p COLLATE uint"])
+def test_missing_extension_ends_the_request(node, rest):
+    statements = [f"CREATE TABLE copy AS SELECT * FROM child {rest}", "DELETE FROM child"]
+    [result] = post(node, "/db/script", statements).results
+    assert result["error"].startswith("no such") and children(node) == 2
+
+
 def test_session_carries_settings_and_temporary_tables(node):
     first = post(node, "/db/script?session", ["", "PRAGMA foreign_keys=OFF", THROUGH_COPY[0]]).json
     second = post(node, "/db/script?session", [first["session"], "DELETE FROM parent", "SELECT * FROM k"])

@@ -5,6 +5,7 @@
 
 #include "common/base/log.h"
 #include "storage/execution/replay.h"
+#include "storage/sqlite/missing_extension.h"
 #include "storage/sqlite/sql_text.h"
 
 namespace rqlite::execution {
@@ -372,7 +373,8 @@ RequestRunner::Outcome RequestRunner::run_statements(RequestReader& reader, bool
       }
     } else if (flags.script && has_failed &&
                (flags.bails || flags.is_all_or_nothing || in_own_transaction ||
-                sqlite::is_server_error(each.codes.extended))) {
+                sqlite::is_server_error(each.codes.extended) ||
+                sqlite::lacks_extension(each.error))) {
       if (!connection.is_autocommit() && control("ROLLBACK") != Outcome::kDone) {
         return Outcome::kTrouble;
       }

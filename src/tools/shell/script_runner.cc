@@ -3,12 +3,12 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <array>
 #include <utility>
 
 #include "common/base/text.h"
 #include "common/sql/statements.h"
 #include "storage/sqlite/error.h"
+#include "storage/sqlite/missing_extension.h"
 #include "storage/sqlite/sql_text.h"
 #include "tools/output/sql_literal.h"
 #include "tools/shell/statement_traits.h"
@@ -28,21 +28,8 @@ constexpr std::size_t kSharingBytesMax = 4 << 20;
 constexpr const char* kRolledBack = "the transaction was rolled back";
 constexpr const char* kReliedOn = "later statements may rely on what has failed";
 
-// Whether the error is about an extension, which the program sqlite3 may have.
-bool lacks_extension(const output::SqlResult& result) {
-  constexpr auto kMissing =
-      std::to_array<std::string_view>({"no such function", "no such module", "no such collation"});
-  constexpr auto kTables = std::to_array<std::string_view>(
-      {"bytecode", "completion", "fsdir", "generate_series", "sqlite_dbdata", "sqlite_dbpage",
-       "sqlite_dbptr", "sqlite_stmt", "tables_used", "zipfile"});
-  const std::string error = to_lower(result.error);
-  return std::ranges::any_of(kMissing, [&](auto each) { return error.starts_with(each); }) ||
-         std::ranges::any_of(
-             kTables, [&](auto each) { return error == "no such table: " + std::string(each); });
-}
-
 bool differs_in_sqlite3(const output::SqlResult& result) {
-  return sqlite::is_server_error(result.code) || lacks_extension(result);
+  return sqlite::is_server_error(result.code) || sqlite::lacks_extension(result.error);
 }
 
 bool has_error(const output::SqlResult& result) { return !result.error.empty(); }
@@ -416,7 +403,7 @@ std::size_t ScriptRunner::send_plainly() {
   const Statement& failed = *sent[results.size() - 1];
   note_failed_copy(failed.sql, failed.place);
   // Earlier releases give no codes on these routes.
-  const bool differs = lacks_extension(results.back());
+  const bool differs = sqlite::lacks_extension(results.back().error);
   fail_line(failed.place, !differs && !first.is_in_transaction);
   if (differs) note_failure(failed.sql, failed.place);
   // A BEGIN has no result.
