@@ -22,6 +22,7 @@ struct Pending {
         client_reads(reads),
         reply(std::move(to)),
         wait(parameters.has("wait")),
+        awaits_outcome(wait || queue.is_full_of_refusals()),
         all_results(parameters.has("results")),
         timeout(parameters.duration("timeout", kDefaultTimeout)) {}
 
@@ -33,7 +34,8 @@ struct Pending {
   const ClientReads client_reads;
   const std::shared_ptr<net::Reply> reply;
   const bool wait;
-  const bool all_results;  // also when nothing failed
+  const bool awaits_outcome;  // because of `wait`, or because the queue asks for it
+  const bool all_results;     // also when nothing failed
   const std::chrono::nanoseconds timeout;
   std::atomic<std::uint64_t> number{0};  // set when the queue accepts it
   std::atomic<bool> late{false};         // the timeout has passed
@@ -175,8 +177,7 @@ void acknowledge(const std::shared_ptr<Pending>& pending) {
   pending->reply->post([pending] {
     queue::WriteQueue& queue = pending->queue;
     const std::uint64_t number = pending->number;
-    if (queue.may_acknowledge(number) && !queue.is_full_of_refusals())
-      return pending->reply->send(accepted(*pending, number));
+    if (queue.may_acknowledge(number)) return pending->reply->send(accepted(*pending, number));
     start_timer(pending);
     if (queue.add_waiter(number, std::make_unique<OutcomeWaiter>(pending))) return;
     queue.when_safe(number, [pending, number](bool is_safe) {
@@ -192,7 +193,7 @@ class Admission final : public queue::AdmissionWaiter {
 
   std::unique_ptr<queue::Waiter> accepted(std::uint64_t number) override {
     pending_->number = number;
-    if (pending_->wait) {
+    if (pending_->awaits_outcome) {
       note_waiting(*pending_);
       // This runs on the queue's thread, the timeout on the connection's. Each sets its variable
       // (`number` or `late`) before it reads the other's, so at least one reports the timeout. Only
@@ -204,6 +205,7 @@ class Admission final : public queue::AdmissionWaiter {
     acknowledge(pending_);
     return nullptr;
   }
+  [[nodiscard]] bool awaits_outcome() const override { return pending_->awaits_outcome; }
   void refused(const Status& why) override {
     pending_->reply->send(not_taken(pending_->options, why));
   }
@@ -228,14 +230,14 @@ bool is_checkpoint(const net::Request& request, const Result<requests::Statement
 void push(const std::shared_ptr<Pending>& pending, Bytes encoded, const Clock& clock) {
   queue::WriteQueue& queue = pending->queue;
   std::unique_ptr<queue::Waiter> waiter;
-  if (pending->wait) {
+  if (pending->awaits_outcome) {
     waiter = std::make_unique<OutcomeWaiter>(pending);
     start_timer(pending);  // before the queue can answer
   }
   const Result<std::uint64_t> number = queue.push(encoded, waiter);
   if (number.ok()) {
     pending->number = *number;
-    if (pending->wait) {
+    if (pending->awaits_outcome) {
       note_waiting(*pending);
     } else {
       acknowledge(pending);

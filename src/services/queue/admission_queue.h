@@ -20,6 +20,8 @@ class AdmissionWaiter {
   virtual ~AdmissionWaiter() = default;
   // The request was queued. The returned waiter, if not null, gets its outcome.
   virtual std::unique_ptr<Waiter> accepted(std::uint64_t number) = 0;
+  // Whether a client waits for that outcome.
+  [[nodiscard]] virtual bool awaits_outcome() const { return false; }
   // The request was not queued.
   virtual void refused(const Status& why) = 0;
 };

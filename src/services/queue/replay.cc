@@ -170,6 +170,9 @@ void Replay::note_results(std::vector<Request> requests,
     }
     add_failure(failures, stream.id(), requests[i], results[i]);
   }
+  // The last process may have reported the failure, and its client may have corrected it.
+  for (FailedRequest& each : failures)
+    each.may_have_been_stored |= requests[each.number - requests.front().number].is_awaited;
   note_lost(lost);
   deps_.dead_letters.add(std::move(failures));
   reported_ = requests.back().number;

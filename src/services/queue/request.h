@@ -38,6 +38,7 @@ struct Request {
   std::size_t statements = 0;
   std::int64_t accepted_ms = 0;  // Unix time; 0: not known
   std::uint64_t resends = 0;     // the number of that dead letter; 0: none
+  bool is_awaited = false;       // its client gets the outcome, and may then send it again
 };
 
 // Encodes requests as a batch for a cluster at `level`. With a `refusal`, they only fail with it.

@@ -21,6 +21,7 @@ constexpr std::size_t kBlockBytes = 4096;
 constexpr std::size_t kHeaderBytes = 56;
 constexpr std::size_t kRecordHeadBytes = 40;
 constexpr std::size_t kAlignment = 8;
+constexpr std::uint64_t kAwaitedBit = std::uint64_t{1} << 63;
 constexpr int kReadAttempts = 3;
 static_assert(kRecordsOffset == kBlockBytes + kHeaderBytes && kRecordsOffset % kAlignment == 0);
 
@@ -98,7 +99,7 @@ void append_record(Bytes& to, const SegmentHeader& header, const Record& record)
   put(16, record.accepted_ms);
   put(24, static_cast<std::uint32_t>(record.payload.size()));
   put(28, short_checksum(at, seed));
-  put(32, record.resends);
+  put(32, record.resends | (record.is_awaited ? kAwaitedBit : 0));
   std::ranges::copy(record.payload, at + kRecordHeadBytes);
   put(0, long_checksum(at, record.payload.size(), seed));
 }
@@ -146,10 +147,12 @@ std::optional<Record> RecordCursor::record_at(std::size_t offset) const {
   const auto number = load_number<std::uint64_t>(at + 8);
   const auto size = load_number<std::uint32_t>(at + 24);
   if (size > bytes_.size() - offset - kRecordHeadBytes) return std::nullopt;
+  const auto origin = load_number<std::uint64_t>(at + 32);
   return Record{number,
                 load_number<std::int64_t>(at + 16),
                 {at + kRecordHeadBytes, size},
-                load_number<std::uint64_t>(at + 32)};
+                origin & ~kAwaitedBit,
+                (origin & kAwaitedBit) != 0};
 }
 
 Result<Bytes> read_segment(FileSystem& files, const std::string& path, std::uint64_t begin,

@@ -21,7 +21,7 @@ namespace rqlite::queue {
 //   16  u64 epoch                                16  i64 time of acceptance, Unix milliseconds
 //   24  u64 first                                24  u32 length of the payload
 //   32  u64 last                                 28  u32 XXH3-64 of bytes 8 to 27, low half
-//   40  u64 settled                              32  u64 the dead letter that it resends, or 0
+//   40  u64 settled                              32  u64 `resends`; top bit: `is_awaited`
 //   48  u64 XXH3-64 of the above                40  payload, padded with zeros to 8 bytes
 //
 // Member, epoch and first seed the checksums of the records, so the old content of a reused file
@@ -51,7 +51,8 @@ struct Record {
   std::uint64_t number = 0;
   std::int64_t accepted_ms = 0;
   BytesView payload;
-  std::uint64_t resends = 0;
+  std::uint64_t resends = 0;  // the number of a dead letter, or 0
+  bool is_awaited = false;    // its client waits for the outcome
 };
 
 inline constexpr std::size_t kRecordsOffset = 4152;

@@ -18,6 +18,7 @@ Request spooled_request(std::uint64_t number, const std::optional<Record>& recor
   request.statements = command::statements_in(record->payload);
   request.accepted_ms = record->accepted_ms;
   request.resends = record->resends;
+  request.is_awaited = record->is_awaited;
   return request;
 }
 

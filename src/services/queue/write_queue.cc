@@ -101,9 +101,12 @@ void WriteQueue::enqueue(Request request) {
   if (request.accepted_ms == 0) request.accepted_ms = unix_milliseconds(clock_);
   is_idle_.store(false, std::memory_order_release);
   accepted_ = request.number;
+  request.is_awaited |= request.waiter != nullptr;
   counts_.count_accepted(request);
   if (spool_ == nullptr) return batcher_.push(std::move(request), now);
-  if (spool_->append({request.number, request.accepted_ms, request.encoded, request.resends}, now))
+  if (spool_->append({request.number, request.accepted_ms, request.encoded, request.resends,
+                      request.is_awaited},
+                     now))
     spooler_->wake();
   const std::size_t bytes = request.encoded.size();
   if (backlog_.requests() == 0 && backlog_.has_capacity(bytes) &&
@@ -422,7 +425,7 @@ void WriteQueue::admit_and_expire() {
       AdmissionQueue::Entry first = admissions_.take_first();
       const std::uint64_t number = *numbers_.next();
       enqueue({number, std::move(first.encoded), nullptr, first.statements,
-               first.original.accepted_ms, first.original.number});
+               first.original.accepted_ms, first.original.number, first.waiter->awaits_outcome()});
       // The waiter may acknowledge the request, so the spool must have it. The lock keeps the
       // request from being sent meanwhile.
       if (auto waiter = first.waiter->accepted(number)) set_waiter(number, std::move(waiter));

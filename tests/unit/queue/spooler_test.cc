@@ -401,6 +401,15 @@ TEST_F(SpoolerTest, OldCopyOfTheSpoolStoresNothingTwice) {
   EXPECT_THAT(letters(), ElementsAre("a?"));
 }
 
+TEST_F(SpoolerTest, FailureThatItsClientMayHaveCorrectedIsMarkedAfterACrash) {
+  push("bad 1");
+  push("bad 2", std::make_unique<ToldWaiter>(told, "bad 2"));
+  cluster.deliver();
+  restart();
+  settle();
+  EXPECT_THAT(letters(), ElementsAre("bad 1", "bad 2?"));
+}
+
 TEST(SpoolerCorruption, OneCorruptByteCostsAtMostItsRequest) {
   constexpr std::size_t kHeaderBytes = 56;
   for (std::size_t at = 0; at < kRecordsOffset + 280; at++) {
