@@ -192,3 +192,19 @@ def test_spool_of_another_cluster_becomes_dead_letters(start_queue):
     assert node.client.send("POST", path).json == {"stored": 0, "failed": 0, "skipped": 1}
     assert node.client.send("POST", path + "&force").json == {"stored": 1, "failed": 0, "skipped": 0}
     assert lines(node.client) == ["a"]
+
+
+def test_rows_that_can_be_neither_spooled_nor_delivered_get_503_only_without_a_number(make_member):
+    leader = make_member(*CALM)
+    leader.start()
+    reader = make_member(*QUICK_STOP, "-raft-non-voter", "-write-queue-noleader",
+                         "-write-queue-spool-bytes", "65536", first=leader)
+    reader.start()
+    leader.kill()
+    rows = [{"line": "x" * 100_000}]
+    waiting, replies = in_background(lambda: reader.new_client().send("POST", "/db/rows/log", rows))
+    eventually(lambda: reader.client.queue_report()["in_flight"] == 1)
+    eventually(lambda: reader.client.send("POST", "/db/rows/log?timeout=200ms", rows).status == 503)
+    reader.stop()
+    waiting.join()
+    assert replies[0].status == 408

@@ -137,11 +137,9 @@ class OutcomeWaiter final : public queue::Waiter {
   void failed(std::uint64_t number, const Status& why) override {
     // Many clients read only the status. The body is the same as for an unknown outcome.
     net::Response response = refused(pending_->options, why);
-    const bool must_resend = pending_->client_reads == ClientReads::kStatusOnly &&
-                             !pending_->queue.may_acknowledge(number);
-    if (why.code() != Code::kUnknown || must_resend) {
+    if (why.code() != Code::kUnknown) {
       response = as_retry_later(std::move(response));
-    } else if (!pending_->wait && !pending_->queue.may_acknowledge(number)) {
+    } else if (!pending_->reads_results() && !pending_->queue.may_acknowledge(number)) {
       response = queue_wait_timeout(number);  // status 200 would promise that it is kept
     }
     pending_->reply->send(with_number(std::move(response), number));

@@ -56,13 +56,13 @@ bool Spool::leaves_free_space(std::uint64_t bytes) const {
   return free.ok() && *free >= bytes + options_.free_bytes_min;
 }
 
-bool Spool::has_space(std::size_t payload_bytes) {
+bool Spool::has_space(std::size_t payload_bytes, bool may_bypass) {
   const std::size_t bytes = record_bytes(payload_bytes);
   MutexLock lock(mutex_);
   if (fits_current(bytes) || fits_spare(bytes)) return true;
   const bool is_spare_coming = spares_.empty() && !prepare_at_;
   const bool is_in_use = !segments_.empty() && segments_.back()->header.last > settled_;
-  return !is_spare_coming && !is_in_use && old_bytes_ == 0;
+  return may_bypass && !is_spare_coming && !is_in_use && old_bytes_ == 0;
 }
 
 bool Spool::lacks_spare() {

@@ -44,9 +44,9 @@ class Spool {
   // Prepares the first segments for the stream of `member`. The others are as in maintain().
   void begin(std::uint64_t member, std::uint64_t old_bytes, TimePoint now) EXCLUDES(mutex_);
 
-  // Whether append() may be called now. That is also true if waiting would not bring any space: the
-  // record then stays in memory.
-  [[nodiscard]] bool has_space(std::size_t payload_bytes) EXCLUDES(mutex_);
+  // Whether append() may be called now. With `may_bypass`, that is also true if waiting would not
+  // bring any space: the record then stays in memory.
+  [[nodiscard]] bool has_space(std::size_t payload_bytes, bool may_bypass) EXCLUDES(mutex_);
   // Adds the record with the next number to a buffer. Returns whether due() is earlier now.
   [[nodiscard]] bool append(const Record& record, TimePoint now) EXCLUDES(mutex_);
   // Writes the buffer.

@@ -93,7 +93,10 @@ Status WriteQueue::has_space(std::size_t bytes) const {
   // A spool that cannot write would keep the backlog in memory.
   const bool may_wait =
       backlog_.has_capacity(bytes) || (backlog_.may_grow() && !spool_->has_unwritten());
-  return may_wait && spool_->has_space(bytes) ? Status() : Status(Code::kFull, "queue is full");
+  // A request that is neither spooled nor delivered times out, and each retry would add a copy.
+  const bool may_bypass = backlog_.last_failure() == Code::kOk;
+  return may_wait && spool_->has_space(bytes, may_bypass) ? Status()
+                                                          : Status(Code::kFull, "queue is full");
 }
 
 void WriteQueue::enqueue(Request request) {
