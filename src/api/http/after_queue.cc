@@ -68,6 +68,11 @@ class HeldWrite : public std::enable_shared_from_this<HeldWrite> {
       return leader_not_found(node_.counters());
     }
     if (!is_late) return std::nullopt;
+    if (node_.queue()->waits_for_dead_letters()) {
+      return retry_later(
+          "not executed: earlier queued writes wait until this node can write its dead letters. "
+          "Free disk space, or remove them at /db/queue/failed");
+    }
     return retry_later(
         "not executed: timeout while waiting for earlier queued writes of this node");
   }

@@ -23,7 +23,7 @@ struct FailedRequest {
     kExecuted,     // with an error
     kNotExecuted,  // and never will be
     kUnknown,      // it may even have succeeded
-    kResolved,     // it was resent, and needs no new letter
+    kResolved,     // it was resent or discarded, and needs no letter
   };
   Kind kind = Kind::kExecuted;
   command::RequestResult::Key key = command::RequestResult::Key::kFirst;
@@ -34,6 +34,7 @@ struct FailedRequest {
   bool may_have_been_stored = false;
   bool depends_on_stored = false;
 
+  [[nodiscard]] bool has_letter() const { return kind != Kind::kResolved; }
   // Sets all that follows from the result.
   void set_result(const command::RequestResult& result);
 };

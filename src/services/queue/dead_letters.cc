@@ -81,7 +81,7 @@ void DeadLetters::add(std::vector<FailedRequest> failures) {
   for (FailedRequest& each : failures) {
     if (options_.bytes_max == 0 && !each.is_pinned && each.resends == 0) continue;
     if (each.resends != 0) usage_.pending_removals++;
-    if (each.kind != FailedRequest::Kind::kResolved) {
+    if (each.has_letter()) {
       usage_.pending++;
       usage_.pending_bytes += each.encoded.size();
     }
@@ -123,7 +123,7 @@ Status DeadLetters::take_added() {
     const auto original =
         replaced_.contains(each.resends) ? originals->end() : originals->find(each.resends);
     if (each.resends != 0) replaced_.insert(each.resends);
-    if (each.kind == FailedRequest::Kind::kResolved) continue;
+    if (!each.has_letter()) continue;
     if (original != originals->end()) {
       each.is_pinned |= original->second.is_pinned;
       each.may_have_been_stored |= original->second.may_have_been_stored;
@@ -143,7 +143,7 @@ Result<std::map<std::uint64_t, DeadLetter>> DeadLetters::originals_of(
     const std::vector<FailedRequest>& failures) {
   std::set<std::uint64_t> numbers;
   for (const FailedRequest& each : failures) {
-    if (each.kind != FailedRequest::Kind::kResolved) numbers.insert(each.resends);
+    if (each.has_letter()) numbers.insert(each.resends);
   }
   std::map<std::uint64_t, DeadLetter> originals;
   for (const auto& [id, segment] : segments_) {
@@ -180,8 +180,9 @@ Status DeadLetters::write_some() {
     const std::uint64_t offset = segment.bytes;
     Bytes records;
     for (; next != writing_.end() && fits(segment, *next); ++next) {
-      append_dead_letter(records, segment.header, make_dead_letter(*next));
       segment.header.last = next->number;
+      if (!next->has_letter()) continue;
+      append_dead_letter(records, segment.header, make_dead_letter(*next));
       segment.letters++;
       segment.bytes = offset + records.size();
     }
@@ -219,7 +220,11 @@ Status DeadLetters::extend(std::uint64_t id, const Segment& after, BytesView rec
   if (exists.ok() && !*exists) RETURN_IF_ERROR(create(id, {}));
   const Result<std::unique_ptr<File>> file = files_.open(path_of(id), FileSystem::Open::kExisting);
   if (!file.ok()) return file.error();
-  RETURN_IF_ERROR((*file)->write(after.bytes - records.size(), records));
+  const std::uint64_t offset = after.bytes - records.size();
+  const Status appended = (*file)->write(offset, records);
+  // The log needs that space, and a user may discard these letters before the next attempt.
+  if (appended.code() == Code::kDiskFull) RETURN_IF_ERROR((*file)->truncate(offset));
+  RETURN_IF_ERROR(appended);
   RETURN_IF_ERROR((*file)->sync_data());
   RETURN_IF_ERROR((*file)->write(0, encode_header(after.header)));
   RETURN_IF_ERROR((*file)->sync_data());
@@ -274,7 +279,8 @@ std::vector<DeadLetter> DeadLetters::unwritten_letters(Range range) {
   std::vector<DeadLetter> letters;
   for (const FailedRequest& each : writing_) {
     // Until the successor of a resent letter is written, the original stands for it.
-    if (range.contains(each.number) && each.resends == 0 && !replaced_.contains(each.number))
+    if (range.contains(each.number) && each.has_letter() && each.resends == 0 &&
+        !replaced_.contains(each.number))
       letters.push_back(make_dead_letter(each));
   }
   return letters;
@@ -312,10 +318,26 @@ Result<std::uint64_t> DeadLetters::remove(Range range) {
   const Status written = write();
   const auto is_in_range = [range](const auto& each) { return range.contains(each.number); };
   MutexLock disk(disk_mutex_);
-  // Also after a failure, because this frees space.
+  const bool has_unwritten = !written.ok() && std::ranges::any_of(writing_, is_in_range);
+  // After another error, the disk may have those letters all the same.
+  if (has_unwritten && written.code() != Code::kDiskFull) return written;
   Result<std::uint64_t> removed = remove_if(range, is_in_range);
-  if (!written.ok() && std::ranges::any_of(writing_, is_in_range)) return written;
+  if (!removed.ok() || !has_unwritten) return removed;
+  *removed += discard_unwritten(range);
+  while (std::ranges::any_of(writing_, is_in_range)) RETURN_IF_ERROR(write_some());
   return removed;
+}
+
+std::uint64_t DeadLetters::discard_unwritten(Range range) {
+  MutexLock lock(mutex_);
+  std::uint64_t discarded = 0;
+  for (FailedRequest& each : writing_) {
+    if (!range.contains(each.number) || !each.has_letter()) continue;
+    usage_.pending_bytes -= std::exchange(each.encoded, {}).size();
+    each.kind = FailedRequest::Kind::kResolved;
+    discarded++;
+  }
+  return discarded;
 }
 
 Result<std::uint64_t> DeadLetters::remove_if(

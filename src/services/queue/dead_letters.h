@@ -55,7 +55,7 @@ class DeadLetters {
   // methods.
   Status read(Range range, const std::function<bool(std::vector<DeadLetter>)>& take)
       EXCLUDES(disk_mutex_, mutex_);
-  // Removes letters, and returns their count. Fails if some stay because they are not written yet.
+  // Removes letters, also those that a full disk cannot take, and returns their count.
   Result<std::uint64_t> remove(Range range) EXCLUDES(disk_mutex_, mutex_);
 
   struct Usage {
@@ -85,6 +85,8 @@ class DeadLetters {
   [[nodiscard]] std::string path_of(std::uint64_t id) const;
   Result<std::vector<DeadLetter>> letters_of(std::uint64_t id) REQUIRES(disk_mutex_);
   std::vector<DeadLetter> unwritten_letters(Range range) EXCLUDES(disk_mutex_);
+  // Empties these of `writing_`. They still advance `last`, so that no start reports them again.
+  std::uint64_t discard_unwritten(Range range) REQUIRES(disk_mutex_) EXCLUDES(mutex_);
   // Moves `added_` to `writing_` and `replaced_`.
   Status take_added() REQUIRES(disk_mutex_) EXCLUDES(mutex_);
   // The letters that these failures replace, by number, as far as they still exist.

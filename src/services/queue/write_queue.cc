@@ -352,7 +352,7 @@ std::optional<TimePoint> WriteQueue::due() {
 
 // The first batch of this start ends all earlier streams, so it waits for the replay.
 bool WriteQueue::may_add_batch() const {
-  return replay_.is_done && pipeline_.has_room() && !(spooler_ && spooler_->is_congested());
+  return replay_.is_done && pipeline_.has_room() && !waits_for_dead_letters();
 }
 
 bool WriteQueue::admits_somebody() const {

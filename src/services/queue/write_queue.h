@@ -96,6 +96,8 @@ class WriteQueue final : private replica::BatchListener, private Spooler::Queue 
   [[nodiscard]] bool is_idle() const { return is_idle_.load(std::memory_order_acquire); }
   // Why the last attempt to store a batch has failed; kOk if it has not.
   [[nodiscard]] Code last_failure() EXCLUDES(mutex_);
+  // Whether no batch is sent until dead letters are written.
+  [[nodiscard]] bool waits_for_dead_letters() const { return spooler_ && spooler_->is_congested(); }
   // Sends all accepted requests without waiting for a full batch. Returns the highest number.
   std::uint64_t flush() EXCLUDES(mutex_);
   // Calls `settled` once the request is settled: immediately, or later on a thread of the queue or

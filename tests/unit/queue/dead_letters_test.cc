@@ -100,9 +100,21 @@ TEST_F(DeadLettersTest, ListsLettersThatAFullDiskCannotTake) {
       {{.stream = {1, 1}, .number = 2, .encoded = encode_request(std::string(9000, 'x'))}});
   ASSERT_FALSE(letters_->write().ok());
   EXPECT_THAT(numbers(), ElementsAre(1, 2));
-  EXPECT_FALSE(letters_->remove({2, 2}).ok());
   files_.set_capacity(std::nullopt);
   EXPECT_THAT(numbers(), ElementsAre(1, 2));
+}
+
+TEST_F(DeadLettersTest, RemovesForGoodALetterThatAFullDiskCannotTake) {
+  add(1, 1);
+  files_.set_capacity(files_.used_bytes());
+  letters_->add(
+      {{.stream = {1, 1}, .number = 2, .encoded = encode_request(std::string(9000, 'x'))}});
+  EXPECT_EQ(*letters_->remove({2, 2}), 1u);
+  EXPECT_EQ(letters_->usage().pending + letters_->usage().pending_bytes, 0u);
+  files_.set_capacity(std::nullopt);
+  reopen();
+  add(2, 3);
+  EXPECT_THAT(numbers(), ElementsAre(1, 3));
 }
 
 TEST_F(DeadLettersTest, GoesOnIfItsFilesAreDeleted) {
