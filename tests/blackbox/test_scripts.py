@@ -52,6 +52,23 @@ def test_missing_extension_ends_the_request(node, rest):
     assert result["error"].startswith("no such") and children(node) == 2
 
 
+@pytest.mark.parametrize("use", ["1 REGEXP 1", "sha3(1)", "'a' < 'b' COLLATE uint",
+                                 "(SELECT 1 FROM generate_series(1, 1))"])
+def test_missing_extension_ends_the_request_wherever_it_is_used(node, use):
+    view = f"CREATE VIEW v AS SELECT {use} AS a"
+    places = [[view, "INSERT INTO x SELECT * FROM v"],
+              [f"CREATE TRIGGER r AFTER INSERT ON x BEGIN SELECT {use}; END", "INSERT INTO x VALUES(1)"]]
+    if "SELECT" in use:
+        places += [[view, "ALTER TABLE x RENAME a TO b"]]
+    else:
+        places += [[f"ALTER TABLE x ADD b {column}", "INSERT INTO x(a) VALUES(1)"]
+                   for column in (f"CHECK({use})", f"AS ({use})", f"DEFAULT ({use})")]
+    for place in places:
+        node.client.must("DROP VIEW IF EXISTS v", "DROP TABLE IF EXISTS x", "CREATE TABLE x(a)")
+        reply = post(node, "/db/script", [*place, "DELETE FROM child"])
+        assert children(node) == 2, (place, reply.text)
+
+
 def test_session_carries_settings_and_temporary_tables(node):
     first = post(node, "/db/script?session", ["", "PRAGMA foreign_keys=OFF", THROUGH_COPY[0]]).json
     second = post(node, "/db/script?session", [first["session"], "DELETE FROM parent", "SELECT * FROM k"])
