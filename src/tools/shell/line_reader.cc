@@ -9,13 +9,16 @@
 namespace rqlite::shell {
 namespace {
 
-// Whether the return at the end of `text` is a part of a string or a quoted name.
-bool ends_with_quoted_return(std::string_view text) {
+// Whether `text` has a return outside of strings and quoted names.
+bool has_unquoted_return(std::string_view text) {
+  auto returns = std::ranges::count(text, '\r');
+  // Quotes in a comment line or a command end with their line.
+  if (text.starts_with('#') || text.starts_with('.')) return returns > 0;
   sql::Scanner scanner(text);
   for (std::string_view token = scanner.next(); !token.empty(); token = scanner.next()) {
-    if (token.ends_with('\r')) return true;
+    returns -= std::ranges::count(token, '\r');
   }
-  return false;
+  return returns > 0;
 }
 
 }  // namespace
@@ -80,7 +83,7 @@ Status LineReader::decode(BytesView piece) {
     // A return at the end may get its line feed with the next piece.
     const std::size_t end = text_.find('\r', decoded);
     if (end == Bytes::npos || end + 1 == text_.size()) return {};
-    has_returns_only_ = !ends_with_quoted_return(BytesView(text_).substr(0, end + 1));
+    has_returns_only_ = has_unquoted_return(BytesView(text_).substr(0, text_.size() - 1));
   }
   if (*has_returns_only_) std::replace(added, text_.end(), '\r', '\n');
   return {};

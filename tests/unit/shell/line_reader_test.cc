@@ -43,6 +43,11 @@ TEST(LineReaderTest, KeepsReturnsOfValuesHoweverTheTextArrives) {
   }
 }
 
+TEST(LineReaderTest, ReturnsEndLinesAlsoAfterAQuote) {
+  EXPECT_THAT(lines_of("# it's\ra\r", 100), ElementsAre("# it's", "a"));
+  EXPECT_THAT(lines_of("'a\rb' -- c\rWHERE\r", 100), ElementsAre("'a", "b' -- c", "WHERE"));
+}
+
 TEST(LineReaderTest, RemovesMarksAndDecodesUtf16) {
   for (const std::size_t piece : {1, 2, 3, 1000}) {
     EXPECT_THAT(lines_of("\xef\xbb\xbf"
