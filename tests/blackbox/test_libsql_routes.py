@@ -12,6 +12,7 @@ from streams import Stream, batch, bearer, execute
 CLOSE = {"type": "close"}
 OFF, SETTING = "PRAGMA foreign_keys=OFF", "PRAGMA foreign_keys"
 RUST = {"x-libsql-client-version": "libsql-remote-0.9.30"}
+PYTHON = {"x-libsql-client-version": "libsql-remote-libsql-python-rpc-0.1.11"}
 
 
 def once(node, sql, url="", headers=None):
@@ -38,7 +39,7 @@ def add_child(node):
 def test_pragma_that_would_be_lost_is_refused_if_rows_are_at_risk(family):
     assert once(family, OFF)["results"][0]["type"] == "ok"
     add_child(family)
-    for headers in (None, RUST | {"X-Forwarded-For": "10.0.0.1"}, RUST | {"Host": "db.example"}):
+    for headers in (None, RUST, PYTHON | {"X-Forwarded-For": "10.0.0.1"}, PYTHON | {"Host": "db.example"}):
         message = once(family, OFF, headers=headers)["results"][0]["error"]["message"]
         assert "/no-fk/" in message and "it's a" in message
     Stream(family).must(OFF)
@@ -46,12 +47,30 @@ def test_pragma_that_would_be_lost_is_refused_if_rows_are_at_risk(family):
     assert [value(once(family, SETTING, url)) for url in ("", "/no-fk")] == ["1", "0"]
 
 
+def test_request_is_refused_only_if_its_pragma_is_meant_for_later_ones(family):
+    add_child(family)
+    for rest, is_refused in (("PRAGMA legacy_alter_table=ON", True), ("PRAGMA foreign_keys=ON", False),
+                             ("DELETE FROM parent", False)):
+        for path, body, headers in (
+                ("/v2/pipeline", {"requests": [{"type": "sequence", "sql": f"{OFF}; {rest}"}, CLOSE]}, None),
+                ("/v2/pipeline", {"requests": [batch(OFF, rest), CLOSE]}, None),
+                ("/v1/batch", batch(OFF, rest), None), ("/v3/cursor", batch(OFF, rest), RUST)):
+            text = family.client.send("POST", path, body, headers).text
+            assert "/no-fk/" in text if is_refused else "message" not in text, (body, text)
+
+
+def test_pragma_is_not_refused_if_no_delete_can_change_rows(family):
+    family.client.must("CREATE TABLE kept(p REFERENCES parent ON DELETE RESTRICT ON UPDATE CASCADE)",
+                       "INSERT INTO kept VALUES(1)")
+    assert once(family, OFF)["results"][0]["type"] == "ok"
+
+
 def test_client_that_follows_base_url_keeps_its_pragma(family):
     add_child(family)
     root = f"http://{family.address}"
-    off = once(family, OFF, "/level-strong", RUST)["base_url"].removeprefix(root)
-    assert value(once(family, SETTING, off, RUST)) == "0"
-    assert once(family, "PRAGMA foreign_keys=ON", off, RUST)["base_url"] == root + "/level-strong"
+    off = once(family, OFF, "/level-strong", PYTHON)["base_url"].removeprefix(root)
+    assert value(once(family, SETTING, off, PYTHON)) == "0"
+    assert once(family, "PRAGMA foreign_keys=ON", off, PYTHON)["base_url"] == root + "/level-strong"
 
 
 def test_first_api_runs_one_transaction(emptied):

@@ -43,7 +43,7 @@ std::string next_base_url(const Exchange& exchange, const Outcome& outcome) {
   const std::optional<bool> is_on = outcome.state.session.foreign_keys;
   if (exchange.base_url.empty()) return "";
   if (exchange.foreign_keys == ForeignKeys::kRedirected && is_on == true) return exchange.base_url;
-  if (exchange.foreign_keys == ForeignKeys::kDefault && is_on == false && outcome.is_closed) {
+  if (exchange.foreign_keys == ForeignKeys::kDefault && is_on == false) {
     return exchange.base_url + std::string(Endpoint::kRedirect);
   }
   return "";
@@ -109,7 +109,11 @@ void answer(std::shared_ptr<Database> database, Client client, Exchange exchange
     std::optional<CursorRead> read = as_cursor_read(pipeline->requests.front().steps, *state);
     if (read && database->stream(*std::move(read))) return;
   }
-  client.keeps_foreign_keys = !exchange.base_url.empty();
+  if (exchange.form == Form::kExecute || exchange.form == Form::kBatch) {
+    client.pragma_scope = PragmaScope::kRequest;
+  } else if (!exchange.base_url.empty()) {
+    client.pragma_scope = PragmaScope::kClient;
+  }
   run(std::move(database), std::move(client), *std::move(state), std::move(pipeline->requests),
       [exchange = std::move(exchange), respond = std::move(respond)](const Outcome& outcome) {
         respond(response_to(exchange, outcome));

@@ -4,6 +4,9 @@
 #include <string>
 #include <utility>
 
+#include "common/sql/statements.h"
+#include "storage/sqlite/sql_text.h"
+
 namespace rqlite::hrana {
 namespace {
 
@@ -15,7 +18,7 @@ constexpr std::string_view kFindTablesWithActions = R"(
   FROM sqlite_schema AS child
   WHERE type = 'table' AND (SELECT foreign_keys FROM pragma_foreign_keys) AND EXISTS(
     SELECT 1 FROM pragma_foreign_key_list(child.name)
-    WHERE on_delete NOT IN ('NO ACTION', 'RESTRICT') OR on_update NOT IN ('NO ACTION', 'RESTRICT')))";
+    WHERE on_delete NOT IN ('NO ACTION', 'RESTRICT')))";
 
 std::optional<std::string> only_text_in(const StepResult& result) {
   if (!result.rows || result.rows->count == 0) return std::nullopt;
@@ -26,14 +29,33 @@ std::optional<std::string> only_text_in(const StepResult& result) {
 
 Error rows_at_risk(const std::string& table) {
   return {
-      "PRAGMA foreign_keys=OFF would have no effect, because this client closes its connection "
-      "after it. A migration could then delete or change the rows of \"" +
+      "PRAGMA foreign_keys=OFF may not last, because this client opens new connections "
+      "by itself. A migration could then delete or change the rows of \"" +
           table +
           "\". Append /no-fk/ to the URL, so that each connection begins with foreign keys off",
       "SQL_INPUT_ERROR"};
 }
 
 }  // namespace
+
+bool ends_with_foreign_keys_off(const Request& request,
+                                const std::function<std::string_view(std::int64_t)>& stored) {
+  const auto sql_of = [&stored](const Text& text) -> std::string_view {
+    if (text.sql) return *text.sql;
+    return text.id ? stored(*text.id) : "";
+  };
+  bool is_off = false;
+  const auto add = [&is_off](std::string_view statement) {
+    is_off = sqlite::first_keyword(statement) == sqlite::Keyword::kPragma &&
+             !sqlite::foreign_keys_set_by(statement).value_or(!is_off);
+  };
+  if (request.type == Request::Type::kSequence) {
+    sql::StatementReader reader(sql_of(request.text));
+    while (const auto next = reader.next()) add(next->text);
+  }
+  for (const Step& step : request.steps) add(sql_of(step.statement.text));
+  return is_off;
+}
 
 void check_lost_pragma(Stream& stream, std::function<void(std::optional<Error>)> then) {
   stream.execute({kFindTablesWithActions}, [&stream, then = std::move(then)](StepResult tables) {

@@ -138,10 +138,25 @@ class PipelineRun final : public std::enable_shared_from_this<PipelineRun> {
     });
   }
 
-  // Returns whether go_on() will be called later; likewise the next three.
+  // Returns whether go_on() will be called later; likewise the other begin_…().
   bool begin_request() {
     result_.results.push_back({request().type});
     if (result_.is_closed) return refuse({"the stream is closed", "STREAM_CLOSED"});
+    if (!has_lost_pragma()) return begin_checked_request();
+    check_lost_pragma(stream_, [this, self = shared_from_this()](std::optional<Error> error) {
+      if (error) {
+        // The first step fails and the others are skipped, because a cursor reports only steps.
+        result().steps.resize(std::max<std::size_t>(request().steps.size(), 1));
+        result().steps.front() = StepResult::failed(*std::move(error));
+      } else if (begin_checked_request()) {
+        return;
+      }
+      go_on();
+    });
+    return true;
+  }
+
+  bool begin_checked_request() {
     switch (request().type) {
       case Request::Type::kExecute:
       case Request::Type::kBatch:
@@ -210,12 +225,7 @@ class PipelineRun final : public std::enable_shared_from_this<PipelineRun> {
         continue;
       }
       const std::string_view statement = std::get<std::string_view>(sql);
-      if (is_lost_pragma(statement)) {
-        check_lost_pragma(stream_, [this, statement,
-                                    then = on_result()](std::optional<Error> error) {
-          error ? then(StepResult::failed(*std::move(error))) : stream_.execute({statement}, then);
-        });
-      } else if (!begin_atomic_steps(sql::control_of(statement))) {
+      if (!begin_atomic_steps(sql::control_of(statement))) {
         stream_.execute({statement, step.statement.arguments}, on_result());
       }
       return true;
@@ -223,17 +233,24 @@ class PipelineRun final : public std::enable_shared_from_this<PipelineRun> {
     return false;
   }
 
-  // Whether the next step switches foreign keys off, and the stream is closed before another runs.
-  bool is_lost_pragma(std::string_view statement) {
-    if (result().steps.size() + 1 < request().steps.size() || !stream_.is_autocommit() ||
-        stream_.client().keeps_foreign_keys || stream_.state().session.foreign_keys == false ||
-        sqlite::foreign_keys_set_by(statement) != false) {
+  // Whether the request switches foreign keys off for later ones, which may use another stream.
+  bool has_lost_pragma() {
+    const Client& client = stream_.client();
+    const StreamState& state = stream_.state();
+    const auto stored = [&state](std::int64_t id) {
+      const auto found = state.texts.find(id);
+      return found == state.texts.end() ? std::string_view() : found->second;
+    };
+    if (client.pragma_scope == PragmaScope::kClient || !client.may_write ||
+        !stream_.is_autocommit() || state.session.foreign_keys == false ||
+        !ends_with_foreign_keys_off(request(), stored)) {
       return false;
     }
     const auto later = std::span(requests_).subspan(current_ + 1);
     const auto next = std::ranges::find_if(
         later, [](const Request& each) { return each.type != Request::Type::kGetAutocommit; });
-    return next != later.end() && closes_stream(*next);
+    return next == later.end() ? client.pragma_scope == PragmaScope::kRequest
+                               : closes_stream(*next);
   }
 
   // `control` is that of the next step.

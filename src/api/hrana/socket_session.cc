@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "api/hrana/lost_pragma.h"
 #include "api/hrana/result_json.h"
 
 namespace rqlite::hrana {
@@ -15,6 +16,8 @@ using Type = Message::Type;
 
 // One response has no more entries than fill this size, but at least one.
 constexpr std::size_t kFetchBytes = 256 << 10;
+// For a close_stream that the client has sent together with the request before it.
+constexpr std::chrono::milliseconds kCloseStreamDelayMax{500};
 
 Bytes error_message(std::int64_t request_id, const Error& error) {
   Bytes json = fmt::format(R"({{"type":"response_error","request_id":{},"error":)", request_id);
@@ -186,6 +189,12 @@ void SocketSession::keep_texts(Job& job) {
 
 void SocketSession::work(const Shared& stream) {
   if (stream->is_busy || stream->jobs.empty()) return;
+  if (must_await_close(*stream)) {
+    stream->has_awaited_close = true;
+    // The stream's next message ends the wait sooner.
+    return server_->post_after(kCloseStreamDelayMax,
+                               [self = shared_from_this(), stream] { self->work(stream); });
+  }
   stream->is_busy = true;
   Job job = std::move(stream->jobs.front());
   stream->jobs.pop_front();
@@ -209,7 +218,23 @@ void SocketSession::work(const Shared& stream) {
                      plain_message(kept->incoming.message, unauthorized()));
     }
     stream->client = *std::move(client);
+    if (stream->is_closing && stream->jobs.size() == 1) {
+      stream->client.pragma_scope = PragmaScope::kRequest;
+    }
     run_job(stream, std::move(*kept));
+  });
+}
+
+// JavaScript's client closes a stream without waiting for the response to its only request. It also
+// replaces its socket every minute, so keep_pragma_of() is not enough if rows are at risk. Only the
+// next message tells such a client from one that keeps its stream.
+bool SocketSession::must_await_close(const OpenStream& stream) {
+  if (stream.has_awaited_close || stream.requests != 1 || stream.foreign_keys == false)
+    return false;
+  const Job& job = stream.jobs.front();
+  return ends_with_foreign_keys_off(job.incoming.message.request, [&job](std::int64_t id) {
+    const auto found = job.texts.find(id);
+    return found == job.texts.end() ? std::string_view() : *found->second;
   });
 }
 

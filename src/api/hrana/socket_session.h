@@ -1,5 +1,6 @@
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
@@ -50,6 +51,7 @@ class SocketSession final : public std::enable_shared_from_this<SocketSession> {
     // As in net::WebSocket.
     virtual void send(Bytes text, UniqueFunction<void()> then) = 0;
     virtual void close(net::WebSocket::CloseCode code, std::string_view reason) = 0;
+    virtual void post_after(std::chrono::milliseconds delay, UniqueFunction<void()> work) = 0;
     // Sets the credentials for authorize(); nullopt: those of the handshake.
     virtual void set_token(const std::optional<std::string>& token) = 0;
     // Calls `then` with what the user may do now; nullopt: not even query.
@@ -89,6 +91,7 @@ class SocketSession final : public std::enable_shared_from_this<SocketSession> {
     bool is_busy = false;     // until the response to its job is sent
     bool is_running = false;  // the job has `state`
     bool is_closing = false;
+    bool has_awaited_close = false;
     std::size_t requests = 0;  // so far
     std::optional<std::int64_t> cursor_id;
     std::shared_ptr<Cursor> cursor;
@@ -107,6 +110,7 @@ class SocketSession final : public std::enable_shared_from_this<SocketSession> {
   void keep_texts(Job& job);
 
   void work(const Shared& stream);
+  static bool must_await_close(const OpenStream& stream);
   void run_job(const Shared& stream, Job job);
   Bytes open_cursor(const Job& job, std::optional<Error> error, Bytes entries);
   Bytes fetch(const Job& job);

@@ -41,13 +41,19 @@ class Database {
   virtual void post(UniqueFunction<void()> work) = 0;
 };
 
+// How long a client's PRAGMA foreign_keys is sure to last.
+enum class PragmaScope {
+  kRequest,  // it may send its next request on another stream
+  kStream,
+  kClient,  // the server redirects its later streams
+};
+
 struct Client {
   std::string user;
   bool may_write = true;
   std::string copies = {};                           // as in requests::refusal()
   execution::Level level = execution::Level::kWeak;  // of its reads
-  // Whether its PRAGMA foreign_keys lasts beyond the stream.
-  bool keeps_foreign_keys = false;
+  PragmaScope pragma_scope = PragmaScope::kStream;
 };
 
 // Behaves like an SQLite connection of the client's own. A statement outside a transaction is a

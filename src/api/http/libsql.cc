@@ -34,12 +34,25 @@ bool is_direct(const LocalNode& node, const net::Headers& headers) {
          std::ranges::none_of(kOfProxies, is_there) && !is_there("Connection");
 }
 
-// As Exchange::base_url. The crate for Rust, on which the clients for Python are built, sends its
-// version, and so does the client for Go, which keeps its streams anyway.
+// The driver for Go sends its version, and so do the crate for Rust and the clients that are built
+// on it. They all replace a connection's stream without telling the program. Empty for others.
+std::string_view client_version(const net::Headers& headers) {
+  const std::vector<std::string_view> values = headers.values("X-Libsql-Client-Version");
+  return values.empty() ? "" : values.front();
+}
+
+// Whether all later streams of a connection use a `base_url`. Rust's transaction() does not. The
+// clients for Python never call it, and the one for Node.js has the same version as the crate.
+bool follows_base_url(std::string_view version) {
+  return version.starts_with("libsql-remote-libsql-python") ||
+         version.starts_with("libsql-remote-go");
+}
+
+// As Exchange::base_url.
 std::string base_url_for(LocalNode& node, const net::Request& request,
                          const hrana::Endpoint& endpoint) {
-  if (request.headers->values("X-Libsql-Client-Version").empty() ||
-      !is_direct(node, *request.headers) || node.member().level() < command::kFourthLevel) {
+  if (!follows_base_url(client_version(*request.headers)) || !is_direct(node, *request.headers) ||
+      node.member().level() < command::kFourthLevel) {
     return "";
   }
   std::string url = node.options().identity.api_url.starts_with("https:") ? "https://" : "http://";
@@ -70,7 +83,8 @@ void libsql(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> r
   }
   const hrana::Endpoint endpoint = *hrana::endpoint_at(request.path);
   const auto database = std::make_shared<ClusterDatabase>(node, reply, net::watch_client(*reply));
-  const hrana::Client client = libsql_client(node, request, endpoint);
+  hrana::Client client = libsql_client(node, request, endpoint);
+  if (!client_version(*request.headers).empty()) client.pragma_scope = hrana::PragmaScope::kRequest;
   if (endpoint.form() == hrana::Form::kCursor) database->let_stream(request, client.level);
   const auto exchange = std::make_shared<hrana::Exchange>(
       hrana::Exchange{std::move(request.body), *endpoint.form(), endpoint.foreign_keys,

@@ -94,6 +94,9 @@ class SocketServer final : public hrana::SocketSession::Server,
   void close(CloseCode code, std::string_view reason) override {
     refusal_ ? socket_->close(refusal_->first, refusal_->second) : socket_->close(code, reason);
   }
+  void post_after(std::chrono::milliseconds delay, UniqueFunction<void()> work) override {
+    socket_->post_after(delay, std::move(work));
+  }
 
   void set_token(const std::optional<std::string>& token) override {
     headers_ = std::make_shared<AuthorizationHeader>(token ? "Bearer " + *token : authorization_);

@@ -169,6 +169,11 @@ class BeastWebSocket final : public WebSocket, public std::enable_shared_from_th
     if (outgoing_.empty()) write_next();
   }
 
+  void post_after(std::chrono::milliseconds delay, UniqueFunction<void()> work) override {
+    const auto timer = std::make_shared<asio::steady_timer>(executor_, delay);
+    timer->async_wait([timer, work = std::move(work)](const ErrorCode&) { work(); });
+  }
+
   void stop_receiving() override {
     asio::post(executor_, [self = shared_from_this()] { self->end_input(); });
   }

@@ -47,6 +47,8 @@ class WebSocket {
   virtual void send(Bytes text, UniqueFunction<void()> then) = 0;
   // Closes after the messages so far. Only the first call counts. `reason` may be shortened.
   virtual void close(CloseCode code, std::string_view reason) = 0;
+  // Runs `work` after `delay`, even if the socket has closed.
+  virtual void post_after(std::chrono::milliseconds delay, UniqueFunction<void()> work) = 0;
   // Makes receive() report that no more will come. Sending still works.
   virtual void stop_receiving() = 0;
 };

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <chrono>
 #include <deque>
 #include <functional>
 #include <memory>
@@ -26,6 +27,11 @@ class ScriptedSocket final : public SocketSession::Server,
     do {
       pass_on();
       scripted->work();
+      // Time passes only when nothing else happens.
+      for (; !delayed_.empty(); delayed_.pop_front()) {
+        delayed_.front()();
+        scripted->work();
+      }
     } while (on_message_ && (!unread.empty() || is_gone_));
     return std::exchange(sent_, {});
   }
@@ -51,6 +57,9 @@ class ScriptedSocket final : public SocketSession::Server,
   }
   void close(net::WebSocket::CloseCode code, std::string_view /*reason*/) override {
     closed_with = code;
+  }
+  void post_after(std::chrono::milliseconds /*delay*/, UniqueFunction<void()> work) override {
+    delayed_.push_back(std::move(work));
   }
   void set_token(const std::optional<std::string>& given) override { token = given; }
   void authorize(std::function<void(std::optional<Client>)> then) override {
@@ -83,6 +92,7 @@ class ScriptedSocket final : public SocketSession::Server,
   UniqueFunction<void(std::optional<SocketSession::Incoming>)> on_message_;
   std::vector<Bytes> sent_;
   std::vector<UniqueFunction<void()>> held_;
+  std::deque<UniqueFunction<void()>> delayed_;
   bool is_gone_ = false;
 };
 

@@ -89,6 +89,16 @@ TEST_F(SocketSessionTest, CursorIsFetchedInPartsAndBlocksItsStream) {
   EXPECT_THAT(asked, ElementsAre("run a", "run bad", "run c"));
 }
 
+TEST_F(SocketSessionTest, PragmaIsCheckedOnlyIfItsStreamIsClosedWithIt) {
+  constexpr const char* kOff = "PRAGMA foreign_keys=OFF";
+  EXPECT_THAT(socket->exchange({kHello, open_stream(1), execute_on(1, kOff)}), SizeIs(3));
+  socket->exchange({open_stream(2), execute_on(2, kOff), execute_on(2, "a"), close_stream(2)});
+  EXPECT_THAT(asked, ElementsAre("run a"));
+  socket->exchange(
+      {open_stream(3), execute_on(3, kOff), open_stream(4), open_stream(5), close_stream(3)});
+  EXPECT_THAT(asked, ElementsAre("run a", HasSubstr("pragma_foreign_key_list")));
+}
+
 TEST_F(SocketSessionTest, ClientThatReadsNoResponsesIsNotServedOn) {
   socket->exchange({kHello, open_stream(1)});
   socket->holds_responses = true;

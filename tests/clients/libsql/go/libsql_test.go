@@ -192,3 +192,23 @@ func TestIdleTransactionExpiresAndIdleConnectionDoesNot(t *testing.T) {
 		t.Errorf("%d rows", n)
 	}
 }
+
+// Over HTTP, the driver closes its stream whenever it takes a connection from the pool.
+func TestForeignKeysStayOff(t *testing.T) {
+	overEachProtocol(t, "gchild", func(t *testing.T, db *sql.DB) {
+		db.SetMaxOpenConns(1)
+		for _, statement := range []string{
+			"CREATE TABLE gparent(id INTEGER PRIMARY KEY)", "INSERT INTO gparent VALUES(1)",
+			"CREATE TABLE gchild(p REFERENCES gparent ON DELETE CASCADE)", "INSERT INTO gchild VALUES(1)",
+			"PRAGMA foreign_keys=OFF", "DROP TABLE gparent", "PRAGMA foreign_keys=ON",
+		} {
+			_, err := db.Exec(statement)
+			must(t, err)
+		}
+		var rows, checks int
+		must(t, db.QueryRow("SELECT (SELECT count(*) FROM gchild), * FROM pragma_foreign_keys").Scan(&rows, &checks))
+		if rows != 1 || checks != 1 {
+			t.Errorf("%d rows, foreign_keys=%d", rows, checks)
+		}
+	})
+}

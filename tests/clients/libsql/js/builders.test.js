@@ -86,7 +86,8 @@ test('Knex goes on after a transaction has expired', async (t) => {
   assert.deepEqual(await db('naps').pluck('n'), [3])
 })
 
-for (const [name, at, refusal] of [['http', url, /no-fk/], ['no_fk', `${url}/no-fk/`], ['ws', socketUrls[0]]]) {
+for (const [name, at, refusal] of [['http', url, /no-fk/], ['no_fk', `${url}/no-fk/`],
+  ['ws', socketUrls[0], /no-fk/], ['ws_no_fk', `${socketUrls[0]}/no-fk/`]]) {
   test(`Kysely: a migration that rebuilds a table ${refusal ? 'is refused' : 'keeps the rows that refer to it'}: ${name}`, async (t) => {
     const db = openKysely(at)
     t.after(() => db.destroy())
@@ -99,6 +100,6 @@ for (const [name, at, refusal] of [['http', url, /no-fk/], ['no_fk', `${url}/no-
       `ALTER TABLE rebuilt RENAME TO ${parents}`, 'PRAGMA foreign_keys=ON')
     await (refusal ? assert.rejects(rebuild, refusal) : rebuild)
     assert.equal((await db.selectFrom(children).innerJoin(parents, 'id', 'parent').selectAll().execute()).length, 2)
-    if (name !== 'no_fk') await assert.rejects(run(`INSERT INTO ${children} VALUES(9)`), /FOREIGN KEY constraint failed/)
+    if (refusal) await assert.rejects(run(`INSERT INTO ${children} VALUES(9)`), /FOREIGN KEY constraint failed/)
   })
 }

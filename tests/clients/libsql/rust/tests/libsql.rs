@@ -64,13 +64,18 @@ async fn read_only_transaction_cannot_write() -> Result<()> {
 }
 
 #[tokio::test]
-async fn url_switches_foreign_keys_off_for_transactions_too() -> Result<()> {
+async fn only_the_url_switches_foreign_keys_off_for_transactions() -> Result<()> {
     let db = connect_at("/no-fk/").await?;
     db.execute_batch(
         "CREATE TABLE rp(id INTEGER PRIMARY KEY); CREATE TABLE rc(parent REFERENCES rp ON DELETE CASCADE);
          INSERT INTO rp VALUES(1); INSERT INTO rc VALUES(1);",
     )
     .await?;
+    let (plain, off) = (connect().await?, "PRAGMA foreign_keys=OFF");
+    for error in [plain.execute(off, ()).await.err(), plain.execute_batch(off).await.err(), plain.query(off, ()).await.err()] {
+        assert!(error.expect("a refusal").to_string().contains("/no-fk/"));
+    }
+    db.execute(off, ()).await?;
     let tx = db.transaction().await?;
     tx.execute("DROP TABLE rp", ()).await?;
     tx.commit().await?;
