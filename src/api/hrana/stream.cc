@@ -110,7 +110,7 @@ void Stream::describe(std::string_view sql, Then then) {
 
 void Stream::close(Then then) {
   if (state_.mode == Mode::kOpen && !state_.transaction.name.empty()) {
-    return roll_back([this, then = std::move(then)](StepResult) { then(done()); });
+    return roll_back([then = std::move(then)](StepResult) { then(done()); });
   }
   reply_later(done(), std::move(then));
 }
