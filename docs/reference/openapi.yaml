@@ -211,6 +211,11 @@ paths:
           content:
             application/json:
               schema: {type: object, required: [removed], properties: {removed: {type: integer}}}
+        "409":
+          description: Some of the dead letters stay, because they are in the queue again.
+          content:
+            text/plain:
+              schema: {type: string}
         "400": {$ref: "#/components/responses/BadRequest"}
         "401": {$ref: "#/components/responses/Unauthorized"}
         "403": {$ref: "#/components/responses/Forbidden"}

@@ -125,7 +125,10 @@ void list_letters(queue::DeadLetters& letters, LetterSelection selection, net::R
 
 net::Response remove_letters(queue::DeadLetters& letters, queue::DeadLetters::Range range) {
   const Result<std::uint64_t> removed = letters.remove(range);
-  if (!removed.ok()) return net::Response::text(500, removed.error().text());
+  if (!removed.ok()) {
+    const Status& why = removed.error();
+    return net::Response::text(why.code() == Code::kInvalid ? 409 : 500, why.text());
+  }
   return net::Response::json(fmt::format("{{\"removed\":{}}}", *removed));
 }
 

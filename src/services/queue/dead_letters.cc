@@ -1,5 +1,7 @@
 #include "services/queue/dead_letters.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <iterator>
 #include <utility>
@@ -89,6 +91,11 @@ void DeadLetters::add(std::vector<FailedRequest> failures) {
   }
 }
 
+void DeadLetters::note_resent(std::uint64_t number) {
+  MutexLock lock(mutex_);
+  resent_.insert(number);
+}
+
 Status DeadLetters::write() {
   // The spool's thread should not wait for a user's call without need.
   if (!usage().needs_write()) return {};
@@ -123,6 +130,7 @@ Status DeadLetters::take_added() {
     const auto original =
         replaced_.contains(each.resends) ? originals->end() : originals->find(each.resends);
     if (each.resends != 0) replaced_.insert(each.resends);
+    resent_.erase(each.resends);
     if (!each.has_letter()) continue;
     if (original != originals->end()) {
       each.is_pinned |= original->second.is_pinned;
@@ -154,6 +162,10 @@ Result<std::map<std::uint64_t, DeadLetter>> DeadLetters::originals_of(
     for (DeadLetter& each : *letters) {
       if (numbers.contains(each.number)) originals[each.number] = std::move(each);
     }
+  }
+  for (const FailedRequest& each : writing_) {
+    if (each.has_letter() && numbers.contains(each.number))
+      originals[each.number] = make_dead_letter(each);
   }
   return originals;
 }
@@ -278,9 +290,7 @@ std::vector<DeadLetter> DeadLetters::unwritten_letters(Range range) {
   MutexLock disk(disk_mutex_);
   std::vector<DeadLetter> letters;
   for (const FailedRequest& each : writing_) {
-    // Until the successor of a resent letter is written, the original stands for it.
-    if (range.contains(each.number) && each.has_letter() && each.resends == 0 &&
-        !replaced_.contains(each.number))
+    if (range.contains(each.number) && each.has_letter() && !replaced_.contains(each.number))
       letters.push_back(make_dead_letter(each));
   }
   return letters;
@@ -305,7 +315,7 @@ Status DeadLetters::read(Range range, const std::function<bool(std::vector<DeadL
       if (!all.ok()) return all.error();
       letters = std::move(*all);
       // These have only stayed for lack of space.
-      if (writing_.empty()) std::erase_if(letters, is_among(replaced_));
+      std::erase_if(letters, is_among(replaced_));
     }
     std::erase_if(letters, [&](const DeadLetter& each) { return !range.contains(each.number); });
     if (!letters.empty() && !take(std::move(letters))) return {};
@@ -316,23 +326,36 @@ Status DeadLetters::read(Range range, const std::function<bool(std::vector<DeadL
 
 Result<std::uint64_t> DeadLetters::remove(Range range) {
   const Status written = write();
-  const auto is_in_range = [range](const auto& each) { return range.contains(each.number); };
   MutexLock disk(disk_mutex_);
-  const bool has_unwritten = !written.ok() && std::ranges::any_of(writing_, is_in_range);
+  std::set<std::uint64_t> resent;
+  {
+    MutexLock lock(mutex_);
+    std::ranges::copy_if(resent_, std::inserter(resent, resent.end()),
+                         [range](std::uint64_t number) { return range.contains(number); });
+  }
+  const auto is_selected = [&](const auto& each) {
+    return range.contains(each.number) && !resent.contains(each.number);
+  };
+  const bool has_unwritten = !written.ok() && std::ranges::any_of(writing_, is_selected);
   // After another error, the disk may have those letters all the same.
   if (has_unwritten && written.code() != Code::kDiskFull) return written;
-  Result<std::uint64_t> removed = remove_if(range, is_in_range);
-  if (!removed.ok() || !has_unwritten) return removed;
-  *removed += discard_unwritten(range);
-  while (std::ranges::any_of(writing_, is_in_range)) RETURN_IF_ERROR(write_some());
-  return removed;
+  Result<std::uint64_t> removed = remove_if(range, is_selected);
+  if (!removed.ok()) return removed;
+  if (has_unwritten) *removed += discard_unwritten(is_selected);
+  while (has_unwritten && std::ranges::any_of(writing_, is_selected)) RETURN_IF_ERROR(write_some());
+  if (resent.empty()) return removed;
+  return Status(Code::kInvalid,
+                fmt::format("removed {} dead letters, but {} others are in the queue again and "
+                            "will be executed, the first with number {}",
+                            *removed, resent.size(), *resent.begin()));
 }
 
-std::uint64_t DeadLetters::discard_unwritten(Range range) {
+std::uint64_t DeadLetters::discard_unwritten(
+    const std::function<bool(const FailedRequest&)>& is_discarded) {
   MutexLock lock(mutex_);
   std::uint64_t discarded = 0;
   for (FailedRequest& each : writing_) {
-    if (!range.contains(each.number) || !each.has_letter()) continue;
+    if (!is_discarded(each) || !each.has_letter()) continue;
     usage_.pending_bytes -= std::exchange(each.encoded, {}).size();
     each.kind = FailedRequest::Kind::kResolved;
     discarded++;

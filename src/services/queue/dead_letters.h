@@ -24,7 +24,7 @@ namespace rqlite::queue {
 // stays, even when it is empty, and letters up to its `last` are ignored. A letter that a user has
 // removed therefore never returns.
 // Bounds: beyond Options::bytes_max, the oldest segments are deleted, except for pinned letters.
-// Threads: any. add() and usage() do not wait for the disk; the other methods do.
+// Threads: any. add(), note_resent() and usage() do not wait for the disk; the other methods do.
 // Failure: after an error, nothing is lost, and the call may be repeated.
 class DeadLetters {
  public:
@@ -38,6 +38,8 @@ class DeadLetters {
 
   // Takes failures for the next write(). Those of a stream must come in order.
   void add(std::vector<FailedRequest> failures) EXCLUDES(mutex_);
+  // The queue has accepted a copy of this letter. add() gets its outcome.
+  void note_resent(std::uint64_t number) EXCLUDES(mutex_);
   // Makes the letters of all failures so far durable, and then removes those that they replace.
   Status write() EXCLUDES(disk_mutex_, mutex_);
 
@@ -56,6 +58,7 @@ class DeadLetters {
   Status read(Range range, const std::function<bool(std::vector<DeadLetter>)>& take)
       EXCLUDES(disk_mutex_, mutex_);
   // Removes letters, also those that a full disk cannot take, and returns their count.
+  // kInvalid: some stay, because they are in the queue again.
   Result<std::uint64_t> remove(Range range) EXCLUDES(disk_mutex_, mutex_);
 
   struct Usage {
@@ -86,7 +89,8 @@ class DeadLetters {
   Result<std::vector<DeadLetter>> letters_of(std::uint64_t id) REQUIRES(disk_mutex_);
   std::vector<DeadLetter> unwritten_letters(Range range) EXCLUDES(disk_mutex_);
   // Empties these of `writing_`. They still advance `last`, so that no start reports them again.
-  std::uint64_t discard_unwritten(Range range) REQUIRES(disk_mutex_) EXCLUDES(mutex_);
+  std::uint64_t discard_unwritten(const std::function<bool(const FailedRequest&)>& is_discarded)
+      REQUIRES(disk_mutex_) EXCLUDES(mutex_);
   // Moves `added_` to `writing_` and `replaced_`.
   Status take_added() REQUIRES(disk_mutex_) EXCLUDES(mutex_);
   // The letters that these failures replace, by number, as far as they still exist.
@@ -120,6 +124,7 @@ class DeadLetters {
 
   Mutex mutex_;
   std::vector<FailedRequest> added_ GUARDED_BY(mutex_);
+  std::set<std::uint64_t> resent_ GUARDED_BY(mutex_);
   Usage usage_ GUARDED_BY(mutex_);
 };
 

@@ -106,6 +106,7 @@ void WriteQueue::enqueue(Request request) {
   accepted_ = request.number;
   request.is_awaited |= request.waiter != nullptr;
   counts_.count_accepted(request);
+  if (request.resends != 0) dead_letters().note_resent(request.resends);
   if (spool_ == nullptr) return batcher_.push(std::move(request), now);
   if (spool_->append({request.number, request.accepted_ms, request.encoded, request.resends,
                       request.is_awaited},

@@ -117,6 +117,25 @@ TEST_F(DeadLettersTest, RemovesForGoodALetterThatAFullDiskCannotTake) {
   EXPECT_THAT(numbers(), ElementsAre(1, 3));
 }
 
+TEST_F(DeadLettersTest, UnwrittenSuccessorIsListedInPlaceOfItsOriginal) {
+  add(1, 1);
+  files_.set_capacity(files_.used_bytes());
+  letters_->add({{.stream = {1, 1},
+                  .number = 2,
+                  .encoded = encode_request(std::string(9000, 'x')),
+                  .resends = 1}});
+  EXPECT_THAT(numbers(), ElementsAre(2));
+}
+
+TEST_F(DeadLettersTest, LetterThatIsInTheQueueAgainIsNotReportedAsRemoved) {
+  add(1, 3);
+  letters_->note_resent(2);
+  EXPECT_EQ(letters_->remove({}).status().code(), Code::kInvalid);
+  EXPECT_THAT(numbers(), ElementsAre(2));
+  letters_->add({{.stream = {1, 1}, .number = 4, .encoded = encode_request("a"), .resends = 2}});
+  EXPECT_EQ(*letters_->remove({}), 1u);
+}
+
 TEST_F(DeadLettersTest, GoesOnIfItsFilesAreDeleted) {
   add(1, 1);
   ASSERT_TRUE(files_.remove_all("/data/queue/failed").ok());
