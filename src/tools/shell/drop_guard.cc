@@ -37,7 +37,7 @@ bool any_statement(std::string_view script, const std::function<bool(std::string
 }
 
 // "main" or "temp"; empty if there is no such table.
-Result<std::string> schema_of(const TableName& table, const DropGuard::Ask& ask) {
+Result<std::string> schema_of(const sql::TableName& table, const DropGuard::Ask& ask) {
   const Result<std::vector<std::string>> found = ask({fmt::format(
       R"(SELECT db FROM (SELECT 'temp' db, type, name FROM temp.sqlite_master UNION ALL
                          SELECT 'main', type, name FROM main.sqlite_master)
@@ -73,7 +73,8 @@ bool can_hold_all(const std::string& copy, const std::string& table, const DropG
 }
 
 // Whether the table `copy` has the rows of `table` and no others, with all their columns.
-bool has_same_rows(const std::string& copy, const TableName& table, const DropGuard::Ask& ask) {
+bool has_same_rows(const std::string& copy, const sql::TableName& table,
+                   const DropGuard::Ask& ask) {
   const Result<std::vector<std::string>> columns = ask({fmt::format(
       R"(SELECT group_concat(format('t."%w" COLLATE BINARY', name)) FROM pragma_table_info({}, '{}'))",
       output::text_literal(table.name), table.schema)});
@@ -88,13 +89,14 @@ bool has_same_rows(const std::string& copy, const TableName& table, const DropGu
 
 // Whether the script drops the table before anything may read it: by its name, under a new name,
 // through a view, or in a command.
-bool drops_unread(const TableName& table, std::string_view script, const DropGuard::Ask& ask) {
+bool drops_unread(const sql::TableName& table, std::string_view script, const DropGuard::Ask& ask) {
   std::set<std::string> read;
   bool is_dropped = false;
   any_statement(script, [&](std::string_view each) {
-    read.merge(tables_read_by(each));
-    if (const std::optional<TableRename> rename = table_rename_by(each)) read.insert(rename->from);
-    const std::optional<TableName> dropped = table_dropped_by(each);
+    read.merge(sql::tables_read_by(each));
+    if (const std::optional<sql::TableRename> rename = sql::table_rename_by(each))
+      read.insert(rename->from);
+    const std::optional<sql::TableName> dropped = sql::table_dropped_by(each);
     is_dropped = dropped && dropped->name == table.name &&
                  (dropped->schema.empty() || dropped->schema == table.schema);
     return is_dropped || is_command(each) || read.contains(table.name);
@@ -113,7 +115,7 @@ std::optional<std::string> renamed_to(std::optional<std::string_view> name,
   if (to_lower(script).find("rename") == std::string::npos) return std::nullopt;
   std::optional<std::string> found;
   any_statement(script, [&](std::string_view each) {
-    const std::optional<TableRename> rename = table_rename_by(each);
+    const std::optional<sql::TableRename> rename = sql::table_rename_by(each);
     if (rename && (!name || rename->to == *name)) found = rename->from;
     return found.has_value();
   });
@@ -123,22 +125,24 @@ std::optional<std::string> renamed_to(std::optional<std::string_view> name,
 }  // namespace
 
 void DropGuard::note(std::string_view statement) {
-  if (const std::optional<RowCopy> copy = row_copy_by(statement); copy && !copy->is_update) {
+  if (const std::optional<sql::RowCopy> copy = sql::row_copy_by(statement);
+      copy && !copy->is_update) {
     for (const std::string& source : copy->sources) copies_[source].insert(copy->target);
   }
 }
 
 void DropGuard::note_failure(std::string_view statement) {
   note(statement);
-  if (std::optional<RowCopy> copy = row_copy_by(statement)) return uncopied_.merge(copy->sources);
+  if (std::optional<sql::RowCopy> copy = sql::row_copy_by(statement))
+    return uncopied_.merge(copy->sources);
   // Text that is no statement may be a copy after a stray line, or the part of one that came after
   // a pause in a pipe.
   if (sqlite::Grammar().fit_of(statement) != sqlite::Grammar::Fit::kAll) {
-    uncopied_.merge(tables_read_by(statement));
+    uncopied_.merge(sql::tables_read_by(statement));
   }
 }
 
-Status DropGuard::check_copy(const TableName& table, const Ask& ask, const Peek& peek) const {
+Status DropGuard::check_copy(const sql::TableName& table, const Ask& ask, const Peek& peek) const {
   if (!uncopied_.contains(table.name)) return {};
   const std::optional<std::string> successor = renamed_to(table.name, peek());
   if (!successor) return {};
@@ -155,7 +159,8 @@ Status DropGuard::check_copy(const TableName& table, const Ask& ask, const Peek&
       "it drops the table {}, but an earlier statement has failed to copy its rows", table.name));
 }
 
-Status DropGuard::check_rebuild(const TableName& table, const Ask& ask, const Peek& peek) const {
+Status DropGuard::check_rebuild(const sql::TableName& table, const Ask& ask,
+                                const Peek& peek) const {
   const auto unknown = [&](const Status& why) {
     return may_rebuild(table, peek()) ? why : Status();
   };
@@ -187,7 +192,7 @@ Status DropGuard::check_rebuild(const TableName& table, const Ask& ask, const Pe
   return {};
 }
 
-bool DropGuard::may_rebuild(const TableName& table, std::string_view ahead) const {
+bool DropGuard::may_rebuild(const sql::TableName& table, std::string_view ahead) const {
   return renamed_to(std::nullopt, ahead) || restored_copy(table.name, /*is_emptied=*/true, ahead);
 }
 
@@ -205,10 +210,10 @@ std::optional<std::string> DropGuard::restored_copy(const std::string& table, bo
     return found.has_value();
   };
   any_statement(ahead, [&](std::string_view each) {
-    if (const std::optional<TableRename> rename = table_rename_by(each)) {
+    if (const std::optional<sql::TableRename> rename = sql::table_rename_by(each)) {
       return rename->to == table && is_copy(rename->from);
     }
-    const std::optional<RowCopy> copy = row_copy_by(each);
+    const std::optional<sql::RowCopy> copy = sql::row_copy_by(each);
     return copy && copy->target == table && !(is_emptied && copy->is_update) &&
            std::ranges::any_of(copy->sources, is_copy);
   });

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "common/base/result.h"
-#include "tools/shell/table_statements.h"
+#include "common/sql/table_statements.h"
 
 namespace rqlite::shell {
 
@@ -34,14 +34,15 @@ class DropGuard {
 
   // Fails if a copy of the table has failed, and the script renames a table into its place that
   // may lack some of its data.
-  [[nodiscard]] Status check_copy(const TableName& table, const Ask& ask, const Peek& peek) const;
+  [[nodiscard]] Status check_copy(const sql::TableName& table, const Ask& ask,
+                                  const Peek& peek) const;
   // For foreign keys that are on. kInvalid if the DROP would delete or change rows of another table
   // that the script neither puts back nor drops unread, and the script rebuilds one of the two.
-  [[nodiscard]] Status check_rebuild(const TableName& table, const Ask& ask,
+  [[nodiscard]] Status check_rebuild(const sql::TableName& table, const Ask& ask,
                                      const Peek& peek) const;
 
   // If not, both checks pass. `ahead` is the text that follows the DROP.
-  [[nodiscard]] bool may_rebuild(const TableName& table, std::string_view ahead) const;
+  [[nodiscard]] bool may_rebuild(const sql::TableName& table, std::string_view ahead) const;
 
  private:
   // Whether the text `ahead` gives another table this name, or restores the table.

@@ -7,12 +7,12 @@
 
 #include "common/base/text.h"
 #include "common/sql/statements.h"
+#include "common/sql/table_statements.h"
 #include "storage/sqlite/error.h"
 #include "storage/sqlite/missing_extension.h"
 #include "storage/sqlite/sql_text.h"
 #include "tools/output/sql_literal.h"
 #include "tools/shell/statement_traits.h"
-#include "tools/shell/table_statements.h"
 
 namespace rqlite::shell {
 namespace {
@@ -78,7 +78,7 @@ void ScriptRunner::note_failed_copy(std::string_view sql, const Place& place) {
   if (!place.is_typed) guard_.note_failure(sql);
 }
 
-Status ScriptRunner::check_drop(const TableName& table, const Peek& peek) {
+Status ScriptRunner::check_drop(const sql::TableName& table, const Peek& peek) {
   std::optional<std::string> peeked;
   const DropGuard::Peek ahead = [&]() -> std::string_view {
     return peeked ? *peeked : peeked.emplace(peek());
@@ -120,7 +120,7 @@ void ScriptRunner::add(std::string sql, const Place& place, const Peek& peek) {
     waiting_[i].place.is_typed = false;
   }
   if (!may_go_on(failure_ && !is_dispensable(sql)) || skips(sql, place)) return;
-  const std::optional<TableName> dropped = table_dropped_by(sql);
+  const std::optional<sql::TableName> dropped = sql::table_dropped_by(sql);
   if (dropped && !skips_transaction_) {
     send_whole_units();
     if (!may_go_on(/*changes_data=*/true) || skips(sql, place)) return;
@@ -417,7 +417,7 @@ Status ScriptRunner::check_plain(std::size_t index, std::size_t unit_end) {
   if (sets_up_session(statement.sql)) {
     const std::optional<std::string> table = sql::temporary_object_of(statement.sql);
     for (std::size_t i = index + 1; table && i < unit_end; i++) {
-      const std::optional<TableName> dropped = table_dropped_by(waiting_[i].sql);
+      const std::optional<sql::TableName> dropped = sql::table_dropped_by(waiting_[i].sql);
       if (dropped && equal_ignoring_case(dropped->name, *table)) return {};
     }
     return invalid("the effect of this statement would end with its request. To keep it, " + why);

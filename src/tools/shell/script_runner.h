@@ -143,7 +143,7 @@ class ScriptRunner {
   [[nodiscard]] std::size_t next_request_size() const;
   [[nodiscard]] const Place& place_of_refusal(std::size_t count) const;
   void on_refused_request(const Status& why, std::size_t count);
-  Status check_drop(const TableName& table, const Peek& peek);
+  Status check_drop(const sql::TableName& table, const Peek& peek);
   void note_failed_copy(std::string_view sql, const Place& place);
   // Notes a failure of the statement that SQLite would not have had.
   void note_failure(std::string_view sql, const Place& place);

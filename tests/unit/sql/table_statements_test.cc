@@ -1,9 +1,9 @@
-#include "tools/shell/table_statements.h"
+#include "common/sql/table_statements.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-namespace rqlite::shell {
+namespace rqlite::sql {
 namespace {
 
 TEST(TableStatementsTest, DropNamesItsTable) {
@@ -46,4 +46,4 @@ TEST(TableStatementsTest, OtherStatementsCopyNothing) {
 }
 
 }  // namespace
-}  // namespace rqlite::shell
+}  // namespace rqlite::sql

@@ -1,4 +1,4 @@
-#include "tools/shell/table_statements.h"
+#include "common/sql/table_statements.h"
 
 #include <initializer_list>
 #include <utility>
@@ -6,12 +6,12 @@
 #include "common/base/text.h"
 #include "common/sql/scanner.h"
 
-namespace rqlite::shell {
+namespace rqlite::sql {
 namespace {
 
 // Moves `scanner` past these words if they come next.
-bool take_words(sql::Scanner& scanner, std::initializer_list<std::string_view> words) {
-  sql::Scanner ahead = scanner;
+bool take_words(Scanner& scanner, std::initializer_list<std::string_view> words) {
+  Scanner ahead = scanner;
   for (const std::string_view word : words) {
     if (!equal_ignoring_case(ahead.next(), word)) return false;
   }
@@ -19,14 +19,14 @@ bool take_words(sql::Scanner& scanner, std::initializer_list<std::string_view> w
   return true;
 }
 
-TableName take_table(sql::Scanner& scanner) {
-  std::string first = to_lower(sql::unquoted(scanner.next()));
+TableName take_table(Scanner& scanner) {
+  std::string first = to_lower(unquoted(scanner.next()));
   if (!take_words(scanner, {"."})) return {"", std::move(first)};
-  return {std::move(first), to_lower(sql::unquoted(scanner.next()))};
+  return {std::move(first), to_lower(unquoted(scanner.next()))};
 }
 
 // Moves `scanner` past the words that come before the table which a statement fills.
-bool take_verb(sql::Scanner& scanner) {
+bool take_verb(Scanner& scanner) {
   if (take_words(scanner, {"create"})) {
     if (!take_words(scanner, {"temp"})) take_words(scanner, {"temporary"});
     if (!take_words(scanner, {"table"})) return false;
@@ -42,21 +42,21 @@ bool take_verb(sql::Scanner& scanner) {
 
 bool is_name(std::string_view token) {
   if (token.empty() || (token.front() >= '0' && token.front() <= '9')) return false;
-  return sql::is_word_character(token.front()) || token.front() == '"' || token.front() == '`' ||
+  return is_word_character(token.front()) || token.front() == '"' || token.front() == '`' ||
          token.front() == '[';
 }
 
 }  // namespace
 
 std::optional<TableName> table_dropped_by(std::string_view statement) {
-  sql::Scanner scanner(statement);
+  Scanner scanner(statement);
   if (!take_words(scanner, {"drop", "table"})) return std::nullopt;
   take_words(scanner, {"if", "exists"});
   return take_table(scanner);
 }
 
 std::optional<TableRename> table_rename_by(std::string_view statement) {
-  sql::Scanner scanner(statement);
+  Scanner scanner(statement);
   if (!take_words(scanner, {"alter", "table"})) return std::nullopt;
   std::string from = take_table(scanner).name;
   if (!take_words(scanner, {"rename", "to"})) return std::nullopt;
@@ -64,24 +64,24 @@ std::optional<TableRename> table_rename_by(std::string_view statement) {
 }
 
 std::set<std::string> tables_read_by(std::string_view text) {
-  sql::Scanner scanner(text);
+  Scanner scanner(text);
   std::set<std::string> names;
   for (std::string_view token = scanner.next(); !token.empty(); token = scanner.next()) {
     const bool begins_tables =
         equal_ignoring_case(token, "from") || equal_ignoring_case(token, "join");
     const bool may_list_tables = !names.empty() && (token == "," || token == "(");
     if (!begins_tables && !may_list_tables) continue;
-    sql::Scanner ahead = scanner;
-    if (begins_tables || is_name(sql::Scanner(ahead).next())) names.insert(take_table(ahead).name);
+    Scanner ahead = scanner;
+    if (begins_tables || is_name(Scanner(ahead).next())) names.insert(take_table(ahead).name);
   }
   return names;
 }
 
 std::optional<RowCopy> row_copy_by(std::string_view statement) {
-  sql::Scanner scanner(statement);
+  Scanner scanner(statement);
   RowCopy copy;
   const auto take_target = [&] {
-    copy.is_update = equal_ignoring_case(sql::Scanner(scanner).next(), "update");
+    copy.is_update = equal_ignoring_case(Scanner(scanner).next(), "update");
     if (take_verb(scanner)) copy.target = take_table(scanner).name;
   };
   if (take_words(scanner, {"with"})) {
@@ -100,4 +100,4 @@ std::optional<RowCopy> row_copy_by(std::string_view statement) {
   return copy;
 }
 
-}  // namespace rqlite::shell
+}  // namespace rqlite::sql

@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-namespace rqlite::shell {
+namespace rqlite::sql {
 
 // Which tables one statement drops, renames or copies, by its text. All names are in lower case.
 
@@ -36,4 +36,4 @@ struct RowCopy {
 // What an INSERT, UPDATE or CREATE TABLE reads with FROM, and where it stores that.
 std::optional<RowCopy> row_copy_by(std::string_view statement);
 
-}  // namespace rqlite::shell
+}  // namespace rqlite::sql
