@@ -109,7 +109,8 @@ std::optional<Error> SocketSession::open_stream(std::int64_t id) {
                  "STREAMS_TOO_MANY"};
   }
   const Shared& stream = streams_[id] = std::make_shared<OpenStream>();
-  stream->state.session.foreign_keys = stream->foreign_keys = foreign_keys_;
+  stream->state.session.foreign_keys = stream->foreign_keys =
+      keeps_foreign_keys_off_ ? false : foreign_keys_;
   return std::nullopt;
 }
 
@@ -243,6 +244,7 @@ bool SocketSession::must_await_close(const OpenStream& stream) {
 void SocketSession::run_job(const Shared& stream, Job job) {
   const std::shared_ptr<Database> database = std::move(job.incoming.database);
   stream->is_running = true;
+  stream->ran_one_statement = job.incoming.message.request.type == Request::Type::kExecute;
   StreamState state = std::move(stream->state);
   for (const auto& [id, text] : std::exchange(job.texts, {})) state.texts.emplace(id, *text);
   std::vector<Request> requests;
@@ -307,10 +309,11 @@ void SocketSession::release(Cursor& cursor) {
 }
 
 // Some clients open a stream for each statement. Their PRAGMA is meant for the later streams, which
-// they open as soon as they have its response.
+// they open as soon as they have its response. ON only ends that, and never overrides the URL.
 void SocketSession::keep_pragma_of(const OpenStream& stream) {
   const std::optional<bool> foreign_keys = stream.state.session.foreign_keys;
-  if (stream.requests == 1 && foreign_keys != stream.foreign_keys) foreign_keys_ = foreign_keys;
+  if (stream.requests != 1 || foreign_keys == stream.foreign_keys) return;
+  keeps_foreign_keys_off_ = foreign_keys == false && stream.ran_one_statement;
 }
 
 void SocketSession::close_stream(const Shared& stream, UniqueFunction<void()> then) {

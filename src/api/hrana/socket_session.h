@@ -92,7 +92,8 @@ class SocketSession final : public std::enable_shared_from_this<SocketSession> {
     bool is_running = false;  // the job has `state`
     bool is_closing = false;
     bool has_awaited_close = false;
-    std::size_t requests = 0;  // so far
+    bool ran_one_statement = false;  // in its last request
+    std::size_t requests = 0;        // so far
     std::optional<std::int64_t> cursor_id;
     std::shared_ptr<Cursor> cursor;
   };
@@ -124,7 +125,8 @@ class SocketSession final : public std::enable_shared_from_this<SocketSession> {
   void close_if_idle();
 
   const std::shared_ptr<Server> server_;
-  std::optional<bool> foreign_keys_;
+  const std::optional<bool> foreign_keys_;
+  bool keeps_foreign_keys_off_ = false;  // for new streams, after such a PRAGMA
   std::map<std::int64_t, Shared> streams_;
   std::map<std::int64_t, Shared> cursors_;  // their streams
   std::map<std::int64_t, std::shared_ptr<const std::string>> texts_;

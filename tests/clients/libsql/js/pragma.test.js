@@ -33,6 +33,14 @@ for (const at of [url, socketUrls[0]]) {
     await assert.rejects(db.execute(OFF), /no-fk/)
     await assert.rejects(db.executeMultiple(`${OFF}; PRAGMA legacy_alter_table=ON;`), /no-fk/)
     await db.executeMultiple(`${OFF}; ${drop}`)
+    assert.equal((await db.execute('PRAGMA foreign_keys')).rows[0][0], 1)
+  })
+
+  keepsRows(`/no-fk/ outlasts migrate(): ${scheme}`, async (drop, t) => {
+    const db = createClient({ url: `${at}/no-fk/`, authToken })
+    t.after(() => db.close())
+    await db.migrate(['SELECT 1'])
+    await db.execute(drop)
   })
 
   keepsRows(`Knex keeps the PRAGMA: ${scheme}`, async (drop, t) => {
