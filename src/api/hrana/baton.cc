@@ -27,6 +27,7 @@ struct BatonField {
     kIsImmediate = 11,
     kSavepoint = 12,
     kDeferral = 13,
+    kWantsForeignKeysOff = 14,
   };
 };
 
@@ -57,6 +58,9 @@ bool read_baton_field(protozero::pbf_reader& reader, std::int64_t& text_id, Stre
       return true;
     case BatonField::kIsImmediate:
       to.transaction.is_immediate = reader.get_uint64() != 0;
+      return true;
+    case BatonField::kWantsForeignKeysOff:
+      to.transaction.wants_foreign_keys_off = reader.get_uint64() != 0;
       return true;
     case BatonField::kSavepoint:
       to.transaction.savepoints.push_back(reader.get_string());
@@ -103,6 +107,8 @@ std::string baton_of(const StreamState& state) {
     to.add_bool(BatonField::kReadsOnly, state.transaction.reads_only);
     to.add_bool(BatonField::kIsSavepoint, state.transaction.is_savepoint);
     if (state.transaction.is_immediate) to.add_bool(BatonField::kIsImmediate, true);
+    if (state.transaction.wants_foreign_keys_off)
+      to.add_bool(BatonField::kWantsForeignKeysOff, true);
     for (const std::string& each : state.transaction.savepoints)
       to.add_string(BatonField::kSavepoint, each);
   }

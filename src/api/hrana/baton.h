@@ -18,8 +18,8 @@ namespace rqlite::hrana {
 // A baton needs no signature. A client that changes it gains nothing that it could not ask for, and
 // the name of a transaction cannot be guessed.
 //
-// Earlier releases refuse a baton with kExpired, `is_immediate`, `savepoints` or `deferral`, so a
-// stream uses these from cluster level 4 on.
+// Earlier releases refuse a baton with kExpired, `is_immediate`, `savepoints`,
+// `wants_foreign_keys_off` or `deferral`, so a stream uses these from cluster level 4 on.
 struct StreamState {
   enum class Mode : std::uint8_t {
     kAutocommit,
@@ -35,6 +35,7 @@ struct StreamState {
     bool is_savepoint = false;  // it began with SAVEPOINT, and ends with the last RELEASE
     bool is_immediate = false;  // until it has a name
     std::vector<std::string> savepoints = {};  // with `is_savepoint`; the innermost one is last
+    bool wants_foreign_keys_off = false;       // it has sent that PRAGMA, which had no effect
 
     friend bool operator==(const Transaction&, const Transaction&) = default;
   };

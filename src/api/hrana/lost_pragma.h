@@ -24,4 +24,9 @@ bool ends_with_foreign_keys_off(const Request& request,
 // no transaction. It must exist until `then` is called.
 void check_lost_pragma(Stream& stream, std::function<void(std::optional<Error>)> then);
 
+// As Stream::execute(). But in a transaction that has sent the PRAGMA in vain, a DROP TABLE fails
+// if it puts the rows of another table at risk.
+void execute_unless_it_cascades(Stream& stream, const Stream::Statement& statement,
+                                Stream::Then then);
+
 }  // namespace rqlite::hrana

@@ -91,7 +91,11 @@ std::optional<StepResult> Stream::execute_here(Control control, std::string_view
   }
   if (const std::optional<bool> foreign_keys = sqlite::foreign_keys_set_by(sql)) {
     // As in SQLite, it has no effect in a transaction.
-    if (mode != Mode::kOpen) state_.session.foreign_keys = foreign_keys;
+    if (mode != Mode::kOpen) {
+      state_.session.foreign_keys = foreign_keys;
+    } else {
+      state_.transaction.wants_foreign_keys_off = !*foreign_keys && database_.has_fourth_level();
+    }
     return done();
   }
   if (control == Control::kSavepoint &&

@@ -50,6 +50,23 @@ for (const at of [url, socketUrls[0]]) {
     await db.raw(OFF)
     await db.transaction((trx) => trx.raw(drop))
   })
+
+  keepsRows(`Knex's migrator cannot cascade: ${scheme}`, async (drop, t) => {
+    const filename = at + (authToken ? '?authToken=' + authToken : '')
+    const db = knex({ client: Dialect, connection: { filename }, useNullAsDefault: true })
+    t.after(() => db.destroy())
+    const parent = drop.split(' ').at(-1)
+    const change = (table, options) => db.migrate.latest({ ...options, tableName: `${table}_migrations`,
+      migrationSource: {
+        getMigrations: async () => ['change'],
+        getMigrationName: (name) => name,
+        getMigration: async () => ({
+          up: ({ schema }) => schema.alterTable(table, (it) => it.text('note').alter()), down() {} }) } })
+    for (const table of [parent, `${parent}_child`]) await db.raw(`ALTER TABLE ${table} ADD note INT`)
+    await change(`${parent}_child`)
+    await assert.rejects(change(parent), /no-fk/)
+    await change(parent, { disableTransactions: true })
+  })
 }
 
 for (const [method, argument] of [['exec', OFF], ['pragma', 'foreign_keys=OFF']]) {
@@ -67,6 +84,9 @@ for (const [method, argument] of [['exec', OFF], ['pragma', 'foreign_keys=OFF']]
     await db.transaction(() => db.exec(drop))()
   })
 }
+
+keepsRows('serverless needs /no-fk/ for transactionAsync()', (drop) =>
+  connect({ url: `${url}/no-fk/`, authToken }).transactionAsync((tx) => tx.exec(drop))())
 
 keepsRows('serverless/compat keeps the PRAGMA', async (drop) => {
   const db = compat.createClient({ url, authToken })
