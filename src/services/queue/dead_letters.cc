@@ -358,7 +358,7 @@ std::uint64_t DeadLetters::discard_unwritten(
     if (!is_discarded(each) || !each.has_letter()) continue;
     usage_.pending_bytes -= std::exchange(each.encoded, {}).size();
     each.kind = FailedRequest::Kind::kResolved;
-    discarded++;
+    if (!replaced_.contains(each.number)) discarded++;
   }
   return discarded;
 }
@@ -372,7 +372,11 @@ Result<std::uint64_t> DeadLetters::remove_if(
     if (segment.header.last < range.first || segment.header.first > range.last) continue;
     Result<std::vector<DeadLetter>> letters = letters_of(id);
     if (!letters.ok()) return letters.error();
-    removed += std::erase_if(*letters, is_removed);
+    // To users, a letter that was replaced is gone already.
+    for (const DeadLetter& each : *letters) {
+      if (is_removed(each) && !replaced_.contains(each.number)) removed++;
+    }
+    std::erase_if(*letters, is_removed);
     if (letters->size() == segment.letters) continue;
     if (letters->empty() && next != segments_.end()) {
       RETURN_IF_ERROR(files_.remove(path_of(id)));

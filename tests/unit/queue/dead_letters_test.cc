@@ -125,6 +125,9 @@ TEST_F(DeadLettersTest, UnwrittenSuccessorIsListedInPlaceOfItsOriginal) {
                   .encoded = encode_request(std::string(9000, 'x')),
                   .resends = 1}});
   EXPECT_THAT(numbers(), ElementsAre(2));
+  files_.set_capacity(files_.used_bytes() + 8192);
+  EXPECT_EQ(*letters_->remove({1, 1}), 0u);
+  EXPECT_THAT(numbers(), ElementsAre(2));
 }
 
 TEST_F(DeadLettersTest, LetterThatIsInTheQueueAgainIsNotReportedAsRemoved) {
