@@ -27,7 +27,8 @@ def test_root_redirects_to_console(client, path, status, what):
     assert (reply.status, reply.text) == (status, f'<a href="console/">{what}</a>.\n\n')
     assert reply.headers["Content-Type"] == HTML
     assert reply.headers["Location"] == "console/"
-    for method in ("HEAD", "POST", "DELETE"):
+    # POST / runs statements for libSQL's clients.
+    for method in ("HEAD", "DELETE", "POST" if "console" in path else "PUT"):
         reply = client.send(method, path)
         assert (reply.status, reply.body, reply.headers["Location"]) == (status, b"", "console/")
 
