@@ -6,7 +6,7 @@ import time
 import pytest
 
 from node import eventually
-from queues import ACCEPTED, BATCHES, HOLD, INSERT, busy, lines, run_threads
+from queues import ACCEPTED, BATCHES, HOLD, INSERT, MEMORY_ONLY, busy, lines, run_threads
 from tables import BAYS, CREW
 
 QUEUE = "http.queue._default"
@@ -193,10 +193,12 @@ def test_requests_waiting_for_full_pipeline_form_one_batch(start_queue):
     assert lines(client)[1:] == list(range(2 * BATCHES + 50))
 
 
-def test_batch_size_in_bytes_is_limited(start_queue):
-    client = start_queue(*HOLD).client
+# Small requests that are read back from the spool leave at once, perhaps one by one.
+@pytest.mark.parametrize("flags, small", [(MEMORY_ONLY, 4), ((), 0)])
+def test_batch_size_in_bytes_is_limited(start_queue, flags, small):
+    client = start_queue(*HOLD, *flags).client
     before = client.status("store.raft.last_log_index")
-    sizes = [3_000_000] * 4 + [10] * 4
+    sizes = [3_000_000] * 4 + [10] * small
     for size in sizes:
         client.queue([[INSERT, "x" * size]])
     client.queue("[]", "wait")
