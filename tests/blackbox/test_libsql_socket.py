@@ -113,3 +113,13 @@ def test_node_that_stops_closes_its_sockets(node):
     assert socket.close_code() == 1001
     socket.disconnect()
     assert node.wait() == 0
+
+
+def test_waiters_for_the_write_lock_do_not_hold_up_its_holder(socket):
+    socket.rows("BEGIN IMMEDIATE")
+    socket.rows(INSERT, "holder")
+    socket.must("open_stream", stream_id=1)
+    socket.rows("BEGIN IMMEDIATE", stream=1)
+    for _ in range(1100):
+        socket.send("execute", stream_id=1, stmt=statement("SELECT 'waiter'"))
+    assert socket.rows("SELECT 'holder'") == [["holder"]]

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <utility>
 #include <vector>
 
@@ -51,8 +52,21 @@ Bytes result_message(std::int64_t request_id, const Outcome& outcome) {
 
 }  // namespace
 
+bool SocketSession::may_read() const {
+  const auto is_within = [this](std::size_t factor) {
+    return waiting_ < factor * kWaitingMax && waiting_bytes_ < factor * kWaitingBytesMax;
+  };
+  const auto has_idle_transaction = [](const auto& each) {
+    const OpenStream& stream = *each.second;
+    return !stream.is_busy && stream.state.mode == StreamState::Mode::kOpen &&
+           !stream.state.transaction.name.empty();
+  };
+  return is_within(1) ||
+         (is_within(kTransactionFactor) && std::ranges::any_of(streams_, has_idle_transaction));
+}
+
 void SocketSession::read_on() {
-  if (end_ || is_reading_ || waiting_ >= kWaitingMax || waiting_bytes_ >= kWaitingBytesMax) return;
+  if (end_ || is_reading_ || !may_read()) return;
   is_reading_ = true;
   server_->receive([self = shared_from_this()](std::optional<Incoming> incoming) {
     if (!incoming) return self->end(CloseCode::kGoingAway, "the node stops");

@@ -32,6 +32,8 @@ class SocketSession final : public std::enable_shared_from_this<SocketSession> {
   static constexpr std::size_t kStreamsMax = 1024;
   static constexpr std::size_t kWaitingMax = 1024;
   static constexpr std::size_t kWaitingBytesMax = 16 << 20;
+  // For both, while a transaction needs its next message: the others may wait for its lock.
+  static constexpr std::size_t kTransactionFactor = 16;
   static constexpr std::size_t kTextsMax = 1024;
   static constexpr std::size_t kTextsBytesMax = 8 << 20;
   static constexpr std::size_t kCursorsBytesMax = 256 << 20;
@@ -99,6 +101,7 @@ class SocketSession final : public std::enable_shared_from_this<SocketSession> {
   };
   using Shared = std::shared_ptr<OpenStream>;
 
+  [[nodiscard]] bool may_read() const;
   void read_on();
   void receive(Incoming incoming);
   void greet(const std::optional<std::string>& token);
