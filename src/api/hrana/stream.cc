@@ -162,7 +162,8 @@ void Stream::run_in_transaction(Bytes request, std::string_view sql, bool defers
        [this, sql, defers, then = std::move(then)](Result<Reply> reply) {
          StreamState::Transaction& transaction = state_.transaction;
          if (!reply.ok() && transaction.name.empty()) {
-           if (transaction.is_savepoint) state_.mode = Mode::kFailed;
+           // In SQLite, it would not have begun. Its later statements must not commit alone.
+           if (transaction.is_savepoint || transaction.is_immediate) state_.mode = Mode::kFailed;
            return then(not_served(reply.error()));
          }
          state_.deferral.clear();

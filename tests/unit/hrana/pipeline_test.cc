@@ -67,6 +67,15 @@ TEST_F(PipelineTest, ImmediateTransactionAsksForTheLockFromLevelFour) {
   EXPECT_THAT(database->asked, ElementsAre("lock a", "commit", "begin b"));
 }
 
+TEST_F(PipelineTest, ImmediateTransactionThatGetsNoLockCommitsNothing) {
+  database->is_fourth_level = true;
+  database->begins_fail = {Code::kFull, "no lock"};
+  EXPECT_THAT(execute({"BEGIN IMMEDIATE", "debit"}), HasSubstr("SQLITE_BUSY"));
+  database->begins_fail = {};
+  EXPECT_THAT(execute({"credit", "COMMIT", "later"}), HasSubstr("cannot commit"));
+  EXPECT_THAT(database->asked, ElementsAre("lock debit", "run later"));
+}
+
 TEST_F(PipelineTest, ExpiredTransactionFailsAllStatementsUntilItIsEnded) {
   for (const bool is_fourth_level : {false, true}) {
     for (const char* end : {"ROLLBACK", "COMMIT"}) {
