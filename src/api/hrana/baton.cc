@@ -28,6 +28,7 @@ struct BatonField {
     kSavepoint = 12,
     kDeferral = 13,
     kWantsForeignKeysOff = 14,
+    kCascaded = 15,
   };
 };
 
@@ -35,7 +36,8 @@ struct BatonField {
 bool read_baton_field(protozero::pbf_reader& reader, std::int64_t& text_id, StreamState& to) {
   const bool has_bytes = reader.tag() == BatonField::kName || reader.tag() == BatonField::kText ||
                          reader.tag() == BatonField::kSavepoint ||
-                         reader.tag() == BatonField::kDeferral;
+                         reader.tag() == BatonField::kDeferral ||
+                         reader.tag() == BatonField::kCascaded;
   using enum protozero::pbf_wire_type;
   if (reader.wire_type() != (has_bytes ? length_delimited : varint)) return false;
   switch (reader.tag()) {
@@ -61,6 +63,9 @@ bool read_baton_field(protozero::pbf_reader& reader, std::int64_t& text_id, Stre
       return true;
     case BatonField::kWantsForeignKeysOff:
       to.transaction.wants_foreign_keys_off = reader.get_uint64() != 0;
+      return true;
+    case BatonField::kCascaded:
+      to.transaction.cascaded.insert(reader.get_string());
       return true;
     case BatonField::kSavepoint:
       to.transaction.savepoints.push_back(reader.get_string());
@@ -109,6 +114,8 @@ std::string baton_of(const StreamState& state) {
     if (state.transaction.is_immediate) to.add_bool(BatonField::kIsImmediate, true);
     if (state.transaction.wants_foreign_keys_off)
       to.add_bool(BatonField::kWantsForeignKeysOff, true);
+    for (const std::string& each : state.transaction.cascaded)
+      to.add_string(BatonField::kCascaded, each);
     for (const std::string& each : state.transaction.savepoints)
       to.add_string(BatonField::kSavepoint, each);
   }

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -36,6 +37,7 @@ struct StreamState {
     bool is_immediate = false;  // until it has a name
     std::vector<std::string> savepoints = {};  // with `is_savepoint`; the innermost one is last
     bool wants_foreign_keys_off = false;       // it has sent that PRAGMA, which had no effect
+    std::set<std::string> cascaded = {};  // tables that it has dropped since, with rows at risk
 
     friend bool operator==(const Transaction&, const Transaction&) = default;
   };

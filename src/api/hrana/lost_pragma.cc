@@ -15,13 +15,13 @@ namespace {
 // the parent table; NULL: any.
 constexpr std::string_view kFindTablesWithActions = R"(
   SELECT 'SELECT name FROM (SELECT column1 AS name, column2 AS has_rows FROM (VALUES ' ||
-         group_concat(format('(%Q, EXISTS(SELECT 1 FROM main."%w"))', name, name)) ||
+         group_concat(format('(%Q, EXISTS(SELECT 1 FROM main."%w" WHERE "%w" NOT NULL))',
+                             child.name, child.name, link."from")) ||
          ')) WHERE has_rows LIMIT 1'
-  FROM sqlite_schema AS child
-  WHERE type = 'table' AND (SELECT foreign_keys FROM pragma_foreign_keys) AND EXISTS(
-    SELECT 1 FROM pragma_foreign_key_list(child.name)
-    WHERE on_delete NOT IN ('NO ACTION', 'RESTRICT')
-      AND (?1 IS NULL OR ("table" = ?1 COLLATE NOCASE AND child.name <> ?1 COLLATE NOCASE))))";
+  FROM sqlite_schema AS child, pragma_foreign_key_list(child.name) AS link
+  WHERE child.type = 'table' AND (SELECT foreign_keys FROM pragma_foreign_keys)
+    AND on_delete NOT IN ('NO ACTION', 'RESTRICT')
+    AND (?1 IS NULL OR (link."table" = ?1 COLLATE NOCASE AND child.name <> ?1 COLLATE NOCASE)))";
 
 std::optional<std::string> only_text_in(const StepResult& result) {
   if (!result.rows || result.rows->count == 0) return std::nullopt;
@@ -39,27 +39,26 @@ Error rows_at_risk(const std::string& table) {
       "SQL_INPUT_ERROR"};
 }
 
-Error cascade_to(const std::string& table) {
+Error rebuild_has_cascaded(const std::string& table) {
   return {
-      "PRAGMA foreign_keys=OFF has no effect inside a transaction, so this DROP TABLE could delete "
-      "or change the rows of \"" +
-          table + "\". Send the PRAGMA before BEGIN, or append /no-fk/ to the URL",
+      "the transaction was rolled back: PRAGMA foreign_keys=OFF has no effect inside it, so "
+      "rebuilding \"" +
+          table +
+          "\" would delete or change rows of other tables. Send the PRAGMA before BEGIN, or append "
+          "/no-fk/ to the URL",
       "SQL_INPUT_ERROR"};
 }
 
-// Calls `then` with the `error_for` a child of `parent` that has rows at risk, if there is one.
-void check_children(Stream& stream, Argument parent, Error (*error_for)(const std::string&),
-                    std::function<void(std::optional<Error>)> then) {
+// The only text in the result names a child of `parent` that has rows at risk, if there is one.
+void find_child_at_risk(Stream& stream, Argument parent, Stream::Then then) {
   const auto argument = std::make_shared<const Argument>(std::move(parent));
   stream.execute({kFindTablesWithActions, {argument.get(), 1}},
-                 [&stream, argument, error_for, then = std::move(then)](StepResult tables) {
+                 [&stream, argument, then = std::move(then)](StepResult tables) {
                    const std::optional<std::string> query = only_text_in(tables);
-                   if (!query) return then(std::move(tables.error));
+                   if (!query) return then(std::move(tables));
                    const auto sql = std::make_shared<const std::string>(*query);
-                   stream.execute({*sql}, [sql, error_for, then](StepResult found) {
-                     const std::optional<std::string> table = only_text_in(found);
-                     then(table ? error_for(*table) : std::move(found.error));
-                   });
+                   stream.execute({*sql},
+                                  [sql, then](StepResult found) { then(std::move(found)); });
                  });
 }
 
@@ -85,21 +84,34 @@ bool ends_with_foreign_keys_off(const Request& request,
 }
 
 void check_lost_pragma(Stream& stream, std::function<void(std::optional<Error>)> then) {
-  check_children(stream, {}, rows_at_risk, std::move(then));
+  find_child_at_risk(stream, {}, [then = std::move(then)](StepResult found) {
+    const std::optional<std::string> table = only_text_in(found);
+    then(table ? rows_at_risk(*table) : std::move(found.error));
+  });
 }
 
 void execute_unless_it_cascades(Stream& stream, const Stream::Statement& statement,
                                 Stream::Then then) {
-  const StreamState& state = stream.state();
-  std::optional<sql::TableName> table;
-  if (state.mode == StreamState::Mode::kOpen && state.transaction.wants_foreign_keys_off)
-    table = sql::table_dropped_by(statement.sql);
+  StreamState& state = stream.state();
+  if (state.mode != StreamState::Mode::kOpen || !state.transaction.wants_foreign_keys_off)
+    return stream.execute(statement, std::move(then));
+  if (const auto rename = sql::table_rename_by(statement.sql);
+      rename && state.transaction.cascaded.contains(rename->to)) {
+    return stream.execute({"ROLLBACK"},
+                          [&state, table = rename->to, then = std::move(then)](const StepResult&) {
+                            state.mode = StreamState::Mode::kFailed;
+                            then(StepResult::failed(rebuild_has_cascaded(table)));
+                          });
+  }
+  const std::optional<sql::TableName> table = sql::table_dropped_by(statement.sql);
   if (!table || table->schema == "temp") return stream.execute(statement, std::move(then));
-  check_children(stream, {.type = sqlite::ValueType::kText, .bytes = table->name}, cascade_to,
-                 [&stream, statement, then = std::move(then)](std::optional<Error> error) {
-                   error ? then(StepResult::failed(*std::move(error)))
-                         : stream.execute(statement, then);
-                 });
+  find_child_at_risk(
+      stream, {.type = sqlite::ValueType::kText, .bytes = table->name},
+      [&stream, statement, name = table->name, then = std::move(then)](StepResult found) {
+        if (found.error) return then(std::move(found));
+        if (only_text_in(found)) stream.state().transaction.cascaded.insert(name);
+        stream.execute(statement, then);
+      });
 }
 
 }  // namespace rqlite::hrana

@@ -24,8 +24,8 @@ bool ends_with_foreign_keys_off(const Request& request,
 // no transaction. It must exist until `then` is called.
 void check_lost_pragma(Stream& stream, std::function<void(std::optional<Error>)> then);
 
-// As Stream::execute(). But in a transaction that has sent the PRAGMA in vain, a DROP TABLE fails
-// if it puts the rows of another table at risk.
+// As Stream::execute(). But a transaction that has sent the PRAGMA in vain is rolled back if it
+// rebuilds a table whose DROP TABLE has cascaded: that is, if it gives that name to another table.
 void execute_unless_it_cascades(Stream& stream, const Stream::Statement& statement,
                                 Stream::Then then);
 

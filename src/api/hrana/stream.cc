@@ -73,6 +73,8 @@ std::optional<StepResult> Stream::execute_here(Control control, std::string_view
     return refused_by_sqlite(commits ? "cannot commit - no transaction is active"
                                      : "cannot rollback - no transaction is active");
   }
+  // Tools restore this setting after an error, and would report only the second error.
+  if (mode == Mode::kFailed && sqlite::foreign_keys_set_by(sql).value_or(false)) return done();
   if (mode == Mode::kFailed) return refused_by_sqlite(std::string(kLost) + ": send ROLLBACK");
   if (mode == Mode::kExpired)
     return StepResult::failed({std::string(kEnded) + ": send ROLLBACK", kStreamExpired});
