@@ -12,8 +12,8 @@ namespace rqlite::hrana {
 struct Endpoint {
   enum class ForeignKeys {
     kDefault,
-    kOff,         // no-fk: each stream begins with foreign keys off
-    kRedirected,  // fk-off: likewise, after this server's answer to a PRAGMA
+    kOff,         // no-fk: each request begins with foreign keys off
+    kRedirected,  // fk-off: each stream does, after this server's answer to a PRAGMA
   };
   // The segment for kRedirected.
   static constexpr std::string_view kRedirect = "/fk-off";

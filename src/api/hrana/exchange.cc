@@ -102,7 +102,8 @@ void answer(std::shared_ptr<Database> database, Client client, Exchange exchange
   }
   std::optional<StreamState> state = pipeline->baton ? state_in(*pipeline->baton) : StreamState();
   if (!state) return respond(response_of({400, {"the baton is not valid", "BATON_INVALID"}}));
-  if (!pipeline->baton && exchange.foreign_keys != ForeignKeys::kDefault) {
+  if (exchange.foreign_keys == ForeignKeys::kOff ||
+      (exchange.foreign_keys == ForeignKeys::kRedirected && !pipeline->baton)) {
     state->session.foreign_keys = false;
   }
   if (exchange.form == Form::kCursor) {

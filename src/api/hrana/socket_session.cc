@@ -260,6 +260,7 @@ void SocketSession::run_job(const Shared& stream, Job job) {
   stream->is_running = true;
   stream->ran_one_statement = job.incoming.message.request.type == Request::Type::kExecute;
   StreamState state = std::move(stream->state);
+  if (foreign_keys_.has_value()) state.session.foreign_keys = foreign_keys_;
   for (const auto& [id, text] : std::exchange(job.texts, {})) state.texts.emplace(id, *text);
   std::vector<Request> requests;
   requests.push_back(std::move(job.incoming.message.request));

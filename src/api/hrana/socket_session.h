@@ -66,7 +66,7 @@ class SocketSession final : public std::enable_shared_from_this<SocketSession> {
     virtual void post(UniqueFunction<void()> work) = 0;
   };
 
-  // New streams begin with `foreign_keys`.
+  // Each request begins with `foreign_keys`, if that is set.
   SocketSession(std::shared_ptr<Server> server, std::optional<bool> foreign_keys)
       : server_(std::move(server)), foreign_keys_(foreign_keys) {}
 

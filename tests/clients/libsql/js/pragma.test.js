@@ -51,6 +51,14 @@ for (const at of [url, socketUrls[0]]) {
     await db.transaction((trx) => trx.raw(drop))
   })
 
+  keepsRows(`/no-fk/ outlasts a connection's ON: ${scheme}`, async (drop, t) => {
+    const filename = `${at}/no-fk/` + (authToken ? '?authToken=' + authToken : '')
+    const db = knex({ client: Dialect, connection: { filename }, useNullAsDefault: true })
+    t.after(() => db.destroy())
+    await db.raw('PRAGMA foreign_keys=ON')
+    await db.transaction((trx) => trx.raw(drop))
+  })
+
   keepsRows(`Knex's migrator cannot cascade: ${scheme}`, async (drop, t) => {
     const filename = at + (authToken ? '?authToken=' + authToken : '')
     const db = knex({ client: Dialect, connection: { filename }, useNullAsDefault: true })
