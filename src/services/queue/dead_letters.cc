@@ -141,6 +141,8 @@ Status DeadLetters::take_added() {
       usage_.pending--;
       usage_.pending_bytes -= each.encoded.size();
       continue;
+    } else if (each.resends != 0) {
+      each.may_have_been_stored = true;  // the original's marks are not known any more
     }
     writing_.push_back(std::move(each));
   }

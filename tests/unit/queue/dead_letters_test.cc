@@ -139,6 +139,17 @@ TEST_F(DeadLettersTest, LetterThatIsInTheQueueAgainIsNotReportedAsRemoved) {
   EXPECT_EQ(*letters_->remove({}), 1u);
 }
 
+TEST_F(DeadLettersTest, SuccessorWhoseOriginalIsGoneIsMarked) {
+  letters_->add({{.stream = {1, 1}, .number = 2, .encoded = encode_request("a"), .resends = 1}});
+  bool is_marked = false;
+  const auto note = [&is_marked](const std::vector<DeadLetter>& all) {
+    is_marked = all.front().may_have_been_stored;
+    return true;
+  };
+  ASSERT_TRUE(letters_->read({}, note).ok());
+  EXPECT_TRUE(is_marked);
+}
+
 TEST_F(DeadLettersTest, GoesOnIfItsFilesAreDeleted) {
   add(1, 1);
   ASSERT_TRUE(files_.remove_all("/data/queue/failed").ok());
