@@ -29,15 +29,16 @@ struct BatonField {
     kDeferral = 13,
     kWantsForeignKeysOff = 14,
     kCascaded = 15,
+    kRefusal = 16,
   };
 };
 
 // Returns false if the field is not valid.
 bool read_baton_field(protozero::pbf_reader& reader, std::int64_t& text_id, StreamState& to) {
-  const bool has_bytes = reader.tag() == BatonField::kName || reader.tag() == BatonField::kText ||
-                         reader.tag() == BatonField::kSavepoint ||
-                         reader.tag() == BatonField::kDeferral ||
-                         reader.tag() == BatonField::kCascaded;
+  const bool has_bytes =
+      reader.tag() == BatonField::kName || reader.tag() == BatonField::kText ||
+      reader.tag() == BatonField::kSavepoint || reader.tag() == BatonField::kDeferral ||
+      reader.tag() == BatonField::kCascaded || reader.tag() == BatonField::kRefusal;
   using enum protozero::pbf_wire_type;
   if (reader.wire_type() != (has_bytes ? length_delimited : varint)) return false;
   switch (reader.tag()) {
@@ -70,6 +71,9 @@ bool read_baton_field(protozero::pbf_reader& reader, std::int64_t& text_id, Stre
     case BatonField::kSavepoint:
       to.transaction.savepoints.push_back(reader.get_string());
       return to.transaction.savepoints.size() <= StreamState::kSavepointsMax;
+    case BatonField::kRefusal:
+      to.refusal = reader.get_string();
+      return true;
     case BatonField::kDeferral:
       to.deferral = reader.get_string();
       return to.deferral.empty() || defers_foreign_keys(to.deferral);
@@ -119,6 +123,7 @@ std::string baton_of(const StreamState& state) {
     for (const std::string& each : state.transaction.savepoints)
       to.add_string(BatonField::kSavepoint, each);
   }
+  if (!state.refusal.empty()) to.add_string(BatonField::kRefusal, state.refusal);
   if (!state.deferral.empty()) to.add_string(BatonField::kDeferral, state.deferral);
   to.add_sint64(BatonField::kLastInsertRowid, state.session.last_insert_rowid);
   to.add_sint64(BatonField::kChanges, state.session.changes);

@@ -48,6 +48,7 @@ struct StreamState {
 
   Mode mode = Mode::kAutocommit;
   Transaction transaction;  // with kOpen
+  std::string refusal;      // with kFailed, if the node has refused its rebuild of a table
   command::Session session;
   std::string deferral;  // a PRAGMA defer_foreign_keys for the next transaction
   std::map<std::int64_t, std::string> texts;  // stored SQL

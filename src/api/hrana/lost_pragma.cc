@@ -100,7 +100,9 @@ void execute_unless_it_cascades(Stream& stream, const Stream::Statement& stateme
     return stream.execute({"ROLLBACK"},
                           [&state, table = rename->to, then = std::move(then)](const StepResult&) {
                             state.mode = StreamState::Mode::kFailed;
-                            then(StepResult::failed(rebuild_has_cascaded(table)));
+                            const Error error = rebuild_has_cascaded(table);
+                            state.refusal = error.message;
+                            then(StepResult::failed(error));
                           });
   }
   const std::optional<sql::TableName> table = sql::table_dropped_by(statement.sql);

@@ -63,6 +63,7 @@ std::optional<StepResult> Stream::execute_here(Control control, std::string_view
   if (commits || control == Control::kRollback) {
     if (mode == Mode::kOpen && !state_.transaction.name.empty()) return std::nullopt;
     state_.mode = Mode::kAutocommit;
+    state_.refusal.clear();
     if (mode == Mode::kOpen) state_.deferral.clear();
     if (mode == Mode::kOpen || (mode != Mode::kAutocommit && !commits)) return done();
     if (mode == Mode::kExpired) {
@@ -73,8 +74,8 @@ std::optional<StepResult> Stream::execute_here(Control control, std::string_view
     return refused_by_sqlite(commits ? "cannot commit - no transaction is active"
                                      : "cannot rollback - no transaction is active");
   }
-  // Tools restore this setting after an error, and would report only the second error.
-  if (mode == Mode::kFailed && sqlite::foreign_keys_set_by(sql).value_or(false)) return done();
+  // Tools clean up after an error, and report only the last one.
+  if (mode == Mode::kFailed && !state_.refusal.empty()) return refused_by_sqlite(state_.refusal);
   if (mode == Mode::kFailed) return refused_by_sqlite(std::string(kLost) + ": send ROLLBACK");
   if (mode == Mode::kExpired)
     return StepResult::failed({std::string(kEnded) + ": send ROLLBACK", kStreamExpired});
