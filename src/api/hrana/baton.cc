@@ -28,8 +28,9 @@ struct BatonField {
     kSavepoint = 12,
     kDeferral = 13,
     kWantsForeignKeysOff = 14,
-    kCascaded = 15,
-    kRefusal = 16,
+    kChildTable = 15,
+    kChildColumn = 16,     // of the table before it
+    kChildIsDropped = 17,  // likewise
   };
 };
 
@@ -38,7 +39,7 @@ bool read_baton_field(protozero::pbf_reader& reader, std::int64_t& text_id, Stre
   const bool has_bytes =
       reader.tag() == BatonField::kName || reader.tag() == BatonField::kText ||
       reader.tag() == BatonField::kSavepoint || reader.tag() == BatonField::kDeferral ||
-      reader.tag() == BatonField::kCascaded || reader.tag() == BatonField::kRefusal;
+      reader.tag() == BatonField::kChildTable || reader.tag() == BatonField::kChildColumn;
   using enum protozero::pbf_wire_type;
   if (reader.wire_type() != (has_bytes ? length_delimited : varint)) return false;
   switch (reader.tag()) {
@@ -65,15 +66,20 @@ bool read_baton_field(protozero::pbf_reader& reader, std::int64_t& text_id, Stre
     case BatonField::kWantsForeignKeysOff:
       to.transaction.wants_foreign_keys_off = reader.get_uint64() != 0;
       return true;
-    case BatonField::kCascaded:
-      to.transaction.cascaded.insert(reader.get_string());
+    case BatonField::kChildTable:
+      to.transaction.cascaded.push_back({reader.get_string()});
+      return true;
+    case BatonField::kChildColumn:
+      if (to.transaction.cascaded.empty()) return false;
+      to.transaction.cascaded.back().column = reader.get_string();
+      return true;
+    case BatonField::kChildIsDropped:
+      if (to.transaction.cascaded.empty()) return false;
+      to.transaction.cascaded.back().is_dropped = reader.get_uint64() != 0;
       return true;
     case BatonField::kSavepoint:
       to.transaction.savepoints.push_back(reader.get_string());
       return to.transaction.savepoints.size() <= StreamState::kSavepointsMax;
-    case BatonField::kRefusal:
-      to.refusal = reader.get_string();
-      return true;
     case BatonField::kDeferral:
       to.deferral = reader.get_string();
       return to.deferral.empty() || defers_foreign_keys(to.deferral);
@@ -118,12 +124,14 @@ std::string baton_of(const StreamState& state) {
     if (state.transaction.is_immediate) to.add_bool(BatonField::kIsImmediate, true);
     if (state.transaction.wants_foreign_keys_off)
       to.add_bool(BatonField::kWantsForeignKeysOff, true);
-    for (const std::string& each : state.transaction.cascaded)
-      to.add_string(BatonField::kCascaded, each);
+    for (const StreamState::ChildKey& each : state.transaction.cascaded) {
+      to.add_string(BatonField::kChildTable, each.table);
+      to.add_string(BatonField::kChildColumn, each.column);
+      to.add_bool(BatonField::kChildIsDropped, each.is_dropped);
+    }
     for (const std::string& each : state.transaction.savepoints)
       to.add_string(BatonField::kSavepoint, each);
   }
-  if (!state.refusal.empty()) to.add_string(BatonField::kRefusal, state.refusal);
   if (!state.deferral.empty()) to.add_string(BatonField::kDeferral, state.deferral);
   to.add_sint64(BatonField::kLastInsertRowid, state.session.last_insert_rowid);
   to.add_sint64(BatonField::kChanges, state.session.changes);

@@ -4,7 +4,6 @@
 #include <cstdint>
 #include <map>
 #include <optional>
-#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -29,6 +28,14 @@ struct StreamState {
     kRefused,  // as kAutocommit, after a COMMIT that failed: a ROLLBACK succeeds
     kExpired,  // as kFailed, if the server has ended the transaction
   };
+  // The column of a foreign key that had values before its parent table was dropped.
+  struct ChildKey {
+    std::string table;  // in lower case
+    std::string column = {};
+    bool is_dropped = false;  // its own table too
+
+    friend bool operator==(const ChildKey&, const ChildKey&) = default;
+  };
   struct Transaction {
     std::string name;         // empty until its first statement
     std::uint64_t calls = 0;  // so far, which makes each baton valid once
@@ -37,7 +44,7 @@ struct StreamState {
     bool is_immediate = false;  // until it has a name
     std::vector<std::string> savepoints = {};  // with `is_savepoint`; the innermost one is last
     bool wants_foreign_keys_off = false;       // it has sent that PRAGMA, which had no effect
-    std::set<std::string> cascaded = {};  // tables that it has dropped since, with rows at risk
+    std::vector<ChildKey> cascaded = {};       // by its DROP TABLEs since then
 
     friend bool operator==(const Transaction&, const Transaction&) = default;
   };
@@ -48,7 +55,6 @@ struct StreamState {
 
   Mode mode = Mode::kAutocommit;
   Transaction transaction;  // with kOpen
-  std::string refusal;      // with kFailed, if the node has refused its rebuild of a table
   command::Session session;
   std::string deferral;  // a PRAGMA defer_foreign_keys for the next transaction
   std::map<std::int64_t, std::string> texts;  // stored SQL

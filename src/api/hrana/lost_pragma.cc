@@ -4,6 +4,9 @@
 #include <string>
 #include <utility>
 
+#include "common/base/text.h"
+#include "common/sql/control.h"
+#include "common/sql/scanner.h"
 #include "common/sql/statements.h"
 #include "common/sql/table_statements.h"
 #include "storage/sqlite/sql_text.h"
@@ -11,19 +14,19 @@
 namespace rqlite::hrana {
 namespace {
 
-// Returns the text of a second query, which finds a table at risk, or NULL. The parameter is
+// Returns the text of a second query, which finds the keys at risk, or NULL. The parameter is
 // the parent table; NULL: any.
 constexpr std::string_view kFindTablesWithActions = R"(
-  SELECT 'SELECT name FROM (SELECT column1 AS name, column2 AS has_rows FROM (VALUES ' ||
-         group_concat(format('(%Q, EXISTS(SELECT 1 FROM main."%w" WHERE "%w" NOT NULL))',
-                             child.name, child.name, link."from")) ||
-         ')) WHERE has_rows LIMIT 1'
+  SELECT 'SELECT column1, column2 FROM (VALUES ' ||
+         group_concat(format('(%Q, %Q, EXISTS(SELECT 1 FROM main."%w" WHERE "%w" NOT NULL))',
+                             child.name, link."from", child.name, link."from")) ||
+         ') WHERE column3'
   FROM sqlite_schema AS child, pragma_foreign_key_list(child.name) AS link
   WHERE child.type = 'table' AND (SELECT foreign_keys FROM pragma_foreign_keys)
     AND on_delete NOT IN ('NO ACTION', 'RESTRICT')
     AND (?1 IS NULL OR (link."table" = ?1 COLLATE NOCASE AND child.name <> ?1 COLLATE NOCASE)))";
 
-std::optional<std::string> only_text_in(const StepResult& result) {
+std::optional<std::string> first_text_in(const StepResult& result) {
   if (!result.rows || result.rows->count == 0) return std::nullopt;
   const sqlite::ValueView value = command::ValuesReader(result.rows->values).next();
   if (value.type != sqlite::ValueType::kText) return std::nullopt;
@@ -39,27 +42,64 @@ Error rows_at_risk(const std::string& table) {
       "SQL_INPUT_ERROR"};
 }
 
-Error rebuild_has_cascaded(const std::string& table) {
+Error drop_has_cascaded(const std::string& table) {
   return {
-      "the transaction was rolled back: PRAGMA foreign_keys=OFF has no effect inside it, so "
-      "rebuilding \"" +
-          table +
-          "\" would delete or change rows of other tables. Send the PRAGMA before BEGIN, or append "
-          "/no-fk/ to the URL",
+      "the transaction was rolled back: PRAGMA foreign_keys=OFF has no effect inside it, so its "
+      "DROP TABLE would delete or change the rows of \"" +
+          table + "\". Send the PRAGMA before BEGIN, or append /no-fk/ to the URL",
       "SQL_INPUT_ERROR"};
 }
 
-// The only text in the result names a child of `parent` that has rows at risk, if there is one.
-void find_child_at_risk(Stream& stream, Argument parent, Stream::Then then) {
+// The result has the table and the column of each key to `parent` with rows at risk, or no text.
+void find_children_at_risk(Stream& stream, Argument parent, Stream::Then then) {
   const auto argument = std::make_shared<const Argument>(std::move(parent));
   stream.execute({kFindTablesWithActions, {argument.get(), 1}},
                  [&stream, argument, then = std::move(then)](StepResult tables) {
-                   const std::optional<std::string> query = only_text_in(tables);
+                   const std::optional<std::string> query = first_text_in(tables);
                    if (!query) return then(std::move(tables));
                    const auto sql = std::make_shared<const std::string>(*query);
                    stream.execute({*sql},
                                   [sql, then](StepResult found) { then(std::move(found)); });
                  });
+}
+
+// `found` is the result of find_children_at_risk() from before the DROP TABLE.
+void note_drop(std::vector<StreamState::ChildKey>& keys, const std::string& table,
+               const StepResult& found) {
+  for (StreamState::ChildKey& each : keys) each.is_dropped |= each.table == table;
+  if (!first_text_in(found)) return;
+  for (command::ValuesReader values(found.rows->values); values.has_next();) {
+    keys.push_back({to_lower(values.next().bytes)});
+    keys.back().column = values.next().bytes;
+  }
+}
+
+void note_rename(std::vector<StreamState::ChildKey>& keys, const sql::TableRename& rename) {
+  for (StreamState::ChildKey& each : keys) {
+    if (each.table == rename.from && !each.is_dropped) each.table = rename.to;
+    // A copy takes the place of a dropped child.
+    if (each.table == rename.to) each.is_dropped = false;
+  }
+}
+
+// A cascade leaves no value in a key. If there is one, the transaction has restored the rows.
+void commit_unless_emptied(Stream& stream, std::size_t next, Stream::Then then) {
+  const std::vector<StreamState::ChildKey>& keys = stream.state().transaction.cascaded;
+  while (next < keys.size() && keys[next].is_dropped) next++;
+  if (next == keys.size()) return stream.execute({"COMMIT"}, std::move(then));
+  const auto query = std::make_shared<const std::string>(
+      "SELECT 1 FROM main." + sql::quoted_name(keys[next].table) + " AS child WHERE child." +
+      sql::quoted_name(keys[next].column) + " NOT NULL LIMIT 1");
+  stream.execute({*query}, [&stream, query, next, table = keys[next].table,
+                            then = std::move(then)](StepResult found) {
+    if (stream.failure()) return then(std::move(found));
+    // After an error, either the column is gone, or the transaction, whose commit then fails.
+    if (!found.rows || found.rows->count > 0) return commit_unless_emptied(stream, next + 1, then);
+    stream.execute({"ROLLBACK"}, [&stream, table, then](const StepResult&) {
+      stream.state().mode = StreamState::Mode::kRefused;
+      then(StepResult::failed(drop_has_cascaded(table)));
+    });
+  });
 }
 
 }  // namespace
@@ -84,8 +124,8 @@ bool ends_with_foreign_keys_off(const Request& request,
 }
 
 void check_lost_pragma(Stream& stream, std::function<void(std::optional<Error>)> then) {
-  find_child_at_risk(stream, {}, [then = std::move(then)](StepResult found) {
-    const std::optional<std::string> table = only_text_in(found);
+  find_children_at_risk(stream, {}, [then = std::move(then)](StepResult found) {
+    const std::optional<std::string> table = first_text_in(found);
     then(table ? rows_at_risk(*table) : std::move(found.error));
   });
 }
@@ -95,23 +135,22 @@ void execute_unless_it_cascades(Stream& stream, const Stream::Statement& stateme
   StreamState& state = stream.state();
   if (state.mode != StreamState::Mode::kOpen || !state.transaction.wants_foreign_keys_off)
     return stream.execute(statement, std::move(then));
-  if (const auto rename = sql::table_rename_by(statement.sql);
-      rename && state.transaction.cascaded.contains(rename->to)) {
-    return stream.execute({"ROLLBACK"},
-                          [&state, table = rename->to, then = std::move(then)](const StepResult&) {
-                            state.mode = StreamState::Mode::kFailed;
-                            const Error error = rebuild_has_cascaded(table);
-                            state.refusal = error.message;
-                            then(StepResult::failed(error));
+  if (sql::control_of(statement.sql) == sql::Control::kCommit)
+    return commit_unless_emptied(stream, 0, std::move(then));
+  if (const std::optional<sql::TableRename> rename = sql::table_rename_by(statement.sql)) {
+    return stream.execute(statement,
+                          [&state, rename = *rename, then = std::move(then)](StepResult result) {
+                            if (result.ok()) note_rename(state.transaction.cascaded, rename);
+                            then(std::move(result));
                           });
   }
   const std::optional<sql::TableName> table = sql::table_dropped_by(statement.sql);
   if (!table || table->schema == "temp") return stream.execute(statement, std::move(then));
-  find_child_at_risk(
+  find_children_at_risk(
       stream, {.type = sqlite::ValueType::kText, .bytes = table->name},
       [&stream, statement, name = table->name, then = std::move(then)](StepResult found) {
         if (found.error) return then(std::move(found));
-        if (only_text_in(found)) stream.state().transaction.cascaded.insert(name);
+        note_drop(stream.state().transaction.cascaded, name, found);
         stream.execute(statement, then);
       });
 }

@@ -24,8 +24,8 @@ bool ends_with_foreign_keys_off(const Request& request,
 // no transaction. It must exist until `then` is called.
 void check_lost_pragma(Stream& stream, std::function<void(std::optional<Error>)> then);
 
-// As Stream::execute(). But a transaction that has sent the PRAGMA in vain is rolled back if it
-// rebuilds a table whose DROP TABLE has cascaded: that is, if it gives that name to another table.
+// As Stream::execute(). But if a transaction has sent the PRAGMA in vain, its COMMIT fails if a
+// DROP TABLE has emptied a foreign key of a table that still exists.
 void execute_unless_it_cascades(Stream& stream, const Stream::Statement& statement,
                                 Stream::Then then);
 

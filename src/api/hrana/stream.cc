@@ -63,7 +63,6 @@ std::optional<StepResult> Stream::execute_here(Control control, std::string_view
   if (commits || control == Control::kRollback) {
     if (mode == Mode::kOpen && !state_.transaction.name.empty()) return std::nullopt;
     state_.mode = Mode::kAutocommit;
-    state_.refusal.clear();
     if (mode == Mode::kOpen) state_.deferral.clear();
     if (mode == Mode::kOpen || (mode != Mode::kAutocommit && !commits)) return done();
     if (mode == Mode::kExpired) {
@@ -74,8 +73,6 @@ std::optional<StepResult> Stream::execute_here(Control control, std::string_view
     return refused_by_sqlite(commits ? "cannot commit - no transaction is active"
                                      : "cannot rollback - no transaction is active");
   }
-  // Tools clean up after an error, and report only the last one.
-  if (mode == Mode::kFailed && !state_.refusal.empty()) return refused_by_sqlite(state_.refusal);
   if (mode == Mode::kFailed) return refused_by_sqlite(std::string(kLost) + ": send ROLLBACK");
   if (mode == Mode::kExpired)
     return StepResult::failed({std::string(kEnded) + ": send ROLLBACK", kStreamExpired});
@@ -97,7 +94,7 @@ std::optional<StepResult> Stream::execute_here(Control control, std::string_view
     if (mode != Mode::kOpen) {
       state_.session.foreign_keys = foreign_keys;
     } else {
-      state_.transaction.wants_foreign_keys_off = !*foreign_keys && database_.has_fourth_level();
+      state_.transaction.wants_foreign_keys_off |= !*foreign_keys && database_.has_fourth_level();
     }
     return done();
   }

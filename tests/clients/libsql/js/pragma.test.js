@@ -104,16 +104,20 @@ keepsRows('serverless/compat keeps the PRAGMA', async (drop) => {
 
 for (const [name, key, steps] of [
   ['drop a parent and its child', 1, ['DROP TABLE harmless', 'DROP TABLE harmless_child']],
+  ['restore the child rows itself', 1,
+    ['CREATE TABLE harmless_copy AS SELECT * FROM harmless_child', 'DROP TABLE harmless',
+      'CREATE TABLE harmless(id INTEGER PRIMARY KEY)', 'INSERT INTO harmless VALUES(1)',
+      'INSERT INTO harmless_child SELECT * FROM harmless_copy', 'DROP TABLE harmless_copy']],
   ['rebuild a parent that no row refers to', null,
     ['CREATE TABLE harmless_new(id INTEGER PRIMARY KEY)', 'DROP TABLE harmless',
-      'ALTER TABLE harmless_new RENAME TO harmless', 'DROP TABLE harmless_child', 'DROP TABLE harmless']]]) {
+      'ALTER TABLE harmless_new RENAME TO harmless']]]) {
   test(`a transaction with the PRAGMA may ${name}`, async () => {
     const db = createClient({ url, authToken })
     await db.executeMultiple(`CREATE TABLE harmless(id INTEGER PRIMARY KEY); INSERT INTO harmless VALUES(1);
       CREATE TABLE harmless_child(p REFERENCES harmless ON DELETE CASCADE); INSERT INTO harmless_child VALUES(${key})`)
     const transaction = await db.transaction('write')
     for (const sql of [OFF, ...steps]) await transaction.execute(sql)
-    await transaction.commit()
-    assert.deepEqual((await db.execute("SELECT 1 FROM sqlite_schema WHERE name LIKE 'harmless%'")).rows, [])
+    await assert.doesNotReject(transaction.commit())
+    await db.executeMultiple('DROP TABLE IF EXISTS harmless_child; DROP TABLE IF EXISTS harmless')
   })
 }
