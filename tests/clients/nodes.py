@@ -64,7 +64,8 @@ def a_locked_follower(*flags):
     """A follower of three nodes that only those in CREDENTIALS may use. `tls_follower` is the other
     one, which speaks HTTPS, and `authority` the file of who issued its certificate."""
     with credentials() as file, contextlib.ExitStack() as stack:
-        authority = Authority(stack.enter_context(tempfile.TemporaryDirectory(prefix="rqlited-tls-")), "an authority")
+        authority = Authority(stack.enter_context(tempfile.TemporaryDirectory(prefix="rqlited-tls-")),
+                              "an authority")
         pair = authority.issue("localhost")
         flags = ("-auth", file, *flags)
         leader = stack.enter_context(a_node(*flags))

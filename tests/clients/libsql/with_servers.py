@@ -43,7 +43,8 @@ def main(command):
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(128 + signal.SIGTERM))
     with contextlib.ExitStack() as stack:
         places = {"one node": environment(stack.enter_context(a_node(*FLAGS))),
-                  "through a follower": environment_of_follower(stack.enter_context(a_locked_follower(*FLAGS)))}
+                  "through a follower": environment_of_follower(
+                      stack.enter_context(a_locked_follower(*FLAGS)))}
         runs = []
         for name, place in places.items():
             output = stack.enter_context(tempfile.TemporaryFile("w+"))
