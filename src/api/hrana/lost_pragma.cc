@@ -82,7 +82,8 @@ void note_rename(std::vector<StreamState::ChildKey>& keys, const sql::TableRenam
   }
 }
 
-// A cascade leaves no value in a key. If there is one, the transaction has restored the rows.
+// Takes any value in a key for a restored row. So it misses a cascade that leaves orphans or
+// defaults, or after which the transaction adds rows.
 void commit_unless_emptied(Stream& stream, std::size_t next, Stream::Then then) {
   const std::vector<StreamState::ChildKey>& keys = stream.state().transaction.cascaded;
   while (next < keys.size() && keys[next].is_dropped) next++;
