@@ -163,7 +163,7 @@ Result<bool> Branch::begin(std::unique_ptr<snapshot::View> view, Record& record,
       {.level = options_.level(), .foreign_keys = options_.connection.foreign_keys});
   command::Session session = record.session();
   session.foreign_keys = session.foreign_keys.value_or(state.foreign_keys);
-  writer_->begin_own_session(session, {.replayed = true});
+  writer_->begin_own_session(session, {.native = record.flags().native, .replayed = true});
   sqlite::Connection& connection = writer_->connection();
   sqlite::Error error;
   if (std::exchange(reads_only_, reads_only) != reads_only) {

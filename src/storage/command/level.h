@@ -40,6 +40,7 @@ inline constexpr std::uint32_t kThirdLevel = 3;
 //   - A member may deliver queued requests under its former Raft id. For that, the position of each
 //     former member's newest stream is kept, and a recovery records whom it leaves out.
 //   - libSQL's ALTER TABLE … ALTER COLUMN … TO … is a statement, and no longer a syntax error.
+//   - In a native request, PRAGMA foreign_keys=OFF inside a transaction applies to DROP TABLE.
 inline constexpr std::uint32_t kFourthLevel = 4;
 
 // The highest level that this release supports. Defined in a file of its own, so that tests can

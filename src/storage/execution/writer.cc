@@ -93,6 +93,8 @@ void Writer::apply_settings() {
   connection_->judge_by_name(settings_.level < command::kFourthLevel);
   connection_->hide_history(settings_.level >= command::kFourthLevel);
   connection_->allow_alter_column(settings_.level >= command::kFourthLevel);
+  connection_->honor_late_foreign_keys_off(settings_.level >= command::kFourthLevel && own_ &&
+                                           own_->is_native);
 }
 
 void Writer::set_up_for(const command::Header& entry) {
@@ -115,7 +117,7 @@ void Writer::begin_entry(const command::Header& entry) {
 
 void Writer::begin_own_session(const command::Session& session, command::RequestFlags flags) {
   own_ = {connection_->counters(), session.foreign_keys, flags.replayed,
-          flags.keeps_session && !flags.is_all_or_nothing};
+          flags.keeps_session && !flags.is_all_or_nothing, flags.native};
   connection_->restore_counters({session.last_insert_rowid, session.changes, 0});
   apply_settings();
 }

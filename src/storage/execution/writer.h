@@ -163,6 +163,7 @@ class Writer {
     std::optional<bool> foreign_keys;
     bool is_guarded = false;
     bool limits_commits = false;
+    bool is_native = false;
   };
 
   Writer(Options options, std::shared_ptr<RunningRequest> running)

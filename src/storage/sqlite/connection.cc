@@ -26,6 +26,7 @@ extern "C" int rqlite_has_temporary_database(sqlite3* database);
 extern "C" void rqlite_forget_interrupt(sqlite3* database);
 extern "C" unsigned long long rqlite_schema_stamp(sqlite3* database);
 extern "C" void rqlite_hide_history(sqlite3* database, int hidden);
+extern "C" void rqlite_honor_late_pragma(sqlite3* database, int honors);
 // In src/storage/sqlite/amalgamation/alter_column.c.
 extern "C" void rqlite_allow_alter_column(sqlite3* database, int allowed);
 
@@ -471,6 +472,10 @@ void Connection::hide_history(bool hidden) {
 
 void Connection::allow_alter_column(bool allowed) {
   rqlite_allow_alter_column(database_, allowed ? 1 : 0);
+}
+
+void Connection::honor_late_foreign_keys_off(bool honors) {
+  rqlite_honor_late_pragma(database_, honors ? 1 : 0);
 }
 
 void Connection::change_account() {

@@ -181,6 +181,9 @@ class Connection {
   // Whether libSQL's ALTER COLUMN … TO … is a statement, as from cluster level 4 on. Otherwise it
   // is a syntax error, even if it is prepared already.
   void allow_alter_column(bool allowed);
+  // While this is on, PRAGMA foreign_keys=OFF inside a transaction, which SQLite ignores, keeps
+  // DROP TABLE from deleting or changing the rows that refer to the table.
+  void honor_late_foreign_keys_off(bool honors);
 
   // Is around one statement of a request. If that is a read whose work may differ between members,
   // it draws on the meter's other account and on other random numbers until the scope ends. So it

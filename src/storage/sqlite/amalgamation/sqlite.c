@@ -247,6 +247,12 @@ static int hides_history(const sqlite3 *database) { return database->bHidesHisto
 // Whether statements act as if the connection had run none before them.
 void rqlite_hide_history(sqlite3 *database, int hidden) { database->bHidesHistory = hidden; }
 
+// Whether PRAGMA foreign_keys=OFF applies to DROP TABLE even if it is sent inside a transaction.
+void rqlite_honor_late_pragma(sqlite3 *database, int honors) {
+  database->bHonorsLatePragma = honors;
+  if (!honors) database->bDropKeepsChildren = 0;
+}
+
 // SQLite itself does that only while no statement is open, and a virtual table may keep one open for
 // as long as the transaction.
 void rqlite_forget_interrupt(sqlite3 *database) { AtomicStore(&database->u1.isInterrupted, 0); }
