@@ -89,6 +89,7 @@ Bytes part_of(const FailedRequest& failed, const std::vector<bool>& keeps) {
   {
     command::RequestBuilder builder(encoded, {.transaction = reader.flags().transaction},
                                     key_for_resending(failed, reader));
+    builder.set_user(reader.user());  // whoever resends it, the sender's limits hold
     for (std::size_t result = 0; reader.next();) {
       if (reader.sql().empty() || (!keeps.empty() && !keeps[result++])) continue;
       builder.begin_statement(reader.sql());

@@ -36,6 +36,7 @@ class StatementsWriter {
 
   // As the methods of command::RequestBuilder.
   void set_session(const command::Session& session) { builder_->set_session(session); }
+  void set_user(command::UserView user) { builder_->set_user(user); }
   void begin_statement(BytesView sql);
   void add_value(const sqlite::ValueView& value) {
     if (has_statement()) builder_->add_value(value);

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "common/base/check.h"
+#include "storage/sqlite/user_limits.h"
 
 namespace rqlite::command {
 namespace {
@@ -25,6 +26,8 @@ struct RequestField {
     kChanges = 11,
     kBranchSteps = 12,
     kSetup = 13,
+    kUser = 14,
+    kUserLimits = 15,
   };
 };
 struct RequestStatementField {
@@ -146,6 +149,15 @@ void RequestBuilder::set_session(const Session& session) {
   }
   if (session.changes != 0) request_.add_sint64(RequestField::kChanges, session.changes);
   if (!session.setup.empty()) request_.add_string(RequestField::kSetup, session.setup);
+}
+
+void RequestBuilder::set_user(UserView user) {
+  CHECK(statements_ == 0);
+  if (!user.name.empty())
+    request_.add_bytes(RequestField::kUser, user.name.data(), user.name.size());
+  if (user.is_limited()) {
+    request_.add_bytes(RequestField::kUserLimits, user.limits.data(), user.limits.size());
+  }
 }
 
 void RequestBuilder::set_moment(const Moment& moment) {
@@ -287,6 +299,8 @@ bool is_batch(BytesView bytes) {
       while (request.ok() && request.next()) {
       }
       if (!request.ok()) return false;
+      const UserView user = request.user();
+      if (user.is_limited() && !sqlite::UserLimits(user.limits).is_well_formed()) return false;
     }
   } catch (const protozero::exception&) {
     return false;
@@ -339,6 +353,12 @@ RequestReader::RequestReader(BytesView request) {
           break;
         case tag_and_type(RequestField::kSetup, pbf_wire_type::length_delimited):
           session_.setup = at.get_string();
+          break;
+        case tag_and_type(RequestField::kUser, pbf_wire_type::length_delimited):
+          user_.name = bytes_of(at.get_view());
+          break;
+        case tag_and_type(RequestField::kUserLimits, pbf_wire_type::length_delimited):
+          user_.limits = bytes_of(at.get_view());
           break;
         case tag_and_type(RequestField::kBranchSteps, pbf_wire_type::varint):
           branch_steps_ = at.get_uint64();

@@ -9,6 +9,7 @@
 
 #include "common/base/bytes.h"
 #include "storage/command/session.h"
+#include "storage/command/user.h"
 #include "storage/sqlite/statement.h"
 
 namespace rqlite::command {
@@ -93,6 +94,8 @@ struct Trace {
 //   from level 4 on:
 //    12 varint  steps on its branch
 //    13 bytes   setup of the Session
+//    14 bytes   name of the user
+//    15 bytes   limits of the user
 //   flags: 1 transaction, 2 timings, 4 unified, 8 qualify_columns, 16 native, 32 replayed,
 //          64 describes, 128 script, 256 bails, 512 keeps_session, 1024 is_all_or_nothing
 //   From level 4 on, field 6 alone is the time at which a write queue accepted the request.
@@ -114,6 +117,7 @@ class RequestBuilder {
 
   // These come before the first statement.
   void set_session(const Session& session);
+  void set_user(UserView user);  // precondition: it is empty, or the cluster is at level 4
   void set_moment(const Moment& moment);
   void set_branch_steps(std::uint64_t steps);
 
@@ -203,6 +207,7 @@ class RequestReader {
   // Only this many statements run; the time was up before the others.
   [[nodiscard]] std::uint64_t runs_max() const { return runs_max_; }
   [[nodiscard]] const Session& session() const { return session_; }
+  [[nodiscard]] UserView user() const { return user_; }
   [[nodiscard]] const Moment& moment() const { return moment_; }
   // How many steps a replayed request took on its branch; nullopt: it does not say.
   [[nodiscard]] std::optional<std::uint64_t> branch_steps() const { return branch_steps_; }
@@ -230,6 +235,7 @@ class RequestReader {
   BytesView refusal_;
   std::uint64_t runs_max_ = UINT64_MAX;
   Session session_;
+  UserView user_;
   Moment moment_;
   std::optional<std::uint64_t> branch_steps_;
   BytesView sql_;

@@ -46,6 +46,14 @@ Fingerprint fingerprint_of(BytesView statements, command::RequestFlags flags) {
   return {hash.low64, hash.high64};
 }
 
+Fingerprint fingerprint_of(const command::RequestReader& request) {
+  const Fingerprint content = fingerprint_of(request.statements(), request.flags());
+  const command::UserView user = request.user();
+  if (!user.is_limited()) return content;
+  const XXH128_hash_t name = XXH3_128bits(user.name.data(), user.name.size());
+  return {content.low ^ name.low64, content.high ^ name.high64};
+}
+
 OutcomeRecord make_record(const KeptOutcome& outcome) {
   Bytes bytes;
   protozero::pbf_writer writer(bytes);

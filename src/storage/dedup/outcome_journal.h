@@ -24,6 +24,9 @@ struct Fingerprint {
   friend bool operator==(const Fingerprint&, const Fingerprint&) = default;
 };
 Fingerprint fingerprint_of(BytesView statements, command::RequestFlags flags);
+// That of a limited user's request also depends on the name: the results of another user's request
+// may have rows that this one must not read.
+Fingerprint fingerprint_of(const command::RequestReader& request);
 
 // The outcome of one request, kept for later queries: a queued request that failed, a write that a
 // member forwarded, or the first request with an idempotency key. A view into a record.

@@ -4,6 +4,7 @@
 #include <string_view>
 
 #include "storage/command/request.h"
+#include "storage/execution/user_scope.h"
 
 namespace rqlite::execution {
 
@@ -36,6 +37,7 @@ bool DryRun::has_loop(BytesView request, const command::Header& header, Loops lo
   // To prepare a PRAGMA would run it.
   if (!runner_.runs_in_transaction(request)) return true;
   command::RequestReader reader(request);
+  const UserScope user(writer_.connection(), writer_.cache(), reader.user());
   while (reader.next_sql()) {
     sqlite::StatementCache::Entry* cached = writer_.cache().find(reader.sql());
     sqlite::Statement uncached;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "common/base/check.h"
+#include "common/base/log.h"
 
 namespace rqlite::execution {
 namespace {
@@ -145,8 +146,8 @@ bool GroupApply::answered_unrun(BytesView request, command::RequestResult& resul
     return true;
   }
   if (reader.key().empty()) return false;
-  std::optional<command::RequestResult> known = outcomes_.keys().find(
-      reader.key(), dedup::fingerprint_of(reader.statements(), reader.flags()));
+  std::optional<command::RequestResult> known =
+      outcomes_.keys().find(reader.key(), dedup::fingerprint_of(reader));
   if (!known) return false;
   result = std::move(*known);
   return true;
@@ -157,8 +158,7 @@ void GroupApply::keep(BytesView request, const command::RequestResult& result) {
   add_to(counts_, reader.flags(), result);
   // The client of a refused transaction tries again with the same key.
   if (reader.key().empty() || (reader.flags().replayed && !result.ok())) return;
-  outcomes_.keys().add(reader.key(), dedup::fingerprint_of(reader.statements(), reader.flags()),
-                       result);
+  outcomes_.keys().add(reader.key(), dedup::fingerprint_of(reader), result);
 }
 
 void GroupApply::limit_results(const Item& item) {
@@ -213,6 +213,13 @@ Status GroupApply::give_up(const Writer::Mark& mark, const Status& why) {
   return why;
 }
 
+void GroupApply::log_schema_changes(const Item& item, std::int64_t version_before) {
+  const SchemaLog& noted = runner_.schema_log();
+  if (noted.empty() || writer_.connection().schema_version() == version_before) return;
+  const command::UserView user = command::RequestReader(request_of(item)).user();
+  for (const std::string& line : noted.lines(user, header_of(item).index)) log("store", "{}", line);
+}
+
 Status GroupApply::run_alone(std::size_t end) {
   while (next_ < end) {
     const Item& item = items_[next_];
@@ -221,6 +228,7 @@ Status GroupApply::run_alone(std::size_t end) {
     if (item.has_request && !answered_unrun(request_of(item), result_of(item))) {
       const Result<Writer::Mark> mark = writer_.mark();
       if (!mark.ok()) return mark.error();
+      const std::int64_t schema_version = writer_.connection().schema_version();
       Status status = runner_.run_alone(request_of(item), result_of(item));
       if (status.ok()) status = runner_.end_request(request_of(item), *mark, result_of(item));
       if (!status.ok()) return give_up(*mark, status);
@@ -228,6 +236,7 @@ Status GroupApply::run_alone(std::size_t end) {
       limit_results(item);
       note_changes(item);
       commit_kept();
+      log_schema_changes(item, schema_version);
     }
     next_++;
   }

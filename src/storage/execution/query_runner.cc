@@ -8,6 +8,7 @@
 #include "storage/execution/description.h"
 #include "storage/execution/slowest_statements.h"
 #include "storage/execution/statement_runner.h"
+#include "storage/execution/user_scope.h"
 #include "storage/sqlite/allocation_guard.h"
 
 namespace rqlite::execution {
@@ -145,6 +146,7 @@ Status QueryRunner::run_request(const Query& query, TimePoint deadline, QuerySin
   flags.qualify_columns = query.qualify_columns;
   std::optional<SessionScope> session;
   if (flags.has_own_session()) session.emplace(connection_, reader.session());
+  const UserScope user(connection_, cache_, reader.user());
   counts_ = {};
   const bool unified = reader.flags().unified;
   std::uint64_t& count = unified ? counts_.requests : counts_.queries;

@@ -10,6 +10,7 @@
 #include "storage/command/command.h"
 #include "storage/command/level.h"
 #include "storage/execution/statement_runner.h"
+#include "storage/execution/user_scope.h"
 
 namespace rqlite::execution {
 namespace {
@@ -28,6 +29,7 @@ std::optional<bool> only_reads(const ReaderPool::Reader& reader, BytesView batch
   CHECK(decoded && decoded->requests.size() == 1);
   command::RequestReader request(decoded->requests.front());
   reader.forget_stale_statements();
+  const UserScope user(reader.connection(), reader.cache(), request.user());
   std::size_t bytes = 0;
   while (request.next()) {
     if (request.sql().empty()) continue;

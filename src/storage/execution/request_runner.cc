@@ -5,6 +5,7 @@
 
 #include "common/base/log.h"
 #include "storage/execution/replay.h"
+#include "storage/execution/user_scope.h"
 #include "storage/sqlite/missing_extension.h"
 #include "storage/sqlite/sql_text.h"
 
@@ -23,6 +24,8 @@ constexpr const char* kConflict = "others have changed what the transaction saw"
 constexpr const char* kUndone = "nothing is changed: a statement of an atomic request has failed";
 constexpr const char* kSessionTooLarge =
     "nothing is changed: the temporary tables are too large to be kept between two requests";
+constexpr const char* kSettingDenied =
+    "not authorized: a limited user cannot set PRAGMA foreign_keys";
 constexpr const char* kMalformed = "a request in the log is malformed";
 // At most, because a request may end early, and empty texts have no results.
 constexpr std::size_t kResultsReserved = 4096;
@@ -127,6 +130,7 @@ bool RequestRunner::can_run_inside(BytesView request, bool beside_others) {
   if (reader.flags().script || !reader.session().setup.empty()) return false;
   const std::optional<bool>& foreign_keys = reader.session().foreign_keys;
   if (beside_others && foreign_keys && *foreign_keys != writer_.foreign_keys()) return false;
+  const UserScope user(writer_.connection(), writer_.cache(), reader.user());
   const char* last = nullptr;
   while (reader.next_sql()) {
     // A request that repeats a text has it once.
@@ -161,7 +165,8 @@ RequestRunner::Outcome RequestRunner::control(const char* sql) {
 Status RequestRunner::run_alone(BytesView request, RequestResult& result) {
   CHECK(writer_.connection().is_autocommit());
   RequestReader reader(request);
-  begin_request(reader);
+  if (!begin_request(reader, result)) return {};
+  const UserScope user(writer_.connection(), writer_.cache(), reader.user());
   stored_ = StoredStatements(writer_.connection().commits());
   Outcome outcome = run_setup_and_statements(reader, result);
   if (outcome == Outcome::kDone) outcome = close_alone(reader, result);
@@ -173,7 +178,10 @@ Status RequestRunner::end_request(BytesView request, const Writer::Mark& mark,
                                   RequestResult& result) {
   const RequestReader reader(request);
   const command::RequestFlags flags = reader.flags();
-  if (flags.is_all_or_nothing && has_shared_error(result)) {
+  if (has_changed_too_many_rows()) {
+    result = {.statements = {}, .error = writer_.connection().meter().excess().text};
+    if (!flags.script) return writer_.put_back(mark);
+  } else if (flags.is_all_or_nothing && has_shared_error(result)) {
     if (result.error.empty()) result.error = kUndone;
   } else if (flags.keeps_session && result.session == command::kLostSession) {
     fail_request(result, kSessionTooLarge);
@@ -255,7 +263,9 @@ void RequestRunner::fail_alone(const RequestReader& reader, RequestResult& resul
   fail_request(result, std::move(error));
 }
 
-void RequestRunner::begin_request(const RequestReader& reader) {
+bool RequestRunner::begin_request(const RequestReader& reader, RequestResult& result) {
+  schema_log_.clear();
+  const bool shared_foreign_keys = writer_.foreign_keys();
   if (reader.flags().has_own_session()) writer_.begin_own_session(reader.session(), reader.flags());
   sqlite::Budget budget = writer_.budget();
   if (const std::optional<std::uint64_t> on_branch = reader.branch_steps()) {
@@ -263,6 +273,13 @@ void RequestRunner::begin_request(const RequestReader& reader) {
     budget.steps = budget.steps == 0 ? steps : std::min(budget.steps, steps);
   }
   writer_.begin_request(budget, reader.moment().unix_milliseconds);
+  if (!reader.user().is_limited() || writer_.foreign_keys() == shared_foreign_keys) return true;
+  result.error = kSettingDenied;
+  return false;
+}
+
+bool RequestRunner::has_changed_too_many_rows() const {
+  return writer_.connection().meter().exceeded() == sqlite::Meter::Limit::kRows;
 }
 
 bool RequestRunner::is_beyond_budget(const RequestReader& reader, std::size_t result) const {
@@ -276,13 +293,16 @@ bool RequestRunner::is_interrupted_at(std::size_t statement) {
 
 RequestRunner::Outcome RequestRunner::run_in_group(BytesView request, RequestResult& result) {
   RequestReader reader(request);
-  begin_request(reader);
-  bool failed = false;
-  const Outcome outcome = reader.flags().transaction
-                              ? run_atomic_in_group(reader, result)
-                              : run_statements(reader, false, true, result, failed);
+  Outcome outcome = Outcome::kDone;
+  if (begin_request(reader, result)) {
+    const UserScope user(writer_.connection(), writer_.cache(), reader.user());
+    bool failed = false;
+    outcome = reader.flags().transaction ? run_atomic_in_group(reader, result)
+                                         : run_statements(reader, false, true, result, failed);
+  }
   writer_.end_own_session();
-  return outcome;
+  // Only a request that runs alone can be undone as a whole.
+  return outcome == Outcome::kDone && has_changed_too_many_rows() ? Outcome::kUngroup : outcome;
 }
 
 RequestRunner::Outcome RequestRunner::run_atomic_in_group(RequestReader& reader,
@@ -314,6 +334,7 @@ RequestRunner::Outcome RequestRunner::run_statements(RequestReader& reader, bool
   if (!in_group) between = [&] { return pass(texts, StoredStatements::Text::kGoesOn); };
   StatementRunner runner(connection, writer_.cache(), slow_log(), writer_.clock(),
                          std::move(between));
+  runner.note_definitions_in(schema_log_);
   if (expired_) runner.skip_copies();
   const command::RequestFlags flags = reader.flags();
   const bool is_fourth_level = writer_.level() >= command::kFourthLevel;
@@ -344,6 +365,10 @@ RequestRunner::Outcome RequestRunner::run_statements(RequestReader& reader, bool
     const bool in_own_transaction = !in_group && !atomic && !connection.is_autocommit();
     const Fault fault = runner.run(reader.sql(), reader.parameters(), flags, each);
     if (fault != Fault::kNone) return in_trouble(fault, each.error);
+    if (has_changed_too_many_rows()) {
+      failed = true;
+      return in_group ? Outcome::kUngroup : Outcome::kDone;
+    }
     errors.charge(each);
     runner.count_result(each);
     const bool has_failed = !each.error.empty() && !(each.is_local && is_fourth_level);
@@ -407,6 +432,7 @@ RequestRunner::Outcome RequestRunner::replay(RequestReader& reader, bool in_grou
   // No entry came between the branch's view and this one, so reads would see the same again.
   const bool is_unchanged = writer_.index() == reader.moment().index + 1;
   StatementRunner runner(writer_.connection(), writer_.cache(), slow_log(), writer_.clock());
+  runner.note_definitions_in(schema_log_);
   TransactionRunner transaction(writer_, runner, reader.moment());
   std::uint64_t number = 0;
   for (; reader.next(); number++) {

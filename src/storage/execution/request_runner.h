@@ -20,7 +20,8 @@ namespace rqlite::execution {
 // transaction shared with others, with exactly the same result and effect.
 //
 // The statement that exceeds the entry's budget fails and changes nothing, and so do all later ones
-// of its request. An open transaction of the request is rolled back.
+// of its request. An open transaction of the request is rolled back. A request that changes more
+// rows than its user may is undone as a whole.
 class RequestRunner {
  public:
   explicit RequestRunner(Writer& writer) : writer_(writer) {}
@@ -44,7 +45,7 @@ class RequestRunner {
   // follow.
   Status run_alone(BytesView request, command::RequestResult& result);
   // Keeps what the request has done, or goes back to `mark`: if it is all or nothing and has
-  // failed, or if it has to keep a session that is too large.
+  // failed, if it has to keep a session that is too large, or if it has changed too many rows.
   Status end_request(BytesView request, const Writer::Mark& mark, command::RequestResult& result);
   // Forgets all about earlier requests.
   void abandon() { excess_.reset(); }
@@ -68,6 +69,9 @@ class RequestRunner {
   // transaction is open, even if it could not share one.
   void stay_in_group(bool stays) { stays_in_group_ = stays; }
 
+  // The definitions of the last request.
+  [[nodiscard]] const SchemaLog& schema_log() const { return schema_log_; }
+
   // The reason of the last kTrouble.
   [[nodiscard]] const Status& trouble() const { return trouble_; }
 
@@ -87,7 +91,9 @@ class RequestRunner {
                  bool& failed);
   // A dry run logs nothing.
   [[nodiscard]] SlowLog slow_log() const { return expired_ ? SlowLog() : writer_.slow_log(); }
-  void begin_request(const command::RequestReader& reader);
+  // Returns false, with an error in `result`, if the request must not run.
+  bool begin_request(const command::RequestReader& reader, command::RequestResult& result);
+  [[nodiscard]] bool has_changed_too_many_rows() const;
   // Whether the statement with this result, or an earlier one, has exceeded the budget.
   [[nodiscard]] bool is_beyond_budget(const command::RequestReader& reader,
                                       std::size_t result) const;
@@ -114,6 +120,7 @@ class RequestRunner {
   Status trouble_;
   StoredStatements stored_;  // of the request that runs alone
   std::optional<Excess> excess_;
+  SchemaLog schema_log_;
 };
 
 }  // namespace rqlite::execution

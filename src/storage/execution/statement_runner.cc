@@ -460,6 +460,9 @@ Error StatementRunner::run_one(Statement& statement, sqlite::Keyword keyword,
   }
   half_done_ = half_done_ || (error.fault == Fault::kStatement && !error.is_constraint &&
                               !statement.is_read_only());
+  if (error.ok() && keyword == sqlite::Keyword::kDefinition && schema_log_ != nullptr) {
+    schema_log_->note(statement.sql());
+  }
   if (error.ok() && (is_exact ? changes_rows : !returning)) {
     result.last_insert_id = connection_.last_insert_rowid();
     result.rows_affected = connection_.changes();

@@ -8,6 +8,7 @@
 
 #include "storage/command/request.h"
 #include "storage/command/result.h"
+#include "storage/execution/schema_log.h"
 #include "storage/execution/slow_log.h"
 #include "storage/sqlite/connection.h"
 #include "storage/sqlite/statement_cache.h"
@@ -63,6 +64,9 @@ class StatementRunner {
   // Whether the last text failed for that reason, or for its budget.
   [[nodiscard]] bool had_too_many_rows() const { return had_too_many_rows_; }
 
+  // `log` must outlive *this.
+  void note_definitions_in(SchemaLog& log) { schema_log_ = &log; }
+
   // In a dry run, VACUUM INTO does nothing, because no rollback would remove its file.
   void skip_copies() { skips_copies_ = true; }
 
@@ -104,6 +108,7 @@ class StatementRunner {
   const SlowLog slow_log_;
   const Clock& clock_;
   const Between between_;
+  SchemaLog* schema_log_ = nullptr;
   command::RequestFlags flags_;  // of the text that runs
   // Every member holds a result in memory while it applies the entry. Queries, whose results go
   // only to the client, have no such limit.

@@ -302,9 +302,7 @@ void Machine::tell(raft::Committed& entry, Place& at, execution::GroupApply::Wor
 bool Machine::has_applied(BytesView request) const {
   const command::RequestReader reader(request);
   return !reader.key().empty() &&
-         outcomes_.keys()
-             .find(reader.key(), dedup::fingerprint_of(reader.statements(), reader.flags()))
-             .has_value();
+         outcomes_.keys().find(reader.key(), dedup::fingerprint_of(reader)).has_value();
 }
 
 // The results of the first time that `batch` was applied, as far as they are kept: failures, and
@@ -317,8 +315,7 @@ std::vector<command::RequestResult> Machine::results_before(const Place& at, Byt
   for (std::size_t i = 0; i < results.size(); i++) {
     const command::RequestReader request(decoded->requests[i]);
     if (!request.key().empty()) {
-      auto known = outcomes_.keys().find(
-          request.key(), dedup::fingerprint_of(request.statements(), request.flags()));
+      auto known = outcomes_.keys().find(request.key(), dedup::fingerprint_of(request));
       if (known) {
         results[i] = std::move(*known);
         // As far as this node knows, this was the request that ran.

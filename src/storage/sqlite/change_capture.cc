@@ -8,18 +8,12 @@
 
 #include "common/base/base64.h"
 #include "common/base/json_text.h"
+#include "storage/sqlite/step_effect.h"
 
 // In src/storage/sqlite/amalgamation/sqlite.c.
-extern "C" int rqlite_keeps_changes(sqlite3_stmt* statement);
-extern "C" int rqlite_savepoint_action(sqlite3_stmt* statement);
-extern "C" int rqlite_savepoints(sqlite3* database);
 extern "C" const char* rqlite_changed_column(sqlite3* database, int column);
 extern "C" int rqlite_changed_table_has_rowid(sqlite3* database);
 // Declared only with SQLITE_ENABLE_PREUPDATE_HOOK, which the amalgamation is compiled with.
-extern "C" void* sqlite3_preupdate_hook(sqlite3*,
-                                        void (*)(void*, sqlite3*, int, char const*, char const*,
-                                                 sqlite3_int64, sqlite3_int64),
-                                        void*);
 extern "C" int sqlite3_preupdate_old(sqlite3*, int, sqlite3_value**);
 extern "C" int sqlite3_preupdate_new(sqlite3*, int, sqlite3_value**);
 extern "C" int sqlite3_preupdate_count(sqlite3*);
@@ -27,7 +21,6 @@ extern "C" int sqlite3_preupdate_count(sqlite3*);
 namespace rqlite::sqlite {
 namespace {
 
-constexpr int kRollbackTo = 3;
 // Enough to see where a row begins.
 constexpr std::size_t kRowBeginBytes = 16;
 // Between two rows; the comma is the second character.
@@ -65,25 +58,6 @@ void append_stored(Bytes& to, sqlite3_value* value) {
 
 }  // namespace
 
-void ChangeCapture::attach(sqlite3* database) {
-  database_ = database;
-  sqlite3_preupdate_hook(
-      database,
-      [](void* self, sqlite3*, int operation, const char* schema, const char* table,
-         sqlite3_int64 old_row_id, sqlite3_int64 new_row_id) {
-        static_cast<ChangeCapture*>(self)->on_change(operation, schema, table, old_row_id,
-                                                     new_row_id);
-      },
-      this);
-  sqlite3_rollback_hook(
-      database,
-      [](void* self) {
-        auto& capture = *static_cast<ChangeCapture*>(self);
-        capture.changes_.cut(capture.committed_);
-      },
-      this);
-}
-
 bool ChangeCapture::before_commit() {
   if (trouble_.ok()) committed_ = changes_.size();
   return trouble_.ok();
@@ -94,19 +68,10 @@ void ChangeCapture::before_step(sqlite3_stmt* statement) {
 }
 
 void ChangeCapture::after_step(sqlite3_stmt* statement, bool failed) {
-  if (sqlite3_get_autocommit(database_) != 0) {
-    savepoints_.clear();  // the hooks have done the rest
-    return;
+  const std::size_t now = changes_.size();
+  if (const std::size_t* earlier = undone_to(statement, failed, statement_, now, savepoints_)) {
+    changes_.cut(std::min(*earlier, now));
   }
-  if (failed) {
-    if (rqlite_keeps_changes(statement) == 0) changes_.cut(std::min(statement_, changes_.size()));
-    return;
-  }
-  const int action = rqlite_savepoint_action(statement);
-  if (action == 0) return;
-  // A savepoint takes those with it that were opened inside of it.
-  savepoints_.resize(static_cast<std::size_t>(rqlite_savepoints(database_)), changes_.size());
-  if (action == kRollbackTo) changes_.cut(savepoints_.back());
 }
 
 void ChangeCapture::forget_after(std::size_t size) {
@@ -166,11 +131,8 @@ const ChangeCapture::Shape& ChangeCapture::shape_of(const char* table) {
   return shape_;
 }
 
-void ChangeCapture::on_change(int operation, const char* schema, const char* table,
-                              std::int64_t old_row_id, std::int64_t new_row_id) {
-  // Temporary tables belong to the request, VACUUM copies the database, and ANALYZE writes to
-  // tables of SQLite's own.
-  if (std::string_view(schema) != "main" || std::string_view(table).starts_with("sqlite_")) return;
+void ChangeCapture::add_row(int operation, const char* table, std::int64_t old_row_id,
+                            std::int64_t new_row_id) {
   if (!trouble_.ok()) return;
   const Shape& shape = shape_of(table);
   if (!shape.is_wanted) return;

@@ -44,7 +44,10 @@ class ChangeCapture {
   ChangeCapture& operator=(const ChangeCapture&) = delete;
 
   // Observes `database`, which must not outlive it. Precondition: no transaction is open.
-  void attach(sqlite3* database);
+  void attach(sqlite3* database) { database_ = database; }
+  // Called by the pre-update hook, for a client's table in the main database.
+  void add_row(int operation, const char* table, std::int64_t old_row_id, std::int64_t new_row_id);
+  void roll_back() { changes_.cut(committed_); }
   // Returns false if the transaction must be rolled back instead.
   [[nodiscard]] bool before_commit();
 
@@ -75,8 +78,6 @@ class ChangeCapture {
     std::vector<int> order;            // positions by name
   };
 
-  void on_change(int operation, const char* schema, const char* table, std::int64_t old_row_id,
-                 std::int64_t new_row_id);
   const Shape& shape_of(const char* table);
   void append_row(const char* name, const Shape& shape,
                   int (*value_of)(sqlite3*, int, sqlite3_value**));

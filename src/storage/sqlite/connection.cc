@@ -10,6 +10,7 @@
 #include "common/base/check.h"
 #include "common/base/memory_limit.h"
 #include "common/base/text.h"
+#include "storage/sqlite/access_check.h"
 #include "storage/sqlite/entry_vfs.h"
 #include "storage/sqlite/limited_change.h"
 #include "storage/sqlite/sql_text.h"
@@ -79,6 +80,10 @@ bool is_local(const Statement& statement, bool reads_local) {
   if (!statement.is_read_only()) return false;
   return reads_local || ((keyword == Keyword::kPragma || keyword == Keyword::kExplain) &&
                          statement.column_count() > 0 && ends_with_local_report(statement.sql()));
+}
+
+Error denied(std::string why) {
+  return {.fault = Fault::kStatement, .text = std::move(why), .codes = kNotAuthorizedError};
 }
 
 // Whether this is SQLite's error for an UPDATE or DELETE with ORDER BY or LIMIT.
@@ -314,6 +319,7 @@ Statement Connection::prepare(std::string_view& sql, bool reused, Error& error) 
   std::size_t bytes = 0;
   do {
     sqlite3_finalize(statement);
+    const CheckingRights checking(*this);
     bytes = std::min(sql.size(), std::max(kFirstStatementBytes, bytes * 8));
     code = sqlite3_prepare_v3(database_, sql.data(), static_cast<int>(bytes),
                               reused ? SQLITE_PREPARE_PERSISTENT : 0, &statement, &tail);
@@ -325,6 +331,14 @@ Statement Connection::prepare(std::string_view& sql, bool reused, Error& error) 
   }
   if (tail != nullptr) sql.remove_prefix(static_cast<std::size_t>(tail - sql.data()));
   Statement prepared(this, statement);
+  if (limits_ && !internal_ && prepared.has_value()) {
+    // SQLite drops some errors while it tries out what a name may mean.
+    if (denial_.empty()) denial_ = denial_of_statement(prepared.sql());
+    if (!denial_.empty()) {
+      error = denied(std::exchange(denial_, {}));
+      return {};
+    }
+  }
   if (hides_history_ && prepared.has_value()) prepared.is_local_ = is_local(prepared, reads_local_);
   // Statements that change the schema write to SQLite's own tables first.
   if (table_writes_ != nullptr && writes_ && !internal_ && !first_written_.starts_with("sqlite_") &&
@@ -357,11 +371,6 @@ Statement Connection::prepare_limited_change(std::string_view& sql, bool reused,
 
 Error Connection::refresh_schema() {
   return execute_prepared("SELECT 1 FROM sqlite_schema LIMIT 1");
-}
-
-void Connection::set_capture(ChangeCapture* capture) {
-  capture_ = capture;
-  if (capture != nullptr) capture->attach(database_);
 }
 
 Error Connection::execute(std::string_view sql) {
@@ -583,6 +592,10 @@ Error Connection::error_of(int code) {
       database_, code, vfs_ == nullptr ? std::nullopt : std::optional(vfs_->take_trouble()));
   if (meter_) {
     if (Error excess = meter_->take_compile_excess(); !excess.ok()) return excess;
+  }
+  if (std::string why = std::exchange(denial_, {});
+      !why.empty() && error.fault == Fault::kStatement) {
+    return denied(std::move(why));
   }
   if (const char* why = std::exchange(commit_refusal_, nullptr)) error.text = why;
   if (capture_ == nullptr || capture_->trouble().ok() || error.ok()) return error;

@@ -15,6 +15,7 @@
 #include "storage/sqlite/alarm_thread.h"
 #include "storage/sqlite/branch_vfs.h"
 #include "storage/sqlite/change_capture.h"
+#include "storage/sqlite/change_counts.h"
 #include "storage/sqlite/entry_vfs.h"
 #include "storage/sqlite/error.h"
 #include "storage/sqlite/extensions.h"
@@ -23,6 +24,7 @@
 #include "storage/sqlite/setting_history.h"
 #include "storage/sqlite/statement.h"
 #include "storage/sqlite/table_writes.h"
+#include "storage/sqlite/user_limits.h"
 
 struct sqlite3;
 
@@ -119,6 +121,13 @@ class Connection {
 
   // From now on `capture`, which must outlive the connection, collects the changed rows.
   void set_capture(ChangeCapture* capture);
+  // The same for their number; null ends it. A DELETE without WHERE that was prepared before does
+  // not count.
+  void count_changes(ChangeCounts* counts);
+
+  // Statements that clients prepare from now on need the rights in `limits`, and those that they
+  // run count towards its rows, from zero. Those that are prepared already are not checked again.
+  void limit_user(std::optional<UserLimits> limits);
 
   // Holds the statements of clients to a budget.
   [[nodiscard]] Meter& meter() { return *meter_; }
@@ -306,7 +315,30 @@ class Connection {
 
   enum class Locality : std::uint8_t { kUnwatched, kShared, kLocal };
 
+  // While it exists, what SQLite compiles is a client's statement. Outside of it, SQLite may still
+  // compile those of a virtual table.
+  class CheckingRights {
+   public:
+    explicit CheckingRights(Connection& connection)
+        : checked_(connection.limits_ && !connection.internal_ ? &connection : nullptr) {
+      if (checked_ != nullptr) checked_->check_rights(true);
+    }
+    ~CheckingRights() {
+      if (checked_ != nullptr) checked_->check_rights(false);
+    }
+    CheckingRights(const CheckingRights&) = delete;
+    CheckingRights& operator=(const CheckingRights&) = delete;
+
+   private:
+    Connection* const checked_;
+  };
+
   explicit Connection(Alarm& alarm);
+  void check_rights(bool checks);
+  // Notes why, if the user's limits do not allow the authorizer's action.
+  bool is_denied(int action, const char* first, const char* second);
+  void set_row_hooks();
+  void count_row(int operation, const char* table);
   void change_account();
   Error set_up(bool writer, bool foreign_keys, const Extensions& extensions);
   Error add_functions();
@@ -326,7 +358,11 @@ class Connection {
   sqlite3* database_ = nullptr;
   EntryVfs* vfs_ = nullptr;           // only for a writer
   ChangeCapture* capture_ = nullptr;  // null: nobody wants the changed rows
+  ChangeCounts* counts_ = nullptr;    // likewise
   std::optional<Meter> meter_;        // from set_up() on
+  std::optional<UserLimits> limits_;
+  bool limits_rows_ = false;
+  std::string denial_;  // the first since check_rights(true), until error_of() has told it
   EntryRandom random_;
   EntryRandom other_random_;  // see LocalScope
   Locality locality_ = Locality::kUnwatched;

@@ -6,11 +6,15 @@
 #include <string_view>
 
 #include "common/base/text.h"
+#include "storage/sqlite/access_check.h"
 #include "storage/sqlite/connection.h"
 #include "storage/sqlite/sql_text.h"
 
 // In src/storage/sqlite/amalgamation/sqlite.c.
 extern "C" const char* rqlite_provider_of(sqlite3* database, const char* table, const char* schema);
+// In src/storage/sqlite/amalgamation/rights.c.
+extern "C" void rqlite_ask_for_rights(sqlite3* database, int asks);
+extern "C" int rqlite_authorizes_own_text(sqlite3* database);
 
 namespace rqlite::sqlite {
 namespace {
@@ -72,9 +76,24 @@ int Connection::authorize_pragma(const char* schema, std::string_view name, cons
   return SQLITE_OK;
 }
 
+void Connection::check_rights(bool checks) {
+  if (checks) denial_.clear();
+  rqlite_ask_for_rights(database_, checks ? 1 : 0);
+}
+
+bool Connection::is_denied(int action, const char* first, const char* second) {
+  // VACUUM attaches its file in a statement of its own.
+  if (rqlite_authorizes_own_text(database_) == 0 && action != SQLITE_ATTACH) return false;
+  std::string why = denial_of_action(*limits_, action, first, second, foreign_keys());
+  if (why.empty()) return false;
+  if (denial_.empty()) denial_ = std::move(why);
+  return true;
+}
+
 int Connection::authorize(int action, const char* first, const char* second, const char* schema) {
   if (internal_) return SQLITE_OK;
   if (text_only_) return action == SQLITE_PRAGMA ? SQLITE_IGNORE : SQLITE_OK;
+  if (limits_ && is_denied(action, first, second)) return SQLITE_DENY;
   switch (action) {
     case SQLITE_ATTACH:
     case SQLITE_DETACH:

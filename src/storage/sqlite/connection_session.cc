@@ -121,6 +121,7 @@ bool Connection::may_commit() {
         "tables, and no virtual ones";
   } else if (capture_ == nullptr || capture_->before_commit()) {
     if (temporary_bytes >= 0) temporary_bytes_ = temporary_bytes;
+    if (counts_ != nullptr) counts_->commit();
     return true;
   }
   return false;

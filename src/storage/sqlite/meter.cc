@@ -78,6 +78,15 @@ void Meter::start(const Budget& budget) {
   other_ = {counters_, result_bytes_left_};
 }
 
+void Meter::add_row() {
+  if (rows_left_ > 0) {
+    rows_left_--;
+  } else if (counters_.stop == kRqliteMeterRuns) {
+    counters_.stop = kRqliteMeterRows;
+    counters_.steps_to_check = -1;  // which makes the next instruction check
+  }
+}
+
 void Meter::limit_compiling(std::uint64_t bytes) {
   // SQLite's modules prepare statements when they are first used, which must never fail.
   constexpr std::int64_t kBytesMin = 1 << 20;
@@ -119,6 +128,8 @@ Meter::Limit Meter::exceeded() const {
       return Limit::kDisk;
     case kRqliteMeterMemory:
       return Limit::kMemory;
+    case kRqliteMeterRows:
+      return Limit::kRows;
     case kRqliteMeterRuns:
     case kRqliteMeterInterrupted:
       break;
@@ -139,6 +150,10 @@ Error Meter::excess() const {
     case Limit::kMemory:
       return error(fmt::format("out of memory: the request exceeds its limit of {} for values",
                                format_bytes(budget_.memory_bytes)));
+    case Limit::kRows:
+      return error(fmt::format(
+          "too many rows: the user may change at most {} (max_rows), so nothing is changed",
+          rows_max_));
     case Limit::kNone:
       break;
   }

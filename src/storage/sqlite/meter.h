@@ -20,7 +20,7 @@ namespace rqlite::sqlite {
 // Threads: that of the connection.
 class Meter {
  public:
-  enum class Limit { kNone, kSteps, kDisk, kMemory };
+  enum class Limit { kNone, kSteps, kDisk, kMemory, kRows };
 
   // `database` must outlive *this. There is no budget until start().
   explicit Meter(sqlite3* database);
@@ -31,6 +31,11 @@ class Meter {
   void set_counting(bool counts) { counters_.is_on = counts ? 1 : 0; }
   // Statements that count fail with Fault::kInterrupt while `flag` is set. It must outlive *this.
   void interrupt_while(const std::atomic<bool>& flag);
+
+  // Lets add_row() be called so many times. One more call exceeds the limit. If that is for its
+  // last row, the statement still succeeds, so ask exceeded() after each.
+  void limit_rows(std::uint64_t rows) { rows_left_ = rows_max_ = rows; }
+  void add_row();
 
   // Limits only the memory for preparing a statement, on a connection that has no budgets.
   void limit_compiling(std::uint64_t bytes);
@@ -78,6 +83,8 @@ class Meter {
   Budget budget_;
   std::uint64_t result_bytes_left_ = 0;
   Account other_;
+  std::uint64_t rows_max_ = 0;
+  std::uint64_t rows_left_ = 0;
 };
 
 // How many steps this machine makes in a second, in a statement whose steps are quick. The first

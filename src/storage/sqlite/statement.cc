@@ -86,7 +86,11 @@ Statement::Step Statement::step(Error& error) {
   sqlite3_stmt* const outer = std::exchange(connection_->stepping_, statement_);
   const RandomnessScope randomness(connection_->vfs_ == nullptr ? nullptr : &connection_->random_);
   ChangeCapture* const capture = connection_->capture_;
+  ChangeCounts* const counts = connection_->counts_;
   if (capture != nullptr) capture->before_step(statement_);
+  if (counts != nullptr) counts->before_step(statement_);
+  // After a change of the schema, the step compiles the statement again.
+  const Connection::CheckingRights checking(*connection_);
   connection_->meter_->set_counting(!connection_->internal_);
   sqlite3* const database = connection_->database_;
   TableWrites* const writes = table_.empty() ? nullptr : connection_->table_writes_;
@@ -98,10 +102,9 @@ Statement::Step Statement::step(Error& error) {
     writes->end_statement(table_, sqlite3_changes64(database), sqlite3_total_changes64(database));
   }
   connection_->stepping_ = outer;
-  if (capture != nullptr && code != SQLITE_ROW) {
-    capture->after_step(statement_, code != SQLITE_DONE);
-  }
   if (code == SQLITE_ROW) return Step::kRow;
+  if (capture != nullptr) capture->after_step(statement_, code != SQLITE_DONE);
+  if (counts != nullptr) counts->after_step(statement_, code != SQLITE_DONE);
   if (code == SQLITE_DONE) return Step::kDone;
   error = connection_->error_of(code);
   connection_->meter_->explain(error);

@@ -18,7 +18,7 @@ void RunLength::note_run(bool was_long) {
 
 StatementCache::Entry* StatementCache::find_or_add(std::string_view sql) {
   if (!entries_.empty()) measure(entries_.front());
-  if (const auto found = by_sql_.find(sql); found != by_sql_.end()) {
+  if (const auto found = by_key_.find({sql, user_limits_}); found != by_key_.end()) {
     entries_.splice(entries_.begin(), entries_, found->second);
     return trim();
   }
@@ -26,8 +26,10 @@ StatementCache::Entry* StatementCache::find_or_add(std::string_view sql) {
   const SqlShape shape = shape_of(sql);
   if (is_answered_when_prepared(shape.first)) return nullptr;
   entries_.push_front({std::string(sql), shape, Statement(), false, {}});
-  bytes_ += entries_.front().bytes = cost(sql);
-  by_sql_.emplace(entries_.front().sql, entries_.begin());
+  Entry& added = entries_.front();
+  added.user_limits = user_limits_;
+  bytes_ += added.bytes = cost(added);
+  by_key_.emplace(key_of(added), entries_.begin());
   return trim();
 }
 
@@ -35,13 +37,13 @@ void StatementCache::measure(Entry& entry) {
   if (entry.is_measured || !entry.statement.has_value()) return;
   entry.is_measured = true;
   bytes_ -= entry.bytes;
-  bytes_ += entry.bytes = std::max(cost(entry.sql), entry.statement.memory_bytes());
+  bytes_ += entry.bytes = std::max(cost(entry), entry.statement.memory_bytes());
 }
 
 StatementCache::Entry* StatementCache::trim() {
   while (bytes_ > limits_.bytes_max && entries_.size() > 1) {
     bytes_ -= entries_.back().bytes;
-    by_sql_.erase(entries_.back().sql);
+    by_key_.erase(key_of(entries_.back()));
     entries_.pop_back();
   }
   return &entries_.front();
@@ -55,7 +57,7 @@ void StatementCache::forget_prepared() {
 }
 
 void StatementCache::clear() {
-  by_sql_.clear();
+  by_key_.clear();
   entries_.clear();
   bytes_ = 0;
 }

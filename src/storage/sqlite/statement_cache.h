@@ -8,6 +8,7 @@
 #include <unordered_map>
 #include <utility>
 
+#include "common/base/bytes.h"
 #include "storage/sqlite/sql_text.h"
 #include "storage/sqlite/statement.h"
 
@@ -36,8 +37,9 @@ class RunLength {
   int pause_ = 0;           // how many there were after the last long one
 };
 
-// An LRU cache of one connection's prepared statements, by text. It keeps only texts with a single
-// statement whose result is determined when it runs. One thread; must not outlive the connection.
+// An LRU cache of one connection's prepared statements, by text and user. It keeps only texts with
+// a single statement whose result is determined when it runs. One thread; must not outlive the
+// connection.
 class StatementCache {
  public:
   struct Limits {
@@ -56,6 +58,7 @@ class StatementCache {
     bool reads_local = false;  // see Connection::take_local_read(); known only on a branch
     std::size_t bytes = 0;     // that the cache counts for it
     bool is_measured = false;  // `bytes` includes the prepared statement
+    Bytes user_limits = {};    // under which it is prepared
   };
 
   StatementCache() : StatementCache(Limits{}) {}
@@ -65,8 +68,13 @@ class StatementCache {
   // it is too long or answered when prepared.
   Entry* find(std::string_view sql) {
     // Bulk requests repeat one text, so check the last one first.
-    return !entries_.empty() && entries_.front().sql == sql ? &entries_.front() : find_or_add(sql);
+    const bool is_last = !entries_.empty() && key_of(entries_.front()) == Key{sql, user_limits_};
+    return is_last ? &entries_.front() : find_or_add(sql);
   }
+
+  // From now on, find() returns only entries that it added under the same encoded UserLimits, or
+  // under none. The bytes must stay valid until the next call.
+  void show_only_for(BytesView user_limits) { user_limits_ = user_limits; }
 
   // Makes all statements be prepared again before they run.
   void forget_prepared();
@@ -81,6 +89,19 @@ class StatementCache {
 
  private:
   using Entries = std::list<Entry>;
+  struct Key {
+    std::string_view sql;
+    BytesView user_limits;
+
+    friend bool operator==(const Key&, const Key&) = default;
+  };
+  struct KeyHash {
+    std::size_t operator()(const Key& key) const {
+      const std::hash<std::string_view> hash;
+      return hash(key.sql) + (key.user_limits.empty() ? 0 : hash(key.user_limits));
+    }
+  };
+  static Key key_of(const Entry& entry) { return {entry.sql, entry.user_limits}; }
 
   Entry* find_or_add(std::string_view sql);
   // Counts the program of an entry that was used. With its triggers and views, it may be far larger
@@ -89,13 +110,16 @@ class StatementCache {
   // Drops the least recently used entries beyond the limit, but never the first.
   Entry* trim();
   // The least that an entry counts.
-  static std::size_t cost(std::string_view sql) { return 2048 + 16 * sql.size(); }
+  static std::size_t cost(const Entry& entry) {
+    return 2048 + 16 * entry.sql.size() + entry.user_limits.size();
+  }
 
   const Limits limits_;
   std::size_t bytes_ = 0;
   std::uint64_t stamp_ = 0;
   Entries entries_;  // most recently used first
-  std::unordered_map<std::string_view, Entries::iterator> by_sql_;
+  std::unordered_map<Key, Entries::iterator, KeyHash> by_key_;
+  BytesView user_limits_;
 };
 
 }  // namespace rqlite::sqlite

@@ -10,6 +10,7 @@ enum RqliteMeterStop {
   kRqliteMeterSteps,
   kRqliteMeterDisk,
   kRqliteMeterMemory,
+  kRqliteMeterRows,         // set by the owner, which counts them
   kRqliteMeterInterrupted,  // only on this node
 };
 

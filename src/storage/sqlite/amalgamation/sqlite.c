@@ -85,6 +85,7 @@ static void publish(struct Wal *);
 #include "alter_column.c"
 #include "meter.c"
 #include "pending_commits.h"
+#include "rights.c"
 
 #define malloc(bytes) noting_malloc(bytes)
 #define realloc(memory, bytes) noting_realloc(memory, bytes)
@@ -94,6 +95,7 @@ static void publish(struct Wal *);
 #include "alter_column.c"  // uses grammar.c
 #include "meter.c"
 #include "pending_commits.c"
+#include "rights.c"
 
 // Gives way to src/storage/sqlite/randomness.cc, where that is linked in.
 __attribute__((weak)) void sqlite3_randomness(int size, void *to) {
@@ -338,7 +340,7 @@ static int ask_for_rowid(Vdbe *program, Op *step, VdbeCursor *cursor, long long 
   return SQLITE_OK;
 }
 
-// For src/storage/sqlite/change_capture.cc.
+// For src/storage/sqlite/change_capture.cc and step_effect.h.
 
 // Whether what a statement had changed before it failed stays in the open transaction.
 int rqlite_keeps_changes(sqlite3_stmt *statement) {

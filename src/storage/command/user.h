@@ -1,0 +1,32 @@
+#pragma once
+
+#include <string>
+
+#include "common/base/bytes.h"
+
+namespace rqlite::command {
+
+// Who has sent a request. From cluster level 4 on, the request carries it into the log, so that no
+// member's credentials file decides what is stored.
+struct UserView {
+  BytesView name;    // empty: not known
+  BytesView limits;  // an encoded sqlite::UserLimits; empty: none
+
+  [[nodiscard]] bool is_limited() const { return !limits.empty(); }
+
+  friend bool operator==(const UserView&, const UserView&) = default;
+};
+
+// The same with its own bytes.
+struct User {
+  std::string name;
+  Bytes limits = {};
+
+  static User copy_of(UserView user) { return {std::string(user.name), Bytes(user.limits)}; }
+  [[nodiscard]] UserView view() const { return {name, limits}; }
+  [[nodiscard]] bool is_limited() const { return !limits.empty(); }
+
+  friend bool operator==(const User&, const User&) = default;
+};
+
+}  // namespace rqlite::command

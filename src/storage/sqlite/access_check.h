@@ -1,0 +1,23 @@
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "storage/sqlite/user_limits.h"
+
+namespace rqlite::sqlite {
+
+// Decides what a limited user's statement may do, while SQLite compiles it. Both functions return
+// the error for the client, or an empty string. Whatever they do not know is refused.
+// docs/operations/security.md has the rules for users.
+
+// For an action that SQLite or amalgamation/rights.c reports to the authorizer, with its first two
+// arguments. `foreign_keys`: whether the connection enforces them.
+std::string denial_of_action(const UserLimits& limits, int action, const char* first,
+                             const char* second, bool foreign_keys);
+
+// For a statement that has compiled. VACUUM, and a definition that finds nothing to change, report
+// no action.
+std::string denial_of_statement(std::string_view sql);
+
+}  // namespace rqlite::sqlite

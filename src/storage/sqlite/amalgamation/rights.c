@@ -1,0 +1,138 @@
+// Reports what the text of a limited user's statement uses; src/storage/sqlite/access_check.h decides.
+// sqlite.c includes this file twice: before SQLite's source for the declarations, and after it.
+//
+// Only the statement's own text needs rights. What views, triggers, foreign keys and virtual tables do for
+// it needs none. SQLite marks all that comes from the schema, and compiles the rest with parsers of their
+// own. Any change of a rule changes how entries are applied, and needs a cluster level.
+#ifndef SQLITE_VERSION
+
+#include "rights.h"
+
+struct Expr;
+struct FuncDef;
+struct Parse;
+struct sqlite3;
+struct sqlite3_value;
+struct SrcItem;
+struct Table;
+struct VTable;
+// These four return SQLITE_OK, or leave an error in the parser.
+static int ask_to_read(struct Parse *, const struct SrcItem *, struct Table *);
+static int ask_to_write(struct Parse *, struct Table *, int on_conflict);
+static int ask_to_set(struct Parse *, const struct Table *, int column);
+static int ask_to_call(struct Parse *, const struct Expr *, const struct FuncDef *);
+static int is_barrier(const struct Parse *, const struct SrcItem *);
+static int is_leakproof(struct Expr *);
+static void report_virtual_row(struct sqlite3 *, const struct VTable *, int argument_count,
+                               struct sqlite3_value *old_rowid);
+
+#else
+
+// The statements of a virtual table stay prepared from one user to the next. If they needed rights, a
+// member that has just started would refuse what the others run.
+static int is_own_text(const Parse *parse) {
+  const sqlite3 *db = parse->db;
+  return db->bAsksForRights && parse->pOuterParse == 0 && db->nVdbeExec == 0 && !db->init.busy;
+}
+
+static int ask(Parse *parse, enum RqliteAction action, const char *name, const char *detail) {
+  return sqlite3AuthCheck(parse, action, name, detail, 0);
+}
+
+static int ask_to_use_module(Parse *parse, Table *table) {
+  const VTable *instance = sqlite3GetVTable(parse->db, table);
+  if (instance != 0 && instance->eVtabRisk == SQLITE_VTABRISK_Low) return SQLITE_OK;
+  return ask(parse, kRqliteUseUnsafeModule, table->zName, 0);
+}
+
+static int ask_to_read(Parse *parse, const SrcItem *source, Table *table) {
+  // The table of a subquery is ephemeral, and its own sources are checked.
+  if (!is_own_text(parse) || source->fg.fromDDL || (table->tabFlags & TF_Ephemeral) != 0) return SQLITE_OK;
+  if ((table->tabFlags & TF_Eponymous) != 0) return ask_to_use_module(parse, table);
+  return ask(parse, kRqliteRead, table->zName, 0);
+}
+
+static int has_replacing_key(const Table *table) {
+  for (const Index *index = table->pIndex; index != 0; index = index->pNext) {
+    if (index->onError == OE_Replace) return 1;
+  }
+  return table->iPKey >= 0 && table->keyConf == OE_Replace;
+}
+
+static int ask_to_write(Parse *parse, Table *table, int on_conflict) {
+  if (!is_own_text(parse)) return SQLITE_OK;
+  if ((table->tabFlags & TF_Eponymous) != 0) return ask_to_use_module(parse, table);
+  const int replaces = on_conflict == OE_Default ? has_replacing_key(table) : on_conflict == OE_Replace;
+  return replaces ? ask(parse, kRqliteReplace, table->zName, 0) : SQLITE_OK;
+}
+
+static int ask_to_set(Parse *parse, const Table *table, int column) {
+  if (!is_own_text(parse) || !IsVirtual(table) || !IsHiddenColumn(&table->aCol[column])) return SQLITE_OK;
+  return ask(parse, kRqliteSetHiddenColumn, table->zName, table->aCol[column].zCnName);
+}
+
+static int is_safe(const FuncDef *function) {
+  if ((function->funcFlags & SQLITE_FUNC_DIRECT) != 0) return 0;
+  // Such a function is a method of the virtual table in its first argument. One of FTS3's writes.
+  if (function->xSFunc == sqlite3InvalidFunction) return sqlite3_stricmp(function->zName, "optimize") != 0;
+  return (function->funcFlags & SQLITE_FUNC_UNSAFE) == 0 || (function->funcFlags & SQLITE_FUNC_CONSTANT) != 0;
+}
+
+static int ask_to_call(Parse *parse, const Expr *call, const FuncDef *function) {
+  if (!is_own_text(parse) || ExprHasProperty(call, EP_FromDDL) || is_safe(function)) return SQLITE_OK;
+  return ask(parse, kRqliteCallUnsafe, function->zName, 0);
+}
+
+// If SQLite merged a view into the query, it might evaluate the user's conditions for rows that the view
+// hides, and an error could quote their values. PostgreSQL calls such a view a security barrier.
+static int is_barrier(const Parse *parse, const SrcItem *source) {
+  return is_own_text(parse) && !source->fg.fromDDL && source->pSTab != 0 && IsView(source->pSTab);
+}
+
+static int find_leak(Walker *walker, Expr *expression) {
+  switch (expression->op) {
+    case TK_AND: case TK_OR: case TK_NOT: case TK_TRUTH: case TK_BETWEEN: case TK_IN:
+    case TK_EQ: case TK_NE: case TK_LT: case TK_LE: case TK_GT: case TK_GE:
+    case TK_IS: case TK_ISNOT: case TK_ISNULL: case TK_NOTNULL:
+    case TK_COLUMN: case TK_VARIABLE: case TK_COLLATE: case TK_UMINUS: case TK_UPLUS: case TK_VECTOR:
+    case TK_NULL: case TK_TRUEFALSE: case TK_INTEGER: case TK_FLOAT: case TK_STRING: case TK_BLOB:
+      if (!ExprUseXSelect(expression)) return WRC_Continue;
+  }
+  walker->eCode = 1;
+  return WRC_Abort;
+}
+
+// Whether the condition only compares, and so cannot fail. It may pass a barrier, to use an index.
+static int is_leakproof(Expr *condition) {
+  Walker walker = {.xExprCallback = find_leak};
+  sqlite3WalkExpr(&walker, condition);
+  return walker.eCode == 0;
+}
+
+static void report_virtual_row(sqlite3 *db, const VTable *instance, int argument_count, Mem *old_rowid) {
+  const int operation = argument_count == 1                  ? SQLITE_DELETE
+                        : (old_rowid->flags & MEM_Null) != 0 ? SQLITE_INSERT
+                                                             : SQLITE_UPDATE;
+  for (HashElem *each = sqliteHashFirst(&db->aDb[0].pSchema->tblHash); each != 0; each = each->next) {
+    Table *table = sqliteHashData(each);
+    if (!IsVirtual(table) || sqlite3GetVTable(db, table) != instance) continue;
+    db->xVirtualRow(db->pPreUpdateArg, operation, table->zName);
+    return;
+  }
+}
+
+// While this is on, statements that are prepared report the actions of rights.h.
+void rqlite_ask_for_rights(sqlite3 *db, int asks) { db->bAsksForRights = asks; }
+
+// During a call of the authorizer: whether it is about the text of such a statement.
+int rqlite_authorizes_own_text(sqlite3 *db) { return db->pParse != 0 && is_own_text(db->pParse); }
+
+// The pre-update hook omits virtual tables. `hook` gets their rows, and that hook's argument.
+void rqlite_virtual_row_hook(sqlite3 *db, void (*hook)(void *, int operation, const char *table)) {
+  db->xVirtualRow = hook;
+}
+
+// During a call of either hook: whether a statement changes the row, and not the code that it calls.
+int rqlite_changes_own_row(sqlite3 *db) { return db->nVdbeExec == 1; }
+
+#endif

@@ -1,0 +1,11 @@
+// The actions that rights.c reports to the authorizer, besides SQLite's own. The first argument of
+// each is the name of the table or function. C and C++ share this header.
+#pragma once
+
+enum RqliteAction {
+  kRqliteRead = 100,       // the text names a table or view as a source, or one of its columns
+  kRqliteReplace,          // a conflict would delete rows of the statement's table
+  kRqliteSetHiddenColumn,  // which is how a virtual table takes commands; second: the column
+  kRqliteUseUnsafeModule,  // a table-valued function that is not marked as innocuous
+  kRqliteCallUnsafe,       // a function that may have effects, or read more than its arguments
+};

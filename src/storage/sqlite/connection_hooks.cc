@@ -1,0 +1,74 @@
+// SQLite's hooks for changed rows, of which a connection has one each, and who listens to them.
+#include <sqlite3.h>
+
+#include <string_view>
+
+#include "storage/sqlite/connection.h"
+
+// In src/storage/sqlite/amalgamation/rights.c.
+extern "C" void rqlite_virtual_row_hook(sqlite3* database, void (*hook)(void*, int, const char*));
+extern "C" int rqlite_changes_own_row(sqlite3* database);
+// Declared only with SQLITE_ENABLE_PREUPDATE_HOOK, which the amalgamation is compiled with.
+extern "C" void* sqlite3_preupdate_hook(sqlite3*,
+                                        void (*)(void*, sqlite3*, int, char const*, char const*,
+                                                 sqlite3_int64, sqlite3_int64),
+                                        void*);
+
+namespace rqlite::sqlite {
+
+void Connection::set_capture(ChangeCapture* capture) {
+  capture_ = capture;
+  if (capture != nullptr) capture->attach(database_);
+  set_row_hooks();
+}
+
+void Connection::count_changes(ChangeCounts* counts) {
+  counts_ = counts;
+  set_row_hooks();
+}
+
+void Connection::limit_user(std::optional<UserLimits> limits) {
+  if (!limits && !limits_) return;
+  limits_ = limits;
+  const std::optional<std::uint64_t> max_rows = limits ? limits->max_rows() : std::nullopt;
+  limits_rows_ = max_rows.has_value();
+  if (max_rows) meter_->limit_rows(*max_rows);
+  set_row_hooks();
+}
+
+void Connection::set_row_hooks() {
+  const auto on_row = +[](void* self, sqlite3*, int operation, const char* schema,
+                          const char* table, sqlite3_int64 old_id, sqlite3_int64 new_id) {
+    // Temporary tables belong to the request, VACUUM copies the database, and ANALYZE writes to
+    // tables of SQLite's own.
+    if (std::string_view(schema) != "main" || std::string_view(table).starts_with("sqlite_"))
+      return;
+    auto* const connection = static_cast<Connection*>(self);
+    if (ChangeCapture* const capture = connection->capture_) {
+      capture->add_row(operation, table, old_id, new_id);
+    }
+    connection->count_row(operation, table);
+  };
+  const auto on_virtual_row = +[](void* self, int operation, const char* table) {
+    static_cast<Connection*>(self)->count_row(operation, table);
+  };
+  const auto on_rollback = +[](void* self) {
+    auto* const connection = static_cast<Connection*>(self);
+    if (connection->capture_ != nullptr) connection->capture_->roll_back();
+    if (connection->counts_ != nullptr) connection->counts_->roll_back();
+  };
+  // With a pre-update hook, SQLite compiles DELETE without WHERE into a loop, which is slower.
+  const bool counts = limits_rows_ || counts_ != nullptr;
+  sqlite3_preupdate_hook(database_, counts || capture_ != nullptr ? on_row : nullptr, this);
+  rqlite_virtual_row_hook(database_, counts ? on_virtual_row : nullptr);
+  sqlite3_rollback_hook(database_, on_rollback, this);
+}
+
+void Connection::count_row(int operation, const char* table) {
+  // When a virtual table writes to its shadow tables depends on what it has buffered.
+  if (stepping_ == nullptr || rqlite_changes_own_row(database_) == 0) return;
+  if (limits_rows_) meter_->add_row();
+  if (counts_ != nullptr) counts_->add_row(operation, table);
+}
+
+}  // namespace rqlite::sqlite
