@@ -35,6 +35,8 @@ constexpr std::size_t kSqlBytesMin = 256;
 
 constexpr const char* kControlRefused =
     "BEGIN, COMMIT and ROLLBACK cannot be statements of a transaction";
+constexpr const char* kForeignKeysRefused =
+    "not authorized: a limited user cannot set PRAGMA foreign_keys";
 
 Status too_large(std::string_view what, std::uint64_t limit) {
   return {Code::kTooLarge,
@@ -151,6 +153,7 @@ Status Branch::connect() {
 
 Result<bool> Branch::begin(std::unique_ptr<snapshot::View> view, Record& record, bool reads_only,
                            const Watch& watch) {
+  user_scope_.reset();
   view_ = std::move(view);
   const snapshot::View::State& state = view_->state();
   vfs_.show(view_.get());
@@ -163,6 +166,9 @@ Result<bool> Branch::begin(std::unique_ptr<snapshot::View> view, Record& record,
       {.level = options_.level(), .foreign_keys = options_.connection.foreign_keys});
   command::Session session = record.session();
   session.foreign_keys = session.foreign_keys.value_or(state.foreign_keys);
+  if (record.user().is_limited() && *session.foreign_keys != state.foreign_keys) {
+    return invalid(kForeignKeysRefused);
+  }
   writer_->begin_own_session(session, {.native = record.flags().native, .replayed = true});
   sqlite::Connection& connection = writer_->connection();
   sqlite::Error error;
@@ -174,6 +180,8 @@ Result<bool> Branch::begin(std::unique_ptr<snapshot::View> view, Record& record,
 
   if (!fits()) return why_ended(Fault::kNone, "");
   connection.meter().start({.memory_bytes = options_.values_bytes_max});
+  user_ = record.user();
+  user_scope_.emplace(connection, writer_->cache(), user_.view());
   const WatchScope watched(connection, with_size_limit(watch));
   MemoryScope memory(options_.budget, watch);
   if (!session.setup.empty()) error = connection.run_setup(session.setup);
@@ -393,6 +401,7 @@ bool Branch::is_light() const {
 }
 
 bool Branch::end() {
+  user_scope_.reset();
   const bool is_reusable = is_light() && writer_->connection().roll_back().ok();
   if (is_reusable) {
     writer_->end_own_session();

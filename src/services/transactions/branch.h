@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 
 #include "common/base/bytes.h"
 #include "common/base/clock.h"
@@ -17,6 +18,7 @@
 #include "storage/command/result.h"
 #include "storage/execution/slow_log.h"
 #include "storage/execution/statement_runner.h"
+#include "storage/execution/user_scope.h"
 #include "storage/execution/writer.h"
 #include "storage/snapshot/past.h"
 #include "storage/sqlite/branch_vfs.h"
@@ -61,7 +63,8 @@ class Branch {
   Branch& operator=(const Branch&) = delete;
 
   // Begins a transaction on `view`, and runs the statements of `record` again, if there are any.
-  // Returns whether they gave the same results; then `record` continues from this view.
+  // Returns whether they gave the same results; then `record` continues from this view. The
+  // limits of its user hold until end().
   Result<bool> begin(std::unique_ptr<snapshot::View> view, Record& record, bool reads_only,
                      const Watch& watch);
 
@@ -117,7 +120,9 @@ class Branch {
   std::unique_ptr<snapshot::View> view_;
   sqlite::BranchVfs vfs_;
   std::unique_ptr<execution::Writer> writer_;  // null until the first transaction
-  std::uint64_t schema_generation_ = 0;        // of the view that `writer_` was opened on
+  command::User user_;                         // of the transaction
+  std::optional<execution::UserScope> user_scope_;
+  std::uint64_t schema_generation_ = 0;  // of the view that `writer_` was opened on
   CommittedTables tables_;
   bool reads_only_ = false;  // `writer_` is set up so
   bool is_broken_ = false;

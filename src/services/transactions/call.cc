@@ -31,6 +31,8 @@ struct CallField {
     kKey = 10,
     kInteractive = 11,
     kImmediate = 12,
+    kSenderName = 13,
+    kSenderLimits = 14,
   };
 };
 struct ReplyField {
@@ -84,6 +86,12 @@ bool read_field(protozero::pbf_reader& reader, Call& call) {
       break;
     case peer::text(CallField::kUser):
       call.user = reader.get_string();
+      break;
+    case peer::text(CallField::kSenderName):
+      call.sender.name = reader.get_string();
+      break;
+    case peer::text(CallField::kSenderLimits):
+      call.sender.limits = reader.get_bytes();
       break;
     case peer::varint(CallField::kNumber):
       call.number = reader.get_uint64();
@@ -173,6 +181,8 @@ Bytes encode(const Call& call) {
   to.add_bool(CallField::kReadsOnly, call.begin.reads_only);
   to.add_string(CallField::kName, call.name);
   to.add_string(CallField::kUser, call.user);
+  if (!call.sender.name.empty()) to.add_string(CallField::kSenderName, call.sender.name);
+  if (call.sender.is_limited()) to.add_bytes(CallField::kSenderLimits, call.sender.limits);
   if (call.number) to.add_uint64(CallField::kNumber, *call.number);
   if (!call.request.empty()) to.add_bytes(CallField::kRequest, call.request);
   to.add_int64(CallField::kTimeout, call.timeout.count());

@@ -11,6 +11,7 @@
 #include "common/base/result.h"
 #include "storage/command/request.h"
 #include "storage/command/result.h"
+#include "storage/command/user.h"
 #include "storage/execution/query.h"
 #include "storage/raft/types.h"
 
@@ -39,6 +40,10 @@ struct Call {
   // user may not any more.
   Begin begin = {};
   std::string user = {};  // only the user who began a transaction finds it
+  // That user as the log gets it; empty below cluster level 4. The first call's limits hold for all
+  // statements of the transaction. A later call ends it, unless it rolls back or has the same ones.
+  // So does a `request` that carries other limits.
+  command::User sender = {};
   // If set, the call is refused unless so many came before it. A rollback is never refused.
   std::optional<std::uint64_t> number = std::nullopt;
   Bytes request = {};    // statements to run first (command/request.h); empty: none

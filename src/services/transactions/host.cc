@@ -36,6 +36,13 @@ std::vector<Turns::Key> keys_of(BytesView request) {
   return keys;
 }
 
+// Whether the call comes with the limits of `user`. Its statements need not repeat them.
+bool has_limits_of(const command::User& user, const Call& call) {
+  const command::RequestReader request(command::first_request(call.request));
+  return call.sender.limits == user.limits &&
+         (!request.user().is_limited() || request.user().limits == user.limits);
+}
+
 Status node_has_stopped() { return {Code::kUnavailable, "its node has stopped"}; }
 
 Ending aborted(const Status& why) {
@@ -64,7 +71,8 @@ struct Host::Transaction {
                {std::chrono::duration_cast<std::chrono::milliseconds>(
                     clock.wall_now().time_since_epoch())
                     .count(),
-                random_from_system()}),
+                random_from_system()},
+               first.sender),
         record_bytes(budget),
         rowids(std::in_place, allocator) {}
 
@@ -146,11 +154,16 @@ void Host::serve(Call call, Then then, std::optional<Turns::Id> id) {
   if (!how.reads_only) transaction->keys = keys_of(call.request);
   const bool is_revoked =
       call.begin.reads_only && !how.reads_only && call.end != Call::End::kRollBack;
+  const bool has_other_limits =
+      call.end != Call::End::kRollBack && !has_limits_of(transaction->record.user(), call);
   const bool may_store =
       call.end == Call::End::kCommit && !(call.request.empty() && transaction->record.only_reads());
   transaction->call = std::move(call);
   transaction->then = std::move(then);
   if (is_revoked) return abort(transaction, invalid("its user may not write any more"));
+  if (has_other_limits) {
+    return abort(transaction, invalid("the limits of its user have changed since it began"));
+  }
   if (Status why = check(*transaction, clock_.now()); !why.ok()) return abort(transaction, why);
   if (!may_store || !how.needs_write_lock()) return take_turns(transaction);
   // One that has lost the lock queues again, or its commit would cause a conflict for the holder.

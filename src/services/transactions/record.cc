@@ -32,6 +32,7 @@ Bytes Record::to_request(BytesView key) const {
   {
     command::RequestBuilder request(encoded, flags(), key);
     request.set_session(session_);
+    request.set_user(user_.view());
     request.set_moment(moment_);
     if (steps_) request.set_branch_steps(*steps_);
     any([&request](const command::RequestReader& statement) {

@@ -14,7 +14,8 @@ namespace rqlite::transactions {
 class Record {
  public:
   // Of `flags`, only `native` and `script` count.
-  Record(command::RequestFlags flags, command::Session session, const command::Moment& moment)
+  Record(command::RequestFlags flags, command::Session session, const command::Moment& moment,
+         command::User user = {})
       : flags_{.transaction = true,
                .unified = true,
                .native = flags.native,
@@ -22,7 +23,8 @@ class Record {
                .script = flags.script,
                .keeps_session = flags.script},
         session_(std::move(session)),
-        moment_(moment) {}
+        moment_(moment),
+        user_(std::move(user)) {}
 
   // Adds the current statement of `reader`.
   void add(const command::RequestReader& reader, const command::Trace& trace);
@@ -38,6 +40,7 @@ class Record {
   [[nodiscard]] bool only_reads() const { return only_reads_; }
   [[nodiscard]] const command::Session& session() const { return session_; }
   [[nodiscard]] const command::Moment& moment() const { return moment_; }
+  [[nodiscard]] const command::User& user() const { return user_; }
   [[nodiscard]] std::uint64_t size() const { return size_; }
   [[nodiscard]] std::size_t bytes() const { return statements_.size() + session_.setup.size(); }
 
@@ -58,6 +61,7 @@ class Record {
   const command::RequestFlags flags_;
   command::Session session_;
   command::Moment moment_;
+  const command::User user_;
   std::optional<std::uint64_t> steps_;
   Bytes statements_;  // a batch with one request for each
   std::uint64_t size_ = 0;

@@ -11,6 +11,7 @@
 
 #include "simulation/system_random.h"
 #include "storage/command/request.h"
+#include "storage/sqlite/user_limits.h"
 
 namespace rqlite::simulation {
 namespace {
@@ -111,6 +112,16 @@ Plan plan_audit(Random& random) {
 bool has_tables(const SimDatabase& database, const SimWorld& world) {
   return database.index() != raft::Index() && database.index().value() >= world.tables_index &&
          !database.awaits_backup();
+}
+
+// Its limits allow all plans, but its statements and its commits take the paths of a limited user.
+command::User limited_teller() {
+  using enum sqlite::Right;
+  constexpr std::uint64_t kRowsMax = 20;
+  return {"teller", sqlite::UserLimits::encode({{"checking", {kRead, kUpdate}},
+                                                {"savings", {kRead, kInsert, kUpdate}},
+                                                {"commits", {kRead, kInsert}}},
+                                               kRowsMax)};
 }
 
 void add_statement(const bank::Statement& statement, command::RequestBuilder& to) {
@@ -268,6 +279,7 @@ Bytes SimTellers::take_statements(Teller& teller) {
 
 void SimTellers::send(const Shared& teller, Call call, OnReply then) {
   teller->awaited++;
+  if (teller->number % 3 == 0) call.sender = limited_teller();
   // A new transaction gets a random name and seed, which affect the history. They must not depend
   // on the numbers that libraries take once in a process.
   const SeededSystemRandom system_random(world_.random.next());

@@ -17,7 +17,7 @@ namespace rqlite::simulation {
 // Clients with transactions over several calls: they transfer money between the bank's few
 // accounts, audit them, and roll back. They pause between calls, fall asleep, go away, send a
 // commit twice, and roll back while a call is under way. Some write without a transaction, and so
-// take ids that were set aside.
+// take ids that were set aside. A third of the transactions have a limited user.
 //
 // Promises: those of bank::check(). Each call gets one reply, unless its member ends. All replies
 // of a transaction tell the same outcome. One that has only read has no conflict. None stays open.

@@ -16,6 +16,7 @@ TEST(CallTest, NameTellsHostAndIsNeverTheSame) {
 TEST(CallTest, CallSurvivesEncoding) {
   const Call sent{.begin = {execution::Level::kStrong, true, true, {-4, 2, false}},
                   .user = "ann",
+                  .sender = {"Ann", "limits"},
                   .number = 0,
                   .request = request_of({"SELECT 1"}),
                   .timeout = Nanos(5),
@@ -25,8 +26,16 @@ TEST(CallTest, CallSurvivesEncoding) {
   EXPECT_EQ(got.begin.level, sent.begin.level);
   EXPECT_TRUE(got.begin.reads_only && got.begin.native);
   EXPECT_EQ(got.begin.session, sent.begin.session);
+  EXPECT_EQ(got.sender, sent.sender);
   EXPECT_EQ(std::tie(got.user, got.number, got.request, got.timeout, got.end, got.key),
             std::tie(sent.user, sent.number, sent.request, sent.timeout, sent.end, sent.key));
+}
+
+TEST(CallTest, CallWithoutSenderHasOnlyFieldsThatEarlierReleasesKnow) {
+  const Bytes encoded = encode(Call{.user = "ann", .request = request_of({"SELECT 1"})});
+  for (protozero::pbf_reader reader(encoded); reader.next(); reader.skip()) {
+    EXPECT_LE(reader.tag(), 10);
+  }
 }
 
 TEST(CallTest, CallWithUnknownFieldOrTwoRequestsIsRefused) {
