@@ -12,6 +12,7 @@ from streams import Stream, batch, bearer, execute
 CLOSE = {"type": "close"}
 OFF, SETTING = "PRAGMA foreign_keys=OFF", "PRAGMA foreign_keys"
 RUST = {"x-libsql-client-version": "libsql-remote-0.9.30"}
+GO = {"x-libsql-client-version": "libsql-remote-go-0.1.0", "X-Forwarded-For": "10.0.0.1"}
 PYTHON = {"x-libsql-client-version": "libsql-remote-libsql-python-rpc-0.1.11"}
 
 
@@ -45,6 +46,16 @@ def test_pragma_that_would_be_lost_is_refused_if_rows_are_at_risk(family):
     Stream(family).must(OFF)
     assert once(family, OFF, "/no-fk/")["results"][0]["type"] == "ok"
     assert [value(once(family, SETTING, url)) for url in ("", "/no-fk")] == ["1", "0"]
+
+
+def test_go_behind_a_proxy_may_send_the_pragma_once_its_connection_is_known_to_be_pinned(family):
+    add_child(family)
+    for headers, is_kept in ((GO, True), (RUST, False)):
+        assert "/no-fk/" in Stream(family, headers).error(OFF)["message"]
+        pinned = Stream(family, headers)
+        pinned.must(SETTING)
+        assert (pinned.ask(execute(OFF))["type"] == "ok") == is_kept
+        assert pinned.rows(SETTING) == [[int(not is_kept)]]
 
 
 def test_request_is_refused_only_if_its_pragma_is_meant_for_later_ones(family):

@@ -27,19 +27,14 @@ struct BatonField {
     kIsImmediate = 11,
     kSavepoint = 12,
     kDeferral = 13,
-    kWantsForeignKeysOff = 14,
-    kChildTable = 15,
-    kChildColumn = 16,     // of the table before it
-    kChildIsDropped = 17,  // likewise
   };
 };
 
 // Returns false if the field is not valid.
 bool read_baton_field(protozero::pbf_reader& reader, std::int64_t& text_id, StreamState& to) {
-  const bool has_bytes =
-      reader.tag() == BatonField::kName || reader.tag() == BatonField::kText ||
-      reader.tag() == BatonField::kSavepoint || reader.tag() == BatonField::kDeferral ||
-      reader.tag() == BatonField::kChildTable || reader.tag() == BatonField::kChildColumn;
+  const bool has_bytes = reader.tag() == BatonField::kName || reader.tag() == BatonField::kText ||
+                         reader.tag() == BatonField::kSavepoint ||
+                         reader.tag() == BatonField::kDeferral;
   using enum protozero::pbf_wire_type;
   if (reader.wire_type() != (has_bytes ? length_delimited : varint)) return false;
   switch (reader.tag()) {
@@ -62,20 +57,6 @@ bool read_baton_field(protozero::pbf_reader& reader, std::int64_t& text_id, Stre
       return true;
     case BatonField::kIsImmediate:
       to.transaction.is_immediate = reader.get_uint64() != 0;
-      return true;
-    case BatonField::kWantsForeignKeysOff:
-      to.transaction.wants_foreign_keys_off = reader.get_uint64() != 0;
-      return true;
-    case BatonField::kChildTable:
-      to.transaction.cascaded.push_back({reader.get_string()});
-      return true;
-    case BatonField::kChildColumn:
-      if (to.transaction.cascaded.empty()) return false;
-      to.transaction.cascaded.back().column = reader.get_string();
-      return true;
-    case BatonField::kChildIsDropped:
-      if (to.transaction.cascaded.empty()) return false;
-      to.transaction.cascaded.back().is_dropped = reader.get_uint64() != 0;
       return true;
     case BatonField::kSavepoint:
       to.transaction.savepoints.push_back(reader.get_string());
@@ -122,13 +103,6 @@ std::string baton_of(const StreamState& state) {
     to.add_bool(BatonField::kReadsOnly, state.transaction.reads_only);
     to.add_bool(BatonField::kIsSavepoint, state.transaction.is_savepoint);
     if (state.transaction.is_immediate) to.add_bool(BatonField::kIsImmediate, true);
-    if (state.transaction.wants_foreign_keys_off)
-      to.add_bool(BatonField::kWantsForeignKeysOff, true);
-    for (const StreamState::ChildKey& each : state.transaction.cascaded) {
-      to.add_string(BatonField::kChildTable, each.table);
-      to.add_string(BatonField::kChildColumn, each.column);
-      to.add_bool(BatonField::kChildIsDropped, each.is_dropped);
-    }
     for (const std::string& each : state.transaction.savepoints)
       to.add_string(BatonField::kSavepoint, each);
   }

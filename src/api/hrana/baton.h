@@ -18,8 +18,8 @@ namespace rqlite::hrana {
 // A baton needs no signature. A client that changes it gains nothing that it could not ask for, and
 // the name of a transaction cannot be guessed.
 //
-// Earlier releases refuse a baton with kExpired, `is_immediate`, `savepoints`,
-// `wants_foreign_keys_off` or `deferral`, so a stream uses these from cluster level 4 on.
+// Earlier releases refuse a baton with kExpired, `is_immediate`, `savepoints` or `deferral`, so a
+// stream uses these from cluster level 4 on.
 struct StreamState {
   enum class Mode : std::uint8_t {
     kAutocommit,
@@ -28,14 +28,6 @@ struct StreamState {
     kRefused,  // as kAutocommit, after a COMMIT that failed: a ROLLBACK succeeds
     kExpired,  // as kFailed, if the server has ended the transaction
   };
-  // The column of a foreign key that had values before its parent table was dropped.
-  struct ChildKey {
-    std::string table;  // in lower case
-    std::string column = {};
-    bool is_dropped = false;  // its own table too
-
-    friend bool operator==(const ChildKey&, const ChildKey&) = default;
-  };
   struct Transaction {
     std::string name;         // empty until its first statement
     std::uint64_t calls = 0;  // so far, which makes each baton valid once
@@ -43,8 +35,6 @@ struct StreamState {
     bool is_savepoint = false;  // it began with SAVEPOINT, and ends with the last RELEASE
     bool is_immediate = false;  // until it has a name
     std::vector<std::string> savepoints = {};  // with `is_savepoint`; the innermost one is last
-    bool wants_foreign_keys_off = false;       // it has sent that PRAGMA, which had no effect
-    std::vector<ChildKey> cascaded = {};       // by its DROP TABLEs since then
 
     friend bool operator==(const Transaction&, const Transaction&) = default;
   };

@@ -114,6 +114,8 @@ void answer(std::shared_ptr<Database> database, Client client, Exchange exchange
     client.pragma_scope = PragmaScope::kRequest;
   } else if (!exchange.base_url.empty()) {
     client.pragma_scope = PragmaScope::kClient;
+  } else if (exchange.keeps_continued_stream && pipeline->baton) {
+    client.pragma_scope = PragmaScope::kStream;
   }
   run(std::move(database), std::move(client), *std::move(state), std::move(pipeline->requests),
       [exchange = std::move(exchange), respond = std::move(respond)](const Outcome& outcome) {

@@ -20,6 +20,8 @@ struct Exchange {
   // This server's URL, without a setting for foreign keys, if the client would use a `base_url` for
   // its later streams too. Otherwise empty.
   std::string base_url = {};
+  // Whether a baton shows that the program holds this connection, whose stream then stays open.
+  bool keeps_continued_stream = false;
 };
 
 // Runs the requests in the body on the stream that its baton continues. Calls `respond` once, on

@@ -24,9 +24,4 @@ bool ends_with_foreign_keys_off(const Request& request,
 // no transaction. It must exist until `then` is called.
 void check_lost_pragma(Stream& stream, std::function<void(std::optional<Error>)> then);
 
-// As Stream::execute(). But if a transaction has sent the PRAGMA in vain, its COMMIT fails if a
-// DROP TABLE has emptied a foreign key of a table that still exists.
-void execute_unless_it_cascades(Stream& stream, const Stream::Statement& statement,
-                                Stream::Then then);
-
 }  // namespace rqlite::hrana

@@ -226,7 +226,7 @@ class PipelineRun final : public std::enable_shared_from_this<PipelineRun> {
       }
       const std::string_view statement = std::get<std::string_view>(sql);
       if (!begin_atomic_steps(sql::control_of(statement))) {
-        execute_unless_it_cascades(stream_, {statement, step.statement.arguments}, on_result());
+        stream_.execute({statement, step.statement.arguments}, on_result());
       }
       return true;
     }

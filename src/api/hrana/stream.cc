@@ -90,13 +90,10 @@ std::optional<StepResult> Stream::execute_here(Control control, std::string_view
     if (begins) return done();
   }
   if (const std::optional<bool> foreign_keys = sqlite::foreign_keys_set_by(sql)) {
-    // As in SQLite, it has no effect in a transaction.
-    if (mode != Mode::kOpen) {
-      state_.session.foreign_keys = foreign_keys;
-    } else {
-      state_.transaction.wants_foreign_keys_off |= !*foreign_keys && database_.has_fourth_level();
-    }
-    return done();
+    if (mode != Mode::kOpen) state_.session.foreign_keys = foreign_keys;
+    // In a transaction, it applies only to DROP TABLE, from level 4 on. The branch and all members
+    // must run it for that.
+    if (mode != Mode::kOpen || !database_.has_fourth_level()) return done();
   }
   if (control == Control::kSavepoint &&
       state_.transaction.savepoints.size() >= StreamState::kSavepointsMax) {

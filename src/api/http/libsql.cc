@@ -41,11 +41,14 @@ std::string_view client_version(const net::Headers& headers) {
   return values.empty() ? "" : values.front();
 }
 
+// It closes a stream only when it takes the connection from its pool, so it sends a baton only for
+// a connection that the program has pinned.
+bool is_driver_for_go(std::string_view version) { return version.starts_with("libsql-remote-go"); }
+
 // Whether all later streams of a connection use a `base_url`. Rust's transaction() does not. The
 // clients for Python never call it, and the one for Node.js has the same version as the crate.
 bool follows_base_url(std::string_view version) {
-  return version.starts_with("libsql-remote-libsql-python") ||
-         version.starts_with("libsql-remote-go");
+  return version.starts_with("libsql-remote-libsql-python") || is_driver_for_go(version);
 }
 
 // As Exchange::base_url.
@@ -84,11 +87,12 @@ void libsql(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> r
   const hrana::Endpoint endpoint = *hrana::endpoint_at(request.path);
   const auto database = std::make_shared<ClusterDatabase>(node, reply, net::watch_client(*reply));
   hrana::Client client = libsql_client(node, request, endpoint);
-  if (!client_version(*request.headers).empty()) client.pragma_scope = hrana::PragmaScope::kRequest;
+  const std::string_view version = client_version(*request.headers);
+  if (!version.empty()) client.pragma_scope = hrana::PragmaScope::kRequest;
   if (endpoint.form() == hrana::Form::kCursor) database->let_stream(request, client.level);
   const auto exchange = std::make_shared<hrana::Exchange>(
       hrana::Exchange{std::move(request.body), *endpoint.form(), endpoint.foreign_keys,
-                      base_url_for(node, request, endpoint)});
+                      base_url_for(node, request, endpoint), is_driver_for_go(version)});
   node.users().may_write(request, [reply, database, client, exchange](bool may_write) {
     reply->post([reply, database, client = client, exchange, may_write]() mutable {
       client.may_write = may_write;

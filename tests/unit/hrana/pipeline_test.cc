@@ -250,6 +250,13 @@ TEST_F(PipelineTest, StoredTextsAndForeignKeysTravelInBaton) {
   EXPECT_THAT(database->asked, ElementsAre("run a"));
 }
 
+TEST_F(PipelineTest, PragmaForeignKeysInTransactionReachesItsBranchFromLevelFour) {
+  database->is_fourth_level = true;
+  execute({"BEGIN", "PRAGMA foreign_keys=0", "a", "PRAGMA foreign_keys=1", "COMMIT"});
+  EXPECT_THAT(database->asked, ElementsAre("begin PRAGMA foreign_keys=0", "step a",
+                                           "step PRAGMA foreign_keys=1", "commit"));
+}
+
 TEST_F(PipelineTest, MalformedRequestRunsNothing) {
   const std::string first = R"({"type":"execute","stmt":{"sql":"a"}},)";
   const auto with_argument = [](const std::string& value) {

@@ -163,6 +163,9 @@ TEST_F(AlterColumnTest, KeysNeitherAppearNorVanish) {
   for (const char* each : {"id INT PRIMARY KEY DESC", "a UNIQUE"}) {
     EXPECT_EQ(refusal(each), "the table's PRIMARY KEY or UNIQUE constraints would change");
   }
+  given("CREATE TABLE t(a UNIQUE, UNIQUE(a COLLATE NOCASE)); INSERT INTO t VALUES(1)");
+  EXPECT_EQ(refusal("a COLLATE NOCASE UNIQUE"),
+            "the table's PRIMARY KEY or UNIQUE constraints would change");
 }
 
 TEST_F(AlterColumnTest, TheKeyOfATableWithoutRowidKeepsItsOrder) {

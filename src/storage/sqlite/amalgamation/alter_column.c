@@ -14,6 +14,9 @@
 // counts, changes how entries are applied and needs a cluster level.
 #ifndef SQLITE_VERSION
 
+// The index of "alter column" among the messages of corruptSchema(), plus one.
+#define INITFLAG_AlterColumn 5
+
 struct Parse;
 struct SrcList;
 struct yyParser;
@@ -22,9 +25,6 @@ static void begin_alter_column(struct Parse *, struct SrcList *table);
 static void finish_alter_column(struct Parse *, const char *definition);
 
 #else
-
-// The index of "alter column" among the messages of corruptSchema(), plus one.
-#define INITFLAG_AlterColumn 5
 
 // What the later steps need to know of the column as it was.
 struct ColumnChange {

@@ -78,6 +78,7 @@ static float transformed(double x_factor, float x, double y_factor, float y, dou
 
 struct sqlite3;
 static int hides_history(const struct sqlite3 *);
+static void end_late_pragma(struct sqlite3 *);
 
 struct Wal;
 static void publish(struct Wal *);
@@ -249,10 +250,16 @@ static int hides_history(const sqlite3 *database) { return database->bHidesHisto
 // Whether statements act as if the connection had run none before them.
 void rqlite_hide_history(sqlite3 *database, int hidden) { database->bHidesHistory = hidden; }
 
+// A DROP TABLE that is prepared already must be prepared again.
+static void end_late_pragma(sqlite3 *database) {
+  if (database->bDropKeepsChildren) sqlite3ExpirePreparedStatements(database, 1);
+  database->bDropKeepsChildren = 0;
+}
+
 // Whether PRAGMA foreign_keys=OFF applies to DROP TABLE even if it is sent inside a transaction.
 void rqlite_honor_late_pragma(sqlite3 *database, int honors) {
   database->bHonorsLatePragma = honors;
-  if (!honors) database->bDropKeepsChildren = 0;
+  if (!honors) end_late_pragma(database);
 }
 
 // SQLite itself does that only while no statement is open, and a virtual table may keep one open for

@@ -59,12 +59,12 @@ for (const at of [url, socketUrls[0]]) {
     await db.transaction((trx) => trx.raw(drop))
   })
 
-  keepsRows(`Knex's migrator cannot cascade: ${scheme}`, async (drop, t) => {
+  keepsRows(`Knex's migrator keeps the rows: ${scheme}`, async (drop, t) => {
     const filename = at + (authToken ? '?authToken=' + authToken : '')
     const db = knex({ client: Dialect, connection: { filename }, useNullAsDefault: true })
     t.after(() => db.destroy())
     const parent = drop.split(' ').at(-1)
-    const change = (table, options) => db.migrate.latest({ ...options, tableName: `${table}_migrations`,
+    const change = (table, options) => db.migrate.latest({ tableName: `${table}_migrations`, ...options,
       migrationSource: {
         getMigrations: async () => ['change'],
         getMigrationName: (name) => name,
@@ -72,8 +72,15 @@ for (const at of [url, socketUrls[0]]) {
           up: ({ schema }) => schema.alterTable(table, (it) => it.text('note').alter()), down() {} }) } })
     for (const table of [parent, `${parent}_child`]) await db.raw(`ALTER TABLE ${table} ADD note INT`)
     await change(`${parent}_child`)
-    await assert.rejects(change(parent), /no-fk/)
-    await change(parent, { disableTransactions: true })
+    await change(parent)
+    assert.equal((await db(parent).columnInfo('note')).type.toLowerCase(), 'text')
+    await change(parent, { disableTransactions: true, tableName: `${parent}_again` })
+  })
+
+  keepsRows(`the PRAGMA applies inside batch(): ${scheme}`, async (drop, t) => {
+    const db = createClient({ url: at, authToken })
+    t.after(() => db.close())
+    await db.batch([OFF, drop], 'write')
   })
 }
 
@@ -101,23 +108,3 @@ keepsRows('serverless/compat keeps the PRAGMA', async (drop) => {
   await db.execute(OFF)
   await db.batch([drop], 'write')
 })
-
-for (const [name, key, steps] of [
-  ['drop a parent and its child', 1, ['DROP TABLE harmless', 'DROP TABLE harmless_child']],
-  ['restore the child rows itself', 1,
-    ['CREATE TABLE harmless_copy AS SELECT * FROM harmless_child', 'DROP TABLE harmless',
-      'CREATE TABLE harmless(id INTEGER PRIMARY KEY)', 'INSERT INTO harmless VALUES(1)',
-      'INSERT INTO harmless_child SELECT * FROM harmless_copy', 'DROP TABLE harmless_copy']],
-  ['rebuild a parent that no row refers to', null,
-    ['CREATE TABLE harmless_new(id INTEGER PRIMARY KEY)', 'DROP TABLE harmless',
-      'ALTER TABLE harmless_new RENAME TO harmless']]]) {
-  test(`a transaction with the PRAGMA may ${name}`, async () => {
-    const db = createClient({ url, authToken })
-    await db.executeMultiple(`CREATE TABLE harmless(id INTEGER PRIMARY KEY); INSERT INTO harmless VALUES(1);
-      CREATE TABLE harmless_child(p REFERENCES harmless ON DELETE CASCADE); INSERT INTO harmless_child VALUES(${key})`)
-    const transaction = await db.transaction('write')
-    for (const sql of [OFF, ...steps]) await transaction.execute(sql)
-    await assert.doesNotReject(transaction.commit())
-    await db.executeMultiple('DROP TABLE IF EXISTS harmless_child; DROP TABLE IF EXISTS harmless')
-  })
-}
