@@ -16,8 +16,11 @@ namespace {
 
 using ForeignKeys = Endpoint::ForeignKeys;
 
-// Returns nullopt unless all steps run, and each is one SELECT with its own text.
-std::optional<CursorRead> as_cursor_read(const std::vector<Step>& steps, const StreamState& state) {
+// Returns nullopt unless all steps run, each is one SELECT with its own text, and the stream needs
+// no Stream::check_setting().
+std::optional<CursorRead> as_cursor_read(const Client& client, const std::vector<Step>& steps,
+                                         const StreamState& state) {
+  if (client.sender.is_limited() && state.session.foreign_keys.has_value()) return std::nullopt;
   if (steps.empty() || state.mode != StreamState::Mode::kAutocommit) return std::nullopt;
   CursorRead read;
   std::vector<Stream::Statement> statements;
@@ -33,7 +36,7 @@ std::optional<CursorRead> as_cursor_read(const std::vector<Step>& steps, const S
     read.wants_rows.push_back(statement.wants_rows);
     if (statements.back().lacks_value()) return std::nullopt;
   }
-  read.request = encode(statements, state.session, {}).encoded;
+  read.request = encode(client, statements, state.session, {}).encoded;
   read.baton = baton_of(state);
   return read;
 }
@@ -107,7 +110,8 @@ void answer(std::shared_ptr<Database> database, Client client, Exchange exchange
     state->session.foreign_keys = false;
   }
   if (exchange.form == Form::kCursor) {
-    std::optional<CursorRead> read = as_cursor_read(pipeline->requests.front().steps, *state);
+    std::optional<CursorRead> read =
+        as_cursor_read(client, pipeline->requests.front().steps, *state);
     if (read && database->stream(*std::move(read))) return;
   }
   if (exchange.form == Form::kExecute || exchange.form == Form::kBatch) {

@@ -84,6 +84,10 @@ bool loses_session(std::span<const Stream::Statement> script, bool is_in_transac
 
 bool closes_stream(const Request& request) { return request.type == Request::Type::kClose; }
 
+bool runs_statements(const Request& request) {
+  return request.type == Request::Type::kSequence || !request.steps.empty();
+}
+
 // One pipeline at work. Its callbacks own it.
 class PipelineRun final : public std::enable_shared_from_this<PipelineRun> {
  public:
@@ -142,8 +146,10 @@ class PipelineRun final : public std::enable_shared_from_this<PipelineRun> {
   bool begin_request() {
     result_.results.push_back({request().type});
     if (result_.is_closed) return refuse({"the stream is closed", "STREAM_CLOSED"});
-    if (!has_lost_pragma()) return begin_checked_request();
-    check_lost_pragma(stream_, [this, self = shared_from_this()](std::optional<Error> error) {
+    const bool checks_setting =
+        stream_.has_limited_setting() && stream_.is_autocommit() && runs_statements(request());
+    if (!checks_setting && !has_lost_pragma()) return begin_checked_request();
+    auto then = [this, self = shared_from_this()](std::optional<Error> error) {
       if (error) {
         // The first step fails and the others are skipped, because a cursor reports only steps.
         result().steps.resize(std::max<std::size_t>(request().steps.size(), 1));
@@ -152,7 +158,9 @@ class PipelineRun final : public std::enable_shared_from_this<PipelineRun> {
         return;
       }
       go_on();
-    });
+    };
+    checks_setting ? stream_.check_setting(std::move(then))
+                   : check_lost_pragma(stream_, std::move(then));
     return true;
   }
 
@@ -242,8 +250,8 @@ class PipelineRun final : public std::enable_shared_from_this<PipelineRun> {
       return found == state.texts.end() ? std::string_view() : found->second;
     };
     if (client.pragma_scope == PragmaScope::kClient || !client.may_write ||
-        !stream_.is_autocommit() || state.session.foreign_keys == false ||
-        !ends_with_foreign_keys_off(request(), stored)) {
+        client.sender.is_limited() || !stream_.is_autocommit() ||
+        state.session.foreign_keys == false || !ends_with_foreign_keys_off(request(), stored)) {
       return false;
     }
     const auto later = std::span(requests_).subspan(current_ + 1);

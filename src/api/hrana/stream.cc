@@ -89,7 +89,9 @@ std::optional<StepResult> Stream::execute_here(Control control, std::string_view
         .is_immediate = begins && sql::begins_immediately(sql) && database_.has_fourth_level()};
     if (begins) return done();
   }
-  if (const std::optional<bool> foreign_keys = sqlite::foreign_keys_set_by(sql)) {
+  // A limited user's PRAGMA runs, and succeeds only if it changes nothing.
+  if (const std::optional<bool> foreign_keys = sqlite::foreign_keys_set_by(sql);
+      foreign_keys && !client_.sender.is_limited()) {
     if (mode != Mode::kOpen) state_.session.foreign_keys = foreign_keys;
     // In a transaction, it applies only to DROP TABLE, from level 4 on. The branch and all members
     // must run it for that.
@@ -109,6 +111,19 @@ void Stream::describe(std::string_view sql, Then then) {
   run({sql}, /*describes=*/true, std::move(then));
 }
 
+void Stream::check_setting(std::function<void(std::optional<Error>)> then) {
+  const Statement pragma{state_.session.foreign_keys == true ? "PRAGMA foreign_keys=ON"
+                                                             : "PRAGMA foreign_keys=OFF"};
+  send(encode(client_, {&pragma, 1}, {}, {}).encoded, /*reads_only=*/true,
+       [then = std::move(then)](const Result<requests::Requests::Response>& response) {
+         // Other errors are left to the statements: a BEGIN must not fail while later ones run.
+         if (!response.ok() || response->result.statements.empty()) return then(std::nullopt);
+         const command::StatementResult& result = response->result.statements.front();
+         if (result.codes != sqlite::kNotAuthorizedError) return then(std::nullopt);
+         then(statement_error(result.error + ", not even with /no-fk/ in the URL", result.codes));
+       });
+}
+
 void Stream::close(Then then) {
   if (state_.mode == Mode::kOpen && !state_.transaction.name.empty()) {
     return roll_back([then = std::move(then)](StepResult) { then(done()); });
@@ -125,8 +140,8 @@ void Stream::run(const Statement& statement, bool describes, Then then) {
       state_.mode == Mode::kOpen && !(describes && state_.transaction.name.empty());
   const bool defers = is_in_transaction && !state_.deferral.empty();
   const std::array<Statement, 2> statements{Statement{state_.deferral}, statement};
-  requests::Statements encoded =
-      encode(std::span(statements).last(defers ? 2 : 1), state_.session, {.describes = describes});
+  requests::Statements encoded = encode(client_, std::span(statements).last(defers ? 2 : 1),
+                                        state_.session, {.describes = describes});
   if (std::string why = requests::refusal(encoded, client_.copies); !why.empty()) {
     return reply_later(
         StepResult::failed(sqlite_error(std::move(why), sqlite::kNotAuthorizedError)),
@@ -140,7 +155,7 @@ void Stream::run(const Statement& statement, bool describes, Then then) {
        [this, sql, then = std::move(then)](Result<requests::Requests::Response> response) {
          if (!response.ok()) return then(not_served(response.error()));
          command::RequestResult& result = response->result;
-         if (result.statements.empty())
+         if (!result.error.empty() || result.statements.empty())
            return then(StepResult::failed(sqlite_error(result.error, {})));
          StepResult step = result_of(sql, std::move(result.statements.front()));
          // As in SQLite, it lasts to the end of the next transaction, even one of one statement.
@@ -273,7 +288,7 @@ bool Stream::execute_atomically(bool reads_only, std::span<const Statement> stat
     });
     return true;
   }
-  requests::Statements encoded = encode(statements, state_.session, {.transaction = true});
+  requests::Statements encoded = encode(client_, statements, state_.session, {.transaction = true});
   if (!requests::refusal(encoded, client_.copies).empty()) return false;
   state_.mode = Mode::kAutocommit;
   send(std::move(encoded.encoded), reads_only,
@@ -312,7 +327,7 @@ bool Stream::execute_script(std::span<const Statement> statements, Then then) {
   }
   if (nesting.is_open() || !state_.deferral.empty()) return false;
   requests::Statements encoded =
-      encode(statements, state_.session, {.script = true, .bails = true});
+      encode(client_, statements, state_.session, {.script = true, .bails = true});
   if (!requests::refusal(encoded, client_.copies).empty()) return false;
   state_.mode = Mode::kAutocommit;
   send(std::move(encoded.encoded), /*reads_only=*/false,
@@ -320,10 +335,14 @@ bool Stream::execute_script(std::span<const Statement> statements, Then then) {
         then = std::move(then)](Result<requests::Requests::Response> response) {
          if (!response.ok()) return then(not_served(response.error()));
          const command::RequestResult& result = response->result;
-         if (!result.error.empty()) return then(StepResult::failed(sqlite_error(result.error, {})));
+         if (!result.error.empty()) {
+           state_.mode = Mode::kRefused;  // its transactions are undone
+           return then(StepResult::failed(sqlite_error(result.error, {})));
+         }
          std::optional<command::Session> session = command::session_in(result.session);
          if (session && !result.session.empty()) {
            session->setup.clear();  // too large for a baton
+           if (client_.sender.is_limited()) session->foreign_keys = state_.session.foreign_keys;
            state_.session = *std::move(session);
          }
          for (std::size_t i = 0; i < result.statements.size(); i++) {
@@ -338,12 +357,13 @@ bool Stream::execute_script(std::span<const Statement> statements, Then then) {
   return true;
 }
 
-requests::Statements encode(std::span<const Stream::Statement> statements,
+requests::Statements encode(const Client& client, std::span<const Stream::Statement> statements,
                             const command::Session& session, command::RequestFlags flags) {
   flags.unified = flags.native = true;
   flags.timings = !flags.script && !flags.describes;
   requests::StatementsWriter writer(flags);
   writer.set_session(session);
+  writer.set_user(client.sender.view());
   for (const auto& [sql, arguments] : statements) {
     // An empty text would have no result.
     writer.begin_statement(sql.empty() ? " " : sql);
@@ -384,6 +404,7 @@ void Stream::call(Call::End end, Bytes request, OnReply then) {
                  .session = state_.session,
                  .is_immediate = transaction.is_immediate && database_.has_fourth_level()},
        .user = client_.user,
+       .sender = client_.sender,
        .number = transaction.name.empty() ? 0 : transaction.calls,
        .request = std::move(request),
        .end = end},

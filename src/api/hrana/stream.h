@@ -50,6 +50,7 @@ enum class PragmaScope {
 
 struct Client {
   std::string user;
+  command::User sender = {};  // as in transactions::Call
   bool may_write = true;
   std::string copies = {};                           // as in requests::refusal()
   execution::Level level = execution::Level::kWeak;  // of its reads
@@ -86,6 +87,13 @@ class Stream {
   void execute(const Statement& statement, Then then);
   // The rows of the result are a description (execution/description.h).
   void describe(std::string_view sql, Then then);
+  // Whether a limited user's stream has its own setting for foreign keys, from a URL or a baton.
+  [[nodiscard]] bool has_limited_setting() const {
+    return client_.sender.is_limited() && state_.session.foreign_keys.has_value();
+  }
+  // Calls `then` with an error if that setting is not the cluster's. Writes would fail by
+  // themselves, but reads would not. Precondition: has_limited_setting().
+  void check_setting(std::function<void(std::optional<Error>)> then);
   // Rolls back an open transaction.
   void close(Then then);
 
@@ -149,8 +157,9 @@ class Stream {
   bool may_have_written_ = false;  // during this HTTP request, for good
 };
 
-// Encodes statements as a request of a stream with `session`.
-requests::Statements encode(std::span<const Stream::Statement> statements,
+// Encodes statements as a request of `client`, on a stream with `session`. All requests come from
+// here, because one that does not name its sender has no limits.
+requests::Statements encode(const Client& client, std::span<const Stream::Statement> statements,
                             const command::Session& session, command::RequestFlags flags);
 
 }  // namespace rqlite::hrana

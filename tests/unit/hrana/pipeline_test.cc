@@ -257,6 +257,30 @@ TEST_F(PipelineTest, PragmaForeignKeysInTransactionReachesItsBranchFromLevelFour
                                            "step PRAGMA foreign_keys=1", "commit"));
 }
 
+TEST_F(PipelineTest, EachRequestAndCallCarriesItsSender) {
+  database->is_fourth_level = true;
+  const Client limited{.user = "ann", .sender = {"ann", "limits"}};
+  script("a", limited);
+  script("b; c", limited);
+  script("BEGIN; d; COMMIT; BEGIN; e", limited);
+  script("f; COMMIT", limited);
+  send(R"({"type":"describe","sql":"g"})", limited);
+  EXPECT_THAT(database->asked, ElementsAre("run a", "run b; c", "atomic d;", "begin e", "step f;",
+                                           "commit", "run g"));
+  EXPECT_THAT(database->senders, ::testing::Each(limited.sender));
+}
+
+TEST_F(PipelineTest, RequestThatFailsAsAWholeHasNoStepThatSucceeded) {
+  database->request_error = "too many rows";
+  EXPECT_THAT(send(R"({"type":"batch","batch":{"steps":[{"stmt":{"sql":"BEGIN"}},
+                  {"condition":{"type":"ok","step":0},"stmt":{"sql":"a"}},
+                  {"condition":{"type":"ok","step":1},"stmt":{"sql":"COMMIT"}}]}})"),
+              HasSubstr(R"("step_results":[null,null,null])"));
+  database->is_fourth_level = true;
+  EXPECT_THAT(script("BEGIN; a; COMMIT"), HasSubstr("too many rows"));
+  EXPECT_THAT(execute({"ROLLBACK"}), Not(HasSubstr("error")));
+}
+
 TEST_F(PipelineTest, MalformedRequestRunsNothing) {
   const std::string first = R"({"type":"execute","stmt":{"sql":"a"}},)";
   const auto with_argument = [](const std::string& value) {

@@ -41,10 +41,12 @@ class ScriptedDatabase final : public Database,
                                                      : "run",
                                          request);
     if (!runs_fail.ok()) return then(runs_fail);
+    if (!request_error.empty()) result = {.statements = {}, .error = request_error};
     then(requests::Requests::Response{raft::Index(7), std::move(result)});
   }
   void call(transactions::Call call, transactions::Then then) override {
     using End = transactions::Call::End;
+    senders.push_back(call.sender);
     const char* const what = call.name.empty()        ? (call.begin.is_immediate ? "lock" : "begin")
                              : call.end == End::kNone ? "step"
                              : call.end == End::kCommit ? "commit"
@@ -72,7 +74,9 @@ class ScriptedDatabase final : public Database,
   bool has_fourth_level() const override { return is_fourth_level; }
   void post(UniqueFunction<void()> work) override { posted_.push_back(std::move(work)); }
 
-  std::vector<std::string> asked;  // "run SELECT 1"
+  std::vector<std::string> asked;      // "run SELECT 1"
+  std::vector<command::User> senders;  // of each request and each call
+  std::string request_error;           // if set, each request fails as a whole
   bool is_fourth_level = false;
   Status runs_fail;
   Status begins_fail;
@@ -87,6 +91,7 @@ class ScriptedDatabase final : public Database,
     CHECK(request.empty() || command::is_one_request(request));
     command::RequestResult result;
     command::RequestReader reader(command::first_request(request));
+    if (!request.empty()) senders.push_back(command::User::copy_of(reader.user()));
     while (reader.next()) {
       what.append(" ").append(reader.sql());
       result.statements.emplace_back().error =
