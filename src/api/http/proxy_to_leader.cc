@@ -74,7 +74,7 @@ void proxy_to_leader(ProxiedRequest proxied) {
                                              .attempts = static_cast<int>(attempts),
                                              .needs_new_connection = proxied.body != nullptr};
   const forwarding::RequestKind kind = forwarding::kind_of(request.path);
-  node.cluster()->leader_proxy().forward(
+  forwarding::LeaderProxy::Cancel cancel = node.cluster()->leader_proxy().forward(
       kind, terms,
       std::make_unique<forwarding::HttpRequest>(
           node.cluster()->relay(),
@@ -83,6 +83,7 @@ void proxy_to_leader(ProxiedRequest proxied) {
                                          .reply = proxied.reply,
                                          .run_here = std::move(proxied.run_here),
                                          .on_failure = std::move(proxied.on_failure)}));
+  if (proxied.ends_with_client) proxied.reply->on_gone(std::move(cancel));
 }
 
 OnRejected refusal_of(const net::Request& request, const std::shared_ptr<net::Reply>& reply) {

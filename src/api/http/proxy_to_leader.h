@@ -28,6 +28,7 @@ struct ProxiedRequest {
   std::optional<TimePoint> deadline = std::nullopt;
   // Supplies a body that is not in the request.
   std::shared_ptr<net::BodySource> body = nullptr;
+  bool ends_with_client = false;  // the leader notices if the client disconnects
   // Answers the request on this node, if it leads by then. Not for Repeat::kOnce.
   forwarding::HttpRequest::RunHere run_here = nullptr;
   // Makes the response if no leader answers.

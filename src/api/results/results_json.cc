@@ -21,6 +21,26 @@ void append_string_array(Bytes& to, const std::vector<std::string>& strings) {
   to += ']';
 }
 
+void append_changes(Bytes& to, const sqlite::ChangeCounts::Tables& tables) {
+  const auto append_count = [&to](std::string_view action, std::uint64_t count) {
+    if (count == 0) return;
+    if (to.back() != '{') to += ',';
+    append_json_string(to, action);
+    to += ':' + std::to_string(count);
+  };
+  to += ",\"changes\":{";
+  for (const auto& [table, rows] : tables) {
+    if (to.back() != '{') to += ',';
+    append_json_string(to, table);
+    to += ":{";
+    append_count("insert", rows.inserted);
+    append_count("update", rows.updated);
+    append_count("delete", rows.deleted);
+    to += '}';
+  }
+  to += '}';
+}
+
 }  // namespace
 
 void ResultsJson::begin_result() {
@@ -278,6 +298,8 @@ ResultsJson::Text ResultsJson::finish(const Envelope& envelope) && {
     json_ += ",\"error\":";
     append_json_string(json_, envelope.error);
   }
+  if (envelope.changes) append_changes(json_, *envelope.changes);
+  if (envelope.schema_changed) json_ += ",\"schema_changed\":true";
   if (!envelope.transaction.empty()) {
     json_ += ",\"transaction\":";
     append_json_string(json_, envelope.transaction);

@@ -10,6 +10,7 @@
 #include "common/base/bytes.h"
 #include "common/base/status.h"
 #include "storage/command/result.h"
+#include "storage/sqlite/change_counts.h"
 #include "storage/sqlite/error.h"
 #include "storage/sqlite/statement.h"
 
@@ -58,6 +59,9 @@ class ResultsJson {
     std::string transaction = {};  // its name, while it is open
     std::string session = {};      // of a script
     bool is_undone = false;        // the same; the error then follows the results
+    // Of a dry run.
+    std::optional<sqlite::ChangeCounts::Tables> changes = std::nullopt;
+    bool schema_changed = false;
   };
   // The text, or the reason why a value cannot be written as JSON.
   struct Text {

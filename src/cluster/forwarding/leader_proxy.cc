@@ -45,6 +45,8 @@ class LeaderProxy::InFlight final : public RelayedRequest,
       const std::optional<Leader> leader = proxy_.deps_.leader();
       if (proxy_.has_ended_) {
         step = policy_.end(node_stops());
+      } else if (is_cancelled_) {
+        step = policy_.end({Code::kUnavailable, "the request was cancelled"});
       } else if (!needs_permit(leader) || take_permit_of(lane())) {
         step = policy_.begin(leader, proxy_.clock_.now());
         note(step);
@@ -69,7 +71,7 @@ class LeaderProxy::InFlight final : public RelayedRequest,
     RetryPolicy::Step step;
     {
       MutexLock lock(proxy_.mutex_);
-      step = proxy_.has_ended_
+      step = proxy_.has_ended_ || is_cancelled_
                  ? policy_.end(failure.why)
                  : policy_.failed(failure, proxy_.deps_.leader(), proxy_.clock_.now());
       note(step);
@@ -104,6 +106,14 @@ class LeaderProxy::InFlight final : public RelayedRequest,
       call = call_;
     }
     call.give_up();
+  }
+  // The same, and no further copy is sent.
+  void cancel() EXCLUDES(proxy_.mutex_) {
+    {
+      MutexLock lock(proxy_.mutex_);
+      is_cancelled_ = true;
+    }
+    give_up();
   }
 
  private:
@@ -173,6 +183,7 @@ class LeaderProxy::InFlight final : public RelayedRequest,
   std::optional<command::Origin> origin_;
 
   RetryPolicy policy_ GUARDED_BY(proxy_.mutex_);
+  bool is_cancelled_ GUARDED_BY(proxy_.mutex_) = false;
   Permit permit_ GUARDED_BY(proxy_.mutex_);
   net::CallHandle call_ GUARDED_BY(proxy_.mutex_);  // of the last copy
 };
@@ -187,8 +198,8 @@ LeaderProxy::LeaderProxy(Dependencies& dependencies, dedup::OriginNumbers& numbe
       lanes_{PermitQueue<std::shared_ptr<InFlight>>(options.at_once),
              PermitQueue<std::shared_ptr<InFlight>>(options.at_once)} {}
 
-void LeaderProxy::forward(RequestKind kind, const RetryPolicy::Terms& terms,
-                          std::unique_ptr<ClientRequest> request) {
+LeaderProxy::Cancel LeaderProxy::forward(RequestKind kind, const RetryPolicy::Terms& terms,
+                                         std::unique_ptr<ClientRequest> request) {
   std::uint64_t id = 0;
   {
     MutexLock lock(mutex_);
@@ -200,6 +211,9 @@ void LeaderProxy::forward(RequestKind kind, const RetryPolicy::Terms& terms,
     in_flight_.emplace(id, made.get());
   }
   made->begin();
+  return [weak = std::weak_ptr(made)] {
+    if (const auto alive = weak.lock()) alive->cancel();
+  };
 }
 
 // Permits.

@@ -53,9 +53,11 @@ class LeaderProxy {
   LeaderProxy(Dependencies& dependencies, dedup::OriginNumbers& numbers, Counters& counters,
               const Clock& clock, const Options& options);
 
+  // Ends a request early, by closing its connection to the leader. Any thread may call it.
+  using Cancel = std::function<void()>;
   // `kind` is only counted.
-  void forward(RequestKind kind, const RetryPolicy::Terms& terms,
-               std::unique_ptr<ClientRequest> request) EXCLUDES(mutex_);
+  Cancel forward(RequestKind kind, const RetryPolicy::Terms& terms,
+                 std::unique_ptr<ClientRequest> request) EXCLUDES(mutex_);
 
   // Whether there is a leader, or was one recently, so that waiting for the next makes sense.
   // Otherwise the caller should report an error at once.

@@ -10,10 +10,12 @@
 #include <utility>
 #include <vector>
 
+#include "common/base/check.h"
 #include "common/base/file_system.h"
 #include "common/sql/control.h"
 #include "common/sql/statements.h"
 #include "storage/execution/replay.h"
+#include "storage/execution/request_runner.h"
 #include "storage/sqlite/allocation_guard.h"
 #include "storage/sqlite/sql_text.h"
 
@@ -38,14 +40,26 @@ constexpr const char* kControlRefused =
 constexpr const char* kForeignKeysRefused =
     "not authorized: a limited user cannot set PRAGMA foreign_keys";
 
-Status too_large(std::string_view what, std::uint64_t limit) {
-  return {Code::kTooLarge,
-          fmt::format("the transaction is too large: its {} exceed the limit of {}", what,
-                      format_bytes(limit))};
-}
-
 Status result_too_large(std::uint64_t limit) {
   return {Code::kTooLarge, "its result is too large: the limit is " + format_bytes(limit)};
+}
+
+// Gives a PRAGMA that BranchVfs has ignored the result that it has elsewhere.
+void hide_ignored_pragma(StatementResult& result) {
+  if (result.rows && result.rows->count == 0 && result.rows->columns.size() == 1 &&
+      result.rows->columns.front().empty()) {
+    *result.rows = {};
+  }
+}
+
+void hide_ignored_pragmas(BytesView request, command::RequestResult& result) {
+  RequestReader reader(request);
+  for (auto each = result.statements.begin();
+       each != result.statements.end() && reader.next_sql();) {
+    if (reader.sql().empty()) continue;  // it has no result
+    if (sqlite::first_keyword(reader.sql()) == sqlite::Keyword::kPragma) hide_ignored_pragma(*each);
+    ++each;
+  }
 }
 
 // Notes the rowids of new rows. Another source chooses them in the tables that others share.
@@ -128,7 +142,7 @@ Branch::Branch(const Options& options, Budget& budget, const Clock& clock)
 
 Branch::~Branch() = default;
 
-Status Branch::connect() {
+Status Branch::connect(const execution::SessionState& session) {
   writer_.reset();
   sqlite::ConnectionSettings settings = options_.connection;
   settings.base_vfs = vfs_.name();
@@ -138,7 +152,7 @@ Status Branch::connect() {
                                .slow_log = options_.slow_log,
                                .watch_steps = kBranchWatchSteps,
                                .clock = clock_},
-                              {});
+                              session);
   if (!opened.ok()) return opened.error();
   writer_ = std::move(*opened);
   schema_generation_ = view_->state().schema_generation;
@@ -208,6 +222,77 @@ Result<bool> Branch::begin(std::unique_ptr<snapshot::View> view, Record& record,
   is_broken_ = false;
   if (!differs) record.set_view(state.index.value(), state.foreign_keys);
   return !differs;
+}
+
+Result<DryRunReply> Branch::dry_run(std::unique_ptr<snapshot::View> view, BytesView request,
+                                    const command::Moment& moment, const Watch& watch) {
+  CHECK(!writer_);
+  is_dry_run_ = true;
+  view_ = std::move(view);
+  vfs_.show(view_.get());
+  const snapshot::View::State& state = view_->state();
+  DryRunReply reply{.index = state.index};
+  Status status = connect({state.counters, state.foreign_keys});
+  if (status.ok() && fits()) {
+    const command::Header entry{.unix_milliseconds = moment.unix_milliseconds,
+                                .seed = moment.seed,
+                                .level = options_.level(),
+                                .foreign_keys = options_.connection.foreign_keys,
+                                .budget = {.memory_bytes = options_.values_bytes_max}};
+    writer_->set_up_for(entry);
+    writer_->begin_entry(entry);
+    MemoryScope memory(options_.budget, watch);
+    status = apply(command::first_request(request), watch, reply);
+    RETURN_IF_ERROR(memory.status());
+  }
+  if (result_bytes_ > options_.rows_bytes_max) return result_too_large(options_.rows_bytes_max);
+  if (status.code() == Code::kDiskFull) return why_ended(Fault::kDiskFull, "");
+  if (watch.is_over()) return why_ended(Fault::kInterrupt, "");
+  if (!status.ok() || !fits() || view_->why_lost() != nullptr) {
+    return why_ended(Fault::kStorage, status.text());
+  }
+  return reply;
+}
+
+Status Branch::apply(BytesView request, const Watch& watch, DryRunReply& reply) {
+  command::RequestResult& result = reply.result;
+  RETURN_IF_ERROR(writer_->hold_commits());
+  const Result<execution::Writer::Mark> mark = writer_->mark();
+  if (!mark.ok()) return mark.error();
+  sqlite::Connection& connection = writer_->connection();
+  const sqlite::Meter& meter = connection.meter();
+  const std::int64_t schema_version = connection.schema_version();
+  const auto count_results = [&](bool with_running) {
+    // The meter has those of the statements that have ended.
+    result_bytes_ = meter.budget().result_bytes() - meter.result_bytes_left();
+    if (with_running && !result.statements.empty())
+      result_bytes_ += result.statements.back().bytes();
+  };
+  execution::RequestRunner runner(*writer_);
+  runner.runs_on_branch();
+  connection.count_changes(&changes_);
+  runner.watch(
+      [&] {
+        count_results(true);
+        return result_bytes_ > options_.rows_bytes_max || !fits() || watch.is_over();
+      },
+      watch.at_most);
+  const Status status = runner.run_alone(request, result);
+  runner.watch(nullptr);
+  connection.count_changes(nullptr);
+  RETURN_IF_ERROR(status);
+  count_results(false);
+  const bool has_too_many_rows = meter.exceeded() == sqlite::Meter::Limit::kRows;
+  // VACUUM and ANALYZE change the version, too.
+  const bool schema_changed =
+      !runner.schema_log().empty() && connection.schema_version() != schema_version;
+  // This may replace the connection.
+  RETURN_IF_ERROR(runner.end_request(request, *mark, result));
+  hide_ignored_pragmas(request, result);
+  if (has_too_many_rows || result.is_undone()) return {};
+  reply.changes = changes_.tables();
+  reply.schema_changed = schema_changed;
+  return {};
 }
 
 execution::StatementRunner Branch::new_runner() {
@@ -302,11 +387,7 @@ Status Branch::run_statement(const RequestReader& reader, Record& record,
   const Result<bool> is_local = is_suspect ? has_local_result(reader.sql()) : Result<bool>(false);
   if (!is_local.ok()) return is_local.error();
   const sqlite::SqlShape shape = sqlite::shape_of(reader.sql());
-  // A PRAGMA that `vfs_` ignores gets the result that it has elsewhere.
-  if (*is_local && result.rows && result.rows->count == 0 && result.rows->columns.size() == 1 &&
-      result.rows->columns.front().empty()) {
-    *result.rows = {};
-  }
+  if (*is_local) hide_ignored_pragma(result);
   // Only a single read certainly has no effect on later statements.
   if (*is_local && shape.single && !changes_setting) return {};
   if (!*is_local) trace.digest = execution::digest_of(result);
@@ -367,7 +448,8 @@ bool Branch::fits() {
   const std::uint64_t caches = vfs_.cache_bytes();
   if (caches > options_.written_bytes_max) {
     excess_ = Excess::kOwn;
-  } else if (!memory_.resize(caches + compiled_bytes_ + vfs_.bytes() + view_->wal_index().size())) {
+  } else if (!memory_.resize(caches + compiled_bytes_ + result_bytes_ + vfs_.bytes() +
+                             view_->wal_index().size())) {
     excess_ = Excess::kOfNode;
   }
   return excess_ == Excess::kNone;
@@ -384,6 +466,12 @@ Status Branch::check_size(BytesView sql) {
 
 Branch::Watch Branch::with_size_limit(const Watch& watch) {
   return {[this, &watch] { return !fits() || watch.is_over(); }, watch.at_most};
+}
+
+Status Branch::too_large(std::string_view what, std::uint64_t limit) const {
+  return {Code::kTooLarge,
+          fmt::format("the {} is too large: its {} exceed the limit of {}",
+                      is_dry_run_ ? "request" : "transaction", what, format_bytes(limit))};
 }
 
 Status Branch::why_ended(Fault fault, const std::string& text) const {

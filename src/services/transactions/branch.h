@@ -6,6 +6,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <string_view>
 
 #include "common/base/bytes.h"
 #include "common/base/clock.h"
@@ -13,6 +14,7 @@
 #include "common/base/result.h"
 #include "services/transactions/budget.h"
 #include "services/transactions/committed_tables.h"
+#include "services/transactions/dry_run.h"
 #include "services/transactions/record.h"
 #include "storage/command/level.h"
 #include "storage/command/result.h"
@@ -77,6 +79,11 @@ class Branch {
   bool run_if_short(BytesView request, Record& record, sqlite::RowidSource& rowids,
                     command::RequestResult& result);
 
+  // In place of a transaction: runs `request` on `view` as a member would apply it at `moment`,
+  // with its own commits. Precondition: the branch is new. It can only be destroyed afterwards.
+  Result<DryRunReply> dry_run(std::unique_ptr<snapshot::View> view, BytesView request,
+                              const command::Moment& moment, const Watch& watch);
+
   // Precondition for these two: begin() has succeeded, and end() was not called since.
   [[nodiscard]] const snapshot::View& view() const { return *view_; }
   [[nodiscard]] const sqlite::Connection& connection() const { return writer_->connection(); }
@@ -90,7 +97,9 @@ class Branch {
   enum class Values { kAny, kOnlySmall };
   enum class Excess : std::uint8_t { kNone, kOwn, kOfNode };
 
-  Status connect();
+  Status connect(const execution::SessionState& session = {});
+  // The part of dry_run() that uses the connection.
+  Status apply(BytesView request, const Watch& watch, DryRunReply& reply);
   Status run_statement(const command::RequestReader& reader, Record& record,
                        sqlite::RowidSource& rowids, Values values,
                        command::StatementResult& result);
@@ -108,6 +117,7 @@ class Branch {
   // `watch`, which also stops statements when the branch no longer fits().
   [[nodiscard]] Watch with_size_limit(const Watch& watch);
   [[nodiscard]] execution::StatementRunner new_runner();
+  [[nodiscard]] Status too_large(std::string_view what, std::uint64_t limit) const;
   [[nodiscard]] Status why_ended(sqlite::Fault fault, const std::string& text) const;
 
   const Options& options_;
@@ -117,6 +127,8 @@ class Branch {
   std::atomic<Excess> excess_{Excess::kNone};  // which limit the branch has exceeded
   std::uint64_t compiled_bytes_ = 0;           // when they were last counted
   std::size_t uncounted_sql_bytes_ = 0;        // of the texts since then
+  std::uint64_t result_bytes_ = 0;             // of a dry run, so far
+  sqlite::ChangeCounts changes_;               // likewise
   std::unique_ptr<snapshot::View> view_;
   sqlite::BranchVfs vfs_;
   std::unique_ptr<execution::Writer> writer_;  // null until the first transaction
@@ -126,6 +138,7 @@ class Branch {
   CommittedTables tables_;
   bool reads_only_ = false;  // `writer_` is set up so
   bool is_broken_ = false;
+  bool is_dry_run_ = false;
 };
 
 }  // namespace rqlite::transactions

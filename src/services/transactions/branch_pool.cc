@@ -11,7 +11,7 @@ std::unique_ptr<Branch> BranchPool::take() {
       return branch;
     }
   }
-  return std::make_unique<Branch>(options_, budget_, clock_);
+  return make();
 }
 
 void BranchPool::give_back(std::unique_ptr<Branch> branch) {

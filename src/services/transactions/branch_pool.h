@@ -24,6 +24,8 @@ class BranchPool {
       : options_(std::move(options)), budget_(budget), clock_(clock) {}
 
   std::unique_ptr<Branch> take() EXCLUDES(mutex_);
+  // A branch that is not from the pool.
+  std::unique_ptr<Branch> make() { return std::make_unique<Branch>(options_, budget_, clock_); }
   // Ends the branch's transaction, which takes a while unless it is_light().
   void give_back(std::unique_ptr<Branch> branch) EXCLUDES(mutex_);
   // Closes a branch that was not used for long. Returns whether any is left.

@@ -327,16 +327,62 @@ void Host::run(const Open& transaction, std::unique_ptr<snapshot::View> view) {
     it.idle_since = clock_.now();
     it.running += it.idle_since - moved;
     if (status.ok()) return conclude(transaction);
-    if (status.text() == Branch::kTookTooLong && !it.is_rolled_back) {
-      const bool is_clients = at_most == it.call.timeout;
-      status = {Code::kDeadline,
-                fmt::format("{}: the limit is {} {}", status.text(),
-                            format_duration(is_clients ? at_most : limits_.running_max),
-                            is_clients ? "(db_timeout)" : "for all of them together")};
-    }
+    if (!it.is_rolled_back) status = with_time_limit(status, at_most, it.call.timeout);
     const Status why = check(it, it.idle_since);
     abort(transaction, why.ok() ? status : why);
   });
+}
+
+Status Host::with_time_limit(Status status, Nanos at_most, Nanos timeout) const {
+  if (status.text() != Branch::kTookTooLong) return status;
+  const bool is_clients = at_most == timeout;
+  return {Code::kDeadline, fmt::format("{}: the limit is {} {}", status.text(),
+                                       format_duration(is_clients ? at_most : limits_.running_max),
+                                       is_clients ? "(db_timeout)" : "for all of them together")};
+}
+
+void Host::dry_run(DryRunCall call, OnDryRun then) {
+  const Result<Open> begun = [&] {
+    MutexLock lock(mutex_);
+    Result<Open> place = begin({.user = call.user}, next_id_++);
+    // So it does not expire. No client learns its name.
+    if (place.ok()) (*place)->phase = Transaction::Phase::kServing;
+    return place;
+  }();
+  if (!begun.ok()) return then(begun.error());
+  const OnDryRun finish = [this, name = (*begun)->name,
+                           then = std::move(then)](Result<DryRunReply> reply) {
+    {
+      MutexLock lock(mutex_);
+      open_.erase(name);
+    }
+    then(std::move(reply));
+  };
+  const auto kept = std::make_shared<const DryRunCall>(std::move(call));
+  deps_.take_view(kept->level, [this, place = *begun, kept,
+                                finish](Result<std::unique_ptr<snapshot::View>> view) {
+    if (!view.ok()) return finish(view.error());
+    deps_.run([this, place, kept, finish, view = std::move(*view)](const Status& status) mutable {
+      if (!status.ok()) return finish(status);
+      finish(run_dry(*place, *kept, std::move(view)));
+    });
+  });
+}
+
+Result<DryRunReply> Host::run_dry(const Transaction& place, const DryRunCall& call,
+                                  std::unique_ptr<snapshot::View> view) {
+  const Nanos at_most =
+      call.timeout > 0s ? std::min(limits_.running_max, call.timeout) : limits_.running_max;
+  const Branch::Watch in_time = watch_for(place, at_most);
+  const Branch::Watch watch{[&] { return !call.is_wanted() || in_time.is_over(); },
+                            in_time.at_most};
+  Result<DryRunReply> reply =
+      branches_.make()->dry_run(std::move(view), call.request, place.record.moment(), watch);
+  if (reply.ok()) return reply;
+  Status why = with_time_limit(reply.error(), at_most, call.timeout);
+  if (Status of_age = check_age(place, clock_.now()); !of_age.ok()) why = std::move(of_age);
+  if (is_closed_) why = node_has_stopped();
+  return why.with_context("the dry run was stopped");
 }
 
 Branch::Watch Host::watch_for(const Transaction& transaction, Nanos at_most) const {
@@ -501,18 +547,21 @@ Nanos Host::age_max_of(const Transaction& transaction) const {
   return transaction.how.is_interactive ? limits_.interactive_max : limits_.age_max;
 }
 
+Status Host::check_age(const Transaction& transaction, TimePoint now) const {
+  if (now - transaction.began < age_max_of(transaction)) return {};
+  return {Code::kDeadline,
+          fmt::format("it was open for {} ({})", format_duration(age_max_of(transaction)),
+                      transaction.how.is_interactive ? "-transaction-interactive"
+                                                     : "-transaction-timeout")};
+}
+
 Status Host::check(const Transaction& transaction, TimePoint now) const {
   if (is_closed_) return node_has_stopped();
-  const bool is_interactive = transaction.how.is_interactive;
-  if (!is_interactive && now - transaction.idle_since >= limits_.idle_max) {
+  if (!transaction.how.is_interactive && now - transaction.idle_since >= limits_.idle_max) {
     return {Code::kDeadline, fmt::format("it had no request for {} (-transaction-idle)",
                                          format_duration(limits_.idle_max))};
   }
-  if (now - transaction.began >= age_max_of(transaction)) {
-    return {Code::kDeadline,
-            fmt::format("it was open for {} ({})", format_duration(age_max_of(transaction)),
-                        is_interactive ? "-transaction-interactive" : "-transaction-timeout")};
-  }
+  RETURN_IF_ERROR(check_age(transaction, now));
   const char* why = transaction.branch ? transaction.branch->view().why_lost() : nullptr;
   return why == nullptr ? Status() : Status(Code::kUnavailable, why);
 }

@@ -19,6 +19,7 @@
 #include "services/transactions/branch_pool.h"
 #include "services/transactions/budget.h"
 #include "services/transactions/call.h"
+#include "services/transactions/dry_run.h"
 #include "services/transactions/outcomes.h"
 #include "services/transactions/rowid_allocator.h"
 #include "services/transactions/turns.h"
@@ -84,6 +85,10 @@ class Host {
   // for a new one.
   void call(Call call, Then then) EXCLUDES(mutex_);
 
+  // Runs a request on a branch of its own, and discards that. Meanwhile it counts as an open
+  // transaction. Errors: kFull as above; those of a read; kTooLarge and kDeadline at a limit.
+  void dry_run(DryRunCall call, OnDryRun then) EXCLUDES(mutex_);
+
   // Stops running statements, and refuses later ones.
   void close() EXCLUDES(mutex_);
 
@@ -122,6 +127,10 @@ class Host {
   void run(const Open& transaction, std::unique_ptr<snapshot::View> view);
   // For statements that begin now.
   [[nodiscard]] Branch::Watch watch_for(const Transaction& transaction, Nanos at_most) const;
+  // Makes an error say which time limit was `at_most`, if that has caused it.
+  [[nodiscard]] Status with_time_limit(Status status, Nanos at_most, Nanos timeout) const;
+  Result<DryRunReply> run_dry(const Transaction& place, const DryRunCall& call,
+                              std::unique_ptr<snapshot::View> view);
   Status move_to(Transaction& transaction, std::unique_ptr<snapshot::View> view,
                  const Branch::Watch& watch);
   void conclude(const Open& transaction) EXCLUDES(mutex_);
@@ -134,6 +143,7 @@ class Host {
   void release(std::unique_ptr<Branch> branch);
 
   [[nodiscard]] Nanos age_max_of(const Transaction& transaction) const;
+  [[nodiscard]] Status check_age(const Transaction& transaction, TimePoint now) const;
   // Why the transaction must end now; ok if it need not.
   [[nodiscard]] Status check(const Transaction& transaction, TimePoint now) const;
   // Ends what has expired, as long as there is anything that can.

@@ -336,6 +336,7 @@ RequestRunner::Outcome RequestRunner::run_statements(RequestReader& reader, bool
                          std::move(between));
   runner.note_definitions_in(schema_log_);
   if (expired_) runner.skip_copies();
+  if (is_on_branch_) runner.runs_on_branch(SIZE_MAX);
   const command::RequestFlags flags = reader.flags();
   const bool is_fourth_level = writer_.level() >= command::kFourthLevel;
   const bool every_error_ends = flags.native || is_fourth_level;

@@ -69,6 +69,9 @@ class RequestRunner {
   // transaction is open, even if it could not share one.
   void stay_in_group(bool stays) { stays_in_group_ = stays; }
 
+  // The writer is that of a branch: no other write waits for it, and its owner limits the results.
+  void runs_on_branch() { is_on_branch_ = true; }
+
   // The definitions of the last request.
   [[nodiscard]] const SchemaLog& schema_log() const { return schema_log_; }
 
@@ -117,6 +120,7 @@ class RequestRunner {
   Writer& writer_;
   std::function<bool()> expired_;
   bool stays_in_group_ = false;
+  bool is_on_branch_ = false;
   Status trouble_;
   StoredStatements stored_;  // of the request that runs alone
   std::optional<Excess> excess_;

@@ -15,6 +15,7 @@
 #include "common/base/result.h"
 #include "storage/raft/types.h"
 #include "storage/sqlite/branch_vfs.h"
+#include "storage/sqlite/connection.h"
 #include "storage/sqlite/entry_vfs.h"
 
 namespace rqlite::snapshot {
@@ -30,6 +31,7 @@ class View final : public sqlite::DatabaseImage {
     raft::Index index;
     std::uint64_t schema_generation = 0;  // see execution::Writer
     bool foreign_keys = false;
+    sqlite::ChangeCounters counters = {};
   };
 
   ~View() override;

@@ -121,8 +121,9 @@ Result<std::unique_ptr<View>> Snapshotter::take_view(raft::Index index) {
   execution::Writer& writer = deps_.writer;
   std::optional<sqlite::WalIndex> wal = writer.connection().wal_index();
   if (!wal) return Status(Code::kUnavailable, "the index of the WAL cannot be read");
-  return past_->take_view(std::move(wal->regions), wal_bytes(wal->frames, page_bytes_),
-                          {index, writer.schema_generation(), writer.foreign_keys()});
+  return past_->take_view(
+      std::move(wal->regions), wal_bytes(wal->frames, page_bytes_),
+      {index, writer.schema_generation(), writer.foreign_keys(), writer.connection().counters()});
 }
 
 void Snapshotter::request(Callback done) {

@@ -4,6 +4,7 @@
 #include <string_view>
 
 #include "storage/sqlite/connection.h"
+#include "storage/sqlite/dropped_rows.h"
 
 // In src/storage/sqlite/amalgamation/rights.c.
 extern "C" void rqlite_virtual_row_hook(sqlite3* database, void (*hook)(void*, int, const char*));
@@ -68,7 +69,8 @@ void Connection::count_row(int operation, const char* table) {
   // When a virtual table writes to its shadow tables depends on what it has buffered.
   if (stepping_ == nullptr || rqlite_changes_own_row(database_) == 0) return;
   if (limits_rows_) meter_->add_row();
-  if (counts_ != nullptr) counts_->add_row(operation, table);
+  // With foreign keys, DROP TABLE may first delete the rows that ChangeCounts has counted already.
+  if (counts_ != nullptr && !drops_table(stepping_, table)) counts_->add_row(operation, table);
 }
 
 }  // namespace rqlite::sqlite
