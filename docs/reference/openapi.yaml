@@ -21,6 +21,7 @@ servers:
 security:
   - {}
   - basic: []
+  - token: []
 tags:
   - {name: SQL, description: Writes and reads.}
   - {name: Transactions, description: Transactions over several requests.}
@@ -1308,7 +1309,7 @@ components:
     token:
       type: http
       scheme: bearer
-      description: "`user:password`. Accepted only by the libSQL operations."
+      description: "A JSON Web Token, if the node runs with `-auth-jwt-key-file`. The libSQL operations also accept `user:password`."
 
   parameters:
     associative:

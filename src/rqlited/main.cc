@@ -19,6 +19,7 @@
 #include "rqlited/options.h"
 #include "rqlited/process_status.h"
 #include "rqlited/settings.h"
+#include "rqlited/token_command.h"
 #include "rqlited/version.h"
 
 namespace rqlite::rqlited {
@@ -56,9 +57,9 @@ void say_received(int number) {
   log("rqlited", "received signal \"{}\"", number == SIGINT ? "interrupt" : "terminated");
 }
 
-// With a credentials file, SIGHUP reloads it. Without one, it ends the process, as by default.
+// SIGHUP reloads the files for authentication. Without any, it ends the process, as by default.
 sigset_t block_hangup_too(sigset_t signals, const Options& options) {
-  if (options.auth.empty()) return signals;
+  if (!options.has_auth()) return signals;
   sigaddset(&signals, SIGHUP);
   sigprocmask(SIG_BLOCK, &signals, nullptr);
   signal(SIGHUP, SIG_DFL);  // an ignored signal, as under nohup, is never pending
@@ -118,6 +119,10 @@ void tune_allocator() {
 }
 
 int run(const std::vector<std::string>& arguments) {
+  if (const std::vector given(arguments.begin() + (arguments.empty() ? 0 : 1), arguments.end());
+      is_token_command(given)) {
+    return run_token_command(given, SystemClock());
+  }
   tune_allocator();
   const sigset_t signals = block_stop_signals();
   if (arguments.size() < 2) {

@@ -11,6 +11,7 @@
 #include "api/http/status.h"
 #include "api/monitoring/subsystems.h"
 #include "cluster/membership/leaver.h"
+#include "cluster/peer/peer_protocol.h"
 #include "cluster/port/cluster.h"
 #include "common/base/log.h"
 #include "common/base/memory_limit.h"
@@ -67,6 +68,15 @@ std::uint32_t level_max() {
   std::_Exit(1);
 }
 
+// What a request of another node asks for, if it is a new request to join and this node decides it.
+std::string describe_join(const net::Request& request, replica::Store& store) {
+  if (request.path != peer::kJoinPath || !store.is_leader()) return "";
+  const std::optional<peer::JoinRequest> wish = peer::decode_join_request(request.body);
+  if (!wish || wish->asks_again) return "";
+  return fmt::format(R"(at {} asks to add node "{}" at {})", request.client, wish->identity.node_id,
+                     wish->raft_address);
+}
+
 std::size_t http_threads() {
   // Leave cores for Raft and apply. One HTTP thread handles more writes than both can store.
   return std::max(1u, std::thread::hardware_concurrency() / 2);
@@ -107,6 +117,8 @@ Status Node::start(const std::function<bool()>& stop_is_wanted) {
   peers_ = std::move(*peers);
   Result<std::shared_ptr<const auth::Credentials>> credentials = read_credentials();
   if (!credentials.ok()) return credentials.error().with_context("failed to get credential store");
+  Result<std::shared_ptr<const auth::TokenVerifier>> tokens = read_token_keys();
+  if (!tokens.ok()) return tokens.error().with_context("failed to read -auth-jwt-key-file");
   RETURN_IF_ERROR(backups_.prepare());
   http::LocalNode::Options api;
   api.http_address = options_.http_adv_addr;
@@ -123,7 +135,7 @@ Status Node::start(const std::function<bool()>& stop_is_wanted) {
     tree["cluster"]["api_addr"] = json::JsonTree::text(options_.http_adv_addr);
     tree["cluster"]["https"] = json::JsonTree::text(tls_ ? "true" : "false");
     tree["http"]["bind_addr"] = json::JsonTree::text(server_->address());
-    tree["http"]["auth"] = json::JsonTree::text(options_.auth.empty() ? "disabled" : "enabled");
+    tree["http"]["auth"] = json::JsonTree::text(options_.has_auth() ? "enabled" : "disabled");
     if (!options_.http_allow_origin.empty()) {
       tree["http"]["allow_origin"] = json::JsonTree::text(options_.http_allow_origin);
     }
@@ -158,7 +170,8 @@ Status Node::start(const std::function<bool()>& stop_is_wanted) {
     changes_.add_to(maps);
   };
   api.process_vars = [process](monitoring::DebugVars& vars) { process->add_to(vars); };
-  api_ = std::make_unique<http::Api>(std::move(api), std::move(*credentials), clock_);
+  api_ = std::make_unique<http::Api>(std::move(api), std::move(*credentials), clock_,
+                                     std::move(*tokens));
   RETURN_IF_ERROR(open_cluster(shares));
   RETURN_IF_ERROR(changes_.open(options_, clock_));
   see_what_is_there();
@@ -185,7 +198,7 @@ Status Node::start(const std::function<bool()>& stop_is_wanted) {
   if (is_new_ && founds()) {
     RETURN_IF_ERROR(check_claims(options_, *cluster_, clock_, stop_is_wanted)
                         .with_context("clustering failure"));
-  } else if (is_new_ && waits_after_removal_ && options_.is_alone() && options_.auth.empty()) {
+  } else if (is_new_ && waits_after_removal_ && options_.is_alone() && !options_.has_auth()) {
     // It has ended a second cluster, and joins the first one.
     const std::string member = wait_for_claim(options_, *cluster_, clock_, stop_is_wanted);
     if (!member.empty()) peers_.join = {member};
@@ -217,11 +230,19 @@ Result<std::shared_ptr<const auth::Credentials>> Node::read_credentials() {
   return users_file_->open();
 }
 
+Result<std::shared_ptr<const auth::TokenVerifier>> Node::read_token_keys() {
+  if (options_.auth_jwt_key_file.empty()) return std::shared_ptr<const auth::TokenVerifier>();
+  token_keys_file_.emplace(options_.auth_jwt_key_file, posix_file_system(), clock_);
+  return token_keys_file_->open();
+}
+
 void Node::look_at_users_file(bool is_asked) {
-  if (!users_file_) return;
   for (const std::string& line : api_->take_refusals(clock_.now())) log("http", "{}", line);
-  if (auto credentials = users_file_->look(is_asked)) {
+  if (auto credentials = users_file_ ? users_file_->look(is_asked) : nullptr) {
     api_->replace_credentials(std::move(credentials));
+  }
+  if (auto tokens = token_keys_file_ ? token_keys_file_->look(is_asked) : nullptr) {
+    api_->replace_token_keys(std::move(tokens));
   }
 }
 
@@ -335,7 +356,14 @@ Status Node::open_cluster(const OpenFiles& shares) {
                        std::function<void(bool)> then) {
     const auto needed = what == port::Cluster::Permission::kJoin ? auth::Permission::kJoin
                                                                  : auth::Permission::kJoinReadOnly;
-    api_->may(request, {needed}, std::move(then));
+    api_->may(request, {needed},
+              [wish = describe_join(request, *cluster_->store()),
+               then = std::move(then)](const auth::Decision& decision) {
+                if (decision.identity && !decision.identity->name.empty() && !wish.empty()) {
+                  log("cluster", "user \"{}\" {}", decision.identity->name, wish);
+                }
+                then(decision.is_allowed());
+              });
   };
   Result<std::unique_ptr<port::Cluster>> listening =
       port::Cluster::listen(std::move(cluster), *api_, clock_);
@@ -472,7 +500,7 @@ Status Node::open_to_all() {
 
 transactions::Host::Limits Node::transaction_limits() const {
   transactions::Host::Limits limits;
-  limits.has_users = !options_.auth.empty();
+  limits.has_users = options_.has_auth();
   limits.idle_max = options_.transaction_idle;
   limits.interactive_max = options_.transaction_interactive;
   limits.age_max = options_.transaction_timeout;

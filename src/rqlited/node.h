@@ -55,8 +55,8 @@ class Node {
   // which joins under a new Raft id.
   [[nodiscard]] bool was_removed() const { return was_removed_; }
 
-  // Reloads the credentials file, if there is one and it has changed. Ignores an invalid file. Also
-  // logs refused logins.
+  // Reloads the credentials file and the keys of tokens, if they have changed. Ignores an invalid
+  // file. Also logs refused logins.
   // `is_asked`: log the result even if nothing has changed. Call this often.
   void look_at_users_file(bool is_asked);
 
@@ -72,6 +72,7 @@ class Node {
  private:
   // Null: there is no file.
   Result<std::shared_ptr<const auth::Credentials>> read_credentials();
+  Result<std::shared_ptr<const auth::TokenVerifier>> read_token_keys();
   Status open_tls();
   // Creates and locks the data directory, and fills its folder of extensions.
   Status take_directory();
@@ -114,6 +115,7 @@ class Node {
 
   std::optional<Profiles> profiles_;
   std::optional<UsersFile> users_file_;
+  std::optional<TokenKeysFile> token_keys_file_;
   std::optional<snapshot::DirectoryLock> lock_;  // until the store takes it
   sqlite::Extensions extensions_;
   PeersFile peers_;

@@ -121,7 +121,7 @@ Result<net::HeaderFields> join_login(const Options& options) {
 }
 
 std::vector<std::pair<std::string, std::string>> http_headers(const Options& options) {
-  const bool auth = !options.auth.empty();
+  const bool auth = options.has_auth();
   std::vector<std::pair<std::string, std::string>> headers = {
       {"X-Rqlite-Version", kVersion},
       {"Access-Control-Allow-Methods", "OPTIONS, GET, POST"},
@@ -160,7 +160,7 @@ Result<NodeTls> NodeTls::open(const Options& options, FileSystem& files, const C
   NodeTls tls;
   if (options.node_cert.empty()) {
     // Other nodes may join this one later. It then forwards its clients' requests to them.
-    if (!options.auth.empty()) {
+    if (options.has_auth()) {
       warn("rqlited",
            "this node sends passwords to any other nodes in cleartext, because -node-cert and "
            "-node-key are not set");

@@ -23,6 +23,8 @@ constexpr const char* kAbout =
     "\n"
     "The API and the flags are those of rqlite: see https://www.rqlite.io\n"
     "\n"
+    "To issue a JSON Web Token, see rqlited token -h\n"
+    "\n"
     "Usage: rqlited [flags] <data directory>\n";
 
 bool is_port(const std::string& text) {
@@ -123,15 +125,10 @@ std::optional<std::string> validate_reap_times(const Flags& flags, const Options
 // An empty value usually comes from a script with an unset variable, and whoever gives one of these
 // flags wants protection.
 std::optional<std::string> validate_protection(const Flags& flags) {
-  constexpr std::string_view kProtecting[] = {"auth",
-                                              "http-ca-cert",
-                                              "http-cert",
-                                              "http-key",
-                                              "http-verify-common-name",
-                                              "node-ca-cert",
-                                              "node-cert",
-                                              "node-key",
-                                              "node-verify-common-name"};
+  constexpr std::string_view kProtecting[] = {
+      "auth",     "auth-jwt-key-file",       "http-ca-cert", "http-cert",
+      "http-key", "http-verify-common-name", "node-ca-cert", "node-cert",
+      "node-key", "node-verify-common-name"};
   for (const Flags::Setting& setting : flags.settings()) {
     if (setting.value.empty() && std::ranges::count(kProtecting, setting.name) != 0) {
       return "-" + setting.name +
@@ -423,6 +420,11 @@ std::vector<std::string> Options::warnings() const {
     texts.push_back(
         "-join-as does nothing without -auth, which has the password: this node joins without "
         "credentials");
+  }
+  if (!auth_jwt_key_file.empty() && auth.empty()) {
+    texts.push_back(
+        "with -auth-jwt-key-file and without -auth, this node only runs SQL: nobody may read "
+        "/readyz or /status, make a backup, or join the cluster");
   }
   // rqlite accepts these, and a node that stays alone does not need a host.
   if (raft_adv_addr.starts_with(':')) {

@@ -30,6 +30,7 @@ struct Options {
   std::string raft_adv_addr;      // by default raft_addr
   std::string http_allow_origin;  // empty: the header is not sent
   std::string auth;               // path of the credentials file; empty: none
+  std::string auth_jwt_key_file;  // empty: no token is accepted
   std::string node_cert;          // and node_key: both or neither
   std::string node_key;
   std::string node_ca_cert;
@@ -122,6 +123,8 @@ struct Options {
   }
   // Warnings for the log about valid settings that hardly do what was intended.
   [[nodiscard]] std::vector<std::string> warnings() const;
+  // Whether clients must authenticate.
+  [[nodiscard]] bool has_auth() const { return !auth.empty() || !auth_jwt_key_file.empty(); }
   // The parts of join_text.
   [[nodiscard]] std::vector<std::string> join() const;
   // The parts of extensions_path.

@@ -73,7 +73,7 @@ void SecondCluster::finish(const Options& options, replica::Store& store,
   const replica::Store::Report report = store.report();
   if (report.applied < report.raft.last) return;
   // With -auth, the node would have to send its login to an address that nobody gave it.
-  if (!options.auth.empty() || !is_empty(store, queue)) {
+  if (options.has_auth() || !is_empty(store, queue)) {
     state_ = State::kKept;
     return;
   }

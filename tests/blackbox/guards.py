@@ -93,7 +93,8 @@ def routes_of_the_program():
     source = (ROOT / "src/api/http/api.cc").read_text()
     count = int(re.search(r"std::array<Route, (\d+)> kRoutes", source)[1])
     table = source.split("kRoutes{{", 1)[1].split("}};", 1)[0]
-    found = re.findall(r'\{"([^"]*)",\s*(true|false),\s*(?:"([^"]*)"|\{\}),\s*\{([^}]*)\},', table)
+    found = re.findall(r'\{"([^"]*)",\s*(true|false),\s*(?:"([^"]*)"|\{\}),\s*'
+                       r'(?:or_limited\()?\{([^}]*)\}\)?,', table)
     assert len(found) == count, "the table has another form than this pattern"
     spelled = {name.replace("-", ""): name for name in ALL}
     return [ProgramRoute(path, prefix == "true", methods.split(),

@@ -6,52 +6,106 @@
 #include "api/auth/bcrypt.h"
 
 namespace rqlite::auth {
+namespace {
+
+constexpr Permissions kSql = {Permission::kQuery, Permission::kExecute};
+// What a read-only token cannot use.
+constexpr Permissions kChanging =
+    Permissions::all().without({Permission::kQuery, Permission::kBackup, Permission::kReady,
+                                Permission::kStatus, Permission::kUi});
+
+Decision allowed_as(std::shared_ptr<const Identity> identity) {
+  return {Decision::Verdict::kAllowed, std::move(identity)};
+}
+
+}  // namespace
 
 Credentials::Credentials(const std::vector<UserEntry>& entries) : nobody_(digest_.of(Login())) {
   for (const UserEntry& entry : entries) {
-    User user{entry.permissions, {}, nobody_};
-    if (entry.password && bcrypt_cost(*entry.password) != 0) {
-      user.hash = *entry.password;
-    } else if (entry.password) {
-      user.digest = digest_.of({entry.user, *entry.password});
+    if (entry.user != "*") continue;
+    everybody_ = entry.permissions;
+    limits_of_everybody_ = entry.limits;
+  }
+  anonymous_ = make_user("", {}, {});
+  without_subject_ = make_user("", kSql, {});
+  for (const UserEntry& entry : entries) {
+    User user = make_user(entry.user, entry.permissions, entry.limits);
+    std::size_t in_clear = 0;
+    for (const std::optional<std::string>& password : {entry.password, entry.second_password}) {
+      if (password && bcrypt_cost(*password) != 0) {
+        user.hashes.push_back(*password);
+      } else if (password) {
+        user.digests.at(in_clear++) = digest_.of({entry.user, *password});
+      }
     }
     users_.insert_or_assign(entry.user, std::move(user));
   }
 
   int cost = 0;
-  for (const auto& [name, user] : users_) cost = std::max(cost, bcrypt_cost(user.hash));
+  for (const auto& [name, user] : users_) {
+    hashes_max_ = std::max(hashes_max_, user.hashes.size());
+    for (const std::string& hash : user.hashes) cost = std::max(cost, bcrypt_cost(hash));
+  }
   if (cost != 0) stand_in_ = bcrypt_stand_in(cost);
-  if (const User* everybody = find("*")) everybody_ = everybody->permissions;
   rejected_.fill(nobody_);
 }
 
-Credentials::Verdict Credentials::check(const std::optional<Login>& login,
-                                        Permissions needed) const {
-  if (needed.without(everybody_).empty()) return Verdict::kAllowed;
+Credentials::User Credentials::make_user(const std::string& name, Permissions permissions,
+                                         const Bytes& limits) const {
+  User user{.permissions = permissions, .digests = {nobody_, nobody_}};
+  user.permissions |= everybody_;
+  const bool may_write = Permissions{Permission::kExecute}.without(user.permissions).empty();
+  user.unlimited = std::make_shared<const Identity>(Identity{name, {}, may_write});
+  if (const Bytes& own = limits.empty() ? limits_of_everybody_ : limits; !own.empty()) {
+    user.limited = std::make_shared<const Identity>(Identity{name, own, /*may_write=*/true});
+  }
+  return user;
+}
+
+Decision Credentials::check(const std::optional<Login>& login, Needs needs) const {
   // No user has the empty name, and nobody_ is the digest of its login with the empty password.
-  if (!login || login->user.empty()) return Verdict::kDenied;
+  if (!login || login->user.empty()) return decide(anonymous_, needs);
 
   const User* user = find(login->user);
   switch (judge(user, digest_.of(*login))) {
     // Check permissions last: a faster refusal of users who lack them would reveal which users
     // exist.
     case Password::kRight:
-      return allows(*user, needed) ? Verdict::kAllowed : Verdict::kDenied;
+      return decide(*user, needs);
     case Password::kWrong:
-      return Verdict::kDenied;
+      return decide(anonymous_, needs);
     case Password::kNotKnown:
       break;
   }
-  return Verdict::kNeedsHashing;
+  // Only the name would be gained, which is not worth a hash.
+  if (needs.permissions.without(everybody_).empty()) return decide(anonymous_, needs);
+  return {Verdict::kNeedsHashing};
 }
 
-bool Credentials::verify(const std::optional<Login>& login, Permissions needed) const {
+Decision Credentials::verify(const std::optional<Login>& login, Needs needs) const {
   // An earlier request with the same login may have settled this in the meantime.
-  const Verdict known = check(login, needed);
-  if (known != Verdict::kNeedsHashing) return known == Verdict::kAllowed;
+  Decision known = check(login, needs);
+  if (known.verdict != Verdict::kNeedsHashing || !login) return known;
 
   const User* user = find(login->user);
-  return hash(user, *login) && allows(*user, needed);
+  return decide(hash(user, *login) ? *user : anonymous_, needs);
+}
+
+Decision Credentials::check_token(const Claims& claims, Needs needs) const {
+  const User* user = &without_subject_;
+  if (claims.subject) user = claims.subject == "*" ? nullptr : find(*claims.subject);
+  if (user == nullptr) return {.why = "the token's subject is not a user"};
+  if (claims.reads_only && needs.permissions.without(kChanging) != needs.permissions) {
+    return {.why = "the token is read-only"};
+  }
+  const Decision decision = decide(*user, needs);
+  if (!decision.is_allowed()) return {.why = "the token lacks the permission"};
+  Identity identity = *decision.identity;
+  identity.may_write = identity.may_write && !claims.reads_only;
+  // No login has the empty user, so no password leads to the same fingerprint.
+  identity.token_fingerprint =
+      fingerprint_of({"", (claims.reads_only ? "ro:" : "rw:") + identity.name});
+  return allowed_as(std::make_shared<const Identity>(std::move(identity)));
 }
 
 const Credentials::User* Credentials::find(std::string_view name) const {
@@ -59,33 +113,47 @@ const Credentials::User* Credentials::find(std::string_view name) const {
   return found == users_.end() ? nullptr : &found->second;
 }
 
-bool Credentials::allows(const User& user, Permissions needed) const {
-  return needed.without(everybody_).without(user.permissions).empty();
+Decision Credentials::decide(const User& user, Needs needs) {
+  const Permissions missing = needs.permissions.without(user.permissions);
+  if (missing.empty()) return allowed_as(user.unlimited);
+  if (needs.admits_limited && user.limited && missing.without(kSql).empty()) {
+    return allowed_as(user.limited);
+  }
+  return {};
 }
 
 Credentials::Password Credentials::judge(const User* user, const Digest& digest) const {
-  const bool right_in_clear = KeyedDigest::equal(digest, user == nullptr ? nobody_ : user->digest);
+  bool right_in_clear = false;
+  for (const Digest& each : (user == nullptr ? anonymous_ : *user).digests) {
+    right_in_clear |= KeyedDigest::equal(digest, each);
+  }
   if (right_in_clear) return Password::kRight;
   if (stand_in_.empty()) return Password::kWrong;
 
   const MutexLock lock(mutex_);
-  const auto accepted = accepted_.find(user);
-  if (accepted != accepted_.end() && KeyedDigest::equal(digest, accepted->second)) {
-    return Password::kRight;
+  for (std::size_t i = 0; i < hashes_max_; i++) {
+    const auto accepted = accepted_.find({user, i});
+    if (accepted != accepted_.end() && KeyedDigest::equal(digest, accepted->second)) {
+      return Password::kRight;
+    }
   }
   return KeyedDigest::equal(digest, rejected_[place(digest)]) ? Password::kWrong
                                                               : Password::kNotKnown;
 }
 
 bool Credentials::hash(const User* user, const Login& login) const {
-  const bool has_hash = user != nullptr && !user->hash.empty();
-  const bool matches = bcrypt_matches(has_hash ? user->hash : stand_in_, login.password);
-  const bool right = has_hash && matches;
-
   const Digest digest = digest_.of(login);
+  for (std::size_t i = 0; i < hashes_max_; i++) {
+    const bool has_hash = user != nullptr && i < user->hashes.size();
+    if (bcrypt_matches(has_hash ? user->hashes[i] : stand_in_, login.password) && has_hash) {
+      const MutexLock lock(mutex_);
+      accepted_[{user, i}] = digest;
+      return true;
+    }
+  }
   const MutexLock lock(mutex_);
-  (right ? accepted_[user] : rejected_[place(digest)]) = digest;
-  return right;
+  rejected_[place(digest)] = digest;
+  return false;
 }
 
 std::size_t Credentials::place(const Digest& digest) {

@@ -3,15 +3,19 @@
 #include <array>
 #include <cstddef>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "api/auth/credentials_file.h"
+#include "api/auth/identity.h"
 #include "api/auth/keyed_digest.h"
 #include "api/auth/login.h"
 #include "api/auth/permissions.h"
+#include "api/auth/token.h"
 #include "common/base/mutex.h"
 
 namespace rqlite::auth {
@@ -19,28 +23,25 @@ namespace rqlite::auth {
 // The users of a credentials file, and the decision whether a request is allowed.
 //
 // Each permission that a request needs must be granted to the user *, or to the user that the login
-// names with the right password.
+// names with a right password, or a token as its subject. Where the request admits it, a user who
+// lacks kQuery or kExecute runs with its own limits, or else with those of the user *, if any.
 //
 // The file may hold a password as a bcrypt hash, which takes tens of milliseconds to check. So
 // check() answers from what is known, and verify(), which may block, computes the hash. Results are
-// remembered, one right login per user and at most kRejectedMax wrong ones: a client that sends the
-// same password with each request costs one hash, whether the password is right or wrong.
+// remembered, one right login per password and at most kRejectedMax wrong ones: a client that sends
+// the same password with each request costs one hash, whether the password is right or wrong.
 //
 // Immutable, apart from these results. A new file becomes a new object without them.
 //
 // Timing: a wrong login takes the same time whether or not the user exists. If the file holds
-// hashes, it is the time of the most expensive one, also for users without a hash; so only a user
-// whose own hash is cheaper can be detected. Digests are compared in constant time, and only
-// digests of clear-text passwords are kept.
+// hashes, it is the time of the most expensive one, also for users without a hash, and twice that
+// if any user has two; so only a user whose own hash is cheaper can be detected. Digests are
+// compared in constant time, and only digests of clear-text passwords are kept.
 //
 // Threads: any, concurrently.
 class Credentials {
  public:
-  enum class Verdict {
-    kAllowed,
-    kDenied,
-    kNeedsHashing,  // call verify()
-  };
+  using Verdict = Decision::Verdict;
 
   // The number of remembered wrong logins, 32 bytes each.
   static constexpr std::size_t kRejectedMax = 256;
@@ -51,25 +52,32 @@ class Credentials {
   Credentials& operator=(const Credentials&) = delete;
 
   // Takes microseconds.
-  [[nodiscard]] Verdict check(const std::optional<Login>& login, Permissions needed) const
+  [[nodiscard]] Decision check(const std::optional<Login>& login, Needs needs) const
       EXCLUDES(mutex_);
-  // Whether the request is allowed. Blocks while it hashes, so do not call it on a thread that
-  // serves connections. The caller limits the number of waiting requests.
-  [[nodiscard]] bool verify(const std::optional<Login>& login, Permissions needed) const
+  // Never returns kNeedsHashing. Blocks while it hashes, so do not call it on a thread that serves
+  // connections. The caller limits the number of waiting requests.
+  [[nodiscard]] Decision verify(const std::optional<Login>& login, Needs needs) const
       EXCLUDES(mutex_);
+  // For the claims of a valid token. One without a subject has kQuery and kExecute.
+  [[nodiscard]] Decision check_token(const Claims& claims, Needs needs) const;
 
  private:
   using Digest = KeyedDigest::Digest;
 
   struct User {
-    Permissions permissions;
-    std::string hash;  // empty: a clear-text password, or none
-    Digest digest;     // of the login with a clear-text password; otherwise nobody_
+    Permissions permissions = {};  // with those of the user *
+    std::vector<std::string> hashes = {};
+    std::array<Digest, 2> digests = {};  // of the logins with clear-text passwords, then nobody_
+    std::shared_ptr<const Identity> unlimited = nullptr;  // where `permissions` suffice
+    std::shared_ptr<const Identity> limited = nullptr;    // null: it has no limits to run with
   };
   enum class Password { kRight, kWrong, kNotKnown };
 
+  // A user without passwords.
+  [[nodiscard]] User make_user(const std::string& name, Permissions permissions,
+                               const Bytes& limits) const;
   [[nodiscard]] const User* find(std::string_view name) const;
-  [[nodiscard]] bool allows(const User& user, Permissions needed) const;
+  static Decision decide(const User& user, Needs needs);
   // What is known about the password of the login with this digest. `user` is null if unknown.
   [[nodiscard]] Password judge(const User* user, const Digest& digest) const EXCLUDES(mutex_);
   // Hashes the login's password to check it, and remembers the result. `user` is null if unknown.
@@ -82,11 +90,15 @@ class Credentials {
   const Digest nobody_;  // of a login that no client can send
   std::map<std::string, User, std::less<>> users_;
   Permissions everybody_;  // what the user * holds
-  std::string stand_in_;   // hashed in place of a missing hash; empty: no user has one
+  Bytes limits_of_everybody_;
+  User anonymous_;              // a client without a right password
+  User without_subject_;        // a client whose token names no user
+  std::string stand_in_;        // hashed in place of a missing hash; empty: no user has one
+  std::size_t hashes_max_ = 0;  // of one user
 
   mutable Mutex mutex_;
-  // The last right login of each user with a hash.
-  mutable std::map<const User*, Digest> accepted_ GUARDED_BY(mutex_);
+  // The last right login for each hash, by its user and its index.
+  mutable std::map<std::pair<const User*, std::size_t>, Digest> accepted_ GUARDED_BY(mutex_);
   // Indexed by the first byte of the digest, so a new digest replaces at most one other.
   mutable std::array<Digest, kRejectedMax> rejected_ GUARDED_BY(mutex_);
 };

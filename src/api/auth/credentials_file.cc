@@ -3,9 +3,12 @@
 #include <simdjson.h>
 
 #include <algorithm>
+#include <map>
+#include <set>
 #include <utility>
 
 #include "api/auth/bcrypt.h"
+#include "api/auth/limits_entry.h"
 #include "common/base/text.h"
 #include "common/json/json.h"
 #include "common/json/unknown_key.h"
@@ -28,7 +31,17 @@ Status read_text(std::string_view key, dom::element value, std::optional<std::st
   return {};
 }
 
-Status read_permissions(dom::element value, UserEntry& to) {
+// What an entry says about limits.
+struct LimitKeys {
+  bool is_limited = false;
+  std::optional<dom::element> tables;
+  std::optional<dom::element> max_rows;
+  std::string unknown;   // a key without a meaning
+  std::string repeated;  // a key that the entry has twice
+};
+
+Status read_permissions(dom::element value, UserEntry& to, bool& is_limited) {
+  is_limited = false;
   to.permissions = {};
   to.unknown_permissions.clear();
   if (value.is_null()) return {};
@@ -40,6 +53,10 @@ Status read_permissions(dom::element value, UserEntry& to) {
     std::string_view name;
     if (element.get_string().get(name) != simdjson::SUCCESS) {
       return invalid("perms holds what is not a string");
+    }
+    if (name == "limited") {
+      is_limited = true;
+      continue;
     }
     const Permissions permissions = Permissions::of_name(name);
     to.permissions |= permissions;
@@ -79,36 +96,101 @@ bool is_other_hash(std::string_view password) {
          });
 }
 
+Status check_password(const std::string& key, const std::optional<std::string>& password,
+                      const std::string& user) {
+  if (!password) return {};
+  // Such a user could log in with the hash, and not with the password.
+  if (is_other_hash(*password)) {
+    return invalid("the " + key + " of " + user +
+                   " is a hash, but not of bcrypt: use a bcrypt hash or clear text");
+  }
+  // Used as clear text, a broken hash would lock out its user and admit anyone who saw the file.
+  if (begins_like_bcrypt(*password) && bcrypt_cost(*password) == 0) {
+    return invalid(key + " begins like a bcrypt hash, and is none of a cost from " +
+                   std::to_string(kBcryptCostMin) + " to " + std::to_string(kBcryptCostMax));
+  }
+  return {};
+}
+
+bool runs_any_sql(const UserEntry& entry) {
+  return entry.permissions.without({Permission::kQuery, Permission::kExecute}) != entry.permissions;
+}
+
+Status read_limits(const LimitKeys& keys, UserEntry& entry) {
+  if (!keys.is_limited) {
+    // Not an error, because earlier releases have accepted such a file.
+    if (keys.tables || keys.max_rows) {
+      entry.warnings.emplace_back(
+          "tables and max_rows do not limit this user, who lacks the permission \"limited\"");
+    }
+    return {};
+  }
+  if (runs_any_sql(entry)) {
+    return invalid("the permission limited cannot be combined with query, execute or all");
+  }
+  if (!keys.unknown.empty()) {
+    return invalid("unknown key \"" + keys.unknown +
+                   "\": the keys are username, password, second_password, perms, tables and "
+                   "max_rows");
+  }
+  if (!keys.repeated.empty()) return invalid("the key \"" + keys.repeated + "\" is repeated");
+  if (!keys.tables) return invalid("the key \"tables\" is missing");
+  Result<Bytes> limits = encode_limits(*keys.tables, keys.max_rows);
+  if (!limits.ok()) return limits.error();
+  entry.limits = *std::move(limits);
+  return {};
+}
+
 Result<UserEntry> read_entry(dom::element element) {
   dom::object object;
   if (element.get_object().get(object) != simdjson::SUCCESS) return invalid("is not an object");
   UserEntry entry;
+  LimitKeys limits;
   std::optional<std::string> user;
+  std::set<std::string> seen;
   for (const auto& [key, value] : object) {
-    if (equal_ignoring_case(key, "username")) {
-      RETURN_IF_ERROR(read_text("username", value, user));
-    } else if (equal_ignoring_case(key, "password")) {
-      RETURN_IF_ERROR(read_text("password", value, entry.password));
-    } else if (equal_ignoring_case(key, "perms")) {
-      RETURN_IF_ERROR(read_permissions(value, entry));
+    const std::string name = to_lower(key);
+    if (!seen.insert(name).second) limits.repeated = name;
+    if (name == "username") {
+      RETURN_IF_ERROR(read_text(name, value, user));
+    } else if (name == "password") {
+      RETURN_IF_ERROR(read_text(name, value, entry.password));
+    } else if (name == "second_password") {
+      RETURN_IF_ERROR(read_text(name, value, entry.second_password));
+    } else if (name == "perms") {
+      RETURN_IF_ERROR(read_permissions(value, entry, limits.is_limited));
+    } else if (name == "tables") {
+      limits.tables = value;
+    } else if (name == "max_rows") {
+      limits.max_rows = value;
     } else {
-      entry.warnings.push_back(describe_unknown_key(key, {"username", "password", "perms"}));
+      limits.unknown = key;
+      entry.warnings.push_back(describe_unknown_key(
+          key, {"username", "password", "second_password", "perms", "tables", "max_rows"}));
     }
   }
   // Such an entry grants nothing, so it is a mistake that must not go unnoticed.
   if (!user || user->empty()) return invalid("has no username");
-  // Such a user could log in with the hash, and not with the password.
-  if (entry.password && is_other_hash(*entry.password)) {
-    return invalid("the password of " + *user +
-                   " is a hash, but not of bcrypt: use a bcrypt hash or clear text");
-  }
-  // Used as clear text, a broken hash would lock out its user and admit anyone who saw the file.
-  if (entry.password && begins_like_bcrypt(*entry.password) && bcrypt_cost(*entry.password) == 0) {
-    return invalid("password begins like a bcrypt hash, and is none of a cost from " +
-                   std::to_string(kBcryptCostMin) + " to " + std::to_string(kBcryptCostMax));
-  }
   entry.user = *std::move(user);
+  RETURN_IF_ERROR(check_password("password", entry.password, entry.user));
+  RETURN_IF_ERROR(check_password("second_password", entry.second_password, entry.user));
+  RETURN_IF_ERROR(read_limits(limits, entry).with_context("limited user " + entry.user));
   return entry;
+}
+
+// A limited user could leave out its password, and use what the user * may do.
+Status check_limits_hold(const std::vector<UserEntry>& entries) {
+  std::map<std::string_view, const UserEntry*> users;
+  for (const UserEntry& entry : entries) users[entry.user] = &entry;
+  const auto everybody = users.find("*");
+  if (everybody == users.end() || !runs_any_sql(*everybody->second)) return {};
+  for (const auto& [name, user] : users) {
+    if (user->limits.empty()) continue;
+    return invalid("the limits of " + user->user +
+                   " would not hold, because the user * has query, execute or all: make it "
+                   "limited, too");
+  }
+  return {};
 }
 
 }  // namespace
@@ -139,6 +221,7 @@ Result<std::vector<UserEntry>> parse_credentials_file(std::string_view text) {
     }
     entries.push_back(*std::move(entry));
   }
+  RETURN_IF_ERROR(check_limits_hold(entries));
   return entries;
 }
 

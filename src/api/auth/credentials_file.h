@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "api/auth/permissions.h"
+#include "common/base/bytes.h"
 #include "common/base/result.h"
 
 namespace rqlite::auth {
@@ -18,14 +19,17 @@ struct UserEntry {
   Permissions permissions;
   std::vector<std::string> unknown_permissions = {};  // names that no permission has
   std::vector<std::string> warnings = {};             // about keys that have no meaning
+  std::optional<std::string> second_password = {};    // also valid, for rotation
+  Bytes limits = {};  // of a limited user: an encoded sqlite::UserLimits. Otherwise empty
 };
 
 // Parses a credentials file. Keeps the order of the entries, including those with the same name:
 //
 //   [{"username": "bob", "password": "secret", "perms": ["query", "status"]}, ...]
 //
-// Keys are case-insensitive. Unknown keys and any text after the list are ignored; {} is an empty
-// list. Entries inherit nothing from each other. The error text never contains a password.
+// Keys are case-insensitive. Any text after the list is ignored; {} is an empty list. Unknown keys
+// are ignored, but not those of a limited user, where one may be a mistyped limit. Entries inherit
+// nothing from each other. The error text never contains a password.
 Result<std::vector<UserEntry>> parse_credentials_file(std::string_view text);
 
 }  // namespace rqlite::auth

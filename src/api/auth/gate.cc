@@ -4,8 +4,13 @@
 
 namespace rqlite::auth {
 
-Gate::Gate(std::shared_ptr<const Credentials> credentials)
-    : has_file_(credentials != nullptr), credentials_(std::move(credentials)) {
+Gate::Gate(std::shared_ptr<const Credentials> credentials,
+           std::shared_ptr<const TokenVerifier> tokens, const Clock& clock)
+    : has_file_(credentials != nullptr || tokens != nullptr),
+      clock_(clock),
+      credentials_(std::move(credentials)),
+      tokens_(std::move(tokens)) {
+  if (!credentials_) credentials_ = std::make_shared<const Credentials>(std::vector<UserEntry>());
   if (has_file_) hasher_ = std::make_unique<Worker>("http-hasher");
 }
 
@@ -16,32 +21,48 @@ void Gate::replace(std::shared_ptr<const Credentials> credentials) {
   credentials_.swap(credentials);
 }
 
-Credentials::Verdict Gate::check(const std::string& client, const std::optional<Login>& login,
-                                 Permissions needed, Need need) {
-  if (!has_file_) return Credentials::Verdict::kAllowed;
+void Gate::replace(std::shared_ptr<const TokenVerifier> tokens) {
+  const MutexLock lock(mutex_);
+  tokens_.swap(tokens);
+}
+
+Decision Gate::check(const std::string& client, const std::optional<Login>& login, Needs needs,
+                     Need need) {
+  if (!has_file_ || needs.empty()) return {Decision::Verdict::kAllowed};
   std::shared_ptr<const Credentials> credentials;
+  std::shared_ptr<const TokenVerifier> tokens;
   {
     const MutexLock lock(mutex_);
     credentials = credentials_;
+    if (login && !login->token.empty()) tokens = tokens_;
   }
-  const Credentials::Verdict verdict = credentials->check(login, needed);
-  if (verdict == Credentials::Verdict::kDenied && login && need == Need::kRequired) {
-    refused_.add(login->user, client);
+  Decision decision;
+  std::string user = login ? login->user : "";
+  if (tokens && login) {
+    const TokenOutcome token = tokens->verify(login->token, clock_.wall_now());
+    if (token.claims) user = token.claims->subject.value_or("");
+    decision = token.claims ? credentials->check_token(*token.claims, needs)
+                            : Decision{.why = token.refusal};
+  } else {
+    decision = credentials->check(login, needs);
   }
-  return verdict;
+  if (decision.verdict != Decision::Verdict::kDenied || !login) return decision;
+  if (!tokens && !login->token.empty()) decision.why = "this node has no key for tokens";
+  if (need == Need::kRequired) refused_.add(user, client, decision.why);
+  return decision;
 }
 
-Gate::Queueing Gate::verify(const std::string& client, const Login& login, Permissions needed,
-                            std::function<void(bool)> then, Need need) {
-  auto check = [this, client, login, needed, need, then = std::move(then)] {
+Gate::Queueing Gate::verify(const std::string& client, const Login& login, Needs needs,
+                            std::function<void(Decision)> then, Need need) {
+  auto check = [this, client, login, needs, need, then = std::move(then)] {
     std::shared_ptr<const Credentials> credentials;
     {
       const MutexLock lock(mutex_);
       credentials = credentials_;
     }
-    const bool allowed = credentials->verify(login, needed);
-    if (!allowed && need == Need::kRequired) refused_.add(login.user, client);
-    then(allowed);
+    Decision decision = credentials->verify(login, needs);
+    if (!decision.is_allowed() && need == Need::kRequired) refused_.add(login.user, client);
+    then(std::move(decision));
   };
   const MutexLock lock(mutex_);
   if (!hasher_) return Queueing::kTooManyWait;

@@ -9,20 +9,24 @@
 #include "api/auth/credentials.h"
 #include "api/auth/hash_queue.h"
 #include "api/auth/refused_logins.h"
+#include "api/auth/token.h"
 #include "common/base/clock.h"
 #include "common/base/mutex.h"
 #include "common/base/worker.h"
 
 namespace rqlite::auth {
 
-// Decides by the current credentials file whether a request is allowed. Without a file, all are.
+// Decides by the current credentials file and token keys whether a request is allowed. Without
+// either, all are.
 //
 // Threads: any; only close() and the destructor block. The gate hashes passwords on its own thread,
 // one at a time, in the order of HashQueue.
 class Gate {
  public:
-  // Null: there is no credentials file, and there never will be one.
-  explicit Gate(std::shared_ptr<const Credentials> credentials);
+  // Null: there is no such file, and there never will be one. Without keys, a token counts as no
+  // login. With them, one that is not valid is refused. `clock` must outlive *this.
+  Gate(std::shared_ptr<const Credentials> credentials, std::shared_ptr<const TokenVerifier> tokens,
+       const Clock& clock);
   ~Gate();
   Gate(const Gate&) = delete;
   Gate& operator=(const Gate&) = delete;
@@ -32,20 +36,21 @@ class Gate {
   // Puts another file into effect, also for requests that still wait for their hash. Precondition:
   // asks_for_credentials().
   void replace(std::shared_ptr<const Credentials> credentials) EXCLUDES(mutex_);
+  void replace(std::shared_ptr<const TokenVerifier> tokens) EXCLUDES(mutex_);
 
   // Whether a denial refuses the request, and is logged, or only limits what it can do.
   enum class Need { kRequired, kOptional };
 
-  // Takes microseconds. `client` is the address that the request came from.
-  [[nodiscard]] Credentials::Verdict check(const std::string& client,
-                                           const std::optional<Login>& login, Permissions needed,
-                                           Need need = Need::kRequired) EXCLUDES(mutex_);
+  // Takes microseconds, or a tenth of a millisecond for a new token. `client` is the address that
+  // the request came from.
+  [[nodiscard]] Decision check(const std::string& client, const std::optional<Login>& login,
+                               Needs needs, Need need = Need::kRequired) EXCLUDES(mutex_);
 
-  // Decides what check() could not: calls `then` once, on the gate's thread, with whether the
-  // request is allowed. `then` must not block. It is not called if the outcome is an error.
+  // Decides what check() could not: calls `then` once, on the gate's thread. `then` must not block.
+  // It is not called if the outcome is an error.
   enum class Queueing { kWaits, kTooManyWait, kClientHasTooMany };
-  Queueing verify(const std::string& client, const Login& login, Permissions needed,
-                  std::function<void(bool)> then, Need need = Need::kRequired) EXCLUDES(mutex_);
+  Queueing verify(const std::string& client, const Login& login, Needs needs,
+                  std::function<void(Decision)> then, Need need = Need::kRequired) EXCLUDES(mutex_);
 
   // Returns what the log should say now about refused requests with a login.
   std::vector<std::string> take_refusals(TimePoint now) { return refused_.take(now); }
@@ -57,13 +62,15 @@ class Gate {
   // Hashes the password whose turn it is.
   void hash_next() EXCLUDES(mutex_);
 
-  const bool has_file_;
+  const bool has_file_;  // of either kind
+  const Clock& clock_;
   RefusedLogins refused_;
 
   mutable Mutex mutex_;
   std::shared_ptr<const Credentials> credentials_ GUARDED_BY(mutex_);
+  std::shared_ptr<const TokenVerifier> tokens_ GUARDED_BY(mutex_);
   HashQueue waiting_ GUARDED_BY(mutex_);
-  // Null: there is no credentials file, or the gate is closed.
+  // Null: there is no file, or the gate is closed.
   std::unique_ptr<Worker> hasher_ GUARDED_BY(mutex_);
 };
 

@@ -37,6 +37,15 @@ std::optional<Login> parse_bearer_token(std::string_view header) {
   return login_in(is_encoded ? decode_base64_leniently(*token) : std::string(*token));
 }
 
+std::optional<Login> parse_web_token(std::string_view header) {
+  const std::optional<std::string_view> token = after_scheme(header, "bearer ");
+  if (!token || token->find('.') == std::string_view::npos ||
+      token->find(':') != std::string_view::npos) {
+    return std::nullopt;
+  }
+  return Login{"", "", std::string(*token)};
+}
+
 std::string fingerprint_of(const Login& login) {
   const std::string pair = login.user + ":" + login.password;
   std::string digest(SHA256_DIGEST_LENGTH, '\0');

@@ -6,10 +6,11 @@
 
 namespace rqlite::auth {
 
-// The user name and password that a client sent, not yet checked.
+// The user name and password that a client sent, or its JSON Web Token, not yet checked.
 struct Login {
   std::string user;
   std::string password;
+  std::string token = {};  // if not empty, the others are
 };
 
 // Parses the value of an Authorization header: "Basic ", the scheme in any case and one space, then
@@ -20,6 +21,9 @@ std::optional<Login> parse_basic_auth(std::string_view header);
 // Parses "Bearer " and a token, as libSQL's clients send it: user:password, as it is or in base64.
 // Any other form counts as no login.
 std::optional<Login> parse_bearer_token(std::string_view header);
+
+// Parses "Bearer " and what has the form of a JSON Web Token: a dot, and no colon.
+std::optional<Login> parse_web_token(std::string_view header);
 
 // A text that is the same on all nodes, and differs for another name or password.
 std::string fingerprint_of(const Login& login);

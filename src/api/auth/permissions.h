@@ -58,4 +58,25 @@ class Permissions {
   std::uint32_t bits_ = 0;
 };
 
+// What a request needs.
+struct Needs {
+  constexpr Needs() noexcept = default;
+  constexpr Needs(std::initializer_list<Permission> all) noexcept : permissions(all) {}
+  // NOLINTNEXTLINE(google-explicit-constructor)
+  constexpr Needs(Permissions all) noexcept : permissions(all) {}
+
+  [[nodiscard]] constexpr bool empty() const noexcept { return permissions.empty(); }
+
+  Permissions permissions;
+  bool admits_limited = false;
+};
+
+// The needs of a request that a limited user may send, too, in place of kQuery and kExecute.
+// Whoever asks for this must hold the request to the limits of its Identity.
+constexpr Needs or_limited(Permissions permissions) noexcept {
+  Needs needs(permissions);
+  needs.admits_limited = true;
+  return needs;
+}
+
 }  // namespace rqlite::auth

@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <utility>
+
 #include "common/base/bytes.h"
 #include "common/base/json_text.h"
 
@@ -20,8 +22,8 @@ std::string requests(std::uint64_t count) {
 
 }  // namespace
 
-void RefusedLogins::add(std::string_view user, std::string_view client) {
-  std::pair<std::string, std::string> who(user.substr(0, kNameBytesMax), client);
+void RefusedLogins::add(std::string_view user, std::string_view client, std::string_view why) {
+  Refusal who(user.substr(0, kNameBytesMax), client, why);
   const MutexLock lock(mutex_);
   if (const auto known = counts_.find(who); known != counts_.end()) {
     known->second++;
@@ -38,10 +40,11 @@ std::vector<std::string> RefusedLogins::take(TimePoint now) {
   told_ = now;
   std::vector<std::string> lines;
   for (const auto& [who, count] : std::exchange(counts_, {})) {
+    const auto& [name, client, why] = who;
     Bytes user;
-    append_json_string(user, who.first);  // keeps it on one line
-    lines.push_back(fmt::format("refused {} of user {} from {}: wrong password, or no permission",
-                                requests(count), user, who.second));
+    if (!name.empty()) append_json_string(user = " of user ", name);  // keeps it on one line
+    lines.push_back(fmt::format("refused {}{} from {}: {}", requests(count), user, client,
+                                why.empty() ? "wrong password, or no permission" : why));
   }
   if (const std::uint64_t others = std::exchange(others_, 0); others > 0) {
     lines.push_back(fmt::format("refused {} of other users or clients", requests(others)));

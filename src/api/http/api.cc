@@ -8,6 +8,7 @@
 #include "api/hrana/endpoint.h"
 #include "api/http/activity.h"
 #include "api/http/backup.h"
+#include "api/http/checked_headers.h"
 #include "api/http/console.h"
 #include "api/http/content_encoding.h"
 #include "api/http/dead_letters.h"
@@ -23,8 +24,13 @@
 #include "api/http/status.h"
 #include "api/http/transaction.h"
 #include "cluster/peer/peer_protocol.h"
+#include "common/base/json_text.h"
 #include "common/base/text.h"
 #include "common/net/server.h"
+#include "services/requests/requests.h"
+#include "storage/command/level.h"
+#include "storage/replica/cluster_member.h"
+#include "storage/sqlite/user_limits.h"
 
 namespace rqlite::http {
 
@@ -64,7 +70,7 @@ struct Api::Route {
   std::string_view path;
   bool is_prefix;
   std::string_view methods;  // separated by spaces; empty: all
-  auth::Permissions needed;  // empty: no login is checked or counted
+  auth::Needs needed;        // empty: no login is checked or counted
   std::string_view preset_type;
   std::optional<Counter> counter;
   void (*answer)(LocalNode&, net::Request, std::shared_ptr<net::Reply>);
@@ -85,26 +91,27 @@ bool Api::Route::allows(std::string_view method) const {
 
 std::optional<net::Response> Api::find_route(net::Request& request, const Route*& route) const {
   using enum auth::Permission;
+  using auth::or_limited;
   // clang-format off
   static const std::array<Route, 43> kRoutes{{
-      {"/db/execute", true, "POST", {kExecute}, net::kJsonType,
+      {"/db/execute", true, "POST", or_limited({kExecute}), net::kJsonType,
        Counter::kExecutions, execute, kOfExecute},
-      {"/db/query", true, "GET POST", {kQuery}, net::kJsonType, Counter::kQueries, query, kOfQuery},
-      {"/db/request", true, "POST", {kQuery, kExecute}, net::kJsonType,
+      {"/db/query", true, "GET POST", or_limited({kQuery}), net::kJsonType, Counter::kQueries, query, kOfQuery},
+      {"/db/request", true, "POST", or_limited({kQuery, kExecute}), net::kJsonType,
        Counter::kRequests, unified, kOfRequest},
-      {"/db/script", false, "POST", {kQuery, kExecute}, net::kJsonType,
+      {"/db/script", false, "POST", or_limited({kQuery, kExecute}), net::kJsonType,
        Counter::kRequests, unified, kOfRequest},
-      {"/db/rows/", true, "POST", {kExecute}, net::kJsonType,
+      {"/db/rows/", true, "POST", or_limited({kExecute}), net::kJsonType,
        Counter::kExecutions, insert_rows, kOfRows},
-      {"/db/transaction", false, "POST", {kQuery, kExecute}, net::kJsonType, {}, transaction,
+      {"/db/transaction", false, "POST", or_limited({kQuery, kExecute}), net::kJsonType, {}, transaction,
        kOfTransaction},
-      {"/db/transaction/", true, "POST DELETE", {kQuery, kExecute}, net::kJsonType, {},
+      {"/db/transaction/", true, "POST DELETE", or_limited({kQuery, kExecute}), net::kJsonType, {},
        transaction, kOfTransaction},
       {"/db/queue", false, "GET", {kExecute}, net::kJsonType, {}, queue_state},
       {"/db/queue/failed", false, "GET POST DELETE", {kQuery, kExecute}, {}, {}, dead_letters},
       {"/db/backup", true, "GET", {kBackup}, {}, Counter::kBackups, backup, {.name = "backup"}},
       {"/db/load", true, "POST", {kLoad}, {}, Counter::kLoads, load, kOfLoad},
-      {"/db/sql", true, "GET POST", {kQuery}, net::kJsonType,
+      {"/db/sql", true, "GET POST", or_limited({kQuery}), net::kJsonType,
        Counter::kSqlAnalyze, analyze_sql, {Body::kList}},
       {"/boot", false, "POST", {kLoad}, {}, Counter::kBoot, boot, {Body::kFile}},
       {"/snapshot", false, "POST", {kSnapshot}, {}, Counter::kUserSnapshots, snapshot},
@@ -122,17 +129,17 @@ std::optional<net::Response> Api::find_route(net::Request& request, const Route*
       {"/licenses", false, "GET", {kStatus}, net::kTextType, {}, licenses},
       {"/debug/vars", false, {}, {kStatus}, net::kJsonType, {}, debug_vars},
       {"/debug/pprof", true, {}, {kStatus}, {}, {}, profile},
-      {"/v1/execute", false, "POST", {kQuery}, {}, {}, libsql, kOfLibsql},
-      {"/v1/batch", false, "POST", {kQuery}, {}, {}, libsql, kOfLibsql},
-      {"/v2/pipeline", false, "POST", {kQuery}, {}, {}, libsql, kOfLibsql},
-      {"/v3/pipeline", false, "POST", {kQuery}, {}, {}, libsql, kOfLibsql},
-      {"/v3/cursor", false, "POST", {kQuery}, {}, {}, libsql, kOfLibsql},
+      {"/v1/execute", false, "POST", or_limited({kQuery}), {}, {}, libsql, kOfLibsql},
+      {"/v1/batch", false, "POST", or_limited({kQuery}), {}, {}, libsql, kOfLibsql},
+      {"/v2/pipeline", false, "POST", or_limited({kQuery}), {}, {}, libsql, kOfLibsql},
+      {"/v3/pipeline", false, "POST", or_limited({kQuery}), {}, {}, libsql, kOfLibsql},
+      {"/v3/cursor", false, "POST", or_limited({kQuery}), {}, {}, libsql, kOfLibsql},
       {"/v2", false, "GET", {}, {}, {}, libsql_probe},
       {"/v3", false, "GET", {}, {}, {}, libsql_probe},
       {"/health", false, "GET", {}, {}, {}, libsql_probe},
       {"/version", false, "GET", {}, {}, {}, libsql_version},
       {"/dump", false, "GET", {kBackup}, {}, Counter::kBackups, libsql_dump},
-      {"/", false, "POST", {kQuery}, {}, {}, libsql, kOfFirstLibsqlApi},
+      {"/", false, "POST", or_limited({kQuery}), {}, {}, libsql, kOfFirstLibsqlApi},
       {"/", false, "GET", {}, {}, {}, libsql_socket, kOfWebSocket},
       {"/", false, {}, {}, {}, {}, root},
       {"", false, {}, {}, {}, {}, root},
@@ -169,6 +176,7 @@ std::optional<auth::Login> login_of(const net::Request& request) {
   const std::vector<std::string_view> values = request.headers->values("Authorization");
   if (values.size() != 1) return std::nullopt;
   std::optional<auth::Login> login = auth::parse_basic_auth(values.front());
+  if (!login) login = auth::parse_web_token(values.front());
   if (!login && hrana::endpoint_at(request.path)) login = auth::parse_bearer_token(values.front());
   return login;
 }
@@ -176,41 +184,93 @@ std::optional<auth::Login> login_of(const net::Request& request) {
 }  // namespace
 
 Api::Api(LocalNode::Options options, std::shared_ptr<const auth::Credentials> credentials,
-         const Clock& clock)
+         const Clock& clock, std::shared_ptr<const auth::TokenVerifier> tokens)
     : origins_(options.allowed_origin),
-      gate_(std::move(credentials)),
+      gate_(std::move(credentials), std::move(tokens), clock),
       node_(std::move(options), *this, clock) {}
 
-void Api::may(const net::Request& request, auth::Permissions needed, std::function<void(bool)> then,
-              auth::Gate::Need need) {
-  if (!gate_.asks_for_credentials()) return then(true);
-  std::optional<auth::Login> login = login_of(request);
-  const auth::Credentials::Verdict verdict = gate_.check(request.client, login, needed, need);
-  if (verdict != auth::Credentials::Verdict::kNeedsHashing) {
-    return then(verdict == auth::Credentials::Verdict::kAllowed);
+void Api::may(const net::Request& request, auth::Needs needs,
+              std::function<void(auth::Decision)> then, auth::Gate::Need need) {
+  const std::optional<auth::Login> login =
+      gate_.asks_for_credentials() ? login_of(request) : std::nullopt;
+  auth::Decision decision = gate_.check(request.client, login, needs, need);
+  if (!login || decision.verdict != auth::Decision::Verdict::kNeedsHashing) {
+    return then(std::move(decision));
   }
-  if (gate_.verify(request.client, *login, needed, then, need) != auth::Gate::Queueing::kWaits)
-    then(false);
+  if (gate_.verify(request.client, *login, needs, then, need) != auth::Gate::Queueing::kWaits)
+    then({});
 }
 
 std::string Api::user_of(const net::Request& request) {
-  const std::optional<auth::Login> login =
-      gate_.asks_for_credentials() ? login_of(request) : std::nullopt;
-  return login ? auth::fingerprint_of(*login) : "";
+  if (!gate_.asks_for_credentials()) return "";
+  const auth::Identity* identity = CheckedHeaders::identity_of(request);
+  if (identity != nullptr && !identity->token_fingerprint.empty()) {
+    return identity->token_fingerprint;
+  }
+  const std::optional<auth::Login> login = login_of(request);
+  return login && login->token.empty() ? auth::fingerprint_of(*login) : "";
 }
 
 std::string Api::name_of(const net::Request& request) {
-  const std::optional<auth::Login> login =
-      gate_.asks_for_credentials() ? login_of(request) : std::nullopt;
+  if (!gate_.asks_for_credentials()) return "";
+  const auth::Identity* identity = CheckedHeaders::identity_of(request);
+  if (identity != nullptr && !identity->name.empty()) return identity->name;
+  const std::optional<auth::Login> login = login_of(request);
   return login ? login->user : "";
 }
 
-void Api::may_query(const net::Request& request, std::function<void(bool)> then) {
-  may(request, {auth::Permission::kQuery}, std::move(then));
+command::User Api::sender_of(const net::Request& request) {
+  if (!gate_.asks_for_credentials()) return {};
+  const bool has_level = node_.is_open() && node_.member().level() >= command::kFourthLevel;
+  const auth::Identity* identity = CheckedHeaders::identity_of(request);
+  if (identity == nullptr) return {"", sqlite::UserLimits::encode({}, 0)};
+  // takes_limits() has refused a limited user below that level, and the level never falls.
+  if (!has_level && !identity->is_limited()) return {};
+  return {identity->name, identity->limits};
+}
+
+std::string Api::describe(const net::Request& request) {
+  const auth::Identity* identity = CheckedHeaders::identity_of(request);
+  Bytes text = "an unnamed client";
+  if (identity != nullptr && !identity->name.empty()) {
+    append_json_string(text = "user ", identity->name);
+  }
+  return text + (request.is_forwarded ? " through the node at " : " at ") + request.client;
+}
+
+Status Api::takes_limits(const auth::Identity* identity) const {
+  if (identity == nullptr || !identity->is_limited()) return {};
+  if (!node_.is_open()) return {Code::kUnavailable, "store not open"};
+  const Status status = requests::has_level(node_.member(), command::kFourthLevel);
+  return status.code() == Code::kUnavailable ? status.with_context("the user is limited") : status;
+}
+
+void Api::may_query(const net::Request& request,
+                    std::function<void(const Result<net::Request>&)> then) {
+  may(request, auth::or_limited({auth::Permission::kQuery}),
+      [this, request, fields = request.headers->keep(),
+       then = std::move(then)](const auth::Decision& decision) {
+        if (!decision.is_allowed()) return then(invalid("unauthorized"));
+        if (const Status takes = takes_limits(decision.identity.get()); !takes.ok()) {
+          return then(takes);
+        }
+        const CheckedHeaders headers(*fields, decision.identity);
+        net::Request checked = request;
+        checked.headers = &headers;
+        then(std::move(checked));
+      });
 }
 
 void Api::may_write(const net::Request& request, std::function<void(bool)> then) {
-  may(request, {auth::Permission::kExecute}, std::move(then), auth::Gate::Need::kOptional);
+  const auth::Identity* identity = CheckedHeaders::identity_of(request);
+  if (identity == nullptr) return then(!gate_.asks_for_credentials());
+  if (identity->may_write || !identity->name.empty()) return then(identity->may_write);
+  // The user * may query, so the password was not checked. The request has no limits, and so a
+  // limited user must not pass here, even if the file has changed.
+  may(
+      request, {auth::Permission::kExecute},
+      [then = std::move(then)](const auth::Decision& decision) { then(decision.is_allowed()); },
+      auth::Gate::Need::kOptional);
 }
 
 namespace {
@@ -227,19 +287,13 @@ void Api::handle(net::Request request, std::shared_ptr<net::Reply> reply) {
   if (std::optional<net::Response> answer = find_route(request, route)) {
     return reply->send(std::move(*answer));
   }
-  if (route->needed.empty() || !gate_.asks_for_credentials()) {
-    return decided(*route, true, "", std::move(request), std::move(reply));
+  const std::optional<auth::Login> login =
+      gate_.asks_for_credentials() ? login_of(request) : std::nullopt;
+  const auth::Decision decision = gate_.check(request.client, login, route->needed);
+  if (login && decision.verdict == auth::Decision::Verdict::kNeedsHashing) {
+    return handle_when_hashed(*route, *login, std::move(request), std::move(reply));
   }
-  std::optional<auth::Login> login = login_of(request);
-  const std::string user = login ? login->user : "";
-  switch (gate_.check(request.client, login, route->needed)) {
-    case auth::Credentials::Verdict::kAllowed:
-      return decided(*route, true, user, std::move(request), std::move(reply));
-    case auth::Credentials::Verdict::kDenied:
-      return decided(*route, false, user, std::move(request), std::move(reply));
-    case auth::Credentials::Verdict::kNeedsHashing:
-      return handle_when_hashed(*route, std::move(login), std::move(request), std::move(reply));
-  }
+  decided(*route, decision, std::move(request), std::move(reply));
 }
 
 namespace {
@@ -254,28 +308,34 @@ std::optional<net::Response> too_many(auth::Gate::Queueing outcome) {
 
 }  // namespace
 
-void Api::handle_when_hashed(const Route& route, std::optional<auth::Login> login,
-                             net::Request request, std::shared_ptr<net::Reply> reply) {
+void Api::handle_when_hashed(const Route& route, const auth::Login& login, net::Request request,
+                             std::shared_ptr<net::Reply> reply) {
   // The headers must live until the password is hashed.
   const std::shared_ptr<const net::Headers> headers = request.headers->keep();
   const auto waiting = std::make_shared<net::Request>(std::move(request));
   waiting->headers = headers.get();
   const auth::Gate::Queueing outcome =
-      gate_.verify(waiting->client, *login, route.needed,
-                   [this, &route, headers, waiting, reply, user = login->user](bool allowed) {
-                     reply->post([this, &route, headers, waiting, reply, user, allowed] {
-                       decided(route, allowed, user, std::move(*waiting), reply);
+      gate_.verify(waiting->client, login, route.needed,
+                   [this, &route, headers, waiting, reply](const auth::Decision& decision) {
+                     reply->post([this, &route, headers, waiting, reply, decision] {
+                       decided(route, decision, std::move(*waiting), reply);
                      });
                    });
   if (std::optional<net::Response> answer = too_many(outcome)) reply->send(std::move(*answer));
 }
 
-void Api::decided(const Route& route, bool allowed, const std::string& user, net::Request&& request,
+void Api::decided(const Route& route, const auth::Decision& decision, net::Request&& request,
                   std::shared_ptr<net::Reply> reply) {
   if (std::optional<net::Response> answer =
-          judge(route, allowed, request.method, request.is_forwarded)) {
+          judge(route, decision, request.method, request.is_forwarded)) {
     return reply->send(std::move(*answer));
   }
+  if (const Status takes = takes_limits(decision.identity.get()); !takes.ok()) {
+    return reply->send(retry_later(takes.text()));
+  }
+  const CheckedHeaders headers(*request.headers, decision.identity);
+  if (decision.identity) request.headers = &headers;
+  const std::string user = route.needed.empty() ? "" : name_of(request);
   // Routes that need no permission ignore their bodies, as every GET does.
   if (!route.needed.empty() && request.method != "GET" && route.traits.body != Body::kFile &&
       !request.headers->values("Content-Encoding").empty()) {
@@ -308,11 +368,14 @@ Status Api::hold_memory(const Route& route, const net::Request& request,
                         std::shared_ptr<net::Reply>& reply) const {
   const BytesView text =
       request.method == "GET" ? request.parameters.text("q", "") : BytesView(request.body);
-  if (text.size() < RequestCost::kSmallBytes) return {};
+  const auth::Identity* identity = CheckedHeaders::identity_of(request);
+  const std::size_t limits_bytes = identity == nullptr ? 0 : identity->limits.size();
+  if (text.size() + limits_bytes < RequestCost::kSmallBytes) return {};
   const std::optional<RequestCost> cost = cost_of(route, request);
   if (!cost) return {};
-  RETURN_IF_ERROR(node_.memory().check(cost->of_size(text.size())));
-  return node_.memory().admit(cost->of(text), request.body.size(), reply);
+  RETURN_IF_ERROR(node_.memory().check(cost->of_size(text.size() + limits_bytes)));
+  return node_.memory().admit(cost->of(text) + cost->of_size(limits_bytes), request.body.size(),
+                              reply);
 }
 
 std::optional<net::Response> Api::refuse_by_size(const Route& route,
@@ -336,14 +399,17 @@ std::shared_ptr<net::Reply> Api::note(const Route& route, const std::string& use
   return activity.watch(request, user, std::move(reply));
 }
 
-std::optional<net::Response> Api::judge(const Route& route, bool allowed, std::string_view method,
-                                        bool is_forwarded) {
+std::optional<net::Response> Api::judge(const Route& route, const auth::Decision& decision,
+                                        std::string_view method, bool is_forwarded) {
+  const bool allowed = decision.is_allowed();
   if (route.counter) node_.counters().add(*route.counter);
   if (!route.needed.empty()) node_.counters().add(allowed ? Counter::kAuthOk : Counter::kAuthFail);
   if (!allowed && is_forwarded) {
     return net::Response::text(401, "remote " + std::string(route.traits.name) + " not authorized");
   }
-  if (!allowed && hrana::endpoint_at(route.path)) return libsql_unauthorized(route.path);
+  if (!allowed && hrana::endpoint_at(route.path))
+    return libsql_unauthorized(route.path, decision.why);
+  if (!decision.why.empty()) return net::Response::text(401, std::string(decision.why));
   if (!allowed) return net::Response::bare(401, route.preset_type);
   if (!route.allows(method)) return net::Response::bare(405, route.preset_type);
   return std::nullopt;
@@ -356,18 +422,14 @@ void Api::admit(net::Request head, std::function<void(Admission)> then) {
     return then({std::move(answer), nullptr});
   const Route& route = *found;
   const std::optional<net::Response> too_large = refuse_by_size(route, head);
-  std::optional<auth::Login> login = login_of(head);
-  switch (gate_.check(head.client, login, route.needed)) {
-    case auth::Credentials::Verdict::kAllowed:
-      return then(admission(route, true, head.method, head.is_forwarded, too_large));
-    case auth::Credentials::Verdict::kDenied:
-      return then(admission(route, false, head.method, head.is_forwarded, too_large));
-    case auth::Credentials::Verdict::kNeedsHashing:
-      break;
+  const std::optional<auth::Login> login = login_of(head);
+  const auth::Decision known = gate_.check(head.client, login, route.needed);
+  if (!login || known.verdict != auth::Decision::Verdict::kNeedsHashing) {
+    return then(admission(route, known, head.method, head.is_forwarded, too_large));
   }
   auto tell = [this, &route, method = head.method, is_forwarded = head.is_forwarded, too_large,
-               then](bool allowed) {
-    then(admission(route, allowed, method, is_forwarded, too_large));
+               then](const auth::Decision& decision) {
+    then(admission(route, decision, method, is_forwarded, too_large));
   };
   if (std::optional<net::Response> answer =
           too_many(gate_.verify(head.client, *login, route.needed, tell))) {
@@ -375,11 +437,12 @@ void Api::admit(net::Request head, std::function<void(Admission)> then) {
   }
 }
 
-net::Handler::Admission Api::admission(const Route& route, bool allowed, std::string_view method,
-                                       bool is_forwarded, std::optional<net::Response> too_large) {
+net::Handler::Admission Api::admission(const Route& route, const auth::Decision& decision,
+                                       std::string_view method, bool is_forwarded,
+                                       std::optional<net::Response> too_large) {
   // handle() counts admitted requests when they are complete.
-  if (!allowed || !route.allows(method))
-    return {judge(route, allowed, method, is_forwarded), nullptr};
+  if (!decision.is_allowed() || !route.allows(method))
+    return {judge(route, decision, method, is_forwarded), nullptr};
   if (too_large) return {std::move(too_large), nullptr};
   return {std::nullopt, route.traits.body == Body::kFile ? node_.new_upload() : nullptr};
 }

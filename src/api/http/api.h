@@ -21,9 +21,10 @@ namespace rqlite::http {
 // Threads: handle() and admit() run on the HTTP threads, the others on any.
 class Api final : public net::Handler, private LocalNode::Users {
  public:
-  // `credentials`: the users and their permissions. Null: everyone may do everything.
+  // `credentials`: the users and their permissions. If it and `tokens` are null, everyone may do
+  // everything.
   Api(LocalNode::Options options, std::shared_ptr<const auth::Credentials> credentials,
-      const Clock& clock);
+      const Clock& clock, std::shared_ptr<const auth::TokenVerifier> tokens = nullptr);
 
   [[nodiscard]] LocalNode& node() { return node_; }
 
@@ -38,11 +39,15 @@ class Api final : public net::Handler, private LocalNode::Users {
   void replace_credentials(std::shared_ptr<const auth::Credentials> credentials) {
     gate_.replace(std::move(credentials));
   }
+  // The same for the keys of tokens.
+  void replace_token_keys(std::shared_ptr<const auth::TokenVerifier> tokens) {
+    gate_.replace(std::move(tokens));
+  }
   // Returns what the log should say now about refused requests with a login. Call it every second.
   std::vector<std::string> take_refusals(TimePoint now) { return gate_.take_refusals(now); }
-  // Calls `then` with whether the request's login grants all of `needed`, at once or later on a
-  // thread of the API. Thread-safe.
-  void may(const net::Request& request, auth::Permissions needed, std::function<void(bool)> then,
+  // Calls `then` with whether the request's login has what it needs, at once or later on a thread
+  // of the API. Thread-safe.
+  void may(const net::Request& request, auth::Needs needs, std::function<void(auth::Decision)> then,
            auth::Gate::Need need = auth::Gate::Need::kRequired);
 
   void handle(net::Request request, std::shared_ptr<net::Reply> reply) override;
@@ -53,18 +58,23 @@ class Api final : public net::Handler, private LocalNode::Users {
 
   std::string user_of(const net::Request& request) override;
   std::string name_of(const net::Request& request) override;
-  void may_query(const net::Request& request, std::function<void(bool)> then) override;
+  command::User sender_of(const net::Request& request) override;
+  std::string describe(const net::Request& request) override;
+  void may_query(const net::Request& request,
+                 std::function<void(const Result<net::Request>&)> then) override;
   void may_write(const net::Request& request, std::function<void(bool)> then) override;
 
   // Parses the parameters and finds the route. Returns a response if the request ends here.
   std::optional<net::Response> find_route(net::Request& request, const Route*& route) const;
 
-  // Continues handle() when the permissions of `user` have been checked; empty: no login.
-  void decided(const Route& route, bool allowed, const std::string& user, net::Request&& request,
+  // Why requests of this identity, which may be null, cannot run yet; ok if they can.
+  [[nodiscard]] Status takes_limits(const auth::Identity* identity) const;
+  // Continues handle() when the permissions have been checked.
+  void decided(const Route& route, const auth::Decision& decision, net::Request&& request,
                std::shared_ptr<net::Reply> reply);
   // Counts the request. Returns a refusal if its login or its method is not allowed.
-  std::optional<net::Response> judge(const Route& route, bool allowed, std::string_view method,
-                                     bool is_forwarded);
+  std::optional<net::Response> judge(const Route& route, const auth::Decision& decision,
+                                     std::string_view method, bool is_forwarded);
   // What the route's statements take; nullopt if its body has none, or goes to a file.
   [[nodiscard]] std::optional<RequestCost> cost_of(const Route& route,
                                                    const net::Request& head) const;
@@ -78,10 +88,10 @@ class Api final : public net::Handler, private LocalNode::Users {
   std::shared_ptr<net::Reply> note(const Route& route, const std::string& user,
                                    const net::Request& request, std::shared_ptr<net::Reply> reply);
   // `too_large` is the refusal for a request that is allowed.
-  Admission admission(const Route& route, bool allowed, std::string_view method, bool is_forwarded,
-                      std::optional<net::Response> too_large);
-  void handle_when_hashed(const Route& route, std::optional<auth::Login> login,
-                          net::Request request, std::shared_ptr<net::Reply> reply);
+  Admission admission(const Route& route, const auth::Decision& decision, std::string_view method,
+                      bool is_forwarded, std::optional<net::Response> too_large);
+  void handle_when_hashed(const Route& route, const auth::Login& login, net::Request request,
+                          std::shared_ptr<net::Reply> reply);
 
   const OriginPolicy origins_;
   auth::Gate gate_;

@@ -153,6 +153,7 @@ void append_json_line(Bytes& to, const queue::DeadLetter& letter) {
   JsonMembers json;
   json.add_json("sequence_number", std::to_string(letter.number));
   json.add("time", json::date_of_time(WallTime(std::chrono::milliseconds(letter.accepted_ms))));
+  json.add_unless_empty("user", std::string(reader.user().name));
   json.add("error", letter.error);
   if (reader.flags().transaction) json.add_json("transaction", "true");
   if (letter.may_have_been_stored) json.add_json("may_have_been_stored", "true");

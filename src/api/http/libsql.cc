@@ -71,9 +71,10 @@ net::Response libsql_failure(std::string_view path, int status, hrana::Error err
 
 }  // namespace
 
-net::Response libsql_unauthorized(std::string_view path) {
+net::Response libsql_unauthorized(std::string_view path, std::string_view why) {
   hrana::Error error = hrana::unauthorized();
   if (path == "/dump") error.message = "the token must be user:password of a user who may back up";
+  if (!why.empty()) error.message = why;
   return libsql_failure(path, 401, std::move(error));
 }
 

@@ -13,7 +13,8 @@ namespace rqlite::http {
 // POST /v2/pipeline and its relatives. A user who may only query gets a stream that cannot write.
 void libsql(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply);
 // The response at `path` without a login, in the form that the clients show to their users.
-net::Response libsql_unauthorized(std::string_view path);
+// `why`, if not empty, is the reason for which a JSON Web Token was refused.
+net::Response libsql_unauthorized(std::string_view path, std::string_view why);
 
 // GET /dump: the database as SQL.
 void libsql_dump(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply);

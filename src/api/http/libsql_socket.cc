@@ -103,8 +103,6 @@ class SocketServer final : public hrana::SocketSession::Server,
     head_.headers = headers_.get();
   }
   void authorize(std::function<void(std::optional<hrana::Client>)> then) override {
-    // The token may change meanwhile.
-    const auto request = std::make_shared<const net::Request>(head_);
     const auto tell = [self = shared_from_this(),
                        then = std::move(then)](std::optional<hrana::Client> client) {
       self->post([self, then, client = std::move(client)] {
@@ -112,17 +110,16 @@ class SocketServer final : public hrana::SocketSession::Server,
         then(client);
       });
     };
-    node_.users().may_query(
-        *request, [&node = node_, request, headers = headers_, tell](bool may_query) {
-          if (!may_query) return tell(std::nullopt);
-          node.users().may_write(
-              *request,
-              [tell, client = libsql_client(node, *request, *hrana::endpoint_at(request->path))](
-                  bool may_write) mutable {
-                client.may_write = may_write;
-                tell(client);
-              });
-        });
+    node_.users().may_query(head_, [&node = node_, tell](const Result<net::Request>& request) {
+      if (!request.ok()) return tell(std::nullopt);
+      node.users().may_write(
+          *request,
+          [tell, client = libsql_client(node, *request, *hrana::endpoint_at(request->path))](
+              bool may_write) mutable {
+            client.may_write = may_write;
+            tell(client);
+          });
+    });
   }
 
   std::shared_ptr<hrana::Database> database() override {

@@ -121,7 +121,7 @@ void load_database(const RequestOptions& options, const std::shared_ptr<net::Rep
 // Blocks.
 void load_text(const RequestOptions& options, std::shared_ptr<net::Reply> reply, LocalNode& node,
                Upload& body, const std::string& served_by, bool any_bytes,
-               std::optional<ForwardedWrite> kept) {
+               const command::User& sender, std::optional<ForwardedWrite> kept) {
   // In two steps: the text must fit before it is read from its file. content() refuses a longer
   // one.
   const RequestCost cost = node.cost(RequestCost::Form::kSql, /*may_write=*/true);
@@ -140,7 +140,8 @@ void load_text(const RequestOptions& options, std::shared_ptr<net::Reply> reply,
     sql = rewrite_dump(*sql, node);
     if (!sql.ok()) return reply->send(failed_text(options, sql.error().text(), served_by));
   }
-  requests::Statements parsed = StatementsParser::of_text(*sql, options.flags);
+  requests::Statements parsed =
+      StatementsParser::of_text(*sql, options.flags, {}, requests::Texts::kToRun, sender.view());
   sql = Bytes();  // the encoded request has a copy
   if (const std::string why = node.refusal(parsed); !why.empty()) {
     return reply->send(failed_request(options, why));
@@ -163,6 +164,9 @@ void load_here(LocalNode& node, net::Request request, std::shared_ptr<net::Reply
   options.content_type = net::kTextType;  // as clients expect
   const std::string& served_by = node.served_by(request);
   const bool any_bytes = parameters.has("not_utf8");
+  const command::User sender = node.users().sender_of(request);
+  log("http", "{} asks to load {} of {} bytes", node.users().describe(request),
+      body->is_database() ? "a database" : "SQL", body->size());
   std::optional<ForwardedWrite> kept;
   if (!body->is_database() && KeptRequest::is_needed(node, request)) {
     const auto again = [&node, body](net::Request same, std::shared_ptr<net::Reply> to,
@@ -175,7 +179,7 @@ void load_here(LocalNode& node, net::Request request, std::shared_ptr<net::Reply
   // The rest blocks on files.
   node.database().on_reader([=, &node, &served_by](const Result<execution::ReaderPool::Reader>&) {
     if (!body->is_database())
-      return load_text(options, reply, node, *body, served_by, any_bytes, kept);
+      return load_text(options, reply, node, *body, served_by, any_bytes, sender, kept);
     load_database(options, reply, node, *body, served_by);
   });
 }
@@ -238,6 +242,8 @@ void boot(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> rep
     return reply->send(
         net::Response::text(503, node.member().is_leader() ? "not single-node" : "not leader"));
   }
+  log("http", "{} asks to boot from a database of {} bytes", node.users().describe(request),
+      body->size());
   node.database().on_reader([=, &node](const Result<execution::ReaderPool::Reader>&) {
     ReplacementReply::Answers answers;
     answers.done = [&node] {

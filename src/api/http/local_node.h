@@ -20,6 +20,7 @@
 #include "common/net/message.h"
 #include "common/net/websocket.h"
 #include "services/requests/statements.h"
+#include "storage/command/user.h"
 #include "storage/execution/slow_log.h"
 
 namespace rqlite::port {
@@ -80,15 +81,27 @@ class LocalNode {
   class Users {
    public:
     virtual ~Users() = default;
-    // A text that only requests with the same name and password have. The name alone would not do:
-    // the user `*` also lets a request with a wrong password in. Empty without a login, and if the
-    // node asks for none.
+    // A text that only requests with the same name and password have, or with tokens of the same
+    // subject and access. The name alone would not do: the user `*` also lets a request with a
+    // wrong password in. Empty without a login, and if the node asks for none.
     [[nodiscard]] virtual std::string user_of(const net::Request& request) = 0;
-    // The name that the request gives, for logs; empty as above.
+    // The name that the request gives, for lists of clients; empty as above.
     [[nodiscard]] virtual std::string name_of(const net::Request& request) = 0;
-    // These call `then` with whether the request has that permission, at once or later on any
-    // thread.
-    virtual void may_query(const net::Request& request, std::function<void(bool)> then) = 0;
+    // What every request with SQL must carry: the name that was authenticated, and the limits, as
+    // they were when the request was allowed. Empty if the node asks for no login; without limits,
+    // also below cluster level 4. A request that neither its route nor may_query() has checked gets
+    // limits that allow nothing. Precondition: its headers are valid, or kept.
+    [[nodiscard]] virtual command::User sender_of(const net::Request& request) = 0;
+    // The authenticated sender of an allowed request, as the subject of a line in the log.
+    [[nodiscard]] virtual std::string describe(const net::Request& request) = 0;
+
+    // These two call `then` at once, or later on any thread. Limited users pass both.
+    //
+    // For a request whose route has not checked it. `then` gets the checked request, which is valid
+    // during the call. kInvalid: it lacks the permission. Other errors pass with time.
+    virtual void may_query(const net::Request& request,
+                           std::function<void(const Result<net::Request>&)> then) = 0;
+    // For a checked request.
     virtual void may_write(const net::Request& request, std::function<void(bool)> then) = 0;
   };
 

@@ -271,6 +271,8 @@ void step_down(LocalNode& node, const net::Request& request, const Result<std::s
   const std::string& served_by = node.served_by(request);
   if (roster.members.entries().size() > 1) {
     if (roster.leader == raft::RaftId()) return reply->send(leader_not_found(node.counters()));
+    log("http", "{} asks the leader to step down{}", node.users().describe(request),
+        id->empty() ? "" : " for node \"" + *id + "\"");
     node.cluster()->members().hand_over(*id, [reply, wait, served_by](const Status& status) {
       if (!wait) return;
       if (status.ok()) return reply->send(done(served_by, net::kJsonType));
@@ -293,6 +295,7 @@ void remove_here(LocalNode& node, const net::Request& request, std::shared_ptr<n
   if (!id.ok()) return reply->send(net::Response::bare(400));
   if (!node.is_open()) return reply->send(not_open_yet());
   const bool is_known = is_member(roster_of(node), *id);
+  if (is_known) log("http", "{} asks to remove node \"{}\"", node.users().describe(request), *id);
   const auto removed = [id = *id, is_known, &served_by = node.served_by(request)] {
     net::Response response = done(served_by, {});
     if (is_known) return response;

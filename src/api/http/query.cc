@@ -239,7 +239,7 @@ void unified_on_leader(LocalNode& node, net::Request& request, std::shared_ptr<n
 void unified_after_queue(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply) {
   command::RequestFlags flags;
   const SqlRoute route = unified_route(request, flags);
-  Result<requests::Statements> parsed = parse_statements(request, flags, route);
+  Result<requests::Statements> parsed = parse_statements(node, request, flags, route);
   // A leader with other flags may run what this node would refuse.
   if (!parsed.ok() || !node.refusal(*parsed).empty()) {
     return write_after_queue(node, std::move(request), std::move(reply), unified_on_leader);
@@ -403,7 +403,7 @@ void analyze_sql(LocalNode& node, net::Request request, std::shared_ptr<net::Rep
     return reply->send(net::Response::text(400, "query not specified"));
   }
   Result<requests::Statements> parsed = parse_statements(
-      request, options.flags, {.may_write = false, .texts = requests::Texts::kAsSent});
+      node, request, options.flags, {.may_write = false, .texts = requests::Texts::kAsSent});
   if (!parsed.ok()) return reply->send(net::Response::text(400, parsed.error().text()));
   if (parsed->count == 0) return reply->send(net::Response::text(400, "no statements"));
   if (!node.is_open()) return reply->send(not_open_yet());

@@ -261,7 +261,7 @@ void execute_queued(LocalNode& node, net::Request& request, std::shared_ptr<net:
   options.flags.transaction = options.flags.transaction || node.options().queue_requests_are_atomic;
   node.counters().add(Counter::kQueuedExecutions);
   constexpr SqlRoute kRoute{.takes_text = true};
-  Result<requests::Statements> parsed = parse_statements(request, options.flags, kRoute);
+  Result<requests::Statements> parsed = parse_statements(node, request, options.flags, kRoute);
   Bytes encoded;
   if (!is_checkpoint(request, parsed)) {
     if (auto refusal = check_statements(node, options, parsed, kRoute)) {

@@ -19,7 +19,8 @@ Result<Bytes> encode_rows(const LocalNode& node, net::Request& request,
   if (request.parameters.has("column")) target.column = request.parameters.text("column", "");
   const Result<std::string> key = idempotency_key(request);
   if (!key.ok()) return key.error();
-  Result<requests::Statements> parsed = parse_rows(std::move(request.body), target, flags, *key);
+  Result<requests::Statements> parsed = parse_rows(std::move(request.body), target, flags, *key,
+                                                   node.users().sender_of(request).view());
   if (!parsed.ok()) return parsed.error();
   if (const std::string why = node.refusal(*parsed); !why.empty()) return invalid(why);
   return std::move(parsed->encoded);

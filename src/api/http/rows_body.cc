@@ -259,11 +259,13 @@ Status check_target_name(std::string_view kind, std::string_view name) {
 }  // namespace
 
 Result<requests::Statements> parse_rows(Bytes body, const RowsTarget& target,
-                                        command::RequestFlags flags, BytesView key) {
+                                        command::RequestFlags flags, BytesView key,
+                                        command::UserView user) {
   RETURN_IF_ERROR(check_target_name("table", target.table));
   if (target.column) RETURN_IF_ERROR(check_target_name("column", *target.column));
   RETURN_IF_ERROR(decode_text(body));
   requests::StatementsWriter writer(flags, key);
+  writer.set_user(user);
   RETURN_IF_ERROR(RowsEncoder(body, target, writer).run());
   requests::Statements statements = writer.finish();
   if (statements.count == 0) return invalid("no rows");

@@ -26,6 +26,7 @@ struct RowsTarget {
 // kInvalid, with line and column if the error has a position; also if there is no row. kTooLarge:
 // the statements would not fit into any write queue. The error is the text for the client.
 Result<requests::Statements> parse_rows(Bytes body, const RowsTarget& target,
-                                        command::RequestFlags flags = {}, BytesView key = {});
+                                        command::RequestFlags flags = {}, BytesView key = {},
+                                        command::UserView user = {});
 
 }  // namespace rqlite::http

@@ -8,24 +8,27 @@
 
 namespace rqlite::http {
 
-Result<requests::Statements> parse_statements(net::Request& request, command::RequestFlags flags,
-                                              const SqlRoute& route) {
+Result<requests::Statements> parse_statements(const LocalNode& node, net::Request& request,
+                                              command::RequestFlags flags, const SqlRoute& route) {
+  const command::User sender = node.users().sender_of(request);
   if (request.method == "GET") {
-    return StatementsParser::of_text(request.parameters.text("q", ""), flags, {}, route.texts);
+    return StatementsParser::of_text(request.parameters.text("q", ""), flags, {}, route.texts,
+                                     sender.view());
   }
   const Result<std::string> key = route.may_write ? idempotency_key(request) : std::string();
   if (!key.ok()) return key.error();
   if (route.takes_text && has_text_body(request)) {
     RETURN_IF_ERROR(decode_text(request.body));
-    return StatementsParser::of_text(request.body, flags, *key);
+    return StatementsParser::of_text(request.body, flags, *key, requests::Texts::kToRun,
+                                     sender.view());
   }
   // A parser keeps its buffers for the next body, which must not be large ones.
   constexpr std::size_t kReusedBytesMax = 1 << 20;
   if (request.body.size() > kReusedBytesMax) {
-    return StatementsParser().parse_json(request.body, flags, *key, route.texts);
+    return StatementsParser().parse_json(request.body, flags, *key, route.texts, sender.view());
   }
   thread_local StatementsParser parser;
-  return parser.parse_json(request.body, flags, *key, route.texts);
+  return parser.parse_json(request.body, flags, *key, route.texts, sender.view());
 }
 
 std::optional<net::Response> check_statements(LocalNode& node, const RequestOptions& options,
@@ -41,7 +44,7 @@ std::optional<net::Response> check_statements(LocalNode& node, const RequestOpti
 std::optional<Bytes> accept_statements(LocalNode& node, net::Request& request,
                                        const RequestOptions& options, const SqlRoute& route,
                                        net::Reply& reply) {
-  Result<requests::Statements> parsed = parse_statements(request, options.flags, route);
+  Result<requests::Statements> parsed = parse_statements(node, request, options.flags, route);
   std::optional<net::Response> refusal = check_statements(node, options, parsed, route);
   if (!refusal && !node.is_open()) refusal = not_open_yet(options);
   if (!refusal) return std::move(parsed->encoded);

@@ -22,9 +22,10 @@ struct SqlRoute {
   requests::Texts texts = requests::Texts::kToRun;
 };
 
-// Parses the body, or the parameter `q` of a GET. The error is the text for the client.
-Result<requests::Statements> parse_statements(net::Request& request, command::RequestFlags flags,
-                                              const SqlRoute& route);
+// Parses the body, or the parameter `q` of a GET, into a request that carries its sender's name and
+// limits. The error is the text for the client.
+Result<requests::Statements> parse_statements(const LocalNode& node, net::Request& request,
+                                              command::RequestFlags flags, const SqlRoute& route);
 
 // Counts the statements. Returns the response if they must not run.
 std::optional<net::Response> check_statements(LocalNode& node, const RequestOptions& options,

@@ -105,6 +105,7 @@ class StatementsParser::Impl {
   Result<Statements> parse(Bytes& body, command::RequestFlags flags, BytesView key);
 
   Texts texts_ = Texts::kToRun;
+  command::UserView user_;  // valid during parse_json()
   // The last body was not valid JSON.
   bool bad_syntax_ = false;
   bool bad_utf8_ = false;  // it was not UTF-8, and may have other errors
@@ -147,6 +148,7 @@ Result<Statements> StatementsParser::Impl::parse(Bytes& body, command::RequestFl
   const simdjson::error_code error = parser_.iterate(body.data(), size, body.size()).get(document);
   bad_utf8_ = error == simdjson::UTF8_ERROR;
   StatementsWriter writer(flags, key, texts_);
+  writer.set_user(user_);
   // Newer versions of simdjson skip a byte order mark.
   const bool done = error == simdjson::SUCCESS && !body.starts_with(kByteOrderMark)
                         ? parse_top(document, writer)
@@ -372,8 +374,10 @@ StatementsParser::StatementsParser() : impl_(std::make_unique<Impl>()) {}
 StatementsParser::~StatementsParser() = default;
 
 Result<Statements> StatementsParser::parse_json(Bytes& body, command::RequestFlags flags,
-                                                BytesView key, Texts texts) {
+                                                BytesView key, Texts texts,
+                                                command::UserView user) {
   impl_->texts_ = texts;
+  impl_->user_ = user;
   if (may_have_mark(body)) {
     if (const Status status = decode_text(body); !status.ok()) {
       return status.with_context(kInvalidJson);
@@ -406,8 +410,9 @@ Result<Statements> StatementsParser::parse_json(Bytes& body, command::RequestFla
 }
 
 Statements StatementsParser::of_text(BytesView sql, command::RequestFlags flags, BytesView key,
-                                     Texts texts) {
+                                     Texts texts, command::UserView user) {
   StatementsWriter writer(flags, key, texts);
+  writer.set_user(user);
   writer.begin_statement(sql);
   return writer.finish();
 }

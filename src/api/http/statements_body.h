@@ -21,12 +21,14 @@ class StatementsParser {
   // empty, is the request's idempotency key.
   Result<requests::Statements> parse_json(Bytes& body, command::RequestFlags flags,
                                           BytesView key = {},
-                                          requests::Texts texts = requests::Texts::kToRun);
+                                          requests::Texts texts = requests::Texts::kToRun,
+                                          command::UserView user = {});
 
   // Takes the whole text as one statement.
   static requests::Statements of_text(BytesView sql, command::RequestFlags flags,
                                       BytesView key = {},
-                                      requests::Texts texts = requests::Texts::kToRun);
+                                      requests::Texts texts = requests::Texts::kToRun,
+                                      command::UserView user = {});
 
  private:
   class Impl;

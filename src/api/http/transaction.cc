@@ -61,7 +61,7 @@ Status read_call(LocalNode& node, net::Request& request, Call& call) {
   if (call.end == Call::End::kCommit) call.key = std::move(*key);
   if (trimmed(request.body, " \t\r\n").empty()) return {};
   Result<requests::Statements> parsed = parse_statements(
-      request,
+      node, request,
       {.timings = parameters.has("timings"),
        .unified = true,
        .qualify_columns = parameters.has("qualify_columns")},

@@ -9,7 +9,7 @@ namespace rqlite::sqlite {
 
 // Decides what a limited user's statement may do, while SQLite compiles it. Both functions return
 // the error for the client, or an empty string. Whatever they do not know is refused.
-// docs/operations/security.md has the rules for users.
+// docs/operations/limited-users.md has the rules for users.
 
 // For an action that SQLite or amalgamation/rights.c reports to the authorizer, with its first two
 // arguments. `foreign_keys`: whether the connection enforces them.

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "auth/password_hashes.h"
+#include "fakes/fake_clock.h"
 
 namespace rqlite::auth {
 namespace {
@@ -25,26 +26,29 @@ std::shared_ptr<const Credentials> users(std::vector<UserEntry> entries) {
 class GateTest : public ::testing::Test {
  protected:
   static Verdict check(Gate& gate, const std::optional<Login>& login, Permissions needed) {
-    return gate.check("10.0.0.1", login, needed);
+    return gate.check("10.0.0.1", login, needed).verdict;
   }
   // The result of verify().
   static bool verify(Gate& gate, const Login& login, Permissions needed) {
     std::promise<bool> found;
     EXPECT_EQ(
-        gate.verify("10.0.0.1", login, needed, [&](bool allowed) { found.set_value(allowed); }),
+        gate.verify("10.0.0.1", login, needed,
+                    [&](const Decision& decision) { found.set_value(decision.is_allowed()); }),
         Gate::Queueing::kWaits);
     return found.get_future().get();
   }
+
+  FakeClock clock_;
 };
 
 TEST_F(GateTest, EveryRequestPassesWithoutFile) {
-  Gate gate(nullptr);
+  Gate gate(nullptr, nullptr, clock_);
   EXPECT_FALSE(gate.asks_for_credentials());
   EXPECT_EQ(check(gate, std::nullopt, Permissions::all()), Verdict::kAllowed);
 }
 
 TEST_F(GateTest, AsksTheFile) {
-  Gate gate(users({{"bob", "secret", {kQuery}}}));
+  Gate gate(users({{"bob", "secret", {kQuery}}}), nullptr, clock_);
   EXPECT_TRUE(gate.asks_for_credentials());
   EXPECT_EQ(check(gate, std::nullopt, {kQuery}), Verdict::kDenied);
   EXPECT_EQ(check(gate, Login{"bob", "secret"}, {kQuery}), Verdict::kAllowed);
@@ -52,7 +56,7 @@ TEST_F(GateTest, AsksTheFile) {
 }
 
 TEST_F(GateTest, HashesElsewhereAndRemembers) {
-  Gate gate(users({{"bob", kHashOfSecret, {kQuery}}}));
+  Gate gate(users({{"bob", kHashOfSecret, {kQuery}}}), nullptr, clock_);
   const Login right{"bob", "secret"};
   const Login wrong{"bob", "wrong"};
   EXPECT_EQ(check(gate, right, {kQuery}), Verdict::kNeedsHashing);
@@ -63,7 +67,8 @@ TEST_F(GateTest, HashesElsewhereAndRemembers) {
 }
 
 TEST_F(GateTest, NewFileReplacesOldOneAtOnce) {
-  Gate gate(users({{"bob", "secret", {kQuery}}, {"mary", kHashOfSecret, {kQuery}}}));
+  Gate gate(users({{"bob", "secret", {kQuery}}, {"mary", kHashOfSecret, {kQuery}}}), nullptr,
+            clock_);
   EXPECT_TRUE(verify(gate, {"mary", "secret"}, {kQuery}));
   gate.replace(users({{"bob", "new", {kQuery}}}));
   EXPECT_EQ(check(gate, Login{"bob", "secret"}, {kQuery}), Verdict::kDenied);
@@ -72,14 +77,14 @@ TEST_F(GateTest, NewFileReplacesOldOneAtOnce) {
 }
 
 TEST_F(GateTest, NumberOfWaitingHashesIsLimited) {
-  Gate gate(users({{"bob", kHashOfSecret, {kQuery}}}));
+  Gate gate(users({{"bob", kHashOfSecret, {kQuery}}}), nullptr, clock_);
   std::promise<void> may_go;
   const std::shared_future<void> go = may_go.get_future().share();
   std::map<Gate::Queueing, int> outcomes;
   for (const char* client : {"a", "b", "c", "d", "e", "f"}) {
     for (int i = 0; i < 100; i++) {
       const Login login{"user" + std::to_string(i), "secret"};
-      outcomes[gate.verify(client, login, {kQuery}, [go](bool) { go.wait(); })]++;
+      outcomes[gate.verify(client, login, {kQuery}, [go](const Decision&) { go.wait(); })]++;
     }
   }
   may_go.set_value();
@@ -92,7 +97,7 @@ TEST_F(GateTest, NumberOfWaitingHashesIsLimited) {
 }
 
 TEST_F(GateTest, RefusedLoginsAreForTheLog) {
-  Gate gate(users({{"bob", kHashOfSecret, {kQuery}}}));
+  Gate gate(users({{"bob", kHashOfSecret, {kQuery}}}), nullptr, clock_);
   EXPECT_EQ(check(gate, std::nullopt, {kQuery}), Verdict::kDenied);
   EXPECT_TRUE(verify(gate, {"bob", "secret"}, {kQuery}));
   EXPECT_TRUE(gate.take_refusals(TimePoint()).empty());
@@ -104,14 +109,14 @@ TEST_F(GateTest, RefusedLoginsAreForTheLog) {
 }
 
 TEST_F(GateTest, ClosedGateCallsNobodyAndRefusesAll) {
-  Gate gate(users({{"bob", kHashOfSecret, {kQuery}}}));
+  Gate gate(users({{"bob", kHashOfSecret, {kQuery}}}), nullptr, clock_);
   const auto held = std::make_shared<int>();
   std::promise<void> may_go;
   std::shared_future<void> go = may_go.get_future().share();
   std::atomic<int> told = 0;
   for (int i = 0; i < 3; i++) {
     EXPECT_EQ(gate.verify("a", {"bob", "secret"}, {kQuery},
-                          [&, go, held](bool) {
+                          [&, go, held](const Decision&) {
                             told++;
                             go.wait();
                           }),
@@ -122,7 +127,7 @@ TEST_F(GateTest, ClosedGateCallsNobodyAndRefusesAll) {
   gate.close();
   EXPECT_GE(told, 1);
   EXPECT_EQ(held.use_count(), 1);
-  EXPECT_EQ(gate.verify("a", {"bob", "secret"}, {kQuery}, [&](bool) { told++; }),
+  EXPECT_EQ(gate.verify("a", {"bob", "secret"}, {kQuery}, [&](const Decision&) { told++; }),
             Gate::Queueing::kTooManyWait);
 }
 

@@ -37,7 +37,7 @@ class UsersFileTest : public ::testing::Test {
   static bool knows(const std::shared_ptr<const auth::Credentials>& credentials,
                     const std::string& password) {
     return credentials &&
-           credentials->check(auth::Login{"bob", password}, {auth::Permission::kQuery}) ==
+           credentials->check(auth::Login{"bob", password}, {auth::Permission::kQuery}).verdict ==
                auth::Credentials::Verdict::kAllowed;
   }
 

@@ -1,0 +1,306 @@
+"""Limited users: a table of users, statements and routes, and what else must keep their limits."""
+
+import json
+from contextlib import ExitStack, closing
+
+import pytest
+
+import sqlite_library  # noqa: F401  (before sqlite3)
+import sqlite3
+from client import target
+from guards import ROUTES, ask, basic, user
+from hrana_socket import HranaSocket
+from members import CALM
+from node import ROOT, eventually
+from queues import HOLD
+from streams import statement
+from test_upgrades import unpack
+
+ROOT_LOGIN = basic("root", "pw")
+EVERYTHING = ["read", "insert", "update", "delete"]
+
+
+def limited(name, tables, **more):
+    return user(name, "limited") | {"tables": tables} | more
+
+
+USERS = [user("root", "all"),
+         limited("agent", {"orders": EVERYTHING, "names": ["read"]}, max_rows=3),
+         limited("reader", {"*": ["read"]}),
+         limited("logger", {"ORDERS": ["insert"]})]
+SCHEMA = ["CREATE TABLE orders(id INTEGER PRIMARY KEY, n)",
+          "CREATE TABLE people(name, secret)", "INSERT INTO people VALUES('ann', 'hunter2')",
+          "CREATE VIEW names AS SELECT name FROM people"]
+RESET = ["DROP TABLE IF EXISTS extra", "PRAGMA user_version = 0", "UPDATE people SET name = 'ann'",
+         "DELETE FROM orders", "INSERT INTO orders VALUES(1, 0), (2, 0), (3, 0), (4, 0)"]
+STATE = ["SELECT * FROM orders", "SELECT * FROM people", "SELECT name FROM sqlite_master",
+         "PRAGMA user_version"]
+
+OK = None
+SCHEMA_CHANGE = "cannot change the schema"
+
+
+def lacks(right):
+    return f'lacks the right "{right}"'
+
+
+# What agent, reader and logger get. root may run all of them.
+READS = {
+    "SELECT count(*) FROM orders": (OK, OK, lacks("read")),
+    "SELECT name FROM names": (OK, OK, lacks("read")),
+    "SELECT secret FROM people": (lacks("read"), OK, lacks("read")),
+    "WITH names AS (SELECT secret FROM people) SELECT * FROM names": (lacks("read"), OK, lacks("read")),
+    "SELECT name FROM sqlite_master": (OK, OK, OK),
+}
+WRITES = {
+    "INSERT INTO orders(n) VALUES(1)": (OK, lacks("insert"), OK),
+    "INSERT INTO orders(n) SELECT secret FROM people": (lacks("read"), lacks("insert"), lacks("read")),
+    "REPLACE INTO orders VALUES(1, 5)": (OK, "not authorized", lacks("delete")),
+    "UPDATE orders SET n = 7 WHERE id < 4": (OK, lacks("update"), "not authorized"),
+    "DELETE FROM orders": ("max_rows", lacks("delete"), lacks("delete")),
+    "UPDATE people SET name = 'bob'": (lacks("update"),) * 3,
+    "CREATE TABLE extra(a)": (SCHEMA_CHANGE,) * 3,
+    "PRAGMA user_version = 7": ("cannot set PRAGMA",) * 3,
+}
+
+
+# Each route runs one statement, and returns the response as JSON.
+
+def posting(path, *flags, **parameters):
+    def send(node, name, sql):
+        return ask(node, "POST", target(path, flags, **parameters), basic(name, "pw"), [sql]).json
+    return send
+
+
+def by_get(node, name, sql):
+    return ask(node, "GET", target("/db/query", q=sql), basic(name, "pw")).json
+
+
+def as_text(node, name, sql):
+    return ask(node, "POST", "/db/execute", basic(name, "pw") | {"Content-Type": "text/plain"}, sql).json
+
+
+def in_transaction(node, name, sql):
+    login = basic(name, "pw")
+    path = "/db/transaction/" + ask(node, "POST", "/db/transaction", login).json["transaction"]
+    reply = ask(node, "POST", path + "/commit", login, [sql])
+    ask(node, "DELETE", path, login)
+    return reply.json
+
+
+def bearer(name):
+    return {"Authorization": f"Bearer {name}:pw"}
+
+
+def pipeline(*around):
+    def send(node, name, sql):
+        requests = [{"type": "execute", "stmt": statement(each or sql)} for each in around or [""]]
+        requests.append({"type": "close"})
+        return ask(node, "POST", "/v3/pipeline", bearer(name), {"requests": requests}).json
+    return send
+
+
+def by_cursor(node, name, sql):
+    reply = ask(node, "POST", "/v3/cursor", bearer(name), {"batch": {"steps": [{"stmt": statement(sql)}]}})
+    return [json.loads(line) for line in reply.text.splitlines()]
+
+
+def by_first_api(node, name, sql):
+    return ask(node, "POST", "/", bearer(name), {"statements": [sql]}).json
+
+
+def by_socket(node, name, sql):
+    socket = HranaSocket(node).start(f"{name}:pw")
+    with ExitStack() as stack:
+        stack.callback(socket.disconnect)
+        return socket.ask("execute", stream_id=0, stmt=statement(sql))
+
+
+BOTH = READS | WRITES
+WAYS = {
+    "execute": (posting("/db/execute"), WRITES),
+    "execute-text": (as_text, WRITES),
+    "queued": (posting("/db/execute", "queue", "wait"), WRITES),
+    "query": (posting("/db/query"), READS),
+    "query-get": (by_get, READS),
+    "query-none": (posting("/db/query", level="none"), READS),
+    "query-strong": (posting("/db/query", level="strong"), READS),
+    "request": (posting("/db/request"), BOTH),
+    "request-none": (posting("/db/request", level="none"), BOTH),
+    "script": (posting("/db/script"), BOTH),
+    "transaction": (in_transaction, BOTH),
+    "libsql": (pipeline(), BOTH),
+    "libsql-transaction": (pipeline("BEGIN", "", "COMMIT"), BOTH),
+    "libsql-cursor": (by_cursor, BOTH),
+    "libsql-first-api": (by_first_api, BOTH),
+    "libsql-socket": (by_socket, BOTH),
+}
+
+
+def errors_in(value):
+    if isinstance(value, dict) and value.get("error"):
+        error = value["error"]
+        return [error["message"] if isinstance(error, dict) else error, *errors_in(value.get("results"))]
+    children = value.values() if isinstance(value, dict) else value if isinstance(value, list) else []
+    return [error for child in children for error in errors_in(child)]
+
+
+def as_root(node, statements, path="/db/request"):
+    reply = ask(node, "POST", path, ROOT_LOGIN, statements)
+    assert reply.status == 200 and not errors_in(reply.json), reply.text
+    return [result.get("values") for result in reply.results]
+
+
+def check_cells(node, way):
+    send, cells = WAYS[way]
+    for sql, outcomes in cells.items():
+        as_root(node, RESET)
+        before = as_root(node, STATE)
+        # The administrator goes first, so that the statement is cached.
+        assert errors_in(send(node, "root", sql)) == [], (way, sql)
+        after = as_root(node, STATE)
+        assert (after != before) == (sql in WRITES)
+        if sql in WRITES:
+            # Without a change of the schema, which would empty the cache.
+            as_root(node, RESET if "extra" in sql or "PRAGMA" in sql else RESET[2:])
+        for name, expected in zip(("agent", "reader", "logger"), outcomes):
+            response = send(node, name, sql)
+            cell = (way, sql, name, response)
+            if expected is OK:
+                assert errors_in(response) == [] and as_root(node, STATE) == after, cell
+                as_root(node, RESET[2:])
+            else:
+                assert any(expected in error for error in errors_in(response)), cell
+                assert "hunter2" not in json.dumps(response) and as_root(node, STATE) == before, cell
+
+
+def write_users(home, users=USERS):
+    path = home / "users.json"
+    path.write_text(json.dumps(users))
+    return "-auth", str(path)
+
+
+@pytest.fixture
+def start_limited(make_node, home):
+    def start(*flags, users=USERS):
+        node = make_node(*write_users(home, users), *flags)
+        node.login = ROOT_LOGIN
+        node.start()
+        as_root(node, SCHEMA + RESET)
+        return node
+
+    return start
+
+
+def test_each_cell_has_its_outcome(start_limited):
+    node = start_limited("-write-queue-timeout", "1ms")
+    for way in WAYS:
+        check_cells(node, way)
+
+
+def test_each_cell_has_its_outcome_through_a_follower(make_member, home):
+    flags = (*write_users(home), "-join-as", "root", "-write-queue-timeout", "1ms", *CALM)
+    leader = make_member(*flags)
+    follower = make_member(*flags, first=leader)
+    for node in leader, follower:
+        node.login = ROOT_LOGIN
+        node.start()
+    as_root(leader, SCHEMA + RESET)
+    eventually(lambda: "orders" in ask(follower, "POST", "/db/query?level=none", ROOT_LOGIN, STATE[2:3]).text)
+    for way in WAYS:
+        check_cells(follower, way)
+    for node in leader, follower:
+        eventually(lambda: 'user "root" changed the schema' in node.log())
+    assert 'asks to add node "2"' in leader.log()
+    assert ask(follower, "POST", "/leader?wait", ROOT_LOGIN).status == 200
+    assert f'user "root" through the node at {follower.host} asks the leader to step down' in leader.log()
+    eventually(lambda: ask(follower, "DELETE", "/remove", ROOT_LOGIN, {"id": "1"}).status == 200)
+    assert f'user "root" at {follower.host} asks to remove node "1"' in follower.log()
+
+
+def test_only_routes_that_hold_the_limits_are_open(start_limited):
+    node = start_limited()
+    for method, path, needed, *_ in ROUTES:
+        runs_sql = set(needed) <= {"query", "execute"} and not path.startswith("/db/queue")
+        assert (ask(node, method, path, basic("agent", "pw")).status != 401) == runs_sql, path
+
+
+def test_rows_need_only_insert_and_count_against_the_limit(start_limited):
+    node = start_limited()
+
+    def insert(name, rows):
+        return errors_in(ask(node, "POST", "/db/rows/orders?wait", basic(name, "pw"), rows).json)
+
+    assert insert("logger", [{"n": 1}] * 5) == []
+    assert lacks("insert") in insert("reader", [{"n": 1}])[0]
+    assert "max_rows" in " ".join(insert("agent", [{"n": 1}] * 4))
+    assert as_root(node, ["SELECT count(*) FROM orders WHERE n = 1"]) == [[[5]]]
+
+
+def test_spool_and_dead_letters_keep_the_user_and_the_limits(start_limited):
+    node = start_limited(*HOLD)
+    assert ask(node, "POST", "/db/execute?queue", basic("logger", "pw"), ["DELETE FROM orders"]).status == 200
+    node.kill()
+    write_users(node.home.parent, [user("root", "all"), user("logger", "all")])
+    node.start()
+    for _ in range(2):
+        letter = eventually(lambda: ask(node, "GET", "/db/queue/failed", ROOT_LOGIN).text)
+        assert json.loads(letter)["user"] == "logger" and lacks("delete") in json.loads(letter)["error"]
+        resent = ask(node, "POST", "/db/queue/failed?all&force", ROOT_LOGIN).json
+        assert (resent["stored"], resent["failed"]) == (0, 1)
+    assert as_root(node, ["SELECT count(*) FROM orders"]) == [[[4]]]
+
+
+def test_open_socket_gets_the_limits_of_a_new_file(start_limited, home):
+    node = start_limited(users=[user("root", "all"), user("agent", "query", "execute")])
+    socket = HranaSocket(node).start("agent:pw")
+    assert socket.rows("SELECT secret FROM people") == [["hunter2"]]
+    write_users(home)
+    eventually(lambda: "reloaded credential store" in node.log())
+    secrets = statement("SELECT secret FROM people")
+    eventually(lambda: errors_in(socket.ask("execute", stream_id=0, stmt=secrets)))
+    socket.disconnect()
+
+
+def test_everybody_may_be_limited(start_limited):
+    node = start_limited(users=[*USERS, limited("*", {"names": ["read"]})])
+    for login in {}, basic("root", "wrong"):
+        reply = ask(node, "POST", "/db/query", login, ["SELECT * FROM names", "SELECT * FROM people"])
+        assert reply.results[0]["values"] == [["ann"]] and lacks("read") in errors_in(reply.json)[0]
+
+
+def test_log_names_only_authenticated_users(start_limited, home):
+    node = start_limited(users=[user("root", "all"), user("*", "execute")])
+    assert ask(node, "POST", "/db/execute", basic("mallory", "x"), ["CREATE TABLE extra(a)"]).status == 200
+    eventually(lambda: "an unnamed client changed the schema" in node.log())
+    assert ask(node, "POST", "/db/load", ROOT_LOGIN, "DROP TABLE extra").status == 200
+    with closing(sqlite3.connect(home / "boot.db")) as database:
+        database.execute("CREATE TABLE t(a)")
+    assert ask(node, "POST", "/boot", ROOT_LOGIN, (home / "boot.db").read_bytes()).status == 200
+    for line in "asks to load SQL of 16 bytes", "asks to boot from a database":
+        assert f'user "root" at {node.host} {line}' in node.log()
+    assert "mallory" not in node.log()
+
+
+def test_mistyped_limit_keeps_the_node_from_starting(make_node, home):
+    node = make_node(*write_users(home, [limited("agent", {"t": ["read"]}, maxrows=1)]))
+    node.fail_to_start()
+    assert 'entry 1: limited user agent: unknown key "maxrows"' in node.log()
+
+
+def test_limited_user_must_retry_below_the_cluster_level(make_node, home):
+    unpack(min((ROOT / "tests/released").glob("*/cluster.tar.xz")), home / "cluster")
+    # Without the other members, it stays at the level of that release.
+    node = make_node("-node-id", "n1", *write_users(home), directory=home / "cluster/n1")
+    node.launch()
+
+    def query(name):
+        try:
+            return ask(node, "POST", "/db/query?level=none", basic(name, "pw"), ["SELECT 1"])
+        except OSError:
+            return None
+
+    eventually(lambda: (reply := query("root")) and reply.status == 200)
+    reply = query("reader")
+    assert (reply.status, reply.headers["Retry-After"]) == (503, "1")
+    assert "needs cluster level 4" in reply.text
