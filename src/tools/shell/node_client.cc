@@ -112,7 +112,6 @@ Result<curl::Response> NodeClient::send_to(const std::string& host, curl::Reques
   // A port alone is one of this machine.
   const std::string address = host.starts_with(':') ? "localhost" + host : host;
   request.url = options_.scheme + "://" + address + options_.prefix + request.url;
-  request.login = options_.login;
   return follow(request);
 }
 
@@ -121,12 +120,15 @@ Result<curl::Response> NodeClient::ask_briefly(const std::string& path) {
 }
 
 Result<curl::Response> NodeClient::send_to_url(curl::Request request) {
-  request.login = options_.login;
   request.timeout = options_.timeout;
   return follow(request);
 }
 
 Result<curl::Response> NodeClient::follow(curl::Request& request) {
+  request.login = options_.login;
+  if (!options_.token.empty()) {
+    request.headers.emplace_back("Authorization", "Bearer " + options_.token);
+  }
   for (int redirects = 0;; redirects++) {
     Result<curl::Response> response = sender_.send(request);
     const bool is_redirect = response.ok() && response->status == kMovedPermanently &&

@@ -20,6 +20,7 @@ class NodeClient {
     std::string scheme = "http";
     std::string prefix = "/";  // before the path of each request
     std::string login = {};    // "name:password"; empty: none
+    std::string token = {};    // a JSON Web Token, in place of a login
     std::string mistake = {};  // why no host can be asked with these options; empty: they are right
     std::chrono::nanoseconds timeout = std::chrono::seconds(30);  // 0: none
   };

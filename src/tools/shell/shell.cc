@@ -201,6 +201,14 @@ NodeClient::Options node_options(const Options& options) {
                            .login = options.user.value_or(environment_variable("RQLITE_USER")),
                            .timeout = options.timeout};
   node.hosts.insert(node.hosts.end(), options.alternatives.begin(), options.alternatives.end());
+  if (!options.user) node.token = trimmed(environment_variable("RQLITE_TOKEN"), " \t\r\n");
+  if (!node.token.empty()) {
+    if (!node.login.empty()) node.mistake = "set only one of RQLITE_USER and RQLITE_TOKEN";
+    if (node.token.find_first_of(" \t\r\n") != std::string::npos) {
+      node.mistake = "RQLITE_TOKEN must be one word";
+    }
+    return node;
+  }
   if (node.login.empty()) return node;
   // Only the variable can have a password with colons: rqlite refuses them on the command line.
   const auto colons = std::ranges::count(node.login, ':');
