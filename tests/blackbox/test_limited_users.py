@@ -235,6 +235,11 @@ def test_rows_need_only_insert_and_count_against_the_limit(start_limited):
     assert lacks("insert") in insert("reader", [{"n": 1}])[0]
     assert "max_rows" in " ".join(insert("agent", [{"n": 1}] * 4))
     assert as_root(node, ["SELECT count(*) FROM orders WHERE n = 1"]) == [[[5]]]
+    # SQLite would take this name for the rowid.
+    assert "no such column: oid" in insert("logger", [{"oid": 99}])[0]
+    as_root(node, ["ALTER TABLE orders ADD COLUMN Oid"])
+    assert insert("logger", [{"oid": 99}]) == []
+    assert as_root(node, ["SELECT id FROM orders WHERE oid = 99"]) == [[[10]]]
 
 
 def test_spool_and_dead_letters_keep_the_user_and_the_limits(start_limited):

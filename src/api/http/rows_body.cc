@@ -16,6 +16,7 @@
 #include "common/base/text_encoding.h"
 #include "common/json/json.h"
 #include "common/sql/scanner.h"
+#include "storage/sqlite/user_limits.h"
 
 namespace rqlite::http {
 namespace {
@@ -81,8 +82,11 @@ class JsonCursor {
 // Encodes the rows of one body, which must outlive *this.
 class RowsEncoder {
  public:
-  RowsEncoder(BytesView body, const RowsTarget& target, requests::StatementsWriter& writer)
+  RowsEncoder(BytesView body, const RowsTarget& target, bool may_read,
+              requests::StatementsWriter& writer)
       : body_(body),
+        table_name_(target.table),
+        may_read_(may_read),
         table_(sql::quoted_name(target.table)),
         insert_("INSERT INTO " + table_),
         takes_whole_objects_(target.column.has_value()),
@@ -166,6 +170,16 @@ class RowsEncoder {
   [[nodiscard]] std::string parameter_for(BytesView column) const {
     const std::string name = to_lower(column);
     if (name != "rowid" && name != "oid" && name != "_rowid_") return "?";
+    if (!may_read_) {
+      std::string literal;
+      for (const char c : table_name_) literal.append(c == '\'' ? 2 : 1, c);
+      // That subquery needs the right to read. Outside triggers, SQL can only raise an error with
+      // a text of its choice through a function that quotes its argument.
+      return fmt::format(
+          "ifnull((SELECT json_extract('0', 'no such column: {0}') WHERE NOT EXISTS(SELECT 1 FROM "
+          "pragma_table_xinfo('{1}') WHERE lower(name) = '{0}')),?)",
+          name, literal);
+    }
     return fmt::format("ifnull((SELECT {} FROM (SELECT * FROM {}) WHERE 0),?)", name, table_);
   }
 
@@ -230,6 +244,8 @@ class RowsEncoder {
   }
 
   const BytesView body_;
+  const std::string_view table_name_;
+  const bool may_read_;       // the sender, that table
   const std::string table_;   // quoted
   const std::string insert_;  // the start of every statement
   const bool takes_whole_objects_;
@@ -266,7 +282,9 @@ Result<requests::Statements> parse_rows(Bytes body, const RowsTarget& target,
   RETURN_IF_ERROR(decode_text(body));
   requests::StatementsWriter writer(flags, key);
   writer.set_user(user);
-  RETURN_IF_ERROR(RowsEncoder(body, target, writer).run());
+  const bool may_read = !user.is_limited() ||
+                        sqlite::UserLimits(user.limits).allows(sqlite::Right::kRead, target.table);
+  RETURN_IF_ERROR(RowsEncoder(body, target, may_read, writer).run());
   requests::Statements statements = writer.finish();
   if (statements.count == 0) return invalid("no rows");
   return statements;
