@@ -20,6 +20,12 @@ constexpr std::size_t kFetchBytes = 256 << 10;
 // For a close_stream that the client has sent together with the request before it.
 constexpr std::chrono::milliseconds kCloseStreamDelayMax{500};
 
+Error token_is_refused() {
+  Error error = unauthorized();
+  error.message += ", or a valid JSON Web Token that has not expired";
+  return error;
+}
+
 Bytes error_message(std::int64_t request_id, const Error& error) {
   Bytes json = fmt::format(R"({{"type":"response_error","request_id":{},"error":)", request_id);
   append_error(json, error);
@@ -105,7 +111,7 @@ void SocketSession::greet(const std::optional<std::string>& token) {
   server_->authorize([this, self = shared_from_this()](const std::optional<Client>& client) {
     if (!client) {
       Bytes json = R"({"type":"hello_error","error":)";
-      append_error(json, unauthorized());
+      append_error(json, token_is_refused());
       respond(nullptr, 0, json + '}');
       return end(CloseCode::kPolicy, "unauthorized");
     }
@@ -230,7 +236,7 @@ void SocketSession::work(const Shared& stream) {
                       kept = std::make_shared<Job>(std::move(job))](std::optional<Client> client) {
     if (!client) {
       return respond(stream, kept->incoming.bytes,
-                     plain_message(kept->incoming.message, unauthorized()));
+                     plain_message(kept->incoming.message, token_is_refused()));
     }
     stream->client = *std::move(client);
     if (stream->is_closing && stream->jobs.size() == 1) {

@@ -111,7 +111,8 @@ void libsql_dump(LocalNode& node, net::Request request, std::shared_ptr<net::Rep
   }
   const std::vector<std::string_view> values = request.headers->values("Authorization");
   std::string authorization(values.size() == 1 ? values.front() : "");
-  if (const std::optional<auth::Login> login = auth::parse_bearer_token(authorization)) {
+  if (const std::optional<auth::Login> login = auth::parse_bearer_token(authorization);
+      login && !auth::parse_web_token(authorization)) {
     append_base64(authorization = "Basic ", login->user + ":" + login->password);
   }
   const auto headers = std::make_shared<AuthorizationHeader>(std::move(authorization));

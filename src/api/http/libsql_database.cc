@@ -104,6 +104,7 @@ Status check_libsql_headers(const net::Headers& headers) {
 hrana::Client libsql_client(LocalNode& node, const net::Request& request,
                             const hrana::Endpoint& endpoint) {
   return {.user = node.users().user_of(request),
+          .sender = node.users().sender_of(request),
           .copies = node.options().copies,
           .level = level_named(endpoint.level, node.member())};
 }
