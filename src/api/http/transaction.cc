@@ -43,6 +43,7 @@ std::optional<Call> call_at(const net::Request& request) {
 Status read_call(LocalNode& node, net::Request& request, Call& call) {
   const net::Parameters& parameters = request.parameters;
   call.user = node.users().user_of(request);
+  call.sender = node.users().sender_of(request);
   if (call.end == Call::End::kRollBack) return {};
   for (const char* name : {"queue", "transaction", "freshness"}) {
     if (parameters.has(name))
