@@ -374,6 +374,44 @@ paths:
         "500": {$ref: "#/components/responses/NotRepresentable"}
         "501": {$ref: "#/components/responses/LevelTooLow"}
         "503": {$ref: "#/components/responses/StatementsUnavailable"}
+  /db/dry-run:
+    post:
+      operationId: dryRun
+      tags: [SQL]
+      summary: Show what statements would change, and store nothing
+      x-permissions: [query, execute]
+      parameters:
+        - $ref: "#/components/parameters/transaction"
+        - $ref: "#/components/parameters/script"
+        - $ref: "#/components/parameters/bail"
+        - $ref: "#/components/parameters/session"
+        - $ref: "#/components/parameters/last"
+        - $ref: "#/components/parameters/atomic"
+        - $ref: "#/components/parameters/level"
+        - $ref: "#/components/parameters/db_timeout"
+        - $ref: "#/components/parameters/timeout"
+        - $ref: "#/components/parameters/retries"
+        - $ref: "#/components/parameters/redirect"
+        - $ref: "#/components/parameters/associative"
+        - $ref: "#/components/parameters/blob_array"
+        - $ref: "#/components/parameters/verbatim"
+        - $ref: "#/components/parameters/timings"
+        - $ref: "#/components/parameters/errors"
+        - $ref: "#/components/parameters/pretty"
+        - $ref: "#/components/parameters/qualify_columns"
+        - $ref: "#/components/parameters/raft_index"
+      requestBody: {$ref: "#/components/requestBodies/Statements"}
+      responses:
+        "200": {$ref: "#/components/responses/Results"}
+        "301": {$ref: "#/components/responses/ToLeader"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "429": {$ref: "#/components/responses/TooManyPasswords"}
+        "500": {$ref: "#/components/responses/NotRepresentable"}
+        "501": {$ref: "#/components/responses/LevelTooLow"}
+        "503": {$ref: "#/components/responses/StatementsUnavailable"}
   /db/sql:
     get:
       operationId: checkOne
@@ -1327,6 +1365,11 @@ components:
       in: query
       description: End the script at the first error.
       schema: {$ref: "#/components/schemas/Switch"}
+    script:
+      name: script
+      in: query
+      description: Take the parameters and rules of `/db/script`, in place of those of `/db/request`.
+      schema: {$ref: "#/components/schemas/Switch"}
     blob_array:
       name: blob_array
       in: query
@@ -1701,7 +1744,7 @@ components:
         text/plain:
           schema: {type: string}
     LevelTooLow:
-      description: Scripts need cluster level 4.
+      description: Scripts and dry runs need cluster level 4.
       content:
         text/plain:
           schema: {type: string}
@@ -1846,6 +1889,17 @@ components:
       properties:
         results: {type: array, items: {$ref: "#/components/schemas/Result"}}
         error: {type: string, description: Why the request failed as a whole.}
+        changes:
+          description: Of a dry run that has reached its end, the rows that would change in each table.
+          type: object
+          additionalProperties:
+            type: object
+            additionalProperties: false
+            properties:
+              insert: {type: integer, format: int64}
+              update: {type: integer, format: int64}
+              delete: {type: integer, format: int64}
+        schema_changed: {type: boolean, description: The request of a dry run would change the schema.}
         transaction: {type: string, description: "The transaction's name, while it is open."}
         undone: {type: boolean, description: "A script has run, and nothing of it is stored."}
         session: {type: string, description: "With `session`, the first string of the next request."}

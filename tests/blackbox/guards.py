@@ -33,6 +33,7 @@ ROUTES = [
     Route("POST", "/db/query", ["query"], JSON),
     Route("POST", "/db/request", ["query", "execute"], JSON),
     Route("POST", "/db/script", ["query", "execute"], JSON),
+    Route("POST", "/db/dry-run", ["query", "execute"], JSON),
     Route("POST", "/db/transaction", ["query", "execute"], JSON),
     Route("POST", "/db/transaction/name/commit", ["query", "execute"], JSON),
     Route("DELETE", "/db/transaction/name", ["query", "execute"], JSON),

@@ -25,6 +25,7 @@ ROUTES = [
     ("/db/request", "POST", JSON, ["/db/request/x"], []),
     ("/db/rows/", "POST", JSON, ["/db/rows/t"], ["/db/rows", "/db/rowsX"]),
     ("/db/script", "POST", JSON, [], []),
+    ("/db/dry-run", "POST", JSON, [], ["/db/dry-runX"]),
     ("/db/transaction", "POST", JSON, [], ["/db/transactionX", "/db/transaction/"]),
     ("/db/transaction/", "POST DELETE", JSON, ["/db/transaction/x", "/db/transaction/x/commit"],
      ["/db/transaction/x/", "/db/transaction/x/commitX", "/db/transaction//commit"]),

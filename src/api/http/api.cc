@@ -12,6 +12,7 @@
 #include "api/http/console.h"
 #include "api/http/content_encoding.h"
 #include "api/http/dead_letters.h"
+#include "api/http/dry_run.h"
 #include "api/http/execute.h"
 #include "api/http/libsql.h"
 #include "api/http/libsql_socket.h"
@@ -93,7 +94,7 @@ std::optional<net::Response> Api::find_route(net::Request& request, const Route*
   using enum auth::Permission;
   using auth::or_limited;
   // clang-format off
-  static const std::array<Route, 43> kRoutes{{
+  static const std::array<Route, 44> kRoutes{{
       {"/db/execute", true, "POST", or_limited({kExecute}), net::kJsonType,
        Counter::kExecutions, execute, kOfExecute},
       {"/db/query", true, "GET POST", or_limited({kQuery}), net::kJsonType, Counter::kQueries, query, kOfQuery},
@@ -101,6 +102,8 @@ std::optional<net::Response> Api::find_route(net::Request& request, const Route*
        Counter::kRequests, unified, kOfRequest},
       {"/db/script", false, "POST", or_limited({kQuery, kExecute}), net::kJsonType,
        Counter::kRequests, unified, kOfRequest},
+      {"/db/dry-run", false, "POST", or_limited({kQuery, kExecute}), net::kJsonType, {}, dry_run,
+       {.body = Body::kList, .may_write = true}},
       {"/db/rows/", true, "POST", or_limited({kExecute}), net::kJsonType,
        Counter::kExecutions, insert_rows, kOfRows},
       {"/db/transaction", false, "POST", or_limited({kQuery, kExecute}), net::kJsonType, {}, transaction,
