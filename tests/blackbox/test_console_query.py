@@ -237,3 +237,24 @@ def test_single_query_may_have_a_division_on_its_own_line(page):
     browser = page(SCHEMA, "query")
     run(browser, "SELECT (SELECT 6)\n/\n(SELECT 2)")
     assert browser.texts("#result td") == ["3"]
+
+
+def test_preview_shows_changes_and_stores_nothing(page, shared):
+    table = "<img src=x onerror=window.hacked=1>"
+    browser = page(f'{SCHEMA}; CREATE TABLE "{table}"(a); INSERT INTO t VALUES(1, 1), (2, 2)', tab="query")
+    browser.type("#sql", f'INSERT INTO "{table}" VALUES(1); DROP TABLE t; SELECT * FROM t')
+    browser.click("Preview")
+    browser.wait_for("1 of 3 statements would fail")
+    assert browser.texts("#changes td") == [table, "1", "0", "0", "t", "0", "0", "2"]
+    assert "The schema would change" in browser.text("#changes")
+    assert shared.client.value("SELECT count(*) FROM t") == 2
+
+
+def test_preview_tries_no_other_route_on_an_earlier_release(page, shared):
+    browser = page(tab="query")
+    browser.run("const real = fetch; window.fetch = (url, options) =>"
+                "  url.includes('dry-run') ? new Response('', {status: 404}) : real(url, options)")
+    browser.type("#sql", "DELETE FROM customers")
+    browser.click("Preview")
+    browser.wait_for("Nothing was run")
+    assert shared.client.value("SELECT count(*) FROM customers") == 3

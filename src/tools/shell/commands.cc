@@ -25,6 +25,9 @@ constexpr std::array kCommands{
             show_or_set_consistency},
     Command{".describe", ".describe [TABLE]",
             "List the columns of a table, or all tables and views", describe_table},
+    Command{".dry-run", ".dry-run SQL",
+            "Show what the statements on this line would change, and store nothing", dry_run,
+            /*is_relied_on=*/true},
     Command{".dump", ".dump FILE [TABLE,TABLE...]", "Write the database, or tables, as SQL text",
             dump_sql, /*is_relied_on=*/true},
     Command{".exit", ".exit", "Leave the shell", nullptr},
@@ -133,6 +136,11 @@ bool is_data_command_of_sqlite3(std::string_view line) {
   const std::string word = to_lower(first_word(line));
   return word.size() > 1 &&
          std::ranges::any_of(kNames, [&](std::string_view each) { return each.starts_with(word); });
+}
+
+bool resembles_dry_run(std::string_view line) {
+  const std::string word = to_lower(first_word(line));
+  return word.find("dry") != std::string::npos || edit_distance(word, ".dry-run") <= 2;
 }
 
 Status unknown_command(std::string_view line) {

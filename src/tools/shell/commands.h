@@ -33,6 +33,8 @@ inline bool is_hash_comment(std::string_view line) { return line.starts_with('#'
 // Whether sqlite3, which also takes the beginning of a name, would run it as a command on which
 // later statements may rely.
 bool is_data_command_of_sqlite3(std::string_view line);
+// Whether an unknown command may be a misspelled .dry-run, whose author expects no changes.
+bool resembles_dry_run(std::string_view line);
 // The error for an unknown command, with the nearest known one.
 Status unknown_command(std::string_view line);
 
@@ -79,6 +81,9 @@ Status dump_system(Session& session, const std::string& argument);
 Status boot_from(Session& session, const std::string& argument);
 Status read_statements(Session& session, const std::string& argument);
 Status restore_from(Session& session, const std::string& argument);
+
+// In dry_run_command.cc.
+Status dry_run(Session& session, const std::string& argument);
 
 // In queue_command.cc.
 Status manage_queue(Session& session, const std::string& argument);

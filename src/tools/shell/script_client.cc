@@ -71,6 +71,11 @@ curl::Request ScriptClient::request_for(Bytes statements) const {
   return {.method = "POST", .url = "db/script?session=&last=", .body = std::move(body)};
 }
 
+curl::Request ScriptClient::dry_run_of(Texts statements) const {
+  statements.insert(statements.begin(), session_);
+  return request_to("db/dry-run?script=&session=&bail=&last=", statements);
+}
+
 Result<curl::Response> ScriptClient::send_with_session(const std::string& url, Texts statements) {
   statements.insert(statements.begin(), session_);
   Result<curl::Response> response = node_.send(request_to(url, statements));

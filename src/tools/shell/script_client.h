@@ -58,6 +58,7 @@ class ScriptClient {
   // A request for the JSON list `statements`, with the session if that matters. The session stays
   // as it is.
   [[nodiscard]] curl::Request request_for(Bytes statements) const;
+  [[nodiscard]] curl::Request dry_run_of(Texts statements) const;
 
   // Why run() and begin() cannot work, once one of them has found that out. Empty until then.
   [[nodiscard]] const std::string& why_no_sessions() const { return why_no_sessions_; }

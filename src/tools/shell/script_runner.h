@@ -94,6 +94,10 @@ class ScriptRunner {
   [[nodiscard]] curl::Request request_for(Bytes statements) const {
     return client_.request_for(std::move(statements));
   }
+  // The same for a dry run of `statements`, which ends at the first error.
+  [[nodiscard]] curl::Request dry_run_of(const ScriptClient::Texts& statements) const {
+    return client_.dry_run_of(statements);
+  }
   // The SQL that makes the script's temporary tables again, if a failure has kept it from ending as
   // written; otherwise empty. They may have the only copy of rows.
   [[nodiscard]] std::string_view abandoned_tables() const;

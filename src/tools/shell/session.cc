@@ -98,7 +98,7 @@ bool Session::run_command(std::string_view line) {
   if (command == nullptr) {
     script_.catch_up();  // what waits came before the failure
     report(unknown_command(line));
-    if (is_data_command_of_sqlite3(line)) fail_script();
+    if (is_data_command_of_sqlite3(line) || resembles_dry_run(line)) fail_script();
     return true;
   }
   const std::size_t blank = line.find_first_of(" \t");

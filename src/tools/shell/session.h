@@ -80,6 +80,8 @@ class Session final : private ScriptRunner::Listener {
   // Writes the result of the query `sql`, with the chosen consistency.
   Status run_query(std::string_view sql);
 
+  // Writes a result as that of a statement.
+  void show_result(const output::SqlResult& result) { on_result(result, place_); }
   // Writes rows as the settings say, until the user interrupts it.
   void show(const output::SqlResult& table);
 

@@ -7,6 +7,7 @@ const PERMISSIONS = {
   "/status": "status", "/nodes": "status", "/metrics": "status", "/activity": "leader-ops",
   "/db/query": "query", "/db/sql": "query", "/db/request": "query and execute",
   "/db/script": "query and execute", "/db/queue": "execute", "/db/queue/failed": "query and execute",
+  "/db/dry-run": "query and execute",
   "/db/execute": "execute", "/db/backup": "backup", "/db/load": "load", "/boot": "load",
 };
 
@@ -98,11 +99,12 @@ export function parseExactly(text) {
 }
 
 // Runs statements, each a text or a list of a text and its parameters. Throws if the request failed
-// as a whole; a statement that failed has an `error` in its result.
-export async function run(path, statements, {signal} = {}) {
+// as a whole; a statement that failed has an `error` in its result. With `mayFail`, the caller looks
+// at the `error` of the whole.
+export async function run(path, statements, {signal, mayFail = false} = {}) {
   const target = `${path}${path.includes("?") ? "&" : "?"}verbatim`;  // values as they are stored
   const reply = parseExactly(await ask("POST", target, {body: JSON.stringify(statements), signal}));
-  if (reply.error) throw new Error(inPlainEnglish(reply.error));
+  if (reply.error && !mayFail) throw new Error(inPlainEnglish(reply.error));
   return reply;
 }
 

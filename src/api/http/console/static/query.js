@@ -2,7 +2,7 @@
 
 import {startCompletion} from "./completion.js";
 import {attempt, button, byId, copyButton, element, recall, remember} from "./page.js";
-import {isPlan, outcomesView, resultView} from "./result.js";
+import {isPlan, outcomesView, previewView, resultView} from "./result.js";
 import {explain, runScript} from "./script.js";
 
 const HISTORY_MAX = 20;
@@ -36,17 +36,17 @@ const wanted = () => selected() || editor.value.trim();
 
 // Shows that something runs, which may take long, lets the user stop it, and keeps it from running
 // twice.
-async function whileBusy(work) {
+async function whileBusy(work, stopped =
+  "Stopped. The node ends a read, but completes a write that it has received.") {
   const began = Date.now();
   const stopper = new AbortController();
-  const buttons = [byId("run"), byId("plan")];
+  const buttons = [byId("run"), byId("preview"), byId("plan")];
   const stop = byId("stop");
   byId("took").textContent = "Running";
   byId("result").replaceChildren();
   for (const each of buttons) each.disabled = true;
   stop.hidden = false;
-  stop.onclick = () => stopper.abort(new Error(
-    "Stopped. The node ends a read, but completes a write that it has received."));
+  stop.onclick = () => stopper.abort(new Error(stopped));
   const clock = setInterval(() => {
     byId("took").textContent = `Running, ${Math.round((Date.now() - began) / 1000)} s`;
   }, 1000);
@@ -86,6 +86,22 @@ async function runQuery() {
     const failed = outcomes.filter((each) => each.result?.error).length;
     if (failed) throw new Error(`${failed} of ${outcomes.length} statements failed.`);
   });
+}
+
+async function showPreview() {
+  const sql = wanted();
+  if (!sql) return;
+  await whileBusy(async (signal) => {
+    const {outcomes, preview} = await runScript(
+      sql, {atomic: byId("atomic").checked, options: options(), signal, isDry: true});
+    byId("result").replaceChildren(previewView(preview), ...(preview.error ? []
+      : outcomes.length === 1 && !outcomes[0].result.error
+        ? resultView(outcomes[0].result, outcomes[0].sql) : outcomesView(outcomes)));
+    byId("took").textContent = "";
+    if (preview.error) throw new Error(preview.error);
+    const failed = outcomes.filter((each) => each.result?.error).length;
+    if (failed) throw new Error(`${failed} of ${outcomes.length} statements would fail.`);
+  }, "Stopped. Nothing was stored.");
 }
 
 async function showPlan() {
@@ -132,6 +148,7 @@ export function startQuery() {
   startOptions();
   startCompletion();
   byId("ask").addEventListener("submit", submit);
+  byId("preview").addEventListener("click", attempt(trouble, showPreview));
   byId("plan").addEventListener("click", attempt(trouble, showPlan));
   byId("took").before(copyButton("Copy a link", link));
   editor.value = recall("draft", "", "sessionStorage");
@@ -143,6 +160,7 @@ export function startQuery() {
   });
   document.addEventListener("selectionchange", () => {
     byId("run").textContent = selected() ? "Run the selection" : "Run";
+    byId("preview").textContent = selected() ? "Preview the selection" : "Preview";
   });
   byId("clear-history").addEventListener("click", () => keep([]));
   keep(past());

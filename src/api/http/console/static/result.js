@@ -95,6 +95,18 @@ function outcomeView({sql, result}, number) {
         : [element("p", {}, "Not executed, or rolled back.")]));
 }
 
+// What a dry run would store, as script.js tells it.
+export function previewView({changes, schemaChanged}) {
+  const rows = Object.entries(changes).map(([name, counts]) =>
+    [name, counts.insert ?? 0, counts.update ?? 0, counts.delete ?? 0]);
+  return element("section", {id: "changes", class: "outcome"},
+    element("h2", {}, "Preview: nothing was stored"),
+    ...(schemaChanged ? [element("p", {class: "error"}, "The schema would change.")] : []),
+    rows.length ? table(["table", "inserted", "updated", "deleted"], rows, "Rows that would change")
+      : element("p", {}, schemaChanged ? "No row would be inserted, updated or deleted."
+        : "No row would change."));
+}
+
 // What became of several statements, as script.js tells it.
 export function outcomesView(outcomes) {
   const failed = outcomes.filter(({result}) => result?.error);

@@ -1,6 +1,6 @@
 // Runs a text with any number of SQL statements.
 
-import {ask, run} from "./api.js";
+import {ask, inPlainEnglish, run} from "./api.js";
 
 const IS_WRITE = "attempt to change database via query operation";
 const UNAUTHORIZED = 401;
@@ -76,6 +76,18 @@ async function send(texts, parameters, signal) {
   }
 }
 
+// Unlike send(), this never tries another route: all others would execute the statements.
+async function sendDry(texts, parameters, signal) {
+  const reply = await run(`/db/dry-run?script&timings&blob_array${parameters}`, texts,
+                          {signal, mayFail: true}).catch((failure) => {
+    if (!LEVEL_TOO_LOW.includes(failure.status)) throw failure;
+    throw new Error("Nothing was run: a preview needs cluster level 4, which the cluster " +
+      "reaches when all members run this release or a later one.");
+  });
+  if (!reply.changes) throw new Error(inPlainEnglish(reply.error ?? "The node sent no preview."));
+  return reply;
+}
+
 // The first step of the transaction that is open before steps[end]; `end` if none is.
 function startOfTransaction(steps, end) {
   let start = end;
@@ -95,14 +107,17 @@ function startOfTransaction(steps, end) {
 
 // Returns what became of each statement, {sql, result}, and the time that it took. Statements that a
 // failure has kept from running, or has rolled back, have no result. `atomic`: the whole text is one
-// transaction. `options` are parameters of the API.
-export async function runScript(text, {atomic, options, signal}) {
+// transaction. `options` are parameters of the API. `isDry`: nothing is stored, and `preview` tells
+// what would be.
+export async function runScript(text, {atomic, options, signal, isDry = false}) {
   const statements = await statementsOf(text, signal);
   if (!statements.length) throw new Error("There is no statement in this text.");
   const isAtomic = atomic && statements.length > 1;
   const steps = (isAtomic && asOneTransaction(statements)) || statements.map(stepOf);
-  const {results, time} =
-    await send(steps.map((step) => step.text), (isAtomic ? "&bail" : "") + options, signal);
+  const {results, time, error, changes, schema_changed: schemaChanged} = await (isDry ? sendDry : send)(
+    steps.map((step) => step.text), (isAtomic ? "&bail" : "") + options, signal);
+  const preview = isDry && {changes, schemaChanged, error};
+  if (error) return {outcomes: [], seconds: time, preview};
   const last = results.length - 1;
   const undone = results[last].error ? startOfTransaction(steps, last) : last;
   const outcomes = steps.flatMap(({sql, text}, i) => {
@@ -110,7 +125,7 @@ export async function runScript(text, {atomic, options, signal}) {
     const isShown = result?.error || (sql && !isFrame(sql));
     return isShown ? [{sql: text, result}] : [];
   });
-  return {outcomes: outcomes.length ? outcomes : [{sql: text, result: {}}], seconds: time};
+  return {outcomes: outcomes.length ? outcomes : [{sql: text, result: {}}], seconds: time, preview};
 }
 
 // The plan of one statement. If it has parameters, they are NULL.

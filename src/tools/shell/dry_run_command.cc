@@ -1,0 +1,98 @@
+// The command .dry-run. It is no mode, so that each line shows whether it stores anything.
+#include <algorithm>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "common/base/text.h"
+#include "common/base/text_encoding.h"
+#include "common/sql/statements.h"
+#include "tools/shell/commands.h"
+#include "tools/shell/json_node.h"
+#include "tools/shell/session.h"
+
+namespace rqlite::shell {
+namespace {
+
+Result<ScriptClient::Texts> statements_to_try(std::string_view text) {
+  if (text.find('\0') != std::string_view::npos) return invalid("the statement has a NUL byte");
+  RETURN_IF_ERROR(check_utf8(text).with_context("the statement is not UTF-8"));
+  ScriptClient::Texts statements;
+  sql::StatementReader reader(text);
+  while (const auto next = reader.next()) statements.push_back(trimmed(next->text));
+  const std::string word = to_lower(trimmed(text, " \t\r\n;"));
+  if (statements.empty() || word == "on" || word == "off") {
+    return invalid(
+        "usage: .dry-run SQL. It is not a mode: statements on other lines are executed for real");
+  }
+  return statements;
+}
+
+// Its cells refer to `changes`.
+output::SqlResult table_of_changes(const JsonNode& changes) {
+  using Kind = output::Cell::Kind;
+  output::SqlResult table;
+  table.is_table = true;
+  table.columns = {"table", "inserted", "updated", "deleted"};
+  for (const JsonMember& each : changes.members) {
+    table.cells.push_back({Kind::kText, each.name});
+    for (const char* action : {"insert", "update", "delete"}) {
+      const JsonNode* count = each.value.find(action);
+      table.cells.push_back({Kind::kNumber, count != nullptr ? count->text.c_str() : "0"});
+    }
+  }
+  return table;
+}
+
+// Writes the results, and then what would be stored.
+Status show_dry_run(Session& session, Bytes body) {
+  const Result<output::SqlResponse> response = output::SqlResponse::parse(body);
+  const Result<JsonNode> json = parse_json(std::move(body));
+  if (!response.ok() || !json.ok()) return {Code::kFailed, "unexpected server response"};
+  const JsonNode* changes = json->find("changes");
+  if (changes == nullptr) {
+    return {Code::kFailed,
+            response->error.empty() ? "unexpected server response" : response->error};
+  }
+  for (const output::SqlResult& result : response->results) session.show_result(result);
+  const bool has_rows = !changes->members.empty();
+  const bool schema_changed = json->find("schema_changed") != nullptr;
+  std::string summary = "Dry run: nothing was stored. ";
+  if (schema_changed) summary += "The schema would change. ";
+  summary += has_rows         ? "These rows would change:\n"
+             : schema_changed ? "No row would be inserted, updated or deleted.\n"
+                              : "No row would change.\n";
+  session.console().results().write(summary);
+  if (has_rows) session.show(table_of_changes(*changes));
+  if (!response->error.empty()) return {Code::kFailed, response->error};
+  // The statement may go on in the next line, which must not run by itself.
+  if (std::ranges::any_of(response->results,
+                          [](const auto& each) { return !each.error.empty(); })) {
+    session.fail_script();
+  }
+  return {};
+}
+
+}  // namespace
+
+Status dry_run(Session& session, const std::string& argument) {
+  constexpr int kNoSuchRoute = 404;
+  const Result<ScriptClient::Texts> statements = statements_to_try(argument);
+  if (!statements.ok()) return statements.error();
+  if (session.script().is_in_transaction()) {
+    return invalid("a dry run cannot see the open transaction: run it before or after");
+  }
+  Result<curl::Response> response = session.request_any(session.script().dry_run_of(*statements));
+  // With kUnknown, the shell would warn that the node may still execute the request.
+  if (!response.ok()) return {Code::kFailed, response.error().text()};
+  if (response->status == kNoSuchRoute) {
+    return invalid("nothing was run: the node has an earlier release, without dry runs");
+  }
+  if (response->status / 100 != 2) {
+    response->body = std::string(trimmed(response->body));
+    return refusal(*response);
+  }
+  return show_dry_run(session, std::move(response->body));
+}
+
+}  // namespace rqlite::shell
