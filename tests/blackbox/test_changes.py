@@ -88,6 +88,24 @@ def test_url_alone_configures_change_capture(start_node, receiver):
     assert counted["batcher_events_write"] == 2 and counted["num_events_tx_ok"] >= 1
 
 
+def test_headers_reach_only_the_configured_server_and_are_never_shown(start_node, receiver, tmp_path):
+    elsewhere = Receiver()
+    try:
+        receiver.statuses, receiver.moved_to = [500, 307], elsewhere.url
+        node = start_node("-cdc-config", config(tmp_path, endpoint=receiver.url,
+                                                headers=["Authorization: Bearer hidden", "X-Tenant: 7"]))
+        node.client.must("CREATE TABLE t(a)", "INSERT INTO t VALUES(1)")
+        elsewhere.wait_for(1)
+    finally:
+        elsewhere.close()
+    sent = [(headers["Authorization"], headers["X-Tenant"]) for _, headers, *_ in receiver.requests]
+    assert sent == [("Bearer hidden", "7")] * 2
+    assert not {"Authorization", "X-Tenant"} & set(elsewhere.requests[0][1])
+    for path in ("/status", "/debug/vars", "/metrics"):
+        assert "hidden" not in node.client.send("GET", path).text
+    assert "hidden" not in node.log()
+
+
 def test_requests_tell_one_cluster_from_another(start_node, receiver):
     def cluster_after_a_write(node):
         table = f"t{len(receiver.requests)}"

@@ -3,11 +3,13 @@
 #include <algorithm>
 #include <optional>
 #include <string_view>
+#include <vector>
 
 #include "common/base/duration.h"
 #include "common/base/text.h"
 #include "common/base/text_encoding.h"
 #include "common/json/config.h"
+#include "common/net/header_fields.h"
 #include "services/cdc/table_filter.h"
 
 namespace rqlite::cdc {
@@ -68,6 +70,46 @@ Status read_tls(const ConfigObject& from, curl::Client::Options& to) {
   return {};
 }
 
+// Parses "Name: value". No error quotes `line`, because any part of a malformed one may be secret.
+Status add_header(std::string_view line, curl::Headers& to) {
+  // These describe the body or the connection.
+  static constexpr std::string_view kReserved[] = {"Connection",     "Content-Encoding",
+                                                   "Content-Length", "Content-Type",
+                                                   "Expect",         "Host",
+                                                   "Keep-Alive",     "TE",
+                                                   "Trailer",        "Transfer-Encoding",
+                                                   "Upgrade"};
+  if (!net::is_field_value(line))
+    return invalid("it has a line break or another control character");
+  const std::size_t colon = line.find(':');
+  const std::string_view name = line.substr(0, colon);
+  if (colon == std::string_view::npos || !net::is_token(name)) {
+    return invalid("it does not have the form \"Name: value\"");
+  }
+  const std::string_view value = trimmed(line.substr(colon + 1));
+  if (value.empty()) return invalid("it has no value");
+  for (const std::string_view reserved : kReserved) {
+    if (equal_ignoring_case(name, reserved)) {
+      return invalid(std::string(reserved) + " is reserved for the node itself");
+    }
+  }
+  if (net::find_field(to, name)) return invalid("an earlier header has the same name");
+  to.emplace_back(name, value);
+  return {};
+}
+
+Status read_headers(const ConfigObject& from, curl::Headers& to) {
+  std::vector<std::string> lines;
+  if (!from.read("headers", lines).ok()) {
+    return invalid("headers is not a list of strings such as [\"Name: value\"]");
+  }
+  for (std::size_t i = 0; i < lines.size(); i++) {
+    const Status added = add_header(lines[i], to);
+    if (!added.ok()) return added.with_context("invalid header " + std::to_string(i + 1));
+  }
+  return {};
+}
+
 Result<Config> read_object(const ConfigObject& from) {
   Config config;
   RETURN_IF_ERROR(from.read("endpoint", config.endpoint));
@@ -75,6 +117,7 @@ Result<Config> read_object(const ConfigObject& from) {
   RETURN_IF_ERROR(from.read("row_ids_only", config.row_ids_only));
   RETURN_IF_ERROR(from.read("table_filter", config.table_filter));
   RETURN_IF_ERROR(read_tls(from, config.tls));
+  RETURN_IF_ERROR(read_headers(from, config.headers));
   RETURN_IF_ERROR(read_count(from, "max_batch_size", config.batch_size));
   RETURN_IF_ERROR(read_time(from, "max_batch_delay", config.batch_delay));
   RETURN_IF_ERROR(read_time(from, "high_watermark_interval", config.watermark_interval));
@@ -106,9 +149,26 @@ Login login_in(const std::string& url) {
   return end == std::string::npos || end < host ? Login() : Login{host + 3, end};
 }
 
-// The scheme, host and port of a URL without a login.
+// The scheme, host and port of a URL.
 std::string server_of(const std::string& url) {
-  return to_lower(url.substr(0, url.find_first_of("/?#", url.find("://") + 3)));
+  std::string server = to_lower(url.substr(0, url.find_first_of("/?#", url.find("://") + 3)));
+  if (const Login login = login_in(server); login.end != std::string::npos) {
+    server.erase(login.begin, login.end + 1 - login.begin);
+  }
+  return server;
+}
+
+// Refuses headers that would not reach the receiver, or would displace the credentials in its URL.
+Status check_headers(const Config& config) {
+  if (config.is_stdout() && !config.headers.empty()) {
+    return invalid("headers need a URL as the endpoint");
+  }
+  if (net::find_field(config.headers, "Authorization") &&
+      login_in(config.endpoint).end != std::string::npos) {
+    return invalid(
+        "the endpoint has credentials, so the node sets the header Authorization itself");
+  }
+  return {};
 }
 
 }  // namespace
@@ -127,6 +187,8 @@ Result<Config> read_config(const std::string& value, FileSystem& files) {
     if (!read.ok()) return read.error().with_context(kFailed);
     config = std::move(*read);
     if (to_lower(config.endpoint) == "stdout") config.endpoint = "stdout";
+    if (const Status usable = check_headers(config); !usable.ok())
+      return usable.with_context(kFailed);
   }
   config.tls.uses_proxies = false;
   constexpr const char* kNoService = "failed to create CDC Service";
@@ -160,9 +222,15 @@ std::string redirected_endpoint(const std::string& from, const std::string& to) 
   const Login login = login_in(from);
   if (login.end == std::string::npos || login_in(to).end != std::string::npos) return to;
   const std::string text = from.substr(login.begin, login.end + 1 - login.begin);
-  const std::string without = from.substr(0, login.begin) + from.substr(login.end + 1);
-  if (server_of(without) != server_of(to)) return to;
+  if (server_of(from) != server_of(to)) return to;
   return to.substr(0, to.find("://") + 3) + text + to.substr(to.find("://") + 3);
+}
+
+curl::Headers headers_for(const std::string& url, const Config& config) {
+  curl::Headers headers;
+  if (server_of(url) == server_of(config.endpoint)) headers = config.headers;
+  headers.emplace_back("Content-Type", "application/json");
+  return headers;
 }
 
 std::chrono::nanoseconds wait_after(std::uint64_t failures, const Config& config) {

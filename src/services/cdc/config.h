@@ -17,6 +17,7 @@ struct Config {
   bool row_ids_only = false;
   std::string table_filter = {};  // a regular expression; empty: all tables
   curl::Client::Options tls = {};
+  curl::Headers headers = {};  // of the operator's choice; the values are secrets
 
   std::uint64_t batch_size = 10;  // entries in a request
   std::chrono::nanoseconds batch_delay{std::chrono::milliseconds(200)};
@@ -40,6 +41,9 @@ std::string shown_endpoint(const std::string& endpoint);
 // Where a request to the URL `from` goes on after a redirect to `to`. The login goes with it only
 // to the same server.
 std::string redirected_endpoint(const std::string& from, const std::string& to);
+
+// The headers of a request to `url`. Those of the operator go only to the server of the endpoint.
+curl::Headers headers_for(const std::string& url, const Config& config);
 
 // How long to wait after `failures` failed attempts in a row.
 std::chrono::nanoseconds wait_after(std::uint64_t failures, const Config& config);

@@ -23,12 +23,11 @@ class HttpReceiver final : public Receiver {
     std::string url = config_.endpoint;
     for (int redirects = 0; redirects <= kRedirectsMax; redirects++) {
       // libcurl takes the login from the URL.
-      const Result<curl::Response> response =
-          client_.send({.method = "POST",
-                        .url = url,
-                        .headers = {{"Content-Type", "application/json"}},
-                        .body = body,
-                        .timeout = config_.timeout});
+      const Result<curl::Response> response = client_.send({.method = "POST",
+                                                            .url = url,
+                                                            .headers = headers_for(url, config_),
+                                                            .body = body,
+                                                            .timeout = config_.timeout});
       if (!response.ok()) return response.error();
       if (response->status == 200 || response->status == 202) return {};
       // Other redirects ask for a GET, which would carry no changes.
