@@ -14,7 +14,8 @@ void declare_flags(Flags& flags, Options& options) {
   flags.add("http-adv-addr", &options.http_adv_addr,
             "HTTP API address advertised to clients. If not set, the bind address");
   flags.add("http-allow-origin", &options.http_allow_origin,
-            "Value of the Access-Control-Allow-Origin header. If not set, the header is omitted");
+            "Origins whose web pages may use the API (CORS), separated by commas, or * for all. If "
+            "not set, none");
   flags.add(
       "auth", &options.auth,
       "Path of the file with credentials and permissions. If not set, authentication is disabled");

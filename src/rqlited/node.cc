@@ -190,6 +190,7 @@ Status Node::start(const std::function<bool()>& stop_is_wanted) {
   http.budget = &budget_;
   http.limits.connections_max = connections_max;
   http.headers = http_headers(options_);
+  http.reflected_origins = reflected_origins(options_);
   Result<std::unique_ptr<net::Server>> server = net::Server::listen(std::move(http), *api_);
   if (!server.ok()) return server.error().with_context("failed to start HTTP server");
   server_ = std::move(*server);

@@ -7,6 +7,7 @@
 
 #include "api/auth/bcrypt.h"
 #include "api/auth/credentials_file.h"
+#include "api/http/origin_policy.h"
 #include "common/base/base64.h"
 #include "common/base/duration.h"
 #include "common/base/file_system.h"
@@ -120,6 +121,12 @@ Result<net::HeaderFields> join_login(const Options& options) {
   return login;
 }
 
+std::vector<std::string> reflected_origins(const Options& options) {
+  std::vector<std::string> origins = http::origins_in(options.http_allow_origin);
+  if (origins.size() == 1) origins.clear();
+  return origins;
+}
+
 std::vector<std::pair<std::string, std::string>> http_headers(const Options& options) {
   const bool auth = options.has_auth();
   std::vector<std::pair<std::string, std::string>> headers = {
@@ -133,7 +140,11 @@ std::vector<std::pair<std::string, std::string>> http_headers(const Options& opt
     headers.emplace_back("Www-Authenticate", "Basic realm=\"rqlite\", charset=\"UTF-8\"");
   }
   if (!options.http_allow_origin.empty()) {
-    headers.emplace_back("Access-Control-Allow-Origin", options.http_allow_origin);
+    if (reflected_origins(options).empty()) {
+      headers.emplace_back("Access-Control-Allow-Origin", options.http_allow_origin);
+    } else {
+      headers.emplace_back("Vary", "Origin");
+    }
     // Browsers hide all other headers from the page.
     headers.emplace_back("Access-Control-Expose-Headers",
                          "Idempotency-Replayed, Retry-After, X-Rqlite-Sequence-Number, "

@@ -30,6 +30,9 @@ Options::Duration election_timeout(const Options& options);
 // from this node's own credentials file. Empty: no login.
 Result<net::HeaderFields> join_login(const Options& options);
 
+// For net::Server::Options. Empty unless several origins are allowed: a single one is a fixed
+// header.
+std::vector<std::string> reflected_origins(const Options& options);
 // Headers of every response to a client.
 std::vector<std::pair<std::string, std::string>> http_headers(const Options& options);
 

@@ -7,6 +7,8 @@
 #include <filesystem>
 #include <optional>
 
+#include "api/http/origin_policy.h"
+#include "common/age/keys.h"
 #include "common/base/file_system.h"
 #include "common/base/flags.h"
 #include "common/base/text.h"
@@ -237,6 +239,9 @@ std::optional<std::string> validate(const Options& options) {
   }
   if (!is_header_value(options.http_allow_origin)) {
     return "-http-allow-origin must not hold control characters";
+  }
+  if (const Status origins = http::check_origins(options.http_allow_origin); !origins.ok()) {
+    return "invalid -http-allow-origin: " + origins.text();
   }
   if (options.queue_capacity < 1) return "-write-queue-capacity must be greater than 0";
   if (options.queue_batch_size < 1) return "-write-queue-batch-size must be greater than 0";

@@ -60,6 +60,33 @@ def test_write_from_allowed_or_own_origin_succeeds(start_node):
     assert count(client) == 4
 
 
+def test_response_names_the_one_of_several_origins_that_asks(start_node):
+    other = "http://localhost:3000"
+    node = start_node("-http-allow-origin", f"{PAGE}, {other}")
+    node.client.must("CREATE TABLE t(n)")
+    # All on one connection, which must not remember an origin.
+    for origin, status, allowed in [(PAGE, 200, [PAGE]), ("https://evil.example", 403, None),
+                                    (other, 200, [other]), (None, 200, None)]:
+        headers = {"Origin": origin} if origin else {}
+        reply = write(node.client, headers)
+        assert reply.status == status
+        for each in (reply, node.client.send("OPTIONS", "/db/execute", None, headers)):
+            assert each.headers.get_all("Access-Control-Allow-Origin") == allowed
+            assert each.headers["Vary"] == "Origin"
+    upgrade = {"Connection": "Upgrade", "Upgrade": "websocket", "Sec-WebSocket-Version": "13",
+               "Sec-WebSocket-Key": "AAAAAAAAAAAAAAAAAAAAAA==", "Sec-WebSocket-Protocol": "hrana2"}
+    for origin, status in [(PAGE, 101), (other, 101), ("https://evil.example", 403)]:
+        connection = http.client.HTTPConnection(node.host, node.port, timeout=20)
+        connection.request("GET", "/", headers=upgrade | {"Origin": origin})
+        assert connection.getresponse().status == status
+        connection.close()
+
+
+def test_single_origin_is_named_in_every_response(start_node):
+    reply = start_node("-http-allow-origin", PAGE).client.send("GET", "/status")
+    assert reply.headers["Access-Control-Allow-Origin"] == PAGE and "Vary" not in reply.headers
+
+
 def test_follower_checks_origin_before_forwarding(calm_trio):
     client = calm_trio.followers()[0].client
     assert write(client, BROWSERS["in clear"]).status == 403

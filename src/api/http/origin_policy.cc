@@ -48,15 +48,46 @@ bool is_link(const net::Request& request) {
          is_any(request.headers->values("Sec-Fetch-Dest"), "document");
 }
 
+// Whether `text` is a scheme and a host, perhaps with a port.
+bool is_origin(std::string_view text) {
+  const std::size_t end = text.find("://");
+  if (end == 0 || end == std::string_view::npos) return false;
+  return text.size() > end + 3 && text.find_first_of("* \t") == std::string_view::npos &&
+         text.find_first_of("/?#@", end + 3) == std::string_view::npos;
+}
+
 }  // namespace
 
+std::vector<std::string> origins_in(std::string_view allowed) {
+  if (allowed.empty()) return {};
+  if (allowed.find(',') == std::string_view::npos) return {std::string(allowed)};
+  std::vector<std::string> origins;
+  for (std::size_t at = 0; at <= allowed.size();) {
+    const std::size_t end = std::min(allowed.find(',', at), allowed.size());
+    origins.emplace_back(trimmed(allowed.substr(at, end - at)));
+    at = end + 1;
+  }
+  return origins;
+}
+
+Status check_origins(std::string_view allowed) {
+  const std::vector<std::string> origins = origins_in(allowed);
+  const auto wrong = std::ranges::find_if_not(origins, is_origin);
+  if (origins.size() < 2 || wrong == origins.end()) return {};
+  return invalid(
+      "\"" + *wrong +
+      "\" is not an origin such as https://app.example.com, without a path or a wildcard");
+}
+
 std::optional<std::string> OriginPolicy::refusal(const net::Request& request) const {
-  if (request.method == "OPTIONS" || allowed_ == "*") return std::nullopt;
+  const bool allows_all = allowed_.size() == 1 && allowed_.front() == "*";
+  if (request.method == "OPTIONS" || allows_all) return std::nullopt;
   const Values origins = request.headers->values("Origin");
   const Values sites = request.headers->values("Sec-Fetch-Site");
   if (origins.empty() && sites.empty()) return std::nullopt;  // no browser
   const auto is_allowed = [&](std::string_view origin) {
-    return !allowed_.empty() && equal_ignoring_case(origin, allowed_);
+    return std::ranges::any_of(
+        allowed_, [&](const std::string& each) { return equal_ignoring_case(origin, each); });
   };
   if (!origins.empty() && std::ranges::all_of(origins, is_allowed)) return std::nullopt;
   if (sites.empty()) {

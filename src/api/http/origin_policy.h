@@ -2,10 +2,20 @@
 
 #include <optional>
 #include <string>
+#include <string_view>
+#include <vector>
 
+#include "common/base/status.h"
 #include "common/net/message.h"
 
 namespace rqlite::http {
+
+// The origins in a value of -http-allow-origin: one origin, `*` for all, several that are separated
+// by commas, or none.
+std::vector<std::string> origins_in(std::string_view allowed);
+// kInvalid if `allowed` is a list with a part that no browser would send as an origin. A single
+// value may be anything, as in rqlite.
+Status check_origins(std::string_view allowed);
 
 // Decides which web pages may use the API.
 //
@@ -16,14 +26,14 @@ namespace rqlite::http {
 // a page embeds. Other programs send neither field, and are not affected.
 class OriginPolicy {
  public:
-  // `allowed`: the one other origin whose pages may use the API, `*` for all; empty: none.
-  explicit OriginPolicy(std::string allowed) : allowed_(std::move(allowed)) {}
+  // `allowed`: the other origins whose pages may use the API, as origins_in() takes them.
+  explicit OriginPolicy(std::string_view allowed) : allowed_(origins_in(allowed)) {}
 
   // Why `request` is refused, as text for the client; nullopt if it is allowed.
   [[nodiscard]] std::optional<std::string> refusal(const net::Request& request) const;
 
  private:
-  const std::string allowed_;
+  const std::vector<std::string> allowed_;
 };
 
 }  // namespace rqlite::http

@@ -5,6 +5,7 @@
 #include <boost/asio/post.hpp>
 #include <utility>
 
+#include "common/base/text.h"
 #include "common/net/beast_message.h"
 #include "common/net/connection_reply.h"
 
@@ -250,6 +251,11 @@ std::optional<Request> Connection::read_head() {
   head_ = request->method == "HEAD";
   if (head_) request->method = "GET";
   asks_to_upgrade_ = !request->upgrade.empty();
+  if (!common_.reflected_origins.empty()) {
+    const std::string_view origin = reader_.fields()[boost::beast::http::field::origin];
+    const auto is_same = [&](const std::string& each) { return equal_ignoring_case(each, origin); };
+    reflected_origin_ = std::ranges::any_of(common_.reflected_origins, is_same) ? origin : "";
+  }
   return request;
 }
 

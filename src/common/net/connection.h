@@ -48,6 +48,7 @@ struct Lane {
     const ServerLimits& limits;
     Handler& handler;
     const std::string fixed_headers;  // of every routed response, each with its CRLF
+    const std::vector<std::string>& reflected_origins;
     MemoryBudget& budget;
     TlsContext* const tls;  // null: no TLS
   };
@@ -193,6 +194,7 @@ class Connection final : public std::enable_shared_from_this<Connection> {
   bool keep_alive_ = true;
   bool head_ = false;  // a HEAD request: the response has no body
   bool asks_to_upgrade_ = false;
+  std::string reflected_origin_;      // for the response; empty: none
   std::size_t received_in_step_ = 0;  // body bytes since the deadline was last set
   std::shared_ptr<BodySink> sink_;    // receives the body, unless it stays in memory
   // For the current request.

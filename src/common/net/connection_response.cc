@@ -51,6 +51,9 @@ bool Connection::start_output(const Response& response) {
   if (response.status < 400) has_login_ = has_login_ || shows_login_;
   if (response.status == 401) has_login_ = false;
   append_head(output_, response, common_.fixed_headers);
+  if (!reflected_origin_.empty()) {
+    output_.append("Access-Control-Allow-Origin: ").append(reflected_origin_).append("\r\n");
+  }
   if (close_after) {
     output_ += "Connection: close\r\n";
   } else if (reader_.is_http_1_0()) {

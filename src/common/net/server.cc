@@ -62,8 +62,12 @@ class Server::Impl {
  public:
   Impl(Options options, Handler& handler)
       : options_(std::move(options)),
-        common_{options_.limits, handler, fixed_headers(options_),
-                options_.budget != nullptr ? *options_.budget : no_limit_, options_.tls} {}
+        common_{options_.limits,
+                handler,
+                fixed_headers(options_),
+                options_.reflected_origins,
+                options_.budget != nullptr ? *options_.budget : no_limit_,
+                options_.tls} {}
   ~Impl() {
     join();
     accept_again_.reset();

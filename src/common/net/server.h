@@ -56,6 +56,9 @@ class Server {
     MemoryBudget* budget = nullptr;
     // Headers of every routed response.
     std::vector<std::pair<std::string, std::string>> headers;
+    // If the Origin of a request is one of these, its response repeats it in
+    // Access-Control-Allow-Origin, which cannot have a list.
+    std::vector<std::string> reflected_origins = {};
   };
 
   // Binds and listens. Clients can connect, and wait for start(). `handler` must outlive the

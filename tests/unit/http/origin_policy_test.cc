@@ -112,5 +112,23 @@ TEST(OriginPolicyTest, TheClientHearsWhatToChange) {
       "a web page of another origin sent this request, and -http-allow-origin does not allow that");
 }
 
+TEST(OriginPolicyTest, EachOriginOfAListIsAllowed) {
+  const std::string list = "https://a.example, http://localhost:3000";
+  EXPECT_EQ(refusal(list, {{"Origin", "https://a.example"}}), "");
+  EXPECT_EQ(refusal(list, {{"Origin", "http://localhost:3000"}}), "");
+  EXPECT_NE(refusal(list, {{"Origin", "http://localhost"}}), "");
+  EXPECT_NE(refusal(list, {{"Origin", list}}), "");
+}
+
+TEST(OriginPolicyTest, AListHasOnlyOrigins) {
+  for (const char* value : {"", "*", "anything", "https://a.example, http://[::1]:3000"}) {
+    EXPECT_TRUE(check_origins(value).ok()) << value;
+  }
+  for (const std::string part :
+       {"", "*", "null", "b.example", "https://", "https://b.example/", "https://*.example"}) {
+    EXPECT_FALSE(check_origins("https://a.example," + part).ok()) << part;
+  }
+}
+
 }  // namespace
 }  // namespace rqlite::http
