@@ -1,7 +1,7 @@
 add_custom_target(unit_tests)
 
 # Their tests start no thread, so the thread sanitizer leaves them out. tests/house checks that.
-set(RQLITE_TESTS_WITHOUT_THREADS command csv hrana http json monitoring output results scrub shell snapshot sql)
+set(RQLITE_TESTS_WITHOUT_THREADS age command csv hrana http json monitoring output results scrub shell snapshot sql)
 
 # rqlite_test(<name> [<library>...])
 #

@@ -58,7 +58,8 @@ Status AutoRestore::prepare() {
 
 void AutoRestore::begin_download() {
   log("rqlited", "auto-restore requested, initiating download");
-  download_ = std::make_unique<BackupDownload>(*config_, file(), clock_, downloads_);
+  download_ = std::make_unique<BackupDownload>(*config_, options_.auto_backup_identity, file(),
+                                               clock_, downloads_);
 }
 
 Status AutoRestore::download(const std::function<bool()>& stop_is_wanted) {
@@ -146,12 +147,14 @@ void AutoRestore::look_after_download(replica::Store& store) {
   }
   const std::optional<Status> outcome = download_->outcome();
   if (!outcome) return;
+  // A missing or wrong key is a mistake in the settings, and no reason to begin without the data.
+  const bool cannot_decrypt = download_->is_encrypted() && outcome->code() == Code::kInvalid;
   download_.reset();
   if (outcome->ok()) {
     has_backup_ = true;
     return store.explain_wait("this node has it, and the leader loads it");
   }
-  if (config_->continue_on_failure) {
+  if (config_->continue_on_failure && !cannot_decrypt) {
     gave_up_ = true;
     return explain(store, outcome->text() + ", continuing without it unless another node has it");
   }

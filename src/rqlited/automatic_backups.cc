@@ -14,6 +14,26 @@
 #include "storage/snapshot/frozen_main.h"
 
 namespace rqlite::rqlited {
+namespace {
+
+// The private key is read only if it is needed, so that it can be deleted after a restore.
+Status add_keys(const Options& options, backup::BackupConfig& config) {
+  Result<backup::Encryption> encryption = backup::Encryption::parse(options.auto_backup_recipient);
+  if (!encryption.ok()) return encryption.error();
+  config.encryption = std::move(*encryption);
+  if (!config.verify || options.auto_backup_identity.empty()) return {};
+  Result<std::vector<age::Identity>> identities =
+      backup::read_identities(posix_file_system(), options.auto_backup_identity);
+  if (!identities.ok()) return identities.error();
+  if (!config.encryption.recipients.empty() && !config.encryption.is_for_any(*identities)) {
+    return invalid("wrong key: no private key in " + options.auto_backup_identity +
+                   " belongs to a key of -auto-backup-recipient");
+  }
+  config.identities = std::move(*identities);
+  return {};
+}
+
+}  // namespace
 
 AutomaticBackups::AutomaticBackups(const Options& options, const Clock& clock)
     : options_(options), clock_(clock) {}
@@ -22,7 +42,8 @@ Status AutomaticBackups::prepare() {
   if (options_.auto_backup.empty()) return {};
   Result<backup::BackupConfig> config =
       backup::read_backup_config(options_.auto_backup, posix_file_system(), process_environment());
-  if (!config.ok()) return config.error().with_context("failed to start auto-backups");
+  const Status status = config.ok() ? add_keys(options_, *config) : config.error();
+  if (!status.ok()) return status.with_context("failed to start auto-backups");
   config_ = std::move(*config);
   return {};
 }
@@ -66,14 +87,18 @@ void AutomaticBackups::add_to(json::JsonTree& tree) const {
       report.uploads == 0 ? "0001-01-01T00:00:00Z" : backup::format_time(report.last_at));
   backups["last_upload_duration"] = json::JsonTree::text(format_duration(report.last_took));
   backups["last_index"] = json::JsonTree::text(std::to_string(report.last_index));
+  std::string recipients;
+  for (const age::Recipient& each : running->config().encryption.recipients) {
+    recipients += (recipients.empty() ? "" : ",") + each.text();
+  }
+  if (!recipients.empty()) backups["recipients"] = json::JsonTree::text(recipients);
   if (report.has_looked) {
     backups["newest_backup_time"] =
         json::JsonTree::text(report.newest_at ? backup::format_time(*report.newest_at) : "");
   }
   if (const auto last = running->verification()) {
     backups["last_verification_time"] = json::JsonTree::text(backup::format_time(last->at));
-    backups["last_verification"] =
-        json::JsonTree::text(last->outcome.ok() ? "a restore works" : last->outcome.text());
+    backups["last_verification"] = json::JsonTree::text(last->text());
   }
 }
 

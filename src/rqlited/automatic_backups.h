@@ -26,7 +26,7 @@ class AutomaticBackups {
   // Both must outlive *this.
   AutomaticBackups(const Options& options, const Clock& clock);
 
-  // Reads the file of -auto-backup, if the options name one.
+  // Reads the file of -auto-backup, if the options name one, and the keys.
   Status prepare();
   // Begins the backups that prepare() has found. The store must outlive them, until stop().
   void start(replica::Store& store);

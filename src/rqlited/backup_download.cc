@@ -14,9 +14,10 @@
 
 namespace rqlite::rqlited {
 
-BackupDownload::BackupDownload(backup::RestoreConfig config, std::string path, const Clock& clock,
-                               Counters& counters)
+BackupDownload::BackupDownload(backup::RestoreConfig config, std::string identity_path,
+                               std::string path, const Clock& clock, Counters& counters)
     : config_(std::move(config)),
+      identity_path_(std::move(identity_path)),
       path_(std::move(path)),
       clock_(clock),
       counters_(counters),
@@ -48,8 +49,12 @@ Status BackupDownload::run() {
       config_.place, {files, clock_, process_environment(), connections_.network(), pause_});
   RETURN_IF_ERROR(files.make_directories(parent_directory(path_)));
   const std::string part = path_ + ".part";
+  const auto identities = [&] {
+    is_encrypted_ = true;
+    return backup::read_identities(files, identity_path_);
+  };
   const Result<backup::Downloaded> done =
-      backup::download(config_, *storage, files, clock_, pause_, part);
+      backup::download(config_, *storage, identities, files, clock_, pause_, part);
   if (!done.ok()) {
     counters_.failed++;
     return done.error().with_context("failed to download from " + place);

@@ -28,26 +28,30 @@ class BackupDownload {
   };
 
   // Begins. There is a file at `path` only when all of the backup is in it. `clock` and `counters`
-  // must outlive *this.
-  BackupDownload(backup::RestoreConfig config, std::string path, const Clock& clock,
-                 Counters& counters);
+  // must outlive *this. The file at `identity_path` is read only if the backup is encrypted.
+  BackupDownload(backup::RestoreConfig config, std::string identity_path, std::string path,
+                 const Clock& clock, Counters& counters);
   // Cancels the download.
   ~BackupDownload();
   BackupDownload(const BackupDownload&) = delete;
   BackupDownload& operator=(const BackupDownload&) = delete;
 
-  // Nullopt: it has not ended. kInvalid: the backup is no SQLite file.
+  // Nullopt: it has not ended. kInvalid: the backup is no SQLite file, or cannot be decrypted.
   [[nodiscard]] std::optional<Status> outcome() EXCLUDES(mutex_);
+  // Whether the backup has turned out to be encrypted.
+  [[nodiscard]] bool is_encrypted() const { return is_encrypted_; }
 
  private:
   Status run();
 
   const backup::RestoreConfig config_;
+  const std::string identity_path_;
   const std::string path_;
   const Clock& clock_;
   Counters& counters_;
   Pause pause_{clock_};
   backup::Connections connections_{ca_file_of(config_.place)};
+  std::atomic<bool> is_encrypted_{false};
 
   Mutex mutex_;
   std::optional<Status> outcome_ GUARDED_BY(mutex_);

@@ -106,6 +106,12 @@ void declare_flags(Flags& flags, Options& options) {
   flags.add("auto-backup", &options.auto_backup,
             "JSON file that configures where and how often the leader stores backups. If not set, "
             "automatic backups are disabled");
+  flags.add("auto-backup-recipient", &options.auto_backup_recipient,
+            "Public keys (age1...) to which automatic backups are encrypted, separated by commas; "
+            "none turns encryption off again. If not set, backups are not encrypted");
+  flags.add("auto-backup-identity", &options.auto_backup_identity,
+            "File with private keys, as age-keygen writes it, to restore and verify encrypted "
+            "backups");
   flags.add("auto-restore", &options.auto_restore,
             "JSON file that configures which backup a new cluster restores. If not set, a new "
             "cluster starts empty");

@@ -15,6 +15,7 @@
 #include "rqlited/flag_table.h"
 #include "rqlited/process_status.h"
 #include "rqlited/settings.h"
+#include "services/backup/encryption.h"
 
 namespace rqlite::rqlited {
 namespace {
@@ -128,9 +129,9 @@ std::optional<std::string> validate_reap_times(const Flags& flags, const Options
 // flags wants protection.
 std::optional<std::string> validate_protection(const Flags& flags) {
   constexpr std::string_view kProtecting[] = {
-      "auth",     "auth-jwt-key-file",       "http-ca-cert", "http-cert",
-      "http-key", "http-verify-common-name", "node-ca-cert", "node-cert",
-      "node-key", "node-verify-common-name"};
+      "auth",      "auth-jwt-key-file", "auto-backup-recipient",   "http-ca-cert",
+      "http-cert", "http-key",          "http-verify-common-name", "node-ca-cert",
+      "node-cert", "node-key",          "node-verify-common-name"};
   for (const Flags::Setting& setting : flags.settings()) {
     if (setting.value.empty() && std::ranges::count(kProtecting, setting.name) != 0) {
       return "-" + setting.name +
@@ -138,6 +139,31 @@ std::optional<std::string> validate_protection(const Flags& flags) {
     }
   }
   return std::nullopt;
+}
+
+// A private key must be refused here, before the settings are logged.
+std::optional<std::string> validate_backup_keys(const Options& options) {
+  const Result<backup::Encryption> encryption =
+      backup::Encryption::parse(options.auto_backup_recipient);
+  if (!encryption.ok()) return encryption.error().text();
+  if (age::contains_identity(options.auto_backup_identity)) {
+    return "-auto-backup-identity takes the path of a file, not the private key itself";
+  }
+  if (!options.auto_backup.empty()) return std::nullopt;
+  if (!options.auto_backup_recipient.empty()) return "-auto-backup-recipient requires -auto-backup";
+  if (!options.auto_backup_identity.empty() && options.auto_restore.empty()) {
+    return "-auto-backup-identity requires -auto-backup or -auto-restore";
+  }
+  return std::nullopt;
+}
+
+// The program age takes one flag for each recipient. Here only the last would count, and the other
+// keys would turn out to be useless when they are needed.
+bool repeats_recipient(const std::vector<std::string>& arguments) {
+  return std::ranges::count_if(arguments, [](std::string_view each) {
+           const std::string_view name = each.substr(0, each.find('='));
+           return name == "-auto-backup-recipient" || name == "--auto-backup-recipient";
+         }) > 1;
 }
 
 // Returns the first error, in the order that users of rqlite know.
@@ -216,6 +242,7 @@ std::optional<std::string> validate(const Options& options) {
   }
   if (std::optional<std::string> wrong = validate_discovery(options)) return wrong;
   if (std::optional<std::string> wrong = validate_otlp(options)) return wrong;
+  if (std::optional<std::string> wrong = validate_backup_keys(options)) return wrong;
   if (options.bootstrap_expect < 0) return "-bootstrap-expect must not be negative";
   if (options.bootstrap_expect > kFoundersMax) {
     return "-bootstrap-expect must not be more than " + std::to_string(kFoundersMax);
@@ -340,6 +367,9 @@ CommandLine parse_command_line(const std::vector<std::string>& arguments,
   }
   if (const std::optional<std::string> wrong = validate_protection(flags)) {
     return exit_with(1, "fatal: " + *wrong + "\n");
+  }
+  if (repeats_recipient(arguments)) {
+    return exit_with(1, "fatal: give -auto-backup-recipient once, with commas between the keys\n");
   }
   if (parsed.rest.size() > 1) {
     std::string extra;

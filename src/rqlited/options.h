@@ -56,11 +56,13 @@ struct Options {
   bool foreign_keys = false;
   std::int64_t read_connections_max = 256;
   std::uint64_t request_memory = 0;
-  std::string extensions_path;  // separated by commas
-  std::string vacuum_into_dir;  // where VACUUM INTO may write; empty: nowhere
-  std::string auto_backup;      // path of a JSON file; empty: no backups
-  std::string auto_restore;     // the same for the restore of a new node
-  std::string cdc_config;       // as cdc::read_config() takes it; empty: no change data capture
+  std::string extensions_path;        // separated by commas
+  std::string vacuum_into_dir;        // where VACUUM INTO may write; empty: nowhere
+  std::string auto_backup;            // path of a JSON file; empty: no backups
+  std::string auto_restore;           // the same for the restore of a new node
+  std::string auto_backup_recipient;  // as backup::Encryption::parse() takes it
+  std::string auto_backup_identity;   // path of a file with private keys; empty: none
+  std::string cdc_config;  // as cdc::read_config() takes it; empty: no change data capture
   Duration transaction_idle{std::chrono::seconds(10)};
   Duration transaction_interactive{std::chrono::minutes(30)};
   Duration transaction_timeout{std::chrono::seconds(60)};

@@ -12,6 +12,7 @@ function(rqlite_fuzzer name)
 endfunction()
 
 add_custom_target(fuzzers)
+rqlite_fuzzer(age module_age)
 rqlite_fuzzer(basic_auth module_auth)
 rqlite_fuzzer(command module_command)
 rqlite_fuzzer(credentials_file module_auth)

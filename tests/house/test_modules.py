@@ -13,7 +13,7 @@ FOREIGN = {
     "histedit.h": ("src/tools/terminal/line_editor.cc",),
     "storage/raft/core_abi.h": ("src/storage/raft/core.cc",),
     "boost/": ("src/common/net/",),
-    "openssl/": ("src/common/net/", "src/services/backup/", "src/api/auth/"),
+    "openssl/": ("src/common/net/", "src/common/age/", "src/services/backup/", "src/api/auth/"),
     "archive": ("src/storage/sqlite/",),
     "zlib.h": ("src/common/base/", "src/storage/sqlite/"),
     "crypt.h": ("src/api/auth/",),

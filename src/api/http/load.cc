@@ -8,6 +8,7 @@
 #include "api/http/proxy_to_leader.h"
 #include "api/http/request_options.h"
 #include "api/http/upload.h"
+#include "common/age/signature.h"
 #include "common/base/log.h"
 #include "common/base/text_encoding.h"
 #include "storage/replica/cluster_member.h"
@@ -197,6 +198,10 @@ net::Response load_unanswered(const RequestOptions& options, const Upload& body,
   return net::Response::text(500, why.with_context(what).text());
 }
 
+net::Response refusal_of_encrypted() {
+  return net::Response::text(400, std::string(age::kDecryptFirst));
+}
+
 // The body of `request`. Null if the store is not open, or was not when a large body began.
 std::shared_ptr<Upload> upload_of(LocalNode& node, net::Request& request) {
   if (auto taken = std::dynamic_pointer_cast<Upload>(request.taken)) return taken;
@@ -228,6 +233,7 @@ void load(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> rep
   if (refuses_write(node, *reply)) return;
   std::shared_ptr<Upload> body = upload_of(node, request);
   if (!body) return reply->send(not_open_yet());
+  if (age::is_encrypted(body->head())) return reply->send(refusal_of_encrypted());
   const TimePoint deadline = KeptRequest::deadline_of(node, request);
   load_until(node, std::move(request), std::move(reply), body, deadline);
 }
@@ -236,6 +242,7 @@ void boot(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> rep
   if (refuses_write(node, *reply)) return;
   std::shared_ptr<Upload> body = upload_of(node, request);
   if (!body) return reply->send(not_open_yet());
+  if (age::is_encrypted(body->head())) return reply->send(refusal_of_encrypted());
   if (body->size() < kSmallestDatabase) return reply->send(net::Response::text(503, "EOF"));
   if (!body->is_database()) return reply->send(net::Response::text(400, "invalid SQLite data"));
   if (node.member().membership().entries().size() > 1) {

@@ -100,6 +100,9 @@ void BackupService::run() {
   lower_priority_of_this_thread();
   log("uploader", "starting upload to {} every {}", text_of(config_.place),
       format_duration(config_.interval));
+  for (const age::Recipient& each : config_.encryption.recipients) {
+    log("uploader", "encrypting backups to {}", each.text());
+  }
   const Clock& clock = deps_.clock;
   TimePoint next = later(clock.now(), config_.interval);
   while (pause_.sleep(std::clamp<Nanos>(next - clock.now(), Nanos::zero(), kWatchEvery))) {

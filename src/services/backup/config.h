@@ -5,12 +5,14 @@
 #include <optional>
 #include <string>
 #include <variant>
+#include <vector>
 
 #include "common/base/bytes.h"
 #include "common/base/clock.h"
 #include "common/base/file_system.h"
 #include "common/base/result.h"
 #include "common/json/config.h"
+#include "services/backup/encryption.h"
 
 namespace rqlite::backup {
 
@@ -63,6 +65,10 @@ struct BackupConfig {
   std::uint64_t keep = 0;     // how many backups with time stamps; 0: all
   std::string replaces = {};  // as in Claim
   bool verify = false;        // regularly restore the last backup, to see whether that works
+
+  // From flags, because an earlier release would ignore such keys and store plain text.
+  Encryption encryption = {};
+  std::vector<age::Identity> identities = {};  // for `verify`
 
   // `json` has its environment variables expanded. kInvalid: the text for the operator.
   static Result<BackupConfig> parse(BytesView json);

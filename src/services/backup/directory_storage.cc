@@ -8,6 +8,7 @@
 #include <memory>
 #include <utility>
 
+#include "common/age/signature.h"
 #include "common/base/file_system.h"
 #include "common/base/json_text.h"
 #include "common/base/log.h"
@@ -25,7 +26,8 @@ constexpr std::uint64_t kCopyBytes = 1 << 20;
 std::string description_of(const std::string& name) { return "." + name + ".json"; }
 
 // Of the size and both ends, which is quick: a compressed file ends with a checksum of all its
-// data, and a database begins with its schema and its counters.
+// data, an encrypted one begins with a random key, and a database begins with its schema and its
+// counters.
 Result<std::string> fingerprint_of(File& file) {
   constexpr std::uint64_t kEndBytes = 64 << 10;
   const Result<std::uint64_t> size = file.size();
@@ -37,11 +39,15 @@ Result<std::string> fingerprint_of(File& file) {
   return fmt::format("{}-{:016x}", *size, XXH3_64bits(ends.data(), ends.size()));
 }
 
-Result<bool> begins_like_backup(File& file) {
-  constexpr BytesView kSqliteHead = "SQLite format 3";
-  Bytes head(kSqliteHead.size(), '\0');
+Result<Bytes> first_bytes_of(File& file) {
+  Bytes head(age::kSignatureBytes, '\0');
   RETURN_IF_ERROR(file.read(0, head.data(), head.size()).status());
-  return head == kSqliteHead || head.starts_with(kGzipHead);
+  return head;
+}
+
+bool begins_like_backup(BytesView head) {
+  return head.starts_with("SQLite format 3") || head.starts_with(kGzipHead) ||
+         age::is_encrypted(head);
 }
 
 }  // namespace
@@ -88,9 +94,10 @@ Result<std::optional<Stored>> DirectoryStorage::find(const std::string& name) {
   }
   Stored stored = unproven.value_or(Stored{.version = {}, .mark = *fingerprint});
   if (stored.version.cluster.empty()) {
-    const Result<bool> is_backup = begins_like_backup(**file);
-    if (!is_backup.ok()) return is_backup.error();
-    stored.is_stray = !*is_backup || (is_replaced && !unproven);
+    const Result<Bytes> head = first_bytes_of(**file);
+    if (!head.ok()) return head.error();
+    stored.is_stray = !begins_like_backup(*head) || (is_replaced && !unproven);
+    if (age::is_encrypted(*head)) stored.version.seal.recipients = "unknown";
   }
   return std::optional(std::move(stored));
 }
@@ -112,6 +119,8 @@ Result<std::optional<DirectoryStorage::Description>> DirectoryStorage::read_desc
                         object->read("name", place).ok() &&
                         object->read("timestamp", milliseconds).ok() &&
                         object->read("cluster", version.cluster).ok() &&
+                        object->read("recipients", version.seal.recipients).ok() &&
+                        object->read("sha256", version.seal.sha256).ok() &&
                         object->read("fingerprint", fingerprint).ok();
   // Another machine may have mounted the directory elsewhere.
   if (!is_whole || place.substr(place.rfind('/') + 1) != name) return std::optional<Description>();
@@ -204,6 +213,8 @@ Bytes DirectoryStorage::describe(const std::string& name, const Version& version
   members.add_json("timestamp", std::to_string(now.time_since_epoch().count()));
   members.add("name", path(name));
   members.add_unless_empty("cluster", version.cluster);
+  members.add_unless_empty("recipients", version.seal.recipients);
+  members.add_unless_empty("sha256", version.seal.sha256);
   members.add("fingerprint", fingerprint);
   return members.to_json();
 }

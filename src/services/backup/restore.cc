@@ -6,9 +6,9 @@
 #include <utility>
 #include <vector>
 
-#include "common/base/gzip.h"
 #include "common/base/log.h"
 #include "services/backup/object_names.h"
+#include "services/backup/packing.h"
 #include "services/backup/succession.h"
 
 namespace rqlite::backup {
@@ -19,39 +19,6 @@ using namespace std::chrono_literals;
 // The pause before another attempt; it doubles from the minimum to the maximum.
 constexpr Nanos kPauseMin = 500ms;
 constexpr Nanos kPauseMax = 10s;
-
-// Whether a backup is compressed shows in its first bytes, not in its name.
-class Unpacker {
- public:
-  explicit Unpacker(const OnPiece& take) : take_(take) {}
-
-  Status add(BytesView piece) {
-    received_ += piece.size();
-    if (head_) {
-      *head_ += piece;
-      if (head_->size() < kGzipHead.size()) return {};
-      if (head_->starts_with(kGzipHead)) gunzip_ = std::make_unique<Gunzip>(take_);
-      const Bytes head = *std::exchange(head_, std::nullopt);
-      return pass_on(head);
-    }
-    return pass_on(piece);
-  }
-
-  Status finish() {
-    if (head_) return take_(*head_);
-    return gunzip_ ? gunzip_->finish() : Status();
-  }
-
-  [[nodiscard]] std::uint64_t received() const { return received_; }
-
- private:
-  Status pass_on(BytesView piece) { return gunzip_ ? gunzip_->add(piece) : take_(piece); }
-
-  const OnPiece& take_;
-  std::optional<Bytes> head_ = Bytes();  // the first bytes, until there are enough
-  std::unique_ptr<Gunzip> gunzip_;       // null: it is not compressed
-  std::uint64_t received_ = 0;
-};
 
 bool may_recover(const Status& error) {
   return error.code() == Code::kUnavailable || error.code() == Code::kDeadline;
@@ -112,7 +79,8 @@ void warn_of_newer(Storage& storage, const std::string& name) {
   }
 }
 
-Result<Downloaded> download_once(const RestoreConfig& config, Storage& storage, FileSystem& files,
+Result<Downloaded> download_once(const RestoreConfig& config, Storage& storage,
+                                 const GetIdentities& identities, FileSystem& files,
                                  const std::string& path, const Clock& clock, TimePoint deadline) {
   const Result<std::string> name = choose(config, storage);
   if (!name.ok()) return name.error();
@@ -125,7 +93,7 @@ Result<Downloaded> download_once(const RestoreConfig& config, Storage& storage, 
     const std::uint64_t offset = std::exchange(written, written + piece.size());
     return (*file)->write(offset, piece);
   };
-  const Result<std::uint64_t> bytes = fetch(storage, *name, write, left);
+  const Result<std::uint64_t> bytes = fetch(storage, *name, identities, write, left);
   if (!bytes.ok()) return bytes.error();
   const std::string& plain_name = name_of(config.place);
   if (!config.time && !config.timestamp) warn_of_newer(storage, plain_name);
@@ -136,19 +104,27 @@ Result<Downloaded> download_once(const RestoreConfig& config, Storage& storage, 
 
 }  // namespace
 
-Result<std::uint64_t> fetch(Storage& storage, const std::string& name, const OnPiece& take,
+Result<std::uint64_t> fetch(Storage& storage, const std::string& name,
+                            const GetIdentities& identities, const OnPiece& take,
                             std::chrono::nanoseconds timeout) {
-  Unpacker unpacker(take);
-  RETURN_IF_ERROR(storage.get(name, [&](BytesView piece) { return unpacker.add(piece); }, timeout));
+  Unpacker unpacker(identities, take);
+  std::uint64_t received = 0;
+  const auto unpack = [&](BytesView piece) {
+    received += piece.size();
+    return unpacker.add(piece);
+  };
+  RETURN_IF_ERROR(storage.get(name, unpack, timeout));
   RETURN_IF_ERROR(unpacker.finish());
-  return unpacker.received();
+  return received;
 }
 
-Result<Downloaded> download(const RestoreConfig& config, Storage& storage, FileSystem& files,
-                            const Clock& clock, Sleeper& sleeper, const std::string& path) {
+Result<Downloaded> download(const RestoreConfig& config, Storage& storage,
+                            const GetIdentities& identities, FileSystem& files, const Clock& clock,
+                            Sleeper& sleeper, const std::string& path) {
   const TimePoint deadline = later(clock.now(), config.timeout);
   for (Nanos pause = kPauseMin;; pause = std::min(2 * pause, kPauseMax)) {
-    Result<Downloaded> done = download_once(config, storage, files, path, clock, deadline);
+    Result<Downloaded> done =
+        download_once(config, storage, identities, files, path, clock, deadline);
     if (done.ok() || !may_recover(done.error())) return done;
     if (clock.now() + pause >= deadline || !sleeper.sleep(pause)) return done;
     log("downloader", "cannot download from {} yet, trying again: {}", text_of(config.place),

@@ -12,13 +12,15 @@
 #include "common/json/config.h"
 #include "services/backup/backup_service.h"
 #include "services/backup/config.h"
+#include "services/backup/encryption.h"
 #include "services/backup/storage.h"
 
 namespace rqlite::backup {
 
-// Passes the backup called `name` to `take`, decompressed if need be. Returns its size in the
-// storage. `timeout` as in Storage::get().
-Result<std::uint64_t> fetch(Storage& storage, const std::string& name, const OnPiece& take,
+// Passes the backup called `name` to `take`, decrypted and decompressed if need be. Returns its
+// size in the storage. `timeout` as in Storage::get().
+Result<std::uint64_t> fetch(Storage& storage, const std::string& name,
+                            const GetIdentities& identities, const OnPiece& take,
                             std::chrono::nanoseconds timeout);
 
 struct Downloaded {
@@ -27,10 +29,11 @@ struct Downloaded {
   std::optional<Version> last;
 };
 
-// Writes the backup that `config` selects to a new file at `path`, decompressed if need be. Repeats
+// Writes the backup that `config` selects to a new file at `path`, as fetch() unpacks it. Repeats
 // the download after a temporary error, within the configured timeout. kDeadline: it took longer
-// than that.
-Result<Downloaded> download(const RestoreConfig& config, Storage& storage, FileSystem& files,
-                            const Clock& clock, Sleeper& sleeper, const std::string& path);
+// than that. A backup that cannot be unpacked is an error, never a reason to take an older one.
+Result<Downloaded> download(const RestoreConfig& config, Storage& storage,
+                            const GetIdentities& identities, FileSystem& files, const Clock& clock,
+                            Sleeper& sleeper, const std::string& path);
 
 }  // namespace rqlite::backup

@@ -18,6 +18,8 @@ namespace {
 
 constexpr std::string_view kIndexHeader = "x-amz-meta-x-rqlite-auto-backup-id";
 constexpr std::string_view kClusterHeader = "x-amz-meta-x-rqlite-auto-backup-cluster";
+constexpr std::string_view kRecipientsHeader = "x-amz-meta-x-rqlite-auto-backup-recipients";
+constexpr std::string_view kSha256Header = "x-amz-meta-x-rqlite-auto-backup-sha256";
 
 // Buckets are a part of the host's name, unless that is an address, or the bucket's name has dots,
 // for which no certificate of the service is valid.
@@ -77,6 +79,10 @@ curl::Headers headers_of(const Version& version) {
   if (!version.cluster.empty()) {
     headers.emplace_back(std::string(kClusterHeader), version.cluster);
   }
+  if (!version.seal.recipients.empty()) {
+    headers.emplace_back(std::string(kRecipientsHeader), version.seal.recipients);
+    headers.emplace_back(std::string(kSha256Header), version.seal.sha256);
+  }
   return headers;
 }
 
@@ -135,7 +141,9 @@ Result<std::optional<Stored>> S3Storage::find(const std::string& name) {
   }
   const auto header = [&](std::string_view field) { return response->header(field).value_or(""); };
   return std::optional(Stored{
-      .version = {to_number(header(kIndexHeader)).value_or(0), std::string(header(kClusterHeader))},
+      .version = {to_number(header(kIndexHeader)).value_or(0),
+                  std::string(header(kClusterHeader)),
+                  {std::string(header(kRecipientsHeader)), std::string(header(kSha256Header))}},
       .mark = tag_of(*response),
       .at = parse_http_time(header("Last-Modified")).value_or(WallTime())});
 }

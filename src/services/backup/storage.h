@@ -14,13 +14,23 @@
 
 namespace rqlite::backup {
 
+// What a storage keeps beside an encrypted backup. Both are empty for other backups.
+struct Seal {
+  std::string recipients = {};  // as Encryption::recipients_id()
+  std::string sha256 = {};      // of the stored bytes
+};
+
 // What a backup contains: the database of a cluster as of an entry of its log. Neither the entry
 // nor the cluster would be enough: a new cluster reaches the same index with other data.
 struct Version {
   std::uint64_t index = 0;  // 0: not known, as with files that an operator has put there
   std::string cluster;      // empty: not known, as with backups that rqlite made
+  Seal seal = {};
 
-  friend bool operator==(const Version&, const Version&) = default;
+  // The same data is the same version, however it is encrypted.
+  friend bool operator==(const Version& a, const Version& b) {
+    return a.index == b.index && a.cluster == b.cluster;
+  }
 };
 
 // A backup that a storage has. It may have replaced another one with the same name.

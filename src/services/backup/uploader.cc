@@ -5,10 +5,10 @@
 #include <vector>
 
 #include "common/base/duration.h"
-#include "common/base/gzip.h"
 #include "common/base/log.h"
 #include "services/backup/gentle_writer.h"
 #include "services/backup/object_names.h"
+#include "services/backup/packing.h"
 #include "services/backup/scratch_writer.h"
 
 namespace rqlite::backup {
@@ -26,6 +26,7 @@ constexpr std::string_view kCannotSee = "cannot see whose backup is there";
 Uploader::Uploader(BackupConfig config, Dependencies dependencies)
     : config_(std::move(config)),
       place_(text_of(config_.place)),
+      recipients_id_(config_.encryption.recipients_id()),
       deps_(std::move(dependencies)),
       forks_(read_versions(deps_.files, deps_.forks_path)) {
   if (config_.keep > 0) retention_.emplace(deps_.storage, name_of(config_.place), config_.keep);
@@ -119,7 +120,7 @@ std::optional<std::chrono::nanoseconds> Uploader::watch() {
     log("uploader", "cannot see the last backup in {}: {}", place_, last.error().text());
     return std::nullopt;
   }
-  if (!newest_) return Nanos::zero();
+  if (!newest_ || has_other_recipients(*newest_)) return Nanos::zero();
   const Nanos age = deps_.clock.wall_now() - newest_->at;
   return config_.interval - std::clamp(age, Nanos::zero(), config_.interval);
 }
@@ -131,7 +132,8 @@ void Uploader::check() {
   if (version.index == 0) return skip(&UploadReport::skipped);
   Claim claim = claim_of(version);
   const Result<std::optional<Stored>> last = look(claim);
-  const bool is_there = last.ok() && *last && has_all((*last)->version, claim);
+  const bool is_there =
+      last.ok() && *last && has_all((*last)->version, claim) && !has_other_recipients(**last);
   // The backup of an idle database is made again if the last one was deleted or replaced.
   const bool is_idle = version.index <= report().last_index;
   if (is_idle && (is_there || !last.ok())) return skip(&UploadReport::skipped);
@@ -155,8 +157,20 @@ Status Uploader::may_store(const Result<std::optional<Stored>>& last, const Clai
     // The right to list objects is optional, and a new name replaces nothing.
     return is_listing_denied(last.error()) ? Status() : last.error().with_context(kCannotSee);
   }
-  if (!*last || (*last)->is_stray) return {};
+  if (!*last) return {};
+  if (!(*last)->version.seal.recipients.empty() && recipients_id_.empty() &&
+      !config_.encryption.is_turned_off) {
+    return {Code::kFailed,
+            "the last backup there is encrypted, and this node has no -auto-backup-recipient. Give "
+            "all nodes that flag, with the value none if backups should no longer be encrypted"};
+  }
+  if ((*last)->is_stray) return {};
   return config_.timestamp ? may_follow((*last)->version, claim) : may_replace(**last, claim);
+}
+
+bool Uploader::has_other_recipients(const Stored& stored) const {
+  const bool has_flag = !recipients_id_.empty() || config_.encryption.is_turned_off;
+  return has_flag && stored.version.seal.recipients != recipients_id_;
 }
 
 Status Uploader::make_backup(const Claim& claim, const Result<std::optional<Stored>>& last) {
@@ -164,16 +178,16 @@ Status Uploader::make_backup(const Claim& claim, const Result<std::optional<Stor
     count([](UploadReport& report) { report.failed_uploads++; });
     return allowed;
   }
-  const Result<std::unique_ptr<File>> content = copy();
-  if (!content.ok()) return content.error();
-  const Status status = upload(**content, claim);
-  free_gently(**content, deps_.clock, deps_.sleeper);
+  const Result<Copy> made = copy();
+  if (!made.ok()) return made.error();
+  const Status status = upload(*made, claim);
+  free_gently(*made->content, deps_.clock, deps_.sleeper);
   return status;
 }
 
-Result<std::unique_ptr<File>> Uploader::copy() {
+Result<Uploader::Copy> Uploader::copy() {
   for (int attempt = 1;; attempt++) {
-    Result<std::unique_ptr<File>> made = copy_once();
+    Result<Copy> made = copy_once();
     if (made.ok()) {
       count([](UploadReport& report) { report.copies++; });
       return made;
@@ -186,48 +200,49 @@ Result<std::unique_ptr<File>> Uploader::copy() {
   }
 }
 
-Result<std::unique_ptr<File>> Uploader::copy_once() {
+Result<Uploader::Copy> Uploader::copy_once() {
   const std::string path = deps_.scratch_path();
-  Result<std::unique_ptr<File>> made = deps_.files.open(path, FileSystem::Open::kCreateOrTruncate);
-  if (!made.ok()) return made;
+  Result<std::unique_ptr<File>> file = deps_.files.open(path, FileSystem::Open::kCreateOrTruncate);
+  if (!file.ok()) return file.error();
   // An unlinked file is freed when it is closed, however this process ends.
-  Status status = deps_.files.remove(path);
-  if (status.ok()) status = write_copy(**made, parent_directory(path));
-  if (status.ok()) return made;
-  free_gently(**made, deps_.clock, deps_.sleeper);
-  return status;
+  const Status removed = deps_.files.remove(path);
+  const Result<Seal> seal = removed.ok() ? write_copy(**file, parent_directory(path)) : removed;
+  if (seal.ok()) return Copy{std::move(*file), *seal};
+  free_gently(**file, deps_.clock, deps_.sleeper);
+  return seal.error();
 }
 
-Status Uploader::write_copy(File& to, const std::string& folder) {
+Result<Seal> Uploader::write_copy(File& to, const std::string& folder) {
   ScratchWriter writer({deps_.files, deps_.clock, deps_.sleeper, deps_.free_bytes_min}, to, folder);
-  Gzip gzip;
-  RETURN_IF_ERROR(deps_.database.copy(config_.vacuum, [&](BytesView piece) {
-    if (config_.compress) {
-      gzip.add(piece, writer.waiting);
-    } else {
-      writer.waiting += piece;
-    }
+  Packer packer(config_.compress, writer.waiting);
+  RETURN_IF_ERROR(packer.begin(config_.encryption.recipients));
+  const auto take = [&](BytesView piece) {
+    RETURN_IF_ERROR(packer.add(piece));
     return writer.write_if_large();
-  }));
-  if (config_.compress) gzip.finish(writer.waiting);
-  return writer.write();
+  };
+  RETURN_IF_ERROR(deps_.database.copy(config_.vacuum, take));
+  const Result<std::string> sha256 = packer.finish();
+  if (!sha256.ok()) return sha256.error();
+  RETURN_IF_ERROR(writer.write());
+  return Seal{recipients_id_, *sha256};
 }
 
-Status Uploader::upload(File& content, const Claim& claim) {
-  const Result<std::uint64_t> size = content.size();
+Status Uploader::upload(const Copy& made, const Claim& claim) {
+  const Result<std::uint64_t> size = made.content->size();
   if (!size.ok()) return size.error();
   const std::string& plain_name = name_of(config_.place);
   const std::string name =
       config_.timestamp ? with_stamp(plain_name, deps_.clock.wall_now()) : plain_name;
   const TimePoint began = deps_.clock.now();
-  const Status stored = store(name, content, claim);
+  const Status stored = store(name, made, claim);
   if (!stored.ok()) {
     count([](UploadReport& report) { report.failed_uploads++; });
     return stored;
   }
   const std::chrono::nanoseconds took = deps_.clock.now() - began;
-  newest_ =
-      Stored{.version = {claim.changed, claim.cluster}, .mark = "", .at = deps_.clock.wall_now()};
+  newest_ = Stored{.version = {claim.changed, claim.cluster, made.seal},
+                   .mark = "",
+                   .at = deps_.clock.wall_now()};
   count([&](UploadReport& report) {
     report.has_looked = true;
     report.newest_at = report.complete_at = newest_->at;
@@ -248,7 +263,7 @@ Status Uploader::upload(File& content, const Claim& claim) {
   return {};
 }
 
-Status Uploader::store(const std::string& name, File& content, const Claim& claim) {
+Status Uploader::store(const std::string& name, const Copy& made, const Claim& claim) {
   // The copy may have taken long enough for another node to lead and to store its backup.
   Result<std::optional<Stored>> there = last_backup();
   RETURN_IF_ERROR(may_store(there, claim));
@@ -259,7 +274,7 @@ Status Uploader::store(const std::string& name, File& content, const Claim& clai
     if (*there) RETURN_IF_ERROR(may_replace(**there, claim));
   }
   sent_ = claim.changed;  // the storage may have it even if put() fails
-  return deps_.storage.put(name, content, {claim.changed, claim.cluster}, *there);
+  return deps_.storage.put(name, *made.content, {claim.changed, claim.cluster, made.seal}, *there);
 }
 
 TimePoint next_check(TimePoint start, std::chrono::nanoseconds interval, TimePoint now) {

@@ -113,20 +113,30 @@ class Uploader {
   [[nodiscard]] bool expects_newer(const Version& version) const;
   // Ok if a backup with this claim may come after `last`, the outcome of last_backup().
   Status may_store(const Result<std::optional<Stored>>& last, const Claim& claim);
+  // Whether the operator has changed the recipients since `stored`, or turned encryption on or off.
+  [[nodiscard]] bool has_other_recipients(const Stored& stored) const;
+
+  // A backup in a temporary file.
+  struct Copy {
+    std::unique_ptr<File> content;
+    Seal seal;
+  };
   // Tries several times: readers may block a snapshot for a while.
-  Result<std::unique_ptr<File>> copy() EXCLUDES(mutex_);
-  Result<std::unique_ptr<File>> copy_once();
-  // Writes the database, compressed if configured, to the empty file `to` in `folder`.
-  Status write_copy(File& to, const std::string& folder);
+  Result<Copy> copy() EXCLUDES(mutex_);
+  Result<Copy> copy_once();
+  // Writes the database, compressed and encrypted if configured, to the empty file `to` in
+  // `folder`.
+  Result<Seal> write_copy(File& to, const std::string& folder);
   // `claim` is from before the copy: what the database sees later is not in the backup.
   Status make_backup(const Claim& claim, const Result<std::optional<Stored>>& last)
       EXCLUDES(mutex_);
-  Status upload(File& content, const Claim& claim) EXCLUDES(mutex_);
-  // Stores `content` under `name` if nothing forbids it now.
-  Status store(const std::string& name, File& content, const Claim& claim);
+  Status upload(const Copy& made, const Claim& claim) EXCLUDES(mutex_);
+  // Stores `made` under `name` if nothing forbids it now.
+  Status store(const std::string& name, const Copy& made, const Claim& claim);
 
   const BackupConfig config_;
   const std::string place_;  // for the log
+  const std::string recipients_id_;
   const Dependencies deps_;
   std::optional<Retention> retention_;  // nullopt: all backups stay
 

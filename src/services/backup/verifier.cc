@@ -8,6 +8,7 @@
 #include "common/base/log.h"
 #include "services/backup/gentle_writer.h"
 #include "services/backup/restore.h"
+#include "services/backup/sha256.h"
 #include "services/backup/succession.h"
 
 namespace rqlite::backup {
@@ -25,10 +26,18 @@ Status local(const Status& error) {
 
 }  // namespace
 
+std::string Verification::text() const {
+  if (!outcome.ok()) return outcome.text();
+  return is_checksum_only ? "the checksum matches; a restore was not tried, because the backup is "
+                            "encrypted and this node has no -auto-backup-identity"
+                          : "a restore works";
+}
+
 Verifier::Verifier(const BackupConfig& config, Dependencies dependencies)
     : place_(text_of(config.place)),
       plain_name_(name_of(config.place)),
       timestamp_(config.timestamp),
+      identities_(config.identities),
       deps_(std::move(dependencies)),
       next_(deps_.scratch.clock.now()) {}
 
@@ -55,20 +64,22 @@ void Verifier::check() {
   const Result<std::optional<Stored>> there = deps_.storage.find(**name);
   if (!there.ok() || !*there || (!is_due && *there == unusable_)) return;
   const TimePoint began = clock.now();
-  const Status outcome = verify(**name);
+  const bool is_checksum_only = identities_.empty() && !(*there)->version.seal.sha256.empty();
+  const Status outcome = is_checksum_only ? compare_checksum(**name, **there) : verify(**name);
   next_ = later(clock.now(), is_verdict(outcome) ? kInterval : kTryAgainAfter);
   unusable_ = is_verdict(outcome) && !outcome.ok() ? *there : std::nullopt;
   if (!is_verdict(outcome)) {
     return log("uploader", "cannot verify the backup {} in {} now: {}", **name, place_,
                outcome.text());
   }
+  const Verification verification{clock.wall_now(), outcome, is_checksum_only};
   {
     MutexLock lock(mutex_);
-    last_ = Verification{clock.wall_now(), outcome};
+    last_ = verification;
   }
   if (outcome.ok()) {
-    log("uploader", "verified the backup {} in {} in {}: a restore works", **name, place_,
-        format_duration(clock.now() - began));
+    log("uploader", "verified the backup {} in {} in {}: {}", **name, place_,
+        format_duration(clock.now() - began), verification.text());
   } else {
     warn("uploader", "the backup {} in {} cannot be restored: {}", **name, place_, outcome.text());
   }
@@ -97,8 +108,26 @@ Status Verifier::restore(const std::string& name, File& to, const std::string& f
     writer.waiting += piece;
     return local(writer.write_if_large());
   };
-  RETURN_IF_ERROR(fetch(deps_.storage, name, take, Nanos::zero()).status());
+  const auto identities = [this]() -> Result<std::vector<age::Identity>> {
+    if (identities_.empty()) return no_identity();
+    return identities_;
+  };
+  RETURN_IF_ERROR(fetch(deps_.storage, name, identities, take, Nanos::zero()).status());
   return local(writer.write());
+}
+
+Status Verifier::compare_checksum(const std::string& name, const Stored& stored) {
+  Sha256 checksum;
+  const auto take = [&](BytesView piece) {
+    checksum.add(piece);
+    return Status();
+  };
+  RETURN_IF_ERROR(deps_.storage.get(name, take, Nanos::zero()));
+  if (checksum.finish() == stored.version.seal.sha256) return {};
+  const Result<std::optional<Stored>> now = deps_.storage.find(name);
+  if (!now.ok()) return local(now.error());
+  if (*now != stored) return local(replaced_meanwhile());
+  return invalid("the encrypted file is truncated or altered: its checksum does not match");
 }
 
 }  // namespace rqlite::backup

@@ -5,6 +5,7 @@
 #include <functional>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "common/base/clock.h"
 #include "common/base/mutex.h"
@@ -19,10 +20,17 @@ namespace rqlite::backup {
 // What the last verification has shown.
 struct Verification {
   WallTime at;
-  Status outcome;  // ok: a restore would work
+  Status outcome;
+  // The backup is encrypted, and this node has no private key. Otherwise ok means that a restore
+  // would work.
+  bool is_checksum_only = false;
+
+  // For the operator.
+  [[nodiscard]] std::string text() const;
 };
 
-// Restores the last backup to a temporary file once a day, to know whether that works.
+// Restores the last backup to a temporary file once a day, to know whether that works. Without a
+// private key, it compares an encrypted backup with the checksum that was stored beside it.
 //
 // Has no thread: the caller calls check() at each interval and watch() often, and only the leader
 // verifies. last() is thread-safe. What says nothing about the backup, such as a broken connection
@@ -51,10 +59,12 @@ class Verifier {
   // Restores the backup `name` to a file, and checks that.
   Status verify(const std::string& name);
   Status restore(const std::string& name, File& to, const std::string& folder);
+  Status compare_checksum(const std::string& name, const Stored& stored);
 
   const std::string place_;  // for the log
   const std::string plain_name_;
   const bool timestamp_;
+  const std::vector<age::Identity> identities_;
   const Dependencies deps_;
   TimePoint next_;
   std::optional<Stored> unusable_;  // the backup of the last attempt, if it failed

@@ -5,6 +5,7 @@
 #include <memory>
 #include <utility>
 
+#include "common/age/signature.h"
 #include "common/base/file_system.h"
 #include "common/base/text.h"
 #include "tools/shell/commands.h"
@@ -140,6 +141,8 @@ Status boot_from(Session& session, const std::string& argument) {
   RETURN_IF_ERROR(session.check_may_change_data());
   const std::string path = single_name(argument);
   const Result<InputFile> input = open_input(path);
+  if (input.ok() && age::is_encrypted(input->start))
+    return invalid(std::string(age::kDecryptFirst));
   if (!input.ok() || input->start != kSqliteHeader) {
     if (!input.ok()) session.console().explain(input.error().text());
     return invalid(path + " is not a valid SQLite file");
@@ -170,6 +173,7 @@ Status restore_from(Session& session, const std::string& argument) {
   const std::string path = single_name(argument);
   const Result<InputFile> input = open_input(path);
   if (!input.ok()) return input.error();
+  if (age::is_encrypted(input->start)) return invalid(std::string(age::kDecryptFirst));
   const bool is_database = input->start.starts_with("SQLite format");
   if (is_database) RETURN_IF_ERROR(check_that_file_is_whole(path));
   const Result<JsonNode> state = state_of_node(session);

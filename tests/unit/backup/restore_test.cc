@@ -56,7 +56,8 @@ class RestoreTest : public ::testing::Test {
   std::string fetch(std::optional<WallTime> time = {}, bool timestamp = false) {
     const RestoreConfig config{
         .place = S3Config{.bucket = "b", .path = "db"}, .time = time, .timestamp = timestamp};
-    const Result<Downloaded> done = download(config, storage_, files_, clock_, sleeper_, "/file");
+    const Result<Downloaded> done =
+        download(config, storage_, no_identity, files_, clock_, sleeper_, "/file");
     if (!done.ok()) return done.error().text();
     last_ = done->last;
     return *files_.read_file("/file");

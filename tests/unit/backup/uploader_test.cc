@@ -420,5 +420,60 @@ TEST(NextCheckTest, LeavesOutWhatWasDueMeanwhile) {
   EXPECT_EQ(next_check(start, std::chrono::nanoseconds::max(), start), TimePoint::max());
 }
 
+// With a recipient for each letter of `keys`.
+BackupConfig encrypting_to(std::string_view keys) {
+  BackupConfig config{.place = DirectoryConfig{"/srv", "db"}, .interval = 1min};
+  for (const char key : keys) {
+    config.encryption.recipients.push_back(age::Identity::from_key(Bytes(32, key))->recipient);
+  }
+  return config;
+}
+
+TEST_F(UploaderTest, UnchangedDataIsStoredAgainOnlyForOtherRecipients) {
+  const auto uploads_for = [&](std::string_view keys) {
+    use(encrypting_to(keys));
+    uploader_->check();
+    uploader_->check();
+    return uploader_->report().uploads;
+  };
+  EXPECT_EQ(uploads_for(""), 1u);
+  EXPECT_EQ(uploads_for("a"), 1u);
+  EXPECT_EQ(uploads_for("ab"), 1u);
+  EXPECT_EQ(uploads_for("ba"), 0u);
+  EXPECT_EQ(uploads_for(""), 0u);
+  EXPECT_THAT(storage_.objects["db"], StartsWith("age-encryption.org/v1\n"));
+}
+
+TEST_F(UploaderTest, PlainBackupFollowsAnEncryptedOneOnlyIfEncryptionIsTurnedOff) {
+  BackupConfig config = encrypting_to("");
+  config.timestamp = true;
+  storage_.add("20200101000000_db", {3, "c", {"recipients", "checksum"}});
+  use(config);
+  next();
+  EXPECT_EQ(storage_.objects.size(), 1u);
+  EXPECT_TRUE(uploader_->report().is_failing);
+  config.encryption = *Encryption::parse("none");
+  use(config);
+  next();
+  EXPECT_EQ(storage_.objects.size(), 2u);
+}
+
+TEST_F(UploaderTest, EncryptedBackupThatCameDuringTheCopyIsNotReplacedByAPlainOne) {
+  database_.on_copy = [&] { storage_.add("db", {3, "c", {"recipients", "checksum"}}); };
+  uploader_->check();
+  EXPECT_EQ(storage_.objects["db"], "earlier");
+}
+
+TEST_F(UploaderTest, KeepCountsPlainAndEncryptedBackupsAlike) {
+  BackupConfig config = encrypting_to("a");
+  config.timestamp = true;
+  config.keep = 2;
+  use(config);
+  storage_.add("20200101000000_db", {2, "c"});
+  storage_.add("20210101000000_db", {3, "c"});
+  next();
+  EXPECT_THAT(storage_.names(), ElementsAre("20210101000000_db", "20260705120100_db"));
+}
+
 }  // namespace
 }  // namespace rqlite::backup

@@ -118,5 +118,16 @@ TEST_F(VerifierTest, FormerLeaderForgetsAnUnusableBackupUntilItLeadsAgain) {
   EXPECT_EQ(outcome(), "corrupt");
 }
 
+TEST_F(VerifierTest, WithoutAPrivateKeyItComparesTheChecksumAndSaysSo) {
+  const Seal seal{"recipients", "ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad"};
+  storage_.add("db", {5, "c", seal}, "abc");
+  EXPECT_EQ(outcome(), "ok");
+  EXPECT_THAT(verifier_.last()->text(), ::testing::HasSubstr("a restore was not tried"));
+  EXPECT_EQ(database_.checked, "");
+  storage_.objects["db"] = "ab";
+  clock_.advance(24h);
+  EXPECT_EQ(outcome(), "the encrypted file is truncated or altered: its checksum does not match");
+}
+
 }  // namespace
 }  // namespace rqlite::backup
