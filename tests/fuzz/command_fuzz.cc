@@ -1,8 +1,10 @@
 // A command from the log or from another node, and the requests in it.
 #include <cstddef>
 #include <cstdint>
+#include <cstdlib>
 
 #include "storage/command/command.h"
+#include "storage/sqlite/user_limits.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   const rqlite::BytesView bytes(reinterpret_cast<const char*>(data), size);
@@ -11,6 +13,10 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   std::size_t total = 0;
   for (const rqlite::BytesView request : command->requests) {
     rqlite::command::RequestReader reader(request);
+    const rqlite::sqlite::UserLimits limits(reader.user().limits);
+    const bool allows = limits.allows(rqlite::sqlite::Right::kRead, "t");
+    if (allows && !limits.is_well_formed()) std::abort();
+    if (limits.max_rows()) total++;
     while (reader.next()) {
       total += reader.sql().size();
       for (const auto& each : reader.parameters()) {

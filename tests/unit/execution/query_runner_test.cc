@@ -132,6 +132,37 @@ TEST_F(QueryRunnerTest, ReportsColumnsAndRows) {
             "a/integer b/text: 1|x, 2|y; r; ");
 }
 
+TEST_F(QueryRunnerTest, LimitedUserDoesNotGetTheCachedStatementOfAnother) {
+  const Bytes limits = sqlite::UserLimits::encode({});
+  Query limited;
+  {
+    command::RequestBuilder builder(limited.request, {});
+    builder.set_user({"agent", limits});
+    builder.begin_statement("SELECT b FROM t");
+  }
+  constexpr const char* kDenied =
+      R"( error: not authorized: the user lacks the right "read" on "t")";
+  EXPECT_EQ(run({"SELECT b FROM t"}), "b/text: x, y");
+  EXPECT_EQ(run_query(limited), kDenied);
+  EXPECT_EQ(run({"SELECT b FROM t"}), "b/text: x, y");
+}
+
+TEST_F(QueryRunnerTest, StatementThatAnotherSchemaCompilesAgainIsCheckedAgain) {
+  const Bytes limits = sqlite::UserLimits::encode({});
+  Query limited;
+  {
+    command::RequestBuilder builder(limited.request, {});
+    builder.set_user({"agent", limits});
+    builder.begin_statement("SELECT count(*) AS n FROM json_each");
+  }
+  EXPECT_EQ(run_query(limited), "n/integer: 0");
+  ASSERT_TRUE(writer_->execute("CREATE TABLE json_each(a)").ok());
+  ASSERT_TRUE(reader_->refresh_schema().ok());
+  reader_->set_foreign_keys(true);  // which makes SQLite compile all statements again
+  EXPECT_EQ(run_query(limited),
+            R"( error: not authorized: the user lacks the right "read" on "json_each")");
+}
+
 TEST_F(QueryRunnerTest, ErrorDoesNotStopLaterStatements) {
   for (const bool transaction : {false, true}) {
     EXPECT_EQ(run_query(query_of({"SELECT * FROM nowhere", "SELECT ?", "DELETE FROM t",

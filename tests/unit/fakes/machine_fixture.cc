@@ -84,6 +84,7 @@ std::string sql_of(const TestEntry& entry) {
     }
     if (request.runs_max != UINT64_MAX) text += fmt::format(" of {} statements", request.runs_max);
     if (request.is_all_or_nothing) text += ", all or nothing,";
+    if (!request.user.name.empty()) text += " of " + request.user.name;
     if (request.setup) text += " of a script after " + *request.setup;
     text += request.key.empty() ? ":\n" : " " + request.key + ":\n";
     for (const std::string& sql : request.sql) text += "  " + sql + "\n";
@@ -269,6 +270,7 @@ Bytes batch_of(const TestEntry& entry) {
                                        .is_all_or_nothing = request.is_all_or_nothing},
                                       request.key);
       if (request.setup) builder.set_session({.setup = *request.setup});
+      builder.set_user(request.user.view());
       for (const std::string& sql : request.sql) builder.begin_statement(sql);
     }
     if (request.runs_max != UINT64_MAX) alone = command::limited_to(alone, request.runs_max);

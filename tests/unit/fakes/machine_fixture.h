@@ -57,6 +57,7 @@ struct TestRequest {
   sqlite::Budget budget = {};
   std::optional<std::string> setup = {};  // it is a part of a script, with this in its session
   bool is_all_or_nothing = false;         // with `setup`
+  command::User user = {};                // needs an entry with a budget
 };
 using TestEntry = std::vector<TestRequest>;
 // The same write as forwarded by `origin`.

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <array>
 
+#include "storage/sqlite/user_limits.h"
+
 namespace rqlite::replica {
 
 TestEntry RandomStatements::schema() {
@@ -348,6 +350,15 @@ command::Origin RandomStatements::origin() {
           sender.number - random_.below(std::min<std::uint64_t>(sender.number, 6))};
 }
 
+// There are few of them, so that each finds its statements in the cache.
+command::User RandomStatements::limited_user() {
+  using enum sqlite::Right;
+  const std::uint64_t kind = random_.below(3);
+  sqlite::UserLimits::Grants grants{{"*", {kRead, kInsert, kUpdate, kDelete}}};
+  if (kind == 0) grants = {{"t", {kInsert}}, {"words", {kRead, kInsert}}, {"seen", {kRead}}};
+  return {"user" + std::to_string(kind), sqlite::UserLimits::encode(grants, 1 + 2 * kind)};
+}
+
 TestEntry RandomStatements::entry() {
   if (random_.chance(0.05)) {
     const std::uint64_t member = 2 + random_.below(3);
@@ -359,6 +370,10 @@ TestEntry RandomStatements::entry() {
   }
   TestEntry entry = entry_of_requests();
   entry.front().budget = budget();
+  for (TestRequest& request : entry) {
+    if (entry.front().budget != sqlite::Budget() && random_.chance(0.15))
+      request.user = limited_user();
+  }
   if (random_.chance(0.3)) {
     entry.resize(1);
     entry = forwarded(std::move(entry), origin());

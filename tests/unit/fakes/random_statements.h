@@ -15,6 +15,7 @@ namespace rqlite::replica {
 // unified requests that are hard to classify as a read, a write or an error. And for what a
 // connection might remember: settings, views, triggers and temporary objects that come and go. Some
 // statements never end, so each entry has a budget, which is often too small for the others too.
+// Some requests come from limited users.
 class RandomStatements {
  public:
   explicit RandomStatements(std::uint64_t seed) : random_(seed) {}
@@ -39,6 +40,7 @@ class RandomStatements {
   std::string endless();
   std::string setup();  // of a script's session
   sqlite::Budget budget();
+  command::User limited_user();
   std::string read();
   std::string unified();
   command::Origin origin();

@@ -8,6 +8,7 @@
 
 #include "simulation/bank.h"
 #include "storage/command/request.h"
+#include "storage/sqlite/user_limits.h"
 
 namespace rqlite::simulation {
 namespace {
@@ -18,6 +19,11 @@ constexpr BytesView kFailingStatement = "INSERT INTO no_such_table VALUES(1)";
 Bytes insert(std::uint64_t client, std::uint64_t seq, bool fails_in_part) {
   Bytes request;
   command::RequestBuilder builder(request, {});
+  if (client % kClientsPerMember == 0) {
+    // It may do exactly this.
+    const Bytes limits = sqlite::UserLimits::encode({{"w", {sqlite::Right::kInsert}}}, 1);
+    builder.set_user({"limited", limits});
+  }
   builder.begin_statement("INSERT INTO w(client, seq, r) VALUES(?, ?, random())");
   for (const std::uint64_t value : {client, seq}) {
     builder.add_value(sqlite::ValueView::of_integer(static_cast<std::int64_t>(value)));

@@ -1,0 +1,63 @@
+#include "storage/sqlite/change_counts.h"
+
+#include <fmt/format.h>
+#include <gtest/gtest.h>
+
+#include <string>
+
+#include "sqlite/connection_fixture.h"
+
+namespace rqlite::sqlite {
+namespace {
+
+class ChangeCountsTest : public ::testing::Test {
+ protected:
+  void SetUp() override {
+    ASSERT_EQ(replica_.apply("CREATE TABLE t(a PRIMARY KEY) WITHOUT ROWID;"
+                             "INSERT INTO t VALUES(1), (2);"
+                             "CREATE TABLE child(a REFERENCES t ON DELETE CASCADE);"
+                             "INSERT INTO child VALUES(1), (1), (2);"
+                             "CREATE VIRTUAL TABLE f USING fts5(a)"),
+              "");
+    replica_.writer().count_changes(&counts_);
+  }
+
+  // Runs the statements, whether or not they fail. Returns "table +inserted ~updated -deleted".
+  std::string counts_after(std::initializer_list<const char*> statements) {
+    for (const char* sql : statements) replica_.apply(sql);
+    std::string text;
+    for (const auto& [table, rows] : counts_.tables()) {
+      text += fmt::format("{} +{} ~{} -{}; ", table, rows.inserted, rows.updated, rows.deleted);
+    }
+    return text;
+  }
+
+  ChangeCounts counts_;
+  Replica replica_{/*foreign_keys=*/true};
+};
+
+TEST_F(ChangeCountsTest, CountsCascadesAndADeleteWithoutWhere) {
+  EXPECT_EQ(counts_after({"DELETE FROM t WHERE a = 2", "DELETE FROM child"}),
+            "child +0 ~0 -3; t +0 ~0 -1; ");
+}
+
+TEST_F(ChangeCountsTest, CountsAVirtualTableAndNotItsShadowTables) {
+  EXPECT_EQ(counts_after({"INSERT INTO f VALUES('a'), ('b')",
+                          "UPDATE f SET a = 'c' WHERE rowid = 1", "DELETE FROM f"}),
+            "f +2 ~1 -2; ");
+}
+
+TEST_F(ChangeCountsTest, OmitsWhatIsUndone) {
+  EXPECT_EQ(counts_after({"INSERT INTO t VALUES(3)", "INSERT INTO t VALUES(4), (1)", "BEGIN",
+                          "DELETE FROM child", "ROLLBACK", "BEGIN", "INSERT INTO t VALUES(5), (1)",
+                          "INSERT INTO t VALUES(6)", "SAVEPOINT s", "DELETE FROM t",
+                          "ROLLBACK TO s", "COMMIT"}),
+            "t +2 ~0 -0; ");
+}
+
+TEST_F(ChangeCountsTest, KeepsWhatFailHasKept) {
+  EXPECT_EQ(counts_after({"INSERT OR FAIL INTO t VALUES(3), (1), (4)"}), "t +1 ~0 -0; ");
+}
+
+}  // namespace
+}  // namespace rqlite::sqlite
