@@ -14,11 +14,12 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "blackbox"))
 from certificates import Authority  # noqa: E402  (found by the line above)
 from node import HOST, ROOT, RQLITED, Node, eventually, free_ports, is_free, run  # noqa: E402, F401
 
-# Who may do what on a locked node: mary everything, eve only look, and everybody may ask whether it
-# is ready, as start() does.
+# Who may do what on a locked node: mary everything, eve only look, agent use one table, and everybody
+# may ask whether it is ready, as start() does.
 CREDENTIALS = [
     {"username": "mary", "password": "secret2", "perms": ["all"]},
     {"username": "eve", "password": "s3/@ü", "perms": ["query", "status"]},
+    {"username": "agent", "perms": ["limited"], "tables": {"granted": ["read", "insert"]}, "max_rows": 2},
     {"username": "*", "perms": ["ready"]},
 ]
 

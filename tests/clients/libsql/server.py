@@ -6,6 +6,7 @@ import os
 import urllib.request
 
 URL, TOKEN, IDLE = os.environ["LIBSQL_URL"], os.environ["LIBSQL_TOKEN"], int(os.environ["LIBSQL_IDLE"])
+JWT = os.environ["LIBSQL_JWT"]
 ADDRESS = URL.removeprefix("http://")
 
 

@@ -8,6 +8,7 @@ as libSQL does. The command's environment has:
   LIBSQL_TLS_URL  https://host:port of the other follower, or nothing for the open node. Node.js, Go
                   and Python trust its certificate
   LIBSQL_TOKEN    user:password, or nothing for the open node
+  LIBSQL_JWT      a JSON Web Token of the limited user `agent`, or nothing for the open node
   LIBSQL_IDLE     the seconds after which a transaction without requests is rolled back
 """
 
@@ -21,7 +22,7 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 
-from nodes import a_locked_follower, a_node  # noqa: E402  (found by the line above)
+from nodes import RQLITED, a_locked_follower, a_node  # noqa: E402  (found by the line above)
 
 IDLE = 2
 FLAGS = ("-fk", "-transaction-idle", f"{IDLE}s")
@@ -29,12 +30,21 @@ FLAGS = ("-fk", "-transaction-idle", f"{IDLE}s")
 
 def environment(node, token=""):
     return {"LIBSQL_URL": f"http://{node.address}", "LIBSQL_TLS_URL": "", "LIBSQL_TOKEN": token,
-            "LIBSQL_IDLE": str(IDLE)}
+            "LIBSQL_JWT": "", "LIBSQL_IDLE": str(IDLE)}
 
 
-def environment_of_follower(node):
+def key_and_token(folder):
+    """The file of a new public key, and a token that it verifies."""
+    def output(*arguments):
+        return subprocess.check_output([RQLITED, "token", *arguments, "-key", folder / "private"], text=True)
+
+    (folder / "public").write_text(output("keygen"))
+    return str(folder / "public"), output("issue", "-user", "agent").strip()
+
+
+def environment_of_follower(node, jwt):
     return environment(node, "mary:secret2") | {
-        "LIBSQL_TLS_URL": f"https://{node.tls_follower.address}",
+        "LIBSQL_TLS_URL": f"https://{node.tls_follower.address}", "LIBSQL_JWT": jwt,
         "NODE_EXTRA_CA_CERTS": node.authority, "SSL_CERT_FILE": node.authority}
 
 
@@ -42,9 +52,10 @@ def main(command):
     # An end from outside is an exception, so that the nodes end with us.
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(128 + signal.SIGTERM))
     with contextlib.ExitStack() as stack:
+        key, jwt = key_and_token(Path(stack.enter_context(tempfile.TemporaryDirectory())))
         places = {"one node": environment(stack.enter_context(a_node(*FLAGS))),
                   "through a follower": environment_of_follower(
-                      stack.enter_context(a_locked_follower(*FLAGS)))}
+                      stack.enter_context(a_locked_follower(*FLAGS, "-auth-jwt-key-file", key)), jwt)}
         runs = []
         for name, place in places.items():
             output = stack.enter_context(tempfile.TemporaryFile("w+"))

@@ -212,3 +212,19 @@ func TestForeignKeysStayOff(t *testing.T) {
 		}
 	})
 }
+
+func TestWebTokenHasTheLimitsOfItsUser(t *testing.T) {
+	jwt := os.Getenv("LIBSQL_JWT")
+	if jwt == "" {
+		t.Skip("the open node has no users")
+	}
+	_, err := open(t).Exec("CREATE TABLE granted(n)")
+	must(t, err)
+	t.Setenv("LIBSQL_TOKEN", jwt)
+	overEachProtocol(t, "granted", func(t *testing.T, db *sql.DB) {
+		_, err := db.Exec("INSERT INTO granted VALUES(1)")
+		must(t, err)
+		_, err = db.Exec("DELETE FROM granted")
+		wantError(t, err, "not authorized")
+	})
+}

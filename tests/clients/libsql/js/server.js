@@ -2,6 +2,7 @@
 
 export const url = process.env.LIBSQL_URL
 export const authToken = process.env.LIBSQL_TOKEN || undefined
+export const jwt = process.env.LIBSQL_JWT
 
 /** The URLs for WebSocket, without TLS and, if a node speaks it, with. */
 export const socketUrls = [url, process.env.LIBSQL_TLS_URL].filter(Boolean).map((each) => each.replace('http', 'ws'))

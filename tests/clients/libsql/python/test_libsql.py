@@ -5,7 +5,7 @@ import time
 import libsql
 import pytest
 
-from server import IDLE, TOKEN, URL, rows
+from server import IDLE, JWT, TOKEN, URL, rows
 
 
 @pytest.fixture
@@ -65,3 +65,14 @@ def test_idle_transaction_expires_and_idle_connection_does_not(db):
     with pytest.raises(ValueError, match="STREAM_EXPIRED"):
         sleeper.execute("INSERT INTO pi VALUES(2)")
     assert db.execute("SELECT * FROM pi").fetchall() == []
+
+
+@pytest.mark.skipif(not JWT, reason="the open node has no users")
+def test_web_token_has_the_limits_of_its_user():
+    rows("CREATE TABLE granted(n)")
+    db = libsql.connect(URL, auth_token=JWT)
+    db.execute("INSERT INTO granted VALUES(1)")
+    db.commit()
+    with pytest.raises(ValueError, match="not authorized"):
+        db.execute("DELETE FROM granted")
+    assert rows("SELECT n FROM granted") == [(1,)]
