@@ -5,12 +5,12 @@ import signal
 
 import pytest
 
-from guards import user
+from guards import basic, user
 from hrana_socket import HranaSocket
 from node import eventually
 from streams import Stream, atomic, batch, bearer, execute, statement
 
-AGENT, ADMIN = bearer("agent:pw"), bearer("admin:pw")
+AGENT, ADMIN = bearer("agent:pw"), basic("admin", "pw")
 OFF, ON = "PRAGMA foreign_keys=OFF", "PRAGMA foreign_keys=ON"
 ONE, TWO, THREE = [f"INSERT INTO orders VALUES {rows}" for rows in ("(1)", "(1), (2)", "(1), (2), (3)")]
 CLOSE = {"type": "close"}
