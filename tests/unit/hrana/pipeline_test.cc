@@ -5,6 +5,7 @@
 
 #include "common/json/json.h"
 #include "hrana/scripted_database.h"
+#include "storage/sqlite/user_limits.h"
 
 namespace rqlite::hrana {
 namespace {
@@ -259,7 +260,7 @@ TEST_F(PipelineTest, PragmaForeignKeysInTransactionReachesItsBranchFromLevelFour
 
 TEST_F(PipelineTest, EachRequestAndCallCarriesItsSender) {
   database->is_fourth_level = true;
-  const Client limited{.user = "ann", .sender = {"ann", "limits"}};
+  const Client limited{.user = "ann", .sender = {"ann", sqlite::UserLimits::encode({}, 1)}};
   script("a", limited);
   script("b; c", limited);
   script("BEGIN; d; COMMIT; BEGIN; e", limited);
