@@ -218,6 +218,14 @@ def test_each_cell_has_its_outcome_through_a_follower(make_member, home):
     assert f'user "root" at {follower.host} asks to remove node "1"' in follower.log()
 
 
+def test_dry_run_has_the_same_outcomes(start_limited):
+    node = start_limited()
+    for sql, outcomes in BOTH.items():
+        for name, expected in zip(("root", "agent", "reader", "logger"), (OK, *outcomes)):
+            errors = errors_in(posting("/db/dry-run")(node, name, sql))
+            assert errors == [] if expected is OK else expected in " ".join(errors), (sql, name, errors)
+
+
 def test_only_routes_that_hold_the_limits_are_open(start_limited):
     node = start_limited()
     for method, path, needed, *_ in ROUTES:
@@ -237,9 +245,9 @@ def test_rows_need_only_insert_and_count_against_the_limit(start_limited):
     assert as_root(node, ["SELECT count(*) FROM orders WHERE n = 1"]) == [[[5]]]
     # SQLite would take this name for the rowid.
     assert "no such column: oid" in insert("logger", [{"oid": 99}])[0]
-    as_root(node, ["ALTER TABLE orders ADD COLUMN Oid"])
+    as_root(node, ["DROP TABLE orders", "CREATE TABLE orders(id INTEGER PRIMARY KEY, Oid)"])
     assert insert("logger", [{"oid": 99}]) == []
-    assert as_root(node, ["SELECT id FROM orders WHERE oid = 99"]) == [[[10]]]
+    assert as_root(node, ["SELECT id FROM orders WHERE oid = 99"]) == [[[1]]]
 
 
 def test_spool_and_dead_letters_keep_the_user_and_the_limits(start_limited):
@@ -247,11 +255,13 @@ def test_spool_and_dead_letters_keep_the_user_and_the_limits(start_limited):
     assert ask(node, "POST", "/db/execute?queue", basic("logger", "pw"), ["DELETE FROM orders"]).status == 200
     node.kill()
     write_users(node.home.parent, [user("root", "all"), user("logger", "all")])
+    node.flags = node.flags[:2]
     node.start()
     for _ in range(2):
-        letter = eventually(lambda: ask(node, "GET", "/db/queue/failed", ROOT_LOGIN).text)
-        assert json.loads(letter)["user"] == "logger" and lacks("delete") in json.loads(letter)["error"]
-        resent = ask(node, "POST", "/db/queue/failed?all&force", ROOT_LOGIN).json
+        letter = json.loads(eventually(lambda: ask(node, "GET", "/db/queue/failed", ROOT_LOGIN).text))
+        assert letter["user"] == "logger" and lacks("delete") in letter["error"]
+        path = target("/db/queue/failed", ["force"], sequence_number=letter["sequence_number"])
+        resent = ask(node, "POST", path, ROOT_LOGIN).json
         assert (resent["stored"], resent["failed"]) == (0, 1)
     assert as_root(node, ["SELECT count(*) FROM orders"]) == [[[4]]]
 
