@@ -26,8 +26,6 @@ constexpr const char* kAbout =
     "\n"
     "The API and the flags are those of rqlite: see https://www.rqlite.io\n"
     "\n"
-    "To issue a JSON Web Token, see rqlited token -h\n"
-    "\n"
     "Usage: rqlited [flags] <data directory>\n";
 
 bool is_port(const std::string& text) {

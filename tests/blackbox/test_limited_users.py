@@ -319,3 +319,7 @@ def test_limited_user_must_retry_below_the_cluster_level(make_node, home):
     reply = query("reader")
     assert (reply.status, reply.headers["Retry-After"]) == (503, "1")
     assert "needs cluster level 4" in reply.text
+    socket = HranaSocket(node)
+    assert socket.hello("reader:pw") == "hello_error"
+    assert b"needs cluster level 4" in socket.receive_frame()[1]
+    socket.disconnect()

@@ -110,16 +110,21 @@ class SocketServer final : public hrana::SocketSession::Server,
         then(client);
       });
     };
-    node_.users().may_query(head_, [&node = node_, tell](const Result<net::Request>& request) {
-      if (!request.ok()) return tell(std::nullopt);
-      node.users().may_write(
-          *request,
-          [tell, client = libsql_client(node, *request, *hrana::endpoint_at(request->path))](
-              bool may_write) mutable {
-            client.may_write = may_write;
-            tell(client);
-          });
-    });
+    node_.users().may_query(
+        head_, [this, &node = node_, tell](const Result<net::Request>& request) {
+          // Such as a cluster level that is too low. `tell` keeps *this until later work has run.
+          if (!request.ok() && request.error().code() != Code::kInvalid) {
+            post([this, why = request.error().text()] { refusal_ = {CloseCode::kTryAgain, why}; });
+          }
+          if (!request.ok()) return tell(std::nullopt);
+          node.users().may_write(
+              *request,
+              [tell, client = libsql_client(node, *request, *hrana::endpoint_at(request->path))](
+                  bool may_write) mutable {
+                client.may_write = may_write;
+                tell(client);
+              });
+        });
   }
 
   std::shared_ptr<hrana::Database> database() override {
