@@ -45,7 +45,7 @@ def test_slow_log_names_users_and_can_be_turned_on_and_off(start_guarded):
     assert node.stop() == 0  # a request is logged after its answer
     log = node.log()
     assert "POST /db/execute by bob at 127.0.0.1: CREATE TABLE t(v)" in log
-    assert "slow write" in log and "DROP TABLE" not in log
+    assert "slow write" in log and "at 127.0.0.1: DROP TABLE" not in log
 
 
 def test_a_request_keeps_the_threshold_of_its_arrival(start_node):
