@@ -41,6 +41,7 @@ inline constexpr std::uint32_t kThirdLevel = 3;
 //     former member's newest stream is kept, and a recovery records whom it leaves out.
 //   - libSQL's ALTER TABLE … ALTER COLUMN … TO … is a statement, and no longer a syntax error.
 //   - In a native request, PRAGMA foreign_keys=OFF inside a transaction applies to DROP TABLE.
+//   - DELETE without WHERE is the same program whether or not a member captures changes.
 //   - A request may name its user, and is held to the limits that it carries (user.h).
 inline constexpr std::uint32_t kFourthLevel = 4;
 

@@ -58,7 +58,7 @@ void Connection::set_row_hooks() {
     if (connection->capture_ != nullptr) connection->capture_->roll_back();
     if (connection->counts_ != nullptr) connection->counts_->roll_back();
   };
-  // With a pre-update hook, SQLite compiles DELETE without WHERE into a loop, which is slower.
+  // With a pre-update hook, DELETE without WHERE has to visit each row.
   const bool counts = limits_rows_ || counts_ != nullptr;
   sqlite3_preupdate_hook(database_, counts || capture_ != nullptr ? on_row : nullptr, this);
   rqlite_virtual_row_hook(database_, counts ? on_virtual_row : nullptr);

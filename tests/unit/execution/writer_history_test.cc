@@ -16,12 +16,23 @@ namespace {
 using replica::MachineOnDisk;
 using replica::TestEntry;
 
-// One member keeps its connection and groups requests. The other has a new one for every entry.
+class IgnoredChanges final : public replica::ChangeSink {
+ public:
+  Status add(const std::vector<replica::EntryChanges>&, raft::Index) override { return {}; }
+  Status sync() override { return {}; }
+  Status skip(raft::Index) override { return {}; }
+};
+
+// One member keeps its connection and groups requests. The other has a new one for every entry, and
+// captures changes.
 class TwoMembers {
  public:
   explicit TwoMembers(bool foreign_keys = false)
       : old_(old_files_, {.foreign_keys = foreign_keys}),
-        new_(new_files_, {.foreign_keys = foreign_keys, .group_max = 0, .reconnects = true}) {
+        new_(new_files_, {.foreign_keys = foreign_keys,
+                          .group_max = 0,
+                          .reconnects = true,
+                          .changes = &changes_}) {
     EXPECT_TRUE(old_.open().ok());
     EXPECT_TRUE(new_.open().ok());
   }
@@ -51,6 +62,7 @@ class TwoMembers {
   void compare() { EXPECT_EQ(old_.dump() + old_.kept(), new_.dump() + new_.kept()); }
 
  private:
+  IgnoredChanges changes_;
   SimFileSystem old_files_;
   SimFileSystem new_files_;
   MachineOnDisk old_;
@@ -125,6 +137,15 @@ TEST(WriterHistoryTest, FullTextSearchShowsItsCounters) {
   const std::vector<std::string> reads = {"SELECT f FROM f('x')", "SELECT f FROM f('*reads')"};
   TwoMembers().apply_each(
       {{"CREATE VIRTUAL TABLE f USING fts5(a)", "INSERT INTO f VALUES('x')"}, reads, reads});
+}
+
+TEST(WriterHistoryTest, TablesAreClearedBeforeARandomRowidIsChosen) {
+  TwoMembers().apply_each(
+      {{"CREATE TABLE full(id INTEGER PRIMARY KEY)", "INSERT INTO full VALUES(9223372036854775807)",
+        "CREATE TABLE t(a UNIQUE)", "CREATE TABLE k(a PRIMARY KEY) WITHOUT ROWID",
+        "INSERT INTO t VALUES(1), (2)", "INSERT INTO k VALUES(1), (2)", "ANALYZE"},
+       {"ANALYZE"},
+       {"DELETE FROM t", "DELETE FROM k", "INSERT INTO full VALUES(NULL)"}});
 }
 
 TEST(WriterHistoryTest, NewConnectionsGiveTheSameResultsAndCounts) {

@@ -57,6 +57,26 @@ TEST_F(ChangeCaptureTest, ShowsRowsBeforeAndAfter) {
             R"({"op":"DELETE","table":"users","old_row_id":7,"before":{"id":7,"name":"declan"}})");
 }
 
+TEST_F(ChangeCaptureTest, ClearingATableShowsTheSameRowsAsDeletingEach) {
+  connection_->hide_history(true);
+  observe();
+  for (const std::string table :
+       {"t(id INTEGER PRIMARY KEY, a REAL, g AS (a + 1), b UNIQUE)",
+        "t(a REAL, g AS (a + 1), b, id, PRIMARY KEY(id, a)) WITHOUT ROWID"}) {
+    const auto changes_by = [&](const std::string& deletion) {
+      changes_of("DROP TABLE IF EXISTS t; CREATE TABLE " + table +
+                 "; WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 50) "
+                 "INSERT INTO t(id, a, b) SELECT i, i, printf('%*d', 100 * i, i) FROM n;"
+                 "ALTER TABLE t ADD c DEFAULT 5");
+      return changes_of(deletion);
+    };
+    const std::string of_each = changes_by("DELETE FROM t WHERE +id");
+    EXPECT_EQ(count_rows(of_each), 50u);
+    EXPECT_EQ(changes_by("DELETE FROM t"), of_each) << table;
+    EXPECT_EQ(changes_of("DELETE FROM t"), "");
+  }
+}
+
 TEST_F(ChangeCaptureTest, ValuesHaveTheirStorageClass) {
   observe();
   changes_of("CREATE TABLE v(z BOOLEAN, a, b, c, d, e, f)");

@@ -80,6 +80,9 @@ struct sqlite3;
 static int hides_history(const struct sqlite3 *);
 static void end_late_pragma(struct sqlite3 *);
 
+struct Db;
+static int report_cleared_rows(struct Vdbe *, struct Db *, unsigned int root_page);
+
 struct Wal;
 static void publish(struct Wal *);
 
@@ -348,6 +351,38 @@ static int ask_for_rowid(Vdbe *program, Op *step, VdbeCursor *cursor, long long 
 }
 
 // For src/storage/sqlite/change_capture.cc and step_effect.h.
+
+// Calls the pre-update hook for each row of a table that is about to be cleared.
+static int report_cleared_rows(Vdbe *program, Db *file, Pgno root_page) {
+  sqlite3 *db = program->db;
+  Table *table = 0;
+  for (HashElem *each = sqliteHashFirst(&file->pSchema->tblHash); each != 0; each = each->next) {
+    Table *candidate = sqliteHashData(each);
+    if (IsOrdinaryTable(candidate) && candidate->tnum == root_page) table = candidate;
+  }
+  if (table == 0) return SQLITE_CORRUPT_BKPT;
+  KeyInfo unused_key = {0};  // no keys are compared, but a cursor without it expects rowids
+  BtCursor rows;
+  sqlite3BtreeCursorZero(&rows);
+  VdbeCursor cursor = {.eCurType = CURTYPE_BTREE, .uc.pCursor = &rows};
+  cursor.nField = HasRowid(table) ? table->nNVCol : sqlite3PrimaryKeyIndex(table)->nColumn;
+  int is_empty = 0;
+  int code = sqlite3BtreeCursor(file->pBt, root_page, 0, HasRowid(table) ? 0 : &unused_key, &rows);
+  if (code == SQLITE_OK) code = sqlite3BtreeFirst(&rows, &is_empty);
+  while (code == SQLITE_OK && !is_empty) {
+    const i64 rowid = HasRowid(table) ? sqlite3BtreeIntegerKey(&rows) : 0;
+    sqlite3VdbePreUpdateHook(program, &cursor, SQLITE_DELETE, file->zDbSName, table, rowid, -1, -1);
+    const struct RqliteMeter *meter = &db->meter;
+    if (meter->is_interrupted != 0 && counts(db) && meter->is_interrupted(meter->owner)) {
+      stop_meter(&db->meter, kRqliteMeterInterrupted);
+    }
+    const int stops = AtomicLoad(&db->u1.isInterrupted) || meter->stop == kRqliteMeterInterrupted ||
+                      meter->stop == kRqliteMeterRows;
+    code = stops ? SQLITE_INTERRUPT : sqlite3BtreeNext(&rows, 0);
+  }
+  sqlite3BtreeCloseCursor(&rows);
+  return code == SQLITE_DONE ? SQLITE_OK : code;
+}
 
 // Whether what a statement had changed before it failed stays in the open transaction.
 int rqlite_keeps_changes(sqlite3_stmt *statement) {
