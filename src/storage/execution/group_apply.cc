@@ -213,11 +213,13 @@ Status GroupApply::give_up(const Writer::Mark& mark, const Status& why) {
   return why;
 }
 
-void GroupApply::log_schema_changes(const Item& item, std::int64_t version_before) {
+void GroupApply::log_schema_changes(const Item& item) {
   const SchemaLog& noted = runner_.schema_log();
-  if (noted.empty() || writer_.connection().schema_version() == version_before) return;
+  if (noted.empty()) return;
+  const std::int64_t version = writer_.connection().schema_version();
   const command::UserView user = command::RequestReader(request_of(item)).user();
-  for (const std::string& line : noted.lines(user, header_of(item).index)) log("store", "{}", line);
+  for (const std::string& line : noted.lines(user, header_of(item).index, version))
+    log("store", "{}", line);
 }
 
 Status GroupApply::run_alone(std::size_t end) {
@@ -228,7 +230,6 @@ Status GroupApply::run_alone(std::size_t end) {
     if (item.has_request && !answered_unrun(request_of(item), result_of(item))) {
       const Result<Writer::Mark> mark = writer_.mark();
       if (!mark.ok()) return mark.error();
-      const std::int64_t schema_version = writer_.connection().schema_version();
       Status status = runner_.run_alone(request_of(item), result_of(item));
       if (status.ok()) status = runner_.end_request(request_of(item), *mark, result_of(item));
       if (!status.ok()) return give_up(*mark, status);
@@ -236,7 +237,7 @@ Status GroupApply::run_alone(std::size_t end) {
       limit_results(item);
       note_changes(item);
       commit_kept();
-      log_schema_changes(item, schema_version);
+      log_schema_changes(item);
     }
     next_++;
   }

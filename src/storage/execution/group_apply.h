@@ -100,7 +100,7 @@ class GroupApply {
   // Notes that the rows captured since the last call belong to the item.
   void note_changes(const Item& item);
   // Only a request that runs alone can change the schema.
-  void log_schema_changes(const Item& item, std::int64_t version_before);
+  void log_schema_changes(const Item& item);
   // Commits the counts, the kept results and the captured rows.
   void commit_kept();
   void forget_changes();

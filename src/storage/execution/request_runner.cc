@@ -266,7 +266,10 @@ void RequestRunner::fail_alone(const RequestReader& reader, RequestResult& resul
 bool RequestRunner::begin_request(const RequestReader& reader, RequestResult& result) {
   schema_log_.clear();
   const bool shared_foreign_keys = writer_.foreign_keys();
-  if (reader.flags().has_own_session()) writer_.begin_own_session(reader.session(), reader.flags());
+  // The counters of the shared session would show a limited user the keys of other users' rows.
+  if (reader.flags().has_own_session() || reader.user().is_limited()) {
+    writer_.begin_own_session(reader.session(), reader.flags());
+  }
   sqlite::Budget budget = writer_.budget();
   if (const std::optional<std::uint64_t> on_branch = reader.branch_steps()) {
     const std::uint64_t steps = steps_for_replay(*on_branch);

@@ -8,7 +8,9 @@
 
 namespace rqlite::execution {
 
-void SchemaLog::note(std::string_view statement) {
+void SchemaLog::note(std::string_view statement, std::int64_t version) {
+  // Only a rollback makes a version come again.
+  while (!noted_.empty() && noted_.back().version >= version) noted_.pop_back();
   constexpr std::size_t kBytesMax = 200;
   // Without comments and runs of whitespace, which could push the object's name out of the line.
   std::string text;
@@ -17,23 +19,24 @@ void SchemaLog::note(std::string_view statement) {
        end = scanner.place()) {
     if (!text.empty() && scanner.place() > end) text += ' ';
     const std::string_view token = scanner.next();
-    const bool only_updates_statistics_or_indexes =
-        text.empty() &&
-        (equal_ignoring_case(token, "analyze") || equal_ignoring_case(token, "reindex"));
-    if (only_updates_statistics_or_indexes) return;
+    // Its first run creates the table of statistics.
+    if (text.empty() && equal_ignoring_case(token, "analyze")) return;
     text += token.substr(0, kBytesMax + 1);
   }
-  statements_.push_back(one_line(text, kBytesMax));
+  noted_.push_back({one_line(text, kBytesMax), version});
 }
 
-std::vector<std::string> SchemaLog::lines(command::UserView user, std::uint64_t index) const {
+std::vector<std::string> SchemaLog::lines(command::UserView user, std::uint64_t index,
+                                          std::int64_t version) const {
   constexpr std::size_t kNameBytesMax = 100;
   const std::string who = user.name.empty()
                               ? "an unnamed client"
                               : fmt::format(R"(user "{}")", one_line(user.name, kNameBytesMax));
   std::vector<std::string> lines;
-  for (const std::string& statement : statements_) {
-    lines.push_back(fmt::format("{} changed the schema at index {}: {}", who, index, statement));
+  for (const Noted& each : noted_) {
+    if (each.version > version) break;
+    lines.push_back(
+        fmt::format("{} changed the schema at index {}: {}", who, index, each.statement));
   }
   return lines;
 }

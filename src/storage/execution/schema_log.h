@@ -13,16 +13,21 @@ namespace rqlite::execution {
 // and DROP of a request. Every member writes it when it applies the entry.
 class SchemaLog {
  public:
-  // Call for each definition that has succeeded.
-  void note(std::string_view statement);
-  void clear() { statements_.clear(); }
-  [[nodiscard]] bool empty() const { return statements_.empty(); }
+  // Call for each definition that has succeeded, with the version that it has given the schema.
+  void note(std::string_view statement, std::int64_t version);
+  void clear() { noted_.clear(); }
+  [[nodiscard]] bool empty() const { return noted_.empty(); }
 
-  // The lines for what was noted, if the request has committed a change of the schema.
-  [[nodiscard]] std::vector<std::string> lines(command::UserView user, std::uint64_t index) const;
+  // The lines for those that are committed, if the schema has `version` after the request.
+  [[nodiscard]] std::vector<std::string> lines(command::UserView user, std::uint64_t index,
+                                               std::int64_t version) const;
 
  private:
-  std::vector<std::string> statements_;  // their beginnings
+  struct Noted {
+    std::string statement;  // its beginning
+    std::int64_t version;
+  };
+  std::vector<Noted> noted_;  // by rising version
 };
 
 }  // namespace rqlite::execution

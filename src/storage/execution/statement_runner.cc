@@ -461,7 +461,8 @@ Error StatementRunner::run_one(Statement& statement, sqlite::Keyword keyword,
   half_done_ = half_done_ || (error.fault == Fault::kStatement && !error.is_constraint &&
                               !statement.is_read_only());
   if (error.ok() && keyword == sqlite::Keyword::kDefinition && schema_log_ != nullptr) {
-    schema_log_->note(statement.sql());
+    if (const auto version = statement.new_schema_version())
+      schema_log_->note(statement.sql(), *version);
   }
   if (error.ok() && (is_exact ? changes_rows : !returning)) {
     result.last_insert_id = connection_.last_insert_rowid();

@@ -50,6 +50,14 @@ bool describes_schema(std::string_view pragma) {
                             "index_xinfo", "foreign_key_list"});
 }
 
+// Whether the PRAGMA, without a value, neither reads rows nor does anything. That holds for each
+// one that is a setting with a value.
+bool only_reports(std::string_view pragma) {
+  if (describes_schema(pragma) || is_one_of(pragma, {"application_id", "user_version"}))
+    return true;
+  return !leaves_session_alone(pragma) && !is_one_of(pragma, {"shrink_memory", "wal_checkpoint"});
+}
+
 // Many programs set PRAGMA foreign_keys whenever they connect.
 bool keeps_foreign_keys(std::string_view value, bool foreign_keys) {
   return foreign_keys ? is_one_of(value, {"on", "1", "true", "yes"})
@@ -59,10 +67,10 @@ bool keeps_foreign_keys(std::string_view value, bool foreign_keys) {
 std::string denial_of_pragma(std::string_view name, const char* value, bool foreign_keys) {
   if (describes_schema(name)) return "";
   if (value == nullptr) {
-    const bool is_harmless = is_one_of(
-        name, {"application_id", "encoding", "foreign_keys", "schema_version", "user_version"});
-    return is_harmless ? "" : limited_user_cannot(fmt::format("run PRAGMA {}", name));
+    return only_reports(name) ? "" : limited_user_cannot(fmt::format("run PRAGMA {}", name));
   }
+  // Django sets it when it connects. It concerns only statements that the user cannot run.
+  if (equal_ignoring_case(name, "legacy_alter_table")) return "";
   if (equal_ignoring_case(name, "foreign_keys") && keeps_foreign_keys(value, foreign_keys)) {
     return "";
   }
@@ -74,7 +82,7 @@ std::string denial_of_pragma(std::string_view name, const char* value, bool fore
 std::string denial_of_module(const UserLimits& limits, std::string_view name) {
   constexpr std::string_view kPrefix = "pragma_";
   const bool is_allowed = (equal_ignoring_case(name.substr(0, kPrefix.size()), kPrefix) &&
-                           describes_schema(name.substr(kPrefix.size()))) ||
+                           only_reports(name.substr(kPrefix.size()))) ||
                           limits.allows_by_name(Right::kRead, name);
   return is_allowed ? "" : missing_right(Right::kRead, name);
 }

@@ -121,8 +121,7 @@ class Connection {
 
   // From now on `capture`, which must outlive the connection, collects the changed rows.
   void set_capture(ChangeCapture* capture);
-  // The same for their number; null ends it. A DELETE without WHERE that was prepared before does
-  // not count.
+  // The same for their number; null ends it. Call it before their statements are prepared.
   void count_changes(ChangeCounts* counts);
 
   // Statements that clients prepare from now on need the rights in `limits`, and those that they

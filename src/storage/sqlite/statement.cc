@@ -10,6 +10,7 @@
 // In src/storage/sqlite/amalgamation/sqlite.c.
 extern "C" int rqlite_has_short_steps(sqlite3_stmt* statement);
 extern "C" int rqlite_has_loop(sqlite3_stmt* statement);
+extern "C" long long rqlite_new_schema_version(sqlite3_stmt* statement);
 extern "C" int rqlite_ended_with_fail(sqlite3_stmt* statement);
 
 namespace rqlite::sqlite {
@@ -39,6 +40,11 @@ std::size_t Statement::memory_bytes() const {
 }
 
 bool Statement::has_loop() const { return rqlite_has_loop(statement_) != 0; }
+
+std::optional<std::int64_t> Statement::new_schema_version() const {
+  const std::int64_t version = rqlite_new_schema_version(statement_);
+  return version < 0 ? std::nullopt : std::optional(version);
+}
 
 bool Statement::has_failed_midway() const {
   return rqlite_ended_with_fail(statement_) != 0 && has_loop();

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -49,6 +50,8 @@ class Statement {
   [[nodiscard]] bool has_short_steps() const;
   // Whether it goes through rows, or has a trigger or a foreign key action.
   [[nodiscard]] bool has_loop() const;
+  // What Connection::schema_version() becomes; nullopt: it leaves the main database's schema alone.
+  [[nodiscard]] std::optional<std::int64_t> new_schema_version() const;
   // Of its program, with those of its triggers. It may differ between members.
   [[nodiscard]] std::size_t memory_bytes() const;
 

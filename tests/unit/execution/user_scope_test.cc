@@ -166,6 +166,44 @@ TEST_P(LimitedUserTest, NoConditionSeesTheRowsThatAViewHides) {
               HasSubstr("by_value"));
 }
 
+TEST_P(LimitedUserTest, NoConditionMakesAViewComputeAColumnOfAHiddenRow) {
+  administer(
+      {"CREATE VIEW inner_view AS SELECT id, json_extract('{}', iif(id = 1, '$', v)) AS x "
+       "FROM secrets",
+       "CREATE VIEW shown AS SELECT * FROM inner_view WHERE (SELECT inner_view.id = 1)"});
+  constexpr const char* kLeak = "SELECT * FROM shown WHERE id = 2 AND x = 1";
+  ASSERT_THAT(apply({.sql = {kLeak}, .unified = true}).statements[0].error, HasSubstr("hidden"));
+  grant({{"shown", {kRead}}});
+  EXPECT_EQ(error_of(kLeak), "");
+}
+
+TEST_P(LimitedUserTest, AConflictClauseDoesNotReachIntoTriggers) {
+  administer(
+      {"CREATE TRIGGER copies AFTER INSERT ON t BEGIN "
+       "INSERT INTO secrets VALUES(new.v, 'new'); END",
+       "CREATE TRIGGER moves AFTER UPDATE ON t BEGIN "
+       "UPDATE secrets SET id = 2 WHERE id = 1; END"});
+  const std::string before = machine_.dump();
+  for (const char* clause : {"REPLACE", "IGNORE", "FAIL"}) {
+    for (const std::string& sql : {fmt::format("INSERT OR {} INTO t VALUES(3, 2)", clause),
+                                   fmt::format("UPDATE OR {} t SET v = 0", clause)}) {
+      EXPECT_EQ(error_of(sql.c_str()), "UNIQUE constraint failed: secrets.id") << sql;
+      EXPECT_EQ(machine_.dump(), before) << sql;
+    }
+  }
+  EXPECT_EQ(error_of("INSERT OR IGNORE INTO t VALUES(1, 9)"), "");
+}
+
+TEST_P(LimitedUserTest, TheCountersOfOtherUsersAreHiddenAndKept) {
+  administer({"INSERT INTO secrets VALUES(4711, 0)"});
+  EXPECT_EQ(error_of({.sql = {"SELECT 1", "INSERT INTO t VALUES(7, 7)"}}), "");
+  const std::vector<command::StatementResult>& results = machine_.results[0][0].statements;
+  EXPECT_EQ(results[0].last_insert_id, 0);
+  EXPECT_EQ(results[0].rows_affected, 0);
+  EXPECT_EQ(results[1].last_insert_id, 7);
+  EXPECT_EQ(machine_.writer().state().counters.last_insert_rowid, 4711);
+}
+
 TEST_P(LimitedUserTest, TriggersAndForeignKeysNeedNoRights) {
   administer({"CREATE TABLE child(parent REFERENCES t ON DELETE CASCADE, s REFERENCES secrets)",
               "CREATE TABLE tree(id INTEGER PRIMARY KEY, up REFERENCES tree)",
@@ -221,6 +259,9 @@ TEST_P(LimitedUserTest, AllTablesIncludeNeitherTheSchemaNorSettingsNorTheHost) {
                           "PRAGMA optimize",
                           "EXPLAIN PRAGMA recursive_triggers=ON",
                           "PRAGMA foreign_key_check",
+                          "PRAGMA integrity_check",
+                          "PRAGMA incremental_vacuum",
+                          "SELECT * FROM pragma_foreign_key_check",
                           "DELETE FROM sqlite_sequence",
                           "SELECT * FROM dbstat",
                           "SELECT * FROM pragma_optimize",
@@ -238,8 +279,9 @@ TEST_P(LimitedUserTest, TheSchemaAndHarmlessFunctionsNeedNoRights) {
   grant({});
   for (const char* sql :
        {"SELECT sql FROM sqlite_schema", "PRAGMA table_info(secrets)", "PRAGMA user_version",
-        "SELECT * FROM pragma_index_list('t')", "PRAGMA foreign_keys=ON",
-        "SELECT * FROM json_each('[1]')",
+        "PRAGMA read_uncommitted", "PRAGMA journal_mode", "SELECT * FROM pragma_user_version",
+        "PRAGMA legacy_alter_table=OFF", "SELECT * FROM pragma_index_list('t')",
+        "PRAGMA foreign_keys=ON", "SELECT * FROM json_each('[1]')",
         "SELECT random(), randomblob(1), date(), sqrt(2), 'a' LIKE 'b', json('1'), changes()",
         "WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 3) SELECT sum(i) OVER () FROM "
         "n"}) {
@@ -336,6 +378,11 @@ TEST_P(LimitedUserTest, TheLogNamesWhoHasChangedTheSchema) {
   (void)apply({.sql = {"DROP TABLE u", "DROP TABLE missing"}, .transaction = true});
   (void)apply({.sql = {"CREATE TEMP TABLE v(a)"}});
   EXPECT_THAT(log_.lines(), IsEmpty());
+  (void)apply(
+      {.sql = {"BEGIN", "DROP TABLE u", "DROP TABLE secrets", "ROLLBACK", "CREATE TEMP TABLE v(a)",
+               "CREATE TABLE w(a)", "BEGIN", "DROP TABLE w", "ROLLBACK"}});
+  EXPECT_THAT(log_.lines(),
+              ElementsAre("an unnamed client changed the schema at index 6: CREATE TABLE w(a)"));
 }
 
 }  // namespace

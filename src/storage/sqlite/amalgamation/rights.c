@@ -21,8 +21,9 @@ static int ask_to_read(struct Parse *, const struct SrcItem *, struct Table *);
 static int ask_to_write(struct Parse *, struct Table *, int on_conflict);
 static int ask_to_set(struct Parse *, const struct Table *, int column);
 static int ask_to_call(struct Parse *, const struct Expr *, const struct FuncDef *);
+static int policy_for_trigger(const struct Parse *, int on_conflict);
 static int is_barrier(const struct Parse *, const struct SrcItem *);
-static int is_leakproof(struct Expr *);
+static int is_leakproof(struct Expr *, const struct SrcItem *view);
 static void report_virtual_row(struct sqlite3 *, const struct VTable *, int argument_count,
                                struct sqlite3_value *old_rowid);
 
@@ -66,6 +67,13 @@ static int ask_to_write(Parse *parse, Table *table, int on_conflict) {
   return replaces ? ask(parse, kRqliteReplace, table->zName, 0) : SQLITE_OK;
 }
 
+// In SQLite, a statement's conflict clause overrides those in its triggers. A user could so replace rows of
+// tables without any right, or skip their constraints.
+static int policy_for_trigger(const Parse *parse, int on_conflict) {
+  const int goes_on = on_conflict == OE_Replace || on_conflict == OE_Ignore || on_conflict == OE_Fail;
+  return goes_on && is_own_text(parse) ? OE_Default : on_conflict;
+}
+
 static int ask_to_set(Parse *parse, const Table *table, int column) {
   if (!is_own_text(parse) || !IsVirtual(table) || !IsHiddenColumn(&table->aCol[column])) return SQLITE_OK;
   return ask(parse, kRqliteSetHiddenColumn, table->zName, table->aCol[column].zCnName);
@@ -89,12 +97,32 @@ static int is_barrier(const Parse *parse, const SrcItem *source) {
   return is_own_text(parse) && !source->fg.fromDDL && source->pSTab != 0 && IsView(source->pSTab);
 }
 
+// Whether a column of the source only repeats that of a table. An expression might fail for a hidden row.
+static int is_plain_column(const SrcItem *source, int column) {
+  if (!source->fg.isSubquery) return 1;
+  if (column < 0) return 0;
+  for (const Select *part = source->u4.pSubq->pSelect; part != 0; part = part->pPrior) {
+    const Expr *value = sqlite3ExprSkipCollate(part->pEList->a[column].pExpr);
+    int is_plain = 0;
+    for (int i = 0; value->op == TK_COLUMN && i < part->pSrc->nSrc; i++) {
+      const SrcItem *inner = &part->pSrc->a[i];
+      if (inner->iCursor == value->iTable) is_plain = is_plain_column(inner, value->iColumn);
+    }
+    if (!is_plain) return 0;
+  }
+  return 1;
+}
+
 static int find_leak(Walker *walker, Expr *expression) {
+  const SrcItem *view = walker->u.pSrcItem;
   switch (expression->op) {
+    case TK_COLUMN:
+      if (expression->iTable == view->iCursor && is_plain_column(view, expression->iColumn)) return WRC_Continue;
+      break;
     case TK_AND: case TK_OR: case TK_NOT: case TK_TRUTH: case TK_BETWEEN: case TK_IN:
     case TK_EQ: case TK_NE: case TK_LT: case TK_LE: case TK_GT: case TK_GE:
     case TK_IS: case TK_ISNOT: case TK_ISNULL: case TK_NOTNULL:
-    case TK_COLUMN: case TK_VARIABLE: case TK_COLLATE: case TK_UMINUS: case TK_UPLUS: case TK_VECTOR:
+    case TK_VARIABLE: case TK_COLLATE: case TK_UMINUS: case TK_UPLUS: case TK_VECTOR:
     case TK_NULL: case TK_TRUEFALSE: case TK_INTEGER: case TK_FLOAT: case TK_STRING: case TK_BLOB:
       if (!ExprUseXSelect(expression)) return WRC_Continue;
   }
@@ -102,9 +130,9 @@ static int find_leak(Walker *walker, Expr *expression) {
   return WRC_Abort;
 }
 
-// Whether the condition only compares, and so cannot fail. It may pass a barrier, to use an index.
-static int is_leakproof(Expr *condition) {
-  Walker walker = {.xExprCallback = find_leak};
+// Whether the condition only compares plain columns, and so cannot fail. It may pass a barrier, to use an index.
+static int is_leakproof(Expr *condition, const SrcItem *view) {
+  Walker walker = {.xExprCallback = find_leak, .u.pSrcItem = (SrcItem *)view};
   sqlite3WalkExpr(&walker, condition);
   return walker.eCode == 0;
 }

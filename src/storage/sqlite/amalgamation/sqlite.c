@@ -243,6 +243,15 @@ int rqlite_has_loop(sqlite3_stmt *statement) {
   return has_loop(program->aOp, prologue > 1 ? prologue : program->nOp);
 }
 
+// The version that the statement gives to the main database's schema; -1 if it leaves that alone.
+long long rqlite_new_schema_version(sqlite3_stmt *statement) {
+  const Vdbe *program = (const Vdbe *)statement;
+  for (const Op *step = program->aOp; step < program->aOp + program->nOp; step++) {
+    if (step->opcode == OP_SetCookie && step->p1 == 0 && step->p2 == BTREE_SCHEMA_VERSION) return (u32)step->p3;
+  }
+  return -1;
+}
+
 // Whether the conflict resolution FAIL has ended the statement, which is not reset yet.
 int rqlite_ended_with_fail(sqlite3_stmt *statement) {
   return ((const Vdbe *)statement)->errorAction == OE_Fail;
