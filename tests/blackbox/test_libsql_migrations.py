@@ -36,7 +36,9 @@ CASES = [
     ([OFF, *REBUILD, *rebuild("child", "id INTEGER PRIMARY KEY, p REFERENCES parent")], KEPT),
     (["SAVEPOINT a", OFF, DROP, "ROLLBACK TO a", "RELEASE a", DROP], KEPT),
     ([OFF, DROP, "DROP TABLE child", "CREATE TABLE child(p)"], [0, 1, 1, 1]),
-    ([OFF, ON, DROP], LOST),
+    # drizzle-kit writes the PRAGMAs only around its first rebuild.
+    ([OFF, *REBUILD, ON, *REBUILD], KEPT),
+    ([ON, DROP], LOST),
     ([DROP, OFF], LOST),
     ([OFF, *REBUILD, "DELETE FROM parent"], LOST),
 ]
@@ -112,6 +114,13 @@ def test_transaction_sees_the_kept_rows_and_still_enforces_its_keys(family):
     stream.must("BEGIN", OFF, *REBUILD)
     assert (stream.rows(COUNTS), stream.rows("PRAGMA foreign_keys")) == ([KEPT], [[1]])
     assert stream.code("INSERT INTO child VALUES(2, 7)") == "SQLITE_CONSTRAINT"
+
+
+def test_rebuild_that_renames_first_keeps_the_references(family):
+    by_calls(family, [OFF, "PRAGMA legacy_alter_table=ON", "ALTER TABLE parent RENAME TO old",
+                      SCHEMA[0], "INSERT INTO parent SELECT * FROM old", "DROP TABLE old"])
+    assert counts(family) == KEPT
+    Stream(family).must("INSERT INTO child VALUES(2, 2)")
 
 
 @pytest.mark.parametrize("end", ["COMMIT", "ROLLBACK"])
