@@ -122,9 +122,8 @@ Result<net::HeaderFields> join_login(const Options& options) {
 }
 
 std::vector<std::string> reflected_origins(const Options& options) {
-  std::vector<std::string> origins = http::origins_in(options.http_allow_origin);
-  if (origins.size() == 1) origins.clear();
-  return origins;
+  if (!http::is_origin_list(options.http_allow_origin)) return {};
+  return http::origins_in(options.http_allow_origin);
 }
 
 std::vector<std::pair<std::string, std::string>> http_headers(const Options& options) {
@@ -140,7 +139,7 @@ std::vector<std::pair<std::string, std::string>> http_headers(const Options& opt
     headers.emplace_back("Www-Authenticate", "Basic realm=\"rqlite\", charset=\"UTF-8\"");
   }
   if (!options.http_allow_origin.empty()) {
-    if (reflected_origins(options).empty()) {
+    if (!http::is_origin_list(options.http_allow_origin)) {
       headers.emplace_back("Access-Control-Allow-Origin", options.http_allow_origin);
     } else {
       headers.emplace_back("Vary", "Origin");

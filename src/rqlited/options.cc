@@ -265,9 +265,6 @@ std::optional<std::string> validate(const Options& options) {
   if (!is_header_value(options.http_allow_origin)) {
     return "-http-allow-origin must not hold control characters";
   }
-  if (const Status origins = http::check_origins(options.http_allow_origin); !origins.ok()) {
-    return "invalid -http-allow-origin: " + origins.text();
-  }
   if (options.queue_capacity < 1) return "-write-queue-capacity must be greater than 0";
   if (options.queue_batch_size < 1) return "-write-queue-batch-size must be greater than 0";
   if (options.queue_bytes_max < 1) return "-write-queue-max-bytes must be greater than 0";
@@ -444,6 +441,9 @@ std::vector<std::string> Options::warnings() const {
     texts.push_back(
         "-bootstrap-expect does nothing without -join or -disco-mode: a new node bootstraps a "
         "single-node cluster and does not wait for other nodes");
+  }
+  if (const Status origins = http::check_origins(http_allow_origin); !origins.ok()) {
+    texts.push_back("-http-allow-origin: " + origins.text() + ". Such entries are ignored");
   }
   if (!known_log_level(raft_log_level)) {
     texts.push_back("-raft-log-level " + raft_log_level +

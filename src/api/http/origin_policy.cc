@@ -1,6 +1,7 @@
 #include "api/http/origin_policy.h"
 
 #include <algorithm>
+#include <functional>
 #include <string_view>
 #include <vector>
 
@@ -56,24 +57,31 @@ bool is_origin(std::string_view text) {
          text.find_first_of("/?#@", end + 3) == std::string_view::npos;
 }
 
+std::vector<std::string> parts_of_list(std::string_view list) {
+  std::vector<std::string> parts;
+  for (std::size_t at = 0; at <= list.size();) {
+    const std::size_t end = std::min(list.find(',', at), list.size());
+    parts.emplace_back(trimmed(list.substr(at, end - at)));
+    at = end + 1;
+  }
+  return parts;
+}
+
 }  // namespace
 
 std::vector<std::string> origins_in(std::string_view allowed) {
   if (allowed.empty()) return {};
-  if (allowed.find(',') == std::string_view::npos) return {std::string(allowed)};
-  std::vector<std::string> origins;
-  for (std::size_t at = 0; at <= allowed.size();) {
-    const std::size_t end = std::min(allowed.find(',', at), allowed.size());
-    origins.emplace_back(trimmed(allowed.substr(at, end - at)));
-    at = end + 1;
-  }
+  if (!is_origin_list(allowed)) return {std::string(allowed)};
+  std::vector<std::string> origins = parts_of_list(allowed);
+  std::erase_if(origins, std::not_fn(is_origin));
   return origins;
 }
 
 Status check_origins(std::string_view allowed) {
-  const std::vector<std::string> origins = origins_in(allowed);
-  const auto wrong = std::ranges::find_if_not(origins, is_origin);
-  if (origins.size() < 2 || wrong == origins.end()) return {};
+  if (!is_origin_list(allowed)) return {};
+  const std::vector<std::string> parts = parts_of_list(allowed);
+  const auto wrong = std::ranges::find_if_not(parts, is_origin);
+  if (wrong == parts.end()) return {};
   return invalid(
       "\"" + *wrong +
       "\" is not an origin such as https://app.example.com, without a path or a wildcard");

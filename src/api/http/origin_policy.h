@@ -10,8 +10,11 @@
 
 namespace rqlite::http {
 
+inline bool is_origin_list(std::string_view allowed) {
+  return allowed.find(',') != std::string_view::npos;
+}
 // The origins in a value of -http-allow-origin: one origin, `*` for all, several that are separated
-// by commas, or none.
+// by commas, or none. Omits the parts of a list that are not origins.
 std::vector<std::string> origins_in(std::string_view allowed);
 // kInvalid if `allowed` is a list with a part that no browser would send as an origin. A single
 // value may be anything, as in rqlite.

@@ -127,6 +127,8 @@ TEST(OriginPolicyTest, AListHasOnlyOrigins) {
   for (const std::string part :
        {"", "*", "null", "b.example", "https://", "https://b.example/", "https://*.example"}) {
     EXPECT_FALSE(check_origins("https://a.example," + part).ok()) << part;
+    EXPECT_EQ(origins_in("https://a.example," + part),
+              std::vector<std::string>{"https://a.example"});
   }
 }
 

@@ -102,6 +102,11 @@ TEST_F(SettingsTest, AFileThatIsMissingIsFatal) {
             "fatal: failed to read configuration file: /dev/null is not a regular file\n");
 }
 
+TEST_F(SettingsTest, AnEmptyVariableDoesNotSwitchEncryptionOff) {
+  EXPECT_THAT(outcome("", {"RQLITED_AUTO_BACKUP_RECIPIENT="}),
+              ::testing::StartsWith("fatal: -auto-backup-recipient must not be empty"));
+}
+
 TEST_F(SettingsTest, ABadVariableIsFatal) {
   EXPECT_EQ(outcome("", {"RQLITED_RAFT_SNAP=x"}),
             "fatal: RQLITED_RAFT_SNAP: invalid value \"x\" for flag -raft-snap: parse error\n");
