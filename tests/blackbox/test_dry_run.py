@@ -1,6 +1,7 @@
 """/db/dry-run, and the shell's command for it. RQLITE_SEEDS=1000 compares that many random requests."""
 
 import collections
+import concurrent.futures
 import json
 import os
 import random
@@ -126,6 +127,22 @@ def test_writes_go_on_during_a_dry_run_which_ends_with_its_client(emptied, store
     assert open_transactions(emptied) == 1
     client.close()
     eventually(lambda: open_transactions(emptied) == 0, within=7)
+
+
+@pytest.mark.parametrize("route, writes", [("/db/dry-run", 1), ("/db/dry-run", 0), ("/db/transaction", 1)])
+def test_large_results_take_turns_at_the_memory(start_node, route, writes):
+    node = start_node("-request-memory", "8MiB")
+    node.client.must("CREATE TABLE t(a)")
+    rows = "WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 60) SELECT zeroblob(200000) FROM n"
+
+    def send(_):
+        return node.new_client().send("POST", route, ["DELETE FROM t"] * writes + [rows]).status
+
+    assert send(0) == 200
+    alone = node.peak_mebibytes()
+    with concurrent.futures.ThreadPoolExecutor(12) as pool:
+        assert list(pool.map(send, range(12))) == [200] * 12
+    assert node.peak_mebibytes() < alone + 120  # together they take 12 times 28 MiB
 
 
 def test_operator_stops_a_dry_run(emptied, store):

@@ -11,6 +11,7 @@
 #include "api/http/sql_request.h"
 #include "common/net/watch_client.h"
 #include "services/transactions/transactions.h"
+#include "storage/replica/database.h"
 
 namespace rqlite::http {
 namespace {
@@ -48,28 +49,16 @@ net::Response dry_run_response(DryRunReply& outcome, const RequestOptions& optio
   return results_response(std::move(json).finish(envelope), served_by);
 }
 
-// `on_rejected`, if set, gets a failure in place of the client, as another node may still answer.
-void dry_run_here(LocalNode& node, net::Request& request, std::shared_ptr<net::Reply> reply,
-                  OnRejected on_rejected) {
-  const RequestOptions options(request.parameters, node.counters());
-  Result<requests::Statements> parsed = parse_dry_run(node, request, options.flags);
-  if (auto refusal = check_statements(node, options, parsed, {})) {
-    return reply->send(*std::move(refusal));
-  }
-  // A write always meets the leader's data, and a strong read would add a log entry.
-  const execution::Level level =
-      std::clamp(level_of(request.parameters, node.member()), execution::Level::kWeak,
-                 execution::Level::kLinearizable);
+void run_on_branch(LocalNode& node, transactions::DryRunCall call, const RequestOptions& options,
+                   const std::string& served_by, const std::shared_ptr<net::Reply>& reply,
+                   OnRejected on_rejected) {
   reply->stop_switch().connect();
-  node.transactions().dry_run(
-      {.request = std::move(parsed->encoded),
-       .user = node.users().user_of(request),
-       .level = level,
-       .timeout = request.parameters.duration("db_timeout", {}),
-       .is_wanted = [reply, is_gone = net::watch_client(
-                                *reply)] { return !*is_gone && !reply->stop_switch().is_on(); }},
-      [reply, options, on_rejected = std::move(on_rejected),
-       &served_by = node.served_by(request)](Result<DryRunReply> outcome) {
+  call.is_wanted = [reply, is_gone = net::watch_client(*reply)] {
+    return !*is_gone && !reply->stop_switch().is_on();
+  };
+  node.transactions().host().dry_run(
+      std::move(call), [reply, options, on_rejected = std::move(on_rejected),
+                        &served_by](Result<DryRunReply> outcome) {
         if (reply->stop_switch().is_on()) {
           return reply->send(failed_request(options, "the dry run was stopped by an operator"));
         }
@@ -86,6 +75,40 @@ void dry_run_here(LocalNode& node, net::Request& request, std::shared_ptr<net::R
         };
         is_large ? reply->post_long(std::move(respond)) : reply->post(std::move(respond));
       });
+}
+
+// `on_rejected`, if set, gets a failure in place of the client, as another node may still answer.
+void dry_run_here(LocalNode& node, net::Request& request, std::shared_ptr<net::Reply> reply,
+                  OnRejected on_rejected) {
+  const net::Parameters& parameters = request.parameters;
+  const RequestOptions options(parameters, node.counters());
+  Result<requests::Statements> parsed = parse_dry_run(node, request, options.flags);
+  if (auto refusal = check_statements(node, options, parsed, {})) {
+    return reply->send(*std::move(refusal));
+  }
+  const auto call = std::make_shared<transactions::DryRunCall>(transactions::DryRunCall{
+      .request = std::move(parsed->encoded),
+      .user = node.users().user_of(request),
+      // A write always meets the leader's data, and a strong read would add a log entry.
+      .level = std::clamp(level_of(parameters, node.member()), execution::Level::kWeak,
+                          execution::Level::kLinearizable),
+      .timeout = parameters.duration("db_timeout", {})});
+  const auto run = [&node, &served_by = node.served_by(request), call, options, reply, on_rejected,
+                    qualifies = parameters.has("qualify_columns")](bool only_reads) {
+    if (!only_reads)
+      return run_on_branch(node, std::move(*call), options, served_by, reply, on_rejected);
+    answer_dry_query(node,
+                     {.request = std::move(call->request),
+                      .level = call->level,
+                      .qualify_columns = qualifies,
+                      .timeout = call->timeout},
+                     options, served_by, reply, on_rejected);
+  };
+  // A reading connection could not restore the session of a script.
+  if (parameters.has("script")) return run(false);
+  node.database().find_out_if_reads(call->request, [reply, run](bool only_reads) {
+    reply->post([run, only_reads] { run(only_reads); });
+  });
 }
 
 }  // namespace

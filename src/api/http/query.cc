@@ -50,6 +50,8 @@ class QueryReply final : public execution::QuerySink {
         on_rejected_(std::move(on_rejected)),
         json_(options.format) {}
 
+  void report_no_changes() { reports_changes_ = true; }
+
   void begin(bool may_block) override {
     json_ = results::ResultsJson(options_.format);
     may_block_ = may_block;
@@ -92,6 +94,7 @@ class QueryReply final : public execution::QuerySink {
   [[nodiscard]] results::ResultsJson::Envelope envelope(raft::Index index) const {
     results::ResultsJson::Envelope envelope = options_.envelope();
     if (options_.raft_index) envelope.raft_index = index.value();
+    if (reports_changes_) envelope.changes.emplace();
     return envelope;
   }
 
@@ -122,6 +125,7 @@ class QueryReply final : public execution::QuerySink {
   const OnRejected on_rejected_;
   results::ResultsJson json_;
   bool may_block_ = false;
+  bool reports_changes_ = false;
   std::shared_ptr<const std::atomic<bool>> gone_;  // of the client; null until leave()
   std::unique_ptr<net::BodyStream> stream_;        // once the response has begun
 };
@@ -260,6 +264,15 @@ void unified_after_queue(LocalNode& node, net::Request request, std::shared_ptr<
 }
 
 }  // namespace
+
+void answer_dry_query(LocalNode& node, execution::Query query, const RequestOptions& options,
+                      const std::string& served_by, std::shared_ptr<net::Reply> reply,
+                      OnRejected on_rejected) {
+  auto sink =
+      std::make_unique<QueryReply>(options, std::move(reply), served_by, std::move(on_rejected));
+  sink->report_no_changes();
+  node.database().query(std::move(query), std::move(sink));
+}
 
 std::optional<net::Response> without_scripts(LocalNode& node, const RequestOptions& options) {
   const Status status = requests::has_level(node.member(), command::kFourthLevel);

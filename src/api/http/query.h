@@ -2,9 +2,11 @@
 
 #include <memory>
 #include <optional>
+#include <string>
 #include <string_view>
 
 #include "api/http/local_node.h"
+#include "api/http/proxy_to_leader.h"
 #include "api/http/request_options.h"
 #include "common/net/message.h"
 #include "storage/execution/query.h"
@@ -23,6 +25,11 @@ void unified(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> 
 // here, so each stays as it is, or comes with its error if SQLite cannot parse it. With the
 // parameter `split`, takes texts apart into their statements.
 void analyze_sql(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply);
+
+// Answers a dry run that only reads as its real run would, and with no changes.
+void answer_dry_query(LocalNode& node, execution::Query query, const RequestOptions& options,
+                      const std::string& served_by, std::shared_ptr<net::Reply> reply,
+                      OnRejected on_rejected);
 
 // The response to a part of a script if the cluster's level is too low for it.
 std::optional<net::Response> without_scripts(LocalNode& node, const RequestOptions& options);

@@ -14,9 +14,9 @@
 #include "common/base/file_system.h"
 #include "common/sql/control.h"
 #include "common/sql/statements.h"
+#include "services/transactions/memory_scope.h"
 #include "storage/execution/replay.h"
 #include "storage/execution/request_runner.h"
-#include "storage/sqlite/allocation_guard.h"
 #include "storage/sqlite/sql_text.h"
 
 namespace rqlite::transactions {
@@ -103,30 +103,6 @@ class WatchScope {
   sqlite::Connection& connection_;
 };
 
-// While it exists, large values on this thread wait for their share of a budget.
-class MemoryScope {
- public:
-  MemoryScope(MemoryBudget* budget, const Branch::Watch& watch) {
-    if (budget == nullptr) return;
-    share_.emplace(*budget);
-    guard_.emplace([this, &watch](std::size_t bytes) {
-      has_given_up_ = has_given_up_ || !share_->wait_to_hold(bytes, watch.is_over);
-      return !has_given_up_;
-    });
-  }
-
-  // After an error, the last statement's result is worthless, and SQLite may have rolled back.
-  [[nodiscard]] Status status() const {
-    if (!has_given_up_) return {};
-    return {Code::kDeadline, "its statements waited too long for memory (-request-memory)"};
-  }
-
- private:
-  std::optional<MemoryBudget::Share> share_;
-  std::optional<sqlite::AllocationGuard> guard_;
-  bool has_given_up_ = false;
-};
-
 }  // namespace
 
 Branch::Branch(const Options& options, Budget& budget, const Clock& clock)
@@ -197,7 +173,7 @@ Result<bool> Branch::begin(std::unique_ptr<snapshot::View> view, Record& record,
   user_ = record.user();
   user_scope_.emplace(connection, writer_->cache(), user_.view());
   const WatchScope watched(connection, with_size_limit(watch));
-  MemoryScope memory(options_.budget, watch);
+  MemoryScope memory(options_.budget, watch.is_over);
   if (!session.setup.empty()) error = connection.run_setup(session.setup);
   (void)connection.take_setting_changed();
   if (error.ok()) error = connection.execute_prepared("BEGIN");
@@ -241,11 +217,16 @@ Result<DryRunReply> Branch::dry_run(std::unique_ptr<snapshot::View> view, BytesV
                                 .budget = {.memory_bytes = options_.values_bytes_max}};
     writer_->set_up_for(entry);
     writer_->begin_entry(entry);
-    MemoryScope memory(options_.budget, watch);
-    status = apply(command::first_request(request), watch, reply);
-    RETURN_IF_ERROR(memory.status());
+    MemoryScope memory(options_.budget, watch.is_over);
+    status = apply(command::first_request(request), watch, memory, reply);
+    if (!memory.keep(result_bytes_)) return memory.status();
+    reply.result.memory = memory.share_of_results();
   }
-  if (result_bytes_ > options_.rows_bytes_max) return result_too_large(options_.rows_bytes_max);
+  if (result_bytes_ > options_.rows_bytes_max || status.code() == Code::kTooLarge) {
+    return result_too_large(std::min<std::uint64_t>(
+        options_.rows_bytes_max,
+        sqlite::Budget{.memory_bytes = options_.values_bytes_max}.result_bytes()));
+  }
   if (status.code() == Code::kDiskFull) return why_ended(Fault::kDiskFull, "");
   if (watch.is_over()) return why_ended(Fault::kInterrupt, "");
   if (!status.ok() || !fits() || view_->why_lost() != nullptr) {
@@ -254,7 +235,8 @@ Result<DryRunReply> Branch::dry_run(std::unique_ptr<snapshot::View> view, BytesV
   return reply;
 }
 
-Status Branch::apply(BytesView request, const Watch& watch, DryRunReply& reply) {
+Status Branch::apply(BytesView request, const Watch& watch, MemoryScope& memory,
+                     DryRunReply& reply) {
   command::RequestResult& result = reply.result;
   RETURN_IF_ERROR(writer_->hold_commits());
   const Result<execution::Writer::Mark> mark = writer_->mark();
@@ -262,26 +244,25 @@ Status Branch::apply(BytesView request, const Watch& watch, DryRunReply& reply) 
   sqlite::Connection& connection = writer_->connection();
   const sqlite::Meter& meter = connection.meter();
   const std::int64_t schema_version = connection.schema_version();
-  const auto count_results = [&](bool with_running) {
-    // The meter has those of the statements that have ended.
+  // The meter has the results of the statements that have ended.
+  const auto count_results = [&] {
     result_bytes_ = meter.budget().result_bytes() - meter.result_bytes_left();
-    if (with_running && !result.statements.empty())
-      result_bytes_ += result.statements.back().bytes();
   };
   execution::RequestRunner runner(*writer_);
-  runner.runs_on_branch();
+  runner.runs_on_branch(options_.rows_bytes_max);
   connection.count_changes(&changes_);
   runner.watch(
       [&] {
-        count_results(true);
-        return result_bytes_ > options_.rows_bytes_max || !fits() || watch.is_over();
+        count_results();
+        return result_bytes_ > options_.rows_bytes_max || !memory.keep(result_bytes_) || !fits() ||
+               watch.is_over();
       },
       watch.at_most);
   const Status status = runner.run_alone(request, result);
   runner.watch(nullptr);
   connection.count_changes(nullptr);
   RETURN_IF_ERROR(status);
-  count_results(false);
+  count_results();
   const bool has_too_many_rows = meter.exceeded() == sqlite::Meter::Limit::kRows;
   // VACUUM and ANALYZE change the version, too.
   const bool schema_changed =
@@ -305,7 +286,7 @@ execution::StatementRunner Branch::new_runner() {
 Status Branch::run(BytesView request, Record& record, sqlite::RowidSource& rowids,
                    const Watch& watch, command::RequestResult& result) {
   const WatchScope watched(writer_->connection(), with_size_limit(watch));
-  MemoryScope memory(options_.budget, watch);
+  MemoryScope memory(options_.budget, watch.is_over);
   RequestReader reader(command::first_request(request));
   std::size_t rows_bytes = 0;
   is_broken_ = true;
@@ -318,6 +299,8 @@ Status Branch::run(BytesView request, Record& record, sqlite::RowidSource& rowid
     RETURN_IF_ERROR(status);
     if (each.rows) rows_bytes += each.rows->values.size();
     if (rows_bytes > options_.rows_bytes_max) return result_too_large(options_.rows_bytes_max);
+    if (!memory.keep(rows_bytes)) return memory.status();
+    result.memory = memory.share_of_results();
     if (record.bytes() > options_.record_bytes_max) {
       return too_large("statements", options_.record_bytes_max);
     }
@@ -448,7 +431,7 @@ bool Branch::fits() {
   const std::uint64_t caches = vfs_.cache_bytes();
   if (caches > options_.written_bytes_max) {
     excess_ = Excess::kOwn;
-  } else if (!memory_.resize(caches + compiled_bytes_ + result_bytes_ + vfs_.bytes() +
+  } else if (!memory_.resize(caches + compiled_bytes_ + changes_.undo_bytes() + vfs_.bytes() +
                              view_->wal_index().size())) {
     excess_ = Excess::kOfNode;
   }

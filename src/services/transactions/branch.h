@@ -28,6 +28,8 @@
 
 namespace rqlite::transactions {
 
+class MemoryScope;
+
 // An SQLite transaction on a private copy of the database. Its connection is a Writer like the one
 // that applies the log, with the same clock, random numbers, functions and rules. So a statement
 // gives the same result here as there, on the same rows.
@@ -99,7 +101,7 @@ class Branch {
 
   Status connect(const execution::SessionState& session = {});
   // The part of dry_run() that uses the connection.
-  Status apply(BytesView request, const Watch& watch, DryRunReply& reply);
+  Status apply(BytesView request, const Watch& watch, MemoryScope& memory, DryRunReply& reply);
   Status run_statement(const command::RequestReader& reader, Record& record,
                        sqlite::RowidSource& rowids, Values values,
                        command::StatementResult& result);

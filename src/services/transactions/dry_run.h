@@ -29,7 +29,7 @@ struct DryRunReply {
   // What it would store, which may be something even if the result has an error.
   sqlite::ChangeCounts::Tables changes = {};
   bool schema_changed = false;
-  raft::Index index = {};  // of the last entry in its view; 0 if it only reads
+  raft::Index index = {};  // of the last entry in its view
 };
 
 using OnDryRun = std::function<void(Result<DryRunReply>)>;

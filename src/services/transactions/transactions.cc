@@ -110,28 +110,6 @@ void Transactions::call(Call call, Then then, const IsGone& is_gone) {
       });
 }
 
-void Transactions::dry_run(DryRunCall call, OnDryRun then) {
-  // A reading connection could not restore the session of a script.
-  if (command::RequestReader(command::first_request(call.request)).flags().script) {
-    return host_.dry_run(std::move(call), std::move(then));
-  }
-  const auto kept = std::make_shared<DryRunCall>(std::move(call));
-  node_.database.find_out_if_reads(kept->request, [this, kept, then = std::move(then)](bool reads) {
-    if (!reads) return host_.dry_run(std::move(*kept), then);
-    const bool qualify_columns =
-        command::RequestReader(command::first_request(kept->request)).flags().qualify_columns;
-    const auto on_read = [then](Result<requests::Requests::Response> read) {
-      if (!read.ok()) return then(read.error());
-      then(DryRunReply{.result = std::move(read->result)});
-    };
-    node_.database.query({.request = std::move(kept->request),
-                          .level = kept->level,
-                          .qualify_columns = qualify_columns,
-                          .timeout = kept->timeout},
-                         requests::whole_result(on_read, kept->is_wanted));
-  });
-}
-
 void Transactions::answer(const net::Request& request, std::shared_ptr<net::Reply> reply) {
   std::optional<Call> call = decode_call(request.body);
   if (!call) return reply->send(peer::bad_request("the call cannot be read"));

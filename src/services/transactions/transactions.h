@@ -42,9 +42,6 @@ class Transactions final : private Host::Dependencies {
   // an immediate transaction has begun, it is rolled back, so that it does not hold up the others.
   using IsGone = std::shared_ptr<const std::atomic<bool>>;
   void call(Call call, Then then, const IsGone& is_gone = nullptr);
-  // As Host::dry_run(), on this node, which must be the leader. A request that only reads is a
-  // query, as in its real run.
-  void dry_run(DryRunCall call, OnDryRun then);
   // Lets other nodes' call() reach this one.
   void add_routes(peer::Routes& routes);
 

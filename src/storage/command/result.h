@@ -80,6 +80,8 @@ struct RequestResult {
   bool is_refused = false;
   // From level 4 on: a failed statement may have kept some of its changes.
   bool has_partial_statement = false;
+  // Of a branch's large result: its share of the node's memory, which lasts as long as the rows.
+  std::shared_ptr<const void> memory = nullptr;
 
   // Whether the request and all its statements succeeded.
   [[nodiscard]] bool ok() const;

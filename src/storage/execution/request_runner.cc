@@ -339,7 +339,7 @@ RequestRunner::Outcome RequestRunner::run_statements(RequestReader& reader, bool
                          std::move(between));
   runner.note_definitions_in(schema_log_);
   if (expired_) runner.skip_copies();
-  if (is_on_branch_) runner.runs_on_branch(SIZE_MAX);
+  if (branch_rows_bytes_max_) runner.runs_on_branch(*branch_rows_bytes_max_);
   const command::RequestFlags flags = reader.flags();
   const bool is_fourth_level = writer_.level() >= command::kFourthLevel;
   const bool every_error_ends = flags.native || is_fourth_level;
@@ -369,6 +369,10 @@ RequestRunner::Outcome RequestRunner::run_statements(RequestReader& reader, bool
     const bool in_own_transaction = !in_group && !atomic && !connection.is_autocommit();
     const Fault fault = runner.run(reader.sql(), reader.parameters(), flags, each);
     if (fault != Fault::kNone) return in_trouble(fault, each.error);
+    if (branch_rows_bytes_max_ && runner.had_too_many_rows()) {
+      trouble_ = {Code::kTooLarge, each.error};
+      return Outcome::kTrouble;
+    }
     if (has_changed_too_many_rows()) {
       failed = true;
       return in_group ? Outcome::kUngroup : Outcome::kDone;

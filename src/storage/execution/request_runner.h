@@ -69,8 +69,9 @@ class RequestRunner {
   // transaction is open, even if it could not share one.
   void stay_in_group(bool stays) { stays_in_group_ = stays; }
 
-  // The writer is that of a branch: no other write waits for it, and its owner limits the results.
-  void runs_on_branch() { is_on_branch_ = true; }
+  // The writer is that of a branch: no other write waits for it. A statement whose rows exceed
+  // `rows_bytes_max` is trouble, with kTooLarge.
+  void runs_on_branch(std::size_t rows_bytes_max) { branch_rows_bytes_max_ = rows_bytes_max; }
 
   // The definitions of the last request.
   [[nodiscard]] const SchemaLog& schema_log() const { return schema_log_; }
@@ -120,7 +121,7 @@ class RequestRunner {
   Writer& writer_;
   std::function<bool()> expired_;
   bool stays_in_group_ = false;
-  bool is_on_branch_ = false;
+  std::optional<std::size_t> branch_rows_bytes_max_;  // nullopt: it is no branch
   Status trouble_;
   StoredStatements stored_;  // of the request that runs alone
   std::optional<Excess> excess_;

@@ -14,6 +14,7 @@
 #include "common/base/text.h"
 #include "storage/execution/query_runner.h"
 #include "storage/execution/slowest_statements.h"
+#include "storage/sqlite/allocation_guard.h"
 #include "storage/sqlite/copy_target.h"
 
 namespace rqlite::execution {
@@ -62,6 +63,14 @@ std::string type_of(const sqlite::ValueView& value) {
   return "";
 }
 
+// Returns false if a branch gets no memory for the value. Many branches run at the same time, and
+// only they have a guard: a member that applies an entry never fails here.
+bool add_if_permitted(command::Rows& rows, const sqlite::ValueView& value) {
+  if (!sqlite::AllocationGuard::permits(rows.values.size() + value.bytes.size())) return false;
+  rows.add(value);
+  return true;
+}
+
 // Collects the rows of a read in a unified request.
 class RowsCollector final : public QuerySink {
  public:
@@ -73,7 +82,9 @@ class RowsCollector final : public QuerySink {
     rows_.types = std::move(types);
   }
   bool row(std::span<const sqlite::ValueView> values) override {
-    for (const sqlite::ValueView& value : values) rows_.add(value);
+    for (const sqlite::ValueView& value : values) {
+      lacks_memory_ = lacks_memory_ || !add_if_permitted(rows_, value);
+    }
     rows_.count++;
     return !too_many();
   }
@@ -81,11 +92,12 @@ class RowsCollector final : public QuerySink {
   void failed(std::string, sqlite::ErrorCodes) override {}
   void finished(const Status&, raft::Index) override {}
 
-  [[nodiscard]] bool too_many() const { return rows_.values.size() > bytes_max_; }
+  [[nodiscard]] bool too_many() const { return lacks_memory_ || rows_.values.size() > bytes_max_; }
 
  private:
   command::Rows& rows_;
   const std::size_t bytes_max_;
+  bool lacks_memory_ = false;
 };
 
 }  // namespace
@@ -477,14 +489,16 @@ Error StatementRunner::collect_rows(Statement& statement, StatementResult& resul
   const std::size_t bytes_max =
       std::min(rows_bytes_max_, left - std::min(left, result.rows->bytes()));
   Error error;
+  bool fits = true;
   do {
-    for (int i = 0; i < columns; i++) result.rows->add(statement.column(i));
+    for (int i = 0; fits && i < columns; i++)
+      fits = add_if_permitted(*result.rows, statement.column(i));
     result.rows->count++;
+    fits = fits && result.rows->values.size() <= bytes_max;
     // All changes were made before the first row. An interrupt undoes them.
-    if (result.rows->values.size() > bytes_max) connection_.interrupt();
+    if (!fits) connection_.interrupt();
   } while (statement.step(error) == Statement::Step::kRow);
-  if (result.rows->values.size() > bytes_max) return too_many_rows();
-  return error;
+  return fits ? error : too_many_rows();
 }
 
 }  // namespace rqlite::execution

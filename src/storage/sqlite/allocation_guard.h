@@ -26,12 +26,23 @@ class AllocationGuard {
       return static_cast<AllocationGuard*>(self)->permits_(bytes) ? 1 : 0;
     };
     rqlite_guard_allocations(this, ask, kLargeBytes);
+    of_this_thread_ = this;
   }
-  ~AllocationGuard() { rqlite_guard_allocations(nullptr, nullptr, 0); }
+  ~AllocationGuard() {
+    rqlite_guard_allocations(nullptr, nullptr, 0);
+    of_this_thread_ = nullptr;
+  }
   AllocationGuard(const AllocationGuard&) = delete;
   AllocationGuard& operator=(const AllocationGuard&) = delete;
 
+  // Asks as SQLite would, for the memory of the rows that the server collects.
+  [[nodiscard]] static bool permits(std::size_t bytes) {
+    return bytes < kLargeBytes || of_this_thread_ == nullptr || of_this_thread_->permits_(bytes);
+  }
+
  private:
+  static inline thread_local const AllocationGuard* of_this_thread_ = nullptr;
+
   const std::function<bool(std::size_t)> permits_;
 };
 

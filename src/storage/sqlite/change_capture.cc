@@ -69,7 +69,7 @@ void ChangeCapture::before_step(sqlite3_stmt* statement) {
 
 void ChangeCapture::after_step(sqlite3_stmt* statement, bool failed) {
   const std::size_t now = changes_.size();
-  if (const std::size_t* earlier = undone_to(statement, failed, statement_, now, savepoints_)) {
+  if (const auto earlier = undone_to(statement, failed, statement_, now, savepoints_)) {
     changes_.cut(std::min(*earlier, now));
   }
 }

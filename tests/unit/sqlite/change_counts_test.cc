@@ -55,6 +55,18 @@ TEST_F(ChangeCountsTest, OmitsWhatIsUndone) {
             "t +2 ~0 -0; ");
 }
 
+TEST_F(ChangeCountsTest, MemoryGrowsNeitherWithRowsNorWithSavepoints) {
+  counts_after({"BEGIN", "INSERT INTO t VALUES(3)"});
+  const std::size_t before = counts_.undo_bytes();
+  for (int i = 0; i < 100; i++) replica_.apply("SAVEPOINT s");
+  EXPECT_EQ(counts_.undo_bytes(), before);
+  counts_after(
+      {"INSERT INTO t WITH n(i) AS (SELECT 4 UNION ALL SELECT i + 1 FROM n LIMIT 100) SELECT i "
+       "FROM n"});
+  EXPECT_LE(counts_.undo_bytes(), 2 * before);
+  EXPECT_EQ(counts_after({"ROLLBACK TO s", "COMMIT"}), "t +1 ~0 -0; ");
+}
+
 TEST_F(ChangeCountsTest, KeepsWhatFailHasKept) {
   EXPECT_EQ(counts_after({"INSERT OR FAIL INTO t VALUES(3), (1), (4)"}), "t +1 ~0 -0; ");
 }
