@@ -131,7 +131,7 @@ def test_writes_go_on_during_a_dry_run_which_ends_with_its_client(emptied, store
 
 @pytest.mark.parametrize("route, writes", [("/db/dry-run", 1), ("/db/dry-run", 0), ("/db/transaction", 1)])
 def test_large_results_take_turns_at_the_memory(start_node, route, writes):
-    node = start_node("-request-memory", "8MiB")
+    node = start_node("-request-memory", str(8 << 20))
     node.client.must("CREATE TABLE t(a)")
     rows = "WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 60) SELECT zeroblob(200000) FROM n"
 

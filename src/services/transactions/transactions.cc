@@ -88,9 +88,10 @@ void Transactions::call(Call call, Then then, const IsGone& is_gone) {
     // It can be repeated like a read: the transaction of a copy whose response is lost expires.
     return node_.forwarder.run(
         route_, std::move(call), {{.repeat = forwarding::Repeat::kRead}, /*repeats_here=*/true},
-        [then = std::move(then)](Result<Reply> reply) {
-          const bool is_lost = !reply.ok() && reply.error().code() == Code::kUnknown;
-          then(is_lost ? Status(Code::kUnavailable, reply.error().text()) : std::move(reply));
+        [then = std::move(then)](Result<Reply>&& reply) {
+          const Status status = reply.status();
+          if (status.code() != Code::kUnknown) return then(std::move(reply));
+          then(Status(Code::kUnavailable, status.text()));
         });
   }
   const std::optional<raft::RaftId> host = host_in(call.name);
