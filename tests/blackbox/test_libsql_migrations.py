@@ -116,6 +116,17 @@ def test_transaction_sees_the_kept_rows_and_still_enforces_its_keys(family):
     assert stream.code("INSERT INTO child VALUES(2, 7)") == "SQLITE_CONSTRAINT"
 
 
+@pytest.mark.parametrize("begin, commit", [("BEGIN", "COMMIT"), ("SAVEPOINT s", "RELEASE s")])
+def test_parent_that_is_dropped_after_on_leaves_no_orphans(family, begin, commit):
+    stream = Stream(family)
+    stream.must(begin, OFF, ON, DROP)
+    assert stream.code(commit) == "SQLITE_CONSTRAINT"
+    stream.must("ROLLBACK")
+    assert counts(family) == KEPT
+    children = ["DROP TABLE child", "DROP TABLE grandchild", "DROP TABLE nulled"]
+    Stream(family).must(begin, OFF, ON, DROP, *children, "UPDATE defaulted SET p = NULL", commit)
+
+
 def test_rebuild_that_renames_first_keeps_the_references(family):
     by_calls(family, [OFF, "PRAGMA legacy_alter_table=ON", "ALTER TABLE parent RENAME TO old",
                       SCHEMA[0], "INSERT INTO parent SELECT * FROM old", "DROP TABLE old"])

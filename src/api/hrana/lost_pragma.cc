@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "common/base/text.h"
-#include "common/sql/control.h"
 #include "common/sql/statements.h"
 #include "storage/sqlite/sql_text.h"
 
@@ -64,13 +63,8 @@ bool ends_with_foreign_keys_off(const Request& request,
     return text.id ? stored(*text.id) : "";
   };
   bool is_off = false;
-  bool is_in_transaction = false;  // which keeps the stream, and so the setting
-  const auto add = [&](std::string_view statement) {
-    const sql::Control control = sql::control_of(statement);
-    if (control == sql::Control::kBegin) is_in_transaction = true;
-    if (control == sql::Control::kCommit || control == sql::Control::kRollback)
-      is_in_transaction = false;
-    is_off = !is_in_transaction && sqlite::first_keyword(statement) == sqlite::Keyword::kPragma &&
+  const auto add = [&is_off](std::string_view statement) {
+    is_off = sqlite::first_keyword(statement) == sqlite::Keyword::kPragma &&
              !sqlite::foreign_keys_set_by(statement).value_or(!is_off);
   };
   if (request.type == Request::Type::kSequence && mentions_foreign_keys(sql_of(request.text))) {

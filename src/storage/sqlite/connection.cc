@@ -27,6 +27,7 @@ extern "C" int rqlite_has_temporary_database(sqlite3* database);
 extern "C" void rqlite_forget_interrupt(sqlite3* database);
 extern "C" unsigned long long rqlite_schema_stamp(sqlite3* database);
 extern "C" void rqlite_hide_history(sqlite3* database, int hidden);
+// In src/storage/sqlite/amalgamation/late_pragma.c.
 extern "C" void rqlite_honor_late_pragma(sqlite3* database, int honors);
 // In src/storage/sqlite/amalgamation/alter_column.c.
 extern "C" void rqlite_allow_alter_column(sqlite3* database, int allowed);

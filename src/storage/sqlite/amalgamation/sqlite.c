@@ -78,7 +78,6 @@ static float transformed(double x_factor, float x, double y_factor, float y, dou
 
 struct sqlite3;
 static int hides_history(const struct sqlite3 *);
-static void end_late_pragma(struct sqlite3 *);
 
 struct Db;
 static int report_cleared_rows(struct Vdbe *, struct Db *, unsigned int root_page);
@@ -87,6 +86,7 @@ struct Wal;
 static void publish(struct Wal *);
 
 #include "alter_column.c"
+#include "late_pragma.c"
 #include "meter.c"
 #include "pending_commits.h"
 #include "rights.c"
@@ -97,6 +97,7 @@ static void publish(struct Wal *);
 
 #include "grammar.c"
 #include "alter_column.c"  // uses grammar.c
+#include "late_pragma.c"
 #include "meter.c"
 #include "pending_commits.c"
 #include "rights.c"
@@ -116,7 +117,7 @@ int rqlite_take_out_of_memory(void) {
 // Whether a commit would fail for foreign keys. SQLite counts rows without a match and those that found
 // one; it refuses any sum but zero, of which sqlite3_db_status() tells the positive ones alone.
 int rqlite_has_deferred_violations(sqlite3 *database) {
-  return database->nDeferredCons + database->nDeferredImmCons != 0;
+  return database->nDeferredCons + database->nDeferredImmCons != 0 || has_dropped_a_parent(database);
 }
 
 // How many frames of the main database's WAL are committed.
@@ -261,18 +262,6 @@ static int hides_history(const sqlite3 *database) { return database->bHidesHisto
 
 // Whether statements act as if the connection had run none before them.
 void rqlite_hide_history(sqlite3 *database, int hidden) { database->bHidesHistory = hidden; }
-
-// A DROP TABLE that is prepared already must be prepared again.
-static void end_late_pragma(sqlite3 *database) {
-  if (database->bDropKeepsChildren) sqlite3ExpirePreparedStatements(database, 1);
-  database->bDropKeepsChildren = 0;
-}
-
-// Whether PRAGMA foreign_keys=OFF applies to DROP TABLE even if it is sent inside a transaction.
-void rqlite_honor_late_pragma(sqlite3 *database, int honors) {
-  database->bHonorsLatePragma = honors;
-  if (!honors) end_late_pragma(database);
-}
 
 // SQLite itself does that only while no statement is open, and a virtual table may keep one open for
 // as long as the transaction.
