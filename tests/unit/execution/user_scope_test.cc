@@ -177,6 +177,15 @@ TEST_P(LimitedUserTest, NoConditionMakesAViewComputeAColumnOfAHiddenRow) {
   EXPECT_EQ(error_of(kLeak), "");
 }
 
+TEST_P(LimitedUserTest, NoConditionComputesAGeneratedColumnOfAHiddenRow) {
+  administer({"ALTER TABLE secrets ADD x AS (json_extract('{}', iif(id = 1, '$', v)))",
+              "CREATE VIEW shown AS SELECT * FROM secrets WHERE (SELECT secrets.id = 1)"});
+  constexpr const char* kLeak = "SELECT * FROM shown WHERE id = 2 AND x = 1";
+  ASSERT_THAT(apply({.sql = {kLeak}, .unified = true}).statements[0].error, HasSubstr("hidden"));
+  grant({{"shown", {kRead}}});
+  EXPECT_EQ(error_of(kLeak), "");
+}
+
 TEST_P(LimitedUserTest, AConflictClauseDoesNotReachIntoTriggers) {
   administer(
       {"CREATE TRIGGER copies AFTER INSERT ON t BEGIN "

@@ -99,7 +99,7 @@ static int is_barrier(const Parse *parse, const SrcItem *source) {
 
 // Whether a column of the source only repeats that of a table. An expression might fail for a hidden row.
 static int is_plain_column(const SrcItem *source, int column) {
-  if (!source->fg.isSubquery) return 1;
+  if (!source->fg.isSubquery) return column < 0 || (source->pSTab->aCol[column].colFlags & COLFLAG_VIRTUAL) == 0;
   if (column < 0) return 0;
   for (const Select *part = source->u4.pSubq->pSelect; part != 0; part = part->pPrior) {
     const Expr *value = sqlite3ExprSkipCollate(part->pEList->a[column].pExpr);
