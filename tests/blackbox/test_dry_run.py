@@ -1,7 +1,6 @@
 """/db/dry-run, and the shell's command for it. RQLITE_SEEDS=1000 compares that many random requests."""
 
 import collections
-import concurrent.futures
 import json
 import os
 import random
@@ -129,20 +128,38 @@ def test_writes_go_on_during_a_dry_run_which_ends_with_its_client(emptied, store
     eventually(lambda: open_transactions(emptied) == 0, within=7)
 
 
-@pytest.mark.parametrize("route, writes", [("/db/dry-run", 1), ("/db/dry-run", 0), ("/db/transaction", 1)])
-def test_large_results_take_turns_at_the_memory(start_node, route, writes):
-    node = start_node("-request-memory", str(8 << 20))
+def large_rows(count, value):
+    return f"WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT {count}) SELECT {value} FROM n"
+
+
+@pytest.fixture
+def small_node(make_node):
+    node = make_node()
+    node.wrapper = ["prlimit", f"--data={1 << 30}"]
+    node.start()
     node.client.must("CREATE TABLE t(a)")
-    rows = "WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 60) SELECT zeroblob(200000) FROM n"
+    return node
 
-    def send(_):
-        return node.new_client().send("POST", route, ["DELETE FROM t"] * writes + [rows]).status
 
-    assert send(0) == 200
-    alone = node.peak_mebibytes()
-    with concurrent.futures.ThreadPoolExecutor(12) as pool:
-        assert list(pool.map(send, range(12))) == [200] * 12
-    assert node.peak_mebibytes() < alone + 120  # together they take 12 times 28 MiB
+@pytest.mark.parametrize("route", ["/db/dry-run", "/db/transaction"])
+def test_text_of_results_is_bounded(small_node, route):
+    for rows in large_rows(320, "zeroblob(200000)"), large_rows(20000, "i AS " + "a" * 50000):
+        reply = small_node.client.send("POST", route + "?associative", ["DELETE FROM t", rows])
+        assert "-request-memory" in reply.text
+
+
+@pytest.mark.parametrize("route, writes", [("/db/dry-run", 1), ("/db/dry-run", 0), ("/db/transaction", 1)])
+def test_clients_that_leave_large_results_unread_stop_no_node(small_node, route, writes):
+    body = json.dumps(["DELETE FROM t"] * writes + [large_rows(200, "hex(zeroblob(100000))")]).encode()
+    head = b"POST %s HTTP/1.1\r\nHost: x\r\nContent-Length: %d\r\n\r\n" % (route.encode(), len(body))
+    sockets = [small_node.connect() for _ in range(30)]
+    for each in sockets:
+        each.sendall(head + body)
+    for each in sockets:
+        assert each.recv(8) == b"HTTP/1.1"
+    assert dry_run(small_node.client, ["DELETE FROM t"]).status == 200
+    for each in sockets:
+        each.close()
 
 
 def test_operator_stops_a_dry_run(emptied, store):

@@ -37,16 +37,20 @@ Result<requests::Statements> parse_dry_run(const LocalNode& node, net::Request& 
 }
 
 net::Response dry_run_response(DryRunReply& outcome, const RequestOptions& options,
-                               const std::string& served_by) {
-  results::ResultsJson json(options.format);
-  for (const command::StatementResult& each : outcome.result.statements) json.add(each);
+                               const std::string& served_by, const RequestMemory& memory) {
   results::ResultsJson::Envelope envelope = options.envelope();
   envelope.error = outcome.result.error;
   envelope.is_undone = outcome.result.is_undone();
   envelope.changes = std::move(outcome.changes);
   envelope.schema_changed = outcome.schema_changed;
   if (options.raft_index) envelope.raft_index = outcome.index.value();
-  return results_response(std::move(json).finish(envelope), served_by);
+  if (auto text =
+          format_if_it_fits(memory.bytes_left(), options.format, outcome.result, envelope)) {
+    return results_response(*std::move(text), served_by);
+  }
+  return refused(options, {Code::kTooLarge,
+                           "the results of the dry run do not fit into the memory that this node "
+                           "has left (-request-memory)"});
 }
 
 void run_on_branch(LocalNode& node, transactions::DryRunCall call, const RequestOptions& options,
@@ -56,25 +60,25 @@ void run_on_branch(LocalNode& node, transactions::DryRunCall call, const Request
   call.is_wanted = [reply, is_gone = net::watch_client(*reply)] {
     return !*is_gone && !reply->stop_switch().is_on();
   };
-  node.transactions().host().dry_run(
-      std::move(call), [reply, options, on_rejected = std::move(on_rejected),
-                        &served_by](Result<DryRunReply> outcome) {
-        if (reply->stop_switch().is_on()) {
-          return reply->send(failed_request(options, "the dry run was stopped by an operator"));
-        }
-        if (!outcome.ok()) {
-          const Code code = outcome.error().code();
-          const bool is_final =
-              code == Code::kTooLarge || code == Code::kDeadline || code == Code::kFull;
-          if (on_rejected && !is_final) return on_rejected(outcome.error());
-          return reply->send(refused(options, outcome.error()));
-        }
-        const bool is_large = outcome->result.is_large();
-        auto respond = [reply, options, &served_by, outcome = *std::move(outcome)]() mutable {
-          reply->send(dry_run_response(outcome, options, served_by));
-        };
-        is_large ? reply->post_long(std::move(respond)) : reply->post(std::move(respond));
-      });
+  node.transactions().host().dry_run(std::move(call), [&node, reply, options,
+                                                       on_rejected = std::move(on_rejected),
+                                                       &served_by](Result<DryRunReply> outcome) {
+    if (reply->stop_switch().is_on()) {
+      return reply->send(failed_request(options, "the dry run was stopped by an operator"));
+    }
+    if (!outcome.ok()) {
+      const Code code = outcome.error().code();
+      const bool is_final =
+          code == Code::kTooLarge || code == Code::kDeadline || code == Code::kFull;
+      if (on_rejected && !is_final) return on_rejected(outcome.error());
+      return reply->send(refused(options, outcome.error()));
+    }
+    const bool is_large = outcome->result.is_large();
+    auto respond = [&node, reply, options, &served_by, outcome = *std::move(outcome)]() mutable {
+      reply->send(dry_run_response(outcome, options, served_by, node.memory()));
+    };
+    is_large ? reply->post_long(std::move(respond)) : reply->post(std::move(respond));
+  });
 }
 
 // `on_rejected`, if set, gets a failure in place of the client, as another node may still answer.

@@ -107,6 +107,8 @@ std::optional<Bytes> indent_within(std::size_t bytes_max, BytesView compact) {
   return text;
 }
 
+}  // namespace
+
 std::string why_no_results(const command::RequestResult& result) {
   constexpr std::size_t kErrorBytesMax = 1000;
   const auto has_failed = [](const command::StatementResult& each) { return !each.error.empty(); };
@@ -119,7 +121,12 @@ std::string why_no_results(const command::RequestResult& result) {
                                                           failed->error.substr(0, kErrorBytesMax)));
 }
 
-}  // namespace
+std::uint64_t RequestMemory::bytes_left() const {
+  if (options_.budget == nullptr) return options_.bytes_max;
+  const std::uint64_t held =
+      std::min<std::uint64_t>(options_.budget->report().bytes, options_.bytes_max);
+  return std::max(options_.bytes_max - held, kCopies * kUncountedBytes);
+}
 
 Status RequestMemory::check(std::uint64_t bytes) const {
   return bytes <= options_.bytes_max ? Status() : too_large(bytes, options_.bytes_max);
@@ -144,28 +151,36 @@ Status RequestMemory::admit(std::uint64_t bytes, std::size_t counted,
   return {};
 }
 
-results::ResultsJson::Text format_within(std::uint64_t bytes_max, results::ResultFormat format,
-                                         const command::RequestResult& result,
-                                         results::ResultsJson::Envelope envelope) {
+std::optional<results::ResultsJson::Text> format_if_it_fits(
+    std::uint64_t bytes_max, results::ResultFormat format, const command::RequestResult& result,
+    const results::ResultsJson::Envelope& envelope, bool keeps_results) {
   // A text that grows has two buffers for a moment, the new one twice as large as the old.
   const std::size_t text_max = (bytes_max - std::min(bytes_max, bytes_of(result))) / 3;
   try {
     results::ResultFormat compact = format;
     compact.pretty = false;
     results::ResultsJson json(compact);
+    if (keeps_results) json.keep_results();
     const auto add = [&](const command::StatementResult& each) { return json.add(each, text_max); };
     if (std::ranges::all_of(result.statements, add)) {
       results::ResultsJson::Text text = std::move(json).finish(envelope);
       if (!format.pretty) return text;
       const std::size_t left = text_max - std::min(text_max, text.json.size() / 3);
       if (std::optional<Bytes> indented = indent_within(left, text.json)) {
-        return {*std::move(indented), std::move(text.impossible)};
+        return results::ResultsJson::Text{*std::move(indented), std::move(text.impossible)};
       }
     }
   } catch (const std::bad_alloc&) {
     // Only this response fails: nothing else is half done.
     log("http", "there is no memory for the text of a write's results");
   }
+  return std::nullopt;
+}
+
+results::ResultsJson::Text format_within(std::uint64_t bytes_max, results::ResultFormat format,
+                                         const command::RequestResult& result,
+                                         results::ResultsJson::Envelope envelope) {
+  if (auto text = format_if_it_fits(bytes_max, format, result, envelope)) return *std::move(text);
   envelope.error = why_no_results(result);
   return results::ResultsJson(format).finish(envelope);
 }

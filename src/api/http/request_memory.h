@@ -3,6 +3,8 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
+#include <string>
 
 #include "api/results/results_json.h"
 #include "common/base/bytes.h"
@@ -36,6 +38,10 @@ class RequestMemory {
   // kTooLarge, with the limit, if a request that takes `bytes` would not even fit alone.
   [[nodiscard]] Status check(std::uint64_t bytes) const;
 
+  // What a response may take beside all that is held now, such as responses that their clients
+  // have not read yet. There is always enough for a small one.
+  [[nodiscard]] std::uint64_t bytes_left() const;
+
   // Makes the request hold `bytes` until its response begins: replaces `reply` by one that releases
   // them. `counted`: what the budget counts for the request already. Fails as check() does, or with
   // kFull if others have the memory.
@@ -45,8 +51,15 @@ class RequestMemory {
   const Options options_;
 };
 
-// Formats the results of a write, which are all in memory. If they and their text would take more
-// than `bytes_max`, the response has an error in their place, which says that the request has run.
+// Formats results that are all in memory. Returns nullopt if they and their text would take more
+// than `bytes_max`. `keeps_results`: see ResultsJson::keep_results().
+std::optional<results::ResultsJson::Text> format_if_it_fits(
+    std::uint64_t bytes_max, results::ResultFormat format, const command::RequestResult& result,
+    const results::ResultsJson::Envelope& envelope, bool keeps_results = false);
+// The error in place of such results, which says that the request has run.
+std::string why_no_results(const command::RequestResult& result);
+
+// Formats the results of a write, or that error.
 results::ResultsJson::Text format_within(std::uint64_t bytes_max, results::ResultFormat format,
                                          const command::RequestResult& result,
                                          results::ResultsJson::Envelope envelope);

@@ -107,7 +107,7 @@ net::Response transaction_error(const RequestOptions& options, int status, const
 }
 
 net::Response response_to(Call::End wanted, const Result<transactions::Reply>& reply,
-                          const RequestOptions& options) {
+                          const RequestOptions& options, const RequestMemory& memory) {
   if (!reply.ok()) {
     const Code code = reply.error().code();
     const int status = code == Code::kInvalid ? 400 : code == Code::kUnknown ? 504 : 503;
@@ -123,10 +123,6 @@ net::Response response_to(Call::End wanted, const Result<transactions::Reply>& r
         reply->why + ". If a commit was sent before this one, its outcome is unknown");
   }
   if (!reply->why.empty()) return transaction_error(options, status, reply->why);
-  results::ResultsJson results(options.format);
-  // The client must learn the name of its transaction, even if JSON cannot hold a value.
-  results.keep_results();
-  for (const command::StatementResult& each : reply->result.statements) results.add(each);
   results::ResultsJson::Envelope envelope = options.envelope();
   envelope.transaction = reply->name;
   envelope.session = reply->result.session;
@@ -137,7 +133,16 @@ net::Response response_to(Call::End wanted, const Result<transactions::Reply>& r
     const std::string& error = reply->result.error;
     envelope.error = "not committed: " + (error.empty() ? "a statement has failed" : error);
   }
-  net::Response response = net::Response::json(std::move(results).finish(envelope).json);
+  // The client must learn the name of its transaction, even if JSON cannot hold a value.
+  std::optional<results::ResultsJson::Text> text = format_if_it_fits(
+      memory.bytes_left(), options.format, reply->result, envelope, /*keeps_results=*/true);
+  if (!text) {
+    if (envelope.error.empty()) envelope.error = why_no_results(reply->result);
+    results::ResultsJson none(options.format);
+    none.keep_results();
+    text = std::move(none).finish(envelope);
+  }
+  net::Response response = net::Response::json(std::move(text->json));
   response.status = status;
   note_key(response, reply->result);
   return response;
@@ -161,11 +166,11 @@ void transaction(LocalNode& node, net::Request request, std::shared_ptr<net::Rep
   const auto is_gone = call->begin.is_immediate ? net::watch_client(*reply) : nullptr;
   node.transactions().call(
       *std::move(call),
-      [reply, options, wanted](Result<transactions::Reply> outcome) {
+      [&node, reply, options, wanted](Result<transactions::Reply> outcome) {
         // Not on the thread that has applied the entry.
         const bool is_large = outcome.ok() && outcome->result.is_large();
-        auto respond = [reply, options, wanted, outcome = std::move(outcome)]() mutable {
-          reply->send(response_to(wanted, outcome, options));
+        auto respond = [&node, reply, options, wanted, outcome = std::move(outcome)]() mutable {
+          reply->send(response_to(wanted, outcome, options, node.memory()));
         };
         is_large ? reply->post_long(std::move(respond)) : reply->post(std::move(respond));
       },

@@ -108,6 +108,7 @@ class WatchScope {
 Branch::Branch(const Options& options, Budget& budget, const Clock& clock)
     : options_(options),
       clock_(clock),
+      budget_(budget),
       memory_(budget),
       temporary_files_(budget),
       vfs_(options.connection.base_vfs, options.written_bytes_max, [this](std::uint64_t bytes) {
@@ -173,7 +174,7 @@ Result<bool> Branch::begin(std::unique_ptr<snapshot::View> view, Record& record,
   user_ = record.user();
   user_scope_.emplace(connection, writer_->cache(), user_.view());
   const WatchScope watched(connection, with_size_limit(watch));
-  MemoryScope memory(options_.budget, watch.is_over);
+  MemoryScope memory(options_.budget, budget_, watch.is_over);
   if (!session.setup.empty()) error = connection.run_setup(session.setup);
   (void)connection.take_setting_changed();
   if (error.ok()) error = connection.execute_prepared("BEGIN");
@@ -217,7 +218,7 @@ Result<DryRunReply> Branch::dry_run(std::unique_ptr<snapshot::View> view, BytesV
                                 .budget = {.memory_bytes = options_.values_bytes_max}};
     writer_->set_up_for(entry);
     writer_->begin_entry(entry);
-    MemoryScope memory(options_.budget, watch.is_over);
+    MemoryScope memory(options_.budget, budget_, watch.is_over);
     status = apply(command::first_request(request), watch, memory, reply);
     if (!memory.keep(result_bytes_)) return memory.status();
     reply.result.memory = memory.share_of_results();
@@ -286,7 +287,7 @@ execution::StatementRunner Branch::new_runner() {
 Status Branch::run(BytesView request, Record& record, sqlite::RowidSource& rowids,
                    const Watch& watch, command::RequestResult& result) {
   const WatchScope watched(writer_->connection(), with_size_limit(watch));
-  MemoryScope memory(options_.budget, watch.is_over);
+  MemoryScope memory(options_.budget, budget_, watch.is_over);
   RequestReader reader(command::first_request(request));
   std::size_t rows_bytes = 0;
   is_broken_ = true;

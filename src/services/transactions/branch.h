@@ -124,6 +124,7 @@ class Branch {
 
   const Options& options_;
   const Clock& clock_;
+  Budget& budget_;
   Budget::Share memory_;
   Budget::Share temporary_files_;              // only `vfs_` uses it
   std::atomic<Excess> excess_{Excess::kNone};  // which limit the branch has exceeded

@@ -86,13 +86,13 @@ void Transactions::call(Call call, Then then, const IsGone& is_gone) {
       return host_.call(std::move(call), std::move(then));
     }
     // It can be repeated like a read: the transaction of a copy whose response is lost expires.
-    return node_.forwarder.run(
-        route_, std::move(call), {{.repeat = forwarding::Repeat::kRead}, /*repeats_here=*/true},
-        [then = std::move(then)](Result<Reply>&& reply) {
-          const Status status = reply.status();
-          if (status.code() != Code::kUnknown) return then(std::move(reply));
-          then(Status(Code::kUnavailable, status.text()));
-        });
+    return node_.forwarder.run(route_, std::move(call),
+                               {{.repeat = forwarding::Repeat::kRead}, /*repeats_here=*/true},
+                               [then = std::move(then)](Result<Reply>&& reply) {
+                                 const Status status = reply.status();
+                                 if (status.code() != Code::kUnknown) return then(std::move(reply));
+                                 then(Status(Code::kUnavailable, status.text()));
+                               });
   }
   const std::optional<raft::RaftId> host = host_in(call.name);
   if (!host || *host == node_.self.raft_id()) return host_.call(std::move(call), std::move(then));

@@ -66,7 +66,7 @@ std::string type_of(const sqlite::ValueView& value) {
 // Returns false if a branch gets no memory for the value. Many branches run at the same time, and
 // only they have a guard: a member that applies an entry never fails here.
 bool add_if_permitted(command::Rows& rows, const sqlite::ValueView& value) {
-  if (!sqlite::AllocationGuard::permits(rows.values.size() + value.bytes.size())) return false;
+  if (!sqlite::AllocationGuard::permits_rows(rows.values.size() + value.bytes.size())) return false;
   rows.add(value);
   return true;
 }

@@ -20,8 +20,10 @@ class AllocationGuard {
  public:
   static constexpr std::size_t kLargeBytes = 1 << 20;
 
-  explicit AllocationGuard(std::function<bool(std::size_t bytes)> permits)
-      : permits_(std::move(permits)) {
+  using Permits = std::function<bool(std::size_t bytes)>;
+  // `permits_rows` gets the size of a statement's rows so far; null: they need no permission.
+  explicit AllocationGuard(Permits permits, Permits permits_rows = nullptr)
+      : permits_(std::move(permits)), permits_rows_(std::move(permits_rows)) {
     const auto ask = [](void* self, std::size_t bytes) -> int {
       return static_cast<AllocationGuard*>(self)->permits_(bytes) ? 1 : 0;
     };
@@ -35,15 +37,17 @@ class AllocationGuard {
   AllocationGuard(const AllocationGuard&) = delete;
   AllocationGuard& operator=(const AllocationGuard&) = delete;
 
-  // Asks as SQLite would, for the memory of the rows that the server collects.
-  [[nodiscard]] static bool permits(std::size_t bytes) {
-    return bytes < kLargeBytes || of_this_thread_ == nullptr || of_this_thread_->permits_(bytes);
+  // For the code that collects a statement's rows.
+  [[nodiscard]] static bool permits_rows(std::size_t bytes) {
+    if (bytes < kLargeBytes || of_this_thread_ == nullptr) return true;
+    return !of_this_thread_->permits_rows_ || of_this_thread_->permits_rows_(bytes);
   }
 
  private:
   static inline thread_local const AllocationGuard* of_this_thread_ = nullptr;
 
-  const std::function<bool(std::size_t)> permits_;
+  const Permits permits_;
+  const Permits permits_rows_;
 };
 
 }  // namespace rqlite::sqlite
