@@ -124,7 +124,7 @@ def test_parent_that_is_dropped_after_on_leaves_no_orphans(family, begin, commit
     stream.must("ROLLBACK")
     assert counts(family) == KEPT
     children = ["DROP TABLE child", "DROP TABLE grandchild", "DROP TABLE nulled"]
-    Stream(family).must(begin, OFF, ON, DROP, *children, "UPDATE defaulted SET p = NULL", commit)
+    Stream(family).must(begin, OFF, ON, "UPDATE defaulted SET p = NULL", DROP, *children, commit)
 
 
 def test_rebuild_that_renames_first_keeps_the_references(family):

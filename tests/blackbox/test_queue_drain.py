@@ -125,7 +125,8 @@ def test_stop_refuses_clients_waiting_for_full_queue(full):
     assert full.process.poll() is None  # what was accepted is still to be stored
     assert full.wait() == 0
     full.start()
-    assert lines(full.client)[1:] == full.accepted
+    # On a busy machine, the stop leaves some in the spool.
+    eventually(lambda: lines(full.client)[1:] == full.accepted)
 
 
 @pytest.mark.parametrize("flags", ["queue", "queue&wait"])

@@ -43,6 +43,7 @@ class BudgetTest : public ::testing::TestWithParam<bool> {
   void prepare(const std::vector<std::string>& sql) {
     ASSERT_TRUE(machine_.apply({{.sql = sql}}).ok());
     ASSERT_TRUE(machine_.results[0][0].ok()) << text_of_last();
+    (void)log_.lines();  // about the schema
   }
   // The errors of all statements of the entry, in order.
   std::vector<std::string> errors(TestEntry entry, const sqlite::Budget& budget = kSmallBudget) {
