@@ -186,6 +186,13 @@ TEST_P(LimitedUserTest, NoConditionComputesAGeneratedColumnOfAHiddenRow) {
   EXPECT_EQ(error_of(kLeak), "");
 }
 
+TEST_P(LimitedUserTest, NoConditionBecomesAnArgumentOfAVirtualTableInAView) {
+  administer({"CREATE VIRTUAL TABLE f USING fts5(a, b)", "INSERT INTO f VALUES('x', 'hidden')",
+              "CREATE VIEW hits AS SELECT a, rank FROM f WHERE f MATCH 'x'"});
+  grant({{"hits", {kRead}}});
+  EXPECT_EQ(error_of("SELECT * FROM hits WHERE rank = 'missing()'"), "");
+}
+
 TEST_P(LimitedUserTest, AConflictClauseDoesNotReachIntoTriggers) {
   administer(
       {"CREATE TRIGGER copies AFTER INSERT ON t BEGIN "

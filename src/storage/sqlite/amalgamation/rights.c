@@ -97,9 +97,13 @@ static int is_barrier(const Parse *parse, const SrcItem *source) {
   return is_own_text(parse) && !source->fg.fromDDL && source->pSTab != 0 && IsView(source->pSTab);
 }
 
-// Whether a column of the source only repeats that of a table. An expression might fail for a hidden row.
+// Whether a column of the source only repeats a stored one. An expression might fail for a hidden row, and a
+// virtual table takes conditions as arguments, such as the name of a function to call.
 static int is_plain_column(const SrcItem *source, int column) {
-  if (!source->fg.isSubquery) return column < 0 || (source->pSTab->aCol[column].colFlags & COLFLAG_VIRTUAL) == 0;
+  if (!source->fg.isSubquery) {
+    const Table *table = source->pSTab;
+    return IsOrdinaryTable(table) && (column < 0 || (table->aCol[column].colFlags & COLFLAG_VIRTUAL) == 0);
+  }
   if (column < 0) return 0;
   for (const Select *part = source->u4.pSubq->pSelect; part != 0; part = part->pPrior) {
     const Expr *value = sqlite3ExprSkipCollate(part->pEList->a[column].pExpr);
