@@ -11,7 +11,7 @@
 struct sqlite3;
 static void note_late_pragma(struct sqlite3 *, int is_on);
 static int drop_keeps_children(struct sqlite3 *);
-static int has_dropped_a_parent(struct sqlite3 *);
+static int find_orphans(struct sqlite3 *);
 static void end_late_pragma(struct sqlite3 *);
 
 #else
@@ -33,17 +33,19 @@ static int drop_keeps_children(sqlite3 *db) {
   return db->mLatePragma != 0;
 }
 
-// Whether the query has a row, or fails.
-static int finds_anything(sqlite3 *db, const char *sql) {
+// Returns SQLITE_ROW, SQLITE_DONE or an error.
+static int find_row(sqlite3 *db, const char *sql) {
   sqlite3_stmt *query = 0;
-  const int is_empty = sqlite3_prepare_v2(db, sql, -1, &query, 0) == SQLITE_OK && sqlite3_step(query) == SQLITE_DONE;
+  int code = sql == 0 ? SQLITE_NOMEM : sqlite3_prepare_v2(db, sql, -1, &query, 0);
+  if (code == SQLITE_OK) code = sqlite3_step(query);
   sqlite3_finalize(query);
-  return !is_empty;
+  return code;
 }
 
-static int has_dropped_a_parent(sqlite3 *db) {
+// Returns SQLITE_ROW if the commit must fail for them, SQLITE_OK, or an error, which only this member may have.
+static int find_orphans(sqlite3 *db) {
   // Without a transaction, these queries would commit what the caller is about to.
-  if ((db->mLatePragma & kHasDroppedWhileOn) == 0 || db->autoCommit) return 0;
+  if ((db->mLatePragma & kHasDroppedWhileOn) == 0 || db->autoCommit) return SQLITE_OK;
   // A query for each foreign key whose table is missing.
   static const char kQueries[] =
       "SELECT format('SELECT 1 FROM main.\"%w\" WHERE %s', child.name,"
@@ -55,10 +57,11 @@ static int has_dropped_a_parent(sqlite3 *db) {
   sqlite3_stmt *queries = 0;
   int code = sqlite3_prepare_v2(db, kQueries, -1, &queries, 0);
   while (code == SQLITE_OK && (code = sqlite3_step(queries)) == SQLITE_ROW) {
-    if (!finds_anything(db, (const char *)sqlite3_column_text(queries, 0))) code = SQLITE_OK;
+    code = find_row(db, (const char *)sqlite3_column_text(queries, 0));
+    if (code == SQLITE_DONE) code = SQLITE_OK;
   }
   sqlite3_finalize(queries);
-  return code != SQLITE_DONE;
+  return code == SQLITE_DONE ? SQLITE_OK : code;
 }
 
 // A DROP TABLE that is prepared already must be prepared again.

@@ -117,7 +117,8 @@ int rqlite_take_out_of_memory(void) {
 // Whether a commit would fail for foreign keys. SQLite counts rows without a match and those that found
 // one; it refuses any sum but zero, of which sqlite3_db_status() tells the positive ones alone.
 int rqlite_has_deferred_violations(sqlite3 *database) {
-  return database->nDeferredCons + database->nDeferredImmCons != 0 || has_dropped_a_parent(database);
+  // After an error, the commit searches again, and reports it.
+  return database->nDeferredCons + database->nDeferredImmCons != 0 || find_orphans(database) == SQLITE_ROW;
 }
 
 // How many frames of the main database's WAL are committed.
