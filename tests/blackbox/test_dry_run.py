@@ -148,6 +148,14 @@ def test_text_of_results_is_bounded(small_node, route):
         assert "-request-memory" in reply.text
 
 
+@pytest.mark.parametrize("route", ["/db/query", "/db/dry-run", "/db/transaction"])
+def test_results_without_rows_take_bounded_memory(small_node, route):
+    small_node.client.must(f"CREATE TABLE w({'a' * 200000})")
+    reply = small_node.client.send("POST", route, ["SELECT * FROM w"] * 600)
+    assert reply.status == 200 or "too large" in reply.text
+    assert small_node.peak_mebibytes() < 150
+
+
 @pytest.mark.parametrize("route, writes", [("/db/dry-run", 1), ("/db/dry-run", 0), ("/db/transaction", 1)])
 def test_clients_that_leave_large_results_unread_stop_no_node(small_node, route, writes):
     body = json.dumps(["DELETE FROM t"] * writes + [large_rows(200, "hex(zeroblob(100000))")]).encode()

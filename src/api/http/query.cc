@@ -63,16 +63,22 @@ class QueryReply final : public execution::QuerySink {
     json_.add_row(values);
     return json_.size() < kPieceBytes || !may_block_ || send_piece();
   }
-  void done(double seconds) override { json_.end_rows(seconds); }
+  void done(double seconds) override {
+    json_.end_rows(seconds);
+    send_if_huge();
+  }
   void failed(std::string error, sqlite::ErrorCodes codes) override {
     const bool stopped = reply_->stop_switch().is_on();
     json_.fail_rows(stopped ? "the statement was stopped" : error, codes);
+    send_if_huge();
   }
   void leave() override {
     reply_->stop_switch().connect();
     gone_ = net::watch_client(*reply_);
   }
-  bool is_wanted() override { return (!gone_ || !*gone_) && !reply_->stop_switch().is_on(); }
+  bool is_wanted() override {
+    return !is_cut_ && (!gone_ || !*gone_) && !reply_->stop_switch().is_on();
+  }
   bool post(UniqueFunction<void()> work) override {
     reply_->post(std::move(work));
     return true;
@@ -110,6 +116,17 @@ class QueryReply final : public execution::QuerySink {
     return stream_->write(text.json);
   }
 
+  // Errors and the names of columns pile up without any row that would send them.
+  void send_if_huge() {
+    constexpr std::size_t kHugeBytes = 4 << 20;
+    if (!may_block_ || json_.size() < kHugeBytes) return;
+    if (is_cut_) {
+      (void)json_.take();
+    } else {
+      is_cut_ = !send_piece();
+    }
+  }
+
   void finish_stream(const Status& status, raft::Index index) {
     results::ResultsJson::Envelope last = envelope(index);
     if (!status.ok()) last.error = status.text();
@@ -126,6 +143,7 @@ class QueryReply final : public execution::QuerySink {
   results::ResultsJson json_;
   bool may_block_ = false;
   bool reports_changes_ = false;
+  bool is_cut_ = false;                            // the client needs no more
   std::shared_ptr<const std::atomic<bool>> gone_;  // of the client; null until leave()
   std::unique_ptr<net::BodyStream> stream_;        // once the response has begun
 };

@@ -124,7 +124,7 @@ std::string why_no_results(const command::RequestResult& result) {
 std::uint64_t RequestMemory::bytes_left() const {
   if (options_.budget == nullptr) return options_.bytes_max;
   const std::uint64_t held =
-      std::min<std::uint64_t>(options_.budget->report().bytes, options_.bytes_max);
+      std::min<std::uint64_t>(kCopies * options_.budget->report().bytes, options_.bytes_max);
   return std::max(options_.bytes_max - held, kCopies * kUncountedBytes);
 }
 

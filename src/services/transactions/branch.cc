@@ -298,7 +298,7 @@ Status Branch::run(BytesView request, Record& record, sqlite::RowidSource& rowid
     const Status status = run_statement(reader, record, rowids, Values::kAny, each);
     RETURN_IF_ERROR(memory.status());
     RETURN_IF_ERROR(status);
-    if (each.rows) rows_bytes += each.rows->values.size();
+    rows_bytes += each.bytes();
     if (rows_bytes > options_.rows_bytes_max) return result_too_large(options_.rows_bytes_max);
     if (!memory.keep(rows_bytes)) return memory.status();
     result.memory = memory.share_of_results();

@@ -4,6 +4,8 @@
 #include <cstdint>
 #include <memory>
 
+#include "common/base/memory_budget.h"
+
 namespace rqlite::transactions {
 
 // Limits the bytes that the transactions of a node hold together, in memory and in temporary files.
@@ -11,7 +13,7 @@ namespace rqlite::transactions {
 // would exceed the limit is refused. Large shares leave the last quarter to small ones, so that
 // they cannot stop all other transactions.
 //
-// Thread-safe. A share may outlive it, as that of a result does while it waits to be sent.
+// Thread-safe. Must outlive its shares.
 class Budget {
  public:
   static constexpr std::uint64_t kSmallBytesMax = 4 << 20;
@@ -21,7 +23,7 @@ class Budget {
   // For one thread at a time.
   class Share {
    public:
-    explicit Share(Budget& budget) : max_(budget.bytes_max_), all_(budget.bytes_) {}
+    explicit Share(Budget& budget) : budget_(budget) {}
     ~Share() { release(); }
     Share(const Share&) = delete;
     Share& operator=(const Share&) = delete;
@@ -29,28 +31,31 @@ class Budget {
     // Holds `bytes` from now on. Returns false, and changes nothing, if it cannot grow so much.
     [[nodiscard]] bool resize(std::uint64_t bytes) {
       if (bytes == bytes_) return true;
-      const std::uint64_t limit = bytes <= kSmallBytesMax ? max_ : max_ - max_ / 4;
-      std::uint64_t all = *all_;
+      const std::uint64_t max = budget_.bytes_max_;
+      const std::uint64_t limit = bytes <= kSmallBytesMax ? max : max - max / 4;
+      std::uint64_t all = budget_.bytes_;
       do {
         if (bytes > bytes_ && all - bytes_ + bytes > limit) return false;
-      } while (!all_->compare_exchange_weak(all, all - bytes_ + bytes));
+      } while (!budget_.bytes_.compare_exchange_weak(all, all - bytes_ + bytes));
       bytes_ = bytes;
       return true;
     }
     void release() { (void)resize(0); }
 
    private:
-    const std::uint64_t max_;
-    const std::shared_ptr<std::atomic<std::uint64_t>> all_;
+    Budget& budget_;
     std::uint64_t bytes_ = 0;
   };
 
-  [[nodiscard]] std::uint64_t bytes() const { return *bytes_; }
+  [[nodiscard]] std::uint64_t bytes() const { return bytes_; }
+  // For the rows of results, beside that limit. They may wait, because no client can keep them. A
+  // result may outlive *this.
+  [[nodiscard]] const std::shared_ptr<MemoryBudget>& of_rows() const { return of_rows_; }
 
  private:
   const std::uint64_t bytes_max_;
-  const std::shared_ptr<std::atomic<std::uint64_t>> bytes_ =
-      std::make_shared<std::atomic<std::uint64_t>>(0);
+  std::atomic<std::uint64_t> bytes_{0};
+  const std::shared_ptr<MemoryBudget> of_rows_ = std::make_shared<MemoryBudget>(bytes_max_ / 2);
 };
 
 // Why a transaction ends whose share was refused.

@@ -4,6 +4,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <utility>
 
 #include "common/base/memory_budget.h"
 #include "common/base/status.h"
@@ -12,15 +13,16 @@
 
 namespace rqlite::transactions {
 
-// While it exists, the memory of a branch's statements on this thread is counted. A large value
-// waits for its share of the node's budget. Rows count in that of the transactions and never wait,
-// because the clients of reads can hold the other one for as long as they like.
+// While it exists, the large values and rows of a branch on this thread wait for their share of a
+// budget. Rows have their own, because the clients of reads can hold the node's for as long as they
+// like.
 class MemoryScope {
  public:
   // `of_values` may be null for no limit. All must outlive *this.
-  MemoryScope(MemoryBudget* of_values, Budget& of_rows, const std::function<bool()>& gives_up)
-      : of_rows_(of_rows),
-        guard_([this, &gives_up](std::size_t bytes) { return hold_value(bytes, gives_up); },
+  MemoryScope(MemoryBudget* of_values, const Budget& budget, const std::function<bool()>& gives_up)
+      : budget_(budget),
+        gives_up_(gives_up),
+        guard_([this](std::size_t bytes) { return hold_value(bytes); },
                [this](std::size_t bytes) { return hold_rows(kept_ + bytes); }) {
     if (of_values != nullptr) values_.emplace(*of_values);
   }
@@ -37,24 +39,30 @@ class MemoryScope {
   [[nodiscard]] const Status& status() const { return status_; }
 
  private:
-  bool hold_value(std::size_t bytes, const std::function<bool()>& gives_up) {
-    if (status_.ok() && values_ && !values_->wait_to_hold(bytes, gives_up)) {
+  struct RowsShare {
+    explicit RowsShare(std::shared_ptr<MemoryBudget> of_rows)
+        : budget(std::move(of_rows)), share(*budget) {}
+    const std::shared_ptr<MemoryBudget> budget;
+    MemoryBudget::Share share;
+  };
+
+  bool hold(MemoryBudget::Share& share, std::size_t bytes) {
+    if (status_.ok() && !share.wait_to_hold(bytes, gives_up_)) {
       status_ = {Code::kDeadline, "its statements waited too long for memory (-request-memory)"};
     }
     return status_.ok();
   }
+  bool hold_value(std::size_t bytes) { return !values_ || hold(*values_, bytes); }
   bool hold_rows(std::size_t bytes) {
-    if (!rows_) rows_ = std::make_shared<Budget::Share>(of_rows_);
-    // In steps, so that most rows change nothing that other threads use.
-    if (status_.ok() && !rows_->resize(bytes | (sqlite::AllocationGuard::kLargeBytes - 1))) {
-      status_ = {Code::kTooLarge, kOverBudget};
-    }
-    return status_.ok();
+    if (!rows_) rows_ = std::make_shared<RowsShare>(budget_.of_rows());
+    // In steps, so that most rows take no lock.
+    return hold(rows_->share, bytes | (sqlite::AllocationGuard::kLargeBytes - 1));
   }
 
-  Budget& of_rows_;
+  const Budget& budget_;
+  const std::function<bool()>& gives_up_;
   std::optional<MemoryBudget::Share> values_;
-  std::shared_ptr<Budget::Share> rows_;  // null until they are large
+  std::shared_ptr<RowsShare> rows_;  // null until they are large
   std::size_t kept_ = 0;
   Status status_;
   const sqlite::AllocationGuard guard_;
