@@ -223,11 +223,11 @@ TEST_P(LimitedUserTest, TheCountersOfOtherUsersAreHiddenAndKept) {
 TEST_P(LimitedUserTest, TriggersAndForeignKeysNeedNoRights) {
   administer({"CREATE TABLE child(parent REFERENCES t ON DELETE CASCADE, s REFERENCES secrets)",
               "CREATE TABLE tree(id INTEGER PRIMARY KEY, up REFERENCES tree)",
-              "CREATE TRIGGER copies AFTER INSERT ON t BEGIN "
-              "UPDATE secrets SET v = new.v || v WHERE id = 1; END",
+              R"(CREATE TRIGGER copies AFTER INSERT ON t BEGIN
+                 UPDATE secrets SET v = new.v || v WHERE id = 1; END)",
               "CREATE VIEW door AS SELECT v FROM secrets",
-              "CREATE TRIGGER enters INSTEAD OF INSERT ON door BEGIN "
-              "INSERT INTO secrets(v) VALUES(new.v); END"});
+              R"(CREATE TRIGGER enters INSTEAD OF INSERT ON door BEGIN
+                 INSERT INTO secrets(v) VALUES(new.v); END)"});
   grant(
       {{"t", {kInsert, kDelete}}, {"child", {kInsert}}, {"tree", {kInsert}}, {"door", {kInsert}}});
   for (const char* sql :
@@ -299,8 +299,7 @@ TEST_P(LimitedUserTest, TheSchemaAndHarmlessFunctionsNeedNoRights) {
         "PRAGMA legacy_alter_table=OFF", "SELECT * FROM pragma_index_list('t')",
         "PRAGMA foreign_keys=ON", "SELECT * FROM json_each('[1]')",
         "SELECT random(), randomblob(1), date(), sqrt(2), 'a' LIKE 'b', json('1'), changes()",
-        "WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 3) SELECT sum(i) OVER () FROM "
-        "n"}) {
+        "WITH n(i) AS (SELECT 1 UNION SELECT i FROM n) SELECT sum(i) OVER () FROM n"}) {
     EXPECT_EQ(error_of(sql), "") << sql;
   }
 }
