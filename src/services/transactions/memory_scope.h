@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "common/base/memory_budget.h"
+#include "common/base/memory_limit.h"
 #include "common/base/status.h"
 #include "services/transactions/budget.h"
 #include "storage/sqlite/allocation_guard.h"
@@ -55,14 +56,24 @@ class MemoryScope {
   bool hold_value(std::size_t bytes) { return !values_ || hold(*values_, bytes); }
   bool hold_rows(std::size_t bytes) {
     if (!rows_) rows_ = std::make_shared<RowsShare>(budget_.of_rows());
+    if (bytes <= rows_bytes_) return status_.ok();
     // In steps, so that most rows take no lock.
-    return hold(rows_->share, bytes | (sqlite::AllocationGuard::kLargeBytes - 1));
+    rows_bytes_ = bytes | (sqlite::AllocationGuard::kLargeBytes - 1);
+    if (!hold(rows_->share, rows_bytes_)) return false;
+    // A ulimit also counts the stacks of threads and spare capacity, which no budget knows.
+    if (allocatable_bytes() < 2 * rows_bytes_ + kBytesLeftForOthers) {
+      status_ = {Code::kTooLarge, "ulimit leaves this node too little memory for its results"};
+    }
+    return status_.ok();
   }
+
+  static constexpr std::size_t kBytesLeftForOthers = 128 << 20;
 
   const Budget& budget_;
   const std::function<bool()>& gives_up_;
   std::optional<MemoryBudget::Share> values_;
   std::shared_ptr<RowsShare> rows_;  // null until they are large
+  std::size_t rows_bytes_ = 0;       // that `rows_` holds
   std::size_t kept_ = 0;
   Status status_;
   const sqlite::AllocationGuard guard_;
