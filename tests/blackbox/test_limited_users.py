@@ -323,3 +323,23 @@ def test_limited_user_must_retry_below_the_cluster_level(make_node, home):
     assert socket.hello("reader:pw") == "hello_error"
     assert b"needs cluster level 4" in socket.receive_frame()[1]
     socket.disconnect()
+
+
+@pytest.mark.parametrize("join", ["JOIN", "CROSS JOIN", "LEFT JOIN"])
+@pytest.mark.parametrize("column, more", [
+    ("computed", ""), ("doc->>'x'", ""), ("1", "AND doc->>'x'"), ("1", ", json_each(doc)")])
+def test_errors_of_a_view_do_not_depend_on_hidden_rows_that_a_condition_matches(
+        start_limited, join, column, more):
+    node = start_limited(users=[USERS[0], limited("agent", {"shown": ["read"]})])
+    schema = ["CREATE TABLE visible(k)", "INSERT INTO visible VALUES(1)", "CREATE TABLE t(k, name, doc)",
+              "INSERT INTO t VALUES(1, 'ann', '{}'), (2, 'hidden', 'no JSON')",
+              "ALTER TABLE t ADD computed AS (doc->>'x')",
+              f"CREATE VIEW shown AS SELECT name, {column} FROM visible {join} t ON t.k = visible.k {more}"]
+    as_root(node, schema)
+
+    def read(guess):
+        query = [["SELECT * FROM shown WHERE name >= ?", guess]]
+        return ask(node, "POST", "/db/query", basic("agent", "pw"), query)
+
+    eventually(lambda: read("").status == 200)
+    assert read("hidden").json == read("hiddeo").json

@@ -117,28 +117,58 @@ static int is_plain_column(const SrcItem *source, int column) {
   return 1;
 }
 
-static int find_leak(Walker *walker, Expr *expression) {
-  const SrcItem *view = walker->u.pSrcItem;
-  switch (expression->op) {
-    case TK_COLUMN:
-      if (expression->iTable == view->iCursor && is_plain_column(view, expression->iColumn)) return WRC_Continue;
-      break;
+static int never_fails(int operator) {
+  switch (operator) {
     case TK_AND: case TK_OR: case TK_NOT: case TK_TRUTH: case TK_BETWEEN: case TK_IN:
     case TK_EQ: case TK_NE: case TK_LT: case TK_LE: case TK_GT: case TK_GE:
     case TK_IS: case TK_ISNOT: case TK_ISNULL: case TK_NOTNULL:
     case TK_VARIABLE: case TK_COLLATE: case TK_UMINUS: case TK_UPLUS: case TK_VECTOR:
     case TK_NULL: case TK_TRUEFALSE: case TK_INTEGER: case TK_FLOAT: case TK_STRING: case TK_BLOB:
-      if (!ExprUseXSelect(expression)) return WRC_Continue;
+      return 1;
   }
+  return 0;
+}
+
+static int report_leak(Walker *walker) {
   walker->eCode = 1;
   return WRC_Abort;
 }
 
-// Whether the condition only compares plain columns, and so cannot fail. It may pass a barrier, to use an index.
+static int find_leak(Walker *walker, Expr *expression) {
+  const SrcItem *view = walker->u.pSrcItem;
+  const int is_harmless = expression->op == TK_COLUMN
+                              ? expression->iTable == view->iCursor && is_plain_column(view, expression->iColumn)
+                              : never_fails(expression->op) && !ExprUseXSelect(expression);
+  return is_harmless ? WRC_Continue : report_leak(walker);
+}
+
+static int find_fallible_expression(Walker *walker, Expr *expression) {
+  if (expression->op != TK_COLUMN) {
+    const int is_subquery = expression->op == TK_SELECT || expression->op == TK_EXISTS;
+    return is_subquery || never_fails(expression->op) ? WRC_Continue : report_leak(walker);
+  }
+  const Table *table = expression->y.pTab;
+  const int column = expression->iColumn;
+  const int is_computed = table != 0 && column >= 0 && (table->aCol[column].colFlags & COLFLAG_VIRTUAL) != 0;
+  return is_computed ? report_leak(walker) : WRC_Continue;
+}
+
+static int find_fallible_source(Walker *walker, Select *select) {
+  for (int i = 0; i < select->pSrc->nSrc; i++) {
+    const Table *table = select->pSrc->a[i].pSTab;
+    if (table != 0 && IsVirtual(table)) return report_leak(walker);
+  }
+  return WRC_Continue;
+}
+
+// Whether the condition may pass a barrier, to use an index. It must only compare plain columns. And nothing in
+// the view may fail: the condition would choose the hidden rows that it fails for, and so reveal their values.
 static int is_leakproof(Expr *condition, const SrcItem *view) {
-  Walker walker = {.xExprCallback = find_leak, .u.pSrcItem = (SrcItem *)view};
-  sqlite3WalkExpr(&walker, condition);
-  return walker.eCode == 0;
+  Walker in_condition = {.xExprCallback = find_leak, .u.pSrcItem = (SrcItem *)view};
+  sqlite3WalkExpr(&in_condition, condition);
+  Walker in_view = {.xExprCallback = find_fallible_expression, .xSelectCallback = find_fallible_source};
+  sqlite3WalkSelect(&in_view, view->u4.pSubq->pSelect);
+  return in_condition.eCode == 0 && in_view.eCode == 0;
 }
 
 static void report_virtual_row(sqlite3 *db, const VTable *instance, int argument_count, Mem *old_rowid) {
