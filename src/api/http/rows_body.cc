@@ -16,6 +16,7 @@
 #include "common/base/text_encoding.h"
 #include "common/json/json.h"
 #include "common/sql/scanner.h"
+#include "storage/sqlite/sql_writer.h"
 #include "storage/sqlite/user_limits.h"
 
 namespace rqlite::http {
@@ -171,14 +172,12 @@ class RowsEncoder {
     const std::string name = to_lower(column);
     if (name != "rowid" && name != "oid" && name != "_rowid_") return "?";
     if (!may_read_) {
-      std::string literal;
-      for (const char c : table_name_) literal.append(c == '\'' ? 2 : 1, c);
       // That subquery needs the right to read. Outside triggers, SQL can only raise an error with
       // a text of its choice through a function that quotes its argument.
       return fmt::format(
           "ifnull((SELECT json_extract('0', 'no such column: {0}') WHERE NOT EXISTS(SELECT 1 FROM "
-          "pragma_table_xinfo('{1}') WHERE lower(name) = '{0}')),?)",
-          name, literal);
+          "pragma_table_xinfo({1}) WHERE lower(name) = '{0}')),?)",
+          name, sqlite::quoted_text(table_name_));
     }
     return fmt::format("ifnull((SELECT {} FROM (SELECT * FROM {}) WHERE 0),?)", name, table_);
   }
