@@ -289,7 +289,7 @@ def test_connection_pool_survives_node_restart(dialect, own_node):
 
 
 def test_credentials_and_permissions_are_checked(dialect, locked_node):
-    mary, eve, _ = CREDENTIALS
+    mary, eve = CREDENTIALS[:2]
     read, write = text("SELECT name FROM foo"), text("INSERT INTO foo(name) VALUES('x')")
     with dialect(f"{mary['username']}:{mary['password']}@{locked_node.address}").connect() as connection:
         connection.execute(write)

@@ -284,7 +284,7 @@ def test_invalid_password_is_refused(guarded_node, user, password):
 
 
 def test_write_without_permission_is_refused(guarded_node):
-    mary, eve, _ = CREDENTIALS
+    mary, eve = CREDENTIALS[:2]
     write = "INSERT INTO foo(name) VALUES('declan')"
     with pytest.raises(dbapi2.Error, match="unexpected http status: 401"):
         connect(guarded_node, user=eve["username"], password=eve["password"]).execute(write)
