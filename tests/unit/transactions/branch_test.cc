@@ -203,7 +203,7 @@ TEST(BranchTest, TransactionsShareOneBudgetAndSmallOnesGoOn) {
 
 TEST(BranchTest, LargeEntryOrResultEndsTransaction) {
   HostedMachine node({.branches = {.record_bytes_max = 1000, .rows_bytes_max = 1000}});
-  EXPECT_THAT(node.run(node.begin(), {"SELECT 1 --" + std::string(1000, 'x')}),
+  EXPECT_THAT(node.run(node.begin(), {"SELECT 1 n --" + std::string(1000, 'x')}),
               HasSubstr("transaction is too large"));
   for (const Texts& texts :
        {Texts{"SELECT zeroblob(600)", "SELECT zeroblob(600)"},
