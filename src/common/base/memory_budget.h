@@ -63,6 +63,13 @@ class MemoryBudget {
       return true;
     }
 
+    // Takes the place in the order that the first call of wait_to_hold() would.
+    void take_ticket() {
+      MutexLock lock(budget_.mutex_);
+      if (ticket_ == 0) ticket_ = ++budget_.tickets_;
+      budget_.running_.insert(ticket_);
+    }
+
     // Counts bytes that are in memory already, even beyond the limit.
     void hold(std::size_t bytes) {
       if (bytes <= bytes_) return;
@@ -72,7 +79,7 @@ class MemoryBudget {
 
     void release() {
       const std::uint64_t ticket = std::exchange(ticket_, 0);
-      if (bytes_ == 0) return;
+      if (bytes_ == 0 && ticket == 0) return;
       MutexLock lock(budget_.mutex_);
       budget_.report_.bytes -= std::exchange(bytes_, 0);
       budget_.request_bytes_ -= std::exchange(request_bytes_, 0);
@@ -143,7 +150,7 @@ class MemoryBudget {
   CondVar changed_;  // a share was released, or has left the line
   Report report_ GUARDED_BY(mutex_);
   std::size_t request_bytes_ GUARDED_BY(mutex_) = 0;    // of all shares
-  std::set<std::uint64_t> running_ GUARDED_BY(mutex_);  // tickets whose last wait has succeeded
+  std::set<std::uint64_t> running_ GUARDED_BY(mutex_);  // tickets of the shares that do not wait
   std::uint64_t tickets_ GUARDED_BY(mutex_) = 0;        // given out so far
   std::set<std::uint64_t> line_ GUARDED_BY(mutex_);     // tickets of the shares that wait
 };

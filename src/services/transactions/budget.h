@@ -5,6 +5,7 @@
 #include <memory>
 
 #include "common/base/memory_budget.h"
+#include "common/base/mutex.h"
 
 namespace rqlite::transactions {
 
@@ -48,14 +49,23 @@ class Budget {
   };
 
   [[nodiscard]] std::uint64_t bytes() const { return bytes_; }
-  // For the rows of results, beside that limit. They may wait, because no client can keep them. A
-  // result may outlive *this.
+  // For the rows of results, beside that limit. They may wait, because an idle transaction holds
+  // none. A result may outlive *this.
   [[nodiscard]] const std::shared_ptr<MemoryBudget>& of_rows() const { return of_rows_; }
+
+  // Gives a branch the same place among the others in both budgets. Otherwise the first in each
+  // could wait for the first in the other.
+  void take_tickets(MemoryBudget::Share& rows, MemoryBudget::Share& values) const {
+    MutexLock lock(ticket_order_);
+    rows.take_ticket();
+    values.take_ticket();
+  }
 
  private:
   const std::uint64_t bytes_max_;
   std::atomic<std::uint64_t> bytes_{0};
   const std::shared_ptr<MemoryBudget> of_rows_ = std::make_shared<MemoryBudget>(bytes_max_ / 2);
+  mutable Mutex ticket_order_;  // before the locks of the two budgets
 };
 
 // Why a transaction ends whose share was refused.

@@ -24,17 +24,21 @@ class MemoryScope {
       : budget_(budget),
         gives_up_(gives_up),
         guard_([this](std::size_t bytes) { return hold_value(bytes); },
-               [this](std::size_t bytes) { return hold_rows(kept_ + bytes); }) {
+               [this](std::size_t bytes, std::size_t allocated) {
+                 return hold_rows(kept_ + bytes, allocated);
+               }) {
     if (of_values != nullptr) values_.emplace(*of_values);
   }
 
   // The results of the statements that have ended take `bytes`. Returns status().ok().
   bool keep(std::size_t bytes) {
     kept_ = bytes;
-    return bytes < sqlite::AllocationGuard::kLargeBytes ? status_.ok() : hold_rows(bytes);
+    return bytes < sqlite::AllocationGuard::kLargeBytes ? status_.ok() : hold_rows(bytes, 0);
   }
   // For the results to hold; null if they are small.
-  [[nodiscard]] std::shared_ptr<const void> share_of_results() const { return rows_; }
+  [[nodiscard]] std::shared_ptr<const void> share_of_results() const {
+    return rows_bytes_ > 0 ? rows_ : nullptr;
+  }
 
   // After an error, the last statement's result is worthless, and SQLite may have rolled back.
   [[nodiscard]] const Status& status() const { return status_; }
@@ -53,26 +57,35 @@ class MemoryScope {
     }
     return status_.ok();
   }
-  bool hold_value(std::size_t bytes) { return !values_ || hold(*values_, bytes); }
-  bool hold_rows(std::size_t bytes) {
-    if (!rows_) rows_ = std::make_shared<RowsShare>(budget_.of_rows());
-    if (bytes <= rows_bytes_) return status_.ok();
+  void take_tickets() {
+    if (rows_) return;
+    rows_ = std::make_shared<RowsShare>(budget_.of_rows());
+    if (values_) budget_.take_tickets(rows_->share, *values_);
+  }
+  bool hold_value(std::size_t bytes) {
+    take_tickets();
+    return !values_ || hold(*values_, bytes);
+  }
+  bool hold_rows(std::size_t bytes, std::size_t allocated) {
+    if (bytes <= rows_bytes_ && allocated < sqlite::AllocationGuard::kLargeBytes)
+      return status_.ok();
+    take_tickets();
     // In steps, so that most rows take no lock.
     rows_bytes_ = bytes | (sqlite::AllocationGuard::kLargeBytes - 1);
     if (!hold(rows_->share, rows_bytes_)) return false;
     // A ulimit also counts the stacks of threads and spare capacity, which no budget knows.
-    if (allocatable_bytes() < 2 * rows_bytes_ + kBytesLeftForOthers) {
+    if (allocatable_bytes() < allocated + kBytesLeftForOthers) {
       status_ = {Code::kTooLarge, "ulimit leaves this node too little memory for its results"};
     }
     return status_.ok();
   }
 
-  static constexpr std::size_t kBytesLeftForOthers = 128 << 20;
+  static constexpr std::size_t kBytesLeftForOthers = 64 << 20;
 
   const Budget& budget_;
   const std::function<bool()>& gives_up_;
   std::optional<MemoryBudget::Share> values_;
-  std::shared_ptr<RowsShare> rows_;  // null until they are large
+  std::shared_ptr<RowsShare> rows_;  // null until they or a value are large
   std::size_t rows_bytes_ = 0;       // that `rows_` holds
   std::size_t kept_ = 0;
   Status status_;

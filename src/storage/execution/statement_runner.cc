@@ -66,7 +66,11 @@ std::string type_of(const sqlite::ValueView& value) {
 // Returns false if a branch gets no memory for the value. Many branches run at the same time, and
 // only they have a guard: a member that applies an entry never fails here.
 bool add_if_permitted(command::Rows& rows, const sqlite::ValueView& value) {
-  if (!sqlite::AllocationGuard::permits_rows(rows.values.size() + value.bytes.size())) return false;
+  constexpr std::size_t kHeaderBytesMax = 9;
+  const std::size_t bytes = rows.values.size() + kHeaderBytesMax + value.bytes.size();
+  const std::size_t capacity = rows.values.capacity();
+  const std::size_t allocated = bytes > capacity ? std::max(bytes, 2 * capacity) : 0;
+  if (!sqlite::AllocationGuard::permits_rows(bytes, allocated)) return false;
   rows.add(value);
   return true;
 }

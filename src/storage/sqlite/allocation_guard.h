@@ -21,8 +21,10 @@ class AllocationGuard {
   static constexpr std::size_t kLargeBytes = 1 << 20;
 
   using Permits = std::function<bool(std::size_t bytes)>;
-  // `permits_rows` gets the size of a statement's rows so far; null: they need no permission.
-  explicit AllocationGuard(Permits permits, Permits permits_rows = nullptr)
+  // Gets the size of a statement's rows so far, and that of the new buffer if they need one.
+  using PermitsRows = std::function<bool(std::size_t bytes, std::size_t allocated)>;
+  // Without `permits_rows`, rows need no permission.
+  explicit AllocationGuard(Permits permits, PermitsRows permits_rows = nullptr)
       : permits_(std::move(permits)), permits_rows_(std::move(permits_rows)) {
     const auto ask = [](void* self, std::size_t bytes) -> int {
       return static_cast<AllocationGuard*>(self)->permits_(bytes) ? 1 : 0;
@@ -38,16 +40,16 @@ class AllocationGuard {
   AllocationGuard& operator=(const AllocationGuard&) = delete;
 
   // For the code that collects a statement's rows.
-  [[nodiscard]] static bool permits_rows(std::size_t bytes) {
+  [[nodiscard]] static bool permits_rows(std::size_t bytes, std::size_t allocated) {
     if (bytes < kLargeBytes || of_this_thread_ == nullptr) return true;
-    return !of_this_thread_->permits_rows_ || of_this_thread_->permits_rows_(bytes);
+    return !of_this_thread_->permits_rows_ || of_this_thread_->permits_rows_(bytes, allocated);
   }
 
  private:
   static inline thread_local const AllocationGuard* of_this_thread_ = nullptr;
 
   const Permits permits_;
-  const Permits permits_rows_;
+  const PermitsRows permits_rows_;
 };
 
 }  // namespace rqlite::sqlite
