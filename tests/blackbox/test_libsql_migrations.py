@@ -38,6 +38,10 @@ CASES = [
     ([OFF, DROP, "DROP TABLE child", "CREATE TABLE child(p)"], [0, 1, 1, 1]),
     # drizzle-kit writes the PRAGMAs only around its first rebuild.
     ([OFF, *REBUILD, ON, *REBUILD], KEPT),
+    ([OFF, ON, DROP], LOST),
+    ([OFF, *REBUILD, ON, DROP, SCHEMA[0]], LOST),
+    # The children of a table that was dropped before the ON do not stop the commit.
+    ([OFF, DROP, ON, "CREATE TABLE other(a)", "DROP TABLE other"], KEPT),
     ([ON, DROP], LOST),
     ([DROP, OFF], LOST),
     ([OFF, *REBUILD, "DELETE FROM parent"], LOST),
@@ -119,12 +123,21 @@ def test_transaction_sees_the_kept_rows_and_still_enforces_its_keys(family):
 @pytest.mark.parametrize("begin, commit", [("BEGIN", "COMMIT"), ("SAVEPOINT s", "RELEASE s")])
 def test_parent_that_is_dropped_after_on_leaves_no_orphans(family, begin, commit):
     stream = Stream(family)
-    stream.must(begin, OFF, ON, DROP)
+    stream.must(begin, OFF, ON, REBUILD[0], DROP)
     assert stream.code(commit) == "SQLITE_CONSTRAINT"
     stream.must("ROLLBACK")
     assert counts(family) == KEPT
     children = ["DROP TABLE child", "DROP TABLE grandchild", "DROP TABLE nulled"]
-    Stream(family).must(begin, OFF, ON, "UPDATE defaulted SET p = NULL", DROP, *children, commit)
+    Stream(family).must(begin, OFF, ON, REBUILD[0], "UPDATE defaulted SET p = NULL", DROP, *children, commit)
+
+
+def test_orphan_of_a_concurrent_write_fails_the_commit(family):
+    family.client.must("DELETE FROM parent", SCHEMA[1])
+    stream = Stream(family)
+    stream.must("BEGIN", OFF, ON, REBUILD[0], DROP)
+    family.client.must("INSERT INTO child VALUES(1, 1)")
+    assert stream.code("COMMIT") == "TRANSACTION_ABORTED"
+    assert family.client.rows("SELECT count(*) FROM parent") == [[2]]
 
 
 def test_rebuild_that_renames_first_keeps_the_references(family):

@@ -413,7 +413,8 @@ void Host::conclude(const Open& transaction) {
   const raft::Index index = transaction->branch->view().state().index;
   command::RequestResult& result = transaction->result;
   const Call::End wanted = transaction->call.end;
-  if (wanted == Call::End::kCommit && result.ok() && connection.has_deferred_violations()) {
+  if (wanted == Call::End::kCommit && result.ok() &&
+      (connection.has_deferred_violations() || connection.has_orphans())) {
     result.error = "FOREIGN KEY constraint failed";
   }
   const bool commits = wanted == Call::End::kCommit && result.ok();
@@ -467,7 +468,12 @@ void Host::commit(const Open& transaction) {
       transaction->result.error = result.error;
       return end(transaction, {State::kRolledBack, {}, {}, result.key});
     }
-    if (!result.ok()) return abort(transaction, invalid(result.error));
+    if (!result.ok()) {
+      // A commit that has failed has the only result.
+      const bool is_of_commit = result.error.empty();
+      return abort(transaction,
+                   invalid(is_of_commit ? result.statements.back().error : result.error));
+    }
     transaction->result.session = result.session;
     // These are not the results of the transaction that was committed with this key.
     if (result.key == command::RequestResult::Key::kReplayed)

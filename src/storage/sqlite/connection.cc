@@ -20,6 +20,7 @@ extern "C" void rqlite_set_changes(sqlite3* database, sqlite3_int64 changes);
 extern "C" std::uint64_t rqlite_wal_frames(sqlite3* database);
 extern "C" std::uint64_t rqlite_take_unreported_frames(sqlite3* database);
 extern "C" int rqlite_has_deferred_violations(sqlite3* database);
+extern "C" int rqlite_has_orphans(sqlite3* database);
 extern "C" int rqlite_savepoints(sqlite3* database);
 extern "C" std::uint32_t rqlite_commits(sqlite3* database);
 extern "C" int rqlite_is_open_elsewhere(sqlite3* database);
@@ -440,6 +441,8 @@ int Connection::open_savepoints() const { return rqlite_savepoints(database_); }
 bool Connection::has_deferred_violations() const {
   return rqlite_has_deferred_violations(database_) != 0;
 }
+
+bool Connection::has_orphans() const { return rqlite_has_orphans(database_) != 0; }
 
 std::int64_t Connection::last_insert_rowid() const { return sqlite3_last_insert_rowid(database_); }
 

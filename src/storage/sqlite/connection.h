@@ -104,6 +104,9 @@ class Connection {
   [[nodiscard]] int open_savepoints() const;
   // Whether there are foreign key violations that would make the commit fail.
   [[nodiscard]] bool has_deferred_violations() const;
+  // Whether it would fail because rows refer to a table that was dropped after a late PRAGMA
+  // foreign_keys. False after an error, so only the commit itself may decide what members store.
+  [[nodiscard]] bool has_orphans() const;
 
   [[nodiscard]] ChangeCounters counters() const;
   // The counters after the last change; cheaper than counters().

@@ -117,8 +117,12 @@ int rqlite_take_out_of_memory(void) {
 // Whether a commit would fail for foreign keys. SQLite counts rows without a match and those that found
 // one; it refuses any sum but zero, of which sqlite3_db_status() tells the positive ones alone.
 int rqlite_has_deferred_violations(sqlite3 *database) {
-  // After an error, the commit searches again, and reports it.
-  return database->nDeferredCons + database->nDeferredImmCons != 0 || find_orphans(database) == SQLITE_ROW;
+  return database->nDeferredCons + database->nDeferredImmCons != 0;
+}
+
+// Whether it would fail for the orphans of late_pragma.c. False after an error, which only the commit reports.
+int rqlite_has_orphans(sqlite3 *database) {
+  return find_orphans(database) == SQLITE_ROW;
 }
 
 // How many frames of the main database's WAL are committed.
