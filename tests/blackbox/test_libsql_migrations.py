@@ -42,6 +42,12 @@ CASES = [
     ([OFF, *REBUILD, ON, DROP, SCHEMA[0]], LOST),
     # The children of a table that was dropped before the ON do not stop the commit.
     ([OFF, DROP, ON, "CREATE TABLE other(a)", "DROP TABLE other"], KEPT),
+    ([OFF, ON, *REBUILD, "CREATE INDEX i ON child(p)", "ANALYZE", DROP], LOST),
+    ([OFF, ON, "CREATE TABLE other(a)", OFF, ON, DROP], LOST),
+    ([OFF, ON, "SAVEPOINT a", REBUILD[0], "ROLLBACK TO a", DROP], LOST),
+    ([OFF, DROP, ON, "DROP TABLE child",
+      "DROP TABLE grandchild", "CREATE TABLE child(p)", "CREATE TABLE grandchild(c)"], [0, 0, 1, 1]),
+    ([OFF, ON, "PRAGMA legacy_alter_table=ON", "ALTER TABLE parent RENAME TO old", "DELETE FROM old"], LOST),
     ([ON, DROP], LOST),
     ([DROP, OFF], LOST),
     ([OFF, *REBUILD, "DELETE FROM parent"], LOST),
@@ -131,12 +137,35 @@ def test_parent_that_is_dropped_after_on_leaves_no_orphans(family, begin, commit
     Stream(family).must(begin, OFF, ON, REBUILD[0], "UPDATE defaulted SET p = NULL", DROP, *children, commit)
 
 
+def test_parent_that_is_emptied_by_a_rebuild_after_on_leaves_no_orphans(family):
+    stream = Stream(family)
+    stream.must("BEGIN", OFF, ON, REBUILD[0], *REBUILD[2:])
+    assert stream.code("COMMIT") == "SQLITE_CONSTRAINT"
+
+
+def test_rebuild_with_deferred_keys_keeps_an_old_orphan(family):
+    Stream(family).must(OFF, "INSERT INTO child VALUES(2, 7)")
+    by_calls(family, ["PRAGMA defer_foreign_keys=ON", OFF,
+                      *rebuild("child", "id INTEGER PRIMARY KEY, p REFERENCES parent"), ON])
+    assert counts(family) == [2, 1, 1, 1]
+
+
+def test_on_beside_other_statements_ends_the_off_that_a_socket_inherits(start_node):
+    socket = HranaSocket(start_node("-fk")).start()
+    for number, statements in enumerate([[OFF], [ON, "SELECT 1"], ["PRAGMA foreign_keys"]], 10):
+        socket.must("open_stream", stream_id=number)
+        rows = [socket.rows(sql, stream=number) for sql in statements]
+        socket.must("close_stream", stream_id=number)
+    assert rows == [[[1]]]
+    socket.disconnect()
+
+
 def test_orphan_of_a_concurrent_write_fails_the_commit(family):
     family.client.must("DELETE FROM parent", SCHEMA[1])
     stream = Stream(family)
     stream.must("BEGIN", OFF, ON, REBUILD[0], DROP)
     family.client.must("INSERT INTO child VALUES(1, 1)")
-    assert stream.code("COMMIT") == "TRANSACTION_ABORTED"
+    assert stream.code("COMMIT") == "STREAM_EXPIRED"
     assert family.client.rows("SELECT count(*) FROM parent") == [[2]]
 
 

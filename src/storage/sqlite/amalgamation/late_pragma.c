@@ -1,94 +1,111 @@
 // PRAGMA foreign_keys=OFF inside a transaction, which SQLite itself ignores. sqlite.c includes this file twice:
 // before SQLite's source for the declarations, and after it.
 //
-// DROP TABLE then leaves other tables alone, and until the transaction ends a rename acts as without foreign keys.
+// Until an ON or the end of the transaction, DROP TABLE leaves other tables alone, and a rename acts as without
+// foreign keys.
 //
-// After an ON, DROP TABLE cascades again. But tools send the ON too early: after the first of several rebuilds.
-// Each rebuild creates a table first, so once the transaction has done that, DROP TABLE keeps the children again.
-// The dropped table may still be meant to go, so the commit fails if it is missing and rows refer to it.
+// Tools send the ON too early: after the first of several rebuilds. A rebuild drops the old table while its copy
+// still has the name that it was created with. So at such a moment, DROP TABLE keeps the children even after an ON.
+// But the client has asked for foreign keys, so the commit fails unless these rows have a parent again.
 //
 // Any change of a rule changes how entries are applied, and needs a cluster level.
 #ifndef SQLITE_VERSION
 
 struct sqlite3;
+struct Parse;
+struct SrcList;
+struct Table;
+
+// The values of sqlite3.mLatePragma.
+enum { kNoLatePragma, kIsSwitchedOff, kIsOnAgain };
+
 static void note_late_pragma(struct sqlite3 *, int is_on);
-static void note_new_btree(struct sqlite3 *);
-static int drop_keeps_children(struct sqlite3 *);
-static int note_dropped_table(struct sqlite3 *, const char *table);
+static void note_new_table(struct Parse *, const char *name);
+static void delete_before_drop(struct Parse *, struct SrcList *, struct Table *);
+static int note_dropped_table(struct sqlite3 *, int schema, const char *name);
 static int find_orphans(struct sqlite3 *);
 static void end_late_pragma(struct sqlite3 *);
 
 #else
 
-// The bits of sqlite3.mLatePragma.
-enum { kWasSwitchedOff = 1, kIsOnAgain = 2, kHasCreatedWhileOn = 4 };
+// Takes `name`, which may be null. A DROP TABLE that is prepared already must be prepared again.
+static void set_newest_table(sqlite3 *db, char *name) {
+  sqlite3DbFree(db, db->zCreatedWhileOn);
+  db->zCreatedWhileOn = name;
+  sqlite3ExpirePreparedStatements(db, 1);
+}
 
 static void note_late_pragma(sqlite3 *db, int is_on) {
-  if (!is_on) {
-    db->mLatePragma = (db->mLatePragma | kWasSwitchedOff) & ~kIsOnAgain;
-  } else if (db->mLatePragma != 0) {
-    db->mLatePragma |= kIsOnAgain;
+  if (is_on && db->mLatePragma != kIsSwitchedOff) return;
+  db->mLatePragma = is_on ? kIsOnAgain : kIsSwitchedOff;
+  set_newest_table(db, 0);
+}
+
+// Called when a CREATE TABLE is compiled, which one member may do more often than another.
+static void note_new_table(Parse *pParse, const char *name) {
+  sqlite3 *db = pParse->db;
+  if (db->mLatePragma != kIsOnAgain || db->init.busy || db->nVdbeExec > 0) return;
+  if (!pParse->nested && !pParse->explain && !IN_SPECIAL_PARSE) set_newest_table(db, sqlite3DbStrDup(db, name));
+}
+
+static int drop_keeps_children(sqlite3 *db, const Table *table) {
+  if ((db->flags & SQLITE_ForeignKeys) == 0 || !IsOrdinaryTable(table)) return 0;
+  if (db->mLatePragma != kIsOnAgain) return db->mLatePragma == kIsSwitchedOff;
+  // SQLite cannot delete rows whose parent table was dropped without them.
+  for (const FKey *key = table->u.tab.pFKey; key != 0; key = key->pNextFrom) {
+    if (sqlite3HashFind(&table->pSchema->tblHash, key->zTo) == 0) return 1;
   }
+  const Table *copy = db->zCreatedWhileOn == 0 ? 0 : sqlite3FindTable(db, db->zCreatedWhileOn, 0);
+  return copy != 0 && copy != table;
 }
 
-// Called when a table or an index is created. That change of the schema makes each DROP TABLE compile again.
-static void note_new_btree(sqlite3 *db) {
-  if ((db->mLatePragma & kIsOnAgain) != 0) db->mLatePragma |= kHasCreatedWhileOn;
+// A table that keeps its children is dropped as if it had none, so deferred violations of its own rows end with it.
+static void delete_before_drop(Parse *parse, SrcList *name, Table *table) {
+  FKey *children = sqlite3FkReferences(table);
+  HashElem *hidden = 0;
+  if (children != 0 && drop_keeps_children(parse->db, table)) {
+    hidden = findElementWithHash(&table->pSchema->fkeyHash, table->zName, 0);
+    hidden->data = 0;
+  }
+  sqlite3FkDropTable(parse, name, table);
+  if (hidden != 0) hidden->data = children;
 }
 
-// Called when a DROP TABLE is compiled, which one member may do more often than another.
-static int drop_keeps_children(sqlite3 *db) {
-  return db->mLatePragma != 0 && (db->mLatePragma & (kIsOnAgain | kHasCreatedWhileOn)) != kIsOnAgain;
-}
-
-static int note_dropped_table(sqlite3 *db, const char *table) {
-  const int is_on = (db->flags & SQLITE_ForeignKeys) != 0 && (db->mLatePragma & kIsOnAgain) != 0;
-  if (!is_on || !drop_keeps_children(db)) return SQLITE_OK;
+static int note_dropped_table(sqlite3 *db, int schema, const char *name) {
+  if (db->mLatePragma != kIsOnAgain || schema != 0) return SQLITE_OK;
+  const Table *table = sqlite3FindTable(db, name, "main");
+  if (table == 0 || !drop_keeps_children(db, table)) return SQLITE_OK;
   char *before = db->zDroppedWhileOn;
-  char *names = before == 0 ? sqlite3_mprintf("%Q", table) : sqlite3_mprintf("%s,%Q", before, table);
+  char *names = before == 0 ? sqlite3_mprintf("%Q", name) : sqlite3_mprintf("%s,%Q", before, name);
   if (names == 0) return SQLITE_NOMEM;
   sqlite3_free(before);
   db->zDroppedWhileOn = names;
   return SQLITE_OK;
 }
 
-// Returns SQLITE_ROW, SQLITE_DONE or an error.
-static int find_row(sqlite3 *db, const char *sql) {
-  sqlite3_stmt *query = 0;
-  int code = sql == 0 ? SQLITE_NOMEM : sqlite3_prepare_v2(db, sql, -1, &query, 0);
-  if (code == SQLITE_OK) code = sqlite3_step(query);
-  sqlite3_finalize(query);
-  return code;
-}
-
 // Returns SQLITE_ROW if the commit must fail for them, SQLITE_OK, or an error, which only this member may have.
 static int find_orphans(sqlite3 *db) {
-  // Without a transaction, these queries would commit what the caller is about to.
+  // Without a transaction, this query would commit what the caller is about to.
   if (db->zDroppedWhileOn == 0 || db->autoCommit) return SQLITE_OK;
-  // A query for each foreign key whose table is missing.
-  static const char kQueries[] =
-      "SELECT format('SELECT 1 FROM main.\"%w\" WHERE %s', child.name,"
-      "              group_concat(format('\"%w\" NOT NULL', link.\"from\"), ' AND '))"
-      " FROM main.sqlite_schema AS child, pragma_foreign_key_list(child.name, 'main') AS link"
-      " WHERE child.type = 'table'"
-      "   AND link.\"table\" COLLATE NOCASE NOT IN (SELECT name FROM main.sqlite_schema WHERE type = 'table')"
-      "   AND link.\"table\" COLLATE NOCASE IN";
-  char *sql = sqlite3_mprintf("%s (%s) GROUP BY child.name, link.id", kQueries, db->zDroppedWhileOn);
-  sqlite3_stmt *queries = 0;
-  int code = sql == 0 ? SQLITE_NOMEM : sqlite3_prepare_v2(db, sql, -1, &queries, 0);
+  char *sql = sqlite3_mprintf(
+      "SELECT 1 FROM main.sqlite_schema AS child"
+      " CROSS JOIN pragma_foreign_key_list(child.name, 'main') AS link"
+      " CROSS JOIN pragma_foreign_key_check(child.name, 'main') AS orphan"
+      " WHERE child.type = 'table' AND link.seq = 0 AND link.\"table\" COLLATE NOCASE IN (%s)"
+      "   AND orphan.fkid = link.id",
+      db->zDroppedWhileOn);
+  sqlite3_stmt *query = 0;
+  int code = sql == 0 ? SQLITE_NOMEM : sqlite3_prepare_v2(db, sql, -1, &query, 0);
   sqlite3_free(sql);
-  while (code == SQLITE_OK && (code = sqlite3_step(queries)) == SQLITE_ROW) {
-    code = find_row(db, (const char *)sqlite3_column_text(queries, 0));
-    if (code == SQLITE_DONE) code = SQLITE_OK;
-  }
-  sqlite3_finalize(queries);
+  if (code == SQLITE_OK) code = sqlite3_step(query);
+  sqlite3_finalize(query);
   return code == SQLITE_DONE ? SQLITE_OK : code;
 }
 
-// A DROP TABLE that is prepared already must be prepared again.
 static void end_late_pragma(sqlite3 *db) {
-  if (db->mLatePragma != 0) sqlite3ExpirePreparedStatements(db, 1);
-  db->mLatePragma = 0;
+  if (db->mLatePragma == kNoLatePragma) return;
+  db->mLatePragma = kNoLatePragma;
+  set_newest_table(db, 0);
   sqlite3_free(db->zDroppedWhileOn);
   db->zDroppedWhileOn = 0;
 }
