@@ -327,11 +327,13 @@ def test_limited_user_must_retry_below_the_cluster_level(make_node, home):
 
 @pytest.mark.parametrize("join", ["JOIN", "CROSS JOIN", "LEFT JOIN"])
 @pytest.mark.parametrize("column, more", [
-    ("computed", ""), ("doc->>'x'", ""), ("1", "AND doc->>'x'"), ("1", ", json_each(doc)")])
+    ("computed", ""), ("stored", ""),
+    ("doc->>'x'", ""), ("1", "AND doc->>'x'"), ("1", ", json_each(doc)")])
 def test_errors_of_a_view_do_not_depend_on_hidden_rows_that_a_condition_matches(
         start_limited, join, column, more):
     node = start_limited(users=[USERS[0], limited("agent", {"shown": ["read"]})])
-    schema = ["CREATE TABLE visible(k)", "INSERT INTO visible VALUES(1)", "CREATE TABLE t(k, name, doc)",
+    schema = ["CREATE TABLE visible(k)", "INSERT INTO visible VALUES(1)",
+              "CREATE TABLE t(k, name, doc, stored AS (upper(name)) STORED)",
               "INSERT INTO t VALUES(1, 'ann', '{}'), (2, 'hidden', 'no JSON')",
               "ALTER TABLE t ADD computed AS (doc->>'x')",
               f"CREATE VIEW shown AS SELECT name, {column} FROM visible {join} t ON t.k = visible.k {more}"]
@@ -343,3 +345,17 @@ def test_errors_of_a_view_do_not_depend_on_hidden_rows_that_a_condition_matches(
 
     eventually(lambda: read("").status == 200)
     assert read("hidden").json == read("hiddeo").json
+
+
+def test_huge_condition_on_a_view_ends(start_limited):
+    node = start_limited(users=[USERS[0], limited("agent", {"shown": ["read"]})])
+    as_root(node, ["CREATE TABLE t(k)", "CREATE VIEW shown AS SELECT k FROM t"])
+    condition = "k>0"
+    for _ in range(17):
+        condition = f"({condition} AND {condition})"
+
+    def read(where):
+        return ask(node, "POST", "/db/query", basic("agent", "pw"), [f"SELECT * FROM shown WHERE {where}"])
+
+    eventually(lambda: read("1").status == 200)
+    assert "Expression tree is too large" in read(condition).text

@@ -23,6 +23,7 @@ static int ask_to_set(struct Parse *, const struct Table *, int column);
 static int ask_to_call(struct Parse *, const struct Expr *, const struct FuncDef *);
 static int policy_for_trigger(const struct Parse *, int on_conflict);
 static int is_barrier(const struct Parse *, const struct SrcItem *);
+static int takes_conditions(const struct SrcItem *view);
 static int is_leakproof(struct Expr *, const struct SrcItem *view);
 static void report_virtual_row(struct sqlite3 *, const struct VTable *, int argument_count,
                                struct sqlite3_value *old_rowid);
@@ -143,32 +144,32 @@ static int find_leak(Walker *walker, Expr *expression) {
 }
 
 static int find_fallible_expression(Walker *walker, Expr *expression) {
-  if (expression->op != TK_COLUMN) {
-    const int is_subquery = expression->op == TK_SELECT || expression->op == TK_EXISTS;
-    return is_subquery || never_fails(expression->op) ? WRC_Continue : report_leak(walker);
-  }
-  const Table *table = expression->y.pTab;
-  const int column = expression->iColumn;
-  const int is_computed = table != 0 && column >= 0 && (table->aCol[column].colFlags & COLFLAG_VIRTUAL) != 0;
-  return is_computed ? report_leak(walker) : WRC_Continue;
+  const int op = expression->op;
+  return op == TK_COLUMN || op == TK_SELECT || op == TK_EXISTS || never_fails(op) ? WRC_Continue : report_leak(walker);
 }
 
+// An automatic index may compute virtual columns that the view does not name.
 static int find_fallible_source(Walker *walker, Select *select) {
   for (int i = 0; i < select->pSrc->nSrc; i++) {
     const Table *table = select->pSrc->a[i].pSTab;
-    if (table != 0 && IsVirtual(table)) return report_leak(walker);
+    if (table != 0 && (IsVirtual(table) || (table->tabFlags & TF_HasVirtual) != 0)) return report_leak(walker);
   }
   return WRC_Continue;
 }
 
-// Whether the condition may pass a barrier, to use an index. It must only compare plain columns. And nothing in
-// the view may fail: the condition would choose the hidden rows that it fails for, and so reveal their values.
+// Whether any condition may pass the barrier. Nothing in the view may fail: the condition would choose the hidden
+// rows that it fails for, and so reveal their values.
+static int takes_conditions(const SrcItem *view) {
+  Walker walker = {.xExprCallback = find_fallible_expression, .xSelectCallback = find_fallible_source};
+  sqlite3WalkSelect(&walker, view->u4.pSubq->pSelect);
+  return !walker.eCode;
+}
+
+// Whether this one may, to use an index. It must only compare plain columns.
 static int is_leakproof(Expr *condition, const SrcItem *view) {
-  Walker in_condition = {.xExprCallback = find_leak, .u.pSrcItem = (SrcItem *)view};
-  sqlite3WalkExpr(&in_condition, condition);
-  Walker in_view = {.xExprCallback = find_fallible_expression, .xSelectCallback = find_fallible_source};
-  sqlite3WalkSelect(&in_view, view->u4.pSubq->pSelect);
-  return in_condition.eCode == 0 && in_view.eCode == 0;
+  Walker walker = {.xExprCallback = find_leak, .u.pSrcItem = (SrcItem *)view};
+  sqlite3WalkExpr(&walker, condition);
+  return !walker.eCode;
 }
 
 static void report_virtual_row(sqlite3 *db, const VTable *instance, int argument_count, Mem *old_rowid) {
