@@ -6,6 +6,7 @@
 #include <chrono>
 #include <map>
 #include <memory>
+#include <new>
 #include <utility>
 
 #include "common/base/duration.h"
@@ -71,6 +72,13 @@ bool add_if_permitted(command::Rows& rows, const sqlite::ValueView& value) {
   const std::size_t capacity = rows.values.capacity();
   const std::size_t allocated = bytes > capacity ? std::max(bytes, 2 * capacity) : 0;
   if (!sqlite::AllocationGuard::permits_rows(bytes, allocated)) return false;
+  try {
+    if (allocated > 0) rows.values.reserve(allocated);
+  } catch (const std::bad_alloc&) {
+    // Another thread has taken the memory since. A guard refuses this size, and so ends its branch.
+    if (sqlite::AllocationGuard::permits_rows(bytes, PTRDIFF_MAX)) throw;
+    return false;
+  }
   rows.add(value);
   return true;
 }
