@@ -148,6 +148,14 @@ def test_text_of_results_is_bounded(small_node, route):
         assert "-request-memory" in reply.text
 
 
+@pytest.mark.parametrize("route", ["/v1/batch", "/v3/cursor"])
+def test_text_of_results_for_libsql_is_bounded(small_node, route):
+    statements = ["BEGIN", *[large_rows(600, "CAST(zeroblob(100000) AS TEXT)")] * 3, "SELECT 'sm' || 'all'"]
+    body = json.dumps({"batch": {"steps": [{"stmt": {"sql": sql}} for sql in statements]}})
+    text = small_node.client.send("POST", route, body.encode()).text
+    assert text.count("RESPONSE_TOO_LARGE") == 3 and '"small"' in text
+
+
 @pytest.mark.parametrize("route", ["/db/query", "/db/dry-run", "/db/transaction"])
 def test_results_without_rows_take_bounded_memory(small_node, route):
     small_node.client.must(f"CREATE TABLE w({'a' * 200000})")

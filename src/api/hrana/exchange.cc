@@ -53,11 +53,12 @@ std::string next_base_url(const Exchange& exchange, const Outcome& outcome) {
 }
 
 // The first step and the last are BEGIN and COMMIT.
-net::Response response_to_statements(const std::vector<StepResult>& steps) {
+net::Response response_to_statements(const std::vector<StepResult>& steps, std::size_t text_bytes) {
   const auto failed =
       std::ranges::find_if(steps, [](const StepResult& each) { return each.error.has_value(); });
   if (failed != steps.end()) return response_of({400, *failed->error}, Form::kStatements);
   Bytes json = "[";
+  json.reserve(text_bytes);
   for (std::size_t i = 1; i + 1 < steps.size(); i++) {
     json += i == 1 ? R"({"results":)" : R"(,{"results":)";
     append_plain_result(json, steps[i]);
@@ -69,16 +70,18 @@ net::Response response_to_statements(const std::vector<StepResult>& steps) {
 net::Response response_to(const Exchange& exchange, const Outcome& outcome) {
   const Form form = exchange.form;
   if (outcome.failure) return response_of(*outcome.failure, form);
-  if (form == Form::kStatements) return response_to_statements(outcome.results.front().steps);
+  if (form == Form::kStatements)
+    return response_to_statements(outcome.results.front().steps, outcome.text_bytes);
+  const std::string baton = outcome.is_closed ? "" : baton_of(outcome.state);
   Bytes json = "{";
+  json.reserve(baton.size() + outcome.text_bytes);
   if (form == Form::kExecute || form == Form::kBatch) {
     const RequestResult& only = outcome.results.front();
     if (only.error) return response_of({400, *only.error});
     append_content(json, only, "");
     return {200, kHranaType, {}, std::move(json) + '}'};
   }
-  append_stream_fields(json, outcome.is_closed ? "" : baton_of(outcome.state),
-                       next_base_url(exchange, outcome));
+  append_stream_fields(json, baton, next_base_url(exchange, outcome));
   if (form == Form::kCursor) {
     json += "}\n";
     append_entries(json, outcome.results.front().steps);

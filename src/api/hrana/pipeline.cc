@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "api/hrana/lost_pragma.h"
+#include "api/hrana/result_json.h"
 #include "common/sql/control.h"
 #include "common/sql/nesting.h"
 #include "common/sql/statements.h"
@@ -88,6 +89,22 @@ bool runs_statements(const Request& request) {
   return request.type == Request::Type::kSequence || !request.steps.empty();
 }
 
+void drop_large_results(RequestResult& result) {
+  constexpr std::size_t kKeptBytes = 256;
+  for (StepResult& step : result.steps) {
+    if (step.error && step.error->message.size() > kKeptBytes) {
+      step.error->message = step.error->message.substr(0, kKeptBytes);
+    } else if (step.rows && step.rows->bytes() > kKeptBytes &&
+               result.type != Request::Type::kSequence) {
+      step =
+          StepResult::failed({"the statement was executed, but its rows do not fit into this "
+                              "node's memory (-request-memory)",
+                              "RESPONSE_TOO_LARGE"});
+    }
+    if (step.error && result.type != Request::Type::kBatch) result.error = step.error;
+  }
+}
+
 // One pipeline at work. Its callbacks own it.
 class PipelineRun final : public std::enable_shared_from_this<PipelineRun> {
  public:
@@ -106,6 +123,7 @@ class PipelineRun final : public std::enable_shared_from_this<PipelineRun> {
       if (!result().error && begin_step()) return;
       finish_request();
     }
+    bound_text();
     result_.failure = stream_.failure();
     result_.state = std::move(stream_.state());
     then_(std::move(result_));
@@ -312,8 +330,29 @@ class PipelineRun final : public std::enable_shared_from_this<PipelineRun> {
       step.rows->count = 0;
     }
     if (step.error && stream_.is_in_doubt()) note_doubt(*step.error);
-    if (step.rows) rows_bytes_ += step.rows->values.size();
+    if (step.rows) rows_bytes_ += step.rows->bytes();
+    if (step.error) rows_bytes_ += step.error->message.size();
     result().steps.push_back(std::move(step));
+  }
+
+  // Measures the response if the memory might not hold it, and drops large results if it does not.
+  void bound_text() {
+    // A row with one NULL, in a text that has two buffers while it grows.
+    constexpr std::size_t kMemoryPerResultByteMax = 128;
+    constexpr std::size_t kSmallBytes = 32 << 10;
+    if (rows_bytes_ < kSmallBytes) return;
+    const std::uint64_t bytes_max = database_->text_bytes_max(rows_bytes_);
+    if (kMemoryPerResultByteMax * rows_bytes_ <= bytes_max) return;
+    std::size_t bytes = kSmallBytes;
+    for (const RequestResult& each : result_.results) {
+      for (const StepResult& step : each.steps) bytes += text_bytes_of(step);
+    }
+    // Measuring has taken a while.
+    if (bytes <= database_->text_bytes_max(rows_bytes_)) {
+      result_.text_bytes = bytes;
+    } else {
+      std::ranges::for_each(result_.results, drop_large_results);
+    }
   }
 
   // A pipeline that commits may be the copy of one that has done so.

@@ -16,6 +16,8 @@ struct Outcome {
   std::vector<RequestResult> results = {};
   StreamState state = {};
   bool is_closed = false;
+  // The capacity to reserve for the response, if a text that grows might not fit; otherwise 0.
+  std::size_t text_bytes = 0;
 };
 
 // Runs `requests`, in order, on a stream with `state`. A batch or script that has BEGIN, statements

@@ -1,5 +1,6 @@
 #include "api/hrana/result_json.h"
 
+#include <algorithm>
 #include <cmath>
 #include <cstdint>
 #include <memory>
@@ -203,6 +204,42 @@ void append_description(Bytes& to, const RequestResult& result) {
 }
 
 }  // namespace
+
+std::size_t text_bytes_of(const StepResult& step) {
+  constexpr std::size_t kBytesOfStep = 512;
+  constexpr std::size_t kBytesAroundItem = 32;  // a column, a row, a text or a blob
+  constexpr std::size_t kPieceBytes = 64 << 10;
+  Bytes scratch;
+  std::size_t bytes = kBytesOfStep;
+  const auto count = [&] {
+    bytes += scratch.size() + 1;
+    scratch.clear();
+  };
+  const auto count_string = [&](std::string_view text) {
+    bytes += kBytesAroundItem;
+    for (std::size_t at = 0; at < text.size(); at += kPieceBytes) {
+      append_json_string(scratch, text.substr(at, kPieceBytes));
+      count();
+    }
+  };
+  if (step.error) count_string(step.error->message);
+  const command::Rows& rows = rows_of(step);
+  std::ranges::for_each(rows.columns, count_string);
+  std::ranges::for_each(rows.types, count_string);
+  bytes += rows.count * kBytesAroundItem;
+  for (command::ValuesReader reader(rows.values); reader.has_next();) {
+    const sqlite::ValueView value = reader.next();
+    if (value.type == sqlite::ValueType::kText) {
+      count_string(value.bytes);
+    } else if (value.type == sqlite::ValueType::kBlob) {
+      bytes += kBytesAroundItem + value.bytes.size() / 3 * 4;
+    } else {
+      append_value(scratch, value);
+      count();
+    }
+  }
+  return bytes;
+}
 
 void append_error_fields(Bytes& to, const Error& error) {
   to += R"("message":)";

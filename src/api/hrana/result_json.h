@@ -30,6 +30,10 @@ void append_content(Bytes& to, const RequestResult& result, std::string_view sep
 // The result of a statement for `POST /`, with values as plain JSON.
 void append_plain_result(Bytes& to, const StepResult& step);
 
+// A close upper bound for the text of a step in any of these forms. Takes about as long as writing
+// it, but little memory.
+std::size_t text_bytes_of(const StepResult& step);
+
 // The entries of a cursor. Each is one line, with its line end.
 void append_step_begin(Bytes& to, std::size_t step, std::span<const std::string> names,
                        std::span<const std::string> types);

@@ -51,6 +51,7 @@ Bytes result_message(std::int64_t request_id, const Outcome& outcome) {
   if (const std::optional<Error> error = error_in(outcome))
     return error_message(request_id, *error);
   Bytes json = begin_ok_message(request_id);
+  json.reserve(outcome.text_bytes);
   append_response(json, outcome.results.front());
   json += '}';
   return json;
@@ -275,12 +276,18 @@ void SocketSession::run_job(const Shared& stream, Job job) {
     std::optional<Error> error = error_in(outcome);
     Bytes json;
     if (!job.cursor) json = result_message(job.incoming.message.request_id, outcome);
-    if (job.cursor && !error) append_entries(json, outcome.results.front().steps);
+    if (job.cursor && !error) {
+      json.reserve(outcome.text_bytes);
+      append_entries(json, outcome.results.front().steps);
+    }
     outcome.state.texts.clear();
     // No later statement may take the transaction for intact.
     if (outcome.failure) outcome.state.mode = StreamState::Mode::kFailed;
     server_->post([this, self, stream, job = std::move(job), state = std::move(outcome.state),
                    error = std::move(error), json = std::move(json)]() mutable {
+      if (state.session.foreign_keys == true && stream->state.session.foreign_keys == false) {
+        keeps_foreign_keys_off_ = false;
+      }
       stream->state = std::move(state);
       stream->is_running = false;
       if (stream->is_closing) keep_pragma_of(*stream);

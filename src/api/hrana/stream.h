@@ -33,6 +33,8 @@ class Database {
   // Whether run() accepts a request of this size. Its steps may name stored texts, so it may be far
   // larger than the body.
   [[nodiscard]] virtual Status check_size(std::size_t bytes, bool reads_only) const = 0;
+  // The memory that the text of a response may take now, beside results of `results_bytes`.
+  [[nodiscard]] virtual std::uint64_t text_bytes_max(std::uint64_t results_bytes) const = 0;
   // Responds to the client with the results of `read`. Returns false if only run() can read them.
   virtual bool stream(CursorRead read) = 0;
   // Whether the cluster has level 4, and so scripts, the write lock, and all fields of a baton.

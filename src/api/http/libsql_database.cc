@@ -1,10 +1,14 @@
 #include "api/http/libsql_database.h"
 
+#include <algorithm>
+
 #include "api/http/proxy_to_leader.h"
 #include "api/http/query.h"
 #include "api/http/request_options.h"
 #include "cluster/port/cluster.h"
+#include "common/base/memory_limit.h"
 #include "common/base/text.h"
+#include "common/base/trampoline.h"
 #include "services/requests/requests.h"
 #include "services/transactions/transactions.h"
 #include "storage/command/level.h"
@@ -44,6 +48,15 @@ Status ClusterDatabase::check_size(std::size_t bytes, bool reads_only) const {
   const RequestCost cost = node_.cost(RequestCost::Form::kSql, /*may_write=*/!reads_only);
   const Status fits = node_.memory().check(cost.of_size(bytes));
   return fits.ok() ? Status() : invalid(fits.text());
+}
+
+std::uint64_t ClusterDatabase::text_bytes_max(std::uint64_t results_bytes) const {
+  constexpr std::uint64_t kBytesLeftForOthers = 64 << 20;
+  const auto less = [](std::uint64_t bytes, std::uint64_t taken) {
+    return bytes - std::min(bytes, taken);
+  };
+  return std::min(less(node_.memory().bytes_left(), results_bytes),
+                  less(allocatable_bytes(), kBytesLeftForOthers));
 }
 
 void ClusterDatabase::let_stream(const net::Request& request, execution::Level level) {
@@ -88,7 +101,9 @@ bool ClusterDatabase::has_fourth_level() const {
 }
 
 void ClusterDatabase::post(UniqueFunction<void()> work) {
-  is_large_ ? reply_->post_long(std::move(work)) : reply_->post(std::move(work));
+  if (is_large_) return reply_->post_long(std::move(work));
+  if (Trampoline::defer(this, work)) return;
+  reply_->post([this, work = std::move(work)] { Trampoline::run(this, work); });
 }
 
 Status serves_libsql(const LocalNode& node) {

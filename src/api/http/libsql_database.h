@@ -33,6 +33,7 @@ class ClusterDatabase final : public hrana::Database {
            requests::Requests::Then then) override;
   void call(transactions::Call call, transactions::Then then) override;
   [[nodiscard]] Status check_size(std::size_t bytes, bool reads_only) const override;
+  [[nodiscard]] std::uint64_t text_bytes_max(std::uint64_t results_bytes) const override;
   bool stream(hrana::CursorRead read) override;
   [[nodiscard]] bool has_fourth_level() const override;
   void post(UniqueFunction<void()> work) override;

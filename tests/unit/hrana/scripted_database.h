@@ -69,6 +69,7 @@ class ScriptedDatabase final : public Database,
     reply.savepoints = savepoints_;
     then(std::move(reply));
   }
+  std::uint64_t text_bytes_max(std::uint64_t) const override { return UINT64_MAX; }
   Status check_size(std::size_t, bool) const override { return {}; }
   bool stream(CursorRead /*read*/) override { return false; }
   bool has_fourth_level() const override { return is_fourth_level; }
