@@ -78,6 +78,7 @@ Result<replica::Store::Options> store_options(const Options& options) {
   store.snapshots.wal_bytes_max =
       options.raft_snap_int == Options::Duration::zero() ? 0 : options.raft_snap_wal_size;
   store.snapshots.urgent_wal_bytes = 4 * options.raft_snap_wal_size;
+  if (options.has_raft_snap_wal_size) store.snapshots.grown_replay_max = {};
   store.snapshots.interval = snapshot_interval(options);
   store.asked = {.heartbeat_timeout = options.raft_heartbeat_timeout,
                  .election_timeout = options.raft_election_timeout,

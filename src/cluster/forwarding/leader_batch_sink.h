@@ -40,6 +40,8 @@ class LeaderBatchSink final : public replica::BatchSink {
 
   raft::RaftId raft_id() override { return log_.raft_id(); }
   std::uint32_t cluster_level() override { return log_.cluster_level(); }
+  // This node applies the same entries as the leader.
+  std::size_t batch_bytes_wanted() override { return log_.batch_bytes_wanted(); }
   void write(Bytes batch, const command::StreamPlace& place,
              std::unique_ptr<replica::WriteCallback> callback) override EXCLUDES(mutex_);
   void confirm(raft::Index index, std::unique_ptr<replica::WriteCallback> callback) override

@@ -31,6 +31,7 @@ class OwnStore final : public membership::MembershipLog,
 
   raft::RaftId raft_id() override { return store_.raft_id(); }
   std::uint32_t cluster_level() override { return store_.level(); }
+  std::size_t batch_bytes_wanted() override { return store_.batch_bytes_wanted(); }
   std::string pass() override { return pass_.text(); }
   std::optional<replica::Leader> leader() override { return store_.leader(); }
   std::optional<replica::Leader> heir() override { return store_.heir(); }

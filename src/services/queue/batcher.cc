@@ -1,5 +1,6 @@
 #include "services/queue/batcher.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "common/base/check.h"
@@ -38,8 +39,8 @@ std::optional<FlushReason> Batcher::due_at_once() const {
   return std::nullopt;
 }
 
-Batch Batcher::take() {
-  const std::size_t count = prefix_that_fits();
+Batch Batcher::take(std::size_t bytes_max) {
+  const std::size_t count = prefix_that_fits(std::min(bytes_max, limits_.batch_bytes_max));
   CHECK(count > 0);
   Batch batch;
   batch.reason = due_at_once().value_or(FlushReason::kTime);
@@ -56,15 +57,14 @@ Batch Batcher::take() {
   return batch;
 }
 
-std::size_t Batcher::prefix_that_fits() const {
+std::size_t Batcher::prefix_that_fits(std::size_t bytes_max) const {
   std::size_t bytes = 0;
   std::size_t statements = 0;
   std::size_t count = 0;
   for (const Waiting& each : waiting_) {
     bytes += each.request.encoded.size();
     statements += each.request.statements;
-    const bool fits =
-        bytes <= limits_.batch_bytes_max && statements <= limits_.batch_statements_max;
+    const bool fits = bytes <= bytes_max && statements <= limits_.batch_statements_max;
     if (count > 0 && !fits) break;
     count++;
   }

@@ -60,8 +60,9 @@ class Batcher {
   // From now on all requests are due immediately.
   void drain() { draining_ = true; }
 
-  // Removes and returns the next batch. Precondition: requests() > 0.
-  [[nodiscard]] Batch take();
+  // Removes and returns the next batch, which has one request or at most `bytes_max`. Precondition:
+  // requests() > 0.
+  [[nodiscard]] Batch take(std::size_t bytes_max = SIZE_MAX);
 
   [[nodiscard]] std::size_t requests() const { return waiting_.size(); }
   [[nodiscard]] std::size_t bytes() const { return bytes_; }
@@ -77,7 +78,7 @@ class Batcher {
   // Why a batch is due immediately; nullopt if none is.
   [[nodiscard]] std::optional<FlushReason> due_at_once() const;
   // Length of the longest prefix of `waiting_` that fits in one batch.
-  [[nodiscard]] std::size_t prefix_that_fits() const;
+  [[nodiscard]] std::size_t prefix_that_fits(std::size_t bytes_max) const;
 
   const Limits limits_;
   std::deque<Waiting> waiting_;

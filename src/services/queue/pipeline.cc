@@ -1,6 +1,7 @@
 #include "services/queue/pipeline.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "common/base/check.h"
@@ -14,56 +15,95 @@ using namespace std::chrono_literals;
 constexpr std::chrono::nanoseconds kBackoffMin = 20ms;
 constexpr std::chrono::nanoseconds kBackoffMax = 1s;
 
+// A paced addition takes this part of the free space, which so lasts through a pause of seconds.
+constexpr std::size_t kPacedParts = 64;
+
 }  // namespace
 
-bool Pipeline::has_room() const {
-  if (in_flight_.empty()) return true;
-  if (in_flight_.size() >= limits_.batches || bytes_ >= limits_.bytes) return false;
+std::optional<Pipeline::Slot> Pipeline::next_slot(std::size_t merged_bytes) const {
+  if (in_flight_.empty()) return Slot();
   std::size_t statements = 0;
-  for (const InFlightBatch& each : in_flight_) statements += each.statements;
-  if (statements >= limits_.statements) return false;
-  // After a lost batch, no later one could be applied.
-  return std::all_of(in_flight_.begin(), in_flight_.end(),
-                     [](const InFlightBatch& each) { return each.attempt != 0 && !each.in_vain; });
+  for (const InFlightBatch& each : in_flight_) {
+    // After a lost batch, no later one could be applied.
+    if (each.in_vain || (each.attempt == 0 && !each.is_open)) return std::nullopt;
+    statements += each.statements;
+  }
+  if (statements >= limits_.statements) return std::nullopt;
+  const bool has_capacity = in_flight_.size() < limits_.batches && bytes_ < limits_.bytes;
+  // One merged batch is applied while the next one fills.
+  if (bytes_ < 2 * merged_bytes || (has_capacity && !has_open_batch())) return Slot();
+  const std::size_t space = (limits_.batches + 1) * merged_bytes;
+  if (bytes_ >= space) return std::nullopt;
+  return Slot{added_at_ + kPace, (space - bytes_) / kPacedParts};
 }
 
-void Pipeline::add(std::vector<Request> requests, TimePoint arrived, TimePoint now) {
-  CHECK(has_room() && !requests.empty());
-  InFlightBatch flight;
-  flight.first = requests.front().number;
-  CHECK(last_added_ == 0 || flight.first == last_added_ + 1);
+void Pipeline::add(std::vector<Request> requests, TimePoint arrived, TimePoint now,
+                   std::size_t merged_bytes) {
+  CHECK(next_slot(merged_bytes) && !requests.empty());
+  const std::uint64_t first = requests.front().number;
+  CHECK(last_added_ == 0 || first == last_added_ + 1);
+  std::size_t bytes = 0;
+  std::size_t statements = 0;
+  bool is_awaited = false;
   for (const Request& each : requests) {
-    flight.bytes += each.encoded.size();
-    flight.statements += each.statements;
+    bytes += each.encoded.size();
+    statements += each.statements;
+    is_awaited |= each.is_awaited;
   }
-  flight.requests = std::move(requests);
-  flight.arrived = arrived;
-  flight.taken = now;
-  last_added_ = flight.last();
-  requests_ += flight.requests.size();
-  bytes_ += flight.bytes;
-  if (applied_ == 0) applied_ = committed_ = flight.first - 1;
-  in_flight_.push_back(std::move(flight));
+  if (has_open_batch()) {
+    InFlightBatch& open = in_flight_.back();
+    open.is_open = open.bytes + bytes <= merged_bytes &&
+                   open.statements + statements <= limits_.statements / limits_.batches;
+  }
+  last_added_ = requests.back().number;
+  added_at_ = now;
+  requests_ += requests.size();
+  bytes_ += bytes;
+  if (applied_ == 0) applied_ = committed_ = first - 1;
+  if (has_open_batch()) {
+    std::ranges::move(requests, std::back_inserter(in_flight_.back().requests));
+  } else {
+    InFlightBatch& added = in_flight_.emplace_back();
+    added.first = first;
+    added.requests = std::move(requests);
+    added.arrived = arrived;
+    added.taken = now;
+  }
+  InFlightBatch& last = in_flight_.back();
+  last.bytes += bytes;
+  last.statements += statements;
+  last.is_open = last.bytes < merged_bytes && !is_awaited;
+}
+
+void Pipeline::close_through(std::uint64_t number) {
+  if (has_open_batch() && in_flight_.back().first <= number) in_flight_.back().is_open = false;
+}
+
+std::optional<std::size_t> Pipeline::first_unsent() const {
+  for (std::size_t i = 0; i < std::min(in_flight_.size(), limits_.batches); i++) {
+    if (in_flight_[i].attempt == 0) return i;
+  }
+  return std::nullopt;
 }
 
 std::optional<TimePoint> Pipeline::due() const {
-  const bool any = std::any_of(in_flight_.begin(), in_flight_.end(),
-                               [](const InFlightBatch& each) { return each.attempt == 0; });
-  return any ? std::optional(not_before_) : std::nullopt;
+  const std::optional<std::size_t> position = first_unsent();
+  if (!position) return std::nullopt;
+  const InFlightBatch& next = in_flight_[*position];
+  if (!next.is_open) return not_before_;
+  return std::max(not_before_, std::min(next.taken + kOpenMax, added_at_ + kOpenIdleMax));
 }
 
 std::optional<Pipeline::Send> Pipeline::next_to_send(TimePoint now, std::uint32_t level) {
-  if (now < not_before_) return std::nullopt;
-  for (InFlightBatch& each : in_flight_) {
-    if (each.attempt != 0) continue;
-    each.attempt = ++attempts_;
-    each.in_vain = false;
-    each.asks = each.here.has_value();
-    if (each.here) return Send{each.first, each.attempt, {}, each.here->index};
-    return Send{each.first, each.attempt, encode_batch(each.requests, level, each.refusal),
-                std::nullopt};
-  }
-  return std::nullopt;
+  if (const std::optional<TimePoint> at = due(); !at || now < *at) return std::nullopt;
+  InFlightBatch& next = in_flight_[*first_unsent()];
+  const bool is_repeated = std::exchange(next.was_sent, true);
+  next.attempt = ++attempts_;
+  next.in_vain = next.is_open = false;
+  next.asks = next.here.has_value();
+  if (next.here) return Send{next.first, next.attempt, {}, next.here->index};
+  return Send{next.first, next.attempt, encode_batch(next.requests, level, next.refusal),
+              std::nullopt, is_repeated};
 }
 
 std::deque<Pipeline::InFlightBatch>::iterator Pipeline::find(std::uint64_t first) {

@@ -22,6 +22,12 @@ namespace rqlite::queue {
 // Several may be in flight. The target applies a batch only once, and only after its predecessors
 // (replica::BatchSink). So after a failure the batch and its successors are sent again, in order,
 // until all are applied. A batch that can never be stored is replaced by requests that only fail.
+//
+// Merging: for a target that wants large batches, the last batch stays open, and takes in the next
+// ones until it has `merged_bytes`. Large batches complete seldom, so additions are paced when they
+// pile up: one in each kPace, with a part of the space that is left. Clients thus slow down evenly,
+// and go on while the target is held up.
+//
 // Has no thread, lock or clock. Not thread-safe.
 class Pipeline {
  public:
@@ -39,6 +45,7 @@ class Pipeline {
     // If set, the batch is in the log at this index. Ask the leader whether it has applied it,
     // instead of sending it again.
     std::optional<raft::Index> stored_at;
+    bool is_repeated = false;  // `batch` was sent before
   };
 
   // The results of a batch.
@@ -56,10 +63,22 @@ class Pipeline {
 
   explicit Pipeline(Limits limits) : limits_(limits) {}
 
-  // Whether another batch may be added.
-  [[nodiscard]] bool has_room() const;
-  // Adds the next batch, whose oldest request arrived at `arrived`. Precondition: has_room().
-  void add(std::vector<Request> requests, TimePoint arrived, TimePoint now);
+  static constexpr std::chrono::milliseconds kPace{10};
+  // An open batch is sent after this time, or when nothing was added for the second.
+  static constexpr std::chrono::milliseconds kOpenMax{1000};
+  static constexpr std::chrono::milliseconds kOpenIdleMax{50};
+
+  // When the next batch may be added, and its size; nullopt if another one must complete first.
+  struct Slot {
+    TimePoint from = TimePoint::min();
+    std::size_t bytes_max = SIZE_MAX;
+  };
+  [[nodiscard]] std::optional<Slot> next_slot(std::size_t merged_bytes = 0) const;
+  // Adds the next batch, whose oldest request arrived at `arrived`. Precondition: it has a slot.
+  void add(std::vector<Request> requests, TimePoint arrived, TimePoint now,
+           std::size_t merged_bytes = 0);
+  // Makes the open batch due if it has a request up to `number`.
+  void close_through(std::uint64_t number);
 
   // When the next batch must be sent; nullopt if none is waiting for that.
   [[nodiscard]] std::optional<TimePoint> due() const;
@@ -124,9 +143,16 @@ class Pipeline {
     bool in_doubt = false;             // an earlier attempt may have stored it
     std::string refusal;               // if not empty, its requests only fail with it
     std::size_t statements = 0;
+    bool was_sent = false;
+    bool is_open = false;  // it was never sent, and takes in later requests
 
     [[nodiscard]] std::uint64_t last() const { return first + requests.size() - 1; }
   };
+  [[nodiscard]] bool has_open_batch() const {
+    return !in_flight_.empty() && in_flight_.back().is_open;
+  }
+  // The position of the next batch to send; nullopt if it is beyond Limits, or there is none.
+  [[nodiscard]] std::optional<std::size_t> first_unsent() const;
   std::deque<InFlightBatch>::iterator find(std::uint64_t first);
   CompletedBatch complete(std::deque<InFlightBatch>::iterator flight, BatchOutcome outcome,
                           TimePoint now);
@@ -139,6 +165,7 @@ class Pipeline {
   std::uint64_t attempts_ = 0;  // so far
   std::chrono::nanoseconds backoff_{};
   TimePoint not_before_{};
+  TimePoint added_at_;  // of the last addition
   std::uint64_t last_added_ = 0;
   std::uint64_t applied_ = 0;
   std::uint64_t committed_ = 0;

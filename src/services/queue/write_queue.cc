@@ -179,12 +179,13 @@ Result<std::uint64_t> WriteQueue::push(Bytes& encoded, std::unique_ptr<Waiter>& 
     const std::optional<std::uint64_t> next = admissions_.empty() ? numbers_.next() : std::nullopt;
     if (!next) return Status(Code::kFull, "queue is full");
     number = *next;
-    const std::optional<TimePoint> before = batch_due();
+    const std::optional<Pipeline::Slot> slot = next_slot();
+    const std::optional<TimePoint> before = batch_due(slot);
     enqueue({number, std::move(encoded), std::move(waiter), statements});
-    const std::optional<TimePoint> due = batch_due();
-    send = due && *due <= clock_.now() && may_add_batch() && !sending_;
+    const std::optional<TimePoint> due = batch_due(slot);
+    send = due && *due <= clock_.now() && !sending_;
     // Wake the thread only if this request changes when it must act.
-    wake = !send && due != before && may_add_batch();
+    wake = !send && due != before;
   }
   if (send) send_due();
   if (wake) changed_.notify_one();
@@ -352,8 +353,17 @@ std::optional<TimePoint> WriteQueue::due() {
 }
 
 // The first batch of this start ends all earlier streams, so it waits for the replay.
-bool WriteQueue::may_add_batch() const {
-  return replay_.is_done && pipeline_.has_room() && !waits_for_dead_letters();
+std::optional<Pipeline::Slot> WriteQueue::next_slot() const {
+  if (!replay_.is_done || waits_for_dead_letters()) return std::nullopt;
+  return pipeline_.next_slot(merged_bytes_);
+}
+
+std::size_t WriteQueue::bytes_to_merge() const {
+  // Only the spool keeps an open batch through a crash. A backlog is to stay on disk.
+  if (!limits_.merges || spool_ == nullptr || backlog_.requests() > limits_.waiting.capacity ||
+      has_many_failures_)
+    return 0;
+  return std::min(target_.batch_bytes_wanted(), limits_.waiting.batch_bytes_max);
 }
 
 bool WriteQueue::admits_somebody() const {
@@ -367,18 +377,19 @@ std::optional<TimePoint> WriteQueue::next_event() const {
   if (numbers_.wants_extension()) consider(extend_at_);
   if (!sending_ && !drained_) {
     consider(pipeline_.due());
-    if (may_add_batch()) consider(batch_due());
+    consider(batch_due(next_slot()));
   }
   consider(admissions_.next_deadline());
   if (admits_somebody()) consider(TimePoint::min());
   return next;
 }
 
-std::optional<TimePoint> WriteQueue::batch_due() const {
-  if (batcher_.requests() == 0) return std::nullopt;
+std::optional<TimePoint> WriteQueue::batch_due(const std::optional<Pipeline::Slot>& slot) const {
+  if (!slot || batcher_.requests() == 0) return std::nullopt;
   // While requests wait for space or in the spool, do not wait for a batch to fill.
   const bool is_urgent = !admissions_.empty() || backlog_.requests() > 0 || is_flushing();
-  return is_urgent ? batcher_.oldest() : batcher_.due();
+  const std::optional<TimePoint> due = is_urgent ? batcher_.oldest() : batcher_.due();
+  return due ? std::optional(std::max(*due, slot->from)) : std::nullopt;
 }
 
 bool WriteQueue::is_flushing() const {
@@ -474,18 +485,23 @@ std::optional<Pipeline::Send> WriteQueue::next_to_send() {
   if (drained_ || stopping_) return std::nullopt;
   const TimePoint now = clock_.now();
   const std::uint32_t level = target_.cluster_level();
+  merged_bytes_ = bytes_to_merge();
+  pipeline_.close_through(draining_ ? accepted_ : flush_to_);
   if (std::optional<Pipeline::Send> again = pipeline_.next_to_send(now, level)) {
-    if (!again->stored_at) counts_.resends++;
+    if (again->is_repeated) counts_.resends++;
     return again;
   }
-  const std::optional<TimePoint> due = batch_due();
-  if (!due || *due > now || !may_add_batch()) return std::nullopt;
-  Batch batch = batcher_.take();
+  const std::optional<Pipeline::Slot> slot = next_slot();
+  const std::optional<TimePoint> due = batch_due(slot);
+  if (!due || *due > now) return std::nullopt;
+  Batch batch = batcher_.take(slot->bytes_max);
   if (is_flushing() && batch.reason == FlushReason::kTime) batch.reason = FlushReason::kWaiter;
   if (!admissions_.empty() || backlog_.requests() > 0) batch.reason = FlushReason::kSize;
   if (backlog_.requests() > 0) spooler_->wake();
   counts_.count_sent(batch, now);
-  pipeline_.add(std::move(batch.requests), batch.arrived.front(), now);
+  pipeline_.add(std::move(batch.requests), batch.arrived.front(), now, merged_bytes_);
+  // A batch that took its whole timeout to fill shows that no heavy load is to come.
+  pipeline_.close_through(draining_ || batch.reason != FlushReason::kSize ? accepted_ : flush_to_);
   return pipeline_.next_to_send(now, level);
 }
 
@@ -533,6 +549,10 @@ void WriteQueue::pass_to_spooler(Pipeline::CompletedBatch& completed) {
   for (std::size_t i = 0; i < completed.requests.size(); i++) {
     add_failure(failures, stream, completed.requests[i], completed.outcome.results[i]);
   }
+  // The replicated state keeps 10,000 failures of a stream for a batch that is sent again. Merged
+  // batches in flight have many more requests.
+  constexpr std::size_t kRequestsPerFailure = 64;
+  has_many_failures_ = failures.size() * kRequestsPerFailure > completed.requests.size();
   spooler_->completed(std::move(failures), pipeline_.completed_to());
   if (spool_ != nullptr && spool_->lacks_spare()) spooler_->wake();
 }

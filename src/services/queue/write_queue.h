@@ -48,6 +48,7 @@ class WriteQueue final : private replica::BatchListener, private Spooler::Queue 
     Pipeline::Limits under_way;
     // With a spool, requests wait only there while those in the batcher have this size.
     std::size_t memory_bytes = 1 << 20;
+    bool merges = true;  // batches, if the target wants larger ones: see Pipeline
   };
 
   // `target` must outlive the queue and all its writes. Without a spooler, nothing is kept on disk.
@@ -160,10 +161,12 @@ class WriteQueue final : private replica::BatchListener, private Spooler::Queue 
   bool wait_for_work() EXCLUDES(mutex_);
   [[nodiscard]] std::optional<TimePoint> next_event() const REQUIRES(mutex_);
   // When the next batch is due, if the pipeline has room for it.
-  [[nodiscard]] std::optional<TimePoint> batch_due() const REQUIRES(mutex_);
+  [[nodiscard]] std::optional<TimePoint> batch_due(const std::optional<Pipeline::Slot>& slot) const
+      REQUIRES(mutex_);
   [[nodiscard]] bool is_flushing() const REQUIRES(mutex_);
   // Whether a new batch may follow those in flight.
-  [[nodiscard]] bool may_add_batch() const REQUIRES(mutex_);
+  [[nodiscard]] std::optional<Pipeline::Slot> next_slot() const REQUIRES(mutex_);
+  [[nodiscard]] std::size_t bytes_to_merge() const REQUIRES(mutex_);
   // Whether a request of this size can be accepted: ok, kFull (for now) or kTooLarge (never).
   [[nodiscard]] Status has_space(std::size_t bytes) const REQUIRES(mutex_);
   // All requests up to this number are settled.
@@ -225,6 +228,8 @@ class WriteQueue final : private replica::BatchListener, private Spooler::Queue 
   std::uint64_t flush_to_ GUARDED_BY(mutex_) = 0;  // requests up to this number are due
   Replay::Progress replay_ GUARDED_BY(mutex_);
   Pipeline pipeline_ GUARDED_BY(mutex_);
+  std::size_t merged_bytes_ GUARDED_BY(mutex_) = 0;    // the last bytes_to_merge()
+  bool has_many_failures_ GUARDED_BY(mutex_) = false;  // the last completed batch
   AdmissionQueue admissions_ GUARDED_BY(mutex_);
   struct Settling {
     std::uint64_t ticket;

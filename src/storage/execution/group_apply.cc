@@ -108,7 +108,7 @@ Status GroupApply::run_group() {
   const Writer::Mark& mark = *marked;
   sqlite::Connection& connection = writer_.connection();
   const sqlite::Error begun = connection.execute_prepared("BEGIN");
-  if (!begun.ok()) return give_up(mark, sqlite::status_of(begun, "apply"));
+  if (!begun.ok()) return give_up(mark, next_, sqlite::status_of(begun, "apply"));
   std::size_t at = next_;
   // run() has checked the first.
   while (at == next_ ||
@@ -123,15 +123,15 @@ Status GroupApply::run_group() {
         note_changes(item);
         break;
       case RequestRunner::Outcome::kTrouble:
-        return give_up(mark, runner_.trouble());
+        return give_up(mark, at, runner_.trouble());
       case RequestRunner::Outcome::kUngroup:
         ungrouped_++;
-        RETURN_IF_ERROR(give_up(mark, {}));
+        RETURN_IF_ERROR(give_up(mark, at, {}));
         return run_alone(at);  // also all before it
     }
   }
   const sqlite::Error committed = connection.commit();
-  if (!committed.ok()) return give_up(mark, sqlite::status_of(committed, "apply"));
+  if (!committed.ok()) return give_up(mark, at, sqlite::status_of(committed, "apply"));
   commit_kept();
   groups_++;
   next_ = at;
@@ -198,15 +198,15 @@ void GroupApply::commit_kept() {
   writer_.count(std::exchange(counts_, {}));
 }
 
-// Undoes the group or the request. Returns `why`, or the error of undoing it.
-Status GroupApply::give_up(const Writer::Mark& mark, const Status& why) {
+// Undoes the items before `end` that are not committed. Returns `why`, or the error of undoing it.
+Status GroupApply::give_up(const Writer::Mark& mark, std::size_t end, const Status& why) {
   outcomes_.roll_back_keys();
   // A text that has exceeded its budget may have committed a part, which has to run again.
   if (!why.ok()) runner_.abandon();
   counts_ = {};
   result_bytes_ = committed_result_bytes_;
   captured_.clear();
-  for (std::size_t i = next_; i < items_.size(); i++) {
+  for (std::size_t i = next_; i < end; i++) {
     if (items_[i].has_request) result_of(items_[i]) = {};
   }
   if (writer_.is_open()) RETURN_IF_ERROR(writer_.put_back(mark));
@@ -232,7 +232,7 @@ Status GroupApply::run_alone(std::size_t end) {
       if (!mark.ok()) return mark.error();
       Status status = runner_.run_alone(request_of(item), result_of(item));
       if (status.ok()) status = runner_.end_request(request_of(item), *mark, result_of(item));
-      if (!status.ok()) return give_up(*mark, status);
+      if (!status.ok()) return give_up(*mark, next_ + 1, status);
       keep(request_of(item), result_of(item));
       limit_results(item);
       note_changes(item);

@@ -32,8 +32,8 @@ class GroupApply {
     std::size_t changes_end = 0;
   };
 
-  // A longer transaction saves no more time, and delays its first client.
-  static constexpr std::size_t kGroupMax = 4096;
+  // Each commit writes all changed pages again, so only the caller's batch ends a group.
+  static constexpr std::size_t kGroupMax = SIZE_MAX;
 
   // No result depends on these. Tests prove that by setting them differently on each member.
   struct Options {
@@ -88,7 +88,7 @@ class GroupApply {
   Status run_items();
   Status run_group();
   Status run_alone(std::size_t end);
-  Status give_up(const Writer::Mark& mark, const Status& why);
+  Status give_up(const Writer::Mark& mark, std::size_t end, const Status& why);
 
   // Whether the request must not run, because its key is known or it was refused. If so, sets
   // `result`.

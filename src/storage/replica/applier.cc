@@ -27,6 +27,18 @@ void fail_proposals(std::vector<raft::Committed>& entries, const Status& why) {
   }
 }
 
+// Removes entries until they have `bytes`; 0: all.
+std::vector<raft::Committed> take_first(std::vector<raft::Committed>& entries, std::size_t bytes) {
+  if (bytes == 0) return std::exchange(entries, {});
+  auto end = entries.begin();
+  for (std::size_t taken = 0; end != entries.end() && taken < bytes; ++end)
+    taken += end->payload().size();
+  std::vector<raft::Committed> first(std::make_move_iterator(entries.begin()),
+                                     std::make_move_iterator(end));
+  entries.erase(entries.begin(), end);
+  return first;
+}
+
 }  // namespace
 
 Applier::Applier(Machine& machine, AppliedIndex& applied, const Clock& clock, Listener& listener,
@@ -113,7 +125,8 @@ TimePoint Applier::due() {
 bool Applier::claim_machine() {
   MutexLock lock(mutex_);
   expects_work_ = true;
-  return !is_lent_;
+  is_working_ = !is_lent_;
+  return is_working_;
 }
 
 void Applier::expire_waiting() {
@@ -126,6 +139,13 @@ bool Applier::work() {
     expire_waiting();
     return true;
   }
+  const bool goes_on = work_on_machine();
+  MutexLock lock(mutex_);
+  is_working_ = false;
+  return goes_on;
+}
+
+bool Applier::work_on_machine() {
   MutexLock machine(machine_mutex_);
   if (end_if_done()) {
     run_jobs(nullptr);
@@ -159,7 +179,8 @@ Status Applier::apply_waiting() {
     expects_work_ = false;
     if (!stalled_.ok() && (stopping_ || installing_ || clock_.now() < retry_at_)) return stalled_;
     unfinished = unfinished_;
-    if (!unfinished) entries = std::exchange(waiting_, {});
+    // Large batches go one at a time, so that jobs and snapshots need not wait for all of them.
+    if (!unfinished) entries = take_first(waiting_, machine_.batch_bytes_wanted() / 2);
   }
   if (!unfinished && entries.empty()) return {};
   if (unfinished && !is_held_up(*unfinished)) return *unfinished;
@@ -261,6 +282,22 @@ void Applier::run_between(Job job) {
     }
   }
   job(nullptr);
+}
+
+std::unique_ptr<snapshot::View> Applier::try_take_view() {
+  {
+    MutexLock lock(mutex_);
+    // The caller may be a callback of the thread that has the machine.
+    if (is_working_ || is_lent_) return nullptr;
+  }
+  if (!machine_mutex_.try_lock()) return nullptr;
+  MutexLock machine(machine_mutex_, std::adopt_lock);
+  {
+    MutexLock lock(mutex_);
+    if (unfinished_ || installing_ || stopping_ || ended_) return nullptr;
+  }
+  Result<std::unique_ptr<snapshot::View>> view = machine_.take_view();
+  return view.ok() ? std::move(*view) : nullptr;
 }
 
 void Applier::run_jobs(Machine* machine) {

@@ -147,9 +147,14 @@ Status Machine::resume() {
   while (true) {
     if (!batch_.empty()) {
       RETURN_IF_ERROR(change_files());
+      const TimePoint began = writer_.clock().now();
+      const std::uint64_t wal_before = snapshotter_.wal_bytes_now();
       if (Status status = groups_.run(); !status.ok()) return stopped(status);
       RETURN_IF_ERROR(pass_changes());
-      finish_batch();
+      const std::uint64_t wal = snapshotter_.wal_bytes_now();
+      // A WAL that is smaller now has restarted.
+      finish_batch(writer_.clock().now() - began, wal < wal_before ? wal : wal - wal_before);
+      rescale();
     }
     if (now_.state.level > command::kLevelMax) return make_way();
     if (todo_.empty()) return {};
@@ -168,7 +173,17 @@ Status Machine::make_way() {
   return {Code::kSuperseded, "the cluster has level " + std::to_string(now_.state.level)};
 }
 
+void Machine::rescale() {
+  scale_.update(writer_.clock().now());
+  const WriteScale::Sizes& sizes = scale_.sizes();
+  // Each time, because a request may have replaced the connection.
+  writer_.connection().enlarge_cache(sizes.cache_bytes);
+  snapshotter_.let_wal_grow(sizes.wal_bytes);
+  batch_bytes_wanted_ = sizes.batch_bytes;
+}
+
 Status Machine::poll_snapshots() {
+  rescale();
   RETURN_IF_ERROR(snapshotter_.poll(now_));
   // A snapshot in progress may still need a file.
   if (snapshotter_.is_idle()) {
@@ -203,7 +218,7 @@ Status Machine::pass_changes() {
   return options_.changes->add(changes, batch_.back().index);
 }
 
-void Machine::finish_batch() {
+void Machine::finish_batch(Nanos took, std::uint64_t wal_bytes) {
   std::vector<execution::GroupApply::Work> work = groups_.take();
   std::vector<raft::Committed> batch = std::exchange(batch_, {});
   std::size_t bytes = 0;
@@ -230,7 +245,8 @@ void Machine::finish_batch() {
     if (options_.on_members) options_.on_members(now_);
   }
   appended_at_ = batch_appended_at_;
-  snapshotter_.applied_bytes(bytes);
+  snapshotter_.note_applied(bytes, took);
+  scale_.note({bytes, wal_bytes, took});
   if (options_.on_batch) options_.on_batch();
   // Release readers first, so that a client that is told of its write can read it.
   applied_.advance(now_.index);

@@ -21,6 +21,7 @@
 #include "storage/replica/change_sink.h"
 #include "storage/replica/skipped_requests.h"
 #include "storage/replica/write.h"
+#include "storage/replica/write_scale.h"
 #include "storage/snapshot/set_aside.h"
 #include "storage/snapshot/snapshotter.h"
 
@@ -74,9 +75,10 @@ class Machine {
     // everywhere.
     std::function<void()> on_batch = {};
     OnScrubStep on_scrub_step = {};
-    ChangeSink* changes = nullptr;            // gets the changed rows; null: nobody wants them
-    std::size_t changes_bytes_max = 1 << 20;  // in a part of an entry's rows
-    SkippedRequests skipped = {};             // only in a recovery, which makes a new cluster
+    ChangeSink* changes = nullptr;                 // gets the changed rows; null: nobody wants them
+    std::size_t changes_bytes_max = 1 << 20;       // in a part of an entry's rows
+    SkippedRequests skipped = {};                  // only in a recovery, which makes a new cluster
+    std::function<std::uint64_t()> headroom = {};  // see WriteScale
   };
 
   // All must outlive *this. `self` is this node; `state` is `snapshotter`'s last record.
@@ -109,6 +111,9 @@ class Machine {
 
   // A view of all that is applied, between batches.
   Result<std::unique_ptr<snapshot::View>> take_view() { return snapshotter_.take_view(now_.index); }
+
+  // See WriteScale::Sizes. From any thread.
+  [[nodiscard]] std::size_t batch_bytes_wanted() const { return batch_bytes_wanted_; }
 
   // Does the snapshot work that is due. Precondition: the last apply() or resume() returned ok.
   Status poll_snapshots();
@@ -178,7 +183,9 @@ class Machine {
   Status make_way();
   // Passes the changed rows of the finished batch on, if somebody wants them.
   Status pass_changes();
-  void finish_batch();
+  // Passes on the sizes of `scale_`.
+  void rescale();
+  void finish_batch(Nanos took, std::uint64_t wal_bytes);
   void tell(raft::Committed& entry, Place& at, execution::GroupApply::Work& work);
   std::vector<command::RequestResult> results_before(const Place& at, BytesView batch);
   void apply_change(const raft::Committed& entry);
@@ -204,6 +211,8 @@ class Machine {
 
   const raft::RaftId self_;
   const Options options_;
+  WriteScale scale_{options_.headroom};
+  std::atomic<std::size_t> batch_bytes_wanted_{0};
   Mutex mutex_;
   BatchListener* listener_ GUARDED_BY(mutex_) = nullptr;
 };

@@ -153,6 +153,8 @@ class Store final : public Database,
   }
   void on_reader(execution::ReaderPool::Job job) override { readers_->submit(std::move(job)); }
   void take_view(OnView then) override;
+  // See Machine. From any thread, under any lock.
+  [[nodiscard]] std::size_t batch_bytes_wanted() const;
   [[nodiscard]] std::uint64_t past_bytes() const override { return snapshotter_->past_bytes(); }
   [[nodiscard]] raft::Index applied_index() override { return applied_.value(); }
   void when_applied(raft::Index index, std::chrono::nanoseconds timeout,

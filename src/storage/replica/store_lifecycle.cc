@@ -142,7 +142,12 @@ Status Store::start() {
           .on_scrub_step = [this](
                                raft::Index at,
                                const command::ScrubStep& step) { scrub_reader_->begin(at, step); },
-          .changes = options_.changes});
+          .changes = options_.changes,
+          .headroom =
+              [this] {
+                const Resources now = resources();
+                return std::min(now.memory_bytes, now.free_bytes);
+              }});
   Applier::Listener& listener = *this;
   applier_ = std::make_unique<Applier>(*machine_, applied_, clock_, listener,
                                        look_every(options_.consensus.apply_timeout));

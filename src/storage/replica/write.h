@@ -59,6 +59,9 @@ class BatchSink {
   // Of this node, and of its cluster as far as the node knows. From any thread, under any lock.
   [[nodiscard]] virtual raft::RaftId raft_id() = 0;
   [[nodiscard]] virtual std::uint32_t cluster_level() = 0;
+  // Up to this size, larger batches take much less work for each request; 0: they do not. From any
+  // thread, under any lock.
+  [[nodiscard]] virtual std::size_t batch_bytes_wanted() { return 0; }
   // Proposes encoded requests (command/request.h), at least one, as one log entry. Each batch is
   // applied once and in order. A repeated batch gets the results of its first execution. A batch
   // whose predecessor is missing fails with kUnavailable. The stream is this node's or, from level

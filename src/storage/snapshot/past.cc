@@ -42,7 +42,7 @@ void Past::close(const char* why) {
 }
 
 Result<std::unique_ptr<View>> Past::take_view(Bytes wal_index, std::uint64_t wal_bytes,
-                                              const View::State& state) {
+                                              const View::State& state, std::uint64_t extra_bytes) {
   std::shared_ptr<File> main;
   {
     MutexLock lock(mutex_);
@@ -55,6 +55,7 @@ Result<std::unique_ptr<View>> Past::take_view(Bytes wal_index, std::uint64_t wal
   view->sizes_ = {*main_bytes, wal_bytes};
   view->wal_index_ = std::move(wal_index);
   view->state_ = state;
+  view->kept_bytes_max_ = kept_bytes_max_ + std::min(wal_bytes, extra_bytes);
   MutexLock lock(mutex_);
   view->number_ = ++last_number_;
   view->wal_restarts_ = wal_restarts_;
@@ -148,7 +149,9 @@ void Past::keep_block(DatabaseFile file, std::uint64_t offset) {
   by_until_[copy->until].push_back(id);
   copies_[id].push_back(std::move(copy));
   kept_bytes_ += kBlockBytes;
-  while (kept_bytes_ > kept_bytes_max_) lose_up_to(views_.begin()->first, kTooMuchChanged);
+  while (!views_.empty() && kept_bytes_ > views_.begin()->second->kept_bytes_max_) {
+    lose_up_to(views_.begin()->first, kTooMuchChanged);
+  }
 }
 
 bool Past::read(const View& view, DatabaseFile file, std::uint64_t offset, char* to,

@@ -56,6 +56,7 @@ class View final : public sqlite::DatabaseImage {
   std::shared_ptr<Past> past_;
   std::uint64_t number_ = 0;        // greater than those of all earlier views
   std::uint64_t wal_restarts_ = 0;  // before it was taken
+  std::uint64_t kept_bytes_max_ = 0;
   std::array<std::uint64_t, 2> sizes_{};
   Bytes wal_index_;
   State state_;
@@ -81,9 +82,11 @@ class Past final : public sqlite::FileWatcher, public std::enable_shared_from_th
   void close(const char* why) EXCLUDES(mutex_);
 
   // A view of what is committed: the main file, and the WAL's first `wal_bytes` with their index.
-  // Precondition: no transaction is open.
+  // The bound is higher for it by the size of that WAL, up to `extra_bytes`. Precondition: no
+  // transaction is open.
   Result<std::unique_ptr<View>> take_view(Bytes wal_index, std::uint64_t wal_bytes,
-                                          const View::State& state) EXCLUDES(mutex_);
+                                          const View::State& state, std::uint64_t extra_bytes)
+      EXCLUDES(mutex_);
 
   // Until end_checkpoint(), the main file gets only pages from the WAL's first `wal_bytes`. A view
   // that has all of these reads them from the WAL, and so needs nothing that they overwrite.

@@ -16,6 +16,8 @@ using namespace std::chrono_literals;
 // After an attempt that readers blocked.
 constexpr std::chrono::milliseconds kRetryAfter = 100ms;
 constexpr std::chrono::milliseconds kRetryWhenFull = 1s;
+// The WAL grows only to what a snapshot moves in this time, which the write queue can bridge.
+constexpr std::chrono::milliseconds kGrownHoldMax = 1s;
 
 }  // namespace
 
@@ -123,7 +125,8 @@ Result<std::unique_ptr<View>> Snapshotter::take_view(raft::Index index) {
   if (!wal) return Status(Code::kUnavailable, "the index of the WAL cannot be read");
   return past_->take_view(
       std::move(wal->regions), wal_bytes(wal->frames, page_bytes_),
-      {index, writer.schema_generation(), writer.foreign_keys(), writer.connection().counters()});
+      {index, writer.schema_generation(), writer.foreign_keys(), writer.connection().counters()},
+      has_grown() ? 2 * grown_wal_bytes_ : 0);
 }
 
 void Snapshotter::request(Callback done) {
@@ -144,13 +147,22 @@ bool Snapshotter::wal_has_news() const {
   return deps_.writer.connection().wal_position().commits != moved_commits_;
 }
 
+bool Snapshotter::has_grown() const {
+  return options_.grown_replay_max > Nanos(0) && grown_wal_bytes_ > options_.urgent_wal_bytes;
+}
+
+std::uint64_t Snapshotter::urgent_wal_bytes() const {
+  if (replay_takes_ >= options_.grown_replay_max) return options_.urgent_wal_bytes;
+  return std::max(options_.urgent_wal_bytes, std::min(grown_wal_bytes_, held_in_time_bytes_));
+}
+
 bool Snapshotter::is_wanted(const Applied& applied) const {
   const TimePoint now = deps_.clock.now();
   if (applied.index == last_.index || now < not_before_) return false;
   if (!answering_.empty() || readers_.has_waiting()) return true;
   if (log_bytes_ >= options_.urgent_log_bytes) return true;
   const std::uint64_t wal = wal_has_news() ? wal_bytes_now() : 0;
-  if (options_.wal_bytes_max > 0 && wal >= options_.urgent_wal_bytes) return true;
+  if (options_.wal_bytes_max > 0 && wal >= urgent_wal_bytes()) return true;
   if (now < next_look_) return false;
   return applied.index.value() - last_.index.value() >= options_.entries_max ||
          (options_.wal_bytes_max > 0 && wal >= options_.wal_bytes_max);
@@ -315,6 +327,7 @@ Status Snapshotter::note_state(const Applied& applied, SnapshotRecord& record) {
 Status Snapshotter::begin(const Applied& applied) {
   if (Status status = renew_guard(); !status.ok()) return give_up(status);
   log_bytes_ = 0;
+  replay_takes_ = {};
   // If the WAL restarted since the last snapshot, nothing of it is copied yet.
   if (wal_bytes_now() < copied_bytes_ || rounds_ == 0) copied_bytes_ = 0;
   const bool much_kept = deps_.outcomes.unsaved_bytes() > options_.held_outcomes_bytes_max ||
@@ -329,6 +342,9 @@ Status Snapshotter::begin(const Applied& applied) {
   const bool gains = left < std::exchange(round_bytes_, left) / 2;
   if (!gains) rounds_++;
   if (left <= options_.held_bytes_max || rounds_ > kRoundsMax) return finish(applied);
+  // With large groups, the next commit changes most pages again, so the first step would only write
+  // them twice.
+  if (has_grown() && left <= 2 * grown_wal_bytes_) return finish(applied);
   if (Status status = make_intent(applied); !status.ok()) return give_up(status);
   phase_ = Phase::kSyncingWal;
   run_on_helper([this] {
@@ -366,6 +382,11 @@ Status Snapshotter::finish(const Applied& applied) {
   if (!status.ok()) {
     held_for(deps_.clock.now() - start);
     return give_up(status);
+  }
+  if (round_bytes_ > options_.urgent_wal_bytes) {
+    const auto held = std::max<Nanos>(deps_.clock.now() - start, 1ms);
+    held_in_time_bytes_ = round_bytes_ * static_cast<std::uint64_t>(kGrownHoldMax / 1ms) /
+                          static_cast<std::uint64_t>(held / 1ms);
   }
   note_taken(start);
   return {};

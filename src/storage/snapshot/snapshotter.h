@@ -86,6 +86,8 @@ class Snapshotter {
     // These start a snapshot without waiting for the interval: a restart would replay too much.
     std::uint64_t urgent_wal_bytes = 16 << 20;
     std::uint64_t urgent_log_bytes = 64 << 20;
+    // let_wal_grow() puts a snapshot off only while a restart would replay for less than this.
+    Nanos grown_replay_max{std::chrono::seconds(2)};
     // At this size of the WAL, reads that block a snapshot or the WAL's restart are ended:
     // otherwise the WAL would grow for as long as they run.
     std::uint64_t wal_bytes_for_reads = std::uint64_t{1} << 30;
@@ -151,12 +153,20 @@ class Snapshotter {
   };
 
   // Call both between two groups of entries: the first counts the bytes that the group added to the
-  // log, the second does what is due.
-  void applied_bytes(std::size_t bytes) { log_bytes_ += bytes; }
+  // log and its time, the second does what is due.
+  void note_applied(std::size_t bytes, Nanos took) {
+    log_bytes_ += bytes;
+    replay_takes_ += took;
+  }
   Status poll(const Applied& applied);
   // When to call poll() again if nothing is applied. While the helper works there is no such time:
   // the helper wakes the apply thread when it is done.
   [[nodiscard]] TimePoint due() const { return is_idle() ? due_ : TimePoint::max(); }
+
+  // Raises `urgent_wal_bytes` to `bytes` until the next call, within `grown_replay_max`. Snapshots
+  // then leave out their first step.
+  void let_wal_grow(std::uint64_t bytes) { grown_wal_bytes_ = bytes; }
+  [[nodiscard]] std::uint64_t wal_bytes_now() const;
 
   // Requests a snapshot of everything applied so far. `done` is called on the apply thread.
   void request(Callback done) EXCLUDES(mutex_);
@@ -239,7 +249,8 @@ class Snapshotter {
   // Records that writes were blocked for `time`.
   void held_for(Nanos time);
   Status sync(WriteBehind& file, Status (WriteBehind::*how)());
-  [[nodiscard]] std::uint64_t wal_bytes_now() const;
+  [[nodiscard]] bool has_grown() const;
+  [[nodiscard]] std::uint64_t urgent_wal_bytes() const;
   [[nodiscard]] bool wal_has_news() const;
   Status begin(const Applied& applied);
   void copy();
@@ -323,9 +334,12 @@ class Snapshotter {
   std::uint64_t guarded_commits_ = 0;  // WAL position when the guard began to read
   bool disk_full_ = false;             // at the last attempt
   Phase phase_ = Phase::kIdle;
-  SnapshotRecord last_;              // complete
-  SnapshotRecord intent_;            // of the snapshot in progress
-  std::uint64_t log_bytes_ = 0;      // applied since last_ began
+  SnapshotRecord last_;          // complete
+  SnapshotRecord intent_;        // of the snapshot in progress
+  std::uint64_t log_bytes_ = 0;  // applied since last_ began
+  Nanos replay_takes_{0};        // the time that applying them took
+  std::uint64_t grown_wal_bytes_ = 0;
+  std::uint64_t held_in_time_bytes_ = 256 << 20;  // its limit, from the last large finish()
   int rounds_ = 0;                   // runs of the first step in this snapshot, without gain
   std::uint64_t round_bytes_ = 0;    // what the last one had to move
   TimePoint began_;                  // when this snapshot began

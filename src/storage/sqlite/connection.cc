@@ -21,6 +21,7 @@ extern "C" std::uint64_t rqlite_wal_frames(sqlite3* database);
 extern "C" std::uint64_t rqlite_take_unreported_frames(sqlite3* database);
 extern "C" int rqlite_has_deferred_violations(sqlite3* database);
 extern "C" int rqlite_has_orphans(sqlite3* database);
+extern "C" void rqlite_enlarge_cache(sqlite3* database, int kib);
 extern "C" int rqlite_savepoints(sqlite3* database);
 extern "C" std::uint32_t rqlite_commits(sqlite3* database);
 extern "C" int rqlite_is_open_elsewhere(sqlite3* database);
@@ -220,6 +221,10 @@ void Connection::let_others_leave_wal() {
   auto* const words = static_cast<volatile std::uint32_t*>(region);
   if (words != nullptr && words[kCopied] == words[kFrames])
     words[kCopiedForOthers] = words[kFrames];
+}
+
+void Connection::enlarge_cache(std::uint64_t bytes) {
+  rqlite_enlarge_cache(database_, static_cast<int>(bytes / 1024));
 }
 
 std::string Connection::path() const { return sqlite3_db_filename(database_, "main"); }

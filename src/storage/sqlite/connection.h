@@ -108,6 +108,10 @@ class Connection {
   // foreign_keys. False after an error, so only the commit itself may decide what members store.
   [[nodiscard]] bool has_orphans() const;
 
+  // Sets the limit of the page cache to `bytes`, or to its usual size if that is more. No statement
+  // can tell.
+  void enlarge_cache(std::uint64_t bytes);
+
   [[nodiscard]] ChangeCounters counters() const;
   // The counters after the last change; cheaper than counters().
   [[nodiscard]] std::int64_t last_insert_rowid() const;

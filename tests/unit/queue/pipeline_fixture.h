@@ -40,7 +40,7 @@ class PipelineTest : public ::testing::Test {
   }
   void add_and_send(const std::vector<std::string>& batches) {
     for (const std::string& batch : batches) {
-      ASSERT_TRUE(pipeline_.has_room());
+      ASSERT_TRUE(pipeline_.next_slot().has_value());
       add(batch);
       ASSERT_THAT(send(), ::testing::ElementsAre(batch));
     }

@@ -175,7 +175,7 @@ TEST_F(PipelineTest, CommitCountsAfterQuestionAboutEarlierBatchHasFailed) {
   EXPECT_EQ(pipeline_.committed_to(), 11u);
   time_ += 1s;
   EXPECT_EQ(pipeline_.next_to_send(now())->stored_at, kHere);
-  EXPECT_TRUE(pipeline_.has_room());
+  EXPECT_TRUE(pipeline_.next_slot().has_value());
 }
 
 TEST_F(PipelineTest, LocallyAppliedBatchCannotBeRefused) {

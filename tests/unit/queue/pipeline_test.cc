@@ -50,36 +50,36 @@ TEST_F(PipelineTest, SendNamesPositionOfBatch) {
 
 TEST_F(PipelineTest, NumberOfBatchesInFlightIsLimited) {
   add_and_send({"a", "b", "c"});
-  EXPECT_FALSE(pipeline_.has_room());
+  EXPECT_FALSE(pipeline_.next_slot().has_value());
   EXPECT_TRUE(apply("a"));
-  EXPECT_TRUE(pipeline_.has_room());
+  EXPECT_TRUE(pipeline_.next_slot().has_value());
 }
 
 TEST_F(PipelineTest, BytesInFlightAreLimited) {
   add_and_send({std::string(99, 'a')});
-  EXPECT_TRUE(pipeline_.has_room());
+  EXPECT_TRUE(pipeline_.next_slot().has_value());
   add_and_send({"b"});
-  EXPECT_FALSE(pipeline_.has_room());
+  EXPECT_FALSE(pipeline_.next_slot().has_value());
 }
 
 TEST_F(PipelineTest, SingleBatchCanExceedByteLimit) {
   add_and_send({std::string(200, 'a')});
-  EXPECT_FALSE(pipeline_.has_room());
+  EXPECT_FALSE(pipeline_.next_slot().has_value());
   EXPECT_TRUE(apply(std::string(200, 'a')));
-  EXPECT_TRUE(pipeline_.has_room());
+  EXPECT_TRUE(pipeline_.next_slot().has_value());
 }
 
 TEST_F(PipelineTest, NoBatchIsSentAfterLostOne) {
   add_and_send({"a", "b"});
   (void)fail("a");
-  EXPECT_FALSE(pipeline_.has_room());
+  EXPECT_FALSE(pipeline_.next_slot().has_value());
   time_ += 20ms;
   EXPECT_THAT(send(), ElementsAre("a"));
   // The first attempt to send b is not answered yet.
-  EXPECT_FALSE(pipeline_.has_room());
+  EXPECT_FALSE(pipeline_.next_slot().has_value());
   (void)fail("b");
   EXPECT_THAT(send(), ElementsAre("b"));
-  EXPECT_TRUE(pipeline_.has_room());
+  EXPECT_TRUE(pipeline_.next_slot().has_value());
 }
 
 // Retries.
@@ -245,7 +245,7 @@ TEST(PipelineStatementsTest, NoBatchFollowsOneWithManyStatements) {
     requests.push_back({1, "x", nullptr, statements});
     pipeline.add(std::move(requests), TimePoint(), TimePoint());
     ASSERT_TRUE(pipeline.next_to_send(TimePoint()).has_value());
-    EXPECT_EQ(pipeline.has_room(), statements < 10);
+    EXPECT_EQ(pipeline.next_slot().has_value(), statements < 10);
   }
 }
 

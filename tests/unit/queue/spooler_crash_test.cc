@@ -38,6 +38,7 @@ class CrashHistory : public SpooledQueue {
         return wait(std::chrono::milliseconds(random.below(70)));
       case 5:
         cluster.apply_here();
+        cluster.merged_bytes = random.chance(0.3) ? 0 : random.below(300);
         return;
       case 6:
         if (random.chance(0.3)) cluster.has_leader = random.chance(0.7);

@@ -24,6 +24,7 @@ class ModelCluster final : public replica::BatchSink {
 
   raft::RaftId raft_id() override { return self; }
   std::uint32_t cluster_level() override { return announced_level.value_or(nodes.level); }
+  std::size_t batch_bytes_wanted() override { return merged_bytes; }
   void write(Bytes batch, const command::StreamPlace& place,
              std::unique_ptr<replica::WriteCallback> callback) override;
   void confirm(raft::Index, std::unique_ptr<replica::WriteCallback>) override { ADD_FAILURE(); }
@@ -50,6 +51,7 @@ class ModelCluster final : public replica::BatchSink {
   bool has_leader = true;
   bool has_fault = true;
   std::size_t batch_bytes_max = SIZE_MAX;
+  std::size_t merged_bytes = 0;
   std::deque<Packet> packets;
   dedup::ClientSessions here;
   std::vector<std::string> executed;  // as names_in() has them

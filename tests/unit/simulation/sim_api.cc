@@ -107,6 +107,12 @@ SimApi::SimApi(SimNode& node, SimWorld& world, queue::SequenceNumbers numbers,
 
 raft::RaftId SimApi::raft_id() { return node_.id(); }
 
+// The queue merges batches in two seconds of three.
+std::size_t SimApi::batch_bytes_wanted() {
+  const auto seconds = world_.clock.now().time_since_epoch() / std::chrono::seconds(1);
+  return static_cast<std::size_t>(seconds % 3) * 400;
+}
+
 void SimApi::close() {
   world_.figures.repeated += counters_.retries.sum() + queue_->report().resends;
   world_.figures.spool_syncs += queue_->report().spool_syncs;

@@ -177,6 +177,10 @@ std::string SimDatabase::text() {
 }
 
 void SimDatabase::take_view(std::function<void(Result<std::unique_ptr<snapshot::View>>)> then) {
+  // The real apply thread is often busy.
+  if (world_.random.chance(0.5)) {
+    if (auto view = applier_->try_take_view()) return then(std::move(view));
+  }
   applier_->run_between([then = std::move(then)](replica::Machine* machine) {
     if (machine == nullptr) return then(Status(Code::kUnavailable, "store not ready"));
     then(machine->take_view());

@@ -469,5 +469,24 @@ TEST(SnapshotterWalTest, SecondNameIsUsedIfTheWalIsTooShort) {
   EXPECT_EQ(machine.dump(), content);
 }
 
+TEST_F(SnapshotterTest, WalGrowsOnlyWhileARestartStaysShort) {
+  MachineOnDisk::Options options = in_two_steps();
+  options.snapshots.urgent_wal_bytes = 64 * 1024;
+  MachineOnDisk machine(files_, options);
+  ASSERT_TRUE(machine.open().ok());
+  ASSERT_TRUE(machine.apply(kCreate).ok());
+  ASSERT_TRUE(
+      machine.writer().connection().execute("CREATE TABLE large AS SELECT zeroblob(100000)").ok());
+  Snapshotter& snapshotter = machine.snapshotter();
+  snapshotter.let_wal_grow(1 << 20);
+  ASSERT_TRUE(snapshotter.poll(machine.machine().now()).ok());
+  EXPECT_TRUE(snapshotter.is_idle());
+  EXPECT_EQ(machine.snapshot_index(), 0U);
+
+  snapshotter.note_applied(0, options.snapshots.grown_replay_max);
+  ASSERT_TRUE(snapshotter.poll(machine.machine().now()).ok());
+  EXPECT_EQ(machine.snapshot_index(), 1U);
+}
+
 }  // namespace
 }  // namespace rqlite::snapshot

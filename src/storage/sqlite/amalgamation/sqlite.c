@@ -134,6 +134,15 @@ unsigned long rqlite_wal_frames(sqlite3 *database) {
 // The same if SQLite has not reported the last commit to the WAL hook, which it then never does. Otherwise 0.
 unsigned long rqlite_take_unreported_frames(sqlite3 *database) { return sqlite3WalCallback(wal_of(database)); }
 
+// Lets the main database's cache hold `kib`, if PRAGMA cache_size allows less. Unlike that PRAGMA, this changes
+// nothing that a statement can see, such as the memory of its sorters.
+void rqlite_enlarge_cache(sqlite3 *database, int kib) {
+  const Db *main = &database->aDb[0];
+  // A negative size is in KiB.
+  const int usual = main->pSchema->cache_size;
+  if (usual < 0) sqlite3BtreeSetCacheSize(main->pBt, MIN(usual, -kib));
+}
+
 // Whether another process has the main database's file open: SQLite then holds a lock on it.
 int rqlite_is_open_elsewhere(sqlite3 *database) {
   const sqlite3_file *file = sqlite3PagerFile(sqlite3BtreePager(database->aDb[0].pBt));
@@ -216,6 +225,8 @@ int rqlite_has_short_steps(sqlite3_stmt *statement) {
   const Vdbe *program = (const Vdbe *)statement;
   sqlite3 *database = program->db;
   if (program->expired || !DbHasProperty(database, 0, DB_SchemaLoaded)) return 0;
+  // A virtual table that the transaction has changed may write all its changes at the next savepoint.
+  if (!program->readOnly && database->nVTrans > 0) return 0;
   return has_short_steps(program->aOp, program->nOp, database->aDb[0].pSchema, 0);
 }
 
