@@ -149,8 +149,7 @@ Result<bool> Branch::begin(std::unique_ptr<snapshot::View> view, Record& record,
   const snapshot::View::State& state = view_->state();
   vfs_.show(view_.get());
   is_broken_ = true;
-  // SQLite would not notice new statistics, or other files with the same header.
-  if (!writer_ || schema_generation_ != state.schema_generation) {
+  if (!knows_schema_of(*view_)) {
     if (Status status = connect(); !status.ok()) return why_ended(Fault::kStorage, status.text());
   }
   writer_->set_up_for(
@@ -302,32 +301,75 @@ Status Branch::run(BytesView request, Record& record, sqlite::RowidSource& rowid
     if (rows_bytes > options_.rows_bytes_max) return result_too_large(options_.rows_bytes_max);
     if (!memory.keep(rows_bytes)) return memory.status();
     result.memory = memory.share_of_results();
-    if (record.bytes() > options_.record_bytes_max) {
-      return too_large("statements", options_.record_bytes_max);
-    }
+    RETURN_IF_ERROR(check_record(record));
   }
   is_broken_ = false;
   return {};
 }
 
-bool Branch::run_if_short(BytesView request, Record& record, sqlite::RowidSource& rowids,
-                          command::RequestResult& result) {
+std::optional<Status> Branch::run_if_short(BytesView request, Record& record,
+                                           sqlite::RowidSource& rowids,
+                                           command::RequestResult& result) {
   RequestReader reader(command::first_request(request));
-  if (command::statements_in(request) != 1 || !reader.next()) return false;
+  if (command::statements_in(request) != 1 || !reader.next()) return std::nullopt;
+  // First, so that the program that is judged here is the one that runs.
+  writer_->cache().forget_prepared_unless(connection().compile_stamp());
   const sqlite::StatementCache::Entry* cached = writer_->cache().find(reader.sql());
   if (cached == nullptr || cached->shape.first != sqlite::Keyword::kOther ||
-      !cached->statement.has_value() || !cached->statement.is_read_only() ||
-      !cached->statement.has_short_steps() || cached->length.is_long()) {
-    return false;
+      !cached->statement.has_value() || !cached->statement.has_short_steps() ||
+      cached->length.is_long()) {
+    return std::nullopt;
   }
+  StatementResult each;
+  std::optional<Status> status;
+  if (cached->statement.is_read_only()) {
+    status = read_if_short(reader, record, rowids, each);
+  } else if (!cached->statement.has_loop() && is_light()) {
+    status = write_if_small(reader, record, rowids, each);
+  }
+  if (!status) return std::nullopt;
+  result.statements.push_back(std::move(each));
+  if (status->ok()) status = check_record(record);
+  is_broken_ = !status->ok();
+  return status;
+}
+
+std::optional<Status> Branch::read_if_short(const RequestReader& reader, Record& record,
+                                            sqlite::RowidSource& rowids, StatementResult& result) {
   // To interrupt a read leaves the transaction as it is. Other errors come again in run().
   const TimePoint deadline = clock_.now() + kShortReadMax;
   const WatchScope watched(writer_->connection(),
                            {[this, deadline] { return clock_.now() > deadline; }});
-  StatementResult each;
-  const Status status = run_statement(reader, record, rowids, Values::kOnlySmall, each);
-  if (status.ok()) result.statements.push_back(std::move(each));
-  return status.ok();
+  const Status status = run_statement(reader, record, rowids, Values::kOnlySmall, result);
+  return status.ok() || connection().is_autocommit() ? std::optional(status) : std::nullopt;
+}
+
+// To interrupt a write would roll the transaction back, but without a loop it has few steps.
+std::optional<Status> Branch::write_if_small(const RequestReader& reader, Record& record,
+                                             sqlite::RowidSource& rowids, StatementResult& result) {
+  sqlite::Connection& connection = writer_->connection();
+  const auto control = [&](const char* sql) {
+    const sqlite::Error error = connection.execute_prepared(sql);
+    return error.ok() ? Status() : why_ended(error.fault, error.text);
+  };
+  const sqlite::ChangeCounters counters = connection.counters();
+  const sqlite::Meter::State meter = connection.meter().state();
+  // SQLite may have changed an index by the time that it meets a large value.
+  RETURN_IF_ERROR(control("SAVEPOINT small_write"));
+  const Status status = run_statement(reader, record, rowids, Values::kOnlySmall, result);
+  if (connection.is_autocommit()) return status;
+  if (result.codes != sqlite::kTooBigError)
+    return status.ok() ? control("RELEASE small_write") : status;
+  RETURN_IF_ERROR(control("ROLLBACK TO small_write"));
+  RETURN_IF_ERROR(control("RELEASE small_write"));
+  connection.restore_counters(counters);
+  connection.meter().restore(meter);
+  return std::nullopt;
+}
+
+Status Branch::check_record(const Record& record) const {
+  if (record.bytes() <= options_.record_bytes_max) return {};
+  return too_large("statements", options_.record_bytes_max);
 }
 
 Status Branch::run_statement(const RequestReader& reader, Record& record,

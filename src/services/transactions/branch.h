@@ -76,10 +76,16 @@ class Branch {
   // after a statement that ends the transaction.
   Status run(BytesView request, Record& record, sqlite::RowidSource& rowids, const Watch& watch,
              command::RequestResult& result);
-  // The same for a thread that serves other clients. Returns false, and changes nothing, unless
-  // `request` is one read that ends in a moment.
-  bool run_if_short(BytesView request, Record& record, sqlite::RowidSource& rowids,
-                    command::RequestResult& result);
+  // The same for a thread that serves other clients. Returns nullopt, and changes nothing, unless
+  // `request` is one statement with small values: a read that ends in a moment, or a write without
+  // a loop.
+  std::optional<Status> run_if_short(BytesView request, Record& record, sqlite::RowidSource& rowids,
+                                     command::RequestResult& result);
+  // Whether begin() on `view` finds the schema read already.
+  [[nodiscard]] bool knows_schema_of(const snapshot::View& view) const {
+    // SQLite would not notice new statistics, or other files with the same header.
+    return writer_ && schema_generation_ == view.state().schema_generation;
+  }
 
   // In place of a transaction: runs `request` on `view` as a member would apply it at `moment`,
   // with its own commits. Precondition: the branch is new. It can only be destroyed afterwards.
@@ -105,8 +111,16 @@ class Branch {
   Status run_statement(const command::RequestReader& reader, Record& record,
                        sqlite::RowidSource& rowids, Values values,
                        command::StatementResult& result);
+  // The two cases of run_if_short().
+  std::optional<Status> read_if_short(const command::RequestReader& reader, Record& record,
+                                      sqlite::RowidSource& rowids,
+                                      command::StatementResult& result);
+  std::optional<Status> write_if_small(const command::RequestReader& reader, Record& record,
+                                       sqlite::RowidSource& rowids,
+                                       command::StatementResult& result);
   // Call these after each text that has run.
   Status check_meter(const command::StatementResult& result, Record& record);
+  [[nodiscard]] Status check_record(const Record& record) const;
   Status note_dropped_tables(BytesView sql);
   // Whether the text that has just run may have read what differs between members.
   bool may_be_local(BytesView sql);

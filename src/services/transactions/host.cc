@@ -304,18 +304,34 @@ void Host::take_view(const Open& transaction) {
   });
 }
 
+std::optional<Status> Host::run_if_short(Transaction& transaction,
+                                         std::unique_ptr<snapshot::View>& view) {
+  if (view) {
+    if (transaction.branch || !transaction.record.session().setup.empty()) return std::nullopt;
+    std::unique_ptr<Branch> branch = branches_.take_for(*view);
+    if (!branch) return std::nullopt;
+    // There is no statement to watch.
+    RETURN_IF_ERROR(
+        move_to(transaction, std::move(branch), std::move(view), {[] { return false; }}));
+  }
+  if (transaction.call.request.empty()) return Status();
+  if (transaction.running >= limits_.running_max) return std::nullopt;
+  const TimePoint began = clock_.now();
+  std::optional<Status> status = transaction.branch->run_if_short(
+      transaction.call.request, transaction.record, *transaction.rowids, transaction.result);
+  transaction.running += clock_.now() - began;
+  return status;
+}
+
 void Host::run(const Open& transaction, std::unique_ptr<snapshot::View> view) {
-  const Bytes& request = transaction->call.request;
-  if (!view && (request.empty() ||
-                transaction->branch->run_if_short(request, transaction->record,
-                                                  *transaction->rowids, transaction->result))) {
-    return conclude(transaction);
+  if (const std::optional<Status> status = run_if_short(*transaction, view)) {
+    return status->ok() ? conclude(transaction) : abort(transaction, *status);
   }
   deps_.run([this, transaction, view = std::move(view)](Status status) mutable {
     Transaction& it = *transaction;
     // The client has not asked for a move, so that takes none of its statements' time.
     if (status.ok() && view) {
-      status = move_to(it, std::move(view), watch_for(it, limits_.running_max));
+      status = move_to(it, branches_.take(), std::move(view), watch_for(it, limits_.running_max));
     }
     const TimePoint moved = clock_.now();
     Nanos at_most = limits_.running_max - it.running;
@@ -394,9 +410,8 @@ Branch::Watch Host::watch_for(const Transaction& transaction, Nanos at_most) con
   return {is_over, at_most};
 }
 
-Status Host::move_to(Transaction& transaction, std::unique_ptr<snapshot::View> view,
-                     const Branch::Watch& watch) {
-  std::unique_ptr<Branch> branch = branches_.take();
+Status Host::move_to(Transaction& transaction, std::unique_ptr<Branch> branch,
+                     std::unique_ptr<snapshot::View> view, const Branch::Watch& watch) {
   const Result<bool> agrees =
       branch->begin(std::move(view), transaction.record, transaction.how.reads_only, watch);
   // Otherwise the transaction keeps the view that its client knows.

@@ -328,5 +328,34 @@ TEST(BranchTest, RandomTransactionsHaveSameVerdictOnAllMembersAndNoConflictIfAlo
   EXPECT_GT(committed, 10);
 }
 
+TEST(BranchTest, SmallWritesOfAKnownBranchNeedNoOtherThread) {
+  HostedMachine node({});
+  const std::string of_one = "UPDATE t SET n = n + 1 WHERE rowid = 1";
+  const std::string of_all = "UPDATE t SET n = n + 1";
+  node.write({kCreateRows, insert_rows(2)});
+  EXPECT_EQ(node.commit(node.begin({of_one, of_all})).state, State::kCommitted);
+  node.held.emplace();
+  const std::string name = node.begin({of_one});
+  EXPECT_EQ(node.run(name, {of_one}), "");
+  EXPECT_EQ(node.run(name, {of_all}), "no reply");
+  std::exchange(node.held, std::nullopt)->front()();
+  EXPECT_EQ(node.commit(name).state, State::kCommitted);
+  EXPECT_EQ(node.write({"SELECT n FROM t"}), "6 4");
+}
+
+TEST(BranchTest, SmallWriteThatMeetsALargeValueRunsOnce) {
+  HostedMachine node({});
+  // First the row gets too large, and later the value.
+  const std::string grow = "UPDATE t SET n = n + 1, filler = filler || filler WHERE rowid = 1";
+  node.write({"CREATE TABLE t(n UNIQUE, filler, more)",
+              "INSERT INTO t VALUES(0, hex(zeroblob(2000)), zeroblob(40000))"});
+  const std::string name = node.begin();
+  for (int i = 0; i < 5; i++) EXPECT_EQ(node.run(name, {grow}), "");
+  EXPECT_EQ(node.run(name, {"SELECT n, length(filler), total_changes() FROM t WHERE n = 5"}),
+            "5 128000 5");
+  node.write({"SELECT 'makes the commit check the read, too'"});
+  EXPECT_EQ(node.commit(name).state, State::kCommitted);
+}
+
 }  // namespace
 }  // namespace rqlite::transactions
