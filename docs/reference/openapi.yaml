@@ -252,6 +252,7 @@ paths:
         - $ref: "#/components/parameters/pretty"
         - $ref: "#/components/parameters/qualify_columns"
         - $ref: "#/components/parameters/raft_index"
+        - $ref: "#/components/parameters/after"
       responses:
         "200": {$ref: "#/components/responses/Results"}
         "301": {$ref: "#/components/responses/ToLeader"}
@@ -285,6 +286,7 @@ paths:
         - $ref: "#/components/parameters/pretty"
         - $ref: "#/components/parameters/qualify_columns"
         - $ref: "#/components/parameters/raft_index"
+        - $ref: "#/components/parameters/after"
       requestBody: {$ref: "#/components/requestBodies/StatementsOrText"}
       responses:
         "200": {$ref: "#/components/responses/Results"}
@@ -321,6 +323,7 @@ paths:
         - $ref: "#/components/parameters/qualify_columns"
         - $ref: "#/components/parameters/raft_index"
         - $ref: "#/components/parameters/IdempotencyKey"
+        - $ref: "#/components/parameters/after"
       requestBody: {$ref: "#/components/requestBodies/Statements"}
       responses:
         "200": {$ref: "#/components/responses/Results"}
@@ -361,6 +364,7 @@ paths:
         - $ref: "#/components/parameters/qualify_columns"
         - $ref: "#/components/parameters/raft_index"
         - $ref: "#/components/parameters/IdempotencyKey"
+        - $ref: "#/components/parameters/after"
       requestBody: {$ref: "#/components/requestBodies/Statements"}
       responses:
         "200": {$ref: "#/components/responses/Results"}
@@ -400,6 +404,7 @@ paths:
         - $ref: "#/components/parameters/pretty"
         - $ref: "#/components/parameters/qualify_columns"
         - $ref: "#/components/parameters/raft_index"
+        - $ref: "#/components/parameters/after"
       requestBody: {$ref: "#/components/requestBodies/Statements"}
       responses:
         "200": {$ref: "#/components/responses/Results"}
@@ -471,6 +476,7 @@ paths:
         - $ref: "#/components/parameters/pretty"
         - $ref: "#/components/parameters/qualify_columns"
         - $ref: "#/components/parameters/raft_index"
+        - $ref: "#/components/parameters/after"
       requestBody: {$ref: "#/components/requestBodies/OptionalStatements"}
       responses:
         "200": {$ref: "#/components/responses/TransactionResults"}
@@ -600,6 +606,8 @@ paths:
       x-permissions: [query]
       description: Statements that write also need the permission `execute`.
       security: [{}, {basic: []}, {token: []}]
+      parameters:
+        - $ref: "#/components/parameters/after"
       requestBody:
         required: true
         content:
@@ -629,6 +637,8 @@ paths:
       x-permissions: [query]
       description: Statements that write also need the permission `execute`.
       security: [{}, {basic: []}, {token: []}]
+      parameters:
+        - $ref: "#/components/parameters/after"
       requestBody:
         required: true
         content:
@@ -658,6 +668,8 @@ paths:
       x-permissions: [query]
       description: Statements that write also need the permission `execute`.
       security: [{}, {basic: []}, {token: []}]
+      parameters:
+        - $ref: "#/components/parameters/after"
       requestBody:
         required: true
         content:
@@ -679,6 +691,8 @@ paths:
       x-permissions: [query]
       description: Statements that write also need the permission `execute`.
       security: [{}, {basic: []}, {token: []}]
+      parameters:
+        - $ref: "#/components/parameters/after"
       requestBody:
         required: true
         content:
@@ -700,6 +714,8 @@ paths:
       x-permissions: [query]
       description: Statements that write also need the permission `execute`.
       security: [{}, {basic: []}, {token: []}]
+      parameters:
+        - $ref: "#/components/parameters/after"
       requestBody:
         required: true
         content:
@@ -783,6 +799,7 @@ paths:
           in: query
           description: Not supported.
           schema: {type: boolean, enum: [false]}
+        - $ref: "#/components/parameters/after"
       responses:
         "200":
           description: As from `/db/backup?fmt=sql`.
@@ -810,6 +827,7 @@ paths:
         - $ref: "#/components/parameters/timeout"
         - $ref: "#/components/parameters/retries"
         - $ref: "#/components/parameters/redirect"
+        - $ref: "#/components/parameters/after"
       responses:
         "200":
           description: The backup. If it fails after it has begun, the server closes the connection.
@@ -1259,6 +1277,8 @@ paths:
       x-permissions: [query]
       description: Statements that write also need the permission `execute`.
       security: [{}, {basic: []}, {token: []}]
+      parameters:
+        - $ref: "#/components/parameters/after"
       requestBody:
         required: true
         content:
@@ -1350,6 +1370,13 @@ components:
       description: "A JSON Web Token, if the node runs with `-auth-jwt-key-file`. The libSQL operations also accept `user:password`."
 
   parameters:
+    after:
+      name: after
+      in: query
+      description: >-
+        The `raft_index` of a write. The node first waits until it has applied that write, for up to
+        `timeout` and at most 30s.
+      schema: {type: integer, minimum: 0, example: 1}
     associative:
       name: associative
       in: query

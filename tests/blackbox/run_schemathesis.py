@@ -25,6 +25,10 @@ response_schema_conformance.enabled = true
 
 [generation]
 max-examples = 30
+
+# A random index would make each request wait for 30 s.
+[parameters]
+"query.after" = 1
 """
 
 

@@ -165,6 +165,9 @@ def test_leader_with_full_disk_stays_if_majority_is_full(make_member, small_disk
     # It waits for room.
     assert follower.client.query(["SELECT count(*) FROM written"],
                                  level="none").results[0]["values"][0][0] < 100
+    reply = follower.client.query(["SELECT count(*) FROM written"], level="linearizable")
+    assert reply.results[0]["values"] == [[100]]
+    assert reply.headers["X-Rqlite-Served-By"] == leader.raft_address
     of_leader.fill(0)
     assert "disk is full" in write_until_refused(leader.client, ledger, "full")
     until = time.monotonic() + 3

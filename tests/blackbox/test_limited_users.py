@@ -209,6 +209,11 @@ def test_each_cell_has_its_outcome_through_a_follower(make_member, home):
     eventually(lambda: "orders" in ask(follower, "POST", "/db/query?level=none", ROOT_LOGIN, STATE[2:3]).text)
     for way in WAYS:
         check_cells(follower, way)
+    for route in "/db/query", "/db/request":
+        for name in "agent", "reader":
+            reply = ask(follower, "POST", f"{route}?level=linearizable", basic(name, "pw"),
+                        ["SELECT secret FROM people"])
+            assert ("hunter2" if name == "reader" else "lacks the right") in reply.text
     for node in leader, follower:
         eventually(lambda: 'user "root" changed the schema' in node.log())
     assert 'asks to add node "2"' in leader.log()

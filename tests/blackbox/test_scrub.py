@@ -95,6 +95,8 @@ def test_different_follower_replaces_its_database(trio, change):
     assert content_of(follower) != right
     name = follower.client.status("store.node_id")
     assert scrub(trio.leader())["differing"] == {name: ["t"]}
+    eventually(lambda: metric(follower, "rqlite_database_differences_total") == 1)
+    assert follower.rows("linearizable") == ROWS
     eventually(lambda: replacements(follower) == 1)
     assert content_of(follower) == right
     assert "tables that differ from those of the other members: t" in follower.log()

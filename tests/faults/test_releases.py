@@ -30,6 +30,9 @@ def check_equal(nodes, home):
     for node in nodes[1:]:
         found = rows(node, home / "copy")
         assert found == expected, sorted(set(found) ^ set(expected))[:10]
+    for node in nodes:
+        reply = node.client.query(["SELECT count(*) FROM written"], level="linearizable")
+        assert reply.results[0]["values"][0][0] >= len(expected)
 
 
 def write_to(node, ledger, name):

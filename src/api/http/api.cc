@@ -20,6 +20,7 @@
 #include "api/http/membership.h"
 #include "api/http/query.h"
 #include "api/http/queue_state.h"
+#include "api/http/read_waits.h"
 #include "api/http/request_options.h"
 #include "api/http/rows.h"
 #include "api/http/status.h"
@@ -46,21 +47,23 @@ struct Traits {
   bool may_write = false;             // so other members get copies of its statements
   bool counts_as_writer = false;      // its clients are listed in /status
   std::string_view name = "request";  // in the refusal of a forwarded request
+  bool reads = false;                 // returns data of the database, so `after` applies
   // If set, other requests for its path go to a later route.
   bool (*takes)(const net::Request&) = nullptr;
 };
 using Body = Traits::Body;
 
 constexpr Traits kOfExecute{Body::kListOrText, true, true, "Execute"};
-constexpr Traits kOfQuery{.body = Body::kListOrText, .name = "query"};
-constexpr Traits kOfRequest{Body::kList, true, true, "Request"};
-constexpr Traits kOfTransaction{.body = Body::kList, .may_write = true};
-constexpr Traits kOfLibsql{.body = Body::kHrana, .may_write = true};
+constexpr Traits kOfQuery{.body = Body::kListOrText, .name = "query", .reads = true};
+constexpr Traits kOfRequest{Body::kList, true, true, "Request", true};
+constexpr Traits kOfTransaction{.body = Body::kList, .may_write = true, .reads = true};
+constexpr Traits kOfLibsql{.body = Body::kHrana, .may_write = true, .reads = true};
 constexpr Traits kOfFirstLibsqlApi{
-    .body = Body::kHrana, .may_write = true, .takes = [](const net::Request& request) {
-      return request.method == "POST";
-    }};
-constexpr Traits kOfWebSocket{.takes = net::WebSockets::is_handshake};
+    .body = Body::kHrana,
+    .may_write = true,
+    .reads = true,
+    .takes = [](const net::Request& request) { return request.method == "POST"; }};
+constexpr Traits kOfWebSocket{.reads = true, .takes = net::WebSockets::is_handshake};
 constexpr Traits kOfRows{Body::kRows, true, true};
 constexpr Traits kOfLoad{Body::kFile, true, true, "load"};
 
@@ -78,7 +81,20 @@ struct Api::Route {
   Traits traits = {};
 
   [[nodiscard]] bool allows(std::string_view method) const;
+  // Calls `answer`, and lists a request for the database in /activity while it runs.
+  void run(LocalNode& node, const std::string& user, net::Request&& request,
+           std::shared_ptr<net::Reply> reply) const;
 };
+
+void Api::Route::run(LocalNode& node, const std::string& user, net::Request&& request,
+                     std::shared_ptr<net::Reply> reply) const {
+  if (!path.starts_with("/db/") && traits.body != Body::kHrana) {
+    return answer(node, std::move(request), std::move(reply));
+  }
+  const Activity::Head head(request, user, reply);
+  answer(node, std::move(request), std::move(reply));
+  node.activity().list_if_running(head);
+}
 
 bool Api::Route::allows(std::string_view method) const {
   if (methods.empty()) return true;
@@ -103,7 +119,7 @@ std::optional<net::Response> Api::find_route(net::Request& request, const Route*
       {"/db/script", false, "POST", or_limited({kQuery, kExecute}), net::kJsonType,
        Counter::kRequests, unified, kOfRequest},
       {"/db/dry-run", false, "POST", or_limited({kQuery, kExecute}), net::kJsonType, {}, dry_run,
-       {.body = Body::kList, .may_write = true}},
+       {.body = Body::kList, .may_write = true, .reads = true}},
       {"/db/rows/", true, "POST", or_limited({kExecute}), net::kJsonType,
        Counter::kExecutions, insert_rows, kOfRows},
       {"/db/transaction", false, "POST", or_limited({kQuery, kExecute}), net::kJsonType, {}, transaction,
@@ -112,7 +128,8 @@ std::optional<net::Response> Api::find_route(net::Request& request, const Route*
        transaction, kOfTransaction},
       {"/db/queue", false, "GET", {kExecute}, net::kJsonType, {}, queue_state},
       {"/db/queue/failed", false, "GET POST DELETE", {kQuery, kExecute}, {}, {}, dead_letters},
-      {"/db/backup", true, "GET", {kBackup}, {}, Counter::kBackups, backup, {.name = "backup"}},
+      {"/db/backup", true, "GET", {kBackup}, {}, Counter::kBackups, backup,
+       {.name = "backup", .reads = true}},
       {"/db/load", true, "POST", {kLoad}, {}, Counter::kLoads, load, kOfLoad},
       {"/db/sql", true, "GET POST", or_limited({kQuery}), net::kJsonType,
        Counter::kSqlAnalyze, analyze_sql, {Body::kList}},
@@ -141,7 +158,7 @@ std::optional<net::Response> Api::find_route(net::Request& request, const Route*
       {"/v3", false, "GET", {}, {}, {}, libsql_probe},
       {"/health", false, "GET", {}, {}, {}, libsql_probe},
       {"/version", false, "GET", {}, {}, {}, libsql_version},
-      {"/dump", false, "GET", {kBackup}, {}, Counter::kBackups, libsql_dump},
+      {"/dump", false, "GET", {kBackup}, {}, Counter::kBackups, libsql_dump, {.reads = true}},
       {"/", false, "POST", or_limited({kQuery}), {}, {}, libsql, kOfFirstLibsqlApi},
       {"/", false, "GET", {}, {}, {}, libsql_socket, kOfWebSocket},
       {"/", false, {}, {}, {}, {}, root},
@@ -350,12 +367,17 @@ void Api::decided(const Route& route, const auth::Decision& decision, net::Reque
     return reply->send(refused(RequestOptions(request.parameters, node_.counters()), held));
   }
   if (!request.is_forwarded) reply = note(route, user, request, std::move(reply));
-  if (!route.path.starts_with("/db/") && route.traits.body != Body::kHrana) {
-    return route.answer(node_, std::move(request), std::move(reply));
+  if (!route.traits.reads || !request.parameters.has("after")) {
+    return route.run(node_, user, std::move(request), std::move(reply));
   }
-  const Activity::Head head(request, user, reply);
-  route.answer(node_, std::move(request), std::move(reply));
-  node_.activity().list_if_running(head);
+  // The client of a WebSocket is not authenticated yet.
+  if (route.needed.empty()) {
+    return reply->send(net::Response::text(400, "a WebSocket has no parameter 'after'"));
+  }
+  read_after_index(node_, std::move(request), reply,
+                   [this, &route, user, reply](net::Request& same) {
+                     route.run(node_, user, std::move(same), reply);
+                   });
 }
 
 std::optional<RequestCost> Api::cost_of(const Route& route, const net::Request& head) const {

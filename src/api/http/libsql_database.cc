@@ -4,6 +4,7 @@
 
 #include "api/http/proxy_to_leader.h"
 #include "api/http/query.h"
+#include "api/http/read_waits.h"
 #include "api/http/request_options.h"
 #include "cluster/port/cluster.h"
 #include "common/base/memory_limit.h"
@@ -33,10 +34,12 @@ void ClusterDatabase::run(Bytes request, execution::Level level, bool reads_only
     reply->stop_switch().connect();
     return !*is_gone && !reply->stop_switch().is_on();
   };
-  node_.requests().run(
-      std::move(request),
-      {.level = level, .reads_only = reads_only, .is_wanted = std::move(is_wanted)},
-      noting_size(std::move(then)));
+  requests::Requests::Terms terms{
+      .level = level, .reads_only = reads_only, .is_wanted = std::move(is_wanted)};
+  if (level == execution::Level::kLinearizable) {
+    terms.post = [reply = reply_](UniqueFunction<void()> work) { reply->post(std::move(work)); };
+  }
+  node_.requests().run(std::move(request), terms, noting_size(std::move(then)));
 }
 
 void ClusterDatabase::call(transactions::Call call, transactions::Then then) {
@@ -74,25 +77,42 @@ void ClusterDatabase::let_stream(const net::Request& request, execution::Level l
 bool ClusterDatabase::stream(hrana::CursorRead read) {
   if (!request_) return false;
   const auto kept = std::make_shared<const hrana::CursorRead>(std::move(read));
-  const auto read_here = [&node = node_, kept, level = level_, is_gone = is_gone_](
-                             const net::Request&, std::shared_ptr<net::Reply> reply,
-                             const std::optional<command::Origin>&, OnRejected on_rejected) {
+  const auto read_at = [&node = node_, kept, is_gone = is_gone_](execution::Level level,
+                                                                 std::shared_ptr<net::Reply> reply,
+                                                                 OnRejected on_rejected) {
     node.database().query(
         {.request = kept->request, .level = level},
         hrana::make_cursor_sink(*kept, {std::move(reply), is_gone, std::move(on_rejected)},
                                 node.clock()));
   };
   if (!is_for_leader_) {
-    read_here(*request_, reply_, std::nullopt, refusal_of(*request_, reply_));
+    read_at(level_, reply_, refusal_of(*request_, reply_));
     return true;
   }
-  proxy_to_leader({.node = node_,
-                   .request = *request_,
-                   .reply = reply_,
-                   .preset_type = {},
-                   .repeat = forwarding::Repeat::kRead,
-                   .run_here = read_here,
-                   .on_failure = [kept](const Status& why) { return kept->refused(why); }});
+  const auto as_leader = [read_at, level = level_](
+                             const net::Request&, std::shared_ptr<net::Reply> reply,
+                             const std::optional<command::Origin>&, OnRejected on_rejected) {
+    read_at(level, std::move(reply), std::move(on_rejected));
+  };
+  const auto forward = [&node = node_, reply = reply_, kept, as_leader](
+                           net::Request& request, std::optional<TimePoint> deadline) {
+    proxy_to_leader({.node = node,
+                     .request = request,
+                     .reply = reply,
+                     .preset_type = {},
+                     .repeat = forwarding::Repeat::kRead,
+                     .deadline = deadline,
+                     .run_here = as_leader,
+                     .on_failure = [kept](const Status& why) { return kept->refused(why); }});
+  };
+  if (!is_for_follower(node_, *request_, {.request = {}, .level = level_})) {
+    forward(*request_, std::nullopt);
+    return true;
+  }
+  const auto here = [read_at, reply = reply_](const net::Request&, OnRejected on_rejected) {
+    read_at(execution::Level::kNone, reply, std::move(on_rejected));
+  };
+  read_on_follower(node_, std::move(*request_), reply_, here, forward);
   return true;
 }
 

@@ -19,11 +19,6 @@ constexpr std::int64_t kAttemptsMax = 100;
 // With less time than this, a forwarded write would only get an unknown outcome.
 constexpr Nanos kLastAttempt = std::chrono::milliseconds(250);
 
-Nanos timeout_of(const net::Parameters& parameters) {
-  const Nanos timeout = parameters.duration("timeout", kDefaultTimeout);
-  return timeout > Nanos(0) ? timeout : kDefaultTimeout;
-}
-
 net::Response no_leader_to_redirect_to(Counters& counters) {
   counters.add(Counter::kLeaderNotFound);
   return net::Response::text(500, "leader not found");
@@ -52,6 +47,11 @@ void redirect(const ProxiedRequest& proxied) {
 }
 
 }  // namespace
+
+Nanos timeout_of(const net::Parameters& parameters) {
+  const Nanos timeout = parameters.duration("timeout", kDefaultTimeout);
+  return timeout > Nanos(0) ? timeout : kDefaultTimeout;
+}
 
 bool is_for_leader(LocalNode& node, const net::Request& request, Repeat repeat) {
   if (!node.is_open() || request.is_forwarded) return false;

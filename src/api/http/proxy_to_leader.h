@@ -35,6 +35,9 @@ struct ProxiedRequest {
   std::function<net::Response(const Status&)> on_failure;
 };
 
+// The parameter `timeout`, or its default.
+Nanos timeout_of(const net::Parameters& parameters);
+
 // Whether proxy_to_leader() must take the request. If not, this node answers it.
 bool is_for_leader(LocalNode& node, const net::Request& request, forwarding::Repeat repeat);
 // Has the leader answer the request, or redirects the client to the leader if it asked for that.

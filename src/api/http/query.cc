@@ -9,6 +9,7 @@
 
 #include "api/http/after_queue.h"
 #include "api/http/execute.h"
+#include "api/http/read_waits.h"
 #include "api/http/request_options.h"
 #include "api/http/sql_request.h"
 #include "common/base/check.h"
@@ -148,11 +149,13 @@ class QueryReply final : public execution::QuerySink {
   std::unique_ptr<net::BodyStream> stream_;        // once the response has begun
 };
 
-// A query with the options of a request, but without its statements.
-execution::Query query_of(const net::Parameters& parameters, replica::ClusterMember& member) {
+// A query with the options of a request, but without its statements. `is_current`: this follower
+// has caught up for it (read_waits.h).
+execution::Query query_of(const net::Parameters& parameters, replica::ClusterMember& member,
+                          bool is_current = false) {
   execution::Query query;
-  query.level = level_of(parameters, member);
-  query.freshness = parameters.duration("freshness", {});
+  query.level = is_current ? execution::Level::kNone : level_of(parameters, member);
+  if (!is_current) query.freshness = parameters.duration("freshness", {});
   query.freshness_is_strict = parameters.has("freshness_strict");
   query.timeout = parameters.duration("db_timeout", {});
   query.qualify_columns = parameters.has("qualify_columns");
@@ -172,18 +175,37 @@ bool reads_here(LocalNode& node, const net::Request& request) {
 
 // `on_rejected`, if set, gets a failure in place of the client, as another node may still answer.
 void query_here(LocalNode& node, net::Request& request, std::shared_ptr<net::Reply> reply,
-                OnRejected on_rejected) {
+                OnRejected on_rejected, bool is_current = false) {
   const net::Parameters& parameters = request.parameters;
   const RequestOptions options(parameters, node.counters());
   std::optional<Bytes> encoded = accept_statements(
       node, request, options,
       {.may_write = false, .takes_text = true, .counter = Counter::kQueryStatements}, *reply);
   if (!encoded) return;
-  execution::Query query = query_of(parameters, node.member());
+  execution::Query query = query_of(parameters, node.member(), is_current);
   query.request = *std::move(encoded);
   node.database().query(std::move(query), std::make_unique<QueryReply>(options, std::move(reply),
                                                                        node.served_by(request),
                                                                        std::move(on_rejected)));
+}
+
+// `within` and `deadline`: as in ProxiedRequest.
+void forward_query(LocalNode& node, net::Request& request, const std::shared_ptr<net::Reply>& reply,
+                   Nanos within, std::optional<TimePoint> deadline) {
+  const auto run_here = [&node](net::Request same, std::shared_ptr<net::Reply> to,
+                                const std::optional<command::Origin>&, OnRejected on_rejected) {
+    query_here(node, same, std::move(to), std::move(on_rejected));
+  };
+  const RequestOptions options(request.parameters, node.counters());
+  proxy_to_leader({.node = node,
+                   .request = request,
+                   .reply = reply,
+                   .preset_type = net::kJsonType,
+                   .repeat = forwarding::Repeat::kRead,
+                   .within = within,
+                   .deadline = deadline,
+                   .run_here = run_here,
+                   .on_failure = [options](const Status& why) { return refused(options, why); }});
 }
 
 // The client of a request that may read or write.
@@ -231,7 +253,8 @@ SqlRoute unified_route(const net::Request& request, command::RequestFlags& flags
 // `elsewhere` is called, on any thread, to have the leader answer a request that writes; null: it
 // goes to this node's store.
 void unified_here(LocalNode& node, net::Request& request, std::shared_ptr<net::Reply> reply,
-                  std::optional<ForwardedWrite> forwarded, std::function<void()> elsewhere) {
+                  std::optional<ForwardedWrite> forwarded, std::function<void()> elsewhere,
+                  bool is_current = false) {
   RequestOptions options(request.parameters, node);
   const command::RequestFlags& flags = options.flags;
   const SqlRoute route = unified_route(request, options.flags);
@@ -243,7 +266,7 @@ void unified_here(LocalNode& node, net::Request& request, std::shared_ptr<net::R
   if (flags.script) {
     if (auto refusal = without_scripts(node, options)) return reply->send(*std::move(refusal));
   }
-  execution::Query query = query_of(request.parameters, node.member());
+  execution::Query query = query_of(request.parameters, node.member(), is_current);
   query.request = *std::move(encoded);
   const std::optional<command::Origin> origin = origin_of(forwarded);
   requests::run_here(node.database(), std::move(query), origin,
@@ -257,8 +280,31 @@ void unified_on_leader(LocalNode& node, net::Request& request, std::shared_ptr<n
   unified_here(node, request, std::move(reply), std::move(forwarded), nullptr);
 }
 
-// Only a request that writes waits for the queue: reads must go on while it is blocked.
-void unified_after_queue(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply) {
+bool is_unified_for_follower(LocalNode& node, const net::Request& request) {
+  return is_for_leader(node, request, forwarding::Repeat::kRead) &&
+         is_for_follower(node, request, query_of(request.parameters, node.member()));
+}
+
+// Answers a request that only reads, as far as this node's schema shows.
+void unified_read(LocalNode& node, net::Request request, const std::shared_ptr<net::Reply>& reply) {
+  if (!is_unified_for_follower(node, request)) {
+    return write_on_leader(node, std::move(request), reply, unified_on_leader);
+  }
+  read_on_follower(
+      node, std::move(request), reply,
+      [&node, reply](net::Request& same, const OnRejected& to_leader) {
+        unified_here(
+            node, same, reply, ForwardedWrite{std::nullopt, to_leader},
+            [to_leader] { to_leader({}); }, /*is_current=*/true);
+      },
+      [&node, reply](net::Request& same, TimePoint deadline) {
+        write_on_leader(node, std::move(same), reply, unified_on_leader, deadline);
+      });
+}
+
+// Finds out first whether the request writes. Only a write waits for the queue, because reads must
+// go on while it is blocked. Only a read waits for a follower to catch up.
+void unified_by_kind(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply) {
   command::RequestFlags flags;
   const SqlRoute route = unified_route(request, flags);
   Result<requests::Statements> parsed = parse_statements(node, request, flags, route);
@@ -275,7 +321,7 @@ void unified_after_queue(LocalNode& node, net::Request request, std::shared_ptr<
   kept->headers = headers.get();
   node.database().find_out_if_reads(*encoded, [&node, encoded, kept, headers, reply](bool reads) {
     reply->post([&node, kept, headers, reply, reads] {
-      if (reads) return write_on_leader(node, std::move(*kept), reply, unified_on_leader);
+      if (reads) return unified_read(node, std::move(*kept), reply);
       write_after_queue(node, std::move(*kept), reply, unified_on_leader);
     });
   });
@@ -314,36 +360,32 @@ execution::Level level_named(std::string_view name, replica::ClusterMember& memb
 }
 
 void query(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply) {
-  const auto run_here = [&node](net::Request request_, std::shared_ptr<net::Reply> reply_,
-                                const std::optional<command::Origin>&, OnRejected on_rejected) {
-    query_here(node, request_, std::move(reply_), std::move(on_rejected));
-  };
-  if (is_for_leader(node, request, forwarding::Repeat::kRead) && !reads_here(node, request)) {
-    const execution::Query query = query_of(request.parameters, node.member());
-    const RequestOptions options(request.parameters, node.counters());
-    const auto within = query.level == execution::Level::kLinearizable
-                            ? query.linearizable_timeout
-                            : std::chrono::nanoseconds::max();
-    const auto on_failure = [options](const Status& why) { return refused(options, why); };
-    return proxy_to_leader({.node = node,
-                            .request = request,
-                            .reply = reply,
-                            .preset_type = net::kJsonType,
-                            .repeat = forwarding::Repeat::kRead,
-                            .within = within,
-                            .run_here = run_here,
-                            .on_failure = on_failure});
+  if (!is_for_leader(node, request, forwarding::Repeat::kRead) || reads_here(node, request)) {
+    OnRejected refusal = refusal_of(request, reply);
+    return query_here(node, request, std::move(reply), std::move(refusal));
   }
-  OnRejected refusal = refusal_of(request, reply);
-  query_here(node, request, std::move(reply), std::move(refusal));
+  const execution::Query query = query_of(request.parameters, node.member());
+  const Nanos within =
+      query.level == execution::Level::kLinearizable ? query.linearizable_timeout : Nanos::max();
+  if (!is_for_follower(node, request, query)) {
+    return forward_query(node, request, reply, within, std::nullopt);
+  }
+  read_on_follower(
+      node, std::move(request), reply,
+      [&node, reply](net::Request& same, OnRejected on_rejected) {
+        query_here(node, same, reply, std::move(on_rejected), /*is_current=*/true);
+      },
+      [&node, reply, within, began = node.clock().now()](net::Request& same, TimePoint deadline) {
+        forward_query(node, same, reply, within - (node.clock().now() - began), deadline);
+      });
 }
 
 void unified(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply) {
   // Also if it only reads: clients can use /db/query.
   if (refuses_write(node, *reply)) return;
   if (!is_for_leader(node, request, forwarding::Repeat::kWrite) || !reads_here(node, request)) {
-    if (has_queued_writes_ahead(node, request)) {
-      return unified_after_queue(node, std::move(request), std::move(reply));
+    if (has_queued_writes_ahead(node, request) || is_unified_for_follower(node, request)) {
+      return unified_by_kind(node, std::move(request), std::move(reply));
     }
     return write_on_leader(node, std::move(request), std::move(reply), unified_on_leader);
   }

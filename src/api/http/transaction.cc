@@ -55,6 +55,8 @@ Status read_call(LocalNode& node, net::Request& request, Call& call) {
                   .script = parameters.has("session"),
                   .is_interactive = parameters.has("interactive"),
                   .is_immediate = parameters.has("immediate")};
+  } else if (parameters.has("after")) {
+    return invalid("only the first request of a transaction has the parameter 'after'");
   }
   call.timeout = parameters.duration("db_timeout", {});
   Result<std::string> key = idempotency_key(request);

@@ -12,6 +12,12 @@ bool Forwarder::forwards(Repeat repeat) const {
   return leader && !leader->is_self;
 }
 
+bool Forwarder::reads_on_follower(execution::Level level, Nanos timeout) const {
+  // If this node does not catch up, half of the time is left for forwarding.
+  return level == execution::Level::kLinearizable && timeout >= 2 * FollowerReads::kWaitMax &&
+         follower_reads_.is_available();
+}
+
 bool Forwarder::may_move_on(const Status& why) const {
   return is_for_next_leader(why, self_.leads_on());
 }

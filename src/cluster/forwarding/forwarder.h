@@ -7,11 +7,13 @@
 #include <string>
 #include <utility>
 
+#include "cluster/forwarding/follower_reads.h"
 #include "cluster/forwarding/leader_proxy.h"
 #include "cluster/peer/peer_protocol.h"
 #include "common/base/clock.h"
 #include "common/base/result.h"
 #include "common/net/client.h"
+#include "storage/execution/query.h"
 #include "storage/replica/cluster_member.h"
 
 namespace rqlite::forwarding {
@@ -34,13 +36,22 @@ struct LeaderRoute {
 class Forwarder {
  public:
   // All must outlive *this. `headers` makes those of requests to other members.
-  Forwarder(replica::ClusterMember& self, LeaderProxy& proxy, net::Client& client,
-            std::function<net::HeaderFields()> headers, const Clock& clock)
-      : self_(self), proxy_(proxy), client_(client), headers_(std::move(headers)), clock_(clock) {}
+  Forwarder(replica::ClusterMember& self, LeaderProxy& proxy, FollowerReads& follower_reads,
+            net::Client& client, std::function<net::HeaderFields()> headers, const Clock& clock)
+      : self_(self),
+        proxy_(proxy),
+        follower_reads_(follower_reads),
+        client_(client),
+        headers_(std::move(headers)),
+        clock_(clock) {}
 
   // Whether a request goes to the LeaderProxy. If not, this node executes it: it leads, or it can
   // only report that there is no leader.
   [[nodiscard]] bool forwards(Repeat repeat) const;
+  // Whether a read that needs the leader should try catch_up() first, and run here if that
+  // succeeds.
+  [[nodiscard]] bool reads_on_follower(execution::Level level, Nanos timeout) const;
+  void catch_up(FollowerReads::Then then) { follower_reads_.catch_up(std::move(then)); }
   // Whether a request that this node executed has failed only because the leader changes. It is
   // then not in the log, and the next leader may take it.
   [[nodiscard]] bool may_move_on(const Status& why) const;
@@ -68,6 +79,7 @@ class Forwarder {
 
   replica::ClusterMember& self_;
   LeaderProxy& proxy_;
+  FollowerReads& follower_reads_;
   net::Client& client_;
   const std::function<net::HeaderFields()> headers_;
   const Clock& clock_;

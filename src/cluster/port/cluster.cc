@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "cluster/forwarding/batch_routes.h"
+#include "cluster/forwarding/read_index.h"
 #include "cluster/membership/membership_changer.h"
 #include "cluster/peer/snapshot_routes.h"
 #include "cluster/port/join_routes.h"
@@ -122,7 +123,7 @@ void Cluster::open(replica::Store& store, std::uint64_t epoch) {
   leader_proxy_ = std::make_unique<forwarding::LeaderProxy>(
       dependencies, *origin_numbers_, counters_.proxy, clock_, options_.proxy);
   forwarder_ = std::make_unique<forwarding::Forwarder>(
-      store, *leader_proxy_, client_, [this] { return headers(); }, clock_);
+      store, *leader_proxy_, follower_reads_, client_, [this] { return headers(); }, clock_);
   founder_->start(store);
   store_ = &store;
   leader_proxy_->leader_changed();  // there may be a leader already
@@ -143,6 +144,7 @@ peer::Routes Cluster::early_routes() {
 void Cluster::serve(peer::Routes routes) {
   peer::add_snapshot_routes(routes, *source_);
   forwarding::add_batch_routes(routes, *store_.load(), counters_.received);
+  forwarding::add_read_index_route(routes, *store_.load(), clock_);
   handler_.serve(std::move(routes));
 }
 
@@ -462,5 +464,24 @@ std::optional<replica::Leader> Cluster::leader() { return store_.load()->leader(
 bool Cluster::later(std::chrono::nanoseconds delay, std::function<void()> work) {
   return client_.later(delay, std::move(work));
 }
+
+bool Cluster::is_healthy_follower() {
+  replica::Store& store = *store_.load();
+  // A voter whose messages this node refuses may have other entries at the same indexes.
+  return !store.is_leader() && store.is_ready() && !store.is_damaged() &&
+         store.consensus().can_write() && voter_refusal().empty();
+}
+
+void Cluster::ask_read_index(forwarding::FollowerReads::OnIndex then) {
+  const std::optional<replica::Leader> to = leader();
+  if (!to) return then(Status(Code::kNoLeader, "leader not found"));
+  forwarding::fetch_read_index(client_, to->member.raft_address, headers(), std::move(then));
+}
+
+void Cluster::when_applied(raft::Index index, UniqueFunction<void(const Status&)> then) {
+  store_.load()->when_applied(index, forwarding::FollowerReads::kWaitMax, std::move(then));
+}
+
+raft::Index Cluster::applied_index() { return store_.load()->applied_index(); }
 
 }  // namespace rqlite::port

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "cluster/bootstrap/founder.h"
+#include "cluster/forwarding/follower_reads.h"
 #include "cluster/forwarding/forwarder.h"
 #include "cluster/forwarding/leader_batch_sink.h"
 #include "cluster/forwarding/leader_proxy.h"
@@ -47,7 +48,8 @@ namespace rqlite::port {
 // refuses requests that need the store. Thread-safe, except for open(), serve(), close() and
 // join().
 class Cluster final : private peer::RaftTransport::Listener,
-                      private forwarding::LeaderProxy::Dependencies {
+                      private forwarding::LeaderProxy::Dependencies,
+                      private forwarding::FollowerReads::Dependencies {
  public:
   // The permission that a joining node needs if there is a file of permissions.
   enum class Permission { kJoin, kJoinReadOnly };
@@ -163,6 +165,11 @@ class Cluster final : private peer::RaftTransport::Listener,
   std::optional<replica::Leader> leader() override;
   bool later(std::chrono::nanoseconds delay, std::function<void()> work) override;
 
+  bool is_healthy_follower() override;
+  void ask_read_index(forwarding::FollowerReads::OnIndex then) override;
+  void when_applied(raft::Index index, UniqueFunction<void(const Status&)> then) override;
+  raft::Index applied_index() override;
+
   [[nodiscard]] peer::Routes early_routes();
   void accept_stream(const net::Request& request, const std::shared_ptr<net::Reply>& reply);
   // The same as check_cluster(), but it also notes streams from other clusters.
@@ -195,6 +202,7 @@ class Cluster final : private peer::RaftTransport::Listener,
   // Declared before the client, whose calls refer to them.
   std::unique_ptr<dedup::OriginNumbers> origin_numbers_;
   std::unique_ptr<forwarding::LeaderProxy> leader_proxy_;
+  forwarding::FollowerReads follower_reads_{*this, clock_};
   ClockCheck clock_check_;
   net::Client client_;
   net::Client stream_client_;  // for Raft's streams, on a thread of its own

@@ -142,12 +142,36 @@ void Requests::run(Bytes request, const Terms& terms, Then then) {
   const forwarding::Forwarder::Terms way{
       {.repeat = forwarding::Repeat::kWrite, .timeout = terms.timeout},
       /*repeats_here=*/flags.replayed};
+  if (terms.post && !flags.replayed && forwarder_.reads_on_follower(terms.level, terms.timeout)) {
+    return run_on_follower(std::move(call), way, std::move(then));
+  }
   if (terms.level != execution::Level::kNone || flags.replayed) {
     return forwarder_.run(route_, std::move(call), way, std::move(then));
   }
   // At this level, only a request that writes needs the leader.
   auto at_leader = [this, call, way, then] { forwarder_.run(route_, call, way, then); };
   run_here(std::move(call), std::nullopt, std::move(then), std::move(at_leader));
+}
+
+void Requests::run_on_follower(Call call, const forwarding::Forwarder::Terms& way, Then then) {
+  const auto kept = std::make_shared<const Call>(std::move(call));
+  const auto at_leader = [this, kept, way, then] { forwarder_.run(route_, *kept, way, then); };
+  const auto or_at_leader = [kept, at_leader, then = std::move(then)](Result<Response> outcome) {
+    if (outcome.ok() || outcome.error().code() == Code::kTooLarge) return then(std::move(outcome));
+    kept->terms.post(at_leader);
+  };
+  const auto here = [this, kept, at_leader, or_at_leader] {
+    Call local = *kept;
+    local.terms.level = execution::Level::kNone;
+    // This checks again that the request only reads, now with the current schema.
+    run_here(std::move(local), std::nullopt, or_at_leader, at_leader);
+  };
+  database_.find_out_if_reads(kept->request, [this, kept, at_leader, here](bool reads) {
+    if (!reads) return at_leader();
+    forwarder_.catch_up([kept, at_leader, here](bool is_current) {
+      is_current ? kept->terms.post(here) : kept->terms.post(at_leader);
+    });
+  });
 }
 
 void Requests::run_here(Call call, const std::optional<command::Origin>& origin, Then then,

@@ -9,6 +9,7 @@
 #include "common/base/bytes.h"
 #include "common/base/clock.h"
 #include "common/base/result.h"
+#include "common/base/unique_function.h"
 #include "storage/command/result.h"
 #include "storage/execution/query.h"
 #include "storage/raft/types.h"
@@ -31,6 +32,8 @@ class Requests {
     bool reads_only = false;                           // a statement that writes fails
     // If set, a read on this node calls it now and then, on any thread, and ends after false.
     std::function<bool()> is_wanted = nullptr;
+    // Runs work on the client's thread. Without it, a follower forwards linearizable reads.
+    std::function<void(UniqueFunction<void()>)> post = nullptr;
   };
   struct Response {
     raft::Index index;  // of the log entry; 0: there was none
@@ -59,6 +62,8 @@ class Requests {
 
   static net::Call encode_call(const Call& call);
   void answer(net::Request request, const std::shared_ptr<net::Reply>& reply);
+  // Runs a linearizable request here if it only reads and this node catches up, else at the leader.
+  void run_on_follower(Call call, const forwarding::Forwarder::Terms& way, Then then);
   // `elsewhere`: as for requests::run_here().
   void run_here(Call call, const std::optional<command::Origin>& origin, Then then,
                 std::function<void()> elsewhere = nullptr);

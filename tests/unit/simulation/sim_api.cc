@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "cluster/forwarding/read_index.h"
 #include "common/base/check.h"
 #include "simulation/sim_node.h"
 #include "storage/command/command.h"
@@ -152,6 +153,32 @@ bool SimApi::later(Nanos delay, std::function<void()> work) {
   node_.calls().later(static_cast<std::uint64_t>(ms), std::move(work));
   return true;
 }
+
+bool SimApi::is_healthy_follower() {
+  const std::optional<replica::Leader> to = leader();
+  return to && !to->is_self;
+}
+
+void SimApi::ask_read_index(forwarding::FollowerReads::OnIndex then) {
+  if (!is_healthy_follower()) return then(Status(Code::kNoLeader, "leader not found"));
+  on_leader(
+      [&world = world_](SimNode& there, const std::shared_ptr<replica::WriteCallback>& answer) {
+        there.confirm_read(
+            forwarding::index_read(world.clock, [answer](const Result<raft::Index>& index) {
+              index.ok() ? answer->applied(*index, {}) : answer->failed(index.error());
+            }));
+      },
+      replica::on_outcome([then = std::move(then)](const Result<replica::Applied>& answer) {
+        answer.ok() ? then(answer->index) : then(answer.error());
+      }));
+}
+
+void SimApi::when_applied(raft::Index index, UniqueFunction<void(const Status&)> then) {
+  node_.database().applied().when(index, world_.clock.now() + forwarding::FollowerReads::kWaitMax,
+                                  std::move(then));
+}
+
+raft::Index SimApi::applied_index() { return node_.database().applied().value(); }
 
 void SimApi::on_leader(SimCalls::Work work, std::unique_ptr<replica::WriteCallback> callback) {
   const std::optional<replica::Leader> to = leader();

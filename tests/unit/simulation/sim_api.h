@@ -5,6 +5,7 @@
 #include <memory>
 #include <optional>
 
+#include "cluster/forwarding/follower_reads.h"
 #include "cluster/forwarding/leader_proxy.h"
 #include "common/base/file_system.h"
 #include "services/queue/write_queue.h"
@@ -18,9 +19,11 @@ namespace rqlite::simulation {
 
 class SimNode;
 
-// What a simulated member does for its clients: the real proxy to the leader and the real write
-// queue.
-class SimApi final : private forwarding::LeaderProxy::Dependencies, private replica::BatchSink {
+// What a simulated member does for its clients: the real proxy to the leader, the real reads on a
+// follower and the real write queue.
+class SimApi final : private forwarding::LeaderProxy::Dependencies,
+                     private forwarding::FollowerReads::Dependencies,
+                     private replica::BatchSink {
  public:
   // Both must outlive it.
   SimApi(SimNode& node, SimWorld& world, queue::SequenceNumbers numbers,
@@ -35,6 +38,7 @@ class SimApi final : private forwarding::LeaderProxy::Dependencies, private repl
   // The same for any request, with its result.
   void forward(Bytes request, requests::Requests::Then then);
   [[nodiscard]] queue::WriteQueue& queue() { return *queue_; }
+  [[nodiscard]] forwarding::FollowerReads& follower_reads() { return follower_reads_; }
 
   void leader_changed() { proxy_.leader_changed(); }
   // Does what is due.
@@ -45,6 +49,11 @@ class SimApi final : private forwarding::LeaderProxy::Dependencies, private repl
 
   std::optional<replica::Leader> leader() override;
   bool later(Nanos delay, std::function<void()> work) override;
+
+  bool is_healthy_follower() override;
+  void ask_read_index(forwarding::FollowerReads::OnIndex then) override;
+  void when_applied(raft::Index index, UniqueFunction<void(const Status&)> then) override;
+  raft::Index applied_index() override;
 
   raft::RaftId raft_id() override;
   std::uint32_t cluster_level() override { return command::kLevelMax; }
@@ -61,6 +70,7 @@ class SimApi final : private forwarding::LeaderProxy::Dependencies, private repl
   dedup::OriginNumbers origins_;
   forwarding::Counters counters_;
   forwarding::LeaderProxy proxy_;
+  forwarding::FollowerReads follower_reads_{*this, world_.clock};
   std::unique_ptr<queue::WriteQueue> queue_;
 };
 

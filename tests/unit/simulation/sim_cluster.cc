@@ -165,7 +165,7 @@ void SimCluster::advance(std::uint64_t ms) {
 void SimCluster::read() {
   const double eagerness = world_.has_transactions ? 0.005 : 0.1;
   if (!clients_.last_stored() || !world_.random.chance(eagerness)) return;
-  SimNode* from = world_.random.chance(0.2) ? &any() : leader_of(nodes_);
+  SimNode* from = world_.random.chance(0.6) ? &any() : leader_of(nodes_);
   if (from == nullptr || !from->runs()) return;
   const bool strong = world_.random.chance(0.2);
   from->read(strong ? execution::Level::kStrong : execution::Level::kLinearizable,

@@ -288,8 +288,27 @@ void SimNode::read(execution::Level level, std::uint64_t seq, std::uint64_t begu
     builder.begin_statement("SELECT count(*) FROM w WHERE seq = ?");
     builder.add_value(sqlite::ValueView::of_integer(static_cast<std::int64_t>(seq)));
   }
-  query.level = level;
-  reads_->query(std::move(query), std::make_unique<SeesWrite>(world_, posted_, seq, begun_ms));
+  const auto run = [this, query, seq, begun_ms](execution::Level at) {
+    reads_->query({.request = query.request, .level = at},
+                  std::make_unique<SeesWrite>(world_, posted_, seq, begun_ms));
+  };
+  if (level != execution::Level::kLinearizable || !api_->follower_reads().is_available()) {
+    return run(level);
+  }
+  // Another read may have seen any entry that a member has applied, even if it is not acknowledged.
+  raft::Index seen;
+  for (const auto& [id, member] : world_.members) {
+    if (member->runs()) seen = std::max(seen, member->database().applied().value());
+  }
+  api_->follower_reads().catch_up([this, run, seen](bool is_current) {
+    (is_current ? world_.figures.follower_reads : world_.figures.refused_reads)++;
+    if (!is_current) return;
+    if (database_->applied().value() < seen) {
+      world_.checker.fail(
+          fmt::format("a linearizable read on a follower misses entry {}", seen.value()));
+    }
+    posted_.emplace_back([run] { run(execution::Level::kNone); });
+  });
 }
 
 void SimNode::change_members(raft::ChangeKind kind, raft::RaftId id) {

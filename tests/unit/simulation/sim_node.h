@@ -68,6 +68,7 @@ class SimNode final : public raft::Transport, private replica::Reads::Log {
   void propose(Bytes command, std::unique_ptr<replica::WriteCallback> then);
   // Reads whether the write `seq` is there, which began at `begun_ms` and was acknowledged.
   void read(execution::Level level, std::uint64_t seq, std::uint64_t begun_ms);
+  void confirm_read(std::unique_ptr<raft::Read> read) { driver().read(std::move(read)); }
   // What an operator does through this member, as far as it leads.
   void change_members(raft::ChangeKind kind, raft::RaftId id);
   void load(const Bytes& file, bool is_awaited) { loader_->begin(file, is_awaited); }

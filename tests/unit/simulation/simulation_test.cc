@@ -88,6 +88,7 @@ void run_histories(SimCluster::Load load, std::uint64_t count) {
     sum["stops"] += figures.stops;
     sum["reads"] += figures.reads;
     sum["refused reads"] += figures.refused_reads;
+    sum["follower reads"] += figures.follower_reads;
     sum["joined"] += figures.joined;
     sum["removed"] += figures.removed;
     sum["loads"] += figures.loads;
