@@ -14,7 +14,6 @@
 #include "api/http/request_options.h"
 #include "common/base/base64.h"
 #include "common/base/text.h"
-#include "common/base/trampoline.h"
 #include "common/net/watch_client.h"
 #include "storage/command/level.h"
 #include "storage/replica/cluster_member.h"
@@ -95,14 +94,13 @@ void libsql(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> r
   const auto exchange = std::make_shared<hrana::Exchange>(
       hrana::Exchange{std::move(request.body), *endpoint.form(), endpoint.foreign_keys,
                       base_url_for(node, request, endpoint), is_driver_for_go(version)});
-  auto then = [reply, database, client = std::move(client), exchange](bool may_write) mutable {
-    database->post([reply, database, client = std::move(client), exchange, may_write]() mutable {
+  node.users().may_write(request, [reply, database, client, exchange](bool may_write) {
+    reply->post([reply, database, client = client, exchange, may_write]() mutable {
       client.may_write = may_write;
       hrana::answer(database, std::move(client), std::move(*exchange),
                     [reply](net::Response response) { reply->send(std::move(response)); });
     });
-  };
-  Trampoline::run(database.get(), [&] { node.users().may_write(request, std::move(then)); });
+  });
 }
 
 // It becomes a request for /db/backup, which a leader of any release answers.

@@ -9,7 +9,6 @@
 #include "cluster/port/cluster.h"
 #include "common/base/memory_limit.h"
 #include "common/base/text.h"
-#include "common/base/trampoline.h"
 #include "services/requests/requests.h"
 #include "services/transactions/transactions.h"
 #include "storage/command/level.h"
@@ -121,9 +120,7 @@ bool ClusterDatabase::has_fourth_level() const {
 }
 
 void ClusterDatabase::post(UniqueFunction<void()> work) {
-  if (is_large_) return reply_->post_long(std::move(work));
-  if (Trampoline::defer(this, work)) return;
-  reply_->post([this, work = std::move(work)] { Trampoline::run(this, work); });
+  is_large_ ? reply_->post_long(std::move(work)) : reply_->post(std::move(work));
 }
 
 Status serves_libsql(const LocalNode& node) {
