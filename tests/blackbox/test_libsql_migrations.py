@@ -48,6 +48,7 @@ CASES = [
     ([OFF, DROP, ON, "DROP TABLE child",
       "DROP TABLE grandchild", "CREATE TABLE child(p)", "CREATE TABLE grandchild(c)"], [0, 0, 1, 1]),
     ([OFF, ON, "PRAGMA legacy_alter_table=ON", "ALTER TABLE parent RENAME TO old", "DELETE FROM old"], LOST),
+    ([OFF, ON, *REBUILD[:2], "CREATE TABLE scratch(a)", "DROP TABLE scratch", *REBUILD[2:]], KEPT),
     ([ON, DROP], LOST),
     ([DROP, OFF], LOST),
     ([OFF, *REBUILD, "DELETE FROM parent"], LOST),

@@ -28,24 +28,30 @@ static void end_late_pragma(struct sqlite3 *);
 
 #else
 
-// Takes `name`, which may be null. A DROP TABLE that is prepared already must be prepared again.
-static void set_newest_table(sqlite3 *db, char *name) {
-  sqlite3DbFree(db, db->zCreatedWhileOn);
-  db->zCreatedWhileOn = name;
+// A DROP TABLE that is prepared already must be prepared again.
+static void forget_new_tables(sqlite3 *db) {
+  sqlite3DbFree(db, db->pCreatedWhileOn);
+  db->pCreatedWhileOn = 0;
   sqlite3ExpirePreparedStatements(db, 1);
+}
+
+static int is_new_table(const sqlite3 *db, const char *name) {
+  return sqlite3VListNameToNum(db->pCreatedWhileOn, name, sqlite3Strlen30(name));
 }
 
 static void note_late_pragma(sqlite3 *db, int is_on) {
   if (is_on && db->mLatePragma != kIsSwitchedOff) return;
   db->mLatePragma = is_on ? kIsOnAgain : kIsSwitchedOff;
-  set_newest_table(db, 0);
+  forget_new_tables(db);
 }
 
 // Called when a CREATE TABLE is compiled, which one member may do more often than another.
 static void note_new_table(Parse *pParse, const char *name) {
   sqlite3 *db = pParse->db;
   if (db->mLatePragma != kIsOnAgain || db->init.busy || db->nVdbeExec > 0) return;
-  if (!pParse->nested && !pParse->explain && !IN_SPECIAL_PARSE) set_newest_table(db, sqlite3DbStrDup(db, name));
+  if (pParse->nested || pParse->explain || IN_SPECIAL_PARSE || is_new_table(db, name)) return;
+  db->pCreatedWhileOn = sqlite3VListAdd(db, db->pCreatedWhileOn, name, sqlite3Strlen30(name), 1);
+  sqlite3ExpirePreparedStatements(db, 1);
 }
 
 static int drop_keeps_children(sqlite3 *db, const Table *table) {
@@ -55,8 +61,13 @@ static int drop_keeps_children(sqlite3 *db, const Table *table) {
   for (const FKey *key = table->u.tab.pFKey; key != 0; key = key->pNextFrom) {
     if (sqlite3HashFind(&table->pSchema->tblHash, key->zTo) == 0) return 1;
   }
-  const Table *copy = db->zCreatedWhileOn == 0 ? 0 : sqlite3FindTable(db, db->zCreatedWhileOn, 0);
-  return copy != 0 && copy != table;
+  for (int i = 0; i < db->nDb; i++) {
+    for (HashElem *each = sqliteHashFirst(&db->aDb[i].pSchema->tblHash); each != 0; each = each->next) {
+      const Table *copy = sqliteHashData(each);
+      if (copy != table && is_new_table(db, copy->zName)) return 1;
+    }
+  }
+  return 0;
 }
 
 // A table that keeps its children is dropped as if it had none, so deferred violations of its own rows end with it.
@@ -105,7 +116,7 @@ static int find_orphans(sqlite3 *db) {
 static void end_late_pragma(sqlite3 *db) {
   if (db->mLatePragma == kNoLatePragma) return;
   db->mLatePragma = kNoLatePragma;
-  set_newest_table(db, 0);
+  forget_new_tables(db);
   sqlite3_free(db->zDroppedWhileOn);
   db->zDroppedWhileOn = 0;
 }
