@@ -348,20 +348,14 @@ std::optional<Status> Branch::read_if_short(const RequestReader& reader, Record&
 std::optional<Status> Branch::write_if_small(const RequestReader& reader, Record& record,
                                              sqlite::RowidSource& rowids, StatementResult& result) {
   sqlite::Connection& connection = writer_->connection();
-  const auto control = [&](const char* sql) {
-    const sqlite::Error error = connection.execute_prepared(sql);
-    return error.ok() ? Status() : why_ended(error.fault, error.text);
-  };
   const sqlite::ChangeCounters counters = connection.counters();
   const sqlite::Meter::State meter = connection.meter().state();
-  // SQLite may have changed an index by the time that it meets a large value.
-  RETURN_IF_ERROR(control("SAVEPOINT small_write"));
+  // The entry stays in the cache, because it is the last one used.
+  sqlite::Statement& statement = writer_->cache().find(reader.sql())->statement;
+  const bool had_journal = statement.set_journal(true);
   const Status status = run_statement(reader, record, rowids, Values::kOnlySmall, result);
-  if (connection.is_autocommit()) return status;
-  if (result.codes != sqlite::kTooBigError)
-    return status.ok() ? control("RELEASE small_write") : status;
-  RETURN_IF_ERROR(control("ROLLBACK TO small_write"));
-  RETURN_IF_ERROR(control("RELEASE small_write"));
+  if (statement.has_value()) statement.set_journal(had_journal);
+  if (result.codes != sqlite::kTooBigError || connection.is_autocommit()) return status;
   connection.restore_counters(counters);
   connection.meter().restore(meter);
   return std::nullopt;

@@ -106,6 +106,7 @@ void Meter::restore(const State& state) {
   counters_ = state.current.counters;
   result_bytes_left_ = state.current.result_bytes_left;
   other_ = state.other;
+  rows_left_ = state.rows_left;
 }
 
 void Meter::interrupt_while(const std::atomic<bool>& flag) {

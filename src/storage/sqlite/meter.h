@@ -71,8 +71,11 @@ class Meter {
     Budget budget;
     Account current;
     Account other;
+    std::uint64_t rows_left = 0;
   };
-  [[nodiscard]] State state() const { return {budget_, {counters_, result_bytes_left_}, other_}; }
+  [[nodiscard]] State state() const {
+    return {budget_, {counters_, result_bytes_left_}, other_, rows_left_};
+  }
   void restore(const State& state);
 
  private:

@@ -9,6 +9,7 @@
 
 // In src/storage/sqlite/amalgamation/sqlite.c.
 extern "C" int rqlite_has_short_steps(sqlite3_stmt* statement);
+extern "C" int rqlite_set_journal(sqlite3_stmt* statement, int keeps);
 extern "C" int rqlite_has_loop(sqlite3_stmt* statement);
 extern "C" long long rqlite_new_schema_version(sqlite3_stmt* statement);
 extern "C" int rqlite_ended_with_fail(sqlite3_stmt* statement);
@@ -37,6 +38,10 @@ bool Statement::has_short_steps() const { return rqlite_has_short_steps(statemen
 
 std::size_t Statement::memory_bytes() const {
   return static_cast<unsigned>(sqlite3_stmt_status(statement_, SQLITE_STMTSTATUS_MEMUSED, 0));
+}
+
+bool Statement::set_journal(bool keeps) {
+  return rqlite_set_journal(statement_, keeps ? 1 : 0) != 0;
 }
 
 bool Statement::has_loop() const { return rqlite_has_loop(statement_) != 0; }

@@ -50,6 +50,9 @@ class Statement {
   [[nodiscard]] bool has_short_steps() const;
   // Whether it goes through rows, or has a trigger or a foreign key action.
   [[nodiscard]] bool has_loop() const;
+  // With a journal, a value that is too large undoes only this statement, not its transaction.
+  // Lasts until SQLite prepares it again. Returns the former setting.
+  bool set_journal(bool keeps);
   // What Connection::schema_version() becomes; nullopt: it leaves the main database's schema alone.
   [[nodiscard]] std::optional<std::int64_t> new_schema_version() const;
   // Of its program, with those of its triggers. It may differ between members.

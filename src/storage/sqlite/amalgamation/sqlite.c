@@ -163,7 +163,7 @@ static int is_short_function(const char *name) {
   static const char *const kNames[] = {
     "abs", "changes", "coalesce", "current_date", "current_time", "current_timestamp", "date", "datetime",
     "ifnull", "julianday", "last_insert_rowid", "length", "lower", "max", "min", "nullif", "random", "round",
-    "strftime", "substr", "substring", "time", "total_changes", "trim", "typeof", "unixepoch", "upper"};
+    "strftime", "substr", "substring", "time", "total_changes", "typeof", "unixepoch", "upper"};
   for (unsigned int i = 0; i < sizeof kNames / sizeof *kNames; i++) {
     if (sqlite3_stricmp(name, kNames[i]) == 0) return 1;
   }
@@ -184,6 +184,11 @@ static int has_short_steps(const Op *steps, int count, const Schema *schema, int
         if (is_nested || !has_short_steps(program->aOp, program->nOp, schema, 1)) return 0;
         break;
       }
+      case OP_Halt:
+      case OP_HaltIfNull:
+        // The limit on the values of a short statement would change the text of this error.
+        if (step->p4type == P4_DYNAMIC && sqlite3Strlen30(step->p4.z) > 4096) return 0;
+        break;
       case OP_Function:
       case OP_PureFunc:
         if (!is_short_function(step->p4.pCtx->pFunc->zName)) return 0;
@@ -225,9 +230,18 @@ int rqlite_has_short_steps(sqlite3_stmt *statement) {
   const Vdbe *program = (const Vdbe *)statement;
   sqlite3 *database = program->db;
   if (program->expired || !DbHasProperty(database, 0, DB_SchemaLoaded)) return 0;
-  // A virtual table that the transaction has changed may write all its changes at the next savepoint.
-  if (!program->readOnly && database->nVTrans > 0) return 0;
+  // A virtual table that the transaction has changed may write all its changes for a statement journal.
+  // And a program that depends on the values of its parameters is prepared again for each run.
+  if (!program->readOnly && (database->nVTrans > 0 || program->expmask != 0)) return 0;
   return has_short_steps(program->aOp, program->nOp, database->aDb[0].pSchema, 0);
+}
+
+// Sets whether the statement keeps a journal, until it is prepared again. Returns whether it did.
+int rqlite_set_journal(sqlite3_stmt *statement, int keeps) {
+  Vdbe *program = (Vdbe *)statement;
+  const int kept = program->usesStmtJournal;
+  program->usesStmtJournal = keeps;
+  return kept;
 }
 
 static int has_loop(const Op *steps, int count) {
@@ -275,6 +289,8 @@ int rqlite_ended_with_fail(sqlite3_stmt *statement) {
 }
 
 static int hides_history(const sqlite3 *database) { return database->bHidesHistory; }
+
+int rqlite_hides_history(const sqlite3 *database) { return hides_history(database); }
 
 // Whether statements act as if the connection had run none before them.
 void rqlite_hide_history(sqlite3 *database, int hidden) { database->bHidesHistory = hidden; }
