@@ -243,7 +243,7 @@ class PipelineRun final : public std::enable_shared_from_this<PipelineRun> {
         continue;
       }
       SqlOrError sql = statement_of(step.statement.text);
-      if (rows_bytes_ > kResponseRowsBytesMax) {
+      if (has_too_many_rows()) {
         sql = Error{"the results of earlier statements are too large", "RESPONSE_TOO_LARGE"};
       }
       if (auto* error = std::get_if<Error>(&sql)) {
@@ -333,6 +333,13 @@ class PipelineRun final : public std::enable_shared_from_this<PipelineRun> {
     if (step.rows) rows_bytes_ += step.rows->bytes();
     if (step.error) rows_bytes_ += step.error->message.size();
     result().steps.push_back(std::move(step));
+  }
+
+  // The text of rows is no smaller than they are, so it would not fit either.
+  [[nodiscard]] bool has_too_many_rows() const {
+    constexpr std::size_t kFewBytes = 1 << 20;
+    return rows_bytes_ > kResponseRowsBytesMax ||
+           (rows_bytes_ > kFewBytes && rows_bytes_ > database_->text_bytes_max(rows_bytes_));
   }
 
   // Measures the response if the memory might not hold it, and drops large results if it does not.

@@ -271,9 +271,15 @@ void SocketSession::run_job(const Shared& stream, Job job) {
   for (const auto& [id, text] : std::exchange(job.texts, {})) state.texts.emplace(id, *text);
   std::vector<Request> requests;
   requests.push_back(std::move(job.incoming.message.request));
-  auto then = [this, self = shared_from_this(), stream,
+  auto then = [this, self = shared_from_this(), stream, database,
                job = std::move(job)](Outcome outcome) mutable {
     std::optional<Error> error = error_in(outcome);
+    // fetch() copies the entries.
+    if (job.cursor && !error && outcome.text_bytes > 0 &&
+        2 * outcome.text_bytes > database->text_bytes_max(0)) {
+      error = {"the batch has run, but its rows do not fit into this node's memory",
+               "RESPONSE_TOO_LARGE"};
+    }
     Bytes json;
     if (!job.cursor) json = result_message(job.incoming.message.request_id, outcome);
     if (job.cursor && !error) {
@@ -324,6 +330,14 @@ Bytes SocketSession::fetch(const Job& job) {
                                 cursor.fetched < cursor.entries.size();
        count++) {
     const std::size_t end = cursor.entries.find('\n', cursor.fetched);
+    try {
+      constexpr std::size_t kBytesOfEnd = 32;
+      json.reserve(json.size() + end - cursor.fetched + kBytesOfEnd);
+    } catch (const std::bad_alloc&) {
+      if (count > 0) break;
+      return error_message(message.request_id, {"the next row does not fit into this node's memory",
+                                                "RESPONSE_TOO_LARGE"});
+    }
     json.append(count == 0 ? "" : ",").append(cursor.entries, cursor.fetched, end - cursor.fetched);
     cursor.fetched = end + 1;
   }

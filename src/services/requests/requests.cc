@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <new>
 #include <string>
 #include <utility>
 #include <vector>
@@ -36,7 +37,13 @@ class QueryResult final : public execution::QuerySink {
   }
   bool row(std::span<const sqlite::ValueView> values) override {
     const std::size_t before = rows_->values.size();
-    for (const sqlite::ValueView& value : values) rows_->add(value);
+    try {
+      for (const sqlite::ValueView& value : values) rows_->add(value);
+    } catch (const std::bad_alloc&) {
+      // Only this read fails.
+      bytes_ = kRowsBytesMax + 1;
+      return false;
+    }
     rows_->count++;
     bytes_ += rows_->values.size() - before;
     return bytes_ <= kRowsBytesMax;

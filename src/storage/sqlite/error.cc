@@ -2,8 +2,11 @@
 
 #include <sqlite3.h>
 
+#include <string_view>
+
 // In src/storage/sqlite/amalgamation/sqlite.c.
 extern "C" int rqlite_take_out_of_memory();
+extern "C" int rqlite_hides_history(const sqlite3* database);
 
 namespace rqlite::sqlite {
 namespace {
@@ -41,6 +44,15 @@ Fault fault_of(int extended, int system_error, bool cannot_write,
   }
 }
 
+// A message can quote a value of any size, and is copied often on its way. Below cluster level 4,
+// a writer must have the same text as earlier releases.
+std::string message_of(sqlite3* database, bool is_writer) {
+  constexpr std::size_t kMessageBytesMax = 1 << 20;
+  const std::string_view message = sqlite3_errmsg(database);
+  const bool is_cut = !is_writer || rqlite_hides_history(database) != 0;
+  return std::string(is_cut ? message.substr(0, kMessageBytesMax) : message);
+}
+
 }  // namespace
 
 Error error_of(sqlite3* database, int code, const std::optional<EntryVfs::Trouble>& trouble) {
@@ -55,7 +67,7 @@ Error error_of(sqlite3* database, int code, const std::optional<EntryVfs::Troubl
       (known != SQLITE_READONLY || sqlite3_db_readonly(database, "main") == 1);
   const bool is_about_file = primary == SQLITE_IOERR || primary == SQLITE_CANTOPEN;
   return {fault_of(known, system_error, cannot_write, trouble.value_or(EntryVfs::Trouble())),
-          database != nullptr ? sqlite3_errmsg(database) : sqlite3_errstr(code),
+          database != nullptr ? message_of(database, trouble.has_value()) : sqlite3_errstr(code),
           primary == SQLITE_CONSTRAINT && known != SQLITE_CONSTRAINT_DATATYPE,
           {known, is_about_file ? system_error : 0}};
 }
