@@ -77,7 +77,7 @@ Status GroupApply::run_items() {
       // A higher level counts more as a change of the session.
       if (writer_.connection().session_changed()) RETURN_IF_ERROR(writer_.reconnect());
     }
-    RETURN_IF_ERROR(is_groupable(first) ? run_group() : run_alone(next_ + 1));
+    RETURN_IF_ERROR(is_groupable(first) ? run_group(items_.size()) : run_alone(next_ + 1));
   }
   return {};
 }
@@ -102,7 +102,7 @@ bool GroupApply::is_groupable(const Item& item) {
   return !item.has_request || runner_.is_groupable(request_of(item));
 }
 
-Status GroupApply::run_group() {
+Status GroupApply::run_group(std::size_t end) {
   const Result<Writer::Mark> marked = writer_.mark();
   if (!marked.ok()) return marked.error();
   const Writer::Mark& mark = *marked;
@@ -111,8 +111,7 @@ Status GroupApply::run_group() {
   if (!begun.ok()) return give_up(mark, next_, sqlite::status_of(begun, "apply"));
   std::size_t at = next_;
   // run() has checked the first.
-  while (at == next_ ||
-         (at < items_.size() && at - next_ < options_.group_max && fits(items_[at]))) {
+  while (at == next_ || (at < end && at - next_ < options_.group_max && fits(items_[at]))) {
     const Item& item = items_[at++];
     enter(item);
     if (!item.has_request || answered_unrun(request_of(item), result_of(item))) continue;
@@ -127,7 +126,8 @@ Status GroupApply::run_group() {
       case RequestRunner::Outcome::kUngroup:
         ungrouped_++;
         RETURN_IF_ERROR(give_up(mark, at, {}));
-        return run_alone(at);  // also all before it
+        if (at - 1 > next_) RETURN_IF_ERROR(run_group(at - 1));
+        return run_alone(at);
     }
   }
   const sqlite::Error committed = connection.commit();

@@ -15,9 +15,9 @@ namespace rqlite::execution {
 
 // Applies entries in order. To clients each request commits by itself. On disk many share one
 // transaction, which is twenty times as fast. A request that cannot share one runs alone, between
-// two groups. If that shows only while a group runs, the group is rolled back and its requests run
-// alone. Results and content always equal those of running each request alone. A request whose
-// idempotency key is known does not run again.
+// two groups. If that shows only while a group runs, the group is rolled back, and runs again up to
+// that request. Results and content always equal those of running each request alone. A request
+// whose idempotency key is known does not run again.
 //
 // Threads: one at a time.
 class GroupApply {
@@ -86,7 +86,7 @@ class GroupApply {
     return is_groupable(item) && (!item.has_request || writer_.is_set_up_for(header_of(item)));
   }
   Status run_items();
-  Status run_group();
+  Status run_group(std::size_t end);
   Status run_alone(std::size_t end);
   Status give_up(const Writer::Mark& mark, std::size_t end, const Status& why);
 
