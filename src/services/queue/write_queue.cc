@@ -361,7 +361,7 @@ std::optional<Pipeline::Slot> WriteQueue::next_slot() const {
 std::size_t WriteQueue::bytes_to_merge() const {
   // Only the spool keeps an open batch through a crash. A backlog is to stay on disk.
   if (!limits_.merges || spool_ == nullptr || backlog_.requests() > limits_.waiting.capacity ||
-      has_many_failures_)
+      !credit_.allows_merging())
     return 0;
   return std::min(target_.batch_bytes_wanted(), limits_.waiting.batch_bytes_max);
 }
@@ -499,9 +499,12 @@ std::optional<Pipeline::Send> WriteQueue::next_to_send() {
   if (!admissions_.empty() || backlog_.requests() > 0) batch.reason = FlushReason::kSize;
   if (backlog_.requests() > 0) spooler_->wake();
   counts_.count_sent(batch, now);
+  if (merged_bytes_ > 0) credit_.spend(batch.requests);
   pipeline_.add(std::move(batch.requests), batch.arrived.front(), now, merged_bytes_);
+  merged_bytes_ = bytes_to_merge();
   // A batch that took its whole timeout to fill shows that no heavy load is to come.
-  pipeline_.close_through(draining_ || batch.reason != FlushReason::kSize ? accepted_ : flush_to_);
+  const bool stays_open = merged_bytes_ > 0 && !draining_ && batch.reason == FlushReason::kSize;
+  pipeline_.close_through(stays_open ? flush_to_ : accepted_);
   return pipeline_.next_to_send(now, level);
 }
 
@@ -549,10 +552,7 @@ void WriteQueue::pass_to_spooler(Pipeline::CompletedBatch& completed) {
   for (std::size_t i = 0; i < completed.requests.size(); i++) {
     add_failure(failures, stream, completed.requests[i], completed.outcome.results[i]);
   }
-  // The replicated state keeps 10,000 failures of a stream for a batch that is sent again. Merged
-  // batches in flight have many more requests.
-  constexpr std::size_t kRequestsPerFailure = 64;
-  has_many_failures_ = failures.size() * kRequestsPerFailure > completed.requests.size();
+  if (limits_.merges) credit_.earn(completed.requests, failures.size(), clock_.now());
   spooler_->completed(std::move(failures), pipeline_.completed_to());
   if (spool_ != nullptr && spool_->lacks_spare()) spooler_->wake();
 }

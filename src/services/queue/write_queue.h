@@ -15,6 +15,7 @@
 #include "services/queue/admission_queue.h"
 #include "services/queue/backlog.h"
 #include "services/queue/batcher.h"
+#include "services/queue/merge_credit.h"
 #include "services/queue/pipeline.h"
 #include "services/queue/report.h"
 #include "services/queue/sequence_numbers.h"
@@ -228,8 +229,8 @@ class WriteQueue final : private replica::BatchListener, private Spooler::Queue 
   std::uint64_t flush_to_ GUARDED_BY(mutex_) = 0;  // requests up to this number are due
   Replay::Progress replay_ GUARDED_BY(mutex_);
   Pipeline pipeline_ GUARDED_BY(mutex_);
-  std::size_t merged_bytes_ GUARDED_BY(mutex_) = 0;    // the last bytes_to_merge()
-  bool has_many_failures_ GUARDED_BY(mutex_) = false;  // the last completed batch
+  std::size_t merged_bytes_ GUARDED_BY(mutex_) = 0;  // the last bytes_to_merge()
+  MergeCredit credit_ GUARDED_BY(mutex_);
   AdmissionQueue admissions_ GUARDED_BY(mutex_);
   struct Settling {
     std::uint64_t ticket;
