@@ -90,13 +90,13 @@ def free_port():
         return s.getsockname()[1]
 
 
-def wrk(port, script, connections, seconds):
+def wrk(port, script, connections, seconds, threads=1):
     with tempfile.NamedTemporaryFile("w", suffix=".lua") as f:
         f.write(script)
         f.flush()
         out = subprocess.run(
-            ["wrk", "-t1", f"-c{connections}", f"-d{seconds}s", "--timeout", "60s", "--latency", "-s", f.name,
-             f"http://127.0.0.1:{port}"], capture_output=True, text=True, check=True).stdout
+            ["wrk", f"-t{threads}", f"-c{connections}", f"-d{seconds}s", "--timeout", "60s", "--latency",
+             "-s", f.name, f"http://127.0.0.1:{port}"], capture_output=True, text=True, check=True).stdout
     if "Non-2xx" in out:
         sys.exit(f"requests failed:\n{out}")
     return {
@@ -111,10 +111,12 @@ class Node:
         """A voter of the cluster that the node `join` is of, or of one of its own."""
         self.port = free_port()
         self.raft_address = f"127.0.0.1:{free_port()}"
-        self.process = subprocess.Popen(
-            [binary, "-http-addr", f"127.0.0.1:{self.port}", "-raft-addr", self.raft_address,
-             *(["-join", join.raft_address] if join else []), *flags, directory],
-            stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+        self._command = [binary, "-http-addr", f"127.0.0.1:{self.port}", "-raft-addr", self.raft_address,
+                         *(["-join", join.raft_address] if join else []), *flags, directory]
+        self.start(within)
+
+    def start(self, within=30):
+        self.process = subprocess.Popen(self._command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
         deadline = time.time() + within
         while time.time() < deadline:
             try:
@@ -128,14 +130,19 @@ class Node:
         request = urllib.request.Request(f"http://127.0.0.1:{self.port}/db/execute{query}",
                                          json.dumps(statements).encode(),
                                          {"Content-Type": "application/json"})
-        return json.load(urllib.request.urlopen(request, timeout=120))
+        return json.load(urllib.request.urlopen(request, timeout=600))
 
     def drain_queue(self):
         self.execute([], "?queue&wait&timeout=60s")
 
+    def snapshot(self):
+        urllib.request.urlopen(f"http://127.0.0.1:{self.port}/snapshot", b"", timeout=600).read()
+
     def count(self):
-        sql = urllib.parse.quote("SELECT COUNT(*) FROM t")
-        url = f"http://127.0.0.1:{self.port}/db/query?level=strong&q={sql}"
+        return self.value("SELECT COUNT(*) FROM t")
+
+    def value(self, sql):
+        url = f"http://127.0.0.1:{self.port}/db/query?level=strong&q={urllib.parse.quote(sql)}"
         return json.load(urllib.request.urlopen(url, timeout=120))["results"][0]["values"][0][0]
 
     def memory_mb(self, field="VmRSS"):

@@ -60,7 +60,11 @@ class Postgres:
                 self.stop()
                 sys.exit("PostgreSQL did not become ready")
             time.sleep(0.05)
-        self.run("psql", *self.address(), "-q", "-v", "ON_ERROR_STOP=1", "-c", TABLES)
+        self.execute(TABLES)
+
+    def execute(self, *statements):
+        for sql in statements:
+            self.run("psql", *self.address(), "-q", "-v", "ON_ERROR_STOP=1", "-c", sql)
 
     def address(self):
         return ["-h", "127.0.0.1", "-p", str(self.port), "-U", "postgres"]
@@ -75,13 +79,15 @@ class Postgres:
     def rate(self, name, connections, seconds):
         """Transactions per second; rows for those that insert."""
         script, rows, settings = WORKLOADS[name]
-        path = os.path.join(self.directory, "script.sql")
-        with open(path, "w") as f:
-            f.write(script)
+        return self.pgbench(connections, seconds, script, settings) * max(rows, 1)
+
+    def pgbench(self, connections, seconds, script=None, settings=""):
+        """Transactions per second. Without a script, they are pgbench's own."""
+        source = ["-f", "-"] if script else []
         out = self.run("pgbench", *self.address(), "-n", "-M", "prepared", "-j", "1",
-                       "-c", str(connections), "-T", str(seconds), "-f", path, "postgres",
+                       "-c", str(connections), "-T", str(seconds), *source, "postgres", input=script,
                        env={**os.environ, "PGOPTIONS": settings})
-        return float(re.search(r"tps = ([\d.]+)", out)[1]) * max(rows, 1)
+        return float(re.search(r"tps = ([\d.]+)", out)[1])
 
     def stop(self):
         self.process.terminate()
