@@ -32,6 +32,9 @@ void QueueSessions::members_changed(const NodeIds& members, const NodeIds& forme
   };
   note(former, Node::Standing::kFormer);
   note(members, Node::Standing::kMember);
+  for (auto& [id, node] : nodes_) {
+    if (!node.is_member()) node.forget_successes();
+  }
   std::erase_if(nodes_, [](const auto& each) {
     return each.second.standing == Node::Standing::kUnknown && each.second.streams.empty();
   });
@@ -101,15 +104,29 @@ std::vector<OutcomeRecord> QueueSessions::applied(
     kept.push_back(make_record(outcome));
     keep(*stream, {outcome.number, kept.back()});
   }
+  Node& node = nodes_.at(raft::RaftId(place.member));
+  // A queue settles its earlier streams before it begins a new one.
+  if (place.first == place.epoch) node.forget_successes();
+  trim(*stream, is_fourth_level() && node.is_member());
   return kept;
 }
 
 void QueueSessions::keep(Stream& stream, Failure failure) {
   stream.bytes += failure.record->size();
   stream.failures.push_back(std::move(failure));
+}
+
+void QueueSessions::trim(Stream& stream, bool keeps_successes) {
+  const std::uint64_t oldest = stream.last + 1 - std::min(stream.last, kKnownRequests);
+  stream.successes.drop_below(oldest);
   while (stream.failures.size() > kFailuresMax || stream.bytes > kFailureBytesMax) {
-    stream.bytes -= stream.failures.front().record->size();
-    stream.failures_from = stream.failures.front().number + 1;
+    const Failure& failure = stream.failures.front();
+    if (keeps_successes) {
+      for (auto number = std::max(stream.failures_from, oldest); number < failure.number; number++)
+        stream.successes.add(number);
+    }
+    stream.bytes -= failure.record->size();
+    stream.failures_from = failure.number + 1;
     stream.failures.pop_front();
   }
 }
@@ -132,6 +149,10 @@ void QueueSessions::forget_strangers() {
     const bool is_unknown = node->second.standing == Node::Standing::kUnknown;
     if (is_unknown && node->second.streams.empty()) nodes_.erase(node);
   }
+}
+
+void QueueSessions::Node::forget_successes() {
+  for (auto& [epoch, stream] : streams) stream.successes = {};
 }
 
 const QueueSessions::Stream* QueueSessions::Node::find(std::uint64_t number) const {
@@ -189,6 +210,7 @@ QueueSessions::Verdict QueueSessions::verdict(std::string_view node_id,
 }
 
 QueueSessions::Verdict QueueSessions::verdict(const Stream& stream, std::uint64_t number) {
+  if (stream.successes.contains(number)) return {Verdict::State::kApplied, {}};
   if (number > stream.last || number < stream.failures_from) return {};
   const auto failure =
       std::lower_bound(stream.failures.begin(), stream.failures.end(), number,
@@ -230,8 +252,8 @@ std::vector<StreamPosition> QueueSessions::positions() const {
   for (const auto& [id, node] : nodes_) {
     for (const auto& [epoch, stream] : node.streams) {
       CHECK(stream.admitted == stream.last);
-      positions.push_back(
-          {id, node.node_id, epoch, stream.last, stream.used, stream.failures_from});
+      positions.push_back({id, node.node_id, epoch, stream.last, stream.used, stream.failures_from,
+                           stream.successes});
     }
   }
   return positions;
@@ -264,6 +286,7 @@ void QueueSessions::restore(const std::vector<StreamPosition>& positions) {
     stream.admitted = stream.last = each.last;
     stream.used = each.used;
     stream.failures_from = each.failures_from;
+    stream.successes = each.successes;
   }
 }
 

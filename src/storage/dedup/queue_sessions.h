@@ -10,6 +10,7 @@
 
 #include "storage/command/command.h"
 #include "storage/command/level.h"
+#include "storage/dedup/number_set.h"
 #include "storage/dedup/outcome_journal.h"
 #include "storage/raft/types.h"
 
@@ -23,6 +24,7 @@ struct StreamPosition {
   std::uint64_t last = 0;           // highest number applied
   raft::Index used;                 // index of the entry with its last batch
   std::uint64_t failures_from = 0;  // failures with lower numbers are forgotten
+  NumberSet successes = {};         // below `failures_from`, as far as they are known
 
   friend bool operator==(const StreamPosition&, const StreamPosition&) = default;
 };
@@ -44,10 +46,14 @@ struct StreamPosition {
 // Part of the replicated state: it changes alike on every member, so what is forgotten depends only
 // on applied entries. The table keeps the last four streams of each member, the 64 most recently
 // used streams of non-members, and the newest failures of each stream, up to 10,000 and 4 MiB. From
-// level 4 on it also keeps each former member's newest stream, which its spool may continue. Not
-// thread-safe.
+// level 4 on it also keeps each former member's newest stream, which its spool may continue. And a
+// member's newest stream knows which of its last kKnownRequests have succeeded, however many others
+// have failed. Not thread-safe.
 class QueueSessions {
  public:
+  // More than a queue sends before it has their results.
+  static constexpr std::uint64_t kKnownRequests = 1 << 19;
+
   // Current and former members, by Raft id, with their node ids.
   using NodeIds = std::map<raft::RaftId, std::string>;
   void members_changed(const NodeIds& members, const NodeIds& former,
@@ -121,6 +127,7 @@ class QueueSessions {
     std::uint64_t last = 0;
     raft::Index used;
     std::uint64_t failures_from = 0;
+    NumberSet successes;
     std::deque<Failure> failures;
     std::size_t bytes = 0;  // of their records
   };
@@ -133,6 +140,8 @@ class QueueSessions {
     [[nodiscard]] bool is_member() const { return standing == Standing::kMember; }
     // The stream that may contain the request with `number`; null if there is none.
     [[nodiscard]] const Stream* find(std::uint64_t number) const;
+    // They take up to 64 KiB of each snapshot's record, so only streams in use have them.
+    void forget_successes();
   };
 
   Stream* find(raft::RaftId member, std::uint64_t epoch);
@@ -140,6 +149,8 @@ class QueueSessions {
   // replaced it. From level 4 on, that holds even if the successor has left too.
   [[nodiscard]] bool may_write(const Node& node, std::uint64_t epoch) const;
   static void keep(Stream& stream, Failure failure);
+  // Forgets all that exceeds the stream's bounds.
+  static void trim(Stream& stream, bool keeps_successes);
   static Verdict verdict(const Stream& stream, std::uint64_t number);
   void forget_strangers();
   [[nodiscard]] bool is_fourth_level() const { return level_ >= command::kFourthLevel; }

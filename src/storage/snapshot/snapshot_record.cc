@@ -55,6 +55,8 @@ enum StreamField : protozero::pbf_tag_type {
   kUsed = 4,
   kFailuresFrom = 5,
   kStreamMember = 7,
+  kSuccessesFirst = 8,  // absent, like the next, if there are none, as below cluster level 4
+  kSuccessesBits = 9,
 };
 
 enum SenderField : protozero::pbf_tag_type {
@@ -88,6 +90,12 @@ dedup::StreamPosition read_stream(protozero::pbf_reader reader) {
         break;
       case kUsed:
         stream.used = raft::Index(reader_of(reader, pbf_wire_type::varint).get_uint64());
+        break;
+      case kSuccessesFirst:
+        stream.successes.first = reader_of(reader, pbf_wire_type::fixed64).get_fixed64();
+        break;
+      case kSuccessesBits:
+        stream.successes.bits = reader_of(reader, pbf_wire_type::length_delimited).get_bytes();
         break;
       case kFailuresFrom:
         stream.failures_from = reader_of(reader, pbf_wire_type::fixed64).get_fixed64();
@@ -226,6 +234,9 @@ Bytes encode_snapshot_record(const SnapshotRecord& record) {
     nested.add_uint64(kUsed, stream.used.value());
     nested.add_fixed64(kFailuresFrom, stream.failures_from);
     nested.add_fixed64(kStreamMember, stream.member.value());
+    if (stream.successes.bits.empty()) continue;
+    nested.add_fixed64(kSuccessesFirst, stream.successes.first);
+    nested.add_bytes(kSuccessesBits, stream.successes.bits);
   }
   for (const dedup::SenderPosition& sender : record.state.positions.senders) {
     protozero::pbf_writer nested(writer, kSender);

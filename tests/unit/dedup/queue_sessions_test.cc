@@ -43,6 +43,15 @@ class QueueSessionsTest : public ::testing::Test {
       records_.push_back(std::move(each));
     return admission;
   }
+  // Begins a stream of "one" at `level`. Of 60,000 requests, those divisible by 3 fail.
+  void fail_a_third(std::uint32_t level) {
+    level_ = level;
+    members({{1, "one"}});
+    std::map<std::size_t, std::string> failing;
+    for (std::size_t i = 2; i < 15'000; i += 3) failing[i] = "no";
+    for (std::uint64_t first = 1; first < 60'000; first += 15'000)
+      apply({1, 1, first}, 15'000, failing);
+  }
   State state(std::string_view node_id, std::uint64_t number) {
     return table_.verdict(node_id, number).state;
   }
@@ -221,6 +230,39 @@ TEST_F(QueueSessionsTest, RequestsWithForgottenFailuresAreUnknown) {
   EXPECT_EQ(state("one", 10'001), State::kFailed);
   EXPECT_EQ(state("one", 20'000), State::kFailed);
   EXPECT_EQ(table_.records().size(), 10'000u);
+}
+
+TEST_F(QueueSessionsTest, SuccessesAmongForgottenFailuresSurviveASnapshot) {
+  fail_a_third(command::kFourthLevel);
+  table_.restore(table_.positions());
+  members({{1, "one"}});
+  for (std::uint64_t number = 1; number <= 30'000; number++)
+    ASSERT_EQ(state("one", number), number % 3 == 0 ? State::kUnknown : State::kApplied) << number;
+}
+
+TEST_F(QueueSessionsTest, SuccessesAreNotKeptBelowLevelFour) {
+  fail_a_third(command::kThirdLevel);
+  EXPECT_EQ(table_.positions().front().successes, NumberSet());
+}
+
+TEST_F(QueueSessionsTest, SuccessesAreKeptOnlyForTheLastRequests) {
+  fail_a_third(command::kFourthLevel);
+  apply({1, 1, 60'001}, QueueSessions::kKnownRequests - 50'001);
+  EXPECT_EQ(state("one", 9'991), State::kUnknown);
+  EXPECT_EQ(state("one", 10'000), State::kApplied);
+  EXPECT_EQ(state("one", 10'002), State::kUnknown);
+}
+
+TEST_F(QueueSessionsTest, SuccessesEndWithTheNextStream) {
+  fail_a_third(command::kFourthLevel);
+  apply({1, 70'000, 70'000}, 1);
+  EXPECT_EQ(state("one", 1), State::kUnknown);
+}
+
+TEST_F(QueueSessionsTest, SuccessesEndWithTheMembership) {
+  fail_a_third(command::kFourthLevel);
+  members({{2, "two"}});
+  EXPECT_EQ(state("one", 1), State::kUnknown);
 }
 
 TEST_F(QueueSessionsTest, FailuresAreBoundedInBytesToo) {

@@ -19,6 +19,7 @@ SnapshotRecord a_record() {
   record.state.positions.streams.resize(1);
   record.state.positions.streams[0].node_id = "one";
   record.state.positions.streams[0].last = 9;
+  record.state.positions.streams[0].successes.add(4);
   record.state.positions.streams[0].member = raft::RaftId(7);
   record.state.positions.senders.resize(1);
   record.state.positions.senders[0].member = raft::RaftId(2);
