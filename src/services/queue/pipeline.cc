@@ -17,6 +17,8 @@ constexpr std::chrono::nanoseconds kBackoffMax = 1s;
 
 // A paced addition takes this part of the free space, which so lasts through a pause of seconds.
 constexpr std::size_t kPacedParts = 64;
+// One is applied while the next one is replicated.
+constexpr std::size_t kMergedSentMax = 2;
 
 }  // namespace
 
@@ -25,10 +27,13 @@ std::optional<Pipeline::Slot> Pipeline::next_slot(std::size_t merged_bytes) cons
   std::size_t statements = 0;
   for (const InFlightBatch& each : in_flight_) {
     // After a lost batch, no later one could be applied.
-    if (each.in_vain || (each.attempt == 0 && !each.is_open)) return std::nullopt;
+    if (each.in_vain || (each.attempt == 0 && !each.is_open && merged_bytes == 0))
+      return std::nullopt;
     statements += each.statements;
   }
   if (statements >= limits_.statements) return std::nullopt;
+  // Clients that wait would close any number of small batches.
+  if (in_flight_.size() >= 2 * limits_.batches && !has_open_batch()) return std::nullopt;
   const bool has_capacity = in_flight_.size() < limits_.batches && bytes_ < limits_.bytes;
   // One merged batch is applied while the next one fills.
   if (bytes_ < 2 * merged_bytes || (has_capacity && !has_open_batch())) return Slot();
@@ -62,6 +67,7 @@ void Pipeline::add(std::vector<Request> requests, TimePoint arrived, TimePoint n
   if (applied_ == 0) applied_ = committed_ = first - 1;
   if (has_open_batch()) {
     std::ranges::move(requests, std::back_inserter(in_flight_.back().requests));
+    in_flight_.back().is_merged = true;
   } else {
     InFlightBatch& added = in_flight_.emplace_back();
     added.first = first;
@@ -81,6 +87,7 @@ void Pipeline::close_through(std::uint64_t number) {
 
 std::optional<std::size_t> Pipeline::first_unsent() const {
   for (std::size_t i = 0; i < std::min(in_flight_.size(), limits_.batches); i++) {
+    if (in_flight_[i].is_merged && i >= kMergedSentMax) break;
     if (in_flight_[i].attempt == 0) return i;
   }
   return std::nullopt;

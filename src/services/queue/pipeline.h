@@ -26,7 +26,8 @@ namespace rqlite::queue {
 // Merging: for a target that wants large batches, the last batch stays open, and takes in the next
 // ones until it has `merged_bytes`. Large batches complete seldom, so additions are paced when they
 // pile up: one in each kPace, with a part of the space that is left. Clients thus slow down evenly,
-// and go on while the target is held up.
+// and go on while the target is held up. Linearizable reads and the writes of other nodes wait for
+// all that is in the log, so a merged batch is sent only when at most one batch is ahead of it.
 //
 // Has no thread, lock or clock. Not thread-safe.
 class Pipeline {
@@ -144,6 +145,7 @@ class Pipeline {
     std::string refusal;               // if not empty, its requests only fail with it
     std::size_t statements = 0;
     bool was_sent = false;
+    bool is_merged = false;
     bool is_open = false;  // it was never sent, and takes in later requests
 
     [[nodiscard]] std::uint64_t last() const { return first + requests.size() - 1; }

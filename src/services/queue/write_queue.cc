@@ -63,7 +63,9 @@ WriteQueue::WriteQueue(Limits limits, SequenceNumbers numbers, replica::BatchSin
       numbers_(std::move(numbers)),
       batcher_(limits.waiting),
       backlog_(batcher_, limits.waiting),
-      pipeline_(limits.under_way) {
+      pipeline_(limits.under_way),
+      // Only the spool keeps an open batch through a crash.
+      merging_(limits.merges && spool_ != nullptr ? limits.waiting.batch_bytes_max : 0) {
   if (spooler_) spooler_->attach(*this, target);
   target_.listen(this);
 }
@@ -105,6 +107,7 @@ void WriteQueue::enqueue(Request request) {
   is_idle_.store(false, std::memory_order_release);
   accepted_ = request.number;
   request.is_awaited |= request.waiter != nullptr;
+  if (request.is_awaited) merging_.note_waiter(now);
   counts_.count_accepted(request);
   if (request.resends != 0) dead_letters().note_resent(request.resends);
   if (spool_ == nullptr) return batcher_.push(std::move(request), now);
@@ -240,6 +243,7 @@ std::uint64_t WriteQueue::flush() {
   {
     MutexLock lock(mutex_);
     last = flush_to_ = std::max(accepted_, epoch_ - 1);
+    merging_.note_waiter(clock_.now());
   }
   send_due();
   return last;
@@ -355,15 +359,7 @@ std::optional<TimePoint> WriteQueue::due() {
 // The first batch of this start ends all earlier streams, so it waits for the replay.
 std::optional<Pipeline::Slot> WriteQueue::next_slot() const {
   if (!replay_.is_done || waits_for_dead_letters()) return std::nullopt;
-  return pipeline_.next_slot(merged_bytes_);
-}
-
-std::size_t WriteQueue::bytes_to_merge() const {
-  // Only the spool keeps an open batch through a crash. A backlog is to stay on disk.
-  if (!limits_.merges || spool_ == nullptr || backlog_.requests() > limits_.waiting.capacity ||
-      !credit_.allows_merging())
-    return 0;
-  return std::min(target_.batch_bytes_wanted(), limits_.waiting.batch_bytes_max);
+  return pipeline_.next_slot(merging_.bytes());
 }
 
 bool WriteQueue::admits_somebody() const {
@@ -485,7 +481,8 @@ std::optional<Pipeline::Send> WriteQueue::next_to_send() {
   if (drained_ || stopping_) return std::nullopt;
   const TimePoint now = clock_.now();
   const std::uint32_t level = target_.cluster_level();
-  merged_bytes_ = bytes_to_merge();
+  const bool has_backlog = backlog_.requests() > limits_.waiting.capacity;
+  merging_.update({target_.batch_bytes_wanted(), level, has_backlog}, now);
   pipeline_.close_through(draining_ ? accepted_ : flush_to_);
   if (std::optional<Pipeline::Send> again = pipeline_.next_to_send(now, level)) {
     if (again->is_repeated) counts_.resends++;
@@ -499,11 +496,11 @@ std::optional<Pipeline::Send> WriteQueue::next_to_send() {
   if (!admissions_.empty() || backlog_.requests() > 0) batch.reason = FlushReason::kSize;
   if (backlog_.requests() > 0) spooler_->wake();
   counts_.count_sent(batch, now);
-  if (merged_bytes_ > 0) credit_.spend(batch.requests);
-  pipeline_.add(std::move(batch.requests), batch.arrived.front(), now, merged_bytes_);
-  merged_bytes_ = bytes_to_merge();
+  const std::size_t merged_bytes = merging_.bytes();
+  merging_.note_added(batch.requests);
+  pipeline_.add(std::move(batch.requests), batch.arrived.front(), now, merged_bytes);
   // A batch that took its whole timeout to fill shows that no heavy load is to come.
-  const bool stays_open = merged_bytes_ > 0 && !draining_ && batch.reason == FlushReason::kSize;
+  const bool stays_open = merging_.bytes() > 0 && !draining_ && batch.reason == FlushReason::kSize;
   pipeline_.close_through(stays_open ? flush_to_ : accepted_);
   return pipeline_.next_to_send(now, level);
 }
@@ -552,7 +549,7 @@ void WriteQueue::pass_to_spooler(Pipeline::CompletedBatch& completed) {
   for (std::size_t i = 0; i < completed.requests.size(); i++) {
     add_failure(failures, stream, completed.requests[i], completed.outcome.results[i]);
   }
-  if (limits_.merges) credit_.earn(completed.requests, failures.size(), clock_.now());
+  merging_.note_completed(completed.requests, failures.size(), clock_.now());
   spooler_->completed(std::move(failures), pipeline_.completed_to());
   if (spool_ != nullptr && spool_->lacks_spare()) spooler_->wake();
 }

@@ -15,7 +15,7 @@
 #include "services/queue/admission_queue.h"
 #include "services/queue/backlog.h"
 #include "services/queue/batcher.h"
-#include "services/queue/merge_credit.h"
+#include "services/queue/merge_policy.h"
 #include "services/queue/pipeline.h"
 #include "services/queue/report.h"
 #include "services/queue/sequence_numbers.h"
@@ -167,7 +167,6 @@ class WriteQueue final : private replica::BatchListener, private Spooler::Queue 
   [[nodiscard]] bool is_flushing() const REQUIRES(mutex_);
   // Whether a new batch may follow those in flight.
   [[nodiscard]] std::optional<Pipeline::Slot> next_slot() const REQUIRES(mutex_);
-  [[nodiscard]] std::size_t bytes_to_merge() const REQUIRES(mutex_);
   // Whether a request of this size can be accepted: ok, kFull (for now) or kTooLarge (never).
   [[nodiscard]] Status has_space(std::size_t bytes) const REQUIRES(mutex_);
   // All requests up to this number are settled.
@@ -229,8 +228,7 @@ class WriteQueue final : private replica::BatchListener, private Spooler::Queue 
   std::uint64_t flush_to_ GUARDED_BY(mutex_) = 0;  // requests up to this number are due
   Replay::Progress replay_ GUARDED_BY(mutex_);
   Pipeline pipeline_ GUARDED_BY(mutex_);
-  std::size_t merged_bytes_ GUARDED_BY(mutex_) = 0;  // the last bytes_to_merge()
-  MergeCredit credit_ GUARDED_BY(mutex_);
+  MergePolicy merging_ GUARDED_BY(mutex_);
   AdmissionQueue admissions_ GUARDED_BY(mutex_);
   struct Settling {
     std::uint64_t ticket;

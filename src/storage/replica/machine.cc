@@ -179,10 +179,11 @@ void Machine::rescale() {
   const bool had_grown = scale_.sizes().cache_bytes > 0;
   scale_.update(writer_.clock().now());
   const WriteScale::Sizes& sizes = scale_.sizes();
+  if (!had_grown && sizes.cache_bytes == 0) return;
   // Each time, because a request may have replaced the connection.
   writer_.connection().enlarge_cache(sizes.cache_bytes);
   // The allocator would keep the cache's pages, which lie between blocks that are still in use.
-  if (had_grown && sizes.cache_bytes == 0) malloc_trim(0);
+  if (sizes.cache_bytes == 0) malloc_trim(0);
   snapshotter_.let_wal_grow(sizes.wal_bytes);
   batch_bytes_wanted_ = sizes.batch_bytes;
 }

@@ -71,6 +71,21 @@ TEST_F(PipelineMergingTest, PacesAdditionsWhileNothingCompletes) {
   EXPECT_EQ(sent(), Sizes{1000});
 }
 
+TEST_F(PipelineMergingTest, KeepsAThirdMergedBatchOutOfTheLog) {
+  for (const Sizes& expected : {Sizes{1000}, Sizes{1000}, Sizes()}) {
+    merge(500);
+    EXPECT_EQ(merge(500), expected);
+  }
+  EXPECT_TRUE(pipeline_.next_slot(kMerged).has_value());
+  EXPECT_TRUE(pipeline_.applied(10, {}, now()).has_value());
+  EXPECT_EQ(sent(), Sizes{1000});
+}
+
+TEST_F(PipelineMergingTest, BoundsTheNumberOfSmallBatches) {
+  while (pipeline_.next_slot(kMerged)) merge(1, /*is_awaited=*/true);
+  EXPECT_EQ(pipeline_.batches(), 6);
+}
+
 TEST_F(PipelineMergingTest, AddsNothingAfterAFailure) {
   merge(1000);
   merge(10);

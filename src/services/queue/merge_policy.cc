@@ -1,10 +1,11 @@
-#include "services/queue/merge_credit.h"
+#include "services/queue/merge_policy.h"
 
-#include <chrono>
+#include <algorithm>
 #include <cmath>
 #include <functional>
 #include <utility>
 
+#include "storage/command/level.h"
 #include "storage/command/request.h"
 
 namespace rqlite::queue {
@@ -29,20 +30,44 @@ std::size_t hash_of_texts(const Request& request) {
 
 }  // namespace
 
-void MergeCredit::earn(std::span<const Request> requests, std::size_t failures, TimePoint now) {
+void MergePolicy::update(const Conditions& conditions, TimePoint now) {
+  // A backlog is to stay on disk. And earlier levels do not keep the outcomes of so many requests.
+  const bool may_merge = !conditions.has_backlog && conditions.level >= command::kFourthLevel;
+  bytes_wanted_ = may_merge ? std::min(conditions.bytes_wanted, bytes_max_) : 0;
+  if (now < awaited_until_) bytes_wanted_ /= kAwaitedParts;
+}
+
+std::size_t MergePolicy::bytes() const {
+  // Batches grow with the credit, so that the pipeline paces a new load before that runs out.
+  return has_credit_ ? std::min(bytes_wanted_, static_cast<std::size_t>(completed_bytes_ / 2)) : 0;
+}
+
+void MergePolicy::note_waiter(TimePoint now) {
+  if (bytes_wanted_ > 0) awaited_until_ = now + kAwaitedFor;
+}
+
+void MergePolicy::note_completed(std::span<const Request> requests, std::size_t failures,
+                                 TimePoint now) {
+  // Most loads never merge, and must not pay for the hashes.
+  has_credit_ = bytes_wanted_ > 0 && failures * kRequestsPerFailure <= requests.size();
+  if (!has_credit_) {
+    completed_bytes_ = 0;
+    return credits_.clear();
+  }
   const double left = std::exp(-(now - std::exchange(earned_at_, now)) / kCreditFadesIn);
+  completed_bytes_ *= left;
   for (auto& [hash, credit] : credits_) credit *= left;
   std::erase_if(credits_, [](const auto& each) { return each.second < 1; });
-  allows_merging_ = failures * kRequestsPerFailure <= requests.size();
-  if (!allows_merging_) return credits_.clear();
   for (const Request& each : requests) {
+    completed_bytes_ += static_cast<double>(each.encoded.size());
     const std::size_t hash = hash_of_texts(each);
     if (credits_.size() < kCreditedTextsMax || credits_.contains(hash))
       credits_[hash] += kCreditPerRequest;
   }
 }
 
-void MergeCredit::spend(std::span<const Request> requests) {
+void MergePolicy::note_added(std::span<const Request> requests) {
+  if (bytes() == 0) return;
   std::size_t uncredited = 0;
   for (const Request& each : requests) {
     const auto credit = credits_.find(hash_of_texts(each));
@@ -52,7 +77,7 @@ void MergeCredit::spend(std::span<const Request> requests) {
       credit->second -= 1;
     }
   }
-  if (uncredited * kRequestsPerUncredited > requests.size()) allows_merging_ = false;
+  if (uncredited * kRequestsPerUncredited > requests.size()) has_credit_ = false;
 }
 
 }  // namespace rqlite::queue
