@@ -28,6 +28,7 @@ using sqlite::Fault;
 
 constexpr std::chrono::microseconds kShortReadMax{500};
 constexpr int kShortValueBytesMax = 64 << 10;
+constexpr int kShortPageReadsMax = 256;
 constexpr int kBranchWatchSteps = 200;
 constexpr std::uint64_t kLightBytesMax = 1 << 20;
 // Counting the schema and the prepared statements takes long, so a branch does it after this much
@@ -149,7 +150,8 @@ Result<bool> Branch::begin(std::unique_ptr<snapshot::View> view, Record& record,
   const snapshot::View::State& state = view_->state();
   vfs_.show(view_.get());
   is_broken_ = true;
-  if (!knows_schema_of(*view_)) {
+  // SQLite would not notice new statistics, or other files with the same header.
+  if (!writer_ || schema_generation_ != state.schema_generation) {
     if (Status status = connect(); !status.ok()) return why_ended(Fault::kStorage, status.text());
   }
   writer_->set_up_for(
@@ -382,13 +384,16 @@ Status Branch::run_statement(const RequestReader& reader, Record& record,
   command::Trace trace{.qualify_columns = flags.qualify_columns};
   RowidRecorder recorder(rowids, tables_, trace.rowids);
   execution::StatementRunner runner = new_runner();
-  // SQLite loads a value in one step, which no watch can interrupt.
+  // SQLite loads, skips or deletes a value in one step, which no watch can interrupt.
   std::optional<int> usual_limit;
-  if (values == Values::kOnlySmall)
+  if (values == Values::kOnlySmall) {
     usual_limit = writer_->connection().limit_values(kShortValueBytesMax);
+    vfs_.limit_reads(kShortPageReadsMax);
+  }
   const Fault fault = execution::TransactionRunner(*writer_, runner, record.moment())
                           .run(reader, flags, record.size(), recorder, result);
   if (usual_limit) writer_->connection().limit_values(*usual_limit);
+  vfs_.limit_reads(std::nullopt);
   const bool is_suspect = may_be_local(reader.sql()) && runner.ran_as_query();
   const bool changes_setting = writer_->connection().take_setting_changed();
   if (fault != Fault::kNone) return why_ended(fault, result.error);

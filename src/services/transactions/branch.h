@@ -81,11 +81,6 @@ class Branch {
   // a loop.
   std::optional<Status> run_if_short(BytesView request, Record& record, sqlite::RowidSource& rowids,
                                      command::RequestResult& result);
-  // Whether begin() on `view` finds the schema read already.
-  [[nodiscard]] bool knows_schema_of(const snapshot::View& view) const {
-    // SQLite would not notice new statistics, or other files with the same header.
-    return writer_ && schema_generation_ == view.state().schema_generation;
-  }
 
   // In place of a transaction: runs `request` on `view` as a member would apply it at `moment`,
   // with its own commits. Precondition: the branch is new. It can only be destroyed afterwards.

@@ -14,14 +14,6 @@ std::unique_ptr<Branch> BranchPool::take() {
   return make();
 }
 
-std::unique_ptr<Branch> BranchPool::take_for(const snapshot::View& view) {
-  MutexLock lock(mutex_);
-  if (idle_.empty() || !idle_.back().second->knows_schema_of(view)) return nullptr;
-  std::unique_ptr<Branch> branch = std::move(idle_.back().second);
-  idle_.pop_back();
-  return branch;
-}
-
 void BranchPool::give_back(std::unique_ptr<Branch> branch) {
   if (!branch->end()) return;
   MutexLock lock(mutex_);

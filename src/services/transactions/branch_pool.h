@@ -24,8 +24,6 @@ class BranchPool {
       : options_(std::move(options)), budget_(budget), clock_(clock) {}
 
   std::unique_ptr<Branch> take() EXCLUDES(mutex_);
-  // The same if that branch knows the schema of `view`; otherwise null.
-  std::unique_ptr<Branch> take_for(const snapshot::View& view) EXCLUDES(mutex_);
   // A branch that is not from the pool.
   std::unique_ptr<Branch> make() { return std::make_unique<Branch>(options_, budget_, clock_); }
   // Ends the branch's transaction, which takes a while unless it is_light().

@@ -304,16 +304,7 @@ void Host::take_view(const Open& transaction) {
   });
 }
 
-std::optional<Status> Host::run_if_short(Transaction& transaction,
-                                         std::unique_ptr<snapshot::View>& view) {
-  if (view) {
-    if (transaction.branch || !transaction.record.session().setup.empty()) return std::nullopt;
-    std::unique_ptr<Branch> branch = branches_.take_for(*view);
-    if (!branch) return std::nullopt;
-    // There is no statement to watch.
-    RETURN_IF_ERROR(
-        move_to(transaction, std::move(branch), std::move(view), {[] { return false; }}));
-  }
+std::optional<Status> Host::run_if_short(Transaction& transaction) {
   if (transaction.call.request.empty()) return Status();
   if (transaction.running >= limits_.running_max) return std::nullopt;
   const TimePoint began = clock_.now();
@@ -324,14 +315,14 @@ std::optional<Status> Host::run_if_short(Transaction& transaction,
 }
 
 void Host::run(const Open& transaction, std::unique_ptr<snapshot::View> view) {
-  if (const std::optional<Status> status = run_if_short(*transaction, view)) {
+  if (const std::optional<Status> status = view ? std::nullopt : run_if_short(*transaction)) {
     return status->ok() ? conclude(transaction) : abort(transaction, *status);
   }
   deps_.run([this, transaction, view = std::move(view)](Status status) mutable {
     Transaction& it = *transaction;
     // The client has not asked for a move, so that takes none of its statements' time.
     if (status.ok() && view) {
-      status = move_to(it, branches_.take(), std::move(view), watch_for(it, limits_.running_max));
+      status = move_to(it, std::move(view), watch_for(it, limits_.running_max));
     }
     const TimePoint moved = clock_.now();
     Nanos at_most = limits_.running_max - it.running;
@@ -410,8 +401,9 @@ Branch::Watch Host::watch_for(const Transaction& transaction, Nanos at_most) con
   return {is_over, at_most};
 }
 
-Status Host::move_to(Transaction& transaction, std::unique_ptr<Branch> branch,
-                     std::unique_ptr<snapshot::View> view, const Branch::Watch& watch) {
+Status Host::move_to(Transaction& transaction, std::unique_ptr<snapshot::View> view,
+                     const Branch::Watch& watch) {
+  std::unique_ptr<Branch> branch = branches_.take();
   const Result<bool> agrees =
       branch->begin(std::move(view), transaction.record, transaction.how.reads_only, watch);
   // Otherwise the transaction keeps the view that its client knows.

@@ -123,20 +123,18 @@ class Host {
   void take_turns(const Open& transaction) EXCLUDES(mutex_);
   void stop_waiting(const Open& transaction, std::uint64_t wait) EXCLUDES(mutex_);
   void take_view(const Open& transaction);
+  // Runs statements that take less time than waking another thread. Nullopt: they have not run.
+  std::optional<Status> run_if_short(Transaction& transaction);
   // With a view, the transaction moves to it first.
   void run(const Open& transaction, std::unique_ptr<snapshot::View> view);
-  // Does on this thread what takes less time than waking another. Nullopt: the statements have not
-  // run, and `view` is still there unless the transaction has moved to it.
-  std::optional<Status> run_if_short(Transaction& transaction,
-                                     std::unique_ptr<snapshot::View>& view);
   // For statements that begin now.
   [[nodiscard]] Branch::Watch watch_for(const Transaction& transaction, Nanos at_most) const;
   // Makes an error say which time limit was `at_most`, if that has caused it.
   [[nodiscard]] Status with_time_limit(Status status, Nanos at_most, Nanos timeout) const;
   Result<DryRunReply> run_dry(const Transaction& place, const DryRunCall& call,
                               std::unique_ptr<snapshot::View> view);
-  Status move_to(Transaction& transaction, std::unique_ptr<Branch> branch,
-                 std::unique_ptr<snapshot::View> view, const Branch::Watch& watch);
+  Status move_to(Transaction& transaction, std::unique_ptr<snapshot::View> view,
+                 const Branch::Watch& watch);
   void conclude(const Open& transaction) EXCLUDES(mutex_);
   void commit(const Open& transaction);
   Ending learn_from(const Transaction& transaction, std::uint64_t statement) EXCLUDES(mutex_);

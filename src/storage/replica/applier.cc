@@ -125,8 +125,7 @@ TimePoint Applier::due() {
 bool Applier::claim_machine() {
   MutexLock lock(mutex_);
   expects_work_ = true;
-  is_working_ = !is_lent_;
-  return is_working_;
+  return !is_lent_;
 }
 
 void Applier::expire_waiting() {
@@ -139,13 +138,6 @@ bool Applier::work() {
     expire_waiting();
     return true;
   }
-  const bool goes_on = work_on_machine();
-  MutexLock lock(mutex_);
-  is_working_ = false;
-  return goes_on;
-}
-
-bool Applier::work_on_machine() {
   MutexLock machine(machine_mutex_);
   if (end_if_done()) {
     run_jobs(nullptr);
@@ -282,22 +274,6 @@ void Applier::run_between(Job job) {
     }
   }
   job(nullptr);
-}
-
-std::unique_ptr<snapshot::View> Applier::try_take_view() {
-  {
-    MutexLock lock(mutex_);
-    // The caller may be a callback of the thread that has the machine.
-    if (is_working_ || is_lent_) return nullptr;
-  }
-  if (!machine_mutex_.try_lock()) return nullptr;
-  MutexLock machine(machine_mutex_, std::adopt_lock);
-  {
-    MutexLock lock(mutex_);
-    if (unfinished_ || installing_ || stopping_ || ended_) return nullptr;
-  }
-  Result<std::unique_ptr<snapshot::View>> view = machine_.take_view();
-  return view.ok() ? std::move(*view) : nullptr;
 }
 
 void Applier::run_jobs(Machine* machine) {

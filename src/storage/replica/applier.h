@@ -86,9 +86,6 @@ class Applier {
   using Job = UniqueFunction<void(Machine*)>;
   void run_between(Job job) EXCLUDES(mutex_);
 
-  // A view of all that is applied, without waiting; null if the machine is in use or has failed.
-  [[nodiscard]] std::unique_ptr<snapshot::View> try_take_view() EXCLUDES(mutex_);
-
   // Why entries cannot be applied, for now or for good; ok if they can.
   [[nodiscard]] Status stalled() EXCLUDES(mutex_);
   // How long the last batch took to apply.
@@ -99,8 +96,6 @@ class Applier {
  private:
   // Keeps apply_inline() from taking the machine. Returns false if it has it already.
   bool claim_machine() EXCLUDES(mutex_);
-  // The part of work() that has the machine.
-  bool work_on_machine() EXCLUDES(machine_mutex_, mutex_);
   // Applies the entries that wait. A temporary error means that they still do.
   Status apply_waiting() REQUIRES(machine_mutex_) EXCLUDES(mutex_);
   // Notes that the disk is full, and tells those who wait.
@@ -118,7 +113,7 @@ class Applier {
   void leave(const Status& why) REQUIRES(machine_mutex_) EXCLUDES(mutex_);
   void fail(const Status& why) REQUIRES(machine_mutex_) EXCLUDES(mutex_);
 
-  // Held by work(). apply_inline() and try_take_view() only try to take it.
+  // Held by work(). apply_inline() only tries to take it.
   Mutex machine_mutex_;
   Machine& machine_ GUARDED_BY(machine_mutex_);
   execution::RunningRequest& running_;
@@ -139,7 +134,6 @@ class Applier {
   bool expects_work_ GUARDED_BY(mutex_) = false;
   // apply_inline() has the machine. work() does not wait for it, because the entry may take long.
   bool is_lent_ GUARDED_BY(mutex_) = false;
-  bool is_working_ GUARDED_BY(mutex_) = false;  // work() has it, or is about to
   TimePoint snapshots_due_ GUARDED_BY(mutex_);  // the machine's, as of the last work()
   bool stopping_ GUARDED_BY(mutex_) = false;
   bool ended_ GUARDED_BY(mutex_) = false;

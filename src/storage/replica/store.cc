@@ -43,7 +43,6 @@ void Store::dry_run(WriterJob job) {
 std::size_t Store::batch_bytes_wanted() const { return machine_->batch_bytes_wanted(); }
 
 void Store::take_view(OnView then) {
-  if (auto view = applier_->try_take_view()) return then(std::move(view));
   apply_thread_->run_between([this, then = std::move(then)](Machine* machine) {
     if (machine != nullptr) return then(machine->take_view());
     const Status why = apply_thread_->stalled();

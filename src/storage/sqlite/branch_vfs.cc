@@ -223,6 +223,7 @@ struct BranchVfs::State {
   std::unique_ptr<TemporarySpace> temporary;
   sqlite3* connection = nullptr;  // while it has the main file open
   bool pins_memory_settings = false;
+  std::optional<int> reads_left;
   Overlay main{DatabaseFile::kMain};
   Overlay wal{DatabaseFile::kWal};
   // SQLite keeps pointers to the regions, and a deque does not move its elements.
@@ -277,6 +278,9 @@ const sqlite3_io_methods BranchVfs::State::kMethods = {
         },
     .xRead =
         [](sqlite3_file* file, void* to, int size, sqlite3_int64 offset) {
+          // Later reads succeed, because SQLite may need them to undo the statement.
+          std::optional<int>& left = File::of(file).owner->reads_left;
+          if (left && (*left)-- == 0) return SQLITE_TOOBIG;
           return File::of(file).overlay->read(static_cast<char*>(to),
                                               static_cast<std::size_t>(size),
                                               static_cast<std::uint64_t>(offset));
@@ -383,6 +387,8 @@ void BranchVfs::show(const DatabaseImage* image) {
     std::memcpy(state_->region(at / kRegionBytes), &index[at], kRegionBytes);
   }
 }
+
+void BranchVfs::limit_reads(std::optional<int> count) { state_->reads_left = count; }
 
 std::uint64_t BranchVfs::bytes() const {
   return state_->written_bytes() + state_->index.size() * kRegionBytes;

@@ -64,6 +64,9 @@ class BranchVfs {
   // written.
   void show(const DatabaseImage* image);
 
+  // Makes one read fail with SQLITE_TOOBIG, after `count` others. Nullopt: none fails.
+  void limit_reads(std::optional<int> count);
+
   // Its memory for written pages and for the index.
   [[nodiscard]] std::uint64_t bytes() const;
   // The memory of its connection's page caches, and that of its schema and prepared statements.

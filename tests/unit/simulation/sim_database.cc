@@ -54,6 +54,11 @@ execution::GroupApply::Options groups_of(raft::RaftId id) {
   return {.group_max = 0, .reconnects = true};
 }
 
+// The load is too light for WriteScale. So these members have a small WAL, and let it grow in two
+// seconds of three.
+bool grows_wal(raft::RaftId id) { return id.value() % 2 == 1; }
+constexpr std::uint64_t kSmallWalBytes = 256 << 10;
+
 raft::Snapshot raft_snapshot(const snapshot::SnapshotRecord& record) {
   return {record.index, record.term, record.conf_state, encode_snapshot_record(record)};
 }
@@ -149,6 +154,7 @@ Status SimDatabase::open_files(const snapshot::SnapshotRecord& record) {
   options.held_outcomes_bytes_max = random.below(2000);
   options.unsynced_wal_bytes_max = 1 + random.below(1'000'000);
   options.unsynced_main_bytes_max = 1 + random.below(100'000);
+  if (grows_wal(id_)) options.urgent_wal_bytes = kSmallWalBytes;
   if (world_.has_transactions) {
     // Many views see a checkpoint. Some are lost, and the WAL's file is cut under others.
     options.entries_max = 5 + random.below(30);
@@ -177,10 +183,6 @@ std::string SimDatabase::text() {
 }
 
 void SimDatabase::take_view(std::function<void(Result<std::unique_ptr<snapshot::View>>)> then) {
-  // The real apply thread is often busy.
-  if (world_.random.chance(0.5)) {
-    if (auto view = applier_->try_take_view()) return then(std::move(view));
-  }
   applier_->run_between([then = std::move(then)](replica::Machine* machine) {
     if (machine == nullptr) return then(Status(Code::kUnavailable, "store not ready"));
     then(machine->take_view());
@@ -240,6 +242,10 @@ std::vector<raft::Committed> SimDatabase::next_batch() {
 Status SimDatabase::work() {
   Random& random = world_.random;
   limit_sqlite_memory(std::exchange(allocations_left_, std::nullopt));
+  if (grows_wal(id_)) {
+    const auto seconds = world_.clock.now().time_since_epoch() / std::chrono::seconds(1);
+    snapshotter_->let_wal_grow(static_cast<std::uint64_t>(seconds % 3) * 2 * kSmallWalBytes);
+  }
   pass_on();
   if (random.chance(0.5) && (applier_->has_work() || world_.clock.now() >= work_due_)) {
     if (must_arrive_) finish_helper();  // which a load would wait for

@@ -334,13 +334,30 @@ TEST(BranchTest, SmallWritesOfAKnownBranchNeedNoOtherThread) {
   const std::string of_all = "UPDATE t SET n = n + 1";
   node.write({kCreateRows, insert_rows(2)});
   EXPECT_EQ(node.commit(node.begin({of_one, of_all})).state, State::kCommitted);
-  node.held.emplace();
   const std::string name = node.begin({of_one});
+  node.held.emplace();
   EXPECT_EQ(node.run(name, {of_one}), "");
   EXPECT_EQ(node.run(name, {of_all}), "no reply");
   std::exchange(node.held, std::nullopt)->front()();
   EXPECT_EQ(node.commit(name).state, State::kCommitted);
   EXPECT_EQ(node.write({"SELECT n FROM t"}), "6 4");
+}
+
+TEST(BranchTest, DeletingALargeValueNeedsAnotherThread) {
+  HostedMachine node({});
+  const std::string remove = "DELETE FROM t WHERE rowid = (SELECT n FROM next WHERE rowid = 1)";
+  const std::string advance = "UPDATE next SET n = n + 1 WHERE rowid = 1";
+  node.write({"CREATE TABLE t(n UNIQUE, filler)", "CREATE TABLE next AS SELECT 1 AS n",
+              "INSERT INTO t VALUES(1, ''), (2, ''), (3, zeroblob(2000000)), (4, '')"});
+  const std::string name = node.begin({remove, advance});
+  node.held.emplace();
+  ASSERT_EQ(node.run(name, {remove}), "");
+  ASSERT_EQ(node.run(name, {advance}), "");
+  ASSERT_EQ(node.run(name, {remove}), "no reply");
+  std::exchange(node.held, std::nullopt)->front()();
+  EXPECT_EQ(node.run(name, {"PRAGMA integrity_check"}), "ok");
+  EXPECT_EQ(node.commit(name).state, State::kCommitted);
+  EXPECT_EQ(node.write({"SELECT n FROM t"}), "4");
 }
 
 TEST(BranchTest, SmallWriteThatMeetsALargeValueRunsOnce) {
