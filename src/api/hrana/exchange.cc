@@ -16,6 +16,8 @@ namespace {
 
 using ForeignKeys = Endpoint::ForeignKeys;
 
+constexpr std::size_t kUsualResponseBytes = 768;
+
 // Returns nullopt unless all steps run, each is one SELECT with its own text, and the stream needs
 // no Stream::check_setting().
 std::optional<CursorRead> as_cursor_read(const Client& client, const std::vector<Step>& steps,
@@ -74,7 +76,7 @@ net::Response response_to(const Exchange& exchange, const Outcome& outcome) {
     return response_to_statements(outcome.results.front().steps, outcome.text_bytes);
   const std::string baton = outcome.is_closed ? "" : baton_of(outcome.state);
   Bytes json = "{";
-  json.reserve(baton.size() + outcome.text_bytes);
+  json.reserve(baton.size() + std::max(outcome.text_bytes, kUsualResponseBytes));
   if (form == Form::kExecute || form == Form::kBatch) {
     const RequestResult& only = outcome.results.front();
     if (only.error) return response_of({400, *only.error});

@@ -89,6 +89,14 @@ bool runs_statements(const Request& request) {
   return request.type == Request::Type::kSequence || !request.steps.empty();
 }
 
+// Only a batch reports the errors of its steps one by one.
+void pass_on_error(RequestResult& result) {
+  if (result.type == Request::Type::kBatch) return;
+  for (const StepResult& step : result.steps) {
+    if (step.error) result.error = step.error;
+  }
+}
+
 void drop_large_results(RequestResult& result) {
   constexpr std::size_t kKeptBytes = 256;
   for (StepResult& step : result.steps) {
@@ -101,8 +109,8 @@ void drop_large_results(RequestResult& result) {
                               "node's memory (-request-memory)",
                               "RESPONSE_TOO_LARGE"});
     }
-    if (step.error && result.type != Request::Type::kBatch) result.error = step.error;
   }
+  pass_on_error(result);
 }
 
 // One pipeline at work. Its callbacks own it.
@@ -114,14 +122,17 @@ class PipelineRun final : public std::enable_shared_from_this<PipelineRun> {
         stream_(*database_, std::move(client), std::move(state),
                 std::ranges::any_of(requests, closes_stream)),
         requests_(std::move(requests)),
-        then_(std::move(then)) {}
+        then_(std::move(then)) {
+    result_.results.reserve(requests_.size());
+  }
 
   // Goes on until something has to be awaited, or to the response.
   void go_on() {
     while (!stream_.failure() && current_ < requests_.size()) {
       if (result_.results.size() == current_ && begin_request()) return;
       if (!result().error && begin_step()) return;
-      finish_request();
+      pass_on_error(result());
+      current_++;
     }
     bound_text();
     result_.failure = stream_.failure();
@@ -300,15 +311,6 @@ class PipelineRun final : public std::enable_shared_from_this<PipelineRun> {
       atomic_.push_back({*statement, steps[i].statement.arguments});
     }
     return false;
-  }
-
-  void finish_request() {
-    if (request().type != Request::Type::kBatch) {
-      for (StepResult& step : result().steps) {
-        if (step.error) result().error = step.error;
-      }
-    }
-    current_++;
   }
 
   bool refuse(Error why) {

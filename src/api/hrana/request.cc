@@ -381,11 +381,7 @@ Message read_message(ondemand::object object) {
 template <typename Value, typename Read>
 Result<Value> parse_object(Bytes& text, const Read& read) {
   text.reserve(text.size() + simdjson::SIMDJSON_PADDING);
-  // Setting a parser up takes longer than a small text, and it keeps memory for its largest one.
-  constexpr std::size_t kSmallTextBytes = 16 << 10;
-  thread_local ondemand::parser of_small_texts;
-  ondemand::parser of_this_text;
-  ondemand::parser& parser = text.size() <= kSmallTextBytes ? of_small_texts : of_this_text;
+  ondemand::parser parser;
   try {
     ondemand::document document = parser.iterate(text.data(), text.size(), text.capacity());
     Value value = read(document.get_object());

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <memory>
 
 #include "common/sql/nesting.h"
 #include "common/sql/outline.h"
@@ -29,8 +30,10 @@ StepResult refused_by_sqlite(const std::string& text,
 // Makes a callback that continues through Database::post().
 template <typename Value>
 std::function<void(Value)> posted(Database& database, std::function<void(Value)> then) {
-  return [&database, then = std::move(then)](Value value) {
-    database.post([then, value = std::move(value)]() mutable { then(std::move(value)); });
+  // Shared, because each copy would also copy all the callbacks inside it.
+  auto shared = std::make_shared<const std::function<void(Value)>>(std::move(then));
+  return [&database, shared = std::move(shared)](Value value) {
+    database.post([shared, value = std::move(value)]() mutable { (*shared)(std::move(value)); });
   };
 }
 

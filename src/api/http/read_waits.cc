@@ -13,7 +13,7 @@
 namespace rqlite::http {
 namespace {
 
-// Whatever the `timeout`, because a request stays in memory even if its client has left.
+// Limits `timeout`, because a waiting request stays in memory even if its client has left.
 constexpr Nanos kAfterWaitMax = kDefaultTimeout;
 
 // A request that outlives its handler.

@@ -75,14 +75,16 @@ class QueryResult final : public execution::QuerySink {
   std::size_t bytes_ = 0;
 };
 
-// Gets the whole result at once.
+// Gets the whole result at once. Serves one call of reads() or writes().
 class WholeResult final : public Client {
  public:
   WholeResult(Requests::Then then, std::function<bool()> is_wanted)
       : then_(std::move(then)), is_wanted_(std::move(is_wanted)) {}
-  std::unique_ptr<execution::QuerySink> reads() override { return whole_result(then_, is_wanted_); }
+  std::unique_ptr<execution::QuerySink> reads() override {
+    return whole_result(std::move(then_), std::move(is_wanted_));
+  }
   std::unique_ptr<replica::WriteCallback> writes() override {
-    return replica::on_outcome([then = then_](Result<replica::Applied> outcome) {
+    return replica::on_outcome([then = std::move(then_)](Result<replica::Applied> outcome) {
       if (!outcome.ok()) return then(outcome.error());
       then(Requests::Response{outcome->index, std::move(outcome->results.front())});
     });
@@ -90,8 +92,8 @@ class WholeResult final : public Client {
   void post(UniqueFunction<void()> work) override { work(); }
 
  private:
-  const Requests::Then then_;
-  const std::function<bool()> is_wanted_;
+  Requests::Then then_;
+  std::function<bool()> is_wanted_;
 };
 
 command::RequestFlags flags_of(BytesView request) {
