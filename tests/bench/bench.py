@@ -90,14 +90,14 @@ def free_port():
         return s.getsockname()[1]
 
 
-def wrk(port, script, connections, seconds, threads=1):
+def wrk(port, script, connections, seconds, threads=1, script_checks_status=False):
     with tempfile.NamedTemporaryFile("w", suffix=".lua") as f:
         f.write(script)
         f.flush()
         out = subprocess.run(
             ["wrk", f"-t{threads}", f"-c{connections}", f"-d{seconds}s", "--timeout", "60s", "--latency",
              "-s", f.name, f"http://127.0.0.1:{port}"], capture_output=True, text=True, check=True).stdout
-    if "Non-2xx" in out:
+    if "Non-2xx" in out and not script_checks_status:
         sys.exit(f"requests failed:\n{out}")
     return {
         "rate": float(re.search(r"Requests/sec:\s+([\d.]+)", out)[1]),

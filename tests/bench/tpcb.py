@@ -34,6 +34,8 @@ function request()
   return wrk.format("POST", "/db/transaction", nil, "[]")
 end
 function response(status, headers, body)
+  -- Two clients seldom pick the same account. Then one commit has a conflict, and does not count.
+  assert(status == 200 or (status == 409 and step == 6), body)
   if step == 0 then path = "/db/transaction/" .. body:match('"transaction":"([^"]+)"') end
   step = (step + 1) % 7
 end
@@ -51,7 +53,7 @@ def create_tables(node):
 
 def commits_per_second(node, clients, seconds):
     before = node.count()
-    wrk(node.port, CLIENT, clients, seconds, threads=clients)
+    wrk(node.port, CLIENT, clients, seconds, threads=clients, script_checks_status=True)
     differences = (f"(SELECT sum(balance) FROM {table}) != sum(delta)" for table in TABLES)
     assert node.value(f"SELECT {' OR '.join(differences)} FROM t") == 0
     return (node.count() - before) / seconds
