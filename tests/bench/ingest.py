@@ -39,6 +39,7 @@ def seconds_to_restart(node):
     """Kills the node under load."""
     threading.Timer(4.5, node.kill).start()
     wrk(node.port, OURS, CONNECTIONS, 5)
+    node.process.wait()  # a process in a sync keeps its files locked
     began = time.time()
     node.start()
     return time.time() - began
