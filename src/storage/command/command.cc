@@ -29,6 +29,8 @@ struct CommandField {
     kSteps = 21,
     kDiskBytes = 22,
     kMemoryBytes = 23,
+    kIsNewCluster = 24,
+    kErasesHistory = 25,
   };
 };
 
@@ -99,6 +101,13 @@ Bytes encode_command(const LevelRaise& raise, const Header& header) {
   writer.add_uint32(CommandField::kRaise, raise.level);
   writer.add_string(CommandField::kRelease, raise.release);
   if (!raise.secret.empty()) writer.add_string(CommandField::kSecret, raise.secret);
+  if (raise.is_new_cluster) writer.add_bool(CommandField::kIsNewCluster, true);
+  return bytes;
+}
+
+Bytes encode_command(HistoryErasure /*erasure*/, const Header& header) {
+  Bytes bytes = encode_command(Bytes(), header);
+  protozero::pbf_writer(bytes).add_bool(CommandField::kErasesHistory, true);
   return bytes;
 }
 
@@ -120,6 +129,7 @@ std::optional<Command> decode_command(BytesView bytes) {
   bool is_piece = false;
   std::optional<LevelRaise> raise;
   std::optional<ScrubStep> scrub;
+  bool erases = false;
   try {
     protozero::pbf_reader reader(bytes.data(), bytes.size());
     while (reader.next()) {
@@ -209,6 +219,14 @@ std::optional<Command> decode_command(BytesView bytes) {
           if (!scrub) scrub.emplace();
           scrub->bytes_max = reader.get_uint32();
           break;
+        case protozero::tag_and_type(CommandField::kIsNewCluster, protozero::pbf_wire_type::varint):
+          if (!raise) raise.emplace();
+          raise->is_new_cluster = reader.get_uint64() != 0;
+          break;
+        case protozero::tag_and_type(CommandField::kErasesHistory,
+                                     protozero::pbf_wire_type::varint):
+          erases = reader.get_uint64() != 0;
+          break;
         default:
           return std::nullopt;
       }
@@ -222,7 +240,7 @@ std::optional<Command> decode_command(BytesView bytes) {
   if (is_awaited && !replacement) return std::nullopt;
   if (command.origin && (command.place || command.requests.size() != 1)) return std::nullopt;
   const int tasks = int{replacement.has_value()} + int{is_piece} + int{raise.has_value()} +
-                    int{scrub.has_value()};
+                    int{scrub.has_value()} + int{erases};
   if (tasks == 0) return command;
   if (tasks > 1 || command.place || command.origin || !command.requests.empty()) {
     return std::nullopt;
@@ -231,6 +249,7 @@ std::optional<Command> decode_command(BytesView bytes) {
   if (is_piece) command.task = Piece{file, piece.offset, piece.bytes};
   if (raise) command.task = *std::move(raise);
   if (scrub) command.task = *scrub;
+  if (erases) command.task = HistoryErasure();
   return command;
 }
 

@@ -69,9 +69,13 @@ struct Piece {
 // Raises the cluster level from the next entry on.
 struct LevelRaise {
   std::uint32_t level = 0;
-  std::string release = {};  // of the leader; shown by members that do not support the level
-  std::string secret = {};   // of the cluster, unless it has one; from the second level on
+  std::string release = {};     // of the leader; shown by members that do not support the level
+  std::string secret = {};      // of the cluster, unless it has one; from the second level on
+  bool is_new_cluster = false;  // with level 4: a release that has history has bootstrapped it
 };
+
+// Makes each member delete its history of all earlier entries. From level 4 on.
+struct HistoryErasure {};
 
 // Makes each member read the same rows as of this entry and compute their digest, for comparison.
 struct ScrubStep {
@@ -103,10 +107,12 @@ struct ScrubStep {
 //  21 uint64  steps         } the budget of each request;
 //  22 uint64  disk_bytes    } absent: no limit
 //  23 uint64  memory_bytes  }
+//  24 bool    is_new_cluster, if true; with field 14
+//  25 bool    true: history is erased
 //
-// Fields 6, 14 and 16 come without requests. A command with neither is a barrier that a read can
-// wait for; it changes nothing. Field numbers are never reused, because old logs contain them. An
-// unknown field makes the command unreadable, because it must not be applied without that field.
+// Fields 6, 14, 16 and 25 come without requests. A command with neither is a barrier that a read
+// can wait for; it changes nothing. Field numbers are never reused, because old logs contain them.
+// An unknown field makes the command unreadable, because it must not be applied without that field.
 
 // Encodes a batch of requests, which may be empty. Consumes the batch.
 Bytes encode_command(Bytes batch, const Header& header,
@@ -127,8 +133,12 @@ Bytes encode_command(const LevelRaise& raise, const Header& header);
 // The command for a step of a scrub.
 Bytes encode_command(const ScrubStep& step, const Header& header);
 
+// The command that erases history.
+Bytes encode_command(HistoryErasure erasure, const Header& header);
+
 // What an entry does instead of running requests.
-using Task = std::variant<std::monostate, Replacement, Piece, LevelRaise, ScrubStep>;
+using Task =
+    std::variant<std::monostate, Replacement, Piece, LevelRaise, ScrubStep, HistoryErasure>;
 
 struct Command {
   Header header;

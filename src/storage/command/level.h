@@ -43,6 +43,7 @@ inline constexpr std::uint32_t kThirdLevel = 3;
 //   - In a native request, PRAGMA foreign_keys=OFF inside a transaction applies to DROP TABLE.
 //   - DELETE without WHERE is the same program whether or not a member captures changes.
 //   - A request may name its user, and is held to the limits that it carries (user.h).
+//   - Members may keep history, and an entry erases it.
 inline constexpr std::uint32_t kFourthLevel = 4;
 
 // The highest level that this release supports. Defined in a file of its own, so that tests can

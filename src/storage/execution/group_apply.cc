@@ -21,20 +21,32 @@ void add_to(DatabaseCounts& counts, const command::RequestFlags& flags,
   }
 }
 
+std::uint32_t first_shared_error(const command::RequestResult& result) {
+  const int generic = sqlite::kGenericError.extended;
+  for (const command::StatementResult& each : result.statements) {
+    if (each.error.empty() || each.is_local) continue;
+    return static_cast<std::uint32_t>(each.codes.extended == 0 ? generic : each.codes.extended);
+  }
+  return result.error.empty() ? 0 : generic;
+}
+
 }  // namespace
 
-void GroupApply::start(std::vector<Work> work) {
+void GroupApply::start(std::vector<Work> work, bool with_effects) {
   CHECK(next_ == items_.size());
   work_ = std::move(work);
   items_.clear();
   next_ = 0;
   result_bytes_ = committed_result_bytes_ = 0;
   runner_.abandon();
+  writer_.summarize(with_effects);
   for (std::size_t i = 0; i < work_.size(); i++) {
     const std::size_t requests = work_[i].command.requests.size();
     work_[i].results.resize(requests);
-    for (std::size_t j = 0; j < requests; j++) items_.push_back({i, j, j == 0, true});
-    if (requests == 0) items_.push_back({i, 0, true, false});
+    if (with_effects) work_[i].effects.resize(requests);
+    const bool begins = !work_[i].continues;
+    for (std::size_t j = 0; j < requests; j++) items_.push_back({i, j, begins && j == 0, true});
+    if (requests == 0) items_.push_back({i, 0, begins, false});
   }
 }
 
@@ -117,7 +129,7 @@ Status GroupApply::run_group(std::size_t end) {
     if (!item.has_request || answered_unrun(request_of(item), result_of(item))) continue;
     switch (runner_.run_in_group(request_of(item), result_of(item))) {
       case RequestRunner::Outcome::kDone:
-        keep(request_of(item), result_of(item));
+        keep(item);
         limit_results(item);
         note_changes(item);
         break;
@@ -153,9 +165,19 @@ bool GroupApply::answered_unrun(BytesView request, command::RequestResult& resul
   return true;
 }
 
-void GroupApply::keep(BytesView request, const command::RequestResult& result) {
-  const command::RequestReader reader(request);
+void GroupApply::keep(const Item& item) {
+  const command::RequestReader reader(request_of(item));
+  const command::RequestResult& result = result_of(item);
   add_to(counts_, reader.flags(), result);
+  if (std::vector<RequestEffect>& effects = work_[item.work].effects; !effects.empty()) {
+    RequestEffect& effect = effects[item.request];
+    effect.has_run = true;
+    effect.error = first_shared_error(result);
+    effect.rows = writer_.summary().rows;
+    effect.last_rowid = writer_.summary().last_rowid;
+    effect.tables = writer_.summary().tables;
+  }
+  if (options_.is_replay) return;
   // The client of a refused transaction tries again with the same key.
   if (reader.key().empty() || (reader.flags().replayed && !result.ok())) return;
   outcomes_.keys().add(reader.key(), dedup::fingerprint_of(reader), result);
@@ -207,7 +229,10 @@ Status GroupApply::give_up(const Writer::Mark& mark, std::size_t end, const Stat
   result_bytes_ = committed_result_bytes_;
   captured_.clear();
   for (std::size_t i = next_; i < end; i++) {
-    if (items_[i].has_request) result_of(items_[i]) = {};
+    const Item& item = items_[i];
+    if (!item.has_request) continue;
+    result_of(item) = {};
+    if (!work_[item.work].effects.empty()) work_[item.work].effects[item.request] = {};
   }
   if (writer_.is_open()) RETURN_IF_ERROR(writer_.put_back(mark));
   return why;
@@ -215,7 +240,7 @@ Status GroupApply::give_up(const Writer::Mark& mark, std::size_t end, const Stat
 
 void GroupApply::log_schema_changes(const Item& item) {
   const SchemaLog& noted = runner_.schema_log();
-  if (noted.empty()) return;
+  if (noted.empty() || options_.is_replay) return;
   const std::int64_t version = writer_.connection().schema_version();
   const command::UserView user = command::RequestReader(request_of(item)).user();
   for (const std::string& line : noted.lines(user, header_of(item).index, version))
@@ -233,7 +258,7 @@ Status GroupApply::run_alone(std::size_t end) {
       Status status = runner_.run_alone(request_of(item), result_of(item));
       if (status.ok()) status = runner_.end_request(request_of(item), *mark, result_of(item));
       if (!status.ok()) return give_up(*mark, next_ + 1, status);
-      keep(request_of(item), result_of(item));
+      keep(item);
       limit_results(item);
       note_changes(item);
       commit_kept();

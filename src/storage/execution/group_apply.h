@@ -8,6 +8,7 @@
 #include "storage/command/command.h"
 #include "storage/command/result.h"
 #include "storage/dedup/client_sessions.h"
+#include "storage/execution/request_effect.h"
 #include "storage/execution/request_runner.h"
 #include "storage/execution/writer.h"
 
@@ -30,6 +31,8 @@ class GroupApply {
     // stay there until take().
     std::size_t changes_begin = 0;
     std::size_t changes_end = 0;
+    std::vector<RequestEffect> effects = {};  // one for each request, if start() asks for them
+    bool continues = false;  // the work before had the first requests of the same entry
   };
 
   // Each commit writes all changed pages again, so only the caller's batch ends a group.
@@ -39,14 +42,20 @@ class GroupApply {
   struct Options {
     std::size_t group_max = kGroupMax;  // requests that share a transaction; 0: all run alone
     bool reconnects = false;  // before each entry that begins with a request that runs alone
+    // The requests have all run before, and now run on a copy of the database. Their idempotency
+    // keys are ignored.
+    bool is_replay = false;
   };
 
   // `writer` and `outcomes` must outlive *this.
   GroupApply(Writer& writer, dedup::ClientSessions& outcomes, const Options& options)
-      : writer_(writer), outcomes_(outcomes), options_(options), runner_(writer) {}
+      : writer_(writer),
+        outcomes_(outcomes),
+        options_(options),
+        runner_(writer, options.is_replay) {}
 
   // Sets the next entries. Precondition: the previous ones are finished.
-  void start(std::vector<Work> work);
+  void start(std::vector<Work> work, bool with_effects = false);
 
   // Returns ok once all entries are committed. Otherwise this node had an error. If can_retry(),
   // the next call continues with the request that failed, of which nothing is left. If not, only a
@@ -93,8 +102,9 @@ class GroupApply {
   // Whether the request must not run, because its key is known or it was refused. If so, sets
   // `result`.
   bool answered_unrun(BytesView request, command::RequestResult& result);
-  // Counts the request's statements, and keeps the result under its key if it has one.
-  void keep(BytesView request, const command::RequestResult& result);
+  // Counts the request's statements, notes its effect, and keeps the result under its key if it has
+  // one.
+  void keep(const Item& item);
   // Drops the item's rows if all results together would exceed what one request may return.
   void limit_results(const Item& item);
   // Notes that the rows captured since the last call belong to the item.

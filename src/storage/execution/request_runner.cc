@@ -338,7 +338,7 @@ RequestRunner::Outcome RequestRunner::run_statements(RequestReader& reader, bool
   StatementRunner runner(connection, writer_.cache(), slow_log(), writer_.clock(),
                          std::move(between));
   runner.note_definitions_in(schema_log_);
-  if (expired_) runner.skip_copies();
+  if (expired_ || is_copy_) runner.skip_copies();
   if (branch_rows_bytes_max_) runner.runs_on_branch(*branch_rows_bytes_max_);
   const command::RequestFlags flags = reader.flags();
   const bool is_fourth_level = writer_.level() >= command::kFourthLevel;
@@ -385,7 +385,7 @@ RequestRunner::Outcome RequestRunner::run_statements(RequestReader& reader, bool
       if (in_group && runner.take_virtual_table_written()) return Outcome::kUngroup;
       each = {};
       each.error = meter.excess().text;
-      if (!expired_) tell_of_excess(reader.sql(), each.error);
+      if (!expired_ && !is_copy_) tell_of_excess(reader.sql(), each.error);
       excess_ = {reader.statements().data(), number, each.error};
       writer_.abort_request();
     } else if (has_failed && is_fourth_level && in_own_transaction && connection.is_autocommit() &&

@@ -24,7 +24,9 @@ namespace rqlite::execution {
 // rows than its user may is undone as a whole.
 class RequestRunner {
  public:
-  explicit RequestRunner(Writer& writer) : writer_(writer) {}
+  // `is_copy`: the database is a copy, so requests write no other files and no log lines.
+  explicit RequestRunner(Writer& writer, bool is_copy = false)
+      : writer_(writer), is_copy_(is_copy) {}
 
   // Whether the request can run inside a transaction of the server's.
   bool runs_in_transaction(BytesView request);
@@ -119,6 +121,7 @@ class RequestRunner {
   bool can_run_inside(BytesView request, bool beside_others);
 
   Writer& writer_;
+  const bool is_copy_;
   std::function<bool()> expired_;
   bool stays_in_group_ = false;
   std::optional<std::size_t> branch_rows_bytes_max_;  // nullopt: it is no branch

@@ -40,7 +40,13 @@ Status Writer::connect(const SessionState& state) {
   connection_->restore_counters(state.counters);
   connection_->set_capture(options_.capture);
   connection_->count_rows(table_writes_);
+  summarize(summarizes_);
   return {};
+}
+
+void Writer::summarize(bool on) {
+  summarizes_ = on;
+  connection_->summarize_in(on ? &summary_ : nullptr);
 }
 
 void Writer::close() {
@@ -149,6 +155,9 @@ void Writer::begin_request(const sqlite::Budget& budget, std::int64_t unix_milli
   connection_->meter().start(budget);
   counters_before_ = connection_->counters();
   random_before_ = connection_->random();
+  summary_.rows = 0;
+  summary_.last_rowid = 0;
+  summary_.tables.clear();
 }
 
 void Writer::abort_request() {

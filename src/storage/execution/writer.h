@@ -148,6 +148,9 @@ class Writer {
   void count(const DatabaseCounts& counts) noexcept { tally_.add(counts); }
   [[nodiscard]] DatabaseCounts counts() const noexcept { return tally_.read(); }
   [[nodiscard]] sqlite::TableWrites& table_writes() { return table_writes_; }
+  // Whether summary() has what the last request has written. Precondition: is_open().
+  void summarize(bool on);
+  [[nodiscard]] const sqlite::WriteSummary& summary() const { return summary_; }
 
  private:
   // What an entry decides about its statements, beside its requests. The same on every member.
@@ -198,6 +201,8 @@ class Writer {
   std::uint64_t schema_generation_ = 0;
   DatabaseTally tally_;
   sqlite::TableWrites table_writes_;
+  sqlite::WriteSummary summary_;
+  bool summarizes_ = false;
   std::unique_ptr<Writer> dry_runs_;  // null until the next one after a change of the schema
 };
 

@@ -41,6 +41,9 @@ class DataDirectory {
   // if the file is not a valid database; kUnavailable if another file is being sent.
   virtual void replace_database(const std::string& path,
                                 std::unique_ptr<WriteCallback> callback) = 0;
+
+  // Makes all members delete their history. It begins again at the snapshot that each takes next.
+  virtual void erase_history(std::unique_ptr<WriteCallback> callback) = 0;
 };
 
 }  // namespace rqlite::replica

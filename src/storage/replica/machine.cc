@@ -125,7 +125,7 @@ Status Machine::take_batch() {
       next.command = std::move(*command);
     }
   }
-  groups_.start(std::move(work));
+  groups_.start(std::move(work), observer_ != nullptr && observer_->wants_effects());
   return {};
 }
 
@@ -253,6 +253,7 @@ void Machine::finish_batch(Nanos took, std::uint64_t wal_bytes) {
   appended_at_ = batch_appended_at_;
   snapshotter_.note_applied(bytes, took);
   scale_.note({bytes, wal_bytes, took});
+  if (observer_ != nullptr) observer_->on_applied(work, now_.index, now_.state, took);
   if (options_.on_batch) options_.on_batch();
   // Release readers first, so that a client that is told of its write can read it.
   applied_.advance(now_.index);

@@ -192,6 +192,7 @@ class Machine {
 
   execution::Writer& writer_;
   snapshot::Snapshotter& snapshotter_;
+  snapshot::Observer* const observer_ = snapshotter_.observer();  // may be null
   AppliedIndex& applied_;
   snapshot::SetAside& set_aside_;
   dedup::ClientSessions& outcomes_;

@@ -30,6 +30,7 @@ Machine::TaskTraits Machine::traits_of(const command::Task& task) {
                         [](const command::Piece&) { return TaskTraits{.begins_batch = true}; },
                         [](const command::LevelRaise&) { return TaskTraits{.begins_batch = true}; },
                         [](const command::ScrubStep&) { return TaskTraits(); },
+                        [](command::HistoryErasure) { return TaskTraits(); },
                     },
                     task);
 }
@@ -46,6 +47,7 @@ Status Machine::change_files() {
           [&](const command::Piece& piece) { return only_once(take_piece(piece)); },
           [](const command::LevelRaise&) { return Status(); },
           [](const command::ScrubStep&) { return Status(); },
+          [](command::HistoryErasure) { return Status(); },
       },
       task_);
 }
@@ -58,6 +60,7 @@ void Machine::finish_task() {
                  [this](const command::LevelRaise& raise) {
                    now_.state.level = std::max(now_.state.level, raise.level);
                    if (now_.state.secret.empty()) now_.state.secret = raise.secret;
+                   now_.state.has_history_by_default |= raise.is_new_cluster;
                    if (raise.level == command::kFourthLevel) {
                      outcomes_.members_changed(known_nodes(now_.state));
                    }
@@ -65,6 +68,11 @@ void Machine::finish_task() {
                  },
                  [this](const command::ScrubStep& step) {
                    if (options_.on_scrub_step) options_.on_scrub_step(now_.index, step);
+                 },
+                 [this](command::HistoryErasure) {
+                   now_.state.history_erased_at = now_.index;
+                   // History begins again at a snapshot.
+                   snapshotter_.request([](const snapshot::Snapshotter::Outcome&) {});
                  },
              },
              std::exchange(task_, {}));
@@ -107,6 +115,7 @@ Status Machine::replace_database_by(const command::Replacement& replacement) {
   set_aside_.leaves(replacement.file);
   // It has no changed rows. Without this note, a member that crashes now would miss some.
   if (options_.changes != nullptr) RETURN_IF_ERROR(options_.changes->add({}, after.index));
+  if (observer_ != nullptr) observer_->before_load(batch_appended_at_);
   RETURN_IF_ERROR(snapshotter_.replace_database(after, replacement));
   incoming_.drop();
   return {};

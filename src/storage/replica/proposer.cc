@@ -152,6 +152,13 @@ void Proposer::put(const command::ScrubStep& step, std::unique_ptr<WriteCallback
   propose(command::encode_command(step, make_header()), std::move(callback));
 }
 
+void Proposer::put(command::HistoryErasure erasure, std::unique_ptr<WriteCallback> callback) {
+  if (view_.level() < command::kFourthLevel) {
+    return callback->failed({Code::kUnavailable, "history needs cluster level 4"});
+  }
+  propose(command::encode_command(erasure, make_header()), std::move(callback));
+}
+
 void Proposer::propose(Bytes command, std::unique_ptr<WriteCallback> callback) {
   // A joining node's Raft core may know the leader's id, but not yet its address.
   if (view_.is_joining() && !view_.leader()) {

@@ -47,6 +47,7 @@ class Proposer {
   void put(const command::LevelRaise& raise, std::unique_ptr<WriteCallback> callback);
   // A step of a scrub.
   void put(const command::ScrubStep& step, std::unique_ptr<WriteCallback> callback);
+  void put(command::HistoryErasure erasure, std::unique_ptr<WriteCallback> callback);
 
   // Why nothing can be written now: ok, kNotLeader, kNoLeader, kUnavailable or kDiskFull.
   [[nodiscard]] Status may_write();

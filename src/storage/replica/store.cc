@@ -94,6 +94,10 @@ void Store::found(const std::string& cluster_id,
     record.state.level = command::kSecondLevel;
     record.state.awaits_backup = true;
   }
+  // The record must be that of founders with earlier releases, so raise_level() tells the others.
+  if (const Status noted = files_.replace_file(paths_.bootstrapped(), cluster_id); !noted.ok()) {
+    warn("store", "this cluster may keep history only with the flag -history: {}", noted.text());
+  }
   // The message has no sender, and the node's current term: another founder may have started an
   // election already, and have this node's vote.
   begin_with(
@@ -274,8 +278,12 @@ void Store::raise_level(std::uint32_t level, const std::string& release,
                         std::unique_ptr<WriteCallback> callback) {
   // Members of the first level do not know that field.
   const bool needs_secret = level >= command::kSecondLevel && !has_secret();
-  proposer_->put(command::LevelRaise{level, release, needs_secret ? make_secret() : ""},
-                 std::move(callback));
+  command::LevelRaise raise{level, release, needs_secret ? make_secret() : ""};
+  if (level == command::kFourthLevel) {
+    const Result<Bytes> bootstrapped = files_.read_file(paths_.bootstrapped());
+    raise.is_new_cluster = bootstrapped.ok() && *bootstrapped == cluster_id();
+  }
+  proposer_->put(raise, std::move(callback));
 }
 
 std::string Store::node_id() {
@@ -340,6 +348,7 @@ void Store::replace_damaged(std::vector<std::string> tables) {
   log("store",
       "tables that differ from those of the other members: {}. This node replaces its database",
       fmt::join(tables, ", "));
+  if (options_.observer != nullptr) options_.observer->on_diverged();
   damage_.found(std::move(tables), snapshotter_->counters().exchanged);
 }
 

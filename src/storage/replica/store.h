@@ -104,6 +104,7 @@ class Store final : public Database,
     // Gets the rows that all entries change; null: nobody wants them. Must outlive the store.
     ChangeSink* changes = nullptr;
     sqlite::ChangeCapture::Options capture = {};  // with `changes`
+    snapshot::Observer* observer = nullptr;       // may be null; must outlive the store
     // Compares the members' databases; null: no scrubs.
     MaintenanceTarget::Work scrub;
     // Whether a node with an empty directory founds a cluster of its own. If not, it waits for
@@ -210,6 +211,9 @@ class Store final : public Database,
               snapshot::FreezeCallback done) override;
   void replace_database(const std::string& path, std::unique_ptr<WriteCallback> callback) override {
     replace(path, Replacer::Target::kAnyDatabase, std::move(callback));
+  }
+  void erase_history(std::unique_ptr<WriteCallback> callback) override {
+    proposer_->put(command::HistoryErasure(), std::move(callback));
   }
 
   // For write queues, as in BatchSink.

@@ -125,7 +125,8 @@ Status Store::start() {
        },
        [this](bool out) { readers_->keep_out(out); },
        [this] { readers_->end_reads(clock_.now() - kReadMayHoldWal, kReadEnded); },
-       [this] { return options_.changes == nullptr ? Status() : options_.changes->sync(); }},
+       [this] { return options_.changes == nullptr ? Status() : options_.changes->sync(); },
+       options_.observer},
       paths_, options_.snapshots, *record, options_.connection.base_vfs);
   if (!snapshotter.ok()) return snapshotter.error();
   snapshotter_ = std::move(*snapshotter);
@@ -241,6 +242,7 @@ Status Store::found_if_new() {
                            {{raft_id_, snapshot::Member{options_.node_id, options_.raft_address}}});
   record.state.level = command::kLevelMax;
   record.state.secret = make_secret();
+  record.state.has_history_by_default = true;
   return snapshot_slot_->replace(encode_snapshot_record(record));
 }
 

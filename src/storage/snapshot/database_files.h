@@ -37,6 +37,8 @@ struct DatabaseFiles {
   [[nodiscard]] std::string maintenance() const { return directory + "/maintenance"; }
   // The changes that their receiver does not have yet.
   [[nodiscard]] std::string changes() const { return directory + "/cdc"; }
+  // Past writes and overwritten pages.
+  [[nodiscard]] std::string history() const { return directory + "/history"; }
   // The spool of queued writes, and their dead letters.
   [[nodiscard]] std::string queue() const { return directory + "/queue"; }
   // The highest sequence number of queued writes.
@@ -57,6 +59,8 @@ struct DatabaseFiles {
   [[nodiscard]] std::string backup_forks() const { return directory + "/raft/backup-forks"; }
   // What this node has promised to the nodes with which it founds a cluster.
   [[nodiscard]] std::string founding() const { return directory + "/raft/founding"; }
+  // The id of the cluster that this node has bootstrapped, with a release that has history.
+  [[nodiscard]] std::string bootstrapped() const { return directory + "/raft/bootstrapped"; }
   [[nodiscard]] std::string snapshot() const { return directory + "/raft/snapshot"; }
 
   // Whether the server makes files or folders with this name in the data directory itself.

@@ -34,10 +34,7 @@ void disarm_other_programs(FileSystem& files, const DatabaseFiles& paths) {
 bool has_entries(const SnapshotRecord& record) { return record.index > raft::Index(1); }
 
 // Others may have changed the main file since the last snapshot, which the log knows nothing about.
-void warn_if_changed(FileSystem& files, const DatabaseFiles& paths) {
-  const Result<FileStamp> main = files.stamp(paths.main());
-  const Result<FileStamp> record = files.stamp(paths.snapshot());
-  if (!main.ok() || !record.ok() || main->modified <= record->modified) return;
+void warn_of_change(const DatabaseFiles& paths) {
   warn(
       "snapshot",
       "{} was written to after this node's last snapshot. If another program did that, this node's "
@@ -112,6 +109,14 @@ std::optional<SnapshotRecord> read_snapshot_record(FileSystem& files, const Data
   return slot.ok() ? decode_snapshot_record(slot->value()) : std::nullopt;
 }
 
+bool is_changed_outside(FileSystem& files, const DatabaseFiles& paths,
+                        const SnapshotRecord& record) {
+  if (record.phase != SnapshotRecord::Phase::kComplete || !has_entries(record)) return false;
+  const Result<FileStamp> main = files.stamp(paths.main());
+  const Result<FileStamp> recorded = files.stamp(paths.snapshot());
+  return main.ok() && recorded.ok() && main->modified > recorded->modified;
+}
+
 Status put_in_place(FileSystem& files, const DatabaseFiles& paths, std::uint64_t number) {
   const std::string aside = paths.set_aside(number);
   Result<bool> exists = files.exists(aside);
@@ -132,9 +137,7 @@ Result<SnapshotRecord> recover_database(FileSystem& files, const DatabaseFiles& 
   std::optional<SnapshotRecord> record = decode_snapshot_record(slot.value());
   if (!record) return damaged(paths.snapshot() + " cannot be read");
   disarm_other_programs(files, paths);
-  if (record->phase == SnapshotRecord::Phase::kComplete && has_entries(*record)) {
-    warn_if_changed(files, paths);
-  }
+  if (is_changed_outside(files, paths, *record)) warn_of_change(paths);
   if (record->phase == SnapshotRecord::Phase::kIntent) {
     log("snapshot", "finishing the snapshot at {} that was in progress", record->index.to_string());
     // The last run's shared-memory file may describe more frames than the truncated WAL has.

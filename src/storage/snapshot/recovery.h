@@ -21,6 +21,10 @@ Result<SnapshotRecord> recover_database(FileSystem& files, const DatabaseFiles& 
 // Precondition: its file exists.
 std::optional<SnapshotRecord> read_snapshot_record(FileSystem& files, const DatabaseFiles& paths);
 
+// Whether another program seems to have written to the main file since the snapshot `record`.
+bool is_changed_outside(FileSystem& files, const DatabaseFiles& paths,
+                        const SnapshotRecord& record);
+
 // Moves the file set aside under `number` to the main file's path, unless that was done already,
 // and deletes the old WAL, durably. No connection may be open.
 Status put_in_place(FileSystem& files, const DatabaseFiles& paths, std::uint64_t number);

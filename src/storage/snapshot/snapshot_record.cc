@@ -38,8 +38,10 @@ enum RecordField : protozero::pbf_tag_type {
   kIncomingTerm = 22,
   kFormer = 23,  // like kMember, without an address
   kLevel = 24,
-  kAwaitsBackup = 25,  // only if it does, which takes cluster level 2
-  kSecret = 26,        // likewise
+  kAwaitsBackup = 25,      // only if it does, which takes cluster level 2
+  kSecret = 26,            // likewise
+  kHistoryByDefault = 27,  // only if true, which takes cluster level 4
+  kHistoryErasedAt = 28,   // likewise if not 0
 };
 enum MemberField : protozero::pbf_tag_type {
   kRaftId = 1,
@@ -208,6 +210,10 @@ Bytes encode_snapshot_record(const SnapshotRecord& record) {
   writer.add_string(kClusterId, record.state.cluster_id);
   if (!record.state.secret.empty()) writer.add_string(kSecret, record.state.secret);
   if (record.state.awaits_backup) writer.add_bool(kAwaitsBackup, true);
+  if (record.state.has_history_by_default) writer.add_bool(kHistoryByDefault, true);
+  if (const std::uint64_t erased = record.state.history_erased_at.value(); erased != 0) {
+    writer.add_uint64(kHistoryErasedAt, erased);
+  }
   for (const auto& [id, member] : record.state.members) {
     protozero::pbf_writer nested(writer, kMember);
     nested.add_fixed64(kRaftId, id.value());
@@ -302,6 +308,14 @@ std::optional<SnapshotRecord> decode_snapshot_record(BytesView bytes) {
           break;
         case kAwaitsBackup:
           record.state.awaits_backup = reader_of(reader, pbf_wire_type::varint).get_uint64() != 0;
+          break;
+        case kHistoryByDefault:
+          record.state.has_history_by_default =
+              reader_of(reader, pbf_wire_type::varint).get_uint64() != 0;
+          break;
+        case kHistoryErasedAt:
+          record.state.history_erased_at =
+              raft::Index(reader_of(reader, pbf_wire_type::varint).get_uint64());
           break;
         case kMember:
           record.state.members.insert(

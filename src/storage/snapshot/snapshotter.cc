@@ -45,6 +45,7 @@ Snapshotter::~Snapshotter() {
   drop_copy();
   close_guard();
   guard_.reset();
+  if (deps_.observer != nullptr) deps_.observer->on_close();
 }
 
 Result<std::unique_ptr<Snapshotter>> Snapshotter::open(Dependencies deps,
@@ -54,6 +55,9 @@ Result<std::unique_ptr<Snapshotter>> Snapshotter::open(Dependencies deps,
   std::unique_ptr<Snapshotter> made(
       new Snapshotter(std::move(deps), paths, options, last, base_vfs));
   if (Status status = made->open_files(); !status.ok()) return status;
+  if (Observer* observer = made->observer()) {
+    observer->on_open(last, {made->main_file_, made->page_bytes_});
+  }
   return made;
 }
 
@@ -308,8 +312,26 @@ Status Snapshotter::save_rest() {
   return status;
 }
 
-Status Snapshotter::put_record(const SnapshotRecord& record) {
+void Snapshotter::note_wal_pages() {
+  wal_pages_.emplace();
+  if (deps_.observer == nullptr || !wal_has_news()) return;
+  const std::optional<sqlite::WalIndex> index = deps_.writer.connection().wal_index();
+  wal_pages_ = index ? std::optional(index->pages()) : std::nullopt;
+}
+
+Status Snapshotter::announce(bool replaced) {
+  if (deps_.observer != nullptr)
+    deps_.observer->on_snapshot(last_, {main_file_, page_bytes_}, replaced);
+  deps_.on_taken(last_, replaced);
+  return deps_.journal.drop_old();
+}
+
+Status Snapshotter::put_record(const SnapshotRecord& record, Lineage lineage) {
   if (deps_.save_changes) RETURN_IF_ERROR(deps_.save_changes());
+  if (deps_.observer != nullptr) {
+    deps_.observer->before_snapshot(record.index, lineage,
+                                    std::exchange(wal_pages_, sqlite::WalPages()));
+  }
   return deps_.slot.replace(encode_snapshot_record(record));
 }
 
@@ -359,6 +381,7 @@ Status Snapshotter::make_intent(const Applied& applied) {
   intent_ = {};
   intent_.phase = SnapshotRecord::Phase::kIntent;
   RETURN_IF_ERROR(note_state(applied, intent_));
+  note_wal_pages();
   intent_.wal_bytes = wal_bytes_now();
   intent_.wal_header.resize(kWalHeaderBytes);
   Result<std::size_t> got =
@@ -437,8 +460,7 @@ Status Snapshotter::move_all(const Applied& applied) {
   RETURN_IF_ERROR(put_record(intent_));
   deps_.writer.connection().let_others_leave_wal();
   last_ = intent_;
-  deps_.on_taken(last_, /*replaced=*/false);
-  return deps_.journal.drop_old();
+  return announce(/*replaced=*/false);
 }
 
 Status Snapshotter::give_up(const Status& why) {

@@ -22,6 +22,7 @@
 #include "storage/snapshot/database_files.h"
 #include "storage/snapshot/frozen_main.h"
 #include "storage/snapshot/merged_copy.h"
+#include "storage/snapshot/observer.h"
 #include "storage/snapshot/past.h"
 #include "storage/snapshot/snapshot_record.h"
 #include "storage/snapshot/wal_shrinker.h"
@@ -138,6 +139,7 @@ class Snapshotter {
     // Makes durable what is kept elsewhere of the entries that a snapshot replaces. On the apply
     // thread or the helper's. Empty: there is nothing.
     std::function<Status()> save_changes = {};
+    Observer* observer = nullptr;  // null: there is none
   };
   static Result<std::unique_ptr<Snapshotter>> open(Dependencies deps, const DatabaseFiles& paths,
                                                    Options options, const SnapshotRecord& last,
@@ -200,6 +202,7 @@ class Snapshotter {
   [[nodiscard]] std::uint64_t past_bytes() const { return past_->kept_bytes(); }
 
   [[nodiscard]] const SnapshotRecord& last() const { return last_; }
+  [[nodiscard]] Observer* observer() const { return deps_.observer; }
   // No snapshot is in progress.
   [[nodiscard]] bool is_idle() const { return phase_ == Phase::kIdle; }
 
@@ -266,7 +269,7 @@ class Snapshotter {
   void abandon_this();
   // Replaces the main file with the file set aside, whose content `record` describes. kDiskFull:
   // nothing has changed.
-  Status exchange(SnapshotRecord record, const command::Replacement& file);
+  Status exchange(SnapshotRecord record, const command::Replacement& file, Lineage lineage);
   // Closes the files of the database, or keeps them in left_ if another program has them open.
   void leave_old_files();
   // Makes `record`, of new files, the last snapshot. `replaced`: as for OnTaken.
@@ -279,7 +282,11 @@ class Snapshotter {
   Status give_up_moving(const Status& why);
   void drop_copy();
   // Makes `record` durable, after everything that the log before it was still needed for.
-  Status put_record(const SnapshotRecord& record);
+  Status put_record(const SnapshotRecord& record, Lineage lineage = Lineage::kApplied);
+  // Notes for the observer what the WAL would change in the main file.
+  void note_wal_pages();
+  // Announces last_. `replaced`: as for OnTaken.
+  Status announce(bool replaced);
   void save_outcomes();
   Status save_rest();
   Status make_intent(const Applied& applied);
@@ -334,10 +341,11 @@ class Snapshotter {
   std::uint64_t guarded_commits_ = 0;  // WAL position when the guard began to read
   bool disk_full_ = false;             // at the last attempt
   Phase phase_ = Phase::kIdle;
-  SnapshotRecord last_;          // complete
-  SnapshotRecord intent_;        // of the snapshot in progress
-  std::uint64_t log_bytes_ = 0;  // applied since last_ began
-  Nanos replay_takes_{0};        // the time that applying them took
+  SnapshotRecord last_;                                       // complete
+  SnapshotRecord intent_;                                     // of the snapshot in progress
+  std::optional<sqlite::WalPages> wal_pages_{std::in_place};  // for the next put_record()
+  std::uint64_t log_bytes_ = 0;                               // applied since last_ began
+  Nanos replay_takes_{0};                                     // the time that applying them took
   std::uint64_t grown_wal_bytes_ = 0;
   std::uint64_t held_in_time_bytes_ = 256 << 20;  // its limit, from the last large finish()
   int rounds_ = 0;                   // runs of the first step in this snapshot, without gain

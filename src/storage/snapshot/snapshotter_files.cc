@@ -34,7 +34,7 @@ Status Snapshotter::replace_database(const Applied& applied,
   SnapshotRecord record;
   RETURN_IF_ERROR(note_state(applied, record));
   record.state.session = {};
-  RETURN_IF_ERROR(exchange(record, replacement));
+  RETURN_IF_ERROR(exchange(record, replacement, Lineage::kLoaded));
   return taken_over(std::move(record), /*replaced=*/true);
 }
 
@@ -48,17 +48,19 @@ Status Snapshotter::install(const ReceivedSnapshot& received) {
   SnapshotRecord record = received.record;
   record.state.journal = deps_.journal.extent();
   if (received.file) {
-    RETURN_IF_ERROR(exchange(record, *received.file));
+    RETURN_IF_ERROR(exchange(record, *received.file, Lineage::kInstalled));
   } else {
     RETURN_IF_ERROR(deps_.slot.replace(encode_snapshot_record(record)));
   }
   return taken_over(std::move(record), /*replaced=*/true);
 }
 
-Status Snapshotter::exchange(SnapshotRecord record, const command::Replacement& file) {
+Status Snapshotter::exchange(SnapshotRecord record, const command::Replacement& file,
+                             Lineage lineage) {
   record.phase = SnapshotRecord::Phase::kReplace;
   record.replacement = file.file;
-  RETURN_IF_ERROR(put_record(record));
+  note_wal_pages();
+  RETURN_IF_ERROR(put_record(record, lineage));
 
   // The point of no return: after a crash, the next start completes the replacement.
   deps_.keep_out(true);
@@ -95,8 +97,7 @@ Status Snapshotter::taken_over(SnapshotRecord record, bool replaced) {
   moved_wal_header_.clear();
   missed_restart_ = false;
   over_limit_since_.reset();
-  deps_.on_taken(last_, replaced);
-  return deps_.journal.drop_old();
+  return announce(replaced);
 }
 
 void Snapshotter::end_or_leave_reads() {
@@ -136,7 +137,7 @@ Status Snapshotter::go_on_moving(const Applied& applied) {
   if (!status.ok()) return give_up_moving(status);
   close_guard();
   const std::string who = outside_readers(deps_.files, paths_.shm());
-  status = exchange(record, {move_to_, *size});
+  status = exchange(record, {move_to_, *size}, Lineage::kApplied);
   if (status.code() == Code::kDiskFull) return give_up_moving(status);
   RETURN_IF_ERROR(status);
   copy_.reset();

@@ -25,6 +25,7 @@ constexpr int kRegionBytes = 32768;
 constexpr std::uint32_t kFramesPerRegion = 4096;
 constexpr std::uint32_t kFramesOfHeader = 34;
 constexpr std::size_t kFrameCountAt = 16;
+constexpr std::size_t kDatabasePagesAt = 20;
 // How many frames are in the main file; moved there by amalgamation/patches/.
 constexpr std::size_t kCopiedCountAt = 132;
 
@@ -192,6 +193,20 @@ class Overlay {
 };
 
 }  // namespace
+
+WalPages WalIndex::pages() const {
+  WalPages pages;
+  if (frames == 0) return pages;
+  pages.last_kept = load_number<std::uint32_t>(&regions[kDatabasePagesAt]);
+  pages.numbers.reserve(frames);
+  // Each region begins with the page numbers of its frames.
+  for (std::size_t slot = kFramesOfHeader; slot < std::size_t{kFramesOfHeader} + frames; slot++) {
+    const std::size_t at =
+        slot / kFramesPerRegion * kRegionBytes + slot % kFramesPerRegion * sizeof(std::uint32_t);
+    pages.numbers.push_back(load_number<std::uint32_t>(&regions[at]));
+  }
+  return pages;
+}
 
 std::optional<WalIndex> copy_wal_index(sqlite3* writer) {
   sqlite3_file* file = nullptr;

@@ -8,6 +8,7 @@
 
 #include "common/base/bytes.h"
 #include "storage/sqlite/entry_vfs.h"
+#include "storage/sqlite/wal_pages.h"
 
 struct sqlite3;
 
@@ -29,6 +30,8 @@ class DatabaseImage {
 struct WalIndex {
   Bytes regions;
   std::uint32_t frames = 0;  // committed ones
+
+  [[nodiscard]] WalPages pages() const;
 };
 // Nullopt if SQLite cannot map it. Precondition: `writer` is the only connection that writes, and
 // has no open transaction.

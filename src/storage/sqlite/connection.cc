@@ -324,6 +324,7 @@ Statement Connection::prepare(std::string_view& sql, bool reused, Error& error) 
   // statement may continue after it.
   int code = SQLITE_OK;
   std::size_t bytes = 0;
+  Bytes tables = std::exchange(compiled_tables_, {});  // of a statement that is running
   do {
     sqlite3_finalize(statement);
     const CheckingRights checking(*this);
@@ -332,12 +333,14 @@ Statement Connection::prepare(std::string_view& sql, bool reused, Error& error) 
                               reused ? SQLITE_PREPARE_PERSISTENT : 0, &statement, &tail);
   } while (bytes < sql.size() && code != SQLITE_NOMEM &&
            (code != SQLITE_OK || tail == sql.data() + bytes));
+  std::swap(tables, compiled_tables_);
   error = error_of(code);
   if (!error.ok() && may_be_limited_change(error.text)) {
     return prepare_limited_change(sql, reused, error);
   }
   if (tail != nullptr) sql.remove_prefix(static_cast<std::size_t>(tail - sql.data()));
   Statement prepared(this, statement);
+  prepared.tables_ = std::move(tables);
   if (limits_ && !internal_ && prepared.has_value()) {
     // SQLite drops some errors while it tries out what a name may mean.
     if (denial_.empty()) denial_ = denial_of_statement(prepared.sql());

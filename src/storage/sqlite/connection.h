@@ -25,6 +25,7 @@
 #include "storage/sqlite/statement.h"
 #include "storage/sqlite/table_writes.h"
 #include "storage/sqlite/user_limits.h"
+#include "storage/sqlite/write_summary.h"
 
 struct sqlite3;
 
@@ -251,6 +252,8 @@ class Connection {
 
   // Counts the rows that clients' statements write, from now on. `writes` must outlive it.
   void count_rows(TableWrites& writes) { table_writes_ = &writes; }
+  // Adds what they write to `summary`, from now on; null ends it.
+  void summarize_in(WriteSummary* summary) { summary_ = summary; }
 
   // Makes a running statement fail with Fault::kInterrupt. Thread-safe.
   void interrupt();
@@ -386,6 +389,8 @@ class Connection {
   bool layout_hidden_ = false;
   bool judges_by_name_ = false;
   TableWrites* table_writes_ = nullptr;
+  WriteSummary* summary_ = nullptr;
+  Bytes compiled_tables_;             // as in WriteSummary, until their statement takes them
   bool internal_ = false;             // a statement of the server runs: nothing is refused
   sqlite3_stmt* stepping_ = nullptr;  // the statement in sqlite3_step()
   bool vacuum_allowed_ = false;

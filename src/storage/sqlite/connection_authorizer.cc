@@ -15,6 +15,7 @@ extern "C" const char* rqlite_provider_of(sqlite3* database, const char* table, 
 // In src/storage/sqlite/amalgamation/rights.c.
 extern "C" void rqlite_ask_for_rights(sqlite3* database, int asks);
 extern "C" int rqlite_authorizes_own_text(sqlite3* database);
+extern "C" int rqlite_authorizes_shadow_table(sqlite3* database, const char* name);
 
 namespace rqlite::sqlite {
 namespace {
@@ -62,6 +63,35 @@ bool is_local_column(std::string_view table, std::string_view column) {
                   table);
 }
 
+// The table or view of the main database that an action changes or defines; null: none.
+const char* table_changed_by(int action, const char* first, const char* second,
+                             const char* schema) {
+  const auto in_main = [](const char* database, const char* table) {
+    return database != nullptr && std::string_view(database) == "main" ? table : nullptr;
+  };
+  switch (action) {
+    case SQLITE_INSERT:
+    case SQLITE_UPDATE:
+    case SQLITE_DELETE:
+    case SQLITE_CREATE_TABLE:
+    case SQLITE_CREATE_VIEW:
+    case SQLITE_CREATE_VTABLE:
+    case SQLITE_DROP_TABLE:
+    case SQLITE_DROP_VIEW:
+    case SQLITE_DROP_VTABLE:
+      return in_main(schema, first);
+    case SQLITE_CREATE_INDEX:
+    case SQLITE_CREATE_TRIGGER:
+    case SQLITE_DROP_INDEX:
+    case SQLITE_DROP_TRIGGER:
+      return in_main(schema, second);
+    case SQLITE_ALTER_TABLE:
+      return in_main(first, second);
+    default:
+      return nullptr;
+  }
+}
+
 }  // namespace
 
 int Connection::authorize_pragma(const char* schema, std::string_view name, const char* value) {
@@ -94,6 +124,11 @@ int Connection::authorize(int action, const char* first, const char* second, con
   if (internal_) return SQLITE_OK;
   if (text_only_) return action == SQLITE_PRAGMA ? SQLITE_IGNORE : SQLITE_OK;
   if (limits_ && is_denied(action, first, second)) return SQLITE_DENY;
+  if (const char* table = table_changed_by(action, first, second, schema);
+      table != nullptr && !std::string_view(table).starts_with("sqlite_") &&
+      rqlite_authorizes_shadow_table(database_, table) == 0) {
+    add_name(compiled_tables_, table);
+  }
   switch (action) {
     case SQLITE_ATTACH:
     case SQLITE_DETACH:

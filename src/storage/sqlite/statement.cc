@@ -22,13 +22,17 @@ Statement::Statement(Statement&& other) noexcept
     : connection_(other.connection_),
       statement_(std::exchange(other.statement_, nullptr)),
       is_local_(other.is_local_),
-      table_(std::move(other.table_)) {}
+      table_(std::move(other.table_)),
+      tables_(std::move(other.tables_)),
+      changes_before_(other.changes_before_) {}
 
 Statement& Statement::operator=(Statement&& other) noexcept {
   std::swap(connection_, other.connection_);
   std::swap(statement_, other.statement_);
   std::swap(is_local_, other.is_local_);
   std::swap(table_, other.table_);
+  std::swap(tables_, other.tables_);
+  std::swap(changes_before_, other.changes_before_);
   return *this;
 }
 
@@ -105,10 +109,17 @@ Statement::Step Statement::step(Error& error) {
   connection_->meter_->set_counting(!connection_->internal_);
   sqlite3* const database = connection_->database_;
   TableWrites* const writes = table_.empty() ? nullptr : connection_->table_writes_;
-  if (writes != nullptr && sqlite3_stmt_busy(statement_) == 0) {
-    writes->begin_statement(sqlite3_total_changes64(database));
+  const bool summarizes = connection_->summary_ != nullptr;
+  if ((writes != nullptr || summarizes) && sqlite3_stmt_busy(statement_) == 0) {
+    changes_before_ = sqlite3_total_changes64(database);
+    if (writes != nullptr) writes->begin_statement(changes_before_);
   }
   const int code = sqlite3_step(statement_);
+  // The step has compiled the statement again, or has called a function that writes.
+  if (!connection_->compiled_tables_.empty() && outer == nullptr) {
+    add_names(tables_, std::exchange(connection_->compiled_tables_, {}));
+  }
+  if (summarizes && !tables_.empty()) summarize(code == SQLITE_DONE);
   if (writes != nullptr && code == SQLITE_DONE) {
     writes->end_statement(table_, sqlite3_changes64(database), sqlite3_total_changes64(database));
   }
@@ -120,6 +131,15 @@ Statement::Step Statement::step(Error& error) {
   error = connection_->error_of(code);
   connection_->meter_->explain(error);
   return Step::kError;
+}
+
+void Statement::summarize(bool is_done) {
+  WriteSummary& summary = *connection_->summary_;
+  add_names(summary.tables, tables_);
+  const std::int64_t rows = sqlite3_total_changes64(connection_->database_) - changes_before_;
+  if (!is_done || rows <= 0 || is_read_only()) return;
+  summary.rows += static_cast<std::uint64_t>(rows);
+  summary.last_rowid = sqlite3_last_insert_rowid(connection_->database_);
 }
 
 void Statement::reset() { sqlite3_reset(statement_); }

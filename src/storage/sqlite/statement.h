@@ -92,6 +92,7 @@ class Statement {
  private:
   friend class Connection;
   void read_column(int column, ValueView& to) const;
+  void summarize(bool is_done);
 
   Statement(Connection* connection, sqlite3_stmt* statement)
       : connection_(connection), statement_(statement) {}
@@ -100,6 +101,8 @@ class Statement {
   sqlite3_stmt* statement_ = nullptr;
   bool is_local_ = false;  // a read whose work may differ between members
   std::string table_;      // of an INSERT, UPDATE or DELETE, if the connection counts rows
+  Bytes tables_;           // as in WriteSummary
+  std::int64_t changes_before_ = 0;  // the connection's total, at the first step
 };
 
 }  // namespace rqlite::sqlite

@@ -153,6 +153,7 @@ bool is_new_term(const TestEntry& entry) {
 }
 
 constexpr std::string_view kLevelRises = "level rises";
+constexpr std::string_view kErasure = "history is erased";
 
 // The text form of a membership change.
 constexpr std::string_view kComes = "member comes: ";
@@ -206,6 +207,8 @@ TestEntry give_up(std::uint64_t file) {
 TestEntry level_rises(std::uint32_t level) {
   return {{.sql = {std::string(kLevelRises), std::to_string(level)}}};
 }
+
+TestEntry history_is_erased() { return {{.sql = {std::string(kErasure)}}}; }
 
 TestEntry new_term() { return {{.sql = {std::string(kNewTerm)}}}; }
 
@@ -286,6 +289,9 @@ Bytes command_of(const TestEntry& entry, std::uint64_t index, bool foreign_keys)
     const auto level = static_cast<std::uint32_t>(std::stoul(entry[0].sql[1]));
     return command::encode_command(command::LevelRaise{level, "v99"}, {});
   }
+  if (entry.size() == 1 && entry[0].sql.front() == kErasure) {
+    return command::encode_command(command::HistoryErasure(), {});
+  }
   if (const std::string sql = replacing_sql(entry); !sql.empty()) {
     return command::encode_command(command::Replacement{kFile, image_of(sql).size()},
                                    {.unix_milliseconds = 1, .seed = index});
@@ -333,11 +339,21 @@ Status MachineOnDisk::open() {
       options_.rewrite_journal_from);
   if (!journal.ok()) return journal.error();
   journal_ = std::move(*journal);
-  auto snapshotter = snapshot::Snapshotter::open(
-      {files_, helper_, copier_, *writer_, *slot_, *outcomes_, *journal_, clock_,
-       [this] { woken_ = true; }, [](const snapshot::SnapshotRecord&, bool) {}, [](bool) {},
-       [this] { reads_ended_++; }},
-      paths_, options_.snapshots, *record, vfs_.name());
+  auto snapshotter = snapshot::Snapshotter::open({files_,
+                                                  helper_,
+                                                  copier_,
+                                                  *writer_,
+                                                  *slot_,
+                                                  *outcomes_,
+                                                  *journal_,
+                                                  clock_,
+                                                  [this] { woken_ = true; },
+                                                  [](const snapshot::SnapshotRecord&, bool) {},
+                                                  [](bool) {},
+                                                  [this] { reads_ended_++; },
+                                                  {},
+                                                  options_.observer},
+                                                 paths_, options_.snapshots, *record, vfs_.name());
   if (!snapshotter.ok()) return snapshotter.error();
   snapshotter_ = std::move(*snapshotter);
   applied_ = std::make_unique<AppliedIndex>();

@@ -76,6 +76,7 @@ TestEntry replacement_by_pieces(const std::string& sql, std::uint64_t file);
 TestEntry give_up(std::uint64_t file);
 // Raises the cluster's level.
 TestEntry level_rises(std::uint32_t level);
+TestEntry history_is_erased();
 // A new leader's first entry, in the next term.
 TestEntry new_term();
 
@@ -108,6 +109,7 @@ class MachineOnDisk {
     ChangeSink* changes = nullptr;  // gets the changed rows
     std::uint64_t rewrite_journal_from = dedup::OutcomeJournal::kRewriteFrom;
     bool helper_is_slow = false;  // it runs one job after each entry, or while snapshot() waits
+    snapshot::Observer* observer = nullptr;
   };
   MachineOnDisk(SimFileSystem& files, Options options)
       : files_(files), vfs_(files), options_(options), helper_(options.helper_is_slow) {

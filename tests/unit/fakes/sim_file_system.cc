@@ -149,6 +149,11 @@ std::optional<std::uint64_t> SimFileSystem::fail_read_after(std::optional<std::u
   return std::exchange(reads_to_failure_, count);
 }
 
+bool SimFileSystem::suspend_faults(bool on) {
+  MutexLock lock(mutex_);
+  return std::exchange(are_faults_suspended_, on);
+}
+
 std::uint64_t SimFileSystem::most_bytes_in_a_sync() {
   MutexLock lock(mutex_);
   return most_bytes_in_a_sync_;
@@ -175,6 +180,7 @@ std::uint64_t SimFileSystem::used_bytes() {
 }
 
 Status SimFileSystem::step(const std::string& what, bool is_sync) {
+  if (are_faults_suspended_) return {};
   const std::uint64_t number = operations_++;
   if (frozen_from_ && number >= *frozen_from_) return status_from_errno(what, EIO);
   if (fail_at_ && number == *fail_at_) {
@@ -200,7 +206,7 @@ std::uint64_t SimFileSystem::used() const {
 }
 
 Status SimFileSystem::grow(const Inode& inode, std::uint64_t size, const std::string& what) {
-  if (!capacity_ || size <= inode.now.size()) return {};
+  if (!capacity_ || are_faults_suspended_ || size <= inode.now.size()) return {};
   if (used() + (size - inode.now.size()) <= *capacity_) return {};
   return status_from_errno(what, ENOSPC);
 }
@@ -364,7 +370,7 @@ Status SimFileSystem::sync_directory(const std::string& path) {
 
 Result<std::uint64_t> SimFileSystem::free_bytes(const std::string&) {
   MutexLock lock(mutex_);
-  if (!capacity_) return std::uint64_t{1} << 40;
+  if (!capacity_ || are_faults_suspended_) return std::uint64_t{1} << 40;
   const std::uint64_t taken = used();
   return taken < *capacity_ ? *capacity_ - taken : 0;
 }

@@ -44,6 +44,9 @@ class SimFileSystem final : public FileSystem {
   void fail_sync_after(std::uint64_t count);
   // The read after `count` more fails; nullopt: none does. Returns what was set before.
   std::optional<std::uint64_t> fail_read_after(std::optional<std::uint64_t> count);
+  // While this is on, modifying operations neither fail nor count, and the disk has no limit.
+  // Returns what was set before.
+  bool suspend_faults(bool on);
   // The number of modifying operations so far.
   [[nodiscard]] std::uint64_t operations();
   // The most bytes that were written to a file between two of its syncs.
@@ -114,6 +117,7 @@ class SimFileSystem final : public FileSystem {
   std::uint64_t most_bytes_in_a_sync_ GUARDED_BY(mutex_) = 0;
   std::optional<std::uint64_t> frozen_from_ GUARDED_BY(mutex_);
   std::optional<std::uint64_t> fail_at_ GUARDED_BY(mutex_);
+  bool are_faults_suspended_ GUARDED_BY(mutex_) = false;
   int fail_with_ GUARDED_BY(mutex_) = 0;
   std::optional<std::uint64_t> syncs_to_failure_ GUARDED_BY(mutex_);
   std::optional<std::uint64_t> reads_to_failure_ GUARDED_BY(mutex_);

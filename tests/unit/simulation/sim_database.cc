@@ -27,15 +27,17 @@ std::string difference(const std::string& one, const std::string& other) {
   return fmt::format("'{}' instead of '{}'", line(one), line(other));
 }
 
-// While one exists, reads do not fail, and there is memory: failures are for the member, not for
-// those who check it.
+// While one exists, the disk does not fail, and there is memory: failures are for the member, not
+// for those who check it.
 class Respite {
  public:
   explicit Respite(SimFileSystem& files)
       : files_(files),
+        was_suspended_(files.suspend_faults(true)),
         reads_(files.fail_read_after(std::nullopt)),
         allocations_(limit_sqlite_memory(std::nullopt)) {}
   ~Respite() {
+    files_.suspend_faults(was_suspended_);
     files_.fail_read_after(reads_);
     limit_sqlite_memory(allocations_);
   }
@@ -44,6 +46,7 @@ class Respite {
 
  private:
   SimFileSystem& files_;
+  const bool was_suspended_;
   const std::optional<std::uint64_t> reads_;
   const std::optional<std::uint64_t> allocations_;
 };
@@ -168,7 +171,7 @@ Status SimDatabase::open_files(const snapshot::SnapshotRecord& record) {
        [this] { applier_->expect_work(); },
        [this](const snapshot::SnapshotRecord& taken, bool replaced) { on_taken(taken, replaced); },
        [this](bool out) { readers_->keep_out(out); }, [] {},
-       [this] { return changes_ ? changes_->queue().sync() : Status(); }},
+       [this] { return changes_ ? changes_->queue().sync() : Status(); }, &history_.observer()},
       paths_, options, record, vfs_);
   if (!snapshotter.ok()) return snapshotter.error();
   snapshotter_ = std::move(*snapshotter);
@@ -180,6 +183,11 @@ raft::Snapshot SimDatabase::snapshot() const { return raft_snapshot(snapshotter_
 std::string SimDatabase::text() {
   const Respite respite(files_);
   return replica::dump_database(paths_.main(), vfs_);
+}
+
+void SimDatabase::check_past() {
+  const Respite respite(files_);
+  history_.check();
 }
 
 void SimDatabase::take_view(std::function<void(Result<std::unique_ptr<snapshot::View>>)> then) {
@@ -256,6 +264,7 @@ Status SimDatabase::work() {
   }
   limit_sqlite_memory(std::nullopt);
   if (random.chance(0.3)) helper_.run_one();
+  if (history_.work()) snapshot_wanted();
   if (changes_) changes_->work(view_.leader() && view_.leader()->is_self);
   if (index() >= replays_until_ &&
       std::exchange(replays_until_, raft::Index(UINT64_MAX)) != raft::Index(UINT64_MAX)) {
@@ -282,6 +291,7 @@ void SimDatabase::restored() {
   digest_ = at <= raft::Index(1) ? raft::RaftChecker::kNothingApplied : world_.digests[at.value()];
   world_.checker.restores(id_, at, digest_);
   look_for_load();  // a crash may have come between its effect and the end of its entry
+  check_past();
 }
 
 void SimDatabase::on_members(const snapshot::Snapshotter::Applied& now) {
@@ -292,6 +302,7 @@ void SimDatabase::on_members(const snapshot::Snapshotter::Applied& now) {
 void SimDatabase::on_batch() {
   look_for_load();
   compare();
+  if (history_.wants_sample()) world_.past.try_emplace(index().value(), text());
 }
 
 void SimDatabase::look_for_load() {
@@ -323,6 +334,7 @@ void SimDatabase::on_scrub_step(raft::Index at, const command::ScrubStep& step) 
 void SimDatabase::compare() {
   if (index().value() % kCompareEvery != 0) return;
   std::string all = text();
+  world_.past.try_emplace(index().value(), all);
   for (const dedup::OutcomeRecord& each : outcomes_.records()) all += *each;
   const sqlite::ChangeCounters counters = writer_->state().counters;
   all +=

@@ -17,6 +17,7 @@
 #include "fakes/sim_file_system.h"
 #include "raft/raft_checker.h"
 #include "simulation/sim_changes.h"
+#include "simulation/sim_history.h"
 #include "simulation/sim_world.h"
 #include "storage/dedup/client_sessions.h"
 #include "storage/dedup/outcome_journal.h"
@@ -77,6 +78,8 @@ class SimDatabase final : public raft::StateMachine, private replica::Applier::L
   }
   // All rows and the schema.
   [[nodiscard]] std::string text();
+  // See SimHistory::check().
+  void check_past();
 
   // Keeps the content that came with a snapshot message until the core has decided about it.
   void stage(std::shared_ptr<const SimWorld::Content> content) { staged_ = std::move(content); }
@@ -135,6 +138,7 @@ class SimDatabase final : public raft::StateMachine, private replica::Applier::L
   std::unique_ptr<dedup::OutcomeJournal> journal_;
   std::optional<sqlite::ChangeCapture> capture_;
   std::unique_ptr<SimChanges> changes_;
+  SimHistory history_{id_, files_, vfs_, world_};
   std::unique_ptr<execution::Writer> writer_;
   std::unique_ptr<execution::ReaderPool> readers_;
   std::unique_ptr<snapshot::Snapshotter> snapshotter_;

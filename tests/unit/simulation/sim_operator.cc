@@ -40,6 +40,10 @@ void SimOperator::act(Random& random) {
   if (random.chance(0.03)) add_member(*leader);
   if (random.chance(0.01)) remove_member(random, *leader);
   if (random.chance(0.1)) leader->scrub(100 + random.below(3000));
+  if (random.chance(0.003)) {
+    world_.note("history is erased");
+    leader->propose(command::encode_command(command::HistoryErasure(), world_.header()), nullptr);
+  }
   switch_off_removed(*leader);
 }
 

@@ -11,10 +11,15 @@ void SimStorm::begin() {
 void SimStorm::run(int step) {
   if (left_out_.contains(step)) return;
   Random random(Random(seed_).next() + static_cast<std::uint64_t>(step));
+  const std::size_t faults = world_.faults.size();
   disturb_network(random);
   disturb_member(random);
   disturb_disk(random);
   operator_.act(random);
+  // Each member also checks its past when it has started, or has installed a snapshot.
+  if (SimNode& one = any(random); world_.faults.size() > faults && one.runs()) {
+    one.database().check_past();
+  }
 }
 
 SimNode& SimStorm::any(Random& random) {

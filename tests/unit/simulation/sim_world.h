@@ -74,6 +74,7 @@ struct SimWorld {
     std::uint64_t scrubbed = 0;          // parts of the database that two members have compared
     std::uint64_t opened_elsewhere = 0;  // databases, by another program
     std::uint64_t deliveries = 0;        // requests with captured changes
+    std::uint64_t past_states = 0;       // opened from history
 
     struct Transactions {
       std::uint64_t commits = 0;
@@ -113,6 +114,7 @@ struct SimWorld {
   std::map<raft::RaftId, SimNode*> members;
   std::map<std::uint64_t, raft::RaftChecker::Digest> digests;  // of all entries up to an index
   std::map<std::uint64_t, std::string> contents;               // of the database by index
+  std::map<std::uint64_t, std::string> past;                   // samples of it, by index
   std::map<std::uint64_t, Load> loads;                         // by index
   std::uint64_t load_ms = 0;                                   // when a member last began with one
   std::map<std::uint64_t, execution::ContentDigest> scrubbed;  // by index

@@ -95,6 +95,7 @@ void run_histories(SimCluster::Load load, std::uint64_t count) {
     sum["scrubbed"] += figures.scrubbed;
     sum["opened elsewhere"] += figures.opened_elsewhere;
     sum["deliveries"] += figures.deliveries;
+    sum["past states"] += figures.past_states;
     if (load == SimCluster::Load::kTransactions) add_transactions(figures.transactions, sum);
   }
   // A simulation in which nothing happens proves nothing. A few histories, as with sanitizers, may

@@ -190,6 +190,17 @@ void rqlite_ask_for_rights(sqlite3 *db, int asks) { db->bAsksForRights = asks; }
 // During a call of the authorizer: whether it is about the text of such a statement.
 int rqlite_authorizes_own_text(sqlite3 *db) { return db->pParse != 0 && is_own_text(db->pParse); }
 
+// During a call of the authorizer: whether a virtual table compiles a statement for its shadow table.
+int rqlite_authorizes_shadow_table(sqlite3 *db, const char *name) {
+  const int is_nested = db->nVdbeExec > 0 || (db->pParse != 0 && db->pParse->pOuterParse != 0);
+  if (!is_nested) return 0;
+  // sqlite3ShadowTableName() would allocate, which counts against the budget.
+  for (HashElem *at = sqliteHashFirst(&db->aDb[0].pSchema->tblHash); at; at = sqliteHashNext(at)) {
+    if (sqlite3IsShadowTableOf(db, sqliteHashData(at), name)) return 1;
+  }
+  return 0;
+}
+
 // The pre-update hook omits virtual tables. `hook` gets their rows, and that hook's argument.
 void rqlite_virtual_row_hook(sqlite3 *db, void (*hook)(void *, int operation, const char *table)) {
   db->xVirtualRow = hook;

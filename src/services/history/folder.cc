@@ -1,0 +1,167 @@
+#include "services/history/folder.h"
+
+#include <algorithm>
+#include <cstring>
+#include <set>
+#include <utility>
+
+namespace rqlite::history {
+namespace {
+
+// The log's syncs wait behind larger amounts.
+constexpr std::uint64_t kSyncedAtOnceBytes = 8 << 20;
+constexpr std::uint64_t kSyncedByChoresFromBytes = 1 << 20;
+constexpr std::uint64_t kFreedAtOnceBytes = 16 << 20;
+
+}  // namespace
+
+std::uint64_t Folder::bytes() const {
+  std::uint64_t bytes = 0;
+  for (const Interval& each : intervals_) bytes += each.bytes + each.old_main_bytes;
+  return bytes;
+}
+
+Status Folder::adopt(std::vector<Interval> closed) {
+  file_.reset();
+  seal_.reset();
+  deleted_.clear();
+  deleted_bytes_ = 0;
+  intervals_.clear();
+  std::set<std::string> kept;
+  for (Interval& each : closed) {
+    kept.insert(each.path);
+    if (each.was_replaced()) kept.insert(each.old_main_path());
+    intervals_.push_back(std::move(each));
+  }
+  const Result<std::vector<std::string>> names = list_history(files_, paths_.history());
+  if (!names.ok() || names->empty()) return names.status();
+  for (const std::string& name : *names) {
+    const std::string path = paths_.history() + "/" + name;
+    if (!kept.contains(path)) RETURN_IF_ERROR(files_.remove(path));
+  }
+  if (!intervals_.empty()) {
+    const auto newest = files_.open(intervals_.back().path, FileSystem::Open::kExisting);
+    if (!newest.ok()) return newest.error();
+    RETURN_IF_ERROR((*newest)->truncate(intervals_.back().bytes));
+    RETURN_IF_ERROR((*newest)->sync_data());
+  }
+  return files_.sync_directory(paths_.history());
+}
+
+Status Folder::drop_oldest() {
+  const Interval oldest = std::move(intervals_.front());
+  intervals_.pop_front();
+  if (oldest.bytes > kFreedAtOnceBytes) {
+    if (auto file = files_.open(oldest.path, FileSystem::Open::kExisting); file.ok()) {
+      deleted_.push_back(std::move(*file));
+      deleted_bytes_ += oldest.bytes;
+    }
+  }
+  RETURN_IF_ERROR(files_.remove(oldest.path));
+  // A backup may still read the old main file, so it must not be truncated.
+  return files_.remove(oldest.old_main_path());
+}
+
+Status Folder::begin(const Base& base) {
+  const std::string path = paths_.history() + "/" + interval_name(base.index);
+  if (intervals_.empty()) {
+    RETURN_IF_ERROR(files_.make_directories(paths_.history()));
+    RETURN_IF_ERROR(files_.sync_directory(paths_.directory));
+  }
+  Result<std::unique_ptr<File>> file = files_.open(path, FileSystem::Open::kCreatePrivate);
+  if (!file.ok()) return file.error();
+  file_ = std::move(*file);
+  intervals_.push_back({.path = path, .base = base, .last = base.index});
+  is_saved_.assign(base.file_bytes / base.page_bytes, false);
+  write_bytes_ = unsynced_bytes_ = 0;
+  has_durable_name_ = false;
+  return write(encode_base(base));
+}
+
+Status Folder::write(BytesView block) {
+  seal_.reset();
+  RETURN_IF_ERROR(file_->write(intervals_.back().bytes, block));
+  intervals_.back().bytes += block.size();
+  unsynced_bytes_ += block.size();
+  return unsynced_bytes_ < kSyncedAtOnceBytes ? Status() : sync();
+}
+
+Status Folder::sync() {
+  unsynced_bytes_ = 0;
+  return file_->sync_data();
+}
+
+Status Folder::append(const WritesBlock& writes) {
+  const Result<Bytes> block = writes.encode();
+  if (!block.ok()) return block.error();
+  write_bytes_ += block->size();
+  return write(*block);
+}
+
+std::vector<std::uint32_t> Folder::take_unsaved(const sqlite::WalPages& pages) {
+  std::vector<std::uint32_t> unsaved;
+  const auto take = [&](std::size_t page) {
+    if (page >= is_saved_.size() || is_saved_[page]) return;
+    is_saved_[page] = true;
+    unsaved.push_back(static_cast<std::uint32_t>(page + 1));
+  };
+  for (const std::uint32_t number : pages.numbers) take(number - 1);
+  for (std::size_t page = pages.last_kept; page < is_saved_.size(); page++) take(page);
+  std::ranges::sort(unsaved);
+  return unsaved;
+}
+
+Status Folder::save(std::span<const std::uint32_t> numbers, File& main) {
+  const std::uint64_t page_bytes = intervals_.back().base.page_bytes;
+  Bytes block(kBlockHeaderBytes + numbers.size() * (sizeof(std::uint32_t) + page_bytes), '\0');
+  char* at = &block[kBlockHeaderBytes];
+  for (const std::uint32_t number : numbers) {
+    std::memcpy(at, &number, sizeof number);
+    at += sizeof number;
+    const Result<std::size_t> got = main.read((number - 1) * page_bytes, at, page_bytes);
+    if (!got.ok()) return got.error();
+    if (*got != page_bytes) return {Code::kFailed, paths_.main() + " has shrunk unexpectedly"};
+    at += page_bytes;
+  }
+  const BytesView body = BytesView(block).substr(kBlockHeaderBytes);
+  block.replace(0, kBlockHeaderBytes, encode_header({.kind = BlockKind::kPages, .body = body}));
+  return write(block);
+}
+
+Status Folder::seal(const Seal& seal) {
+  if (seal_ && seal_->index == seal.index && seal_->lineage == seal.lineage) return {};
+  const bool replaces = seal.lineage != snapshot::Lineage::kApplied;
+  if (replaces) RETURN_IF_ERROR(files_.link(paths_.main(), intervals_.back().old_main_path()));
+  RETURN_IF_ERROR(write(seal.encode()));
+  RETURN_IF_ERROR(sync());
+  if (!std::exchange(has_durable_name_, true) || replaces) {
+    RETURN_IF_ERROR(files_.sync_directory(paths_.history()));
+  }
+  seal_ = seal;
+  return {};
+}
+
+Status Folder::end(std::shared_ptr<File> main) {
+  Interval& interval = intervals_.back();
+  interval.last = last_seal()->last;
+  interval.end = std::exchange(seal_, std::nullopt);
+  file_.reset();
+  if (!interval.was_replaced()) return {};
+  const Result<std::uint64_t> size = main->size();
+  if (!size.ok()) return size.error();
+  interval.old_main = std::move(main);
+  interval.old_main_bytes = *size;
+  return {};
+}
+
+Folder::Chores Folder::take_chores() {
+  Chores chores{nullptr, std::exchange(deleted_, {})};
+  deleted_bytes_ = 0;
+  if (unsynced_bytes_ >= kSyncedByChoresFromBytes) {
+    chores.to_sync = file_;
+    unsynced_bytes_ = 0;
+  }
+  return chores;
+}
+
+}  // namespace rqlite::history

@@ -1,0 +1,152 @@
+#include "services/history/listing.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "common/base/text.h"
+#include "services/history/scan.h"
+#include "storage/command/request.h"
+
+namespace rqlite::history {
+namespace {
+
+// Takes strings until they have Write::kTextBytesMax together.
+class TextAllowance {
+ public:
+  [[nodiscard]] bool is_exceeded() const { return is_exceeded_; }
+
+  BytesView take(BytesView text) {
+    constexpr std::size_t kBytesPerString = 32;
+    std::size_t size = std::min(text.size(), left_);
+    is_exceeded_ = is_exceeded_ || size < text.size() || left_ == 0;
+    // Not inside a character of UTF-8.
+    while (size > 0 && size < text.size() && (static_cast<unsigned char>(text[size]) >> 6U) == 2) {
+      size--;
+    }
+    left_ -= std::min(left_, size + kBytesPerString);
+    return text.substr(0, size);
+  }
+
+ private:
+  std::size_t left_ = Write::kTextBytesMax;
+  bool is_exceeded_ = false;
+};
+
+std::string shown_literal(const sqlite::ValueView& value) {
+  const BytesView bytes = value.bytes.substr(0, Write::kTextBytesMax);
+  std::string text;
+  switch (value.type) {
+    case sqlite::ValueType::kNull:
+      return "NULL";
+    case sqlite::ValueType::kInteger:
+      return std::to_string(value.integer);
+    case sqlite::ValueType::kReal:
+      text = fmt::to_string(value.real);
+      return text.find_first_of(".en") == std::string::npos ? text + ".0" : text;
+    case sqlite::ValueType::kText:
+      text = "'";
+      for (const char c : bytes) text.append(c == '\'' ? 2 : 1, c);
+      break;
+    case sqlite::ValueType::kBlob:
+      text = "X'";
+      for (const char c : bytes) text += fmt::format("{:02X}", static_cast<unsigned char>(c));
+      break;
+  }
+  return text + "'";
+}
+
+void add_statements(command::RequestReader& request, Write& write) {
+  write.statement_count = request.count_up_to(SIZE_MAX);
+  TextAllowance allowance;
+  while (write.statements.size() < Write::kStatementsMax && !allowance.is_exceeded() &&
+         request.next()) {
+    Write::Statement& statement = write.statements.emplace_back();
+    statement.sql = allowance.take(request.sql());
+    for (const command::Parameter& each : request.parameters()) {
+      if (allowance.is_exceeded()) break;
+      const std::string name = each.name.empty() ? "" : std::string(each.name) + "=";
+      statement.parameters.emplace_back(allowance.take(name + shown_literal(each.value)));
+    }
+  }
+  write.is_truncated = allowance.is_exceeded() || write.statements.size() < write.statement_count;
+}
+
+bool is_in_range(WriteId id, std::int64_t time, const Filter& filter) {
+  return (!filter.from || id.before() < filter.from->after()) &&
+         (!filter.since || time >= unix_milliseconds_of(*filter.since)) &&
+         (!filter.until || time <= unix_milliseconds_of(*filter.until));
+}
+
+bool has_wanted_effect(const execution::RequestEffect& effect, const Filter& filter) {
+  if (!effect.has_run || effect.rows < filter.min_rows) return false;
+  if (!filter.table) return true;
+  return std::ranges::any_of(tables_of(effect),
+                             [&wanted = *filter.table](const std::string& table) {
+                               return equal_ignoring_case(table, wanted);
+                             });
+}
+
+// Whether the page is complete before the write `id`.
+bool ends_before(WriteId id, const Filter& filter, Page& page) {
+  if (page.writes.size() >= filter.limit) page.next = id;
+  return page.next.has_value();
+}
+
+bool add_load(const Seal& load, const Filter& filter, Page& page) {
+  const WriteId id{load.index};
+  if (filter.user || !is_in_range(id, load.unix_milliseconds, filter)) return true;
+  if (ends_before(id, filter, page)) return false;
+  page.writes.push_back({.id = id, .unix_milliseconds = load.unix_milliseconds, .is_load = true});
+  return true;
+}
+
+}  // namespace
+
+bool add_writes(const Entry& entry, const Filter& filter, Page& page) {
+  const std::int64_t time = entry.header.unix_milliseconds;
+  for (auto number = static_cast<std::uint32_t>(entry.requests.size()); number > 0; number--) {
+    const WriteId id{entry.header.index, entry.requests.size() == 1 ? 0 : number};
+    const execution::RequestEffect& effect = entry.effects[number - 1];
+    if (!is_in_range(id, time, filter)) continue;
+    if (ends_before(id, filter, page)) return false;
+    if (!has_wanted_effect(effect, filter)) continue;
+    command::RequestReader request(entry.requests[number - 1]);
+    if (!request.ok() || request.statements().empty()) continue;
+    if (filter.user && *filter.user != request.user().name) continue;
+    Write write{.id = id,
+                .unix_milliseconds = time,
+                .user = std::string(request.user().name),
+                .error = effect.error,
+                .rows = effect.rows,
+                .tables = tables_of(effect)};
+    std::ranges::sort(write.tables);
+    add_statements(request, write);
+    page.writes.push_back(std::move(write));
+  }
+  return true;
+}
+
+Result<Page> list_writes(const Catalog& catalog, const Filter& filter, Progress& progress) {
+  Scan wanted{.newest_first = true};
+  if (filter.from) wanted.through = filter.from->index;
+  if (filter.since) wanted.since_unix_milliseconds = unix_milliseconds_of(*filter.since);
+  Page page;
+  const auto add = [&](const Entry& entry) -> Result<bool> {
+    RETURN_IF_ERROR(progress.update("searching writes", catalog.last() - entry.header.index,
+                                    catalog.last() - catalog.intervals.front().base.index));
+    return add_writes(entry, filter, page);
+  };
+  for (std::size_t left = catalog.intervals.size(); left > 0 && !page.next; left--) {
+    const Interval& interval = catalog.intervals[left - 1];
+    const std::optional<Seal>& end = interval.end;
+    if (end && end->lineage == snapshot::Lineage::kLoaded && !add_load(*end, filter, page)) break;
+    const Result<bool> scanned = scan(*catalog.files, interval, wanted, add);
+    if (!scanned.ok() && scanned.error().code() == Code::kInvalid) break;  // it has just expired
+    RETURN_IF_ERROR(scanned.status());
+  }
+  return page;
+}
+
+}  // namespace rqlite::history

@@ -1,0 +1,61 @@
+#pragma once
+
+#include <compare>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <variant>
+
+#include "common/base/clock.h"
+#include "common/base/result.h"
+
+namespace rqlite::history {
+
+// A state of the database: after all log entries below `index`, and after the first `requests`
+// requests of that entry.
+struct Point {
+  std::uint64_t index = 0;
+  std::uint32_t requests = 0;
+
+  friend auto operator<=>(const Point&, const Point&) = default;
+};
+
+// "4711" names a log entry, and "4711.37" its 37th request.
+struct WriteId {
+  std::uint64_t index = 0;
+  std::uint32_t request = 0;  // from 1; 0: all
+
+  [[nodiscard]] Point before() const { return {index, request == 0 ? 0 : request - 1}; }
+  [[nodiscard]] Point after() const { return {request == 0 ? index + 1 : index, request}; }
+  [[nodiscard]] std::string to_string() const;
+
+  friend bool operator==(const WriteId&, const WriteId&) = default;
+};
+
+// "4711-4720" includes both ends. One write is a range, too.
+struct WriteRange {
+  WriteId first;
+  WriteId last;
+};
+
+// A state as a user names it. At a time: before the first write with a later time stamp. Before a
+// time: before the first with that or a later one.
+struct Target {
+  std::variant<WriteId, WallTime> when;
+  bool is_before = false;
+};
+
+// These fail with kInvalid, and a text for the user.
+Result<WriteId> parse_write(std::string_view text);
+Result<WriteRange> parse_range(std::string_view text);
+// RFC 3339, also with a space for the T, or without seconds or the time of day. Without a zone:
+// UTC.
+Result<WallTime> parse_time(std::string_view text);
+// A write or a time.
+Result<Target> parse_target(std::string_view text, bool is_before);
+
+// "2026-12-26T10:31:07.412Z"
+std::string format_time(std::int64_t unix_milliseconds);
+std::int64_t unix_milliseconds_of(WallTime time);
+
+}  // namespace rqlite::history

@@ -1,0 +1,374 @@
+#include "services/history/recorder.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <new>
+#include <utility>
+
+#include "common/base/log.h"
+#include "services/history/budget.h"
+#include "services/history/folder.h"
+#include "services/history/scan.h"
+#include "services/history/stored_intervals.h"
+
+namespace rqlite::history {
+namespace {
+
+constexpr std::chrono::seconds kWorkEvery(1);
+constexpr std::chrono::seconds kRequestSnapshotEvery(5);
+// Beyond this, the apply thread stores the waiting writes itself.
+constexpr std::size_t kWaitingBytesMax = 32 << 20;
+constexpr std::size_t kPagesBlockBytes = 256 << 10;
+
+Status no_memory_for_history() { return {Code::kFull, "out of memory"}; }
+
+}  // namespace
+
+Recorder::Recorder(Options options, FileSystem& files, const Clock& clock)
+    : options_(std::move(options)),
+      paths_(options_.directory),
+      files_(files),
+      clock_(clock),
+      folder_(std::make_unique<Folder>(files, paths_)) {}
+
+Recorder::~Recorder() = default;
+
+void Recorder::on_open(const snapshot::SnapshotRecord& record, snapshot::MainFile main) {
+  MutexLock lock(folder_mutex_);
+  main_ = std::move(main);
+  snapshot_ = record;
+  erased_ = record.state.history_erased_at.value();
+  follow(record.state);
+  StoredIntervals found = find_intervals(files_, paths_, record, /*trusts_main=*/false);
+  if (!found.loss.ok()) warn("history", "earlier history is discarded: {}", found.loss.text());
+  attempt([&]() REQUIRES(folder_mutex_) -> Status {
+    RETURN_IF_ERROR(folder_->adopt(std::move(found.closed)));
+    if (found.open)
+      return begin_interval(found.open->base.digest, found.open->base.unix_milliseconds);
+    if (folder_->intervals().empty()) return begin_from_nothing();
+    const Interval& newest = folder_->intervals().back();
+    const Result<Digest> digest = digest_in(files_, newest, newest.last);
+    return digest.ok() ? begin_next(*digest) : digest.error();
+  });
+}
+
+void Recorder::on_close() {
+  MutexLock lock(folder_mutex_);
+  if (is_recording_) attempt([this]() REQUIRES(folder_mutex_) { return store_writes(); });
+  main_ = {};
+  publish();
+}
+
+void Recorder::on_applied(std::span<const execution::GroupApply::Work> entries, raft::Index index,
+                          const snapshot::ReplicatedState& state, Nanos took) {
+  const Result<std::size_t> waiting_bytes =
+      is_recording_ ? enqueue(entries, index, took) : std::size_t{0};
+  if (waiting_bytes.ok() && *waiting_bytes < kWaitingBytesMax &&
+      state.history_erased_at.value() == erased_) {
+    return;
+  }
+  MutexLock lock(folder_mutex_);
+  follow(state);
+  attempt([this]() REQUIRES(folder_mutex_) { return store_writes(); });
+}
+
+Result<std::size_t> Recorder::enqueue(std::span<const execution::GroupApply::Work> entries,
+                                      raft::Index index, Nanos took) {
+  MutexLock lock(mutex_);
+  if (!is_recording_) return std::size_t{0};
+  try {
+    for (const execution::GroupApply::Work& each : entries) {
+      if (std::ranges::none_of(each.effects, &execution::RequestEffect::has_run)) continue;
+      if (waiting_.empty() || waiting_.back().is_full()) waiting_.emplace_back();
+      waiting_.back().add(each.command.header, each.command.requests, each.effects);
+      if (waiting_.back().is_full()) due_.notify_all();
+      last_entry_ = each.command.header;
+      report_.last_write = last_entry_.index;
+      report_.apply_time += std::exchange(took, {});
+    }
+  } catch (const std::bad_alloc&) {
+    lacks_writes_ = true;
+    return no_memory_for_history();
+  }
+  applied_ = index.value();
+  std::size_t bytes = 0;
+  for (const WritesBlock& each : waiting_) bytes += each.plain_bytes();
+  return bytes;
+}
+
+void Recorder::before_snapshot(raft::Index index, snapshot::Lineage lineage,
+                               const std::optional<sqlite::WalPages>& pages) {
+  MutexLock lock(folder_mutex_);
+  if (!is_recording_) return;
+  attempt([&]() REQUIRES(folder_mutex_) -> Status {
+    if (!pages) return {Code::kFailed, "the index of the WAL cannot be read"};
+    RETURN_IF_ERROR(store_writes());
+    const std::uint64_t applied = folder_->intervals().back().last;
+    if (lineage != snapshot::Lineage::kApplied && index.value() <= applied) {
+      return {Code::kFailed, "a snapshot replaces entries that this node has applied"};
+    }
+    RETURN_IF_ERROR(save_pages(*pages));
+    const WallTime time = lineage == snapshot::Lineage::kLoaded ? load_time_ : clock_.wall_now();
+    return folder_->seal(
+        {index.value(), unix_milliseconds_of(time), lineage, std::min(applied, index.value())});
+  });
+}
+
+void Recorder::on_snapshot(const snapshot::SnapshotRecord& record, snapshot::MainFile main,
+                           bool replaced) {
+  MutexLock lock(folder_mutex_);
+  const std::shared_ptr<File> old_main = std::exchange(main_, std::move(main)).file;
+  snapshot_ = record;
+  if (replaced) last_entry_ = {};
+  follow(record.state);
+  if (replaced && has_diverged_.exchange(false)) discard();
+  attempt([&]() REQUIRES(folder_mutex_) -> Status {
+    if (!folder_->is_open()) return begin_from_nothing();
+    if (!is_at_snapshot()) return {Code::kFailed, "it was not complete for a snapshot"};
+    const Base& base = folder_->intervals().back().base;
+    snapshot_digest_ = last_entry_.index > base.index ? Digest::of(last_entry_) : base.digest;
+    return replaced || is_interval_due() ? next_interval(old_main) : Status();
+  });
+}
+
+void Recorder::on_diverged() { has_diverged_ = true; }
+
+bool Recorder::wait() {
+  const TimePoint deadline = clock_.now() + kWorkEvery;
+  MutexLock lock(mutex_);
+  while (!is_stopped_ && (waiting_.empty() || !waiting_.front().is_full()) &&
+         clock_.now() < deadline) {
+    clock_.wait_until(due_, mutex_, deadline);
+  }
+  return !is_stopped_;
+}
+
+void Recorder::stop() {
+  MutexLock lock(mutex_);
+  is_stopped_ = true;
+  due_.notify_all();
+}
+
+bool Recorder::work() {
+  Folder::Chores chores;
+  bool wants_snapshot = false;
+  {
+    MutexLock lock(folder_mutex_);
+    if (!main_.file || retention_ == Nanos(0)) return false;
+    attempt([this]() REQUIRES(folder_mutex_) {
+      RETURN_IF_ERROR(store_writes());
+      // An idle node takes no snapshots, but its history must expire, too.
+      if (is_at_snapshot() && is_interval_due()) RETURN_IF_ERROR(next_interval(main_.file));
+      return trim(0);
+    });
+    wants_snapshot = clock_.now() >= next_request_ &&
+                     (folder_->is_open() ? is_interval_due() : obstacle().empty());
+    if (wants_snapshot) next_request_ = clock_.now() + kRequestSnapshotEvery;
+    chores = folder_->take_chores();
+  }
+  if (const Status synced = chores.to_sync ? chores.to_sync->sync_data() : Status(); !synced.ok()) {
+    MutexLock lock(folder_mutex_);
+    attempt([&] { return synced; });
+  }
+  for (const std::unique_ptr<File>& file : chores.to_free) {
+    free_in_pieces(*file, [this] {
+      MutexLock lock(mutex_);
+      return !is_stopped_;
+    });
+  }
+  return wants_snapshot;
+}
+
+Recorder::Report Recorder::report() {
+  MutexLock lock(mutex_);
+  return report_;
+}
+
+Result<Catalog> Recorder::catalog() {
+  MutexLock lock(folder_mutex_);
+  if (!main_.file) return Status(Code::kUnavailable, "store not open");
+  attempt([this]() REQUIRES(folder_mutex_) { return store_writes(); });
+  if (!folder_->is_open()) {
+    const std::string why = obstacle();
+    return invalid("this node has no history: " +
+                   (why.empty() ? "it begins at the next snapshot" : why));
+  }
+  return Catalog{&files_, {folder_->intervals().begin(), folder_->intervals().end()}, main_.file};
+}
+
+void Recorder::attempt(const std::function<Status()>& step) {
+  Status status;
+  try {
+    status = step();
+  } catch (const std::bad_alloc&) {
+    status = no_memory_for_history();
+  }
+  if (status.ok()) return publish();
+  warn("history", "history is discarded, and begins again at a later snapshot: {}", status.text());
+  discard();
+  MutexLock lock(mutex_);
+  report_.discards++;
+}
+
+void Recorder::discard() {
+  // No later snapshot has a seal in files that stay, so the next start deletes them.
+  if (const Status cleared = folder_->clear(); !cleared.ok()) {
+    warn("history", "cannot delete history: {}", cleared.text());
+  }
+  publish();
+}
+
+void Recorder::publish() {
+  const std::deque<Interval>& intervals = folder_->intervals();
+  const std::uint64_t bytes = folder_->bytes();
+  MutexLock lock(mutex_);
+  is_recording_ = report_.is_recording = folder_->is_open() && main_.file;
+  if (!is_recording_) {
+    waiting_.clear();
+    lacks_writes_ = false;
+    applied_ = 0;
+  }
+  report_.retention = retention_;
+  report_.bytes = bytes;
+  report_.budget_bytes = budget_;
+  report_.intervals = intervals.size();
+  report_.oldest_index = intervals.empty() ? 0 : intervals.front().base.index;
+  report_.oldest_unix_milliseconds =
+      intervals.empty() ? 0 : intervals.front().base.unix_milliseconds;
+  report_.erased_index = erased_;
+}
+
+void Recorder::follow(const snapshot::ReplicatedState& state) {
+  retention_ =
+      options_.retention.value_or(state.has_history_by_default ? kDefaultRetention : Nanos(0));
+  level_ = state.level;
+  const std::uint64_t erased = state.history_erased_at.value();
+  if (erased_.exchange(erased) == erased) return;
+  if (folder_->is_open()) log("history", "history up to write {} is erased", erased);
+  discard();
+}
+
+std::string Recorder::obstacle() {
+  if (options_.retention == Nanos(0)) return "the flag -history is 0";
+  if (level_ < command::kFourthLevel) return "the cluster does not have level 4 yet";
+  if (retention_ == Nanos(0)) {
+    return "an earlier release has created the cluster, so history needs the flag -history";
+  }
+  if (has_diverged_) return "its database differs from that of the other members";
+  update_budget();
+  return budget_ == 0 ? "its disk is nearly full" : "";
+}
+
+bool Recorder::is_at_snapshot() {
+  const Seal* seal = folder_->last_seal();
+  return seal != nullptr && seal->index == snapshot_.index.value();
+}
+
+bool Recorder::is_interval_due() {
+  const Interval& open = folder_->intervals().back();
+  const std::chrono::milliseconds age(unix_milliseconds_of(clock_.wall_now()) -
+                                      open.base.unix_milliseconds);
+  const IntervalSize size{open.base.file_bytes, folder_->write_bytes(), open.bytes, age};
+  return size.is_enough(budget_, retention_) || level_ != open.base.level ||
+         report().apply_time - apply_time_before_ >= options_.apply_time_max;
+}
+
+Status Recorder::next_interval(std::shared_ptr<File> old_main) {
+  RETURN_IF_ERROR(folder_->end(std::move(old_main)));
+  return begin_next(snapshot_digest_);
+}
+
+Status Recorder::begin_from_nothing() {
+  if (!obstacle().empty()) return {};
+  RETURN_IF_ERROR(folder_->clear());  // in case that has failed before
+  return begin_interval(Digest::random(options_.random()), unix_milliseconds_of(clock_.wall_now()));
+}
+
+Status Recorder::begin_next(Digest last) {
+  const Interval& before = folder_->intervals().back();
+  CHECK(before.end.has_value());
+  return begin_interval(before.was_replaced() ? Digest::random(options_.random()) : last,
+                        before.end->unix_milliseconds);
+}
+
+Status Recorder::begin_interval(Digest digest, std::int64_t unix_milliseconds) {
+  if (const std::string why = obstacle(); !why.empty()) {
+    log("history", "this node deletes its history: {}", why);
+    return folder_->clear();
+  }
+  const Result<std::uint64_t> file_bytes = main_.file->size();
+  if (!file_bytes.ok()) return file_bytes.error();
+  RETURN_IF_ERROR(folder_->begin({.cluster_id = snapshot_.state.cluster_id,
+                                  .index = snapshot_.index.value(),
+                                  .unix_milliseconds = unix_milliseconds,
+                                  .digest = digest,
+                                  .file_bytes = *file_bytes,
+                                  .page_bytes = main_.page_bytes,
+                                  .session = snapshot_.state.session,
+                                  .level = snapshot_.state.level,
+                                  .engine = options_.engine}));
+  MutexLock lock(mutex_);
+  applied_ = std::max(applied_, snapshot_.index.value());
+  apply_time_before_ = report_.apply_time;
+  return {};
+}
+
+Status Recorder::store_writes() {
+  if (!folder_->is_open()) return {};
+  if (has_diverged_) return {Code::kFailed, "the database differs from that of the other members"};
+  std::deque<WritesBlock> blocks;
+  {
+    MutexLock lock(mutex_);
+    if (lacks_writes_) return no_memory_for_history();
+    blocks.swap(waiting_);
+    folder_->reach(applied_);
+  }
+  for (; !blocks.empty(); blocks.pop_front()) RETURN_IF_ERROR(folder_->append(blocks.front()));
+  return {};
+}
+
+Status Recorder::save_pages(const sqlite::WalPages& pages) {
+  const std::vector<std::uint32_t> unsaved = folder_->take_unsaved(pages);
+  if (unsaved.empty()) return {};
+  RETURN_IF_ERROR(trim(unsaved.size() * main_.page_bytes));
+  for (std::span<const std::uint32_t> left = unsaved; !left.empty();) {
+    const std::size_t count = std::min(left.size(), kPagesBlockBytes / main_.page_bytes);
+    RETURN_IF_ERROR(folder_->save(left.first(count), *main_.file));
+    left = left.subspan(count);
+    RETURN_IF_ERROR(store_writes());  // which continue meanwhile
+  }
+  return {};
+}
+
+Status Recorder::trim(std::uint64_t more_bytes) {
+  update_budget();
+  const std::int64_t expired = unix_milliseconds_of(clock_.wall_now() - retention_);
+  while (!folder_->intervals().empty()) {
+    const std::optional<Seal>& end = folder_->intervals().front().end;
+    const std::uint64_t bytes = folder_->bytes() + more_bytes;
+    if (bytes <= budget_ && (!end || end->unix_milliseconds > expired)) break;
+    if (!end) {
+      return {Code::kFull, fmt::format("the latest writes need {}, and its budget is {}",
+                                       format_bytes(bytes), format_bytes(budget_))};
+    }
+    RETURN_IF_ERROR(folder_->drop_oldest());
+  }
+  return {};
+}
+
+void Recorder::update_budget() {
+  const Result<std::uint64_t> free = files_.free_bytes(paths_.directory);
+  const Result<std::uint64_t> main_bytes = main_.file->size();
+  if (!free.ok() || !main_bytes.ok()) return;  // the last budget stays
+  const std::uint64_t own =
+      folder_->bytes() + folder_->deleted_bytes() + static_cast<std::uint64_t>(copy_bytes_);
+  Space space{options_.bytes_max, *main_bytes, std::min(*free, UINT64_MAX - own) + own};
+  for (const Interval& each : folder_->intervals()) {
+    space.database_bytes =
+        std::max({space.database_bytes, each.base.file_bytes, each.old_main_bytes});
+  }
+  budget_ = space.budget();
+}
+
+}  // namespace rqlite::history

@@ -1,0 +1,152 @@
+#pragma once
+
+#include <atomic>
+#include <chrono>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "common/base/clock.h"
+#include "common/base/file_system.h"
+#include "common/base/mutex.h"
+#include "common/base/random.h"
+#include "services/history/base.h"
+#include "services/history/catalog.h"
+#include "services/history/entry.h"
+#include "storage/snapshot/database_files.h"
+#include "storage/snapshot/observer.h"
+
+namespace rqlite::history {
+
+class Folder;
+
+// Keeps a node's history, from cluster level 4 on: the requests that ran, and the pages that
+// snapshots overwrite. Both are durable before the snapshot is. After any error it discards all of
+// history, and begins again at a later snapshot.
+//
+// Threads: any, and it has none. The apply thread only copies requests; work() compresses them.
+class Recorder final : public snapshot::Observer, public Source {
+ public:
+  static constexpr Nanos kDefaultRetention = std::chrono::hours(7 * 24);
+
+  struct Options {
+    std::string directory;  // the data directory
+    Engine engine;
+    // 0: no history. Nullopt: the default, or none in a cluster that an earlier release created.
+    std::optional<Nanos> retention = std::nullopt;
+    std::uint64_t bytes_max = 0;  // 0: follows the database's size; see budget.h
+    // An interval ends once its writes took so long, which bounds the time of a replay.
+    Nanos apply_time_max = std::chrono::seconds(30);
+    std::function<std::uint64_t()> random = random_from_system;
+  };
+
+  // `files` and `clock` must outlive it, and it must outlive the store.
+  Recorder(Options options, FileSystem& files, const Clock& clock);
+  ~Recorder() override;
+
+  // For a thread of the caller's. wait() blocks for a second, or until work() is due earlier, and
+  // returns false after stop(). work() stores the waiting writes and drops what is too old or too
+  // much. It returns whether the caller should ask the store for a snapshot.
+  bool wait() EXCLUDES(mutex_);
+  bool work() EXCLUDES(folder_mutex_, mutex_);
+  void stop() EXCLUDES(mutex_);
+
+  // Does not block.
+  struct Report {
+    Nanos retention{0};         // 0: history is off
+    bool is_recording = false;  // false: off, or it waits for level 4, disk space or a snapshot
+    std::uint64_t bytes = 0;
+    std::uint64_t budget_bytes = 0;
+    std::size_t intervals = 0;
+    std::uint64_t oldest_index = 0;  // the oldest state is that after this entry
+    std::int64_t oldest_unix_milliseconds = 0;
+    std::uint64_t erased_index = 0;  // of the last erasure
+    // Since the start.
+    std::uint64_t discards = 0;  // after errors
+    std::uint64_t last_write = 0;
+    Nanos apply_time{0};  // of the recorded writes
+  };
+  [[nodiscard]] Report report() EXCLUDES(mutex_);
+  [[nodiscard]] const Engine& engine() const { return options_.engine; }
+
+  // Source
+  Result<Catalog> catalog() override EXCLUDES(folder_mutex_, mutex_);
+  void note_copy(std::int64_t bytes) override { copy_bytes_ += bytes; }
+
+  // Observer
+  void on_open(const snapshot::SnapshotRecord& record, snapshot::MainFile main) override;
+  void on_close() override;
+  [[nodiscard]] bool wants_effects() const override { return is_recording_; }
+  void on_applied(std::span<const execution::GroupApply::Work> entries, raft::Index index,
+                  const snapshot::ReplicatedState& state, Nanos took) override;
+  void before_load(WallTime time) override { load_time_ = time; }
+  void before_snapshot(raft::Index index, snapshot::Lineage lineage,
+                       const std::optional<sqlite::WalPages>& pages) override;
+  void on_snapshot(const snapshot::SnapshotRecord& record, snapshot::MainFile main,
+                   bool replaced) override;
+  void on_diverged() override;
+
+ private:
+  // Returns the size of all writes that wait.
+  Result<std::size_t> enqueue(std::span<const execution::GroupApply::Work> entries,
+                              raft::Index index, Nanos took) EXCLUDES(mutex_);
+  // Runs `step`, discards history if that fails, and updates the report.
+  void attempt(const std::function<Status()>& step) REQUIRES(folder_mutex_);
+  void discard() REQUIRES(folder_mutex_);
+  void publish() REQUIRES(folder_mutex_);
+  void follow(const snapshot::ReplicatedState& state) REQUIRES(folder_mutex_);
+  // Why no interval can begin now; empty if one can.
+  std::string obstacle() REQUIRES(folder_mutex_);
+  bool is_interval_due() REQUIRES(folder_mutex_);
+  // Whether the open interval has nothing after the seal of the last snapshot.
+  bool is_at_snapshot() REQUIRES(folder_mutex_);
+  // These four begin an interval at the last snapshot.
+  Status next_interval(std::shared_ptr<File> old_main) REQUIRES(folder_mutex_);
+  Status begin_from_nothing() REQUIRES(folder_mutex_);
+  // After a closed interval, whose last state has the digest `last`.
+  Status begin_next(Digest last) REQUIRES(folder_mutex_);
+  Status begin_interval(Digest digest, std::int64_t unix_milliseconds) REQUIRES(folder_mutex_);
+  Status store_writes() REQUIRES(folder_mutex_);
+  Status save_pages(const sqlite::WalPages& pages) REQUIRES(folder_mutex_);
+  // Drops the oldest intervals until none has expired, and `more_bytes` fit into the budget.
+  Status trim(std::uint64_t more_bytes) REQUIRES(folder_mutex_);
+  void update_budget() REQUIRES(folder_mutex_);
+
+  const Options options_;
+  const snapshot::DatabaseFiles paths_;
+  FileSystem& files_;
+  const Clock& clock_;
+  std::atomic<bool> is_recording_{false};  // written with both locks
+  std::atomic<bool> has_diverged_{false};
+  std::atomic<std::uint64_t> erased_{0};
+  std::atomic<std::int64_t> copy_bytes_{0};
+
+  // Used only on the apply thread.
+  WallTime load_time_;
+  command::Header last_entry_;
+
+  // Held during I/O. Taken before `mutex_`.
+  Mutex folder_mutex_;
+  const std::unique_ptr<Folder> folder_;
+  snapshot::MainFile main_ GUARDED_BY(folder_mutex_);            // null while the store is not open
+  snapshot::SnapshotRecord snapshot_ GUARDED_BY(folder_mutex_);  // the last complete one
+  Digest snapshot_digest_ GUARDED_BY(folder_mutex_);             // if is_at_snapshot()
+  Nanos retention_ GUARDED_BY(folder_mutex_){0};
+  std::uint32_t level_ GUARDED_BY(folder_mutex_) = 0;
+  std::uint64_t budget_ GUARDED_BY(folder_mutex_) = 0;
+  Nanos apply_time_before_ GUARDED_BY(folder_mutex_){0};  // the open interval
+  TimePoint next_request_ GUARDED_BY(folder_mutex_);      // for a snapshot
+
+  Mutex mutex_;
+  CondVar due_;  // a block is full, or stop() was called
+  bool is_stopped_ GUARDED_BY(mutex_) = false;
+  std::deque<WritesBlock> waiting_ GUARDED_BY(mutex_);
+  bool lacks_writes_ GUARDED_BY(mutex_) = false;  // there was no memory for some
+  std::uint64_t applied_ GUARDED_BY(mutex_) = 0;
+  Report report_ GUARDED_BY(mutex_);
+};
+
+}  // namespace rqlite::history

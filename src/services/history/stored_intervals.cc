@@ -1,0 +1,109 @@
+#include "services/history/stored_intervals.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "common/base/text.h"
+#include "storage/snapshot/recovery.h"
+
+namespace rqlite::history {
+namespace {
+
+Result<Interval> read_start(BlockReader& reader, const std::string& path,
+                            const snapshot::SnapshotRecord& record) {
+  const Result<Block> block = reader.read_at(0);
+  if (!block.ok()) return block.error();
+  const Result<Base> base = decode_base(*block);
+  if (!base.ok()) return base.error().with_context(path);
+  if (base->cluster_id != record.state.cluster_id || base->index > record.index.value() ||
+      !path.ends_with(interval_name(base->index)) || base->page_bytes == 0) {
+    return Status(Code::kFailed, path + " belongs to another cluster or database");
+  }
+  return Interval{path, *base, kBlockHeaderBytes + block->body.size(), base->index};
+}
+
+// Finds the first seal for the snapshot at `index`, from `offset` on. That snapshot became durable
+// after it, so no crash has torn the blocks before it.
+Status read_end(BlockReader& reader, std::uint64_t offset, std::uint64_t index,
+                Interval& interval) {
+  while (true) {
+    const Result<BlockReader::Place> place = reader.at(offset);
+    if (!place.ok()) {
+      return place.error().with_context(fmt::format("it does not reach the snapshot at {}", index));
+    }
+    offset = place->end();
+    if (place->header.block.kind != BlockKind::kSeal || place->header.block.index != index)
+      continue;
+    const Result<Block> block = reader.read(*place);
+    const Result<Seal> seal = block.ok() ? Seal::decode(*block) : block.error();
+    if (!seal.ok()) return seal.error();
+    interval.end = *seal;
+    interval.last = seal->last;
+    interval.bytes = offset;
+    return {};
+  }
+}
+
+Status open_old_main(FileSystem& files, Interval& interval) {
+  auto file = files.open(interval.old_main_path(), FileSystem::Open::kReadOnly);
+  if (!file.ok()) return file.error();
+  const Result<std::uint64_t> size = (*file)->size();
+  if (!size.ok()) return size.error();
+  interval.old_main = std::move(*file);
+  interval.old_main_bytes = *size;
+  return {};
+}
+
+// `found.closed` is newest first.
+Status add_earlier(FileSystem& files, const std::string& path,
+                   const snapshot::SnapshotRecord& record, StoredIntervals& found) {
+  Result<BlockReader> reader = BlockReader::open(files, path);
+  if (!reader.ok()) return reader.error();
+  Result<Interval> interval = read_start(*reader, path, record);
+  if (path.ends_with(interval_name(record.index.value()))) {
+    // A crash may have torn it, and the log still has its writes.
+    if (interval.ok()) found.open = std::move(*interval);
+    return {};
+  }
+  if (!interval.ok()) return interval.error();
+  if (found.closed.empty()) {
+    RETURN_IF_ERROR(read_end(*reader, interval->bytes, record.index.value(), *interval));
+  } else {
+    const Result<std::uint64_t> size = reader->size();
+    if (!size.ok()) return size.error();
+    RETURN_IF_ERROR(read_end(*reader, *size - std::min(*size, Seal::kBytes),
+                             found.closed.back().base.index, *interval));
+  }
+  if (interval->was_replaced()) RETURN_IF_ERROR(open_old_main(files, *interval));
+  found.closed.push_back(std::move(*interval));
+  return {};
+}
+
+}  // namespace
+
+StoredIntervals find_intervals(FileSystem& files, const snapshot::DatabaseFiles& paths,
+                               const snapshot::SnapshotRecord& record, bool trusts_main) {
+  StoredIntervals found;
+  Result<std::vector<std::string>> names = list_history(files, paths.history());
+  if (!names.ok()) return {{}, {}, names.error()};
+  std::ranges::reverse(*names);
+  for (const std::string& name : *names) {
+    const std::optional<std::uint64_t> index = to_number(name);
+    if (!index || *index < record.state.history_erased_at.value()) continue;
+    found.loss = add_earlier(files, paths.history() + "/" + name, record, found);
+    if (!found.loss.ok()) break;
+  }
+  std::ranges::reverse(found.closed);
+  if (!trusts_main && !names->empty() && snapshot::is_changed_outside(files, paths, record)) {
+    found.open.reset();
+    // Intervals before a replacement have a main file of their own.
+    if (!found.closed.empty() && found.closed.back().was_replaced()) return found;
+    return {{}, {}, {Code::kFailed, paths.main() + " was modified after the node's last snapshot"}};
+  }
+  return found;
+}
+
+}  // namespace rqlite::history
