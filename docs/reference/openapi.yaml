@@ -27,6 +27,7 @@ tags:
   - {name: Transactions, description: Transactions over several requests.}
   - {name: libSQL, description: "Hrana over HTTP, the protocol of libSQL clients."}
   - {name: Backups, description: "Backups, loads and snapshots."}
+  - {name: History, description: Recorded writes and past states.}
   - {name: Cluster, description: Members and leadership.}
   - {name: Monitoring, description: The state of one node.}
   - {name: Console, description: The web console.}
@@ -253,16 +254,23 @@ paths:
         - $ref: "#/components/parameters/qualify_columns"
         - $ref: "#/components/parameters/raft_index"
         - $ref: "#/components/parameters/after"
+        - $ref: "#/components/parameters/at"
+        - $ref: "#/components/parameters/before"
+        - $ref: "#/components/parameters/inexact"
+        - $ref: "#/components/parameters/noleader"
       responses:
         "200": {$ref: "#/components/responses/Results"}
         "301": {$ref: "#/components/responses/ToLeader"}
         "400": {$ref: "#/components/responses/BadRequest"}
         "401": {$ref: "#/components/responses/Unauthorized"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "410": {$ref: "#/components/responses/JobCancelled"}
         "413": {$ref: "#/components/responses/TooLarge"}
         "429": {$ref: "#/components/responses/TooManyPasswords"}
         "500": {$ref: "#/components/responses/NotRepresentable"}
+        "501": {$ref: "#/components/responses/LevelTooLow"}
         "503": {$ref: "#/components/responses/StatementsUnavailable"}
+        "507": {$ref: "#/components/responses/DiskFull"}
     post:
       operationId: query
       tags: [SQL]
@@ -287,6 +295,10 @@ paths:
         - $ref: "#/components/parameters/qualify_columns"
         - $ref: "#/components/parameters/raft_index"
         - $ref: "#/components/parameters/after"
+        - $ref: "#/components/parameters/at"
+        - $ref: "#/components/parameters/before"
+        - $ref: "#/components/parameters/inexact"
+        - $ref: "#/components/parameters/noleader"
       requestBody: {$ref: "#/components/requestBodies/StatementsOrText"}
       responses:
         "200": {$ref: "#/components/responses/Results"}
@@ -294,10 +306,13 @@ paths:
         "400": {$ref: "#/components/responses/BadRequest"}
         "401": {$ref: "#/components/responses/Unauthorized"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "410": {$ref: "#/components/responses/JobCancelled"}
         "413": {$ref: "#/components/responses/TooLarge"}
         "429": {$ref: "#/components/responses/TooManyPasswords"}
         "500": {$ref: "#/components/responses/NotRepresentable"}
+        "501": {$ref: "#/components/responses/LevelTooLow"}
         "503": {$ref: "#/components/responses/StatementsUnavailable"}
+        "507": {$ref: "#/components/responses/DiskFull"}
   /db/request:
     post:
       operationId: request
@@ -812,6 +827,178 @@ paths:
         "500": {$ref: "#/components/responses/Failed"}
         "503": {$ref: "#/components/responses/Unavailable"}
 
+  /db/history:
+    get:
+      operationId: listHistory
+      tags: [History]
+      summary: List the recorded writes, newest first
+      x-permissions: [history]
+      parameters:
+        - name: table
+          in: query
+          description: Only writes that can change this table.
+          schema: {type: string}
+        - name: user
+          in: query
+          description: Only writes of this user.
+          schema: {type: string}
+        - name: since
+          in: query
+          description: Only writes at this time or later.
+          schema: {type: string, format: date-time}
+        - name: until
+          in: query
+          description: Only writes at this time or earlier.
+          schema: {type: string, format: date-time}
+        - name: min_rows
+          in: query
+          description: Only writes that changed at least this many rows.
+          schema: {type: integer, minimum: 0}
+        - name: limit
+          in: query
+          description: The size of a page. More than 1000 counts as 1000.
+          schema: {type: integer, minimum: 1, default: 100}
+        - name: from
+          in: query
+          description: The `next` of the page before.
+          schema: {type: string, example: "4711.36"}
+        - $ref: "#/components/parameters/noleader"
+        - $ref: "#/components/parameters/timeout"
+        - $ref: "#/components/parameters/redirect"
+        - $ref: "#/components/parameters/pretty"
+        - $ref: "#/components/parameters/after"
+      responses:
+        "200":
+          description: One page.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [writes, oldest]
+                properties:
+                  writes:
+                    type: array
+                    items:
+                      type: object
+                      required: [write, time, user, rows, tables, statements]
+                      additionalProperties: false
+                      properties:
+                        write: {type: string}
+                        time: {type: string, format: date-time}
+                        user: {type: string}
+                        rows: {type: integer}
+                        tables: {type: array, items: {type: string}}
+                        statements: {type: array, items: {type: string}}
+                        parameters: {type: array, items: {type: array, items: {type: string}}}
+                        error: {type: string}
+                        truncated: {const: true}
+                        load: {const: true}
+                  next: {type: string}
+                  oldest: {type: string, format: date-time}
+        "301": {$ref: "#/components/responses/ToLeader"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "410": {$ref: "#/components/responses/JobCancelled"}
+        "429": {$ref: "#/components/responses/TooManyPasswords"}
+        "500": {$ref: "#/components/responses/Failed"}
+        "501": {$ref: "#/components/responses/LevelTooLow"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+    delete:
+      operationId: eraseHistory
+      tags: [History]
+      summary: Erase the history of all members
+      x-permissions: [history, load]
+      parameters:
+        - $ref: "#/components/parameters/timeout"
+        - $ref: "#/components/parameters/redirect"
+      responses:
+        "200":
+          description: The leader has erased its history. The others do when they apply the entry.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [raft_index, recording]
+                properties:
+                  raft_index: {type: integer}
+                  recording: {type: boolean, description: Whether the leader records again.}
+        "301": {$ref: "#/components/responses/ToLeader"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "429": {$ref: "#/components/responses/TooManyPasswords"}
+        "500": {$ref: "#/components/responses/Failed"}
+        "501": {$ref: "#/components/responses/LevelTooLow"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "507": {$ref: "#/components/responses/DiskFull"}
+  /db/history/jobs:
+    get:
+      operationId: listHistoryJobs
+      tags: [History]
+      summary: List the jobs that run or wait
+      x-permissions: [history]
+      parameters:
+        - $ref: "#/components/parameters/noleader"
+        - $ref: "#/components/parameters/timeout"
+        - $ref: "#/components/parameters/redirect"
+        - $ref: "#/components/parameters/pretty"
+      responses:
+        "200":
+          description: The jobs, oldest first.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [jobs]
+                properties:
+                  jobs:
+                    type: array
+                    items:
+                      type: object
+                      required: [id, job, user, phase, done, total, seconds]
+                      properties:
+                        id: {type: integer}
+                        job: {type: string}
+                        user: {type: string}
+                        phase: {type: string}
+                        done: {type: integer}
+                        total: {type: integer, description: 0 if it is unknown.}
+                        seconds: {type: number}
+        "301": {$ref: "#/components/responses/ToLeader"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "429": {$ref: "#/components/responses/TooManyPasswords"}
+        "501": {$ref: "#/components/responses/LevelTooLow"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+  /db/history/jobs/{id}:
+    delete:
+      operationId: cancelHistoryJob
+      tags: [History]
+      summary: Cancel a job
+      x-permissions: [history]
+      parameters:
+        - {name: id, in: path, required: true, schema: {type: integer, minimum: 1}}
+        - $ref: "#/components/parameters/noleader"
+        - $ref: "#/components/parameters/timeout"
+        - $ref: "#/components/parameters/redirect"
+      responses:
+        "200":
+          description: The job will end.
+          content:
+            application/json:
+              schema:
+                type: object
+        "301": {$ref: "#/components/responses/ToLeader"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "404": {description: No job with this id runs., content: {text/plain: {}}}
+        "429": {$ref: "#/components/responses/TooManyPasswords"}
+        "500": {$ref: "#/components/responses/Failed"}
+        "501": {$ref: "#/components/responses/LevelTooLow"}
+        "503": {$ref: "#/components/responses/Unavailable"}
   /db/backup:
     get:
       operationId: backup
@@ -828,6 +1015,9 @@ paths:
         - $ref: "#/components/parameters/retries"
         - $ref: "#/components/parameters/redirect"
         - $ref: "#/components/parameters/after"
+        - $ref: "#/components/parameters/at"
+        - $ref: "#/components/parameters/before"
+        - $ref: "#/components/parameters/inexact"
       responses:
         "200":
           description: The backup. If it fails after it has begun, the server closes the connection.
@@ -838,9 +1028,12 @@ paths:
         "400": {$ref: "#/components/responses/BadRequest"}
         "401": {$ref: "#/components/responses/Unauthorized"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "410": {$ref: "#/components/responses/JobCancelled"}
         "429": {$ref: "#/components/responses/TooManyPasswords"}
         "500": {$ref: "#/components/responses/Failed"}
+        "501": {$ref: "#/components/responses/LevelTooLow"}
         "503": {$ref: "#/components/responses/Unavailable"}
+        "507": {$ref: "#/components/responses/DiskFull"}
   /db/load:
     post:
       operationId: load
@@ -1377,6 +1570,21 @@ components:
         The `raft_index` of a write. The node first waits until it has applied that write, for up to
         `timeout` and at most 30s.
       schema: {type: integer, minimum: 0, example: 1}
+    at:
+      name: at
+      in: query
+      description: Read the state just after this write, such as `4711.37`, or at this time. Needs the permission `history`.
+      schema: {type: string}
+    before:
+      name: before
+      in: query
+      description: Like `at`, for the state just before the write or time.
+      schema: {type: string}
+    inexact:
+      name: inexact
+      in: query
+      description: Accept a past state whose replay may differ from the original.
+      schema: {$ref: "#/components/schemas/Switch"}
     associative:
       name: associative
       in: query
@@ -1733,6 +1941,16 @@ components:
       content:
         text/plain:
           schema: {type: string}
+    JobCancelled:
+      description: The job that reads the history was cancelled.
+      content:
+        text/plain:
+          schema: {type: string}
+    DiskFull:
+      description: The disk has too little free space.
+      content:
+        text/plain:
+          schema: {type: string}
     QueueTimeout:
       description: The queued write took longer than `timeout`. It will still run, so do not resend it.
       headers:
@@ -1771,7 +1989,7 @@ components:
         text/plain:
           schema: {type: string}
     LevelTooLow:
-      description: Scripts and dry runs need cluster level 4.
+      description: Scripts, dry runs and history need cluster level 4.
       content:
         text/plain:
           schema: {type: string}

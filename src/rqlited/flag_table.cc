@@ -84,6 +84,13 @@ void declare_flags(Flags& flags, Options& options) {
   flags.add("cdc-config", &options.cdc_config,
             "Destination for change data capture: a URL, stdout, or the path of a JSON "
             "configuration file. If not set, changes are not captured");
+  flags.add("history", &options.history_text,
+            "How long to keep the history of writes, deleted data included, such as 7d or 12h; 0 "
+            "turns history off and deletes it. If not set, 7d, or 0 in a cluster that a release "
+            "without history created");
+  flags.add("history-size", &options.history_size,
+            "Maximum size in bytes of the history; 0 means twice the database's size, at least "
+            "1 GiB. History never takes more than a quarter of the free disk space");
   flags.add("write-timeout", &options.write_timeout,
             "Approximate time after which a write fails on all members; 0 means no limit");
   flags.add("transaction-idle", &options.transaction_idle,

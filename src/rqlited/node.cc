@@ -143,6 +143,7 @@ Status Node::start(const std::function<bool()>& stop_is_wanted) {
     if (discovery_) tree["disco"] = monitoring::disco_status(discovery_->report());
     backups_.add_to(tree);
     changes_.add_to(tree);
+    history_.add_to(tree);
     exported_.add_to(tree);
   };
   api.process_metrics = [this, process](monitoring::MetricsText& text) {
@@ -154,6 +155,7 @@ Status Node::start(const std::function<bool()>& stop_is_wanted) {
     monitoring::add_client_metrics(text, server_->report(), budget_.report());
     backups_.add_to(text);
     changes_.add_to(text);
+    history_.add_to(text);
   };
   api.copies = options_.vacuum_into_dir;
   api.data_directory = options_.data_directory;
@@ -460,6 +462,7 @@ Status Node::open_store(std::size_t readers) {
     std::_Exit(1);
   };
   changes_.feed_from(*store);
+  RETURN_IF_ERROR(history_.observe(*store));
   // The system's directory for temporary files may be full or read-only.
   sqlite::keep_temporary_files_in(snapshot::DatabaseFiles(options_.data_directory).scratch());
   Result<std::unique_ptr<replica::Store>> opened =
@@ -495,7 +498,7 @@ Status Node::open_to_all() {
   cluster_->serve(std::move(routes));
   open_queue(std::move(*numbers), std::move(*spooler));
   api_->node().open({*store_, *queue_, *cluster_, services_->requests, services_->transactions,
-                     services_->scrubber});
+                     services_->scrubber, history_.start(*store_)});
   return {};
 }
 
@@ -549,12 +552,14 @@ Node::~Node() {
   close_cluster();
   if (!server_) return;
   server_->stop(kLastAnswerPatience);
+  history_.join();
   if (cluster_) cluster_->join();  // its threads wait for the server's threads
   server_->join();
 }
 
 void Node::close_cluster() {
   changes_.stop();
+  history_.stop();
   if (services_) services_->stop();
   if (cluster_) cluster_->close();
 }
@@ -596,6 +601,7 @@ void Node::hand_over() {
 bool Node::stop(bool leaves) {
   backups_.stop();
   if (!queue_) return true;  // no request was accepted
+  history_.cancel_jobs();
   store_->begin_stop();
   // Clients still get responses meanwhile, but the queue refuses new requests.
   const queue::WriteQueue::Left left = queue_->drain(options_.queue_drain_timeout);
@@ -616,6 +622,7 @@ bool Node::stop(bool leaves) {
   exported_.stop();
   close_cluster();
   store_->close(kSnapshotPatience);
+  history_.join();
   // Threads of the cluster and the server use the store; the cluster's wait for the server's.
   cluster_->join();
   server_->join();

@@ -27,6 +27,7 @@
 #include "rqlited/options.h"
 #include "rqlited/peers_file.h"
 #include "rqlited/profiles.h"
+#include "rqlited/recorded_history.h"
 #include "rqlited/second_cluster.h"
 #include "rqlited/services.h"
 #include "rqlited/users_file.h"
@@ -129,6 +130,7 @@ class Node {
   std::unique_ptr<http::Api> api_;
   std::unique_ptr<net::TlsContext> tls_;  // null: plain HTTP
   CapturedChanges changes_;
+  RecordedHistory history_{options_, clock_};
   NodeTls node_tls_;
   std::unique_ptr<port::Cluster> cluster_;
   std::unique_ptr<Services> services_;

@@ -9,6 +9,7 @@
 
 #include "api/http/origin_policy.h"
 #include "common/age/keys.h"
+#include "common/base/duration.h"
 #include "common/base/file_system.h"
 #include "common/base/flags.h"
 #include "common/base/text.h"
@@ -121,6 +122,31 @@ std::optional<std::string> validate_reap_times(const Flags& flags, const Options
     }
   }
   return std::nullopt;
+}
+
+// A duration that is not negative, and may begin with days: "7d", "1.5d", "1d12h".
+std::optional<Options::Duration> parse_retention(const std::string& text) {
+  constexpr Options::Duration kMax = std::chrono::hours(24 * 36500);
+  if (text.find_first_of("+-") != std::string::npos) return std::nullopt;
+  const std::size_t unit = text.find_first_not_of("0123456789.");
+  std::optional<Options::Duration> total = parse_duration(text);
+  if (unit != std::string::npos && text[unit] == 'd') {
+    const auto hours = parse_duration(text.substr(0, unit) + "h");
+    const auto rest = parse_duration("0s" + text.substr(unit + 1));
+    if (hours && rest && *hours <= kMax / 24 && *rest <= kMax) total = *hours * 24 + *rest;
+  }
+  return total && *total <= kMax ? total : std::nullopt;
+}
+
+std::optional<std::string> read_history_flags(const Flags& flags, Options& options) {
+  // A size in another unit would silently delete the history.
+  if (options.history_size > 0 && options.history_size < (1 << 20)) {
+    return "-history-size must be 0, or at least 1048576";
+  }
+  if (!flags.was_given("history")) return std::nullopt;
+  options.history = parse_retention(options.history_text);
+  if (options.history) return std::nullopt;
+  return "-history must be 0, or a duration such as 7d or 12h, up to 36500d";
 }
 
 // An empty value usually comes from a script with an unset variable, and whoever gives one of these
@@ -366,6 +392,9 @@ CommandLine parse_command_line(const std::vector<std::string>& arguments,
     return exit_with(1, "fatal: " + *wrong + "\n");
   }
   if (const std::optional<std::string> wrong = validate_protection(flags)) {
+    return exit_with(1, "fatal: " + *wrong + "\n");
+  }
+  if (const std::optional<std::string> wrong = read_history_flags(flags, options)) {
     return exit_with(1, "fatal: " + *wrong + "\n");
   }
   if (repeats_recipient(arguments)) {

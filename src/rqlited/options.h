@@ -63,6 +63,9 @@ struct Options {
   std::string auto_backup_recipient;  // as backup::Encryption::parse() takes it
   std::string auto_backup_identity;   // path of a file with private keys; empty: none
   std::string cdc_config;  // as cdc::read_config() takes it; empty: no change data capture
+  std::string history_text;
+  std::optional<Duration> history;  // the same, parsed; nullopt: the flag is not set
+  std::uint64_t history_size = 0;   // 0: automatic
   Duration transaction_idle{std::chrono::seconds(10)};
   Duration transaction_interactive{std::chrono::minutes(30)};
   Duration transaction_timeout{std::chrono::seconds(60)};

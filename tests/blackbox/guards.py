@@ -7,7 +7,7 @@ from typing import NamedTuple
 from node import ROOT
 
 JSON = "application/json; charset=utf-8"
-ALL = ["backup", "execute", "join", "join-read-only", "leader-ops", "load", "query", "ready",
+ALL = ["backup", "execute", "history", "join", "join-read-only", "leader-ops", "load", "query", "ready",
        "remove", "snapshot", "status", "ui"]
 
 
@@ -42,6 +42,13 @@ ROUTES = [
         b"true", b'"the token must be user:password of a user who may query"')),
     Route("GET", "/dump", ["backup"], "application/json", LIBSQL_REFUSAL.replace(b"query", b"back up")),
     Route("GET", "/db/backup", ["backup"], None),
+    Route("GET", "/db/history", ["history"], None),
+    Route("DELETE", "/db/history", ["history", "load"], None),
+    Route("GET", "/db/history/jobs", ["history"], None),
+    Route("DELETE", "/db/history/jobs/1", ["history"], None),
+    Route("GET", "/db/query?at=1&q=SELECT%201", ["query", "history"], JSON),
+    Route("POST", "/db/query?before=1", ["query", "history"], JSON),
+    Route("GET", "/db/backup?at=1", ["backup", "history"], None),
     Route("GET", "/db/queue", ["execute"], JSON),
     *(Route(method, "/db/queue/failed", ["query", "execute"], None) for method in ("GET", "POST", "DELETE")),
     Route("GET", "/db/queue?sequence_number=1&wait", ["execute"], JSON),
@@ -85,6 +92,9 @@ class ProgramRoute(NamedTuple):
     def serves(self, method, target):
         path = target.split("?")[0]
         method = "GET" if method == "HEAD" else method
+        is_for_the_past = "history" in self.needed and self.path in ("/db/query", "/db/backup")
+        if is_for_the_past and not re.search(r"[?&](at|before)=", target):
+            return False
         return ((not self.methods or method in self.methods)
                 and (path.startswith(self.path) if self.is_prefix else path == self.path))
 

@@ -30,6 +30,7 @@ SECTIONS = [
     ("Other members", r"rqlite_peer_",
      "Only in a cluster. `node` is the ID of a member that this node exchanges messages with."),
     ("Storage and maintenance", r"rqlite_(store|snapshot|database|maintenance|disk|wal)", ""),
+    ("History", r"rqlite_history_", ""),
     ("Automatic backups", r"rqlite_backup", "Only with `-auto-backup`."),
     ("Change data capture", r"rqlite_cdc_", "Only with `-cdc-config`."),
     ("TLS", r"rqlite_(http|node)_tls_",

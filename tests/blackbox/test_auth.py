@@ -21,7 +21,9 @@ SLOW_BCRYPT_OF_SECRET = "$2b$12$CCCCCCCCCCCCCCCCCCCCC.a1EUcOw0CgFYsXsu36AAoUgQuz
 @pytest.fixture
 def guarded(start_guarded):
     """A node where each permission has a user of its own, named after it."""
+    pairs = {"+".join(route.needed) for route in ROUTES if len(route.needed) > 1}
     return start_guarded(*[user(perm, perm) for perm in ALL], user("root", "all"),
+                         *[user(pair, *pair.split("+")) for pair in pairs],
                          user("nobody"), user("both", "query", "execute"))
 
 
@@ -39,7 +41,7 @@ def test_each_route_asks_for_its_own_permission_and_no_other(guarded):
         assert ask(guarded, method, path).status == 401
         assert ask(guarded, method, path, basic("root", "pw")).status != 401
         if len(needed) > 1:
-            assert ask(guarded, method, path, basic("both", "pw")).status != 401
+            assert ask(guarded, method, path, basic("+".join(needed), "pw")).status != 401
 
 
 def test_request_without_permission_changes_nothing(guarded):

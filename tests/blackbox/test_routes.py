@@ -36,6 +36,9 @@ ROUTES = [
     ("/version", "GET", None, [], ["/version/"]),
     ("/dump", "GET", None, ["/no-fk/dump"], ["/dump/", "/no-fk/db/backup"]),
     ("/db/backup", "GET", None, ["/db/backup/x"], []),
+    ("/db/history", "GET DELETE", None, [], ["/db/history/", "/db/historyX"]),
+    ("/db/history/jobs", "GET", None, [], ["/db/history/jobsX"]),
+    ("/db/history/jobs/", "DELETE", None, ["/db/history/jobs/1"], []),
     ("/db/load", "POST", None, ["/db/load/x"], []),
     ("/db/sql", "GET POST", JSON, ["/db/sqlX"], []),
     ("/db/queue", "GET", JSON, [], ["/db/queueX", "/db/queue/"]),
@@ -146,16 +149,14 @@ def table_of_the_manual(heading):
 
 
 def test_documentation_has_all_routes_and_permissions():
-    described = {}
+    described = set()
     for endpoints, permissions, _ in table_of_the_manual("Endpoints"):
         for method, path in re.findall(r"`(?:([A-Z]+) )?(/[^`?<]*)", endpoints):
             if permissions == "none":
                 continue
-            described.setdefault(path, (set(), set(re.findall(r"`([^`]+)`", permissions))))[0].add(method)
-    in_code = {}
-    for route in routes_of_the_program():
-        if route.needed:
-            in_code[route.path] = (set(route.methods) or {""}, set(route.needed))
+            described.add((method, path, frozenset(re.findall(r"`([^`]+)`", permissions))))
+    in_code = {(method, route.path, frozenset(route.needed))
+               for route in routes_of_the_program() for method in route.methods or [""] if route.needed}
     assert described == in_code
 
 
@@ -163,5 +164,5 @@ def test_documentation_has_all_parameters():
     described = {name for row in table_of_the_manual("Parameters") for name in re.findall(r"`(\w+)`", row[0])}
     sources = "".join(path.read_text() for folder in ("api/http", "common/net", "cluster/forwarding")
                       for path in (ROOT / "src" / folder).glob("*.cc"))
-    in_code = set(re.findall(r'parameters\.(?:has|text|duration|number)\("(\w+)"', sources))
+    in_code = set(re.findall(r'parameter(?:s\.(?:has|text|duration|number))?\("(\w+)"', sources))
     assert described == in_code

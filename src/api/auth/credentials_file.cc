@@ -116,6 +116,11 @@ bool runs_any_sql(const UserEntry& entry) {
   return entry.permissions.without({Permission::kQuery, Permission::kExecute}) != entry.permissions;
 }
 
+// History has the rows of all tables, and no limits apply to it.
+bool sees_history(const UserEntry& entry) {
+  return entry.permissions.without({Permission::kHistory}) != entry.permissions;
+}
+
 Status read_limits(const LimitKeys& keys, UserEntry& entry) {
   if (!keys.is_limited) {
     // Not an error, because earlier releases have accepted such a file.
@@ -128,6 +133,7 @@ Status read_limits(const LimitKeys& keys, UserEntry& entry) {
   if (runs_any_sql(entry)) {
     return invalid("the permission limited cannot be combined with query, execute or all");
   }
+  if (sees_history(entry)) return invalid("the permission limited cannot be combined with history");
   if (!keys.unknown.empty()) {
     return invalid("unknown key \"" + keys.unknown +
                    "\": the keys are username, password, second_password, perms, tables and "
@@ -183,9 +189,14 @@ Status check_limits_hold(const std::vector<UserEntry>& entries) {
   std::map<std::string_view, const UserEntry*> users;
   for (const UserEntry& entry : entries) users[entry.user] = &entry;
   const auto everybody = users.find("*");
-  if (everybody == users.end() || !runs_any_sql(*everybody->second)) return {};
+  if (everybody == users.end()) return {};
   for (const auto& [name, user] : users) {
     if (user->limits.empty()) continue;
+    if (!runs_any_sql(*everybody->second)) {
+      if (!sees_history(*everybody->second)) return {};
+      return invalid("the limits of " + user->user +
+                     " would not hold, because the user * has history");
+    }
     return invalid("the limits of " + user->user +
                    " would not hold, because the user * has query, execute or all: make it "
                    "limited, too");

@@ -10,6 +10,7 @@ Permissions Permissions::of_name(std::string_view name) noexcept {
   static constexpr std::array<std::pair<std::string_view, Permission>, kPermissions + 1> kNames = {{
       {"backup", kBackup},
       {"execute", kExecute},
+      {"history", kHistory},
       {"join", kJoin},
       {"join-read-only", kJoinReadOnly},
       {"join-read-replica", kJoinReadOnly},  // its name in rqlite since v10.3

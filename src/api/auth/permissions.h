@@ -9,6 +9,7 @@ namespace rqlite::auth {
 enum class Permission : std::uint8_t {
   kBackup,
   kExecute,
+  kHistory,
   kJoin,
   kJoinReadOnly,
   kLeaderOps,

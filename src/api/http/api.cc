@@ -14,10 +14,12 @@
 #include "api/http/dead_letters.h"
 #include "api/http/dry_run.h"
 #include "api/http/execute.h"
+#include "api/http/history.h"
 #include "api/http/libsql.h"
 #include "api/http/libsql_socket.h"
 #include "api/http/load.h"
 #include "api/http/membership.h"
+#include "api/http/past_reads.h"
 #include "api/http/query.h"
 #include "api/http/queue_state.h"
 #include "api/http/read_waits.h"
@@ -55,6 +57,11 @@ using Body = Traits::Body;
 
 constexpr Traits kOfExecute{Body::kListOrText, true, true, "Execute"};
 constexpr Traits kOfQuery{.body = Body::kListOrText, .name = "query", .reads = true};
+constexpr Traits kOfPastQuery{
+    .body = Body::kListOrText, .name = "query", .reads = true, .takes = asks_for_the_past};
+constexpr Traits kOfPastBackup{.name = "backup", .reads = true, .takes = asks_for_the_past};
+constexpr Traits kOfErasure{
+    .takes = [](const net::Request& request) { return request.method == "DELETE"; }};
 constexpr Traits kOfRequest{Body::kList, true, true, "Request", true};
 constexpr Traits kOfTransaction{.body = Body::kList, .may_write = true, .reads = true};
 constexpr Traits kOfLibsql{.body = Body::kHrana, .may_write = true, .reads = true};
@@ -110,9 +117,11 @@ std::optional<net::Response> Api::find_route(net::Request& request, const Route*
   using enum auth::Permission;
   using auth::or_limited;
   // clang-format off
-  static const std::array<Route, 44> kRoutes{{
+  static const std::array<Route, 50> kRoutes{{
       {"/db/execute", true, "POST", or_limited({kExecute}), net::kJsonType,
        Counter::kExecutions, execute, kOfExecute},
+      {"/db/query", true, "GET POST", {kQuery, kHistory}, net::kJsonType, Counter::kQueries,
+       past_query, kOfPastQuery},
       {"/db/query", true, "GET POST", or_limited({kQuery}), net::kJsonType, Counter::kQueries, query, kOfQuery},
       {"/db/request", true, "POST", or_limited({kQuery, kExecute}), net::kJsonType,
        Counter::kRequests, unified, kOfRequest},
@@ -128,6 +137,12 @@ std::optional<net::Response> Api::find_route(net::Request& request, const Route*
        transaction, kOfTransaction},
       {"/db/queue", false, "GET", {kExecute}, net::kJsonType, {}, queue_state},
       {"/db/queue/failed", false, "GET POST DELETE", {kQuery, kExecute}, {}, {}, dead_letters},
+      {"/db/history", false, "DELETE", {kHistory, kLoad}, {}, {}, erase_history, kOfErasure},
+      {"/db/history", false, "GET", {kHistory}, {}, {}, list_history, {.reads = true}},
+      {"/db/history/jobs", false, "GET", {kHistory}, {}, {}, history_jobs},
+      {"/db/history/jobs/", true, "DELETE", {kHistory}, {}, {}, history_jobs},
+      {"/db/backup", true, "GET", {kBackup, kHistory}, {}, Counter::kBackups, past_backup,
+       kOfPastBackup},
       {"/db/backup", true, "GET", {kBackup}, {}, Counter::kBackups, backup,
        {.name = "backup", .reads = true}},
       {"/db/load", true, "POST", {kLoad}, {}, Counter::kLoads, load, kOfLoad},
@@ -182,6 +197,12 @@ std::optional<net::Response> Api::find_route(net::Request& request, const Route*
   for (const Route& each : kRoutes) {
     if (each.is_prefix ? !path.starts_with(each.path) : path != each.path) continue;
     if (each.traits.takes != nullptr && !each.traits.takes(request)) continue;
+    // Its client would take the present for the past, or change the present.
+    if ((each.traits.reads || each.traits.may_write) && each.traits.takes != asks_for_the_past &&
+        asks_for_the_past(request)) {
+      return net::Response::text(
+          400, "only /db/query and /db/backup have the parameters 'at' and 'before'");
+    }
     route = &each;
     return std::nullopt;
   }

@@ -37,6 +37,8 @@ struct Options {
   bool vacuum = false;
   bool compress = false;
   std::vector<std::string> tables;
+
+  [[nodiscard]] bool needs_connection() const { return vacuum || format == Format::kSql; }
 };
 
 // Splits "a, b,,c" into a, b and c.
@@ -81,12 +83,19 @@ class BackupReply {
 
   [[nodiscard]] const Options& options() const { return options_; }
 
+  // Calls `on_progress` before each piece. A client that stops reading is then disconnected,
+  // because it would keep `on_progress` from ending the backup.
+  void watch(OnBackupProgress on_progress) { on_progress_ = std::move(on_progress); }
+
   // The size of the whole body, before the first write().
   void expect(std::uint64_t bytes) {
+    total_bytes_ = bytes;
     if (!gzip_) length_ = bytes;
   }
 
   Status write(BytesView piece) {
+    if (on_progress_) RETURN_IF_ERROR(on_progress_(done_bytes_, total_bytes_));
+    done_bytes_ += piece.size();
     if (gzip_) {
       gzip_->add(piece, waiting_);
     } else {
@@ -116,7 +125,7 @@ class BackupReply {
       return stream_->write(piece) ? Status() : Status(Code::kUnavailable, "the client is gone");
     }
     net::Response head{200, media_type(options_.format), {}, std::move(piece), length_};
-    head.is_patient = true;  // the client may write to tape
+    head.is_patient = !on_progress_;  // the client may write to tape
     stream_ = reply_->begin(std::move(head));
     return {};
   }
@@ -125,6 +134,9 @@ class BackupReply {
   const std::shared_ptr<net::Reply> reply_;
   const OnRejected on_rejected_;
   const std::function<void()> done_;
+  OnBackupProgress on_progress_;
+  std::uint64_t done_bytes_ = 0;
+  std::uint64_t total_bytes_ = 0;
   std::optional<Gzip> gzip_;
   std::optional<std::uint64_t> length_;
   Bytes waiting_;
@@ -147,11 +159,23 @@ Status send_file(Source& file, BackupReply& to) {
                         });
 }
 
-Status send_vacuumed(replica::DataDirectory& directory, sqlite::Connection& connection,
-                     BackupReply& to) {
+// Sends a dump or a vacuumed copy.
+Status send_rebuilt(replica::DataDirectory& directory, sqlite::Connection& connection,
+                    BackupReply& to) {
+  if (to.options().format == Format::kSql) {
+    return sqlite::write_dump(connection, to.options().tables,
+                              [&to](std::string_view piece) { return to.write(piece); });
+  }
   const Result<std::unique_ptr<File>> copy =
       sqlite::vacuumed_copy(connection, directory.files(), directory.scratch_path());
   return copy.ok() ? send_file(**copy, to) : copy.error();
+}
+
+// If it returns true, it has answered.
+bool refuses_format(const Options& options, net::Reply& reply) {
+  const bool refuses = options.vacuum && options.format != Format::kBinary;
+  if (refuses) reply.send(net::Response::text(400, "invalid backup format"));
+  return refuses;
 }
 
 // Answers on this node. `on_rejected` is set if only the leader may answer, and gets a failure in
@@ -159,9 +183,7 @@ Status send_vacuumed(replica::DataDirectory& directory, sqlite::Connection& conn
 void backup_here(LocalNode& node, const net::Request& request, std::shared_ptr<net::Reply> reply,
                  OnRejected on_rejected) {
   Options options = options_of(request.parameters);
-  if (options.vacuum && options.format != Format::kBinary) {
-    return reply->send(net::Response::text(400, "invalid backup format"));
-  }
+  if (refuses_format(options, *reply)) return;
   if (!node.is_open()) return reply->send(not_open_yet());
   replica::ClusterMember& member = node.member();
   if (on_rejected && !member.is_leader()) return on_rejected({Code::kNotLeader, "not leader"});
@@ -175,20 +197,16 @@ void backup_here(LocalNode& node, const net::Request& request, std::shared_ptr<n
   if (!request.parameters.has("noleader") && !member.has_leader()) {
     return reply->send(leader_not_found(node.counters()));
   }
-  const bool sql = options.format == Format::kSql;
-  const bool vacuum = options.vacuum;
   auto to = std::make_shared<BackupReply>(std::move(options), std::move(reply),
                                           std::move(on_rejected), [&node] {
                                             node.counters().add(StoreCounter::kBackups);
                                             node.note_backup();
                                           });
-  if (sql || vacuum) {
+  if (to->options().needs_connection()) {
     return node.database().on_reader(
-        [&node, sql, to](const Result<execution::ReaderPool::Reader>& reader) {
+        [&node, to](const Result<execution::ReaderPool::Reader>& reader) {
           if (!reader.ok()) return to->finish(reader.error());
-          if (!sql) return to->finish(send_vacuumed(node.directory(), reader->connection(), *to));
-          to->finish(sqlite::write_dump(reader->connection(), to->options().tables,
-                                        [&](std::string_view piece) { return to->write(piece); }));
+          to->finish(send_rebuilt(node.directory(), reader->connection(), *to));
         });
   }
   const auto send = [&node, to](Result<std::unique_ptr<snapshot::FrozenMain>> frozen) {
@@ -228,6 +246,21 @@ void backup(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> r
   }
   OnRejected refusal = refusal_of(request, reply);
   backup_here(node, request, std::move(reply), std::move(refusal));
+}
+
+BackupOfCopy accept_backup_of_copy(LocalNode& node, const net::Request& request,
+                                   const std::shared_ptr<net::Reply>& reply) {
+  const Options options = options_of(request.parameters);
+  if (refuses_format(options, *reply)) return {};
+  return [&node, options, reply](File& file, sqlite::Connection& connection,
+                                 OnBackupProgress on_progress) {
+    BackupReply to(options, reply, nullptr, [] {});
+    to.watch(std::move(on_progress));
+    Status status = options.needs_connection() ? send_rebuilt(node.directory(), connection, to)
+                                               : send_file(file, to);
+    if (status.ok()) to.finish(status);
+    return status;
+  };
 }
 
 void snapshot(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply) {

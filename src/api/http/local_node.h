@@ -23,6 +23,9 @@
 #include "storage/command/user.h"
 #include "storage/execution/slow_log.h"
 
+namespace rqlite::history {
+class Service;
+}
 namespace rqlite::port {
 class Cluster;
 }
@@ -116,6 +119,7 @@ class LocalNode {
     requests::Requests& requests;
     transactions::Transactions& transactions;
     scrub::Scrubber& scrubber;
+    history::Service& history;
   };
   void open(const Parts& parts);
   [[nodiscard]] bool is_open() const { return is_open_; }
@@ -127,6 +131,7 @@ class LocalNode {
   [[nodiscard]] requests::Requests& requests() const { return parts_->requests; }
   [[nodiscard]] transactions::Transactions& transactions() const { return parts_->transactions; }
   [[nodiscard]] scrub::Scrubber& scrubber() const { return parts_->scrubber; }
+  [[nodiscard]] history::Service& history() const { return parts_->history; }
   // The whole store, for the routes that report on all of it. These three are null until open().
   [[nodiscard]] replica::Store* store() const { return is_open() ? &parts_->store : nullptr; }
   [[nodiscard]] queue::WriteQueue* queue() const { return is_open() ? &parts_->queue : nullptr; }

@@ -65,14 +65,18 @@ void proxy_to_leader(ProxiedRequest proxied) {
   const auto attempts =
       std::clamp<std::int64_t>(request.parameters.number("retries", 0), 1, kAttemptsMax);
   Nanos timeout = timeout_of(request.parameters);
+  if (proxied.is_long && request.parameters.duration("timeout", {}) <= Nanos(0)) {
+    timeout = Nanos::max();
+  }
   if (proxied.deadline) {
     timeout = std::min(timeout, std::max(*proxied.deadline - node.clock().now(), kLastAttempt));
   }
-  const forwarding::RetryPolicy::Terms terms{.repeat = proxied.repeat,
-                                             .timeout = timeout,
-                                             .within = proxied.within,
-                                             .attempts = static_cast<int>(attempts),
-                                             .needs_new_connection = proxied.body != nullptr};
+  const forwarding::RetryPolicy::Terms terms{
+      .repeat = proxied.repeat,
+      .timeout = timeout,
+      .within = proxied.within,
+      .attempts = static_cast<int>(attempts),
+      .needs_new_connection = proxied.body != nullptr || proxied.is_long};
   const forwarding::RequestKind kind = forwarding::kind_of(request.path);
   forwarding::LeaderProxy::Cancel cancel = node.cluster()->leader_proxy().forward(
       kind, terms,

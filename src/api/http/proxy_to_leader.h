@@ -29,6 +29,8 @@ struct ProxiedRequest {
   // Supplies a body that is not in the request.
   std::shared_ptr<net::BodySource> body = nullptr;
   bool ends_with_client = false;  // the leader notices if the client disconnects
+  // It has no default timeout, and gets a new connection, which cannot be stale.
+  bool is_long = false;
   // Answers the request on this node, if it leads by then. Not for Repeat::kOnce.
   forwarding::HttpRequest::RunHere run_here = nullptr;
   // Makes the response if no leader answers.

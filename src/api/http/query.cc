@@ -22,6 +22,7 @@
 #include "services/requests/run_here.h"
 #include "storage/command/command.h"
 #include "storage/command/request.h"
+#include "storage/execution/query_runner.h"
 #include "storage/replica/cluster_member.h"
 #include "storage/replica/database.h"
 #include "storage/sqlite/grammar.h"
@@ -52,6 +53,8 @@ class QueryReply final : public execution::QuerySink {
         json_(options.format) {}
 
   void report_no_changes() { reports_changes_ = true; }
+  // The read's time would say nothing about the latency of the database.
+  void leave_out_of_metrics() { is_measured_ = false; }
 
   void begin(bool may_block) override {
     json_ = results::ResultsJson(options_.format);
@@ -86,7 +89,7 @@ class QueryReply final : public execution::QuerySink {
   }
 
   void finished(const Status& status, raft::Index index) override {
-    if (status.ok()) {
+    if (status.ok() && is_measured_) {
       const std::chrono::duration<double> took =
           std::chrono::steady_clock::now() - options_.started;
       options_.counters->read_seconds.add(took.count());
@@ -144,6 +147,7 @@ class QueryReply final : public execution::QuerySink {
   results::ResultsJson json_;
   bool may_block_ = false;
   bool reports_changes_ = false;
+  bool is_measured_ = true;
   bool is_cut_ = false;                            // the client needs no more
   std::shared_ptr<const std::atomic<bool>> gone_;  // of the client; null until leave()
   std::unique_ptr<net::BodyStream> stream_;        // once the response has begun
@@ -173,20 +177,28 @@ bool reads_here(LocalNode& node, const net::Request& request) {
   return level_of(request.parameters, node.member()) == execution::Level::kNone;
 }
 
+// Nullopt if the request is invalid; then it is answered.
+std::optional<execution::Query> accept_query(LocalNode& node, net::Request& request,
+                                             const RequestOptions& options, net::Reply& reply,
+                                             bool is_current = false) {
+  std::optional<Bytes> encoded = accept_statements(
+      node, request, options,
+      {.may_write = false, .takes_text = true, .counter = Counter::kQueryStatements}, reply);
+  if (!encoded) return std::nullopt;
+  execution::Query query = query_of(request.parameters, node.member(), is_current);
+  query.request = *std::move(encoded);
+  return query;
+}
+
 // `on_rejected`, if set, gets a failure in place of the client, as another node may still answer.
 void query_here(LocalNode& node, net::Request& request, std::shared_ptr<net::Reply> reply,
                 OnRejected on_rejected, bool is_current = false) {
-  const net::Parameters& parameters = request.parameters;
-  const RequestOptions options(parameters, node.counters());
-  std::optional<Bytes> encoded = accept_statements(
-      node, request, options,
-      {.may_write = false, .takes_text = true, .counter = Counter::kQueryStatements}, *reply);
-  if (!encoded) return;
-  execution::Query query = query_of(parameters, node.member(), is_current);
-  query.request = *std::move(encoded);
-  node.database().query(std::move(query), std::make_unique<QueryReply>(options, std::move(reply),
-                                                                       node.served_by(request),
-                                                                       std::move(on_rejected)));
+  const RequestOptions options(request.parameters, node.counters());
+  std::optional<execution::Query> query = accept_query(node, request, options, *reply, is_current);
+  if (!query) return;
+  node.database().query(*std::move(query), std::make_unique<QueryReply>(options, std::move(reply),
+                                                                        node.served_by(request),
+                                                                        std::move(on_rejected)));
 }
 
 // `within` and `deadline`: as in ProxiedRequest.
@@ -336,6 +348,32 @@ void answer_dry_query(LocalNode& node, execution::Query query, const RequestOpti
       std::make_unique<QueryReply>(options, std::move(reply), served_by, std::move(on_rejected));
   sink->report_no_changes();
   node.database().query(std::move(query), std::move(sink));
+}
+
+QueryOfCopy accept_query_of_copy(LocalNode& node, net::Request& request,
+                                 const std::shared_ptr<net::Reply>& reply) {
+  const RequestOptions options(request.parameters, node.counters());
+  std::optional<execution::Query> query = accept_query(node, request, options, *reply);
+  if (!query) return {};
+  return [&node, &served_by = node.served_by(request), options, reply,
+          query = *std::move(query)](sqlite::Connection& connection) {
+    Status failure;
+    QueryReply sink(options, reply, served_by, [&failure](const Status& why) { failure = why; });
+    sink.leave_out_of_metrics();
+    reply->stop_switch().connect();
+    sqlite::StatementCache cache;
+    execution::QueryRunner runner(connection, cache, node.clock(),
+                                  execution::QueryRunner::Writes::kFail,
+                                  node.database().slow_log());
+    const TimePoint deadline =
+        query.timeout > Nanos(0) ? later(node.clock().now(), query.timeout) : TimePoint::max();
+    std::optional<MemoryBudget::Share> memory;
+    if (MemoryBudget* budget = node.memory().options().budget) memory.emplace(*budget);
+    const Status status = runner.run(query, deadline, sink, memory ? &*memory : nullptr);
+    memory.reset();
+    sink.finished(status, {});
+    return failure;
+  };
 }
 
 std::optional<net::Response> without_scripts(LocalNode& node, const RequestOptions& options) {

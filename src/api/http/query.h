@@ -10,6 +10,7 @@
 #include "api/http/request_options.h"
 #include "common/net/message.h"
 #include "storage/execution/query.h"
+#include "storage/sqlite/connection.h"
 
 namespace rqlite::http {
 
@@ -30,6 +31,13 @@ void analyze_sql(LocalNode& node, net::Request request, std::shared_ptr<net::Rep
 void answer_dry_query(LocalNode& node, execution::Query query, const RequestOptions& options,
                       const std::string& served_by, std::shared_ptr<net::Reply> reply,
                       OnRejected on_rejected);
+
+// Runs a request for /db/query on a copy of the database, and blocks until the client has the
+// results. If it returns an error, it has sent nothing.
+using QueryOfCopy = UniqueFunction<Status(sqlite::Connection&)>;
+// Empty if the request is invalid; then it is answered.
+QueryOfCopy accept_query_of_copy(LocalNode& node, net::Request& request,
+                                 const std::shared_ptr<net::Reply>& reply);
 
 // The response to a part of a script if the cluster's level is too low for it.
 std::optional<net::Response> without_scripts(LocalNode& node, const RequestOptions& options);

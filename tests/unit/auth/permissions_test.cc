@@ -11,6 +11,7 @@ TEST(PermissionsTest, EachHasItsName) {
   const std::initializer_list<std::pair<const char*, Permission>> names = {
       {"backup", kBackup},
       {"execute", kExecute},
+      {"history", kHistory},
       {"join", kJoin},
       {"join-read-only", kJoinReadOnly},
       {"leader-ops", kLeaderOps},

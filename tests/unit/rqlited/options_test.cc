@@ -34,6 +34,19 @@ std::string outcome(const std::vector<std::string>& arguments) {
   return std::to_string(line.exit_code) + ": " + line.output.substr(0, line.output.find('\n'));
 }
 
+TEST(OptionsTest, HistoryTakesDaysAndKnowsWhetherItWasGiven) {
+  EXPECT_EQ(options({"d"}).history, std::nullopt);
+  EXPECT_EQ(options({"-history", "0", "d"}).history, 0h);
+  for (const char* text : {"36h", "1.5d", "1d12h", "1d11h60m"}) {
+    EXPECT_EQ(options({"-history", text, "d"}).history, 36h) << text;
+  }
+  for (const char* text :
+       {"", "7", "d", "-1d", "1d-1h", "1h2d", "1d1d", "1d2", "36501d", "999999d"}) {
+    EXPECT_THAT(outcome({"-history", text, "d"}), HasSubstr("-history must be")) << text;
+  }
+  EXPECT_THAT(outcome({"-history-size", "20", "d"}), HasSubstr("at least 1048576"));
+}
+
 TEST(OptionsTest, HaveTheDefaultsThatUsersKnow) {
   const Options defaults = options({"/data"});
   EXPECT_EQ(defaults.http_addr, "localhost:4001");

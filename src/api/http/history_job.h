@@ -1,0 +1,37 @@
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include "api/http/local_node.h"
+#include "common/base/status.h"
+#include "common/base/unique_function.h"
+#include "common/net/message.h"
+#include "services/history/service.h"
+
+namespace rqlite::http {
+
+// What the routes of history and undo share. Call these on the connection's thread.
+
+// Has the leader answer a request or, with the parameter `noleader`, this node. `here` is called on
+// the connection's thread of that node, which is then open and has cluster level 4.
+//
+// A follower forwards the request only once, so it may write. It waits for as long as its client
+// does, unless that has set `timeout`.
+using HistoryHere = void (*)(LocalNode& node, net::Request& request,
+                             const std::shared_ptr<net::Reply>& reply);
+void answer_from_history(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply,
+                         HistoryHere here);
+
+// Submits `job`, and cancels it if the client disconnects. The job sends the response itself, or
+// returns an error, which is sent unless a response has begun. It is not called if it is cancelled
+// before its turn.
+using HistoryJob = UniqueFunction<Status(history::Service::Context&)>;
+void run_history_job(LocalNode& node, const net::Request& request,
+                     const std::shared_ptr<net::Reply>& reply, std::string description,
+                     HistoryJob job, history::Jobs::Lane lane = history::Jobs::Lane::kStates);
+
+// The error as text, with a status of 400 or more. On any thread.
+net::Response history_failure(const Status& why);
+
+}  // namespace rqlite::http

@@ -1,0 +1,94 @@
+#include "api/http/past_reads.h"
+
+#include <fmt/format.h>
+
+#include <string>
+#include <utility>
+
+#include "api/http/backup.h"
+#include "api/http/history_job.h"
+#include "api/http/query.h"
+#include "storage/replica/database.h"
+#include "storage/sqlite/connection.h"
+
+namespace rqlite::http {
+namespace {
+
+// Sends the response, or returns an error. A cancellation ends the connection's statements.
+using PastRead =
+    UniqueFunction<Status(history::PastState&, sqlite::Connection&, history::Progress&)>;
+
+Status read_past_state(LocalNode& node, history::Service::Context& context,
+                       const history::Target& target, bool inexact, const PastRead& read) {
+  const Result<history::Point> point = context.resolve(target);
+  if (!point.ok()) return point.error();
+  const Result<history::PastState*> state = context.open_to_read(*point, inexact);
+  if (!state.ok()) return state.error();
+  const sqlite::ConnectionSettings& settings = node.database().connection_settings();
+  const auto opened = sqlite::Connection::open_reader((*state)->path(), settings.foreign_keys,
+                                                      settings.base_vfs, settings.extensions);
+  if (!opened.ok()) return opened.error();
+  sqlite::Connection& connection = **opened;
+  history::Progress& progress = context.progress();
+  const history::Progress::Interruptible ends(
+      progress, [&connection] { connection.end("the job was cancelled"); });
+  RETURN_IF_ERROR(progress.update("reading", 0, 0));
+  return read(**state, connection, progress);
+}
+
+void run_past_read(LocalNode& node, const net::Request& request,
+                   const std::shared_ptr<net::Reply>& reply, std::string_view kind, PastRead read) {
+  const net::Parameters& parameters = request.parameters;
+  const bool is_before = parameters.has("before");
+  if (is_before && parameters.has("at")) {
+    return reply->send(net::Response::text(400, "give either 'at' or 'before', not both"));
+  }
+  const std::string_view name = is_before ? "before" : "at";
+  const std::string_view text = parameters.text(name, "");
+  const Result<history::Target> target = history::parse_target(text, is_before);
+  if (!target.ok()) return reply->send(history_failure(target.error().with_context(name)));
+  run_history_job(node, request, reply, fmt::format("{} {} {}", kind, name, text),
+                  [&node, target = *target, inexact = parameters.has("inexact"),
+                   read = std::move(read)](history::Service::Context& context) {
+                    return read_past_state(node, context, target, inexact, read);
+                  });
+}
+
+void past_query_here(LocalNode& node, net::Request& request,
+                     const std::shared_ptr<net::Reply>& reply) {
+  QueryOfCopy query = accept_query_of_copy(node, request, reply);
+  if (!query) return;
+  run_past_read(node, request, reply, "query",
+                [query = std::move(query)](history::PastState&, sqlite::Connection& connection,
+                                           history::Progress&) { return query(connection); });
+}
+
+void past_backup_here(LocalNode& node, net::Request& request,
+                      const std::shared_ptr<net::Reply>& reply) {
+  BackupOfCopy send = accept_backup_of_copy(node, request, reply);
+  if (!send) return;
+  run_past_read(node, request, reply, "backup",
+                [send = std::move(send)](history::PastState& state, sqlite::Connection& connection,
+                                         history::Progress& progress) {
+                  return send(state.file(), connection,
+                              [&progress](std::uint64_t done, std::uint64_t total) {
+                                return progress.update("sending the backup", done, total);
+                              });
+                });
+}
+
+}  // namespace
+
+bool asks_for_the_past(const net::Request& request) {
+  return request.parameters.has("at") || request.parameters.has("before");
+}
+
+void past_query(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply) {
+  answer_from_history(node, std::move(request), std::move(reply), past_query_here);
+}
+
+void past_backup(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply) {
+  answer_from_history(node, std::move(request), std::move(reply), past_backup_here);
+}
+
+}  // namespace rqlite::http

@@ -1,0 +1,85 @@
+#include "rqlited/recorded_history.h"
+
+#include <optional>
+#include <utility>
+
+#include "common/base/duration.h"
+#include "rqlited/version.h"
+
+namespace rqlite::rqlited {
+
+Status RecordedHistory::observe(replica::Store::Options& store) {
+  Result<history::Engine> engine =
+      history::Engine::of(kRelease, store.connection, posix_file_system());
+  if (!engine.ok()) return engine.error();
+  recorder_ = std::make_unique<history::Recorder>(
+      history::Recorder::Options{.directory = options_.data_directory,
+                                 .engine = *std::move(engine),
+                                 .retention = options_.history,
+                                 .bytes_max = options_.history_size},
+      posix_file_system(), clock_);
+  store.observer = recorder_.get();
+  return {};
+}
+
+history::Service& RecordedHistory::start(replica::Store& store) {
+  history::Service::Options options;
+  options.directory = options_.data_directory;
+  options.states = {store.connection_settings(), [&store] { return store.scratch_path(); }};
+  // If the snapshot fails, the recorder asks again.
+  options.request_snapshot = [&store] {
+    store.snapshot(std::nullopt, [](const snapshot::Snapshotter::Outcome&) {});
+  };
+  service_ = std::make_unique<history::Service>(std::move(options), *recorder_, posix_file_system(),
+                                                clock_);
+  has_started_ = true;
+  return *service_;
+}
+
+void RecordedHistory::cancel_jobs() {
+  if (service_) service_->jobs().close();
+}
+
+void RecordedHistory::stop() {
+  if (service_) service_->stop();
+}
+
+void RecordedHistory::join() {
+  if (service_) service_->join();
+}
+
+void RecordedHistory::add_to(json::JsonTree& tree) const {
+  if (!has_started_) return;
+  using json::JsonTree;
+  const history::Recorder::Report report = recorder_->report();
+  JsonTree& status = tree["history"];
+  status["retention"] = JsonTree::text(format_duration(report.retention));
+  status["recording"] = JsonTree::boolean(report.is_recording);
+  status["bytes"] = JsonTree::number(report.bytes);
+  status["budget_bytes"] = JsonTree::number(report.budget_bytes);
+  status["discards"] = JsonTree::number(report.discards);
+  status["erased_index"] = JsonTree::number(report.erased_index);
+  if (report.intervals == 0) return;
+  status["oldest"] = JsonTree::text(history::format_time(report.oldest_unix_milliseconds));
+  status["oldest_index"] = JsonTree::number(report.oldest_index);
+}
+
+void RecordedHistory::add_to(monitoring::MetricsText& text) const {
+  if (!has_started_) return;
+  const history::Recorder::Report report = recorder_->report();
+  text.gauge("rqlite_history_recording", "Whether this node records history.",
+             report.is_recording ? 1 : 0);
+  text.gauge(
+      "rqlite_history_oldest_timestamp_seconds",
+      "Unix time of the oldest state in this node's history; 0 if there is none.",
+      report.intervals == 0 ? 0 : static_cast<double>(report.oldest_unix_milliseconds) / 1000);
+  text.gauge("rqlite_history_bytes", "Size of this node's history.",
+             static_cast<double>(report.bytes));
+  text.gauge("rqlite_history_budget_bytes", "Size beyond which the oldest history is deleted.",
+             static_cast<double>(report.budget_bytes));
+  text.counter("rqlite_history_discards_total",
+               "Times that this node has discarded its history after an error.",
+               static_cast<double>(report.discards));
+}
+
+}  // namespace rqlite::rqlited

@@ -1,0 +1,107 @@
+#include "services/history/service.h"
+
+#include "common/base/check.h"
+
+namespace rqlite::history {
+
+Service::Context::~Context() { service_.states_.release(progress_); }
+
+Result<Catalog> Service::Context::catalog() {
+  RETURN_IF_ERROR(progress_->check());
+  Result<Catalog> catalog = service_.recorder_.catalog();
+  note(catalog.status());
+  return catalog;
+}
+
+Result<Point> Service::Context::resolve(const Target& target) {
+  const Result<Catalog> all = catalog();
+  if (!all.ok()) return all.error();
+  Result<Point> point = all->resolve(target);
+  note(point.status());
+  return point;
+}
+
+Result<PastState*> Service::Context::open(Point point, bool inexact) {
+  return open_for(StateCache::Use::kAdvance, point, inexact);
+}
+
+Result<PastState*> Service::Context::open_to_read(Point point, bool inexact) {
+  Result<PastState*> state = open_for(StateCache::Use::kRead, point, inexact);
+  may_open_ = false;
+  if (state.ok()) service_.jobs_.end_turn(id_);
+  return state;
+}
+
+Result<PastState*> Service::Context::open_for(StateCache::Use use, Point point, bool inexact) {
+  CHECK(may_open_);
+  // This also keeps out a job that runs out of turn.
+  RETURN_IF_ERROR(progress_->check());
+  service_.states_.release(progress_);
+  Result<PastState*> state = service_.states_.open(progress_, point, inexact, use);
+  note(state.status());
+  return state;
+}
+
+Status Service::Context::advance(Point point) {
+  CHECK(may_open_);
+  RETURN_IF_ERROR(progress_->check());
+  Status status = service_.states_.advance(progress_, point);
+  note(status);
+  return status;
+}
+
+Service::Service(Options options, Recorder& recorder, FileSystem& files, const Clock& clock)
+    : options_(std::move(options)),
+      recorder_(recorder),
+      files_(files),
+      states_(options_.states, recorder, clock),
+      jobs_(clock),
+      thread_("history", [this] { run(); }) {}
+
+Service::~Service() {
+  stop();
+  join();
+}
+
+void Service::stop() {
+  jobs_.close();
+  recorder_.stop();
+  thread_.join();
+}
+
+void Service::join() {
+  jobs_.join();
+  sweeper_.finish();
+}
+
+Status Service::submit(std::string description, std::string user,
+                       std::shared_ptr<Progress> progress, Job job, Jobs::Lane lane) {
+  auto work = [this, progress, lane, job = std::move(job)](std::uint64_t id) {
+    Context context(*this, id, progress, /*may_open=*/lane == Jobs::Lane::kStates);
+    job(context);
+  };
+  return jobs_.submit({lane, std::move(description), std::move(user), std::move(progress),
+                       recorder_.report().erased_index},
+                      std::move(work));
+}
+
+void Service::sweep(UniqueFunction<void()> then) {
+  // Not on the thread `history`: deleting a large file takes seconds.
+  sweeper_.post([this, then = std::move(then)] {
+    jobs_.cancel_before_erasure(recorder_.report().erased_index);
+    if (!states_.empty()) {
+      const Result<std::uint64_t> free = files_.free_bytes(options_.directory);
+      states_.sweep(free.ok() ? *free : UINT64_MAX);  // some file systems do not report it
+    }
+    then();
+  });
+}
+
+void Service::run() {
+  do {
+    if (recorder_.work()) options_.request_snapshot();
+    if (!is_sweeping_.exchange(true)) sweep([this] { is_sweeping_ = false; });
+  } while (recorder_.wait());
+}
+
+}  // namespace rqlite::history

@@ -1,0 +1,166 @@
+#include "services/history/state_cache.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "common/base/check.h"
+
+namespace rqlite::history {
+
+StateCache::StateCache(Options options, Recorder& recorder, const Clock& clock)
+    : options_(std::move(options)), recorder_(recorder), clock_(clock) {}
+
+Result<PastState*> StateCache::open(const User& user, Point point, bool inexact, Use use) {
+  const Result<Catalog> catalog = recorder_.catalog();
+  if (!catalog.ok()) return catalog.error();
+  const Result<const Interval*> interval = catalog->interval_of(point);
+  if (!interval.ok()) return interval.error();
+  if (PastState* state = use == Use::kRead ? join_readers(user, point, inexact) : nullptr) {
+    return state;
+  }
+  await_readers(*user);
+  RETURN_IF_ERROR(user->check());
+  if (PastState* state = take_newest(user, inexact)) {
+    if (state->is_on_the_way_to(point, *catalog)) {
+      // Also to the same point: a part of the state may still be in the WAL.
+      RETURN_IF_ERROR(advance(user, point));
+      return state;
+    }
+    discard(user);
+  }
+  delete_unwanted();
+  return make(user, point, inexact, (*interval)->base);
+}
+
+PastState* StateCache::join_readers(const User& user, Point point, bool inexact) {
+  const std::uint64_t erased_index = recorder_.report().erased_index;
+  MutexLock lock(mutex_);
+  if (copies_.empty()) return nullptr;
+  Copy& copy = copies_.back();
+  if (copy.users.empty() || copy.point != point || !copy.serves(inexact, erased_index)) {
+    return nullptr;
+  }
+  copy.users.push_back(user);
+  return copy.state.get();
+}
+
+void StateCache::await_readers(Progress& progress) {
+  const TimePoint deadline = clock_.now() + kReadersWaitMax;
+  MutexLock lock(mutex_);
+  while (!copies_.empty() && copies_.back().is_kept && !copies_.back().users.empty() &&
+         clock_.now() < deadline && progress.check().ok()) {
+    clock_.wait_until(released_, mutex_, deadline);
+  }
+}
+
+PastState* StateCache::take_newest(const User& user, bool inexact) {
+  const std::uint64_t erased_index = recorder_.report().erased_index;
+  MutexLock lock(mutex_);
+  if (copies_.empty()) return nullptr;
+  Copy& copy = copies_.back();
+  copy.is_kept = copy.users.empty() && copy.serves(inexact, erased_index);
+  if (!copy.is_kept) return nullptr;
+  copy.users.push_back(user);
+  return copy.state.get();
+}
+
+Result<PastState*> StateCache::make(const User& user, Point point, bool inexact, const Base& base) {
+  const std::uint64_t erased_index = recorder_.report().erased_index;
+  {
+    MutexLock lock(mutex_);
+    if (copies_.size() >= kCopiesMax) {
+      return Status(Code::kFull, "too many other past states are being read");
+    }
+    copies_.push_back({nullptr, point, inexact, erased_index, base.unix_milliseconds, {user}, {}});
+  }
+  Result<std::unique_ptr<PastState>> state =
+      PastState::open(recorder_, point, options_.scratch_path(),
+                      {options_.connection, recorder_.engine(), inexact}, *user);
+  if (!state.ok()) {
+    discard(user);
+    return state.error();
+  }
+  MutexLock lock(mutex_);
+  Copy& copy = copy_of(user);
+  copy.state = std::move(*state);
+  return copy.state.get();
+}
+
+Status StateCache::advance(const User& user, Point point) {
+  PastState* state = nullptr;
+  {
+    MutexLock lock(mutex_);
+    Copy& copy = copy_of(user);
+    CHECK(copy.users.size() == 1);
+    copy.point = point;
+    state = copy.state.get();
+  }
+  Status status = state->advance(point, *user);
+  MutexLock lock(mutex_);
+  // The user may still have connections to it.
+  if (!status.ok()) copy_of(user).is_kept = false;
+  return status;
+}
+
+void StateCache::release(const User& user) {
+  {
+    MutexLock lock(mutex_);
+    for (Copy& copy : copies_) {
+      if (std::erase(copy.users, user) > 0) copy.released = clock_.now();
+    }
+    released_.notify_all();
+  }
+  delete_unwanted();
+}
+
+void StateCache::discard(const User& user) {
+  {
+    MutexLock lock(mutex_);
+    copy_of(user).is_kept = false;
+  }
+  release(user);
+}
+
+void StateCache::sweep(std::uint64_t free_bytes) {
+  std::vector<User> cancelled;
+  {
+    MutexLock lock(mutex_);
+    // Under the lock, so that no copy is newer than the report.
+    const Recorder::Report history = recorder_.report();
+    const std::int64_t retained_from = unix_milliseconds_of(clock_.wall_now() - history.retention);
+    for (Copy& copy : copies_) {
+      const bool is_gone = history.intervals == 0 || copy.point.index <= history.oldest_index;
+      const bool is_idle = copy.users.empty() && clock_.now() - copy.released >= kIdleMax;
+      const bool is_urgent = copy.erased_index != history.erased_index ||
+                             free_bytes < kFreeBytesMin ||
+                             (is_gone && copy.base_unix_milliseconds < retained_from);
+      if (is_gone || is_idle || is_urgent) copy.is_kept = false;
+      if (is_urgent) cancelled.insert(cancelled.end(), copy.users.begin(), copy.users.end());
+    }
+  }
+  for (const User& user : cancelled) user->cancel();
+  delete_unwanted();
+}
+
+bool StateCache::empty() {
+  MutexLock lock(mutex_);
+  return copies_.empty();
+}
+
+void StateCache::delete_unwanted() {
+  std::list<Copy> unwanted;  // deleted without the lock
+  MutexLock lock(mutex_);
+  for (auto next = copies_.begin(); next != copies_.end();) {
+    const auto copy = next++;
+    if (!copy->is_kept && copy->users.empty()) unwanted.splice(unwanted.end(), copies_, copy);
+  }
+}
+
+StateCache::Copy& StateCache::copy_of(const User& user) {
+  const auto found = std::ranges::find_if(
+      copies_, [&user](const Copy& copy) { return std::ranges::count(copy.users, user) > 0; });
+  CHECK(found != copies_.end());
+  return *found;
+}
+
+}  // namespace rqlite::history

@@ -1,0 +1,95 @@
+"""History on several nodes."""
+
+from members import CALM, INSERT, TABLE
+from node import eventually
+from past import (ENDLESS, await_recording, begin_job, copies, erase, get, is_cancelled, jobs, names, values,
+                  write, writes)
+from test_upgrades import RELEASED, unpack
+
+
+def test_all_members_record_and_followers_forward(calm_trio):
+    leader, follower, _ = calm_trio
+    await_recording(*calm_trio)
+    write(follower, [INSERT, 1])
+    name = write(follower, "DELETE FROM t")
+    for node in calm_trio:
+        assert writes(node, "noleader", limit=2, after=name) == writes(follower, limit=2)
+        assert values(node, "noleader", before=name) == [1]
+    reply = get(follower, "/db/query", q="SELECT 1", level="none", before=name)
+    assert reply.headers["X-Rqlite-Served-By"] == leader.raft_address
+    assert get(follower, "/db/backup", before=name).body == get(leader, "/db/backup", before=name).body
+    assert get(follower, "/db/history", "redirect").status == 301
+    assert get(follower, "/db/query", q=ENDLESS, at=name, timeout="50ms").status == 503
+
+    connection, job = begin_job(follower, "/db/query", q=ENDLESS, at=name)
+    assert job["id"] in [each["id"] for each in jobs(leader, "noleader")]
+    connection.close()
+    eventually(lambda: not jobs(leader), every=0.05)
+
+    leader.kill()
+    assert get(follower, "/db/history").status == 503
+    assert values(follower, "noleader", before=name) == [1]
+
+
+def test_error_of_leader_suggests_another_member(make_member):
+    leader = make_member(*CALM, "-history", "0")
+    leader.start()
+    follower = make_member(*CALM, first=leader)
+    follower.start()
+    await_recording(follower)
+    name = write(leader, TABLE, [INSERT, 1])
+    reply = get(follower, "/db/backup", at=name)
+    assert reply.status == 400 and "noleader" in reply.text
+    assert values(follower, "noleader", at=name, after=name) == [1]
+
+
+def test_erasure_reaches_all_members(calm_trio):
+    leader, follower, absent = calm_trio
+    marker = "a secret that must go"
+
+    def snapshot_after(sql):
+        name = write(leader, sql)
+        calm_trio.wait_until_equal()
+        for node in calm_trio.living():
+            node.client.send("POST", "/snapshot")
+        return name
+
+    def has_marker(node):
+        return any(marker.encode() in path.read_bytes() for path in node.data.glob("history/*"))
+
+    write(leader, [INSERT, marker])
+    erase(leader)  # so that history begins with the marker, and keeps its page uncompressed
+    calm_trio.wait_until_equal()
+    await_recording(*calm_trio)
+    name = snapshot_after("DELETE FROM t")
+    assert all(map(has_marker, calm_trio))
+    connection, _ = begin_job(follower, "/db/query", "noleader", q=ENDLESS, before=name)
+    absent.kill()
+
+    write(leader, "VACUUM")
+    index = erase(follower)
+    assert is_cancelled(connection)
+    eventually(lambda: not copies(follower))
+    absent.start()
+    eventually(lambda: absent.client.status("history.erased_index") == index)
+    await_recording(*calm_trio)
+    later = snapshot_after([INSERT, "later"])
+    for node in calm_trio:
+        assert names(node, "noleader") == [later] and not has_marker(node)
+
+
+def test_past_is_refused_below_level_4(make_node, home):
+    unpack(RELEASED[0] / "cluster.tar.xz", home / "cluster")
+    # Without the other members, it stays at the level of that release.
+    node = make_node("-node-id", "n1", "-history", "7d", directory=home / "cluster/n1")
+    node.launch()
+
+    def refusal():
+        try:
+            reply = get(node, "/db/query", "noleader", q="SELECT 1", at=1)
+        except OSError:
+            return None
+        return reply.status != 503 and reply
+
+    reply = eventually(refusal)
+    assert reply.status == 501 and "needs cluster level 4" in reply.text
