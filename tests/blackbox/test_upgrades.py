@@ -50,7 +50,8 @@ def test_new_release_opens_data_of_killed_node(release, make_node):
 
 @pytest.mark.parametrize("release", RELEASED, ids=lambda path: path.name)
 def test_new_release_does_maintenance_that_is_overdue(release, make_node):
-    node = make_node("-node-id", "n1", "-fk")
+    # Longer than the test waits, and shorter than the age of any stored directory.
+    node = make_node("-node-id", "n1", "-fk", "-auto-optimize-int", "30s")
     unpack(release / "crashed.tar.xz", node.data)
     node.start()
     await_runs(node, "optimize")
