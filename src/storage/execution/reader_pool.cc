@@ -261,10 +261,8 @@ Status ReaderPool::connect(Seat& seat) {
 
 void ReaderPool::give_back(std::unique_ptr<Seat> seat) {
   // Settings that a read changed must not outlive it.
-  if (seat->connection && seat->connection->session_changed()) {
-    seat->cache.clear();
-    seat->connection.reset();
-  }
+  // The connection closes last, when no other thread can end it.
+  const bool is_reusable = seat->connection && !seat->connection->session_changed();
   const TimePoint now = options_.clock.now();
   seat->used = now;
   std::vector<std::unique_ptr<Seat>> unused;
@@ -276,7 +274,7 @@ void ReaderPool::give_back(std::unique_ptr<Seat> seat) {
     if (std::exchange(seat->is_large, false)) large_--;
     if (seat->connection) seat->connection->allow();
     // Even if closed: close() waits for it and takes it from there.
-    if (seat->connection && seat->generation == generation_) free_.push_back(std::move(seat));
+    if (is_reusable && seat->generation == generation_) free_.push_back(std::move(seat));
     unused = take_idle(now);
     awaited = closed_ || has_jobs();
   }
