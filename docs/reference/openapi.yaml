@@ -999,6 +999,84 @@ paths:
         "500": {$ref: "#/components/responses/Failed"}
         "501": {$ref: "#/components/responses/LevelTooLow"}
         "503": {$ref: "#/components/responses/Unavailable"}
+  /db/undo/{write}:
+    get:
+      operationId: previewUndo
+      tags: [History]
+      summary: Show what an undo would do
+      x-permissions: [history]
+      parameters:
+        - {name: write, in: path, required: true, description: A write or a range., schema: {type: string, example: "4711.37"}}
+        - $ref: "#/components/parameters/undo_table"
+        - $ref: "#/components/parameters/copy"
+        - $ref: "#/components/parameters/skip"
+        - $ref: "#/components/parameters/inexact"
+        - $ref: "#/components/parameters/timeout"
+        - $ref: "#/components/parameters/redirect"
+        - $ref: "#/components/parameters/pretty"
+        - $ref: "#/components/parameters/noleader"
+        - name: fmt
+          in: query
+          description: "`sql` returns the undo as a script."
+          schema: {type: string, enum: [json, sql], default: json}
+      responses:
+        "200":
+          description: The preview or the script.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/UndoPreview"}
+            application/sql: {}
+        "301": {$ref: "#/components/responses/ToLeader"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "410": {$ref: "#/components/responses/JobCancelled"}
+        "429": {$ref: "#/components/responses/TooManyPasswords"}
+        "500": {$ref: "#/components/responses/Failed"}
+        "501": {$ref: "#/components/responses/LevelTooLow"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "507": {$ref: "#/components/responses/DiskFull"}
+    post:
+      operationId: undo
+      tags: [History]
+      summary: Undo a write, and keep the later ones
+      x-permissions: [history, execute]
+      parameters:
+        - {name: write, in: path, required: true, description: A write or a range., schema: {type: string, example: "4711.37"}}
+        - $ref: "#/components/parameters/undo_table"
+        - $ref: "#/components/parameters/copy"
+        - $ref: "#/components/parameters/skip"
+        - $ref: "#/components/parameters/inexact"
+        - $ref: "#/components/parameters/timeout"
+        - $ref: "#/components/parameters/redirect"
+        - $ref: "#/components/parameters/pretty"
+      responses:
+        "200":
+          description: The undo is applied.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [restored, skipped]
+                properties:
+                  write: {type: string, description: The undo itself. Absent if there was nothing to do.}
+                  restored: {type: integer}
+                  skipped: {type: integer}
+        "301": {$ref: "#/components/responses/ToLeader"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "409":
+          description: Nothing was changed, because of conflicts or a constraint.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/UndoPreview"}
+        "410": {$ref: "#/components/responses/JobCancelled"}
+        "429": {$ref: "#/components/responses/TooManyPasswords"}
+        "500": {$ref: "#/components/responses/Failed"}
+        "501": {$ref: "#/components/responses/LevelTooLow"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "507": {$ref: "#/components/responses/DiskFull"}
   /db/backup:
     get:
       operationId: backup
@@ -1580,6 +1658,21 @@ components:
       in: query
       description: Like `at`, for the state just before the write or time.
       schema: {type: string}
+    undo_table:
+      name: table
+      in: query
+      description: Undo only these tables, separated by commas.
+      schema: {type: string}
+    copy:
+      name: copy
+      in: query
+      description: Restore these tables under other names, and undo only what `table` names.
+      schema: {type: string}
+    skip:
+      name: skip
+      in: query
+      description: How many conflicts the undo may leave as they are.
+      schema: {type: integer, minimum: 0, default: 0}
     inexact:
       name: inexact
       in: query
@@ -2093,6 +2186,47 @@ components:
           schema: {$ref: "#/components/schemas/HranaFailure"}
 
   schemas:
+    UndoPreview:
+      type: object
+      required: [write, tables, schema, conflict_count, conflicts, warnings]
+      properties:
+        error: {type: string, description: Only with status 409.}
+        write: {type: string}
+        tables:
+          type: array
+          items:
+            type: object
+            required: [table, restore, revert, remove, conflicts]
+            properties:
+              table: {type: string}
+              restore: {type: integer}
+              revert: {type: integer}
+              remove: {type: integer}
+              conflicts: {type: integer}
+        schema:
+          type: array
+          items:
+            type: object
+            required: [action, type, name]
+            properties:
+              action: {enum: [create, drop, replace, copy]}
+              type: {enum: [table, view, index, trigger, pragma]}
+              name: {type: string}
+        conflict_count: {type: integer}
+        conflicts:
+          type: array
+          maxItems: 100
+          items:
+            type: object
+            required: [table, key, reason]
+            properties:
+              table: {type: string}
+              key: {type: string}
+              reason: {type: string}
+              before: {type: object}
+              after: {type: object}
+              now: {type: object}
+        warnings: {type: array, items: {type: string}}
     Switch:
       description: Omit a switch to turn it off. `false` turns it on, too.
       type: boolean

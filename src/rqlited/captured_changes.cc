@@ -4,6 +4,7 @@
 
 #include "cluster/port/cluster.h"
 #include "services/cdc/table_filter.h"
+#include "services/undo/staging.h"
 #include "storage/snapshot/database_files.h"
 
 namespace rqlite::rqlited {
@@ -44,10 +45,11 @@ void CapturedChanges::feed_from(replica::Store::Options& store) {
   if (!service_) return;
   store.changes = &service_->queue();
   store.capture.row_ids_only = config_.row_ids_only;
+  store.capture.wants_table = [](std::string_view table) { return !undo::is_staging_name(table); };
   if (config_.table_filter.empty()) return;
   Result<cdc::TableFilter> filter = cdc::TableFilter::compile(config_.table_filter);
   store.capture.wants_table = [filter = std::move(*filter)](std::string_view table) {
-    return filter.matches(table);
+    return !undo::is_staging_name(table) && filter.matches(table);
   };
 }
 

@@ -32,6 +32,7 @@ history::Service& RecordedHistory::start(replica::Store& store) {
   };
   service_ = std::make_unique<history::Service>(std::move(options), *recorder_, posix_file_system(),
                                                 clock_);
+  sweeper_ = std::make_unique<undo::Sweeper>(store, *service_, clock_);
   has_started_ = true;
   return *service_;
 }
@@ -41,6 +42,7 @@ void RecordedHistory::cancel_jobs() {
 }
 
 void RecordedHistory::stop() {
+  sweeper_.reset();
   if (service_) service_->stop();
 }
 

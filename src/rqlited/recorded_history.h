@@ -9,6 +9,7 @@
 #include "rqlited/options.h"
 #include "services/history/recorder.h"
 #include "services/history/service.h"
+#include "services/undo/sweeper.h"
 #include "storage/replica/store.h"
 
 namespace rqlite::rqlited {
@@ -41,6 +42,7 @@ class RecordedHistory {
   const Clock& clock_;
   std::unique_ptr<history::Recorder> recorder_;
   std::unique_ptr<history::Service> service_;
+  std::unique_ptr<undo::Sweeper> sweeper_;
   std::atomic<bool> has_started_{false};
 };
 

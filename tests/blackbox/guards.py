@@ -49,6 +49,8 @@ ROUTES = [
     Route("GET", "/db/query?at=1&q=SELECT%201", ["query", "history"], JSON),
     Route("POST", "/db/query?before=1", ["query", "history"], JSON),
     Route("GET", "/db/backup?at=1", ["backup", "history"], None),
+    Route("GET", "/db/undo/1", ["history"], None),
+    Route("POST", "/db/undo/1", ["history", "execute"], None),
     Route("GET", "/db/queue", ["execute"], JSON),
     *(Route(method, "/db/queue/failed", ["query", "execute"], None) for method in ("GET", "POST", "DELETE")),
     Route("GET", "/db/queue?sequence_number=1&wait", ["execute"], JSON),

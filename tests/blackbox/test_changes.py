@@ -283,3 +283,12 @@ def test_invalid_change_capture_setting_is_fatal(make_node, tmp_path, content, m
     code, log = node.fail_to_start()
     assert code == 1
     assert f"failed to create CDC Service: {message.format(path=path)}" in log
+
+
+def test_undo_reports_its_rows_but_not_its_staging_tables(start_node, receiver, tmp_path):
+    client = start_node("-cdc-config", config(tmp_path, endpoint=receiver.url, row_ids_only=True)).client
+    client.must("CREATE TABLE t(a)", "INSERT INTO t VALUES(zeroblob(2000000)), (1)")
+    bad = client.execute(["DELETE FROM t"], "raft_index").json["raft_index"]
+    assert int(client.send("POST", f"/db/undo/{bad}").json["write"]) > bad + 2
+    inserted, _, restored = receiver.wait_for(3)
+    assert restored["events"] == inserted["events"]

@@ -27,6 +27,7 @@
 #include "api/http/rows.h"
 #include "api/http/status.h"
 #include "api/http/transaction.h"
+#include "api/http/undo.h"
 #include "cluster/peer/peer_protocol.h"
 #include "common/base/json_text.h"
 #include "common/base/text.h"
@@ -62,6 +63,8 @@ constexpr Traits kOfPastQuery{
 constexpr Traits kOfPastBackup{.name = "backup", .reads = true, .takes = asks_for_the_past};
 constexpr Traits kOfErasure{
     .takes = [](const net::Request& request) { return request.method == "DELETE"; }};
+constexpr Traits kOfUndo{
+    .takes = [](const net::Request& request) { return request.method == "POST"; }};
 constexpr Traits kOfRequest{Body::kList, true, true, "Request", true};
 constexpr Traits kOfTransaction{.body = Body::kList, .may_write = true, .reads = true};
 constexpr Traits kOfLibsql{.body = Body::kHrana, .may_write = true, .reads = true};
@@ -117,7 +120,7 @@ std::optional<net::Response> Api::find_route(net::Request& request, const Route*
   using enum auth::Permission;
   using auth::or_limited;
   // clang-format off
-  static const std::array<Route, 50> kRoutes{{
+  static const std::array<Route, 52> kRoutes{{
       {"/db/execute", true, "POST", or_limited({kExecute}), net::kJsonType,
        Counter::kExecutions, execute, kOfExecute},
       {"/db/query", true, "GET POST", {kQuery, kHistory}, net::kJsonType, Counter::kQueries,
@@ -141,6 +144,8 @@ std::optional<net::Response> Api::find_route(net::Request& request, const Route*
       {"/db/history", false, "GET", {kHistory}, {}, {}, list_history, {.reads = true}},
       {"/db/history/jobs", false, "GET", {kHistory}, {}, {}, history_jobs},
       {"/db/history/jobs/", true, "DELETE", {kHistory}, {}, {}, history_jobs},
+      {"/db/undo/", true, "POST", {kHistory, kExecute}, {}, {}, undo_write, kOfUndo},
+      {"/db/undo/", true, "GET", {kHistory}, {}, {}, undo_write},
       {"/db/backup", true, "GET", {kBackup, kHistory}, {}, Counter::kBackups, past_backup,
        kOfPastBackup},
       {"/db/backup", true, "GET", {kBackup}, {}, Counter::kBackups, backup,

@@ -1,0 +1,12 @@
+#pragma once
+
+#include "services/undo/change.h"
+#include "services/undo/state.h"
+
+namespace rqlite::undo {
+
+// Compares the rows of a table before and after the write, in one pass over both, and stages those
+// that differ. Needs `change` up to its `may_replace_rows`, and its `first_id`; sets the rest.
+void stage_difference(const States& states, Change& change);
+
+}  // namespace rqlite::undo

@@ -1,0 +1,102 @@
+#include "services/undo/live_store.h"
+
+#include <utility>
+
+#include "common/base/check.h"
+#include "common/base/pause.h"
+#include "services/undo/database.h"
+#include "storage/command/request.h"
+#include "storage/replica/store.h"
+
+namespace rqlite::undo {
+
+LiveStore::LiveStore(replica::Store& store, command::User user, history::Progress& progress,
+                     const Clock& clock)
+    : store_(store),
+      user_(std::move(user)),
+      progress_(progress),
+      clock_(clock),
+      term_start_(store.term_start()) {}
+
+template <typename Value, typename Begin>
+std::optional<Result<Value>> LiveStore::await(Begin begin) {
+  const auto pause = std::make_shared<Pause>(clock_);
+  const history::Progress::Interruptible interruptible(progress_, [pause] { pause->stop(); });
+  const Awaited<Result<Value>> outcome(pause);
+  begin(outcome.taker());
+  return outcome.wait_until(TimePoint::max());
+}
+
+Status LiveStore::begin_writing() {
+  RETURN_IF_ERROR(progress_.update("waiting for earlier writes", 0, 0));
+  const auto applied =
+      await<replica::Applied>([this](auto then) { store_.write({}, replica::on_outcome(then)); });
+  const Status status = applied ? applied->status() : progress_.check();
+  return status.code() == Code::kUnknown ? Status(Code::kUnavailable, status.text()) : status;
+}
+
+Status LiveStore::open_reader() {
+  auto taken = await<execution::ReaderPool::Reader>([this](auto then) { store_.on_reader(then); });
+  RETURN_IF_ERROR(taken ? taken->status() : progress_.check());
+  reader_.emplace(**std::move(taken));
+  // After a setting that is prepared like a client's, the pool closes the connection, which deletes
+  // its temporary tables. The main file stays read-only.
+  Attempt attempt(progress_);
+  Database database(reader(), attempt);
+  database.query("PRAGMA temp.cache_size = -8192").next();
+  RETURN_IF_ERROR(attempt.status());
+  CHECK(reader().session_changed());
+  database.execute("PRAGMA query_only = OFF");
+  return attempt.status();
+}
+
+Bytes LiveStore::encode(const std::vector<Statement>& statements) const {
+  Bytes request;
+  {
+    command::RequestBuilder builder(request,
+                                    {.transaction = true, .unified = true, .native = true});
+    builder.set_session({.foreign_keys = false});
+    builder.set_user(user_.view());
+    for (const Statement& each : statements) {
+      builder.begin_statement(each.sql);
+      for (command::ValuesReader values(each.parameters.values); values.has_next();) {
+        builder.add_value(values.next());
+      }
+    }
+  }
+  return request;
+}
+
+Result<Live::Written> LiveStore::write(const std::vector<Statement>& statements) {
+  RETURN_IF_ERROR(progress_.check());
+  if (store_.term_start() != term_start_)
+    return Status(Code::kUnavailable, "the leader has changed");
+  const auto applied = await<replica::Applied>(
+      [&](auto then) { store_.write_request(encode(statements), {}, replica::on_outcome(then)); });
+  if (!applied) return Status(Code::kUnknown, "cancelled while a write was under way");
+  if (!applied->ok()) {
+    const Status& why = applied->error();
+    return why.code() == Code::kDeadline ? Status(Code::kUnknown, why.text()) : why;
+  }
+  const command::RequestResult& result = (*applied)->results.front();
+  if (!result.error.empty()) return invalid(result.error);
+  Written written{(*applied)->index.value()};
+  for (const command::StatementResult& each : result.statements) {
+    if (!each.error.empty()) {
+      // A statement that fails ends the transaction. This one has only lost its rows to the limit
+      // that it shares with other requests.
+      if (&each != &result.statements.back()) return Status(Code::kUnknown, each.error);
+      return invalid(each.error);
+    }
+    if (!each.rows || each.rows->values.empty()) continue;
+    written.value = command::ValuesReader(each.rows->values).next().integer;
+  }
+  return written;
+}
+
+void LiveStore::clean_up(const std::vector<Statement>& statements) {
+  // If this fails, the Sweeper does it.
+  store_.write_request(encode(statements), {}, replica::on_done([](const Status&) {}));
+}
+
+}  // namespace rqlite::undo

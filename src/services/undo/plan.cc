@@ -1,0 +1,231 @@
+#include "services/undo/plan.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "common/base/text.h"
+#include "services/undo/difference.h"
+#include "services/undo/schema_steps.h"
+
+namespace rqlite::undo {
+namespace {
+
+std::string definition_json(const Object* object) {
+  if (object == nullptr) return "";
+  JsonMembers json;
+  json.add("sql", object->sql);
+  return json.to_json();
+}
+
+const Change* find_change(const Plan& plan, std::string_view table, Change::Kind or_kind) {
+  const auto found = std::ranges::find_if(plan.changes, [&](const Change& each) {
+    return (each.kind == Change::Kind::kRows || each.kind == or_kind) &&
+           equal_ignoring_case(each.table.name, table);
+  });
+  return found == plan.changes.end() ? nullptr : &*found;
+}
+
+// The past cannot compute a generated column that was added later.
+bool lacks_parents(const Table& now, const Table& past) {
+  return std::ranges::any_of(now.foreign_keys, [&](const ForeignKey& link) {
+    return std::ranges::any_of(link.columns, [&](std::size_t each) {
+      return each >= past.columns.size() && now.columns[each].is_generated;
+    });
+  });
+}
+
+}  // namespace
+
+Plan::Plan(const States& of, std::string staging_prefix, Selection selected,
+           WrittenTables written_tables)
+    : states(of),
+      prefix(std::move(staging_prefix)),
+      selection(std::move(selected)),
+      written(std::move(written_tables)) {
+  states.now.execute(fmt::format(
+      "CREATE TEMP TABLE {} AS SELECT type, name, tbl_name, sql FROM main.sqlite_schema",
+      seen_schema()));
+}
+
+void Plan::compare(const std::string& copy_suffix) {
+  for (const std::string& name : selection.tables) {
+    if (states.before.owner(name) != nullptr || states.after.owner(name) != nullptr) continue;
+    states.now.attempt().note(invalid("there was no table " + name + " at the time of the write"));
+  }
+  states.now.execute(notes().create(true));
+  steps = schema_steps(states, selection);
+  for (Step& each : steps) each.conflict = conflict_of(each, *this);
+  drop_conflicting_steps();
+  for (const Step& each : steps) {
+    if (!each.object().is_table()) continue;
+    for (State* state : {&states.after, &states.before}) {
+      const Table* table = state->table(each.object().name);
+      if (table == nullptr || !has_rows(*table)) continue;
+      const auto kind = state == &states.after ? Change::Kind::kDrop : Change::Kind::kFill;
+      changes.push_back(stage(kind, *table, *table));
+    }
+  }
+  for (const Object& each : states.before.objects()) {
+    if (each.is_table() && written.all.contains(each.owner) && selection.has(each.owner) &&
+        states.after.has(each)) {
+      compare_rows(each);
+    }
+  }
+  for (const std::string& name : selection.copies) copy(name, copy_suffix);
+}
+
+bool Plan::has_rows(const Table& table) const {
+  if (table.kind != Table::Kind::kUnsupported) return table.has_rows();
+  states.now.attempt().note(invalid(fmt::format(
+      "cannot undo changes of the table {}: {}. Select the others with table=", table.name,
+      table.why_unsupported)));
+  return false;
+}
+
+Change Plan::stage(Change::Kind kind, Table table, const Table& source) {
+  staged_++;
+  Change change{.kind = kind,
+                .table = std::move(table),
+                .source = source.name,
+                .source_columns = source.columns.size(),
+                .old_rows = fmt::format("{}old{}", prefix, staged_),
+                .new_rows = fmt::format("{}new{}", prefix, staged_),
+                .first_id = last_id_ + 1};
+  change.may_replace_rows = source.key_is_rowid && written.refilled.contains(to_lower(source.name));
+  stage_difference(states, change);
+  last_id_ = change.last_id;
+  return change;
+}
+
+void Plan::compare_rows(const Object& object) {
+  const Table& past = *states.after.table(object.name);
+  if (!has_rows(past)) return;
+  const Table* now = states.now.table(object.name);
+  const bool fits = now != nullptr && now->extends(past) && !lacks_parents(*now, past);
+  Change change = stage(Change::Kind::kRows, fits ? *now : past, past);
+  if (change.rows() == 0) return;
+  if (fits) return changes.push_back(std::move(change));
+  skip({&object, &object, now == nullptr ? "the table is gone" : "its columns have changed"},
+       change.rows());
+}
+
+void Plan::copy(const std::string& name, const std::string& suffix) {
+  const Table* source = states.before.table(name);
+  if (source == nullptr || !source->has_rows()) {
+    return states.now.attempt().note(
+        invalid(fmt::format("cannot copy {}: {}", name,
+                            source == nullptr ? "there was no such table before the write"
+                            : source->why_unsupported.empty() ? "it has no rows of its own"
+                                                              : source->why_unsupported)));
+  }
+  // It has no constraints, so that it cannot conflict, and no cascade reaches it.
+  Table table{.name = source->name + suffix,
+              .columns = source->columns,
+              .has_hidden_rowid = source->has_hidden_rowid,
+              .key_is_rowid = source->key_is_rowid,
+              .key = source->key};
+  for (Column& each : table.columns) each.is_generated = false;
+  if (states.now.owner(table.name) != nullptr || states.now.find("index", table.name) != nullptr) {
+    return skipped.push_back({{table.name, "table " + table.name, "the name is taken"}});
+  }
+  changes.push_back(stage(Change::Kind::kCopy, std::move(table), *source));
+}
+
+bool Plan::is_migration() const {
+  return std::ranges::any_of(steps, [](const Step& each) { return each.after != nullptr; });
+}
+
+void Plan::drop_conflicting_steps() {
+  const bool is_one_unit = is_migration();
+  const std::vector<Step> all = std::exchange(steps, {});
+  std::vector<const Object*> failed;
+  for (const Step& each : all) {
+    if (each.conflict.empty()) continue;
+    skip(each);
+    failed.push_back(&each.object());
+  }
+  for (const Step& each : all) {
+    if (!each.conflict.empty()) continue;
+    const auto needed = std::ranges::find_if(failed, [&](const Object* other) {
+      return is_one_unit || (other->is_owner() && other->owner == each.object().owner);
+    });
+    if (needed == failed.end()) {
+      steps.push_back(each);
+    } else {
+      skip({each.before, each.after,
+            fmt::format("it is undone only with the {} {}", (*needed)->type, (*needed)->name)});
+    }
+  }
+  std::erase_if(changes, [this](const Change& each) {
+    const bool has_step = each.kind == Change::Kind::kFill || each.kind == Change::Kind::kDrop;
+    if (!has_step || step("table", each.table.name) != nullptr) return false;
+    states.now.execute(fmt::format("DELETE FROM {} WHERE {}", notes().name, each.has_id("id")));
+    return true;
+  });
+}
+
+void Plan::skip(const Step& step, std::int64_t rows) {
+  const Object& object = step.object();
+  const Object* owner = (step.before != nullptr ? states.before : states.after).owner(object.owner);
+  skipped.push_back({{owner != nullptr ? owner->name : "", object.type + " " + object.name,
+                      step.conflict, definition_json(step.before), definition_json(step.after),
+                      definition_json(states.now.find(object))},
+                     rows});
+}
+
+std::int64_t Plan::skipped_count() const {
+  std::int64_t count = 0;
+  for (const Skipped& each : skipped) count += std::max<std::int64_t>(1, each.rows);
+  return count;
+}
+
+const Step* Plan::step(const std::string& type, std::string_view name) const {
+  const auto found = std::ranges::find_if(steps, [&](const Step& each) {
+    return each.object().type == type && equal_ignoring_case(each.object().name, name);
+  });
+  return found == steps.end() ? nullptr : &*found;
+}
+
+const Change* Plan::incoming(std::string_view table) const {
+  return find_change(*this, table, Change::Kind::kFill);
+}
+
+const Change* Plan::outgoing(std::string_view table) const {
+  return find_change(*this, table, Change::Kind::kDrop);
+}
+
+const Object* Plan::final_owner(std::string_view name) const {
+  for (const char* type : {"table", "view"}) {
+    const Step* own = step(type, name);
+    const Object* object = own != nullptr ? own->before : states.now.find(type, name);
+    if (object != nullptr) return object;
+  }
+  return nullptr;
+}
+
+const Table* Plan::final_table(std::string_view name) const {
+  return (step("table", name) != nullptr ? states.before : states.now).table(name);
+}
+
+StagingTable Plan::notes() const {
+  return {prefix + "notes",
+          "(rule INTEGER, id INTEGER, detail, PRIMARY KEY (rule, id, detail)) WITHOUT ROWID"};
+}
+
+std::vector<StagingTable> Plan::staging_tables() const {
+  std::vector<StagingTable> tables{notes()};
+  for (const Change& change : changes) {
+    for (StagingTable& each : change.staging_tables()) tables.push_back(std::move(each));
+  }
+  return tables;
+}
+
+std::int64_t Plan::reason(const std::string& text) {
+  const std::int64_t number = std::ranges::find(reasons, text) - reasons.begin();
+  if (number == std::ssize(reasons)) reasons.push_back(text);
+  return number;
+}
+
+}  // namespace rqlite::undo

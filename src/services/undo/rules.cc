@@ -1,0 +1,244 @@
+#include "services/undo/rules.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "common/sql/scanner.h"
+
+namespace rqlite::undo {
+namespace {
+
+// Whether an index finds the children of a parent, and compares as the foreign key does.
+bool has_index_for(const State::Child& child, const Table& parent, const Key& key) {
+  bool is_found = false;
+  for (std::size_t i = 0; i < key.columns.size(); i++) {
+    const std::size_t column = child.link->columns[i];
+    if (child.table->columns[column].affinity != parent.columns[key.columns[i]].affinity) {
+      return false;
+    }
+    is_found |= std::ranges::any_of(child.table->indexes, [&](const Index& each) {
+      return each.is_plain && each.key.columns.front() == column &&
+             each.key.collations.front() == key.collations[i];
+    });
+  }
+  return is_found;
+}
+
+}  // namespace
+
+Rules::Rules(Plan& plan)
+    : plan_(plan), needs_(plan.prefix + "needs"), conflicts_(plan.prefix + "conflicts") {
+  statements_ = {fmt::format("CREATE TEMP TABLE {} (needed INTEGER, id INTEGER, reason, "
+                             "PRIMARY KEY (needed, id)) WITHOUT ROWID",
+                             needs_),
+                 fmt::format("CREATE TEMP TABLE {} (id INTEGER PRIMARY KEY, reason)", conflicts_)};
+  for (const Change& change : plan.changes) {
+    if (change.rows() == 0 || change.kind == Change::Kind::kCopy) continue;
+    require_unchanged(change);
+    for (const Index& index : change.table.indexes) {
+      const bool stays = plan.step("index", index.name) == nullptr;
+      if (index.is_unique && index.is_plain && stays) require_free(change, index.key);
+    }
+    for (const ForeignKey& link : change.table.foreign_keys) require_parent(change, link);
+    for (const State::Child& child : plan.states.now.children_of(change.table.name)) {
+      require_no_child(change, child);
+    }
+  }
+  add("0", "id", "detail", plan.notes().name + " WHERE rule = 0");
+  statements_.push_back(fmt::format(
+      "INSERT OR IGNORE INTO {} WITH RECURSIVE found (id, reason) AS (VALUES (0, 0) UNION "
+      "SELECT x.id, x.reason FROM found CROSS JOIN {} x ON x.needed = found.id) "
+      "SELECT * FROM found WHERE id > 0",
+      conflicts_, needs_));
+}
+
+std::string Rules::gives_way(std::string_view id) const {
+  return fmt::format("EXISTS (SELECT 1 FROM {} x WHERE x.needed = {} AND x.reason IN ({}))", needs_,
+                     id, listed(unique_reasons_));
+}
+
+std::string Rules::allow_all_of(const Change& change) const {
+  const std::string test =
+      fmt::format("NOT EXISTS (SELECT 1 FROM {} WHERE {})", conflicts_, change.has_id("id"));
+  if (change.kind != Change::Kind::kDrop) return test;
+  return fmt::format("{} AND (SELECT count(*) FROM {}) = {}", test, in_main(change.table.name),
+                     change.removes);
+}
+
+Script Rules::drop_tables() const { return {"DROP TABLE " + needs_, "DROP TABLE " + conflicts_}; }
+
+// OR IGNORE also leaves out the rows for which `needed` is NULL. Sorted rows insert much faster.
+void Rules::add(const std::string& needed, std::string_view id, const std::string& reason,
+                const std::string& rest) {
+  statements_.push_back(fmt::format("INSERT OR IGNORE INTO {} SELECT {}, {}, {} FROM {}{}", needs_,
+                                    needed, id, reason, rest,
+                                    needed == "0" ? "" : " ORDER BY 1, 2"));
+}
+
+void Rules::add_index(const std::string& staging_table, const Key& key) {
+  std::string name = staging_table;
+  Terms terms;
+  for (std::size_t i = 0; i < key.columns.size(); i++) {
+    name += fmt::format("_{}_{}", key.columns[i], key.collations[i]);
+    terms.push_back(
+        fmt::format("c{} COLLATE {}", key.columns[i], sql::quoted_name(key.collations[i])));
+  }
+  if (!indexes_.insert(name).second) return;
+  statements_.push_back(fmt::format("CREATE INDEX IF NOT EXISTS {} ON {} ({})",
+                                    sql::quoted_name(name), staging_table, listed(terms)));
+}
+
+std::string Rules::leaving(const Change* change, const Columns& columns) {
+  if (change == nullptr || !change->may_take(columns)) return "NULL";
+  const Key key = change->key();
+  add_index(change->new_rows, key);
+  return fmt::format("(SELECT n.id FROM {} n WHERE {} AND {})", change->new_rows,
+                     lookup(staged("n", key.columns), named("t", change->table, key.columns), key),
+                     change->takes(columns));
+}
+
+void Rules::require_unchanged(const Change& change) {
+  if (change.reverts + change.removes == 0) return;
+  const Table& table = change.table;
+  const auto is_unchanged = [&table](const Columns& columns) {
+    return identical(named("t", table, columns), staged("n", columns), table, columns);
+  };
+  std::string test = is_unchanged(change.values());
+  if (change.reverts > 0 && !change.compares_whole_rows) {
+    std::set<Columns> groups = change.groups;
+    for (const std::size_t each : change.values()) groups.insert(Columns{each});
+    Terms tests;
+    for (const Columns& each : groups) {
+      if (!change.reverts_any(each)) continue;
+      tests.push_back(fmt::format("({} OR {})", is_unchanged(each), change.keeps(each)));
+    }
+    test = fmt::format("coalesce((SELECT {} FROM {} o WHERE o.id = n.id), {})", conjunction(tests),
+                       change.old_rows, change.removes > 0 ? test : "0");
+  }
+  const std::string is_gone = named("t", table, change.key().columns).front() + " IS NULL";
+  const std::int64_t gone = plan_.reason("the row is gone");
+  add("0", "n.id",
+      fmt::format("CASE WHEN {} THEN {} ELSE {} END", is_gone, gone,
+                  plan_.reason("a later write has changed the row")),
+      fmt::format("{} n LEFT JOIN {} t ON {} WHERE {} OR NOT {}", change.new_rows,
+                  in_main(table.name), change.finds_row(), is_gone, test));
+}
+
+void Rules::require_free(const Change& change, const Key& key) {
+  if (change.kind != Change::Kind::kRows) return;
+  if (!change.may_bring(key.columns)) return;
+  const Table& table = change.table;
+  Terms names;
+  for (const std::size_t each : key.columns) names.push_back(table.columns[each].name);
+  unique_reasons_.push_back(std::to_string(plan_.reason(
+      key == table.key ? "a later row has this key" : "another row has its " + listed(names))));
+  add(fmt::format("coalesce({}, 0)", leaving(&change, key.columns)), "o.id", unique_reasons_.back(),
+      fmt::format("{} o CROSS JOIN {} t ON {} WHERE {}", change.old_rows, in_main(table.name),
+                  lookup(named("t", table, key.columns), staged("o", key.columns), key),
+                  change.brings(key.columns)));
+}
+
+void Rules::add_reference(Reference reference, const std::string& needed, const std::string& from,
+                          const std::string& reason) {
+  const char* id = reference.is_about_parent ? "n.id" : "o.id";
+  std::string detail = "0";
+  Terms values = staged("o", reference.link->columns);
+  if (reference.is_about_parent) {
+    values = named("t", *reference.child, reference.link->columns);
+    for (const auto& each : named("t", *reference.child, reference.child->identity().columns)) {
+      // quote() ends at a NUL, and hex() hides the type.
+      detail += fmt::format(" || typeof({0}) || hex({0})", each);
+      values.push_back(each);
+    }
+  }
+  reference.number = std::ssize(references_) + 1;
+  reference.breaches =
+      fmt::format("SELECT {}, {}, {} FROM {} AND {} = 0", id, detail, listed(values), from, needed);
+  add(needed, id, std::to_string(plan_.reason(reason)),
+      fmt::format("{} AND NOT EXISTS (SELECT 1 FROM {} x WHERE x.rule = {} AND x.id = {} AND "
+                  "x.detail = {})",
+                  from, plan_.notes().name, reference.number, id, detail));
+  references_.push_back(std::move(reference));
+}
+
+// SQLite reuses ids. So if the write has also changed the parent, a row with its key is not enough:
+// that change must be undone, too.
+void Rules::require_parent(const Change& change, const ForeignKey& link) {
+  if (!change.may_bring(link.columns)) return;
+  const Terms values = staged("o", link.columns);
+  const Table* parent = plan_.final_table(link.parent);
+  const std::optional<Key> key = parent != nullptr ? parent->parent_key(link) : std::nullopt;
+  const Change* restored = key ? plan_.incoming(link.parent) : nullptr;
+  std::string from = change.old_rows + " o";
+  std::string cases;
+  std::string own = "NULL";
+  if (restored != nullptr && restored->restores + restored->reverts > 0) {
+    add_index(restored->old_rows, *key);
+    from += fmt::format(" LEFT JOIN {} p ON {}", restored->old_rows,
+                        lookup(staged("p", key->columns), values, *key));
+    own = "p.id";
+    cases = restored->reverts == 0
+                ? " WHEN p.id THEN p.id"
+                : fmt::format(" WHEN (SELECT {} FROM {} o WHERE o.id = p.id) THEN p.id",
+                              restored->brings(key->columns), restored->old_rows);
+  }
+  if (key && plan_.step("table", link.parent) == nullptr) {
+    const Terms columns = named("t", *parent, key->columns);
+    from +=
+        fmt::format(" LEFT JOIN {} t ON {}", in_main(parent->name), lookup(columns, values, *key));
+    cases += fmt::format(" WHEN {} IS NOT NULL AND {} IS NULL THEN {}", columns.front(),
+                         leaving(restored, key->columns), own);
+  }
+  add_reference(
+      {0, &change.table, &link, false, {}}, cases.empty() ? "0" : "CASE" + cases + " ELSE 0 END",
+      fmt::format("{} WHERE {} AND {}", from, not_null(values), change.brings(link.columns)),
+      fmt::format("its parent in {} is missing or in conflict",
+                  parent != nullptr ? parent->name : link.parent));
+}
+
+void Rules::require_no_child(const Change& change, const State::Child& child) {
+  const std::optional<Key> key = change.table.parent_key(*child.link);
+  if (!key || !change.may_take(key->columns)) return;
+  // All its present rows go.
+  if (plan_.step("table", child.table->name) != nullptr) return;
+  const Terms parents = staged("n", key->columns);
+  const Terms children = named("t", *child.table, child.link->columns);
+  std::string from;
+  if (has_index_for(child, change.table, *key)) {
+    from = fmt::format("{} n CROSS JOIN {} t ON {}", change.new_rows, in_main(child.table->name),
+                       lookup(children, parents, *key));
+  } else {
+    add_index(change.new_rows, *key);
+    from = fmt::format("{} t CROSS JOIN {} n ON {}", in_main(child.table->name), change.new_rows,
+                       lookup(parents, children, *key));
+  }
+  from += fmt::format(" WHERE {} AND NOT {}", change.takes(key->columns),
+                      is_replaced(change, *child.link, *key));
+  const std::string own = leaving(plan_.outgoing(child.table->name), child.link->columns);
+  add_reference({0, child.table, child.link, true, {}}, fmt::format("coalesce({}, 0)", own), from,
+                fmt::format("rows of {} refer to it", child.table->name));
+}
+
+// A migration can give rows other keys, so the columns that both tables have must be equal.
+std::string Rules::is_replaced(const Change& change, const ForeignKey& link, const Key& key) {
+  const Change* fill = plan_.incoming(change.table.name);
+  if (change.kind != Change::Kind::kDrop || fill == nullptr) return "0";
+  const std::optional<Key> old_key = fill->table.parent_key(link);
+  if (!old_key) return "0";
+  add_index(fill->old_rows, *old_key);
+  Terms tests;
+  for (const std::size_t each : change.table.visible()) {
+    const Column& column = change.table.columns[each];
+    const std::optional<std::size_t> old = fill->table.find(column.name);
+    if (!old || column.is_generated || fill->table.columns[*old].is_generated) continue;
+    tests.push_back(fmt::format("o.c{} IS n.c{}", *old, each));
+  }
+  return fmt::format("coalesce((SELECT {} FROM {} o WHERE {}), 0)", conjunction(tests),
+                     fill->old_rows,
+                     lookup(staged("o", old_key->columns), staged("n", key.columns), *old_key));
+}
+
+}  // namespace rqlite::undo

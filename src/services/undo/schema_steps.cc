@@ -1,0 +1,104 @@
+#include "services/undo/schema_steps.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+
+namespace rqlite::undo {
+namespace {
+
+// For each table, the triggers that both states have, in the order of the first.
+std::map<std::string, std::vector<std::string>> common_triggers(const State& state,
+                                                                const State& other) {
+  std::map<std::string, std::vector<std::string>> triggers;
+  for (const Object& each : state.objects()) {
+    if (each.is_trigger() && other.has(each)) triggers[each.owner].push_back(each.name);
+  }
+  return triggers;
+}
+
+bool is_name_taken(const Object& object, const Plan& plan) {
+  const auto stays = [&](const char* type) {
+    const Step* step = plan.step(type, object.name);
+    return plan.states.now.find(type, object.name) != nullptr &&
+           (step == nullptr || step->after == nullptr);
+  };
+  // Triggers have names of their own.
+  return object.is_trigger() ? stays("trigger") : stays("table") || stays("view") || stays("index");
+}
+
+// Whether `user` may stop working if the step drops or replaces its table or view.
+bool depends_on(const Object& user, const Step& step, State& now) {
+  const std::string& name = step.after->owner;
+  if (!user.is_table()) return user.type != "pragma" && mentions(user.sql, name);
+  const Table& table = *now.table(user.name);
+  if (!table.module.empty()) return mentions(user.sql, name);
+  // The children of a replaced table are checked row by row.
+  return step.before == nullptr &&
+         std::ranges::count(table.foreign_keys, name, &ForeignKey::parent) > 0;
+}
+
+std::string conflict_of_drop(const Step& step, const Plan& plan) {
+  State& now = plan.states.now;
+  if (now.find(*step.after) == nullptr) return "it is gone";
+  if (!now.has(*step.after)) return "it has changed again";
+  if (!step.after->is_owner()) return "";
+  for (const Object& each : now.objects()) {
+    const bool is_as_before = plan.states.before.has(each) && plan.states.after.has(each);
+    if (is_as_before || plan.step(each.type, each.name) != nullptr) continue;
+    if (depends_on(each, step, now)) return fmt::format("the {} {} uses it", each.type, each.name);
+  }
+  return "";
+}
+
+// SQLite creates a trigger even if it uses columns or tables that are gone. All writes to its table
+// would then fail.
+std::string conflict_of_create(const Object& object, const Plan& plan) {
+  if (object.type == "pragma") return "";
+  if (is_name_taken(object, plan)) return "the name is taken";
+  if (object.is_table()) return "";
+  for (const Object& used : plan.states.before.objects()) {
+    if (!used.is_owner()) continue;
+    const Object* found = plan.final_owner(used.name);
+    if ((found != nullptr && found->sql == used.sql) || !mentions(object.sql, used.name)) continue;
+    if (found == nullptr || found->type != used.type) {
+      return fmt::format("the {} {} is gone", used.type, used.name);
+    }
+    if (!used.is_table()) continue;
+    for (const Column& column : plan.states.before.table(used.name)->columns) {
+      if (plan.final_table(used.name)->find(column.name) || !mentions(object.sql, column.name))
+        continue;
+      return fmt::format("the column {}.{} is gone", used.name, column.name);
+    }
+  }
+  return "";
+}
+
+}  // namespace
+
+std::vector<Step> schema_steps(const States& states, const Selection& selection) {
+  auto old_order = common_triggers(states.before, states.after);
+  auto new_order = common_triggers(states.after, states.before);
+  std::vector<Step> steps;
+  for (const Object& each : states.before.objects()) {
+    const bool has_moved = each.is_trigger() && old_order[each.owner] != new_order[each.owner];
+    if (selection.has(each.owner) && (has_moved || !states.after.has(each))) {
+      steps.push_back({&each, states.after.find(each)});
+    }
+  }
+  for (const Object& each : states.after.objects()) {
+    const Object* old = states.before.find(each);
+    if (selection.has(each.owner) && (old == nullptr || !selection.has(old->owner))) {
+      steps.push_back({nullptr, &each});
+    }
+  }
+  return steps;
+}
+
+std::string conflict_of(const Step& step, const Plan& plan) {
+  const std::string why = step.after != nullptr ? conflict_of_drop(step, plan) : "";
+  return why.empty() && step.before != nullptr ? conflict_of_create(*step.before, plan) : why;
+}
+
+}  // namespace rqlite::undo

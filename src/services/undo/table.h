@@ -1,0 +1,97 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "services/undo/database.h"
+
+namespace rqlite::undo {
+
+struct Column {
+  std::string name;
+  std::string affinity;              // TEXT, NUMERIC (also for INTEGER), REAL or BLOB
+  std::string default_sql = "NULL";  // as in the definition
+  bool is_generated = false;
+  std::string type = {};  // gives a column of a table that is not STRICT the same affinity
+};
+
+// Positions in Table::columns.
+using Columns = std::vector<std::size_t>;
+
+// Columns, and how their values are compared.
+struct Key {
+  Columns columns;
+  std::vector<std::string> collations;
+
+  static Key binary(std::size_t column) { return {{column}, {"binary"}}; }
+  friend bool operator==(const Key&, const Key&) = default;
+};
+
+struct Index {
+  std::string name;  // empty for the rowid
+  Key key;           // up to the first expression
+  bool is_unique = false;
+  bool is_plain = true;  // neither partial nor with expressions
+};
+
+struct ForeignKey {
+  Columns columns;
+  std::string parent;                       // in lower case
+  std::vector<std::string> parent_columns;  // empty: its primary key
+};
+
+// What an undo must know of a table, as SQLite reports it.
+struct Table {
+  enum class Kind : std::uint8_t {
+    kOrdinary,
+    kVirtual,          // its columns show all that it stores
+    kExternalContent,  // a full-text index of the table `content`
+    kComputed,         // a virtual table that stores nothing
+    kUnsupported,      // see `why_unsupported`
+  };
+
+  std::string name;
+  Kind kind = Kind::kOrdinary;
+  std::string module = {};
+  std::string content = {};
+  std::string why_unsupported = {};
+
+  // The rest is set only if has_rows().
+  std::vector<Column> columns = {};
+  // The first column is the rowid, and no part of the primary key. VACUUM and REPLACE can change
+  // it.
+  bool has_hidden_rowid = false;
+  bool key_is_rowid = false;
+  Key key = {};                     // the primary key, if there is one
+  std::vector<Index> indexes = {};  // that of the primary key first
+  std::vector<ForeignKey> foreign_keys = {};
+
+  [[nodiscard]] bool has_rows() const { return kind == Kind::kOrdinary || kind == Kind::kVirtual; }
+  // The primary key, or else the rowid.
+  [[nodiscard]] Key identity() const { return key.columns.empty() ? Key::binary(0) : key; }
+  // All columns but a hidden rowid.
+  [[nodiscard]] Columns visible() const;
+  [[nodiscard]] std::optional<std::size_t> find(std::string_view column) const;
+  // The columns with the names that `positions` have in `other`; nullopt if one is missing.
+  [[nodiscard]] std::optional<Columns> find(const Table& other, const Columns& positions) const;
+  // The columns of this table that `link` refers to; nullopt if it has no such columns.
+  [[nodiscard]] std::optional<Key> parent_key(const ForeignKey& link) const;
+  // Whether it is `earlier`, at most with more columns at its end and other constraints.
+  [[nodiscard]] bool extends(const Table& earlier) const;
+};
+
+// From PRAGMA table_list.
+struct TableOptions {
+  bool is_virtual = false;
+  bool has_rowid = true;
+  bool is_strict = false;
+};
+
+Table read_table(Database& database, const std::string& name, const std::string& definition,
+                 const TableOptions& options);
+
+}  // namespace rqlite::undo

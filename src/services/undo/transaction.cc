@@ -1,0 +1,297 @@
+#include "services/undo/transaction.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include "common/base/text.h"
+#include "common/sql/scanner.h"
+#include "services/undo/row_statements.h"
+#include "storage/sqlite/sql_writer.h"
+
+namespace rqlite::undo {
+namespace {
+
+using sqlite::quoted_text;
+
+// The columns of a table whose NOT NULL constraints end the transaction.
+constexpr const char* kSchemaChanged = "the schema has changed meanwhile";
+constexpr const char* kRowsMissing = "staged rows are missing";
+constexpr const char* kMoreConflicts = "there are new conflicts, or more than skip allows";
+
+// The counter of a table with AUTOINCREMENT, as SQL values.
+struct Sequence {
+  std::string before = "NULL";
+  std::string after = "NULL";
+};
+
+std::map<std::string, Sequence> sequences_of(const Plan& plan) {
+  std::map<std::string, Sequence> all;
+  for (const auto& [name, at] : plan.states.before.sequences())
+    all[name].before = std::to_string(at);
+  for (const auto& [name, at] : plan.states.after.sequences()) all[name].after = std::to_string(at);
+  std::erase_if(all, [&plan](const auto& each) {
+    const auto& [name, sequence] = each;
+    if (plan.incoming(name) != nullptr) return false;
+    const Object* table = plan.states.before.find("table", name);
+    return sequence.before == sequence.after || table == nullptr ||
+           !plan.selection.has(table->owner) || !plan.states.after.has(*table) ||
+           !plan.states.now.has(*table);
+  });
+  // Inserting rows, even none, gives a counter to a table that had none.
+  for (const Change& change : plan.changes) {
+    const Object* table = plan.final_owner(change.table.name);
+    if (table != nullptr && mentions(table->sql, "autoincrement")) all.try_emplace(table->name);
+  }
+  return plan.states.now.has_sequences() ? all : std::map<std::string, Sequence>();
+}
+
+class Transaction {
+ public:
+  Transaction(const Plan& plan, const Rules& rules)
+      : plan_(plan),
+        rules_(rules),
+        now_(plan.states.now),
+        checks_(plan.prefix + "checks"),
+        counters_(plan.prefix + "counters"),
+        sequences_(sequences_of(plan)) {
+    for (const Change& each : plan.changes) owners_.insert(to_lower(each.table.name));
+    for (const Step& step : plan.steps) {
+      for (const Object* each : {step.before, step.after}) {
+        if (each != nullptr) owners_.insert(each->owner);
+      }
+    }
+  }
+
+  Script build(std::int64_t skip) && {
+    add(R"(CREATE TEMP TABLE {} ("{}" NOT NULL DEFAULT 1, "{}" NOT NULL DEFAULT 1, "{}" NOT NULL DEFAULT 1))",
+        checks_, kSchemaChanged, kRowsMissing, kMoreConflicts);
+    check_schema();
+    check_staged_rows();
+    append(rules_.statements());
+    check_conflicts(skip);
+    if (!sequences_.empty())
+      add("CREATE TEMP TABLE {} AS SELECT * FROM main.sqlite_sequence", counters_);
+    drop_objects();
+    create_tables();
+    for (const Change& each : plan_.changes) add_row_statements(plan_, rules_, each, script_);
+    restore_sequences();
+    create_other_objects();
+    for (const std::string& name : rebuilt_indexes(plan_)) {
+      add("INSERT INTO {} ({}) VALUES ('rebuild')", in_main(name), sql::quoted_name(name));
+    }
+    add("SELECT count(*) AS skipped FROM {}", rules_.conflicts());
+    append(rules_.drop_tables());
+    add("DROP TABLE {}", checks_);
+    for (const StagingTable& each : plan_.staging_tables()) add("DROP TABLE {}", each.name);
+    return std::move(script_);
+  }
+
+ private:
+  template <typename... Args>
+  void add(fmt::format_string<Args...> format, Args&&... args) {
+    script_.push_back(fmt::format(format, std::forward<Args>(args)...));
+  }
+  void append(const Script& more) { script_.insert(script_.end(), more.begin(), more.end()); }
+  void check(const char* failure, const Terms& conditions) {
+    add(R"(INSERT INTO {} ("{}") VALUES (nullif({}, 0)))", checks_, failure,
+        conjunction(conditions));
+  }
+
+  // Covers each object that has the name of a changed table in its text, and the parents of these
+  // tables. Other parts of the schema may change meanwhile.
+  void check_schema() {
+    Names names = owners_;
+    for (const Change& change : plan_.changes) {
+      for (const ForeignKey& link : change.table.foreign_keys) names.insert(link.parent);
+    }
+    for (const std::string& each : rebuilt_indexes(plan_)) names.insert(to_lower(each));
+    Terms is_unrelated;
+    for (const std::string& each : names) {
+      // A quote in a name may be doubled in a definition.
+      is_unrelated.push_back(fmt::format("NOT instr(lower(sql), {})",
+                                         quoted_text(each.substr(0, each.find_first_of("\"'`")))));
+    }
+    const auto digest = [&is_unrelated](const std::string& schema) {
+      return fmt::format(
+          "SELECT hex(group_concat(sql, ';')) FROM (SELECT sql FROM {} WHERE NOT {} AND "
+          "tbl_name NOT GLOB 'sqlite_*' AND tbl_name NOT GLOB '_rqlite_undo_*' ORDER BY type, "
+          "name)",
+          schema, conjunction(is_unrelated));
+    };
+    Terms tests;
+    if (Cursor seen = now_.query(digest(plan_.seen_schema())); seen.next()) {
+      tests.push_back(fmt::format("({}) = '{}'", digest("main.sqlite_schema"), seen.text(0)));
+    }
+    for (const Step& step : plan_.steps) {
+      if (step.object().type != "pragma") continue;
+      tests.push_back(fmt::format("(SELECT 'PRAGMA {0} = ' || {0} FROM pragma_{0}()) = '{1}'",
+                                  step.after->name, step.after->sql));
+    }
+    check(kSchemaChanged, tests);
+  }
+
+  // The load of a backup could bring back staging tables that are only half full.
+  void check_staged_rows() {
+    Terms tests;
+    for (const StagingTable& each : plan_.staging_tables()) {
+      const std::string count = "SELECT count(*) FROM " + each.name;
+      tests.push_back(fmt::format("({}) = {}", count, now_.number(count)));
+    }
+    check(kRowsMissing, tests);
+  }
+
+  void check_conflicts(std::int64_t skip) {
+    Terms tests{fmt::format("(SELECT count(*) FROM {}) <= {}", rules_.conflicts(),
+                            skip - plan_.skipped_count())};
+    for (const Change& each : plan_.changes) {
+      if (plan_.is_all_or_nothing(each) || each.may_need_realigning()) {
+        tests.push_back(rules_.allow_all_of(each));
+      }
+    }
+    check(kMoreConflicts, tests);
+  }
+
+  // Triggers must not fire, because their effects are a part of the difference.
+  void drop_objects() {
+    for (const Object& each : now_.objects()) {
+      if (each.is_trigger() && owners_.contains(each.owner))
+        add("DROP TRIGGER {}", in_main(each.name));
+    }
+    for (const std::string type : {"INDEX", "VIEW", "TABLE"}) {
+      for (const Step& step : plan_.steps) {
+        if (step.after == nullptr || step.after->type != to_lower(type)) continue;
+        add("DROP {} {}", type, in_main(step.after->name));
+      }
+    }
+  }
+
+  void create_tables() {
+    // A virtual table may read the columns of another table or of a view.
+    for (const bool is_virtual : {false, true}) {
+      for (const Step& step : plan_.steps) {
+        if (step.before == nullptr || !step.before->is_owner()) continue;
+        const Table* table = plan_.states.before.table(step.before->name);
+        if (is_virtual != (table != nullptr && !table->module.empty())) continue;
+        script_.push_back(step.before->sql);
+        if (is_virtual && table->module == "fts5") configure_fts5(table->name);
+      }
+    }
+    for (const Change& change : plan_.changes) {
+      if (change.kind != Change::Kind::kCopy) continue;
+      Terms columns;
+      for (const std::size_t each : change.table.visible()) {
+        const Column& column = change.table.columns[each];
+        columns.push_back(sql::quoted_name(column.name) +
+                          (column.type.empty() ? "" : " " + sql::quoted_name(column.type)));
+      }
+      add("CREATE TABLE {} ({})", in_main(change.table.name), listed(columns));
+    }
+  }
+
+  void configure_fts5(const std::string& name) {
+    Cursor settings = plan_.states.before.query(fmt::format(
+        "SELECT quote(k), quote(v) FROM {} WHERE k <> 'version'", in_main(name + "_config")));
+    while (settings.next()) {
+      add("INSERT INTO {} ({}, rank) VALUES ({}, {})", in_main(name), sql::quoted_name(name),
+          settings.text(0), settings.text(1));
+    }
+  }
+
+  // A counter goes back only if no later write has moved it, and no row was skipped.
+  void restore_sequences() {
+    for (const auto& [name, sequence] : sequences_) {
+      add("DELETE FROM main.sqlite_sequence WHERE name = {}", quoted_text(name));
+      add("INSERT INTO main.sqlite_sequence SELECT {0}, CASE WHEN was IS {2} AND NOT EXISTS "
+          "(SELECT 1 FROM {4}) THEN {1} ELSE coalesce(max(was, {1}), was, {1}) END AS wanted "
+          "FROM (SELECT max(seq) AS was FROM {3} WHERE name = {0}) WHERE wanted IS NOT NULL",
+          quoted_text(name), sequence.before, sequence.after, counters_, rules_.conflicts());
+    }
+    if (!sequences_.empty()) add("DROP TABLE {}", counters_);
+  }
+
+  // Whether the undo drops this present object only to create it again.
+  [[nodiscard]] bool is_suspended(const Object& object) const {
+    if (plan_.step(object.type, object.name) != nullptr) return false;
+    return object.is_trigger()
+               ? owners_.contains(object.owner)
+               : object.type == "index" && plan_.step("table", object.owner) != nullptr;
+  }
+
+  // Triggers fire by the order of their creation. It stays, unless the write has changed some.
+  void create_other_objects() {
+    const State& before = plan_.states.before;
+    Names reordered;
+    for (const Step& step : plan_.steps) {
+      if (step.before != nullptr && step.before->is_trigger()) reordered.insert(step.before->owner);
+    }
+    const auto has_old_place = [&](const Object& each) {
+      return reordered.contains(each.owner) && before.has(each) && now_.has(each);
+    };
+    for (const Object& each : before.objects()) {
+      const Step* step = plan_.step(each.type, each.name);
+      const bool is_restored = step != nullptr && step->before != nullptr && !each.is_owner();
+      if (is_restored || (is_suspended(each) && has_old_place(each))) script_.push_back(each.sql);
+    }
+    for (const Object& each : now_.objects()) {
+      if (is_suspended(each) && !has_old_place(each)) script_.push_back(each.sql);
+    }
+  }
+
+  const Plan& plan_;
+  const Rules& rules_;
+  State& now_;
+  const std::string checks_;
+  const std::string counters_;
+  const std::map<std::string, Sequence> sequences_;
+  Names owners_;  // whose rows or objects change
+  Script script_;
+};
+
+}  // namespace
+
+Script final_transaction(const Plan& plan, const Rules& rules, std::int64_t skip) {
+  return Transaction(plan, rules).build(skip);
+}
+
+bool changes_more_than_rows(const Plan& plan) {
+  const auto is_copy = [](const Change& each) { return each.kind == Change::Kind::kCopy; };
+  return !plan.steps.empty() || std::ranges::any_of(plan.changes, is_copy) ||
+         (plan.changes.empty() && !(sequences_of(plan).empty() && rebuilt_indexes(plan).empty()));
+}
+
+std::vector<std::string> rebuilt_indexes(const Plan& plan) {
+  std::vector<std::string> names;
+  for (State* state : {&plan.states.before, &plan.states.now}) {
+    for (const Object& object : state->objects()) {
+      if (!state->is_virtual(object) || plan.final_owner(object.name) != &object) continue;
+      const Table& table = *state->table(object.name);
+      if (table.kind != Table::Kind::kExternalContent || plan.final_owner(table.content) == nullptr)
+        continue;
+      const auto maintains_it = [&](const Object& each) {
+        return each.is_trigger() && plan.incoming(each.owner) != nullptr &&
+               mentions(each.sql, table.name);
+      };
+      // If the write names the content, too, that decides.
+      const bool is_written = plan.written.all.contains(object.owner) &&
+                              plan.selection.has(object.owner) &&
+                              !plan.written.all.contains(table.content);
+      if (state == &plan.states.before || is_written || plan.incoming(table.content) != nullptr ||
+          std::ranges::any_of(state->objects(), maintains_it)) {
+        names.push_back(table.name);
+      }
+    }
+  }
+  return names;
+}
+
+std::string explain_failure(const std::string& error) {
+  for (const char* each : {kSchemaChanged, kRowsMissing, kMoreConflicts}) {
+    if (error.ends_with(each)) return each;
+  }
+  return error;
+}
+
+}  // namespace rqlite::undo

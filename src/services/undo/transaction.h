@@ -1,0 +1,26 @@
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "services/undo/plan.h"
+#include "services/undo/rules.h"
+
+namespace rqlite::undo {
+
+// The final transaction, which needs the staging tables, and foreign keys off. It fails unless the
+// schema is as the plan saw it, all staged rows are there, and there are at most `skip` conflicts.
+// It drops the staging tables, so it cannot succeed twice. Its only SELECT returns the number of
+// rows that were conflicts.
+Script final_transaction(const Plan& plan, const Rules& rules, std::int64_t skip);
+
+// Whether that transaction changes anything but the rows of Plan::changes.
+bool changes_more_than_rows(const Plan& plan);
+// The full-text indexes with external content that it rebuilds.
+std::vector<std::string> rebuilt_indexes(const Plan& plan);
+
+// Explains an error of one of its statements.
+std::string explain_failure(const std::string& error);
+
+}  // namespace rqlite::undo

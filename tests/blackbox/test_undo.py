@@ -1,0 +1,214 @@
+"""/db/undo. The rules for rows and schemas have unit tests. RQLITE_AT_SCALE=1 adds the long checks."""
+
+import os
+import time
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+
+from guards import basic, user
+from node import eventually
+
+at_scale = pytest.mark.skipif(not os.environ.get("RQLITE_AT_SCALE"), reason="RQLITE_AT_SCALE is not set")
+
+SHOP = ["CREATE TABLE customers (id INTEGER PRIMARY KEY, name)",
+        "CREATE TABLE orders (id INTEGER PRIMARY KEY, customer REFERENCES customers ON DELETE CASCADE)",
+        "INSERT INTO customers VALUES (1, 'ann'), (2, 'bob')", "INSERT INTO orders VALUES (10, 1), (20, 2)"]
+STAGING = "SELECT count(*) FROM sqlite_schema WHERE name GLOB '_rqlite_undo_*'"
+
+
+def write(client, *statements):
+    reply = client.execute(list(statements), "raft_index")
+    assert '"error"' not in reply.text, reply.text
+    return reply.json["raft_index"]
+
+
+def undo(client, what, method="POST", status=200):
+    reply = client.send(method, f"/db/undo/{what}")
+    assert reply.status == status, reply.text
+    return reply.json if reply.text.startswith("{") else reply.text
+
+
+def dump(client):
+    return client.send("GET", "/db/backup?fmt=sql").text
+
+
+def recording(node):
+    eventually(lambda: node.client.status("history")["recording"])
+    return node.new_client(timeout=600)
+
+
+def fill(client, rows):
+    write(client, "CREATE TABLE big (id INTEGER PRIMARY KEY, n, note)",
+          f"WITH RECURSIVE i(n) AS (VALUES (1) UNION ALL SELECT n + 1 FROM i LIMIT {rows}) "
+          "INSERT INTO big SELECT n, 1, printf('%020d', n) FROM i")
+
+
+@pytest.fixture
+def shop(start_node):
+    client = recording(start_node("-fk"))
+    write(client, *SHOP)
+    return client
+
+
+def test_preview_refusal_and_skip(shop):
+    bad = write(shop, "DELETE FROM customers")
+    later = write(shop, "INSERT INTO customers (name) VALUES ('eve')")
+    preview = undo(shop, bad, "GET")
+    assert preview["tables"] == [{"table": name, "restore": 1, "revert": 0, "remove": 0, "conflicts": 1}
+                                 for name in ("customers", "orders")]
+    assert preview["conflicts"][0] == {"table": "customers", "key": "id=1",
+                                       "reason": "a later row has this key",
+                                       "before": {"id": 1, "name": "ann"}, "now": {"id": 1, "name": "eve"}}
+    assert write(shop, "DELETE FROM orders") == later + 1
+    refusal = undo(shop, f"{bad}?skip=1", status=409)
+    assert "skip=2" in refusal.pop("error") and refusal == preview
+    done = undo(shop, f"{bad}?skip=2")
+    assert (done["restored"], done["skipped"]) == (2, 2)
+    assert shop.rows("SELECT * FROM orders") == [[20, 2]]
+    assert shop.value("PRAGMA foreign_keys") == 1
+    assert shop.value("SELECT count(*) FROM temp.sqlite_schema") == 0
+
+
+def test_migration_is_undone_redone_and_undone_by_script(shop):
+    write(shop, "CREATE VIRTUAL TABLE f USING fts5(a)",
+          "CREATE TABLE s (id INTEGER PRIMARY KEY AUTOINCREMENT)",
+          "CREATE TRIGGER x AFTER DELETE ON orders BEGIN INSERT INTO f VALUES ('gone'); END")
+    before = dump(shop)
+    first = write(shop, "DELETE FROM customers WHERE id = 1", "INSERT INTO s VALUES (NULL)")
+    last = write(shop, "ALTER TABLE customers DROP name", "PRAGMA user_version = 2")
+    after = dump(shop)
+    done = undo(shop, f"{first}-{last}")
+    assert (dump(shop), shop.value("PRAGMA user_version")) == (before, 0)
+    undo(shop, done["write"])
+    assert dump(shop) == after
+    script = undo(shop, f"{first}-{last}?fmt=sql", "GET")
+    for is_stale in (False, True):
+        assert ('"error"' in shop.send("POST", "/db/load", script).text) == is_stale
+        assert dump(shop) == before
+
+
+def test_one_request_of_a_batch(start_node):
+    client = recording(start_node("-write-queue-batch-size", "3", "-write-queue-timeout", "1m"))
+    write(client, 'CREATE TABLE "a,b" (id INTEGER PRIMARY KEY)')
+    for number in (1, 2, 3):
+        client.queue([f'INSERT INTO "a,b" VALUES ({number})'], *["wait"] * (number == 3))
+    second = client.send("GET", "/db/history").json["writes"][1]["write"]
+    assert second.endswith(".2")
+    undo(client, f'{second}?table="a,b"&copy="a,b"')
+    assert client.column('SELECT * FROM "a,b"') == [1, 3]
+    assert client.column(f'SELECT * FROM "a,b_before_{second.replace(".", "_")}"') == [1]
+
+
+def test_later_writes_show_reused_ids_and_earlier_undos(shop):
+    bad = write(shop, "DELETE FROM orders")
+    write(shop, "DELETE FROM customers WHERE id = 2")
+    write(shop, "INSERT INTO customers (name) VALUES ('eve')",
+          "UPDATE customers SET name = 'anna' WHERE id = 1")
+    assert [each["key"] for each in undo(shop, bad, "GET")["conflicts"]] == ["id=20"]
+
+    write(shop, "CREATE TABLE log AS SELECT 1 AS a")
+    bad = write(shop, "DELETE FROM log")
+    done = undo(shop, bad)["write"]
+    assert f"Write {done} has undone" in undo(shop, bad, status=409)["warnings"][0]
+    undo(shop, done)
+    undo(shop, bad)
+    assert shop.column("SELECT * FROM log") == [1]
+
+
+def test_failed_writes_loads_and_bad_requests(shop):
+    before = dump(shop)
+    failed = shop.execute(["INSERT INTO customers (id) VALUES (3), (1)"], "raft_index").json["raft_index"]
+    assert undo(shop, failed, "GET")["warnings"] == ["The write changed nothing."]
+    assert undo(shop, failed) == {"restored": 0, "skipped": 0}
+    half = shop.execute(["INSERT OR FAIL INTO orders (id) VALUES (3), (10)"], "raft_index").json["raft_index"]
+    for wrong in ("", "x", "0", "999999", f"{half}.2", f"{half}-{failed}", half - 1):
+        undo(shop, wrong, status=400)
+    for wrong in ("skip=-1", "fmt=sql", "fmt=x", "table", "table=x", "copy=x", "tables=orders"):
+        undo(shop, f"{half}?{wrong}", status=400)
+    assert undo(shop, half)["restored"] == 1
+    assert dump(shop) == before
+
+    shop.send("POST", "/db/load", shop.send("GET", "/db/backup").body)
+    load = shop.send("GET", "/db/history").json["writes"][0]["write"]
+    assert f"/db/backup?before={load}" in undo(shop, load, status=400)
+
+
+def test_history_names_the_user_of_an_undo(start_guarded):
+    client, login = start_guarded(user("ann", "history", "execute")).client, basic("ann", "pw")
+    bad = client.send("POST", "/db/execute?raft_index", SHOP, login).json["raft_index"]
+    done = client.send("POST", f"/db/undo/{bad}", None, login).json
+    last = client.send("GET", "/db/history", None, login).json["writes"][0]
+    assert (last["write"], last["user"], last["statements"][0]) == (done["write"], "ann", f"/* undo {bad} */")
+
+
+def interrupted_undo(node, bad, phase, interrupt):
+    """Calls `interrupt` with the job once it is in `phase`. Returns the status, if there is one."""
+    def job_in_phase():
+        jobs = node.client.send("GET", "/db/history/jobs?noleader").json["jobs"]
+        return [job for job in jobs if job["phase"].startswith(phase)]
+
+    with ThreadPoolExecutor(1) as pool:
+        reply = pool.submit(node.new_client(timeout=600).send, "POST", f"/db/undo/{bad}")
+        while not reply.done() and not (jobs := job_in_phase()):
+            time.sleep(0.005)
+        if not reply.done():
+            interrupt(jobs[0])
+        return None if reply.exception() else reply.result().status
+
+
+def is_applied(client, rows, status):
+    """Also checks that it is all or nothing, as the status says, and that the staging tables go."""
+    eventually(lambda: client.query([STAGING], level="strong").text.count('"values":[[0]]'), 60, 0.1)
+    restored = client.value("SELECT count(*) FROM big WHERE n = 1")
+    assert restored in {200: [rows], 410: [0], 503: [0], 500: [0, rows], None: [0, rows]}[status]
+    return restored == rows
+
+
+def test_undo_that_is_cancelled_or_loses_its_leader_can_be_sent_again(trio):
+    rows = 100_000
+    client = [recording(node) for node in trio][1]
+    fill(client, rows)
+    bad = write(client, "UPDATE big SET n = 2")
+    leader = trio.leader()
+    for interrupt in (lambda job: client.send("DELETE", f"/db/history/jobs/{job['id']}"),
+                      lambda job: leader.kill()):
+        status = interrupted_undo(leader, bad, "staging", interrupt)
+        client = trio.followers()[0].client
+        if is_applied(client, rows, status):
+            bad = write(client, "UPDATE big SET n = 2")
+    assert undo(client, bad)["restored"] == rows
+    assert is_applied(client, rows, 200)
+
+
+@at_scale
+@pytest.mark.parametrize("how", ["kill", "stop"])
+def test_node_that_ends_in_any_phase_applies_all_or_nothing(node, how):
+    rows = 500_000
+    fill(recording(node), rows)
+    bad = write(node.client, "UPDATE big SET n = 2")
+    for phase, delay in [("replaying", 0), ("comparing", 0), ("finding", 0), ("staging", 0), ("staging", 0.2),
+                         ("committing", 0), ("committing", 0.1), ("committing", 0.5)]:
+        status = interrupted_undo(node, bad, phase, lambda job: (time.sleep(delay), getattr(node, how)()))
+        node.start()
+        applied = is_applied(node.client, rows, status)
+        print(f"{how} {delay} s into {phase}: status {status}, applied: {applied}")
+        if applied:
+            bad = write(node.client, "UPDATE big SET n = 2")
+
+
+@at_scale
+@pytest.mark.parametrize("mistake", ["DELETE FROM big", "UPDATE big SET n = 2",
+                                     "INSERT INTO big SELECT NULL, 2, note FROM big"],
+                         ids=lambda sql: sql[:6])
+def test_ten_million_rows_take_little_memory(node, mistake):
+    rows = 10_000_000
+    client = recording(node)
+    fill(client, rows)
+    bad = write(client, mistake)
+    marks = [time.monotonic()]
+    status = interrupted_undo(node, bad, "committing", lambda job: marks.append(time.monotonic()))
+    whole, final = (time.monotonic() - mark for mark in marks)
+    print(f"{mistake}: {whole:.0f} s, transaction {final:.0f} s, {node.peak_mebibytes():.0f} MiB")
+    assert is_applied(client, rows, status) and client.value("SELECT count(*) FROM big") == rows
+    assert node.peak_mebibytes() * 2**20 < 200e6
