@@ -64,13 +64,14 @@ std::unique_ptr<BackupService> BackupService::start(BackupConfig config,
       service->config_,
       Uploader::Dependencies{*service->database_, *service->storage_, deps.files, deps.clock,
                              service->pause_, deps.origins, deps.scratch_path, deps.free_bytes_min,
-                             deps.forks_path});
+                             deps.forks_path, deps.archive});
   service->verifier_ = std::make_unique<Verifier>(
       service->config_,
       Verifier::Dependencies{*service->database_,
                              *service->storage_,
                              {deps.files, deps.clock, service->pause_, deps.free_bytes_min},
-                             deps.scratch_path});
+                             deps.scratch_path,
+                             deps.archive});
   service->thread_ = Thread("backup", [&self = *service] { self.run(); });
   return service;
 }
@@ -111,15 +112,20 @@ void BackupService::run() {
       if (config_.verify) verifier_->check();
       next = next_check(next, config_.interval, clock.now());
     }
+    uploader_->serve_archive();
     verifier_->watch();
     if (const auto due_in = uploader_->watch()) next = std::min(next, later(clock.now(), *due_in));
   }
   log("uploader", "upload service shutting down");
 }
 
-void BackupService::stop() {
+void BackupService::interrupt() {
   pause_.stop();
   connections_.cancel();
+}
+
+void BackupService::stop() {
+  interrupt();
   thread_.join();
 }
 

@@ -48,6 +48,7 @@ class BackupService {
     std::uint64_t free_bytes_min = 0;  // as in Uploader
     std::string owner;                 // as in DirectoryStorage
     std::string forks_path = {};       // as in Uploader
+    Archive* archive = nullptr;        // as in Uploader
   };
   // Cannot fail: a storage that is out of order must not keep a database from starting.
   static std::unique_ptr<BackupService> start(BackupConfig config,
@@ -57,6 +58,8 @@ class BackupService {
   BackupService(const BackupService&) = delete;
   BackupService& operator=(const BackupService&) = delete;
 
+  // Does not wait for the thread, which may be in a call of the archive.
+  void interrupt();
   void stop();
 
   [[nodiscard]] const BackupConfig& config() const { return config_; }

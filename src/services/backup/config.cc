@@ -16,6 +16,7 @@ namespace rqlite::backup {
 namespace {
 
 constexpr std::int64_t kVersionMax = 1;
+constexpr Nanos kHistoryMin = std::chrono::milliseconds(100);
 
 // The file that describes the last backup in a directory.
 constexpr std::string_view kReserved = "METADATA.json";
@@ -154,14 +155,71 @@ struct NameOfPlace {
   const std::string& operator()(const DirectoryConfig& directory) const { return directory.name; }
 };
 
+// 0: the key is absent, or "off".
+Result<Nanos> read_history(const ConfigObject& from) {
+  std::string text = "off";
+  const bool is_text = from.read("history", text).ok();
+  if (is_text && text == "off") return Nanos::zero();
+  const std::optional<Nanos> every = is_text ? parse_duration(text) : std::nullopt;
+  if (every && *every >= kHistoryMin) return *every;
+  return invalid(R"(invalid history: must be "off", or a duration such as "5s" of at least )" +
+                 format_duration(kHistoryMin));
+}
+
+// What parse_time() ignores, in whole milliseconds.
+std::chrono::milliseconds fraction_in(const std::string& time) {
+  const std::size_t dot = time.find('.');
+  if (dot == std::string::npos) return {};
+  std::string digits = time.substr(dot + 1, time.size() - dot - 2);
+  digits.resize(3, '0');
+  return std::chrono::milliseconds(to_number(digits).value_or(0));
+}
+
+Result<RestoreConfig> parse_restore(BytesView json, bool is_offline) {
+  RestoreConfig config;
+  const Result<Envelope> envelope = parse_envelope(json, "timeout", config.timeout);
+  if (!envelope.ok()) return envelope.error();
+  if (envelope->type == "file" && !is_offline) return invalid("unsupported storage type");
+  std::string time;
+  RETURN_IF_ERROR(envelope->object.read("continue_on_failure", config.continue_on_failure));
+  RETURN_IF_ERROR(envelope->object.read("timestamp", config.timestamp));
+  RETURN_IF_ERROR(envelope->object.read("time", time));
+  if (time == "latest") {
+    config.time = WallTime::max();
+  } else if (envelope->object.has("time")) {
+    config.time = parse_time(time);
+    if (!config.time) {
+      return invalid("invalid time \"" + time +
+                     "\": must be \"latest\" or a time in UTC such as 2026-07-05T12:00:00Z");
+    }
+    *config.time += fraction_in(time);
+  }
+  const Result<Nanos> history = read_history(envelope->object);
+  if (!history.ok()) return history.error();
+  if (*history > Nanos::zero()) {
+    if (!config.timestamp && !config.time) return invalid("history requires timestamp or time");
+    config.history = RestoreConfig::History::kOn;
+  } else if (envelope->object.has("history")) {
+    config.history = RestoreConfig::History::kOff;
+  }
+  Result<Place> place = parse_place(*envelope);
+  if (!place.ok()) return place.error();
+  config.place = std::move(*place);
+  // The file may serve -auto-backup, too.
+  envelope->object.allow({"interval", "no_compress", "vacuum", "keep", "replaces", "verify"});
+  envelope->object.warn_of_unknown_keys(is_offline ? "-auto-backup" : "-auto-restore");
+  return config;
+}
+
 template <typename Config>
 Result<Config> read_config(const std::string& flag, const std::string& path, FileSystem& files,
-                           const Environment& environment) {
+                           const Environment& environment,
+                           Result<Config> (*parse)(BytesView) = Config::parse) {
   const Result<Bytes> text = read_text_file(files, path);
   if (!text.ok()) return text.error().with_context("failed to read " + flag + " file");
   const Result<Bytes> json =
       trimmed(*text).empty() ? invalid(path + " is empty") : with_variables(*text, environment);
-  Result<Config> config = json.ok() ? Config::parse(*json) : json.error();
+  Result<Config> config = json.ok() ? parse(*json) : json.error();
   if (!config.ok()) return config.error().with_context("failed to parse " + flag + " file");
   if (auto* const s3 = std::get_if<S3Config>(&config->place)) {
     const AwsSettings settings(files, environment);
@@ -227,6 +285,13 @@ Result<BackupConfig> BackupConfig::parse(BytesView json) {
     if (!config.timestamp) return invalid("keep requires timestamp");
     config.keep = static_cast<std::uint64_t>(keep);
   }
+  const Result<Nanos> history = read_history(object);
+  if (!history.ok()) return history.error();
+  config.history = *history;
+  if (config.history > Nanos::zero()) {
+    if (!config.timestamp) return invalid("history requires timestamp");
+    if (config.vacuum) return invalid("history cannot be combined with vacuum");
+  }
   Result<Place> place = parse_place(*envelope);
   if (!place.ok()) return place.error();
   config.place = std::move(*place);
@@ -236,32 +301,7 @@ Result<BackupConfig> BackupConfig::parse(BytesView json) {
   return config;
 }
 
-Result<RestoreConfig> RestoreConfig::parse(BytesView json) {
-  RestoreConfig config;
-  const Result<Envelope> envelope = parse_envelope(json, "timeout", config.timeout);
-  if (!envelope.ok()) return envelope.error();
-  if (envelope->type == "file") return invalid("unsupported storage type");
-  std::string time;
-  RETURN_IF_ERROR(envelope->object.read("continue_on_failure", config.continue_on_failure));
-  RETURN_IF_ERROR(envelope->object.read("timestamp", config.timestamp));
-  RETURN_IF_ERROR(envelope->object.read("time", time));
-  if (time == "latest") {
-    config.time = WallTime::max();
-  } else if (envelope->object.has("time")) {
-    config.time = parse_time(time);
-    if (!config.time) {
-      return invalid("invalid time \"" + time +
-                     "\": must be \"latest\" or a time in UTC such as 2026-07-05T12:00:00Z");
-    }
-  }
-  Result<Place> place = parse_place(*envelope);
-  if (!place.ok()) return place.error();
-  config.place = std::move(*place);
-  // The file may serve -auto-backup, too.
-  envelope->object.allow({"interval", "no_compress", "vacuum", "keep", "replaces", "verify"});
-  envelope->object.warn_of_unknown_keys("-auto-restore");
-  return config;
-}
+Result<RestoreConfig> RestoreConfig::parse(BytesView json) { return parse_restore(json, false); }
 
 Result<BackupConfig> read_backup_config(const std::string& path, FileSystem& files,
                                         const Environment& environment) {
@@ -271,6 +311,12 @@ Result<BackupConfig> read_backup_config(const std::string& path, FileSystem& fil
 Result<RestoreConfig> read_restore_config(const std::string& path, FileSystem& files,
                                           const Environment& environment) {
   return read_config<RestoreConfig>("auto-restore", path, files, environment);
+}
+
+Result<RestoreConfig> read_offline_config(const std::string& path, FileSystem& files,
+                                          const Environment& environment) {
+  return read_config<RestoreConfig>("auto-backup", path, files, environment,
+                                    [](BytesView json) { return parse_restore(json, true); });
 }
 
 }  // namespace rqlite::backup

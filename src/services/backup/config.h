@@ -65,6 +65,7 @@ struct BackupConfig {
   std::uint64_t keep = 0;     // how many backups with time stamps; 0: all
   std::string replaces = {};  // as in Claim
   bool verify = false;        // regularly restore the last backup, to see whether that works
+  std::chrono::nanoseconds history{0};  // between two uploads of new writes; 0: there are none
 
   // From flags, because an earlier release would ignore such keys and store plain text.
   Encryption encryption = {};
@@ -76,14 +77,18 @@ struct BackupConfig {
 
 // The file of -auto-restore.
 struct RestoreConfig {
-  Place place;  // no directory
+  Place place;
   std::chrono::nanoseconds timeout = std::chrono::seconds(30);
   bool continue_on_failure = false;
   // Restore the newest backup with a time stamp up to this time. Nullopt: the one without.
   std::optional<WallTime> time;
   // Without `time`, restore the newest, with or without a stamp: a file of -auto-backup can say so.
   bool timestamp = false;
+  // Whether the writes that are archived after the backup are replayed.
+  enum class History { kIfListed, kOn, kOff };
+  History history = History::kIfListed;
 
+  // Refuses a directory.
   static Result<RestoreConfig> parse(BytesView json);
 };
 
@@ -92,6 +97,9 @@ struct RestoreConfig {
 Result<BackupConfig> read_backup_config(const std::string& path, FileSystem& files,
                                         const Environment& environment);
 Result<RestoreConfig> read_restore_config(const std::string& path, FileSystem& files,
+                                          const Environment& environment);
+// Reads either file for a restore outside a node, which may also be from a directory.
+Result<RestoreConfig> read_offline_config(const std::string& path, FileSystem& files,
                                           const Environment& environment);
 
 }  // namespace rqlite::backup

@@ -170,15 +170,51 @@ Result<std::vector<std::string>> DirectoryStorage::list() {
   return deps_.files.list(config_.dir);
 }
 
+Result<std::vector<std::string>> DirectoryStorage::list_in(const std::string& folder,
+                                                           const NameRange& range) {
+  RETURN_IF_ERROR(make_directory());
+  const std::string directory = path(folder.substr(0, folder.size() - 1));
+  const Result<FileSystem::Kind> kind = deps_.files.kind(directory);
+  if (!kind.ok()) return kind.error();
+  if (*kind != FileSystem::Kind::kDirectory) return std::vector<std::string>();
+  const Result<std::vector<std::string>> names = deps_.files.list(directory);
+  if (!names.ok()) return names.error();
+  return range.select(*names, "");
+}
+
+Status DirectoryStorage::put_object(const std::string& name, BytesView content) {
+  RETURN_IF_ERROR(make_directory());
+  RETURN_IF_ERROR(check_space(content.size()));
+  const std::string folder = parent_directory(path(name));
+  RETURN_IF_ERROR(deps_.files.make_directories(folder));
+  // After a failure, the next object overwrites this file.
+  const std::string fresh = folder + "/.upload-" + deps_.owner;
+  const Result<std::unique_ptr<File>> file =
+      deps_.files.open(fresh, FileSystem::Open::kCreatePrivate);
+  if (!file.ok()) return file.error();
+  RETURN_IF_ERROR((*file)->write(0, content));
+  RETURN_IF_ERROR((*file)->sync_data());
+  RETURN_IF_ERROR(accept(has_piece(**file, 0, content), [&] { return deps_.files.remove(fresh); }));
+  RETURN_IF_ERROR(deps_.files.rename(fresh, path(name)));
+  // The folders may be new, too.
+  for (std::string each = folder; each.size() > config_.dir.size(); each = parent_directory(each)) {
+    RETURN_IF_ERROR(deps_.files.sync_directory(each));
+  }
+  return deps_.files.sync_directory(config_.dir);
+}
+
+Status DirectoryStorage::check_space(std::uint64_t bytes) {
+  const Result<std::uint64_t> free = deps_.files.free_bytes(config_.dir);
+  if (!free.ok()) return free.error();
+  if (*free >= bytes + deps_.free_bytes_min) return {};
+  return {Code::kDiskFull,
+          fmt::format("there is no room for {} in {}", format_bytes(bytes), config_.dir)};
+}
+
 Status DirectoryStorage::copy(File& content, const std::string& to) {
   const Result<std::uint64_t> size = content.size();
   if (!size.ok()) return size.error();
-  const Result<std::uint64_t> free = deps_.files.free_bytes(config_.dir);
-  if (!free.ok()) return free.error();
-  if (*free < *size + deps_.free_bytes_min) {
-    return {Code::kDiskFull,
-            fmt::format("there is no room for {} in {}", format_bytes(*size), config_.dir)};
-  }
+  RETURN_IF_ERROR(check_space(*size));
   const Result<std::unique_ptr<File>> made = deps_.files.open(to, FileSystem::Open::kCreatePrivate);
   if (!made.ok()) return made.error();
   File& copy = **made;

@@ -44,12 +44,16 @@ class DirectoryStorage final : public Storage {
   Status put(const std::string& name, File& content, const Version& version,
              const std::optional<Stored>& replaced) override;
   Result<std::vector<std::string>> list() override;
+  Result<std::vector<std::string>> list_in(const std::string& folder,
+                                           const NameRange& range) override;
+  Status put_object(const std::string& name, BytesView content) override;
   Status remove(const std::string& name) override;
   Status get(const std::string& name, const OnPiece& take,
              std::chrono::nanoseconds timeout) override;
 
  private:
   Status make_directory();
+  Status check_space(std::uint64_t bytes);
 
   [[nodiscard]] std::string path(const std::string& name) const { return config_.dir + "/" + name; }
   Status copy(File& content, const std::string& to);

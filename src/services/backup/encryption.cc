@@ -26,6 +26,13 @@ std::string Encryption::recipients_id() const {
   return digest.finish().substr(0, kIdDigits);
 }
 
+Status Encryption::may_follow(const std::string& last_recipients) const {
+  if (last_recipients.empty() || !recipients.empty() || is_turned_off) return {};
+  return {Code::kFailed,
+          "the last backup there is encrypted, and this node has no -auto-backup-recipient. Give "
+          "all nodes that flag, with the value none if backups should no longer be encrypted"};
+}
+
 bool Encryption::is_for_any(const std::vector<age::Identity>& identities) const {
   return std::ranges::any_of(identities, [&](const age::Identity& each) {
     return std::ranges::count(recipients, each.recipient) > 0;

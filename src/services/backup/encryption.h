@@ -23,6 +23,8 @@ struct Encryption {
 
   // Identifies the recipients, in any order; empty if there are none.
   [[nodiscard]] std::string recipients_id() const;
+  // An error if this node would store plain text after a backup with this recipients_id().
+  [[nodiscard]] Status may_follow(const std::string& last_recipients) const;
   // Whether one of `identities` can decrypt the backups.
   [[nodiscard]] bool is_for_any(const std::vector<age::Identity>& identities) const;
 };

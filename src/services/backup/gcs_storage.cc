@@ -162,11 +162,28 @@ Status GcsStorage::get(const std::string& name, const OnPiece& take,
 }
 
 Result<std::vector<std::string>> GcsStorage::list() {
+  return list_folder(std::string(folder_of(config_.name)), nullptr);
+}
+
+Result<std::vector<std::string>> GcsStorage::list_in(const std::string& folder,
+                                                     const NameRange& range) {
+  const Result<std::vector<std::string>> paths = list_folder(folder, &range);
+  if (!paths.ok()) return paths.error();
+  return range.select(*paths, folder);
+}
+
+Result<std::vector<std::string>> GcsStorage::list_folder(const std::string& folder,
+                                                         const NameRange* range) {
+  std::string selection = "?delimiter=%2F&prefix=" + encode_segment(folder);
+  if (range != nullptr) {
+    selection += encode_segment(range->prefix);
+    if (!range->after.empty()) selection += "&startOffset=" + encode_segment(folder + range->after);
+  }
   std::vector<std::string> names;
   std::string next;
   do {
-    const std::string query = "?delimiter=%2F&prefix=" + encode_segment(folder_of(config_.name)) +
-                              (next.empty() ? "" : "&pageToken=" + encode_segment(next));
+    const std::string query =
+        selection + (next.empty() ? "" : "&pageToken=" + encode_segment(next));
     const Result<curl::Response> response = exchange({.url = url() + query});
     if (!response.ok()) return response.error();
     const Status status = check_status(*response, error_message(response->body));
@@ -178,6 +195,9 @@ Result<std::vector<std::string>> GcsStorage::list() {
     for (const ConfigObject& item : *items) {
       RETURN_IF_ERROR(item.read("name", names.emplace_back()));
     }
+    std::vector<std::string> subfolders;
+    if (range != nullptr) RETURN_IF_ERROR(object->read("prefixes", subfolders));
+    names.insert(names.end(), subfolders.begin(), subfolders.end());
     next.clear();
     RETURN_IF_ERROR(object->read("nextPageToken", next));
   } while (!next.empty());

@@ -27,11 +27,15 @@ class GcsStorage final : public Storage {
   Status get(const std::string& name, const OnPiece& take,
              std::chrono::nanoseconds timeout) override;
   Result<std::vector<std::string>> list() override;
+  Result<std::vector<std::string>> list_in(const std::string& folder,
+                                           const NameRange& range) override;
   Status remove(const std::string& name) override;
 
  private:
   // Of the bucket's objects, or of the one called `name`.
   [[nodiscard]] std::string url(std::string_view name = "") const;
+  // The objects in `folder`. With a range, also its subfolders.
+  Result<std::vector<std::string>> list_folder(const std::string& folder, const NameRange* range);
   // Adds the token, and a new one if that is refused. Returns the response, whatever its status.
   Result<curl::Response> exchange(curl::Request request);
   // An error also if the service refuses the request.

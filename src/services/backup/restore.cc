@@ -39,8 +39,45 @@ Result<bool> is_newer(Storage& storage, const std::string& name, const std::stri
   return (*plain)->at > std::max((*other)->at, stamp_in(stamped, name).value_or(WallTime()));
 }
 
-// The name of the backup to restore.
-Result<std::string> choose(const RestoreConfig& config, Storage& storage) {
+// For a restore of exactly the configured name. An error leaves only this hint out.
+void warn_of_newer(Storage& storage, const std::string& name) {
+  const Result<std::optional<std::string>> stamped = last_name(storage, name, true);
+  if (!stamped.ok() || !*stamped) return;
+  if (const Result<bool> is_newest = is_newer(storage, name, **stamped);
+      is_newest.ok() && !*is_newest) {
+    warn("downloader",
+         "restoring {} as configured, although {} is newer: \"time\": \"latest\" selects that one",
+         name, **stamped);
+  }
+}
+
+Result<Downloaded> download_once(const RestoreConfig& config, Storage& storage,
+                                 const GetIdentities& identities, FileSystem& files,
+                                 const std::string& path, const Clock& clock, TimePoint deadline,
+                                 const Choose& choose) {
+  const Result<std::string> name = choose(config, storage);
+  if (!name.ok()) return name.error();
+  const Result<std::unique_ptr<File>> file = files.open(path, FileSystem::Open::kCreateOrTruncate);
+  if (!file.ok()) return file.error();
+  const Nanos left = deadline - clock.now();
+  if (left <= Nanos::zero()) return Status(Code::kDeadline, "timed out");
+  std::uint64_t written = 0;
+  const auto write = [&](BytesView piece) {
+    const std::uint64_t offset = std::exchange(written, written + piece.size());
+    return (*file)->write(offset, piece);
+  };
+  const Result<std::uint64_t> bytes = fetch(storage, *name, identities, write, left);
+  if (!bytes.ok()) return bytes.error();
+  const std::string& plain_name = name_of(config.place);
+  if (!config.time && !config.timestamp) warn_of_newer(storage, plain_name);
+  const Result<std::optional<Stored>> last = last_backup(storage, plain_name, *name != plain_name);
+  const bool is_known = last.ok() && *last;
+  return Downloaded{*bytes, is_known ? std::optional(origin_of(**last)) : std::nullopt};
+}
+
+}  // namespace
+
+Result<std::string> choose_backup(const RestoreConfig& config, Storage& storage) {
   const std::string& name = name_of(config.place);
   if (!config.time && !config.timestamp) return name;
   const Result<std::vector<std::string>> found = storage.list();
@@ -67,43 +104,6 @@ Result<std::string> choose(const RestoreConfig& config, Storage& storage) {
   return chosen;
 }
 
-// For a restore of exactly the configured name. An error leaves only this hint out.
-void warn_of_newer(Storage& storage, const std::string& name) {
-  const Result<std::optional<std::string>> stamped = last_name(storage, name, true);
-  if (!stamped.ok() || !*stamped) return;
-  if (const Result<bool> is_newest = is_newer(storage, name, **stamped);
-      is_newest.ok() && !*is_newest) {
-    warn("downloader",
-         "restoring {} as configured, although {} is newer: \"time\": \"latest\" selects that one",
-         name, **stamped);
-  }
-}
-
-Result<Downloaded> download_once(const RestoreConfig& config, Storage& storage,
-                                 const GetIdentities& identities, FileSystem& files,
-                                 const std::string& path, const Clock& clock, TimePoint deadline) {
-  const Result<std::string> name = choose(config, storage);
-  if (!name.ok()) return name.error();
-  const Result<std::unique_ptr<File>> file = files.open(path, FileSystem::Open::kCreateOrTruncate);
-  if (!file.ok()) return file.error();
-  const Nanos left = deadline - clock.now();
-  if (left <= Nanos::zero()) return Status(Code::kDeadline, "timed out");
-  std::uint64_t written = 0;
-  const auto write = [&](BytesView piece) {
-    const std::uint64_t offset = std::exchange(written, written + piece.size());
-    return (*file)->write(offset, piece);
-  };
-  const Result<std::uint64_t> bytes = fetch(storage, *name, identities, write, left);
-  if (!bytes.ok()) return bytes.error();
-  const std::string& plain_name = name_of(config.place);
-  if (!config.time && !config.timestamp) warn_of_newer(storage, plain_name);
-  const Result<std::optional<Stored>> last = last_backup(storage, plain_name, *name != plain_name);
-  const bool is_known = last.ok() && *last;
-  return Downloaded{*bytes, is_known ? std::optional(origin_of(**last)) : std::nullopt};
-}
-
-}  // namespace
-
 Result<std::uint64_t> fetch(Storage& storage, const std::string& name,
                             const GetIdentities& identities, const OnPiece& take,
                             std::chrono::nanoseconds timeout) {
@@ -120,11 +120,11 @@ Result<std::uint64_t> fetch(Storage& storage, const std::string& name,
 
 Result<Downloaded> download(const RestoreConfig& config, Storage& storage,
                             const GetIdentities& identities, FileSystem& files, const Clock& clock,
-                            Sleeper& sleeper, const std::string& path) {
+                            Sleeper& sleeper, const std::string& path, const Choose& choose) {
   const TimePoint deadline = later(clock.now(), config.timeout);
   for (Nanos pause = kPauseMin;; pause = std::min(2 * pause, kPauseMax)) {
     Result<Downloaded> done =
-        download_once(config, storage, identities, files, path, clock, deadline);
+        download_once(config, storage, identities, files, path, clock, deadline, choose);
     if (done.ok() || !may_recover(done.error())) return done;
     if (clock.now() + pause >= deadline || !sleeper.sleep(pause)) return done;
     log("downloader", "cannot download from {} yet, trying again: {}", text_of(config.place),

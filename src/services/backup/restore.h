@@ -2,6 +2,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 
@@ -23,17 +24,22 @@ Result<std::uint64_t> fetch(Storage& storage, const std::string& name,
                             const GetIdentities& identities, const OnPiece& take,
                             std::chrono::nanoseconds timeout);
 
+// The name of the backup that `config` selects.
+Result<std::string> choose_backup(const RestoreConfig& config, Storage& storage);
+using Choose = std::function<Result<std::string>(const RestoreConfig&, Storage&)>;
+
 struct Downloaded {
   std::uint64_t bytes = 0;  // of the backup in the storage
   // The last backup there, which may be newer than this one; nullopt if the storage does not say.
   std::optional<Version> last;
 };
 
-// Writes the backup that `config` selects to a new file at `path`, as fetch() unpacks it. Repeats
+// Writes the backup that `choose` selects to a new file at `path`, as fetch() unpacks it. Repeats
 // the download after a temporary error, within the configured timeout. kDeadline: it took longer
 // than that. A backup that cannot be unpacked is an error, never a reason to take an older one.
 Result<Downloaded> download(const RestoreConfig& config, Storage& storage,
                             const GetIdentities& identities, FileSystem& files, const Clock& clock,
-                            Sleeper& sleeper, const std::string& path);
+                            Sleeper& sleeper, const std::string& path,
+                            const Choose& choose = choose_backup);
 
 }  // namespace rqlite::backup

@@ -86,6 +86,12 @@ curl::Headers headers_of(const Version& version) {
   return headers;
 }
 
+// Amazon keeps "/a//db" as it is. Other services store it as "a/db" and list it only so, and
+// libcurl resolves "." and "..". All of them find the object under the configured name.
+std::string normal_form(const std::string& folder) {
+  return std::filesystem::path("/" + folder).lexically_normal().relative_path().string();
+}
+
 }  // namespace
 
 S3Storage::S3Storage(S3Config config, Send send, AwsCredentials credentials)
@@ -336,10 +342,7 @@ Status S3Storage::get(const std::string& name, const OnPiece& take,
 
 Result<std::vector<std::string>> S3Storage::list() {
   const std::string folder(folder_of(config_.path));
-  // Amazon keeps "/a//db" as it is. Other services store it as "a/db" and list it only so, and
-  // libcurl resolves "." and "..". All of them find the object under the configured name.
-  const std::string normal =
-      std::filesystem::path("/" + folder).lexically_normal().relative_path().string();
+  const std::string normal = normal_form(folder);
   Result<std::vector<std::string>> names = list_folder(folder);
   if (normal == folder) return names;
   const auto is_backup = [this](const std::string& name) {
@@ -356,13 +359,31 @@ Result<std::vector<std::string>> S3Storage::list() {
   return names;
 }
 
-Result<std::vector<std::string>> S3Storage::list_folder(std::string_view folder) {
+Result<std::vector<std::string>> S3Storage::list_in(const std::string& folder,
+                                                    const NameRange& range) {
+  const auto list_as = [&](const std::string& form) -> Result<std::vector<std::string>> {
+    const Result<std::vector<std::string>> paths = list_folder(form, &range);
+    if (!paths.ok()) return paths.error();
+    return range.select(*paths, form);
+  };
+  Result<std::vector<std::string>> names = list_as(folder);
+  const bool is_final = names.ok() ? !names->empty() : names.error().code() != Code::kFailed;
+  if (is_final || normal_form(folder) == folder) return names;
+  return list_as(normal_form(folder));
+}
+
+Result<std::vector<std::string>> S3Storage::list_folder(const std::string& folder,
+                                                        const NameRange* range) {
   std::vector<std::string> names;
   std::string next;
   do {
     // Sorted by name, for the signature.
     std::string query = next.empty() ? "" : "continuation-token=" + encode_segment(next) + "&";
     query += "delimiter=%2F&list-type=2&prefix=" + encode_segment(folder);
+    if (range != nullptr) query += encode_segment(range->prefix);
+    if (range != nullptr && !range->after.empty() && next.empty()) {
+      query += "&start-after=" + encode_segment(folder + range->after);
+    }
     const Result<curl::Response> response = exchange({.url = base_url_ + "?" + query});
     if (!response.ok()) return response.error();
     if (const Status status = outcome_of(*response); !status.ok()) {
@@ -376,6 +397,9 @@ Result<std::vector<std::string>> S3Storage::list_folder(std::string_view folder)
       return Status(Code::kUnavailable, "the response is no list of objects");
     }
     for (std::string& name : xml_texts(response->body, "Key")) names.push_back(std::move(name));
+    for (std::string& name : xml_texts(response->body, "Prefix")) {
+      if (range != nullptr && name.ends_with('/')) names.push_back(std::move(name));
+    }
     next = xml_text(response->body, "NextContinuationToken");
   } while (!next.empty());
   return names;

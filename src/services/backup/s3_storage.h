@@ -40,6 +40,8 @@ class S3Storage final : public Storage {
   Status get(const std::string& name, const OnPiece& take,
              std::chrono::nanoseconds timeout) override;
   Result<std::vector<std::string>> list() override;
+  Result<std::vector<std::string>> list_in(const std::string& folder,
+                                           const NameRange& range) override;
   Status remove(const std::string& name) override;
 
  private:
@@ -52,8 +54,10 @@ class S3Storage final : public Storage {
   // An error also if the service refuses the request.
   Result<curl::Response> send(curl::Request request);
 
-  // The objects in `folder`, which is empty or ends with a slash.
-  Result<std::vector<std::string>> list_folder(std::string_view folder);
+  // The objects in `folder`, which is empty or ends with a slash. With a range, also its
+  // subfolders.
+  Result<std::vector<std::string>> list_folder(const std::string& folder,
+                                               const NameRange* range = nullptr);
 
   // Finds out with an empty object of its own whether the configured name can be written without
   // replacing a backup that this key cannot see. Sets `needs_condition_`.

@@ -40,7 +40,46 @@ class Md5 {
   const bool is_there_;  // systems in FIPS mode do without MD5
 };
 
+// Lets put() read from memory.
+class BytesFile final : public File {
+ public:
+  explicit BytesFile(BytesView bytes) : bytes_(bytes) {}
+
+  Result<std::size_t> read(std::uint64_t offset, char* to, std::size_t size) override {
+    return bytes_.copy(to, size, std::min<std::size_t>(offset, bytes_.size()));
+  }
+  Result<std::uint64_t> size() override { return bytes_.size(); }
+  Status write(std::uint64_t, std::span<const iovec>) override { return read_only(); }
+  Status reserve(std::uint64_t) override { return read_only(); }
+  Status truncate(std::uint64_t) override { return read_only(); }
+  Status sync_data() override { return read_only(); }
+
+ private:
+  static Status read_only() { return {Code::kFailed, "the file is read-only"}; }
+
+  const BytesView bytes_;
+};
+
 }  // namespace
+
+std::vector<std::string> NameRange::select(const std::vector<std::string>& paths,
+                                           const std::string& folder) const {
+  std::vector<std::string> names;
+  for (const std::string& path : paths) {
+    if (!path.starts_with(folder)) continue;
+    std::string name = path.substr(folder.size());
+    if (name.ends_with('/')) name.pop_back();
+    if (has(name)) names.push_back(std::move(name));
+  }
+  std::ranges::sort(names);
+  names.erase(std::unique(names.begin(), names.end()), names.end());
+  return names;
+}
+
+Status Storage::put_object(const std::string& name, BytesView content) {
+  BytesFile file(content);
+  return put(name, file, {}, std::nullopt);
+}
 
 Result<bool> has_piece(File& content, std::uint64_t offset, BytesView piece) {
   Bytes expected(std::min<std::size_t>(piece.size(), kReadBytes), '\0');

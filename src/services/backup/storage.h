@@ -53,6 +53,19 @@ inline constexpr BytesView kGzipHead = "\x1f\x8b\x08";
 
 using OnPiece = std::function<Status(BytesView)>;
 
+// Selects names in a folder.
+struct NameRange {
+  std::string prefix = {};
+  std::string after = {};  // only names that sort after this one
+
+  [[nodiscard]] bool has(const std::string& name) const {
+    return name.starts_with(prefix) && name > after;
+  }
+  // Those of `paths` that are in `folder` and in this range, sorted, and without the folder.
+  [[nodiscard]] std::vector<std::string> select(const std::vector<std::string>& paths,
+                                                const std::string& folder) const;
+};
+
 // A place for backups, each under a name. Everything blocks, for as long as the network takes. Used
 // by one thread.
 class Storage {
@@ -71,6 +84,14 @@ class Storage {
 
   // The names in the folder of the configured name. See also listing_denied().
   virtual Result<std::vector<std::string>> list() = 0;
+
+  // The objects and subfolders in `folder`, which ends with a slash and need not exist, as
+  // NameRange::select() returns them. Errors as for list().
+  virtual Result<std::vector<std::string>> list_in(const std::string& folder,
+                                                   const NameRange& range) = 0;
+  // Stores an object that is no backup, in any folder, and checks it as put() does. Precondition:
+  // `name` is never used for other content.
+  virtual Status put_object(const std::string& name, BytesView content);
 
   virtual Status remove(const std::string& name) = 0;
 

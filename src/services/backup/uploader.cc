@@ -19,6 +19,9 @@ using namespace std::chrono_literals;
 constexpr int kCopyAttempts = 11;  // the first, and ten more
 constexpr auto kCopyPause = 500ms;
 
+constexpr Nanos kExtraPauseMin = 1s;
+constexpr Nanos kExtraPauseMax = 5min;
+
 constexpr std::string_view kCannotSee = "cannot see whose backup is there";
 
 }  // namespace
@@ -143,7 +146,25 @@ void Uploader::check() {
         last.ok() ? "there is no backup yet" : last.error().text());
     count([](UploadReport& report) { report.unknown_there++; });
   }
-  const Status status = make_backup(claim, last);
+  report_attempt(make_backup(claim, last, false));
+}
+
+void Uploader::serve_archive() {
+  if (deps_.archive == nullptr || deps_.clock.now() < next_extra_) return;
+  if (!deps_.archive->wants_backup() || !leads()) return;
+  const Version version = deps_.database.version();
+  if (version.index == 0) return;
+  Claim claim = claim_of(version);
+  const Result<std::optional<Stored>> last = look(claim);
+  const Status status = make_backup(claim, last, true);
+  report_attempt(status);
+  const bool has_helped = status.ok() && !deps_.archive->wants_backup();
+  extra_pause_ =
+      has_helped ? Nanos::zero() : std::clamp(2 * extra_pause_, kExtraPauseMin, kExtraPauseMax);
+  next_extra_ = later(deps_.clock.now(), extra_pause_);
+}
+
+void Uploader::report_attempt(const Status& status) {
   if (!status.ok()) log("uploader", "failed to upload to {}: {}", place_, status.text());
   count([&](UploadReport& report) { report.is_failing = !status.ok(); });
 }
@@ -158,12 +179,7 @@ Status Uploader::may_store(const Result<std::optional<Stored>>& last, const Clai
     return is_listing_denied(last.error()) ? Status() : last.error().with_context(kCannotSee);
   }
   if (!*last) return {};
-  if (!(*last)->version.seal.recipients.empty() && recipients_id_.empty() &&
-      !config_.encryption.is_turned_off) {
-    return {Code::kFailed,
-            "the last backup there is encrypted, and this node has no -auto-backup-recipient. Give "
-            "all nodes that flag, with the value none if backups should no longer be encrypted"};
-  }
+  RETURN_IF_ERROR(config_.encryption.may_follow((*last)->version.seal.recipients));
   if ((*last)->is_stray) return {};
   return config_.timestamp ? may_follow((*last)->version, claim) : may_replace(**last, claim);
 }
@@ -173,13 +189,15 @@ bool Uploader::has_other_recipients(const Stored& stored) const {
   return has_flag && stored.version.seal.recipients != recipients_id_;
 }
 
-Status Uploader::make_backup(const Claim& claim, const Result<std::optional<Stored>>& last) {
+Status Uploader::make_backup(const Claim& claim, const Result<std::optional<Stored>>& last,
+                             bool is_extra) {
   if (Status allowed = may_store(last, claim); !allowed.ok()) {
     count([](UploadReport& report) { report.failed_uploads++; });
     return allowed;
   }
-  const Result<Copy> made = copy();
+  Result<Copy> made = copy();
   if (!made.ok()) return made.error();
+  made->is_extra = is_extra;
   const Status status = upload(*made, claim);
   free_gently(*made->content, deps_.clock, deps_.sleeper);
   return status;
@@ -206,17 +224,20 @@ Result<Uploader::Copy> Uploader::copy_once() {
   if (!file.ok()) return file.error();
   // An unlinked file is freed when it is closed, however this process ends.
   const Status removed = deps_.files.remove(path);
-  const Result<Seal> seal = removed.ok() ? write_copy(**file, parent_directory(path)) : removed;
-  if (seal.ok()) return Copy{std::move(*file), *seal};
+  Sha256 plain;
+  const Result<Seal> seal =
+      removed.ok() ? write_copy(**file, parent_directory(path), plain) : removed;
+  if (seal.ok()) return Copy{std::move(*file), *seal, plain.finish()};
   free_gently(**file, deps_.clock, deps_.sleeper);
   return seal.error();
 }
 
-Result<Seal> Uploader::write_copy(File& to, const std::string& folder) {
+Result<Seal> Uploader::write_copy(File& to, const std::string& folder, Sha256& plain) {
   ScratchWriter writer({deps_.files, deps_.clock, deps_.sleeper, deps_.free_bytes_min}, to, folder);
   Packer packer(config_.compress, writer.waiting);
   RETURN_IF_ERROR(packer.begin(config_.encryption.recipients));
   const auto take = [&](BytesView piece) {
+    if (deps_.archive != nullptr) plain.add(piece);
     RETURN_IF_ERROR(packer.add(piece));
     return writer.write_if_large();
   };
@@ -230,6 +251,11 @@ Result<Seal> Uploader::write_copy(File& to, const std::string& folder) {
 Status Uploader::upload(const Copy& made, const Claim& claim) {
   const Result<std::uint64_t> size = made.content->size();
   if (!size.ok()) return size.error();
+  if (deps_.archive != nullptr) {
+    // The archive needs a name that is used once, with a time after all writes in the backup.
+    const Nanos into_second = deps_.clock.wall_now().time_since_epoch() % 1s;
+    if (!deps_.sleeper.sleep(1s - into_second)) return {Code::kUnavailable, "the node stops"};
+  }
   const std::string& plain_name = name_of(config_.place);
   const std::string name =
       config_.timestamp ? with_stamp(plain_name, deps_.clock.wall_now()) : plain_name;
@@ -260,6 +286,7 @@ Status Uploader::upload(const Copy& made, const Claim& claim) {
     log("uploader", "cannot list the backups in {}, to delete old ones: {}", place_,
         deleted.text());
   }
+  if (deps_.archive != nullptr) deps_.archive->after_backup(deps_.storage, name);
   return {};
 }
 
@@ -272,6 +299,10 @@ Status Uploader::store(const std::string& name, const Copy& made, const Claim& c
     there = deps_.storage.find(name);
     if (!there.ok()) return there.error().with_context(kCannotSee);
     if (*there) RETURN_IF_ERROR(may_replace(**there, claim));
+  }
+  if (deps_.archive != nullptr) {
+    if (*there) return replaced_meanwhile();
+    RETURN_IF_ERROR(deps_.archive->before_backup(name, made.plain_sha256, made.is_extra));
   }
   sent_ = claim.changed;  // the storage may have it even if put() fails
   return deps_.storage.put(name, *made.content, {claim.changed, claim.cluster, made.seal}, *there);

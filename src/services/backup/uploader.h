@@ -12,8 +12,10 @@
 #include "common/base/file_system.h"
 #include "common/base/mutex.h"
 #include "common/base/pause.h"
+#include "services/backup/archive.h"
 #include "services/backup/config.h"
 #include "services/backup/retention.h"
+#include "services/backup/sha256.h"
 #include "services/backup/storage.h"
 #include "services/backup/succession.h"
 
@@ -69,8 +71,8 @@ struct UploadReport {
 // Decides whether a backup is due, and makes it. The copy goes to a temporary file first, so that a
 // slow network holds up neither the database nor another try.
 //
-// Has no thread: the caller calls check() at each interval, and watch() often. report() is
-// thread-safe.
+// Has no thread: the caller calls check() at each interval, and watch() and serve_archive() often.
+// report() is thread-safe.
 class Uploader {
  public:
   struct Dependencies {
@@ -83,6 +85,7 @@ class Uploader {
     std::function<std::string()> scratch_path;  // a new one each time
     std::uint64_t free_bytes_min = 0;           // stay free on the disk of these files
     std::string forks_path = {};                // keeps Claim::forks over a restart
+    Archive* archive = nullptr;                 // null: the key "history" is not set
   };
   Uploader(BackupConfig config, Dependencies dependencies);
 
@@ -94,10 +97,13 @@ class Uploader {
   // has begun to lead, returns once in how much time the next backup is due: the interval counts
   // from the last backup, so that neither restarts nor elections postpone the next one.
   std::optional<std::chrono::nanoseconds> watch() EXCLUDES(mutex_);
+  // Makes a backup if the archive wants one. Pauses longer each time that this does not satisfy it.
+  void serve_archive() EXCLUDES(mutex_);
   [[nodiscard]] UploadReport report() const EXCLUDES(mutex_);
 
  private:
   void count(const std::function<void(UploadReport&)>& change) EXCLUDES(mutex_);
+  void report_attempt(const Status& status) EXCLUDES(mutex_);
   // Counts a check that has found nothing to do.
   void skip(std::uint64_t UploadReport::* why) EXCLUDES(mutex_);
   // Whether this node leads. Forgets what it knew as the leader if it does not.
@@ -120,15 +126,17 @@ class Uploader {
   struct Copy {
     std::unique_ptr<File> content;
     Seal seal;
+    std::string plain_sha256;  // these two only for Archive::before_backup()
+    bool is_extra = false;
   };
   // Tries several times: readers may block a snapshot for a while.
   Result<Copy> copy() EXCLUDES(mutex_);
   Result<Copy> copy_once();
   // Writes the database, compressed and encrypted if configured, to the empty file `to` in
   // `folder`.
-  Result<Seal> write_copy(File& to, const std::string& folder);
+  Result<Seal> write_copy(File& to, const std::string& folder, Sha256& plain);
   // `claim` is from before the copy: what the database sees later is not in the backup.
-  Status make_backup(const Claim& claim, const Result<std::optional<Stored>>& last)
+  Status make_backup(const Claim& claim, const Result<std::optional<Stored>>& last, bool is_extra)
       EXCLUDES(mutex_);
   Status upload(const Copy& made, const Claim& claim) EXCLUDES(mutex_);
   // Stores `made` under `name` if nothing forbids it now.
@@ -144,6 +152,8 @@ class Uploader {
   bool is_scheduled_ = false;     // this leader has learnt when its first backup is due
   std::optional<Stored> newest_;  // of this cluster
   TimePoint next_look_{};
+  TimePoint next_extra_{};  // backup for the archive
+  Nanos extra_pause_{0};
   std::vector<Version> forks_;
   std::uint64_t sent_ = 0;  // the highest index that this node has tried to store
 

@@ -65,7 +65,10 @@ void Verifier::check() {
   if (!there.ok() || !*there || (!is_due && *there == unusable_)) return;
   const TimePoint began = clock.now();
   const bool is_checksum_only = identities_.empty() && !(*there)->version.seal.sha256.empty();
-  const Status outcome = is_checksum_only ? compare_checksum(**name, **there) : verify(**name);
+  Status outcome = is_checksum_only ? compare_checksum(**name, **there) : verify(**name);
+  if (outcome.ok() && is_checksum_only && deps_.archive != nullptr) {
+    outcome = deps_.archive->compare_checksums(deps_.storage, **name);
+  }
   next_ = later(clock.now(), is_verdict(outcome) ? kInterval : kTryAgainAfter);
   unusable_ = is_verdict(outcome) && !outcome.ok() ? *there : std::nullopt;
   if (!is_verdict(outcome)) {
@@ -90,11 +93,16 @@ Status Verifier::verify(const std::string& name) {
   const std::string path = deps_.scratch_path();
   const Result<std::unique_ptr<File>> file = files.open(path, FileSystem::Open::kCreatePrivate);
   if (!file.ok()) return local(file.error());
-  Status outcome = restore(name, **file, parent_directory(path));
-  if (outcome.ok()) {
-    outcome = deps_.database.check_copy(path);
-    if (outcome.code() != Code::kInvalid) outcome = local(outcome);
-  }
+  const auto restore_and_check = [&](const std::string& backup) -> Status {
+    free_gently(**file, deps_.scratch.clock, deps_.scratch.sleeper);
+    RETURN_IF_ERROR(local((*file)->truncate(0)));
+    RETURN_IF_ERROR(restore(backup, **file, parent_directory(path)));
+    const Status checked = deps_.database.check_copy(path);
+    return checked.code() == Code::kInvalid ? checked : local(checked);
+  };
+  Status outcome = deps_.archive == nullptr
+                       ? restore_and_check(name)
+                       : deps_.archive->verify(deps_.storage, name, path, restore_and_check);
   if (const Status removed = files.remove(path); !removed.ok()) {
     log("uploader", "cannot remove a temporary file: {}", removed.text());
   }

@@ -10,6 +10,7 @@
 #include "common/base/clock.h"
 #include "common/base/mutex.h"
 #include "common/base/status.h"
+#include "services/backup/archive.h"
 #include "services/backup/config.h"
 #include "services/backup/scratch_writer.h"
 #include "services/backup/storage.h"
@@ -46,6 +47,7 @@ class Verifier {
     Storage& storage;
     Scratch scratch;
     std::function<std::string()> scratch_path;  // a new one each time
+    Archive* archive = nullptr;                 // its writes are verified, too
   };
   Verifier(const BackupConfig& config, Dependencies dependencies);
 

@@ -42,6 +42,19 @@ TEST(BackupConfigTest, HasItsDefaults) {
   EXPECT_EQ(name_of(config->place), "p/db.gz");
 }
 
+TEST(BackupConfigTest, HistoryIsADurationAndNeedsExactBackupsWithTimeStamps) {
+  const std::string start = std::string(kS3) + R"(,"interval":"1h","history":)";
+  EXPECT_EQ(BackupConfig::parse(object(start + R"("5s","timestamp":true)"))->history, 5s);
+  EXPECT_EQ(BackupConfig::parse(object(start + R"("off")"))->history, 0s);
+  EXPECT_EQ(error_of_backup(start + R"("5s")"), "history requires timestamp");
+  EXPECT_EQ(error_of_restore(start + R"("5s")"), "history requires timestamp or time");
+  EXPECT_THAT(error_of_backup(start + R"("5s","timestamp":true,"vacuum":true)"),
+              HasSubstr("vacuum"));
+  for (const char* wrong : {"5", "true", R"("")", R"("0")", R"("1ms")", R"("-5s")"}) {
+    EXPECT_THAT(error_of_backup(start + wrong), HasSubstr("invalid history"));
+  }
+}
+
 TEST(BackupConfigTest, TakesAllSettings) {
   const Result<BackupConfig> config = BackupConfig::parse(object(
       std::string(R"("version":1,"interval":60000000000,"timestamp":true,"no_compress":true,)"

@@ -67,6 +67,13 @@ class FakeStorage final : public Storage {
     if (!list_failure.ok()) return list_failure;
     return names();
   }
+  Result<std::vector<std::string>> list_in(const std::string& folder,
+                                           const NameRange& range) override {
+    if (!list_failure.ok()) return list_failure;
+    std::vector<std::string> paths = names();
+    for (std::string& path : paths) path = path.substr(0, path.find('/', folder.size()));
+    return range.select(paths, folder);
+  }
   Status remove(const std::string& name) override {
     objects.erase(name);
     return {};

@@ -35,6 +35,9 @@ class FakeObjects final : public Storage {
     for (const auto& [name, content] : objects) names.push_back(name);
     return names;
   }
+  Result<std::vector<std::string>> list_in(const std::string&, const NameRange&) override {
+    return std::vector<std::string>();
+  }
   Status get(const std::string& name, const OnPiece& take, std::chrono::nanoseconds) override {
     if (!objects.contains(name)) return {Code::kFailed, "not found"};
     for (const char c : objects[name]) {

@@ -1,0 +1,36 @@
+#pragma once
+
+#include <functional>
+#include <string>
+
+#include "common/base/status.h"
+#include "services/backup/storage.h"
+
+namespace rqlite::backup {
+
+// Stores the writes between the backups, for the key "history". Only the thread of the backups
+// calls it, and lends it its storage. All but wants_backup() block.
+class Archive {
+ public:
+  virtual ~Archive() = default;
+
+  // Whether it needs a new backup now, even of unchanged data.
+  virtual bool wants_backup() = 0;
+
+  // The last Database::copy(), which has this checksum, is about to be stored as `name`. After an
+  // error it must not be. `is_extra`: it was only made because of wants_backup().
+  virtual Status before_backup(const std::string& name, const std::string& sha256,
+                               bool is_extra) = 0;
+  // That backup is stored, and `keep` has deleted old ones.
+  virtual void after_backup(Storage& storage, const std::string& name) = 0;
+
+  // Writes the named backup to the file that is being verified, and checks it.
+  using Restore = std::function<Status(const std::string& name)>;
+  // Verifies the backup `name` and the writes around it, in the file at `path`.
+  virtual Status verify(Storage& storage, const std::string& name, const std::string& path,
+                        const Restore& restore) = 0;
+  // Checks these writes as far as that is possible without a private key.
+  virtual Status compare_checksums(Storage& storage, const std::string& name) = 0;
+};
+
+}  // namespace rqlite::backup
