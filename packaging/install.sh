@@ -1,8 +1,8 @@
 #!/bin/sh
 # Usage: install.sh --from <URL or folder> [--to <folder>] [--version <version>] [--static]
 #
-# Installs rqlited, rqlite and rqbench from the archive that fits this machine, after checking it against
-# SHA256SUMS. Needs no root.
+# Installs rqlited, rqlite, rqbench and rqlite-history from the archive that fits this machine, after
+# checking it against SHA256SUMS. Needs no root.
 #
 #   --from     where the archives and SHA256SUMS are
 #   --to       the folder for the programs; ~/.local/bin by default
@@ -117,8 +117,10 @@ main() {
   trap 'exit 1' HUP INT TERM
   choose_archive
   unpack_archive
+  # Releases up to 0.3.0 do not have it.
+  [ ! -e "$work/$name/rqlite-history" ] || programs="$programs rqlite-history"
   install_programs
-  echo "Installed rqlited, rqlite and rqbench of $name in $to."
+  echo "Installed $(echo "$programs" | sed 's/ /, /g') of $name in $to."
   case :$PATH: in
     *:"$to":*) ;;
     *) echo "That folder is not on your PATH. To add it: export PATH=\"$to:\$PATH\"" ;;

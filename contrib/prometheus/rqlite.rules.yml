@@ -140,6 +140,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The next automatic backup of {{ $labels.job }} is more than an hour late"
+      - alert: RqliteArchiveOverdue
+        expr: max by (job) (max_over_time(rqlite_backup_history_overdue_seconds[5m])) > 60
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Recent writes of {{ $labels.job }} cannot be restored from its backups"
       - alert: RqliteBackupUnusable
         expr: rqlite_backup_unusable == 1
         for: 5m

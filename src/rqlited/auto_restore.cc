@@ -14,6 +14,7 @@
 #include "services/backup/restore.h"
 #include "services/backup/succession.h"
 #include "storage/replica/store.h"
+#include "storage/sqlite/maintenance.h"
 
 namespace rqlite::rqlited {
 namespace {
@@ -21,6 +22,7 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr auto kRestoreLookEvery = 20ms;
+constexpr auto kRestoreProgressEvery = 5s;
 
 // The pause after a failure; it doubles from the minimum to the maximum.
 constexpr Nanos kRestorePauseMin = 1s;
@@ -35,8 +37,10 @@ constexpr const char* kDownloadFailed = "failed to download auto-restore file";
 
 }  // namespace
 
-AutoRestore::AutoRestore(const Options& options, const Clock& clock)
+AutoRestore::AutoRestore(const Options& options, const sqlite::Extensions& extensions,
+                         const Clock& clock)
     : options_(options),
+      extensions_(extensions),
       clock_(clock),
       paths_(options.data_directory),
       pause_(std::make_shared<Pause>(clock)),
@@ -58,15 +62,28 @@ Status AutoRestore::prepare() {
 
 void AutoRestore::begin_download() {
   log("rqlited", "auto-restore requested, initiating download");
-  download_ = std::make_unique<BackupDownload>(*config_, options_.auto_backup_identity, file(),
-                                               clock_, downloads_);
+  download_ = std::make_unique<BackupDownload>(*config_, options_.auto_backup_identity, extensions_,
+                                               file(), clock_, downloads_);
+  next_progress_ = clock_.now() + kRestoreProgressEvery;
+}
+
+std::string AutoRestore::log_progress() {
+  if (clock_.now() < next_progress_) return "";
+  next_progress_ = clock_.now() + kRestoreProgressEvery;
+  std::string text = download_->progress();
+  if (!text.empty()) log("downloader", "{}", text);
+  return text;
 }
 
 Status AutoRestore::download(const std::function<bool()>& stop_is_wanted) {
   if (!config_) return {};
+  // For a replay. The store sets its own folder when it opens.
+  RETURN_IF_ERROR(posix_file_system().make_directories(paths_.restore()));
+  sqlite::keep_temporary_files_in(paths_.restore());
   begin_download();
   std::optional<Status> outcome = download_->outcome();
   while (!outcome && !stop_is_wanted() && pause_->sleep(kRestoreLookEvery)) {
+    log_progress();
     outcome = download_->outcome();
   }
   download_.reset();
@@ -146,15 +163,18 @@ void AutoRestore::look_after_download(replica::Store& store) {
     return begin_download();
   }
   const std::optional<Status> outcome = download_->outcome();
-  if (!outcome) return;
-  // A missing or wrong key is a mistake in the settings, and no reason to begin without the data.
-  const bool cannot_decrypt = download_->is_encrypted() && outcome->code() == Code::kInvalid;
+  if (!outcome) {
+    if (const std::string text = log_progress(); !text.empty())
+      store.explain_wait("this node is " + text);
+    return;
+  }
+  const bool needs_operator = download_->has_found_data() && outcome->code() == Code::kInvalid;
   download_.reset();
   if (outcome->ok()) {
     has_backup_ = true;
     return store.explain_wait("this node has it, and the leader loads it");
   }
-  if (config_->continue_on_failure && !cannot_decrypt) {
+  if (config_->continue_on_failure && !needs_operator) {
     gave_up_ = true;
     return explain(store, outcome->text() + ", continuing without it unless another node has it");
   }

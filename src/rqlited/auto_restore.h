@@ -40,8 +40,8 @@ namespace rqlite::rqlited {
 // Threads: the main thread, except that add_to() may run on any.
 class AutoRestore {
  public:
-  // Both must outlive *this.
-  AutoRestore(const Options& options, const Clock& clock);
+  // All must outlive *this. `extensions` is not read before a download.
+  AutoRestore(const Options& options, const sqlite::Extensions& extensions, const Clock& clock);
 
   // Whether a cluster that this node founds begins with a backup.
   [[nodiscard]] bool is_wanted() const { return !options_.auto_restore.empty(); }
@@ -65,6 +65,8 @@ class AutoRestore {
   [[nodiscard]] std::string file() const { return paths_.restore() + "/backup.sqlite"; }
   Status read_config();
   void begin_download();
+  // Logs how far a replay has come, and returns that; empty if no line is due.
+  std::string log_progress();
   // What is due of the download, and of the load.
   void look_after_download(replica::Store& store);
   void look_after_load(replica::Store& store);
@@ -77,6 +79,7 @@ class AutoRestore {
   void remove_files();
 
   const Options& options_;
+  const sqlite::Extensions& extensions_;
   const Clock& clock_;
   const snapshot::DatabaseFiles paths_;
   const std::shared_ptr<Pause> pause_;  // shared with callbacks of the store
@@ -87,6 +90,7 @@ class AutoRestore {
   std::unique_ptr<BackupDownload> download_;
   std::optional<Awaited<Status>> load_;  // in progress
   TimePoint next_download_;
+  TimePoint next_progress_;
   TimePoint next_load_;
   Nanos pause_after_failure_;
   std::optional<TimePoint> leads_since_;

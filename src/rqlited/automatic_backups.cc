@@ -1,6 +1,7 @@
 #include "rqlited/automatic_backups.h"
 
 #include <algorithm>
+#include <chrono>
 #include <utility>
 
 #include "cluster/peer/peer_protocol.h"
@@ -15,6 +16,8 @@
 
 namespace rqlite::rqlited {
 namespace {
+
+constexpr auto kLastUploadTimeout = std::chrono::seconds(3);
 
 // The private key is read only if it is needed, so that it can be deleted after a restore.
 Status add_keys(const Options& options, backup::BackupConfig& config) {
@@ -44,12 +47,17 @@ Status AutomaticBackups::prepare() {
       backup::read_backup_config(options_.auto_backup, posix_file_system(), process_environment());
   const Status status = config.ok() ? add_keys(options_, *config) : config.error();
   if (!status.ok()) return status.with_context("failed to start auto-backups");
+  if (config->history > Nanos::zero() && options_.history == Nanos::zero()) {
+    return invalid(
+        "failed to start auto-backups: the key history cannot be combined with -history 0");
+  }
   config_ = std::move(*config);
   return {};
 }
 
-void AutomaticBackups::start(replica::Store& store) {
+void AutomaticBackups::start(replica::Store& store, history::Recorder& recorder) {
   if (!config_) return;
+  if (config_->history > Nanos::zero()) start_archive(store, recorder);
   backup::BackupService::Dependencies dependencies{
       posix_file_system(),
       clock_,
@@ -58,16 +66,43 @@ void AutomaticBackups::start(replica::Store& store) {
       [&store] { return store.scratch_path(); },
       snapshot::kFreeBesideCopies,
       peer::to_text(store.raft_id()),
-      store.paths().backup_forks()};
+      store.paths().backup_forks(),
+      archive_.get()};
+  const auto on_copy = [this](const snapshot::SnapshotRecord& record) {
+    if (archive_) archive_->on_copy(record.index.value(), record.state.session);
+  };
   pause_ = std::make_shared<Pause>(clock_);
   std::unique_ptr<backup::BackupService> started = backup::BackupService::start(
-      *config_, std::make_unique<StoreCopy>(store, pause_), std::move(dependencies));
+      *config_, std::make_unique<StoreCopy>(store, pause_, on_copy), std::move(dependencies));
   MutexLock lock(mutex_);
   service_ = std::move(started);
 }
 
-void AutomaticBackups::stop() {
+void AutomaticBackups::start_archive(replica::Store& store, history::Recorder& recorder) {
+  archive_pause_ = std::make_shared<Pause>(clock_);
+  archived_ = std::make_unique<StoreCopy>(store, archive_pause_);
+  archive_ = std::make_unique<archive::ArchiveService>(
+      *config_, archive::ArchiveService::Dependencies{
+                    *archived_,
+                    recorder,
+                    [&recorder] { return recorder.report().apply_time; },
+                    {store.connection_settings(), recorder.engine()},
+                    {posix_file_system(), clock_, process_environment(),
+                     peer::to_text(store.raft_id()), snapshot::kFreeBesideCopies}});
+}
+
+void AutomaticBackups::begin_stop() {
   if (pause_) pause_->stop();
+  if (const auto running = service()) running->interrupt();
+}
+
+void AutomaticBackups::stop() {
+  begin_stop();
+  if (archive_ && !archive_pause_->is_stopped()) {
+    archive_->flush(kLastUploadTimeout);
+    archive_pause_->stop();
+    archive_->stop();
+  }
   if (const auto running = service()) running->stop();
 }
 
@@ -100,6 +135,34 @@ void AutomaticBackups::add_to(json::JsonTree& tree) const {
     backups["last_verification_time"] = json::JsonTree::text(backup::format_time(last->at));
     backups["last_verification"] = json::JsonTree::text(last->text());
   }
+  if (archive_) add_archive_to(backups["history"]);
+}
+
+void AutomaticBackups::add_archive_to(json::JsonTree& status) const {
+  const archive::ArchiveService::Report report = archive_->report();
+  status["upload_interval"] = json::JsonTree::text(format_duration(config_->history));
+  status["objects"] = json::JsonTree::number(report.objects);
+  status["bytes"] = json::JsonTree::number(report.bytes);
+  status["last_index"] = json::JsonTree::number(report.last_index);
+  if (!report.failure.ok()) status["error"] = json::JsonTree::text(report.failure.text());
+  if (!report.backup_reason.empty()) {
+    status["needs_backup"] = json::JsonTree::text(report.backup_reason);
+  }
+}
+
+void AutomaticBackups::add_archive_to(monitoring::MetricsText& text) const {
+  const auto report = archive_ ? archive_->report() : archive::ArchiveService::Report();
+  text.counter("rqlite_backup_history_objects_total",
+               "Objects that this node added to the archive of writes.", report.objects);
+  text.counter("rqlite_backup_history_bytes_total",
+               "Bytes that this node added to the archive of writes.", report.bytes);
+  text.gauge("rqlite_backup_history_failing",
+             "1 if this node is the leader and its last attempt to archive writes failed.",
+             report.failure.ok() ? 0 : 1);
+  const Nanos behind = report.complete_at ? clock_.now() - *report.complete_at : Nanos::zero();
+  text.gauge("rqlite_backup_history_overdue_seconds",
+             "Time by which the archive of writes lags more than configured, on the leader.",
+             std::max(behind, config_->history) - config_->history);
 }
 
 void AutomaticBackups::add_to(monitoring::MetricsText& text) const {
@@ -133,6 +196,7 @@ void AutomaticBackups::add_to(monitoring::MetricsText& text) const {
       "rqlite_backup_unusable",
       "1 if this node is the leader and the last backup that it verified cannot be restored.",
       verification && !verification->outcome.ok() ? 1 : 0);
+  add_archive_to(text);
 }
 
 void AutomaticBackups::add_to(monitoring::CounterMaps& maps) const {

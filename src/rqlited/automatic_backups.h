@@ -10,7 +10,9 @@
 #include "common/base/status.h"
 #include "common/json/json_tree.h"
 #include "rqlited/options.h"
+#include "services/archive/archive_service.h"
 #include "services/backup/backup_service.h"
+#include "services/history/recorder.h"
 
 namespace rqlite::replica {
 class Store;
@@ -25,11 +27,17 @@ class AutomaticBackups {
  public:
   // Both must outlive *this.
   AutomaticBackups(const Options& options, const Clock& clock);
+  ~AutomaticBackups() { stop(); }
+  AutomaticBackups(const AutomaticBackups&) = delete;
+  AutomaticBackups& operator=(const AutomaticBackups&) = delete;
 
   // Reads the file of -auto-backup, if the options name one, and the keys.
   Status prepare();
-  // Begins the backups that prepare() has found. The store must outlive them, until stop().
-  void start(replica::Store& store);
+  // Begins the backups that prepare() has found. Both must outlive them, until stop().
+  void start(replica::Store& store, history::Recorder& recorder);
+  // Ends the backups. The archive goes on until stop(), which gives it a moment for the last
+  // writes.
+  void begin_stop();
   void stop();
 
   // For /status, /metrics and /debug/vars.
@@ -40,11 +48,18 @@ class AutomaticBackups {
  private:
   // Null: there are no backups.
   [[nodiscard]] std::shared_ptr<backup::BackupService> service() const EXCLUDES(mutex_);
+  void start_archive(replica::Store& store, history::Recorder& recorder);
+  void add_archive_to(json::JsonTree& status) const;
+  void add_archive_to(monitoring::MetricsText& text) const;
 
   const Options& options_;
   const Clock& clock_;
   std::optional<backup::BackupConfig> config_;
   std::shared_ptr<Pause> pause_;  // ends the waits of the backups for the store
+  // Null without the key "history". Set before `service_`, which makes them visible to add_to().
+  std::shared_ptr<Pause> archive_pause_;
+  std::unique_ptr<backup::Database> archived_;
+  std::unique_ptr<archive::ArchiveService> archive_;
 
   mutable Mutex mutex_;
   std::shared_ptr<backup::BackupService> service_ GUARDED_BY(mutex_);

@@ -7,6 +7,8 @@
 #include "common/base/file_system.h"
 #include "common/base/log.h"
 #include "common/json/config.h"
+#include "rqlited/version.h"
+#include "services/archive/replay.h"
 #include "services/backup/backup_service.h"
 #include "services/backup/restore.h"
 #include "services/backup/succession.h"
@@ -15,12 +17,16 @@
 namespace rqlite::rqlited {
 
 BackupDownload::BackupDownload(backup::RestoreConfig config, std::string identity_path,
-                               std::string path, const Clock& clock, Counters& counters)
+                               sqlite::Extensions extensions, std::string path, const Clock& clock,
+                               Counters& counters)
     : config_(std::move(config)),
       identity_path_(std::move(identity_path)),
+      extensions_(std::move(extensions)),
       path_(std::move(path)),
       clock_(clock),
       counters_(counters),
+      storages_(config_.place, archive::kParallelDownloads,
+                {posix_file_system(), clock, process_environment()}),
       thread_("restore", [this] {
         Status status = run();
         MutexLock lock(mutex_);
@@ -28,8 +34,8 @@ BackupDownload::BackupDownload(backup::RestoreConfig config, std::string identit
       }) {}
 
 BackupDownload::~BackupDownload() {
-  pause_.stop();
-  connections_.cancel();
+  progress_.cancel();
+  storages_.cancel();
   thread_.join();
 }
 
@@ -45,24 +51,40 @@ Status BackupDownload::run() {
   if (const Status usable = backup::check_credentials(config_.place, files); !usable.ok()) {
     return usable.with_context("failed to create storage client");
   }
-  const std::unique_ptr<backup::Storage> storage = backup::open_object_storage(
-      config_.place, {files, clock_, process_environment(), connections_.network(), pause_});
   RETURN_IF_ERROR(files.make_directories(parent_directory(path_)));
   const std::string part = path_ + ".part";
   const auto identities = [&] {
-    is_encrypted_ = true;
+    has_found_data_ = true;
     return backup::read_identities(files, identity_path_);
   };
-  const Result<backup::Downloaded> done =
-      backup::download(config_, *storage, identities, files, clock_, pause_, part);
+  const archive::Reader reader{storages_.all(), name_of(config_.place), identities, progress_};
+  archive::Plan plan;
+  const auto choose = [&](const backup::RestoreConfig& config,
+                          backup::Storage&) -> Result<std::string> {
+    Result<archive::Plan> made =
+        plan_restore(reader.bucket(), config, archive::Goal::of(config), "");
+    if (made.ok() ? made->base.has_value() : made.error().code() == Code::kInvalid)
+      has_found_data_ = true;
+    if (!made.ok()) return made.error();
+    plan = std::move(*made);
+    return plan.backup;
+  };
+  const Result<backup::Downloaded> done = backup::download(
+      config_, storages_.front(), identities, files, clock_, storages_.sleeper(), part, choose);
   if (!done.ok()) {
     counters_.failed++;
-    return done.error().with_context("failed to download from " + place);
+    const Status why = plan.base ? done.error().with_context(plan.backup) : done.error();
+    return why.with_context("failed to download from " + place);
   }
   counters_.done++;
   counters_.bytes += done->bytes;
   log("downloader", "downloaded {} from {} in {}", format_bytes(done->bytes), place,
       format_duration(clock_.now() - began));
+  for (const std::string& each : plan.warnings) warn("downloader", "{}", each);
+  if (const Status replayed = plan.base ? replay(reader, plan, part) : Status(); !replayed.ok()) {
+    (void)files.remove(part);  // the next attempt overwrites it
+    return invalid("failed to replay the archived writes: " + replayed.text());
+  }
   if (!sqlite::check_file(files, part, sqlite::CheckDepth::kHeader).ok()) {
     return invalid("failed to preload auto-restore data: file " + path_ +
                    " is not a valid SQLite file");
@@ -70,6 +92,28 @@ Status BackupDownload::run() {
   RETURN_IF_ERROR(files.remove(origins_path(path_)));
   if (done->last) RETURN_IF_ERROR(backup::add_origin(files, origins_path(path_), *done->last));
   return files.rename(part, path_);
+}
+
+Status BackupDownload::replay(const archive::Reader& reader, const archive::Plan& plan,
+                              const std::string& path) {
+  const sqlite::ConnectionSettings connection{.extensions = extensions_};
+  const Result<history::Engine> engine =
+      history::Engine::of(kRelease, connection, posix_file_system());
+  if (!engine.ok()) return engine.error();
+  const Result<archive::Replayed> done =
+      archive::replay(reader, plan, {path, {connection, *engine}});
+  if (!done.ok()) return done.error();
+  log("downloader", "{}", done->text(plan));
+  // A restart takes the file as it finds it.
+  const Result<std::unique_ptr<File>> file =
+      posix_file_system().open(path, FileSystem::Open::kExisting);
+  return file.ok() ? (*file)->sync_data() : file.error();
+}
+
+std::string BackupDownload::progress() {
+  const history::Progress::Report report = progress_.report();
+  if (report.total == 0) return report.phase;
+  return fmt::format("{}, {}%", report.phase, 100 * report.done / report.total);
 }
 
 }  // namespace rqlite::rqlited

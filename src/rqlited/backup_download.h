@@ -7,18 +7,21 @@
 
 #include "common/base/clock.h"
 #include "common/base/mutex.h"
-#include "common/base/pause.h"
 #include "common/base/status.h"
 #include "common/base/thread.h"
+#include "services/archive/plan.h"
+#include "services/archive/reader.h"
 #include "services/backup/config.h"
-#include "services/backup/network.h"
+#include "services/backup/storage_pool.h"
+#include "services/history/progress.h"
+#include "storage/sqlite/extensions.h"
 
 namespace rqlite::rqlited {
 
 // Where the last backup of the storage is noted, beside the downloaded one.
 inline std::string origins_path(const std::string& path) { return path + ".origins"; }
 
-// Downloads a backup, on a thread of its own.
+// Downloads a backup and replays the writes that are archived after it, on a thread of its own.
 class BackupDownload {
  public:
   struct Counters {
@@ -29,29 +32,36 @@ class BackupDownload {
 
   // Begins. There is a file at `path` only when all of the backup is in it. `clock` and `counters`
   // must outlive *this. The file at `identity_path` is read only if the backup is encrypted.
-  BackupDownload(backup::RestoreConfig config, std::string identity_path, std::string path,
-                 const Clock& clock, Counters& counters);
+  BackupDownload(backup::RestoreConfig config, std::string identity_path,
+                 sqlite::Extensions extensions, std::string path, const Clock& clock,
+                 Counters& counters);
   // Cancels the download.
   ~BackupDownload();
   BackupDownload(const BackupDownload&) = delete;
   BackupDownload& operator=(const BackupDownload&) = delete;
 
-  // Nullopt: it has not ended. kInvalid: the backup is no SQLite file, or cannot be decrypted.
+  // Nullopt: it has not ended. kInvalid: the backup is no SQLite file, cannot be decrypted, or its
+  // archived writes cannot be replayed.
   [[nodiscard]] std::optional<Status> outcome() EXCLUDES(mutex_);
-  // Whether the backup has turned out to be encrypted.
-  [[nodiscard]] bool is_encrypted() const { return is_encrypted_; }
+  // Whether the backup has turned out to be encrypted, or to have an archive. Then kInvalid calls
+  // for other settings, and is no reason to begin without the data.
+  [[nodiscard]] bool has_found_data() const { return has_found_data_; }
+  // Of the replay, for operators; empty before it.
+  [[nodiscard]] std::string progress();
 
  private:
   Status run();
+  Status replay(const archive::Reader& reader, const archive::Plan& plan, const std::string& path);
 
   const backup::RestoreConfig config_;
   const std::string identity_path_;
+  const sqlite::Extensions extensions_;
   const std::string path_;
   const Clock& clock_;
   Counters& counters_;
-  Pause pause_{clock_};
-  backup::Connections connections_{ca_file_of(config_.place)};
-  std::atomic<bool> is_encrypted_{false};
+  backup::StoragePool storages_;
+  history::Progress progress_;
+  std::atomic<bool> has_found_data_{false};
 
   Mutex mutex_;
   std::optional<Status> outcome_ GUARDED_BY(mutex_);

@@ -223,7 +223,7 @@ Status Node::start(const std::function<bool()>& stop_is_wanted) {
   restore_.run(*store_, *cluster_, stop_is_wanted);
   say_ready(options_, tls_ != nullptr, *store_);
   has_started_ = true;
-  backups_.start(*store_);
+  backups_.start(*store_, history_.recorder());
   return {};
 }
 
@@ -599,7 +599,7 @@ void Node::hand_over() {
 }
 
 bool Node::stop(bool leaves) {
-  backups_.stop();
+  backups_.begin_stop();
   if (!queue_) return true;  // no request was accepted
   history_.cancel_jobs();
   store_->begin_stop();
@@ -616,6 +616,7 @@ bool Node::stop(bool leaves) {
   api_->node().websockets().await_closed(deadline - clock_.now());
   api_->node().finish_disk_work();  // it refers to the server
   profiles_->write([this] { return http::metrics_text(api_->node()); });
+  backups_.stop();
   if (leaves && options_.raft_cluster_remove_shutdown && !leave() && has_started_) std::_Exit(1);
   if (options_.raft_shutdown_stepdown) hand_over();
   if (discovery_) discovery_->stop();

@@ -140,7 +140,7 @@ class Node {
   std::unique_ptr<queue::WriteQueue> queue_;
   std::unique_ptr<Discovery> discovery_;  // null: no -disco-mode
   Clustering* clustering_ = nullptr;      // set while get_into_cluster() runs
-  AutoRestore restore_{options_, clock_};
+  AutoRestore restore_{options_, extensions_, clock_};
   AutomaticBackups backups_{options_, clock_};
   ExportedMetrics exported_{options_, clock_};
   SecondCluster second_cluster_;

@@ -72,6 +72,7 @@ Status StoreCopy::copy_main_file(const backup::OnPiece& take) {
   store_.freeze(kFreezePatience, snapshot::MainFileReader::kBackup, frozen.taker());
   const Result<std::unique_ptr<snapshot::FrozenMain>> main =
       frozen.wait_until(TimePoint::max()).value_or(stopping());
+  if (main.ok() && on_copy_) on_copy_((*main)->record());
   return main.ok() ? read_all(**main, take) : main.error();
 }
 

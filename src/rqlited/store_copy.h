@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 
@@ -8,6 +9,7 @@
 #include "common/base/pause.h"
 #include "services/backup/storage.h"
 #include "services/backup/uploader.h"
+#include "storage/snapshot/snapshot_record.h"
 
 namespace rqlite::replica {
 class Store;
@@ -18,9 +20,11 @@ namespace rqlite::rqlited {
 // Copies of a store's database for automatic backups, while writes continue.
 class StoreCopy final : public backup::Database {
  public:
+  // Learns which state a copy without `vacuum` has, before its first piece is read.
+  using OnCopy = std::function<void(const snapshot::SnapshotRecord&)>;
   // `pause` ends the waits when the node stops. `store` must outlive *this.
-  StoreCopy(replica::Store& store, std::shared_ptr<Pause> pause)
-      : store_(store), pause_(std::move(pause)) {}
+  StoreCopy(replica::Store& store, std::shared_ptr<Pause> pause, OnCopy on_copy = {})
+      : store_(store), pause_(std::move(pause)), on_copy_(std::move(on_copy)) {}
 
   bool leads() override;
   backup::Version version() override;
@@ -39,6 +43,7 @@ class StoreCopy final : public backup::Database {
 
   replica::Store& store_;
   const std::shared_ptr<Pause> pause_;  // shared with callbacks of the store
+  const OnCopy on_copy_;
 };
 
 }  // namespace rqlite::rqlited

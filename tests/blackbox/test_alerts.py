@@ -90,6 +90,7 @@ def healthy():
             f"rqlite_queue_failed_requests_total{{{of}}}": "0" + STEADY,
             f"rqlite_backup_failing{{{of}}}": "0" + STEADY,
             f"rqlite_backup_overdue_seconds{{{of}}}": "0" + STEADY,
+            f"rqlite_backup_history_overdue_seconds{{{of}}}": "0" + STEADY,
             f"rqlite_backup_unusable{{{of}}}": "0" + STEADY,
             f'rqlite_maintenance_failures_total{{{of},task="vacuum"}}': "0" + STEADY,
             f"rqlite_node_tls_certificate_expiry_timestamp_seconds{{{of}}}": "8000000" + STEADY,
@@ -155,6 +156,7 @@ def silent(*nodes):
     # A node that is restarted every ten minutes, before its upload ends.
     (changed(rqlite_backup_overdue_seconds=" ".join(["0 9000x8"] * (MINUTES // 10))),
      {"RqliteBackupOverdue": 1}),
+    (changed(rqlite_backup_history_overdue_seconds="0+60" + STEADY), {"RqliteArchiveOverdue": 1}),
     (changed(rqlite_backup_unusable="1" + STEADY), {"RqliteBackupUnusable": 1}),
     (changed(rqlite_maintenance_failures_total__n2="0+1" + STEADY), {"RqliteMaintenanceFails": 1}),
     (changed(rqlite_node_tls_certificate_expiry_timestamp_seconds__n2="900000" + STEADY),

@@ -1,16 +1,14 @@
 """The commands of docs/operations/backups.md do what the page says."""
 
-import gzip
 import re
 import subprocess
-from pathlib import Path
 
 import pytest
 
-from node import ROOT, RQLITED, free_ports
+from node import ROOT
 
 PAGE = (ROOT / "docs/operations/backups.md").read_text()
-MONTHLY, NIGHTLY, EVERYTHING, ONE_TABLE = re.findall(r"```sh\n(.*?)```", PAGE, re.S)
+NIGHTLY, EVERYTHING, ONE_TABLE = re.findall(r"```sh\n(.*?)```", PAGE, re.S)
 
 
 @pytest.fixture
@@ -33,19 +31,6 @@ def saved(node, run, home):
     backup.rename(home / "backup.sqlite")
     node.client.must("UPDATE orders SET a = 'new'", "INSERT INTO customers VALUES('new')")
     return node.client
-
-
-def test_monthly_restore_is_a_query_on_the_newest_backup(saved, run, home):
-    folder = home / "compressed"
-    folder.mkdir()
-    (folder / "1.sqlite.gz").write_bytes(b"an old one")
-    (folder / "2.sqlite.gz").write_bytes(gzip.compress((home / "backup.sqlite").read_bytes()))
-    script = f"PATH={Path(RQLITED).parent}:$PATH\n" + MONTHLY
-    for port, free in zip(("4011", "4012"), free_ports(2)):
-        script = script.replace(port, str(free))
-    done = run(script, folder, "SELECT a FROM orders")
-    assert done.returncode == 0 and "it's old" in done.stdout, done
-    assert run(script, folder, "SELECT a FROM nowhere").returncode != 0
 
 
 def test_documented_recipe_restores_all_tables(saved, run):

@@ -14,7 +14,7 @@ import pytest
 
 from node import ROOT
 
-PROGRAMS = ["rqbench", "rqlite", "rqlited"]
+PROGRAMS = ["rqbench", "rqlite", "rqlite-history", "rqlited"]
 
 
 class Machine:

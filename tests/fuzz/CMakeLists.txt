@@ -13,6 +13,7 @@ endfunction()
 
 add_custom_target(fuzzers)
 rqlite_fuzzer(age module_age)
+rqlite_fuzzer(archive module_archive)
 rqlite_fuzzer(basic_auth module_auth)
 rqlite_fuzzer(command module_command)
 rqlite_fuzzer(credentials_file module_auth)

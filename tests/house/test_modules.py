@@ -4,7 +4,7 @@ import re
 
 from tree import FILES, MODULES, lines, text
 
-LAYERS = ["common", "storage", "cluster", "services", "api", "rqlited", "tools"]
+LAYERS = ["common", "storage", "cluster", "services", "api", "rqlited", "history_tool", "tools"]
 
 # Who may include a foreign header: everything of theirs starts with one of these.
 FOREIGN = {

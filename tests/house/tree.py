@@ -18,7 +18,7 @@ def _files():
 FILES = _files()
 # The folder of each module, by its name.
 MODULES = {match[2]: match[1] for name in FILES
-           if (match := re.match(r"(src/(?:(?!rqlited/)\w+/)?(\w+))/", name))}
+           if (match := re.match(r"(src/(?:(?!rqlited/|history_tool/)\w+/)?(\w+))/", name))}
 
 
 def text(name):

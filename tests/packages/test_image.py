@@ -24,7 +24,7 @@ def test_entrypoint_starts_a_node(architecture: str, tmp_path: Path, nodes: Node
     # A container runtime writes the container's host name to /etc/hosts.
     (system.root / "etc/hosts").write_text(f"127.0.0.1 localhost {run('hostname')}")
     if system.emulator:
-        for name in ("rqlited", "rqlite", "wget", "hostname", "tr", "touch"):
+        for name in ("rqlited", "rqlite", "rqlite-history", "wget", "hostname", "tr", "touch"):
             system.emulate(name, f"/bin/{name}", shell=f"{EMULATOR} /bin/sh")
         system.emulate("docker-entrypoint.sh", "/bin/sh /bin/docker-entrypoint.sh", f"{EMULATOR} /bin/sh")
     run("mount", "-t", "tmpfs", "-o", "uid=1000,gid=1000", "volume", volume)

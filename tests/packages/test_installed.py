@@ -133,6 +133,10 @@ def test_shell_converts_text_unless_it_is_static(installed: Installation, node: 
         assert node.client.column("SELECT name FROM towns") == ["Łódź"]
 
 
+def test_history_tool_starts(installed: Installation) -> None:
+    run(*installed.command("rqlite-history", "-version"))
+
+
 def test_load_generator_writes(installed: Installation, node: Member) -> None:
     if not (installed.system.root / installed.folder[1:] / "rqbench").exists():
         assert (installed.system.root / "bin/docker-entrypoint.sh").exists()

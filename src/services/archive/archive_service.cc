@@ -1,0 +1,203 @@
+#include "services/archive/archive_service.h"
+
+#include <algorithm>
+#include <chrono>
+#include <iterator>
+#include <utility>
+
+#include "common/base/duration.h"
+#include "common/base/log.h"
+#include "services/archive/pruning.h"
+#include "services/archive/verification.h"
+
+namespace rqlite::archive {
+namespace {
+
+using namespace std::chrono_literals;
+
+// How soon the thread notices that its node leads.
+constexpr Nanos kPollEvery = 100ms;
+constexpr Nanos kRetryAfter = 1s;
+constexpr Nanos kRetryForkAfter = 10s;
+// A new cluster, or an erasure, leaves a node without history for a moment.
+constexpr Nanos kWarnAfter = 2s;
+constexpr Nanos kWarnEvery = 10min;
+
+}  // namespace
+
+ArchiveService::ArchiveService(backup::BackupConfig config, Dependencies dependencies)
+    : config_(std::move(config)),
+      deps_(std::move(dependencies)),
+      clock_(deps_.storage.clock),
+      storage_(config_.place, 1, deps_.storage),
+      bucket_(storage_.front(), name_of(config_.place)),
+      pause_(clock_),
+      archiver_(config_.encryption, {deps_.database, deps_.history, bucket_, clock_}),
+      thread_("archive", [this] { run(); }) {}
+
+void ArchiveService::flush(Nanos timeout) {
+  wants_flush_ = true;
+  pause_.wake();
+  const bool has_ended =
+      pause_.wait([this] { return !wants_flush_; }, later(clock_.now(), timeout));
+  const Report now = report();
+  if (now.complete_at && (!has_ended || !now.failure.ok())) {
+    warn("uploader", "the last writes are not archived yet: the next leader uploads them");
+  }
+}
+
+void ArchiveService::stop() {
+  pause_.stop();
+  verification_.cancel();
+  storage_.cancel();
+  thread_.join();
+}
+
+ArchiveService::Report ArchiveService::report() const {
+  MutexLock lock(mutex_);
+  return report_;
+}
+
+void ArchiveService::run() {
+  log("uploader", "archiving writes every {}", format_duration(config_.history));
+  TimePoint next;
+  while (pause_.sleep(kPollEvery)) {
+    const bool flushes = wants_flush_;
+    const TimePoint now = clock_.now();
+    if (!deps_.database.leads()) {
+      next = now;
+      warn_at_.reset();
+      MutexLock lock(mutex_);
+      report_ = {report_.objects, report_.bytes, 0, {}, {}, std::nullopt};
+    } else if (flushes || now >= next) {
+      next = later(now, round());
+    }
+    if (flushes) pause_.change([this] { wants_flush_ = false; });
+  }
+}
+
+Nanos ArchiveService::round() {
+  const TimePoint began = clock_.now();
+  const bool is_empty = deps_.database.version().index == 0;
+  {
+    MutexLock lock(mutex_);
+    if (!report_.complete_at) report_.complete_at = began;
+  }
+  MutexLock archiver_lock(archiver_mutex_);
+  const Status outcome = archiver_.upload();
+  if (archiver_.is_forked() && !warn_at_) warn_at_ = began;
+  if (!pause_.is_stopped()) log_outcome(outcome);
+  publish();
+  MutexLock lock(mutex_);
+  report_.failure = outcome;
+  if (!outcome.ok()) return archiver_.is_forked() ? kRetryForkAfter : kRetryAfter;
+  if (is_empty || archiver_.is_restorable()) report_.complete_at = began;
+  return config_.history;
+}
+
+void ArchiveService::log_outcome(const Status& outcome) {
+  if (outcome.ok()) {
+    warn_at_.reset();
+    if (std::exchange(has_warned_, false)) log("uploader", "archiving writes again");
+    return;
+  }
+  if (!warn_at_) warn_at_ = later(clock_.now(), kWarnAfter);
+  if (clock_.now() < *warn_at_) return;
+  warn("uploader", "cannot archive writes in {}: {}", text_of(config_.place), outcome.text());
+  warn_at_ = later(clock_.now(), kWarnEvery);
+  has_warned_ = true;
+}
+
+void ArchiveService::publish() {
+  std::string reason = archiver_.backup_reason(deps_.apply_time());
+  if (!reason.empty() && reason != report().backup_reason) {
+    log("uploader", "the archive needs a new backup: {}", reason);
+  }
+  MutexLock lock(mutex_);
+  report_.objects = archiver_.objects();
+  report_.bytes = archiver_.bytes();
+  report_.last_index = archiver_.is_restorable() && !archiver_.is_forked() ? archiver_.last() : 0;
+  report_.backup_reason = std::move(reason);
+}
+
+void ArchiveService::on_copy(std::uint64_t index, const execution::SessionState& session) {
+  copy_ = {index, history::unix_milliseconds_of(clock_.wall_now()), session};
+  apply_time_at_copy_ = deps_.apply_time();
+}
+
+bool ArchiveService::wants_backup() {
+  const Report now = report();
+  return now.failure.ok() && !now.backup_reason.empty();
+}
+
+Status ArchiveService::before_backup(const std::string& name, const std::string& sha256,
+                                     bool is_extra) {
+  base_of_copy_.reset();
+  // The next leader may use the same name, for which it stores another base.
+  if (!deps_.database.leads()) return {Code::kNotLeader, "this node is no longer the leader"};
+  MutexLock lock(archiver_mutex_);
+  const Result<Object> base = archiver_.add_base(copy_, name, sha256);
+  if (base.ok()) base_of_copy_ = *base;
+  if (base.ok() || is_extra || archiver_.is_forked()) return base.status();
+  // A backup alone is better than none.
+  warn("uploader", "no writes can be replayed on the backup {}: {}", name, base.error().text());
+  return {};
+}
+
+void ArchiveService::after_backup(backup::Storage& storage, const std::string& name) {
+  {
+    MutexLock lock(archiver_mutex_);
+    archiver_.on_backup(base_of_copy_, apply_time_at_copy_);
+    publish();
+  }
+  if (config_.keep == 0) return;
+  const Status pruned =
+      prune({storage, bucket_.name()}, deps_.database.version().cluster, name, copy_.index);
+  if (!pruned.ok()) warn("uploader", "cannot delete old archived writes: {}", pruned.text());
+}
+
+std::vector<Object> ArchiveService::bases_to_verify(const Bucket::Inventory& found,
+                                                    const std::string& name) const {
+  const auto base = std::ranges::find_if(
+      found.bases, [&](const Object& each) { return bucket_.backup_of(each) == name; });
+  if (base == found.bases.end()) return {};
+  const bool has_earlier = base != found.bases.begin() && std::prev(base)->engine == base->engine;
+  return {has_earlier ? std::prev(base) : base, std::next(base)};
+}
+
+Status ArchiveService::verify(backup::Storage& storage, const std::string& name,
+                              const std::string& path, const Restore& restore) {
+  if (wants_backup()) return {Code::kUnavailable, "the archive waits for a new backup"};
+  const auto identities = [this]() -> Result<std::vector<age::Identity>> {
+    if (config_.identities.empty()) return backup::no_identity();
+    return config_.identities;
+  };
+  const Reader reader{{&storage}, bucket_.name(), identities, verification_};
+  const Result<Bucket::Inventory> found =
+      reader.bucket().inventory(deps_.database.version().cluster);
+  if (!found.ok()) return found.error();
+  std::vector<Object> bases = bases_to_verify(*found, name);
+  if (bases.empty()) return restore(name);
+  // The backup before may be for a key that the operator has replaced since.
+  if (const Result<Bytes> first = reader.bucket().get(bases.front());
+      bases.size() > 1 && first.ok() && !reader.open(bases.front(), first).ok()) {
+    bases.erase(bases.begin());
+  }
+  Status outcome;
+  verify_replays(reader, *found, bases, {path, deps_.replay, deps_.storage.free_bytes_min}, restore,
+                 [&](const Result<std::string>& each) {
+                   if (each.ok()) log("uploader", "verified {}", *each);
+                   if (outcome.ok()) outcome = each.status();
+                 });
+  return outcome;
+}
+
+Status ArchiveService::compare_checksums(backup::Storage& storage, const std::string& name) {
+  const Bucket bucket(storage, bucket_.name());
+  const Result<Bucket::Inventory> found = bucket.inventory(deps_.database.version().cluster);
+  if (!found.ok()) return found.error();
+  const std::vector<Object> bases = bases_to_verify(*found, name);
+  return bases.empty() ? Status() : verify_checksums(bucket, bases);
+}
+
+}  // namespace rqlite::archive

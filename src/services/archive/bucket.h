@@ -1,0 +1,57 @@
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "common/base/bytes.h"
+#include "common/base/result.h"
+#include "services/archive/object.h"
+#include "services/backup/storage.h"
+
+namespace rqlite::archive {
+
+// The backups with one configured name, and their archive in "history/<cluster id>/" beside them,
+// in any kind of storage. All calls block; one thread at a time. Errors name the object.
+class Bucket {
+ public:
+  // `name` has no time stamp. `storage` must outlive *this.
+  Bucket(backup::Storage& storage, std::string name);
+
+  [[nodiscard]] backup::Storage& storage() const { return storage_; }
+  [[nodiscard]] const std::string& name() const { return name_; }
+  [[nodiscard]] std::string folder_of(const std::string& cluster) const;
+  [[nodiscard]] std::string path_of(const Object& object) const;
+  [[nodiscard]] std::string backup_of(const Object& base) const;
+  // The reverse. Precondition: `backup` is this name with a time stamp.
+  void set_backup(Object& base, const std::string& backup) const;
+
+  // A base is stored before its backup, and deleted after it.
+  struct Inventory {
+    std::vector<std::string> backups;   // with time stamps, oldest first
+    std::vector<Object> bases;          // of these backups, in their order
+    std::vector<Object> orphans;        // the other bases, likewise
+    std::vector<std::string> clusters;  // except those that only have backups of another name
+  };
+  // With the bases of one cluster, or of all if `cluster` is empty.
+  [[nodiscard]] Result<Inventory> inventory(const std::string& cluster) const;
+  // Those whose last entry is `from` or later, in the order of their last entries.
+  [[nodiscard]] Result<std::vector<Object>> segments(const std::string& cluster,
+                                                     std::uint64_t from) const;
+
+  // Sets the object's checksum.
+  Status put(Object& object, BytesView stored) const;
+  // kInvalid: the checksum does not match.
+  [[nodiscard]] Result<Bytes> get(const Object& object) const;
+
+ private:
+  [[nodiscard]] Result<std::vector<Object>> list(const std::string& cluster,
+                                                 const backup::NameRange& range) const;
+
+  backup::Storage& storage_;
+  const std::string name_;
+  const std::string root_;
+  const std::uint32_t series_;
+};
+
+}  // namespace rqlite::archive

@@ -1,0 +1,88 @@
+#include "services/archive/content.h"
+
+#include <optional>
+#include <utility>
+
+#include "common/age/signature.h"
+#include "common/age/stream.h"
+#include "common/base/base64.h"
+#include "common/base/json_text.h"
+#include "common/json/config.h"
+#include "services/backup/packing.h"
+
+namespace rqlite::archive {
+namespace {
+
+Result<history::Base> take_start(BytesView& bytes) {
+  const Result<history::Block> block = history::take_block(bytes);
+  if (!block.ok()) return block.error();
+  if (block->kind != history::BlockKind::kStart) return invalid("the start block is missing");
+  return history::decode_base(*block);
+}
+
+}  // namespace
+
+Bytes BaseContent::encode() const {
+  Bytes block;
+  append_base64(block, history::encode_base(start));
+  JsonMembers members;
+  members.add("backup", backup);
+  members.add("sha256", sha256);
+  members.add("start", block);
+  return members.to_json();
+}
+
+Result<BaseContent> BaseContent::decode(BytesView json) {
+  const Result<ConfigObject> object = ConfigObject::parse(json);
+  if (!object.ok()) return object.error();
+  BaseContent content;
+  std::string text;
+  RETURN_IF_ERROR(object->read("backup", content.backup));
+  RETURN_IF_ERROR(object->read("sha256", content.sha256));
+  RETURN_IF_ERROR(object->read("start", text));
+  const Bytes block = decode_base64(text).value_or("");
+  BytesView rest = block;
+  Result<history::Base> first = take_start(rest);
+  if (!first.ok()) return first.error();
+  content.start = std::move(*first);
+  return content;
+}
+
+Result<WritesContent> WritesContent::decode(BytesView bytes) {
+  Result<history::Base> first = take_start(bytes);
+  if (!first.ok()) return first.error();
+  WritesContent content{std::move(*first), {}};
+  while (!bytes.empty()) {
+    const Result<history::Block> block = history::take_block(bytes);
+    if (!block.ok()) return block.error();
+    if (block->kind != history::BlockKind::kWrites) return invalid("unexpected kind of block");
+    content.blocks.push_back(*block);
+  }
+  return content;
+}
+
+Result<Bytes> encrypted(BytesView plain, const std::vector<age::Recipient>& recipients) {
+  Bytes stored;
+  backup::Packer packer(false, stored);
+  RETURN_IF_ERROR(packer.begin(recipients));
+  RETURN_IF_ERROR(packer.add(plain));
+  RETURN_IF_ERROR(packer.finish().status());
+  return stored;
+}
+
+// Not with backup::Unpacker: a block's checksum may look like the beginning of a gzip file.
+Result<Bytes> decrypted(Bytes stored, const backup::GetIdentities& identities) {
+  if (!age::is_encrypted(stored)) return stored;
+  Result<std::vector<age::Identity>> keys = identities();
+  if (!keys.ok()) return keys.error();
+  Bytes plain;
+  age::Decryptor decryptor(std::move(*keys), [&](BytesView piece) {
+    plain += piece;
+    return Status();
+  });
+  RETURN_IF_ERROR(decryptor.add(stored));
+  RETURN_IF_ERROR(decryptor.finish());
+  return plain;
+}
+
+}  // namespace rqlite::archive

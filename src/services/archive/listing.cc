@@ -1,0 +1,98 @@
+#include "services/archive/listing.h"
+
+#include <algorithm>
+#include <cstdint>
+
+#include "services/archive/chain.h"
+#include "services/archive/content.h"
+
+namespace rqlite::archive {
+namespace {
+
+// Both return false once the page is complete.
+
+bool list_load(const Object& load, const history::Filter& filter, history::Page& page) {
+  if (filter.user ||
+      (filter.until && load.unix_milliseconds > history::unix_milliseconds_of(*filter.until))) {
+    return true;
+  }
+  if (page.writes.size() >= filter.limit) {
+    page.next = {load.last};
+    return false;
+  }
+  page.writes.push_back(
+      {.id = {load.last}, .unix_milliseconds = load.unix_milliseconds, .is_load = true});
+  return true;
+}
+
+Result<bool> list_entries(BytesView bytes, std::uint64_t through, const history::Filter& filter,
+                          history::Page& page) {
+  const Result<WritesContent> content = WritesContent::decode(bytes);
+  if (!content.ok()) return content.error();
+  Bytes plain;
+  for (auto block = content->blocks.rbegin(); block != content->blocks.rend(); ++block) {
+    const Result<std::vector<history::Entry>> entries = history::decode_writes(*block, plain);
+    if (!entries.ok()) return entries.error();
+    for (auto entry = entries->rbegin(); entry != entries->rend(); ++entry) {
+      if (entry->header.index <= through && !history::add_writes(*entry, filter, page))
+        return false;
+    }
+  }
+  return true;
+}
+
+Result<std::string> newest_cluster(const Bucket& bucket) {
+  const Result<Bucket::Inventory> found = bucket.inventory("");
+  if (!found.ok()) return found.error();
+  if (!found->bases.empty()) return found->bases.back().cluster;
+  if (!found->orphans.empty()) return found->orphans.back().cluster;
+  return invalid("no backup has archived writes");
+}
+
+}  // namespace
+
+Result<Listing> list_archived(const Reader& reader, std::string cluster,
+                              const history::Filter& filter) {
+  const Bucket bucket = reader.bucket();
+  if (cluster.empty()) {
+    const Result<std::string> newest = newest_cluster(bucket);
+    if (!newest.ok()) return newest.error();
+    cluster = *newest;
+  }
+  Result<std::vector<Object>> segments = bucket.segments(cluster, 0);
+  if (!segments.ok()) return segments.error();
+  Listing listing;
+  if (segments->empty()) return listing;
+  // Later entries are listed already, or not wanted.
+  std::uint64_t through =
+      std::min(segments->back().last, filter.from ? filter.from->index : UINT64_MAX);
+  const std::int64_t since =
+      filter.since ? history::unix_milliseconds_of(*filter.since) : INT64_MIN;
+  std::erase_if(*segments, [&](const Object& each) { return each.after >= through; });
+  std::ranges::reverse(*segments);
+  while (!segments->empty() && segments->back().unix_milliseconds < since) segments->pop_back();
+
+  Prefetcher downloads(reader, *segments);
+  std::uint64_t done = 0;
+  for (const Object& each : *segments) {
+    RETURN_IF_ERROR(reader.progress.update("searching writes", done++, segments->size()));
+    const Result<Bytes> bytes = downloads.next();
+    if (!bytes.ok()) return bytes.error();
+    if (each.last < through)
+      listing.gaps.push_back(missing_segment(bucket, cluster, each.last, through).text());
+    Result<bool> wants_more = true;
+    if (each.kind == Object::Kind::kWrites) {
+      wants_more = list_entries(*bytes, through, filter, listing.page);
+    } else if (each.kind == Object::Kind::kGap) {
+      listing.gaps.push_back(impassable(bucket, each).text());
+    } else if (each.last <= through && each.unix_milliseconds >= since) {
+      wants_more = list_load(each, filter, listing.page);
+    }
+    if (!wants_more.ok()) return wants_more.error().with_context(bucket.path_of(each));
+    if (!*wants_more) break;
+    through = std::min(through, each.after);
+  }
+  return listing;
+}
+
+}  // namespace rqlite::archive

@@ -1,0 +1,209 @@
+#include "services/archive/plan.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+#include <variant>
+
+#include "services/backup/object_names.h"
+#include "services/backup/restore.h"
+
+namespace rqlite::archive {
+namespace {
+
+using History = backup::RestoreConfig::History;
+
+// The newest base of `cluster`, or of any if that is empty, from which the goal lies ahead.
+const Object* newest_base(const Bucket::Inventory& found, const Goal& goal,
+                          const std::string& cluster) {
+  const Object* newest = nullptr;
+  for (const Object& base : found.bases) {
+    if ((cluster.empty() || base.cluster == cluster) && goal.can_begin_at(base)) newest = &base;
+  }
+  return newest;
+}
+
+Result<backup::Version> version_of(const Bucket& bucket, const std::string& name) {
+  const Result<std::optional<backup::Stored>> stored = bucket.storage().find(name);
+  if (!stored.ok()) return stored.error();
+  return *stored ? (*stored)->version : backup::Version();
+}
+
+// An error if the goal has writes whose backup is missing, and that no replay from `base` meets.
+Status check_orphans(const Bucket& bucket, const Bucket::Inventory& found, const Goal& goal,
+                     const std::string& newest_backup, const Object* base) {
+  for (const Object& orphan : found.orphans) {
+    if (bucket.backup_of(orphan) < newest_backup || !goal.can_begin_at(orphan)) continue;
+    if (base != nullptr && base->cluster == orphan.cluster) continue;
+    const Result<std::vector<Object>> segments = bucket.segments(orphan.cluster, orphan.last + 1);
+    if (!segments.ok()) return segments.error();
+    if (segments->empty() && !newest_backup.empty()) continue;
+    return invalid(fmt::format("{}, so the writes from {} on cannot be restored",
+                               missing_backup(bucket, orphan).text(),
+                               history::format_time(orphan.unix_milliseconds)));
+  }
+  return {};
+}
+
+// For a write, or within one cluster: only a backup with a base will do.
+Result<Plan> plan_in_cluster(const Bucket& bucket, const Goal& goal, std::string cluster) {
+  const Result<Bucket::Inventory> found = bucket.inventory(cluster);
+  if (!found.ok()) return found.error();
+  if (found->bases.empty()) {
+    if (!found->orphans.empty()) return missing_backup(bucket, found->orphans.back());
+    return invalid("no backup has archived writes" +
+                   (cluster.empty() ? "" : " of the cluster " + cluster));
+  }
+  const Object& newest = found->bases.back();
+  RETURN_IF_ERROR(check_orphans(bucket, *found, {}, bucket.backup_of(newest), &newest));
+  cluster = newest.cluster;
+  if (const Object* base = newest_base(*found, goal, cluster))
+    return plan_from(bucket, *found, *base, goal);
+  const Object& oldest = *std::ranges::find(found->bases, cluster, &Object::cluster);
+  return invalid(fmt::format("the archive of the cluster {} begins later, at write {}, {}", cluster,
+                             oldest.last, history::format_time(oldest.unix_milliseconds)));
+}
+
+// `chosen` is the outcome of backup::choose_backup(), and `stamped` the newest backup with a time
+// stamp up to the goal, or empty.
+Result<Plan> plan_by_time(const Bucket& bucket, const Bucket::Inventory& found, const Goal& goal,
+                          const Result<std::string>& chosen, const std::string& stamped) {
+  // A backup gets its time stamp after the copy, so that of the base may be beyond the goal.
+  const Object* base = newest_base(found, goal, "");
+  Status lacks_base;
+  if (!stamped.empty() && (base == nullptr || bucket.backup_of(*base) < stamped)) {
+    lacks_base = check_has_no_writes(bucket, found, stamped);
+    if (lacks_base.ok()) {
+      base = nullptr;
+    } else {
+      if (base == nullptr || lacks_base.code() != Code::kInvalid) return lacks_base;
+      const Result<backup::Version> version = version_of(bucket, stamped);
+      if (!version.ok() || version->cluster != base->cluster) return lacks_base;
+    }
+  }
+  RETURN_IF_ERROR(check_orphans(bucket, found, goal,
+                                base == nullptr ? stamped : bucket.backup_of(*base), base));
+  if (base == nullptr) return chosen.ok() ? Result<Plan>(Plan{*chosen}) : chosen.error();
+  Result<Plan> plan = plan_from(bucket, found, *base, goal);
+  if (plan.ok() && !lacks_base.ok()) plan->warnings.push_back(lacks_base.text());
+  return plan;
+}
+
+}  // namespace
+
+Goal Goal::of(const history::Target& target) {
+  if (const auto* write = std::get_if<history::WriteId>(&target.when)) {
+    return {.point = target.is_before ? write->before() : write->after()};
+  }
+  const std::int64_t time = history::unix_milliseconds_of(std::get<WallTime>(target.when));
+  return {.unix_milliseconds = target.is_before ? time - 1 : time};
+}
+
+Goal Goal::of(const backup::RestoreConfig& config) {
+  return config.time && *config.time != WallTime::max() ? of(history::Target{*config.time})
+                                                        : Goal();
+}
+
+bool Goal::can_begin_at(const Object& base) const {
+  return (!point || base.last < point->index) &&
+         (!unix_milliseconds || base.unix_milliseconds <= *unix_milliseconds);
+}
+
+Result<Plan> plan_restore(const Bucket& bucket, const backup::RestoreConfig& config,
+                          const Goal& goal, const std::string& cluster) {
+  if (goal.point || !cluster.empty()) return plan_in_cluster(bucket, goal, cluster);
+  backup::RestoreConfig timed = config;
+  if (goal.unix_milliseconds)
+    timed.time = WallTime(std::chrono::milliseconds(*goal.unix_milliseconds));
+  const Result<std::string> chosen = backup::choose_backup(timed, bucket.storage());
+  Result<Plan> alone = chosen.ok() ? Result<Plan>(Plan{*chosen}) : chosen.error();
+  if (!chosen.ok() && chosen.error().code() != Code::kFailed) return alone;
+  if (config.history == History::kOff || (!timed.time && !timed.timestamp)) return alone;
+
+  const Result<Bucket::Inventory> found = bucket.inventory("");
+  if (!found.ok()) {
+    if (!alone.ok()) return alone;
+    // A key for backups alone need not have this permission.
+    if (config.history == History::kOn || !backup::is_listing_denied(found.error()))
+      return found.error();
+    alone->warnings.push_back("archived writes, if there are any, are not restored: " +
+                              found.error().text());
+    return alone;
+  }
+  const std::optional<std::string> stamped =
+      backup::newest_until(found->backups, bucket.name(), timed.time.value_or(WallTime::max()));
+  if (stamped && chosen.ok() && *chosen == bucket.name()) return alone;  // it is the newer one
+  Result<Plan> plan = plan_by_time(bucket, *found, goal, chosen, stamped.value_or(""));
+  if (plan.ok() && !plan->base && config.history == History::kOn) {
+    plan->warnings.push_back("no writes are archived after " + plan->backup);
+  }
+  return plan;
+}
+
+Result<Plan> plan_from(const Bucket& bucket, const Bucket::Inventory& found, const Object& base,
+                       const Goal& goal) {
+  Plan plan{.backup = bucket.backup_of(base), .base = base, .goal = goal};
+  const auto note = [&](const std::string& cluster, std::uint64_t index, const std::string& name) {
+    if (cluster != base.cluster || index <= plan.known_until) return;
+    plan.known_until = index;
+    plan.known_from = name;
+  };
+  for (const Object& each : found.bases) note(each.cluster, each.last, bucket.backup_of(each));
+  for (const Object& each : found.orphans) {
+    note(each.cluster, each.last, bucket.backup_of(each));
+    if (each.cluster == base.cluster && each.stamp > base.stamp && goal.can_begin_at(each)) {
+      plan.warnings.push_back(missing_backup(bucket, each).text());
+    }
+  }
+  // The next backup has no base if archiving had stopped by then.
+  if (const auto next = std::ranges::upper_bound(found.backups, plan.backup);
+      next != found.backups.end()) {
+    const Result<backup::Version> version = version_of(bucket, *next);
+    if (!version.ok()) return version.error();
+    note(version->cluster, version->index, *next);
+  }
+  Result<std::vector<Object>> segments = bucket.segments(base.cluster, base.last);
+  if (!segments.ok()) return segments.error();
+  plan.segments = std::move(*segments);
+  return plan;
+}
+
+Status check_has_no_writes(const Bucket& bucket, const Bucket::Inventory& found,
+                           const std::string& backup) {
+  const Result<backup::Version> version = version_of(bucket, backup);
+  if (!version.ok()) return version.error();
+  // A copy of a bucket may have lost the backups' metadata. Then only times tell.
+  const bool is_known = !version->cluster.empty();
+  const std::int64_t time =
+      history::unix_milliseconds_of(backup::stamp_in(backup, bucket.name()).value_or(WallTime()));
+  for (const std::string& cluster : found.clusters) {
+    if (is_known && cluster != version->cluster) continue;
+    std::uint64_t next_base = UINT64_MAX;
+    for (const auto* bases : {&found.bases, &found.orphans}) {
+      for (const Object& base : *bases) {
+        if (base.cluster == cluster && bucket.backup_of(base) > backup)
+          next_base = std::min(next_base, base.last);
+      }
+    }
+    const Result<std::vector<Object>> segments =
+        bucket.segments(cluster, is_known ? version->index + 1 : 0);
+    if (!segments.ok()) return segments.error();
+    const auto follows = [&](const Object& segment) {
+      return segment.last <= next_base && segment.unix_milliseconds > (is_known ? 0 : time);
+    };
+    if (std::ranges::any_of(*segments, follows)) {
+      return invalid(fmt::format("the object {}{}*.json that describes the backup {} is missing",
+                                 bucket.folder_of(cluster), Object::kBasePrefix, backup));
+    }
+  }
+  return {};
+}
+
+Status missing_backup(const Bucket& bucket, const Object& orphan) {
+  return invalid("the backup " + bucket.backup_of(orphan) +
+                 " is missing, or its upload has not ended");
+}
+
+}  // namespace rqlite::archive

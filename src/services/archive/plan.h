@@ -1,0 +1,56 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "common/base/result.h"
+#include "services/archive/bucket.h"
+#include "services/archive/object.h"
+#include "services/backup/config.h"
+#include "services/history/point.h"
+
+namespace rqlite::archive {
+
+// Where a replay ends. Without either limit: at the end of the archive.
+struct Goal {
+  std::optional<history::Point> point = std::nullopt;
+  std::optional<std::int64_t> unix_milliseconds = std::nullopt;  // before the first later write
+
+  static Goal of(const history::Target& target);
+  // That of the key "time".
+  static Goal of(const backup::RestoreConfig& config);
+  // Whether the backup has no write beyond the goal.
+  [[nodiscard]] bool can_begin_at(const Object& base) const;
+};
+
+// How a goal is restored, as far as names tell.
+struct Plan {
+  std::string backup;
+  std::optional<Object> base = std::nullopt;  // nullopt: the backup is all there is
+  std::vector<Object> segments = {};          // that end at the base or later
+  Goal goal = {};
+  // A later backup proves that the cluster's log went on up to this entry.
+  std::uint64_t known_until = 0;
+  std::string known_from = {};
+  std::vector<std::string> warnings = {};  // missing objects that this restore can do without
+};
+
+// Chooses the backup. A storage without an archive gives that of backup::choose_backup(). `cluster`
+// may be empty: a time then selects the cluster that made the backups at that time, and a write
+// that of the newest base. Blocks. kInvalid: the archive cannot reach the goal.
+Result<Plan> plan_restore(const Bucket& bucket, const backup::RestoreConfig& config,
+                          const Goal& goal, const std::string& cluster);
+
+// The plan that begins at `base`, which is one of `found`.
+Result<Plan> plan_from(const Bucket& bucket, const Bucket::Inventory& found, const Object& base,
+                       const Goal& goal);
+
+// The error of a backup that lacks its base although the archive has writes after it; else ok.
+Status check_has_no_writes(const Bucket& bucket, const Bucket::Inventory& found,
+                           const std::string& backup);
+// The error for a base without its backup.
+Status missing_backup(const Bucket& bucket, const Object& orphan);
+
+}  // namespace rqlite::archive

@@ -1,0 +1,17 @@
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "common/base/status.h"
+#include "services/archive/bucket.h"
+
+namespace rqlite::archive {
+
+// Deletes the objects of `cluster` that none of its remaining backups needs. The backup `newest`,
+// which has the entries up to `index`, was just stored; nothing later is deleted. Blocks, and ends
+// at the first error.
+Status prune(const Bucket& bucket, const std::string& cluster, const std::string& newest,
+             std::uint64_t index);
+
+}  // namespace rqlite::archive

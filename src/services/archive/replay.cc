@@ -1,0 +1,110 @@
+#include "services/archive/replay.h"
+
+#include <fmt/format.h>
+
+#include <memory>
+#include <utility>
+
+#include "common/base/file_system.h"
+#include "services/archive/chain.h"
+#include "services/archive/content.h"
+#include "services/backup/sha256.h"
+
+namespace rqlite::archive {
+namespace {
+
+constexpr std::uint64_t kChecksumPieceBytes = 1 << 20;
+constexpr std::uint64_t kEntriesPerSpaceCheck = 64;
+
+Result<std::string> sha256_of_file(const std::string& path, history::Progress& progress) {
+  const Result<std::unique_ptr<File>> file =
+      posix_file_system().open(path, FileSystem::Open::kReadOnly);
+  if (!file.ok()) return file.error();
+  const Result<std::uint64_t> size = (*file)->size();
+  if (!size.ok()) return size.error();
+  backup::Sha256 checksum;
+  const auto take = [&](std::uint64_t offset, BytesView piece) {
+    checksum.add(piece);
+    return progress.update("checking the backup", offset, *size);
+  };
+  RETURN_IF_ERROR(read_in_pieces(**file, 0, *size, kChecksumPieceBytes, path, take));
+  return checksum.finish();
+}
+
+// Also checks that it describes the file at `path`.
+Result<history::Base> read_base(const Reader& reader, const Plan& plan, const std::string& path) {
+  const std::string name = reader.bucket().path_of(*plan.base);
+  const Result<Bytes> json = reader.read(*plan.base);
+  if (!json.ok()) return json.error();
+  const Result<BaseContent> content = BaseContent::decode(*json);
+  if (!content.ok()) return content.error().with_context(name);
+  const Result<std::string> sha256 = sha256_of_file(path, reader.progress);
+  if (!sha256.ok()) return sha256.error();
+  if (*sha256 == content->sha256) return content->start;
+  return invalid(fmt::format("{} is truncated or altered: its checksum is not the one in {}",
+                             plan.backup, name));
+}
+
+Status check_free_space(const ReplayTarget& target) {
+  const Result<std::uint64_t> free = posix_file_system().free_bytes(parent_directory(target.path));
+  if (!free.ok() || *free >= target.free_bytes_min) return free.status();
+  return {Code::kDiskFull, "there is no disk space to replay the archived writes"};
+}
+
+Result<Replayed> replay_on(const history::Base& base, const Reader& reader, const Plan& plan,
+                           const ReplayTarget& target) {
+  const auto opened = history::Replayer::open(target.path, base, target.options);
+  if (!opened.ok()) return opened.error();
+  history::Replayer& replayer = **opened;
+  const history::Point until = plan.goal.point.value_or(history::Replayer::kNoEnd);
+  Replayed done{.last = {base.index}, .unix_milliseconds = base.unix_milliseconds};
+  history::Engine recorded_by = base.engine;
+  std::uint64_t entries = 0;
+  Status replayed;
+  const Status read =
+      read_chain(reader, plan, [&](const history::Entry& entry, const history::Engine& engine) {
+        if (entries++ % kEntriesPerSpaceCheck == 0) RETURN_IF_ERROR(check_free_space(target));
+        if (engine != recorded_by) {
+          recorded_by = engine;
+          replayer.set_recorded_by(engine);
+        }
+        done.last = {entry.header.index, entry.header.index == until.index ? until.requests : 0};
+        done.unix_milliseconds = entry.header.unix_milliseconds;
+        replayed = replayer.add(entry, until, reader.progress);
+        return replayed;
+      });
+  RETURN_IF_ERROR(replayed);
+  if (read.code() == Code::kInvalid) {
+    return invalid(fmt::format("{}. The replay reached write {}, {}", read.text(),
+                               done.last.to_string(),
+                               history::format_time(done.unix_milliseconds)));
+  }
+  RETURN_IF_ERROR(read);
+  RETURN_IF_ERROR(replayer.finish(reader.progress));
+  done.writes = replayer.writes();
+  return done;
+}
+
+}  // namespace
+
+std::string Replayed::text(const Plan& plan) const {
+  return fmt::format("{} and {} {}: restored up to write {}, {}", plan.backup, writes,
+                     writes == 1 ? "write" : "writes", last.to_string(),
+                     history::format_time(unix_milliseconds));
+}
+
+Result<Replayed> replay(const Reader& reader, const Plan& plan, const ReplayTarget& target) {
+  RETURN_IF_ERROR(remove_side_files(target.path));  // of a process that was killed
+  const Result<history::Base> base = read_base(reader, plan, target.path);
+  if (!base.ok()) return base.error();
+  Result<Replayed> done = replay_on(*base, reader, plan, target);
+  RETURN_IF_ERROR(remove_side_files(target.path));
+  return done;
+}
+
+Status remove_side_files(const std::string& path) {
+  RETURN_IF_ERROR(posix_file_system().remove(path + "-wal"));
+  return posix_file_system().remove(path + "-shm");
+}
+
+}  // namespace rqlite::archive

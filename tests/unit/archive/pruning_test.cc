@@ -1,0 +1,31 @@
+#include "services/archive/pruning.h"
+
+#include "archive/archive_fixture.h"
+
+namespace rqlite::archive {
+namespace {
+
+using PruningTest = ArchiveFixture;
+
+TEST_F(PruningTest, DeletesOnlyWhatNoBackupNeeds) {
+  const Object first = back_up("");
+  const std::string old = archive("a");
+  back_up("A");
+  archive("b");
+  const Goal kept = this_write();
+  archive("c");
+  const Object newest = back_up("C");
+  storage_.add("p/history/d/" + first.name(), {});
+  storage_.objects.erase(bucket_.backup_of(first));
+  auto expected = storage_.objects;
+  EXPECT_FALSE(prune(bucket_, "c", "p/20300101000000_db", newest.last).ok());
+  EXPECT_EQ(storage_.objects, expected);
+  EXPECT_TRUE(prune(bucket_, "c", bucket_.backup_of(newest), newest.last).ok());
+  expected.erase(old);
+  expected.erase(bucket_.path_of(first));
+  EXPECT_EQ(storage_.objects, expected);
+  EXPECT_EQ(restored(kept), "Ab");
+}
+
+}  // namespace
+}  // namespace rqlite::archive
