@@ -11,6 +11,7 @@
 #include "tools/output/sql_literal.h"
 #include "tools/shell/commands.h"
 #include "tools/shell/download.h"
+#include "tools/shell/history_client.h"
 #include "tools/shell/json_node.h"
 #include "tools/shell/session.h"
 #include "tools/shell/words.h"
@@ -25,12 +26,15 @@ Status download(Session& session, std::string url, const std::string& path) {
   Download file(path);
   RETURN_IF_ERROR(file.open());
   terminal::ProgressBar progress("receiving");
-  const Result<curl::Response> response = session.request_any(
-      {.url = std::move(url),
-       .on_piece = [&](BytesView piece) { return file.write(piece); },
-       .on_progress =
-           [&](const curl::Progress& now) { progress.show(now.received, now.to_receive); }},
-      NodeClient::Limit::kStandstill);
+  const curl::Request request{
+      .url = std::move(url),
+      .on_piece = [&](BytesView piece) { return file.write(piece); },
+      .on_progress =
+          [&](const curl::Progress& now) { progress.show(now.received, now.to_receive); }};
+  const std::optional<PastTarget>& at = session.settings().at;
+  const Result<curl::Response> response =
+      at ? read_past(session.node(), *at, request, "backup")
+         : session.request_any(request, NodeClient::Limit::kStandstill);
   progress.clear();
   if (!response.ok()) {
     if (file.has_overwritten()) session.console().explain(path + " is incomplete");

@@ -10,6 +10,9 @@ namespace rqlite::shell {
 namespace {
 
 constexpr std::array kCommands{
+    Command{".at", ".at [now|[before] WRITE|[before] TIME]",
+            "Show or set the past state that reads show. Options: --inexact, --noleader",
+            show_or_set_at, /*is_relied_on=*/true, /*stops_script=*/true},
     Command{".backup", ".backup FILE", "Write the database to a SQLite file", back_up,
             /*is_relied_on=*/true},
     Command{".bail", ".bail [on|off]", "Show or set whether a script stops at its first error",
@@ -39,6 +42,10 @@ constexpr std::array kCommands{
     Command{".headers", ".headers [on|off]", "Show or set output of column names",
             show_or_set_headers},
     Command{".help", ".help", "Show this list", show_help},
+    Command{".history", ".history [OPTIONS]",
+            "List writes, newest first. Options: --table NAME, --user NAME, --since TIME, --until "
+            "TIME, --min-rows N, --limit N, --from WRITE, --full, --noleader",
+            list_history},
     Command{".import", ".import [OPTIONS] FILE TABLE",
             "Import a CSV file. Options: --dry-run, --separator X, --encoding NAME, --skip N, "
             "--header, --no-header, --columns A,B, --null TEXT, --decimal X, --dates ORDER",
@@ -85,6 +92,10 @@ constexpr std::array kCommands{
             show_tables},
     Command{".timer", ".timer [on|off]", "Show or set output of the time that statements take",
             show_or_set_timer},
+    Command{".undo", ".undo WRITE[-WRITE] [OPTIONS]",
+            "Preview the undo of a write, or run it with --confirm. Other options: --skip N, "
+            "--table A,B, --copy A,B, --full, --sql, --inexact, --noleader",
+            undo_write, /*is_relied_on=*/true, /*stops_script=*/true},
     // Habits from other shells.
     Command{".header", "", "", show_or_set_headers},
     Command{".index", "", "", show_indexes},

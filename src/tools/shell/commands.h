@@ -19,6 +19,7 @@ struct Command {
   // Null: leaves the shell.
   Status (*run)(Session& session, const std::string& argument);
   bool is_relied_on = false;  // later statements may destroy rows if it fails
+  bool stops_script = false;  // if it fails, even later reads would show other data than meant
 };
 
 // All commands, ordered by name.
@@ -84,6 +85,11 @@ Status restore_from(Session& session, const std::string& argument);
 
 // In dry_run_command.cc.
 Status dry_run(Session& session, const std::string& argument);
+
+// In history_commands.cc.
+Status list_history(Session& session, const std::string& argument);
+Status show_or_set_at(Session& session, const std::string& argument);
+Status undo_write(Session& session, const std::string& argument);
 
 // In queue_command.cc.
 Status manage_queue(Session& session, const std::string& argument);

@@ -79,6 +79,7 @@ Status dry_run(Session& session, const std::string& argument) {
   constexpr int kNoSuchRoute = 404;
   const Result<ScriptClient::Texts> statements = statements_to_try(argument);
   if (!statements.ok()) return statements.error();
+  if (session.settings().at) return past_is_read_only();
   if (session.script().is_in_transaction()) {
     return invalid("a dry run cannot see the open transaction: run it before or after");
   }

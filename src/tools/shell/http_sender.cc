@@ -16,6 +16,15 @@ Result<curl::Response> CurlSender::send(const curl::Request& request) {
   return client->send(request);
 }
 
+Result<curl::Response> CurlSender::send_meanwhile(const curl::Request& request) {
+  return curl::Client(options_).send(request);
+}
+
+void CurlSender::close_connections() {
+  MutexLock lock(mutex_);
+  if (!is_cancelled_) client_ = std::make_shared<curl::Client>(options_);
+}
+
 void CurlSender::cancel() {
   MutexLock lock(mutex_);
   is_cancelled_ = true;

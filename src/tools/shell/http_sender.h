@@ -14,6 +14,11 @@ class HttpSender {
   virtual ~HttpSender() = default;
   // See curl::Client::send(). Only one thread at a time.
   virtual Result<curl::Response> send(const curl::Request& request) = 0;
+  // The same on a connection of its own, so the callbacks of a request may call it. cancel() does
+  // not end it.
+  virtual Result<curl::Response> send_meanwhile(const curl::Request& request) = 0;
+  // Closes the connections that are kept for later requests.
+  virtual void close_connections() = 0;
   // Ends the current request, and all later ones until resume(). Any thread.
   virtual void cancel() = 0;
   virtual void resume() = 0;
@@ -24,6 +29,8 @@ class CurlSender final : public HttpSender {
   explicit CurlSender(curl::Client::Options options);
 
   Result<curl::Response> send(const curl::Request& request) override EXCLUDES(mutex_);
+  Result<curl::Response> send_meanwhile(const curl::Request& request) override;
+  void close_connections() override EXCLUDES(mutex_);
   void cancel() override EXCLUDES(mutex_);
   void resume() override EXCLUDES(mutex_);
 

@@ -17,12 +17,6 @@ namespace {
 
 constexpr std::string_view kLeftOut = "-";
 
-// `word` as take_word() reads it.
-std::string as_word(const std::string& word) {
-  if (!word.empty() && word.find_first_of(" \t\"'") == std::string::npos) return word;
-  return word.find('\'') == std::string::npos ? "'" + word + "'" : "\"" + word + "\"";
-}
-
 Status parse_separator(const std::string& text, ImportArguments& to) {
   if (text == "tab" || text == "\\t") {
     to.known.separator = '\t';

@@ -99,6 +99,21 @@ const JsonNode* JsonNode::find_path(std::string_view path) const {
   return next->find_path(path.substr(dot + 1));
 }
 
+std::string JsonNode::text_of(std::string_view name) const {
+  const JsonNode* const value = find(name);
+  return value == nullptr ? "" : value->text;
+}
+
+std::uint64_t JsonNode::count_of(std::string_view name) const {
+  return to_number(text_of(name)).value_or(0);
+}
+
+std::span<const JsonNode> JsonNode::items_of(std::string_view name) const {
+  const JsonNode* const value = find(name);
+  if (value == nullptr) return {};
+  return value->items;
+}
+
 Result<JsonNode> parse_json(Bytes json) {
   json.reserve(json.size() + simdjson::SIMDJSON_PADDING);
   try {

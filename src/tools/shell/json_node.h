@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -25,6 +26,11 @@ struct JsonNode {
   [[nodiscard]] const JsonNode* find(std::string_view name) const;
   // The same for a path such as "store.raft".
   [[nodiscard]] const JsonNode* find_path(std::string_view path) const;
+
+  // The value of a member; empty or 0 if there is none.
+  [[nodiscard]] std::string text_of(std::string_view name) const;
+  [[nodiscard]] std::uint64_t count_of(std::string_view name) const;
+  [[nodiscard]] std::span<const JsonNode> items_of(std::string_view name) const;
 };
 
 struct JsonMember {

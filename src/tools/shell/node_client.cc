@@ -15,6 +15,7 @@ namespace {
 
 constexpr int kMovedPermanently = 301;
 constexpr int kRedirectsMax = 21;
+constexpr std::chrono::seconds kBriefTimeout{2};
 
 constexpr std::array<std::pair<int, std::string_view>, 27> kReasons{{
     {200, "OK"},
@@ -53,6 +54,10 @@ std::string new_key() {
 
 }  // namespace
 
+void add_to_query(std::string& url, std::string_view parameters) {
+  url.append(url.find('?') == std::string::npos ? "?" : "&").append(parameters);
+}
+
 std::string status_text(int status) {
   const auto known = std::ranges::find(kReasons, status, &std::pair<int, std::string_view>::first);
   if (known == kReasons.end()) return std::to_string(status);
@@ -62,11 +67,28 @@ std::string status_text(int status) {
 NodeClient::NodeClient(HttpSender& sender, Options options)
     : sender_(sender), options_(std::move(options)) {}
 
-Result<curl::Response> NodeClient::send(curl::Request request, Limit limit) {
+void NodeClient::set_limit(curl::Request& request, Limit limit) const {
   if (limit == Limit::kTimeout) request.timeout = options_.timeout;
   if (limit == Limit::kStandstill) {
     request.stall_timeout = std::chrono::ceil<std::chrono::seconds>(options_.timeout);
   }
+}
+
+void NodeClient::set_credentials(curl::Request& request) const {
+  request.login = options_.login;
+  if (!options_.token.empty()) {
+    request.headers.emplace_back("Authorization", "Bearer " + options_.token);
+  }
+}
+
+std::string NodeClient::url_at(const std::string& host, const std::string& path) const {
+  // A port alone is one of this machine.
+  const std::string address = host.starts_with(':') ? "localhost" + host : host;
+  return options_.scheme + "://" + address + options_.prefix + path;
+}
+
+Result<curl::Response> NodeClient::send(curl::Request request, Limit limit) {
+  set_limit(request, limit);
   if (options_.hosts.size() > 1 && request.method == "POST") {
     request.headers.emplace_back("Idempotency-Key", new_key());
   }
@@ -100,8 +122,8 @@ Result<curl::Response> NodeClient::send(curl::Request request, Limit limit) {
   return Status(Code::kUnavailable, "no host available to perform the request");
 }
 
-Result<curl::Response> NodeClient::send_once(curl::Request request) {
-  request.timeout = options_.timeout;
+Result<curl::Response> NodeClient::send_once(curl::Request request, Limit limit) {
+  set_limit(request, limit);
   Result<curl::Response> response = send_to(host(), std::move(request));
   if (!response.ok() && is_cancelled_) return Status(Code::kUnknown, "interrupted");
   return response;
@@ -109,14 +131,18 @@ Result<curl::Response> NodeClient::send_once(curl::Request request) {
 
 Result<curl::Response> NodeClient::send_to(const std::string& host, curl::Request request) {
   if (!options_.mistake.empty()) return invalid(options_.mistake);
-  // A port alone is one of this machine.
-  const std::string address = host.starts_with(':') ? "localhost" + host : host;
-  request.url = options_.scheme + "://" + address + options_.prefix + request.url;
+  request.url = url_at(host, request.url);
   return follow(request);
 }
 
 Result<curl::Response> NodeClient::ask_briefly(const std::string& path) {
-  return send_to(host(), {.url = path, .timeout = std::chrono::seconds(2)});
+  return send_to(host(), {.url = path, .timeout = kBriefTimeout});
+}
+
+Result<curl::Response> NodeClient::ask_meanwhile(const std::string& path) {
+  curl::Request request{.url = url_at(host(), path), .timeout = kBriefTimeout};
+  set_credentials(request);
+  return sender_.send_meanwhile(request);
 }
 
 Result<curl::Response> NodeClient::send_to_url(curl::Request request) {
@@ -125,10 +151,7 @@ Result<curl::Response> NodeClient::send_to_url(curl::Request request) {
 }
 
 Result<curl::Response> NodeClient::follow(curl::Request& request) {
-  request.login = options_.login;
-  if (!options_.token.empty()) {
-    request.headers.emplace_back("Authorization", "Bearer " + options_.token);
-  }
+  set_credentials(request);
   for (int redirects = 0;; redirects++) {
     Result<curl::Response> response = sender_.send(request);
     const bool is_redirect = response.ok() && response->status == kMovedPermanently &&

@@ -4,6 +4,7 @@
 #include <chrono>
 #include <cstdint>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "common/base/result.h"
@@ -42,10 +43,15 @@ class NodeClient {
   Result<curl::Response> send(curl::Request request, Limit limit = Limit::kTimeout);
 
   // The same for a request that must not be repeated, so only to the current host.
-  Result<curl::Response> send_once(curl::Request request);
+  Result<curl::Response> send_once(curl::Request request, Limit limit = Limit::kTimeout);
+  // Makes the next request use a new connection. libcurl repeats a request by itself if a kept
+  // connection closes without a response.
+  void close_connections() { sender_.close_connections(); }
 
   // Asks the current host for `path` without patience, and without a word about failures.
   Result<curl::Response> ask_briefly(const std::string& path);
+  // The same for the callbacks of a request that is running.
+  Result<curl::Response> ask_meanwhile(const std::string& path);
 
   // Sends a request to another node of the cluster, as it is.
   Result<curl::Response> send_to_url(curl::Request request);
@@ -58,6 +64,9 @@ class NodeClient {
   void resume();
 
  private:
+  void set_limit(curl::Request& request, Limit limit) const;
+  void set_credentials(curl::Request& request) const;
+  [[nodiscard]] std::string url_at(const std::string& host, const std::string& path) const;
   Result<curl::Response> send_to(const std::string& host, curl::Request request);
   Result<curl::Response> follow(curl::Request& request);
 
@@ -66,6 +75,9 @@ class NodeClient {
   std::size_t current_ = 0;  // in options_.hosts
   std::atomic<bool> is_cancelled_{false};
 };
+
+// Appends "name=value", or several of them, to the query of `url`.
+void add_to_query(std::string& url, std::string_view parameters);
 
 // "503 Service Unavailable".
 std::string status_text(int status);

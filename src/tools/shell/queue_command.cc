@@ -57,12 +57,7 @@ Result<JsonNode> queue_object(Session& session, const char* method, const std::s
 
 // Clients choose these strings, so they must neither control a terminal nor forge a line.
 std::string escaped_member(const JsonNode& object, std::string_view name) {
-  const JsonNode* const value = object.find(name);
-  std::string text;
-  for (const char c : terminal::printable(value == nullptr ? "" : value->text)) {
-    text += c == '\n' ? "\\n" : c == '\t' ? "\\t" : std::string(1, c);
-  }
-  return text;
+  return terminal::printable_line(object.text_of(name));
 }
 
 void append_as_json(Bytes& to, const JsonNode& value) {
@@ -156,19 +151,15 @@ struct LetterChoice {
   }
 };
 
-std::uint64_t letters_counted(const JsonNode& counts, std::string_view name) {
-  return to_number(escaped_member(counts, name)).value_or(0);
-}
-
 Status resend_dead_letters(Session& session, std::string_view argument) {
   const std::optional<LetterChoice> choice = LetterChoice::parse(argument);
   if (!choice) return queue_usage();
   RETURN_IF_ERROR(session.check_may_change_data());
   const Result<JsonNode> counts = queue_object(session, "POST", choice->url());
   if (!counts.ok()) return counts.error();
-  const std::uint64_t stored = letters_counted(*counts, "stored");
-  const std::uint64_t failed = letters_counted(*counts, "failed");
-  const std::uint64_t skipped = letters_counted(*counts, "skipped");
+  const std::uint64_t stored = counts->count_of("stored");
+  const std::uint64_t failed = counts->count_of("failed");
+  const std::uint64_t skipped = counts->count_of("skipped");
   const std::string error = escaped_member(*counts, "error");
   const std::string& host = session.node().host();
   if (stored + failed + skipped == 0 && error.empty()) return choice->not_found_on(host);
@@ -188,7 +179,7 @@ Status discard_dead_letters(Session& session, std::string_view argument) {
   RETURN_IF_ERROR(session.check_may_change_data());
   const Result<JsonNode> counts = queue_object(session, "DELETE", choice->url());
   if (!counts.ok()) return counts.error();
-  const std::uint64_t removed = letters_counted(*counts, "removed");
+  const std::uint64_t removed = counts->count_of("removed");
   if (removed == 0) return choice->not_found_on(session.node().host());
   session.say(fmt::format("{}: {} discarded\n", session.node().host(), removed));
   return {};

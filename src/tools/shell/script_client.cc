@@ -7,6 +7,9 @@
 
 #include "common/base/json_text.h"
 #include "common/base/text.h"
+#include "common/sql/control.h"
+#include "tools/shell/history_client.h"
+#include "tools/shell/statement_traits.h"
 
 namespace rqlite::shell {
 namespace {
@@ -37,6 +40,10 @@ Status refusal(const curl::Response& response) {
           fmt::format("server responded with {}: {}", status_text(response.status), response.body)};
 }
 
+Status past_is_read_only() {
+  return invalid("the past is read-only: .at now returns to the present");
+}
+
 Result<output::SqlResponse> results_in(Result<curl::Response> response) {
   Result<output::SqlResponse> parsed = parse_results(std::move(response));
   if (parsed.ok() && !parsed->error.empty()) return Status(Code::kFailed, parsed->error);
@@ -44,15 +51,12 @@ Result<output::SqlResponse> results_in(Result<curl::Response> response) {
 }
 
 curl::Request ScriptClient::request_to(std::string url, const Texts& texts) const {
-  const auto add = [&url](std::string_view parameter) {
-    url.append(url.find('?') == std::string::npos ? "?" : "&").append(parameter);
-  };
-  add("verbatim=");
-  if (settings_.timer) add("timings=");
+  add_to_query(url, "verbatim=");
+  if (settings_.timer) add_to_query(url, "timings=");
   // Only as lists of bytes can BLOBs be told from texts.
   if (settings_.style.mode == output::Mode::kInsert ||
       settings_.style.mode == output::Mode::kQuote) {
-    add("blob_array=");
+    add_to_query(url, "blob_array=");
   }
   curl::Request request{.method = "POST", .url = std::move(url), .body = "["};
   for (const std::string_view each : texts) {
@@ -191,6 +195,17 @@ void ScriptClient::roll_back() {
   // If this fails, the transaction expires.
   (void)call("/rollback", "");
   transaction_.clear();
+}
+
+ScriptClient::Response ScriptClient::run_at(const PastTarget& target, std::string_view statement) {
+  // The node would accept some of these, but their effect would end with the request.
+  if (sql::control_of(statement) != sql::Control::kNone || protects_rows(statement))
+    return past_is_read_only();
+  Response response =
+      results_in(read_past(node_, target, request_to("db/query", {statement}), "query"));
+  const auto writes = [](const output::SqlResult& each) { return each.error == kWouldWrite; };
+  if (response.ok() && std::ranges::any_of(response->results, writes)) return past_is_read_only();
+  return response;
 }
 
 ScriptClient::Response ScriptClient::run_plainly(const Texts& statements, bool is_transaction) {

@@ -60,6 +60,9 @@ class ScriptClient {
   [[nodiscard]] curl::Request request_for(Bytes statements) const;
   [[nodiscard]] curl::Request dry_run_of(Texts statements) const;
 
+  // Runs a statement on a past state, without the session. A write is an error.
+  Response run_at(const PastTarget& target, std::string_view statement);
+
   // Why run() and begin() cannot work, once one of them has found that out. Empty until then.
   [[nodiscard]] const std::string& why_no_sessions() const { return why_no_sessions_; }
   // Runs statements by the routes of rqlite, without the session: one, or a transaction.
@@ -93,6 +96,9 @@ class ScriptClient {
 
 // The error for a response with this status: "server responded with 503 Service Unavailable: …".
 Status refusal(const curl::Response& response);
+
+// The error for a write while `.at` is set.
+Status past_is_read_only();
 
 // The results in a response with status 200. An error of the whole request is an error.
 Result<output::SqlResponse> results_in(Result<curl::Response> response);

@@ -120,6 +120,7 @@ void ScriptRunner::add(std::string sql, const Place& place, const Peek& peek) {
     waiting_[i].place.is_typed = false;
   }
   if (!may_go_on(failure_ && !is_dispensable(sql)) || skips(sql, place)) return;
+  if (settings_.at) return run_at(*settings_.at, sql, place);
   const std::optional<sql::TableName> dropped = sql::table_dropped_by(sql);
   if (dropped && !skips_transaction_) {
     send_whole_units();
@@ -147,6 +148,21 @@ void ScriptRunner::add(std::string sql, const Place& place, const Peek& peek) {
     send_whole_units();
   }
   if (!nesting_.is_open() && std::exchange(drops_table_, false) && holds_units_) try_held_units();
+}
+
+void ScriptRunner::run_at(const PastTarget& target, std::string_view sql, const Place& place) {
+  const ScriptClient::Response response = client_.run_at(target, sql);
+  if (!response.ok()) {
+    listener_.on_error(response.error(), place);
+    fail_line(place, /*as_in_sqlite3=*/false);
+    return fail_script(place, Stop::kAtOnce);
+  }
+  for (const output::SqlResult& result : response->results) {
+    listener_.on_result(result, place);
+    if (!has_error(result)) continue;
+    fail_line(place, /*as_in_sqlite3=*/true);
+    note_failure(sql, place);  // a write to a table that did not exist yet
+  }
 }
 
 std::size_t ScriptRunner::end_of_unit(std::size_t index) const {

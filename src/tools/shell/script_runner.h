@@ -153,6 +153,7 @@ class ScriptRunner {
   void note_failure(std::string_view sql, const Place& place);
   Status check_plain(std::size_t index, std::size_t unit_end);
   void run_in_transaction(const Statement& statement);
+  void run_at(const PastTarget& target, std::string_view sql, const Place& place);
   void stop_at(const Place& place, const std::string& why);
 
   ScriptClient client_;

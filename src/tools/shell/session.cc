@@ -9,6 +9,7 @@
 #include "common/base/text_encoding.h"
 #include "common/sql/statements.h"
 #include "tools/shell/commands.h"
+#include "tools/shell/history_client.h"
 
 namespace rqlite::shell {
 namespace {
@@ -120,6 +121,7 @@ bool Session::run_command(std::string_view line) {
   if (!status.ok()) script_.catch_up();
   report(status);
   if (!status.ok() && command->is_relied_on) fail_script();
+  if (!status.ok() && command->stops_script && !place_.is_typed) script_.stop();
   return true;
 }
 
@@ -178,8 +180,9 @@ Status Session::check_may_write_file() {
 
 Status Session::check_may_change_data() {
   RETURN_IF_ERROR(check_may_write_file());
-  if (!script_.is_in_transaction()) return {};
+  if (!script_.is_in_transaction() && !settings_.at) return {};
   if (!place_.is_typed) script_.stop();
+  if (settings_.at) return past_is_read_only();
   return invalid("this command cannot be a part of a transaction: run it before or after");
 }
 
@@ -239,7 +242,9 @@ Result<curl::Response> Session::request(curl::Request request, NodeClient::Limit
 void Session::end() { script_.end(); }
 
 Result<output::SqlResponse> Session::ask(curl::Request request, const std::string& failure) {
-  Result<curl::Response> response = this->request(std::move(request));
+  Result<curl::Response> response =
+      settings_.at ? read_past(node_, *settings_.at, std::move(request), "query")
+                   : this->request(std::move(request));
   if (!response.ok()) return response.error();
   Result<output::SqlResponse> parsed = output::SqlResponse::parse(std::move(response->body));
   if (!parsed.ok()) return parsed;
@@ -258,7 +263,9 @@ Status Session::run_query(std::string_view sql) {
   std::string url = "db/query?level=" + settings_.consistency + "&q=" + percent_encode(sql);
   if (settings_.timer) url += "&timings=";
   if (settings_.blobarray) url += "&blob_array=";
-  const Result<output::SqlResponse> response = results_in(node_.send({.url = std::move(url)}));
+  const curl::Request request{.url = std::move(url)};
+  const Result<output::SqlResponse> response = results_in(
+      settings_.at ? read_past(node_, *settings_.at, request, "query") : node_.send(request));
   if (!response.ok()) return response.error();
   const std::vector<output::SqlResult>& results = response->results;
   if (results.size() != 1) {

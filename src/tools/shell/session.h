@@ -53,7 +53,8 @@ class Session final : private ScriptRunner::Listener {
   ScriptRunner& script() { return script_; }
 
   // Call before a command that writes through other requests than those of statements. Fails, and
-  // stops the script, inside a transaction, or after a failure that the script must not pass.
+  // stops the script, inside a transaction, while `.at` is set, or after a failure that the script
+  // must not pass.
   Status check_may_change_data();
   // The same for a command that overwrites a file, which may be inside a transaction.
   Status check_may_write_file();
@@ -73,7 +74,8 @@ class Session final : private ScriptRunner::Listener {
                                      NodeClient::Limit limit = NodeClient::Limit::kTimeout);
 
   // Sends a request with one statement for the command's own use, and returns its result. The error
-  // of the statement follows `failure`, such as "the table cannot be created: ".
+  // of the statement follows `failure`, such as "the table cannot be created: ". While `.at` is
+  // set, it must be a query, and reads the past.
   Result<output::SqlResponse> ask(curl::Request request, const std::string& failure);
   // The same for the query `sql`, linearizable.
   Result<output::SqlResponse> query(const std::string& sql, const std::string& failure = "");

@@ -159,6 +159,7 @@ Status show_settings(Session& session, const std::string& /*argument*/) {
       on_or_off(settings.forcewrites), name_of(settings.style.mode), settings.output,
       on_or_off(settings.timer)));
   // Scripts know the lines above, so the others come only if they are set.
+  if (settings.at) session.console().write("  reading: " + settings.at->name + "\n");
   if (settings.bail) session.console().write("  bail: on\n");
   if (!settings.style.has_header) session.console().write("  headers: off\n");
   if (settings.style.null) {

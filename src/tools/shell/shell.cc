@@ -280,8 +280,9 @@ class Shell {
     while (out_.error() == 0) {
       // Scripts know the prompt, so only a person sees the transaction in it.
       const bool shows_transaction = streams_.is_typed && session_.script().is_in_transaction();
+      const std::optional<PastTarget>& at = session_.settings().at;
       const std::optional<ScriptReader::Piece> piece =
-          input->next(node_.host() + (shows_transaction ? "*> " : "> "));
+          input->next((at ? at->name : node_.host()) + (shows_transaction ? "*> " : "> "));
       if (!piece) break;
       history.add(sql::on_one_line(trimmed(piece->text)).value_or(""));
       place.line = piece->line;
@@ -316,8 +317,11 @@ class Shell {
         "WHERE m.type IN ('table', 'view')";
     SchemaNames names;
     node_.resume();
-    Result<curl::Response> response =
-        node_.ask_briefly("db/query?level=none&q=" + percent_encode(kColumns));
+    std::string url = "db/query?level=none&q=" + percent_encode(kColumns);
+    if (const std::optional<PastTarget>& at = session_.settings().at) {
+      add_to_query(url, at->parameters + (at->is_local ? "&noleader" : ""));
+    }
+    Result<curl::Response> response = node_.ask_briefly(url);
     if (!response.ok()) return names;
     const Result<output::SqlResponse> parsed =
         output::SqlResponse::parse(std::move(response->body));

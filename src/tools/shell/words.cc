@@ -16,6 +16,11 @@ std::optional<std::string> take_word(std::string_view& text) {
   return word;
 }
 
+std::string as_word(const std::string& word) {
+  if (!word.empty() && word.find_first_of(" \t\"'") == std::string::npos) return word;
+  return word.find('\'') == std::string::npos ? "'" + word + "'" : "\"" + word + "\"";
+}
+
 std::string single_name(std::string_view argument) {
   std::string_view rest = argument;
   const std::optional<std::string> word = take_word(rest);

@@ -11,6 +11,9 @@ namespace rqlite::shell {
 // word with blanks stands in single or double quotes.
 std::optional<std::string> take_word(std::string_view& text);
 
+// `word` as take_word() reads it.
+std::string as_word(const std::string& word);
+
 // An argument that is one name: without its quotes if it has any. Otherwise blanks are part of it.
 std::string single_name(std::string_view argument);
 

@@ -18,6 +18,8 @@ bool is_printable(std::string_view text);
 // becomes an escape such as \x1b. That is: control characters, changes of the writing direction,
 // and bytes that are not UTF-8.
 std::string printable(std::string_view text);
+// The same, but also escapes line feeds and tabs, so that the text cannot forge a line.
+std::string printable_line(std::string_view text);
 
 // The number of characters (code points).
 std::size_t characters_in(std::string_view text);

@@ -54,6 +54,10 @@ class FakeHttpSender final : public HttpSender {
     responses_.pop_front();
     return response;
   }
+  Result<curl::Response> send_meanwhile(const curl::Request& request) override {
+    return send(request);
+  }
+  void close_connections() override {}
   void cancel() override { is_cancelled_ = true; }
   void resume() override { is_cancelled_ = false; }
 

@@ -77,6 +77,40 @@ TEST_F(SessionTest, DropTableLooksAheadOnce) {
   EXPECT_EQ(peeks, 1);
 }
 
+TEST_F(SessionTest, HistoryOptionsBecomeParameters) {
+  sender_.respond(200, R"({"jobs":[]})");
+  run(".history --noleader --user 'a &b' --since 1 --until 2 --min-rows 3 --from 4.5;", 200,
+      R"({"writes":[]})");
+  EXPECT_THAT(
+      sender_.take_requests(),
+      ElementsAre("GET http://a:1/db/history/jobs?noleader ",
+                  "GET "
+                  "http://a:1/db/"
+                  "history?user=a%20%26b&since=1&until=2&min_rows=3&from=4.5&limit=20&noleader "));
+}
+
+TEST_F(SessionTest, MistypedUndoSendsNothing) {
+  for (const std::string argument : {"", "7 8", "../load", "''", "7 --tables a", "7 --table",
+                                     "7 --table a --table b", "7 --sql"}) {
+    EXPECT_TRUE(session_.run(".undo " + argument + " --confirm", {.is_typed = true}));
+    EXPECT_THAT(out_.take(), StartsWith("ERR! ")) << argument;
+  }
+  EXPECT_THAT(sender_.take_requests(), ElementsAre());
+}
+
+TEST_F(SessionTest, AlternativeWithoutHistoryGetsNoReadOfThePast) {
+  sender_.respond(200, R"({"jobs":[]})");
+  EXPECT_EQ(run(".at before 7 --inexact", 200, R"({"results":[{}]})"), "");
+  EXPECT_THAT(sender_.last.url, EndsWith("&before=7&inexact"));
+  sender_.dead_hosts = {"a:1"};
+  for (const char* read : {"SELECT 1", ".tables", ".backup /dev/null", ".dump /dev/null t"}) {
+    sender_.respond(404, "");
+    session_.run(read, {.is_typed = true});
+    EXPECT_THAT(out_.take(), StartsWith("ERR! b:2 does not support history"));
+    EXPECT_EQ(sender_.last.url, "http://b:2/db/history/jobs");
+  }
+}
+
 TEST_F(SessionTest, QueueListsDeadLettersWithEscapes) {
   const Bytes letter = R"({"sequence_number":18446744073709551615,"time":"T","error":"a\n\u001b",)"
                        R"("transaction":true,"may_have_been_stored":true,)"

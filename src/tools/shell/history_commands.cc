@@ -1,0 +1,268 @@
+// The commands .history, .at and .undo.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <span>
+#include <utility>
+#include <vector>
+
+#include "common/base/text.h"
+#include "tools/shell/commands.h"
+#include "tools/shell/history_client.h"
+#include "tools/shell/history_text.h"
+#include "tools/shell/json_node.h"
+#include "tools/shell/session.h"
+#include "tools/shell/words.h"
+#include "tools/terminal/printable.h"
+
+namespace rqlite::shell {
+namespace {
+
+struct HistoryOption {
+  std::string_view name;
+  std::string_view value = {};      // its name in the usage; empty: the option has none
+  std::string_view parameter = {};  // of the request; empty: the option is for the shell
+};
+
+constexpr auto kListOptions = std::to_array<HistoryOption>({
+    {"--table", "NAME", "table"},
+    {"--user", "NAME", "user"},
+    {"--since", "TIME", "since"},
+    {"--until", "TIME", "until"},
+    {"--min-rows", "N", "min_rows"},
+    {"--limit", "N", "limit"},
+    {"--from", "WRITE", "from"},
+    {"--full"},
+    {"--noleader"},
+});
+constexpr auto kAtOptions = std::to_array<HistoryOption>({{"--inexact"}, {"--noleader"}});
+constexpr auto kUndoOptions = std::to_array<HistoryOption>({
+    {"--table", "A,B", "table"},
+    {"--copy", "A,B", "copy"},
+    {"--inexact", "", "inexact"},
+    {"--noleader"},
+    {"--full"},
+    {"--sql"},
+    {"--confirm"},
+    {"--skip", "N", "skip"},
+});
+
+// The argument of a command. The node checks the values of options.
+struct HistoryArguments {
+  std::span<const HistoryOption> known;
+  std::vector<std::string> words = {};  // that are no options
+  std::map<std::string_view, std::string> options = {};
+
+  // Returns false if an option is unknown or repeated, or lacks its value.
+  bool parse(std::string_view text) {
+    text = trimmed(text, " \t;");
+    while (const std::optional<std::string> word = take_word(text)) {
+      if (!word->starts_with('-')) {
+        words.push_back(*word);
+        continue;
+      }
+      const auto option = std::ranges::find(known, *word, &HistoryOption::name);
+      if (option == known.end()) return false;
+      std::optional<std::string> value = "";
+      if (!option->value.empty()) {
+        value = trimmed(text).starts_with("--") ? std::nullopt : take_word(text);
+      }
+      if (!value || !options.emplace(option->name, *value).second) return false;
+    }
+    return true;
+  }
+
+  [[nodiscard]] bool has(std::string_view name) const { return options.contains(name); }
+  [[nodiscard]] std::uint64_t number(std::string_view name) const {
+    return has(name) ? to_number(options.at(name)).value_or(0) : 0;
+  }
+
+  [[nodiscard]] Status usage(std::string start) const {
+    for (const HistoryOption& each : known) {
+      start += fmt::format(" [{}{}{}]", each.name, each.value.empty() ? "" : " ", each.value);
+    }
+    return invalid("usage: " + start);
+  }
+
+  [[nodiscard]] HistoryJob job(std::string url) const {
+    for (const HistoryOption& each : known) {
+      if (each.parameter.empty() || !has(each.name)) continue;
+      add_to_query(url,
+                   fmt::format("{}={}", each.parameter, percent_encode(options.at(each.name))));
+    }
+    return {.request = {.url = std::move(url)}, .is_local = has("--noleader")};
+  }
+
+  // The line that runs `command` with these arguments.
+  [[nodiscard]] std::string line(std::string command) const {
+    for (const std::string& word : words) command += " " + as_word(word);
+    for (const HistoryOption& each : known) {
+      if (!has(each.name)) continue;
+      command.append(" ").append(each.name);
+      if (!each.value.empty()) command += " " + as_word(options.at(each.name));
+    }
+    return command;
+  }
+};
+
+// The body of the response, which must have the member `expected`.
+Result<JsonNode> history_object(Result<curl::Response> response, std::string_view expected) {
+  if (!response.ok()) return response.error();
+  Result<JsonNode> object = parse_json(std::move(response->body));
+  if (object.ok() && object->find(expected) != nullptr) return object;
+  return Status(Code::kFailed, "unexpected server response");
+}
+
+// Writes the preview. Returns a sentence that says what the user can do next.
+std::string show_preview(Session& session, const JsonNode& preview, HistoryArguments arguments) {
+  session.console().results().write(preview_text(preview, arguments.has("--full")));
+  const std::uint64_t conflicts = preview.count_of("conflict_count");
+  const bool has_rows = std::ranges::any_of(preview.items_of("tables"), [](const JsonNode& each) {
+    return each.count_of("restore") + each.count_of("revert") + each.count_of("remove") > 0;
+  });
+  if (!has_rows && preview.items_of("schema").empty()) {
+    return conflicts == 0 ? "There is nothing to undo." : "The conflicts leave nothing to undo.";
+  }
+  arguments.options.erase("--full");
+  arguments.options.erase("--skip");
+  arguments.options["--confirm"] = "";
+  if (conflicts > 0) arguments.options["--skip"] = std::to_string(conflicts);
+  return (conflicts > 0 ? "To undo the rest: " : "To undo it: ") + arguments.line(".undo");
+}
+
+Status write_undo_script(Session& session, HistoryJob job) {
+  add_to_query(job.request.url, "fmt=sql");
+  job.streams_to_terminal = session.console().results_are_for_terminal();
+  output::TextSink& out = session.console().results();
+  std::string rest;  // a piece may end inside a character, which a terminal would get as escapes
+  job.request.on_piece = [&](BytesView piece) {
+    const std::size_t end = piece.rfind('\n') + 1;  // 0 if there is none
+    if (end > 0) out.write(std::exchange(rest, {}).append(piece.substr(0, end)));
+    rest += piece.substr(end);
+    return out.wants_more() ? Status() : Status(Code::kFailed, "the script cannot be written");
+  };
+  RETURN_IF_ERROR(run_job(session.node(), std::move(job)).status());
+  out.write(rest);
+  return {};
+}
+
+Status undo_in_doubt(const Status& why) {
+  return {Code::kFailed,
+          why.text() +
+              ". The undo is stored completely or not at all: check .history before you repeat it"};
+}
+
+Status confirm_undo(Session& session, HistoryJob job, const HistoryArguments& arguments) {
+  RETURN_IF_ERROR(session.check_may_change_data());
+  job.request.method = "POST";
+  job.other_permission = "execute";
+  job.writes = true;
+  Result<curl::Response> response = run_job(session.node(), std::move(job));
+  if (!response.ok()) {
+    const Status& why = response.error();
+    return why.code() == Code::kUnknown ? undo_in_doubt(why) : why;
+  }
+  if (response->status != 200) {
+    const Result<JsonNode> preview = history_object(response, "conflict_count");
+    if (!preview.ok()) return invalid(terminal::printable_line(trimmed(response->body)));
+    if (preview->count_of("conflict_count") <= arguments.number("--skip")) {
+      return invalid(terminal::printable_line(preview->text_of("error")));  // such as a constraint
+    }
+    return invalid("the undo has conflicts, so nothing was changed. " +
+                   show_preview(session, *preview, arguments));
+  }
+  const Result<JsonNode> done = history_object(std::move(response), "restored");
+  if (!done.ok()) return undo_in_doubt(done.error());
+  const std::string write = done->text_of("write");
+  session.console().write_line(
+      fmt::format("{}. Rows changed: {}. Conflicts skipped: {}.",
+                  write.empty() ? "There was nothing to undo" : "Undone by write " + write,
+                  done->count_of("restored"), done->count_of("skipped")));
+  return {};
+}
+
+}  // namespace
+
+Status list_history(Session& session, const std::string& argument) {
+  HistoryArguments arguments{kListOptions};
+  if (!arguments.parse(argument) || !arguments.words.empty()) return arguments.usage(".history");
+  HistoryJob job = arguments.job("db/history");
+  if (!arguments.has("--limit")) add_to_query(job.request.url, "limit=20");
+  const Result<JsonNode> page = history_object(run_job(session.node(), std::move(job)), "writes");
+  if (!page.ok()) return page.error();
+  if (session.settings().style.mode == output::Mode::kColumn) {
+    session.console().write_rows(
+        [&](output::TextSink& out) { out.write(writes_text(*page, arguments.has("--full"))); });
+  } else {
+    session.show(WritesTable(*page).result());
+  }
+  if (page->find("next") == nullptr) return {};
+  arguments.options["--from"] = page->text_of("next");
+  session.console().explain("For older writes: " + arguments.line(".history"));
+  return {};
+}
+
+Status show_or_set_at(Session& session, const std::string& argument) {
+  HistoryArguments arguments{kAtOptions};
+  const auto usage = [&] { return arguments.usage(".at now, or .at [before] WRITE|TIME"); };
+  if (!arguments.parse(argument)) return usage();
+  std::optional<PastTarget>& current = session.settings().at;
+  std::span<const std::string> words = arguments.words;
+  if (words.empty() && arguments.options.empty()) {
+    session.console().write_line(current ? current->name : "now");
+    return {};
+  }
+  if (words.size() == 1 && equal_ignoring_case(words.front(), "now")) {
+    current.reset();
+    return {};
+  }
+  const bool is_before = !words.empty() && equal_ignoring_case(words.front(), "before");
+  // A time may have a space.
+  const std::string when = fmt::format("{}", fmt::join(words.subspan(is_before ? 1 : 0), " "));
+  if (when.empty()) return usage();
+  if (session.script().is_in_transaction()) {
+    return invalid("a transaction cannot read the past: end it first");
+  }
+  const std::string_view relation = is_before ? "before" : "at";
+  PastTarget target{.name = fmt::format("{} {}", relation, terminal::printable_line(when)),
+                    .parameters = fmt::format("{}={}{}", relation, percent_encode(when),
+                                              arguments.has("--inexact") ? "&inexact" : ""),
+                    .is_local = arguments.has("--noleader")};
+  // The node opens the state now, so that the prompt never names one that does not exist.
+  RETURN_IF_ERROR(
+      results_in(read_past(session.node(), target, {.url = "db/query?q=SELECT%201"}, "query"))
+          .status());
+  current = std::move(target);
+  return {};
+}
+
+Status undo_write(Session& session, const std::string& argument) {
+  HistoryArguments arguments{kUndoOptions};
+  if (!arguments.parse(argument) || arguments.words.size() != 1) {
+    return arguments.usage(".undo WRITE[-WRITE]");
+  }
+  // It becomes part of a path.
+  const std::string& write = arguments.words.front();
+  if (write.empty() || !is_digit(write.front()) ||
+      write.find_first_not_of("0123456789.-") != std::string::npos) {
+    return invalid("invalid write '" + write + "'. Examples: 4711, 4711.37, 4711-4720");
+  }
+  if (arguments.has("--sql") && arguments.has("--confirm")) {
+    return invalid("give either --sql or --confirm, not both");
+  }
+  HistoryJob job = arguments.job("db/undo/" + write);
+  if (arguments.has("--sql")) return write_undo_script(session, std::move(job));
+  if (arguments.has("--confirm")) return confirm_undo(session, std::move(job), arguments);
+  const Result<JsonNode> preview =
+      history_object(run_job(session.node(), std::move(job)), "conflict_count");
+  if (!preview.ok()) return preview.error();
+  session.console().write_line("Nothing was changed. " +
+                               show_preview(session, *preview, arguments));
+  return {};
+}
+
+}  // namespace rqlite::shell
