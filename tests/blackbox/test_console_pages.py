@@ -13,7 +13,7 @@ from storages import directory, wait_until_stored
 
 pytestmark = NEEDS_BROWSER
 
-PAGES = ("Status", "Query", "Activity", "Queue", "Schema", "Backup", "Restore")
+PAGES = ("Status", "Query", "Activity", "Queue", "Schema", "History", "Backup", "Restore")
 
 # Would run as a script wherever it became markup.
 MARKUP = "<img src=x onerror=\"hacked=1\"><script>hacked=1</script>'`${1}`&lt;"

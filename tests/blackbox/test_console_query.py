@@ -46,8 +46,8 @@ def test_history_and_read_level_survive_reload(page):
     browser.click("none")
     browser.type("#freshness", "1ns")
     browser.reload()
-    assert browser.text("#history li") == "SELECT 21"
-    assert len(browser.texts("#history li")) == 20
+    assert browser.text("#recent li") == "SELECT 21"
+    assert len(browser.texts("#recent li")) == 20
     assert browser.run("return document.getElementById('level').value") == "none"
     assert browser.run("return document.getElementById('freshness').checkVisibility()")
     browser.click("SELECT 5")
@@ -55,7 +55,7 @@ def test_history_and_read_level_survive_reload(page):
     browser.wait_for("5", "#result td")
     browser.click("Clear the list")
     browser.reload()
-    assert browser.texts("#history li") == []
+    assert browser.texts("#recent li") == []
 
 
 def test_writes_errors_and_plans_are_shown(page):

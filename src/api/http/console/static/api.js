@@ -7,7 +7,8 @@ const PERMISSIONS = {
   "/status": "status", "/nodes": "status", "/metrics": "status", "/activity": "leader-ops",
   "/db/query": "query", "/db/sql": "query", "/db/request": "query and execute",
   "/db/script": "query and execute", "/db/queue": "execute", "/db/queue/failed": "query and execute",
-  "/db/dry-run": "query and execute",
+  "/db/dry-run": "query and execute", "/db/history": "history", "/db/history/jobs": "history",
+  "/db/undo": "history, and execute to undo",
   "/db/execute": "execute", "/db/backup": "backup", "/db/load": "load", "/boot": "load",
 };
 
@@ -31,7 +32,7 @@ export class Failure extends Error {
 function explain(path, status, text) {
   if (status === 0) return "The node does not answer. It may be stopped or unreachable.";
   if (status === 401) {
-    const permission = PERMISSIONS[path.split("?")[0]];
+    const permission = PERMISSIONS[path.split(/\?|\/\d/)[0]];
     return `Your user may not do this: it needs the permission ${permission}.`;
   }
   const error = errorIn(text);

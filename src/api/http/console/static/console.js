@@ -2,6 +2,7 @@
 
 import {startActivity} from "./activity.js";
 import {startBackup} from "./backup.js";
+import {startHistory} from "./history.js";
 import {byId} from "./page.js";
 import {openLink, startQuery} from "./query.js";
 import {startQueue} from "./queue.js";
@@ -50,4 +51,4 @@ startStatus();
 startQuery();
 startBackup();
 startRestore();
-startPages({schema: startSchema(), activity: startActivity(), queue: startQueue()});
+startPages({schema: startSchema(), activity: startActivity(), queue: startQueue(), history: startHistory()});

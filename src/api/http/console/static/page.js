@@ -87,7 +87,7 @@ export function duration(ms) {
 }
 
 // Shows a long value as a whole.
-function openValue(value) {
+export function openValue(value) {
   byId("value").querySelector("pre").textContent = textOf(value);
   byId("value").showModal();
 }

@@ -25,7 +25,7 @@ function keep(texts) {
   const kept = texts.slice(0, HISTORY_MAX);
   remember("history", kept);
   byId("past").hidden = !kept.length;
-  byId("history").replaceChildren(...kept.map((sql) =>
+  byId("recent").replaceChildren(...kept.map((sql) =>
     element("li", {}, button(sql, () => write(sql), {title: "Use this again"}))));
 }
 

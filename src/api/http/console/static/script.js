@@ -2,7 +2,7 @@
 
 import {ask, inPlainEnglish, run} from "./api.js";
 
-const IS_WRITE = "attempt to change database via query operation";
+export const IS_WRITE = "attempt to change database via query operation";
 const UNAUTHORIZED = 401;
 const LEVEL_TOO_LOW = [404, 501];
 
@@ -16,7 +16,7 @@ const looksLikeRead = matches(/^(select|values|with|explain|pragma|begin|commit)
 const isFrame = matches(/^(begin|commit|end)\b/i);
 
 // The node takes the text apart, because it knows SQLite's rules.
-async function statementsOf(text, signal) {
+export async function statementsOf(text, signal) {
   const reply = await ask("POST", "/db/sql?split", {body: JSON.stringify([text]), signal});
   const {results} = JSON.parse(reply);
   // Stray text would make the statement after it fail, perhaps a BEGIN, while the others run. A
