@@ -9,22 +9,17 @@ from pathlib import Path
 
 from members import CALM
 from node import ROOT, RQLITED, free_ports
+from pages import END_OF_STEP, steps_of, with_ports
 
-END_OF_STEP = "-- end of step --"
 # The page has no timeouts. With these, a busy machine does not elect another leader.
 ENVIRONMENT = {"RQLITED" + flag.upper().replace("-", "_"): value
                for flag, value in zip(CALM[::2], CALM[1::2])}
 
 
-def steps_of(page):
-    """Pairs of commands and their output, which is empty if the page shows none."""
-    return re.findall(r"^```sh\n(.*?)^```\n(?:```text\n(.*?)^```)?", (ROOT / page).read_text(), re.M | re.S)
-
-
 def outputs_of(steps, ports, home):
     """Runs the steps in one shell, with `ports` in place of 4001 and the following."""
     script = "".join(f"{commands}echo '{END_OF_STEP}'\n" for commands, _ in steps)
-    script = re.sub(r"\b400(\d)\b", lambda port: str(ports[int(port[1]) - 1]), script)
+    script = with_ports(script, ports)
     environment = os.environ | ENVIRONMENT | {"HOME": str(home), "TMPDIR": str(home)}
     with open(home / "stdout", "w") as stdout:
         shell = subprocess.Popen(["bash", "-euc", script], cwd=home, env=environment, stdout=stdout,
