@@ -15,7 +15,7 @@ namespace {
 constexpr std::chrono::milliseconds kBetweenLetterWrites{40};
 constexpr std::chrono::seconds kDiskRetry{1};
 // With the batches in flight, that is fewer failures than the cluster keeps of a stream, so the
-// next start can still look them up.
+// next start can still look them up. Of merged batches, it may find only the successes.
 constexpr std::size_t kPendingLettersMax = 4096;
 constexpr std::size_t kPendingLetterBytesMax = 4 << 20;
 constexpr std::size_t kEarlyBatchesMax = 4;

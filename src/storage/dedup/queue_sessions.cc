@@ -13,6 +13,7 @@ namespace {
 
 constexpr std::size_t kStreamsPerMember = 4;
 constexpr std::size_t kStreamsOfStrangers = 64;
+constexpr std::size_t kRemovedWithSuccesses = 8;  // each takes up to 64 KiB of a snapshot record
 constexpr std::size_t kFailuresMax = 10'000;
 constexpr std::size_t kFailureBytesMax = 4 << 20;
 constexpr std::size_t kResultBytesMax = 64 << 10;
@@ -32,9 +33,16 @@ void QueueSessions::members_changed(const NodeIds& members, const NodeIds& forme
   };
   note(former, Node::Standing::kFormer);
   note(members, Node::Standing::kMember);
+  // A removed node may return with its spool, and ask. Only members add successes, so doing this
+  // again at a start changes nothing.
+  std::map<raft::Index, NumberSet*> removed;  // by their last use
   for (auto& [id, node] : nodes_) {
-    if (!node.is_member()) node.forget_successes();
+    for (auto& [epoch, stream] : node.streams) {
+      if (node.is_member() || stream.successes == NumberSet()) continue;
+      removed.emplace(stream.used, &stream.successes);
+    }
   }
+  while (removed.size() > kRemovedWithSuccesses) *removed.extract(removed.begin()).mapped() = {};
   std::erase_if(nodes_, [](const auto& each) {
     return each.second.standing == Node::Standing::kUnknown && each.second.streams.empty();
   });

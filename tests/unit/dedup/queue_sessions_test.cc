@@ -259,10 +259,10 @@ TEST_F(QueueSessionsTest, SuccessesEndWithTheNextStream) {
   EXPECT_EQ(state("one", 1), State::kUnknown);
 }
 
-TEST_F(QueueSessionsTest, SuccessesEndWithTheMembership) {
+TEST_F(QueueSessionsTest, SuccessesOutliveTheMembership) {
   fail_a_third(command::kFourthLevel);
   members({{2, "two"}});
-  EXPECT_EQ(state("one", 1), State::kUnknown);
+  EXPECT_EQ(state("one", 1), State::kApplied);
 }
 
 TEST_F(QueueSessionsTest, FailuresAreBoundedInBytesToo) {
