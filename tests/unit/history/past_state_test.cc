@@ -69,8 +69,9 @@ TEST_F(PastStateTest, BaseIsIdenticalAfterTheFileHasShrunkAndGrown) {
 }
 
 TEST_F(PastStateTest, SavesPagesBeyondTheFirstRegionOfTheWalIndex) {
+  clock.advance(std::chrono::hours(6));  // so that an interval begins after the next write
   write("CREATE TABLE big AS SELECT zeroblob(17000000) AS b");
-  next_interval();
+  snapshot();
   const Bytes before = *files.read_file("/data/db.sqlite");
   ASSERT_TRUE(machine->apply(sql_entry("UPDATE big SET b = randomblob(17000000)")).ok());
   snapshot();

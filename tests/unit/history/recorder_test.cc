@@ -176,6 +176,7 @@ TEST_F(RecorderTest, IsDiscardedIfAnotherProgramHasChangedTheDatabase) {
   stop();
   files.set_time(clock.wall_now());
   ASSERT_TRUE(files.replace_file("/data/db.sqlite", *files.read_file("/data/db.sqlite")).ok());
+  files.set_time({});  // this disk takes opening the snapshot record for a change
   EXPECT_THAT(open_stopped_node(files, "/data", false).status().text(), HasSubstr("was modified"));
   restart();
   EXPECT_EQ(check_all(), 1U);

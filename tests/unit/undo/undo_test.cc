@@ -94,13 +94,13 @@ TEST(UndoTest, RestoresVirtualTables) {
 }
 
 TEST(UndoTest, RebuildsIndexWithExternalContent) {
-  for (const char* write : {"DELETE FROM f_content", "DROP TABLE f; DROP TABLE f_content"}) {
+  for (const char* write : {"DELETE FROM f_source", "DROP TABLE f; DROP TABLE f_source"}) {
     Timeline db(
-        "CREATE TABLE f_content (a); INSERT INTO f_content VALUES ('word');"
-        "CREATE VIRTUAL TABLE f USING fts5(a, content = 'f_content'); INSERT INTO f (f) VALUES "
+        "CREATE TABLE f_source (a); INSERT INTO f_source VALUES ('word');"
+        "CREATE VIRTUAL TABLE f USING fts5(a, content = 'f_source'); INSERT INTO f (f) VALUES "
         "('rebuild');"
         "INSERT INTO f (f, rank) VALUES ('rank', 'bm25(2)');"
-        "CREATE TRIGGER d AFTER DELETE ON f_content BEGIN "
+        "CREATE TRIGGER d AFTER DELETE ON f_source BEGIN "
         "INSERT INTO f (f, rowid, a) VALUES ('delete', old.rowid, old.a); END",
         {write});
     EXPECT_EQ(db.undo_and_list_conflicts(), "");
