@@ -165,4 +165,5 @@ def test_documentation_has_all_parameters():
     sources = "".join(path.read_text() for folder in ("api/http", "common/net", "cluster/forwarding")
                       for path in (ROOT / "src" / folder).glob("*.cc"))
     in_code = set(re.findall(r'parameter(?:s\.(?:has|text|duration|number))?\("(\w+)"', sources))
+    in_code |= set(re.findall(r'name != "(\w+)"', (ROOT / "src/api/http/undo.cc").read_text()))
     assert described == in_code

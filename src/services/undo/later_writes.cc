@@ -45,8 +45,7 @@ class ReusedIds {
   [[nodiscard]] std::map<std::string, bool> watched() const {
     std::map<std::string, bool> tables;
     for (const auto& [table, unused] : reliances_) {
-      tables[table] =
-          has_deleting_trigger(now_, table) || has_deleting_trigger(plan_.states.after, table);
+      tables[table] = deletes_by_itself(now_) || deletes_by_itself(plan_.states.after);
     }
     return tables;
   }
@@ -81,18 +80,18 @@ class ReusedIds {
 
  private:
   // Any other key is the application's choice, which then means the same row.
+  // AUTOINCREMENT is no exception: an undo or a write can set its counter back.
   bool reuses_ids(const std::string& name) {
     const Table* then = plan_.states.after.table(name);
     const Table* table = now_.table(name);
-    return then != nullptr && table != nullptr && then->key_is_rowid && table->key_is_rowid &&
-           !(now_.sequences().contains(table->name) &&
-             plan_.states.after.sequences().contains(then->name));
+    return then != nullptr && table != nullptr && then->key_is_rowid && table->key_is_rowid;
   }
 
-  static bool has_deleting_trigger(const State& state, const std::string& table) {
-    return std::ranges::any_of(state.objects(), [&table](const Object& each) {
-      return each.is_trigger() && mentions(each.sql, "delete") && mentions(each.sql, "from") &&
-             mentions(each.sql, table);
+  static bool deletes_by_itself(const State& state) {
+    return std::ranges::any_of(state.objects(), [](const Object& each) {
+      // A deletion from another table can cascade into this one.
+      if (each.is_trigger()) return may_delete(each.sql);
+      return each.is_table() && mentions(each.sql, "replace");
     });
   }
 
@@ -130,10 +129,13 @@ class ReusedIds {
     Database later(connection, now_.attempt());
     later.execute("SELECT 1 FROM sqlite_schema LIMIT 1");
     const Table& table = *plan_.states.after.table(name);
-    // In the middle of a rebuild, the rows are in another table.
-    if (!later.compiles(select_by(table, table.key, "1"))) return;
-    Cursor search = later.query(select_by(table, table.key, "1"));
     const std::string is_own = "name = " + sqlite::quoted_text(name);
+    // Nothing shows that a later table of this name has the same rows.
+    if (!later.compiles(select_by(table, table.key, "1"))) {
+      now_.execute(fmt::format("UPDATE {} SET is_gone = 1 WHERE {}", suspects_, is_own));
+      return;
+    }
+    Cursor search = later.query(select_by(table, table.key, "1"));
     Cursor mark =
         now_.query(fmt::format("UPDATE {} SET is_gone = 1 WHERE {} AND id = ?", suspects_, is_own));
     Cursor ids =

@@ -12,7 +12,8 @@ bool may_delete(std::string_view text) {
 void add_insert_targets(std::string_view text, Names& tables) {
   sql::Scanner scanner(text);
   for (auto token = scanner.next(); !token.empty(); token = scanner.next()) {
-    if (!equal_ignoring_case(token, "into")) continue;
+    // RENAME TO also brings other rows under a name.
+    if (!equal_ignoring_case(token, "into") && !equal_ignoring_case(token, "to")) continue;
     std::string_view name = scanner.next();
     if (scanner.next() == ".") name = scanner.next();
     tables.insert(to_lower(sql::unquoted(name)));

@@ -13,6 +13,7 @@ namespace rqlite::undo {
 struct WrittenTables {
   Names all = {};       // that the write can have changed
   Names refilled = {};  // of these, it may have deleted rows and inserted others
+  Names deleted_from = {};
 };
 
 // These go by the words of an SQL text, and err towards more.

@@ -93,8 +93,18 @@ Change Plan::stage(Change::Kind kind, Table table, const Table& source) {
                 .old_rows = fmt::format("{}old{}", prefix, staged_),
                 .new_rows = fmt::format("{}new{}", prefix, staged_),
                 .first_id = last_id_ + 1};
-  change.may_replace_rows = source.key_is_rowid && written.refilled.contains(to_lower(source.name));
+  const std::string name = to_lower(source.name);
+  Names refilled = written.refilled;
+  for (const Object& each : states.before.objects()) {
+    if (!each.is_trigger()) continue;
+    if (written.deleted_from.contains(name) || may_delete(each.sql)) {
+      add_insert_targets(each.sql, refilled);
+    }
+  }
+  change.may_replace_rows = source.key_is_rowid && refilled.contains(name);
   stage_difference(states, change);
+  // Ids have come and gone, so the write may have renumbered the rows.
+  change.may_replace_rows |= source.key_is_rowid && change.restores > 0 && change.removes > 0;
   last_id_ = change.last_id;
   return change;
 }

@@ -131,7 +131,7 @@ Status RecordedPast::read_write() {
   RETURN_IF_ERROR(job_.resolve({range_.first, true}).status());
   RETURN_IF_ERROR(job_.resolve({range_.last, false}).status());
   bool has_write = false;
-  Names deleted_from;
+  Names& deleted_from = written_.deleted_from;
   RETURN_IF_ERROR(read_writes(*catalog, range_.first.before(), range_.last.after(), job_.progress(),
                               [&](const RecordedWrite& write) {
                                 has_write = true;

@@ -307,5 +307,19 @@ TEST(UndoTest, FaultAtAnyRequestChangesNothing) {
   }
 }
 
+TEST(UndoTest, SeesReusedIdHoweverItWasFreed) {
+  const std::string create = "CREATE TABLE p (id INTEGER PRIMARY KEY AUTOINCREMENT, name);";
+  for (const std::string frees : {"DELETE FROM p; DELETE FROM sqlite_sequence", "DROP TABLE p"}) {
+    Timeline db(create +
+                    "CREATE TABLE c (id INTEGER PRIMARY KEY, p REFERENCES p);"
+                    "INSERT INTO p VALUES (1, 'bob'); INSERT INTO c VALUES (7, 1)",
+                {"DELETE FROM c"});
+    db.later(frees);
+    if (frees == "DROP TABLE p") db.later(create);
+    db.later("INSERT INTO p (name) VALUES ('eve')");
+    EXPECT_THAT(db.undo_and_list_conflicts(), HasSubstr("another row of p")) << frees;
+  }
+}
+
 }  // namespace
 }  // namespace rqlite::undo
