@@ -381,9 +381,7 @@ Result<std::vector<std::string>> S3Storage::list_folder(const std::string& folde
     std::string query = next.empty() ? "" : "continuation-token=" + encode_segment(next) + "&";
     query += "delimiter=%2F&list-type=2&prefix=" + encode_segment(folder);
     if (range != nullptr) query += encode_segment(range->prefix);
-    if (range != nullptr && !range->after.empty() && next.empty()) {
-      query += "&start-after=" + encode_segment(folder + range->after);
-    }
+    // No "start-after": some services leave out one object if that is not the name of one.
     const Result<curl::Response> response = exchange({.url = base_url_ + "?" + query});
     if (!response.ok()) return response.error();
     if (const Status status = outcome_of(*response); !status.ok()) {
