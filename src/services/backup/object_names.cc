@@ -31,15 +31,14 @@ std::optional<WallTime> parse_stamp(std::string_view digits) {
                   std::chrono::minutes(minute) + seconds(second));
 }
 
-// {fmt} formats a time of day only with whole seconds as such.
-auto whole_seconds(WallTime time) { return std::chrono::floor<seconds>(time); }
+// {fmt} would format a WallTime in the local zone.
+std::tm in_utc(WallTime time) { return fmt::gmtime(WallTime::clock::to_time_t(time)); }
 
 }  // namespace
 
 std::string with_stamp(std::string_view name, WallTime time) {
   const std::string_view folder = folder_of(name);
-  return fmt::format("{}{:%Y%m%d%H%M%S}_{}", folder, whole_seconds(time),
-                     name.substr(folder.size()));
+  return fmt::format("{}{:%Y%m%d%H%M%S}_{}", folder, in_utc(time), name.substr(folder.size()));
 }
 
 std::optional<WallTime> stamp_in(std::string_view stamped, std::string_view name) {
@@ -83,7 +82,7 @@ std::optional<std::string> newest_until(const std::vector<std::string>& found,
 }
 
 std::string format_time(WallTime time) {
-  return fmt::format("{:%Y-%m-%dT%H:%M:%SZ}", whole_seconds(time));
+  return fmt::format("{:%Y-%m-%dT%H:%M:%SZ}", in_utc(time));
 }
 
 std::optional<WallTime> parse_time(std::string_view text) {

@@ -40,7 +40,8 @@ struct Stored {
   // It is of no cluster and no database at all, or not what was stored. put() will keep it under
   // another name.
   bool is_stray = false;
-  WallTime at = {};  // when it was stored; the epoch: not known
+  WallTime at = {};     // when it was stored; the epoch: not known
+  WallTime stamp = {};  // the time in its name, if last_backup() has found one
 
   // The servers of a service need not agree on the time.
   friend bool operator==(const Stored& a, const Stored& b) {

@@ -88,7 +88,13 @@ Result<std::optional<Stored>> last_backup(Storage& storage, const std::string& n
                                           bool timestamp) {
   const Result<std::optional<std::string>> last = last_name(storage, name, timestamp);
   if (!last.ok()) return last.error();
-  return *last ? storage.find(**last) : std::optional<Stored>();
+  const std::optional<std::string>& last_one = *last;
+  if (!last_one) return std::optional<Stored>();
+  Result<std::optional<Stored>> found = storage.find(*last_one);
+  if (!found.ok()) return found;
+  if (std::optional<Stored>& stored = *found)
+    stored->stamp = stamp_in(*last_one, name).value_or(WallTime());
+  return found;
 }
 
 // Each line has an index and a cluster, which may be empty: "42 0b3c...".

@@ -198,7 +198,8 @@ Status Uploader::make_backup(const Claim& claim, const Result<std::optional<Stor
   Result<Copy> made = copy();
   if (!made.ok()) return made.error();
   made->is_extra = is_extra;
-  const Status status = upload(*made, claim);
+  const Status status =
+      upload(*made, claim, last.ok() ? last->value_or(Stored()).stamp : WallTime());
   free_gently(*made->content, deps_.clock, deps_.sleeper);
   return status;
 }
@@ -248,7 +249,7 @@ Result<Seal> Uploader::write_copy(File& to, const std::string& folder, Sha256& p
   return Seal{recipients_id_, *sha256};
 }
 
-Status Uploader::upload(const Copy& made, const Claim& claim) {
+Status Uploader::upload(const Copy& made, const Claim& claim, WallTime last_stamp) {
   const Result<std::uint64_t> size = made.content->size();
   if (!size.ok()) return size.error();
   if (deps_.archive != nullptr) {
@@ -257,8 +258,11 @@ Status Uploader::upload(const Copy& made, const Claim& claim) {
     if (!deps_.sleeper.sleep(1s - into_second)) return {Code::kUnavailable, "the node stops"};
   }
   const std::string& plain_name = name_of(config_.place);
-  const std::string name =
-      config_.timestamp ? with_stamp(plain_name, deps_.clock.wall_now()) : plain_name;
+  // Earlier releases have used the local time, which may be up to 14 hours ahead. Restores and
+  // `keep` go by the order of the names.
+  WallTime stamp = deps_.clock.wall_now();
+  if (last_stamp > stamp && last_stamp < stamp + 15h) stamp = last_stamp + 1s;
+  const std::string name = config_.timestamp ? with_stamp(plain_name, stamp) : plain_name;
   const TimePoint began = deps_.clock.now();
   const Status stored = store(name, made, claim);
   if (!stored.ok()) {

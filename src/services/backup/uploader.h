@@ -138,7 +138,7 @@ class Uploader {
   // `claim` is from before the copy: what the database sees later is not in the backup.
   Status make_backup(const Claim& claim, const Result<std::optional<Stored>>& last, bool is_extra)
       EXCLUDES(mutex_);
-  Status upload(const Copy& made, const Claim& claim) EXCLUDES(mutex_);
+  Status upload(const Copy& made, const Claim& claim, WallTime last_stamp) EXCLUDES(mutex_);
   // Stores `made` under `name` if nothing forbids it now.
   Status store(const std::string& name, const Copy& made, const Claim& claim);
 
