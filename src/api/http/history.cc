@@ -123,6 +123,10 @@ void list_history_here(LocalNode& node, net::Request& request,
 void answer_when_recording(LocalNode& node, const std::shared_ptr<net::Reply>& reply,
                            std::uint64_t index, TimePoint deadline) {
   const history::Recorder::Report report = node.history().recorder().report();
+  if (!report.deletion.ok()) {
+    return reply->send(
+        net::Response::text(500, "cannot delete history: " + report.deletion.text()));
+  }
   if (!report.is_recording && report.retention > Nanos(0) && node.clock().now() < deadline) {
     return reply->send_after(kRecordingPollInterval, [&node, reply, index, deadline] {
       answer_when_recording(node, reply, index, deadline);

@@ -8,6 +8,7 @@
 #include "api/http/backup.h"
 #include "api/http/history_job.h"
 #include "api/http/query.h"
+#include "storage/replica/cluster_member.h"
 #include "storage/replica/database.h"
 #include "storage/sqlite/connection.h"
 
@@ -18,8 +19,26 @@ namespace {
 using PastRead =
     UniqueFunction<Status(history::PastState&, sqlite::Connection&, history::Progress&)>;
 
+// A time after the last write in history means the present. Only the leader knows that it lacks no
+// later write.
+Status check_has_time(LocalNode& node, history::Service::Context& context, WallTime time) {
+  if (node.member().is_leader() && node.member().is_ready()) return {};
+  const Result<history::Catalog> catalog = context.catalog();
+  if (!catalog.ok()) return catalog.error();
+  const Result<history::Point> point = catalog->resolve({time});
+  if (!point.ok() || point->index <= catalog->last()) return {};
+  return invalid(
+      fmt::format("this node has no write after that time, and may be behind the leader: "
+                  "its last state is at={}",
+                  catalog->last()));
+}
+
 Status read_past_state(LocalNode& node, history::Service::Context& context,
                        const history::Target& target, bool inexact, const PastRead& read) {
+  if (const auto* time = std::get_if<WallTime>(&target.when)) {
+    RETURN_IF_ERROR(
+        check_has_time(node, context, *time - std::chrono::milliseconds(target.is_before ? 1 : 0)));
+  }
   const Result<history::Point> point = context.resolve(target);
   if (!point.ok()) return point.error();
   const Result<history::PastState*> state = context.open_to_read(*point, inexact);

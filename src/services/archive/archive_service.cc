@@ -43,6 +43,9 @@ void ArchiveService::flush(Nanos timeout) {
   const Report now = report();
   if (now.complete_at && (!has_ended || !now.failure.ok())) {
     warn("uploader", "the last writes are not archived yet: the next leader uploads them");
+  } else if (now.complete_at && now.last_index == 0 && !now.backup_reason.empty()) {
+    warn("uploader", "the last writes cannot be restored until the next backup: {}",
+         now.backup_reason);
   }
 }
 

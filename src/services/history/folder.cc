@@ -35,10 +35,13 @@ Status Folder::adopt(std::vector<Interval> closed) {
   }
   const Result<std::vector<std::string>> names = list_history(files_, paths_.history());
   if (!names.ok() || names->empty()) return names.status();
+  Status removed;
   for (const std::string& name : *names) {
     const std::string path = paths_.history() + "/" + name;
-    if (!kept.contains(path)) RETURN_IF_ERROR(files_.remove(path));
+    if (kept.contains(path)) continue;
+    if (Status status = files_.remove(path); !status.ok()) removed = std::move(status);
   }
+  RETURN_IF_ERROR(removed);
   if (!intervals_.empty()) {
     const auto newest = files_.open(intervals_.back().path, FileSystem::Open::kExisting);
     if (!newest.ok()) return newest.error();

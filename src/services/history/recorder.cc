@@ -213,8 +213,11 @@ void Recorder::attempt(const std::function<Status()>& step) {
 
 void Recorder::discard() {
   // No later snapshot has a seal in files that stay, so the next start deletes them.
-  if (const Status cleared = folder_->clear(); !cleared.ok()) {
-    warn("history", "cannot delete history: {}", cleared.text());
+  const Status cleared = folder_->clear();
+  if (!cleared.ok()) warn("history", "cannot delete history: {}", cleared.text());
+  {
+    MutexLock lock(mutex_);
+    report_.deletion = cleared;
   }
   publish();
 }
@@ -311,6 +314,7 @@ Status Recorder::begin_interval(Digest digest, std::int64_t unix_milliseconds) {
   MutexLock lock(mutex_);
   applied_ = std::max(applied_, snapshot_.index.value());
   apply_time_before_ = report_.apply_time;
+  report_.deletion = {};
   return {};
 }
 

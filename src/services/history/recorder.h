@@ -64,6 +64,7 @@ class Recorder final : public snapshot::Observer, public Source {
     std::uint64_t oldest_index = 0;  // the oldest state is that after this entry
     std::int64_t oldest_unix_milliseconds = 0;
     std::uint64_t erased_index = 0;  // of the last erasure
+    Status deletion = {};            // an error: erased or discarded files are still there
     // Since the start.
     std::uint64_t discards = 0;  // after errors
     std::uint64_t last_write = 0;

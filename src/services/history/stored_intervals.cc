@@ -101,7 +101,10 @@ StoredIntervals find_intervals(FileSystem& files, const snapshot::DatabaseFiles&
     found.open.reset();
     // Intervals before a replacement have a main file of their own.
     if (!found.closed.empty() && found.closed.back().was_replaced()) return found;
-    return {{}, {}, {Code::kFailed, paths.main() + " was modified after the node's last snapshot"}};
+    return {{},
+            {},
+            {Code::kFailed, paths.main() + " was modified after the node's last snapshot, or "
+                                           "copied without its times (use cp -a)"}};
   }
   return found;
 }

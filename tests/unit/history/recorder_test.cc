@@ -202,5 +202,14 @@ TEST_F(RecorderTest, DigestDependsOnTheLastWriteAlone) {
   EXPECT_EQ(*recorder->catalog()->digest_at(index()), digest);
 }
 
+TEST_F(RecorderTest, ReportsFilesThatAnErasureCouldNotDelete) {
+  snapshot::ReplicatedState state = machine->machine().now().state;
+  state.history_erased_at = raft::Index(index());
+  files.fail_after(0, EIO);
+  recorder->on_applied({}, state.history_erased_at, state, {});
+  EXPECT_FALSE(recorder->report().deletion.ok());
+  EXPECT_EQ(files.list("/data/history")->size(), 1U);
+}
+
 }  // namespace
 }  // namespace rqlite::history
