@@ -23,7 +23,7 @@ EARLIER = os.environ.get("EARLIER_RQLITED")
 @pytest.fixture
 def start(make_node):
     def start(*flags):
-        node = in_environment(make_node(*flags))
+        node = in_environment(make_node(*flags), TZ="EST5")  # names must not depend on the zone
         node.start()
         return node
 

@@ -29,6 +29,7 @@ def test_all_members_record_and_followers_forward(calm_trio):
     leader.kill()
     assert get(follower, "/db/history").status == 503
     assert values(follower, "noleader", before=name) == [1]
+    assert "may be behind" in get(follower, "/db/query", "noleader", q="SELECT 1", at="2200-01-01").text
 
 
 def test_error_of_leader_suggests_another_member(make_member):

@@ -39,6 +39,7 @@ ROUTES = [
     ("/db/history", "GET DELETE", None, [], ["/db/history/", "/db/historyX"]),
     ("/db/history/jobs", "GET", None, [], ["/db/history/jobsX"]),
     ("/db/history/jobs/", "DELETE", None, ["/db/history/jobs/1"], []),
+    ("/db/undo/", "GET POST", None, ["/db/undo/1"], ["/db/undoX"]),
     ("/db/load", "POST", None, ["/db/load/x"], []),
     ("/db/sql", "GET POST", JSON, ["/db/sqlX"], []),
     ("/db/queue", "GET", JSON, [], ["/db/queueX", "/db/queue/"]),

@@ -172,7 +172,9 @@ def test_request_without_permission_gets_no_data_and_changes_nothing(guarded, da
     asked = 0
     for route in ROUTES:
         for method in [route.method] if route.path == "/" else METHOD_NAMES:  # the others lead to the console
-            for who in without(route.needed):
+            # Only the method that changes something needs more than `history`.
+            needs_less = method != route.method and route.path.startswith(("/db/history", "/db/undo"))
+            for who in without(["history"] if needs_less else route.needed):
                 for body in bodies(route.path, database) if method == route.method else [b""]:
                     reply = ask(guarded, method, route.path, who, body)
                     wanted = {"OPTIONS": (200, b""), "HEAD": (401, b"")}.get(method, (401, route.refusal))
@@ -287,6 +289,8 @@ def test_invalid_body_returns_client_error(open_node):
                 ("/snapshot", "/reap", "/scrub", "/slow-query")):
             continue
         for body in BODIES:
+            if (route.path, body) == ("/db/history", b""):
+                continue  # a valid erasure
             reply = ask(open_node, route.method, route.path, {"Content-Type": "application/json"}, body)
             if route.path == "/boot" and len(body) < 32:
                 assert (reply.status, reply.text) == (503, "EOF\n")  # as clients know it
@@ -306,7 +310,7 @@ def test_invalid_parameter_returns_client_error(open_node):
         for wrong in ("timeout=x", "db_timeout=1", "retries=x", "q=", "%", "a=%zz", "a;b",
                       "freshness_strict"):
             target = route.path + ("&" if "?" in route.path else "?") + wrong
-            if wrong == "q=" and "?q=" in target:
+            if wrong == "q=" and "q=" in route.path:
                 continue  # the first one counts
             reply = ask(open_node, route.method, target)
             assert reply.status == 400, target

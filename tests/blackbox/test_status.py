@@ -146,7 +146,7 @@ KEYS = {
     "store.sqlite3": """compile_options conn_pool_stats db_size db_size_friendly extensions
         last_modified mem_stats path pragmas size version wal_size""",
     "store.sqlite3.conn_pool_stats.ro": "idle in_use max_open_connections open_connections",
-    "": "build cluster extensions http mux network node os runtime store transactions",
+    "": "build cluster extensions history http mux network node os runtime store transactions",
 }
 
 

@@ -195,6 +195,9 @@ void erase_history(LocalNode& node, net::Request request, std::shared_ptr<net::R
         400, fmt::format("an erasure has no parameter '{}': it deletes all history on all members",
                          name)));
   }
+  if (!request.body.empty()) {
+    return reply->send(net::Response::text(400, "an erasure has no body: it deletes all history"));
+  }
   answer_from_history(node, std::move(request), std::move(reply), erase_history_here);
 }
 

@@ -166,6 +166,10 @@ void undo_here(LocalNode& node, net::Request& request, const std::shared_ptr<net
 }  // namespace
 
 void undo_write(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply) {
+  // A selection in the body would be ignored, and everything undone.
+  if (!request.body.empty()) {
+    return reply->send(net::Response::text(400, "an undo has no body: put its options in the URL"));
+  }
   answer_from_history(node, std::move(request), std::move(reply), undo_here);
 }
 
