@@ -377,7 +377,7 @@ def test_newest_10000_failures_are_kept(start_queue):
     after = node.client.queue([[INSERT, "b"]], "wait").number
 
     def check():
-        assert node.client.state(applied) == "unknown"
+        assert node.client.state(applied) == "applied"
         assert node.client.state(after) == "applied"
         assert [node.client.state(number) for number in numbers[:25]] == (
             ["unknown"] * 20 + ["failed"] * 5)

@@ -50,14 +50,13 @@ def test_guide_prints_what_it_shows(home):
     def renumbered(text):
         return WRITE.sub(lambda write: numbers.get(write[0], "unseen"), text)
 
-    def history_has(text):
-        return any(text in file.read_bytes() for file in (home / "data/history").iterdir())
-
     with bash_in(home) as enter:
         for commands, shown in steps_of("docs/guides/recover-from-a-mistake.md"):
             if "VACUUM" in commands:
-                assert history_has(b"Rome")  # the city of the customer to erase
+                # The city of the customer to erase.
+                assert "Rome" in enter(with_ports("curl -s localhost:4001/db/history?table=customers\n", ports))
             output = enter(renumbered(with_ports(commands, ports)))
             numbers = dict(zip(WRITE.findall(shown), WRITE.findall(output))) | numbers
             assert words_of(output) == words_of(renumbered(shown)), commands + output
-    assert numbers and not history_has(b"Rome")
+        assert numbers and "Rome" not in enter("wait; rqlite-history list data\n")
+    assert not any(b"Rome" in file.read_bytes() for file in (home / "data/history").iterdir())
