@@ -228,7 +228,7 @@ TEST_F(SessionTest, CommandsOfOtherShells) {
                           HasSubstr("AND%20name%20LIKE%20%27o%25%27")));
   run("\\x");
   EXPECT_EQ(run(".mode"), "line\n");
-  EXPECT_THAT(run("help;"), StartsWith(".backup FILE"));
+  EXPECT_THAT(run("help;"), StartsWith(".at ["));
 }
 
 TEST_F(SessionTest, ATransactionWithoutAResponseIsNotSaidToBeRolledBack) {
