@@ -53,8 +53,8 @@ def test_guide_prints_what_it_shows(home):
     with bash_in(home) as enter:
         for commands, shown in steps_of("docs/guides/recover-from-a-mistake.md"):
             if "VACUUM" in commands:
-                # The city of the customer to erase.
-                assert "Rome" in enter(with_ports("curl -s localhost:4001/db/history?table=customers\n", ports))
+                listed = enter(with_ports("curl -s localhost:4001/db/history?table=customers\n", ports))
+                assert "Rome" in listed  # the city of the customer to erase
             output = enter(renumbered(with_ports(commands, ports)))
             numbers = dict(zip(WRITE.findall(shown), WRITE.findall(output))) | numbers
             assert words_of(output) == words_of(renumbered(shown)), commands + output
