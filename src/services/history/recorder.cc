@@ -62,8 +62,12 @@ void Recorder::on_close() {
 
 void Recorder::on_applied(std::span<const execution::GroupApply::Work> entries, raft::Index index,
                           const snapshot::ReplicatedState& state, Nanos took) {
-  const Result<std::size_t> waiting_bytes =
-      is_recording_ ? enqueue(entries, index, took) : std::size_t{0};
+  if (!is_recording_) {
+    // So that work() asks for a snapshot once the cluster has level 4.
+    MutexLock lock(folder_mutex_);
+    return follow(state);
+  }
+  const Result<std::size_t> waiting_bytes = enqueue(entries, index, took);
   if (waiting_bytes.ok() && *waiting_bytes < kWaitingBytesMax &&
       state.history_erased_at.value() == erased_) {
     return;

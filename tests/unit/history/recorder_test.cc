@@ -211,5 +211,14 @@ TEST_F(RecorderTest, ReportsFilesThatAnErasureCouldNotDelete) {
   EXPECT_EQ(files.list("/data/history")->size(), 1U);
 }
 
+TEST(RecorderStartTest, AsksForASnapshotOnceTheClusterHasLevelFour) {
+  RecordedNode node;
+  node.log = {replica::level_rises(command::kThirdLevel)};
+  ASSERT_TRUE(node.start().ok());
+  EXPECT_FALSE(node.recorder->work());
+  ASSERT_TRUE(node.apply(replica::level_rises(command::kFourthLevel)).ok());
+  EXPECT_TRUE(node.recorder->work());
+}
+
 }  // namespace
 }  // namespace rqlite::history
