@@ -47,9 +47,9 @@ def test_new_cluster_replays_the_archive_up_to_its_time(start, backups, bucket):
     time = tool("list", flags[1]).stdout.splitlines()[2].split("\t")[1]
     for settings, rows in zip(({"time": "latest", "history": "off"}, {"time": time}), states):
         assert start(*backups.restore(bucket, **settings)).client.rows(SELECT) == rows
-    heir = start(*flags, "-auto-restore", flags[1])
-    assert heir.client.rows(SELECT) == states[2]
-    assert archive(heir, CHANCE) == restored(flags[1])
+    successor = start(*flags, "-auto-restore", flags[1])
+    assert successor.client.rows(SELECT) == states[2]
+    assert archive(successor, CHANCE) == restored(flags[1])
     assert restored(flags[1], "-at", time) == states[1]
     cluster = tool("list", "-backups", flags[1]).stdout.split()[-1]
     assert restored(flags[1], "-cluster", cluster) == states[2]
@@ -65,8 +65,8 @@ def test_stop_uploads_the_last_writes_and_a_gap_never_starts_empty(start, make_n
     node.kill()
     cluster = tool("list", "-backups", flags[1]).stdout.split()[-1]
     s3.put(f"history/{cluster}/log-{99:020}-98-1-{0:016}-{0:016}.writes", b"after lost objects")
-    heir = make_node(*backups.restore(s3.place(), time="latest", continue_on_failure=True))
-    code, log = in_environment(heir).fail_to_start()
+    successor = make_node(*backups.restore(s3.place(), time="latest", continue_on_failure=True))
+    code, log = in_environment(successor).fail_to_start()
     assert code == 1 and f"log-{98:020}-* is missing" in log
 
 
