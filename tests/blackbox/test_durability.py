@@ -52,6 +52,8 @@ def test_acknowledged_writes_survive_repeated_kills(start_node):
         ledger.note_restart()
         assert integrity(node.client) == ["ok"]
         ledger.check(node.client)
+        # A ready node may still be delivering its spool. A new request waits behind that.
+        assert node.client.queue([], "wait").status == 200
         ledger.check_states(node.client)
         ledger.check_order(node.client)
     for each in keyed:
