@@ -28,6 +28,18 @@ def write_alone(node, numbers):
     eventually(has_written, within=90, every=0)
 
 
+def open_two_readers(node):
+    """A frozen disk opens no file, and the node may be using one connection itself at that moment."""
+    slow = "WITH i(n) AS (VALUES (1) UNION ALL SELECT n + 1 FROM i LIMIT 300000) SELECT count(*) FROM i"
+
+    def has_two():
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            list(pool.map(lambda client: client.value(slow), [node.new_client(), node.new_client()]))
+        return node.client.status("store.sqlite3.conn_pool_stats.ro.open_connections") >= 2
+
+    eventually(has_two, within=60)
+
+
 def task_name(task):
     with contextlib.suppress(OSError):
         return (task / "comm").read_text().strip()
@@ -77,6 +89,7 @@ def lone_write_that_hangs(make_member, directory, hanging_disk):
     node = make_member(*CALM, "-raft-apply-timeout", "1s", directory=directory / "node")
     node.start()
     node.client.must(TABLE)
+    open_two_readers(node)
     numbers = itertools.count()
     write_alone(node, numbers)
     last = next(numbers)
