@@ -4,9 +4,12 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <span>
+#include <string_view>
 
 #include "common/base/check.h"
 #include "services/history/listing.h"
+#include "storage/sqlite/taken_ids.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   using namespace rqlite;
@@ -19,6 +22,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   }
   (void)decode_base({.kind = BlockKind::kStart, .body = input});
   (void)Seal::decode({.kind = BlockKind::kSeal, .body = input});
+  (void)sqlite::TakenIds::decode(input, 0, [](std::string_view, std::span<const sqlite::IdRun>) {});
 
   Bytes frame(ZSTD_compressBound(size), '\0');
   frame.resize(ZSTD_compress(frame.data(), frame.size(), data, size, 1));

@@ -70,6 +70,7 @@ class EntryReader {
     effect.last_rowid = step(rowid_);
     effect.tables = bytes(number());
     if (!effect.tables.empty() && effect.tables.back() != '\0') throw protozero::exception();
+    effect.ids = bytes(number());
   }
 
   const char* at_;
@@ -96,7 +97,7 @@ void WritesBlock::add(const command::Header& header, std::span<const BytesView> 
   constexpr std::size_t kNumbersBytes = 32;
   std::size_t bytes = plain_.size() + 3 * kNumbersBytes;
   for (std::size_t i = 0; i < requests.size(); i++) {
-    bytes += requests[i].size() + effects[i].tables.size() + kNumbersBytes;
+    bytes += requests[i].size() + effects[i].tables.size() + effects[i].ids.size() + kNumbersBytes;
   }
   plain_.reserve(bytes);
 
@@ -115,6 +116,8 @@ void WritesBlock::add(const command::Header& header, std::span<const BytesView> 
     append_varints(plain_, effect.error, effect.rows, step_between(rowid_, effect.last_rowid),
                    effect.tables.size());
     plain_ += effect.tables;
+    append_varints(plain_, effect.ids.size());
+    plain_ += effect.ids;
     rowid_ = effect.last_rowid;
   }
 }

@@ -176,6 +176,7 @@ void GroupApply::keep(const Item& item) {
     effect.rows = writer_.summary().rows;
     effect.last_rowid = writer_.summary().last_rowid;
     effect.tables = writer_.summary().tables;
+    effect.ids = writer_.summary().ids.encode(effect.last_rowid);
   }
   if (options_.is_replay) return;
   // The client of a refused transaction tries again with the same key.

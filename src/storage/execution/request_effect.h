@@ -16,6 +16,8 @@ struct RequestEffect {
   std::int64_t last_rowid = 0;  // after the last of these statements
   // The tables and views that its statements can change or define, each followed by a NUL.
   Bytes tables = {};
+  // The ids that its rows have taken, as sqlite::TakenIds encodes them with `last_rowid`.
+  Bytes ids = {};
 
   friend bool operator==(const RequestEffect&, const RequestEffect&) = default;
 };

@@ -158,6 +158,7 @@ void Writer::begin_request(const sqlite::Budget& budget, std::int64_t unix_milli
   summary_.rows = 0;
   summary_.last_rowid = 0;
   summary_.tables.clear();
+  summary_.ids.clear();
 }
 
 void Writer::abort_request() {

@@ -253,7 +253,7 @@ class Connection {
   // Counts the rows that clients' statements write, from now on. `writes` must outlive it.
   void count_rows(TableWrites& writes) { table_writes_ = &writes; }
   // Adds what they write to `summary`, from now on; null ends it.
-  void summarize_in(WriteSummary* summary) { summary_ = summary; }
+  void summarize_in(WriteSummary* summary);
 
   // Makes a running statement fail with Fault::kInterrupt. Thread-safe.
   void interrupt();

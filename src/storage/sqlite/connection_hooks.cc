@@ -9,6 +9,10 @@
 // In src/storage/sqlite/amalgamation/rights.c.
 extern "C" void rqlite_virtual_row_hook(sqlite3* database, void (*hook)(void*, int, const char*));
 extern "C" int rqlite_changes_own_row(sqlite3* database);
+// In src/storage/sqlite/amalgamation/taken_ids.c.
+extern "C" void rqlite_id_hook(sqlite3* database, void* listener,
+                               void (*on_taken)(void*, const char*, sqlite3_int64),
+                               void (*on_lost_name)(void*, const char*));
 // Declared only with SQLITE_ENABLE_PREUPDATE_HOOK, which the amalgamation is compiled with.
 extern "C" void* sqlite3_preupdate_hook(sqlite3*,
                                         void (*)(void*, sqlite3*, int, char const*, char const*,
@@ -26,6 +30,16 @@ void Connection::set_capture(ChangeCapture* capture) {
 void Connection::count_changes(ChangeCounts* counts) {
   counts_ = counts;
   set_row_hooks();
+}
+
+void Connection::summarize_in(WriteSummary* summary) {
+  summary_ = summary;
+  rqlite_id_hook(
+      database_, summary != nullptr ? &summary->ids : nullptr,
+      [](void* ids, const char* table, sqlite3_int64 id) {
+        static_cast<TakenIds*>(ids)->add(table, id);
+      },
+      [](void* ids, const char* table) { static_cast<TakenIds*>(ids)->add_unknown(table); });
 }
 
 void Connection::limit_user(std::optional<UserLimits> limits) {

@@ -90,6 +90,7 @@ static void publish(struct Wal *);
 #include "meter.c"
 #include "pending_commits.h"
 #include "rights.c"
+#include "taken_ids.c"
 
 #define malloc(bytes) noting_malloc(bytes)
 #define realloc(memory, bytes) noting_realloc(memory, bytes)
@@ -101,6 +102,7 @@ static void publish(struct Wal *);
 #include "meter.c"
 #include "pending_commits.c"
 #include "rights.c"
+#include "taken_ids.c"
 
 // Gives way to src/storage/sqlite/randomness.cc, where that is linked in.
 __attribute__((weak)) void sqlite3_randomness(int size, void *to) {
