@@ -84,6 +84,22 @@ void Proposer::write_request(Bytes request, const WriteOptions& options,
   submit({std::move(request), std::nullopt, origin, deadline, std::move(callback)});
 }
 
+WriteGate::Hold Proposer::hold_writes(std::unique_ptr<WriteCallback> callback) {
+  WriteGate::Hold hold = gate_.close();
+  if (!hold) {
+    callback->failed({Code::kUnavailable, "an earlier undo still holds the other writes"});
+  } else {
+    propose_now(command::encode_command(Bytes(), make_header(), std::nullopt), std::move(callback));
+  }
+  return hold;
+}
+
+void Proposer::write_first(Bytes request, WriteGate::Hold hold,
+                           std::unique_ptr<WriteCallback> callback) {
+  submit({std::move(request), std::nullopt, std::nullopt, TimePoint::max(), std::move(callback),
+          std::move(hold)});
+}
+
 void Proposer::submit(Write write) {
   const Resources now = resources();
   if (const command::Header header = make_header(now, write.batch);
@@ -130,9 +146,11 @@ Status Proposer::leave_out_what_is_slow(Machine& machine, const command::Header&
 }
 
 void Proposer::propose(Write write, const command::Header& header) {
-  propose(write.origin ? command::encode_command(std::move(write.batch), header, *write.origin)
-                       : command::encode_command(std::move(write.batch), header, write.place),
-          std::move(write.callback));
+  Bytes command = write.origin
+                      ? command::encode_command(std::move(write.batch), header, *write.origin)
+                      : command::encode_command(std::move(write.batch), header, write.place);
+  if (write.hold) return propose_now(std::move(command), std::move(write.callback));
+  propose(std::move(command), std::move(write.callback));
 }
 
 void Proposer::put(const command::Piece& piece, std::unique_ptr<WriteCallback> callback) {
@@ -160,6 +178,10 @@ void Proposer::put(command::HistoryErasure erasure, std::unique_ptr<WriteCallbac
 }
 
 void Proposer::propose(Bytes command, std::unique_ptr<WriteCallback> callback) {
+  gate_.pass(std::move(command), std::move(callback));
+}
+
+void Proposer::propose_now(Bytes command, std::unique_ptr<WriteCallback> callback) {
   // A joining node's Raft core may know the leader's id, but not yet its address.
   if (view_.is_joining() && !view_.leader()) {
     return callback->failed({Code::kNoLeader, "leader not found"});

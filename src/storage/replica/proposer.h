@@ -6,6 +6,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <utility>
 
 #include "common/base/bytes.h"
 #include "common/base/clock.h"
@@ -19,6 +20,7 @@
 #include "storage/replica/dry_run_check.h"
 #include "storage/replica/resources.h"
 #include "storage/replica/write.h"
+#include "storage/replica/write_gate.h"
 
 namespace rqlite::replica {
 
@@ -40,6 +42,9 @@ class Proposer {
   // With a timeout, makes a dry run first, to find the statements that are too slow.
   void write_request(Bytes request, const WriteOptions& options,
                      std::unique_ptr<WriteCallback> callback);
+  // Store documents these two.
+  WriteGate::Hold hold_writes(std::unique_ptr<WriteCallback> callback);
+  void write_first(Bytes request, WriteGate::Hold hold, std::unique_ptr<WriteCallback> callback);
   // The pieces of a new database, and finally the entry that installs it.
   void put(const command::Piece& piece, std::unique_ptr<WriteCallback> callback);
   void put(const command::Replacement& replacement, std::unique_ptr<WriteCallback> callback);
@@ -64,6 +69,7 @@ class Proposer {
     std::optional<command::Origin> origin;
     TimePoint deadline = TimePoint::max();  // of its statements
     std::unique_ptr<WriteCallback> callback;
+    WriteGate::Hold hold = nullptr;  // which lets it pass, and ends with it
   };
 
   [[nodiscard]] Resources resources() EXCLUDES(mutex_);
@@ -77,6 +83,7 @@ class Proposer {
   Status leave_out_what_is_slow(Machine& machine, const command::Header& header, Write& write);
   void propose(Write write, const command::Header& header);
   void propose(Bytes command, std::unique_ptr<WriteCallback> callback);
+  void propose_now(Bytes command, std::unique_ptr<WriteCallback> callback);
 
   Consensus& consensus_;
   ApplyThread& apply_thread_;
@@ -89,6 +96,9 @@ class Proposer {
   std::atomic<std::uint64_t> proposed_bytes_{0};
 
   DryRunCheck dry_run_check_{measure_};  // used between two batches
+  WriteGate gate_{[this](Bytes command, std::unique_ptr<WriteCallback> callback) {
+    propose_now(std::move(command), std::move(callback));
+  }};
 
   Mutex mutex_;
   Resources resources_ GUARDED_BY(mutex_);

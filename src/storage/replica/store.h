@@ -250,6 +250,18 @@ class Store final : public Database,
     proposer_->write(std::move(batch), place, std::move(callback));
   }
 
+  // For a write that depends on all writes before it. Later ones wait on this leader, until the
+  // result is destroyed or goes to write_first(). `callback` hears when the earlier ones are
+  // applied; if it fails, the result may be null. Keep a hold brief, and never beyond close().
+  WriteGate::Hold hold_writes(std::unique_ptr<WriteCallback> callback) {
+    return proposer_->hold_writes(std::move(callback));
+  }
+  // As write_request(), but ahead of the writes that wait, which then go on. `hold` may be null.
+  void write_first(Bytes request, WriteGate::Hold hold, std::unique_ptr<WriteCallback> callback) {
+    if (refuses(request, *callback)) return;
+    proposer_->write_first(std::move(request), std::move(hold), std::move(callback));
+  }
+
   // Why replace_database() would fail now; ok: this node can begin.
   [[nodiscard]] Status may_replace_database();
 
