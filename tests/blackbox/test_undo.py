@@ -181,6 +181,34 @@ def test_undo_that_is_cancelled_or_loses_its_leader_can_be_sent_again(trio):
     assert is_applied(client, rows, 200)
 
 
+def test_children_do_not_join_a_parent_that_takes_the_id_during_the_undo(node):
+    rows = 50_000
+    client = recording(node)
+    write(client, *SHOP, f"WITH RECURSIVE i(n) AS (VALUES (100) UNION ALL SELECT n + 1 FROM i LIMIT {rows}) "
+                         "INSERT INTO orders SELECT n, 1 FROM i", "ALTER TABLE orders ADD note",
+          "UPDATE orders SET note = printf('%050d', id)")
+    bad = write(client, "DELETE FROM orders")
+    reuses = []
+
+    def reuse_id(job):
+        reuses.append(write(client, "DELETE FROM customers WHERE id = 2",
+                            "INSERT INTO customers (name) VALUES ('bob')"))
+
+    assert interrupted_undo(node, f"{bad}?skip=1", "staging", reuse_id) == 200
+    done = next(each for each in client.send("GET", "/db/history").json["writes"]
+                if each["statements"][0].startswith("/* undo"))
+    came_first = any(index < int(done["write"]) for index in reuses)
+    assert client.value("SELECT count(*) FROM orders WHERE customer = 2") == (0 if came_first else 1)
+    assert client.value("SELECT count(*) FROM orders WHERE customer = 1") == rows + 1
+
+
+def test_parent_that_an_undo_has_restored_gets_its_children_back(shop):
+    bad = write(shop, "DELETE FROM orders")
+    undo(shop, write(shop, "DELETE FROM customers"))
+    write(shop, "UPDATE customers SET name = upper(name)")
+    assert undo(shop, bad)["restored"] == 2
+
+
 @at_scale
 @pytest.mark.parametrize("how", ["kill", "stop"])
 def test_node_that_ends_in_any_phase_applies_all_or_nothing(node, how):

@@ -214,11 +214,11 @@ void stage_difference(const States& states, Change& change) {
     return states.now.attempt().note(invalid(fmt::format(
         "the table {} has NULL in its primary key, and its columns hide the rowid", table.name)));
   }
-  // Any column may decide the value of a generated one.
-  change.compares_whole_rows = change.is_keyless || change.may_replace_rows ||
-                               std::ranges::any_of(change.values(), [&table](std::size_t each) {
-                                 return table.columns[each].is_generated;
-                               });
+  // History has no ids of virtual tables. Any column may decide the value of a generated one.
+  change.compares_whole_rows =
+      change.is_keyless || change.may_replace_rows || table.kind == Table::Kind::kVirtual ||
+      std::ranges::any_of(change.values(),
+                          [&table](std::size_t each) { return table.columns[each].is_generated; });
   for (const StagingTable& each : change.staging_tables()) states.now.execute(each.create(true));
   // This transaction reads nothing of the live database, so it holds up no snapshot.
   states.now.execute("BEGIN");

@@ -24,6 +24,11 @@ class Live {
   // undo.
   virtual sqlite::Connection& reader() = 0;
 
+  // Makes other writes wait, and returns when all earlier ones are applied. They go on after the
+  // next write(), or after release_writes().
+  virtual Status hold_writes() = 0;
+  virtual void release_writes() = 0;
+
   struct Written {
     std::uint64_t index = 0;  // of the log entry
     std::int64_t value = 0;   // of the last statement that has returned one

@@ -1,5 +1,6 @@
 #include "services/undo/live_store.h"
 
+#include <chrono>
 #include <utility>
 
 #include "common/base/check.h"
@@ -9,6 +10,18 @@
 #include "storage/replica/store.h"
 
 namespace rqlite::undo {
+namespace {
+
+// For the earlier writes, while later ones are held.
+constexpr std::chrono::seconds kHoldTimeout(10);
+
+// The outcome of an entry without requests, which changes nothing even if it is unknown.
+Status status_of_barrier(const Result<replica::Applied>& applied) {
+  const Status status = applied.status();
+  return status.code() == Code::kUnknown ? Status(Code::kUnavailable, status.text()) : status;
+}
+
+}  // namespace
 
 LiveStore::LiveStore(replica::Store& store, command::User user, history::Progress& progress,
                      const Clock& clock)
@@ -19,20 +32,28 @@ LiveStore::LiveStore(replica::Store& store, command::User user, history::Progres
       term_start_(store.term_start()) {}
 
 template <typename Value, typename Begin>
-std::optional<Result<Value>> LiveStore::await(Begin begin) {
+std::optional<Result<Value>> LiveStore::await(Begin begin, TimePoint deadline) {
   const auto pause = std::make_shared<Pause>(clock_);
   const history::Progress::Interruptible interruptible(progress_, [pause] { pause->stop(); });
   const Awaited<Result<Value>> outcome(pause);
   begin(outcome.taker());
-  return outcome.wait_until(TimePoint::max());
+  return outcome.wait_until(deadline);
 }
 
 Status LiveStore::begin_writing() {
   RETURN_IF_ERROR(progress_.update("waiting for earlier writes", 0, 0));
   const auto applied =
       await<replica::Applied>([this](auto then) { store_.write({}, replica::on_outcome(then)); });
-  const Status status = applied ? applied->status() : progress_.check();
-  return status.code() == Code::kUnknown ? Status(Code::kUnavailable, status.text()) : status;
+  return applied ? status_of_barrier(*applied) : progress_.check();
+}
+
+Status LiveStore::hold_writes() {
+  const auto applied = await<replica::Applied>(
+      [this](auto then) { hold_ = store_.hold_writes(replica::on_outcome(then)); },
+      clock_.now() + kHoldTimeout);
+  if (applied) return status_of_barrier(*applied);
+  RETURN_IF_ERROR(progress_.check());
+  return {Code::kUnavailable, "earlier writes take too long"};
 }
 
 Status LiveStore::open_reader() {
@@ -71,8 +92,9 @@ Result<Live::Written> LiveStore::write(const std::vector<Statement>& statements)
   RETURN_IF_ERROR(progress_.check());
   if (store_.term_start() != term_start_)
     return Status(Code::kUnavailable, "the leader has changed");
-  const auto applied = await<replica::Applied>(
-      [&](auto then) { store_.write_request(encode(statements), {}, replica::on_outcome(then)); });
+  const auto applied = await<replica::Applied>([&](auto then) {
+    store_.write_first(encode(statements), std::move(hold_), replica::on_outcome(then));
+  });
   if (!applied) return Status(Code::kUnknown, "cancelled while a write was under way");
   if (!applied->ok()) {
     const Status& why = applied->error();

@@ -10,6 +10,7 @@
 #include "storage/command/user.h"
 #include "storage/execution/reader_pool.h"
 #include "storage/raft/types.h"
+#include "storage/replica/write_gate.h"
 
 namespace rqlite::replica {
 class Store;
@@ -34,13 +35,15 @@ class LiveStore final : public Live {
   Status open_reader();
 
   sqlite::Connection& reader() override { return reader_->connection(); }
+  Status hold_writes() override;
+  void release_writes() override { hold_.reset(); }
   Result<Written> write(const std::vector<Statement>& statements) override;
   void clean_up(const std::vector<Statement>& statements) override;
 
  private:
-  // Calls `begin` with a callback, and waits for its value. Nullopt: cancelled.
+  // Calls `begin` with a callback, and waits for its value. Nullopt: cancelled, or too late.
   template <typename Value, typename Begin>
-  std::optional<Result<Value>> await(Begin begin);
+  std::optional<Result<Value>> await(Begin begin, TimePoint deadline = TimePoint::max());
   [[nodiscard]] Bytes encode(const std::vector<Statement>& statements) const;
 
   replica::Store& store_;
@@ -49,6 +52,7 @@ class LiveStore final : public Live {
   const Clock& clock_;
   const raft::Index term_start_;
   std::optional<execution::ReaderPool::Reader> reader_;
+  replica::WriteGate::Hold hold_;
 };
 
 }  // namespace rqlite::undo

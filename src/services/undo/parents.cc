@@ -6,6 +6,8 @@
 #include <optional>
 
 #include "common/sql/scanner.h"
+#include "services/undo/reused_ids.h"
+#include "services/undo/row_search.h"
 
 namespace rqlite::undo {
 namespace {
@@ -22,42 +24,6 @@ const ForeignKey* counterpart(State& state, const Table& child, const ForeignKey
   return found;
 }
 
-// Finds the parents for one foreign key in one state.
-class ParentSearch {
- public:
-  ParentSearch(State& state, const ForeignKey& link) : table_(state.table(link.parent)) {
-    const std::optional<Key> key = table_ != nullptr ? table_->parent_key(link) : std::nullopt;
-    if (!key) return;
-    columns_ = table_->visible();
-    search_.emplace(state, select_by(*table_, *key, listed(named("t", *table_, columns_))));
-  }
-
-  bool find(Row values) { return search_ && search_->run(values); }
-
-  // Compares the rows that both have found, in the columns that both have.
-  [[nodiscard]] bool has_row_of(const ParentSearch& other) const { return agrees(other, columns_); }
-  [[nodiscard]] bool has_key_of(const ParentSearch& other) const {
-    return agrees(other, table_->key.columns);
-  }
-
- private:
-  [[nodiscard]] bool agrees(const ParentSearch& other, const Columns& columns) const {
-    for (const std::size_t each : columns) {
-      const std::optional<std::size_t> there = other.table_->find(table_->columns[each].name);
-      if (!there || *there < other.columns_.front()) continue;
-      if (!is_identical(value(each), other.value(*there))) return false;
-    }
-    return true;
-  }
-  [[nodiscard]] const sqlite::ValueView& value(std::size_t column) const {
-    return search_->row()[column - columns_.front()];
-  }
-
-  const Table* table_;
-  Columns columns_;
-  std::optional<Cursor> search_;
-};
-
 void note_lost_parents_of(Plan& plan, const Change& change, const ForeignKey& link) {
   const auto& [before, after, now] = plan.states;
   const Table* parent = now.table(link.parent);
@@ -67,14 +33,15 @@ void note_lost_parents_of(Plan& plan, const Change& change, const ForeignKey& li
   const ForeignKey* old_link = counterpart(before, change.table, link);
   if (old_link == nullptr) old_link = &link;
   const ForeignKey* new_link = counterpart(after, change.table, link);
+  if (old_link->parent == link.parent && refers_to_id(plan.states, link)) return;
   const bool is_restored = old_link->parent == link.parent && plan.incoming(link.parent) != nullptr;
   const bool may_be_deleted = !is_restored && plan.written.all.contains(old_link->parent);
   const bool may_move = !std::ranges::is_permutation(key->columns, parent->key.columns);
   if (!may_be_deleted && !may_move) return;
 
-  ParentSearch was(before, *old_link);
-  ParentSearch then(after, new_link != nullptr ? *new_link : *old_link);
-  ParentSearch is(now, link);
+  RowSearch was(before, *old_link);
+  RowSearch then(after, new_link != nullptr ? *new_link : *old_link);
+  RowSearch is(now, link);
   const auto is_lost = [&](Row values) {
     if (!was.find(values)) return false;
     if (!then.find(values)) return may_be_deleted && !(is.find(values) && is.has_row_of(was));
@@ -93,11 +60,11 @@ void note_lost_parents_of(Plan& plan, const Change& change, const ForeignKey& li
   }
 }
 
-// Has a row if `state` has the child with the values that Reference::breaches selects.
-std::optional<Cursor> child_search(State& state, const Rules::Reference& rule) {
+// Finds the child with the values that Reference::breaches selects.
+std::optional<RowSearch> child_search(State& state, const Rules::Reference& rule) {
   const Table* table = state.table(rule.child->name);
   if (table == nullptr) return std::nullopt;
-  const Key identity = rule.child->identity();
+  const Key& identity = rule.child_key;
   const std::optional<Columns> link = table->find(*rule.child, rule.link->columns);
   const std::optional<Columns> key = table->find(*rule.child, identity.columns);
   if (!link || !key) return std::nullopt;
@@ -110,8 +77,7 @@ std::optional<Cursor> child_search(State& state, const Rules::Reference& rule) {
     tests.push_back(
         fmt::format("{} IS ? COLLATE {}", names[i], sql::quoted_name(identity.collations[i])));
   }
-  return state.query(
-      fmt::format("SELECT 1 FROM {} t WHERE {}", in_main(table->name), conjunction(tests)));
+  return std::optional<RowSearch>(std::in_place, state, *table, conjunction(tests));
 }
 
 template <typename Predicate>
@@ -144,13 +110,16 @@ bool note_exemptions(const Plan& plan, const Rules& rules) {
     const ForeignKey* old_link = counterpart(plan.states.before, *rule.child, *rule.link);
     if (old_link == nullptr) continue;
     if (rule.is_about_parent) {
-      std::optional<Cursor> was = child_search(plan.states.before, rule);
-      std::optional<Cursor> then = child_search(plan.states.after, rule);
-      if (!was || !then || old_link->parent != rule.link->parent) continue;
-      has_any |=
-          exempt_if(plan, rule, [&](Row child) { return was->run(child) && then->run(child); });
+      std::optional<RowSearch> was = child_search(plan.states.before, rule);
+      std::optional<RowSearch> then = child_search(plan.states.after, rule);
+      std::optional<RowSearch> is = child_search(plan.states.now, rule);
+      if (!was || !then || !is || old_link->parent != rule.link->parent) continue;
+      // A child that has changed since may be a later row, which means the present parent.
+      has_any |= exempt_if(plan, rule, [&](Row child) {
+        return was->find(child) && then->find(child) && is->find(child) && is->has_row_of(*then);
+      });
     } else {
-      ParentSearch was(plan.states.before, *old_link);
+      RowSearch was(plan.states.before, *old_link);
       has_any |= exempt_if(plan, rule, [&was](Row values) { return !was.find(values); });
     }
   }

@@ -9,7 +9,7 @@ namespace rqlite::undo {
 
 // Notes a conflict for each row whose parent's key now belongs to another row: the write has
 // deleted the parent and the plan does not restore it, or a row with another primary key has that
-// key.
+// key. ReusedIds does that for the parents that it follows.
 void note_lost_parents(Plan& plan);
 
 // Exempts the rows that break a rule only as they did before the write: they had no parent, or kept

@@ -1,24 +1,21 @@
 #pragma once
 
 #include <functional>
-#include <map>
-#include <string>
+#include <optional>
 
 #include "common/base/result.h"
-#include "services/undo/state.h"
+#include "services/history/point.h"
+#include "storage/execution/request_effect.h"
 #include "storage/sqlite/connection.h"
 
 namespace rqlite::undo {
 
-struct WrittenTables {
-  Names all = {};       // that the write can have changed
-  Names refilled = {};  // of these, it may have deleted rows and inserted others
-  Names deleted_from = {};
+// One request that has run.
+struct PastWrite {
+  history::WriteId id;
+  const execution::RequestEffect& effect;
+  std::optional<history::WriteRange> undoes = std::nullopt;  // if it is an undo that has succeeded
 };
-
-// These go by the words of an SQL text, and err towards more.
-bool may_delete(std::string_view text);
-void add_insert_targets(std::string_view text, Names& tables);
 
 // What history knows of the write that is undone, and of the later ones. Its methods block.
 class Past {
@@ -28,23 +25,13 @@ class Past {
   // Each shows the same state as long as *this exists.
   virtual sqlite::Connection& before() = 0;
   virtual sqlite::Connection& after() = 0;
-  [[nodiscard]] virtual WrittenTables written() const = 0;
 
-  struct Later {
-    bool is_complete = true;  // false: a load or a gap hides some of them
-    // For each table, a write that has undone a part of this one in it, and was not undone itself.
-    std::map<std::string, std::string> undone_by = {};
-    Names deleted_from = {};  // the watched tables from which they may have deleted rows
-  };
-  // Reads the later writes. Call it once. `watched`: for each table, whether a write can delete
-  // from it even if may_delete() is false.
-  virtual Result<Later> read_later(const std::map<std::string, bool>& watched) = 0;
-
-  // Shows the database after each later write that may have deleted from one of these watched
-  // tables, at most `states_max` times. Returns false if it cannot show all. Call it once.
-  using Visit = std::function<void(sqlite::Connection&)>;
-  virtual Result<bool> visit_deletions(const Names& tables, std::size_t states_max,
-                                       const Visit& visit) = 0;
+  using Visit = std::function<void(const PastWrite&)>;
+  // Visits the requests between these two states, in order.
+  virtual Status read_undone(const Visit& visit) = 0;
+  // Visits the later ones that are applied, except for those of earlier calls. Returns false if a
+  // load or a gap hides some.
+  virtual Result<bool> read_later(const Visit& visit) = 0;
 };
 
 }  // namespace rqlite::undo

@@ -38,18 +38,15 @@ bool lacks_parents(const Table& now, const Table& past) {
 
 }  // namespace
 
-Plan::Plan(const States& of, std::string staging_prefix, Selection selected,
-           WrittenTables written_tables)
-    : states(of),
-      prefix(std::move(staging_prefix)),
-      selection(std::move(selected)),
-      written(std::move(written_tables)) {
+Plan::Plan(const States& of, std::string staging_prefix, Selection selected)
+    : states(of), prefix(std::move(staging_prefix)), selection(std::move(selected)) {
   states.now.execute(fmt::format(
       "CREATE TEMP TABLE {} AS SELECT type, name, tbl_name, sql FROM main.sqlite_schema",
       seen_schema()));
 }
 
-void Plan::compare(const std::string& copy_suffix) {
+void Plan::compare(WrittenTables written_tables, const std::string& copy_suffix) {
+  written = std::move(written_tables);
   for (const std::string& name : selection.tables) {
     if (states.before.owner(name) != nullptr || states.after.owner(name) != nullptr) continue;
     states.now.attempt().note(invalid("there was no table " + name + " at the time of the write"));
@@ -93,18 +90,8 @@ Change Plan::stage(Change::Kind kind, Table table, const Table& source) {
                 .old_rows = fmt::format("{}old{}", prefix, staged_),
                 .new_rows = fmt::format("{}new{}", prefix, staged_),
                 .first_id = last_id_ + 1};
-  const std::string name = to_lower(source.name);
-  Names refilled = written.refilled;
-  for (const Object& each : states.before.objects()) {
-    if (!each.is_trigger()) continue;
-    if (written.deleted_from.contains(name) || may_delete(each.sql)) {
-      add_insert_targets(each.sql, refilled);
-    }
-  }
-  change.may_replace_rows = source.key_is_rowid && refilled.contains(name);
+  change.may_replace_rows = written.refilled.contains(to_lower(source.name));
   stage_difference(states, change);
-  // Ids have come and gone, so the write may have renumbered the rows.
-  change.may_replace_rows |= source.key_is_rowid && change.restores > 0 && change.removes > 0;
   last_id_ = change.last_id;
   return change;
 }

@@ -6,7 +6,6 @@
 #include <vector>
 
 #include "services/undo/change.h"
-#include "services/undo/past.h"
 #include "services/undo/report.h"
 #include "services/undo/state.h"
 
@@ -20,6 +19,11 @@ struct Selection {
   [[nodiscard]] bool has(const std::string& owner) const {
     return (tables.empty() && copies.empty()) || tables.contains(owner);
   }
+};
+
+struct WrittenTables {
+  Names all = {};       // that the write can have changed
+  Names refilled = {};  // in which it may have given the id of one row to another
 };
 
 // An object that the write has changed. The undo drops `after` and creates `before`; one of the two
@@ -37,11 +41,10 @@ struct Step {
 class Plan {
  public:
   // The states must outlive it.
-  Plan(const States& of, std::string staging_prefix, Selection selected,
-       WrittenTables written_tables);
+  Plan(const States& of, std::string staging_prefix, Selection selected);
 
   // Compares the states, and stages the rows. `copy_suffix` ends the names of copies.
-  void compare(const std::string& copy_suffix);
+  void compare(WrittenTables written_tables, const std::string& copy_suffix);
 
   // Whether the steps drop something. They then succeed only together: the two halves of a rename
   // look like unrelated steps.
@@ -78,8 +81,8 @@ class Plan {
   const States states;
   const std::string prefix;
   const Selection selection;
-  const WrittenTables written;
 
+  WrittenTables written;
   std::vector<Step> steps;
   std::vector<Change> changes;
   std::vector<std::string> reasons;

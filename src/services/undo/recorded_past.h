@@ -1,9 +1,6 @@
 #pragma once
 
-#include <cstdint>
-#include <map>
 #include <memory>
-#include <set>
 #include <string>
 
 #include "services/history/service.h"
@@ -21,33 +18,24 @@ class RecordedPast final : public Past {
 
   sqlite::Connection& before() override { return *before_; }
   sqlite::Connection& after() override { return *after_; }
-  [[nodiscard]] WrittenTables written() const override { return written_; }
-  Result<Later> read_later(const std::map<std::string, bool>& watched) override;
-  Result<bool> visit_deletions(const Names& tables, std::size_t states_max,
-                               const Visit& visit) override;
+  Status read_undone(const Visit& visit) override;
+  Result<bool> read_later(const Visit& visit) override;
 
  private:
   RecordedPast(history::Service::Context& job, const history::WriteRange& range,
                const sqlite::ConnectionSettings& settings)
-      : job_(job), range_(range), settings_(settings) {}
+      : job_(job), range_(range), settings_(settings), unread_(range.last.after()) {}
 
-  Status read_write();
+  Status check_range();
   // A connection that keeps seeing the state that the file has now.
-  Status hold_state(std::unique_ptr<sqlite::Connection>& connection);
-
-  struct Deletions {
-    std::set<history::Point> after;
-    bool has_more = false;  // that are too many or too late to replay
-  };
+  Status hold_state(const std::string& path, std::unique_ptr<sqlite::Connection>& connection);
 
   history::Service::Context& job_;
   const history::WriteRange range_;
   const sqlite::ConnectionSettings& settings_;
-  WrittenTables written_;
-  std::string path_;
+  history::Point unread_;  // where the next read_later() begins
   std::unique_ptr<sqlite::Connection> before_;
   std::unique_ptr<sqlite::Connection> after_;
-  std::map<std::string, Deletions> deletions_;
 };
 
 }  // namespace rqlite::undo

@@ -1,12 +1,11 @@
 #include "services/undo/rules.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <optional>
 #include <utility>
-
-#include "common/sql/scanner.h"
 
 namespace rqlite::undo {
 namespace {
@@ -31,9 +30,7 @@ bool has_index_for(const State::Child& child, const Table& parent, const Key& ke
 
 Rules::Rules(Plan& plan)
     : plan_(plan), needs_(plan.prefix + "needs"), conflicts_(plan.prefix + "conflicts") {
-  statements_ = {fmt::format("CREATE TEMP TABLE {} (needed INTEGER, id INTEGER, reason, "
-                             "PRIMARY KEY (needed, id)) WITHOUT ROWID",
-                             needs_),
+  statements_ = {create_needs(),
                  fmt::format("CREATE TEMP TABLE {} (id INTEGER PRIMARY KEY, reason)", conflicts_)};
   for (const Change& change : plan.changes) {
     if (change.rows() == 0 || change.kind == Change::Kind::kCopy) continue;
@@ -53,6 +50,20 @@ Rules::Rules(Plan& plan)
       "SELECT x.id, x.reason FROM found CROSS JOIN {} x ON x.needed = found.id) "
       "SELECT * FROM found WHERE id > 0",
       conflicts_, needs_));
+}
+
+std::string Rules::create_needs() const {
+  return fmt::format(
+      "CREATE TEMP TABLE IF NOT EXISTS {} (needed INTEGER, id INTEGER, reason, "
+      "PRIMARY KEY (needed, id)) WITHOUT ROWID",
+      needs_);
+}
+
+Script Rules::add_conflicts(std::span<const std::int64_t> ids, std::int64_t reason) const {
+  if (ids.empty()) return {};
+  return {create_needs(),
+          fmt::format("INSERT OR IGNORE INTO {} SELECT 0, column1, {} FROM (VALUES ({}))", needs_,
+                      reason, fmt::join(ids, "), ("))};
 }
 
 std::string Rules::gives_way(std::string_view id) const {
@@ -79,16 +90,8 @@ void Rules::add(const std::string& needed, std::string_view id, const std::strin
 }
 
 void Rules::add_index(const std::string& staging_table, const Key& key) {
-  std::string name = staging_table;
-  Terms terms;
-  for (std::size_t i = 0; i < key.columns.size(); i++) {
-    name += fmt::format("_{}_{}", key.columns[i], key.collations[i]);
-    terms.push_back(
-        fmt::format("c{} COLLATE {}", key.columns[i], sql::quoted_name(key.collations[i])));
-  }
-  if (!indexes_.insert(name).second) return;
-  statements_.push_back(fmt::format("CREATE INDEX IF NOT EXISTS {} ON {} ({})",
-                                    sql::quoted_name(name), staging_table, listed(terms)));
+  const std::string statement = index_of_staged_rows(staging_table, key);
+  if (indexes_.insert(statement).second) statements_.push_back(statement);
 }
 
 std::string Rules::leaving(const Change* change, const Columns& columns) {
@@ -148,7 +151,7 @@ void Rules::add_reference(Reference reference, const std::string& needed, const 
   Terms values = staged("o", reference.link->columns);
   if (reference.is_about_parent) {
     values = named("t", *reference.child, reference.link->columns);
-    for (const auto& each : named("t", *reference.child, reference.child->identity().columns)) {
+    for (const auto& each : named("t", *reference.child, reference.child_key.columns)) {
       // quote() ends at a NUL, and hex() hides the type.
       detail += fmt::format(" || typeof({0}) || hex({0})", each);
       values.push_back(each);
@@ -217,8 +220,12 @@ void Rules::require_no_child(const Change& change, const State::Child& child) {
   }
   from += fmt::format(" WHERE {} AND NOT {}", change.takes(key->columns),
                       is_replaced(change, *child.link, *key));
-  const std::string own = leaving(plan_.outgoing(child.table->name), child.link->columns);
-  add_reference({0, child.table, child.link, true, {}}, fmt::format("coalesce({}, 0)", own), from,
+  const Change* const children_change = plan_.outgoing(child.table->name);
+  const std::string own = leaving(children_change, child.link->columns);
+  const Key child_key =
+      children_change != nullptr ? children_change->key() : child.table->identity();
+  add_reference({0, child.table, child.link, true, {}, child_key},
+                fmt::format("coalesce({}, 0)", own), from,
                 fmt::format("rows of {} refer to it", child.table->name));
 }
 

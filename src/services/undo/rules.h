@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <set>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -27,14 +28,17 @@ class Rules {
     const ForeignKey* link;
     bool is_about_parent;  // the staged row is the parent, which would leave the child
     // Selects the id and the detail of each breach, the child's values for `link` and, if
-    // `is_about_parent`, those for its identity().
+    // `is_about_parent`, those for `child_key`.
     std::string breaches;
+    Key child_key = {};  // tells the child from the other rows of its table
   };
 
   // `plan` must outlive it, and keep its changes.
   explicit Rules(Plan& plan);
 
   [[nodiscard]] const Script& statements() const { return statements_; }
+  // Statements that make these staged rows conflicts, too, if they run before statements().
+  [[nodiscard]] Script add_conflicts(std::span<const std::int64_t> ids, std::int64_t reason) const;
   [[nodiscard]] const std::vector<Reference>& references() const { return references_; }
   // A temporary table with the columns id and reason.
   [[nodiscard]] const std::string& conflicts() const { return conflicts_; }
@@ -45,6 +49,7 @@ class Rules {
   [[nodiscard]] Script drop_tables() const;
 
  private:
+  [[nodiscard]] std::string create_needs() const;
   void add(const std::string& needed, std::string_view id, const std::string& reason,
            const std::string& rest);
   void add_index(const std::string& staging_table, const Key& key);

@@ -27,8 +27,9 @@ class Sender {
       total_ += static_cast<std::uint64_t>(each.rows() + each.reverts);
   }
 
-  Result<Live::Written> run(const Script& transaction) {
+  Result<Live::Written> run(const Script& transaction, const std::function<Script()>& prelude) {
     for (const StagingTable& each : tables_) add_rows_of(each.name);
+    for (std::string& each : prelude()) batch_.push_back({std::move(each)});
     for (const std::string& each : transaction) batch_.push_back({each});
     Attempt& attempt = now_.attempt();
     attempt.report("committing");
@@ -111,9 +112,10 @@ std::string terminated(const std::string& statement) {
 
 }  // namespace
 
-Result<Live::Written> send(const Plan& plan, const Script& transaction, const std::string& write,
+Result<Live::Written> send(const Plan& plan, const Script& transaction,
+                           const std::function<Script()>& prelude, const std::string& write,
                            std::size_t batch_bytes, Live& live) {
-  return Sender(plan, write, batch_bytes, live).run(transaction);
+  return Sender(plan, write, batch_bytes, live).run(transaction, prelude);
 }
 
 Status write_as_text(const Plan& plan, const Script& transaction, const std::string& write,

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstddef>
+#include <functional>
 #include <string>
 
 #include "common/base/result.h"
@@ -16,8 +17,10 @@ inline constexpr std::string_view kUndoComment = "/* undo ";
 // Takes the staged rows to the live database, and runs `transaction` there. Up to about
 // `batch_bytes`, that is one request. More rows go ahead in requests of that size, each after the
 // success of the one before. Errors are those of Live::write(), but only the transaction can end
-// with kUnknown.
-Result<Live::Written> send(const Plan& plan, const Script& transaction, const std::string& write,
+// with kUnknown. `prelude` is called just before the last request, and returns statements that
+// precede the transaction in it.
+Result<Live::Written> send(const Plan& plan, const Script& transaction,
+                           const std::function<Script()>& prelude, const std::string& write,
                            std::size_t batch_bytes, Live& live);
 
 // The same as one SQL text.

@@ -63,6 +63,18 @@ std::string identical(const Terms& a, const Terms& b, const Table& table, const 
   return conjunction(tests);
 }
 
+std::string index_of_staged_rows(const std::string& staging_table, const Key& key) {
+  std::string name = staging_table;
+  Terms terms;
+  for (std::size_t i = 0; i < key.columns.size(); i++) {
+    name += fmt::format("_{}_{}", key.columns[i], key.collations[i]);
+    terms.push_back(
+        fmt::format("c{} COLLATE {}", key.columns[i], sql::quoted_name(key.collations[i])));
+  }
+  return fmt::format("CREATE INDEX IF NOT EXISTS {} ON {} ({})", sql::quoted_name(name),
+                     staging_table, listed(terms));
+}
+
 std::string select_by(const Table& table, const Key& key, const std::string& result) {
   return fmt::format("SELECT {} FROM {} t WHERE {}", result, in_main(table.name),
                      lookup(named("t", table, key.columns), placeholders(key.columns.size()), key));

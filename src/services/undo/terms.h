@@ -35,6 +35,9 @@ std::string lookup(const Terms& columns, const Terms& values, const Key& key);
 // As is_identical(), for values of these columns of `table`.
 std::string identical(const Terms& a, const Terms& b, const Table& table, const Columns& columns);
 
+// Creates the index by which lookup() finds staged rows, unless it exists.
+std::string index_of_staged_rows(const std::string& staging_table, const Key& key);
+
 // Selects `result` from the row `t` of `table` that has the parameters in `key`.
 std::string select_by(const Table& table, const Key& key, const std::string& result);
 

@@ -2,9 +2,13 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <utility>
+#include <vector>
 
-#include "services/undo/later_writes.h"
+#include "common/base/text.h"
+#include "services/history/entry.h"
+#include "services/undo/earlier_undos.h"
 #include "services/undo/parents.h"
 #include "services/undo/preview.h"
 #include "services/undo/realign.h"
@@ -30,13 +34,15 @@ Result<Report> Undo::prepare() {
   Database(live_.reader(), attempt_).execute("BEGIN");
   now_.emplace(live_.reader(), attempt_);
   plan_.emplace(States{before_, after_, *now_}, staging_prefix(options_.random_number),
-                options_.selection, past_.written());
+                options_.selection);
   now_->execute("COMMIT");
+  ids_.emplace(plan_->states, plan_->prefix, options_.range);
 
   const history::WriteId& first = options_.range.first;
-  plan_->compare(first.request == 0 ? fmt::format("_before_{}", first.index)
+  plan_->compare(read_undone(), first.request == 0
+                                    ? fmt::format("_before_{}", first.index)
                                     : fmt::format("_before_{}_{}", first.index, first.request));
-  note_later_writes(*plan_, past_);
+  follow_later_writes();
 
   now_->execute("BEGIN");
   do {
@@ -50,6 +56,68 @@ Result<Report> Undo::prepare() {
   return report;
 }
 
+WrittenTables Undo::read_undone() {
+  WrittenTables written;
+  now_->execute("BEGIN");
+  attempt_.note(past_.read_undone([&](const PastWrite& write) {
+    for (const auto& each : history::tables_of(write.effect)) written.all.insert(to_lower(each));
+    ids_->add(write);
+  }));
+  now_->execute("COMMIT");
+  written.refilled = ids_->refilled();
+  return written;
+}
+
+bool Undo::read_later(const Past::Visit& visit) {
+  if (!attempt_.ok()) return true;
+  // This transaction reads nothing of the live database, so it holds up no snapshot.
+  now_->execute("BEGIN");
+  const Result<bool> is_complete = past_.read_later([&](const PastWrite& write) {
+    ids_->add(write);
+    if (visit) visit(write);
+  });
+  now_->execute("COMMIT");
+  attempt_.note(is_complete.status());
+  if (!is_complete.ok() || *is_complete) return true;
+  ids_->add_gap();
+  return false;
+}
+
+void Undo::follow_later_writes() {
+  relies_on_ids_ = ids_->restrict_to(*plan_);
+  if (!relies_on_ids_ && std::ranges::none_of(plan_->changes, EarlierUndos::concerns)) return;
+  EarlierUndos undos;
+  if (!read_later([&undos](const PastWrite& write) { undos.add(write); })) {
+    plan_->warnings.emplace_back(
+        "History has a load or a gap after this write. So it is unknown whether the write was "
+        "undone before, and whether other rows have taken the ids of its rows.");
+  }
+  undos.note_conflicts(*plan_, options_.range);
+  ids_->take_news();
+}
+
+Script Undo::find_late_conflicts() {
+  constexpr std::size_t kLateConflictsMax = 100'000;
+  if (!relies_on_ids_) return {};
+  read_later(nullptr);  // so that little is left while other writes wait
+  if (attempt_.ok()) attempt_.note(live_.hold_writes());
+  read_later(nullptr);
+  if (!ids_->take_news()) return {};
+  const StagingTable late{plan_->prefix + "late", plan_->notes().definition};
+  now_->execute("BEGIN; " + late.create(true));
+  ids_->note_conflicts(*plan_, late.name);
+  std::vector<std::int64_t> ids;
+  for (Cursor each =
+           now_->query(fmt::format("SELECT id FROM {} WHERE id NOT IN (SELECT id FROM {})",
+                                   late.name, rules_->conflicts()));
+       each.next();) {
+    if (ids.size() == kLateConflictsMax) attempt_.note(invalid("there are many new conflicts"));
+    ids.push_back(each.integer(0));
+  }
+  now_->execute("COMMIT");
+  return rules_->add_conflicts(ids, plan_->reason("a later row has taken an id"));
+}
+
 void Undo::mark_conflicts() {
   const auto run = [this](const Script& script) {
     for (std::size_t i = 0; i < script.size(); i++) {
@@ -61,6 +129,7 @@ void Undo::mark_conflicts() {
     run(rules_->drop_tables());
     now_->execute(fmt::format("DELETE FROM {} WHERE rule > 0", plan_->notes().name));
   }
+  ids_->note_conflicts(*plan_, plan_->notes().name);
   note_lost_parents(*plan_);
   rules_.emplace(*plan_);
   run(rules_->statements());
@@ -114,9 +183,11 @@ Result<Undo::Outcome> Undo::apply() {
   if (rows + plan_->skipped_count() == conflicts_ && !changes_more_than_rows(*plan_)) {
     return Outcome{std::nullopt, 0, conflicts_};
   }
-  const Result<Live::Written> written =
-      send(*plan_, final_transaction(*plan_, *rules_, options_.skip), name_of(options_.range),
-           options_.batch_bytes, live_);
+  const Result<Live::Written> written = send(
+      *plan_, final_transaction(*plan_, *rules_, options_.skip),
+      [this] { return find_late_conflicts(); }, name_of(options_.range), options_.batch_bytes,
+      live_);
+  live_.release_writes();
   if (!written.ok()) return Status(written.error().code(), explain_failure(written.error().text()));
   return Outcome{written->index, rows - written->value, written->value + plan_->skipped_count()};
 }

@@ -12,6 +12,7 @@
 #include "services/undo/past.h"
 #include "services/undo/plan.h"
 #include "services/undo/report.h"
+#include "services/undo/reused_ids.h"
 #include "services/undo/rules.h"
 #include "storage/sqlite/sql_writer.h"
 
@@ -54,6 +55,14 @@ class Undo {
   Status write_script(const sqlite::TextSink& sink);
 
  private:
+  WrittenTables read_undone();
+  // Passes the writes that it has not seen to `ids_` and `visit`. Returns false if some are
+  // missing.
+  bool read_later(const Past::Visit& visit);
+  void follow_later_writes();
+  // Holds other writes, and returns the statements for the conflicts that only history shows, and
+  // that have arisen since prepare().
+  Script find_late_conflicts();
   void mark_conflicts();
   // Both return whether they have changed the plan.
   bool realign_tables();
@@ -68,6 +77,8 @@ class Undo {
   // From prepare() on.
   std::optional<State> now_;
   std::optional<Plan> plan_;
+  std::optional<ReusedIds> ids_;
+  bool relies_on_ids_ = false;
   std::optional<Rules> rules_;
   std::int64_t conflicts_ = 0;
 };

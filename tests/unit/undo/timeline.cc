@@ -4,8 +4,10 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "common/sql/scanner.h"
+#include "services/undo/sender.h"
 
 namespace rqlite::undo {
 namespace {
@@ -64,13 +66,26 @@ std::string content_of(Connection& connection) {
 
 Timeline::Timeline(const std::string& setup, const Script& write, bool foreign_keys, bool may_fail)
     : setup_(setup),
-      write_(write),
       foreign_keys_(foreign_keys),
       may_fail_(may_fail),
       path_(fmt::format("file:/{}?vfs=memdb", fmt::ptr(this))),
       before_(open(":memory:", {})),
       after_(open(":memory:", write)),
-      now_(open(path_, write)) {}
+      now_(open(path_, {})) {
+  now_->summarize_in(&summary_);
+  for (const std::string& each : write) run(*now_, each);
+  record();
+}
+
+Timeline::Recorded& Timeline::record() {
+  execution::RequestEffect effect{.has_run = true, .ids = summary_.ids.encode(0)};
+  summary_.ids.clear();
+  sqlite::Error error;
+  std::string_view list = "SELECT name FROM sqlite_schema";
+  sqlite::Statement names = before_->prepare(list, false, error);
+  while (names.step(error) == kHasRow) sqlite::add_name(effect.tables, names.column(0).bytes);
+  return writes_.emplace_back(Recorded{std::move(effect)});
+}
 
 std::unique_ptr<Connection> Timeline::open(const std::string& path, const Script& writes) {
   std::unique_ptr<Connection> connection = *Connection::open_writer(path, vfs_, false);
@@ -85,12 +100,20 @@ void Timeline::run(Connection& connection, const std::string& sql) const {
   EXPECT_TRUE(may_fail_ || error.ok()) << sql << ": " << error.text;
 }
 
-void Timeline::later(const std::string& sql) {
-  later_.push_back(sql);
+std::uint64_t Timeline::later(const std::string& sql, std::optional<std::uint64_t> undoes) {
   run(*now_, sql);
+  Recorded& write = record();
+  if (undoes) write.undoes = {{*undoes}, {*undoes}};
+  return kWrite + writes_.size() - 1;
+}
+
+void Timeline::later_in_gap(const std::string& sql) {
+  later(sql);
+  writes_.back().is_in_gap = true;
 }
 
 Status Timeline::prepare(Undo& undo) {
+  unread_ = 1;
   reader_ = *Connection::open_reader(path_, false);
   EXPECT_TRUE(reader_->execute("PRAGMA query_only = OFF").ok());
   Result<Report> prepared = undo.prepare();
@@ -99,13 +122,14 @@ Status Timeline::prepare(Undo& undo) {
 }
 
 Result<Undo::Outcome> Timeline::undo(Undo::Options options) {
-  options.range = {{7}, {7}};
+  options.range = {{kWrite}, {kWrite}};
   Undo undo(options, *this, *this, progress);
   RETURN_IF_ERROR(prepare(undo));
   return undo.apply();
 }
 
 std::string Timeline::script(Undo::Options options) {
+  options.range = {{kWrite}, {kWrite}};
   Undo undo(options, *this, *this, progress);
   if (const Status status = prepare(undo); !status.ok()) return status.text();
   std::string text;
@@ -127,33 +151,22 @@ std::string Timeline::undo_and_list_conflicts(Selection selection) {
   return text;
 }
 
-WrittenTables Timeline::written() const {
-  WrittenTables tables;
-  sqlite::Error error;
-  std::string_view list = "SELECT lower(name) FROM sqlite_schema";
-  sqlite::Statement names = before_->prepare(list, false, error);
-  while (names.step(error) == kHasRow) tables.all.emplace(names.column(0).bytes);
-  if (std::ranges::any_of(write_, may_delete)) {
-    for (const std::string& each : write_) add_insert_targets(each, tables.refilled);
-  }
-  return tables;
+Status Timeline::read_undone(const Visit& visit) {
+  visit({{kWrite}, writes_.front().effect});
+  return {};
 }
 
-Result<Past::Later> Timeline::read_later(const std::map<std::string, bool>& watched) {
-  Later found;
-  for (const auto& [table, by_any_write] : watched) {
-    if (by_any_write || std::ranges::any_of(later_, may_delete)) found.deleted_from.insert(table);
-  }
-  return found;
-}
-
-Result<bool> Timeline::visit_deletions(const Names&, std::size_t, const Visit& visit) {
-  const std::unique_ptr<Connection> replay = open(":memory:", write_);
-  for (const std::string& each : later_) {
-    run(*replay, each);
-    visit(*replay);
+Result<bool> Timeline::read_later(const Visit& visit) {
+  for (std::size_t i = std::exchange(unread_, writes_.size()); i < writes_.size(); i++) {
+    if (writes_[i].is_in_gap) return false;
+    visit({{kWrite + i}, writes_[i].effect, writes_[i].undoes});
   }
   return true;
+}
+
+Status Timeline::hold_writes() {
+  holds_writes = true;
+  return before_hold ? before_hold() : Status();
 }
 
 Result<Live::Written> Timeline::write(const std::vector<Statement>& statements) {
@@ -172,7 +185,9 @@ Result<Live::Written> Timeline::write(const std::vector<Statement>& statements) 
   }
   EXPECT_TRUE((error.ok() ? now_->commit() : now_->roll_back()).ok());
   now_->set_foreign_keys(foreign_keys_);
+  Recorded& write = record();
   if (!error.ok()) return invalid(error.text);
+  if (statements.front().sql.starts_with(kUndoComment)) write.undoes = {{kWrite}, {kWrite}};
   return result;
 }
 

@@ -2,6 +2,7 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -22,7 +23,11 @@ class Timeline final : public Past, public Live {
   Timeline(const std::string& setup, const Script& write, bool foreign_keys = true,
            bool may_fail = false);
 
-  void later(const std::string& sql);
+  // The write has the index kWrite, and each later one the next. Returns its index.
+  static constexpr std::uint64_t kWrite = 7;
+  std::uint64_t later(const std::string& sql, std::optional<std::uint64_t> undoes = std::nullopt);
+  // History lacks this one.
+  void later_in_gap(const std::string& sql);
   sqlite::Connection& now() { return *now_; }
   std::string rows(std::string_view sql) { return rows_of(*now_, sql); }
 
@@ -37,28 +42,39 @@ class Timeline final : public Past, public Live {
   int requests = 0;
   // Called before each request, which it can fail.
   std::function<Status(int request)> before_request;
+  std::function<Status()> before_hold;
+  bool holds_writes = false;
 
   sqlite::Connection& before() override { return *before_; }
   sqlite::Connection& after() override { return *after_; }
-  [[nodiscard]] WrittenTables written() const override;
-  Result<Later> read_later(const std::map<std::string, bool>& watched) override;
-  Result<bool> visit_deletions(const Names& tables, std::size_t states_max,
-                               const Visit& visit) override;
+  Status read_undone(const Visit& visit) override;
+  Result<bool> read_later(const Visit& visit) override;
   sqlite::Connection& reader() override { return *reader_; }
+  Status hold_writes() override;
+  void release_writes() override { holds_writes = false; }
   Result<Written> write(const std::vector<Statement>& statements) override;
   void clean_up(const std::vector<Statement>& statements) override;
 
  private:
+  struct Recorded {
+    execution::RequestEffect effect;
+    std::optional<history::WriteRange> undoes = std::nullopt;
+    bool is_in_gap = false;
+  };
+
+  // Adds what has run since the last call to `writes_`, as one request.
+  Recorded& record();
   std::unique_ptr<sqlite::Connection> open(const std::string& path, const Script& writes);
   void run(sqlite::Connection& connection, const std::string& sql) const;
   Status prepare(Undo& undo);
 
   const std::string setup_;
-  const Script write_;
   const bool foreign_keys_;
   const bool may_fail_;
   const std::string path_;
-  Script later_;
+  std::vector<Recorded> writes_;
+  std::size_t unread_ = 0;
+  sqlite::WriteSummary summary_;
   sqlite::EntryVfs vfs_;
   std::unique_ptr<sqlite::Connection> before_;
   std::unique_ptr<sqlite::Connection> after_;

@@ -103,7 +103,11 @@ class RandomCase {
   }
 
   std::string statement(const std::string& table) {
-    const std::uint64_t kind = random_.below(40);
+    const std::uint64_t kind = random_.below(44);
+    if (kind >= 40) {
+      return fmt::format("DELETE FROM {0}{1}; INSERT INTO {0} (id, tag, u, v, ref) VALUES {2}",
+                         table, where(), row(table));
+    }
     if (kind < 12) return "INSERT INTO " + table + " (id, tag, u, v, ref) VALUES " + row(table);
     if (kind < 23) return "DELETE FROM " + table + where();
     if (kind < 25) return fmt::format("UPDATE {0} SET u = -u; UPDATE {0} SET u = 6 + u", table);

@@ -171,6 +171,22 @@ TEST(UndoTest, InsertedRowWithNewChildrenStays) {
   EXPECT_EQ(db.undo_and_list_conflicts(), "customers id=3: rows of orders refer to it");
 }
 
+TEST(UndoTest, LaterChildWithTheIdOfAnOrphanKeepsItsParent) {
+  Timeline db(kShop + "ALTER TABLE orders ADD note; INSERT INTO orders VALUES (30, 3, 'orphan')",
+              {"INSERT INTO customers (id) VALUES (3)"}, false);
+  db.later("DELETE FROM orders WHERE id = 30; INSERT INTO orders VALUES (30, 3, 'new')");
+  EXPECT_EQ(db.undo_and_list_conflicts(), "customers id=3: rows of orders refer to it");
+}
+
+TEST(UndoTest, RevertsSwappedKeysOfRowsThatReferToEachOther) {
+  Timeline db(
+      "CREATE TABLE t (k INT PRIMARY KEY, parent REFERENCES t);"
+      "INSERT INTO t VALUES (NULL, NULL), (4, 4), (2, NULL)",
+      {"UPDATE t SET k = -k; UPDATE t SET k = 6 + k"}, false);
+  EXPECT_EQ(db.undo_and_list_conflicts(), "");
+  EXPECT_EQ(content_of(db.now()), content_of(db.before()));
+}
+
 TEST(UndoTest, UncheckedConstraintFailsWholeUndo) {
   Timeline db(kShop + "CREATE UNIQUE INDEX i ON customers (lower(city))",
               {"DELETE FROM customers"});

@@ -1,0 +1,47 @@
+#include "services/undo/row_search.h"
+
+#include <fmt/format.h>
+
+#include "services/undo/terms.h"
+
+namespace rqlite::undo {
+namespace {
+
+std::optional<Key> parent_key_in(State& state, const ForeignKey& link) {
+  const Table* table = state.table(link.parent);
+  return table != nullptr ? table->parent_key(link) : std::nullopt;
+}
+
+}  // namespace
+
+RowSearch::RowSearch(State& state, const Table* table, const std::optional<Key>& key)
+    : table_(table) {
+  if (table == nullptr || !key) return;
+  prepare(state, lookup(named("t", *table, key->columns), placeholders(key->columns.size()), *key));
+}
+
+RowSearch::RowSearch(State& state, const Table& table, const std::string& condition)
+    : table_(&table) {
+  prepare(state, condition);
+}
+
+RowSearch::RowSearch(State& state, const ForeignKey& link)
+    : RowSearch(state, state.table(link.parent), parent_key_in(state, link)) {}
+
+void RowSearch::prepare(State& state, const std::string& condition) {
+  columns_ = table_->visible();
+  search_.emplace(state,
+                  fmt::format("SELECT {} FROM {} t WHERE {}", listed(named("t", *table_, columns_)),
+                              in_main(table_->name), condition));
+}
+
+bool RowSearch::agrees(const RowSearch& other, const Columns& columns) const {
+  for (const std::size_t each : columns) {
+    const std::optional<std::size_t> there = other.table_->find(table_->columns[each].name);
+    if (!there || *there < other.columns_.front()) continue;
+    if (!is_identical(value(each), other.value(*there))) return false;
+  }
+  return true;
+}
+
+}  // namespace rqlite::undo

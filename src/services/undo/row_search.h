@@ -1,0 +1,41 @@
+#pragma once
+
+#include <cstddef>
+#include <optional>
+#include <string>
+
+#include "services/undo/state.h"
+
+namespace rqlite::undo {
+
+// Finds rows of one table in one state, to compare them with those of another state.
+class RowSearch {
+ public:
+  // Without a table or a key, it finds nothing. The state must outlive it.
+  RowSearch(State& state, const Table* table, const std::optional<Key>& key);
+  // Finds the row `t` for which `condition` holds.
+  RowSearch(State& state, const Table& table, const std::string& condition);
+  // Finds the parents for a foreign key.
+  RowSearch(State& state, const ForeignKey& link);
+
+  bool find(Row values) { return search_ && search_->run(values); }
+
+  // Compare the rows that both have found, in the columns that both have.
+  [[nodiscard]] bool has_row_of(const RowSearch& other) const { return agrees(other, columns_); }
+  [[nodiscard]] bool has_key_of(const RowSearch& other) const {
+    return agrees(other, table_->key.columns);
+  }
+
+ private:
+  void prepare(State& state, const std::string& condition);
+  [[nodiscard]] bool agrees(const RowSearch& other, const Columns& columns) const;
+  [[nodiscard]] const sqlite::ValueView& value(std::size_t column) const {
+    return search_->row()[column - columns_.front()];
+  }
+
+  const Table* table_;
+  Columns columns_;
+  std::optional<Cursor> search_;
+};
+
+}  // namespace rqlite::undo
