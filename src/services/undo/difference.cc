@@ -102,9 +102,10 @@ class Side {
 
 class Difference {
  public:
-  Difference(State& now, Change& change)
+  Difference(State& now, Change& change, const std::function<bool(std::int64_t)>& is_replaced)
       : attempt_(now.attempt()),
         change_(change),
+        is_replaced_(is_replaced),
         key_(change.key().columns),
         add_old_(now, insert_into(change.old_rows)),
         add_new_(now, insert_into(change.new_rows)) {
@@ -170,7 +171,10 @@ class Difference {
     if (seen_++ % kRowsPerReport == 0) attempt_.report("comparing " + change_.source, seen_);
     const bool is_pair = !old_row.empty() && !new_row.empty();
     const std::size_t compared = change_.source_columns;
-    if (is_pair && is_identical(old_row.first(compared), new_row.first(compared))) return;
+    if (is_pair && is_identical(old_row.first(compared), new_row.first(compared)) &&
+        !(change_.may_replace_rows && is_replaced_(old_row[key_.front()].integer))) {
+      return;
+    }
     const ValueView id = ValueView::of_integer(++change_.last_id);
     old_.assign(1, id);
     old_.insert(old_.end(), old_row.begin(), old_row.end());
@@ -190,6 +194,7 @@ class Difference {
 
   Attempt& attempt_;
   Change& change_;
+  const std::function<bool(std::int64_t)>& is_replaced_;
   const Columns key_;
   Cursor add_old_;
   Cursor add_new_;
@@ -201,7 +206,8 @@ class Difference {
 
 }  // namespace
 
-void stage_difference(const States& states, Change& change) {
+void stage_difference(const States& states, Change& change,
+                      const std::function<bool(std::int64_t id)>& is_replaced) {
   const Table& table = change.table;
   const bool has_old = change.kind != Change::Kind::kDrop;
   const bool has_new = change.kind == Change::Kind::kDrop || change.kind == Change::Kind::kRows;
@@ -222,7 +228,7 @@ void stage_difference(const States& states, Change& change) {
   for (const StagingTable& each : change.staging_tables()) states.now.execute(each.create(true));
   // This transaction reads nothing of the live database, so it holds up no snapshot.
   states.now.execute("BEGIN");
-  Difference difference(states.now, change);
+  Difference difference(states.now, change, is_replaced);
   if (has_old && has_new) {
     difference.compare({states.before, change}, {states.after, change});
   } else {

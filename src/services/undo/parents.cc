@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <functional>
 #include <optional>
 
 #include "common/sql/scanner.h"
@@ -24,7 +25,8 @@ const ForeignKey* counterpart(State& state, const Table& child, const ForeignKey
   return found;
 }
 
-void note_lost_parents_of(Plan& plan, const Change& change, const ForeignKey& link) {
+void note_lost_parents_of(Plan& plan, const Change& change, const ForeignKey& link,
+                          const std::string& notes) {
   const auto& [before, after, now] = plan.states;
   const Table* parent = now.table(link.parent);
   if (parent == nullptr || plan.step("table", link.parent) != nullptr) return;
@@ -37,7 +39,10 @@ void note_lost_parents_of(Plan& plan, const Change& change, const ForeignKey& li
   const bool is_restored = old_link->parent == link.parent && plan.incoming(link.parent) != nullptr;
   const bool may_be_deleted = !is_restored && plan.written.all.contains(old_link->parent);
   const bool may_move = !std::ranges::is_permutation(key->columns, parent->key.columns);
-  if (!may_be_deleted && !may_move) return;
+  // No record follows its ids, as after a rename.
+  const Table* old_parent = before.table(old_link->parent);
+  const bool may_be_reused = old_parent != nullptr && old_parent->has_id_in_key_of(*old_link);
+  if (!may_be_deleted && !may_move && !may_be_reused) return;
 
   RowSearch was(before, *old_link);
   RowSearch then(after, new_link != nullptr ? *new_link : *old_link);
@@ -45,12 +50,15 @@ void note_lost_parents_of(Plan& plan, const Change& change, const ForeignKey& li
   const auto is_lost = [&](Row values) {
     if (!was.find(values)) return false;
     if (!then.find(values)) return may_be_deleted && !(is.find(values) && is.has_row_of(was));
+    if (may_be_reused) {
+      return is.find(values) && !is.has_row_of(was) && !(is_restored && is.has_row_of(then));
+    }
     // If the write has moved the key, the plan moves it back.
     if (!may_move || (is_restored && !then.has_key_of(was))) return false;
     return is.find(values) && !is.has_key_of(was);
   };
   Cursor add = now.query(fmt::format(
-      "INSERT OR IGNORE INTO {} VALUES (0, ?, {})", plan.notes().name,
+      "INSERT OR IGNORE INTO {} VALUES (0, ?, {})", notes,
       plan.reason(fmt::format("another row of {} has the key of its parent", parent->name))));
   Cursor rows =
       now.query(fmt::format("SELECT o.id, {} FROM {} o WHERE {}", listed(staged("o", link.columns)),
@@ -80,25 +88,37 @@ std::optional<RowSearch> child_search(State& state, const Rules::Reference& rule
   return std::optional<RowSearch>(std::in_place, state, *table, conjunction(tests));
 }
 
-template <typename Predicate>
-bool exempt_if(const Plan& plan, const Rules::Reference& rule, Predicate is_exempt) {
-  Cursor add = plan.states.now.query(
-      fmt::format("INSERT OR IGNORE INTO {} VALUES ({}, ?, ?)", plan.notes().name, rule.number));
-  bool has_any = false;
-  for (Cursor each = plan.states.now.query(rule.breaches); each.next();) {
-    if (!is_exempt(each.row().subspan(2))) continue;
-    add.run(each.row().first(2));
-    has_any = true;
+// Calls `visit` with the id and the detail of each breach, and with whether it is exempt.
+void judge_breaches(const Plan& plan, const Rules::Reference& rule,
+                    const std::function<void(Row, bool)>& visit) {
+  // A foreign key that was added later holds without exemptions.
+  const ForeignKey* old_link = counterpart(plan.states.before, *rule.child, *rule.link);
+  if (old_link == nullptr) return;
+  const auto judge = [&](const std::function<bool(Row)>& is_exempt) {
+    for (Cursor each = plan.states.now.query(rule.breaches); each.next();) {
+      visit(each.row().first(2), is_exempt(each.row().subspan(2)));
+    }
+  };
+  if (!rule.is_about_parent) {
+    RowSearch was(plan.states.before, *old_link);
+    return judge([&was](Row values) { return !was.find(values); });
   }
-  return has_any;
+  std::optional<RowSearch> was = child_search(plan.states.before, rule);
+  std::optional<RowSearch> then = child_search(plan.states.after, rule);
+  std::optional<RowSearch> is = child_search(plan.states.now, rule);
+  if (!was || !then || !is || old_link->parent != rule.link->parent) return;
+  // A child that has changed since may be a later row, which means the present parent.
+  judge([&](Row child) {
+    return was->find(child) && then->find(child) && is->find(child) && is->has_row_of(*then);
+  });
 }
 
 }  // namespace
 
-void note_lost_parents(Plan& plan) {
+void note_lost_parents(Plan& plan, const std::string& notes) {
   for (const Change& change : plan.changes) {
     for (const ForeignKey& link : change.table.foreign_keys) {
-      if (change.may_bring(link.columns)) note_lost_parents_of(plan, change, link);
+      if (change.may_bring(link.columns)) note_lost_parents_of(plan, change, link, notes);
     }
   }
 }
@@ -106,24 +126,28 @@ void note_lost_parents(Plan& plan) {
 bool note_exemptions(const Plan& plan, const Rules& rules) {
   bool has_any = false;
   for (const Rules::Reference& rule : rules.references()) {
-    // A foreign key that was added later holds without exemptions.
-    const ForeignKey* old_link = counterpart(plan.states.before, *rule.child, *rule.link);
-    if (old_link == nullptr) continue;
-    if (rule.is_about_parent) {
-      std::optional<RowSearch> was = child_search(plan.states.before, rule);
-      std::optional<RowSearch> then = child_search(plan.states.after, rule);
-      std::optional<RowSearch> is = child_search(plan.states.now, rule);
-      if (!was || !then || !is || old_link->parent != rule.link->parent) continue;
-      // A child that has changed since may be a later row, which means the present parent.
-      has_any |= exempt_if(plan, rule, [&](Row child) {
-        return was->find(child) && then->find(child) && is->find(child) && is->has_row_of(*then);
-      });
-    } else {
-      RowSearch was(plan.states.before, *old_link);
-      has_any |= exempt_if(plan, rule, [&was](Row values) { return !was.find(values); });
-    }
+    Cursor add = plan.states.now.query(
+        fmt::format("INSERT OR IGNORE INTO {} VALUES ({}, ?, ?)", plan.notes().name, rule.number));
+    judge_breaches(plan, rule, [&](Row breach, bool is_exempt) {
+      if (is_exempt) add.run(breach);
+      has_any |= is_exempt;
+    });
   }
   return has_any;
+}
+
+void note_lapsed_exemptions(const Plan& plan, const Rules& rules, const std::string& notes) {
+  State& now = plan.states.now;
+  for (const Rules::Reference& rule : rules.references()) {
+    const std::string of_rule =
+        fmt::format("FROM {} WHERE rule = {}", plan.notes().name, rule.number);
+    if (!rule.is_about_parent || now.number("SELECT 1 " + of_rule) == 0) continue;
+    Cursor add = now.query(fmt::format(
+        "INSERT OR IGNORE INTO {} SELECT 0, id, 0 {} AND id = ? AND detail = ?", notes, of_rule));
+    judge_breaches(plan, rule, [&add](Row breach, bool is_exempt) {
+      if (!is_exempt) add.run(breach);
+    });
+  }
 }
 
 }  // namespace rqlite::undo

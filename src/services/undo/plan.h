@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -24,6 +25,8 @@ struct Selection {
 struct WrittenTables {
   Names all = {};       // that the write can have changed
   Names refilled = {};  // in which it may have given the id of one row to another
+  // For these: whether it has done that with this id.
+  std::function<bool(const std::string& table, std::int64_t id)> has_given = {};
 };
 
 // An object that the write has changed. The undo drops `after` and creates `before`; one of the two

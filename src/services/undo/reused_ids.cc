@@ -4,265 +4,253 @@
 
 #include <algorithm>
 #include <array>
+#include <cstdint>
+#include <optional>
+#include <set>
 #include <utility>
+#include <vector>
 
 #include "common/base/text.h"
-#include "services/history/entry.h"
 #include "services/undo/row_search.h"
 #include "services/undo/terms.h"
-#include "storage/sqlite/sql_writer.h"
 
 namespace rqlite::undo {
 namespace {
 
-using sqlite::ValueView;
-
-bool has_ids(State& state, std::string_view name) {
-  const Table* table = state.table(name);
-  return table != nullptr && table->kind == Table::Kind::kOrdinary && table->key_is_rowid;
+bool keeps_ids(const States& states, std::string_view table) {
+  return has_ids(states.after, table) && has_ids(states.now, table);
 }
 
-bool keeps_ids(const States& states, std::string_view name) {
-  return has_ids(states.after, name) && has_ids(states.now, name);
+// A column of a change's table that holds the ids of `table`.
+struct IdColumn {
+  std::size_t column;
+  std::string table;
+  const ForeignKey* link = nullptr;  // the first on the way there; null: it is the table's own id
+};
+
+using SeenColumns = std::set<std::pair<const Table*, std::size_t>>;
+
+// Adds the tables whose ids the column at `position` of `link` holds.
+void add_origins(const States& states, const ForeignKey& link, std::size_t position,
+                 SeenColumns& seen, Names& origins) {
+  const Table* parent = states.now.table(link.parent);
+  const std::optional<Key> key = parent != nullptr ? parent->parent_key(link) : std::nullopt;
+  if (!key) return;
+  const std::size_t column = key->columns[position];
+  if (!seen.emplace(parent, column).second) return;
+  if (keeps_ids(states, link.parent) && column == parent->key.columns.front()) {
+    origins.insert(link.parent);
+    return;
+  }
+  for (const ForeignKey& next : parent->foreign_keys) {
+    for (std::size_t i = 0; i < next.columns.size(); i++) {
+      if (next.columns[i] == column) add_origins(states, next, i, seen, origins);
+    }
+  }
 }
 
-bool relies_on_own_ids(const States& states, const Change& change) {
-  return change.reverts + change.removes > 0 && keeps_ids(states, change.source);
+std::vector<IdColumn> id_columns_of(const States& states, const Change& change) {
+  std::vector<IdColumn> all;
+  if (change.table.key_is_rowid && keeps_ids(states, change.source)) {
+    all.push_back({change.table.key.columns.front(), to_lower(change.source)});
+  }
+  for (const ForeignKey& link : change.table.foreign_keys) {
+    for (std::size_t i = 0; i < link.columns.size(); i++) {
+      SeenColumns seen;
+      Names origins;
+      add_origins(states, link, i, seen, origins);
+      for (const std::string& each : origins) all.push_back({link.columns[i], each, &link});
+    }
+  }
+  return all;
 }
 
-RowSearch search_by_id(State& state, const std::string& name) {
-  const Table* table = has_ids(state, name) ? state.table(name) : nullptr;
-  return {state, table, table != nullptr ? std::optional(table->key) : std::nullopt};
+// Whether the undo finds the rows that it reverts or removes by this id.
+bool identifies_rows(const Change& change, const IdColumn& id) {
+  if (change.reverts + change.removes == 0) return false;
+  if (id.link == nullptr || change.is_keyless) return true;
+  return !change.table.key_is_rowid && std::ranges::count(change.table.key.columns, id.column) > 0;
 }
 
-ValueView integer_of(std::uint64_t number) {
-  return ValueView::of_integer(static_cast<std::int64_t>(number));
-}
+class IdCheck {
+ public:
+  IdCheck(Plan& plan, const IdHolders& holders, const std::string& notes, const Change& change,
+          const IdColumn& id)
+      : plan_(plan),
+        now_(plan.states.now),
+        holders_(holders),
+        notes_(notes),
+        change_(change),
+        id_(id),
+        summary_(holders.summary(id.table)),
+        table_name_(now_.table(id.table)->name) {}
+
+  // A row that the undo reverts or removes must be the one that was there after the write.
+  void check_rows() {
+    const std::string id = staged("n", {id_.column}).front();
+    if (summary_.has_other_holders) {
+      note_all(
+          "n",
+          id_.link == nullptr ? "a later row has this key"
+                              : fmt::format("it belongs to a later row of {}", table_name_),
+          fmt::format("{} n WHERE {} <> {}", change_.new_rows, holders_.holder_of(id_.table, id),
+                      holders_.had_holder(id_.table, id, IdHolders::kOfWrite)));
+    }
+    if (!summary_.is_unknown_later) return;
+    RowSearch then = search(plan_.states.after);
+    RowSearch is = search(now_);
+    const std::string reason =
+        id_.link != nullptr
+            ? doubt_of_parent()
+            : "the row has changed, and history cannot tell whether it is the same one";
+    for (Cursor each = now_.query(fmt::format("SELECT id, {} FROM {} n", id, change_.new_rows));
+         each.next();) {
+      const Row key = each.row().subspan(1);
+      if (then.find(key) && is.find(key) && !is.has_row_of(then)) note(each.row()[0], reason);
+    }
+  }
+
+  // A restored row must not adopt the orphans of a later row that has had its id.
+  void check_children() {
+    if (!summary_.has_other_holders) return;
+    const std::string id = staged("o", {id_.column}).front();
+    for (const State::Child& child : now_.children_of(id_.table)) {
+      const std::optional<Key> key = now_.table(id_.table)->parent_key(*child.link);
+      for (std::size_t i = 0; key && i < key->columns.size(); i++) {
+        if (key->columns[i] != now_.table(id_.table)->key.columns.front()) continue;
+        note_all(
+            "o", fmt::format("rows of {} refer to a later row with its id", child.table->name),
+            fmt::format("{} o WHERE {} AND {} AND {} IN (SELECT {} FROM {} t)", change_.old_rows,
+                        holders_.had_holder(id_.table, id, IdHolders::kLater),
+                        change_.brings({id_.column}), id,
+                        named("t", *child.table, {child.link->columns[i]}).front(),
+                        in_main(child.table->name)));
+      }
+    }
+  }
+
+  // A parent must be the row that had its id before the write.
+  void check_parents() {
+    const bool is_unknown = summary_.is_unknown_in_write || summary_.is_unknown_later;
+    const auto [first, last] = summary_.taken_later;
+    if (!is_unknown && !summary_.has_other_holders && first > last) return;
+    const std::string id = staged("o", {id_.column}).front();
+    const std::string holder =
+        summary_.has_other_holders ? holders_.holder_of(id_.table, id) : "NULL";
+    const std::string is_suspect =
+        is_unknown ? "1" : fmt::format("({} OR {} + 0 BETWEEN {} AND {})", holder, id, first, last);
+    Parents parents{search(plan_.states.before), search(plan_.states.after), search(now_)};
+    std::optional<Cursor> restored = search_restored_parents();
+    const std::string taken =
+        fmt::format("another row of {} has the key of its parent", table_name_);
+    Cursor each = now_.query(
+        fmt::format("SELECT o.id, {}, coalesce({}, 0) FROM {} o WHERE {} AND {}", id, holder,
+                    change_.old_rows, is_suspect, change_.brings(id_.link->columns)));
+    while (each.next()) {
+      const Row key = each.row().subspan(1, 1);
+      const Parent parent =
+          each.integer(2) != IdHolders::kOriginal ? Parent::kOther : judge_by_values(parents, key);
+      if (parent == Parent::kSame) continue;
+      // The rules make a child depend on a parent that the undo brings back.
+      const bool is_decided = id_.link->parent == id_.table || each.integer(2) != IdHolders::kLater;
+      if (is_decided && restored && restored->run(key)) continue;
+      note(each.row()[0], parent == Parent::kOther ? taken : doubt_of_parent());
+    }
+  }
+
+ private:
+  struct Parents {
+    RowSearch before;
+    RowSearch after;
+    RowSearch now;
+  };
+  enum class Parent : std::uint8_t { kSame, kOther, kDoubtful };
+
+  [[nodiscard]] Parent judge_by_values(Parents& rows, Row key) const {
+    if (!rows.now.find(key)) return Parent::kSame;  // the rules see that it is missing
+    const bool has_after = rows.after.find(key);
+    // The child was an orphan. The undo removes a parent that the write has given it.
+    if (!rows.before.find(key)) return has_after ? Parent::kSame : Parent::kOther;
+    if (rows.now.has_row_of(rows.before)) return Parent::kSame;
+    const bool is_doubtful =
+        (summary_.is_unknown_in_write && has_after && !rows.after.has_row_of(rows.before)) ||
+        (summary_.is_unknown_later && !(has_after && rows.now.has_row_of(rows.after)));
+    return is_doubtful ? Parent::kDoubtful : Parent::kSame;
+  }
+
+  RowSearch search(State& state) const {
+    const Table* table = has_ids(state, id_.table) ? state.table(id_.table) : nullptr;
+    return {state, table, table != nullptr ? std::optional(table->key) : std::nullopt};
+  }
+
+  // Has a row if the undo brings back the row with an id.
+  std::optional<Cursor> search_restored_parents() {
+    const Change* const parents = plan_.incoming(id_.table);
+    if (parents == nullptr || !parents->may_bring(parents->table.key.columns)) return std::nullopt;
+    const Key& key = parents->table.key;
+    now_.execute(index_of_staged_rows(parents->old_rows, key));
+    return now_.query(fmt::format("SELECT 1 FROM {} o WHERE {} AND {}", parents->old_rows,
+                                  lookup(staged("o", key.columns), placeholders(1), key),
+                                  parents->brings(key.columns)));
+  }
+
+  [[nodiscard]] std::string doubt_of_parent() const {
+    return fmt::format(
+        "its parent in {} has changed, and history cannot tell whether it is the same row",
+        table_name_);
+  }
+
+  void note(const sqlite::ValueView& staged_id, const std::string& reason) {
+    if (!add_) add_.emplace(now_, fmt::format("INSERT OR IGNORE INTO {} VALUES (0, ?, ?)", notes_));
+    add_->run(std::array{staged_id, sqlite::ValueView::of_integer(plan_.reason(reason))});
+  }
+
+  void note_all(const char* alias, const std::string& reason, const std::string& from) {
+    now_.execute(fmt::format("INSERT OR IGNORE INTO {} SELECT 0, {}.id, {} FROM {}", notes_, alias,
+                             plan_.reason(reason), from));
+  }
+
+  Plan& plan_;
+  State& now_;
+  const IdHolders& holders_;
+  const std::string& notes_;
+  const Change& change_;
+  const IdColumn& id_;
+  const IdHolders::Summary& summary_;
+  const std::string table_name_;
+  std::optional<Cursor> add_;
+};
 
 }  // namespace
 
+Names tables_with_needed_ids(const Plan& plan) {
+  Names tables;
+  for (const Change& change : plan.changes) {
+    if (change.kind == Change::Kind::kCopy) continue;
+    for (const IdColumn& id : id_columns_of(plan.states, change)) tables.insert(id.table);
+  }
+  return tables;
+}
+
+void note_reused_ids(Plan& plan, const IdHolders& holders, const std::string& notes) {
+  for (const Change& change : plan.changes) {
+    if (change.kind == Change::Kind::kCopy) continue;
+    for (const IdColumn& id : id_columns_of(plan.states, change)) {
+      IdCheck check(plan, holders, notes, change, id);
+      if (identifies_rows(change, id)) check.check_rows();
+      if (id.link == nullptr) {
+        if (change.kind == Change::Kind::kRows && change.may_bring({id.column}))
+          check.check_children();
+      } else if (change.may_bring(id.link->columns) && plan.step("table", id.table) == nullptr) {
+        // With such a step, the undo replaces all parents.
+        check.check_parents();
+      }
+    }
+  }
+}
+
 bool refers_to_id(const States& states, const ForeignKey& link) {
-  if (!keeps_ids(states, link.parent)) return false;
-  const Table& parent = *states.now.table(link.parent);
-  return parent.parent_key(link) == parent.key;
-}
-
-ReusedIds::ReusedIds(const States& states, const std::string& staging_prefix,
-                     history::WriteRange range)
-    : states_(states), range_(range), taken_(staging_prefix + "taken") {
-  State& now = states.now;
-  now.execute(
-      fmt::format("CREATE TEMP TABLE {} (name, id INTEGER, entry, request, holder, "
-                  "PRIMARY KEY (name, id, entry, request)) WITHOUT ROWID",
-                  taken_));
-  add_taken_.emplace(now, fmt::format("INSERT OR IGNORE INTO {} VALUES (?, ?, ?, ?, ?)", taken_));
-  // An aggregate has exactly one row, so the statement can run to its end.
-  holder_before_.emplace(
-      now, fmt::format("SELECT coalesce(max(holder), 0) FROM (SELECT holder FROM {} WHERE name = ? "
-                       "AND id = ? AND (entry, request) < (?, ?) ORDER BY entry DESC, request DESC "
-                       "LIMIT 1)",
-                       taken_));
-}
-
-std::optional<ReusedIds::Ids> ReusedIds::ids_of(State& state, const std::string& name) {
-  if (!has_ids(state, name)) return std::nullopt;
-  const Table& table = *state.table(name);
-  const std::string id = named("t", table, table.key.columns).front();
-  Cursor bounds = state.query(fmt::format(
-      "SELECT (SELECT min({0}) FROM {1} t), (SELECT max({0}) FROM {1} t)", id, in_main(name)));
-  if (!bounds.next() || bounds.is_null(0)) return std::nullopt;
-  return Ids{{bounds.integer(0), bounds.integer(1)},
-             state.query(fmt::format("SELECT {0} FROM {1} t WHERE {0} BETWEEN ? AND ?", id,
-                                     in_main(name)))};
-}
-
-ReusedIds::Followed* ReusedIds::find(std::string_view name) {
-  const std::string key = to_lower(name);
-  if (const auto found = tables_.find(key); found != tables_.end()) return &found->second;
-  if (is_restricted_ || !has_ids(states_.after, key)) return nullptr;
-  return &tables_.emplace(key, Followed{ids_of(states_.before, key), ids_of(states_.after, key)})
-              .first->second;
-}
-
-bool ReusedIds::restrict_to(const Plan& plan) {
-  Names needed;
-  for (const Change& change : plan.changes) {
-    if (relies_on_own_ids(states_, change)) needed.insert(to_lower(change.source));
-    for (const ForeignKey& link : change.table.foreign_keys) {
-      // realign() can turn the revert of a keyless row into its restoration.
-      const bool may_bring = change.is_keyless || change.may_bring(link.columns);
-      if (may_bring && refers_to_id(states_, link)) needed.insert(link.parent);
-    }
-  }
-  for (const std::string& name : needed) find(name);
-  std::erase_if(tables_, [&needed](const auto& each) { return !needed.contains(each.first); });
-  is_restricted_ = true;
-  return !tables_.empty();
-}
-
-bool ReusedIds::is_later(const PastWrite& write) const {
-  return write.id.before() >= range_.last.after();
-}
-
-void ReusedIds::add(const PastWrite& write) {
-  const auto add_table = [&](std::string_view name, std::span<const sqlite::IdRun> runs) {
-    Followed* const table = find(name);
-    if (table == nullptr) return;
-    if (runs.empty()) add_unknown(write, *table);
-    for (const sqlite::IdRun& run : runs) add_run(write, to_lower(name), *table, run);
-  };
-  if (sqlite::TakenIds::decode(write.effect.ids, write.effect.last_rowid, add_table)) return;
-  for (const std::string& name : history::tables_of(write.effect)) add_table(name, {});
-}
-
-void ReusedIds::add_run(const PastWrite& write, const std::string& name, Followed& table,
-                        sqlite::IdRun run) {
-  const history::Point at = write.id.before();
-  for (std::optional<Ids>* state : {&table.before, &table.after}) {
-    // All that the write has inserted is in the state after it.
-    if (!*state || (state == &table.after && !is_later(write))) continue;
-    auto& [bounds, ids] = **state;
-    if (run.first > bounds.last || run.last < bounds.first) continue;
-    const std::array ends{ValueView::of_integer(run.first), ValueView::of_integer(run.last)};
-    for (bool has_id = ids.run(ends); has_id; has_id = ids.next()) {
-      add_taken_->run(std::array{ValueView::of_text(name), ids.row().front(), integer_of(at.index),
-                                 integer_of(at.requests),
-                                 integer_of(holder_after(write, name, ids.integer(0)))});
-      table.is_refilled |= !is_later(write);
-      has_news_ = true;
-    }
-  }
-}
-
-// An undo brings back the row that had the id before the writes that it undoes.
-ReusedIds::Holder ReusedIds::holder_after(const PastWrite& write, const std::string& name,
-                                          std::int64_t id) {
-  if (!is_later(write)) return kOfWrite;
-  if (!write.undoes) return kLater;
-  const history::Point then = write.undoes->first.before();
-  if (then == range_.first.before()) return kOriginal;
-  if (then < range_.last.after()) return kLater;
-  if (!holder_before_->run(std::array{ValueView::of_text(name), ValueView::of_integer(id),
-                                      integer_of(then.index), integer_of(then.requests)})) {
-    return kLater;
-  }
-  const auto holder = static_cast<Holder>(holder_before_->integer(0));
-  holder_before_->next();
-  return holder;
-}
-
-void ReusedIds::add_unknown(const PastWrite& write, Followed& table) {
-  (is_later(write) ? table.is_unknown_later : table.is_unknown_in_write) = true;
-  has_news_ = true;
-}
-
-void ReusedIds::add_gap() {
-  for (auto& [name, table] : tables_) table.is_unknown_later = has_news_ = true;
-}
-
-bool ReusedIds::take_news() { return std::exchange(has_news_, false); }
-
-Names ReusedIds::refilled() const {
-  Names names;
-  for (const auto& [name, table] : tables_) {
-    if (table.is_refilled || table.is_unknown_in_write) names.insert(name);
-  }
-  return names;
-}
-
-std::string ReusedIds::holder_of(const std::string& name, const std::string& id) const {
-  return fmt::format(
-      "(SELECT holder FROM {} x WHERE x.name = {} AND x.id = +{} ORDER BY entry DESC, request DESC "
-      "LIMIT 1)",
-      taken_, sqlite::quoted_text(name), id);
-}
-
-void ReusedIds::note_conflicts(Plan& plan, const std::string& notes) {
-  for (const Change& change : plan.changes) {
-    if (relies_on_own_ids(states_, change)) check_rows(plan, notes, change);
-    for (const ForeignKey& link : change.table.foreign_keys) {
-      if (!change.may_bring(link.columns) || !refers_to_id(states_, link)) continue;
-      // Otherwise the undo replaces all parents.
-      if (plan.step("table", link.parent) == nullptr) check_parents(plan, notes, change, link);
-    }
-  }
-}
-
-// A row that the undo reverts or removes must be the one that had its id after the write.
-void ReusedIds::check_rows(Plan& plan, const std::string& notes, const Change& change) {
-  State& now = states_.now;
-  const std::string name = to_lower(change.source);
-  const std::string id = staged("n", change.table.key.columns).front();
-  const std::string is_own = "x.name = " + sqlite::quoted_text(name);
-  if (now.number(fmt::format("SELECT 1 FROM {} x WHERE {}", taken_, is_own)) != 0) {
-    now.execute(
-        fmt::format("INSERT OR IGNORE INTO {} SELECT 0, n.id, {} FROM {} n WHERE {} <> "
-                    "EXISTS (SELECT 1 FROM {} x WHERE {} AND x.id = +{} AND holder = {})",
-                    notes, plan.reason("a later row has this key"), change.new_rows,
-                    holder_of(name, id), taken_, is_own, id, fmt::underlying(kOfWrite)));
-  }
-  if (!tables_.at(name).is_unknown_later) return;
-  RowSearch then = search_by_id(states_.after, name);
-  RowSearch is = search_by_id(now, name);
-  Cursor add = now.query(fmt::format(
-      "INSERT OR IGNORE INTO {} VALUES (0, ?, {})", notes,
-      plan.reason("the row has changed, and history cannot tell whether it is the same one")));
-  for (Cursor each = now.query(fmt::format("SELECT id, {} FROM {} n", id, change.new_rows));
-       each.next();) {
-    const Row key = each.row().subspan(1);
-    if (then.find(key) && is.find(key) && !is.has_row_of(then)) add.run(each.row().first(1));
-  }
-}
-
-// A parent must be the row that had its id before the write. If the undo brings that row back, the
-// child depends on it by the rules.
-void ReusedIds::check_parents(Plan& plan, const std::string& notes, const Change& change,
-                              const ForeignKey& link) {
-  State& now = states_.now;
-  const Followed& table = tables_.at(link.parent);
-  if (!table.is_unknown_in_write && !table.is_unknown_later &&
-      now.number(fmt::format("SELECT 1 FROM {} WHERE name = {}", taken_,
-                             sqlite::quoted_text(link.parent))) == 0) {
-    return;
-  }
-  RowSearch was = search_by_id(states_.before, link.parent);
-  RowSearch then = search_by_id(states_.after, link.parent);
-  RowSearch is = search_by_id(now, link.parent);
-  const auto is_doubtful = [&](Row key, bool is_taken_by_write) {
-    const bool doubts_write = is_taken_by_write || table.is_unknown_in_write;
-    if ((!doubts_write && !table.is_unknown_later) || !is.find(key) || !was.find(key)) return false;
-    if (is.has_row_of(was)) return false;
-    if (!then.find(key)) return table.is_unknown_later;
-    return (doubts_write && !then.has_row_of(was)) ||
-           (table.is_unknown_later && !is.has_row_of(then));
-  };
-  const Change* const restored = plan.incoming(link.parent);
-  std::optional<Cursor> brought;
-  if (restored != nullptr && restored->may_bring(restored->table.key.columns)) {
-    const Key& key = restored->table.key;
-    now.execute(index_of_staged_rows(restored->old_rows, key));
-    brought.emplace(now, fmt::format("SELECT 1 FROM {} o WHERE {} AND {}", restored->old_rows,
-                                     lookup(staged("o", key.columns), placeholders(1), key),
-                                     restored->brings(key.columns)));
-  }
-  const std::string& parent = now.table(link.parent)->name;
-  const std::int64_t taken =
-      plan.reason(fmt::format("another row of {} has the key of its parent", parent));
-  const std::int64_t doubtful = plan.reason(fmt::format(
-      "its parent in {} has changed, and history cannot tell whether it is the same row", parent));
-  const std::string id = staged("o", link.columns).front();
-  Cursor add = now.query(fmt::format("INSERT OR IGNORE INTO {} VALUES (0, ?, ?)", notes));
-  Cursor each = now.query(fmt::format("SELECT o.id, {}, coalesce({}, 0) FROM {} o WHERE {}", id,
-                                      holder_of(link.parent, id), change.old_rows,
-                                      change.brings(link.columns)));
-  while (each.next()) {
-    const Row key = each.row().subspan(1, 1);
-    const std::int64_t holder = each.integer(2);
-    if (holder != kLater && !is_doubtful(key, holder == kOfWrite)) continue;
-    if (brought && brought->run(key)) continue;
-    add.run(
-        std::array{each.row()[0], ValueView::of_integer(holder == kOriginal ? doubtful : taken)});
-  }
+  return keeps_ids(states, link.parent) && states.now.table(link.parent)->has_id_in_key_of(link);
 }
 
 }  // namespace rqlite::undo

@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "services/undo/terms.h"
 
 namespace rqlite::undo {
@@ -33,6 +35,16 @@ void RowSearch::prepare(State& state, const std::string& condition) {
   search_.emplace(state,
                   fmt::format("SELECT {} FROM {} t WHERE {}", listed(named("t", *table_, columns_)),
                               in_main(table_->name), condition));
+}
+
+bool RowSearch::has_row_of(const RowSearch& other) const {
+  bool has_values = false;
+  for (const std::size_t each : other.columns_) {
+    if (std::ranges::count(other.table_->key.columns, each) > 0) continue;
+    if (table_->find(other.table_->columns[each].name)) return agrees(other, columns_);
+    has_values = true;
+  }
+  return !has_values && agrees(other, columns_);
 }
 
 bool RowSearch::agrees(const RowSearch& other, const Columns& columns) const {

@@ -20,8 +20,9 @@ class RowSearch {
 
   bool find(Row values) { return search_ && search_->run(values); }
 
-  // Compare the rows that both have found, in the columns that both have.
-  [[nodiscard]] bool has_row_of(const RowSearch& other) const { return agrees(other, columns_); }
+  // Compare the rows that both have found, in the columns that both have. The key alone shows the
+  // same row only if `other` has no more columns.
+  [[nodiscard]] bool has_row_of(const RowSearch& other) const;
   [[nodiscard]] bool has_key_of(const RowSearch& other) const {
     return agrees(other, table_->key.columns);
   }

@@ -69,7 +69,8 @@ class RowStatements {
   // A condition on `o` and `n`; empty if no row moves.
   [[nodiscard]] std::string which_rows_move() const {
     if (change_.reverts == 0) return "";
-    if (table_.kind == Table::Kind::kVirtual) return "1";
+    // History must see that the old row takes its id again.
+    if (table_.kind == Table::Kind::kVirtual || change_.may_replace_rows) return "1";
     bool may_move = reverts_rowid();
     for (const Index& index : table_.indexes) {
       if (index.is_unique && !index.is_plain && may_collide_in(index)) return "1";

@@ -190,6 +190,11 @@ std::optional<Key> Table::parent_key(const ForeignKey& link) const {
   return found;
 }
 
+bool Table::has_id_in_key_of(const ForeignKey& link) const {
+  const std::optional<Key> found = parent_key(link);
+  return key_is_rowid && found && std::ranges::count(found->columns, key.columns.front()) > 0;
+}
+
 bool Table::extends(const Table& earlier) const {
   const auto is_same = [](const Column& a, const Column& b) {
     return a.name == b.name && a.affinity == b.affinity && a.is_generated == b.is_generated;

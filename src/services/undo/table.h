@@ -80,6 +80,8 @@ struct Table {
   [[nodiscard]] std::optional<Columns> find(const Table& other, const Columns& positions) const;
   // The columns of this table that `link` refers to; nullopt if it has no such columns.
   [[nodiscard]] std::optional<Key> parent_key(const ForeignKey& link) const;
+  // Whether its INTEGER PRIMARY KEY is among these.
+  [[nodiscard]] bool has_id_in_key_of(const ForeignKey& link) const;
   // Whether it is `earlier`, at most with more columns at its end and other constraints.
   [[nodiscard]] bool extends(const Table& earlier) const;
 };

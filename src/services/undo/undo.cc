@@ -12,6 +12,7 @@
 #include "services/undo/parents.h"
 #include "services/undo/preview.h"
 #include "services/undo/realign.h"
+#include "services/undo/reused_ids.h"
 #include "services/undo/sender.h"
 #include "services/undo/transaction.h"
 
@@ -65,6 +66,9 @@ WrittenTables Undo::read_undone() {
   }));
   now_->execute("COMMIT");
   written.refilled = ids_->refilled();
+  written.has_given = [this](const std::string& table, std::int64_t id) {
+    return ids_->is_given_by_write(table, id);
+  };
   return written;
 }
 
@@ -84,7 +88,9 @@ bool Undo::read_later(const Past::Visit& visit) {
 }
 
 void Undo::follow_later_writes() {
-  relies_on_ids_ = ids_->restrict_to(*plan_);
+  const Names tables = tables_with_needed_ids(*plan_);
+  ids_->follow_only(tables);
+  relies_on_ids_ = !tables.empty();
   if (!relies_on_ids_ && std::ranges::none_of(plan_->changes, EarlierUndos::concerns)) return;
   EarlierUndos undos;
   if (!read_later([&undos](const PastWrite& write) { undos.add(write); })) {
@@ -93,29 +99,34 @@ void Undo::follow_later_writes() {
         "undone before, and whether other rows have taken the ids of its rows.");
   }
   undos.note_conflicts(*plan_, options_.range);
-  ids_->take_news();
 }
 
 Script Undo::find_late_conflicts() {
   constexpr std::size_t kLateConflictsMax = 100'000;
-  if (!relies_on_ids_) return {};
-  read_later(nullptr);  // so that little is left while other writes wait
+  if (!relies_on_ids_ && rules_->references().empty()) return {};
+  if (relies_on_ids_) read_later(nullptr);  // so that little is left while other writes wait
   if (attempt_.ok()) attempt_.note(live_.hold_writes());
-  read_later(nullptr);
-  if (!ids_->take_news()) return {};
+  if (relies_on_ids_) read_later(nullptr);
   const StagingTable late{plan_->prefix + "late", plan_->notes().definition};
   now_->execute("BEGIN; " + late.create(true));
-  ids_->note_conflicts(*plan_, late.name);
+  note_conflicts_from_past(late.name);
+  note_lapsed_exemptions(*plan_, *rules_, late.name);
   std::vector<std::int64_t> ids;
-  for (Cursor each =
-           now_->query(fmt::format("SELECT id FROM {} WHERE id NOT IN (SELECT id FROM {})",
-                                   late.name, rules_->conflicts()));
+  for (Cursor each = now_->query(
+           fmt::format("SELECT id FROM {} WHERE id NOT IN (SELECT id FROM {} WHERE rule = 0)",
+                       late.name, plan_->notes().name));
        each.next();) {
     if (ids.size() == kLateConflictsMax) attempt_.note(invalid("there are many new conflicts"));
     ids.push_back(each.integer(0));
   }
   now_->execute("COMMIT");
-  return rules_->add_conflicts(ids, plan_->reason("a later row has taken an id"));
+  return rules_->add_conflicts(ids, plan_->reason("a write during the undo"));
+}
+
+void Undo::note_conflicts_from_past(const std::string& notes) {
+  if (!attempt_.ok()) return;
+  note_reused_ids(*plan_, *ids_, notes);
+  note_lost_parents(*plan_, notes);
 }
 
 void Undo::mark_conflicts() {
@@ -129,8 +140,7 @@ void Undo::mark_conflicts() {
     run(rules_->drop_tables());
     now_->execute(fmt::format("DELETE FROM {} WHERE rule > 0", plan_->notes().name));
   }
-  ids_->note_conflicts(*plan_, plan_->notes().name);
-  note_lost_parents(*plan_);
+  note_conflicts_from_past(plan_->notes().name);
   rules_.emplace(*plan_);
   run(rules_->statements());
   if (now_->number("SELECT 1 FROM " + rules_->conflicts()) == 0) return;

@@ -8,11 +8,11 @@
 #include "common/base/result.h"
 #include "services/history/point.h"
 #include "services/history/progress.h"
+#include "services/undo/id_holders.h"
 #include "services/undo/live.h"
 #include "services/undo/past.h"
 #include "services/undo/plan.h"
 #include "services/undo/report.h"
-#include "services/undo/reused_ids.h"
 #include "services/undo/rules.h"
 #include "storage/sqlite/sql_writer.h"
 
@@ -63,6 +63,8 @@ class Undo {
   // Holds other writes, and returns the statements for the conflicts that only history shows, and
   // that have arisen since prepare().
   Script find_late_conflicts();
+  // Those that the rules of the final transaction cannot find.
+  void note_conflicts_from_past(const std::string& notes);
   void mark_conflicts();
   // Both return whether they have changed the plan.
   bool realign_tables();
@@ -77,7 +79,7 @@ class Undo {
   // From prepare() on.
   std::optional<State> now_;
   std::optional<Plan> plan_;
-  std::optional<ReusedIds> ids_;
+  std::optional<IdHolders> ids_;
   bool relies_on_ids_ = false;
   std::optional<Rules> rules_;
   std::int64_t conflicts_ = 0;

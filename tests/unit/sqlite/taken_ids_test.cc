@@ -58,6 +58,7 @@ TEST(TakenIdsTest, UpdateTakesOnlyAnotherId) {
 TEST(TakenIdsTest, ReplaceTakesOnlyAFreeId) {
   EXPECT_EQ(ids_taken_by("REPLACE INTO t VALUES (1, 'x'), (2, 2)"), "");
   EXPECT_EQ(ids_taken_by("CREATE TABLE c (t REFERENCES t); REPLACE INTO t VALUES (1, 'x')"), "");
+  EXPECT_EQ(ids_taken_by("REPLACE INTO t VALUES (1, 2)"), "");
   EXPECT_EQ(ids_taken_by("REPLACE INTO t VALUES (3, 1), (1, 'x')"), "t:3,1");
 }
 

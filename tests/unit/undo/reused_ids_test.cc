@@ -145,6 +145,98 @@ TEST(ReusedIdsTest, SeesIdThatIsReusedDuringTheUndo) {
   }
 }
 
+TEST(ReusedIdsTest, LateConflictCountsEvenIfItEndsThatOfThePreview) {
+  Timeline db(kFamily, {"DELETE FROM c"});
+  db.later("DELETE FROM p WHERE id = 2");
+  db.before_hold = [&db] {
+    db.later("INSERT INTO p (name) VALUES ('eve')");
+    return Status();
+  };
+  EXPECT_EQ(db.undo({.skip = 1})->skipped, 1);
+  EXPECT_EQ(db.rows("SELECT * FROM c"), "10,1");
+}
+
+TEST(ReusedIdsTest, ChecksOfOtherKeysAndOfOrphansSeeWritesDuringTheUndo) {
+  const std::string setup =
+      "CREATE TABLE p (k PRIMARY KEY, mail UNIQUE); CREATE TABLE c (k PRIMARY KEY, p REFERENCES p "
+      "(mail), note); INSERT INTO p VALUES ('ann', 'a'), ('bob', 'b');"
+      "INSERT INTO c VALUES (1, 'a', 'child'), (2, 'x', 'orphan')";
+  for (const auto& each :
+       {std::pair("DELETE FROM c", "UPDATE p SET mail = iif(k = 'ann', 'z', 'a')"),
+        std::pair("INSERT INTO p VALUES ('eve', 'x')", "REPLACE INTO c VALUES (2, 'x', 'new')")}) {
+    Timeline db(setup, {each.first}, false);
+    db.before_hold = [&] {
+      db.later(each.second);
+      return Status();
+    };
+    EXPECT_EQ(db.undo().status().text(), "there are new conflicts, or more than skip allows")
+        << each.first;
+  }
+}
+
+TEST(ReusedIdsTest, UndoTakesTheIdThatItGivesBack) {
+  Timeline db(kFamily, {kReusesId}, false);
+  EXPECT_EQ(db.undo_and_list_conflicts(), "");
+  EXPECT_EQ(db.ids_taken_last("p"), (std::vector<sqlite::IdRun>{{2, 2}}));
+}
+
+TEST(ReusedIdsTest, EqualRowToWhichTheWriteGaveTheIdIsAnotherRow) {
+  Timeline db(kFamily, {"DELETE FROM c WHERE p = 2; DELETE FROM p WHERE id = 2;"
+                        "INSERT INTO p VALUES (NULL, 'bob', 'oslo')"});
+  db.later("INSERT INTO c VALUES (30, 2)");
+  EXPECT_NE(db.undo_and_list_conflicts(), "");
+  EXPECT_EQ(db.rows("SELECT id FROM c WHERE p = 2"), "30");
+}
+
+TEST(ReusedIdsTest, RenamesDoNotHideAnotherParent) {
+  Timeline renamed(kFamily, {"DELETE FROM c"});
+  renamed.later(kReusesId + "; ALTER TABLE p RENAME TO q");
+  EXPECT_EQ(renamed.undo_and_list_conflicts(),
+            "c id=20: another row of q has the key of its parent");
+
+  Timeline rebuilt(kFamily, {"DELETE FROM c WHERE p = 2"}, false);
+  rebuilt.later(
+      "CREATE TABLE n (id INTEGER PRIMARY KEY, label); INSERT INTO n SELECT 3 - id, name FROM p;"
+      "DROP TABLE p; ALTER TABLE n RENAME TO p");
+  EXPECT_EQ(rebuilt.undo_and_list_conflicts(), kDoubtfulParent);
+}
+
+TEST(ReusedIdsTest, FollowsIdsInsideLargerKeys) {
+  const std::string setup =
+      "CREATE TABLE p (id INTEGER PRIMARY KEY, tenant, UNIQUE (tenant, id));"
+      "CREATE TABLE c (tenant, p, FOREIGN KEY (tenant, p) REFERENCES p (tenant, id));"
+      "CREATE TABLE m (p REFERENCES p ON DELETE CASCADE, team, role, PRIMARY KEY (p, team));"
+      "CREATE TABLE g (p, team, FOREIGN KEY (p, team) REFERENCES m ON DELETE CASCADE);"
+      "INSERT INTO p VALUES (1, 't'); INSERT INTO m VALUES (1, 'red', 'admin');";
+  for (const auto& [rows, write] :
+       {std::pair("", "UPDATE m SET role = 'guest'"),
+        std::pair("DELETE FROM m", "INSERT INTO m VALUES (1, 'red', 'guest')"),
+        std::pair("INSERT INTO c VALUES ('t', 1)", "DELETE FROM c"),
+        std::pair("INSERT INTO g VALUES (1, 'red')", "DELETE FROM g")}) {
+    Timeline db(setup + rows, {write});
+    db.later(
+        "DELETE FROM p; INSERT INTO p (tenant) VALUES ('t'); INSERT INTO m VALUES (1, 'red', "
+        "'guest')");
+    const std::string content = content_of(db.now());
+    EXPECT_THAT(db.undo_and_list_conflicts(), testing::HasSubstr(" row of p")) << write;
+    EXPECT_EQ(content_of(db.now()), content) << write;
+  }
+}
+
+TEST(ReusedIdsTest, OrphansStayApartFromOtherRowsWithTheirParentsId) {
+  for (const bool is_undo : {false, true}) {
+    Timeline db(kFamily + "DELETE FROM p WHERE id = 2", {"DELETE FROM c"}, false);
+    db.later("INSERT INTO p (id) VALUES (2)",
+             is_undo ? std::optional(Timeline::kWrite - 1) : std::nullopt);
+    EXPECT_EQ(db.undo_and_list_conflicts(), is_undo ? "" : kOtherParent);
+  }
+  Timeline db(kFamily, {"DELETE FROM c WHERE p = 2; DELETE FROM p WHERE id = 2"}, false);
+  db.later(
+      "INSERT INTO p (id) VALUES (2); INSERT INTO c VALUES (30, 2); DELETE FROM p WHERE id = 2");
+  EXPECT_THAT(db.undo_and_list_conflicts(),
+              testing::StartsWith("p id=2: rows of c refer to a later row with its id"));
+}
+
 TEST(ReusedIdsTest, ChangesNothingAndReleasesWritesIfTheHoldFails) {
   Timeline db(kFamily, {"DELETE FROM c"});
   db.before_hold = [] { return Status(Code::kUnavailable, "too slow"); };

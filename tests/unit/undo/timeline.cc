@@ -112,6 +112,15 @@ void Timeline::later_in_gap(const std::string& sql) {
   writes_.back().is_in_gap = true;
 }
 
+std::vector<sqlite::IdRun> Timeline::ids_taken_last(std::string_view table) const {
+  std::vector<sqlite::IdRun> all;
+  const auto add = [&](std::string_view name, std::span<const sqlite::IdRun> runs) {
+    if (name == table) all.insert(all.end(), runs.begin(), runs.end());
+  };
+  EXPECT_TRUE(sqlite::TakenIds::decode(writes_.back().effect.ids, 0, add));
+  return all;
+}
+
 Status Timeline::prepare(Undo& undo) {
   unread_ = 1;
   reader_ = *Connection::open_reader(path_, false);

@@ -28,6 +28,8 @@ class Timeline final : public Past, public Live {
   std::uint64_t later(const std::string& sql, std::optional<std::uint64_t> undoes = std::nullopt);
   // History lacks this one.
   void later_in_gap(const std::string& sql);
+  // By the last request.
+  [[nodiscard]] std::vector<sqlite::IdRun> ids_taken_last(std::string_view table) const;
   sqlite::Connection& now() { return *now_; }
   std::string rows(std::string_view sql) { return rows_of(*now_, sql); }
 

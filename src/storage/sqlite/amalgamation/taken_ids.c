@@ -17,10 +17,12 @@ struct RqliteIdHook {
   void (*on_lost_name)(void *listener, const char *table);
 };
 
-// The row that a cursor has deleted since it last inserted one.
+// The first and the last row that a cursor has deleted since it inserted one. REPLACE deletes the row with
+// the same id either before or after all that have one of the new row's unique values.
 struct RqliteDeletedId {
   int exists;
-  long long id;
+  long long first;
+  long long last;
 };
 
 static void note_inserted_id(struct sqlite3 *, struct VdbeCursor *, const struct Table *, long long id);
@@ -44,7 +46,7 @@ static int reports_ids(const sqlite3 *database, const VdbeCursor *cursor, const 
 // Only REPLACE deletes and inserts with one cursor: each statement of a trigger opens its own.
 static void note_inserted_id(sqlite3 *database, VdbeCursor *cursor, const Table *table, long long id) {
   if (!reports_ids(database, cursor, table)) return;
-  const int replaces = cursor->deleted.exists && cursor->deleted.id == id;
+  const int replaces = cursor->deleted.exists && (cursor->deleted.first == id || cursor->deleted.last == id);
   cursor->deleted.exists = 0;
   if (!replaces) database->idHook.on_taken(database->idHook.listener, table->zName, id);
 }
@@ -53,7 +55,9 @@ static void note_inserted_id(sqlite3 *database, VdbeCursor *cursor, const Table 
 static void note_deleted_id(sqlite3 *database, VdbeCursor *cursor, const Table *table, const Mem *new_id) {
   if (!reports_ids(database, cursor, table)) return;
   if (new_id == 0) {
-    cursor->deleted = (struct RqliteDeletedId){1, cursor->movetoTarget};
+    if (!cursor->deleted.exists) cursor->deleted.first = cursor->movetoTarget;
+    cursor->deleted.exists = 1;
+    cursor->deleted.last = cursor->movetoTarget;
   } else if (new_id->u.i != cursor->movetoTarget) {
     database->idHook.on_taken(database->idHook.listener, table->zName, new_id->u.i);
   }
