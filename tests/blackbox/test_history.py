@@ -180,15 +180,24 @@ def test_state_before_a_load_can_be_loaded_again(node):
     assert values(node) == ["lost"]
 
 
-def test_other_routes_refuse_the_past(node):
+def test_other_routes_that_return_data_refuse_a_past_state(node):
     name = write(node, [INSERT, 1])
-    for path in ("/db/request", "/db/execute", "/db/script", "/db/dry-run", "/db/transaction", "/db/rows/t",
-                 "/db/transaction/x", "/db/load", "/v2/pipeline", "/v3/cursor", "/", "/dump"):
-        for parameter in ("at", "before"):
+    for path in ("/db/request", "/db/script", "/db/dry-run", "/db/transaction", "/db/transaction/x",
+                 "/v2/pipeline", "/v3/cursor", "/", "/dump"):
+        for state in (f"at={name}", f"before={name}", "at=x&before=2026-01-01T10:00Z"):
             method, body = ("GET", None) if path == "/dump" else ("POST", ["DELETE FROM t"])
-            reply = node.new_client().send(method, f"{path}?{parameter}={name}", body)
+            reply = node.new_client().send(method, f"{path}?{state}", body)
             assert reply.status == 400 and "only /db/query and /db/backup" in reply.text, path
     assert values(node) == [1]
+
+
+def test_other_routes_ignore_what_is_no_read_of_the_past(node):
+    for path, body in [("/db/execute?at=1&before=2026-01-01", [[INSERT, 1]]),
+                       ("/db/request?at=home&before", [[INSERT, 2], "SELECT * FROM t"]),
+                       ("/db/load?before=1", b"INSERT INTO t(v) VALUES(3);")]:
+        assert node.client.send("POST", path, body).status == 200, path
+    assert values(node) == [1, 2, 3]
+    assert get(node, "/dump", at="home").body == get(node, "/dump").body
 
 
 def test_history_survives_restart_and_kill(start_recording):

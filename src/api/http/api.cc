@@ -202,9 +202,9 @@ std::optional<net::Response> Api::find_route(net::Request& request, const Route*
   for (const Route& each : kRoutes) {
     if (each.is_prefix ? !path.starts_with(each.path) : path != each.path) continue;
     if (each.traits.takes != nullptr && !each.traits.takes(request)) continue;
-    // Its client would take the present for the past, or change the present.
-    if ((each.traits.reads || each.traits.may_write) && each.traits.takes != asks_for_the_past &&
-        asks_for_the_past(request)) {
+    // Its client would take the present for the past. Otherwise, unknown parameters are ignored.
+    if (each.traits.reads && each.traits.takes != asks_for_the_past &&
+        names_a_past_state(request)) {
       return net::Response::text(
           400, "only /db/query and /db/backup have the parameters 'at' and 'before'");
     }

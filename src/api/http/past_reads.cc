@@ -102,6 +102,13 @@ bool asks_for_the_past(const net::Request& request) {
   return request.parameters.has("at") || request.parameters.has("before");
 }
 
+bool names_a_past_state(const net::Request& request) {
+  const auto names_one = [&](std::string_view name) {
+    return history::parse_target(request.parameters.text(name, ""), false).ok();
+  };
+  return asks_for_the_past(request) && (names_one("at") || names_one("before"));
+}
+
 void past_query(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply) {
   answer_from_history(node, std::move(request), std::move(reply), past_query_here);
 }
