@@ -21,12 +21,17 @@ using PastRead =
 
 // A time after the last write in history means the present. Only the leader knows that it lacks no
 // later write.
-Status check_has_time(LocalNode& node, history::Service::Context& context, WallTime time) {
-  if (node.member().is_leader() && node.member().is_ready()) return {};
+Result<history::Point> resolve_here(LocalNode& node, history::Service::Context& context,
+                                    const history::Target& target) {
+  if (!std::holds_alternative<WallTime>(target.when) ||
+      (node.member().is_leader() && node.member().is_ready())) {
+    return context.resolve(target);
+  }
+  // First, because a later catalog could have writes that resolve() has not seen.
   const Result<history::Catalog> catalog = context.catalog();
   if (!catalog.ok()) return catalog.error();
-  const Result<history::Point> point = catalog->resolve({time});
-  if (!point.ok() || point->index <= catalog->last()) return {};
+  Result<history::Point> point = context.resolve(target);
+  if (!point.ok() || point->index <= catalog->last()) return point;
   return invalid(
       fmt::format("this node has no write after that time, and may be behind the leader: "
                   "its last state is at={}",
@@ -35,11 +40,7 @@ Status check_has_time(LocalNode& node, history::Service::Context& context, WallT
 
 Status read_past_state(LocalNode& node, history::Service::Context& context,
                        const history::Target& target, bool inexact, const PastRead& read) {
-  if (const auto* time = std::get_if<WallTime>(&target.when)) {
-    RETURN_IF_ERROR(
-        check_has_time(node, context, *time - std::chrono::milliseconds(target.is_before ? 1 : 0)));
-  }
-  const Result<history::Point> point = context.resolve(target);
+  const Result<history::Point> point = resolve_here(node, context, target);
   if (!point.ok()) return point.error();
   const Result<history::PastState*> state = context.open_to_read(*point, inexact);
   if (!state.ok()) return state.error();

@@ -107,7 +107,7 @@ bool add_load(const Seal& load, const Filter& filter, Page& page) {
 bool add_writes(const Entry& entry, const Filter& filter, Page& page) {
   const std::int64_t time = entry.header.unix_milliseconds;
   for (auto number = static_cast<std::uint32_t>(entry.requests.size()); number > 0; number--) {
-    const WriteId id{entry.header.index, entry.requests.size() == 1 ? 0 : number};
+    const WriteId id = WriteId::of(entry.header.index, number, entry.requests.size());
     const execution::RequestEffect& effect = entry.effects[number - 1];
     if (!is_in_range(id, time, filter)) continue;
     if (ends_before(id, filter, page)) return false;

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <compare>
+#include <cstddef>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -24,6 +25,11 @@ struct Point {
 struct WriteId {
   std::uint64_t index = 0;
   std::uint32_t request = 0;  // from 1; 0: all
+
+  // Request `number`, from 1, of an entry with `requests`. An only request has the entry's name.
+  static WriteId of(std::uint64_t index, std::uint32_t number, std::size_t requests) {
+    return {index, requests == 1 ? 0 : number};
+  }
 
   [[nodiscard]] Point before() const { return {index, request == 0 ? 0 : request - 1}; }
   [[nodiscard]] Point after() const { return {request == 0 ? index + 1 : index, request}; }

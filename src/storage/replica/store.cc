@@ -90,15 +90,16 @@ void Store::found(const std::string& cluster_id,
   CHECK(members.contains(raft_id_));
   snapshot::SnapshotRecord record = founding_record(cluster_id, members);
   if (awaits_backup) {
-    // All founders support this level, because they could read the attempt.
+    // All bootstrapping nodes support this level, because they could read the attempt.
     record.state.level = command::kSecondLevel;
     record.state.awaits_backup = true;
   }
-  // The record must be that of founders with earlier releases, so raise_level() tells the others.
+  // Nodes with earlier releases must bootstrap with the same record, so the fact is not in it:
+  // raise_level() tells the others.
   if (const Status noted = files_.replace_file(paths_.bootstrapped(), cluster_id); !noted.ok()) {
     warn("store", "this cluster may keep history only with the flag -history: {}", noted.text());
   }
-  // The message has no sender, and the node's current term: another founder may have started an
+  // The message has no sender, and the node's current term: another node may have started an
   // election already, and have this node's vote.
   begin_with(
       {record, {}, std::nullopt},
