@@ -2,6 +2,8 @@
 
 import gzip
 import json
+import os
+import shutil
 import time
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
@@ -10,6 +12,7 @@ import pytest
 
 import sqlite_library  # noqa: F401  (before sqlite3)
 import sqlite3
+from archives import refusal, restored
 from disk import MEBI, Ballast, mount_small, unmount
 from exposition import parse
 from guards import ask, basic, user
@@ -212,6 +215,27 @@ def test_history_survives_restart_and_kill(start_recording):
     write(node, "DELETE FROM t")
     assert names(node, min_rows=1)[1:] == written[::-1]
     assert [values(node, at=name) for name in written] == [[0], [0, 1], [0, 1, 2]]
+
+
+def test_copy_of_the_directory_keeps_history_unless_the_database_is_changed(start_recording, home):
+    node = start_recording()
+    write(node, [INSERT, 1], "CREATE TABLE u AS SELECT randomblob(3000000)")
+    name = write(node, "DELETE FROM t")
+    assert node.stop() == 0
+    node.data.rename(home / "original")
+    shutil.copytree(home / "original", node.data, copy_function=shutil.copyfile)
+    os.utime(node.data / "db.sqlite", (time.time() + 1,) * 2)
+    assert restored(node.data, "-before", name) == [[1, 1]]
+    node.start()
+    assert values(node, before=name) == [1]
+
+    assert node.stop() == 0
+    with closing(sqlite3.connect(node.data / "db.sqlite", isolation_level=None)) as database:
+        database.execute("INSERT INTO t(v) VALUES(2)")
+    os.utime(node.data / "raft" / "snapshot", (time.time() + 1,) * 2)
+    assert "was modified" in refusal(node.data)
+    node.start()
+    assert names(node) == []
 
 
 # Jobs.

@@ -21,14 +21,20 @@ std::uint64_t Folder::bytes() const {
   return bytes;
 }
 
-Status Folder::adopt(std::vector<Interval> closed) {
+std::string Folder::path_of(std::string_view name) const {
+  return paths_.history() + "/" + std::string(name);
+}
+
+Status Folder::adopt(StoredIntervals found) {
+  checksum_.reset();
   file_.reset();
   seal_.reset();
   deleted_.clear();
   deleted_bytes_ = 0;
   intervals_.clear();
   std::set<std::string> kept;
-  for (Interval& each : closed) {
+  if (found.checksum) kept.insert(path_of(kChecksumName));
+  for (Interval& each : found.closed) {
     kept.insert(each.path);
     if (each.was_replaced()) kept.insert(each.old_main_path());
     intervals_.push_back(std::move(each));
@@ -37,7 +43,7 @@ Status Folder::adopt(std::vector<Interval> closed) {
   if (!names.ok() || names->empty()) return names.status();
   Status removed;
   for (const std::string& name : *names) {
-    const std::string path = paths_.history() + "/" + name;
+    const std::string path = path_of(name);
     if (kept.contains(path)) continue;
     if (Status status = files_.remove(path); !status.ok()) removed = std::move(status);
   }
@@ -65,8 +71,25 @@ Status Folder::drop_oldest() {
   return files_.remove(oldest.old_main_path());
 }
 
+Status Folder::put_checksum(const MainChecksum& checksum) {
+  if (!checksum_) {
+    // Truncating the file would leave none after a crash.
+    auto file = files_.open(path_of(kChecksumName), FileSystem::Open::kExisting);
+    if (!file.ok()) file = files_.open(path_of(kChecksumName), FileSystem::Open::kCreatePrivate);
+    if (!file.ok()) return file.error();
+    checksum_ = std::move(*file);
+  }
+  return checksum_->write(0, checksum.encode());
+}
+
+Status Folder::sync_checksum() {
+  if (!checksum_) return {};
+  RETURN_IF_ERROR(checksum_->sync_data());
+  return files_.sync_directory(paths_.history());
+}
+
 Status Folder::begin(const Base& base) {
-  const std::string path = paths_.history() + "/" + interval_name(base.index);
+  const std::string path = path_of(interval_name(base.index));
   if (intervals_.empty()) {
     RETURN_IF_ERROR(files_.make_directories(paths_.history()));
     RETURN_IF_ERROR(files_.sync_directory(paths_.directory));

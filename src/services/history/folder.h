@@ -12,6 +12,7 @@
 #include "common/base/result.h"
 #include "services/history/entry.h"
 #include "services/history/interval.h"
+#include "services/history/stored_intervals.h"
 #include "storage/snapshot/database_files.h"
 #include "storage/sqlite/wal_pages.h"
 
@@ -30,10 +31,14 @@ class Folder {
   [[nodiscard]] std::uint64_t bytes() const;
 
   // Goes on with the closed intervals of an earlier run, and deletes all others.
-  Status adopt(std::vector<Interval> closed);
+  Status adopt(StoredIntervals found);
   Status clear() { return adopt({}); }
   // Precondition: it is closed.
   Status drop_oldest();
+
+  // Replaces the one before. It is durable only after sync_checksum().
+  Status put_checksum(const MainChecksum& checksum);
+  Status sync_checksum();
 
   // Precondition: !is_open(), and the newest interval, if there is one, ends at `base`.
   Status begin(const Base& base);
@@ -64,6 +69,7 @@ class Folder {
   [[nodiscard]] std::uint64_t deleted_bytes() const { return deleted_bytes_; }
 
  private:
+  [[nodiscard]] std::string path_of(std::string_view name) const;
   Status write(BytesView block);
   Status sync();
 
@@ -72,6 +78,7 @@ class Folder {
   std::deque<Interval> intervals_;
   std::vector<std::unique_ptr<File>> deleted_;
   std::uint64_t deleted_bytes_ = 0;
+  std::unique_ptr<File> checksum_;  // null until the first is put
 
   // Of the open interval.
   std::shared_ptr<File> file_;

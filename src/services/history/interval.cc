@@ -35,7 +35,7 @@ Result<std::vector<std::string>> list_history(FileSystem& files, const std::stri
   if (!names.ok()) return names;
   std::erase_if(*names, [](const std::string& name) {
     const std::string stem = name.substr(0, name.find('.'));
-    return stem != interval_name(to_number(stem).value_or(0));
+    return stem != interval_name(to_number(stem).value_or(0)) && stem != kChecksumName;
   });
   return names;
 }

@@ -4,6 +4,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -51,6 +52,8 @@ struct Interval {
 
 // The file's name is the index of its base, so that names sort by age.
 std::string interval_name(std::uint64_t index);
+// The name of the file with the MainChecksum.
+inline constexpr std::string_view kChecksumName = "checksum";
 // The names of history's own files in `folder`, which need not exist.
 Result<std::vector<std::string>> list_history(FileSystem& files, const std::string& folder);
 

@@ -20,6 +20,11 @@ constexpr std::chrono::seconds kRequestSnapshotEvery(5);
 // Beyond this, the apply thread stores the waiting writes itself.
 constexpr std::size_t kWaitingBytesMax = 32 << 20;
 constexpr std::size_t kPagesBlockBytes = 256 << 10;
+// How much of the main file is read for its checksum: in one piece, which is all that writes wait
+// for after a snapshot; in one call of work(); and when the node stops.
+constexpr std::uint64_t kSummedPieceBytes = 256 << 10;
+constexpr std::uint64_t kSummedByWorkBytes = 64 << 20;
+constexpr std::uint64_t kSummedByCloseBytes = 1 << 30;
 
 Status no_memory_for_history() { return {Code::kFull, "out of memory"}; }
 
@@ -40,22 +45,34 @@ void Recorder::on_open(const snapshot::SnapshotRecord& record, snapshot::MainFil
   snapshot_ = record;
   erased_ = record.state.history_erased_at.value();
   follow(record.state);
-  StoredIntervals found = find_intervals(files_, paths_, record, /*trusts_main=*/false);
+  StoredIntervals found = find_intervals(files_, paths_, record, main_.file.get());
   if (!found.loss.ok()) warn("history", "earlier history is discarded: {}", found.loss.text());
   attempt([&]() REQUIRES(folder_mutex_) -> Status {
-    RETURN_IF_ERROR(folder_->adopt(std::move(found.closed)));
-    if (found.open)
-      return begin_interval(found.open->base.digest, found.open->base.unix_milliseconds);
-    if (folder_->intervals().empty()) return begin_from_nothing();
-    const Interval& newest = folder_->intervals().back();
-    const Result<Digest> digest = digest_in(files_, newest, newest.last);
-    return digest.ok() ? begin_next(*digest) : digest.error();
+    RETURN_IF_ERROR(resume(std::move(found)));
+    return store_checksum();  // with the file's new time, if it is a copy
   });
 }
 
+Status Recorder::resume(StoredIntervals found) {
+  RETURN_IF_ERROR(restart_sum(found.checksum ? std::optional(found.checksum->sum) : std::nullopt));
+  const std::optional<Interval> open = std::move(found.open);
+  RETURN_IF_ERROR(folder_->adopt(std::move(found)));
+  if (open) return begin_interval(open->base.digest, open->base.unix_milliseconds);
+  if (folder_->intervals().empty()) return begin_from_nothing();
+  const Interval& newest = folder_->intervals().back();
+  const Result<Digest> digest = digest_in(files_, newest, newest.last);
+  return digest.ok() ? begin_next(*digest) : digest.error();
+}
+
 void Recorder::on_close() {
+  sum_missing_pages(kSummedByCloseBytes);
   MutexLock lock(folder_mutex_);
-  if (is_recording_) attempt([this]() REQUIRES(folder_mutex_) { return store_writes(); });
+  if (is_recording_) {
+    attempt([this]() REQUIRES(folder_mutex_) {
+      RETURN_IF_ERROR(store_writes());
+      return folder_->sync_checksum();
+    });
+  }
   main_ = {};
   publish();
 }
@@ -113,6 +130,7 @@ void Recorder::before_snapshot(raft::Index index, snapshot::Lineage lineage,
       return {Code::kFailed, "a snapshot replaces entries that this node has applied"};
     }
     RETURN_IF_ERROR(save_pages(*pages));
+    RETURN_IF_ERROR(page_sum_.remove(*pages, *main_.file, main_.page_bytes));
     const WallTime time = lineage == snapshot::Lineage::kLoaded ? load_time_ : clock_.wall_now();
     return folder_->seal(
         {index.value(), unix_milliseconds_of(time), lineage, std::min(applied, index.value())});
@@ -121,6 +139,12 @@ void Recorder::before_snapshot(raft::Index index, snapshot::Lineage lineage,
 
 void Recorder::on_snapshot(const snapshot::SnapshotRecord& record, snapshot::MainFile main,
                            bool replaced) {
+  follow_snapshot(record, std::move(main), replaced);
+  sum_missing_pages(kSummedPieceBytes);
+}
+
+void Recorder::follow_snapshot(const snapshot::SnapshotRecord& record, snapshot::MainFile main,
+                               bool replaced) {
   MutexLock lock(folder_mutex_);
   const std::shared_ptr<File> old_main = std::exchange(main_, std::move(main)).file;
   snapshot_ = record;
@@ -132,7 +156,12 @@ void Recorder::on_snapshot(const snapshot::SnapshotRecord& record, snapshot::Mai
     if (!is_at_snapshot()) return {Code::kFailed, "it was not complete for a snapshot"};
     const Base& base = folder_->intervals().back().base;
     snapshot_digest_ = last_entry_.index > base.index ? Digest::of(last_entry_) : base.digest;
-    return replaced || is_interval_due() ? next_interval(old_main) : Status();
+    if (replaced || is_interval_due()) RETURN_IF_ERROR(next_interval(old_main));
+    if (replaced) return restart_sum(std::nullopt);
+    const Result<std::uint64_t> bytes = main_.file->size();
+    if (!bytes.ok()) return bytes.error();
+    page_sum_.settle(*bytes / main_.page_bytes);
+    return store_checksum();
   });
 }
 
@@ -141,7 +170,7 @@ void Recorder::on_diverged() { has_diverged_ = true; }
 bool Recorder::wait() {
   const TimePoint deadline = clock_.now() + kWorkEvery;
   MutexLock lock(mutex_);
-  while (!is_stopped_ && (waiting_.empty() || !waiting_.front().is_full()) &&
+  while (!is_stopped_ && !lacks_pages_ && (waiting_.empty() || !waiting_.front().is_full()) &&
          clock_.now() < deadline) {
     clock_.wait_until(due_, mutex_, deadline);
   }
@@ -155,6 +184,7 @@ void Recorder::stop() {
 }
 
 bool Recorder::work() {
+  sum_missing_pages(kSummedByWorkBytes);
   Folder::Chores chores;
   bool wants_snapshot = false;
   {
@@ -236,6 +266,8 @@ void Recorder::publish() {
     lacks_writes_ = false;
     applied_ = 0;
   }
+  const bool lacks_pages = is_recording_ && page_sum_.missing() > 0;
+  if (!std::exchange(lacks_pages_, lacks_pages) && lacks_pages) due_.notify_all();
   report_.retention = retention_;
   report_.bytes = bytes;
   report_.budget_bytes = budget_;
@@ -289,6 +321,7 @@ Status Recorder::next_interval(std::shared_ptr<File> old_main) {
 Status Recorder::begin_from_nothing() {
   if (!obstacle().empty()) return {};
   RETURN_IF_ERROR(folder_->clear());  // in case that has failed before
+  RETURN_IF_ERROR(restart_sum(std::nullopt));
   return begin_interval(Digest::random(options_.random()), unix_milliseconds_of(clock_.wall_now()));
 }
 
@@ -347,6 +380,42 @@ Status Recorder::save_pages(const sqlite::WalPages& pages) {
     RETURN_IF_ERROR(store_writes());  // which continue meanwhile
   }
   return {};
+}
+
+Status Recorder::restart_sum(std::optional<std::uint64_t> sum) {
+  const Result<std::uint64_t> bytes = main_.file->size();
+  if (bytes.ok()) page_sum_.restart(*bytes / main_.page_bytes, sum);
+  return bytes.status();
+}
+
+void Recorder::sum_missing_pages(std::uint64_t bytes_max) {
+  for (std::uint64_t bytes = 0; bytes < bytes_max; bytes += kSummedPieceBytes) {
+    snapshot::MainFile main;
+    PageSum::Piece piece;
+    {
+      MutexLock lock(folder_mutex_);
+      if (!is_recording_ || page_sum_.missing() == 0) return;
+      main = main_;
+      piece = page_sum_.next(kSummedPieceBytes / main.page_bytes);
+    }
+    const Result<std::uint64_t> sum = sum_pages(*main.file, main.page_bytes, piece.numbers);
+    MutexLock lock(folder_mutex_);
+    if (!is_recording_ || !page_sum_.wants(piece)) continue;
+    attempt([&]() REQUIRES(folder_mutex_) -> Status {
+      if (!sum.ok()) return sum.error();
+      page_sum_.add(piece, *sum);
+      return store_checksum();
+    });
+  }
+}
+
+Status Recorder::store_checksum() {
+  const std::optional<std::uint64_t> sum = page_sum_.sum();
+  if (!sum || !folder_->is_open()) return {};
+  const Result<FileStamp> stamp = files_.stamp(paths_.main());
+  if (!stamp.ok()) return stamp.error();
+  return folder_->put_checksum({snapshot_.index.value(), stamp->size, main_.page_bytes, *sum,
+                                modified_nanoseconds_of(*stamp)});
 }
 
 Status Recorder::trim(std::uint64_t more_bytes) {

@@ -16,12 +16,14 @@
 #include "services/history/base.h"
 #include "services/history/catalog.h"
 #include "services/history/entry.h"
+#include "services/history/main_checksum.h"
 #include "storage/snapshot/database_files.h"
 #include "storage/snapshot/observer.h"
 
 namespace rqlite::history {
 
 class Folder;
+struct StoredIntervals;
 
 // Keeps a node's history, from cluster level 4 on: the requests that ran, and the pages that
 // snapshots overwrite. Both are durable before the snapshot is. After any error it discards all of
@@ -48,8 +50,9 @@ class Recorder final : public snapshot::Observer, public Source {
   ~Recorder() override;
 
   // For a thread of the caller's. wait() blocks for a second, or until work() is due earlier, and
-  // returns false after stop(). work() stores the waiting writes and drops what is too old or too
-  // much. It returns whether the caller should ask the store for a snapshot.
+  // returns false after stop(). work() stores the waiting writes, drops what is too old or too
+  // much, and completes the main file's checksum. It returns whether the caller should ask the
+  // store for a snapshot.
   bool wait() EXCLUDES(mutex_);
   bool work() EXCLUDES(folder_mutex_, mutex_);
   void stop() EXCLUDES(mutex_);
@@ -94,6 +97,8 @@ class Recorder final : public snapshot::Observer, public Source {
   // Returns the size of all writes that wait.
   Result<std::size_t> enqueue(std::span<const execution::GroupApply::Work> entries,
                               raft::Index index, Nanos took) EXCLUDES(mutex_);
+  void follow_snapshot(const snapshot::SnapshotRecord& record, snapshot::MainFile main,
+                       bool replaced) EXCLUDES(folder_mutex_);
   // Runs `step`, discards history if that fails, and updates the report.
   void attempt(const std::function<Status()>& step) REQUIRES(folder_mutex_);
   void discard() REQUIRES(folder_mutex_);
@@ -104,7 +109,8 @@ class Recorder final : public snapshot::Observer, public Source {
   bool is_interval_due() REQUIRES(folder_mutex_);
   // Whether the open interval has nothing after the seal of the last snapshot.
   bool is_at_snapshot() REQUIRES(folder_mutex_);
-  // These four begin an interval at the last snapshot.
+  // These five begin an interval at the last snapshot.
+  Status resume(StoredIntervals found) REQUIRES(folder_mutex_);
   Status next_interval(std::shared_ptr<File> old_main) REQUIRES(folder_mutex_);
   Status begin_from_nothing() REQUIRES(folder_mutex_);
   // After a closed interval, whose last state has the digest `last`.
@@ -112,6 +118,11 @@ class Recorder final : public snapshot::Observer, public Source {
   Status begin_interval(Digest digest, std::int64_t unix_milliseconds) REQUIRES(folder_mutex_);
   Status store_writes() REQUIRES(folder_mutex_);
   Status save_pages(const sqlite::WalPages& pages) REQUIRES(folder_mutex_);
+  // Adds at most `bytes_max` of the missing pages to the checksum.
+  void sum_missing_pages(std::uint64_t bytes_max) EXCLUDES(folder_mutex_);
+  // Stores it if it is complete.
+  Status store_checksum() REQUIRES(folder_mutex_);
+  Status restart_sum(std::optional<std::uint64_t> sum) REQUIRES(folder_mutex_);
   // Drops the oldest intervals until none has expired, and `more_bytes` fit into the budget.
   Status trim(std::uint64_t more_bytes) REQUIRES(folder_mutex_);
   void update_budget() REQUIRES(folder_mutex_);
@@ -135,6 +146,7 @@ class Recorder final : public snapshot::Observer, public Source {
   snapshot::MainFile main_ GUARDED_BY(folder_mutex_);            // null while the store is not open
   snapshot::SnapshotRecord snapshot_ GUARDED_BY(folder_mutex_);  // the last complete one
   Digest snapshot_digest_ GUARDED_BY(folder_mutex_);             // if is_at_snapshot()
+  PageSum page_sum_ GUARDED_BY(folder_mutex_);                   // while an interval is open
   Nanos retention_ GUARDED_BY(folder_mutex_){0};
   std::uint32_t level_ GUARDED_BY(folder_mutex_) = 0;
   std::uint64_t budget_ GUARDED_BY(folder_mutex_) = 0;
@@ -142,10 +154,11 @@ class Recorder final : public snapshot::Observer, public Source {
   TimePoint next_request_ GUARDED_BY(folder_mutex_);      // for a snapshot
 
   Mutex mutex_;
-  CondVar due_;  // a block is full, or stop() was called
+  CondVar due_;  // a block is full, the checksum lacks pages, or stop() was called
   bool is_stopped_ GUARDED_BY(mutex_) = false;
   std::deque<WritesBlock> waiting_ GUARDED_BY(mutex_);
   bool lacks_writes_ GUARDED_BY(mutex_) = false;  // there was no memory for some
+  bool lacks_pages_ GUARDED_BY(mutex_) = false;   // the checksum does
   std::uint64_t applied_ GUARDED_BY(mutex_) = 0;
   Report report_ GUARDED_BY(mutex_);
 };

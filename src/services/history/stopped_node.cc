@@ -46,7 +46,9 @@ Result<std::unique_ptr<Source>> open_stopped_node(FileSystem& files, const std::
       snapshot::read_snapshot_record(files, paths);
   if (!record) return Status(Code::kFailed, paths.snapshot() + " cannot be read");
 
-  StoredIntervals found = find_intervals(files, paths, *record, inexact);
+  Result<std::unique_ptr<File>> main = files.open(paths.main(), FileSystem::Open::kReadOnly);
+  if (!main.ok()) return main.error();
+  StoredIntervals found = find_intervals(files, paths, *record, inexact ? nullptr : main->get());
   Catalog catalog{&files, std::move(found.closed), nullptr};
   if (found.open) catalog.intervals.push_back(std::move(*found.open));
   if (catalog.intervals.empty()) {
@@ -55,8 +57,6 @@ Result<std::unique_ptr<Source>> open_stopped_node(FileSystem& files, const std::
   }
   if (!catalog.intervals.back().was_replaced())
     RETURN_IF_ERROR(add_tail(files, catalog.intervals.back()));
-  Result<std::unique_ptr<File>> main = files.open(paths.main(), FileSystem::Open::kReadOnly);
-  if (!main.ok()) return main.error();
   catalog.main = std::move(*main);
   return {std::make_unique<StoppedNode>(std::move(catalog))};
 }

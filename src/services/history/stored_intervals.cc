@@ -82,13 +82,41 @@ Status add_earlier(FileSystem& files, const std::string& path,
   return {};
 }
 
+StoredIntervals lost_by(Status loss) {
+  StoredIntervals none;
+  none.loss = std::move(loss);
+  return none;
+}
+
+// Ok if `main` is as the snapshot `record` has left it. Then also sets `checksum`, if there is one.
+Status check_main(FileSystem& files, const snapshot::DatabaseFiles& paths,
+                  const snapshot::SnapshotRecord& record, File& main,
+                  std::optional<MainChecksum>& checksum) {
+  const Result<Bytes> bytes = files.read_file(fmt::format("{}/{}", paths.history(), kChecksumName));
+  const std::optional<MainChecksum> stored =
+      bytes.ok() ? MainChecksum::decode(*bytes) : std::nullopt;
+  if (!stored || stored->index != record.index.value()) {
+    if (!snapshot::is_changed_outside(files, paths, record)) return {};
+    return {Code::kFailed, paths.main() +
+                               " is newer than the node's last snapshot, and the node stopped "
+                               "before it had a checksum to prove that the content is the same"};
+  }
+  const Result<FileStamp> stamp = files.stamp(paths.main());
+  const Result<bool> matches = stamp.ok() ? stored->matches(main, *stamp) : stamp.error();
+  if (!matches.ok()) return matches.error();
+  if (!*matches)
+    return {Code::kFailed, paths.main() + " was modified after the node's last snapshot"};
+  checksum = stored;
+  return {};
+}
+
 }  // namespace
 
 StoredIntervals find_intervals(FileSystem& files, const snapshot::DatabaseFiles& paths,
-                               const snapshot::SnapshotRecord& record, bool trusts_main) {
+                               const snapshot::SnapshotRecord& record, File* main) {
   StoredIntervals found;
   Result<std::vector<std::string>> names = list_history(files, paths.history());
-  if (!names.ok()) return {{}, {}, names.error()};
+  if (!names.ok()) return lost_by(names.error());
   std::ranges::reverse(*names);
   for (const std::string& name : *names) {
     const std::optional<std::uint64_t> index = to_number(name);
@@ -97,16 +125,13 @@ StoredIntervals find_intervals(FileSystem& files, const snapshot::DatabaseFiles&
     if (!found.loss.ok()) break;
   }
   std::ranges::reverse(found.closed);
-  if (!trusts_main && !names->empty() && snapshot::is_changed_outside(files, paths, record)) {
-    found.open.reset();
-    // Intervals before a replacement have a main file of their own.
-    if (!found.closed.empty() && found.closed.back().was_replaced()) return found;
-    return {{},
-            {},
-            {Code::kFailed, paths.main() + " was modified after the node's last snapshot, or "
-                                           "copied without its times (use cp -a)"}};
-  }
-  return found;
+  if (main == nullptr || names->empty()) return found;
+  const Status unchanged = check_main(files, paths, record, *main, found.checksum);
+  if (unchanged.ok()) return found;
+  found.open.reset();
+  // Intervals before a replacement have a main file of their own.
+  if (!found.closed.empty() && found.closed.back().was_replaced()) return found;
+  return lost_by(unchanged);
 }
 
 }  // namespace rqlite::history

@@ -6,6 +6,7 @@
 #include "common/base/file_system.h"
 #include "common/base/status.h"
 #include "services/history/interval.h"
+#include "services/history/main_checksum.h"
 #include "storage/snapshot/database_files.h"
 #include "storage/snapshot/snapshot_record.h"
 
@@ -16,12 +17,14 @@ struct StoredIntervals {
   // Oldest first. Each ends where the next begins, and the last at the snapshot, even if its file
   // goes on.
   std::vector<Interval> closed;
-  std::optional<Interval> open;  // begins at the snapshot; only its start block counts
-  Status loss;                   // why older files are of no use; ok if there are none
+  std::optional<Interval> open;          // begins at the snapshot; only its start block counts
+  std::optional<MainChecksum> checksum;  // of the main file, if it is known
+  Status loss;                           // why older files are of no use; ok if there are none
 };
 
-// Changes nothing. `trusts_main`: also if another program seems to have changed the main file.
+// Changes nothing. Finds no interval that depends on `main`, the main file, if another program has
+// changed that. Null: does not check this.
 StoredIntervals find_intervals(FileSystem& files, const snapshot::DatabaseFiles& paths,
-                               const snapshot::SnapshotRecord& record, bool trusts_main);
+                               const snapshot::SnapshotRecord& record, File* main);
 
 }  // namespace rqlite::history

@@ -138,7 +138,8 @@ TEST_F(RecorderTest, ShrinksAsTheDiskFillsAndBeginsAgainLater) {
 TEST_F(RecorderTest, ErasureDeletesAllEarlierStates) {
   write(kRewrite);
   ASSERT_TRUE(apply(replica::history_is_erased()).ok());
-  EXPECT_THAT(*files.list("/data/history"), testing::ElementsAre(interval_name(index())));
+  EXPECT_THAT(*files.list("/data/history"),
+              testing::ElementsAre(interval_name(index()), kChecksumName));
   write(kRewrite);
   restart();
   EXPECT_EQ(check_all(), 2U);
@@ -150,7 +151,8 @@ TEST_F(RecorderTest, ErasureReachesAMemberThroughASnapshot) {
   ASSERT_TRUE(leader.start().ok());
   ASSERT_TRUE(leader.apply(replica::history_is_erased()).ok());
   ASSERT_TRUE(machine->install(leader.machine->send()).ok());
-  EXPECT_THAT(*files.list("/data/history"), testing::ElementsAre(interval_name(index())));
+  EXPECT_THAT(*files.list("/data/history"),
+              testing::ElementsAre(interval_name(index()), kChecksumName));
 }
 
 TEST_F(RecorderTest, MissingOrShortenedIntervalEndsHistoryThere) {
@@ -172,14 +174,53 @@ TEST_F(RecorderTest, MissingOrShortenedIntervalEndsHistoryThere) {
   }
 }
 
+// Writes the main file of a stopped node again, later than all other files.
+void rewrite_main(RecordedNode& node, const std::function<void(Bytes&)>& change) {
+  Bytes content = *node.files.read_file("/data/db.sqlite");
+  change(content);
+  node.clock.advance(1s);
+  node.files.set_time(node.clock.wall_now());
+  ASSERT_TRUE(node.files.replace_file("/data/db.sqlite", content).ok());
+  node.files.set_time({});  // this disk takes opening the snapshot record for a change
+}
+
 TEST_F(RecorderTest, IsDiscardedIfAnotherProgramHasChangedTheDatabase) {
   stop();
-  files.set_time(clock.wall_now());
-  ASSERT_TRUE(files.replace_file("/data/db.sqlite", *files.read_file("/data/db.sqlite")).ok());
-  files.set_time({});  // this disk takes opening the snapshot record for a change
+  rewrite_main(*this, [](Bytes& content) { content.back() ^= 1; });
+  // Also if a copy has made the snapshot record the newest file.
+  files.set_time(clock.wall_now() + 1s);
   EXPECT_THAT(open_stopped_node(files, "/data", false).status().text(), HasSubstr("was modified"));
   restart();
-  EXPECT_EQ(check_all(), 1U);
+  EXPECT_EQ(recorder->report().oldest_index, index());
+}
+
+TEST_F(RecorderTest, SurvivesACopyOfTheDirectoryAfterEachKindOfChange) {
+  machine_options.helper_is_slow = true;
+  machine_options.snapshots.held_bytes_max = 0;
+  restart();
+  for (const replica::TestEntry& entry :
+       {sql_entry(kRewrite), sql_entry("INSERT INTO t(v) VALUES(randomblob(900000))"),
+        sql_entry("UPDATE t SET v = randomblob(800000) WHERE id = 41"),
+        sql_entry("DELETE FROM t WHERE id > 5; VACUUM"), replica::new_term(),
+        replica::replacement_by("CREATE TABLE t(id INTEGER PRIMARY KEY, v)")}) {
+    ASSERT_TRUE(apply(entry).ok());
+    ASSERT_TRUE(machine->begin_snapshot().ok());
+    write("INSERT INTO t(v) VALUES(randomblob(9000))");
+    snapshot();
+    stop();
+    rewrite_main(*this, [](Bytes&) {});
+    EXPECT_TRUE(open_stopped_node(files, "/data", false).ok());
+    restart();
+  }
+  EXPECT_EQ(check_all(), contents.size());
+}
+
+TEST_F(RecorderTest, TrustsOnlyTheTimeOfTheMainFileWithoutAChecksum) {
+  stop();
+  ASSERT_TRUE(files.remove("/data/history/checksum").ok());
+  EXPECT_TRUE(open_stopped_node(files, "/data", false).ok());
+  rewrite_main(*this, [](Bytes&) {});
+  EXPECT_THAT(open_stopped_node(files, "/data", false).status().text(), HasSubstr("is newer"));
 }
 
 TEST_F(RecorderTest, DivergedMemberHasNoneUntilItsDatabaseIsReplaced) {
