@@ -1,9 +1,11 @@
 """History on several nodes."""
 
+from archives import restored
 from members import CALM, INSERT, TABLE
 from node import eventually
 from past import (ENDLESS, await_recording, begin_job, copies, erase, get, is_cancelled, jobs, names, values,
                   write, writes)
+from recovery import forget_to_join, peers, put, stop_all
 from test_upgrades import RELEASED, unpack
 
 
@@ -77,6 +79,42 @@ def test_erasure_reaches_all_members(calm_trio):
     later = snapshot_after([INSERT, "later"])
     for node in calm_trio:
         assert names(node, "noleader") == [later] and not has_marker(node)
+
+
+def test_survivor_has_all_history_without_a_quorum_and_after_recoveries(calm_trio):
+    leader = calm_trio[0]
+    await_recording(*calm_trio)
+    write(leader, [INSERT, 1])
+    leader.client.send("POST", "/snapshot")
+    write(leader, [INSERT, 2])
+    mistake = write(leader, "DELETE FROM t")
+    listed = writes(leader)
+    stop_all(calm_trio)
+
+    def answers():
+        try:
+            return get(leader, "/db/history", "noleader").status == 200
+        except OSError:
+            return False
+
+    leader.launch()
+    eventually(answers)
+    assert writes(leader, "noleader") == listed and values(leader, "noleader", before=mistake) == [1, 2]
+    leader.kill()
+    assert restored(leader.data, "-before", mistake) == [[1, 1], [2, 2]]
+
+    forget_to_join(leader)
+    # The second recovery has no entries to apply.
+    for members in (calm_trio[:2], [leader]):
+        put(leader, peers(*members))
+        leader.launch()
+        eventually(answers)
+        assert writes(leader, "noleader") == listed
+        assert values(leader, "noleader", before=mistake) == [1, 2]
+        leader.kill()
+    leader.start()
+    assert leader.client.send("POST", f"/db/undo/{mistake}").status == 200
+    assert values(leader) == [1, 2]
 
 
 def test_past_is_refused_below_level_4(make_node, home):

@@ -32,6 +32,7 @@ struct BaseField {
     kTotalChanges = 8,
     kSessionForeignKeys = 9,  // absent: the entry decides
     kFlagForeignKeys = 10,
+    kMayBeUncommitted = 15,  // only if true
     // Strings:
     kClusterId = 11,
     kRelease = 12,
@@ -54,6 +55,7 @@ bool set_base_field(Base& base, protozero::pbf_tag_type field, std::uint64_t val
     case BaseField::kChanges: counters.changes = static_cast<std::int64_t>(value); break;
     case BaseField::kTotalChanges: counters.total_changes = static_cast<std::int64_t>(value); break;
     case BaseField::kSessionForeignKeys: base.session.foreign_keys = value != 0; break;
+    case BaseField::kMayBeUncommitted: base.may_be_uncommitted = value != 0; break;
     case BaseField::kFlagForeignKeys: base.engine.foreign_keys = value != 0; break;
     default: return false;
   }
@@ -134,6 +136,7 @@ Bytes encode_base(const Base& base) {
     writer.add_bool(BaseField::kSessionForeignKeys, *on);
   }
   writer.add_bool(BaseField::kFlagForeignKeys, base.engine.foreign_keys);
+  if (base.may_be_uncommitted) writer.add_bool(BaseField::kMayBeUncommitted, true);
   writer.add_string(BaseField::kClusterId, base.cluster_id);
   writer.add_string(BaseField::kRelease, base.engine.release);
   writer.add_string(BaseField::kSqlite, base.engine.sqlite);

@@ -55,6 +55,8 @@ struct Base {
   execution::SessionState session;
   std::uint32_t level = 0;
   Engine engine;  // that has applied the writes after it
+  // A recovery has applied them. They count only once it has a snapshot of them.
+  bool may_be_uncommitted = false;
 
   friend bool operator==(const Base&, const Base&) = default;
 };

@@ -16,7 +16,7 @@ constexpr std::uint64_t kFreedAtOnceBytes = 16 << 20;
 }  // namespace
 
 std::uint64_t Folder::bytes() const {
-  std::uint64_t bytes = 0;
+  std::uint64_t bytes = tail_ ? tail_->tail()->bytes() : 0;
   for (const Interval& each : intervals_) bytes += each.bytes + each.old_main_bytes;
   return bytes;
 }
@@ -26,6 +26,7 @@ std::string Folder::path_of(std::string_view name) const {
 }
 
 Status Folder::adopt(StoredIntervals found) {
+  tail_.reset();
   checksum_.reset();
   file_.reset();
   seal_.reset();
@@ -33,6 +34,11 @@ Status Folder::adopt(StoredIntervals found) {
   deleted_bytes_ = 0;
   intervals_.clear();
   std::set<std::string> kept;
+  if (found.tail) {
+    RETURN_IF_ERROR(keep_tail(std::move(found.tail)));
+    kept.insert(path_of(kTailName));
+  }
+  if (!found.closed.empty()) kept.insert(path_of(kClustersName));
   if (found.checksum) kept.insert(path_of(kChecksumName));
   for (Interval& each : found.closed) {
     kept.insert(each.path);
@@ -69,6 +75,48 @@ Status Folder::drop_oldest() {
   RETURN_IF_ERROR(files_.remove(oldest.path));
   // A backup may still read the old main file, so it must not be truncated.
   return files_.remove(oldest.old_main_path());
+}
+
+Status Folder::keep_tail(std::shared_ptr<const Tail> tail) {
+  const std::string path = path_of(kTailName);
+  if (tail->reader.path() == path) {
+    tail_.emplace(std::move(tail));
+    return {};
+  }
+  const auto file = files_.open(path + ".new", FileSystem::Open::kCreatePrivate);
+  if (!file.ok()) return file.error();
+  const Bytes start = encode_base(tail->start);
+  RETURN_IF_ERROR((*file)->write(0, start));
+  std::vector<BlockReader::Place> blocks;
+  BlockReader from = tail->reader;
+  for (const BlockReader::Place& place : tail->blocks) {
+    const Result<Block> block = from.read(place);
+    if (!block.ok()) return block.error();
+    Bytes bytes;
+    append_block(bytes, *block);
+    blocks.push_back({place.header, blocks.empty() ? start.size() : blocks.back().end()});
+    RETURN_IF_ERROR((*file)->write(blocks.back().offset, bytes));
+  }
+  RETURN_IF_ERROR((*file)->sync_data());
+  RETURN_IF_ERROR(files_.rename(path + ".new", path));
+  RETURN_IF_ERROR(files_.sync_directory(paths_.history()));
+  Result<BlockReader> reader = BlockReader::open(files_, path);
+  if (!reader.ok()) return reader.error();
+  tail_.emplace(std::make_shared<Tail>(Tail{std::move(*reader), tail->start, std::move(blocks)}));
+  return {};
+}
+
+Status Folder::drop_tail() {
+  tail_.reset();
+  RETURN_IF_ERROR(files_.remove(path_of(kTailName)));
+  return files_.sync_directory(paths_.history());
+}
+
+Status Folder::add_cluster_id(const std::string& id) {
+  const std::string path = path_of(kClustersName);
+  const Result<Bytes> earlier = files_.read_file(path);
+  return files_.replace_file(path, (earlier.ok() ? *earlier : Bytes()) +
+                                       intervals_.back().base.cluster_id + "\n" + id + "\n");
 }
 
 Status Folder::put_checksum(const MainChecksum& checksum) {

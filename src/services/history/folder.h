@@ -13,6 +13,7 @@
 #include "services/history/entry.h"
 #include "services/history/interval.h"
 #include "services/history/stored_intervals.h"
+#include "services/history/tail.h"
 #include "storage/snapshot/database_files.h"
 #include "storage/sqlite/wal_pages.h"
 
@@ -30,11 +31,19 @@ class Folder {
   [[nodiscard]] bool is_open() const { return file_ != nullptr; }
   [[nodiscard]] std::uint64_t bytes() const;
 
-  // Goes on with the closed intervals of an earlier run, and deletes all others.
+  // Goes on with the closed intervals and the tail of an earlier run, and deletes all others.
   Status adopt(StoredIntervals found);
   Status clear() { return adopt({}); }
   // Precondition: it is closed.
   Status drop_oldest();
+
+  // Null if there is no tail.
+  [[nodiscard]] TailCheck* tail() { return tail_ ? &*tail_ : nullptr; }
+  // Durable. Precondition: it has one.
+  Status drop_tail();
+
+  // Notes durably that the cluster of the open interval is about to get this id.
+  Status add_cluster_id(const std::string& id);
 
   // Replaces the one before. It is durable only after sync_checksum().
   Status put_checksum(const MainChecksum& checksum);
@@ -70,6 +79,8 @@ class Folder {
 
  private:
   [[nodiscard]] std::string path_of(std::string_view name) const;
+  // Gives it a file of its own, if it is in that of an interval.
+  Status keep_tail(std::shared_ptr<const Tail> tail);
   Status write(BytesView block);
   Status sync();
 
@@ -78,6 +89,7 @@ class Folder {
   std::deque<Interval> intervals_;
   std::vector<std::unique_ptr<File>> deleted_;
   std::uint64_t deleted_bytes_ = 0;
+  std::optional<TailCheck> tail_;
   std::unique_ptr<File> checksum_;  // null until the first is put
 
   // Of the open interval.

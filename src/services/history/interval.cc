@@ -5,6 +5,7 @@
 #include <array>
 
 #include "common/base/text.h"
+#include "services/history/tail.h"
 
 namespace rqlite::history {
 
@@ -25,6 +26,12 @@ Result<Seal> Seal::decode(const Block& block) {
               load_number<std::uint64_t>(&block.body[1])};
 }
 
+void Interval::extend_by(std::shared_ptr<const Tail> later) {
+  if (!later || later->last() <= last) return;
+  tail_after = std::exchange(last, later->last());
+  tail = std::move(later);
+}
+
 std::string interval_name(std::uint64_t index) { return fmt::format("{:020}", index); }
 
 Result<std::vector<std::string>> list_history(FileSystem& files, const std::string& folder) {
@@ -35,7 +42,8 @@ Result<std::vector<std::string>> list_history(FileSystem& files, const std::stri
   if (!names.ok()) return names;
   std::erase_if(*names, [](const std::string& name) {
     const std::string stem = name.substr(0, name.find('.'));
-    return stem != interval_name(to_number(stem).value_or(0)) && stem != kChecksumName;
+    return stem != interval_name(to_number(stem).value_or(0)) && stem != kChecksumName &&
+           stem != kTailName && stem != kClustersName;
   });
   return names;
 }

@@ -16,6 +16,8 @@
 
 namespace rqlite::history {
 
+struct Tail;
+
 // Says that an interval's file is complete for the snapshot at `index`.
 struct Seal {
   std::uint64_t index = 0;
@@ -40,7 +42,12 @@ struct Interval {
   // If another database has replaced its own: the main file at that time, now at old_main_path().
   std::shared_ptr<File> old_main = nullptr;
   std::uint64_t old_main_bytes = 0;
+  // Only for readers, in the newest interval: has the writes after the entry `tail_after`.
+  std::shared_ptr<const Tail> tail = nullptr;
+  std::uint64_t tail_after = 0;
 
+  // Adds the writes of `later` that it lacks. Precondition: `later` begins at `last` or earlier.
+  void extend_by(std::shared_ptr<const Tail> later);
   [[nodiscard]] bool ends_with(snapshot::Lineage lineage) const {
     return end && end->lineage == lineage;
   }
@@ -52,8 +59,11 @@ struct Interval {
 
 // The file's name is the index of its base, so that names sort by age.
 std::string interval_name(std::uint64_t index);
-// The name of the file with the MainChecksum.
+// The other files: the MainChecksum; the Tail; and a line for each id that recoveries with other
+// members have taken from or given to this history's cluster.
 inline constexpr std::string_view kChecksumName = "checksum";
+inline constexpr std::string_view kTailName = "tail";
+inline constexpr std::string_view kClustersName = "clusters";
 // The names of history's own files in `folder`, which need not exist.
 Result<std::vector<std::string>> list_history(FileSystem& files, const std::string& folder);
 
@@ -80,6 +90,7 @@ class BlockReader {
   Result<Block> read(const Place& place);
   Result<Block> read_at(std::uint64_t offset);
   Result<std::uint64_t> size() { return file_->size(); }
+  [[nodiscard]] const std::string& path() const { return path_; }
 
  private:
   BlockReader(FileSystem& files, std::string path, std::unique_ptr<File> file)
@@ -88,7 +99,7 @@ class BlockReader {
 
   FileSystem* files_;
   std::string path_;
-  std::unique_ptr<File> file_;
+  std::shared_ptr<File> file_;
   Bytes body_;
 };
 

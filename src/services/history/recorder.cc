@@ -39,6 +39,17 @@ Recorder::Recorder(Options options, FileSystem& files, const Clock& clock)
 
 Recorder::~Recorder() = default;
 
+void Recorder::before_recovery() {
+  MutexLock lock(folder_mutex_);
+  is_recovering_ = true;
+}
+
+void Recorder::before_new_cluster(const std::string& cluster_id) {
+  MutexLock lock(folder_mutex_);
+  if (!is_recording_) return;
+  attempt([&]() REQUIRES(folder_mutex_) { return folder_->add_cluster_id(cluster_id); });
+}
+
 void Recorder::on_open(const snapshot::SnapshotRecord& record, snapshot::MainFile main) {
   MutexLock lock(folder_mutex_);
   main_ = std::move(main);
@@ -55,9 +66,16 @@ void Recorder::on_open(const snapshot::SnapshotRecord& record, snapshot::MainFil
 
 Status Recorder::resume(StoredIntervals found) {
   RETURN_IF_ERROR(restart_sum(found.checksum ? std::optional(found.checksum->sum) : std::nullopt));
-  const std::optional<Interval> open = std::move(found.open);
+  // This run may compute other data from the same entries.
+  if (found.tail && !options_.engine.can_replay(found.tail->start.engine).ok()) found.tail.reset();
+  const std::optional<Interval> open = found.open;
   RETURN_IF_ERROR(folder_->adopt(std::move(found)));
   if (open) return begin_interval(open->base.digest, open->base.unix_milliseconds);
+  // A tail may be all that a crash during the last start has left.
+  if (folder_->intervals().empty() && folder_->tail() != nullptr) {
+    return begin_interval(Digest::random(options_.random()),
+                          unix_milliseconds_of(clock_.wall_now()));
+  }
   if (folder_->intervals().empty()) return begin_from_nothing();
   const Interval& newest = folder_->intervals().back();
   const Result<Digest> digest = digest_in(files_, newest, newest.last);
@@ -74,6 +92,7 @@ void Recorder::on_close() {
     });
   }
   main_ = {};
+  is_recovering_ = false;
   publish();
 }
 
@@ -84,6 +103,10 @@ void Recorder::on_applied(std::span<const execution::GroupApply::Work> entries, 
     MutexLock lock(folder_mutex_);
     return follow(state);
   }
+  if (checks_tail_) {
+    MutexLock lock(folder_mutex_);
+    attempt([&]() REQUIRES(folder_mutex_) { return check_tail(entries, index); });
+  }
   const Result<std::size_t> waiting_bytes = enqueue(entries, index, took);
   if (waiting_bytes.ok() && *waiting_bytes < kWaitingBytesMax &&
       state.history_erased_at.value() == erased_) {
@@ -92,6 +115,19 @@ void Recorder::on_applied(std::span<const execution::GroupApply::Work> entries, 
   MutexLock lock(folder_mutex_);
   follow(state);
   attempt([this]() REQUIRES(folder_mutex_) { return store_writes(); });
+}
+
+Status Recorder::check_tail(std::span<const execution::GroupApply::Work> entries,
+                            raft::Index index) {
+  if (folder_->tail() == nullptr) return {};
+  const Result<bool> agrees = folder_->tail()->agrees_with(entries, index.value());
+  if (!agrees.ok() || *agrees) return agrees.status();
+  warn("history",
+       "the entries up to {} differ from those that this node applied before its "
+       "restart. History has the new ones",
+       index.value());
+  contradicted_tails_++;
+  return folder_->drop_tail();
 }
 
 Result<std::size_t> Recorder::enqueue(std::span<const execution::GroupApply::Work> entries,
@@ -128,6 +164,9 @@ void Recorder::before_snapshot(raft::Index index, snapshot::Lineage lineage,
     const std::uint64_t applied = folder_->intervals().back().last;
     if (lineage != snapshot::Lineage::kApplied && index.value() <= applied) {
       return {Code::kFailed, "a snapshot replaces entries that this node has applied"};
+    }
+    if (lineage != snapshot::Lineage::kApplied && folder_->tail() != nullptr) {
+      RETURN_IF_ERROR(folder_->drop_tail());
     }
     RETURN_IF_ERROR(save_pages(*pages));
     RETURN_IF_ERROR(page_sum_.remove(*pages, *main_.file, main_.page_bytes));
@@ -228,7 +267,9 @@ Result<Catalog> Recorder::catalog() {
     return invalid("this node has no history: " +
                    (why.empty() ? "it begins at the next snapshot" : why));
   }
-  return Catalog{&files_, {folder_->intervals().begin(), folder_->intervals().end()}, main_.file};
+  Catalog all{&files_, {folder_->intervals().begin(), folder_->intervals().end()}, main_.file};
+  if (const TailCheck* check = folder_->tail()) all.intervals.back().extend_by(check->tail());
+  return all;
 }
 
 void Recorder::attempt(const std::function<Status()>& step) {
@@ -266,6 +307,7 @@ void Recorder::publish() {
     lacks_writes_ = false;
     applied_ = 0;
   }
+  checks_tail_ = folder_->tail() != nullptr && !is_recovering_;
   const bool lacks_pages = is_recording_ && page_sum_.missing() > 0;
   if (!std::exchange(lacks_pages_, lacks_pages) && lacks_pages) due_.notify_all();
   report_.retention = retention_;
@@ -276,6 +318,7 @@ void Recorder::publish() {
   report_.oldest_unix_milliseconds =
       intervals.empty() ? 0 : intervals.front().base.unix_milliseconds;
   report_.erased_index = erased_;
+  report_.revision = erased_ + contradicted_tails_;
 }
 
 void Recorder::follow(const snapshot::ReplicatedState& state) {
@@ -347,7 +390,8 @@ Status Recorder::begin_interval(Digest digest, std::int64_t unix_milliseconds) {
                                   .page_bytes = main_.page_bytes,
                                   .session = snapshot_.state.session,
                                   .level = snapshot_.state.level,
-                                  .engine = options_.engine}));
+                                  .engine = options_.engine,
+                                  .may_be_uncommitted = is_recovering_}));
   MutexLock lock(mutex_);
   applied_ = std::max(applied_, snapshot_.index.value());
   apply_time_before_ = report_.apply_time;
@@ -366,7 +410,11 @@ Status Recorder::store_writes() {
     folder_->reach(applied_);
   }
   for (; !blocks.empty(); blocks.pop_front()) RETURN_IF_ERROR(folder_->append(blocks.front()));
-  return {};
+  // A recovery that fails leaves none of its writes in history.
+  const TailCheck* check = is_recovering_ ? nullptr : folder_->tail();
+  const bool has_tail_again =
+      check != nullptr && check->tail()->last() <= folder_->intervals().back().last;
+  return has_tail_again ? folder_->drop_tail() : Status();
 }
 
 Status Recorder::save_pages(const sqlite::WalPages& pages) {
@@ -421,10 +469,18 @@ Status Recorder::store_checksum() {
 Status Recorder::trim(std::uint64_t more_bytes) {
   update_budget();
   const std::int64_t expired = unix_milliseconds_of(clock_.wall_now() - retention_);
+  if (const TailCheck* check = folder_->tail();
+      check != nullptr && check->tail()->blocks.back().header.block.unix_milliseconds <= expired) {
+    RETURN_IF_ERROR(folder_->drop_tail());
+  }
   while (!folder_->intervals().empty()) {
     const std::optional<Seal>& end = folder_->intervals().front().end;
     const std::uint64_t bytes = folder_->bytes() + more_bytes;
     if (bytes <= budget_ && (!end || end->unix_milliseconds > expired)) break;
+    if (!end && folder_->tail() != nullptr) {
+      RETURN_IF_ERROR(folder_->drop_tail());
+      continue;
+    }
     if (!end) {
       return {Code::kFull, fmt::format("the latest writes need {}, and its budget is {}",
                                        format_bytes(bytes), format_bytes(budget_))};

@@ -68,6 +68,9 @@ class Recorder final : public snapshot::Observer, public Source {
     std::int64_t oldest_unix_milliseconds = 0;
     std::uint64_t erased_index = 0;  // of the last erasure
     Status deletion = {};            // an error: erased or discarded files are still there
+    // Grows when states that were opened before must not be used any more: at an erasure, and if
+    // the log contradicts the tail.
+    std::uint64_t revision = 0;
     // Since the start.
     std::uint64_t discards = 0;  // after errors
     std::uint64_t last_write = 0;
@@ -81,6 +84,8 @@ class Recorder final : public snapshot::Observer, public Source {
   void note_copy(std::int64_t bytes) override { copy_bytes_ += bytes; }
 
   // Observer
+  void before_recovery() override;
+  void before_new_cluster(const std::string& cluster_id) override;
   void on_open(const snapshot::SnapshotRecord& record, snapshot::MainFile main) override;
   void on_close() override;
   [[nodiscard]] bool wants_effects() const override { return is_recording_; }
@@ -116,6 +121,9 @@ class Recorder final : public snapshot::Observer, public Source {
   // After a closed interval, whose last state has the digest `last`.
   Status begin_next(Digest last) REQUIRES(folder_mutex_);
   Status begin_interval(Digest digest, std::int64_t unix_milliseconds) REQUIRES(folder_mutex_);
+  // Drops the tail if these entries differ from it.
+  Status check_tail(std::span<const execution::GroupApply::Work> entries, raft::Index index)
+      REQUIRES(folder_mutex_);
   Status store_writes() REQUIRES(folder_mutex_);
   Status save_pages(const sqlite::WalPages& pages) REQUIRES(folder_mutex_);
   // Adds at most `bytes_max` of the missing pages to the checksum.
@@ -132,6 +140,7 @@ class Recorder final : public snapshot::Observer, public Source {
   FileSystem& files_;
   const Clock& clock_;
   std::atomic<bool> is_recording_{false};  // written with both locks
+  std::atomic<bool> checks_tail_{false};
   std::atomic<bool> has_diverged_{false};
   std::atomic<std::uint64_t> erased_{0};
   std::atomic<std::int64_t> copy_bytes_{0};
@@ -147,6 +156,8 @@ class Recorder final : public snapshot::Observer, public Source {
   snapshot::SnapshotRecord snapshot_ GUARDED_BY(folder_mutex_);  // the last complete one
   Digest snapshot_digest_ GUARDED_BY(folder_mutex_);             // if is_at_snapshot()
   PageSum page_sum_ GUARDED_BY(folder_mutex_);                   // while an interval is open
+  bool is_recovering_ GUARDED_BY(folder_mutex_) = false;
+  std::uint64_t contradicted_tails_ GUARDED_BY(folder_mutex_) = 0;
   Nanos retention_ GUARDED_BY(folder_mutex_){0};
   std::uint32_t level_ GUARDED_BY(folder_mutex_) = 0;
   std::uint64_t budget_ GUARDED_BY(folder_mutex_) = 0;

@@ -33,11 +33,11 @@ Result<PastState*> StateCache::open(const User& user, Point point, bool inexact,
 }
 
 PastState* StateCache::join_readers(const User& user, Point point, bool inexact) {
-  const std::uint64_t erased_index = recorder_.report().erased_index;
+  const std::uint64_t revision = recorder_.report().revision;
   MutexLock lock(mutex_);
   if (copies_.empty()) return nullptr;
   Copy& copy = copies_.back();
-  if (copy.users.empty() || copy.point != point || !copy.serves(inexact, erased_index)) {
+  if (copy.users.empty() || copy.point != point || !copy.serves(inexact, revision)) {
     return nullptr;
   }
   copy.users.push_back(user);
@@ -54,24 +54,24 @@ void StateCache::await_readers(Progress& progress) {
 }
 
 PastState* StateCache::take_newest(const User& user, bool inexact) {
-  const std::uint64_t erased_index = recorder_.report().erased_index;
+  const std::uint64_t revision = recorder_.report().revision;
   MutexLock lock(mutex_);
   if (copies_.empty()) return nullptr;
   Copy& copy = copies_.back();
-  copy.is_kept = copy.users.empty() && copy.serves(inexact, erased_index);
+  copy.is_kept = copy.users.empty() && copy.serves(inexact, revision);
   if (!copy.is_kept) return nullptr;
   copy.users.push_back(user);
   return copy.state.get();
 }
 
 Result<PastState*> StateCache::make(const User& user, Point point, bool inexact, const Base& base) {
-  const std::uint64_t erased_index = recorder_.report().erased_index;
+  const std::uint64_t revision = recorder_.report().revision;
   {
     MutexLock lock(mutex_);
     if (copies_.size() >= kCopiesMax) {
       return Status(Code::kFull, "too many other past states are being read");
     }
-    copies_.push_back({nullptr, point, inexact, erased_index, base.unix_milliseconds, {user}, {}});
+    copies_.push_back({nullptr, point, inexact, revision, base.unix_milliseconds, {user}, {}});
   }
   Result<std::unique_ptr<PastState>> state =
       PastState::open(recorder_, point, options_.scratch_path(),
@@ -131,8 +131,7 @@ void StateCache::sweep(std::uint64_t free_bytes) {
     for (Copy& copy : copies_) {
       const bool is_gone = history.intervals == 0 || copy.point.index <= history.oldest_index;
       const bool is_idle = copy.users.empty() && clock_.now() - copy.released >= kIdleMax;
-      const bool is_urgent = copy.erased_index != history.erased_index ||
-                             free_bytes < kFreeBytesMin ||
+      const bool is_urgent = copy.revision != history.revision || free_bytes < kFreeBytesMin ||
                              (is_gone && copy.base_unix_milliseconds < retained_from);
       if (is_gone || is_idle || is_urgent) copy.is_kept = false;
       if (is_urgent) cancelled.insert(cancelled.end(), copy.users.begin(), copy.users.end());

@@ -47,9 +47,9 @@ class StateCache {
   Status advance(const User& user, Point point) EXCLUDES(mutex_);
   void release(const User& user) EXCLUDES(mutex_);
 
-  // Deletes the copies that are idle or no longer in history. Also cancels their users, after an
-  // erasure, once the retention has passed, and on a nearly full disk. If only the budget has
-  // dropped a state, its users finish: they have its last copy. Blocks.
+  // Deletes the copies that are idle or no longer in history. Also cancels their users, after a new
+  // Report::revision, once the retention has passed, and on a nearly full disk. If only the budget
+  // has dropped a state, its users finish: they have its last copy. Blocks.
   void sweep(std::uint64_t free_bytes) EXCLUDES(mutex_);
   [[nodiscard]] bool empty() EXCLUDES(mutex_);
 
@@ -58,14 +58,14 @@ class StateCache {
     std::unique_ptr<PastState> state;  // null while it is being made
     Point point;
     bool inexact = false;
-    std::uint64_t erased_index = 0;
+    std::uint64_t revision = 0;
     std::int64_t base_unix_milliseconds = 0;
     std::vector<User> users;
     TimePoint released;
     bool is_kept = true;  // after its last user
 
-    [[nodiscard]] bool serves(bool wants_inexact, std::uint64_t last_erased_index) const {
-      return is_kept && inexact == wants_inexact && erased_index == last_erased_index;
+    [[nodiscard]] bool serves(bool wants_inexact, std::uint64_t last_revision) const {
+      return is_kept && inexact == wants_inexact && revision == last_revision;
     }
   };
 

@@ -1,6 +1,5 @@
 #include "services/history/stopped_node.h"
 
-#include <algorithm>
 #include <optional>
 #include <utility>
 
@@ -18,21 +17,6 @@ class StoppedNode final : public Source {
  private:
   const Catalog catalog_;
 };
-
-// Adds the intact blocks behind those that the last snapshot needs. Their writes are committed.
-Status add_tail(FileSystem& files, Interval& interval) {
-  Result<BlockReader> reader = BlockReader::open(files, interval.path);
-  if (!reader.ok()) return reader.error();
-  interval.end.reset();
-  for (auto block = reader->read_at(interval.bytes); block.ok();
-       block = reader->read_at(interval.bytes)) {
-    interval.bytes += kBlockHeaderBytes + block->body.size();
-  }
-  const auto writes = reader->find(BlockKind::kWrites, interval.bytes);
-  if (!writes.ok()) return writes.error();
-  if (!writes->empty()) interval.last = std::max(interval.last, writes->back().header.block.index);
-  return {};
-}
 
 }  // namespace
 
@@ -55,8 +39,10 @@ Result<std::unique_ptr<Source>> open_stopped_node(FileSystem& files, const std::
     return invalid(directory + (found.loss.ok() ? " has no history"
                                                 : " has no usable history: " + found.loss.text()));
   }
-  if (!catalog.intervals.back().was_replaced())
-    RETURN_IF_ERROR(add_tail(files, catalog.intervals.back()));
+  if (Interval& newest = catalog.intervals.back(); !newest.was_replaced()) {
+    newest.end.reset();
+    newest.extend_by(std::move(found.tail));
+  }
   catalog.main = std::move(*main);
   return {std::make_unique<StoppedNode>(std::move(catalog))};
 }

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <memory>
 #include <optional>
 #include <vector>
 
@@ -18,6 +19,7 @@ struct StoredIntervals {
   // goes on.
   std::vector<Interval> closed;
   std::optional<Interval> open;          // begins at the snapshot; only its start block counts
+  std::shared_ptr<const Tail> tail;      // begins at the snapshot; may be null
   std::optional<MainChecksum> checksum;  // of the main file, if it is known
   Status loss;                           // why older files are of no use; ok if there are none
 };

@@ -18,6 +18,7 @@ Result<std::unique_ptr<OfflineStore>> OfflineStore::open(Options options, FileSy
                                                          SlotFile& slot, const Clock& clock,
                                                          const snapshot::SnapshotRecord& record) {
   std::unique_ptr<OfflineStore> made(new OfflineStore(std::move(options), files, paths, slot));
+  if (snapshot::Observer* observer = made->options_.observer) observer->before_recovery();
   RETURN_IF_ERROR(made->open_database(clock, record));
   RETURN_IF_ERROR(made->open_log(record));
   return made;
@@ -44,7 +45,8 @@ Status OfflineStore::open_database(const Clock& clock, const snapshot::SnapshotR
   Result<std::unique_ptr<snapshot::Snapshotter>> snapshotter = snapshot::Snapshotter::open(
       {files_, executor_, executor_, *writer_, slot_, outcomes_, *journal_, clock, [] {},
        [](const snapshot::SnapshotRecord&, bool) {}, [](bool) {}, [] {},
-       [this] { return options_.changes == nullptr ? Status() : options_.changes->sync(); }},
+       [this] { return options_.changes == nullptr ? Status() : options_.changes->sync(); },
+       options_.observer},
       paths_, at_once, record, options_.connection.base_vfs);
   if (!snapshotter.ok()) return snapshotter.error();
   snapshotter_ = std::move(*snapshotter);
@@ -94,6 +96,7 @@ Status OfflineStore::apply_all() {
 }
 
 Status OfflineStore::take_snapshot(const snapshot::Snapshotter::Applied& as) {
+  if (options_.observer != nullptr) options_.observer->before_new_cluster(as.state.cluster_id);
   if (as.index == snapshotter_->last().index) {
     // The main file already is this snapshot.
     snapshot::SnapshotRecord record = snapshotter_->last();

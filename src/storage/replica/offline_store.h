@@ -38,6 +38,7 @@ class OfflineStore {
     sqlite::ChangeCapture* capture = nullptr;
     ChangeSink* changes = nullptr;
     SkippedRequests skipped = {};
+    snapshot::Observer* observer = nullptr;  // may be null
   };
 
   // `slot` holds `record`, which is complete. All but `options` must outlive it.

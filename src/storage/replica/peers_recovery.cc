@@ -82,7 +82,7 @@ Status PeersRecovery::run(const snapshot::SnapshotRecord& record) {
   }
   Result<std::unique_ptr<OfflineStore>> opened =
       OfflineStore::open({options_.node.raft_id, options_.connection, options_.log_segment_bytes,
-                          options_.capture, options_.changes, options_.skipped},
+                          options_.capture, options_.changes, options_.skipped, options_.observer},
                          files_, paths_, slot_, clock_, record);
   if (!opened.ok()) return opened.error();
   OfflineStore& replay = **opened;

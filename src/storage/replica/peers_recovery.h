@@ -13,6 +13,7 @@
 #include "storage/replica/membership.h"
 #include "storage/replica/skipped_requests.h"
 #include "storage/snapshot/database_files.h"
+#include "storage/snapshot/observer.h"
 #include "storage/snapshot/snapshot_record.h"
 #include "storage/snapshot/snapshotter.h"
 #include "storage/sqlite/change_capture.h"
@@ -62,7 +63,8 @@ class PeersRecovery {
     std::uint64_t log_segment_bytes = 16 << 20;
     sqlite::ChangeCapture* capture = nullptr;  // these as in OfflineStore::Options
     ChangeSink* changes = nullptr;
-    SkippedRequests skipped = {};  // those of the file DatabaseFiles::skipped_requests()
+    SkippedRequests skipped = {};            // those of the file DatabaseFiles::skipped_requests()
+    snapshot::Observer* observer = nullptr;  // may be null
   };
 
   // `slot` holds `record`, which is complete. All but `options` must outlive it.

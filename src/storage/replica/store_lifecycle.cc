@@ -193,7 +193,8 @@ Result<snapshot::SnapshotRecord> Store::recover() {
                           .log_segment_bytes = options_.consensus.log_segment_bytes,
                           .capture = capture_ ? &*capture_ : nullptr,
                           .changes = options_.changes,
-                          .skipped = options_.recovery->skipped},
+                          .skipped = options_.recovery->skipped,
+                          .observer = options_.observer},
                          files_, paths_, *snapshot_slot_, clock_);
   if (Status status = recovery.run(*record); !status.ok()) {
     return status.with_context("failed to recover node");

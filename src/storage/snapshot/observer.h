@@ -4,6 +4,7 @@
 #include <memory>
 #include <optional>
 #include <span>
+#include <string>
 
 #include "common/base/clock.h"
 #include "common/base/file_system.h"
@@ -34,7 +35,15 @@ class Observer {
  public:
   virtual ~Observer() = default;
 
-  // The first and the last call. `main` has the content that `record` describes.
+  // The next on_open() begins a recovery with other members, which ends with on_close(). It applies
+  // the whole log, and an entry counts as committed only once a snapshot has it.
+  virtual void before_recovery() = 0;
+  // In a recovery: the next record has this cluster id. If its index is that of the last snapshot,
+  // no other call tells of it.
+  virtual void before_new_cluster(const std::string& cluster_id) = 0;
+
+  // The first and the last call for each opening of the database. `main` has the content that
+  // `record` describes.
   virtual void on_open(const SnapshotRecord& record, MainFile main) = 0;
   virtual void on_close() = 0;
 

@@ -25,10 +25,15 @@ struct RecordedNode {
     machine_options.observer = recorder.get();
     machine = std::make_unique<replica::MachineOnDisk>(files, machine_options);
     RETURN_IF_ERROR(machine->open());
-    while (machine->index() < log.size()) RETURN_IF_ERROR(machine->apply(log[machine->index()]));
+    if (has_quorum) RETURN_IF_ERROR(catch_up(log.size()));
     if (!log.empty()) return {};
     RETURN_IF_ERROR(apply(replica::level_rises(command::kFourthLevel)));
     return machine->snapshot();
+  }
+  // Applies the first `entries` of the log.
+  Status catch_up(std::size_t entries) {
+    while (machine->index() < entries) RETURN_IF_ERROR(machine->apply(log[machine->index()]));
+    return {};
   }
   void stop() {
     machine.reset();
@@ -83,6 +88,7 @@ struct RecordedNode {
   FakeClock clock;
   Progress progress;
   bool inexact = false;
+  bool has_quorum = true;  // false: a start does not apply the log
   Recorder::Options options{
       .directory = "/data", .engine = {"v1", "3.55", {}}, .retention = Recorder::kDefaultRetention};
   replica::MachineOnDisk::Options machine_options;
