@@ -4,20 +4,25 @@
 #include <utility>
 
 #include "common/base/duration.h"
+#include "common/base/spare_space.h"
 #include "rqlited/version.h"
 
 namespace rqlite::rqlited {
+
+RecordedHistory::~RecordedHistory() { set_spare_space(nullptr, {}); }
 
 Status RecordedHistory::observe(replica::Store::Options& store) {
   Result<history::Engine> engine =
       history::Engine::of(kRelease, store.connection, posix_file_system());
   if (!engine.ok()) return engine.error();
+  set_spare_space(nullptr, {});  // the recorder of an earlier call
   recorder_ = std::make_unique<history::Recorder>(
       history::Recorder::Options{.directory = options_.data_directory,
                                  .engine = *std::move(engine),
                                  .retention = options_.history,
                                  .bytes_max = options_.history_size},
-      posix_file_system(), clock_);
+      posix_file_system_without_spare_space(), clock_);
+  set_spare_space(recorder_.get(), options_.data_directory);
   store.observer = recorder_.get();
   return {};
 }
@@ -30,8 +35,8 @@ history::Service& RecordedHistory::start(replica::Store& store) {
   options.request_snapshot = [&store] {
     store.snapshot(std::nullopt, [](const snapshot::Snapshotter::Outcome&) {});
   };
-  service_ = std::make_unique<history::Service>(std::move(options), *recorder_, posix_file_system(),
-                                                clock_);
+  service_ = std::make_unique<history::Service>(std::move(options), *recorder_,
+                                                posix_file_system_without_spare_space(), clock_);
   sweeper_ = std::make_unique<undo::Sweeper>(store, *service_, clock_);
   has_started_ = true;
   return *service_;

@@ -21,6 +21,7 @@ class RecordedHistory {
  public:
   // Both must outlive it.
   RecordedHistory(const Options& options, const Clock& clock) : options_(options), clock_(clock) {}
+  ~RecordedHistory();
 
   // Creates the recorder, as the observer of the store that is about to open.
   Status observe(replica::Store::Options& store);

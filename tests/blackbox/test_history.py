@@ -4,6 +4,7 @@ import gzip
 import json
 import os
 import shutil
+import signal
 import time
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
@@ -278,6 +279,48 @@ def test_nearly_full_disk_deletes_the_past_state(start_recording, home):
         eventually(lambda: not copies(node))
     finally:
         unmount(home / "disk")
+
+
+def insert_of(mebibytes):
+    return (f"WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT {mebibytes}) "
+            f"INSERT INTO t(v) SELECT zeroblob({MEBI}) FROM n")
+
+
+@pytest.fixture
+def crowded(start_recording, home):
+    """An empty database and 60 MiB of history, beside 280 MiB of free space."""
+    mount_small(home / "disk", 450)
+    try:
+        node = start_recording(directory=home / "disk" / "node")
+        empty = get(node, "/db/backup").body
+        write(node, insert_of(60))
+        node.client.send("POST", "/snapshot")
+        assert node.client.send("POST", "/db/load", empty).status == 200
+        node.restart()  # closes the old files
+        Ballast(home / "disk").fill(leave=280 * MEBI)
+        assert node.client.status("history.bytes") > 60 * MEBI
+        yield node
+    finally:
+        unmount(home / "disk")
+
+
+@pytest.mark.slow
+def test_budget_of_a_write_includes_the_space_of_history(crowded):
+    time.sleep(0.2)  # the node measures its disk ten times a second
+    write(crowded, insert_of(138))  # counts twice, against 90% of the space
+
+
+@pytest.mark.slow
+def test_write_takes_the_space_of_history_on_a_full_disk(crowded, home):
+    crowded.signal(signal.SIGSTOP)
+    Ballast(home / "disk").fill(leave=0)
+    with crowded.connect() as connection:
+        body = json.dumps([insert_of(10)])
+        connection.sendall(f"POST /db/execute HTTP/1.1\r\nHost: x\r\nContent-Length: {len(body)}\r\n\r\n"
+                           f"{body}".encode())
+        crowded.signal(signal.SIGCONT)
+        assert connection.recv(4096).startswith(b"HTTP/1.1 200")
+    assert crowded.client.rows("SELECT count(*) FROM t") == [[10]]
 
 
 @pytest.mark.slow

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "common/base/file_system.h"
+#include "common/base/spare_space.h"
 #include "storage/replica/store.h"
 
 namespace rqlite::monitoring {
@@ -11,7 +12,9 @@ namespace rqlite::monitoring {
 DiskUsage read_disk_usage(replica::Store& store, bool with_details) {
   const snapshot::DatabaseFiles& paths = store.paths();
   DiskUsage usage;
-  if (const Result<std::uint64_t> free = store.files().free_bytes(paths.directory); free.ok()) {
+  // What df shows: history counts as used.
+  if (const auto free = posix_file_system_without_spare_space().free_bytes(paths.directory);
+      free.ok()) {
     usage.free_bytes = *free;
   }
   usage.wal_bytes = bytes_in(paths.wal());

@@ -18,6 +18,7 @@
 
 #include "common/base/file_system.h"
 #include "common/base/histogram.h"
+#include "common/base/spare_space.h"
 
 namespace rqlite {
 namespace {
@@ -44,7 +45,8 @@ mode_t mode_of_new(const std::string& path, mode_t usual) {
 
 class PosixFile final : public File {
  public:
-  PosixFile(std::string path, int fd) : path_(std::move(path)), fd_(fd) {}
+  PosixFile(std::string path, int fd, bool takes_spare_space)
+      : path_(std::move(path)), fd_(fd), takes_spare_space_(takes_spare_space) {}
   ~PosixFile() override { ::close(fd_); }
   PosixFile(const PosixFile&) = delete;
   PosixFile& operator=(const PosixFile&) = delete;
@@ -65,12 +67,14 @@ class PosixFile final : public File {
   Status write(std::uint64_t offset, std::span<const iovec> parts) override {
     std::vector<iovec> left(parts.begin(), parts.end());
     std::size_t first = 0;
+    SpareSpaceRetry retry;
     while (true) {
       while (first < left.size() && left[first].iov_len == 0) first++;
       if (first == left.size()) return {};
       const auto count = static_cast<int>(std::min<std::size_t>(left.size() - first, IOV_MAX));
       const ssize_t n = ::pwritev(fd_, &left[first], count, static_cast<off_t>(offset));
       if (n < 0 && errno == EINTR) continue;
+      if (n < 0 && takes_spare_space_ && retry.is_worth_it(fd_, errno)) continue;
       if (n < 0) return fail("write");
       offset += static_cast<std::uint64_t>(n);
       // A short write may end inside a part: continue from there.
@@ -86,7 +90,11 @@ class PosixFile final : public File {
   }
 
   Status reserve(std::uint64_t size) override {
-    const int error = ::posix_fallocate(fd_, 0, static_cast<off_t>(size));
+    int error = 0;
+    SpareSpaceRetry retry;
+    do {
+      error = ::posix_fallocate(fd_, 0, static_cast<off_t>(size));
+    } while (takes_spare_space_ && retry.is_worth_it(fd_, error));
     return error == 0 ? Status() : status_from_errno("reserve " + path_, error);
   }
 
@@ -157,10 +165,13 @@ class PosixFile final : public File {
 
   const std::string path_;
   const int fd_;
+  const bool takes_spare_space_;
 };
 
 class PosixFileSystem final : public FileSystem {
  public:
+  explicit PosixFileSystem(bool takes_spare_space) : takes_spare_space_(takes_spare_space) {}
+
   Result<std::unique_ptr<File>> open(const std::string& path, Open how) override {
     int flags = O_CLOEXEC;
     switch (how) {
@@ -178,7 +189,7 @@ class PosixFileSystem final : public FileSystem {
     const int fd =
         ::open(path.c_str(), flags, how == Open::kCreatePrivate ? 0600 : mode_of_new(path, 0644));
     if (fd < 0) return status_from_errno("open " + path, errno);
-    return std::unique_ptr<File>(std::make_unique<PosixFile>(path, fd));
+    return std::unique_ptr<File>(std::make_unique<PosixFile>(path, fd, takes_spare_space_));
   }
 
   Result<bool> exists(const std::string& path) override {
@@ -267,8 +278,12 @@ class PosixFileSystem final : public FileSystem {
   Result<std::uint64_t> free_bytes(const std::string& path) override {
     struct statvfs info{};
     if (::statvfs(path.c_str(), &info) != 0) return status_from_errno("statvfs " + path, errno);
-    return static_cast<std::uint64_t>(info.f_bavail) * info.f_frsize;
+    const std::uint64_t free = static_cast<std::uint64_t>(info.f_bavail) * info.f_frsize;
+    return free + (takes_spare_space_ ? std::min(spare_bytes_at(path), UINT64_MAX - free) : 0);
   }
+
+ private:
+  const bool takes_spare_space_;
 };
 
 }  // namespace
@@ -281,7 +296,12 @@ SharedHistogram& sync_seconds() {
 void keep_private(const std::string& directory) { private_directory() = directory; }
 
 FileSystem& posix_file_system() {
-  static PosixFileSystem instance;
+  static PosixFileSystem instance(/*takes_spare_space=*/true);
+  return instance;
+}
+
+FileSystem& posix_file_system_without_spare_space() {
+  static PosixFileSystem instance(/*takes_spare_space=*/false);
   return instance;
 }
 

@@ -52,6 +52,8 @@ class Source {
   // A copy of the database takes, or if negative gives back, so much of the node's disk. History
   // does not shrink for it, or it could drop what the copy is for.
   virtual void note_copy(std::int64_t /*bytes*/) {}
+  // A copy shares its blocks with the database, so deleting it may free nothing.
+  virtual void note_shared_blocks() {}
 };
 
 }  // namespace rqlite::history

@@ -30,8 +30,7 @@ Status Folder::adopt(StoredIntervals found) {
   checksum_.reset();
   file_.reset();
   seal_.reset();
-  deleted_.clear();
-  deleted_bytes_ = 0;
+  free_deleted();
   intervals_.clear();
   std::set<std::string> kept;
   if (found.tail) {
@@ -226,6 +225,11 @@ Status Folder::end(std::shared_ptr<File> main) {
   interval.old_main = std::move(main);
   interval.old_main_bytes = *size;
   return {};
+}
+
+void Folder::free_deleted() {
+  deleted_.clear();
+  deleted_bytes_ = 0;
 }
 
 Folder::Chores Folder::take_chores() {

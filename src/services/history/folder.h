@@ -76,6 +76,8 @@ class Folder {
   Chores take_chores();
   // Of the files in Chores::to_free.
   [[nodiscard]] std::uint64_t deleted_bytes() const { return deleted_bytes_; }
+  // Frees these files at once.
+  void free_deleted();
 
  private:
   [[nodiscard]] std::string path_of(std::string_view name) const;

@@ -224,6 +224,7 @@ void Recorder::stop() {
 
 bool Recorder::work() {
   sum_missing_pages(kSummedByWorkBytes);
+  MutexLock freeing(freeing_mutex_);
   Folder::Chores chores;
   bool wants_snapshot = false;
   {
@@ -238,6 +239,7 @@ bool Recorder::work() {
     wants_snapshot = clock_.now() >= next_request_ &&
                      (folder_->is_open() ? is_interval_due() : obstacle().empty());
     if (wants_snapshot) next_request_ = clock_.now() + kRequestSnapshotEvery;
+    freeing_bytes_ = deleted_bytes_.exchange(0);
     chores = folder_->take_chores();
   }
   if (const Status synced = chores.to_sync ? chores.to_sync->sync_data() : Status(); !synced.ok()) {
@@ -247,10 +249,46 @@ bool Recorder::work() {
   for (const std::unique_ptr<File>& file : chores.to_free) {
     free_in_pieces(*file, [this] {
       MutexLock lock(mutex_);
-      return !is_stopped_;
+      return !is_stopped_ && waiting_for_space_ == 0;
     });
   }
+  chores.to_free.clear();
+  freeing_bytes_ = 0;
   return wants_snapshot;
+}
+
+std::uint64_t Recorder::spare_bytes() {
+  return report().bytes + deleted_bytes_ + freeing_bytes_ +
+         (copies_share_blocks_ ? 0 : idle_copy_bytes_.load());
+}
+
+bool Recorder::release() {
+  const bool was_freeing = freeing_bytes_ > 0;
+  waiting_for_space_++;
+  MutexLock freeing(freeing_mutex_);
+  waiting_for_space_--;
+  if (was_freeing) return true;
+  if (idle_copy_bytes_ > 0 && delete_idle_copies_) {
+    delete_idle_copies_();
+    return true;
+  }
+  MutexLock lock(folder_mutex_);
+  if (folder_->intervals().empty()) return false;
+  attempt([this]() REQUIRES(folder_mutex_) -> Status {
+    if (folder_->deleted_bytes() == 0) {
+      if (!folder_->intervals().front().end)
+        return {Code::kDiskFull, "a write needs its disk space"};
+      RETURN_IF_ERROR(folder_->drop_oldest());
+    }
+    folder_->free_deleted();
+    return {};
+  });
+  return true;
+}
+
+void Recorder::set_idle_copies_deleter(std::function<void()> deleter) {
+  MutexLock freeing(freeing_mutex_);
+  delete_idle_copies_ = std::move(deleter);
 }
 
 Recorder::Report Recorder::report() {
@@ -300,6 +338,7 @@ void Recorder::discard() {
 void Recorder::publish() {
   const std::deque<Interval>& intervals = folder_->intervals();
   const std::uint64_t bytes = folder_->bytes();
+  deleted_bytes_ = folder_->deleted_bytes();
   MutexLock lock(mutex_);
   is_recording_ = report_.is_recording = folder_->is_open() && main_.file;
   if (!is_recording_) {

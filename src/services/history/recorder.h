@@ -13,6 +13,7 @@
 #include "common/base/file_system.h"
 #include "common/base/mutex.h"
 #include "common/base/random.h"
+#include "common/base/spare_space.h"
 #include "services/history/base.h"
 #include "services/history/catalog.h"
 #include "services/history/entry.h"
@@ -30,7 +31,7 @@ struct StoredIntervals;
 // history, and begins again at a later snapshot.
 //
 // Threads: any, and it has none. The apply thread only copies requests; work() compresses them.
-class Recorder final : public snapshot::Observer, public Source {
+class Recorder final : public snapshot::Observer, public Source, public SpareSpace {
  public:
   static constexpr Nanos kDefaultRetention = std::chrono::hours(7 * 24);
 
@@ -45,7 +46,8 @@ class Recorder final : public snapshot::Observer, public Source {
     std::function<std::uint64_t()> random = random_from_system;
   };
 
-  // `files` and `clock` must outlive it, and it must outlive the store.
+  // `files` and `clock` must outlive it, and it must outlive the store. `files` must not take
+  // spare space.
   Recorder(Options options, FileSystem& files, const Clock& clock);
   ~Recorder() override;
 
@@ -54,7 +56,7 @@ class Recorder final : public snapshot::Observer, public Source {
   // much, and completes the main file's checksum. It returns whether the caller should ask the
   // store for a snapshot.
   bool wait() EXCLUDES(mutex_);
-  bool work() EXCLUDES(folder_mutex_, mutex_);
+  bool work() EXCLUDES(freeing_mutex_, folder_mutex_, mutex_);
   void stop() EXCLUDES(mutex_);
 
   // Does not block.
@@ -82,6 +84,14 @@ class Recorder final : public snapshot::Observer, public Source {
   // Source
   Result<Catalog> catalog() override EXCLUDES(folder_mutex_, mutex_);
   void note_copy(std::int64_t bytes) override { copy_bytes_ += bytes; }
+  void note_shared_blocks() override { copies_share_blocks_ = true; }
+
+  // SpareSpace: copies of past states that no job uses, and then history, oldest first.
+  [[nodiscard]] std::uint64_t spare_bytes() override EXCLUDES(mutex_);
+  bool release() override EXCLUDES(freeing_mutex_, folder_mutex_, mutex_);
+  // The owner of these copies gives their size, and a function that deletes them, or null.
+  void note_idle_copies(std::uint64_t bytes) { idle_copy_bytes_ = bytes; }
+  void set_idle_copies_deleter(std::function<void()> deleter) EXCLUDES(freeing_mutex_);
 
   // Observer
   void before_recovery() override;
@@ -144,10 +154,19 @@ class Recorder final : public snapshot::Observer, public Source {
   std::atomic<bool> has_diverged_{false};
   std::atomic<std::uint64_t> erased_{0};
   std::atomic<std::int64_t> copy_bytes_{0};
+  std::atomic<std::uint64_t> idle_copy_bytes_{0};
+  std::atomic<bool> copies_share_blocks_{false};
+  std::atomic<std::uint64_t> deleted_bytes_{0};  // not free yet, and work() has not taken them
+  std::atomic<std::uint64_t> freeing_bytes_{0};  // not free yet, and work() has taken them
+  std::atomic<int> waiting_for_space_{0};        // calls of release()
 
   // Used only on the apply thread.
   WallTime load_time_;
   command::Header last_entry_;
+
+  // Held while deleted files are freed. Taken first.
+  Mutex freeing_mutex_;
+  std::function<void()> delete_idle_copies_ GUARDED_BY(freeing_mutex_);
 
   // Held during I/O. Taken before `mutex_`.
   Mutex folder_mutex_;

@@ -23,9 +23,10 @@ class Rewinder {
         progress_(progress),
         is_restored_(base.file_bytes / base.page_bytes) {}
 
-  Status copy(File& main) {
+  Status copy(File& main, Source& source) {
     constexpr std::size_t kPieceBytes = 1 << 20;
     if (to_.share_blocks_of(main).ok()) {
+      source.note_shared_blocks();
       const Result<std::uint64_t> size = to_.size();
       if (size.ok()) copied_bytes_ = *size;
       return size.status();
@@ -105,7 +106,7 @@ Status rewind(Source& source, const Catalog& catalog, const Interval& interval, 
               Progress& progress) {
   Rewinder rewinder(*catalog.files, interval.base, to, progress);
   const Interval& last = chain_from(catalog, interval).back();
-  RETURN_IF_ERROR(rewinder.copy(last.was_replaced() ? *last.old_main : *catalog.main));
+  RETURN_IF_ERROR(rewinder.copy(last.was_replaced() ? *last.old_main : *catalog.main, source));
   const Result<Catalog> now = source.catalog();
   if (!now.ok()) return now.error();
   const auto same = std::ranges::find(now->intervals, interval.base, &Interval::base);

@@ -8,7 +8,14 @@
 namespace rqlite::history {
 
 StateCache::StateCache(Options options, Recorder& recorder, const Clock& clock)
-    : options_(std::move(options)), recorder_(recorder), clock_(clock) {}
+    : options_(std::move(options)), recorder_(recorder), clock_(clock) {
+  recorder_.set_idle_copies_deleter([this] { delete_idle(); });
+}
+
+StateCache::~StateCache() {
+  recorder_.set_idle_copies_deleter(nullptr);
+  recorder_.note_idle_copies(0);
+}
 
 Result<PastState*> StateCache::open(const User& user, Point point, bool inexact, Use use) {
   const Result<Catalog> catalog = recorder_.catalog();
@@ -61,6 +68,7 @@ PastState* StateCache::take_newest(const User& user, bool inexact) {
   copy.is_kept = copy.users.empty() && copy.serves(inexact, revision);
   if (!copy.is_kept) return nullptr;
   copy.users.push_back(user);
+  note_idle();
   return copy.state.get();
 }
 
@@ -80,9 +88,11 @@ Result<PastState*> StateCache::make(const User& user, Point point, bool inexact,
     discard(user);
     return state.error();
   }
+  const Result<std::uint64_t> bytes = (*state)->file().size();
   MutexLock lock(mutex_);
   Copy& copy = copy_of(user);
   copy.state = std::move(*state);
+  copy.bytes = bytes.ok() ? *bytes : 0;
   return copy.state.get();
 }
 
@@ -96,7 +106,9 @@ Status StateCache::advance(const User& user, Point point) {
     state = copy.state.get();
   }
   Status status = state->advance(point, *user);
+  const Result<std::uint64_t> bytes = state->file().size();
   MutexLock lock(mutex_);
+  copy_of(user).bytes = bytes.ok() ? *bytes : 0;
   // The user may still have connections to it.
   if (!status.ok()) copy_of(user).is_kept = false;
   return status;
@@ -153,6 +165,21 @@ void StateCache::delete_unwanted() {
     const auto copy = next++;
     if (!copy->is_kept && copy->users.empty()) unwanted.splice(unwanted.end(), copies_, copy);
   }
+  note_idle();
+}
+
+void StateCache::delete_idle() {
+  {
+    MutexLock lock(mutex_);
+    for (Copy& copy : copies_) copy.is_kept = copy.is_kept && !copy.users.empty();
+  }
+  delete_unwanted();
+}
+
+void StateCache::note_idle() {
+  std::uint64_t bytes = 0;
+  for (const Copy& copy : copies_) bytes += copy.users.empty() ? copy.bytes : 0;
+  recorder_.note_idle_copies(bytes);
 }
 
 StateCache::Copy& StateCache::copy_of(const User& user) {

@@ -40,6 +40,7 @@ class StateCache {
 
   // The recorder and the clock must outlive it.
   StateCache(Options options, Recorder& recorder, const Clock& clock);
+  ~StateCache();
 
   // These block. The state is valid until release(), which must also follow an error. kFull: too
   // many copies are being read.
@@ -62,7 +63,8 @@ class StateCache {
     std::int64_t base_unix_milliseconds = 0;
     std::vector<User> users;
     TimePoint released;
-    bool is_kept = true;  // after its last user
+    bool is_kept = true;      // after its last user
+    std::uint64_t bytes = 0;  // of its main file
 
     [[nodiscard]] bool serves(bool wants_inexact, std::uint64_t last_revision) const {
       return is_kept && inexact == wants_inexact && revision == last_revision;
@@ -78,6 +80,8 @@ class StateCache {
       EXCLUDES(mutex_);
   void discard(const User& user) EXCLUDES(mutex_);
   void delete_unwanted() EXCLUDES(mutex_);
+  void delete_idle() EXCLUDES(mutex_);
+  void note_idle() REQUIRES(mutex_);
   // Precondition: it has one.
   Copy& copy_of(const User& user) REQUIRES(mutex_);
 

@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <array>
 #include <atomic>
+#include <cerrno>
 #include <cstdarg>
 #include <cstddef>
 #include <cstdint>
@@ -15,6 +16,7 @@
 #include <utility>
 
 #include "common/base/check.h"
+#include "common/base/spare_space.h"
 #include "storage/sqlite/randomness.h"
 
 namespace rqlite::sqlite {
@@ -253,6 +255,13 @@ int close_file(int file) {
   return ::close(file);
 }
 
+ssize_t write_file(int file, const void* from, std::size_t size, off_t offset) {
+  for (SpareSpaceRetry retry;;) {
+    const ssize_t written = ::pwrite(file, from, size, offset);
+    if (written >= 0 || !retry.is_worth_it(file, errno)) return written;
+  }
+}
+
 bool replace_system_calls() {
   sqlite3_vfs* const vfs = sqlite3_vfs_find("unix");
   CHECK(vfs != nullptr);
@@ -260,6 +269,10 @@ bool replace_system_calls() {
         SQLITE_OK);
   CHECK(vfs->xSetSystemCall(vfs, "close", reinterpret_cast<sqlite3_syscall_ptr>(close_file)) ==
         SQLITE_OK);
+  for (const char* name : {"pwrite", "pwrite64"}) {
+    CHECK(vfs->xSetSystemCall(vfs, name, reinterpret_cast<sqlite3_syscall_ptr>(write_file)) ==
+          SQLITE_OK);
+  }
   return true;
 }
 

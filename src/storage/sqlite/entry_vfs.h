@@ -69,6 +69,8 @@ void use_utc_as_localtime();
 // processes can read a database that is open here, but can neither write to it nor checkpoint it:
 // SQLite reports that it is locked.
 //
+// It also makes SQLite's writes take spare space (base/spare_space.h) when the disk is full.
+//
 // Idempotent. May be called on any thread, before the first connection is opened.
 void keep_wal_locks();
 

@@ -135,6 +135,22 @@ TEST_F(RecorderTest, ShrinksAsTheDiskFillsAndBeginsAgainLater) {
   EXPECT_EQ(check_all(), 2U);
 }
 
+TEST_F(RecorderTest, ReleasesItsSpaceOldestFirst) {
+  write(kRewrite);
+  next_interval();
+  const std::uint64_t at = write(kRewrite);
+  snapshot();
+  while (recorder->report().intervals > 1) {
+    const std::uint64_t taken = files.used_bytes() - recorder->spare_bytes();
+    EXPECT_TRUE(recorder->release());
+    EXPECT_EQ(files.used_bytes() - recorder->spare_bytes(), taken);
+  }
+  EXPECT_EQ(past(at - 1), contents[at - 1]);
+  EXPECT_TRUE(recorder->release());
+  EXPECT_EQ(recorder->spare_bytes(), 0U);
+  EXPECT_FALSE(recorder->release());
+}
+
 TEST_F(RecorderTest, ErasureDeletesAllEarlierStates) {
   write(kRewrite);
   ASSERT_TRUE(apply(replica::history_is_erased()).ok());

@@ -99,6 +99,17 @@ TEST_F(StateCacheTest, DeletesCopyTenMinutesAfterItsLastUse) {
   EXPECT_TRUE(cache_->empty());
 }
 
+TEST_F(StateCacheTest, IdleCopyIsReleasedBeforeHistory) {
+  const User user = hold(first_);
+  const std::uint64_t history_bytes = recorder->report().bytes;
+  EXPECT_EQ(recorder->spare_bytes(), history_bytes);
+  cache_->release(user);
+  EXPECT_GT(recorder->spare_bytes(), history_bytes);
+  EXPECT_TRUE(recorder->release());
+  EXPECT_TRUE(cache_->empty());
+  EXPECT_EQ(recorder->spare_bytes(), history_bytes);
+}
+
 TEST_F(StateCacheTest, ExpiryCancelsReader) {
   const User user = hold(first_);
   next_interval();
