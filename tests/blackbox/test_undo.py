@@ -202,6 +202,27 @@ def test_children_do_not_join_a_parent_that_takes_the_id_during_the_undo(node):
     assert client.value("SELECT count(*) FROM orders WHERE customer = 1") == rows + 1
 
 
+def test_rows_that_an_undo_deletes_and_inserts_again_stay_the_same_rows(shop):
+    write(shop, "ALTER TABLE customers ADD gone", "ALTER TABLE customers ADD city",
+          "CREATE UNIQUE INDEX i ON customers (name) WHERE gone IS NULL")
+    before = dump(shop)
+    mistakes = [write(shop, sql) for sql in ("UPDATE customers SET gone = 1", "DELETE FROM orders",
+                                             "UPDATE customers SET city = 'rome'")]
+    first, *_ = [undo(shop, each)["write"] for each in mistakes]
+    assert dump(shop) == before
+    write(shop, "INSERT INTO orders VALUES (30, 1)")
+    assert undo(shop, first)["restored"] == 2
+
+
+def test_undo_of_an_earlier_write_brings_back_another_row(shop):
+    first = write(shop, "DELETE FROM customers WHERE id = 2")
+    write(shop, "INSERT INTO customers (name) VALUES ('bob')", "INSERT INTO orders VALUES (30, 2)")
+    second = write(shop, "DELETE FROM orders WHERE id = 30")
+    write(shop, "DELETE FROM customers WHERE id = 2")
+    undo(shop, first)
+    assert [each["key"] for each in undo(shop, second, status=409)["conflicts"]] == ["id=30"]
+
+
 def test_parent_that_an_undo_has_restored_gets_its_children_back(shop):
     bad = write(shop, "DELETE FROM orders")
     undo(shop, write(shop, "DELETE FROM customers"))

@@ -4,9 +4,11 @@
 
 #include <algorithm>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include "common/sql/scanner.h"
+#include "services/undo/id_columns.h"
 #include "services/undo/terms.h"
 #include "storage/sqlite/sql_writer.h"
 
@@ -102,10 +104,10 @@ class Side {
 
 class Difference {
  public:
-  Difference(State& now, Change& change, const std::function<bool(std::int64_t)>& is_replaced)
+  Difference(State& now, Change& change, std::function<bool(Row)> is_replaced)
       : attempt_(now.attempt()),
         change_(change),
-        is_replaced_(is_replaced),
+        is_replaced_(std::move(is_replaced)),
         key_(change.key().columns),
         add_old_(now, insert_into(change.old_rows)),
         add_new_(now, insert_into(change.new_rows)) {
@@ -172,7 +174,7 @@ class Difference {
     const bool is_pair = !old_row.empty() && !new_row.empty();
     const std::size_t compared = change_.source_columns;
     if (is_pair && is_identical(old_row.first(compared), new_row.first(compared)) &&
-        !(change_.may_replace_rows && is_replaced_(old_row[key_.front()].integer))) {
+        !is_replaced_(old_row)) {
       return;
     }
     const ValueView id = ValueView::of_integer(++change_.last_id);
@@ -194,7 +196,7 @@ class Difference {
 
   Attempt& attempt_;
   Change& change_;
-  const std::function<bool(std::int64_t)>& is_replaced_;
+  const std::function<bool(Row)> is_replaced_;
   const Columns key_;
   Cursor add_old_;
   Cursor add_new_;
@@ -206,8 +208,7 @@ class Difference {
 
 }  // namespace
 
-void stage_difference(const States& states, Change& change,
-                      const std::function<bool(std::int64_t id)>& is_replaced) {
+void stage_difference(const States& states, Change& change, const WrittenTables& written) {
   const Table& table = change.table;
   const bool has_old = change.kind != Change::Kind::kDrop;
   const bool has_new = change.kind == Change::Kind::kDrop || change.kind == Change::Kind::kRows;
@@ -220,6 +221,16 @@ void stage_difference(const States& states, Change& change,
     return states.now.attempt().note(invalid(fmt::format(
         "the table {} has NULL in its primary key, and its columns hide the rowid", table.name)));
   }
+  std::vector<IdColumn> reused = id_columns_of(states, change);
+  std::erase_if(reused, [&](const IdColumn& each) {
+    return !is_in_key(change, each) || !written.refilled.contains(each.after);
+  });
+  change.may_replace_rows = !reused.empty();
+  const auto is_replaced = [&](Row row) {
+    return std::ranges::any_of(reused, [&](const IdColumn& each) {
+      return written.has_given(each.after, row[each.column]);
+    });
+  };
   // History has no ids of virtual tables. Any column may decide the value of a generated one.
   change.compares_whole_rows =
       change.is_keyless || change.may_replace_rows || table.kind == Table::Kind::kVirtual ||

@@ -1,17 +1,23 @@
 #pragma once
 
-#include <cstdint>
 #include <functional>
+#include <string>
 
 #include "services/undo/change.h"
 #include "services/undo/state.h"
 
 namespace rqlite::undo {
 
+struct WrittenTables {
+  Names all = {};       // that the write can have changed
+  Names refilled = {};  // in which it may have given the id of one row to another
+  // For these: whether it has done that with this id.
+  std::function<bool(const std::string& table, const sqlite::ValueView& id)> has_given = {};
+};
+
 // Compares the rows of a table before and after the write, in one pass over both, and stages those
-// that differ. Needs `change` up to its `may_replace_rows`, and its `first_id`; sets the rest.
-// With `may_replace_rows`, it also stages equal rows for whose id `is_replaced` holds.
-void stage_difference(const States& states, Change& change,
-                      const std::function<bool(std::int64_t id)>& is_replaced);
+// that differ. A row with such an id in its key differs even if its values are equal. Needs
+// `change` up to its `new_rows`, and its `first_id`; sets the rest.
+void stage_difference(const States& states, Change& change, const WrittenTables& written);
 
 }  // namespace rqlite::undo

@@ -13,13 +13,12 @@
 
 namespace rqlite::undo {
 
-// Whether the table exists, and history records the ids that its rows take.
-bool has_ids(State& state, std::string_view table);
-
 // Follows which row holds an INTEGER PRIMARY KEY, from just before the write on. SQLite gives the
 // id of a deleted row to a new one, which looks like an UPDATE to a comparison of states.
 //
-// A temporary table has one row for each time that an id of the two past states was taken.
+// A row that takes an id is a new one, unless an undo inserts it: that brings back the holder from
+// before the writes that it undoes. One temporary table has each time that an id of the two past
+// states was taken, and a second one what follows from that.
 class IdHolders {
  public:
   enum Holder : std::uint8_t {
@@ -39,13 +38,16 @@ class IdHolders {
     sqlite::IdRun taken_later = {INT64_MAX, INT64_MIN};
   };
 
-  // The states must outlive it.
-  IdHolders(const States& states, const std::string& staging_prefix, history::WriteRange range);
+  // The states and the past must outlive it.
+  IdHolders(const States& states, Past& past, const std::string& staging_prefix,
+            history::WriteRange range);
 
-  // Pass all writes in order, beginning with the undone ones.
+  // Pass the undone writes, and then all later ones.
   void add(const PastWrite& write);
   // Some later writes are unknown.
   void add_gap();
+  // Call after add(), and before asking. Reads earlier writes if an undo refers to them.
+  void settle();
   // Ignores other tables from now on. Precondition: has_ids() in the state after the write.
   void follow_only(const Names& tables);
 
@@ -56,9 +58,9 @@ class IdHolders {
   [[nodiscard]] const Summary& summary(const std::string& table) const {
     return tables_.at(table).summary;
   }
-  bool is_given_by_write(const std::string& table, std::int64_t id);
-  // SQL expressions: the present holder, or NULL if no row has taken the id; and whether it has
-  // ever had such a holder.
+  bool is_given_by_write(const std::string& table, const sqlite::ValueView& id);
+  // SQL expressions: the present holder, or NULL if it has always been the original; and whether
+  // the id has had a holder of the kind kOfWrite or kLater.
   [[nodiscard]] std::string holder_of(const std::string& table, const std::string& id) const;
   [[nodiscard]] std::string had_holder(const std::string& table, const std::string& id,
                                        Holder holder) const;
@@ -72,22 +74,29 @@ class IdHolders {
   struct Followed {
     std::optional<Ids> before;  // nullopt: there are none
     std::optional<Ids> after;
+    history::Point wanted_from;         // the earliest state that an undo brings a row back from
+    history::Point read_from;           // all writes from here on were added
+    history::Point unknown_until = {};  // after the last earlier write whose ids are unknown
+    bool is_settled = true;
     Summary summary = {};
   };
 
   static std::optional<Ids> ids_of(State& state, const std::string& table);
   // Null if it is not followed.
-  Followed* find(const std::string& table);
-  [[nodiscard]] bool is_later(const PastWrite& write) const;
+  Followed* find(const std::string& table, bool may_begin);
+  void add_unknown(const PastWrite& write, Followed& table) const;
   void add_run(const PastWrite& write, const std::string& name, Followed& table, sqlite::IdRun run);
-  Holder holder_after(const PastWrite& write, const std::string& table, std::int64_t id);
-  Holder holder_at(history::Point point, const std::string& table, std::int64_t id);
+  void read_earlier_writes();
+  void settle(const std::string& name, Followed& table);
 
   const States states_;
-  const history::WriteRange range_;
-  const std::string taken_;  // the temporary table
+  Past& past_;
+  const history::Point begin_;  // of the undone writes
+  const history::Point end_;
+  const std::string taken_;  // the temporary tables
+  const std::string holders_;
   std::optional<Cursor> add_taken_;
-  std::optional<Cursor> holder_at_;
+  std::optional<Cursor> is_given_;
   std::map<std::string, Followed> tables_;
   bool is_restricted_ = false;
 };

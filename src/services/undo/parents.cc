@@ -6,6 +6,7 @@
 #include <functional>
 #include <optional>
 
+#include "common/base/text.h"
 #include "common/sql/scanner.h"
 #include "services/undo/reused_ids.h"
 #include "services/undo/row_search.h"
@@ -35,11 +36,11 @@ void note_lost_parents_of(Plan& plan, const Change& change, const ForeignKey& li
   const ForeignKey* old_link = counterpart(before, change.table, link);
   if (old_link == nullptr) old_link = &link;
   const ForeignKey* new_link = counterpart(after, change.table, link);
-  if (old_link->parent == link.parent && refers_to_id(plan.states, link)) return;
+  if (refers_to_id(plan.states, change, link)) return;
   const bool is_restored = old_link->parent == link.parent && plan.incoming(link.parent) != nullptr;
   const bool may_be_deleted = !is_restored && plan.written.all.contains(old_link->parent);
   const bool may_move = !std::ranges::is_permutation(key->columns, parent->key.columns);
-  // No record follows its ids, as after a rename.
+  // No record follows its ids, because the table has lost them since.
   const Table* old_parent = before.table(old_link->parent);
   const bool may_be_reused = old_parent != nullptr && old_parent->has_id_in_key_of(*old_link);
   if (!may_be_deleted && !may_move && !may_be_reused) return;
@@ -103,6 +104,9 @@ void judge_breaches(const Plan& plan, const Rules::Reference& rule,
     RowSearch was(plan.states.before, *old_link);
     return judge([&was](Row values) { return !was.find(values); });
   }
+  // If the undo leaves out their table, it cannot tell which children the write has replaced.
+  const std::string children = to_lower(rule.child->name);
+  if (plan.written.all.contains(children) && !plan.selection.has(children)) return;
   std::optional<RowSearch> was = child_search(plan.states.before, rule);
   std::optional<RowSearch> then = child_search(plan.states.after, rule);
   std::optional<RowSearch> is = child_search(plan.states.now, rule);

@@ -29,6 +29,8 @@ class Past {
   using Visit = std::function<void(const PastWrite&)>;
   // Visits the requests between these two states, in order.
   virtual Status read_undone(const Visit& visit) = 0;
+  // The same for those from `from` up to the first state. Returns false if history lacks some.
+  virtual Result<bool> read_earlier(history::Point from, const Visit& visit) = 0;
   // Visits the later ones that are applied, except for those of earlier calls. Returns false if a
   // load or a gap hides some.
   virtual Result<bool> read_later(const Visit& visit) = 0;

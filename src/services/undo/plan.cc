@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "common/base/text.h"
-#include "services/undo/difference.h"
 #include "services/undo/schema_steps.h"
 
 namespace rqlite::undo {
@@ -90,9 +89,7 @@ Change Plan::stage(Change::Kind kind, Table table, const Table& source) {
                 .old_rows = fmt::format("{}old{}", prefix, staged_),
                 .new_rows = fmt::format("{}new{}", prefix, staged_),
                 .first_id = last_id_ + 1};
-  const std::string name = to_lower(source.name);
-  change.may_replace_rows = change.table.key_is_rowid && written.refilled.contains(name);
-  stage_difference(states, change, [&](std::int64_t id) { return written.has_given(name, id); });
+  stage_difference(states, change, written);
   last_id_ = change.last_id;
   return change;
 }

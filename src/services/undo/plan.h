@@ -1,12 +1,12 @@
 #pragma once
 
 #include <cstdint>
-#include <functional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "services/undo/change.h"
+#include "services/undo/difference.h"
 #include "services/undo/report.h"
 #include "services/undo/state.h"
 
@@ -20,13 +20,6 @@ struct Selection {
   [[nodiscard]] bool has(const std::string& owner) const {
     return (tables.empty() && copies.empty()) || tables.contains(owner);
   }
-};
-
-struct WrittenTables {
-  Names all = {};       // that the write can have changed
-  Names refilled = {};  // in which it may have given the id of one row to another
-  // For these: whether it has done that with this id.
-  std::function<bool(const std::string& table, std::int64_t id)> has_given = {};
 };
 
 // An object that the write has changed. The undo drops `after` and creates `before`; one of the two

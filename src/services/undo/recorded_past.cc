@@ -37,12 +37,17 @@ Status read_writes(const history::Catalog& catalog, Point from, Point to,
     for (std::uint32_t i = 0; i < entry.requests.size(); i++) {
       const execution::RequestEffect& effect = entry.effects[i];
       if (const Point point{index, i}; point < from || point >= to || !effect.has_run) continue;
-      visit({{index, entry.requests.size() == 1 ? 0 : i + 1},
-             effect,
+      visit({history::WriteId::of(index, i + 1, entry.requests.size()), effect,
              effect.error == 0 ? range_undone_by(entry.requests[i]) : std::nullopt});
     }
     return true;
   });
+}
+
+// After such a read.
+Result<bool> is_complete(const Status& read) {
+  if (read.code() != Code::kInvalid) RETURN_IF_ERROR(read);
+  return read.ok();
 }
 
 }  // namespace
@@ -95,6 +100,12 @@ Status RecordedPast::read_undone(const Visit& visit) {
   return read_writes(*catalog, range_.first.before(), range_.last.after(), job_.progress(), visit);
 }
 
+Result<bool> RecordedPast::read_earlier(Point from, const Visit& visit) {
+  const Result<history::Catalog> catalog = job_.catalog();
+  if (!catalog.ok()) return is_complete(catalog.error());
+  return is_complete(read_writes(*catalog, from, range_.first.before(), job_.progress(), visit));
+}
+
 Result<bool> RecordedPast::read_later(const Visit& visit) {
   const Result<history::Catalog> catalog = job_.catalog();
   Status read = catalog.status();
@@ -102,8 +113,7 @@ Result<bool> RecordedPast::read_later(const Visit& visit) {
     const Point end = std::max(unread_, Point{catalog->last() + 1, 0});
     read = read_writes(*catalog, std::exchange(unread_, end), end, job_.progress(), visit);
   }
-  if (read.code() != Code::kInvalid) RETURN_IF_ERROR(read);
-  return read.ok();
+  return is_complete(read);
 }
 
 }  // namespace rqlite::undo

@@ -19,6 +19,7 @@ class RecordedPast final : public Past {
   sqlite::Connection& before() override { return *before_; }
   sqlite::Connection& after() override { return *after_; }
   Status read_undone(const Visit& visit) override;
+  Result<bool> read_earlier(history::Point from, const Visit& visit) override;
   Result<bool> read_later(const Visit& visit) override;
 
  private:

@@ -7,11 +7,8 @@
 
 namespace rqlite::undo {
 
-// The conflicts that arise because SQLite reuses ids. A column holds an id if it is an INTEGER
-// PRIMARY KEY, or refers to one through any number of foreign keys. Any other key is the
-// application's choice, and means the same row.
-//
-// Where the ids of a table are unknown, a row is the same one only while its values are.
+// The conflicts that arise because SQLite reuses ids, in the columns of id_columns.h. Where the ids
+// of a table are unknown, a row is the same one only while its values are.
 
 // The tables on whose ids the plan relies.
 Names tables_with_needed_ids(const Plan& plan);
@@ -21,6 +18,6 @@ Names tables_with_needed_ids(const Plan& plan);
 void note_reused_ids(Plan& plan, const IdHolders& holders, const std::string& notes);
 
 // Whether that function decides which parent such a foreign key means.
-bool refers_to_id(const States& states, const ForeignKey& link);
+bool refers_to_id(const States& states, const Change& change, const ForeignKey& link);
 
 }  // namespace rqlite::undo

@@ -37,7 +37,7 @@ Result<Report> Undo::prepare() {
   plan_.emplace(States{before_, after_, *now_}, staging_prefix(options_.random_number),
                 options_.selection);
   now_->execute("COMMIT");
-  ids_.emplace(plan_->states, plan_->prefix, options_.range);
+  ids_.emplace(plan_->states, past_, plan_->prefix, options_.range);
 
   const history::WriteId& first = options_.range.first;
   plan_->compare(read_undone(), first.request == 0
@@ -64,9 +64,10 @@ WrittenTables Undo::read_undone() {
     for (const auto& each : history::tables_of(write.effect)) written.all.insert(to_lower(each));
     ids_->add(write);
   }));
+  ids_->settle();
   now_->execute("COMMIT");
   written.refilled = ids_->refilled();
-  written.has_given = [this](const std::string& table, std::int64_t id) {
+  written.has_given = [this](const std::string& table, const sqlite::ValueView& id) {
     return ids_->is_given_by_write(table, id);
   };
   return written;
@@ -80,6 +81,7 @@ bool Undo::read_later(const Past::Visit& visit) {
     ids_->add(write);
     if (visit) visit(write);
   });
+  ids_->settle();
   now_->execute("COMMIT");
   attempt_.note(is_complete.status());
   if (!is_complete.ok() || *is_complete) return true;

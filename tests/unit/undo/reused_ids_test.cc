@@ -223,6 +223,41 @@ TEST(ReusedIdsTest, FollowsIdsInsideLargerKeys) {
   }
 }
 
+const std::string kTeams =
+    "CREATE TABLE p (id INTEGER PRIMARY KEY, name);"
+    "CREATE TABLE m (p REFERENCES p ON DELETE CASCADE, team, role, PRIMARY KEY (p, team));"
+    "CREATE TABLE g (p, team, FOREIGN KEY (p, team) REFERENCES m ON DELETE CASCADE);"
+    "INSERT INTO p VALUES (1, 'ann'); INSERT INTO m VALUES (1, 'red', 'admin');"
+    "INSERT INTO g VALUES (1, 'red');";
+
+std::string replaces_ann(std::string_view table, std::string_view role) {
+  return fmt::format(
+      "DELETE FROM {0}; INSERT INTO {0} (name) VALUES ('bob'); INSERT INTO m VALUES (1, 'red', "
+      "'{1}')",
+      table, role);
+}
+
+TEST(ReusedIdsTest, JoinRowIsUndoneOnlyWithTheParentThatTheWriteHasReplaced) {
+  for (const char* role : {"guest", "admin"}) {
+    for (const Names& tables : {Names{}, Names{"m", "g"}, Names{"p"}}) {
+      Timeline db(kTeams, {replaces_ann("p", role)});
+      if (tables.empty()) db.later("UPDATE p SET name = 'rob'");
+      const std::string content = content_of(db.now());
+      EXPECT_NE(db.undo_and_list_conflicts({tables}), "");
+      EXPECT_EQ(content_of(db.now()), content) << role << tables.size();
+    }
+  }
+}
+
+TEST(ReusedIdsTest, FollowsIdsInsideKeysAfterTheirTableIsRenamed) {
+  for (const char* write : {"UPDATE m SET role = 'guest'", "DELETE FROM g"}) {
+    Timeline db(kTeams, {write});
+    db.later("ALTER TABLE p RENAME TO q");
+    db.later(replaces_ann("q", "guest"));
+    EXPECT_THAT(db.undo_and_list_conflicts(), testing::HasSubstr("its parent in q has changed"));
+  }
+}
+
 TEST(ReusedIdsTest, OrphansStayApartFromOtherRowsWithTheirParentsId) {
   for (const bool is_undo : {false, true}) {
     Timeline db(kFamily + "DELETE FROM p WHERE id = 2", {"DELETE FROM c"}, false);

@@ -50,6 +50,8 @@ class Timeline final : public Past, public Live {
   sqlite::Connection& before() override { return *before_; }
   sqlite::Connection& after() override { return *after_; }
   Status read_undone(const Visit& visit) override;
+  // The setup is no write.
+  Result<bool> read_earlier(history::Point, const Visit&) override { return true; }
   Result<bool> read_later(const Visit& visit) override;
   sqlite::Connection& reader() override { return *reader_; }
   Status hold_writes() override;
