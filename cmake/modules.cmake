@@ -3,6 +3,11 @@ add_custom_target(unit_tests)
 # Their tests start no thread, so the thread sanitizer leaves them out. tests/house checks that.
 set(RQLITE_TESTS_WITHOUT_THREADS age command csv hrana http json monitoring output results scrub shell snapshot sql)
 
+# Each read or write runs through these modules. GCC stops inlining in a file once that has grown by 40 %, and
+# then calls even the smallest functions of std::string. Without that limit, compiling takes 15 % longer.
+set(RQLITE_HOT_MODULES base command execution history http json net queue raft replica requests results sqlite)
+set(RQLITE_HOT_OPTIONS -fno-plt --param=inline-unit-growth=200)
+
 # rqlite_test(<name> [<library>...])
 #
 # Makes of tests/unit/<name>/*.cc the program <name>_test, which `ctest` runs and the target unit_tests builds.
@@ -39,6 +44,9 @@ function(rqlite_module folder)
   target_include_directories(module_${name} PUBLIC ${CMAKE_SOURCE_DIR}/src)
   target_include_directories(module_${name} SYSTEM PUBLIC ${PROTOZERO_INCLUDE_DIR})
   target_link_libraries(module_${name} PUBLIC ${ARG_USES} ${ARG_LIBRARIES})
+  if(name IN_LIST RQLITE_HOT_MODULES AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+    target_compile_options(module_${name} PRIVATE "$<$<CONFIG:RelWithDebInfo>:${RQLITE_HOT_OPTIONS}>")
+  endif()
 
   rqlite_test(${name} module_${name})
 endfunction()
