@@ -20,6 +20,12 @@ constexpr std::size_t kBodyStepBytes = 4 * 1024;
 // So many requests in a row take a connection to the solo lane, or back.
 constexpr int kSoloRequests = 16;
 
+// A reply that was destroyed has sent its response.
+bool is_sent(const std::weak_ptr<ConnectionReply>& reply) {
+  const std::shared_ptr<ConnectionReply> alive = reply.lock();
+  return !alive || alive->is_sent();
+}
+
 }  // namespace
 
 Connection::Connection(Socket socket, Lane& home)
@@ -271,22 +277,24 @@ void Connection::handle() {
   request->taken = std::move(sink_);
   const auto headers = std::make_shared<MessageHeaders>(std::move(message.base()));
   request->headers = headers.get();
-  const auto reply = std::make_shared<ConnectionReply>(shared_from_this());
+  auto reply = std::make_shared<ConnectionReply>(shared_from_this());
+  // Weak, so that a handler sees its reply expire when the request is answered.
+  const std::weak_ptr<ConnectionReply> handed_over = reply;
   const bool is_solo = lane_->kind == Lane::Kind::kSolo;
   InlineCommit work(/*accepts=*/is_solo);
-  common_.handler.handle(std::move(*request), reply);
+  common_.handler.handle(std::move(*request), std::move(reply));
   was_active_ = true;
   if (work.was_offered()) {
     offers_ = std::min(offers_ + 1, kSoloRequests);
   } else {
     offers_ = is_solo ? std::max(offers_ - 1, 0) : 0;
   }
-  if (work.has_work()) work_for_answer(work, *reply);
+  if (work.has_work()) work_for_answer(work, is_sent(handed_over));
 }
 
-void Connection::work_for_answer(InlineCommit& work, const ConnectionReply& reply) {
+void Connection::work_for_answer(InlineCommit& work, bool is_answered) {
   // A response that is ready, or one that a timer will send, needs this thread.
-  const bool is_needed = reply.is_sent() || has_timer_;
+  const bool is_needed = is_answered || has_timer_;
   lane_->is_working = true;
   work.run(is_needed ? InlineCommit::Time::kBrief : InlineCommit::Time::kUnlimited);
   lane_->is_working = false;

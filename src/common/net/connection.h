@@ -147,7 +147,7 @@ class Connection final : public std::enable_shared_from_this<Connection> {
   void enter_lane();
   void leave_lane();
   // Does the work that the handler has offered, which usually answers the request.
-  void work_for_answer(InlineCommit& work, const ConnectionReply& reply);
+  void work_for_answer(InlineCommit& work, bool is_answered);
 
   // Cancels the callbacks of the request. Returns false if the connection is closed.
   bool begin_answer();

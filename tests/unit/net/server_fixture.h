@@ -42,6 +42,9 @@ class EchoHandler final : public Handler {
       return;
     }
     if (request.path == "/drop") return;
+    if (request.path == "/owners") {
+      return reply->send(Response::text(200, std::to_string(reply.use_count())));
+    }
     if (request.path.starts_with("/thread")) return name_thread(request, reply);
     if (request.path == "/fields") {
       std::string text = request.content_type;

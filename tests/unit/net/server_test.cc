@@ -33,6 +33,11 @@ TEST_P(ServerTest, AnswersWithTheHeadersOfEveryResponse) {
   EXPECT_THAT(answer, EndsWith("\r\n\r\nGET /a b?x=%41 \n"));
 }
 
+TEST_P(ServerTest, HandlerIsTheOnlyOwnerOfItsReply) {
+  EXPECT_THAT(ask("GET /owners HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n"),
+              EndsWith("\r\n\r\n1\n"));
+}
+
 TEST_P(ServerTest, RequestsOfOneConnectionAreAnsweredInOrder) {
   RawClient client = connect();
   client.send(
