@@ -17,10 +17,16 @@ namespace {
 class ResultsReply final : public net::ResponseMaker {
  public:
   ResultsReply(RequestOptions options, const std::string& served_by, raft::Index index,
-               command::RequestResult result)
-      : options_(options), served_by_(served_by), index_(index), result_(std::move(result)) {}
+               command::RequestResult result, std::optional<ForwardedWrite> forwarded)
+      : options_(options),
+        served_by_(served_by),
+        index_(index),
+        result_(std::move(result)),
+        forwarded_(std::move(forwarded)) {}
 
   net::Response make() override {
+    // It keeps the whole request, which this thread has allocated and so frees most quickly.
+    forwarded_.reset();
     net::Response response = answer();
     if (response.status == 200) response.content_type = options_.content_type;
     note_key(response, result_);
@@ -44,6 +50,7 @@ class ResultsReply final : public net::ResponseMaker {
   const std::string& served_by_;
   const raft::Index index_;
   const command::RequestResult result_;
+  std::optional<ForwardedWrite> forwarded_;
 };
 
 class WriteReply final : public replica::WriteCallback {
@@ -59,9 +66,9 @@ class WriteReply final : public replica::WriteCallback {
     const std::chrono::duration<double> took = std::chrono::steady_clock::now() - options_.started;
     options_.counters->write_seconds.add(took.count());
     const bool is_large = results.front().is_large();
-    send_made(
-        reply_, is_large,
-        std::make_unique<ResultsReply>(options_, served_by_, index, std::move(results.front())));
+    send_made(reply_, is_large,
+              std::make_unique<ResultsReply>(options_, served_by_, index,
+                                             std::move(results.front()), std::move(forwarded_)));
   }
   void failed(const Status& why) override {
     if (forwarded_) return forwarded_->on_rejected(why);
@@ -72,7 +79,7 @@ class WriteReply final : public replica::WriteCallback {
   const RequestOptions options_;
   const std::shared_ptr<net::Reply> reply_;
   const std::string& served_by_;
-  const std::optional<ForwardedWrite> forwarded_;
+  std::optional<ForwardedWrite> forwarded_;
 };
 
 void execute_here(LocalNode& node, net::Request& request, std::shared_ptr<net::Reply> reply,
