@@ -389,7 +389,7 @@ void Api::decided(const Route& route, const auth::Decision& decision, net::Reque
       return reply->send(*std::move(refusal));
     }
   }
-  if (const Status held = hold_memory(route, request, reply); !held.ok()) {
+  if (const Status held = hold_memory(route, request, decision.identity.get(), reply); !held.ok()) {
     return reply->send(refused(RequestOptions(request.parameters, node_.counters()), held));
   }
   if (!request.is_forwarded) reply = note(route, user, request, std::move(reply));
@@ -416,10 +416,9 @@ std::optional<RequestCost> Api::cost_of(const Route& route, const net::Request& 
 }
 
 Status Api::hold_memory(const Route& route, const net::Request& request,
-                        std::shared_ptr<net::Reply>& reply) const {
+                        const auth::Identity* identity, std::shared_ptr<net::Reply>& reply) const {
   const BytesView text =
       request.method == "GET" ? request.parameters.text("q", "") : BytesView(request.body);
-  const auth::Identity* identity = CheckedHeaders::identity_of(request);
   const std::size_t limits_bytes = identity == nullptr ? 0 : identity->limits.size();
   if (text.size() + limits_bytes < RequestCost::kSmallBytes) return {};
   const std::optional<RequestCost> cost = cost_of(route, request);

@@ -80,7 +80,7 @@ class Api final : public net::Handler, private LocalNode::Users {
                                                    const net::Request& head) const;
   // As RequestMemory::admit(), for the statements of the request.
   Status hold_memory(const Route& route, const net::Request& request,
-                     std::shared_ptr<net::Reply>& reply) const;
+                     const auth::Identity* identity, std::shared_ptr<net::Reply>& reply) const;
   // Refuses a request whose announced size alone is too much, before its body takes memory.
   [[nodiscard]] std::optional<net::Response> refuse_by_size(const Route& route,
                                                             const net::Request& head) const;

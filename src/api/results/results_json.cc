@@ -12,6 +12,9 @@
 namespace rqlite::results {
 namespace {
 
+// Most responses fit, and so take a single allocation.
+constexpr std::size_t kUsualBytes = 240;
+
 void append_string_array(Bytes& to, const std::vector<std::string>& strings) {
   to += '[';
   for (std::size_t i = 0; i < strings.size(); i++) {
@@ -44,7 +47,11 @@ void append_changes(Bytes& to, const sqlite::ChangeCounts::Tables& tables) {
 }  // namespace
 
 void ResultsJson::begin_result() {
-  if (std::exchange(any_, true)) json_ += ',';
+  if (std::exchange(any_, true)) {
+    json_ += ',';
+  } else {
+    json_.reserve(kUsualBytes);
+  }
   start_ = json_.size();
   start_taken_ = false;
   rows_ = 0;
@@ -116,11 +123,11 @@ void ResultsJson::add_without_rows(const command::StatementResult& result) {
   std::array<char, kId.size() + kAffected.size() + 2 * kPlainNumberBytes + 1> counts;
   char* end = counts.data();
   if (result.last_insert_id != 0) {
-    end = write_plain_integer(std::ranges::copy(kId, end).out, result.last_insert_id);
+    end = write_plain_integer(end + kId.copy(end, kId.size()), result.last_insert_id);
   }
   if (result.rows_affected != 0) {
     if (end != counts.data()) *end++ = ',';
-    end = write_plain_integer(std::ranges::copy(kAffected, end).out, result.rows_affected);
+    end = write_plain_integer(end + kAffected.copy(end, kAffected.size()), result.rows_affected);
   }
   json_.append(counts.data(), static_cast<std::size_t>(end - counts.data()));
   append_time(result.seconds);
@@ -134,6 +141,7 @@ void ResultsJson::begin_rows(std::vector<std::string> names, std::vector<std::st
   names_ = std::move(names);
   types_ = std::move(types);
   columns_.clear();
+  columns_.reserve(types_.size());
   for (const std::string& type : types_) columns_.emplace_back(type, format_.verbatim);
   json_ += '{';
   if (!format_.associative) {
@@ -194,7 +202,7 @@ bool ResultsJson::add_plain_row(std::span<const sqlite::ValueView> values) {
   for (const sqlite::ValueView& value : values) room += ColumnFormat::room_for_plain(value);
   if (room > sizeof row) return false;
   char* at = row;
-  *at++ = ',';
+  if (rows_ > 0) *at++ = ',';
   *at++ = '[';
   for (std::size_t i = 0; i < values.size(); i++) {
     if (i > 0) *at++ = ',';
@@ -202,13 +210,14 @@ bool ResultsJson::add_plain_row(std::span<const sqlite::ValueView> values) {
     if (at == nullptr) return false;
   }
   *at++ = ']';
-  json_.append(row, at);
+  json_ += std::string_view(row, at);
   return true;
 }
 
 void ResultsJson::add_array_row(std::span<const sqlite::ValueView> values) {
-  if (rows_ > 0 && add_plain_row(values)) return;
-  json_ += rows_ == 0 ? ",\"values\":[[" : ",[";
+  if (rows_ == 0) json_ += ",\"values\":[";
+  if (add_plain_row(values)) return;
+  json_ += rows_ == 0 ? "[" : ",[";
   for (std::size_t i = 0; i < values.size(); i++) {
     if (i > 0) json_ += ',';
     append_value(i, values[i]);

@@ -119,13 +119,13 @@ char* write_plain_real(char* to, double value) {
 
 void append_json_integer(Bytes& to, std::int64_t value) {
   char buffer[kPlainNumberBytes];
-  to.append(buffer, write_plain_integer(buffer, value));
+  to += std::string_view(buffer, write_plain_integer(buffer, value));
 }
 
 void append_json_real(Bytes& to, double value) {
   char buffer[kPlainNumberBytes];
   if (char* plain_end = write_plain_real(buffer, value)) {
-    to.append(buffer, plain_end);
+    to += std::string_view(buffer, plain_end);
     return;
   }
   const double magnitude = std::fabs(value);

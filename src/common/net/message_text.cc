@@ -33,7 +33,7 @@ const std::string& http_date() {
 void append_number_text(std::string& to, std::size_t number, int base = 10) {
   char buffer[24];
   const auto [end, error] = std::to_chars(buffer, buffer + sizeof buffer, number, base);
-  to.append(buffer, end);
+  to += std::string_view(buffer, end);
 }
 
 void append_status(std::string& to, int status, std::string_view reason) {

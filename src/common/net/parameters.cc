@@ -7,6 +7,10 @@
 namespace rqlite::net {
 namespace {
 
+using namespace std::string_view_literals;
+
+constexpr std::size_t kUsualParameters = 4;
+
 bool is_integer(std::string_view text) {
   if (text.starts_with('+')) {
     text.remove_prefix(1);
@@ -21,17 +25,13 @@ bool is_integer(std::string_view text) {
 }  // namespace
 
 Result<std::string> percent_decode(std::string_view text, bool plus_is_blank) {
-  const bool has_escapes = text.find('%') != std::string_view::npos;
-  if (!has_escapes && (!plus_is_blank || text.find('+') == std::string_view::npos)) {
-    return std::string(text);
-  }
-  std::string decoded;
-  decoded.reserve(text.size());
+  std::string decoded(text);
+  char* end = decoded.data();
   for (std::size_t i = 0; i < text.size(); i++) {
     if (text[i] == '+' && plus_is_blank) {
-      decoded += ' ';
+      *end++ = ' ';
     } else if (text[i] != '%') {
-      decoded += text[i];
+      *end++ = text[i];
     } else {
       const int high = i + 1 < text.size() ? hex_digit(text[i + 1]) : -1;
       const int low = i + 2 < text.size() ? hex_digit(text[i + 2]) : -1;
@@ -39,10 +39,11 @@ Result<std::string> percent_decode(std::string_view text, bool plus_is_blank) {
         return Status(Code::kInvalid,
                       "invalid URL escape \"" + std::string(text.substr(i, 3)) + "\"");
       }
-      decoded += static_cast<char>(high << 4 | low);
+      *end++ = static_cast<char>(high << 4 | low);
       i += 2;
     }
   }
+  decoded.resize(static_cast<std::size_t>(end - decoded.data()));
   return decoded;
 }
 
@@ -51,6 +52,7 @@ Result<Parameters> Parameters::parse(std::string_view query) {
   if (query.find(';') != std::string_view::npos) {
     return Status(Code::kInvalid, "invalid semicolon separator in query");
   }
+  if (!query.empty()) parameters.values_.reserve(kUsualParameters);
   while (!query.empty()) {
     const std::size_t end = query.find('&');
     const std::string_view pair = query.substr(0, end);
@@ -74,14 +76,14 @@ Result<Parameters> Parameters::parse(std::string_view query) {
 std::optional<std::string> Parameters::check() const {
   if (values_.empty()) return std::nullopt;
   if (has("freshness_strict") && !has("freshness")) return "freshness_strict requires freshness";
-  for (const char* name :
-       {"timeout", "freshness", "db_timeout", "linearizable_timeout", "threshold"}) {
+  for (const std::string_view name :
+       {"timeout"sv, "freshness"sv, "db_timeout"sv, "linearizable_timeout"sv, "threshold"sv}) {
     const std::string* value = find(name);
     if (value != nullptr && !parse_duration(*value)) {
       return std::string(name) + " is not a valid duration";
     }
   }
-  for (const char* name : {"retries", "trailing_logs"}) {
+  for (const std::string_view name : {"retries"sv, "trailing_logs"sv}) {
     const std::string* value = find(name);
     if (value != nullptr && !is_integer(*value)) {
       return std::string(name) + " is not a valid integer";
@@ -103,13 +105,6 @@ std::int64_t Parameters::number(std::string_view name, std::int64_t fallback) co
   std::int64_t number = fallback;
   std::from_chars(from, value->data() + value->size(), number);
   return number;
-}
-
-const std::string* Parameters::find(std::string_view name) const {
-  for (const auto& [key, value] : values_) {
-    if (key == name) return &value;
-  }
-  return nullptr;
 }
 
 std::string_view Parameters::text(std::string_view name, std::string_view fallback) const {

@@ -42,7 +42,13 @@ class Parameters {
   [[nodiscard]] std::int64_t number(std::string_view name, std::int64_t fallback) const;
 
  private:
-  [[nodiscard]] const std::string* find(std::string_view name) const;
+  // Inline, because each request is asked for some thirty names, which are constants.
+  [[nodiscard]] const std::string* find(std::string_view name) const {
+    for (const auto& [key, value] : values_) {
+      if (key == name) return &value;
+    }
+    return nullptr;
+  }
   [[nodiscard]] std::optional<std::string> check() const;
 
   std::vector<std::pair<std::string, std::string>> values_;

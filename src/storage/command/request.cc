@@ -10,6 +10,9 @@ namespace rqlite::command {
 namespace {
 
 constexpr std::size_t kPrefetchedBytes = 1024;
+// These save a small request several allocations.
+constexpr std::size_t kUsualParameters = 8;
+constexpr std::size_t kUsualRequestBytes = 120;
 
 struct RequestField {
   enum : protozero::pbf_tag_type {
@@ -134,6 +137,7 @@ RowidRun read_rowid_run(protozero::pbf_reader reader) {
 
 RequestBuilder::RequestBuilder(Bytes& to, RequestFlags flags, BytesView key)
     : batch_(to), request_(batch_, kRequestField) {
+  to.reserve(kUsualRequestBytes);
   if (!key.empty()) request_.add_bytes(RequestField::kKey, key.data(), key.size());
   const std::uint32_t bits = bits_of(flags);
   if (bits != 0) request_.add_uint32(RequestField::kFlags, bits);
@@ -439,6 +443,7 @@ void RequestReader::read_statement(protozero::pbf_reader statement) {
   BytesView name;
   // In place: copying a value that was written a moment ago makes the processor wait.
   auto add = [&](sqlite::ValueType type) -> sqlite::ValueView& {
+    parameters_.reserve(kUsualParameters);
     Parameter& added = parameters_.emplace_back();
     added.name = std::exchange(name, {});
     added.value.type = type;

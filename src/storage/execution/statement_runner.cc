@@ -202,6 +202,8 @@ Error bind_exactly(Statement& statement, std::span<const Parameter> parameters) 
 void describe_columns(const Statement& statement, bool first_row, command::RequestFlags flags,
                       std::vector<std::string>& columns, std::vector<std::string>& types) {
   const int count = statement.column_count();
+  columns.reserve(static_cast<std::size_t>(count));
+  types.reserve(static_cast<std::size_t>(count));
   for (int i = 0; i < count; i++) {
     columns.push_back(flags.qualify_columns ? statement.qualified_column_name(i)
                                             : statement.column_name(i));
@@ -438,26 +440,25 @@ Error StatementRunner::run_one(Statement& statement, sqlite::Keyword keyword,
   Error error = flags_.native ? bind_exactly(statement, parameters)
                               : bind_parameters(statement, parameters, used, Shortage::kTellsAll);
   if (!error.ok() || (skips_copies_ && keyword == sqlite::Keyword::kVacuumInto)) return error;
-  const bool autocommit = connection_.is_autocommit();
+  const bool copies = keyword == sqlite::Keyword::kVacuumInto && connection_.is_autocommit();
   // VACUUM attaches a file, which is forbidden to all other statements.
   const bool vacuums =
       keyword == sqlite::Keyword::kVacuum || keyword == sqlite::Keyword::kVacuumInto;
   if (vacuums) connection_.set_vacuum_allowed(true);
-  // Step before asking about the result: the first step may prepare the statement again.
-  const std::int64_t rowid = connection_.last_insert_rowid();
-  if (keyword == sqlite::Keyword::kVacuumInto && autocommit) {
+  const std::int64_t rowid = vacuums ? connection_.last_insert_rowid() : 0;
+  if (copies) {
     const Status may = sqlite::check_copy_here(statement.sql(), connection_.path());
     if (!may.ok()) error = {Fault::kStatement, may.text(), false, sqlite::kGenericError};
   }
   const sqlite::Connection::LocalScope scope(connection_);
+  // Step before asking about the result: the first step may prepare the statement again.
   const Statement::Step first = error.ok() ? statement.step(error) : Statement::Step::kError;
   if (vacuums) {
     connection_.set_vacuum_allowed(false);
     // VACUUM changes it.
     connection_.set_last_insert_rowid(rowid);
   }
-  if (keyword == sqlite::Keyword::kVacuumInto && autocommit && !error.ok() &&
-      error.fault != Fault::kInterrupt) {
+  if (copies && !error.ok() && error.fault != Fault::kInterrupt) {
     // Whether the other file can be written depends on this node only. The rest of the text runs
     // anyway, as it does on other members, and after a restart that applies it again.
     log("store", "VACUUM INTO failed on this node: {}", error.text);
@@ -480,7 +481,8 @@ Error StatementRunner::run_one(Statement& statement, sqlite::Keyword keyword,
   statement.reset();
   if (scope.is_local() && !vacuums && error.fault == Fault::kStatement) {
     result = {.error = std::move(error.text), .codes = error.codes, .is_local = true};
-    return {};
+    error = {};
+    return error;  // with one variable in all returns, none is moved
   }
   half_done_ = half_done_ || (error.fault == Fault::kStatement && !error.is_constraint &&
                               !statement.is_read_only());

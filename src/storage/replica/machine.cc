@@ -26,6 +26,10 @@ constexpr const char* kForwardedTooLate =
     "a forwarded write came too late: the member that sent it has had an answer, was started "
     "again, or is no member";
 
+std::string name_of_entry(const raft::Committed& entry) {
+  return "entry " + entry.index.to_string() + " of the log";
+}
+
 }  // namespace
 
 Machine::Machine(execution::Writer& writer, snapshot::Snapshotter& snapshotter,
@@ -62,6 +66,7 @@ Status Machine::apply(std::vector<raft::Committed> entries) {
 Status Machine::take_batch() {
   places_.clear();
   std::vector<execution::GroupApply::Work> work;
+  work.reserve(todo_.size());
   batch_.reserve(todo_.size());  // decoded commands are views into it
   bool ends = false;
   for (std::size_t bytes = 0; !todo_.empty() && !ends && bytes < kBatchEndsAtBytes;) {
@@ -72,17 +77,15 @@ Status Machine::take_batch() {
     Place& place = places_.emplace_back();
     ends = entry.kind == raft::EntryKind::kChange;
     if (ends && !entry.context.empty() && !decode_membership_change(entry.context)) {
-      return {Code::kFailed,
-              "entry " + entry.index.to_string() +
-                  " of the log changes the members in a way that this release does not "
-                  "know: start the one that wrote it. Nothing is lost"};
+      return {Code::kFailed, name_of_entry(entry) +
+                                 " changes the members in a way that this release does not "
+                                 "know: start the one that wrote it. Nothing is lost"};
     }
     // The first entry of a leader's term, and membership changes, carry no command.
     if (entry.kind == raft::EntryKind::kNormal && !entry.payload().empty()) {
       std::optional<command::Command> command = command::decode_command(entry.payload());
-      const std::string name = "entry " + entry.index.to_string() + " of the log";
       if (!command) {
-        return {Code::kFailed, name +
+        return {Code::kFailed, name_of_entry(entry) +
                                    " is not a command that this release knows: start the one that "
                                    "wrote it. Nothing is lost"};
       }
@@ -90,7 +93,8 @@ Status Machine::take_batch() {
       RETURN_IF_ERROR(options_.skipped.leave_out(entry.index.value(), *command));
       if (const auto* raise = std::get_if<command::LevelRaise>(&command->task);
           raise != nullptr && raise->level > options_.level_max && batch_.size() == 1) {
-        return {Code::kFailed, command::needs_later_release(name, raise->level, raise->release)};
+        return {Code::kFailed,
+                command::needs_later_release(name_of_entry(entry), raise->level, raise->release)};
       }
       if (batch_.size() > 1 && begins_batch(*command)) {
         todo_.push_front(std::move(batch_.back()));
