@@ -170,7 +170,9 @@ void Rules::add_reference(Reference reference, const std::string& needed, const 
 // SQLite reuses ids. So if the write has also changed the parent, a row with its key is not enough:
 // that change must be undone, too.
 void Rules::require_parent(const Change& change, const ForeignKey& link) {
-  if (!change.may_bring(link.columns)) return;
+  // The revert of a keyless row may be the return of another one with its rowid.
+  const bool replaces = change.is_keyless && change.reverts > 0;
+  if (!replaces && !change.may_bring(link.columns)) return;
   const Terms values = staged("o", link.columns);
   const Table* parent = plan_.final_table(link.parent);
   const std::optional<Key> key = parent != nullptr ? parent->parent_key(link) : std::nullopt;
@@ -195,11 +197,12 @@ void Rules::require_parent(const Change& change, const ForeignKey& link) {
     cases += fmt::format(" WHEN {} IS NOT NULL AND {} IS NULL THEN {}", columns.front(),
                          leaving(restored, key->columns), own);
   }
-  add_reference(
-      {0, &change.table, &link, false, {}}, cases.empty() ? "0" : "CASE" + cases + " ELSE 0 END",
-      fmt::format("{} WHERE {} AND {}", from, not_null(values), change.brings(link.columns)),
-      fmt::format("its parent in {} is missing or in conflict",
-                  parent != nullptr ? parent->name : link.parent));
+  add_reference({0, &change.table, &link, false, {}},
+                cases.empty() ? "0" : "CASE" + cases + " ELSE 0 END",
+                fmt::format("{} WHERE {} AND {}", from, not_null(values),
+                            replaces ? "1" : change.brings(link.columns)),
+                fmt::format("its parent in {} is missing or in conflict",
+                            parent != nullptr ? parent->name : link.parent));
 }
 
 void Rules::require_no_child(const Change& change, const State::Child& child) {

@@ -40,12 +40,16 @@ std::map<std::string, Sequence> sequences_of(const Plan& plan) {
            !plan.selection.has(table->owner) || !plan.states.after.has(*table) ||
            !plan.states.now.has(*table);
   });
-  // Inserting rows, even none, gives a counter to a table that had none.
+  // VACUUM drops sqlite_sequence if no table needs it, and creating such a table brings it back.
+  bool has_sequences = plan.states.now.has_sequences();
   for (const Change& change : plan.changes) {
     const Object* table = plan.final_owner(change.table.name);
-    if (table != nullptr && mentions(table->sql, "autoincrement")) all.try_emplace(table->name);
+    if (table == nullptr || !mentions(table->sql, "autoincrement")) continue;
+    // Inserting rows, even none, gives a counter to a table that had none.
+    all.try_emplace(table->name);
+    has_sequences |= change.kind == Change::Kind::kFill && plan.states.before.has_sequences();
   }
-  return plan.states.now.has_sequences() ? all : std::map<std::string, Sequence>();
+  return has_sequences ? all : std::map<std::string, Sequence>();
 }
 
 class Transaction {
@@ -72,8 +76,10 @@ class Transaction {
     check_staged_rows();
     append(rules_.statements());
     check_conflicts(skip);
-    if (!sequences_.empty())
-      add("CREATE TEMP TABLE {} AS SELECT * FROM main.sqlite_sequence", counters_);
+    if (!sequences_.empty()) {
+      add("CREATE TEMP TABLE {} {}", counters_,
+          now_.has_sequences() ? "AS SELECT * FROM main.sqlite_sequence" : "(name, seq)");
+    }
     drop_objects();
     create_tables();
     for (const Change& each : plan_.changes) add_row_statements(plan_, rules_, each, script_);

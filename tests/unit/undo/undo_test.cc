@@ -273,6 +273,21 @@ TEST(UndoTest, AutoincrementKeepsLaterCounter) {
   EXPECT_EQ(db.rows("SELECT * FROM sqlite_sequence"), "t,6");
 }
 
+TEST(UndoTest, RestoresCounterAfterVacuumHasDroppedAllCounters) {
+  expect_exact(
+      "CREATE TABLE t (id INTEGER PRIMARY KEY AUTOINCREMENT); INSERT INTO t VALUES (1), (7);"
+      "DELETE FROM t WHERE id = 7",
+      "DROP TABLE t; VACUUM");
+}
+
+TEST(UndoTest, KeylessRowWhoseRowidTheWriteHasReusedNeedsItsParent) {
+  Timeline db(kShop + "CREATE TABLE t (a, c REFERENCES customers); INSERT INTO t VALUES ('old', 1)",
+              {"DELETE FROM t; INSERT INTO t VALUES ('new', 1)"}, false);
+  db.later("DELETE FROM customers WHERE id = 1");
+  EXPECT_EQ(db.undo_and_list_conflicts(),
+            "t rowid=1: its parent in customers is missing or in conflict");
+}
+
 TEST(UndoTest, FinalTransactionDecidesAgain) {
   const std::vector<std::pair<std::string, std::string>> cases{
       {"INSERT INTO orders VALUES (10, 2)", "there are new conflicts, or more than skip allows"},
