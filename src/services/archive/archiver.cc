@@ -44,6 +44,10 @@ Result<Object> Archiver::add_base(const BackupState& state, const std::string& b
   term_.reset();  // a backup must not hide a fork
   const Result<history::Catalog> catalog = prepare();
   if (!catalog.ok()) return catalog.error();
+  if (!head_ && state.index < catalog->intervals.front().base.index) {
+    // The archive would begin with a gap, at which a restore fails. The backup alone restores.
+    return Status(Code::kUnavailable, "it was copied before history began");
+  }
   if (head_ && head_->last < state.index) {
     RETURN_IF_ERROR(advance(*catalog, state.index));
     RETURN_IF_ERROR(close(*catalog));

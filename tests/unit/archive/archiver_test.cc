@@ -18,6 +18,21 @@ TEST_F(ArchiverTest, StoresNothingBeforeTheFirstBackup) {
   EXPECT_EQ(restored(), "Ab");
 }
 
+TEST_F(ArchiverTest, BackupFromBeforeHistoryBeganRestoresAloneUntilTheNextOne) {
+  const BackupState state{history_.last(), history_.now()};
+  history_.erase();
+  const std::string name = backup::with_stamp(bucket_.name(), clock_.wall_now());
+  EXPECT_THAT(leader_->add_base(state, name, "").status().text(), HasSubstr("before history"));
+  storage_.add(name, {state.index, database_.now.cluster}, "first");
+  leader_->on_backup(std::nullopt, 0s);
+  archive("a");
+  EXPECT_EQ(restored(), "first");
+  EXPECT_EQ(leader_->backup_reason(0s), "it has no backup to begin with");
+  back_up("second");
+  archive("b");
+  EXPECT_EQ(restored(), "secondb");
+}
+
 TEST_F(ArchiverTest, SendsNoRequestWhileIdle) {
   back_up("");
   archive("a");
