@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <span>
 #include <vector>
 
@@ -21,7 +22,8 @@ class ChainWalk {
         visit_(visit),
         source_(&*plan.base),
         position_(source_->last),
-        digest_(source_->digest) {}
+        digest_(source_->digest),
+        latest_time_(source_->unix_milliseconds) {}
 
   Status run() {
     std::span<const Object> left = plan_.segments;
@@ -113,6 +115,7 @@ class ChainWalk {
       has_stopped_ = true;
     }
     position_ = entry.header.index;
+    latest_time_ = std::max(latest_time_, entry.header.unix_milliseconds);
     digest_ = history::Digest::of(entry.header);
     return visit_(entry, engine);
   }
@@ -143,6 +146,13 @@ class ChainWalk {
           "{}",
           bucket_.folder_of(source_->cluster), position_, plan_.known_from, plan_.known_until));
     }
+    if (const auto& time = plan_.goal.unix_milliseconds;
+        time && *time > latest_time_ && !plan_.succeeded_by.empty()) {
+      return invalid(fmt::format(
+          "the archive has a gap: that of the cluster {} ends at {}, and the backup {} of another "
+          "cluster follows. Writes between the two may be missing",
+          source_->cluster, history::format_time(latest_time_), plan_.succeeded_by));
+    }
     if (!plan_.goal.point) return {};
     return invalid(
         fmt::format("the archive of the cluster {} ends at entry {}", source_->cluster, position_));
@@ -155,6 +165,7 @@ class ChainWalk {
   const Object* source_;  // of the last write
   std::uint64_t position_;
   history::Digest digest_;
+  std::int64_t latest_time_;
   bool has_stopped_ = false;
 };
 

@@ -87,7 +87,12 @@ Result<Plan> plan_by_time(const Bucket& bucket, const Bucket::Inventory& found, 
                                 base == nullptr ? stamped : bucket.backup_of(*base), base));
   if (base == nullptr) return chosen.ok() ? Result<Plan>(Plan{*chosen}) : chosen.error();
   Result<Plan> plan = plan_from(bucket, found, *base, goal);
-  if (plan.ok() && !lacks_base.ok()) plan->warnings.push_back(lacks_base.text());
+  if (!plan.ok()) return plan;
+  if (!lacks_base.ok()) plan->warnings.push_back(lacks_base.text());
+  const auto successor = std::ranges::find_if(found.bases, [base](const Object& each) {
+    return each.cluster != base->cluster && each.stamp > base->stamp;
+  });
+  if (successor != found.bases.end()) plan->succeeded_by = bucket.backup_of(*successor);
   return plan;
 }
 

@@ -47,6 +47,8 @@ TEST_F(PlanTest, TimeSelectsTheClusterAndNeverFallsBackToAnEarlierOne) {
   const std::string name = bucket_.backup_of(back_up("X"));
   archive("y");
   EXPECT_EQ(restored(first), "Ab");
+  EXPECT_THAT(restored({.unix_milliseconds = *first.unix_milliseconds + 1}),
+              HasSubstr("of another cluster follows"));
   EXPECT_EQ(restored(), "Xy");
   storage_.objects.erase(name);
   EXPECT_THAT(restored(), HasSubstr(name + " is missing"));
