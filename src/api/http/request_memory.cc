@@ -67,6 +67,7 @@ class HoldingReply final : public net::Reply {
     take_share().reset();
     return reply_->begin(std::move(head));
   }
+  void cut_body() override { reply_->cut_body(); }
   void upgrade(std::string protocol, std::vector<std::pair<std::string_view, std::string>> headers,
                Takeover then) override {
     reply_->upgrade(std::move(protocol), std::move(headers), std::move(then));

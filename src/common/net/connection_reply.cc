@@ -23,15 +23,20 @@ bool Outflow::write(BytesView piece) {
   return true;
 }
 
-void Outflow::end(End how) {
+bool Outflow::end(End how) {
   bool wake = false;
   {
     MutexLock lock(mutex_);
-    if (end_ != End::kNotYet) return;
+    if (end_ != End::kNotYet) return false;
     end_ = how;
     wake = std::exchange(taker_waits_, false);
   }
   if (wake) wake_();
+  return true;
+}
+
+void Outflow::cut() {
+  if (end(End::kAbandoned)) close();
 }
 
 Outflow::Taken Outflow::take() {
@@ -127,7 +132,16 @@ std::unique_ptr<BodyStream> ConnectionReply::begin(Response head) {
                  [connection = std::move(connection_), outflow, head = std::move(head)]() mutable {
                    connection->begin_stream(std::move(head), std::move(outflow));
                  });
+  MutexLock lock(mutex_);
+  body_ = outflow;
+  if (is_cut_) outflow->cut();
   return std::make_unique<OutflowStream>(std::move(outflow));
+}
+
+void ConnectionReply::cut_body() {
+  MutexLock lock(mutex_);
+  is_cut_ = true;
+  if (const std::shared_ptr<Outflow> body = body_.lock()) body->cut();
 }
 
 void ConnectionReply::upgrade(std::string protocol,

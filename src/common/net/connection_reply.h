@@ -37,6 +37,8 @@ class Outflow {
   void finish() EXCLUDES(mutex_) { end(End::kFinished); }
   // Ends an incomplete body so that the client notices. Does nothing after finish().
   void abandon() EXCLUDES(mutex_) { end(End::kAbandoned); }
+  // From any thread: abandon() and close(), unless the body has ended.
+  void cut() EXCLUDES(mutex_);
 
   enum class End { kNotYet, kFinished, kAbandoned };
   // What to send next. No bytes and kNotYet: wait for `wake`.
@@ -49,7 +51,8 @@ class Outflow {
   void close() EXCLUDES(mutex_);
 
  private:
-  void end(End how) EXCLUDES(mutex_);
+  // Returns false if it has ended before.
+  bool end(End how) EXCLUDES(mutex_);
 
   const std::function<void()> wake_;
   Mutex mutex_;
@@ -72,6 +75,7 @@ class ConnectionReply final : public Reply, public std::enable_shared_from_this<
   void send(Response response) override;
   void send(std::unique_ptr<ResponseMaker> maker) override;
   std::unique_ptr<BodyStream> begin(Response head) override;
+  void cut_body() override EXCLUDES(mutex_);
   void upgrade(std::string protocol, std::vector<std::pair<std::string_view, std::string>> headers,
                Takeover then) override;
   void post(UniqueFunction<void()> work) override;
@@ -86,6 +90,10 @@ class ConnectionReply final : public Reply, public std::enable_shared_from_this<
   const boost::asio::any_io_executor large_executor_;
   std::shared_ptr<Connection> connection_;  // until the response is passed on
   std::atomic<bool> sent_{false};
+
+  Mutex mutex_;
+  std::weak_ptr<Outflow> body_ GUARDED_BY(mutex_);
+  bool is_cut_ GUARDED_BY(mutex_) = false;
 };
 
 }  // namespace rqlite::net

@@ -127,6 +127,9 @@ class Reply {
   // Sends the head of a response, and the first piece of the body if `head` has one. If there was a
   // response already, the returned stream accepts nothing.
   virtual std::unique_ptr<BodyStream> begin(Response head) = 0;
+  // Ends that stream, now or when it begins, unless it is finished. Its write() returns false, and
+  // the client sees an incomplete body.
+  virtual void cut_body() {}
   // Answers 101 (Switching Protocols) and ends HTTP on this connection. On the connection's thread,
   // `then` gets the socket, with its TLS session if any, and the bytes after the request, which
   // already belong to `protocol`. Only for requests with Request::upgrade. If the client

@@ -60,6 +60,22 @@ TEST_F(OutflowTest, AbandonAfterFinishHasNoEffect) {
   EXPECT_EQ(take(), "0 finished");
 }
 
+TEST(OutflowCutTest, EndsOnlyABodyThatIsNotFinished) {
+  for (const bool is_finished : {false, true}) {
+    Outflow body([] {});
+    EXPECT_TRUE(body.write("a"));
+    if (is_finished) body.finish();
+    body.cut();
+    if (!is_finished) {
+      EXPECT_FALSE(body.write("b"));
+      body.finish();
+    }
+    const Outflow::Taken taken = body.take();
+    EXPECT_EQ(taken.bytes, is_finished ? "a" : "");
+    EXPECT_EQ(taken.end, is_finished ? Outflow::End::kFinished : Outflow::End::kAbandoned);
+  }
+}
+
 TEST_F(OutflowTest, AbandonedStreamIsReported) {
   EXPECT_TRUE(write(5));
   outflow_.abandon();
