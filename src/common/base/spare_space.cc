@@ -36,11 +36,14 @@ void set_spare_space(SpareSpace* space, const std::string& directory) {
 }
 
 std::uint64_t spare_bytes_at(const std::string& path) {
+  struct stat info{};
+  return ::stat(path.c_str(), &info) == 0 ? spare_bytes_on(info.st_dev) : 0;
+}
+
+std::uint64_t spare_bytes_on(dev_t device) {
   SpareSpaceOfProcess& spare = spare_space_of_process();
   const std::shared_lock lock(spare.mutex);
-  struct stat info{};
-  if (spare.space == nullptr || ::stat(path.c_str(), &info) != 0) return 0;
-  return info.st_dev == spare.device ? spare.space->spare_bytes() : 0;
+  return spare.space != nullptr && device == spare.device ? spare.space->spare_bytes() : 0;
 }
 
 bool SpareSpaceRetry::is_worth_it(int file, int error) {

@@ -1,5 +1,7 @@
 #pragma once
 
+#include <sys/types.h>
+
 #include <cstdint>
 #include <string>
 
@@ -27,6 +29,7 @@ void set_spare_space(SpareSpace* space, const std::string& directory);
 
 // The spare space on the disk of `path`.
 std::uint64_t spare_bytes_at(const std::string& path);
+std::uint64_t spare_bytes_on(dev_t device);
 
 // Like posix_file_system(), but it neither counts nor releases spare space. Its owner uses this.
 FileSystem& posix_file_system_without_spare_space();

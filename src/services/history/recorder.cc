@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "common/base/log.h"
+#include "common/base/transient_files.h"
 #include "services/history/budget.h"
 #include "services/history/folder.h"
 #include "services/history/scan.h"
@@ -136,6 +137,10 @@ Result<std::size_t> Recorder::enqueue(std::span<const execution::GroupApply::Wor
   if (!is_recording_) return std::size_t{0};
   try {
     for (const execution::GroupApply::Work& each : entries) {
+      // History has begun while this batch waited for disk space.
+      if (each.effects.size() != each.command.requests.size()) {
+        return lost_writes_ = {Code::kFailed, "it began in the middle of a batch of writes"};
+      }
       if (std::ranges::none_of(each.effects, &execution::RequestEffect::has_run)) continue;
       if (waiting_.empty() || waiting_.back().is_full()) waiting_.emplace_back();
       waiting_.back().add(each.command.header, each.command.requests, each.effects);
@@ -145,8 +150,7 @@ Result<std::size_t> Recorder::enqueue(std::span<const execution::GroupApply::Wor
       report_.apply_time += std::exchange(took, {});
     }
   } catch (const std::bad_alloc&) {
-    lacks_writes_ = true;
-    return no_memory_for_history();
+    return lost_writes_ = no_memory_for_history();
   }
   applied_ = index.value();
   std::size_t bytes = 0;
@@ -202,6 +206,12 @@ void Recorder::follow_snapshot(const snapshot::SnapshotRecord& record, snapshot:
     page_sum_.settle(*bytes / main_.page_bytes);
     return store_checksum();
   });
+}
+
+void Recorder::on_nothing_new() {
+  MutexLock lock(folder_mutex_);
+  if (!folder_->is_open())
+    attempt([this]() REQUIRES(folder_mutex_) { return begin_from_nothing(); });
 }
 
 void Recorder::on_diverged() { has_diverged_ = true; }
@@ -343,7 +353,7 @@ void Recorder::publish() {
   is_recording_ = report_.is_recording = folder_->is_open() && main_.file;
   if (!is_recording_) {
     waiting_.clear();
-    lacks_writes_ = false;
+    lost_writes_ = {};
     applied_ = 0;
   }
   checks_tail_ = folder_->tail() != nullptr && !is_recovering_;
@@ -444,7 +454,7 @@ Status Recorder::store_writes() {
   std::deque<WritesBlock> blocks;
   {
     MutexLock lock(mutex_);
-    if (lacks_writes_) return no_memory_for_history();
+    RETURN_IF_ERROR(lost_writes_);
     blocks.swap(waiting_);
     folder_->reach(applied_);
   }
@@ -533,8 +543,8 @@ void Recorder::update_budget() {
   const Result<std::uint64_t> free = files_.free_bytes(paths_.directory);
   const Result<std::uint64_t> main_bytes = main_.file->size();
   if (!free.ok() || !main_bytes.ok()) return;  // the last budget stays
-  const std::uint64_t own =
-      folder_->bytes() + folder_->deleted_bytes() + static_cast<std::uint64_t>(copy_bytes_);
+  const std::uint64_t own = folder_->bytes() + folder_->deleted_bytes() +
+                            static_cast<std::uint64_t>(copy_bytes_) + transient_bytes();
   Space space{options_.bytes_max, *main_bytes, std::min(*free, UINT64_MAX - own) + own};
   for (const Interval& each : folder_->intervals()) {
     space.database_bytes =

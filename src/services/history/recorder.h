@@ -106,6 +106,7 @@ class Recorder final : public snapshot::Observer, public Source, public SpareSpa
                        const std::optional<sqlite::WalPages>& pages) override;
   void on_snapshot(const snapshot::SnapshotRecord& record, snapshot::MainFile main,
                    bool replaced) override;
+  void on_nothing_new() override;
   void on_diverged() override;
 
  private:
@@ -187,8 +188,8 @@ class Recorder final : public snapshot::Observer, public Source, public SpareSpa
   CondVar due_;  // a block is full, the checksum lacks pages, or stop() was called
   bool is_stopped_ GUARDED_BY(mutex_) = false;
   std::deque<WritesBlock> waiting_ GUARDED_BY(mutex_);
-  bool lacks_writes_ GUARDED_BY(mutex_) = false;  // there was no memory for some
-  bool lacks_pages_ GUARDED_BY(mutex_) = false;   // the checksum does
+  Status lost_writes_ GUARDED_BY(mutex_);        // why `waiting_` lacks some
+  bool lacks_pages_ GUARDED_BY(mutex_) = false;  // the checksum does
   std::uint64_t applied_ GUARDED_BY(mutex_) = 0;
   Report report_ GUARDED_BY(mutex_);
 };

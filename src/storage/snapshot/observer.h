@@ -64,6 +64,9 @@ class Observer {
   // The snapshot is complete, and no later entry is applied. `replaced`: it has another database.
   virtual void on_snapshot(const SnapshotRecord& record, MainFile main, bool replaced) = 0;
 
+  // A snapshot was requested, but no entry is applied since the last one.
+  virtual void on_nothing_new() = 0;
+
   // This member's database differs from that of the others, and will be replaced. From any thread.
   virtual void on_diverged() = 0;
 };

@@ -224,7 +224,10 @@ Status Snapshotter::poll(const Applied& applied) {
   if (phase_ == Phase::kIdle) {
     take_requests();
     readers_.take_requests();
-    if (applied.index == last_.index && !answering_.empty()) answer({{}, /*nothing_new=*/true});
+    if (applied.index == last_.index && !answering_.empty()) {
+      if (deps_.observer != nullptr) deps_.observer->on_nothing_new();
+      answer({{}, /*nothing_new=*/true});
+    }
     if (applied.index == last_.index) readers_.hand_out(main_file_, last_);
     const bool held = readers_.is_read();
     if (held && !answering_.empty()) {

@@ -17,6 +17,7 @@
 
 #include "common/base/check.h"
 #include "common/base/spare_space.h"
+#include "common/base/transient_files.h"
 #include "storage/sqlite/randomness.h"
 
 namespace rqlite::sqlite {
@@ -44,6 +45,9 @@ constexpr int kFirstMarkLock = 4;
 constexpr int kMarks = SQLITE_SHM_NLOCK - kFirstMarkLock;
 
 std::atomic<std::uint64_t> next_number{1};
+
+// Otherwise the file that SQLite writes is a reader's.
+thread_local bool writes_for_entry = false;
 
 }  // namespace
 
@@ -115,7 +119,10 @@ struct EntryVfs::State {
         ours.owner->watcher->before_write(ours.file(), static_cast<std::uint64_t>(offset),
                                           static_cast<std::uint64_t>(size));
       }
-      return ours.owner->note(ours.base->xWrite(file, from, size, offset), ours.role);
+      const bool outer = std::exchange(writes_for_entry, true);
+      const int code = ours.base->xWrite(file, from, size, offset);
+      writes_for_entry = outer;
+      return ours.owner->note(code, ours.role);
     };
     added.table.xTruncate = [](sqlite3_file* file, sqlite3_int64 size) {
       const Methods& ours = Methods::of(file);
@@ -252,10 +259,19 @@ int close_file(int file) {
     held.any.store(0, std::memory_order_relaxed);
     held.exclusive.store(0, std::memory_order_relaxed);
   }
+  forget_file_growth(file);
   return ::close(file);
 }
 
 ssize_t write_file(int file, const void* from, std::size_t size, off_t offset) {
+  const FileGrowth growth = writes_for_entry
+                                ? FileGrowth::kLasting
+                                : note_file_growth(file, static_cast<std::uint64_t>(offset) + size);
+  if (growth == FileGrowth::kTransient) return ::pwrite(file, from, size, offset);
+  if (growth == FileGrowth::kRefused) {
+    errno = ENOSPC;
+    return -1;
+  }
   for (SpareSpaceRetry retry;;) {
     const ssize_t written = ::pwrite(file, from, size, offset);
     if (written >= 0 || !retry.is_worth_it(file, errno)) return written;

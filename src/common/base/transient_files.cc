@@ -1,0 +1,68 @@
+#include "common/base/transient_files.h"
+
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+
+#include <map>
+
+#include "common/base/mutex.h"
+#include "common/base/spare_space.h"
+
+namespace rqlite {
+namespace {
+
+// The disk is measured once for so many bytes of a file.
+constexpr std::uint64_t kGrowthStepBytes = 1 << 20;
+// For the writes that run meanwhile. History keeps twice as much free.
+constexpr std::uint64_t kFreeBesideTransientBytes = 32 << 20;
+
+struct TransientFiles {
+  Mutex mutex;
+  std::map<int, std::uint64_t> sizes GUARDED_BY(mutex);
+};
+
+TransientFiles& transient_files() {
+  // Never destroyed, because other threads may still write when the process exits.
+  static auto* const kInstance = new TransientFiles();
+  return *kInstance;
+}
+
+bool is_counted(int file, std::uint64_t end) {
+  TransientFiles& all = transient_files();
+  MutexLock lock(all.mutex);
+  const auto found = all.sizes.find(file);
+  return found != all.sizes.end() && end <= found->second;
+}
+
+}  // namespace
+
+FileGrowth note_file_growth(int file, std::uint64_t end) {
+  if (is_counted(file, end)) return FileGrowth::kTransient;
+  struct stat info{};
+  if (::fstat(file, &info) != 0 || info.st_nlink > 0) return FileGrowth::kLasting;
+  if (struct statvfs disk{}; ::fstatvfs(file, &disk) == 0 &&
+                             disk.f_bavail * disk.f_frsize < kFreeBesideTransientBytes &&
+                             spare_bytes_on(info.st_dev) > 0) {
+    return FileGrowth::kRefused;
+  }
+  TransientFiles& all = transient_files();
+  MutexLock lock(all.mutex);
+  all.sizes[file] = end + kGrowthStepBytes;
+  return FileGrowth::kTransient;
+}
+
+void forget_file_growth(int file) {
+  TransientFiles& all = transient_files();
+  MutexLock lock(all.mutex);
+  all.sizes.erase(file);
+}
+
+std::uint64_t transient_bytes() {
+  TransientFiles& all = transient_files();
+  MutexLock lock(all.mutex);
+  std::uint64_t bytes = 0;
+  for (const auto& [file, size] : all.sizes) bytes += size;
+  return bytes;
+}
+
+}  // namespace rqlite
