@@ -65,7 +65,7 @@ void RecordedHistory::add_to(json::JsonTree& tree) const {
   status["bytes"] = JsonTree::number(report.bytes);
   status["budget_bytes"] = JsonTree::number(report.budget_bytes);
   status["discards"] = JsonTree::number(report.discards);
-  status["erased_index"] = JsonTree::number(report.deletion.ok() ? report.erased_index : 0);
+  status["erased_index"] = JsonTree::number(service_->has_erased(report) ? report.erased_index : 0);
   if (report.intervals == 0) return;
   status["oldest"] = JsonTree::text(history::format_time(report.oldest_unix_milliseconds));
   status["oldest_index"] = JsonTree::number(report.oldest_index);

@@ -324,6 +324,46 @@ def test_write_takes_the_space_of_history_on_a_full_disk(crowded, home):
 
 
 @pytest.mark.slow
+def test_read_that_would_fill_the_disk_fails_and_leaves_history(crowded):
+    name = write(crowded, [INSERT, 1])
+    reply = crowded.client.query(["WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 5000) "
+                                  "SELECT count(*) FROM (SELECT DISTINCT randomblob(100000) FROM n)"])
+    assert "disk is full" in reply.text
+    assert values(crowded, before=name) == []
+    assert crowded.client.status("history.discards") == 0
+
+
+@pytest.mark.slow
+def test_idle_node_records_again_once_its_disk_has_space(crowded, home):
+    crowded.client.send("POST", "/snapshot")
+    ballast = Ballast(home / "disk")
+    ballast.fill(leave=0)
+    eventually(lambda: not crowded.client.status("history.recording"))
+    ballast.drop()
+    await_recording(crowded)
+    assert values(crowded, before=write(crowded, [INSERT, 1])) == []
+
+
+def test_erasure_ends_a_job_whose_client_does_not_read(node):
+    name = write(node, insert_of(30))
+    connection, _ = begin_job(node, "/db/backup", phase="sending the backup", at=name)
+    with connection:
+        erase(node)
+        assert not copies(node)
+        eventually(lambda: not jobs(node))
+
+
+def test_time_includes_a_write_that_is_still_being_applied(node):
+    slow = ("INSERT INTO t(v) WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 3000000) "
+            "SELECT count(*) FROM n")
+    before = node.client.status("store.raft.last_log_index")
+    with ThreadPoolExecutor(1) as pool:
+        pool.submit(node.new_client().must, slow)
+        eventually(lambda: node.client.status("store.raft.last_log_index") != before, every=0.002)
+        assert len(values(node, at="2100-01-01")) == 1
+
+
+@pytest.mark.slow
 def test_expired_state_is_deleted(start_recording):
     node = start_recording("-history", "2s")
     name = write(node, [INSERT, 1])

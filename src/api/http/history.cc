@@ -127,7 +127,12 @@ void answer_when_recording(LocalNode& node, const std::shared_ptr<net::Reply>& r
     return reply->send(
         net::Response::text(500, "cannot delete history: " + report.deletion.text()));
   }
-  if (!report.is_recording && report.retention > Nanos(0) && node.clock().now() < deadline) {
+  const bool has_erased = node.history().has_erased(report);
+  const bool is_late = node.clock().now() >= deadline;
+  if (!has_erased && is_late) {
+    return reply->send(net::Response::text(500, "a copy of a past state is not deleted yet"));
+  }
+  if (!has_erased || (!report.is_recording && report.retention > Nanos(0) && !is_late)) {
     return reply->send_after(kRecordingPollInterval, [&node, reply, index, deadline] {
       answer_when_recording(node, reply, index, deadline);
       return std::optional<net::Response>();

@@ -98,6 +98,9 @@ void run_history_job(LocalNode& node, const net::Request& request,
   const bool has_others =
       !request.parameters.has("noleader") && node.member().membership().entries().size() > 1;
   auto answer = [reply, has_others, job = std::move(job)](history::Service::Context& context) {
+    // A client that does not read must not keep the job, and its copy of the database.
+    const history::Progress::Interruptible cuts(context.progress(),
+                                                [&reply] { reply->cut_body(); });
     Status status = context.progress().check();
     if (status.ok()) status = job(context);
     if (!status.ok()) reply->send(failed_history_job(status, context, has_others));

@@ -8,6 +8,7 @@
 #include "api/http/backup.h"
 #include "api/http/history_job.h"
 #include "api/http/query.h"
+#include "services/history/awaiting.h"
 #include "storage/replica/cluster_member.h"
 #include "storage/replica/database.h"
 #include "storage/sqlite/connection.h"
@@ -19,19 +20,28 @@ namespace {
 using PastRead =
     UniqueFunction<Status(history::PastState&, sqlite::Connection&, history::Progress&)>;
 
-// A time after the last write in history means the present. Only the leader knows that it lacks no
-// later write.
+// Whether this node leads, and has applied all writes that had their time stamp before the call.
+bool has_caught_up(LocalNode& node, history::Progress& progress) {
+  if (!node.member().is_leader() || !progress.update("waiting for earlier writes", 0, 0).ok()) {
+    return false;
+  }
+  const auto applied = history::await_value<Status>(progress, node.clock(), [&node](auto then) {
+    node.database().write({}, replica::on_done(then));
+  });
+  return applied && applied->ok();
+}
+
+// A time after the last write in history means the present. Only the leader can make sure that it
+// lacks no earlier write.
 Result<history::Point> resolve_here(LocalNode& node, history::Service::Context& context,
                                     const history::Target& target) {
-  if (!std::holds_alternative<WallTime>(target.when) ||
-      (node.member().is_leader() && node.member().is_ready())) {
-    return context.resolve(target);
-  }
+  if (!std::holds_alternative<WallTime>(target.when)) return context.resolve(target);
   // First, because a later catalog could have writes that resolve() has not seen.
   const Result<history::Catalog> catalog = context.catalog();
   if (!catalog.ok()) return catalog.error();
   Result<history::Point> point = context.resolve(target);
   if (!point.ok() || point->index <= catalog->last()) return point;
+  if (has_caught_up(node, context.progress())) return context.resolve(target);
   return invalid(
       fmt::format("this node has no write after that time, and may be behind the leader: "
                   "its last state is at={}",

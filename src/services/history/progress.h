@@ -6,6 +6,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "common/base/mutex.h"
 #include "common/base/status.h"
@@ -40,34 +41,33 @@ class Progress {
   void cancel() EXCLUDES(mutex_) {
     MutexLock lock(mutex_);
     is_cancelled_ = true;
-    if (interrupt_) interrupt_();
+    for (const std::function<void()>& each : interrupts_) each();
   }
 
-  // While it exists, cancel() also calls `interrupt`, to end a long step of the job.
+  // While it exists, cancel() also calls `interrupt`, to end a long step of the job. They nest.
   class Interruptible {
    public:
     Interruptible(Progress& progress, std::function<void()> interrupt) : progress_(progress) {
       MutexLock lock(progress_.mutex_);
-      outer_ = std::exchange(progress_.interrupt_, std::move(interrupt));
-      if (progress_.is_cancelled_) progress_.interrupt_();
+      progress_.interrupts_.push_back(std::move(interrupt));
+      if (progress_.is_cancelled_) progress_.interrupts_.back()();
     }
     ~Interruptible() {
       MutexLock lock(progress_.mutex_);
-      progress_.interrupt_ = std::move(outer_);
+      progress_.interrupts_.pop_back();
     }
     Interruptible(const Interruptible&) = delete;
     Interruptible& operator=(const Interruptible&) = delete;
 
    private:
     Progress& progress_;
-    std::function<void()> outer_;
   };
 
  private:
   std::atomic<bool> is_cancelled_{false};
   Mutex mutex_;
   Report report_ GUARDED_BY(mutex_);
-  std::function<void()> interrupt_ GUARDED_BY(mutex_);
+  std::vector<std::function<void()>> interrupts_ GUARDED_BY(mutex_);
 };
 
 }  // namespace rqlite::history

@@ -86,6 +86,11 @@ class Service {
   [[nodiscard]] Jobs& jobs() { return jobs_; }
   [[nodiscard]] Recorder& recorder() const { return recorder_; }
 
+  // Whether nothing is left on the disk of what was erased up to `report`.
+  [[nodiscard]] bool has_erased(const Recorder::Report& report) {
+    return report.deletion.ok() && !states_.has_copy_before(report.revision);
+  }
+
   // Cancels the jobs, and deletes the past states, that must not stay. Does not block. The service
   // does that by itself about once a second. `then` is called on its thread.
   void sweep(UniqueFunction<void()> then);

@@ -158,14 +158,30 @@ bool StateCache::empty() {
   return copies_.empty();
 }
 
-void StateCache::delete_unwanted() {
-  std::list<Copy> unwanted;  // deleted without the lock
+bool StateCache::has_copy_before(std::uint64_t revision) {
   MutexLock lock(mutex_);
-  for (auto next = copies_.begin(); next != copies_.end();) {
-    const auto copy = next++;
-    if (!copy->is_kept && copy->users.empty()) unwanted.splice(unwanted.end(), copies_, copy);
+  return (!being_deleted_.empty() && *being_deleted_.begin() < revision) ||
+         std::ranges::any_of(copies_,
+                             [revision](const Copy& each) { return each.revision < revision; });
+}
+
+void StateCache::delete_unwanted() {
+  std::list<Copy> unwanted;
+  {
+    MutexLock lock(mutex_);
+    for (auto next = copies_.begin(); next != copies_.end();) {
+      const auto copy = next++;
+      if (copy->is_kept || !copy->users.empty()) continue;
+      being_deleted_.insert(copy->revision);
+      unwanted.splice(unwanted.end(), copies_, copy);
+    }
+    note_idle();
   }
-  note_idle();
+  for (Copy& copy : unwanted) {
+    copy.state.reset();  // takes long
+    MutexLock lock(mutex_);
+    being_deleted_.erase(being_deleted_.find(copy.revision));
+  }
 }
 
 void StateCache::delete_idle() {

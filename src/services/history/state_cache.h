@@ -6,6 +6,7 @@
 #include <functional>
 #include <list>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -53,6 +54,8 @@ class StateCache {
   // has dropped a state, its users finish: they have its last copy. Blocks.
   void sweep(std::uint64_t free_bytes) EXCLUDES(mutex_);
   [[nodiscard]] bool empty() EXCLUDES(mutex_);
+  // Whether the disk has a copy from before that Report::revision.
+  [[nodiscard]] bool has_copy_before(std::uint64_t revision) EXCLUDES(mutex_);
 
  private:
   struct Copy {
@@ -91,7 +94,8 @@ class StateCache {
 
   Mutex mutex_;
   CondVar released_;
-  std::list<Copy> copies_ GUARDED_BY(mutex_);  // oldest first
+  std::list<Copy> copies_ GUARDED_BY(mutex_);                      // oldest first
+  std::multiset<std::uint64_t> being_deleted_ GUARDED_BY(mutex_);  // the revisions of former ones
 };
 
 }  // namespace rqlite::history

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "common/base/check.h"
-#include "common/base/pause.h"
+#include "services/history/awaiting.h"
 #include "services/undo/database.h"
 #include "storage/command/request.h"
 #include "storage/replica/store.h"
@@ -33,11 +33,7 @@ LiveStore::LiveStore(replica::Store& store, command::User user, history::Progres
 
 template <typename Value, typename Begin>
 std::optional<Result<Value>> LiveStore::await(Begin begin, TimePoint deadline) {
-  const auto pause = std::make_shared<Pause>(clock_);
-  const history::Progress::Interruptible interruptible(progress_, [pause] { pause->stop(); });
-  const Awaited<Result<Value>> outcome(pause);
-  begin(outcome.taker());
-  return outcome.wait_until(deadline);
+  return history::await_value<Result<Value>>(progress_, clock_, std::move(begin), deadline);
 }
 
 Status LiveStore::begin_writing() {
