@@ -214,6 +214,16 @@ def test_rows_that_an_undo_deletes_and_inserts_again_stay_the_same_rows(shop):
     assert undo(shop, first)["restored"] == 2
 
 
+def test_failed_undo_can_be_sent_again(shop):
+    write(shop, "ALTER TABLE customers ADD gone",
+          "CREATE UNIQUE INDEX i ON customers (name) WHERE gone IS NULL")
+    bad = write(shop, "UPDATE customers SET gone = 1")
+    write(shop, "INSERT INTO customers (name) VALUES ('bob')")
+    assert "UNIQUE" in undo(shop, bad, status=409)["error"]
+    write(shop, "DELETE FROM customers WHERE id = 3")
+    assert undo(shop, bad)["restored"] == 2
+
+
 def test_undo_of_an_earlier_write_brings_back_another_row(shop):
     first = write(shop, "DELETE FROM customers WHERE id = 2")
     write(shop, "INSERT INTO customers (name) VALUES ('bob')", "INSERT INTO orders VALUES (30, 2)")

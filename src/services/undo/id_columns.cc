@@ -65,7 +65,7 @@ std::vector<IdColumn> id_columns_of(const States& states, const Change& change) 
   std::vector<IdColumn> all;
   if (change.kind == Change::Kind::kCopy) return all;
   if (const std::string own = to_lower(change.source);
-      change.table.key_is_rowid && has_ids(states.after, own) && has_ids(states.now, own)) {
+      change.table.key_is_rowid && keeps_ids(states, own)) {
     all.push_back({change.table.key.columns.front(), nullptr, own, own, own});
   }
   for (const ForeignKey& link : change.table.foreign_keys) {

@@ -12,6 +12,10 @@ namespace rqlite::undo {
 
 // Whether the table exists, and history records the ids that its rows take.
 bool has_ids(State& state, std::string_view table);
+// The same after the write, and now.
+inline bool keeps_ids(const States& states, std::string_view table) {
+  return has_ids(states.after, table) && has_ids(states.now, table);
+}
 
 // A column that holds ids: an INTEGER PRIMARY KEY, or one that refers to such a key through any
 // number of foreign keys. Any other key is the application's choice, and means the same row.

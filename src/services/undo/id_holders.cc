@@ -74,8 +74,8 @@ IdHolders::IdHolders(const States& states, Past& past, const std::string& stagin
       taken_, holders_));
   add_taken_.emplace(now,
                      fmt::format("INSERT OR IGNORE INTO {} VALUES (?, ?, ?, ?, ?, ?)", taken_));
-  is_given_.emplace(
-      now, fmt::format("SELECT 1 FROM {} WHERE name = ? AND id = ? AND is_given", holders_));
+  holders_of_id_.emplace(
+      now, fmt::format("SELECT holder, is_given FROM {} WHERE name = ? AND id = ?", holders_));
 }
 
 std::optional<IdHolders::Ids> IdHolders::ids_of(State& state, const std::string& table) {
@@ -104,6 +104,7 @@ void IdHolders::follow_only(const Names& tables) {
 }
 
 void IdHolders::add(const PastWrite& write) {
+  if (write.is_failed_undo()) return;
   const auto add_table = [&](std::string_view spelled, std::span<const sqlite::IdRun> runs) {
     const std::string name = to_lower(spelled);
     Followed* const table = find(name, !is_restricted_ && write.id.before() >= begin_);
@@ -207,10 +208,12 @@ void IdHolders::settle(const std::string& name, Followed& table) {
   }
 }
 
-bool IdHolders::is_given_by_write(const std::string& table, const ValueView& id) {
-  if (!is_given_->run(std::array{ValueView::of_text(table), id})) return false;
-  is_given_->next();  // no table can be dropped while a statement runs
-  return true;
+IdHolders::OfId IdHolders::of_id(const std::string& table, const ValueView& id) {
+  if (!holders_of_id_->run(std::array{ValueView::of_text(table), id})) return {};
+  const OfId found{static_cast<Holder>(holders_of_id_->integer(0)),
+                   holders_of_id_->integer(1) != 0};
+  holders_of_id_->next();  // no table can be dropped while a statement runs
+  return found;
 }
 
 Names IdHolders::refilled() const {

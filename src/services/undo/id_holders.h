@@ -58,7 +58,11 @@ class IdHolders {
   [[nodiscard]] const Summary& summary(const std::string& table) const {
     return tables_.at(table).summary;
   }
-  bool is_given_by_write(const std::string& table, const sqlite::ValueView& id);
+  struct OfId {
+    Holder holder = kOriginal;
+    bool is_given_by_write = false;  // it has had a holder of the kind kOfWrite
+  };
+  OfId of_id(const std::string& table, const sqlite::ValueView& id);
   // SQL expressions: the present holder, or NULL if it has always been the original; and whether
   // the id has had a holder of the kind kOfWrite or kLater.
   [[nodiscard]] std::string holder_of(const std::string& table, const std::string& id) const;
@@ -96,7 +100,7 @@ class IdHolders {
   const std::string taken_;  // the temporary tables
   const std::string holders_;
   std::optional<Cursor> add_taken_;
-  std::optional<Cursor> is_given_;
+  std::optional<Cursor> holders_of_id_;
   std::map<std::string, Followed> tables_;
   bool is_restricted_ = false;
 };

@@ -8,6 +8,7 @@
 
 #include "common/base/text.h"
 #include "common/sql/scanner.h"
+#include "services/undo/id_columns.h"
 #include "services/undo/reused_ids.h"
 #include "services/undo/row_search.h"
 
@@ -26,8 +27,8 @@ const ForeignKey* counterpart(State& state, const Table& child, const ForeignKey
   return found;
 }
 
-void note_lost_parents_of(Plan& plan, const Change& change, const ForeignKey& link,
-                          const std::string& notes) {
+void note_lost_parents_of(Plan& plan, IdHolders& holders, const Change& change,
+                          const ForeignKey& link, const std::string& notes) {
   const auto& [before, after, now] = plan.states;
   const Table* parent = now.table(link.parent);
   if (parent == nullptr || plan.step("table", link.parent) != nullptr) return;
@@ -56,7 +57,11 @@ void note_lost_parents_of(Plan& plan, const Change& change, const ForeignKey& li
     }
     // If the write has moved the key, the plan moves it back.
     if (!may_move || (is_restored && !then.has_key_of(was))) return false;
-    return is.find(values) && !is.has_key_of(was);
+    if (!is.find(values)) return false;
+    if (!is.has_key_of(was)) return true;
+    if (!keeps_ids(plan.states, link.parent)) return false;
+    const IdHolders::Holder holder = holders.of_id(link.parent, is.first_of_key()).holder;
+    return holder == IdHolders::kLater || (holder == IdHolders::kOfWrite && !is_restored);
   };
   Cursor add = now.query(fmt::format(
       "INSERT OR IGNORE INTO {} VALUES (0, ?, {})", notes,
@@ -119,10 +124,10 @@ void judge_breaches(const Plan& plan, const Rules::Reference& rule,
 
 }  // namespace
 
-void note_lost_parents(Plan& plan, const std::string& notes) {
+void note_lost_parents(Plan& plan, IdHolders& holders, const std::string& notes) {
   for (const Change& change : plan.changes) {
     for (const ForeignKey& link : change.table.foreign_keys) {
-      if (change.may_bring(link.columns)) note_lost_parents_of(plan, change, link, notes);
+      if (change.may_bring(link.columns)) note_lost_parents_of(plan, holders, change, link, notes);
     }
   }
 }

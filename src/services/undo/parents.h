@@ -2,6 +2,7 @@
 
 #include <string>
 
+#include "services/undo/id_holders.h"
 #include "services/undo/plan.h"
 #include "services/undo/rules.h"
 
@@ -12,7 +13,7 @@ namespace rqlite::undo {
 // Notes a conflict for each row whose parent's key now belongs to another row: the write has
 // deleted the parent and the plan does not restore it, or a row with another primary key has that
 // key. Leaves the parents of reused_ids.h to that file.
-void note_lost_parents(Plan& plan, const std::string& notes);
+void note_lost_parents(Plan& plan, IdHolders& holders, const std::string& notes);
 
 // Exempts the rows that break a rule only as they did before the write: they had no parent, or kept
 // their reference while the write changed the parent's key. Adds them to Plan::notes(), and returns

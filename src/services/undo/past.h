@@ -14,7 +14,10 @@ namespace rqlite::undo {
 struct PastWrite {
   history::WriteId id;
   const execution::RequestEffect& effect;
-  std::optional<history::WriteRange> undoes = std::nullopt;  // if it is an undo that has succeeded
+  std::optional<history::WriteRange> undoes = std::nullopt;  // if it is an undo
+
+  // It is one transaction, so nothing is left of it.
+  [[nodiscard]] bool is_failed_undo() const { return undoes && effect.error != 0; }
 };
 
 // What history knows of the write that is undone, and of the later ones. Its methods block.

@@ -38,7 +38,7 @@ Status read_writes(const history::Catalog& catalog, Point from, Point to,
       const execution::RequestEffect& effect = entry.effects[i];
       if (const Point point{index, i}; point < from || point >= to || !effect.has_run) continue;
       visit({history::WriteId::of(index, i + 1, entry.requests.size()), effect,
-             effect.error == 0 ? range_undone_by(entry.requests[i]) : std::nullopt});
+             range_undone_by(entry.requests[i])});
     }
     return true;
   });

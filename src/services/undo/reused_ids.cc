@@ -30,17 +30,23 @@ class IdCheck {
     summary_.is_unknown_later |= id.after != id.now;
   }
 
-  // A row that the undo reverts or removes must be the one that was there after the write.
-  void check_rows() {
+  // The id in a row that the undo reverts or removes must still mean what it did after the write.
+  // `condition` selects such rows `n`.
+  void check_holders(const std::string& condition) {
+    if (!summary_.has_other_holders) return;
     const std::string id = staged("n", {id_.column}).front();
-    if (summary_.has_other_holders) {
-      note_all(
-          "n",
-          id_.link == nullptr ? "a later row has this key"
-                              : fmt::format("it belongs to a later row of {}", table_name_),
-          fmt::format("{} n WHERE {} <> {}", change_.new_rows, holders_.holder_of(id_.after, id),
-                      holders_.had_holder(id_.after, id, IdHolders::kOfWrite)));
-    }
+    note_all("n",
+             id_.link == nullptr ? "a later row has this key"
+                                 : fmt::format("it belongs to a later row of {}", table_name_),
+             fmt::format("{} n WHERE {} <> {} AND {}", change_.new_rows,
+                         holders_.holder_of(id_.after, id),
+                         holders_.had_holder(id_.after, id, IdHolders::kOfWrite), condition));
+  }
+
+  // Such a row must be the one that was there after the write.
+  void check_rows() {
+    check_holders("1");
+    const std::string id = staged("n", {id_.column}).front();
     if (!summary_.is_unknown_later) return;
     RowSearch then = search(plan_.states.after, id_.after);
     RowSearch is = search(now_, id_.now);
@@ -59,16 +65,19 @@ class IdCheck {
   void check_children() {
     if (!summary_.has_other_holders) return;
     const std::string id = staged("o", {id_.column}).front();
+    const Table& table = *now_.table(id_.now);
+    const std::string is_held =
+        fmt::format("SELECT 1 FROM {} t WHERE {}", in_main(table.name),
+                    lookup(named("t", table, table.key.columns), {id}, table.key));
     for (const State::Child& child : now_.children_of(id_.now)) {
-      const std::optional<Key> key = now_.table(id_.now)->parent_key(*child.link);
+      const std::optional<Key> key = table.parent_key(*child.link);
       for (std::size_t i = 0; key && i < key->columns.size(); i++) {
-        if (key->columns[i] != now_.table(id_.now)->key.columns.front()) continue;
+        if (key->columns[i] != table.key.columns.front()) continue;
         note_all(
             "o", fmt::format("rows of {} refer to a later row with its id", child.table->name),
-            fmt::format("{} o WHERE {} AND {} AND {} IN (SELECT {} FROM {} t)", change_.old_rows,
-                        holders_.had_holder(id_.after, id, IdHolders::kLater),
-                        change_.brings({id_.column}), id,
-                        named("t", *child.table, {child.link->columns[i]}).front(),
+            fmt::format("{} o WHERE {} AND NOT EXISTS ({}) AND {} IN (SELECT {} FROM {} t)",
+                        change_.old_rows, holders_.had_holder(id_.after, id, IdHolders::kLater),
+                        is_held, id, named("t", *child.table, {child.link->columns[i]}).front(),
                         in_main(child.table->name)));
       }
     }
@@ -98,8 +107,7 @@ class IdCheck {
           each.integer(2) != IdHolders::kOriginal ? Parent::kOther : judge_by_values(parents, key);
       if (parent == Parent::kSame) continue;
       // The rules make a child depend on a parent that the undo brings back.
-      const bool is_decided = id_.is_direct() || each.integer(2) != IdHolders::kLater;
-      if (is_decided && restored && restored->run(key)) continue;
+      if (restored && restored->run(key)) continue;
       note(each.row()[0], parent == Parent::kOther ? taken : doubt_of_parent());
     }
   }
@@ -173,6 +181,10 @@ Names tables_with_needed_ids(const Plan& plan) {
   Names tables;
   for (const Change& change : plan.changes) {
     for (const IdColumn& id : id_columns_of(plan.states, change)) tables.insert(id.after);
+    // For parents.h.
+    for (const ForeignKey& link : change.table.foreign_keys) {
+      if (keeps_ids(plan.states, link.parent)) tables.insert(link.parent);
+    }
   }
   return tables;
 }
@@ -181,7 +193,12 @@ void note_reused_ids(Plan& plan, const IdHolders& holders, const std::string& no
   for (const Change& change : plan.changes) {
     for (const IdColumn& id : id_columns_of(plan.states, change)) {
       IdCheck check(plan, holders, notes, change, id);
-      if (change.reverts + change.removes > 0 && is_in_key(change, id)) check.check_rows();
+      if (is_in_key(change, id)) {
+        if (change.reverts + change.removes > 0) check.check_rows();
+      } else if (change.reverts_any({id.column})) {
+        check.check_holders(fmt::format("EXISTS (SELECT 1 FROM {} o WHERE o.id = n.id AND NOT {})",
+                                        change.old_rows, change.keeps({id.column})));
+      }
       if (id.link == nullptr) {
         if (change.kind == Change::Kind::kRows && change.may_bring({id.column})) {
           check.check_children();

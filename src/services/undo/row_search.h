@@ -19,6 +19,10 @@ class RowSearch {
   RowSearch(State& state, const ForeignKey& link);
 
   bool find(Row values) { return search_ && search_->run(values); }
+  // Of the row that it has found. Precondition: the table has a primary key.
+  [[nodiscard]] const sqlite::ValueView& first_of_key() const {
+    return value(table_->key.columns.front());
+  }
 
   // Compare the rows that both have found, in the columns that both have. The key alone shows the
   // same row only if `other` has no more columns.

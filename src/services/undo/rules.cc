@@ -40,6 +40,7 @@ Rules::Rules(Plan& plan)
       if (index.is_unique && index.is_plain && stays) require_free(change, index.key);
     }
     for (const ForeignKey& link : change.table.foreign_keys) require_parent(change, link);
+    for (const IdColumn& id : id_columns_of(plan.states, change)) require_holder(change, id);
     for (const State::Child& child : plan.states.now.children_of(change.table.name)) {
       require_no_child(change, child);
     }
@@ -192,10 +193,10 @@ void Rules::require_parent(const Change& change, const ForeignKey& link) {
   }
   if (key && plan_.step("table", link.parent) == nullptr) {
     const Terms columns = named("t", *parent, key->columns);
-    from +=
-        fmt::format(" LEFT JOIN {} t ON {}", in_main(parent->name), lookup(columns, values, *key));
-    cases += fmt::format(" WHEN {} IS NOT NULL AND {} IS NULL THEN {}", columns.front(),
-                         leaving(restored, key->columns), own);
+    // SQLite demands a unique key only while it enforces foreign keys, so one row must stay.
+    from += fmt::format(" LEFT JOIN {} t ON {} AND {} IS NULL", in_main(parent->name),
+                        lookup(columns, values, *key), leaving(restored, key->columns));
+    cases += fmt::format(" WHEN {} IS NOT NULL THEN {}", columns.front(), own);
   }
   add_reference({0, &change.table, &link, false, {}},
                 cases.empty() ? "0" : "CASE" + cases + " ELSE 0 END",
@@ -203,6 +204,25 @@ void Rules::require_parent(const Change& change, const ForeignKey& link) {
                             replaces ? "1" : change.brings(link.columns)),
                 fmt::format("its parent in {} is missing or in conflict",
                             parent != nullptr ? parent->name : link.parent));
+}
+
+// An id may come through tables that the undo leaves alone. A row then still needs the one that the
+// undo brings back under that id.
+void Rules::require_holder(const Change& change, const IdColumn& id) {
+  if (id.link == nullptr || id.is_direct() || !change.may_bring(id.link->columns)) return;
+  const Change* holders = plan_.incoming(id.now);
+  if (holders == nullptr || !holders->table.key_is_rowid) return;
+  const Key& key = holders->table.key;
+  if (!holders->may_bring(key.columns)) return;
+  add_index(holders->old_rows, key);
+  add("p.id", "o.id",
+      std::to_string(plan_.reason(
+          fmt::format("its parent in {} is missing or in conflict", holders->table.name))),
+      fmt::format("{} o CROSS JOIN {} p ON {} WHERE {} AND (SELECT {} FROM {} o WHERE o.id = p.id)",
+                  change.old_rows, holders->old_rows,
+                  lookup(staged("p", key.columns), staged("o", {id.column}), key),
+                  change.brings(id.link->columns), holders->brings(key.columns),
+                  holders->old_rows));
 }
 
 void Rules::require_no_child(const Change& change, const State::Child& child) {

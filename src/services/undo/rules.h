@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "services/undo/id_columns.h"
 #include "services/undo/plan.h"
 #include "services/undo/terms.h"
 
@@ -62,6 +63,7 @@ class Rules {
   void require_unchanged(const Change& change);
   void require_free(const Change& change, const Key& key);
   void require_parent(const Change& change, const ForeignKey& link);
+  void require_holder(const Change& change, const IdColumn& id);
   void require_no_child(const Change& change, const State::Child& child);
   // A condition: the table that replaces that of `change` has the row `n`, too.
   std::string is_replaced(const Change& change, const ForeignKey& link, const Key& key);

@@ -68,7 +68,7 @@ WrittenTables Undo::read_undone() {
   now_->execute("COMMIT");
   written.refilled = ids_->refilled();
   written.has_given = [this](const std::string& table, const sqlite::ValueView& id) {
-    return ids_->is_given_by_write(table, id);
+    return ids_->of_id(table, id).is_given_by_write;
   };
   return written;
 }
@@ -128,7 +128,7 @@ Script Undo::find_late_conflicts() {
 void Undo::note_conflicts_from_past(const std::string& notes) {
   if (!attempt_.ok()) return;
   note_reused_ids(*plan_, *ids_, notes);
-  note_lost_parents(*plan_, notes);
+  note_lost_parents(*plan_, *ids_, notes);
 }
 
 void Undo::mark_conflicts() {

@@ -249,6 +249,29 @@ TEST(ReusedIdsTest, JoinRowIsUndoneOnlyWithTheParentThatTheWriteHasReplaced) {
   }
 }
 
+TEST(ReusedIdsTest, GrandchildIsRestoredOnlyWithTheHolderOfItsId) {
+  Timeline left_out(kTeams, {replaces_ann("p", "guest")});
+  EXPECT_NE(left_out.undo_and_list_conflicts({{"p", "g"}}), "");
+  EXPECT_EQ(content_of(left_out.now()), content_of(left_out.after()));
+
+  Timeline free_again(kTeams, {"DELETE FROM p"});
+  free_again.later("INSERT INTO p (name) VALUES ('bob'); DELETE FROM p");
+  EXPECT_EQ(free_again.undo_and_list_conflicts(), "");
+}
+
+TEST(ReusedIdsTest, ParentThatIsFoundByAUniqueValueMustBeTheSameRow) {
+  Timeline db(kFamily + "CREATE TABLE m (name REFERENCES p (name)); INSERT INTO m VALUES ('bob')",
+              {"DELETE FROM m"}, false);
+  db.later("DELETE FROM p WHERE id = 2; INSERT INTO p (name) VALUES ('bob')");
+  EXPECT_EQ(db.undo_and_list_conflicts(), "m rowid=1: another row of p has the key of its parent");
+}
+
+TEST(ReusedIdsTest, KeepsALaterReferenceToAnotherRowWithTheSameId) {
+  Timeline db(kFamily, {"UPDATE c SET p = 2"});
+  db.later("UPDATE c SET p = NULL;" + kReusesId + "; UPDATE c SET p = 2");
+  EXPECT_EQ(db.undo_and_list_conflicts(), "c id=10: it belongs to a later row of p");
+}
+
 TEST(ReusedIdsTest, FollowsIdsInsideKeysAfterTheirTableIsRenamed) {
   for (const char* write : {"UPDATE m SET role = 'guest'", "DELETE FROM g"}) {
     Timeline db(kTeams, {write});

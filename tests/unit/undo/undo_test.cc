@@ -288,6 +288,14 @@ TEST(UndoTest, KeylessRowWhoseRowidTheWriteHasReusedNeedsItsParent) {
             "t rowid=1: its parent in customers is missing or in conflict");
 }
 
+TEST(UndoTest, OneOfSeveralParentsWithTheSameKeyIsEnough) {
+  Timeline db(
+      "CREATE TABLE p (k); CREATE TABLE c (p REFERENCES p (k));"
+      "INSERT INTO p VALUES (1); INSERT INTO c VALUES (1)",
+      {"DELETE FROM c; INSERT INTO p VALUES (1)"}, false);
+  EXPECT_EQ(db.undo_and_list_conflicts(), "");
+}
+
 TEST(UndoTest, FinalTransactionDecidesAgain) {
   const std::vector<std::pair<std::string, std::string>> cases{
       {"INSERT INTO orders VALUES (10, 2)", "there are new conflicts, or more than skip allows"},
