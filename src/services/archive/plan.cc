@@ -87,12 +87,7 @@ Result<Plan> plan_by_time(const Bucket& bucket, const Bucket::Inventory& found, 
                                 base == nullptr ? stamped : bucket.backup_of(*base), base));
   if (base == nullptr) return chosen.ok() ? Result<Plan>(Plan{*chosen}) : chosen.error();
   Result<Plan> plan = plan_from(bucket, found, *base, goal);
-  if (!plan.ok()) return plan;
-  if (!lacks_base.ok()) plan->warnings.push_back(lacks_base.text());
-  const auto successor = std::ranges::find_if(found.bases, [base](const Object& each) {
-    return each.cluster != base->cluster && each.stamp > base->stamp;
-  });
-  if (successor != found.bases.end()) plan->succeeded_by = bucket.backup_of(*successor);
+  if (plan.ok() && !lacks_base.ok()) plan->warnings.push_back(lacks_base.text());
   return plan;
 }
 
@@ -155,7 +150,11 @@ Result<Plan> plan_from(const Bucket& bucket, const Bucket::Inventory& found, con
     plan.known_until = index;
     plan.known_from = name;
   };
-  for (const Object& each : found.bases) note(each.cluster, each.last, bucket.backup_of(each));
+  for (const Object& each : found.bases) {
+    note(each.cluster, each.last, bucket.backup_of(each));
+    if (each.cluster != base.cluster && each.stamp > base.stamp)
+      plan.succeeded_by = bucket.backup_of(each);
+  }
   for (const Object& each : found.orphans) {
     note(each.cluster, each.last, bucket.backup_of(each));
     if (each.cluster == base.cluster && each.stamp > base.stamp && goal.can_begin_at(each)) {
@@ -168,6 +167,7 @@ Result<Plan> plan_from(const Bucket& bucket, const Bucket::Inventory& found, con
     const Result<backup::Version> version = version_of(bucket, *next);
     if (!version.ok()) return version.error();
     note(version->cluster, version->index, *next);
+    if (!version->cluster.empty() && version->cluster != base.cluster) plan.succeeded_by = *next;
   }
   Result<std::vector<Object>> segments = bucket.segments(base.cluster, base.last);
   if (!segments.ok()) return segments.error();

@@ -34,7 +34,7 @@ struct Plan {
   // A later backup proves that the cluster's log went on up to this entry.
   std::uint64_t known_until = 0;
   std::string known_from = {};
-  // The first backup of a cluster that has replaced this one, whose last writes may be missing.
+  // A backup of a cluster that has replaced this one, whose last writes may be missing.
   std::string succeeded_by = {};
   std::vector<std::string> warnings = {};  // missing objects that this restore can do without
 };

@@ -54,6 +54,18 @@ TEST_F(PlanTest, TimeSelectsTheClusterAndNeverFallsBackToAnEarlierOne) {
   EXPECT_THAT(restored(), HasSubstr(name + " is missing"));
 }
 
+TEST_F(PlanTest, BackupOfAnotherClusterEndsTheTimesOfThisOne) {
+  back_up("A");
+  archive("b");
+  clock_.advance(1s);
+  const Goal later = this_time();
+  EXPECT_EQ(restored(later), "Ab");
+  clock_.advance(2s);
+  storage_.add(backup::with_stamp(bucket_.name(), clock_.wall_now()), {9, "d"}, "X");
+  EXPECT_THAT(restored(later), HasSubstr("of another cluster follows"));
+  EXPECT_NE(plan_restore(bucket_, config_, later, database_.now.cluster)->succeeded_by, "");
+}
+
 TEST_F(PlanTest, IgnoresClusterWithAnotherNameInTheSameFolder) {
   back_up("A");
   archive("b");
