@@ -2,6 +2,7 @@
 
 #include <sys/stat.h>
 #include <sys/statvfs.h>
+#include <unistd.h>
 
 #include <map>
 
@@ -19,6 +20,7 @@ constexpr std::uint64_t kFreeBesideTransientBytes = 32 << 20;
 struct TransientFiles {
   Mutex mutex;
   std::map<int, std::uint64_t> sizes GUARDED_BY(mutex);
+  std::uint64_t closing_bytes GUARDED_BY(mutex) = 0;
 };
 
 TransientFiles& transient_files() {
@@ -51,16 +53,25 @@ FileGrowth note_file_growth(int file, std::uint64_t end) {
   return FileGrowth::kTransient;
 }
 
-void forget_file_growth(int file) {
+int close_grown_file(int file) {
   TransientFiles& all = transient_files();
+  std::uint64_t bytes = 0;
+  {
+    // Before the descriptor can be reused for another file.
+    MutexLock lock(all.mutex);
+    if (const auto entry = all.sizes.extract(file)) bytes = entry.mapped();
+    all.closing_bytes += bytes;
+  }
+  const int result = ::close(file);
   MutexLock lock(all.mutex);
-  all.sizes.erase(file);
+  all.closing_bytes -= bytes;
+  return result;
 }
 
 std::uint64_t transient_bytes() {
   TransientFiles& all = transient_files();
   MutexLock lock(all.mutex);
-  std::uint64_t bytes = 0;
+  std::uint64_t bytes = all.closing_bytes;
   for (const auto& [file, size] : all.sizes) bytes += size;
   return bytes;
 }

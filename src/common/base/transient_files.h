@@ -16,8 +16,8 @@ enum class FileGrowth : std::uint8_t {
 
 // Call before a write to the descriptor `file` that ends at the offset `end`.
 FileGrowth note_file_growth(int file, std::uint64_t end);
-// Call before it is closed.
-void forget_file_growth(int file);
+// As ::close(). The file counts until its space is free.
+int close_grown_file(int file);
 // The size of all transient files, rounded up.
 std::uint64_t transient_bytes();
 

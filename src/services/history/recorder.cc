@@ -540,11 +540,14 @@ Status Recorder::trim(std::uint64_t more_bytes) {
 }
 
 void Recorder::update_budget() {
+  // Counted twice, because such a file may grow or go while the disk is measured.
+  const std::uint64_t transient_before = transient_bytes();
   const Result<std::uint64_t> free = files_.free_bytes(paths_.directory);
   const Result<std::uint64_t> main_bytes = main_.file->size();
   if (!free.ok() || !main_bytes.ok()) return;  // the last budget stays
   const std::uint64_t own = folder_->bytes() + folder_->deleted_bytes() +
-                            static_cast<std::uint64_t>(copy_bytes_) + transient_bytes();
+                            static_cast<std::uint64_t>(copy_bytes_) +
+                            std::max(transient_before, transient_bytes());
   Space space{options_.bytes_max, *main_bytes, std::min(*free, UINT64_MAX - own) + own};
   for (const Interval& each : folder_->intervals()) {
     space.database_bytes =

@@ -259,8 +259,7 @@ int close_file(int file) {
     held.any.store(0, std::memory_order_relaxed);
     held.exclusive.store(0, std::memory_order_relaxed);
   }
-  forget_file_growth(file);
-  return ::close(file);
+  return close_grown_file(file);
 }
 
 ssize_t write_file(int file, const void* from, std::size_t size, off_t offset) {
