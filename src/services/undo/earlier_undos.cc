@@ -18,7 +18,7 @@ bool overlaps(const history::WriteRange& a, const history::WriteRange& b) {
 }  // namespace
 
 void EarlierUndos::add(const PastWrite& write) {
-  if (!write.undoes || write.is_failed_undo()) return;
+  if (!write.undoes) return;
   for (const std::string& table : history::tables_of(write.effect)) {
     undos_[to_lower(table)].push_back({write.id, *write.undoes});
   }

@@ -104,7 +104,7 @@ void IdHolders::follow_only(const Names& tables) {
 }
 
 void IdHolders::add(const PastWrite& write) {
-  if (write.is_failed_undo()) return;
+  if (write.is_failed_undo) return;
   const auto add_table = [&](std::string_view spelled, std::span<const sqlite::IdRun> runs) {
     const std::string name = to_lower(spelled);
     Followed* const table = find(name, !is_restricted_ && write.id.before() >= begin_);

@@ -41,27 +41,33 @@ void note_lost_parents_of(Plan& plan, IdHolders& holders, const Change& change,
   const bool is_restored = old_link->parent == link.parent && plan.incoming(link.parent) != nullptr;
   const bool may_be_deleted = !is_restored && plan.written.all.contains(old_link->parent);
   const bool may_move = !std::ranges::is_permutation(key->columns, parent->key.columns);
-  // No record follows its ids, because the table has lost them since.
+  // No record follows its ids, because the table has lost them or its name since.
   const Table* old_parent = before.table(old_link->parent);
-  const bool may_be_reused = old_parent != nullptr && old_parent->has_id_in_key_of(*old_link);
+  const bool may_be_reused =
+      old_parent != nullptr && (old_parent->has_id_in_key_of(*old_link) ||
+                                (old_parent->key_is_rowid && old_link->parent != link.parent));
   if (!may_be_deleted && !may_move && !may_be_reused) return;
 
   RowSearch was(before, *old_link);
   RowSearch then(after, new_link != nullptr ? *new_link : *old_link);
   RowSearch is(now, link);
+  // For the parent that `is` has found.
+  const auto has_other_id = [&] {
+    if (!keeps_ids(plan.states, link.parent)) return false;
+    const IdHolders::Holder holder = holders.of_id(link.parent, is.first_of_key()).holder;
+    return holder == IdHolders::kLater || (holder == IdHolders::kOfWrite && !is_restored);
+  };
   const auto is_lost = [&](Row values) {
     if (!was.find(values)) return false;
-    if (!then.find(values)) return may_be_deleted && !(is.find(values) && is.has_row_of(was));
+    if (!then.find(values)) {
+      return may_be_deleted && (!is.find(values) || !is.has_row_of(was) || has_other_id());
+    }
     if (may_be_reused) {
       return is.find(values) && !is.has_row_of(was) && !(is_restored && is.has_row_of(then));
     }
     // If the write has moved the key, the plan moves it back.
     if (!may_move || (is_restored && !then.has_key_of(was))) return false;
-    if (!is.find(values)) return false;
-    if (!is.has_key_of(was)) return true;
-    if (!keeps_ids(plan.states, link.parent)) return false;
-    const IdHolders::Holder holder = holders.of_id(link.parent, is.first_of_key()).holder;
-    return holder == IdHolders::kLater || (holder == IdHolders::kOfWrite && !is_restored);
+    return is.find(values) && (!is.has_key_of(was) || has_other_id());
   };
   Cursor add = now.query(fmt::format(
       "INSERT OR IGNORE INTO {} VALUES (0, ?, {})", notes,

@@ -14,10 +14,8 @@ namespace rqlite::undo {
 struct PastWrite {
   history::WriteId id;
   const execution::RequestEffect& effect;
-  std::optional<history::WriteRange> undoes = std::nullopt;  // if it is an undo
-
-  // It is one transaction, so nothing is left of it.
-  [[nodiscard]] bool is_failed_undo() const { return undoes && effect.error != 0; }
+  std::optional<history::WriteRange> undoes = std::nullopt;  // if it is an undo that has succeeded
+  bool is_failed_undo = false;  // one transaction, of which nothing is left
 };
 
 // What history knows of the write that is undone, and of the later ones. Its methods block.

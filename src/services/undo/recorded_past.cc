@@ -37,8 +37,15 @@ Status read_writes(const history::Catalog& catalog, Point from, Point to,
     for (std::uint32_t i = 0; i < entry.requests.size(); i++) {
       const execution::RequestEffect& effect = entry.effects[i];
       if (const Point point{index, i}; point < from || point >= to || !effect.has_run) continue;
-      visit({history::WriteId::of(index, i + 1, entry.requests.size()), effect,
-             range_undone_by(entry.requests[i])});
+      PastWrite write{history::WriteId::of(index, i + 1, entry.requests.size()), effect};
+      const std::optional<WriteRange> undone = range_undone_by(entry.requests[i]);
+      if (effect.error == 0) {
+        write.undoes = undone;
+      } else {
+        write.is_failed_undo =
+            undone && command::RequestReader(entry.requests[i]).flags().transaction;
+      }
+      visit(write);
     }
     return true;
   });

@@ -32,21 +32,16 @@ class IdCheck {
 
   // The id in a row that the undo reverts or removes must still mean what it did after the write.
   // `condition` selects such rows `n`.
-  void check_holders(const std::string& condition) {
-    if (!summary_.has_other_holders) return;
+  void check_rows(const std::string& condition) {
     const std::string id = staged("n", {id_.column}).front();
-    note_all("n",
-             id_.link == nullptr ? "a later row has this key"
-                                 : fmt::format("it belongs to a later row of {}", table_name_),
-             fmt::format("{} n WHERE {} <> {} AND {}", change_.new_rows,
-                         holders_.holder_of(id_.after, id),
-                         holders_.had_holder(id_.after, id, IdHolders::kOfWrite), condition));
-  }
-
-  // Such a row must be the one that was there after the write.
-  void check_rows() {
-    check_holders("1");
-    const std::string id = staged("n", {id_.column}).front();
+    if (summary_.has_other_holders) {
+      note_all("n",
+               id_.link == nullptr ? "a later row has this key"
+                                   : fmt::format("it belongs to a later row of {}", table_name_),
+               fmt::format("{} n WHERE {} <> {} AND {}", change_.new_rows,
+                           holders_.holder_of(id_.after, id),
+                           holders_.had_holder(id_.after, id, IdHolders::kOfWrite), condition));
+    }
     if (!summary_.is_unknown_later) return;
     RowSearch then = search(plan_.states.after, id_.after);
     RowSearch is = search(now_, id_.now);
@@ -54,7 +49,8 @@ class IdCheck {
         id_.link != nullptr
             ? doubt_of_parent()
             : "the row has changed, and history cannot tell whether it is the same one";
-    for (Cursor each = now_.query(fmt::format("SELECT id, {} FROM {} n", id, change_.new_rows));
+    for (Cursor each = now_.query(
+             fmt::format("SELECT id, {} FROM {} n WHERE {}", id, change_.new_rows, condition));
          each.next();) {
       const Row key = each.row().subspan(1);
       if (then.find(key) && is.find(key) && !is.has_row_of(then)) note(each.row()[0], reason);
@@ -194,10 +190,10 @@ void note_reused_ids(Plan& plan, const IdHolders& holders, const std::string& no
     for (const IdColumn& id : id_columns_of(plan.states, change)) {
       IdCheck check(plan, holders, notes, change, id);
       if (is_in_key(change, id)) {
-        if (change.reverts + change.removes > 0) check.check_rows();
+        if (change.reverts + change.removes > 0) check.check_rows("1");
       } else if (change.reverts_any({id.column})) {
-        check.check_holders(fmt::format("EXISTS (SELECT 1 FROM {} o WHERE o.id = n.id AND NOT {})",
-                                        change.old_rows, change.keeps({id.column})));
+        check.check_rows(fmt::format("EXISTS (SELECT 1 FROM {} o WHERE o.id = n.id AND NOT {})",
+                                     change.old_rows, change.keeps({id.column})));
       }
       if (id.link == nullptr) {
         if (change.kind == Change::Kind::kRows && change.may_bring({id.column})) {

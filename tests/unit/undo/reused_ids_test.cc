@@ -260,16 +260,27 @@ TEST(ReusedIdsTest, GrandchildIsRestoredOnlyWithTheHolderOfItsId) {
 }
 
 TEST(ReusedIdsTest, ParentThatIsFoundByAUniqueValueMustBeTheSameRow) {
-  Timeline db(kFamily + "CREATE TABLE m (name REFERENCES p (name)); INSERT INTO m VALUES ('bob')",
-              {"DELETE FROM m"}, false);
-  db.later("DELETE FROM p WHERE id = 2; INSERT INTO p (name) VALUES ('bob')");
-  EXPECT_EQ(db.undo_and_list_conflicts(), "m rowid=1: another row of p has the key of its parent");
+  const std::string setup =
+      kFamily + "CREATE TABLE m (name REFERENCES p (name)); INSERT INTO m VALUES ('bob')";
+  for (const char* rename : {"", "; ALTER TABLE p RENAME TO q"}) {
+    Timeline db(setup, {"DELETE FROM m"}, false);
+    db.later(
+        fmt::format("DELETE FROM p WHERE id = 2; INSERT INTO p (name) VALUES ('bob'){}", rename));
+    EXPECT_THAT(db.undo_and_list_conflicts(), testing::StartsWith("m rowid=1: another row of"));
+  }
+  Timeline db(setup, {"DELETE FROM m; DELETE FROM p WHERE id = 2"}, false);
+  db.later("INSERT INTO p VALUES (NULL, 'bob', 'oslo')");
+  EXPECT_THAT(db.undo_and_list_conflicts({{"m"}}),
+              testing::StartsWith("m rowid=1: another row of"));
 }
 
 TEST(ReusedIdsTest, KeepsALaterReferenceToAnotherRowWithTheSameId) {
-  Timeline db(kFamily, {"UPDATE c SET p = 2"});
-  db.later("UPDATE c SET p = NULL;" + kReusesId + "; UPDATE c SET p = 2");
-  EXPECT_EQ(db.undo_and_list_conflicts(), "c id=10: it belongs to a later row of p");
+  for (const char* rename : {"", "; ALTER TABLE p RENAME TO q"}) {
+    Timeline db(kFamily, {"UPDATE c SET p = 2"});
+    db.later("UPDATE c SET p = NULL;" + kReusesId + "; UPDATE c SET p = 2" + rename);
+    EXPECT_EQ(db.undo_and_list_conflicts(),
+              "c id=10: it belongs to a later row of " + std::string(*rename == 0 ? "p" : "q"));
+  }
 }
 
 TEST(ReusedIdsTest, FollowsIdsInsideKeysAfterTheirTableIsRenamed) {
