@@ -32,11 +32,11 @@ TEST(ReusedIdsTest, ChildDoesNotJoinAnotherRowWithItsParentsId) {
            "DELETE FROM p WHERE id = 2; INSERT INTO p VALUES (NULL, 'bob', 'oslo')",
            "UPDATE p SET id = 9 WHERE id = 2; INSERT INTO p (id) VALUES (2)",
            "INSERT INTO p (id) VALUES (3); UPDATE OR REPLACE p SET id = 2 WHERE id = 3",
-           "INSERT INTO p (id) VALUES (3); UPDATE p SET oid = -oid WHERE id > 1;"
-           "UPDATE p SET oid = 5 + oid WHERE id < 0",
+           ("INSERT INTO p (id) VALUES (3); UPDATE p SET oid = -oid WHERE id > 1;"
+            "UPDATE p SET oid = 5 + oid WHERE id < 0"),
            "REPLACE INTO p VALUES (0, 'bob', 'oslo'), (2, 'eve', 'bern')",
-           "CREATE TRIGGER x AFTER DELETE ON p BEGIN INSERT INTO p (id) VALUES (old.id); END;"
-           "DELETE FROM p WHERE id = 2",
+           ("CREATE TRIGGER x AFTER DELETE ON p BEGIN INSERT INTO p (id) VALUES (old.id); END;"
+            "DELETE FROM p WHERE id = 2"),
        }) {
     Timeline db(kFamily, {"DELETE FROM c"});
     db.later(later);
@@ -50,8 +50,8 @@ TEST(ReusedIdsTest, ParentThatKeepsItsIdIsTheSameRow) {
            "UPDATE p SET id = 2, name = 'rob' WHERE id = 2",
            "REPLACE INTO p VALUES (2, 'rob', 'bern')",
            "INSERT INTO p VALUES (2, 'rob', 'bern') ON CONFLICT DO UPDATE SET name = 'rob'",
-           "INSERT INTO p (id) VALUES (3); DELETE FROM p WHERE id = 3; INSERT INTO p (id) VALUES "
-           "(3)",
+           ("INSERT INTO p (id) VALUES (3); DELETE FROM p WHERE id = 3;"
+            "INSERT INTO p (id) VALUES (3)"),
            "ALTER TABLE p DROP city; VACUUM; UPDATE p SET name = upper(name)",
            rebuild("SELECT * FROM p"),
        }) {
