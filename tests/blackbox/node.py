@@ -186,6 +186,11 @@ class Node:
         """What the process logged since it was last launched."""
         return self.whole_log()[self._log_start:]
 
+    def await_log(self, text):
+        """Fails unless it logs the text. A client may see an effect before the node has logged it."""
+        eventually(lambda: text in self.log() or self.process.poll() is not None)
+        assert text in self.log()
+
     def resident_bytes(self):
         pages = int(Path(f"/proc/{self.process.pid}/statm").read_text().split()[1])
         return pages * os.sysconf("SC_PAGE_SIZE")

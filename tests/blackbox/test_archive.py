@@ -103,7 +103,7 @@ def test_old_copy_of_the_data_directory_stops_and_alerts(start, backups, home):
     for _ in range(9):
         node.client.must(CHANCE)
     wait_for(node, "num_uploads_fail")
-    assert "WARNING: cannot archive writes" in node.log()
+    node.await_log("WARNING: cannot archive writes")
     assert "has forked" in node.client.status("auto_backups.history.error")
     assert "rqlite_backup_history_failing 1" in node.client.send("GET", "/metrics").text
     assert counts(node)["num_uploads_ok"] == 0 and restored(flags[1]) == rows
@@ -132,7 +132,7 @@ def test_marker_is_in_no_encrypted_object_and_the_leader_verifies(start, backups
         return eventually(lambda: node.client.status("auto_backups.last_verification"))
 
     assert verification(*key.identity) == "a restore works"
-    assert "equals the replay before it" in node.log()
+    node.await_log("equals the replay before it")
     assert os.listdir(node.data / "scratch") == []
     newest = max(home.glob("b/history/*/base-*"))
     newest.write_bytes(b"other")

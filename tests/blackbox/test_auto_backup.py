@@ -226,7 +226,7 @@ def test_recovered_cluster_continues_its_backups(make_member, backups, home):
     stop_all([survivor, lost])
     put(survivor, peers(survivor))
     survivor.start()
-    assert "node recovered successfully" in survivor.log()
+    survivor.await_log("node recovered successfully")
     survivor.client.must("INSERT INTO foo(name) VALUES('recovered')")
     wait_until_stored(survivor)
 
@@ -408,7 +408,7 @@ def test_stop_does_not_wait_for_stalled_upload(start, s3, backups):
     node.client.must(TABLE)
     eventually(lambda: "stalled" in s3.log())
     assert seconds_of(node.stop) < 5
-    assert "upload service shutting down" in node.log()
+    node.await_log("upload service shutting down")
 
 
 def test_expired_credentials_are_replaced_at_the_next_check(start, s3, backups, home):
@@ -482,7 +482,7 @@ def test_failed_restore_download_is_fatal_unless_configured_otherwise(make_node,
     assert ("failed to download auto-restore file: failed to download auto-restore file: failed to "
             f"download from http://{s3.address}/rq/none: the server answered 404") in log
     node = start(*backups.restore(s3.place("none"), continue_on_failure=True))
-    assert ", continuing with node startup anyway" in node.log()
+    node.await_log(", continuing with node startup anyway")
     assert counts(node, "downloader")["num_downloads_fail"] == 1
 
 

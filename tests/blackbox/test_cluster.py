@@ -76,7 +76,7 @@ def have_the_third_reaped(make_member, after):
 
 def test_silent_member_is_reaped(make_member):
     first, _ = have_the_third_reaped(make_member, "1s")
-    assert "successfully reaped voting node 3" in first.log()
+    first.await_log("successfully reaped voting node 3")
 
 
 def test_reaped_member_rejoins_and_stays(make_member):
@@ -172,7 +172,7 @@ def test_nodes_authenticate_when_they_join(make_member, home):
     second.start()
     # As a follower the one that nobody told to join does so, too.
     for node in (first, second):
-        assert "WARNING: this node sends passwords to any other nodes in cleartext" in node.log()
+        node.await_log("WARNING: this node sends passwords to any other nodes in cleartext")
     login = basic("ops", "pw")
     assert second.client.send("POST", "/db/execute", [TABLE], login).results == [{}]
     # The leader looks at the login, too.
@@ -198,7 +198,7 @@ def test_member_restarts_without_its_join_password(make_member, home):
         node.launch()
     for node in (first, second):
         eventually(node.is_ready)
-        assert "WARNING: -join-as needs the password of nodes in clear" in node.log()
+        node.await_log("WARNING: -join-as needs the password of nodes in clear")
     code, log = make_member(*flags, first=first).fail_to_start()
     assert code == 1 and "-join-as needs the password of nodes in clear" in log.splitlines()[-1]
 

@@ -217,7 +217,7 @@ def test_the_last_of_two_flags_wins(start_node):
 def test_node_id_flag_names_node(start_node):
     node = start_node("-node-id", "n1")
     assert node.client.status("store.leader.node_id") == "n1"
-    assert f"this node (ID=n1, addr={node.raft_address}) is now Leader" in node.log()
+    node.await_log(f"this node (ID=n1, addr={node.raft_address}) is now Leader")
 
 
 def test_foreign_keys_are_enforced_with_the_flag(start_node):
@@ -265,7 +265,7 @@ def test_stdout_has_only_the_banner(node):
 
 def test_a_restart_finds_its_state(node):
     node.restart()
-    assert f"preexisting node state detected in {node.data}" in node.log()
+    node.await_log(f"preexisting node state detected in {node.data}")
     assert "bootstrapping" not in node.log()
 
 
@@ -274,7 +274,7 @@ def test_a_restart_finds_its_state(node):
 def test_a_signal_stops_the_node_with_exit_code_0(node, number, name):
     node.signal(number)
     assert node.wait() == 0
-    assert f'received signal "{name}"' in node.log()
+    node.await_log(f'received signal "{name}"')
 
 
 def test_signal_during_startup_stops_node(make_node):
@@ -328,8 +328,8 @@ def test_stop_answers_request_in_progress(node):
             answer += part
     assert b"[[2000000]]" in answer
     assert node.wait() == 0
-    assert 'received signal "interrupt"' in node.log()
-    assert "rqlite server stopped" in node.log()
+    node.await_log('received signal "interrupt"')
+    node.await_log("rqlite server stopped")
 
 
 # Start-ups that cannot succeed.

@@ -60,7 +60,7 @@ def test_dns_hosts_from_environment_bootstrap_cluster(make_nodes):
     wait_until_one(nodes)
     for node in nodes:
         eventually(node.has_booted)
-        assert "discovery mode: dns" in node.log()
+        node.await_log("discovery mode: dns")
         disco = node.client.status("disco")
         assert disco["mode"] == "dns"
         assert disco["name"] == "rqlite"
@@ -232,14 +232,13 @@ def test_first_node_bootstraps_and_others_join(make_nodes, store):
     nodes = make_nodes(3, *store.flags)
     launch(nodes)
     wait_until_one(nodes)
-    winners = [node for node in nodes
-               if "node registered as leader using discovery service" in node.log()]
+    winners = eventually(lambda: [node for node in nodes
+                                  if "node registered as leader using discovery service" in node.log()])
     assert len(winners) == 1
     for node in nodes:
-        assert "no preexisting nodes, registering with discovery service" in node.log()
+        node.await_log("no preexisting nodes, registering with discovery service")
         if node not in winners:
-            assert (f"discovery service returned {winners[0].raft_address} as join address"
-                    in node.log())
+            node.await_log(f"discovery service returned {winners[0].raft_address} as join address")
     eventually(lambda: says_it_leads(store, leader_of(nodes)))
     disco = nodes[0].client.status("disco")
     assert disco["mode"] == store.flags[1]
@@ -262,8 +261,7 @@ def test_new_leader_registers_itself(make_nodes, store):
     eventually(lambda: update in new.log())  # it says so when the other side has answered
     # The old one comes back without asking for anything.
     old.start()
-    assert ("preexisting node configuration detected, not registering with discovery service"
-            in old.log())
+    old.await_log("preexisting node configuration detected, not registering with discovery service")
     wait_until_one(nodes)
 
 
@@ -274,7 +272,7 @@ def test_node_killed_after_claiming_key_bootstraps_after_restart(make_nodes, sto
     node.kill()
     assert entry_of(store)["id"] == "n1"
     node.start()
-    assert "node registered as leader using discovery service" in node.log()
+    node.await_log("node registered as leader using discovery service")
     assert len(node.client.status("store.nodes")) == 1
 
 
@@ -302,7 +300,7 @@ def test_node_removed_before_first_data_joins_with_new_raft_id(make_nodes, store
     first.client.must("DELETE FROM t", "VACUUM")
     second.launch()
     wait_until_one([first, second])
-    assert "this node was removed from its cluster, and rejoins it as a new member" in second.log()
+    second.await_log("this node was removed from its cluster, and rejoins it as a new member")
 
 
 def test_signal_stops_node_joining_through_store(make_nodes, store):

@@ -179,7 +179,7 @@ def test_incomplete_last_log_record_is_removed_and_reported(killed, cut):
     overwrite(path, end - cut, b"\0" * cut)
     killed.start()
     assert killed.client.column("SELECT key FROM written") == [str(n) for n in range(9)]
-    assert "removed an incomplete write from before a crash" in killed.log()
+    killed.await_log("removed an incomplete write from before a crash")
     assert plain(killed.client, "again")
     killed.kill()
     killed.start()
@@ -195,7 +195,7 @@ def test_truncated_log_file_keeps_intact_records(killed, cut):
     # Records are padded: what was cut off behind the last one is no loss.
     whole = 10 if cut == 0 else 9
     assert killed.client.column("SELECT key FROM written") == [str(n) for n in range(whole)]
-    assert f"removed an incomplete write from before a crash: {path}" in killed.log()
+    killed.await_log(f"removed an incomplete write from before a crash: {path}")
     assert path.stat().st_size == size
     assert plain(killed.client, "again")
     killed.kill()

@@ -63,7 +63,7 @@ def test_members_restart_without_node_named_in_join_flag(trio):
     for node in trio[1:]:
         eventually(node.is_ready)
         eventually(lambda: "node HTTP API available at" in node.log())
-        assert "this node is a member already, and its cluster has a leader" in node.log()
+        node.await_log("this node is a member already, and its cluster has a leader")
     trio[1].client.must([INSERT, 2])
     assert trio[2].rows("strong") == 2
 
@@ -187,7 +187,7 @@ def test_leadership_transfer_between_members_without_prior_connection(calm_trio,
 def test_stopping_leader_transfers_leadership(trio):
     old = trio.leader()
     assert old.stop() == 0
-    assert "stepping down as Leader before shutdown" in old.log()
+    old.await_log("stepping down as Leader before shutdown")
     trio.leader(within=0.5)
 
 

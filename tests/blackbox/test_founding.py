@@ -57,7 +57,8 @@ def test_three_nodes_bootstrap_one_cluster(make_founders):
         eventually(node.has_booted)
     assert any("reached expected bootstrap count of 3, starting cluster bootstrap" in node.log()
                for node in nodes)
-    assert all("cluster bootstrap successful, servers: n1 at" in node.log() for node in nodes)
+    for node in nodes:
+        node.await_log("cluster bootstrap successful, servers: n1 at")
     assert not any("bootstrapping single new node" in node.log() for node in nodes)
 
 
@@ -70,7 +71,7 @@ def test_node_serves_status_before_bootstrap_and_is_not_ready(make_founders):
         assert node.client.send("GET", "/status").status == 200
         assert node.client.send("GET", "/readyz").status == 503
         assert node.client.status("store.nodes") == []
-        assert "failed to notify all targets: [" in node.log()
+        node.await_log("failed to notify all targets: [")
 
 
 def test_restart_with_bootstrap_flags_keeps_cluster(make_founders):
@@ -169,8 +170,8 @@ def test_removed_node_with_bootstrap_flags_rejoins(make_founders):
 def test_bootstrap_expect_without_join_starts_single_node(make_node):
     node = make_node("-bootstrap-expect", "3")
     node.start()
-    assert "bootstrapping single new node" in node.log()
-    assert "WARNING: -bootstrap-expect does nothing without -join or -disco-mode" in node.log()
+    node.await_log("bootstrapping single new node")
+    node.await_log("WARNING: -bootstrap-expect does nothing without -join or -disco-mode")
     assert len(node.client.status("store.nodes")) == 1
 
 

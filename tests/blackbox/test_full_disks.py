@@ -77,7 +77,7 @@ def test_leader_with_full_disk_transfers_leadership(make_member, small_disk, lea
         new = write_until_another_leads(full, others, ledger)
         for node in nodes:
             write_some(node, ledger, f"after {node.raft_port}")
-        assert f"disk is full: asking node {new.flags[1]} at {new.raft_address} to lead" in full.log()
+        full.await_log(f"disk is full: asking node {new.flags[1]} at {new.raft_address} to lead")
         assert full.client.query(["SELECT 1"], level="none").status == 200
         # It does not want to lead while that lasts.
         reply = new.client.send("POST", "/leader?wait", {"id": "1"},
@@ -223,7 +223,7 @@ def test_leader_reports_that_no_majority_can_store(make_member, small_disk):
         assert "no majority has stored it in time" in write.result().text
         assert "no majority" in strong.result().text
     assert value(leader, "rqlite_raft_commit_stalled") == 1
-    assert "no majority of the members stores this leader's entries" in leader.log()
+    leader.await_log("no majority of the members stores this leader's entries")
     assert "no majority stores what this node sends" in leader.client.execute(
         [[INSERT, "refused"]]).text
     ballast.drop()

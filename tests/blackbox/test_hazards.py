@@ -290,7 +290,7 @@ def test_accidental_second_cluster_with_data_refuses_writes_when_first_cluster_s
     eventually(lambda: not trio[0].is_ready())
     why = "counts this node as a member of its cluster, so this node has lost its data"
     assert why in trio[0].client.send("GET", "/readyz").text
-    assert why in trio[0].log()
+    trio[0].await_log(why)
     assert why in trio[0].client.execute([[INSERT, "c"]]).text
     assert trio[0].client.queue([[INSERT, "d"]]).status == 503
     assert trio[0].rows("strong") == 2  # what it has can still be read

@@ -69,7 +69,7 @@ def test_repeated_join_of_member_changes_nothing(trio):
     second = trio[1]
     assert second.stop() == 0
     second.start()
-    assert "successfully joined cluster at" in second.log()
+    second.await_log("successfully joined cluster at")
     assert ids(trio[0].client.send("GET", "/nodes").json) == ["1", "2", "3"]
 
 
@@ -137,7 +137,7 @@ def test_signal_stops_node_waiting_to_join(home):
     eventually(lambda: "sleeping" in node.log())
     node.signal(15)
     assert node.wait() == 1
-    assert "join operation canceled" in node.log()
+    node.await_log("join operation canceled")
 
 
 @pytest.mark.parametrize("expect", [(), ("-bootstrap-expect", "3")])
@@ -154,7 +154,7 @@ def test_signal_stops_node_probing_unresponsive_addresses(home, expect):
         node.signal(15)
         assert node.wait() == 1
         assert time.monotonic() - began < 1.5  # one address has two seconds
-        assert "canceled" in node.log()
+        node.await_log("canceled")
     finally:
         for each in silent:
             each.close()

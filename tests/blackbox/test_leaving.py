@@ -52,7 +52,7 @@ def test_leader_leaves_cluster_at_stop(start_trio):
     trio = start_trio(LEAVES)
     trio[0].client.must([INSERT, 1])
     assert trio[0].stop() == 0, trio[0].log()
-    assert REMOVED in trio[0].log()
+    trio[0].await_log(REMOVED)
     leader = Nodes(trio[1:]).leader()
     assert members(leader) == ["2", "3"]
     assert leader.rows("strong") == 1
@@ -70,7 +70,7 @@ def test_leader_and_follower_leave_concurrently(start_trio, turn, other):
         node.signal(15)
     assert [node.wait(30) for node in leaving] == [0, 0], [node.log() for node in leaving]
     for node in leaving:
-        assert REMOVED in node.log()
+        node.await_log(REMOVED)
     assert members(stays) == [stays.flags[1]]
     stays.client.must([INSERT, 1])
     assert stays.rows("strong") == 1
@@ -107,7 +107,7 @@ def test_joining_node_stops_without_leaving(make_member):
         node.launch()
         eventually(lambda: "node state detected" in node.log())
         assert node.stop() == 1
-    assert NO_MEMBER in node.log()
+    node.await_log(NO_MEMBER)
     assert node.log().endswith("failed to join cluster: join operation canceled\n")
 
 
@@ -120,7 +120,7 @@ def test_member_with_unanswered_join_leaves_cluster_at_stop(start_trio):
                          *trio[2].flags[at + 2:], LEAVES)
         trio[2].start()
         assert trio[2].stop() == 0
-    assert REMOVED in trio[2].log()
+    trio[2].await_log(REMOVED)
     assert members(trio.leader()) == ["1", "2"]
 
 
@@ -135,7 +135,7 @@ def test_single_node_cannot_leave(make_member):
     node = make_member(LEAVES)
     node.start()
     assert node.stop() == 1
-    assert "need at least one voter in configuration: {[]}" in node.log()
+    node.await_log("need at least one voter in configuration: {[]}")
     assert "rqlite server stopped" not in node.log()
     node.start()  # and nothing is lost
 
@@ -147,8 +147,7 @@ def test_leaving_without_majority_fails(start_trio):
     eventually(lambda: trio[2].leader_address() == "")
     trio[2].signal(15)
     assert trio[2].wait(30) == 1
-    assert "failed to remove this node from cluster before shutdown: leader not found" in \
-        trio[2].log()
+    trio[2].await_log("failed to remove this node from cluster before shutdown: leader not found")
 
 
 @pytest.mark.parametrize("perms, code", [(("join", "remove"), 0), (("join",), 1)])

@@ -216,11 +216,11 @@ def test_each_cell_has_its_outcome_through_a_follower(make_member, home):
             assert ("hunter2" if name == "reader" else "lacks the right") in reply.text
     for node in leader, follower:
         eventually(lambda: 'user "root" changed the schema' in node.log())
-    assert 'asks to add node "2"' in leader.log()
+    leader.await_log('asks to add node "2"')
     assert ask(follower, "POST", "/leader?wait", ROOT_LOGIN).status == 200
-    assert f'user "root" through the node at {follower.host} asks the leader to step down' in leader.log()
+    leader.await_log(f'user "root" through the node at {follower.host} asks the leader to step down')
     eventually(lambda: ask(follower, "DELETE", "/remove", ROOT_LOGIN, {"id": "1"}).status == 200)
-    assert f'user "root" at {follower.host} asks to remove node "1"' in follower.log()
+    follower.await_log(f'user "root" at {follower.host} asks to remove node "1"')
 
 
 def test_dry_run_has_the_same_outcomes(start_limited):
@@ -298,14 +298,14 @@ def test_log_names_only_authenticated_users(start_limited, home):
         database.execute("CREATE TABLE t(a)")
     assert ask(node, "POST", "/boot", ROOT_LOGIN, (home / "boot.db").read_bytes()).status == 200
     for line in "asks to load SQL of 16 bytes", "asks to boot from a database":
-        assert f'user "root" at {node.host} {line}' in node.log()
+        node.await_log(f'user "root" at {node.host} {line}')
     assert "mallory" not in node.log()
 
 
 def test_mistyped_limit_keeps_the_node_from_starting(make_node, home):
     node = make_node(*write_users(home, [limited("agent", {"t": ["read"]}, maxrows=1)]))
     node.fail_to_start()
-    assert 'entry 1: limited user agent: unknown key "maxrows"' in node.log()
+    node.await_log('entry 1: limited user agent: unknown key "maxrows"')
 
 
 def test_limited_user_must_retry_below_the_cluster_level(make_node, home):

@@ -72,7 +72,7 @@ def test_vacuum_shrinks_database_through_log(start_node):
     assert sorted(status) == ["last_vacuum", "next_vacuum_after"]
     assert -60 < seconds_until(status["last_vacuum"]) < 0
     assert seconds_until(status["next_vacuum_after"]) < 1.1
-    assert "auto-vacuum took" in node.log()
+    node.await_log("auto-vacuum took")
     counts = client.send("GET", "/debug/vars?key=store").json["store"]
     assert counts["num_auto_vacuums"] >= 1
     assert counts["num_auto_vacuums_failed"] == counts["num_auto_optimizes"] == 0
@@ -153,7 +153,7 @@ def test_damaged_schedule_file_restarts_schedule(start_node):
     node.stop()
     (node.data / "maintenance").write_bytes(b"\xff\x00 rubbish")
     node.start()
-    assert "restarting the maintenance schedule" in node.log()
+    node.await_log("restarting the maintenance schedule")
     assert 3500 < seconds_until(node.client.status("store.auto_vacuum.next_vacuum_after")) <= 3600
 
 
@@ -181,7 +181,7 @@ def test_vacuum_is_not_started_without_disk_space(start_node, small_disk):
     fill(node.client, 4000)
     Ballast(small_disk).fill(leave=6 * MEBI)
     eventually(lambda: count(node.client, "failures", "vacuum") > 0)
-    assert "auto-vacuum failed: it takes " in node.log()
+    node.await_log("auto-vacuum failed: it takes ")
     node.client.must("INSERT INTO t(a) VALUES(1)")
     assert node.client.send("GET", "/readyz").status == 200
 

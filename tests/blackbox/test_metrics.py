@@ -143,6 +143,7 @@ def test_slow_statements_are_logged(start_queue):
     node = start_queue("-slow-query", "1ns", "-slow-query-parameters")
     node.client.must("CREATE TABLE slow(n)", ["INSERT INTO slow VALUES(?)", "mira"])
     assert node.client.rows("SELECT ?", 7) == [[7]]
+    assert node.stop() == 0  # a request is logged after its answer
     assert re.search(r"slow write, \S+: INSERT INTO slow VALUES\(\?\) \[parameters: 'mira'\]\n", node.log())
     assert re.search(r"slow read, \S+: SELECT \? \[parameters: 7\]\n", node.log())
 

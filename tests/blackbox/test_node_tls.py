@@ -35,9 +35,9 @@ def test_required_common_name_of_nodes_is_checked(make_member, authority):
     pair, other = authority.issue("member"), authority.issue("other")
     first = make_member(*tls(authority, pair, *required))
     first.start()
-    assert "enabling node-to-node encryption with " in first.log()
+    first.await_log("enabling node-to-node encryption with ")
     refused(make_member, first, *tls(authority, other, *required))
-    assert "the common name is not the one that is required" in first.log()
+    first.await_log("the common name is not the one that is required")
     second = make_member(*tls(authority, pair, *required), first=first)
     second.start()
     second.client.must(TABLE, [INSERT, 1])
@@ -84,7 +84,7 @@ def test_nodes_use_replaced_certificates(make_member, authority, home):
     authority.issue("new").install(pair)
     assert [served(node, authority) for node in nodes] == ["new", "new"]
     for node in nodes:
-        assert f"reloading certificate at {pair.certificate} and key at {pair.key}" in node.log()
+        node.await_log(f"reloading certificate at {pair.certificate} and key at {pair.key}")
     # Who talked already goes on, and so does whoever comes now.
     nodes[1].client.must([INSERT, 2])
     nodes.append(make_member(*tls(authority, pair), first=nodes[1]))

@@ -169,4 +169,4 @@ def test_changed_database_of_stopped_node_is_logged_at_its_start(node):
     program.run("UPDATE c SET n = 7")
     program.close()
     node.start()
-    assert "was written to after this node's last snapshot" in node.log()
+    node.await_log("was written to after this node's last snapshot")

@@ -437,7 +437,7 @@ def test_stop_of_joining_member_stores_accepted_writes(calm_trio, nowhere, numbe
         assert node.client.queue([[TRIO_INSERT, n]]).status == 200
     assert stop_joining(node, number) == 0
     assert left_behind(node) is None
-    assert "received signal" in node.log()
+    node.await_log("received signal")
     assert trio[0].rows("strong") == 20
 
 
@@ -450,7 +450,7 @@ def test_stop_of_joining_leader_stores_writes_before_leadership_transfer(calm_tr
     for n in range(20):
         assert node.client.queue([[TRIO_INSERT, n]]).status == 200
     assert stop_joining(node) == 0
-    assert "stepping down as Leader before shutdown" in node.log()
+    node.await_log("stepping down as Leader before shutdown")
     assert trio.leader().rows("strong") == 20
 
 

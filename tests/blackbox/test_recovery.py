@@ -168,7 +168,7 @@ def test_unknown_member_in_peers_file_is_ignored(trio):
     entries = json.loads(peers(trio[0])) + [{"id": "9", "address": "127.0.0.1:1"}]
     put(trio[0], json.dumps(entries))
     trio[0].start()
-    assert "node with ID 9, at 127.0.0.1:1, is not a member that this node knows" in trio[0].log()
+    trio[0].await_log("node with ID 9, at 127.0.0.1:1, is not a member that this node knows")
     assert members(trio[0]) == ["1"]
 
 
@@ -303,8 +303,8 @@ def recovered(trio):
 
 def test_recovered_peers_without_data_join_peer_with_data(recovered):
     for node in recovered[:2]:
-        assert "this node has no data to recover, and joins the peers that have some" in node.log()
-        assert f"at {node.raft_address}, has lost its data" in recovered[2].log()
+        node.await_log("this node has no data to recover, and joins the peers that have some")
+        recovered[2].await_log(f"at {node.raft_address}, has lost its data")
     check_recovered(recovered[2])
     assert members(recovered[0]) == ["1", "2", "3"]
     recovered.leader().client.must([INSERT, 2])
@@ -318,7 +318,7 @@ def test_same_peers_file_at_next_start_changes_nothing(recovered):
     launch_with(recovered.peers, *recovered)
     for node in recovered:
         eventually(node.is_ready)
-        assert "recovery skipped" in node.log()
+        node.await_log("recovery skipped")
         assert not (node.data / "raft" / "peers.json").exists()
     recovered.leader().client.must([INSERT, 2])
     recovered.wait_until_equal()
@@ -332,7 +332,7 @@ def test_peers_file_before_each_start_of_healthy_cluster_changes_nothing(trio):
         assert node.stop() == 0
         put(node, text)
         node.start()
-        assert "recovery skipped: the cluster consists of these peers already" in node.log()
+        node.await_log("recovery skipped: the cluster consists of these peers already")
         trio.leader().client.must([INSERT, count])
     stop_all(trio)
     launch_with(text, *trio)
@@ -346,7 +346,7 @@ def test_peers_file_with_other_members_changes_nothing_while_there_is_a_leader(t
     assert trio[2].stop() == 0
     put(trio[2], peers(*trio[1:]))
     trio[2].start()
-    assert "recovery skipped: the cluster has a leader" in trio[2].log()
+    trio[2].await_log("recovery skipped: the cluster has a leader")
     trio.leader().client.must([INSERT, 1])
     trio.wait_until_equal()
     assert trio[2].rows() == 1 and members(trio[2]) == ["1", "2", "3"]

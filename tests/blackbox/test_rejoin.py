@@ -38,7 +38,7 @@ def rejoin(nodes, node):
     assert node.stop() == 0
     nodes[0].client.must([INSERT, "while it was away"])
     node.start()
-    assert "this node was removed from its cluster, and rejoins it as a new member" in node.log()
+    node.await_log("this node was removed from its cluster, and rejoins it as a new member")
     assert "rqlite server stopped" not in node.log()  # it goes on
     assert identity(node) != before
     eventually(lambda: members(nodes[0]) == ["1", "2", "3"])

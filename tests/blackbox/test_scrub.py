@@ -99,7 +99,7 @@ def test_different_follower_replaces_its_database(trio, change):
     assert follower.rows("linearizable") == ROWS
     eventually(lambda: replacements(follower) == 1)
     assert content_of(follower) == right
-    assert "tables that differ from those of the other members: t" in follower.log()
+    follower.await_log("tables that differ from those of the other members: t")
     assert metric(follower, "rqlite_database_differences_total") == 1
     assert metric(follower, "rqlite_database_replacements_total") == 1
     assert metric(follower, "rqlite_database_differs") == 0
@@ -158,7 +158,7 @@ def test_difference_between_two_members_is_only_reported(make_member):
     change_behind_its_back(second, add_row)
     found = scrub(first)
     assert (found["differing"], found["disputed"]) == ({}, ["t"])
-    assert "no majority says which is right" in make_member.all.leader().log()
+    make_member.all.leader().await_log("no majority says which is right")
 
 
 def test_scrub_of_single_node_finds_damage(node):
@@ -167,7 +167,7 @@ def test_scrub_of_single_node_finds_damage(node):
     change_behind_its_back(node, change_byte("rfind"))
     found = scrub(node)
     assert list(found["damaged"]) == ["t"]
-    assert "SQLite finds table t damaged" in node.log()
+    node.await_log("SQLite finds table t damaged")
     assert node.client.value("SELECT count(*) FROM other") == 1  # it goes on
 
 

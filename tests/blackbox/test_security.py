@@ -64,8 +64,8 @@ def test_only_the_owner_can_read_the_data_directory(node, home):
 def test_secrets_in_urls_are_masked_in_all_output(start_node):
     node = start_node("-http-allow-origin", "https://ops:hidden1@example.com/?token=hidden2&code=hidden3")
     shown = "https://ops:xxxxx@example.com/?token=xxxxx&code=xxxxx"
-    assert f"setting http-allow-origin = {shown}, from the command line" in node.log()
-    assert f"-http-allow-origin {shown}" in node.log()
+    node.await_log(f"setting http-allow-origin = {shown}, from the command line")
+    node.await_log(f"-http-allow-origin {shown}")
     variables = node.client.send("GET", "/debug/vars")
     assert shown in variables.json["cmdline"]
     for text in (node.log(), variables.text, node.client.send("GET", "/status").text):

@@ -17,7 +17,7 @@ def test_settings_come_from_file_and_environment(make_node, home):
                  "setting node-id = variable, from RQLITED_NODE_ID",
                  "setting write-queue-capacity = 9, from the command line",
                  "WARNING: the environment variable RQLITED_NODEID is ignored"):
-        assert text in node.log()
+        node.await_log(text)
 
 
 def test_invalid_settings_file_is_fatal(home):

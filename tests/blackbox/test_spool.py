@@ -84,7 +84,7 @@ def test_stop_on_a_full_disk_keeps_the_queue(start_stuck):
     assert node.stop() == 0
     waiting.join()
     assert replies[0].status == 200 and "the write is in its spool" in replies[0].json["error"]
-    assert f"to {stuck.numbers[-1] + 1}: the next start delivers them" in node.log()
+    node.await_log(f"to {stuck.numbers[-1] + 1}: the next start delivers them")
     stuck.make_room()
     node.start()
     flush(node)

@@ -145,7 +145,7 @@ def test_status_and_log_show_tls(node, server):
         "key_file": str(server.key), "ca_file": "", "next_protos": ["http/1.1"]}
     assert re.search(rf"^\[http\] .{{19}} secure HTTPS server enabled with cert {server.certificate}, "
                      rf"key {server.key}, mutual TLS disabled$", node.log(), re.M)
-    assert f"node HTTP API available at https://{node.address}\n" in node.log()
+    node.await_log(f"node HTTP API available at https://{node.address}\n")
 
 
 def test_status_without_tls_shows_disabled(start_node):
@@ -276,7 +276,7 @@ def test_valid_client_certificate_is_accepted(strict, authority):
     tls = strict.client.status("http.tls")
     assert tls["client_auth"] == "RequireAndVerifyClientCert"
     assert tls["ca_file"] == str(authority.certificate)
-    assert f", CA cert {authority.certificate}, mutual TLS enabled\n" in strict.log()
+    strict.await_log(f", CA cert {authority.certificate}, mutual TLS enabled\n")
 
 
 @pytest.mark.parametrize("who, alert", [
@@ -305,11 +305,11 @@ def test_required_common_name_of_client_is_checked(folder, authority, server):
                     client=authority.client(authority.issue("declan")))
     try:
         assert node.client.send("GET", "/readyz").status == 200
-        assert ', mutual TLS enabled, required client CN "declan"\n' in node.log()
+        node.await_log(', mutual TLS enabled, required client CN "declan"\n')
         for name in ("fiona", "Declan", "declan.example.com"):
             with pytest.raises(ssl.SSLError, match="HANDSHAKE_FAILURE"):
                 talk(node, authority.client(authority.issue(name)))
-        assert "the common name is not the one that is required" in node.log()
+        node.await_log("the common name is not the one that is required")
         assert node.client.send("GET", "/readyz").status == 200
     finally:
         node.kill()

@@ -22,9 +22,9 @@ def test_files_of_users_and_of_changes(start_node, home):
     changes = {"endpoint": "stdout", "tables_filter": "^t$", "tls": {"servername": "x"}}
     node = start_node("-auth", file_with(home / "users", users),
                       "-cdc-config", file_with(home / "cdc", changes))
-    assert f'user "bob": {warning("perm", "perms")}' in node.log()
-    assert f'-cdc-config: {warning("tables_filter", "table_filter")}' in node.log()
-    assert f'-cdc-config, in tls: {warning("servername", "server_name")}' in node.log()
+    node.await_log(f'user "bob": {warning("perm", "perms")}')
+    node.await_log(f'-cdc-config: {warning("tables_filter", "table_filter")}')
+    node.await_log(f'-cdc-config, in tls: {warning("servername", "server_name")}')
     assert node.log().count("the unknown key") == 3
 
 
@@ -42,4 +42,4 @@ def test_peers_file(node):
     assert node.stop() == 0
     put(node, json.dumps([{"id": node.raft_address, "address": node.raft_address, "nonvoter": False}]))
     node.start()
-    assert f'peers.json: {warning("nonvoter", "non_voter")}' in node.log()
+    node.await_log(f'peers.json: {warning("nonvoter", "non_voter")}')

@@ -50,7 +50,7 @@ def test_writes_over_write_timeout_fail_on_any_node_and_in_queue(make_member):
     trio.wait_until_equal()
     for node in trio:
         assert node.rows() == 4
-        assert f"steps (-write-timeout): {ENDLESS}" in node.log()
+        node.await_log(f"steps (-write-timeout): {ENDLESS}")
     trio[2].kill()
     trio[2].start()
     trio.wait_until_equal()
@@ -116,7 +116,7 @@ def test_node_names_long_write_and_stops_during_it(make_member):
     eventually(lambda: f"other writes wait for request {name}, which has run for" in node.log())
     assert node.rows("none") == 0
     assert node.stop() == 0
-    assert f"interrupting request {name} to shut down: {ENDLESS}" in node.log()
+    node.await_log(f"interrupting request {name} to shut down: {ENDLESS}")
 
 
 def test_node_is_not_ready_while_a_write_outlasts_its_write_timeout(make_member):
