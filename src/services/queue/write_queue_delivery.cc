@@ -1,0 +1,168 @@
+// How a WriteQueue sends its batches, and passes on their outcomes.
+#include <algorithm>
+#include <utility>
+
+#include "common/base/log.h"
+#include "services/queue/write_queue.h"
+
+namespace rqlite::queue {
+
+class WriteQueue::Answer final : public replica::WriteCallback {
+ public:
+  Answer(WriteQueue& queue, std::uint64_t first, std::uint64_t attempt)
+      : queue_(queue), first_(first), attempt_(attempt) {}
+  void committed() override { queue_.on_committed(first_, attempt_); }
+  void applied(raft::Index index, std::vector<command::RequestResult> results) override {
+    queue_.on_applied(first_, index, std::move(results));
+  }
+  void failed(const Status& why) override { queue_.on_failed(first_, why); }
+
+ private:
+  WriteQueue& queue_;
+  const std::uint64_t first_;
+  const std::uint64_t attempt_;
+};
+
+void WriteQueue::send_due() {
+  bool wake = false;
+  {
+    MutexLock lock(mutex_);
+    // Another thread is sending, one at a time to keep the order. Before it stops it checks again,
+    // under the lock, for batches that are due, so it also sends this one.
+    if (sending_) return;
+    sending_ = true;
+    while (std::optional<Pipeline::Send> send = next_to_send()) {
+      const std::uint64_t first = send->first;
+      auto answer = std::make_unique<Answer>(*this, first, send->attempt);
+      mutex_.unlock();
+      if (send->stored_at) {
+        target_.confirm(*send->stored_at, std::move(answer));
+      } else {
+        // After a crash, the dead letter of an applied request comes from its record.
+        if (spool_ != nullptr) spool_->flush();
+        target_.write(std::move(send->batch), {target_.raft_id().value(), epoch_, first},
+                      std::move(answer));
+      }
+      mutex_.lock();
+    }
+    sending_ = false;
+    completed_.notify_all();
+    const std::optional<TimePoint> next = next_event();
+    wake = next.has_value();
+  }
+  if (wake) changed_.notify_one();
+}
+
+std::optional<Pipeline::Send> WriteQueue::next_to_send() {
+  if (drained_ || stopping_) return std::nullopt;
+  const TimePoint now = clock_.now();
+  const std::uint32_t level = target_.cluster_level();
+  const bool has_backlog = backlog_.requests() > limits_.waiting.capacity;
+  merging_.update({target_.batch_bytes_wanted(), level, has_backlog}, now);
+  pipeline_.close_through(draining_ ? accepted_ : flush_to_);
+  if (std::optional<Pipeline::Send> again = pipeline_.next_to_send(now, level)) {
+    if (again->is_repeated) counts_.resends++;
+    return again;
+  }
+  const std::optional<Pipeline::Slot> slot = next_slot();
+  const std::optional<TimePoint> due = batch_due(slot);
+  if (!due || *due > now) return std::nullopt;
+  Batch batch = batcher_.take(slot->bytes_max);
+  if (is_flushing() && batch.reason == FlushReason::kTime) batch.reason = FlushReason::kWaiter;
+  if (!admissions_.empty() || backlog_.requests() > 0) batch.reason = FlushReason::kSize;
+  if (backlog_.requests() > 0) spooler_->wake();
+  counts_.count_sent(batch, now);
+  const std::size_t merged_bytes = merging_.bytes();
+  merging_.note_added(batch.requests);
+  pipeline_.add(std::move(batch.requests), batch.arrived.front(), now, merged_bytes);
+  // A batch that took its whole timeout to fill shows that no heavy load is to come.
+  const bool stays_open = merging_.bytes() > 0 && !draining_ && batch.reason == FlushReason::kSize;
+  pipeline_.close_through(stays_open ? flush_to_ : accepted_);
+  return pipeline_.next_to_send(now, level);
+}
+
+void WriteQueue::on_committed(std::uint64_t first, std::uint64_t attempt) {
+  MutexLock lock(mutex_);
+  pipeline_.committed(first, attempt);
+}
+
+void WriteQueue::on_applied(std::uint64_t first, raft::Index index,
+                            std::vector<command::RequestResult> results) {
+  std::optional<CompletedBatch> answers;
+  {
+    MutexLock lock(mutex_);
+    std::optional<Pipeline::CompletedBatch> completed =
+        pipeline_.applied(first, {index, std::move(results)}, clock_.now());
+    if (!completed) return;
+    answers = begin_answers(std::move(*completed));
+  }
+  // Send the next batch before calling this one's waiters.
+  send_due();
+  changed_.notify_one();
+  finish_answers(std::move(*answers));
+}
+
+WriteQueue::CompletedBatch WriteQueue::begin_answers(Pipeline::CompletedBatch completed) {
+  answering_++;
+  counts_.count_completed(completed);
+  applied_index_ = std::max(applied_index_, completed.outcome.index);
+  std::vector<Request>& requests = completed.requests;
+  completed.outcome.results.resize(requests.size());
+  backlog_.delivered(requests.size(), false);
+  const std::uint64_t first = requests.front().number;
+  for (auto each = waiters_.lower_bound(first);
+       each != waiters_.end() && each->first <= requests.back().number;
+       each = waiters_.erase(each)) {
+    requests[each->first - first].waiter = std::move(each->second);
+  }
+  if (spooler_) pass_to_spooler(completed);
+  return {std::move(completed), take_settled()};
+}
+
+void WriteQueue::pass_to_spooler(Pipeline::CompletedBatch& completed) {
+  const StreamId stream{target_.raft_id().value(), epoch_};
+  std::vector<FailedRequest> failures;
+  for (std::size_t i = 0; i < completed.requests.size(); i++) {
+    add_failure(failures, stream, completed.requests[i], completed.outcome.results[i]);
+  }
+  merging_.note_completed(completed.requests, failures.size(), clock_.now());
+  spooler_->completed(std::move(failures), pipeline_.completed_to());
+  if (spool_ != nullptr && spool_->lacks_spare()) spooler_->wake();
+}
+
+void WriteQueue::finish_answers(CompletedBatch answers) {
+  auto& [requests, outcome, took] = answers.completed;
+  for (std::size_t i = 0; i < requests.size(); i++) {
+    if (!requests[i].waiter) continue;
+    requests[i].waiter->applied(requests[i].number, outcome.index, std::move(outcome.results[i]));
+  }
+  for (const std::function<void()>& each : answers.settled) each();
+  MutexLock lock(mutex_);
+  answering_--;
+  // Notify under the lock: once drain() sees the change, the queue may be destroyed.
+  completed_.notify_all();
+}
+
+void WriteQueue::on_stream_applied(std::uint64_t epoch, std::uint64_t first, raft::Index index,
+                                   std::vector<command::RequestResult> results) {
+  // Batches of an earlier start have no waiters here.
+  if (epoch != epoch_) return;
+  MutexLock lock(mutex_);
+  pipeline_.applied_here(first, {index, std::move(results)});
+  completed_.notify_all();
+}
+
+void WriteQueue::on_failed(std::uint64_t first, const Status& why) {
+  bool never = false;
+  {
+    MutexLock lock(mutex_);
+    counts_.count_failure(why.code());
+    backlog_.failed(why.code(), clock_.now());
+    never = pipeline_.failed(first, why, clock_.now());
+  }
+  if (never)
+    log("queue", "cannot store the batch that starts at sequence number {}: {}", first, why.text());
+  changed_.notify_one();
+}
+
+}  // namespace rqlite::queue
