@@ -84,6 +84,7 @@ void PageSum::restart(std::uint64_t pages, std::optional<std::uint64_t> sum) {
   sum_ = sum.value_or(0);
   summed_ = sum ? pages : 0;
   removed_.clear();
+  is_removed_.clear();
   settle(pages);
 }
 
@@ -92,14 +93,22 @@ Status PageSum::remove(const sqlite::WalPages& changes, File& main, std::uint64_
   is_changing_ = true;
   std::vector<std::uint32_t> leaving;
   const std::uint64_t kept = std::min<std::uint64_t>(summed_, changes.last_kept);
+  is_removed_.resize(summed_ + 1);
   for (const std::uint32_t number : changes.numbers) {
-    if (number <= kept && removed_.insert(number).second) leaving.push_back(number);
-  }
-  for (; summed_ > kept; summed_--) {
-    const auto number = static_cast<std::uint32_t>(summed_);
-    if (removed_.erase(number) == 0) leaving.push_back(number);
+    if (number > kept || is_removed_[number]) continue;
+    is_removed_[number] = true;
+    leaving.push_back(number);
   }
   std::ranges::sort(leaving);
+  removed_.insert(removed_.end(), leaving.begin(), leaving.end());
+  if (summed_ > kept) {
+    for (std::uint64_t number = kept + 1; number <= summed_; number++) {
+      if (!is_removed_[number]) leaving.push_back(static_cast<std::uint32_t>(number));
+    }
+    std::erase_if(removed_, [kept](std::uint32_t number) { return number > kept; });
+    summed_ = kept;
+    is_removed_.resize(summed_ + 1);
+  }
   const Result<std::uint64_t> part = sum_pages(main, page_bytes, leaving);
   if (part.ok()) sum_ -= *part;
   return part.status();
@@ -126,6 +135,7 @@ PageSum::Piece PageSum::next(std::size_t pages_max) const {
   const auto rest = std::copy_n(removed_.begin(), std::min(removed_.size(), piece.numbers.size()),
                                 piece.numbers.begin());
   std::iota(rest, piece.numbers.end(), static_cast<std::uint32_t>(summed_ + 1));
+  std::ranges::sort(piece.numbers);
   return piece;
 }
 
@@ -134,7 +144,12 @@ void PageSum::add(const Piece& piece, std::uint64_t sum) {
   version_++;
   sum_ += sum;
   for (const std::uint32_t number : piece.numbers) {
-    if (removed_.erase(number) == 0) summed_ = number;
+    if (number > summed_) {
+      summed_ = number;
+    } else {
+      is_removed_[number] = false;
+      removed_.pop_front();  // the piece has the first ones, in another order
+    }
   }
 }
 

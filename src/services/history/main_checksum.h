@@ -2,8 +2,8 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <optional>
-#include <set>
 #include <span>
 #include <vector>
 
@@ -67,7 +67,8 @@ class PageSum {
   // `sum_` has the pages up to `summed_`, except those in `removed_`.
   std::uint64_t sum_ = 0;
   std::uint64_t summed_ = 0;
-  std::set<std::uint32_t> removed_;
+  std::deque<std::uint32_t> removed_;
+  std::vector<bool> is_removed_;  // by number; writes wait while remove() looks up a whole WAL
   std::uint64_t pages_ = 0;
   bool is_changing_ = false;
   std::uint64_t version_ = 0;
