@@ -83,6 +83,22 @@ std::vector<IdColumn> id_columns_of(const States& states, const Change& change) 
   return all;
 }
 
+std::vector<std::pair<std::size_t, std::string>> ids_in_key_of(const States& states,
+                                                               const std::string& table) {
+  std::vector<std::pair<std::size_t, std::string>> all;
+  const Table* found = states.now.table(table);
+  if (found == nullptr) return all;
+  for (const std::size_t column : found->key.columns) {
+    Origins origins(states.now);
+    origins.add_of(*found, column);
+    origins.names.insert(table);
+    for (const std::string& each : origins.names) {
+      if (keeps_ids(states, each)) all.emplace_back(column, each);
+    }
+  }
+  return all;
+}
+
 bool is_in_key(const Change& change, const IdColumn& id) {
   if (id.link == nullptr || change.is_keyless) return true;
   return !change.table.key_is_rowid && std::ranges::count(change.table.key.columns, id.column) > 0;

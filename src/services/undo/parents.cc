@@ -51,11 +51,13 @@ void note_lost_parents_of(Plan& plan, IdHolders& holders, const Change& change,
   RowSearch was(before, *old_link);
   RowSearch then(after, new_link != nullptr ? *new_link : *old_link);
   RowSearch is(now, link);
+  const auto ids = ids_in_key_of(plan.states, link.parent);
   // For the parent that `is` has found.
   const auto has_other_id = [&] {
-    if (!keeps_ids(plan.states, link.parent)) return false;
-    const IdHolders::Holder holder = holders.of_id(link.parent, is.first_of_key()).holder;
-    return holder == IdHolders::kLater || (holder == IdHolders::kOfWrite && !is_restored);
+    return std::ranges::any_of(ids, [&](const auto& id) {
+      const IdHolders::Holder holder = holders.of_id(id.second, is.value(id.first)).holder;
+      return holder == IdHolders::kLater || (holder == IdHolders::kOfWrite && !is_restored);
+    });
   };
   const auto is_lost = [&](Row values) {
     if (!was.find(values)) return false;

@@ -179,7 +179,10 @@ Names tables_with_needed_ids(const Plan& plan) {
     for (const IdColumn& id : id_columns_of(plan.states, change)) tables.insert(id.after);
     // For parents.h.
     for (const ForeignKey& link : change.table.foreign_keys) {
-      if (keeps_ids(plan.states, link.parent)) tables.insert(link.parent);
+      if (refers_to_id(plan.states, change, link)) continue;
+      for (const auto& [column, table] : ids_in_key_of(plan.states, link.parent)) {
+        tables.insert(table);
+      }
     }
   }
   return tables;

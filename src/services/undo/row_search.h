@@ -19,9 +19,9 @@ class RowSearch {
   RowSearch(State& state, const ForeignKey& link);
 
   bool find(Row values) { return search_ && search_->run(values); }
-  // Of the row that it has found. Precondition: the table has a primary key.
-  [[nodiscard]] const sqlite::ValueView& first_of_key() const {
-    return value(table_->key.columns.front());
+  // Of the row that it has found. Precondition: the column is no hidden rowid.
+  [[nodiscard]] const sqlite::ValueView& value(std::size_t column) const {
+    return search_->row()[column - columns_.front()];
   }
 
   // Compare the rows that both have found, in the columns that both have. The key alone shows the
@@ -34,9 +34,6 @@ class RowSearch {
  private:
   void prepare(State& state, const std::string& condition);
   [[nodiscard]] bool agrees(const RowSearch& other, const Columns& columns) const;
-  [[nodiscard]] const sqlite::ValueView& value(std::size_t column) const {
-    return search_->row()[column - columns_.front()];
-  }
 
   const Table* table_;
   Columns columns_;

@@ -274,6 +274,22 @@ TEST(ReusedIdsTest, ParentThatIsFoundByAUniqueValueMustBeTheSameRow) {
               testing::StartsWith("m rowid=1: another row of"));
 }
 
+TEST(ReusedIdsTest, JoinRowThatIsFoundByAUniqueValueMustBelongToTheSameRow) {
+  const std::string setup =
+      kFamily +
+      "CREATE TABLE m (p REFERENCES p, team, code UNIQUE, PRIMARY KEY (p, team));"
+      "CREATE TABLE g (code REFERENCES m (code));"
+      "INSERT INTO m VALUES (2, 'red', 'x'); INSERT INTO g VALUES ('x')";
+  for (const bool reuses : {false, true}) {
+    Timeline db(setup, {"DELETE FROM g"}, false);
+    db.later("DELETE FROM m");
+    db.later(reuses ? kReusesId : "UPDATE p SET city = 'bern'");
+    db.later("INSERT INTO m VALUES (2, 'red', 'x')");
+    EXPECT_EQ(db.undo_and_list_conflicts(),
+              reuses ? "g rowid=1: another row of m has the key of its parent" : "");
+  }
+}
+
 TEST(ReusedIdsTest, KeepsALaterReferenceToAnotherRowWithTheSameId) {
   for (const char* rename : {"", "; ALTER TABLE p RENAME TO q"}) {
     Timeline db(kFamily, {"UPDATE c SET p = 2"});
