@@ -20,6 +20,7 @@ using sqlite::quoted_text;
 constexpr const char* kSchemaChanged = "the schema has changed meanwhile";
 constexpr const char* kRowsMissing = "staged rows are missing";
 constexpr const char* kMoreConflicts = "there are new conflicts, or more than skip allows";
+constexpr const char* kRanBefore = "this script has run before, or rows like its own have changed";
 
 // The counter of a table with AUTOINCREMENT, as SQL values.
 struct Sequence {
@@ -69,11 +70,15 @@ class Transaction {
     }
   }
 
-  Script build(std::int64_t skip) && {
-    add(R"(CREATE TEMP TABLE {} ("{}" NOT NULL DEFAULT 1, "{}" NOT NULL DEFAULT 1, "{}" NOT NULL DEFAULT 1))",
-        checks_, kSchemaChanged, kRowsMissing, kMoreConflicts);
+  Script build(std::int64_t skip, bool is_script) && {
+    Terms failures;
+    for (const char* each : {kSchemaChanged, kRowsMissing, kMoreConflicts, kRanBefore}) {
+      failures.push_back(sql::quoted_name(each) + " NOT NULL DEFAULT 1");
+    }
+    add("CREATE TEMP TABLE {} ({})", checks_, listed(failures));
     check_schema();
     check_staged_rows();
+    if (is_script) check_keyless_rows();
     append(rules_.statements());
     check_conflicts(skip);
     if (!sequences_.empty()) {
@@ -147,6 +152,26 @@ class Transaction {
       tests.push_back(fmt::format("({}) = {}", count, now_.number(count)));
     }
     check(kRowsMissing, tests);
+  }
+
+  void check_keyless_rows() {
+    for (const Change& each : plan_.changes) {
+      if (each.kind != Change::Kind::kRows || !each.is_keyless || each.restores == 0) continue;
+      const Columns columns = each.values();
+      const Terms old_values = staged("o", columns);
+      const Terms values = named("t", each.table, columns);
+      Terms tests;
+      for (std::size_t i = 0; i < columns.size(); i++) {
+        tests.push_back(fmt::format("{} IS +{}", old_values[i], values[i]));
+      }
+      const std::string count =
+          fmt::format("SELECT count(*) FROM {} t WHERE (SELECT 1 FROM {} o WHERE {})",
+                      in_main(each.table.name), each.old_rows, conjunction(tests));
+      script_.push_back(
+          index_of_staged_rows(each.old_rows, {columns, Terms(columns.size(), "binary")}));
+      now_.execute(script_.back());
+      check(kRanBefore, {fmt::format("({}) = {}", count, now_.number(count))});
+    }
   }
 
   void check_conflicts(std::int64_t skip) {
@@ -259,7 +284,11 @@ class Transaction {
 }  // namespace
 
 Script final_transaction(const Plan& plan, const Rules& rules, std::int64_t skip) {
-  return Transaction(plan, rules).build(skip);
+  return Transaction(plan, rules).build(skip, /*is_script=*/false);
+}
+
+Script final_transaction_of_script(const Plan& plan, const Rules& rules, std::int64_t skip) {
+  return Transaction(plan, rules).build(skip, /*is_script=*/true);
 }
 
 bool changes_more_than_rows(const Plan& plan) {

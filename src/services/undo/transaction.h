@@ -14,6 +14,9 @@ namespace rqlite::undo {
 // It drops the staging tables, so it cannot succeed twice. Its only SELECT returns the number of
 // rows that were conflicts.
 Script final_transaction(const Plan& plan, const Rules& rules, std::int64_t skip);
+// The same for a script, which brings its own staging tables. A table without a key cannot refuse a
+// row that it has got back before. So it must have as many rows with those values as it has now.
+Script final_transaction_of_script(const Plan& plan, const Rules& rules, std::int64_t skip);
 
 // Whether that transaction changes anything but the rows of Plan::changes.
 bool changes_more_than_rows(const Plan& plan);

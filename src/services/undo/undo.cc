@@ -205,7 +205,7 @@ Result<Undo::Outcome> Undo::apply() {
 }
 
 Status Undo::write_script(const sqlite::TextSink& sink) {
-  return write_as_text(*plan_, final_transaction(*plan_, *rules_, options_.skip),
+  return write_as_text(*plan_, final_transaction_of_script(*plan_, *rules_, options_.skip),
                        name_of(options_.range), sink);
 }
 

@@ -316,6 +316,21 @@ TEST(UndoTest, FinalTransactionDecidesAgain) {
   }
 }
 
+TEST(UndoTest, ScriptRestoresRowsWithoutAKeyOnlyOnce) {
+  for (const char* between : {"SELECT 1", "INSERT INTO log VALUES (9, 9)", "VACUUM"}) {
+    Timeline db(
+        "CREATE TABLE log (a, b COLLATE nocase);"
+        "INSERT INTO log VALUES (1, NULL), (1, NULL), (2, 'x'), (2, 'X')",
+        {"DELETE FROM log WHERE rowid IN (1, 3)"});
+    const std::string script = db.script();
+    db.later("INSERT INTO log VALUES (2, 'X'), (3, NULL)");
+    ASSERT_EQ(db.now().execute(script).text, "");
+    db.later(between);
+    EXPECT_THAT(db.now().execute(script).text, HasSubstr("this script has run before"));
+    EXPECT_EQ(db.rows("SELECT count(*) FROM log WHERE a < 9"), "6");
+  }
+}
+
 void drop_abandoned_tables(Timeline& db) {
   history::Progress progress;
   Attempt attempt(progress);
