@@ -76,7 +76,7 @@ void Applier::apply_inline() {
   std::vector<raft::Committed> entry;
   {
     MutexLock lock(mutex_);
-    if (waiting_.size() != 1 || unfinished_ || expects_work_ || stopping_) return;
+    if (waiting_.size() != 1 || unfinished_ || expects_work_ || stopping_ || is_paced()) return;
     // This thread's client must not wait for the entry of another.
     const raft::Proposal* proposal = waiting_.front().proposal.get();
     if (proposal == nullptr || !proposal->is_of_this_thread()) return;
@@ -104,7 +104,11 @@ bool Applier::has_work() {
   MutexLock lock(mutex_);
   if (is_lent_) return false;
   if (stopping_ || installing_) return true;
-  return stalled_.ok() && (!waiting_.empty() || unfinished_ || expects_work_);
+  return stalled_.ok() && ((!waiting_.empty() && !is_paced()) || unfinished_ || expects_work_);
+}
+
+bool Applier::is_paced() const {
+  return writes_resume_at_ != TimePoint() && !stopping_ && clock_.now() < writes_resume_at_;
 }
 
 void Applier::expect_work() {
@@ -119,7 +123,8 @@ TimePoint Applier::due() {
   MutexLock lock(mutex_);
   if (!stalled_.ok()) return retry_at_;
   // Work that waits for the machine begins as soon as apply_inline() returns it.
-  return expects_work_ || is_lent_ ? look : std::min(look, snapshots_due_);
+  if (expects_work_ || is_lent_) return look;
+  return std::min({look, snapshots_due_, is_paced() ? writes_resume_at_ : look});
 }
 
 bool Applier::claim_machine() {
@@ -155,6 +160,7 @@ bool Applier::work() {
   if (status.ok()) {
     MutexLock lock(mutex_);
     snapshots_due_ = machine_.snapshots_due();
+    writes_resume_at_ = machine_.writes_resume_at();
     return true;
   }
   // Stopping does not wait for disk space: the remaining entries are in the log.
@@ -172,7 +178,9 @@ Status Applier::apply_waiting() {
     if (!stalled_.ok() && (stopping_ || installing_ || clock_.now() < retry_at_)) return stalled_;
     unfinished = unfinished_;
     // Large batches go one at a time, so that jobs and snapshots need not wait for all of them.
-    if (!unfinished) entries = take_first(waiting_, machine_.batch_bytes_wanted() / 2);
+    if (!unfinished && !is_paced()) {
+      entries = take_first(waiting_, machine_.batch_bytes_wanted() / 2);
+    }
   }
   if (!unfinished && entries.empty()) return {};
   if (unfinished && !is_held_up(*unfinished)) return *unfinished;

@@ -106,6 +106,8 @@ class Applier {
   Status install() REQUIRES(machine_mutex_) EXCLUDES(mutex_);
   // Null refuses them.
   void run_jobs(Machine* machine) REQUIRES(machine_mutex_) EXCLUDES(mutex_);
+  // Whether entries must wait, so that a snapshot gains on them.
+  [[nodiscard]] bool is_paced() const REQUIRES(mutex_);
   [[nodiscard]] bool is_stopping() EXCLUDES(mutex_);
   // Refuses further entries if this is stopping and all are applied. Returns whether it does.
   bool end_if_done() EXCLUDES(mutex_);
@@ -134,7 +136,9 @@ class Applier {
   bool expects_work_ GUARDED_BY(mutex_) = false;
   // apply_inline() has the machine. work() does not wait for it, because the entry may take long.
   bool is_lent_ GUARDED_BY(mutex_) = false;
-  TimePoint snapshots_due_ GUARDED_BY(mutex_);  // the machine's, as of the last work()
+  // The machine's, as of the last work().
+  TimePoint snapshots_due_ GUARDED_BY(mutex_);
+  TimePoint writes_resume_at_ GUARDED_BY(mutex_);
   bool stopping_ GUARDED_BY(mutex_) = false;
   bool ended_ GUARDED_BY(mutex_) = false;
   Status stalled_ GUARDED_BY(mutex_);

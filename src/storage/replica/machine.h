@@ -118,6 +118,7 @@ class Machine {
   // Does the snapshot work that is due. Precondition: the last apply() or resume() returned ok.
   Status poll_snapshots();
   [[nodiscard]] TimePoint snapshots_due() const { return snapshotter_.due(); }
+  [[nodiscard]] TimePoint writes_resume_at() const { return snapshotter_.writes_resume_at(); }
 
   [[nodiscard]] const snapshot::Snapshotter::Applied& now() const { return now_; }
   // When the leader appended the last applied command, by the leader's clock; WallTime() if none

@@ -250,8 +250,9 @@ Status Snapshotter::poll(const Applied& applied) {
     shrink_wal();
     rounds_ = 0;
     round_bytes_ = 0;
+    pace_.reset();
     if (!wanted) return {};
-    began_ = deps_.clock.now();
+    began_ = round_began_ = deps_.clock.now();
     syncing_ = {};
     for_wal_ = is_for_wal(applied);
     // The WAL may have restarted since. And without news it could restart while it is copied.
@@ -358,7 +359,7 @@ Status Snapshotter::begin(const Applied& applied) {
   const bool much_kept = deps_.outcomes.unsaved_bytes() > options_.held_outcomes_bytes_max ||
                          deps_.outcomes.unsaved_dropped() ||
                          deps_.journal.wants_rewrite(deps_.outcomes.record_bytes());
-  if (much_kept && rounds_ < kRoundsMax) {
+  if (much_kept && rounds_ < options_.rounds_max) {
     rounds_++;
     save_outcomes();
     return {};
@@ -366,17 +367,27 @@ Status Snapshotter::begin(const Applied& applied) {
   const std::uint64_t left = wal_has_news() ? wal_bytes_now() - copied_bytes_ : 0;
   const bool gains = left < std::exchange(round_bytes_, left) / 2;
   if (!gains) rounds_++;
-  if (left <= options_.held_bytes_max || rounds_ > kRoundsMax) return finish(applied);
+  if (left <= options_.held_bytes_max || (pace_ && !pace_->has_gained(left))) {
+    return finish(applied);
+  }
   // With large groups, the next commit changes most pages again, so the first step would only write
   // them twice.
   if (has_grown() && left <= 2 * grown_wal_bytes_) return finish(applied);
   if (Status status = make_intent(applied); !status.ok()) return give_up(status);
+  const TimePoint now = deps_.clock.now();
+  if (rounds_ > options_.rounds_max) pace_ = Pace{now, now - round_began_, left};
+  round_began_ = now;
   phase_ = Phase::kSyncingWal;
   run_on_helper([this] {
     RETURN_IF_ERROR(sync(wal_syncs_, &WriteBehind::sync_data_in_pieces));
     return put_record(intent_);
   });
   return {};
+}
+
+TimePoint Snapshotter::writes_resume_at() const {
+  if (!pace_ || is_idle()) return {};
+  return pace_->resume_at(wal_bytes_now() - intent_.wal_bytes);
 }
 
 Status Snapshotter::make_intent(const Applied& applied) {

@@ -23,6 +23,7 @@
 #include "storage/snapshot/frozen_main.h"
 #include "storage/snapshot/merged_copy.h"
 #include "storage/snapshot/observer.h"
+#include "storage/snapshot/pace.h"
 #include "storage/snapshot/past.h"
 #include "storage/snapshot/snapshot_record.h"
 #include "storage/snapshot/wal_shrinker.h"
@@ -98,6 +99,9 @@ class Snapshotter {
     std::uint64_t held_bytes_max = 1 << 20;
     // Up to this many bytes of outcomes, too.
     std::uint64_t held_outcomes_bytes_max = 128 << 10;
+    // The first step is repeated while it gains on the writes, and this often if it does not. After
+    // that, it is repeated while it gains on paced writes.
+    int rounds_max = 4;
     // When the WAL restarts, its file is reduced to this size; see WalShrinker. It is above
     // `urgent_wal_bytes`, because the WAL grows on during a snapshot.
     std::uint64_t wal_bytes_kept = 24 << 20;
@@ -164,6 +168,8 @@ class Snapshotter {
   // When to call poll() again if nothing is applied. While the helper works there is no such time:
   // the helper wakes the apply thread when it is done.
   [[nodiscard]] TimePoint due() const { return is_idle() ? due_ : TimePoint::max(); }
+  // The caller should apply no entry before this time; see Pace. It changes with each poll().
+  [[nodiscard]] TimePoint writes_resume_at() const;
 
   // Raises `urgent_wal_bytes` to `bytes` until the next call, within `grown_replay_max`. Snapshots
   // then leave out their first step.
@@ -235,9 +241,6 @@ class Snapshotter {
 
  private:
   enum class Phase { kIdle, kSavingOutcomes, kSyncingWal, kCopying, kMoving };
-
-  // The first step is repeated while it gains on the writes, and this often if it does not.
-  static constexpr int kRoundsMax = 4;
 
   Snapshotter(Dependencies deps, const DatabaseFiles& paths, Options options, SnapshotRecord last,
               const char* base_vfs);
@@ -348,8 +351,10 @@ class Snapshotter {
   Nanos replay_takes_{0};                                     // the time that applying them took
   std::uint64_t grown_wal_bytes_ = 0;
   std::uint64_t held_in_time_bytes_ = 256 << 20;  // its limit, from the last large finish()
-  int rounds_ = 0;                   // runs of the first step in this snapshot, without gain
-  std::uint64_t round_bytes_ = 0;    // what the last one had to move
+  int rounds_ = 0;                 // runs of the first step in this snapshot, without gain
+  std::uint64_t round_bytes_ = 0;  // what the last one had to move
+  TimePoint round_began_;
+  std::optional<Pace> pace_;         // of that run
   TimePoint began_;                  // when this snapshot began
   bool for_wal_ = false;             // it was taken only because of the WAL's size
   std::uint64_t copied_bytes_ = 0;   // of the WAL, already in the main file

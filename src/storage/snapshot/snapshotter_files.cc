@@ -123,7 +123,7 @@ Status Snapshotter::begin_move() {
 Status Snapshotter::go_on_moving(const Applied& applied) {
   const std::uint64_t frames = deps_.writer.connection().wal_position().frames;
   const std::uint64_t left = wal_bytes(frames - copy_->frames(), page_bytes_);
-  if (left > options_.held_bytes_max && ++rounds_ <= kRoundsMax) {
+  if (left > options_.held_bytes_max && ++rounds_ <= options_.rounds_max) {
     run_on(deps_.copier, [this, frames] { return copy_->add(*wal_file_, frames); });
     return {};
   }

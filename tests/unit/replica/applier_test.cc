@@ -183,6 +183,40 @@ TEST_F(ApplierTest, DeadlinesExpireAndJobsWaitWhileAnEntryIsAppliedInline) {
   EXPECT_TRUE(has_run);
 }
 
+TEST_F(ApplierTest, WritesThatOutrunASnapshotArePacedAndNotHeld) {
+  SimFileSystem files;
+  MachineOnDisk member(files, {.snapshots = {.held_bytes_max = 100'000}, .helper_is_slow = true});
+  ASSERT_TRUE(member.open().ok());
+  ASSERT_TRUE(member.apply(kCreateApplied).ok());
+  Applier applier(member.machine(), applied_, member.clock(), listener(), 1s);
+  const snapshot::Snapshotter::Counters& counters = member.snapshotter().counters();
+
+  // A client writes in each tick, and each of the helper's jobs takes 20.
+  std::uint64_t sent = 0;
+  std::uint64_t held_frames = 0;
+  int paused = 0;
+  for (int tick = 1; counters.taken == 0; tick++) {
+    ASSERT_LT(tick, 1000);
+    member.clock().advance(10ms);
+    if (tick == 40) member.snapshotter().request([](const snapshot::Snapshotter::Outcome&) {});
+    if (told_.size() == sent) (void)applier.apply(batch_at(3 + sent++, kInsertApplied));
+    if (!applier.has_work()) {
+      paused++;
+      ASSERT_LT(applier.due(), member.clock().now() + 1s);
+      applier.apply_inline();
+      ASSERT_LT(told_.size(), sent);
+    }
+    if (tick % 20 == 0) member.run_helper();
+    const std::uint64_t before = counters.moved_frames;
+    ASSERT_TRUE(applier.work());
+    held_frames += counters.moved_frames - before;
+  }
+  EXPECT_GT(paused, 0);
+  EXPECT_LT(held_frames, 60U) << "unpaced, a run of the first step leaves 500";
+  (void)applier.apply(batch_at(3 + sent, kInsertApplied));
+  EXPECT_TRUE(applier.has_work());
+}
+
 class InlineCommitTest : public ApplierTest {
  protected:
   void SetUp() override {

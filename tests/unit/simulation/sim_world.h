@@ -50,6 +50,7 @@ struct SimWorld {
   struct Figures {
     std::uint64_t seconds = 0;    // of the simulated clock
     std::uint64_t entries = 0;    // applied by all members
+    std::uint64_t pauses = 0;     // of members whose writes have outrun a snapshot
     std::uint64_t stalls = 0;     // members that waited for disk space
     std::uint64_t snapshots = 0;  // taken
     std::uint64_t installed = 0;  // of other members

@@ -71,6 +71,7 @@ void run_histories(SimCluster::Load load, std::uint64_t count) {
     sum["histories"]++;
     sum["simulated seconds"] += figures.seconds;
     sum["entries"] += figures.entries;
+    sum["pauses"] += figures.pauses;
     sum["stalls"] += figures.stalls;
     sum["snapshots"] += figures.snapshots;
     sum["installed"] += figures.installed;
