@@ -168,7 +168,8 @@ def test_node_without_history_refuses_or_alerts(make_node, backups, home):
         released.extractall(node.data)
     node.start()
     eventually(lambda: "WARNING: cannot archive writes" in node.log())
-    assert "needs the flag -history" in node.client.status("auto_backups.history.error")
+    # The first attempt may come before the cluster has level 4.
+    eventually(lambda: "needs the flag -history" in node.client.status("auto_backups.history.error"))
     wait_for(node, "num_uploads_ok")
     node.flags += ("-history", "1d")
     node.restart()
