@@ -149,8 +149,8 @@ class ChainWalk {
     if (const auto& time = plan_.goal.unix_milliseconds;
         time && *time > latest_time_ && !plan_.succeeded_by.empty()) {
       return invalid(fmt::format(
-          "the archive has a gap: that of the cluster {} ends at {}, and the backup {} of another "
-          "cluster follows. Writes between the two may be missing",
+          "the archive has a gap: that of the cluster {} ends at {}, and the backup {} follows "
+          "without continuing it. Writes between the two may be missing",
           source_->cluster, history::format_time(latest_time_), plan_.succeeded_by));
     }
     if (!plan_.goal.point) return {};

@@ -167,7 +167,12 @@ Result<Plan> plan_from(const Bucket& bucket, const Bucket::Inventory& found, con
     const Result<backup::Version> version = version_of(bucket, *next);
     if (!version.ok()) return version.error();
     note(version->cluster, version->index, *next);
-    if (!version->cluster.empty() && version->cluster != base.cluster) plan.succeeded_by = *next;
+    // A copy of a bucket may have lost the backups' metadata. Then only a base tells.
+    const bool is_own = version->cluster == base.cluster ||
+                        std::ranges::any_of(found.bases, [&](const Object& each) {
+                          return each.cluster == base.cluster && bucket.backup_of(each) == *next;
+                        });
+    if (!is_own) plan.succeeded_by = *next;
   }
   Result<std::vector<Object>> segments = bucket.segments(base.cluster, base.last);
   if (!segments.ok()) return segments.error();

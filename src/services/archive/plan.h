@@ -34,7 +34,7 @@ struct Plan {
   // A later backup proves that the cluster's log went on up to this entry.
   std::uint64_t known_until = 0;
   std::string known_from = {};
-  // A backup of a cluster that has replaced this one, whose last writes may be missing.
+  // A later backup that is not known to be of this cluster, whose last writes may then be missing.
   std::string succeeded_by = {};
   std::vector<std::string> warnings = {};  // missing objects that this restore can do without
 };

@@ -48,7 +48,7 @@ TEST_F(PlanTest, TimeSelectsTheClusterAndNeverFallsBackToAnEarlierOne) {
   archive("y");
   EXPECT_EQ(restored(first), "Ab");
   EXPECT_THAT(restored({.unix_milliseconds = *first.unix_milliseconds + 1}),
-              HasSubstr("of another cluster follows"));
+              HasSubstr("follows without continuing it"));
   EXPECT_EQ(restored(), "Xy");
   storage_.objects.erase(name);
   EXPECT_THAT(restored(), HasSubstr(name + " is missing"));
@@ -62,7 +62,10 @@ TEST_F(PlanTest, BackupOfAnotherClusterEndsTheTimesOfThisOne) {
   EXPECT_EQ(restored(later), "Ab");
   clock_.advance(2s);
   storage_.add(backup::with_stamp(bucket_.name(), clock_.wall_now()), {9, "d"}, "X");
-  EXPECT_THAT(restored(later), HasSubstr("of another cluster follows"));
+  EXPECT_THAT(restored(later), HasSubstr("follows without continuing it"));
+  EXPECT_NE(plan_restore(bucket_, config_, later, database_.now.cluster)->succeeded_by, "");
+  storage_.versions.clear();
+  EXPECT_THAT(restored(later), HasSubstr("follows without continuing it"));
   EXPECT_NE(plan_restore(bucket_, config_, later, database_.now.cluster)->succeeded_by, "");
 }
 
