@@ -156,22 +156,28 @@ class Transaction {
 
   void check_keyless_rows() {
     for (const Change& each : plan_.changes) {
-      if (each.kind != Change::Kind::kRows || !each.is_keyless || each.restores == 0) continue;
-      const Columns columns = each.values();
-      const Terms old_values = staged("o", columns);
-      const Terms values = named("t", each.table, columns);
-      Terms tests;
-      for (std::size_t i = 0; i < columns.size(); i++) {
-        tests.push_back(fmt::format("{} IS +{}", old_values[i], values[i]));
-      }
-      const std::string count =
-          fmt::format("SELECT count(*) FROM {} t WHERE (SELECT 1 FROM {} o WHERE {})",
-                      in_main(each.table.name), each.old_rows, conjunction(tests));
-      script_.push_back(
-          index_of_staged_rows(each.old_rows, {columns, Terms(columns.size(), "binary")}));
-      now_.execute(script_.back());
-      check(kRanBefore, {fmt::format("({}) = {}", count, now_.number(count))});
+      if (each.kind != Change::Kind::kRows || !each.is_keyless) continue;
+      if (each.restores > 0) check_count_of_rows_like(each, each.old_rows);
+      if (each.removes > 0) check_count_of_rows_like(each, each.new_rows);
     }
+  }
+
+  void check_count_of_rows_like(const Change& change, const std::string& staged_rows) {
+    Columns columns = change.values();
+    std::erase_if(columns, [&](std::size_t i) { return change.table.columns[i].is_generated; });
+    const Terms wanted = staged("s", columns);
+    const Terms values = named("t", change.table, columns);
+    Terms tests;
+    for (std::size_t i = 0; i < columns.size(); i++) {
+      tests.push_back(fmt::format("{} IS +{}", wanted[i], values[i]));
+    }
+    const std::string count =
+        fmt::format("SELECT count(*) FROM {} t WHERE (SELECT 1 FROM {} s WHERE {})",
+                    in_main(change.table.name), staged_rows, conjunction(tests));
+    script_.push_back(
+        index_of_staged_rows(staged_rows, {columns, Terms(columns.size(), "binary")}));
+    now_.execute(script_.back());
+    check(kRanBefore, {fmt::format("({}) = {}", count, now_.number(count))});
   }
 
   void check_conflicts(std::int64_t skip) {

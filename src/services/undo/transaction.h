@@ -14,8 +14,8 @@ namespace rqlite::undo {
 // It drops the staging tables, so it cannot succeed twice. Its only SELECT returns the number of
 // rows that were conflicts.
 Script final_transaction(const Plan& plan, const Rules& rules, std::int64_t skip);
-// The same for a script, which brings its own staging tables. A table without a key cannot refuse a
-// row that it has got back before. So it must have as many rows with those values as it has now.
+// The same for a script, which brings its own staging tables. A table without a key does not show
+// that it has run. So that table must have as many rows with the staged values as it has now.
 Script final_transaction_of_script(const Plan& plan, const Rules& rules, std::int64_t skip);
 
 // Whether that transaction changes anything but the rows of Plan::changes.

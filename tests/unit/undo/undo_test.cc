@@ -331,6 +331,19 @@ TEST(UndoTest, ScriptRestoresRowsWithoutAKeyOnlyOnce) {
   }
 }
 
+TEST(UndoTest, ScriptCountsRowsWithoutAKeyByTheirStoredValues) {
+  Timeline removes("CREATE TABLE log (a)", {"INSERT INTO log VALUES (1)"});
+  removes.later("INSERT INTO log VALUES (1)");
+  Timeline restores("CREATE TABLE log (a); INSERT INTO log VALUES (1)", {"DELETE FROM log"});
+  restores.later("ALTER TABLE log ADD b AS (a + 1); CREATE UNIQUE INDEX i ON log (b) WHERE a > 1");
+  for (Timeline* db : {&removes, &restores}) {
+    const std::string script = db->script();
+    ASSERT_EQ(db->now().execute(script).text, "");
+    db->later("VACUUM");
+    EXPECT_THAT(db->now().execute(script).text, HasSubstr("this script has run before"));
+  }
+}
+
 void drop_abandoned_tables(Timeline& db) {
   history::Progress progress;
   Attempt attempt(progress);
