@@ -44,14 +44,18 @@ class Origins {
 };
 
 // The name that the origin `name` of a column had in the past.
-std::string name_in(State& past, const Change& change, std::size_t column,
+std::string name_in(State& past, const std::string& table_name, const std::string& column,
                     const std::string& name) {
-  const Table* table = past.table(change.source);
-  const std::optional<std::size_t> there =
-      table != nullptr ? table->find(change.table.columns[column].name) : std::nullopt;
+  const Table* table = past.table(table_name);
+  const std::optional<std::size_t> there = table != nullptr ? table->find(column) : std::nullopt;
   Origins origins(past);
   if (there) origins.add_of(*table, *there);
   return origins.names.empty() || origins.names.contains(name) ? name : *origins.names.begin();
+}
+
+std::string parent_in(State& past, const Change& change, const ForeignKey& link) {
+  const ForeignKey* found = past.counterpart(change.table, link);
+  return found != nullptr ? found->parent : link.parent;
 }
 
 }  // namespace
@@ -74,28 +78,37 @@ std::vector<IdColumn> id_columns_of(const States& states, const Change& change) 
       Origins origins(states.now);
       origins.add_of(link, i);
       for (const std::string& now : origins.names) {
-        const std::string after = name_in(states.after, change, column, now);
+        const std::string& name = change.table.columns[column].name;
+        const std::string after = name_in(states.after, change.source, name, now);
         if (!has_ids(states.after, after)) continue;
-        all.push_back({column, &link, name_in(states.before, change, column, after), after, now});
+        all.push_back(
+            {column, &link, name_in(states.before, change.source, name, after), after, now});
       }
     }
   }
   return all;
 }
 
-std::vector<std::pair<std::size_t, std::string>> ids_in_key_of(const States& states,
-                                                               const std::string& table) {
-  std::vector<std::pair<std::size_t, std::string>> all;
-  const Table* found = states.now.table(table);
-  if (found == nullptr) return all;
-  for (const std::size_t column : found->key.columns) {
+std::vector<IdColumn> ids_in_parent_key(const States& states, const Change& change,
+                                        const ForeignKey& link) {
+  std::vector<IdColumn> all;
+  const Table* parent = states.now.table(link.parent);
+  const std::optional<Key> key = parent != nullptr ? parent->parent_key(link) : std::nullopt;
+  if (!key) return all;
+  const std::string was = parent_in(states.before, change, link);
+  const std::string then = parent_in(states.after, change, link);
+  for (const std::size_t column : parent->key.columns) {
+    if (std::ranges::count(key->columns, column) > 0) continue;
+    if (has_ids(states.now, link.parent)) all.push_back({column, &link, was, then, link.parent});
+    const std::string& name = parent->columns[column].name;
     Origins origins(states.now);
-    origins.add_of(*found, column);
-    origins.names.insert(table);
-    for (const std::string& each : origins.names) {
-      if (keeps_ids(states, each)) all.emplace_back(column, each);
+    origins.add_of(*parent, column);
+    for (const std::string& now : origins.names) {
+      const std::string after = name_in(states.after, then, name, now);
+      all.push_back({column, &link, name_in(states.before, was, name, after), after, now});
     }
   }
+  std::erase_if(all, [&states](const IdColumn& id) { return !has_ids(states.after, id.after); });
   return all;
 }
 

@@ -3,7 +3,6 @@
 #include <cstddef>
 #include <string>
 #include <string_view>
-#include <utility>
 #include <vector>
 
 #include "services/undo/change.h"
@@ -35,9 +34,10 @@ struct IdColumn {
 // Those of the change's table. They point into `change`.
 std::vector<IdColumn> id_columns_of(const States& states, const Change& change);
 
-// The columns of a table's present primary key that hold ids, each with the table of these.
-std::vector<std::pair<std::size_t, std::string>> ids_in_key_of(const States& states,
-                                                               const std::string& table);
+// A foreign key to a UNIQUE column does not hold the ids that identify its parent. These are the
+// columns of the present parent's primary key that do.
+std::vector<IdColumn> ids_in_parent_key(const States& states, const Change& change,
+                                        const ForeignKey& link);
 
 // Whether the undo finds the rows of `change` by this column, among others.
 bool is_in_key(const Change& change, const IdColumn& id);

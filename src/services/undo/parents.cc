@@ -3,29 +3,20 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
+#include <deque>
 #include <functional>
 #include <optional>
 
 #include "common/base/text.h"
 #include "common/sql/scanner.h"
 #include "services/undo/id_columns.h"
+#include "services/undo/id_judge.h"
 #include "services/undo/reused_ids.h"
 #include "services/undo/row_search.h"
 
 namespace rqlite::undo {
 namespace {
-
-// The same foreign key in another state, where the parent may have another name. Null: none.
-const ForeignKey* counterpart(State& state, const Table& child, const ForeignKey& link) {
-  const Table* table = state.table(child.name);
-  if (table == nullptr) return nullptr;
-  const ForeignKey* found = nullptr;
-  for (const ForeignKey& each : table->foreign_keys) {
-    if (each.columns != table->find(child, link.columns)) continue;
-    if (found == nullptr || each.parent == link.parent) found = &each;
-  }
-  return found;
-}
 
 void note_lost_parents_of(Plan& plan, IdHolders& holders, const Change& change,
                           const ForeignKey& link, const std::string& notes) {
@@ -34,51 +25,57 @@ void note_lost_parents_of(Plan& plan, IdHolders& holders, const Change& change,
   if (parent == nullptr || plan.step("table", link.parent) != nullptr) return;
   const std::optional<Key> key = parent->parent_key(link);
   if (!key) return;
-  const ForeignKey* old_link = counterpart(before, change.table, link);
+  const ForeignKey* old_link = before.counterpart(change.table, link);
   if (old_link == nullptr) old_link = &link;
-  const ForeignKey* new_link = counterpart(after, change.table, link);
+  const ForeignKey* new_link = after.counterpart(change.table, link);
   if (refers_to_id(plan.states, change, link)) return;
   const bool is_restored = old_link->parent == link.parent && plan.incoming(link.parent) != nullptr;
   const bool may_be_deleted = !is_restored && plan.written.all.contains(old_link->parent);
   const bool may_move = !std::ranges::is_permutation(key->columns, parent->key.columns);
-  // No record follows its ids, because the table has lost them or its name since.
+  // No record follows its ids, because the table has lost them since.
   const Table* old_parent = before.table(old_link->parent);
   const bool may_be_reused =
       old_parent != nullptr && (old_parent->has_id_in_key_of(*old_link) ||
-                                (old_parent->key_is_rowid && old_link->parent != link.parent));
+                                (old_parent->key_is_rowid && !parent->key_is_rowid));
   if (!may_be_deleted && !may_move && !may_be_reused) return;
 
   RowSearch was(before, *old_link);
   RowSearch then(after, new_link != nullptr ? *new_link : *old_link);
   RowSearch is(now, link);
-  const auto ids = ids_in_key_of(plan.states, link.parent);
-  // For the parent that `is` has found.
-  const auto has_other_id = [&] {
-    return std::ranges::any_of(ids, [&](const auto& id) {
-      const IdHolders::Holder holder = holders.of_id(id.second, is.value(id.first)).holder;
-      return holder == IdHolders::kLater || (holder == IdHolders::kOfWrite && !is_restored);
-    });
-  };
-  const auto is_lost = [&](Row values) {
-    if (!was.find(values)) return false;
-    if (!then.find(values)) {
-      return may_be_deleted && (!is.find(values) || !is.has_row_of(was) || has_other_id());
+  const std::vector<IdColumn> ids = ids_in_parent_key(plan.states, change, link);
+  std::deque<IdJudge> judges;
+  for (const IdColumn& id : ids) judges.emplace_back(plan, holders, id);
+  using Objection = std::optional<std::string>;
+  // Precondition: `is` has found a row with the key of the old parent.
+  const auto judge_ids = [&]() -> Objection {
+    for (std::size_t i = 0; i < ids.size(); i++) {
+      if (Objection reason = judges[i].objection_to(is.value(ids[i].column))) return reason;
     }
+    return std::nullopt;
+  };
+  const Objection other = other_parent_in(parent->name);
+  const auto objection_to = [&](Row values) -> Objection {
+    if (!was.find(values)) return std::nullopt;
+    if (!then.find(values)) {
+      if (!may_be_deleted) return std::nullopt;
+      return is.find(values) && is.has_row_of(was) ? judge_ids() : other;
+    }
+    if (!is.find(values)) return std::nullopt;
     if (may_be_reused) {
-      return is.find(values) && !is.has_row_of(was) && !(is_restored && is.has_row_of(then));
+      return is.has_row_of(was) || (is_restored && is.has_row_of(then)) ? judge_ids() : other;
     }
     // If the write has moved the key, the plan moves it back.
-    if (!may_move || (is_restored && !then.has_key_of(was))) return false;
-    return is.find(values) && (!is.has_key_of(was) || has_other_id());
+    if (!may_move || (is_restored && !then.has_key_of(was))) return std::nullopt;
+    return is.has_key_of(was) ? judge_ids() : other;
   };
-  Cursor add = now.query(fmt::format(
-      "INSERT OR IGNORE INTO {} VALUES (0, ?, {})", notes,
-      plan.reason(fmt::format("another row of {} has the key of its parent", parent->name))));
+  Cursor add = now.query(fmt::format("INSERT OR IGNORE INTO {} VALUES (0, ?, ?)", notes));
   Cursor rows =
       now.query(fmt::format("SELECT o.id, {} FROM {} o WHERE {}", listed(staged("o", link.columns)),
                             change.old_rows, change.brings(link.columns)));
   while (rows.next()) {
-    if (is_lost(rows.row().subspan(1))) add.run(rows.row().first(1));
+    if (const Objection reason = objection_to(rows.row().subspan(1))) {
+      add.run(std::array{rows.row()[0], sqlite::ValueView::of_integer(plan.reason(*reason))});
+    }
   }
 }
 
@@ -106,7 +103,7 @@ std::optional<RowSearch> child_search(State& state, const Rules::Reference& rule
 void judge_breaches(const Plan& plan, const Rules::Reference& rule,
                     const std::function<void(Row, bool)>& visit) {
   // A foreign key that was added later holds without exemptions.
-  const ForeignKey* old_link = counterpart(plan.states.before, *rule.child, *rule.link);
+  const ForeignKey* old_link = plan.states.before.counterpart(*rule.child, *rule.link);
   if (old_link == nullptr) return;
   const auto judge = [&](const std::function<bool(Row)>& is_exempt) {
     for (Cursor each = plan.states.now.query(rule.breaches); each.next();) {

@@ -7,15 +7,14 @@
 
 namespace rqlite::undo {
 
-// The conflicts that arise because SQLite reuses ids, in the columns of id_columns.h. Where the ids
-// of a table are unknown, a row is the same one only while its values are.
+// The conflicts that arise because SQLite reuses ids, in the columns of id_columns.h.
 
 // The tables on whose ids the plan relies.
 Names tables_with_needed_ids(const Plan& plan);
 
 // Adds a row like those of Plan::notes() to `notes` for each staged row with an id that means
 // another row now. `holders` must follow those tables.
-void note_reused_ids(Plan& plan, const IdHolders& holders, const std::string& notes);
+void note_reused_ids(Plan& plan, IdHolders& holders, const std::string& notes);
 
 // Whether that function decides which parent such a foreign key means.
 bool refers_to_id(const States& states, const Change& change, const ForeignKey& link);

@@ -40,7 +40,7 @@ Rules::Rules(Plan& plan)
       if (index.is_unique && index.is_plain && stays) require_free(change, index.key);
     }
     for (const ForeignKey& link : change.table.foreign_keys) require_parent(change, link);
-    for (const IdColumn& id : id_columns_of(plan.states, change)) require_holder(change, id);
+    require_holders(change);
     for (const State::Child& child : plan.states.now.children_of(change.table.name)) {
       require_no_child(change, child);
     }
@@ -208,7 +208,27 @@ void Rules::require_parent(const Change& change, const ForeignKey& link) {
 
 // An id may come through tables that the undo leaves alone. A row then still needs the one that the
 // undo brings back under that id.
-void Rules::require_holder(const Change& change, const IdColumn& id) {
+void Rules::require_holders(const Change& change) {
+  const std::string children = change.old_rows + " o";
+  for (const IdColumn& id : id_columns_of(plan_.states, change)) {
+    require_holder(change, id, children, staged("o", {id.column}));
+  }
+  for (const ForeignKey& link : change.table.foreign_keys) {
+    if (plan_.step("table", link.parent) != nullptr) continue;
+    for (const IdColumn& id : ids_in_parent_key(plan_.states, change, link)) {
+      const Table& parent = *plan_.states.now.table(link.parent);
+      const Key key = *parent.parent_key(link);
+      require_holder(
+          change, id,
+          fmt::format("{} CROSS JOIN {} t ON {}", children, in_main(parent.name),
+                      lookup(named("t", parent, key.columns), staged("o", link.columns), key)),
+          named("t", parent, {id.column}));
+    }
+  }
+}
+
+void Rules::require_holder(const Change& change, const IdColumn& id, const std::string& from,
+                           const Terms& value) {
   if (id.link == nullptr || id.is_direct() || !change.may_bring(id.link->columns)) return;
   const Change* holders = plan_.incoming(id.now);
   if (holders == nullptr || !holders->table.key_is_rowid) return;
@@ -218,9 +238,8 @@ void Rules::require_holder(const Change& change, const IdColumn& id) {
   add("p.id", "o.id",
       std::to_string(plan_.reason(
           fmt::format("its parent in {} is missing or in conflict", holders->table.name))),
-      fmt::format("{} o CROSS JOIN {} p ON {} WHERE {} AND (SELECT {} FROM {} o WHERE o.id = p.id)",
-                  change.old_rows, holders->old_rows,
-                  lookup(staged("p", key.columns), staged("o", {id.column}), key),
+      fmt::format("{} CROSS JOIN {} p ON {} WHERE {} AND (SELECT {} FROM {} o WHERE o.id = p.id)",
+                  from, holders->old_rows, lookup(staged("p", key.columns), value, key),
                   change.brings(id.link->columns), holders->brings(key.columns),
                   holders->old_rows));
 }

@@ -63,7 +63,10 @@ class Rules {
   void require_unchanged(const Change& change);
   void require_free(const Change& change, const Key& key);
   void require_parent(const Change& change, const ForeignKey& link);
-  void require_holder(const Change& change, const IdColumn& id);
+  void require_holders(const Change& change);
+  // `value` is the id in the rows of `from`, which include `o`.
+  void require_holder(const Change& change, const IdColumn& id, const std::string& from,
+                      const Terms& value);
   void require_no_child(const Change& change, const State::Child& child);
   // A condition: the table that replaces that of `change` has the row `n`, too.
   std::string is_replaced(const Change& change, const ForeignKey& link, const Key& key);

@@ -266,7 +266,7 @@ TEST(ReusedIdsTest, ParentThatIsFoundByAUniqueValueMustBeTheSameRow) {
     Timeline db(setup, {"DELETE FROM m"}, false);
     db.later(
         fmt::format("DELETE FROM p WHERE id = 2; INSERT INTO p (name) VALUES ('bob'){}", rename));
-    EXPECT_THAT(db.undo_and_list_conflicts(), testing::StartsWith("m rowid=1: another row of"));
+    EXPECT_THAT(db.undo_and_list_conflicts(), testing::StartsWith("m rowid=1: "));
   }
   Timeline db(setup, {"DELETE FROM m; DELETE FROM p WHERE id = 2"}, false);
   db.later("INSERT INTO p VALUES (NULL, 'bob', 'oslo')");
@@ -274,19 +274,47 @@ TEST(ReusedIdsTest, ParentThatIsFoundByAUniqueValueMustBeTheSameRow) {
               testing::StartsWith("m rowid=1: another row of"));
 }
 
-TEST(ReusedIdsTest, JoinRowThatIsFoundByAUniqueValueMustBelongToTheSameRow) {
-  const std::string setup =
-      kFamily +
-      "CREATE TABLE m (p REFERENCES p, team, code UNIQUE, PRIMARY KEY (p, team));"
-      "CREATE TABLE g (code REFERENCES m (code));"
-      "INSERT INTO m VALUES (2, 'red', 'x'); INSERT INTO g VALUES ('x')";
-  for (const bool reuses : {false, true}) {
-    Timeline db(setup, {"DELETE FROM g"}, false);
-    db.later("DELETE FROM m");
-    db.later(reuses ? kReusesId : "UPDATE p SET city = 'bern'");
-    db.later("INSERT INTO m VALUES (2, 'red', 'x')");
-    EXPECT_EQ(db.undo_and_list_conflicts(),
-              reuses ? "g rowid=1: another row of m has the key of its parent" : "");
+// The children in g find their parents by a unique value, without the id of p.
+const std::string kUniqueParents =
+    kFamily +
+    "CREATE TABLE m (p REFERENCES p, team, code UNIQUE,"
+    "PRIMARY KEY (p, team)); INSERT INTO m VALUES (2, 'red', 'bob');"
+    "CREATE TABLE g (code REFERENCES {}); INSERT INTO g VALUES ('bob')";
+
+TEST(ReusedIdsTest, IdOfAUniqueParentIsJudgedLikeThatOfADirectOne) {
+  for (const char* parent : {"p (name)", "m (code)"}) {
+    for (const std::string& event :
+         Script{"SELECT 1", "gap", rebuild("SELECT * FROM p"), "ALTER TABLE p RENAME TO q"}) {
+      for (const bool reuses : {false, true}) {
+        Timeline db(fmt::format(fmt::runtime(kUniqueParents), parent),
+                    {"DELETE FROM g; DELETE FROM c"}, false);
+        const std::string reuse =
+            reuses ? "DELETE FROM p WHERE id = 2; INSERT INTO p (name) VALUES ('bob')" : "SELECT 1";
+        event == "gap" ? db.later_in_gap(reuse) : (void)db.later(reuse + ";" + event);
+        const std::string conflicts = db.undo_and_list_conflicts();
+        EXPECT_EQ(db.rows("SELECT count(*) FROM g UNION ALL SELECT count(*) FROM c WHERE p = 2"),
+                  reuses ? "0 0" : "1 1")
+            << parent << ", " << event << ": " << conflicts;
+      }
+    }
+  }
+}
+
+TEST(ReusedIdsTest, ChildOfAUniqueParentReturnsOnlyWithTheHolderOfItsId) {
+  for (const char* parent : {"p (name)", "m (code)"}) {
+    const std::string setup = fmt::format(fmt::runtime(kUniqueParents), parent) + ";DROP TABLE c";
+    const Script write{
+        "DELETE FROM g; DELETE FROM p WHERE id = 2; INSERT INTO p (name) VALUES ('bob')"};
+    Timeline whole(setup, write, false);
+    EXPECT_EQ(whole.undo_and_list_conflicts(), "") << parent;
+    EXPECT_EQ(content_of(whole.now()), content_of(whole.before()));
+
+    Timeline left_out(setup, write, false);
+    EXPECT_THAT(left_out.undo_and_list_conflicts({{"g"}}), testing::StartsWith("g rowid=1: "));
+
+    Timeline in_conflict(setup, write, false);
+    in_conflict.later("UPDATE p SET city = 'bern'");
+    EXPECT_THAT(in_conflict.undo_and_list_conflicts(), testing::HasSubstr("g rowid=1: "));
   }
 }
 
