@@ -109,3 +109,13 @@ def test_after_is_rejected_where_it_cannot_apply(node):
     handshake = {"Connection": "Upgrade", "Upgrade": "websocket"}
     reply = node.new_client().send("GET", "/?after=1", None, handshake)
     assert (reply.status, reply.text) == (400, "a WebSocket has no parameter 'after'\n")
+
+
+def test_stop_answers_a_read_that_waits_for_an_index(make_node):
+    node = make_node()
+    node.start()
+    with node.connect() as waiting:
+        waiting.sendall(f"GET /db/query?q=SELECT+1&after={NEVER} HTTP/1.1\r\nHost: node\r\n\r\n".encode())
+        node.client.rows("SELECT 1")  # by its response, the node has read the first request, too
+        assert node.stop() == 0
+        assert waiting.recv(100).startswith(b"HTTP/1.1 503")

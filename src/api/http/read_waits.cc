@@ -67,7 +67,7 @@ void read_after_index(LocalNode& node, net::Request request, std::shared_ptr<net
   if (database.applied_index() >= index) return then(request);
   const Nanos timeout = std::min(timeout_of(request.parameters), kAfterWaitMax);
   const auto read = std::make_shared<WaitingRead>(std::move(request), std::move(reply));
-  database.when_applied(
+  database.when_applied_or_stopping(
       index, timeout, [&database, index, read, then = std::move(then)](const Status& status) {
         if (status.ok()) return read->reply->post([read, then] { then(read->request); });
         if (status.code() != Code::kDeadline) return read->reply->send(retry_later(status.text()));

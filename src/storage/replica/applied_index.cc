@@ -3,18 +3,33 @@
 #include <utility>
 
 namespace rqlite::replica {
+namespace {
+
+Status node_stops() { return {Code::kUnavailable, "shutting down"}; }
+
+}  // namespace
 
 void AppliedIndex::when(raft::Index index, TimePoint deadline, Callback done) {
+  add(index, {deadline, std::move(done)});
+}
+
+void AppliedIndex::when_or_stopping(raft::Index index, TimePoint deadline, Callback done) {
+  add(index, {deadline, std::move(done), /*ends_at_stop=*/true});
+}
+
+void AppliedIndex::add(raft::Index index, Waiter waiter) {
   Status status;
   {
     MutexLock lock(mutex_);
-    if (closed_.ok() && index > value_) {
-      waiters_.emplace(index, Waiter{deadline, std::move(done)});
-      return;
+    if (index > value_) {
+      status = is_stopping_ && waiter.ends_at_stop ? node_stops() : closed_;
+      if (status.ok()) {
+        waiters_.emplace(index, std::move(waiter));
+        return;
+      }
     }
-    status = index <= value_ ? Status() : closed_;
   }
-  done(status);
+  waiter.done(status);
 }
 
 void AppliedIndex::advance(raft::Index index) {
@@ -31,22 +46,34 @@ void AppliedIndex::advance(raft::Index index) {
   for (const Callback& done : reached) done({});
 }
 
-void AppliedIndex::expire(TimePoint now) {
-  std::vector<std::pair<raft::Index, Callback>> late;
-  {
-    MutexLock lock(mutex_);
-    for (auto each = waiters_.begin(); each != waiters_.end();) {
-      if (each->second.deadline > now) {
-        ++each;
-        continue;
-      }
-      late.emplace_back(each->first, std::move(each->second.done));
-      each = waiters_.erase(each);
+std::vector<std::pair<raft::Index, AppliedIndex::Callback>> AppliedIndex::take(
+    const std::function<bool(const Waiter&)>& ends) {
+  std::vector<std::pair<raft::Index, Callback>> taken;
+  MutexLock lock(mutex_);
+  for (auto each = waiters_.begin(); each != waiters_.end();) {
+    if (!ends(each->second)) {
+      ++each;
+      continue;
     }
+    taken.emplace_back(each->first, std::move(each->second.done));
+    each = waiters_.erase(each);
   }
-  for (const auto& [index, done] : late) {
+  return taken;
+}
+
+void AppliedIndex::expire(TimePoint now) {
+  for (const auto& [index, done] :
+       take([now](const Waiter& each) { return each.deadline <= now; })) {
     done({Code::kDeadline, "index " + index.to_string() + ": timeout waiting for fsm"});
   }
+}
+
+void AppliedIndex::begin_stop() {
+  {
+    MutexLock lock(mutex_);
+    is_stopping_ = true;
+  }
+  for (const auto& [index, done] : take(&Waiter::ends_at_stop)) done(node_stops());
 }
 
 void AppliedIndex::close(const Status& why) {

@@ -1,6 +1,8 @@
 #pragma once
 
+#include <functional>
 #include <map>
+#include <utility>
 #include <vector>
 
 #include "common/base/clock.h"
@@ -13,18 +15,21 @@ namespace rqlite::replica {
 
 // Tracks the last applied log index and notifies callers that wait for one. Thread-safe.
 //
-// A callback runs exactly once, without a lock held, on the thread that calls when(), advance(),
-// expire() or close(). It gets ok, or kDeadline if its deadline passed first.
+// A callback runs exactly once, without a lock held, on the thread that calls one of these
+// methods. It gets ok, or kDeadline if its deadline passed first.
 class AppliedIndex {
  public:
   using Callback = UniqueFunction<void(const Status&)>;
 
   // Calls `done` once everything up to `index` is applied, immediately if it already is.
   void when(raft::Index index, TimePoint deadline, Callback done) EXCLUDES(mutex_);
+  // The same for a caller that only waits: it also fails once begin_stop() is called.
+  void when_or_stopping(raft::Index index, TimePoint deadline, Callback done) EXCLUDES(mutex_);
 
   void advance(raft::Index index) EXCLUDES(mutex_);
   // Fails the waiters whose deadline is `now` or earlier.
   void expire(TimePoint now) EXCLUDES(mutex_);
+  void begin_stop() EXCLUDES(mutex_);
   // Fails all current and future waiters with `why`.
   void close(const Status& why) EXCLUDES(mutex_);
 
@@ -35,11 +40,18 @@ class AppliedIndex {
   struct Waiter {
     TimePoint deadline;
     Callback done;
+    bool ends_at_stop = false;
   };
+
+  void add(raft::Index index, Waiter waiter) EXCLUDES(mutex_);
+  // Removes the waiters for which `ends` holds.
+  std::vector<std::pair<raft::Index, Callback>> take(const std::function<bool(const Waiter&)>& ends)
+      EXCLUDES(mutex_);
 
   Mutex mutex_;
   raft::Index value_ GUARDED_BY(mutex_);
   Status closed_ GUARDED_BY(mutex_);
+  bool is_stopping_ GUARDED_BY(mutex_) = false;
   std::multimap<raft::Index, Waiter> waiters_ GUARDED_BY(mutex_);
 };
 

@@ -58,6 +58,10 @@ class Database {
   // Calls `then` once everything up to `index` is applied here, or with kDeadline after `timeout`.
   virtual void when_applied(raft::Index index, std::chrono::nanoseconds timeout,
                             UniqueFunction<void(const Status&)> then) = 0;
+  // The same for an index that a client has named, and that may never come: also calls `then`, with
+  // kUnavailable, once the node begins to stop.
+  virtual void when_applied_or_stopping(raft::Index index, std::chrono::nanoseconds timeout,
+                                        UniqueFunction<void(const Status&)> then) = 0;
 
   // The outcome of request `number` of this node's queue.
   [[nodiscard]] virtual dedup::QueueSessions::Verdict verdict(std::uint64_t number) = 0;

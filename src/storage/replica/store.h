@@ -162,6 +162,10 @@ class Store final : public Database,
                     UniqueFunction<void(const Status&)> then) override {
     applied_.when(index, later(clock_.now(), timeout), std::move(then));
   }
+  void when_applied_or_stopping(raft::Index index, std::chrono::nanoseconds timeout,
+                                UniqueFunction<void(const Status&)> then) override {
+    applied_.when_or_stopping(index, later(clock_.now(), timeout), std::move(then));
+  }
   [[nodiscard]] dedup::QueueSessions::Verdict verdict(std::uint64_t number) override;
   [[nodiscard]] dedup::QueueSessions::Verdict verdict(std::string_view node_id,
                                                       std::uint64_t number) override {
@@ -328,7 +332,10 @@ class Store final : public Database,
   [[nodiscard]] Applying applying() { return writer_->running().report(); }
   [[nodiscard]] Applying stuck_request() { return apply_watch_->stuck(); }
   // The node stops: from now on, long requests are interrupted. The next start applies them.
-  void begin_stop() { apply_watch_->begin_stop(); }
+  void begin_stop() {
+    apply_watch_->begin_stop();
+    applied_.begin_stop();
+  }
 
   struct Report {
     raft::Core::Status raft;

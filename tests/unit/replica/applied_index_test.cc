@@ -42,6 +42,18 @@ TEST_F(AppliedIndexTest, WaitsForTheNextIndex) {
   EXPECT_EQ(next, "ok");
 }
 
+TEST_F(AppliedIndexTest, StopEndsOnlyTheWaitsThatAskForIt) {
+  std::vector<Code> codes;
+  const auto note = [&codes](const Status& status) { codes.push_back(status.code()); };
+  const std::string& other = wait(1, 1s);
+  applied_.when_or_stopping(raft::Index(1), at(1s), note);
+  applied_.begin_stop();
+  applied_.when_or_stopping(raft::Index(1), at(1s), note);
+  applied_.when_or_stopping(raft::Index(0), at(1s), note);
+  EXPECT_EQ(codes, (std::vector{Code::kUnavailable, Code::kUnavailable, Code::kOk}));
+  EXPECT_EQ(other, "waits");
+}
+
 TEST_F(AppliedIndexTest, WakesCallersWhoseIndexIsReached) {
   const std::string& two = wait(2, 1s);
   const std::string& three = wait(3, 1s);
