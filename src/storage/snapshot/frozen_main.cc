@@ -27,14 +27,17 @@ MainFileReaders::MainFileReaders(Dependencies dependencies)
 void MainFileReaders::request(Nanos patience, MainFileReader reader, FreezeCallback done) {
   {
     MutexLock lock(mutex_);
-    asked_.push_back({deps_.clock.now() + patience, reader, std::move(done)});
+    asked_.push_back({patience, reader, std::move(done)});
   }
   deps_.wake();
 }
 
 void MainFileReaders::take_requests() {
   MutexLock lock(mutex_);
-  for (Request& each : std::exchange(asked_, {})) waiting_.push_back(std::move(each));
+  for (Request& each : std::exchange(asked_, {})) {
+    each.deadline = deps_.clock.now() + each.patience;
+    waiting_.push_back(std::move(each));
+  }
 }
 
 void MainFileReaders::hand_out(const std::shared_ptr<File>& main, const SnapshotRecord& record) {

@@ -168,7 +168,7 @@ class MainFileReaders {
 
   // Waits for the file up to `patience`. `done` is called on the apply thread.
   void request(Nanos patience, MainFileReader reader, FreezeCallback done) EXCLUDES(mutex_);
-  // Accepts the requests of other threads.
+  // Accepts the requests of other threads. Their patience counts from now.
   void take_requests() EXCLUDES(mutex_);
 
   [[nodiscard]] bool has_waiting() const { return !waiting_.empty(); }
@@ -192,9 +192,10 @@ class MainFileReaders {
 
  private:
   struct Request {
-    TimePoint deadline;
+    Nanos patience;
     MainFileReader reader;
     FreezeCallback done;
+    TimePoint deadline = {};  // once it is taken
   };
   void begin_copy(const std::shared_ptr<File>& main, const std::shared_ptr<FrozenBytes>& holder);
   // Ends a backup that reads the main file and has no copy.
