@@ -25,6 +25,7 @@ class Side:
     def __init__(self, node):
         self.node = node
         self.rates = []
+        self.p99s = []
         self.holds = []  # in whole milliseconds
 
     def run(self, script, seconds):
@@ -38,6 +39,7 @@ class Side:
                     self.holds.append(counters["snapshot_create_duration"])
                 seen = counters["num_snapshots"]
         self.rates.append(load.result()["rate"])
+        self.p99s.append(load.result()["99"])
         self.node.snapshot()  # so that none runs beside the other node's round
 
     def _counters(self):
@@ -46,7 +48,7 @@ class Side:
     def __str__(self):
         holds = (f"{len(self.holds)} holds, mean {statistics.mean(self.holds):.1f} ms, "
                  f"at most {max(self.holds)} ms" if self.holds else "no snapshot")
-        return f"{statistics.mean(self.rates):.0f}/s, {holds}"
+        return f"{statistics.mean(self.rates):.0f}/s, {holds}; p99 {' '.join(self.p99s)}"
 
 
 def filled_node(cluster, rows):

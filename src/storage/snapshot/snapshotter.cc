@@ -221,6 +221,21 @@ void Snapshotter::held_for(Nanos time) {
 }
 
 Status Snapshotter::poll(const Applied& applied) {
+  Status status = step(applied);
+  pace_writes();
+  return status;
+}
+
+void Snapshotter::pace_writes() {
+  const bool is_paced = phase_ == Phase::kSyncingWal || phase_ == Phase::kCopying;
+  if (!is_paced && writes_resume_at_ == TimePoint()) return;
+  const TimePoint now = deps_.clock.now();
+  if (paused_since_ < writes_resume_at_) held_for(std::min(now, writes_resume_at_) - paused_since_);
+  if (now >= writes_resume_at_) paused_since_ = now;
+  writes_resume_at_ = is_paced ? pace_.resume_at(wal_bytes_now() - intent_.wal_bytes) : TimePoint();
+}
+
+Status Snapshotter::step(const Applied& applied) {
   if (phase_ == Phase::kIdle) {
     take_requests();
     readers_.take_requests();
@@ -250,9 +265,9 @@ Status Snapshotter::poll(const Applied& applied) {
     shrink_wal();
     rounds_ = 0;
     round_bytes_ = 0;
-    pace_.reset();
+    pace_ = {};
     if (!wanted) return {};
-    began_ = round_began_ = deps_.clock.now();
+    began_ = deps_.clock.now();
     syncing_ = {};
     for_wal_ = is_for_wal(applied);
     // The WAL may have restarted since. And without news it could restart while it is copied.
@@ -367,27 +382,19 @@ Status Snapshotter::begin(const Applied& applied) {
   const std::uint64_t left = wal_has_news() ? wal_bytes_now() - copied_bytes_ : 0;
   const bool gains = left < std::exchange(round_bytes_, left) / 2;
   if (!gains) rounds_++;
-  if (left <= options_.held_bytes_max || (pace_ && !pace_->has_gained(left))) {
-    return finish(applied);
-  }
+  if (left <= options_.held_bytes_max || pace_.is_outrun(left)) return finish(applied);
   // With large groups, the next commit changes most pages again, so the first step would only write
   // them twice.
   if (has_grown() && left <= 2 * grown_wal_bytes_) return finish(applied);
   if (Status status = make_intent(applied); !status.ok()) return give_up(status);
-  const TimePoint now = deps_.clock.now();
-  if (rounds_ > options_.rounds_max) pace_ = Pace{now, now - round_began_, left};
-  round_began_ = now;
+  const std::uint64_t unpaced = rounds_ > options_.rounds_max ? 0 : options_.unpaced_wal_bytes_max;
+  pace_.begin_run(deps_.clock.now(), left, unpaced - std::min(unpaced, intent_.wal_bytes));
   phase_ = Phase::kSyncingWal;
   run_on_helper([this] {
     RETURN_IF_ERROR(sync(wal_syncs_, &WriteBehind::sync_data_in_pieces));
     return put_record(intent_);
   });
   return {};
-}
-
-TimePoint Snapshotter::writes_resume_at() const {
-  if (!pace_ || is_idle()) return {};
-  return pace_->resume_at(wal_bytes_now() - intent_.wal_bytes);
 }
 
 Status Snapshotter::make_intent(const Applied& applied) {
@@ -447,6 +454,8 @@ void Snapshotter::note_taken(TimePoint start) {
     over_limit_since_.reset();
     moves_ = false;
   }
+  // No write has come since the snapshot's index, so it also serves those who have asked meanwhile.
+  readers_.take_requests();
   readers_.hand_out(main_file_, last_);
 }
 

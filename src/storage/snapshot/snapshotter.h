@@ -96,12 +96,13 @@ class Snapshotter {
     // What still blocks snapshots after this time is a read of another process.
     std::chrono::nanoseconds reads_end_within{std::chrono::seconds(5)};
     // Up to this much of the WAL is moved with the writer blocked, without the first step.
-    std::uint64_t held_bytes_max = 1 << 20;
+    std::uint64_t held_bytes_max = 512 << 10;
     // Up to this many bytes of outcomes, too.
     std::uint64_t held_outcomes_bytes_max = 128 << 10;
-    // The first step is repeated while it gains on the writes, and this often if it does not. After
-    // that, it is repeated while it gains on paced writes.
+    // Writes get no spare bytes (see Pace) once the first step has run this often without gaining
+    // on them, or the WAL has this size.
     int rounds_max = 4;
+    std::uint64_t unpaced_wal_bytes_max = 128 << 20;
     // When the WAL restarts, its file is reduced to this size; see WalShrinker. It is above
     // `urgent_wal_bytes`, because the WAL grows on during a snapshot.
     std::uint64_t wal_bytes_kept = 24 << 20;
@@ -169,7 +170,7 @@ class Snapshotter {
   // the helper wakes the apply thread when it is done.
   [[nodiscard]] TimePoint due() const { return is_idle() ? due_ : TimePoint::max(); }
   // The caller should apply no entry before this time; see Pace. It changes with each poll().
-  [[nodiscard]] TimePoint writes_resume_at() const;
+  [[nodiscard]] TimePoint writes_resume_at() const { return writes_resume_at_; }
 
   // Raises `urgent_wal_bytes` to `bytes` until the next call, within `grown_replay_max`. Snapshots
   // then leave out their first step.
@@ -258,6 +259,10 @@ class Snapshotter {
   [[nodiscard]] bool has_grown() const;
   [[nodiscard]] std::uint64_t urgent_wal_bytes() const;
   [[nodiscard]] bool wal_has_news() const;
+  // Does what is due.
+  Status step(const Applied& applied);
+  // Sets writes_resume_at_.
+  void pace_writes();
   Status begin(const Applied& applied);
   void copy();
   Status finish(const Applied& applied);
@@ -353,8 +358,9 @@ class Snapshotter {
   std::uint64_t held_in_time_bytes_ = 256 << 20;  // its limit, from the last large finish()
   int rounds_ = 0;                 // runs of the first step in this snapshot, without gain
   std::uint64_t round_bytes_ = 0;  // what the last one had to move
-  TimePoint round_began_;
-  std::optional<Pace> pace_;         // of that run
+  Pace pace_;
+  TimePoint writes_resume_at_;
+  TimePoint paused_since_;           // if that is in the future
   TimePoint began_;                  // when this snapshot began
   bool for_wal_ = false;             // it was taken only because of the WAL's size
   std::uint64_t copied_bytes_ = 0;   // of the WAL, already in the main file

@@ -202,7 +202,7 @@ TEST_F(ApplierTest, WritesThatOutrunASnapshotArePacedAndNotHeld) {
     if (told_.size() == sent) (void)applier.apply(batch_at(3 + sent++, kInsertApplied));
     if (!applier.has_work()) {
       paused++;
-      ASSERT_LT(applier.due(), member.clock().now() + 1s);
+      ASSERT_GT(applier.due(), member.clock().now());
       applier.apply_inline();
       ASSERT_LT(told_.size(), sent);
     }
@@ -212,6 +212,7 @@ TEST_F(ApplierTest, WritesThatOutrunASnapshotArePacedAndNotHeld) {
     held_frames += counters.moved_frames - before;
   }
   EXPECT_GT(paused, 0);
+  EXPECT_GT(counters.longest_hold_ns, 0);
   EXPECT_LT(held_frames, 60U) << "unpaced, a run of the first step leaves 500";
   (void)applier.apply(batch_at(3 + sent, kInsertApplied));
   EXPECT_TRUE(applier.has_work());

@@ -154,7 +154,7 @@ Status SimDatabase::open_files(const snapshot::SnapshotRecord& record) {
   options.entries_max = 30 + random.below(200);
   options.interval = std::chrono::milliseconds(100 + random.below(2000));
   options.held_bytes_max = random.chance(0.5) ? 0 : 1 << 20;
-  options.rounds_max = random.chance(0.7) ? 1 : 4;
+  options.unpaced_wal_bytes_max = random.below(200'000);
   options.held_outcomes_bytes_max = random.below(2000);
   options.unsynced_wal_bytes_max = 1 + random.below(1'000'000);
   options.unsynced_main_bytes_max = 1 + random.below(100'000);

@@ -76,6 +76,20 @@ TEST_F(SnapshotHelperTest, ASnapshotEndsEvenIfWritesOutrunIt) {
   EXPECT_EQ(counters().taken, 1u);
 }
 
+TEST_F(SnapshotHelperTest, ALongSnapshotServesABackupThatAsksMeanwhile) {
+  using namespace std::chrono_literals;
+  apply(insert_bytes(2'000'000));
+  ASSERT_TRUE(machine_.begin_snapshot().ok());
+  std::optional<Result<std::unique_ptr<FrozenMain>>> frozen;
+  machine_.snapshotter().freeze(10s, MainFileReader::kBackup,
+                                [&](auto given) { frozen.emplace(std::move(given)); });
+  apply(insert_row(1));
+  machine_.clock().advance(1min);
+  (void)frames_moved_without_helper();
+  ASSERT_TRUE(frozen && frozen->ok());
+  EXPECT_EQ((**frozen)->record().index.value(), machine_.index() + 1);
+}
+
 TEST_F(SnapshotHelperTest, ARollbackDoesNotFreeALargeWalAtOnce) {
   apply(insert_bytes(3'000'000));
   ASSERT_TRUE(machine_.snapshot().ok());
