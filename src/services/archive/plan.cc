@@ -167,11 +167,13 @@ Result<Plan> plan_from(const Bucket& bucket, const Bucket::Inventory& found, con
     const Result<backup::Version> version = version_of(bucket, *next);
     if (!version.ok()) return version.error();
     note(version->cluster, version->index, *next);
-    // A copy of a bucket may have lost the backups' metadata. Then only a base tells.
-    const bool is_own = version->cluster == base.cluster ||
-                        std::ranges::any_of(found.bases, [&](const Object& each) {
-                          return each.cluster == base.cluster && bucket.backup_of(each) == *next;
-                        });
+    // A copy of a bucket may have lost the backups' metadata. Then only a base tells that this
+    // cluster went on.
+    const auto goes_on = [&](const Object& each) {
+      return each.cluster == base.cluster && bucket.backup_of(each) >= *next;
+    };
+    const bool is_own = version->cluster.empty() ? std::ranges::any_of(found.bases, goes_on)
+                                                 : version->cluster == base.cluster;
     if (!is_own) plan.succeeded_by = *next;
   }
   Result<std::vector<Object>> segments = bucket.segments(base.cluster, base.last);
