@@ -12,10 +12,8 @@ namespace rqlite::undo {
 
 // Whether the table exists, and history records the ids that its rows take.
 bool has_ids(State& state, std::string_view table);
-// The same after the write, and now.
-inline bool keeps_ids(const States& states, std::string_view table) {
-  return has_ids(states.after, table) && has_ids(states.now, table);
-}
+// Null unless the table exists, and one column is its key. A rebuild can turn that into an id.
+const Table* table_with_simple_key(State& state, std::string_view table);
 
 // A column that holds ids: an INTEGER PRIMARY KEY, or one that refers to such a key through any
 // number of foreign keys. Any other key is the application's choice, and means the same row.
@@ -23,7 +21,7 @@ struct IdColumn {
   std::size_t column;
   const ForeignKey* link;  // the first on the way to that key; null: it is the key itself
   // The table with that key in each state, in lower case. A rename makes them differ. Only the
-  // first one may lack ids.
+  // last one is sure to have ids.
   std::string before;
   std::string after;
   std::string now;

@@ -10,7 +10,7 @@ IdJudge::IdJudge(Plan& plan, IdHolders& holders, const IdColumn& id)
     : holders_(holders),
       followed_(id.after),
       table_name_(plan.states.now.table(id.now)->name),
-      summary_(summary_of(holders, id)),
+      summary_(summary_of(plan.states, holders, id)),
       is_unknown_(summary_.is_unknown_in_write || summary_.is_unknown_later),
       is_replaced_(plan.step("table", id.now) != nullptr),
       before_(search_by_id(plan.states.before, id.before)),
@@ -65,15 +65,17 @@ IdJudge::Verdict IdJudge::judge(const sqlite::ValueView& id) {
   return is_doubtful ? Verdict::kDoubtful : Verdict::kSame;
 }
 
-IdHolders::Summary summary_of(const IdHolders& holders, const IdColumn& id) {
-  IdHolders::Summary summary = holders.summary(id.after);
+IdHolders::Summary summary_of(const States& states, const IdHolders& holders, const IdColumn& id) {
+  IdHolders::Summary summary = has_ids(states.after, id.after)
+                                   ? holders.summary(id.after)
+                                   : IdHolders::Summary{.is_unknown_later = true};
   summary.is_unknown_in_write |= id.before != id.after;
   summary.is_unknown_later |= id.after != id.now;
   return summary;
 }
 
 RowSearch search_by_id(State& state, const std::string& table) {
-  const Table* found = has_ids(state, table) ? state.table(table) : nullptr;
+  const Table* found = table_with_simple_key(state, table);
   return {state, found, found != nullptr ? std::optional(found->key) : std::nullopt};
 }
 

@@ -16,7 +16,7 @@ namespace rqlite::undo {
 // its values are.
 class IdJudge {
  public:
-  // All must outlive it, and `holders` must follow the table.
+  // All must outlive it, and `holders` must follow the table if it had ids after the write.
   IdJudge(Plan& plan, IdHolders& holders, const IdColumn& id);
 
   // The reason for a conflict; nullopt if there is none.
@@ -41,9 +41,10 @@ class IdJudge {
   std::optional<Cursor> restored_;  // has a row if the undo brings back the one with an id
 };
 
-// What has happened to the ids in a column. A rename makes them unknown.
-IdHolders::Summary summary_of(const IdHolders& holders, const IdColumn& id);
-// Finds a row by its id; nothing if the table has no ids.
+// What has happened to the ids in a column. A rename makes them unknown, and so does a key that has
+// become an id since.
+IdHolders::Summary summary_of(const States& states, const IdHolders& holders, const IdColumn& id);
+// Finds a row by its id; nothing if the table has no key of one column.
 RowSearch search_by_id(State& state, const std::string& table);
 
 // Reasons for a conflict.

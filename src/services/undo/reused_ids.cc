@@ -24,7 +24,7 @@ class IdCheck {
         notes_(notes),
         change_(change),
         id_(id),
-        summary_(summary_of(holders, id)),
+        summary_(summary_of(plan.states, holders, id)),
         table_name_(now_.table(id.now)->name) {}
 
   // The id in a row that the undo reverts or removes must still mean what it did after the write.
@@ -124,6 +124,8 @@ Names tables_with_needed_ids(const Plan& plan) {
       }
     }
   }
+  std::erase_if(tables,
+                [&plan](const std::string& each) { return !has_ids(plan.states.after, each); });
   return tables;
 }
 

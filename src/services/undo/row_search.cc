@@ -47,6 +47,17 @@ bool RowSearch::has_row_of(const RowSearch& other) const {
   return !has_values && agrees(other, columns_);
 }
 
+bool RowSearch::has_key_of(const RowSearch& other) const {
+  const Columns& key = other.table_->key.columns;
+  if (const std::optional<Columns> here = table_->find(*other.table_, key)) {
+    return agrees(other, *here);
+  }
+  if (table_->key.columns != key) return has_row_of(other);
+  // A renamed column keeps its position.
+  return std::ranges::all_of(
+      key, [&](std::size_t each) { return is_identical(value(each), other.value(each)); });
+}
+
 bool RowSearch::agrees(const RowSearch& other, const Columns& columns) const {
   for (const std::size_t each : columns) {
     const std::optional<std::size_t> there = other.table_->find(table_->columns[each].name);

@@ -27,9 +27,8 @@ class RowSearch {
   // Compare the rows that both have found, in the columns that both have. The key alone shows the
   // same row only if `other` has no more columns.
   [[nodiscard]] bool has_row_of(const RowSearch& other) const;
-  [[nodiscard]] bool has_key_of(const RowSearch& other) const {
-    return agrees(other, table_->key.columns);
-  }
+  // Compares the primary key of `other`, which is the earlier state.
+  [[nodiscard]] bool has_key_of(const RowSearch& other) const;
 
  private:
   void prepare(State& state, const std::string& condition);

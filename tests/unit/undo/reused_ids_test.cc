@@ -318,6 +318,39 @@ TEST(ReusedIdsTest, ChildOfAUniqueParentReturnsOnlyWithTheHolderOfItsId) {
   }
 }
 
+TEST(ReusedIdsTest, UniqueParentKeepsItsIdentityWhenItsKeyIsRenamed) {
+  for (const char* type : {"INTEGER", "TEXT"}) {
+    for (const bool moves : {false, true}) {
+      Timeline db(
+          fmt::format("CREATE TABLE p (id {} PRIMARY KEY, name UNIQUE);"
+                      "CREATE TABLE g (name REFERENCES p (name));"
+                      "INSERT INTO p VALUES (1, 'ann'), (2, 'bob'); INSERT INTO g VALUES ('ann')",
+                      type),
+          {"DELETE FROM g"});
+      db.later("ALTER TABLE p RENAME id TO number");
+      if (moves) db.later("DELETE FROM p WHERE number = 1; UPDATE p SET name = 'ann'");
+      EXPECT_EQ(db.undo_and_list_conflicts(),
+                moves ? "g rowid=1: another row of p has the key of its parent" : "");
+    }
+  }
+}
+
+TEST(ReusedIdsTest, KeyThatHasBecomeAnIdIsJudgedByValues) {
+  for (const bool reuses : {false, true}) {
+    Timeline db(
+        "CREATE TABLE p (id INT PRIMARY KEY, name UNIQUE, city);"
+        "CREATE TABLE c (p REFERENCES p); CREATE TABLE g (name REFERENCES p (name));"
+        "INSERT INTO p VALUES (1, 'ann', 'rome');"
+        "INSERT INTO c VALUES (1); INSERT INTO g VALUES ('ann')",
+        {"DELETE FROM c; DELETE FROM g"}, false);
+    db.later(rebuild("SELECT * FROM p"));
+    if (reuses) db.later("DELETE FROM p; INSERT INTO p VALUES (NULL, 'ann', 'bern')");
+    (void)db.undo_and_list_conflicts();
+    EXPECT_EQ(db.rows("SELECT count(*) FROM c UNION ALL SELECT count(*) FROM g"),
+              reuses ? "0 0" : "1 1");
+  }
+}
+
 TEST(ReusedIdsTest, KeepsALaterReferenceToAnotherRowWithTheSameId) {
   for (const char* rename : {"", "; ALTER TABLE p RENAME TO q"}) {
     Timeline db(kFamily, {"UPDATE c SET p = 2"});
