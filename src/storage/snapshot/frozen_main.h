@@ -178,6 +178,10 @@ class MainFileReaders {
   // Gives `main` to the next reader, if the file is free. It has the content that `record`
   // describes.
   void hand_out(const std::shared_ptr<File>& main, const SnapshotRecord& record);
+  // The time of a snapshot does not count against those who wait.
+  void put_off_deadlines(Nanos by) {
+    for (Request& each : waiting_) each.deadline += by;
+  }
   // Refuses those who have waited too long. Returns the first deadline of those who still wait.
   TimePoint refuse_late();
   // Switches the reader of `main` to a copy if a snapshot or others have waited long enough, and

@@ -232,7 +232,8 @@ void Snapshotter::pace_writes() {
   const TimePoint now = deps_.clock.now();
   if (paused_since_ < writes_resume_at_) held_for(std::min(now, writes_resume_at_) - paused_since_);
   if (now >= writes_resume_at_) paused_since_ = now;
-  writes_resume_at_ = is_paced ? pace_.resume_at(wal_bytes_now() - intent_.wal_bytes) : TimePoint();
+  writes_resume_at_ =
+      is_paced ? pace_.note_written(now, wal_bytes_now() - intent_.wal_bytes) : TimePoint();
 }
 
 Status Snapshotter::step(const Applied& applied) {
@@ -382,7 +383,8 @@ Status Snapshotter::begin(const Applied& applied) {
   const std::uint64_t left = wal_has_news() ? wal_bytes_now() - copied_bytes_ : 0;
   const bool gains = left < std::exchange(round_bytes_, left) / 2;
   if (!gains) rounds_++;
-  if (left <= options_.held_bytes_max || pace_.is_outrun(left)) return finish(applied);
+  const bool is_outrun = rounds_ > options_.rounds_max && pace_.is_outrun(left);
+  if (left <= options_.held_bytes_max || is_outrun) return finish(applied);
   // With large groups, the next commit changes most pages again, so the first step would only write
   // them twice.
   if (has_grown() && left <= 2 * grown_wal_bytes_) return finish(applied);
@@ -454,6 +456,7 @@ void Snapshotter::note_taken(TimePoint start) {
     over_limit_since_.reset();
     moves_ = false;
   }
+  readers_.put_off_deadlines(now - began_);
   // No write has come since the snapshot's index, so it also serves those who have asked meanwhile.
   readers_.take_requests();
   readers_.hand_out(main_file_, last_);

@@ -90,6 +90,24 @@ TEST_F(SnapshotHelperTest, ALongSnapshotServesABackupThatAsksMeanwhile) {
   EXPECT_EQ((**frozen)->record().index.value(), machine_.index() + 1);
 }
 
+TEST_F(SnapshotHelperTest, ABackupWaitsForAnotherOneAfterALongSnapshot) {
+  using namespace std::chrono_literals;
+  apply(insert_bytes(2'000'000));
+  std::vector<Result<std::unique_ptr<FrozenMain>>> frozen;
+  for (int i = 0; i < 2; i++) {
+    machine_.snapshotter().freeze(10s, MainFileReader::kBackup,
+                                  [&](auto given) { frozen.push_back(std::move(given)); });
+  }
+  ASSERT_TRUE(machine_.poll().ok());
+  machine_.clock().advance(1min);
+  (void)frames_moved_without_helper();
+  ASSERT_TRUE(machine_.poll().ok());
+  ASSERT_EQ(frozen.size(), 1U);
+  frozen.clear();
+  ASSERT_TRUE(machine_.poll().ok());
+  EXPECT_TRUE(frozen.size() == 1 && frozen.front().ok());
+}
+
 TEST_F(SnapshotHelperTest, ARollbackDoesNotFreeALargeWalAtOnce) {
   apply(insert_bytes(3'000'000));
   ASSERT_TRUE(machine_.snapshot().ok());
