@@ -53,6 +53,10 @@ std::string name_in(State& past, const std::string& table_name, const std::strin
   return origins.names.empty() || origins.names.contains(name) ? name : *origins.names.begin();
 }
 
+bool has_past(const States& states, const IdColumn& id) {
+  return table_for_ids(states.after, id.after, *states.now.table(id.now)) != nullptr;
+}
+
 std::string parent_in(State& past, const Change& change, const ForeignKey& link) {
   const ForeignKey* found = past.counterpart(change.table, link);
   return found != nullptr ? found->parent : link.parent;
@@ -61,23 +65,21 @@ std::string parent_in(State& past, const Change& change, const ForeignKey& link)
 }  // namespace
 
 bool has_ids(State& state, std::string_view table) {
-  const Table* found = table_with_simple_key(state, table);
-  return found != nullptr && found->key_is_rowid;
+  const Table* found = state.table(table);
+  return found != nullptr && found->kind == Table::Kind::kOrdinary && found->key_is_rowid;
 }
 
-const Table* table_with_simple_key(State& state, std::string_view table) {
+const Table* table_for_ids(State& state, std::string_view table, const Table& present) {
   const Table* found = state.table(table);
-  const bool has_one =
-      found != nullptr && found->kind == Table::Kind::kOrdinary && found->key.columns.size() == 1;
-  return has_one ? found : nullptr;
+  if (found == nullptr || has_ids(state, table)) return found;
+  return found->find(present, present.key.columns) == found->key.columns ? found : nullptr;
 }
 
 std::vector<IdColumn> id_columns_of(const States& states, const Change& change) {
   std::vector<IdColumn> all;
   if (change.kind == Change::Kind::kCopy) return all;
   if (const std::string own = to_lower(change.source);
-      change.table.key_is_rowid && has_ids(states.now, own) &&
-      table_with_simple_key(states.after, own) != nullptr) {
+      change.table.key_is_rowid && has_ids(states.now, own)) {
     all.push_back({change.table.key.columns.front(), nullptr, own, own, own});
   }
   for (const ForeignKey& link : change.table.foreign_keys) {
@@ -88,12 +90,12 @@ std::vector<IdColumn> id_columns_of(const States& states, const Change& change) 
       for (const std::string& now : origins.names) {
         const std::string& name = change.table.columns[column].name;
         const std::string after = name_in(states.after, change.source, name, now);
-        if (table_with_simple_key(states.after, after) == nullptr) continue;
         all.push_back(
             {column, &link, name_in(states.before, change.source, name, after), after, now});
       }
     }
   }
+  std::erase_if(all, [&states](const IdColumn& id) { return !has_past(states, id); });
   return all;
 }
 
@@ -116,9 +118,7 @@ std::vector<IdColumn> ids_in_parent_key(const States& states, const Change& chan
       all.push_back({column, &link, name_in(states.before, was, name, after), after, now});
     }
   }
-  std::erase_if(all, [&states](const IdColumn& id) {
-    return table_with_simple_key(states.after, id.after) == nullptr;
-  });
+  std::erase_if(all, [&states](const IdColumn& id) { return !has_past(states, id); });
   return all;
 }
 

@@ -12,8 +12,9 @@ namespace rqlite::undo {
 
 // Whether the table exists, and history records the ids that its rows take.
 bool has_ids(State& state, std::string_view table);
-// Null unless the table exists, and one column is its key. A rebuild can turn that into an id.
-const Table* table_with_simple_key(State& state, std::string_view table);
+// The table of `state` in which to look up an id of `present`: it has ids, or its key is the column
+// that a rebuild has made the id since. Null if it is neither.
+const Table* table_for_ids(State& state, std::string_view table, const Table& present);
 
 // A column that holds ids: an INTEGER PRIMARY KEY, or one that refers to such a key through any
 // number of foreign keys. Any other key is the application's choice, and means the same row.

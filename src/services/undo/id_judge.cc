@@ -13,9 +13,9 @@ IdJudge::IdJudge(Plan& plan, IdHolders& holders, const IdColumn& id)
       summary_(summary_of(plan.states, holders, id)),
       is_unknown_(summary_.is_unknown_in_write || summary_.is_unknown_later),
       is_replaced_(plan.step("table", id.now) != nullptr),
-      before_(search_by_id(plan.states.before, id.before)),
-      after_(search_by_id(plan.states.after, id.after)),
-      now_(search_by_id(plan.states.now, id.now)) {
+      before_(search_by_id(plan.states.before, id.before, *plan.states.now.table(id.now))),
+      after_(search_by_id(plan.states.after, id.after, *plan.states.now.table(id.now))),
+      now_(search_by_id(plan.states.now, id.now, *plan.states.now.table(id.now))) {
   const Change* const rows = plan.incoming(id.now);
   if (rows == nullptr || may_object_to("0").empty()) return;
   const Key& key = rows->table.key;
@@ -74,8 +74,8 @@ IdHolders::Summary summary_of(const States& states, const IdHolders& holders, co
   return summary;
 }
 
-RowSearch search_by_id(State& state, const std::string& table) {
-  const Table* found = table_with_simple_key(state, table);
+RowSearch search_by_id(State& state, const std::string& table, const Table& present) {
+  const Table* found = table_for_ids(state, table, present);
   return {state, found, found != nullptr ? std::optional(found->key) : std::nullopt};
 }
 

@@ -40,8 +40,8 @@ class IdCheck {
                            holders_.had_holder(id_.after, id, IdHolders::kOfWrite), condition));
     }
     if (!summary_.is_unknown_later) return;
-    RowSearch then = search_by_id(plan_.states.after, id_.after);
-    RowSearch is = search_by_id(now_, id_.now);
+    RowSearch then = search_by_id(plan_.states.after, id_.after, *now_.table(id_.now));
+    RowSearch is = search_by_id(now_, id_.now, *now_.table(id_.now));
     const std::string reason =
         id_.link != nullptr
             ? doubtful_parent_in(table_name_)

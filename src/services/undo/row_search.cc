@@ -52,8 +52,13 @@ bool RowSearch::has_key_of(const RowSearch& other) const {
   if (const std::optional<Columns> here = table_->find(*other.table_, key)) {
     return agrees(other, *here);
   }
-  if (table_->key.columns != key) return has_row_of(other);
-  // A renamed column keeps its position.
+  // A rename keeps the position of each column.
+  const auto has_moved = [&](std::size_t each) {
+    return table_->find(other.table_->columns[each].name).value_or(each) != each;
+  };
+  if (table_->key.columns != key || std::ranges::any_of(other.columns_, has_moved)) {
+    return has_row_of(other);
+  }
   return std::ranges::all_of(
       key, [&](std::size_t each) { return is_identical(value(each), other.value(each)); });
 }

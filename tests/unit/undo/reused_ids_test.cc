@@ -335,20 +335,35 @@ TEST(ReusedIdsTest, UniqueParentKeepsItsIdentityWhenItsKeyIsRenamed) {
   }
 }
 
-TEST(ReusedIdsTest, KeyThatHasBecomeAnIdIsJudgedByValues) {
-  for (const bool reuses : {false, true}) {
-    Timeline db(
-        "CREATE TABLE p (id INT PRIMARY KEY, name UNIQUE, city);"
-        "CREATE TABLE c (p REFERENCES p); CREATE TABLE g (name REFERENCES p (name));"
-        "INSERT INTO p VALUES (1, 'ann', 'rome');"
-        "INSERT INTO c VALUES (1); INSERT INTO g VALUES ('ann')",
-        {"DELETE FROM c; DELETE FROM g"}, false);
-    db.later(rebuild("SELECT * FROM p"));
-    if (reuses) db.later("DELETE FROM p; INSERT INTO p VALUES (NULL, 'ann', 'bern')");
-    (void)db.undo_and_list_conflicts();
-    EXPECT_EQ(db.rows("SELECT count(*) FROM c UNION ALL SELECT count(*) FROM g"),
-              reuses ? "0 0" : "1 1");
+TEST(ReusedIdsTest, ParentThatHasGainedIdsIsJudgedByValues) {
+  for (const char* columns :
+       {"id INT PRIMARY KEY, name UNIQUE, city", "id INT UNIQUE, name UNIQUE, city",
+        "id INT UNIQUE, name PRIMARY KEY, city",
+        "id INT UNIQUE, name UNIQUE, city, PRIMARY KEY (name, city)"}) {
+    for (const bool reuses : {false, true}) {
+      Timeline db(
+          fmt::format("CREATE TABLE p ({}); INSERT INTO p VALUES (1, 'ann', 'rome');"
+                      "CREATE TABLE c (p REFERENCES p (id)); INSERT INTO c VALUES (1);"
+                      "CREATE TABLE g (name REFERENCES p (name)); INSERT INTO g VALUES ('ann')",
+                      columns),
+          {"DELETE FROM c; DELETE FROM g"}, false);
+      db.later(rebuild("SELECT * FROM p"));
+      if (reuses) db.later("DELETE FROM p; INSERT INTO p VALUES (NULL, 'ann', 'bern')");
+      (void)db.undo_and_list_conflicts();
+      EXPECT_EQ(db.rows("SELECT count(*) FROM c UNION ALL SELECT count(*) FROM g"),
+                reuses ? "0 0" : "1 1")
+          << columns;
+    }
   }
+}
+
+TEST(ReusedIdsTest, NewIdColumnOfTheParentIsNoConflict) {
+  Timeline db(
+      "CREATE TABLE p (name TEXT PRIMARY KEY, city); INSERT INTO p VALUES ('ann', 'rome');"
+      "CREATE TABLE g (name REFERENCES p (name)); INSERT INTO g VALUES ('ann')",
+      {"DELETE FROM g"}, false);
+  db.later(rebuild("SELECT NULL, * FROM p"));
+  EXPECT_EQ(db.undo_and_list_conflicts(), "");
 }
 
 TEST(ReusedIdsTest, KeepsALaterReferenceToAnotherRowWithTheSameId) {
