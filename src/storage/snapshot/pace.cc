@@ -27,11 +27,12 @@ void Pace::begin_run(TimePoint now, std::uint64_t bytes, std::uint64_t spare_byt
   written_ = 0;
 }
 
-TimePoint Pace::note_written(TimePoint now, std::uint64_t written) {
+TimePoint Pace::note_written(TimePoint now, std::uint64_t written, bool is_wal_too_large) {
   const double share = ratio(written - std::exchange(written_, written), allowed_bytes_);
   // By the time t, that adds up to log2(1 + t / expected) times the allowed bytes.
   const Seconds pause = (expected_ + (now - began_)) * std::numbers::ln2 * share;
-  resume_at_ += std::chrono::duration_cast<Nanos>(std::min<Seconds>(pause, kPauseMax));
+  resume_at_ += std::chrono::duration_cast<Nanos>(
+      is_wal_too_large ? pause : std::min<Seconds>(pause, kPauseMax));
   return resume_at_;
 }
 

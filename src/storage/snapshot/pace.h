@@ -18,13 +18,14 @@ namespace rqlite::snapshot {
 // Has no thread, lock or clock. Each snapshot has a new one.
 class Pace {
  public:
-  // For one batch, however large: other clients' writes wait, too.
+  // For one batch, however large, because other clients' writes wait, too. The bound on the WAL's
+  // size goes first, though.
   static constexpr std::chrono::milliseconds kPauseMax{500};
 
   // A run begins, and moves `bytes` of the WAL. Precondition: `bytes` is not 0.
   void begin_run(TimePoint now, std::uint64_t bytes, std::uint64_t spare_bytes);
   // Writes have added `written` bytes since the run began. Returns when they may continue.
-  TimePoint note_written(TimePoint now, std::uint64_t written);
+  TimePoint note_written(TimePoint now, std::uint64_t written, bool is_wal_too_large);
 
   // Whether the run had no spare bytes, and has still hardly gained on the writes.
   [[nodiscard]] bool is_outrun(std::uint64_t written) const {

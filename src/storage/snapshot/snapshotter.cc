@@ -232,8 +232,11 @@ void Snapshotter::pace_writes() {
   const TimePoint now = deps_.clock.now();
   if (paused_since_ < writes_resume_at_) held_for(std::min(now, writes_resume_at_) - paused_since_);
   if (now >= writes_resume_at_) paused_since_ = now;
+  writes_resume_at_ = {};
+  if (!is_paced) return;
+  const std::uint64_t wal = wal_bytes_now();
   writes_resume_at_ =
-      is_paced ? pace_.note_written(now, wal_bytes_now() - intent_.wal_bytes) : TimePoint();
+      pace_.note_written(now, wal - intent_.wal_bytes, wal / 2 > options_.unpaced_wal_bytes_max);
 }
 
 Status Snapshotter::step(const Applied& applied) {

@@ -100,7 +100,7 @@ class Snapshotter {
     // Up to this many bytes of outcomes, too.
     std::uint64_t held_outcomes_bytes_max = 128 << 10;
     // Writes get no spare bytes (see Pace) once the first step has run this often without gaining
-    // on them, or the WAL has this size.
+    // on them, or the WAL has this size. At twice the size, their pauses have no limit.
     int rounds_max = 4;
     std::uint64_t unpaced_wal_bytes_max = 128 << 20;
     // When the WAL restarts, its file is reduced to this size; see WalShrinker. It is above

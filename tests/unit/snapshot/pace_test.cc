@@ -19,7 +19,7 @@ class PaceTest : public ::testing::Test {
     const TimePoint end = now_ + takes;
     std::uint64_t written = 0;
     while (now_ < end) {
-      const TimePoint resume = pace_.note_written(now_, written += 100 << 10);
+      const TimePoint resume = pace_.note_written(now_, written += 100 << 10, false);
       longest_pause_ = std::max(longest_pause_, resume - now_);
       now_ = std::max(now_, resume);
     }
@@ -46,11 +46,12 @@ TEST_F(PaceTest, RunThatTakesLongerThanExpectedNeverStopsWrites) {
   EXPECT_LT(longest_pause_, 20ms);
 }
 
-TEST_F(PaceTest, LargeBatchCostsOnePause) {
+TEST_F(PaceTest, LargeBatchCostsOneShortPauseUnlessTheWalIsTooLarge) {
   pace_.begin_run(now_, 1000 * kMebibyte, 0);
-  EXPECT_EQ(pace_.note_written(now_, 1000 * kMebibyte), now_ + Pace::kPauseMax);
+  EXPECT_EQ(pace_.note_written(now_, 1000 * kMebibyte, false), now_ + Pace::kPauseMax);
   now_ += Pace::kPauseMax;
-  EXPECT_LT(pace_.note_written(now_, 1000 * kMebibyte + 4096), now_ + 1ms);
+  EXPECT_LT(pace_.note_written(now_, 1000 * kMebibyte + 4096, false), now_ + 1ms);
+  EXPECT_GT(pace_.note_written(now_, 2000 * kMebibyte, true), now_ + 5s);
 }
 
 }  // namespace
