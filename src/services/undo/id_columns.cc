@@ -10,7 +10,7 @@
 namespace rqlite::undo {
 namespace {
 
-// Finds the tables of one state whose ids a column holds.
+// Follows the foreign keys of a column in one state.
 class Origins {
  public:
   explicit Origins(State& state) : state_(state) {}
@@ -21,8 +21,9 @@ class Origins {
     if (!key) return;
     const std::size_t column = key->columns[position];
     if (has_ids(state_, link.parent) && column == parent->key.columns.front()) {
-      names.insert(link.parent);
+      ids.push_back({link.parent, column});
     } else {
+      others.push_back({link.parent, column});
       add_of(*parent, column);
     }
   }
@@ -36,31 +37,47 @@ class Origins {
     }
   }
 
-  Names names;
+  // The columns on the way: those that are an INTEGER PRIMARY KEY, where it ends, and the others.
+  std::vector<IdOrigin> ids;
+  std::vector<IdOrigin> others;
 
  private:
   State& state_;
   std::set<std::pair<const Table*, std::size_t>> seen_;
 };
 
-// The name that the origin `name` of a column had in the past.
-std::string name_in(State& past, const std::string& table_name, const std::string& column,
-                    const std::string& name) {
+// The ids of the present table `now` in the table `name` of the past, without a foreign key to
+// follow.
+IdOrigin own_origin(const States& states, State& past, const std::string& name,
+                    const IdOrigin& now) {
+  const Table* table = past.table(name);
+  if (table == nullptr) return {name, std::nullopt};
+  if (has_ids(past, name)) return {name, table->key.columns.front()};
+  return {name, table->find(states.now.table(now.table)->columns[*now.column].name)};
+}
+
+// What a column referred to in the past, given that it refers to `now` in the present.
+IdOrigin past_origin(const States& states, State& past, const std::string& table_name,
+                     const std::string& column, const IdOrigin& now) {
   const Table* table = past.table(table_name);
   const std::optional<std::size_t> there = table != nullptr ? table->find(column) : std::nullopt;
   Origins origins(past);
   if (there) origins.add_of(*table, *there);
-  return origins.names.empty() || origins.names.contains(name) ? name : *origins.names.begin();
-}
-
-bool has_past(const States& states, const IdColumn& id) {
-  return table_for_ids(states.after, id.after, *states.now.table(id.now)) != nullptr;
+  for (const std::vector<IdOrigin>* all : {&origins.ids, &origins.others}) {
+    const auto same = std::ranges::find(*all, now.table, &IdOrigin::table);
+    if (same != all->end()) return *same;
+  }
+  if (!origins.ids.empty()) return origins.ids.front();
+  return origins.others.empty() ? own_origin(states, past, now.table, now) : origins.others.back();
 }
 
 std::string parent_in(State& past, const Change& change, const ForeignKey& link) {
   const ForeignKey* found = past.counterpart(change.table, link);
   return found != nullptr ? found->parent : link.parent;
 }
+
+// Such an id cannot have meant another row.
+bool is_new(const IdColumn& id) { return !id.after.column; }
 
 }  // namespace
 
@@ -69,33 +86,29 @@ bool has_ids(State& state, std::string_view table) {
   return found != nullptr && found->kind == Table::Kind::kOrdinary && found->key_is_rowid;
 }
 
-const Table* table_for_ids(State& state, std::string_view table, const Table& present) {
-  const Table* found = state.table(table);
-  if (found == nullptr || has_ids(state, table)) return found;
-  return found->find(present, present.key.columns) == found->key.columns ? found : nullptr;
-}
-
 std::vector<IdColumn> id_columns_of(const States& states, const Change& change) {
   std::vector<IdColumn> all;
   if (change.kind == Change::Kind::kCopy) return all;
   if (const std::string own = to_lower(change.source);
       change.table.key_is_rowid && has_ids(states.now, own)) {
-    all.push_back({change.table.key.columns.front(), nullptr, own, own, own});
+    const IdOrigin now{own, states.now.table(own)->key.columns.front()};
+    all.push_back({change.table.key.columns.front(), nullptr,
+                   own_origin(states, states.before, own, now),
+                   own_origin(states, states.after, own, now), now});
   }
   for (const ForeignKey& link : change.table.foreign_keys) {
     for (std::size_t i = 0; i < link.columns.size(); i++) {
-      const std::size_t column = link.columns[i];
+      const std::string& name = change.table.columns[link.columns[i]].name;
       Origins origins(states.now);
       origins.add_of(link, i);
-      for (const std::string& now : origins.names) {
-        const std::string& name = change.table.columns[column].name;
-        const std::string after = name_in(states.after, change.source, name, now);
-        all.push_back(
-            {column, &link, name_in(states.before, change.source, name, after), after, now});
+      for (const IdOrigin& now : origins.ids) {
+        all.push_back({link.columns[i], &link,
+                       past_origin(states, states.before, change.source, name, now),
+                       past_origin(states, states.after, change.source, name, now), now});
       }
     }
   }
-  std::erase_if(all, [&states](const IdColumn& id) { return !has_past(states, id); });
+  std::erase_if(all, is_new);
   return all;
 }
 
@@ -109,16 +122,19 @@ std::vector<IdColumn> ids_in_parent_key(const States& states, const Change& chan
   const std::string then = parent_in(states.after, change, link);
   for (const std::size_t column : parent->key.columns) {
     if (std::ranges::count(key->columns, column) > 0) continue;
-    if (has_ids(states.now, link.parent)) all.push_back({column, &link, was, then, link.parent});
+    if (const IdOrigin now{link.parent, column}; has_ids(states.now, link.parent)) {
+      all.push_back({column, &link, own_origin(states, states.before, was, now),
+                     own_origin(states, states.after, then, now), now});
+    }
     const std::string& name = parent->columns[column].name;
     Origins origins(states.now);
     origins.add_of(*parent, column);
-    for (const std::string& now : origins.names) {
-      const std::string after = name_in(states.after, then, name, now);
-      all.push_back({column, &link, name_in(states.before, was, name, after), after, now});
+    for (const IdOrigin& now : origins.ids) {
+      all.push_back({column, &link, past_origin(states, states.before, was, name, now),
+                     past_origin(states, states.after, then, name, now), now});
     }
   }
-  std::erase_if(all, [&states](const IdColumn& id) { return !has_past(states, id); });
+  std::erase_if(all, is_new);
   return all;
 }
 

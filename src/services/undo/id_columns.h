@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstddef>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -12,22 +13,24 @@ namespace rqlite::undo {
 
 // Whether the table exists, and history records the ids that its rows take.
 bool has_ids(State& state, std::string_view table);
-// The table of `state` in which to look up an id of `present`: it has ids, or its key is the column
-// that a rebuild has made the id since. Null if it is neither.
-const Table* table_for_ids(State& state, std::string_view table, const Table& present);
+
+// Where one state has the rows that some ids mean. Only the present one is sure to have them as an
+// INTEGER PRIMARY KEY: a rebuild may have introduced that.
+struct IdOrigin {
+  std::string table;                  // in lower case; a rename makes it differ between states
+  std::optional<std::size_t> column;  // nullopt: there is none
+};
 
 // A column that holds ids: an INTEGER PRIMARY KEY, or one that refers to such a key through any
 // number of foreign keys. Any other key is the application's choice, and means the same row.
 struct IdColumn {
   std::size_t column;
   const ForeignKey* link;  // the first on the way to that key; null: it is the key itself
-  // The table with that key in each state, in lower case. A rename makes them differ. Only the
-  // last one is sure to have ids.
-  std::string before;
-  std::string after;
-  std::string now;
+  IdOrigin before;
+  IdOrigin after;
+  IdOrigin now;
 
-  [[nodiscard]] bool is_direct() const { return link != nullptr && link->parent == now; }
+  [[nodiscard]] bool is_direct() const { return link != nullptr && link->parent == now.table; }
 };
 
 // Those of the change's table. They point into `change`.

@@ -8,15 +8,15 @@ namespace rqlite::undo {
 
 IdJudge::IdJudge(Plan& plan, IdHolders& holders, const IdColumn& id)
     : holders_(holders),
-      followed_(id.after),
-      table_name_(plan.states.now.table(id.now)->name),
+      followed_(id.after.table),
+      table_name_(plan.states.now.table(id.now.table)->name),
       summary_(summary_of(plan.states, holders, id)),
       is_unknown_(summary_.is_unknown_in_write || summary_.is_unknown_later),
-      is_replaced_(plan.step("table", id.now) != nullptr),
-      before_(search_by_id(plan.states.before, id.before, *plan.states.now.table(id.now))),
-      after_(search_by_id(plan.states.after, id.after, *plan.states.now.table(id.now))),
-      now_(search_by_id(plan.states.now, id.now, *plan.states.now.table(id.now))) {
-  const Change* const rows = plan.incoming(id.now);
+      is_replaced_(plan.step("table", id.now.table) != nullptr),
+      before_(search_by_id(plan.states.before, id.before)),
+      after_(search_by_id(plan.states.after, id.after)),
+      now_(search_by_id(plan.states.now, id.now)) {
+  const Change* const rows = plan.incoming(id.now.table);
   if (rows == nullptr || may_object_to("0").empty()) return;
   const Key& key = rows->table.key;
   if (!rows->may_bring(key.columns)) return;
@@ -66,17 +66,19 @@ IdJudge::Verdict IdJudge::judge(const sqlite::ValueView& id) {
 }
 
 IdHolders::Summary summary_of(const States& states, const IdHolders& holders, const IdColumn& id) {
-  IdHolders::Summary summary = has_ids(states.after, id.after)
-                                   ? holders.summary(id.after)
-                                   : IdHolders::Summary{.is_unknown_later = true};
-  summary.is_unknown_in_write |= id.before != id.after;
-  summary.is_unknown_later |= id.after != id.now;
+  const bool is_followed =
+      has_ids(states.after, id.after.table) &&
+      states.after.table(id.after.table)->key.columns.front() == id.after.column;
+  IdHolders::Summary summary =
+      is_followed ? holders.summary(id.after.table) : IdHolders::Summary{.is_unknown_later = true};
+  summary.is_unknown_in_write |= id.before.table != id.after.table;
+  summary.is_unknown_later |= id.after.table != id.now.table;
   return summary;
 }
 
-RowSearch search_by_id(State& state, const std::string& table, const Table& present) {
-  const Table* found = table_for_ids(state, table, present);
-  return {state, found, found != nullptr ? std::optional(found->key) : std::nullopt};
+RowSearch search_by_id(State& state, const IdOrigin& origin) {
+  return {state, state.table(origin.table),
+          origin.column ? std::optional(Key::binary(*origin.column)) : std::nullopt};
 }
 
 std::string other_parent_in(const std::string& table) {

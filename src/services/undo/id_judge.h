@@ -44,8 +44,8 @@ class IdJudge {
 // What has happened to the ids in a column. A rename makes them unknown, and so does a key that has
 // become an id since.
 IdHolders::Summary summary_of(const States& states, const IdHolders& holders, const IdColumn& id);
-// Finds a row by an id of `present`; see table_for_ids().
-RowSearch search_by_id(State& state, const std::string& table, const Table& present);
+// Finds a row by its id.
+RowSearch search_by_id(State& state, const IdOrigin& origin);
 
 // Reasons for a conflict.
 std::string other_parent_in(const std::string& table);

@@ -32,11 +32,13 @@ void note_lost_parents_of(Plan& plan, IdHolders& holders, const Change& change,
   const bool is_restored = old_link->parent == link.parent && plan.incoming(link.parent) != nullptr;
   const bool may_be_deleted = !is_restored && plan.written.all.contains(old_link->parent);
   const bool may_move = !std::ranges::is_permutation(key->columns, parent->key.columns);
-  // No record follows its ids, because a rebuild has taken them away or introduced them.
+  // No record follows its ids: a rebuild has taken them away, or put them in place of its key.
   const Table* old_parent = before.table(old_link->parent);
   const bool may_be_reused =
       old_parent != nullptr &&
-      (old_parent->has_id_in_key_of(*old_link) || old_parent->key_is_rowid != parent->key_is_rowid);
+      (old_parent->has_id_in_key_of(*old_link) ||
+       (old_parent->key_is_rowid != parent->key_is_rowid &&
+        (old_parent->key_is_rowid || !parent->find(*old_parent, old_parent->key.columns))));
   if (!may_be_deleted && !may_move && !may_be_reused) return;
 
   RowSearch was(before, *old_link);

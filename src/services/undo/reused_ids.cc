@@ -25,23 +25,24 @@ class IdCheck {
         change_(change),
         id_(id),
         summary_(summary_of(plan.states, holders, id)),
-        table_name_(now_.table(id.now)->name) {}
+        table_name_(now_.table(id.now.table)->name) {}
 
   // The id in a row that the undo reverts or removes must still mean what it did after the write.
   // `condition` selects such rows `n`.
   void check_rows(const std::string& condition) {
     const std::string id = staged("n", {id_.column}).front();
     if (summary_.has_other_holders) {
-      note_all("n",
-               id_.link == nullptr ? "a later row has this key"
-                                   : fmt::format("it belongs to a later row of {}", table_name_),
-               fmt::format("{} n WHERE {} <> {} AND {}", change_.new_rows,
-                           holders_.holder_of(id_.after, id),
-                           holders_.had_holder(id_.after, id, IdHolders::kOfWrite), condition));
+      note_all(
+          "n",
+          id_.link == nullptr ? "a later row has this key"
+                              : fmt::format("it belongs to a later row of {}", table_name_),
+          fmt::format("{} n WHERE {} <> {} AND {}", change_.new_rows,
+                      holders_.holder_of(id_.after.table, id),
+                      holders_.had_holder(id_.after.table, id, IdHolders::kOfWrite), condition));
     }
     if (!summary_.is_unknown_later) return;
-    RowSearch then = search_by_id(plan_.states.after, id_.after, *now_.table(id_.now));
-    RowSearch is = search_by_id(now_, id_.now, *now_.table(id_.now));
+    RowSearch then = search_by_id(plan_.states.after, id_.after);
+    RowSearch is = search_by_id(now_, id_.now);
     const std::string reason =
         id_.link != nullptr
             ? doubtful_parent_in(table_name_)
@@ -58,20 +59,20 @@ class IdCheck {
   void check_children() {
     if (!summary_.has_other_holders) return;
     const std::string id = staged("o", {id_.column}).front();
-    const Table& table = *now_.table(id_.now);
+    const Table& table = *now_.table(id_.now.table);
     const std::string is_held =
         fmt::format("SELECT 1 FROM {} t WHERE {}", in_main(table.name),
                     lookup(named("t", table, table.key.columns), {id}, table.key));
-    for (const State::Child& child : now_.children_of(id_.now)) {
+    for (const State::Child& child : now_.children_of(id_.now.table)) {
       const std::optional<Key> key = table.parent_key(*child.link);
       for (std::size_t i = 0; key && i < key->columns.size(); i++) {
         if (key->columns[i] != table.key.columns.front()) continue;
-        note_all(
-            "o", fmt::format("rows of {} refer to a later row with its id", child.table->name),
-            fmt::format("{} o WHERE {} AND NOT EXISTS ({}) AND {} IN (SELECT {} FROM {} t)",
-                        change_.old_rows, holders_.had_holder(id_.after, id, IdHolders::kLater),
-                        is_held, id, named("t", *child.table, {child.link->columns[i]}).front(),
-                        in_main(child.table->name)));
+        note_all("o", fmt::format("rows of {} refer to a later row with its id", child.table->name),
+                 fmt::format("{} o WHERE {} AND NOT EXISTS ({}) AND {} IN (SELECT {} FROM {} t)",
+                             change_.old_rows,
+                             holders_.had_holder(id_.after.table, id, IdHolders::kLater), is_held,
+                             id, named("t", *child.table, {child.link->columns[i]}).front(),
+                             in_main(child.table->name)));
       }
     }
   }
@@ -116,11 +117,11 @@ class IdCheck {
 Names tables_with_needed_ids(const Plan& plan) {
   Names tables;
   for (const Change& change : plan.changes) {
-    for (const IdColumn& id : id_columns_of(plan.states, change)) tables.insert(id.after);
+    for (const IdColumn& id : id_columns_of(plan.states, change)) tables.insert(id.after.table);
     // For parents.h.
     for (const ForeignKey& link : change.table.foreign_keys) {
       for (const IdColumn& id : ids_in_parent_key(plan.states, change, link)) {
-        tables.insert(id.after);
+        tables.insert(id.after.table);
       }
     }
   }

@@ -230,7 +230,7 @@ void Rules::require_holders(const Change& change) {
 void Rules::require_holder(const Change& change, const IdColumn& id, const std::string& from,
                            const Terms& value) {
   if (id.link == nullptr || id.is_direct() || !change.may_bring(id.link->columns)) return;
-  const Change* holders = plan_.incoming(id.now);
+  const Change* holders = plan_.incoming(id.now.table);
   if (holders == nullptr || !holders->table.key_is_rowid) return;
   const Key& key = holders->table.key;
   if (!holders->may_bring(key.columns)) return;

@@ -357,12 +357,33 @@ TEST(ReusedIdsTest, ParentThatHasGainedIdsIsJudgedByValues) {
   }
 }
 
+TEST(ReusedIdsTest, JoinRowsFollowAReferenceThatHasBecomeAnId) {
+  for (const char* columns :
+       {"id INT UNIQUE, name, city", "id INT UNIQUE, name PRIMARY KEY, city"}) {
+    for (const char* write : {"INSERT INTO m VALUES (1, 'blue', 'guest')",
+                              "UPDATE m SET role = 'guest'", "DELETE FROM g"}) {
+      Timeline db(
+          fmt::format("CREATE TABLE p ({}); INSERT INTO p VALUES (1, 'ann', 'rome');"
+                      "CREATE TABLE m (p REFERENCES p (id), team, role, PRIMARY KEY (p, team));"
+                      "CREATE TABLE g (p, team, FOREIGN KEY (p, team) REFERENCES m);"
+                      "INSERT INTO m VALUES (1, 'red', 'owner'); INSERT INTO g VALUES (1, 'red')",
+                      columns),
+          {write}, false);
+      db.later(rebuild("SELECT * FROM p"));
+      db.later("DELETE FROM p; INSERT INTO p VALUES (NULL, 'eve', 'bern')");
+      const std::string content = content_of(db.now());
+      EXPECT_NE(db.undo_and_list_conflicts(), "") << columns << ": " << write;
+      EXPECT_EQ(content_of(db.now()), content);
+    }
+  }
+}
+
 TEST(ReusedIdsTest, NewIdColumnOfTheParentIsNoConflict) {
   Timeline db(
       "CREATE TABLE p (name TEXT PRIMARY KEY, city); INSERT INTO p VALUES ('ann', 'rome');"
       "CREATE TABLE g (name REFERENCES p (name)); INSERT INTO g VALUES ('ann')",
       {"DELETE FROM g"}, false);
-  db.later(rebuild("SELECT NULL, * FROM p"));
+  db.later(rebuild("SELECT NULL, * FROM p") + "; UPDATE p SET city = 'bern'");
   EXPECT_EQ(db.undo_and_list_conflicts(), "");
 }
 
