@@ -226,6 +226,10 @@ Status Snapshotter::poll(const Applied& applied) {
   return status;
 }
 
+bool Snapshotter::is_wal_too_large() const {
+  return wal_bytes_now() / 2 > options_.unpaced_wal_bytes_max;
+}
+
 void Snapshotter::pace_writes() {
   const bool is_paced = phase_ == Phase::kSyncingWal || phase_ == Phase::kCopying;
   if (!is_paced && writes_resume_at_ == TimePoint()) return;
@@ -234,9 +238,8 @@ void Snapshotter::pace_writes() {
   if (now >= writes_resume_at_) paused_since_ = now;
   writes_resume_at_ = {};
   if (!is_paced) return;
-  const std::uint64_t wal = wal_bytes_now();
   writes_resume_at_ =
-      pace_.note_written(now, wal - intent_.wal_bytes, wal / 2 > options_.unpaced_wal_bytes_max);
+      pace_.note_written(now, wal_bytes_now() - intent_.wal_bytes, is_wal_too_large());
 }
 
 Status Snapshotter::step(const Applied& applied) {
@@ -386,7 +389,8 @@ Status Snapshotter::begin(const Applied& applied) {
   const std::uint64_t left = wal_has_news() ? wal_bytes_now() - copied_bytes_ : 0;
   const bool gains = left < std::exchange(round_bytes_, left) / 2;
   if (!gains) rounds_++;
-  const bool is_outrun = rounds_ > options_.rounds_max && pace_.is_outrun(left);
+  const bool is_outrun =
+      (rounds_ > options_.rounds_max || is_wal_too_large()) && pace_.is_outrun(left);
   if (left <= options_.held_bytes_max || is_outrun) return finish(applied);
   // With large groups, the next commit changes most pages again, so the first step would only write
   // them twice.

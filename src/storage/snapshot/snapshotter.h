@@ -263,6 +263,8 @@ class Snapshotter {
   Status step(const Applied& applied);
   // Sets writes_resume_at_.
   void pace_writes();
+  // Whether bounding the WAL matters more than short pauses.
+  [[nodiscard]] bool is_wal_too_large() const;
   Status begin(const Applied& applied);
   void copy();
   Status finish(const Applied& applied);

@@ -76,6 +76,18 @@ TEST_F(SnapshotHelperTest, ASnapshotEndsEvenIfWritesOutrunIt) {
   EXPECT_EQ(counters().taken, 1u);
 }
 
+TEST_F(SnapshotterTest, LargeStatementsEndTheRunsOnceTheWalIsTooLarge) {
+  MachineOnDisk machine(files_,
+                        {.snapshots = {.held_bytes_max = 0, .unpaced_wal_bytes_max = 100'000},
+                         .helper_is_slow = true});
+  ASSERT_TRUE(machine.open().ok());
+  ASSERT_TRUE(machine.apply(kCreate).ok());
+  ASSERT_TRUE(machine.apply(insert_bytes(200'000)).ok());
+  ASSERT_TRUE(machine.begin_snapshot().ok());
+  for (int i = 0; i < 3; i++) ASSERT_TRUE(machine.apply(insert_bytes(200'000)).ok());
+  EXPECT_EQ(machine.snapshotter().counters().taken, 1U);
+}
+
 TEST_F(SnapshotHelperTest, ALongSnapshotServesABackupThatAsksMeanwhile) {
   using namespace std::chrono_literals;
   apply(insert_bytes(2'000'000));
