@@ -53,7 +53,12 @@ IdOrigin own_origin(const States& states, State& past, const std::string& name,
   const Table* table = past.table(name);
   if (table == nullptr) return {name, std::nullopt};
   if (has_ids(past, name)) return {name, table->key.columns.front()};
-  return {name, table->find(states.now.table(now.table)->columns[*now.column].name)};
+  // A column with the id's name counts only if it has identified a row.
+  const auto column = table->find(states.now.table(now.table)->columns[*now.column].name);
+  const auto identifies = [&column](const Index& each) {
+    return each.is_unique && each.is_plain && each.key.columns == Columns{*column};
+  };
+  return {name, column && std::ranges::any_of(table->indexes, identifies) ? column : std::nullopt};
 }
 
 // What a column referred to in the past, given that it refers to `now` in the present.

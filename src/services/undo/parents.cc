@@ -18,6 +18,12 @@
 namespace rqlite::undo {
 namespace {
 
+// Whether a rebuild has taken the table's ids away, or has added some while no old key is left.
+bool has_unrecorded_ids(const Table& was, const Table& is) {
+  if (was.key_is_rowid) return !is.key_is_rowid;
+  return is.key_is_rowid && (was.key.columns.empty() || !is.find(was, was.key.columns));
+}
+
 void note_lost_parents_of(Plan& plan, IdHolders& holders, const Change& change,
                           const ForeignKey& link, const std::string& notes) {
   const auto& [before, after, now] = plan.states;
@@ -32,13 +38,9 @@ void note_lost_parents_of(Plan& plan, IdHolders& holders, const Change& change,
   const bool is_restored = old_link->parent == link.parent && plan.incoming(link.parent) != nullptr;
   const bool may_be_deleted = !is_restored && plan.written.all.contains(old_link->parent);
   const bool may_move = !std::ranges::is_permutation(key->columns, parent->key.columns);
-  // No record follows its ids: a rebuild has taken them away, or put them in place of its key.
   const Table* old_parent = before.table(old_link->parent);
-  const bool may_be_reused =
-      old_parent != nullptr &&
-      (old_parent->has_id_in_key_of(*old_link) ||
-       (old_parent->key_is_rowid != parent->key_is_rowid &&
-        (old_parent->key_is_rowid || !parent->find(*old_parent, old_parent->key.columns))));
+  const bool may_be_reused = old_parent != nullptr && (old_parent->has_id_in_key_of(*old_link) ||
+                                                       has_unrecorded_ids(*old_parent, *parent));
   if (!may_be_deleted && !may_move && !may_be_reused) return;
 
   RowSearch was(before, *old_link);

@@ -378,6 +378,25 @@ TEST(ReusedIdsTest, JoinRowsFollowAReferenceThatHasBecomeAnId) {
   }
 }
 
+TEST(ReusedIdsTest, ParentWithoutAKeyThatHasGainedIdsIsJudgedByValues) {
+  Timeline db(
+      "CREATE TABLE p (name UNIQUE, city); INSERT INTO p VALUES ('ann', 'rome');"
+      "CREATE TABLE g (name REFERENCES p (name)); INSERT INTO g VALUES ('ann')",
+      {"DELETE FROM g"}, false);
+  db.later(rebuild("SELECT NULL, * FROM p"));
+  db.later("DELETE FROM p; INSERT INTO p VALUES (NULL, 'ann', 'bern')");
+  EXPECT_EQ(db.undo_and_list_conflicts(), "g rowid=1: another row of p has the key of its parent");
+}
+
+TEST(ReusedIdsTest, ColumnThatIdentifiedNoRowIsNoOldId) {
+  Timeline db(
+      "CREATE TABLE p (id INT, name PRIMARY KEY, city); INSERT INTO p VALUES (NULL, 'ann', 'rome');"
+      "CREATE TABLE g (name REFERENCES p (name)); INSERT INTO g VALUES ('ann')",
+      {"DELETE FROM g"}, false);
+  db.later(rebuild("SELECT * FROM p"));
+  EXPECT_EQ(db.undo_and_list_conflicts(), "");
+}
+
 TEST(ReusedIdsTest, NewIdColumnOfTheParentIsNoConflict) {
   Timeline db(
       "CREATE TABLE p (name TEXT PRIMARY KEY, city); INSERT INTO p VALUES ('ann', 'rome');"
