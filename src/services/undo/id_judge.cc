@@ -38,31 +38,31 @@ std::string IdJudge::may_object_to(const std::string& id) const {
 }
 
 std::optional<std::string> IdJudge::objection_to(const sqlite::ValueView& id) {
-  const Verdict verdict = is_replaced_ ? Verdict::kSame : judge(id);
+  const Decision decision = is_replaced_ ? Decision::kSame : judge(id);
   // The rules make a child depend on a row that the undo brings back.
-  if (verdict == Verdict::kSame || (restored_ && restored_->run({&id, 1}))) return std::nullopt;
-  return verdict == Verdict::kOther ? other_parent_in(table_name_)
-                                    : doubtful_parent_in(table_name_);
+  if (decision == Decision::kSame || (restored_ && restored_->run({&id, 1}))) return std::nullopt;
+  return decision == Decision::kOther ? other_parent_in(table_name_)
+                                      : doubtful_parent_in(table_name_);
 }
 
-IdJudge::Verdict IdJudge::judge(const sqlite::ValueView& id) {
+IdJudge::Decision IdJudge::judge(const sqlite::ValueView& id) {
   if (summary_.has_other_holders && holders_.of_id(followed_, id).holder != IdHolders::kOriginal) {
-    return Verdict::kOther;
+    return Decision::kOther;
   }
   const auto [first, last] = summary_.taken_later;
   const bool may_be_taken =
       id.type != sqlite::ValueType::kInteger || (id.integer >= first && id.integer <= last);
-  if (!is_unknown_ && !may_be_taken) return Verdict::kSame;
+  if (!is_unknown_ && !may_be_taken) return Decision::kSame;
   const Row key(&id, 1);
-  if (!now_.find(key)) return Verdict::kSame;  // the rules see that it is missing
+  if (!now_.find(key)) return Decision::kSame;  // the rules see that it is missing
   const bool has_after = after_.find(key);
   // The child was an orphan. The undo removes a parent that the write has given it.
-  if (!before_.find(key)) return has_after ? Verdict::kSame : Verdict::kOther;
-  if (now_.has_row_of(before_)) return Verdict::kSame;
+  if (!before_.find(key)) return has_after ? Decision::kSame : Decision::kOther;
+  if (now_.has_row_of(before_)) return Decision::kSame;
   const bool is_doubtful =
       (summary_.is_unknown_in_write && has_after && !after_.has_row_of(before_)) ||
       (summary_.is_unknown_later && !(has_after && now_.has_row_of(after_)));
-  return is_doubtful ? Verdict::kDoubtful : Verdict::kSame;
+  return is_doubtful ? Decision::kDoubtful : Decision::kSame;
 }
 
 IdHolders::Summary summary_of(const States& states, const IdHolders& holders, const IdColumn& id) {

@@ -25,9 +25,9 @@ class IdJudge {
   [[nodiscard]] std::string may_object_to(const std::string& id) const;
 
  private:
-  enum class Verdict : std::uint8_t { kSame, kOther, kDoubtful };
+  enum class Decision : std::uint8_t { kSame, kOther, kDoubtful };
 
-  Verdict judge(const sqlite::ValueView& id);
+  Decision judge(const sqlite::ValueView& id);
 
   IdHolders& holders_;
   const std::string followed_;

@@ -35,7 +35,7 @@ void MainFileReaders::request(Nanos patience, MainFileReader reader, FreezeCallb
 void MainFileReaders::take_requests() {
   MutexLock lock(mutex_);
   for (Request& each : std::exchange(asked_, {})) {
-    each.deadline = deps_.clock.now() + each.patience;
+    each.deadline = deps_.clock.now() + each.timeout;
     waiting_.push_back(std::move(each));
   }
 }

@@ -168,7 +168,7 @@ class MainFileReaders {
 
   // Waits for the file up to `patience`. `done` is called on the apply thread.
   void request(Nanos patience, MainFileReader reader, FreezeCallback done) EXCLUDES(mutex_);
-  // Accepts the requests of other threads. Their patience counts from now.
+  // Accepts the requests of other threads. Their timeouts count from now.
   void take_requests() EXCLUDES(mutex_);
 
   [[nodiscard]] bool has_waiting() const { return !waiting_.empty(); }
@@ -196,7 +196,7 @@ class MainFileReaders {
 
  private:
   struct Request {
-    Nanos patience;
+    Nanos timeout;
     MainFileReader reader;
     FreezeCallback done;
     TimePoint deadline = {};  // once it is taken
