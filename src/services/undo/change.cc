@@ -8,6 +8,10 @@
 
 namespace rqlite::undo {
 
+bool Change::is_in_key(const Columns& columns) const {
+  return is_keyless || std::ranges::find_first_of(columns, table.key.columns) != columns.end();
+}
+
 bool Change::is_grouped(std::size_t column) const {
   return std::ranges::any_of(
       groups, [column](const Columns& each) { return std::ranges::count(each, column) > 0; });
@@ -65,6 +69,12 @@ std::string Change::takes(const Columns& columns) const {
   if (reverts == 0 || may_replace_rows) return "1";
   return fmt::format("NOT EXISTS (SELECT 1 FROM {} o WHERE o.id = n.id AND {})", old_rows,
                      keeps(columns));
+}
+
+std::optional<std::string> Change::relies_on(const Columns& columns) const {
+  if (reverts + removes == 0) return std::nullopt;
+  if (is_in_key(columns)) return "1";
+  return may_take(columns) ? std::optional(takes(columns)) : std::nullopt;
 }
 
 }  // namespace rqlite::undo

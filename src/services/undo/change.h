@@ -2,6 +2,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -60,6 +61,8 @@ struct Change {
   [[nodiscard]] bool may_need_realigning() const {
     return is_keyless && !is_realigned && reverts + removes > 0;
   }
+  // Whether the undo finds rows by one of these columns.
+  [[nodiscard]] bool is_in_key(const Columns& columns) const;
   [[nodiscard]] bool is_grouped(std::size_t column) const;
   // The staged values of a row: no hidden rowid, and a generated column only if it is grouped.
   [[nodiscard]] Columns values() const;
@@ -84,6 +87,8 @@ struct Change {
   // The undo gives `o` its values in these columns, or takes those of `n` away.
   [[nodiscard]] std::string brings(const Columns& columns) const;
   [[nodiscard]] std::string takes(const Columns& columns) const;
+  // The undo finds the row `n` by one of these columns, or takes their values. nullopt: for no row.
+  [[nodiscard]] std::optional<std::string> relies_on(const Columns& columns) const;
 };
 
 }  // namespace rqlite::undo

@@ -223,12 +223,12 @@ void stage_difference(const States& states, Change& change, const WrittenTables&
   }
   std::vector<IdColumn> reused = id_columns_of(states, change);
   std::erase_if(reused, [&](const IdColumn& each) {
-    return !is_in_key(change, each) || !written.refilled.contains(each.after.table);
+    return !change.is_in_key({each.column}) || !written.refilled.contains(each.table);
   });
   change.may_replace_rows = !reused.empty();
   const auto is_replaced = [&](Row row) {
     return std::ranges::any_of(reused, [&](const IdColumn& each) {
-      return written.has_given(each.after.table, row[each.column]);
+      return written.has_given(each.table, row[each.column]);
     });
   };
   // History has no ids of virtual tables. Any column may decide the value of a generated one.

@@ -1,7 +1,6 @@
 #pragma once
 
 #include <cstddef>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -14,23 +13,16 @@ namespace rqlite::undo {
 // Whether the table exists, and history records the ids that its rows take.
 bool has_ids(State& state, std::string_view table);
 
-// Where one state has the rows that some ids mean. Only the present one is sure to have them as an
-// INTEGER PRIMARY KEY: a rebuild may have introduced that.
-struct IdOrigin {
-  std::string table;                  // in lower case; a rename makes it differ between states
-  std::optional<std::size_t> column;  // nullopt: there is none
-};
-
 // A column that holds ids: an INTEGER PRIMARY KEY, or one that refers to such a key through any
 // number of foreign keys. Any other key is the application's choice, and means the same row.
+//
+// The table has ids under this name both now and after the write. migrated_keys.h covers the rest.
 struct IdColumn {
   std::size_t column;
   const ForeignKey* link;  // the first on the way to that key; null: it is the key itself
-  IdOrigin before;
-  IdOrigin after;
-  IdOrigin now;
+  std::string table;       // with that key, in lower case
 
-  [[nodiscard]] bool is_direct() const { return link != nullptr && link->parent == now.table; }
+  [[nodiscard]] bool is_direct() const { return link != nullptr && link->parent == table; }
 };
 
 // Those of the change's table. They point into `change`.
@@ -38,10 +30,6 @@ std::vector<IdColumn> id_columns_of(const States& states, const Change& change);
 
 // A foreign key to a UNIQUE column does not hold the ids that identify its parent. These are the
 // columns of the present parent's primary key that do.
-std::vector<IdColumn> ids_in_parent_key(const States& states, const Change& change,
-                                        const ForeignKey& link);
-
-// Whether the undo finds the rows of `change` by this column, among others.
-bool is_in_key(const Change& change, const IdColumn& id);
+std::vector<IdColumn> ids_in_parent_key(const States& states, const ForeignKey& link);
 
 }  // namespace rqlite::undo

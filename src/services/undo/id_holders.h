@@ -54,7 +54,7 @@ class IdHolders {
   // The tables in which the write may have given the id of one row to another.
   [[nodiscard]] Names refilled() const;
 
-  // For these, `table` is in lower case, and is followed.
+  // For these, `table` is in lower case. Precondition of summary(): it is followed.
   [[nodiscard]] const Summary& summary(const std::string& table) const {
     return tables_.at(table).summary;
   }

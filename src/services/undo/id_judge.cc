@@ -2,21 +2,22 @@
 
 #include <fmt/format.h>
 
+#include "services/undo/notes.h"
 #include "services/undo/terms.h"
 
 namespace rqlite::undo {
 
 IdJudge::IdJudge(Plan& plan, IdHolders& holders, const IdColumn& id)
     : holders_(holders),
-      followed_(id.after.table),
-      table_name_(plan.states.now.table(id.now.table)->name),
-      summary_(summary_of(plan.states, holders, id)),
+      followed_(id.table),
+      table_name_(plan.states.now.table(id.table)->name),
+      summary_(holders.summary(id.table)),
       is_unknown_(summary_.is_unknown_in_write || summary_.is_unknown_later),
-      is_replaced_(plan.step("table", id.now.table) != nullptr),
-      before_(search_by_id(plan.states.before, id.before)),
-      after_(search_by_id(plan.states.after, id.after)),
-      now_(search_by_id(plan.states.now, id.now)) {
-  const Change* const rows = plan.incoming(id.now.table);
+      is_replaced_(plan.step("table", id.table) != nullptr),
+      before_(search_by_id(plan.states.before, id.table)),
+      after_(search_by_id(plan.states.after, id.table)),
+      now_(search_by_id(plan.states.now, id.table)) {
+  const Change* const rows = plan.incoming(id.table);
   if (rows == nullptr || may_object_to("0").empty()) return;
   const Key& key = rows->table.key;
   if (!rows->may_bring(key.columns)) return;
@@ -65,29 +66,9 @@ IdJudge::Decision IdJudge::judge(const sqlite::ValueView& id) {
   return is_doubtful ? Decision::kDoubtful : Decision::kSame;
 }
 
-IdHolders::Summary summary_of(const States& states, const IdHolders& holders, const IdColumn& id) {
-  const bool is_followed =
-      has_ids(states.after, id.after.table) &&
-      states.after.table(id.after.table)->key.columns.front() == id.after.column;
-  IdHolders::Summary summary =
-      is_followed ? holders.summary(id.after.table) : IdHolders::Summary{.is_unknown_later = true};
-  summary.is_unknown_in_write |= id.before.table != id.after.table;
-  summary.is_unknown_later |= id.after.table != id.now.table;
-  return summary;
-}
-
-RowSearch search_by_id(State& state, const IdOrigin& origin) {
-  return {state, state.table(origin.table),
-          origin.column ? std::optional(Key::binary(*origin.column)) : std::nullopt};
-}
-
-std::string other_parent_in(const std::string& table) {
-  return fmt::format("another row of {} has the key of its parent", table);
-}
-
-std::string doubtful_parent_in(const std::string& table) {
-  return fmt::format(
-      "its parent in {} has changed, and history cannot tell whether it is the same row", table);
+RowSearch search_by_id(State& state, const std::string& table) {
+  const Table* found = state.table(table);
+  return {state, found, has_ids(state, table) ? std::optional(found->key) : std::nullopt};
 }
 
 }  // namespace rqlite::undo

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <array>
 #include <deque>
 #include <functional>
 #include <optional>
@@ -18,35 +17,22 @@
 namespace rqlite::undo {
 namespace {
 
-// Whether a rebuild has taken the table's ids away, or has added some while no old key is left.
-bool has_unrecorded_ids(const Table& was, const Table& is) {
-  if (was.key_is_rowid) return !is.key_is_rowid;
-  return is.key_is_rowid && (was.key.columns.empty() || !is.find(was, was.key.columns));
-}
-
 void note_lost_parents_of(Plan& plan, IdHolders& holders, const Change& change,
-                          const ForeignKey& link, const std::string& notes) {
+                          const ForeignKey& link, Notes& notes) {
   const auto& [before, after, now] = plan.states;
   const Table* parent = now.table(link.parent);
   if (parent == nullptr || plan.step("table", link.parent) != nullptr) return;
   const std::optional<Key> key = parent->parent_key(link);
-  if (!key) return;
-  const ForeignKey* old_link = before.counterpart(change.table, link);
-  if (old_link == nullptr) old_link = &link;
-  const ForeignKey* new_link = after.counterpart(change.table, link);
-  if (refers_to_id(plan.states, change, link)) return;
-  const bool is_restored = old_link->parent == link.parent && plan.incoming(link.parent) != nullptr;
-  const bool may_be_deleted = !is_restored && plan.written.all.contains(old_link->parent);
+  if (!key || refers_to_id(plan.states, change, link)) return;
+  const bool is_restored = plan.incoming(link.parent) != nullptr;
+  const bool may_be_deleted = !is_restored && plan.written.all.contains(link.parent);
   const bool may_move = !std::ranges::is_permutation(key->columns, parent->key.columns);
-  const Table* old_parent = before.table(old_link->parent);
-  const bool may_be_reused = old_parent != nullptr && (old_parent->has_id_in_key_of(*old_link) ||
-                                                       has_unrecorded_ids(*old_parent, *parent));
-  if (!may_be_deleted && !may_move && !may_be_reused) return;
+  if (!may_be_deleted && !may_move) return;
 
-  RowSearch was(before, *old_link);
-  RowSearch then(after, new_link != nullptr ? *new_link : *old_link);
+  RowSearch was(before, link);
+  RowSearch then(after, link);
   RowSearch is(now, link);
-  const std::vector<IdColumn> ids = ids_in_parent_key(plan.states, change, link);
+  const std::vector<IdColumn> ids = ids_in_parent_key(plan.states, link);
   std::deque<IdJudge> judges;
   for (const IdColumn& id : ids) judges.emplace_back(plan, holders, id);
   using Objection = std::optional<std::string>;
@@ -65,20 +51,16 @@ void note_lost_parents_of(Plan& plan, IdHolders& holders, const Change& change,
       return is.find(values) && is.has_row_of(was) ? judge_ids() : other;
     }
     if (!is.find(values)) return std::nullopt;
-    if (may_be_reused) {
-      return is.has_row_of(was) || (is_restored && is.has_row_of(then)) ? judge_ids() : other;
-    }
     // If the write has moved the key, the plan moves it back.
     if (!may_move || (is_restored && !then.has_key_of(was))) return std::nullopt;
     return is.has_key_of(was) ? judge_ids() : other;
   };
-  Cursor add = now.query(fmt::format("INSERT OR IGNORE INTO {} VALUES (0, ?, ?)", notes));
   Cursor rows =
       now.query(fmt::format("SELECT o.id, {} FROM {} o WHERE {}", listed(staged("o", link.columns)),
                             change.old_rows, change.brings(link.columns)));
   while (rows.next()) {
     if (const Objection reason = objection_to(rows.row().subspan(1))) {
-      add.run(std::array{rows.row()[0], sqlite::ValueView::of_integer(plan.reason(*reason))});
+      notes.add(rows.row()[0], *reason);
     }
   }
 }
@@ -107,7 +89,9 @@ std::optional<RowSearch> child_search(State& state, const Rules::Reference& rule
 void judge_breaches(const Plan& plan, const Rules::Reference& rule,
                     const std::function<void(Row, bool)>& visit) {
   // A foreign key that was added later holds without exemptions.
-  const ForeignKey* old_link = plan.states.before.counterpart(*rule.child, *rule.link);
+  const Table* old_child = plan.states.before.table(rule.child->name);
+  const ForeignKey* old_link =
+      old_child != nullptr ? old_child->counterpart(*rule.child, *rule.link) : nullptr;
   if (old_link == nullptr) return;
   const auto judge = [&](const std::function<bool(Row)>& is_exempt) {
     for (Cursor each = plan.states.now.query(rule.breaches); each.next();) {
@@ -133,7 +117,7 @@ void judge_breaches(const Plan& plan, const Rules::Reference& rule,
 
 }  // namespace
 
-void note_lost_parents(Plan& plan, IdHolders& holders, const std::string& notes) {
+void note_lost_parents(Plan& plan, IdHolders& holders, Notes& notes) {
   for (const Change& change : plan.changes) {
     for (const ForeignKey& link : change.table.foreign_keys) {
       if (change.may_bring(link.columns)) note_lost_parents_of(plan, holders, change, link, notes);

@@ -3,23 +3,25 @@
 #include <string>
 
 #include "services/undo/id_holders.h"
+#include "services/undo/notes.h"
 #include "services/undo/plan.h"
 #include "services/undo/rules.h"
 
 namespace rqlite::undo {
 
-// What only the past can tell about foreign keys. `notes` is a table like Plan::notes().
+// What only the past can tell about foreign keys.
 
 // Notes a conflict for each row whose parent's key now belongs to another row: the write has
 // deleted the parent and the plan does not restore it, or a row with another primary key has that
 // key. Leaves the parents of reused_ids.h to that file.
-void note_lost_parents(Plan& plan, IdHolders& holders, const std::string& notes);
+void note_lost_parents(Plan& plan, IdHolders& holders, Notes& notes);
 
 // Exempts the rows that break a rule only as they did before the write: they had no parent, or kept
 // their reference while the write changed the parent's key. Adds them to Plan::notes(), and returns
 // whether there are any.
 bool note_exemptions(const Plan& plan, const Rules& rules);
-// Notes a conflict for each of these whose child has changed since that call.
+// Notes a conflict for each of these whose child has changed since that call. `notes` is a table
+// like Plan::notes().
 void note_lapsed_exemptions(const Plan& plan, const Rules& rules, const std::string& notes);
 
 }  // namespace rqlite::undo

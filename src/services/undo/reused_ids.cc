@@ -3,11 +3,11 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <array>
 #include <optional>
 
 #include "services/undo/id_columns.h"
 #include "services/undo/id_judge.h"
+#include "services/undo/migrated_keys.h"
 #include "services/undo/row_search.h"
 #include "services/undo/terms.h"
 
@@ -16,33 +16,32 @@ namespace {
 
 class IdCheck {
  public:
-  IdCheck(Plan& plan, IdHolders& holders, const std::string& notes, const Change& change,
-          const IdColumn& id)
+  IdCheck(Plan& plan, IdHolders& holders, Notes& notes, const Change& change, const IdColumn& id)
       : plan_(plan),
         now_(plan.states.now),
         holders_(holders),
         notes_(notes),
         change_(change),
         id_(id),
-        summary_(summary_of(plan.states, holders, id)),
-        table_name_(now_.table(id.now.table)->name) {}
+        summary_(holders.summary(id.table)),
+        table_name_(now_.table(id.table)->name) {}
 
   // The id in a row that the undo reverts or removes must still mean what it did after the write.
   // `condition` selects such rows `n`.
   void check_rows(const std::string& condition) {
     const std::string id = staged("n", {id_.column}).front();
     if (summary_.has_other_holders) {
-      note_all(
+      notes_.add_all(
           "n",
           id_.link == nullptr ? "a later row has this key"
                               : fmt::format("it belongs to a later row of {}", table_name_),
           fmt::format("{} n WHERE {} <> {} AND {}", change_.new_rows,
-                      holders_.holder_of(id_.after.table, id),
-                      holders_.had_holder(id_.after.table, id, IdHolders::kOfWrite), condition));
+                      holders_.holder_of(id_.table, id),
+                      holders_.had_holder(id_.table, id, IdHolders::kOfWrite), condition));
     }
     if (!summary_.is_unknown_later) return;
-    RowSearch then = search_by_id(plan_.states.after, id_.after);
-    RowSearch is = search_by_id(now_, id_.now);
+    RowSearch then = search_by_id(plan_.states.after, id_.table);
+    RowSearch is = search_by_id(now_, id_.table);
     const std::string reason =
         id_.link != nullptr
             ? doubtful_parent_in(table_name_)
@@ -51,7 +50,7 @@ class IdCheck {
              fmt::format("SELECT id, {} FROM {} n WHERE {}", id, change_.new_rows, condition));
          each.next();) {
       const Row key = each.row().subspan(1);
-      if (then.find(key) && is.find(key) && !is.has_row_of(then)) note(each.row()[0], reason);
+      if (then.find(key) && is.find(key) && !is.has_row_of(then)) notes_.add(each.row()[0], reason);
     }
   }
 
@@ -59,20 +58,20 @@ class IdCheck {
   void check_children() {
     if (!summary_.has_other_holders) return;
     const std::string id = staged("o", {id_.column}).front();
-    const Table& table = *now_.table(id_.now.table);
+    const Table& table = *now_.table(id_.table);
     const std::string is_held =
         fmt::format("SELECT 1 FROM {} t WHERE {}", in_main(table.name),
                     lookup(named("t", table, table.key.columns), {id}, table.key));
-    for (const State::Child& child : now_.children_of(id_.now.table)) {
+    for (const State::Child& child : now_.children_of(id_.table)) {
       const std::optional<Key> key = table.parent_key(*child.link);
       for (std::size_t i = 0; key && i < key->columns.size(); i++) {
         if (key->columns[i] != table.key.columns.front()) continue;
-        note_all("o", fmt::format("rows of {} refer to a later row with its id", child.table->name),
-                 fmt::format("{} o WHERE {} AND NOT EXISTS ({}) AND {} IN (SELECT {} FROM {} t)",
-                             change_.old_rows,
-                             holders_.had_holder(id_.after.table, id, IdHolders::kLater), is_held,
-                             id, named("t", *child.table, {child.link->columns[i]}).front(),
-                             in_main(child.table->name)));
+        notes_.add_all(
+            "o", fmt::format("rows of {} refer to a later row with its id", child.table->name),
+            fmt::format("{} o WHERE {} AND NOT EXISTS ({}) AND {} IN (SELECT {} FROM {} t)",
+                        change_.old_rows, holders_.had_holder(id_.table, id, IdHolders::kLater),
+                        is_held, id, named("t", *child.table, {child.link->columns[i]}).front(),
+                        in_main(child.table->name)));
       }
     }
   }
@@ -86,60 +85,42 @@ class IdCheck {
         now_.query(fmt::format("SELECT o.id, {} FROM {} o WHERE {} AND {}", id, change_.old_rows,
                                is_suspect, change_.brings(id_.link->columns)));
     while (each.next()) {
-      if (const auto reason = judge.objection_to(each.row()[1])) note(each.row()[0], *reason);
+      if (const auto reason = judge.objection_to(each.row()[1])) notes_.add(each.row()[0], *reason);
     }
   }
 
  private:
-  void note(const sqlite::ValueView& staged_id, const std::string& reason) {
-    if (!add_) add_.emplace(now_, fmt::format("INSERT OR IGNORE INTO {} VALUES (0, ?, ?)", notes_));
-    add_->run(std::array{staged_id, sqlite::ValueView::of_integer(plan_.reason(reason))});
-  }
-
-  void note_all(const char* alias, const std::string& reason, const std::string& from) {
-    now_.execute(fmt::format("INSERT OR IGNORE INTO {} SELECT 0, {}.id, {} FROM {}", notes_, alias,
-                             plan_.reason(reason), from));
-  }
-
   Plan& plan_;
   State& now_;
   IdHolders& holders_;
-  const std::string& notes_;
+  Notes& notes_;
   const Change& change_;
   const IdColumn& id_;
-  const IdHolders::Summary summary_;
+  const IdHolders::Summary& summary_;
   const std::string table_name_;
-  std::optional<Cursor> add_;
 };
 
 }  // namespace
 
 Names tables_with_needed_ids(const Plan& plan) {
-  Names tables;
+  Names tables = tables_with_migrated_ids(plan);
   for (const Change& change : plan.changes) {
-    for (const IdColumn& id : id_columns_of(plan.states, change)) tables.insert(id.after.table);
+    for (const IdColumn& id : id_columns_of(plan.states, change)) tables.insert(id.table);
     // For parents.h.
     for (const ForeignKey& link : change.table.foreign_keys) {
-      for (const IdColumn& id : ids_in_parent_key(plan.states, change, link)) {
-        tables.insert(id.after.table);
+      for (const IdColumn& id : ids_in_parent_key(plan.states, link)) {
+        tables.insert(id.table);
       }
     }
   }
-  std::erase_if(tables,
-                [&plan](const std::string& each) { return !has_ids(plan.states.after, each); });
   return tables;
 }
 
-void note_reused_ids(Plan& plan, IdHolders& holders, const std::string& notes) {
+void note_reused_ids(Plan& plan, IdHolders& holders, Notes& notes) {
   for (const Change& change : plan.changes) {
     for (const IdColumn& id : id_columns_of(plan.states, change)) {
       IdCheck check(plan, holders, notes, change, id);
-      if (is_in_key(change, id)) {
-        if (change.reverts + change.removes > 0) check.check_rows("1");
-      } else if (change.reverts_any({id.column})) {
-        check.check_rows(fmt::format("EXISTS (SELECT 1 FROM {} o WHERE o.id = n.id AND NOT {})",
-                                     change.old_rows, change.keeps({id.column})));
-      }
+      if (const auto relies = change.relies_on({id.column})) check.check_rows(*relies);
       if (id.link == nullptr) {
         if (change.kind == Change::Kind::kRows && change.may_bring({id.column})) {
           check.check_children();

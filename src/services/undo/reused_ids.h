@@ -1,8 +1,7 @@
 #pragma once
 
-#include <string>
-
 #include "services/undo/id_holders.h"
+#include "services/undo/notes.h"
 #include "services/undo/plan.h"
 
 namespace rqlite::undo {
@@ -12,9 +11,9 @@ namespace rqlite::undo {
 // The tables on whose ids the plan relies.
 Names tables_with_needed_ids(const Plan& plan);
 
-// Adds a row like those of Plan::notes() to `notes` for each staged row with an id that means
-// another row now. `holders` must follow those tables.
-void note_reused_ids(Plan& plan, IdHolders& holders, const std::string& notes);
+// Notes a conflict for each staged row with an id that means another row now. `holders` must follow
+// those tables.
+void note_reused_ids(Plan& plan, IdHolders& holders, Notes& notes);
 
 // Whether that function decides which parent such a foreign key means.
 bool refers_to_id(const States& states, const Change& change, const ForeignKey& link);

@@ -37,39 +37,29 @@ void RowSearch::prepare(State& state, const std::string& condition) {
                               in_main(table_->name), condition));
 }
 
-bool RowSearch::has_row_of(const RowSearch& other) const {
-  bool has_values = false;
-  for (const std::size_t each : other.columns_) {
-    if (std::ranges::count(other.table_->key.columns, each) > 0) continue;
-    if (table_->find(other.table_->columns[each].name)) return agrees(other, columns_);
-    has_values = true;
-  }
-  return !has_values && agrees(other, columns_);
+std::vector<sqlite::ValueView> RowSearch::values(const Columns& columns) const {
+  std::vector<sqlite::ValueView> all;
+  for (const std::size_t each : columns) all.push_back(value(each));
+  return all;
 }
 
-bool RowSearch::has_key_of(const RowSearch& other) const {
-  const Columns& key = other.table_->key.columns;
-  if (const std::optional<Columns> here = table_->find(*other.table_, key)) {
-    return agrees(other, *here);
-  }
-  // A rename keeps the position of each column.
-  const auto has_moved = [&](std::size_t each) {
-    return table_->find(other.table_->columns[each].name).value_or(each) != each;
-  };
-  if (table_->key.columns != key || std::ranges::any_of(other.columns_, has_moved)) {
-    return has_row_of(other);
-  }
-  return std::ranges::all_of(
-      key, [&](std::size_t each) { return is_identical(value(each), other.value(each)); });
+bool RowSearch::has_key_of(const RowSearch& earlier) const {
+  const std::optional<Columns> key = table_->find_key_of(*earlier.table_);
+  return key && is_identical(values(*key), earlier.values(earlier.table_->key.columns));
 }
 
-bool RowSearch::agrees(const RowSearch& other, const Columns& columns) const {
-  for (const std::size_t each : columns) {
-    const std::optional<std::size_t> there = other.table_->find(table_->columns[each].name);
-    if (!there || *there < other.columns_.front()) continue;
-    if (!is_identical(value(each), other.value(*there))) return false;
+bool RowSearch::has_row_of(const RowSearch& earlier) const {
+  bool has_more_columns = false;
+  bool is_compared = false;
+  for (const std::size_t each : earlier.columns_) {
+    if (std::ranges::count(earlier.table_->key.columns, each) > 0) continue;
+    has_more_columns = true;
+    const std::optional<std::size_t> own = table_->find(earlier.table_->columns[each].name);
+    if (!own || *own < columns_.front()) continue;
+    if (!is_identical(value(*own), earlier.value(each))) return false;
+    is_compared = true;
   }
-  return true;
+  return is_compared == has_more_columns && has_key_of(earlier);
 }
 
 }  // namespace rqlite::undo

@@ -3,6 +3,7 @@
 #include <cstddef>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "services/undo/state.h"
 
@@ -23,16 +24,16 @@ class RowSearch {
   [[nodiscard]] const sqlite::ValueView& value(std::size_t column) const {
     return search_->row()[column - columns_.front()];
   }
+  [[nodiscard]] std::vector<sqlite::ValueView> values(const Columns& columns) const;
 
-  // Compare the rows that both have found, in the columns that both have. The key alone shows the
-  // same row only if `other` has no more columns.
-  [[nodiscard]] bool has_row_of(const RowSearch& other) const;
-  // Compares the primary key of `other`, which is the earlier state.
-  [[nodiscard]] bool has_key_of(const RowSearch& other) const;
+  // These compare the rows that both have found. Whether it has the primary key of `earlier`:
+  [[nodiscard]] bool has_key_of(const RowSearch& earlier) const;
+  // And its values in all columns that both have. The key alone shows the same row only if
+  // `earlier` has no more columns.
+  [[nodiscard]] bool has_row_of(const RowSearch& earlier) const;
 
  private:
   void prepare(State& state, const std::string& condition);
-  [[nodiscard]] bool agrees(const RowSearch& other, const Columns& columns) const;
 
   const Table* table_;
   Columns columns_;

@@ -215,7 +215,7 @@ void Rules::require_holders(const Change& change) {
   }
   for (const ForeignKey& link : change.table.foreign_keys) {
     if (plan_.step("table", link.parent) != nullptr) continue;
-    for (const IdColumn& id : ids_in_parent_key(plan_.states, change, link)) {
+    for (const IdColumn& id : ids_in_parent_key(plan_.states, link)) {
       const Table& parent = *plan_.states.now.table(link.parent);
       const Key key = *parent.parent_key(link);
       require_holder(
@@ -230,7 +230,7 @@ void Rules::require_holders(const Change& change) {
 void Rules::require_holder(const Change& change, const IdColumn& id, const std::string& from,
                            const Terms& value) {
   if (id.link == nullptr || id.is_direct() || !change.may_bring(id.link->columns)) return;
-  const Change* holders = plan_.incoming(id.now.table);
+  const Change* holders = plan_.incoming(id.table);
   if (holders == nullptr || !holders->table.key_is_rowid) return;
   const Key& key = holders->table.key;
   if (!holders->may_bring(key.columns)) return;

@@ -91,15 +91,4 @@ const std::vector<State::Child>& State::children_of(std::string_view parent) {
   return children_[to_lower(parent)];
 }
 
-const ForeignKey* State::counterpart(const Table& child, const ForeignKey& link) {
-  const Table* own = table(child.name);
-  if (own == nullptr) return nullptr;
-  const ForeignKey* found = nullptr;
-  for (const ForeignKey& each : own->foreign_keys) {
-    if (each.columns != own->find(child, link.columns)) continue;
-    if (found == nullptr || each.parent == link.parent) found = &each;
-  }
-  return found;
-}
-
 }  // namespace rqlite::undo

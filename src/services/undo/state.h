@@ -54,8 +54,6 @@ class State : public Database {
     const ForeignKey* link;
   };
   const std::vector<Child>& children_of(std::string_view parent);
-  // A foreign key of another state in this one, where its parent may have another name. Null: none.
-  const ForeignKey* counterpart(const Table& child, const ForeignKey& link);
 
   // The counters of AUTOINCREMENT, by the exact name of their table.
   [[nodiscard]] const std::map<std::string, std::int64_t>& sequences() const { return sequences_; }

@@ -168,6 +168,30 @@ std::optional<Columns> Table::find(const Table& other, const Columns& positions)
   return found;
 }
 
+std::optional<Columns> Table::find_key_of(const Table& earlier) const {
+  Columns found;
+  for (std::size_t i = 0; i < earlier.key.columns.size(); i++) {
+    const auto own = find(earlier.columns[earlier.key.columns[i]].name);
+    if (own && !(has_hidden_rowid && *own == 0)) {
+      found.push_back(*own);
+    } else if (i < key.columns.size() && !earlier.find(columns[key.columns[i]].name)) {
+      found.push_back(key.columns[i]);
+    } else {
+      return std::nullopt;
+    }
+  }
+  return found;
+}
+
+const ForeignKey* Table::counterpart(const Table& other, const ForeignKey& link) const {
+  const ForeignKey* found = nullptr;
+  for (const ForeignKey& each : foreign_keys) {
+    if (each.columns != find(other, link.columns)) continue;
+    if (found == nullptr || each.parent == link.parent) found = &each;
+  }
+  return found;
+}
+
 std::optional<Key> Table::parent_key(const ForeignKey& link) const {
   if (link.parent_columns.empty()) {
     return key.columns.size() == link.columns.size() ? std::optional(key) : std::nullopt;

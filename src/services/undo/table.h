@@ -78,6 +78,11 @@ struct Table {
   [[nodiscard]] std::optional<std::size_t> find(std::string_view column) const;
   // The columns with the names that `positions` have in `other`; nullopt if one is missing.
   [[nodiscard]] std::optional<Columns> find(const Table& other, const Columns& positions) const;
+  // Where the primary key of `earlier` is: in the columns with its names, or else in this table's
+  // key, if that looks renamed. A guess, so use it only to demand equal values.
+  [[nodiscard]] std::optional<Columns> find_key_of(const Table& earlier) const;
+  // The foreign key with the columns that `link` has in `other`. Its parent may differ. Null: none.
+  [[nodiscard]] const ForeignKey* counterpart(const Table& other, const ForeignKey& link) const;
   // The columns of this table that `link` refers to; nullopt if it has no such columns.
   [[nodiscard]] std::optional<Key> parent_key(const ForeignKey& link) const;
   // Whether its INTEGER PRIMARY KEY is among these.

@@ -9,6 +9,7 @@
 #include "common/base/text.h"
 #include "services/history/entry.h"
 #include "services/undo/earlier_undos.h"
+#include "services/undo/migrated_keys.h"
 #include "services/undo/parents.h"
 #include "services/undo/preview.h"
 #include "services/undo/realign.h"
@@ -125,10 +126,12 @@ Script Undo::find_late_conflicts() {
   return rules_->add_conflicts(ids, plan_->reason("a write during the undo"));
 }
 
-void Undo::note_conflicts_from_past(const std::string& notes) {
+void Undo::note_conflicts_from_past(const std::string& table) {
   if (!attempt_.ok()) return;
+  Notes notes(*plan_, table);
   note_reused_ids(*plan_, *ids_, notes);
   note_lost_parents(*plan_, *ids_, notes);
+  note_migrated_parents(*plan_, *ids_, notes);
 }
 
 void Undo::mark_conflicts() {

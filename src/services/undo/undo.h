@@ -63,8 +63,8 @@ class Undo {
   // Holds other writes, and returns the statements for the conflicts that only history shows, and
   // that have arisen since prepare().
   Script find_late_conflicts();
-  // Those that the rules of the final transaction cannot find.
-  void note_conflicts_from_past(const std::string& notes);
+  // Those that the rules of the final transaction cannot find. `table` is like Plan::notes().
+  void note_conflicts_from_past(const std::string& table);
   void mark_conflicts();
   // Both return whether they have changed the plan.
   bool realign_tables();

@@ -318,100 +318,13 @@ TEST(ReusedIdsTest, ChildOfAUniqueParentReturnsOnlyWithTheHolderOfItsId) {
   }
 }
 
-TEST(ReusedIdsTest, UniqueParentKeepsItsIdentityWhenItsKeyIsRenamed) {
-  for (const char* type : {"INTEGER", "TEXT"}) {
-    for (const bool moves : {false, true}) {
-      Timeline db(
-          fmt::format("CREATE TABLE p (id {} PRIMARY KEY, name UNIQUE);"
-                      "CREATE TABLE g (name REFERENCES p (name));"
-                      "INSERT INTO p VALUES (1, 'ann'), (2, 'bob'); INSERT INTO g VALUES ('ann')",
-                      type),
-          {"DELETE FROM g"});
-      db.later("ALTER TABLE p RENAME id TO number");
-      if (moves) db.later("DELETE FROM p WHERE number = 1; UPDATE p SET name = 'ann'");
-      EXPECT_EQ(db.undo_and_list_conflicts(),
-                moves ? "g rowid=1: another row of p has the key of its parent" : "");
-    }
-  }
-}
-
-TEST(ReusedIdsTest, ParentThatHasGainedIdsIsJudgedByValues) {
-  for (const char* columns :
-       {"id INT PRIMARY KEY, name UNIQUE, city", "id INT UNIQUE, name UNIQUE, city",
-        "id INT UNIQUE, name PRIMARY KEY, city",
-        "id INT UNIQUE, name UNIQUE, city, PRIMARY KEY (name, city)"}) {
-    for (const bool reuses : {false, true}) {
-      Timeline db(
-          fmt::format("CREATE TABLE p ({}); INSERT INTO p VALUES (1, 'ann', 'rome');"
-                      "CREATE TABLE c (p REFERENCES p (id)); INSERT INTO c VALUES (1);"
-                      "CREATE TABLE g (name REFERENCES p (name)); INSERT INTO g VALUES ('ann')",
-                      columns),
-          {"DELETE FROM c; DELETE FROM g"}, false);
-      db.later(rebuild("SELECT * FROM p"));
-      if (reuses) db.later("DELETE FROM p; INSERT INTO p VALUES (NULL, 'ann', 'bern')");
-      (void)db.undo_and_list_conflicts();
-      EXPECT_EQ(db.rows("SELECT count(*) FROM c UNION ALL SELECT count(*) FROM g"),
-                reuses ? "0 0" : "1 1")
-          << columns;
-    }
-  }
-}
-
-TEST(ReusedIdsTest, JoinRowsFollowAReferenceThatHasBecomeAnId) {
-  for (const char* columns :
-       {"id INT UNIQUE, name, city", "id INT UNIQUE, name PRIMARY KEY, city"}) {
-    for (const char* write : {"INSERT INTO m VALUES (1, 'blue', 'guest')",
-                              "UPDATE m SET role = 'guest'", "DELETE FROM g"}) {
-      Timeline db(
-          fmt::format("CREATE TABLE p ({}); INSERT INTO p VALUES (1, 'ann', 'rome');"
-                      "CREATE TABLE m (p REFERENCES p (id), team, role, PRIMARY KEY (p, team));"
-                      "CREATE TABLE g (p, team, FOREIGN KEY (p, team) REFERENCES m);"
-                      "INSERT INTO m VALUES (1, 'red', 'owner'); INSERT INTO g VALUES (1, 'red')",
-                      columns),
-          {write}, false);
-      db.later(rebuild("SELECT * FROM p"));
-      db.later("DELETE FROM p; INSERT INTO p VALUES (NULL, 'eve', 'bern')");
-      const std::string content = content_of(db.now());
-      EXPECT_NE(db.undo_and_list_conflicts(), "") << columns << ": " << write;
-      EXPECT_EQ(content_of(db.now()), content);
-    }
-  }
-}
-
-TEST(ReusedIdsTest, ParentWithoutAKeyThatHasGainedIdsIsJudgedByValues) {
-  Timeline db(
-      "CREATE TABLE p (name UNIQUE, city); INSERT INTO p VALUES ('ann', 'rome');"
-      "CREATE TABLE g (name REFERENCES p (name)); INSERT INTO g VALUES ('ann')",
-      {"DELETE FROM g"}, false);
-  db.later(rebuild("SELECT NULL, * FROM p"));
-  db.later("DELETE FROM p; INSERT INTO p VALUES (NULL, 'ann', 'bern')");
-  EXPECT_EQ(db.undo_and_list_conflicts(), "g rowid=1: another row of p has the key of its parent");
-}
-
-TEST(ReusedIdsTest, ColumnThatIdentifiedNoRowIsNoOldId) {
-  Timeline db(
-      "CREATE TABLE p (id INT, name PRIMARY KEY, city); INSERT INTO p VALUES (NULL, 'ann', 'rome');"
-      "CREATE TABLE g (name REFERENCES p (name)); INSERT INTO g VALUES ('ann')",
-      {"DELETE FROM g"}, false);
-  db.later(rebuild("SELECT * FROM p"));
-  EXPECT_EQ(db.undo_and_list_conflicts(), "");
-}
-
-TEST(ReusedIdsTest, NewIdColumnOfTheParentIsNoConflict) {
-  Timeline db(
-      "CREATE TABLE p (name TEXT PRIMARY KEY, city); INSERT INTO p VALUES ('ann', 'rome');"
-      "CREATE TABLE g (name REFERENCES p (name)); INSERT INTO g VALUES ('ann')",
-      {"DELETE FROM g"}, false);
-  db.later(rebuild("SELECT NULL, * FROM p") + "; UPDATE p SET city = 'bern'");
-  EXPECT_EQ(db.undo_and_list_conflicts(), "");
-}
-
 TEST(ReusedIdsTest, KeepsALaterReferenceToAnotherRowWithTheSameId) {
   for (const char* rename : {"", "; ALTER TABLE p RENAME TO q"}) {
     Timeline db(kFamily, {"UPDATE c SET p = 2"});
     db.later("UPDATE c SET p = NULL;" + kReusesId + "; UPDATE c SET p = 2" + rename);
     EXPECT_EQ(db.undo_and_list_conflicts(),
-              "c id=10: it belongs to a later row of " + std::string(*rename == 0 ? "p" : "q"));
+              *rename == 0 ? "c id=10: it belongs to a later row of p"
+                           : "c id=10: another row of q has the key of its parent");
   }
 }
 

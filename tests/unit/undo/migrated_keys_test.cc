@@ -1,0 +1,280 @@
+#include "services/undo/migrated_keys.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <array>
+#include <map>
+#include <sstream>
+#include <string>
+
+#include "common/base/random.h"
+#include "fakes/seeds.h"
+#include "undo/timeline.h"
+
+namespace rqlite::undo {
+namespace {
+
+std::string rebuilt_as(std::string_view table, std::string_view columns, std::string_view select) {
+  return fmt::format(
+      "CREATE TABLE n ({1}); INSERT INTO n SELECT {2} FROM {0}; DROP TABLE {0};"
+      "ALTER TABLE n RENAME TO {0};",
+      table, columns, select);
+}
+
+const std::string kWithIds = "id INTEGER PRIMARY KEY, name UNIQUE, city";
+const std::string kChildByName =
+    "CREATE TABLE g (name REFERENCES p (name)); INSERT INTO g VALUES ('ann');";
+
+TEST(MigratedKeysTest, ParentKeepsItsIdentityWhenItsKeyIsRenamed) {
+  for (const char* type : {"INTEGER", "TEXT"}) {
+    for (const bool moves : {false, true}) {
+      Timeline db(fmt::format("CREATE TABLE p (id {} PRIMARY KEY, name UNIQUE);"
+                              "INSERT INTO p VALUES (1, 'ann'), (2, 'bob'); {}",
+                              type, kChildByName),
+                  {"DELETE FROM g"});
+      db.later("ALTER TABLE p RENAME id TO number");
+      if (moves) db.later("DELETE FROM p WHERE number = 1; UPDATE p SET name = 'ann'");
+      (void)db.undo_and_list_conflicts();
+      EXPECT_EQ(db.rows("SELECT * FROM g"), moves ? "" : "ann") << type;
+    }
+  }
+}
+
+TEST(MigratedKeysTest, ParentThatHasGainedIdsIsJudgedByValues) {
+  for (const auto& [columns, select] :
+       {std::pair("id INT PRIMARY KEY, name UNIQUE, city", "*"),
+        std::pair("id INT UNIQUE, name UNIQUE, city", "*"),
+        std::pair("id INT UNIQUE, name PRIMARY KEY, city", "*"),
+        std::pair("id INT UNIQUE, name UNIQUE, city, PRIMARY KEY (name, city)", "*"),
+        std::pair("uid INT PRIMARY KEY, name UNIQUE, city", "*"),
+        std::pair("dropped, name UNIQUE, city", "NULL, name, city"),
+        std::pair("dropped, name PRIMARY KEY, city", "NULL, name, city")}) {
+    for (const bool reuses : {false, true}) {
+      Timeline db(fmt::format("CREATE TABLE p ({}); INSERT INTO p VALUES (1, 'ann', 'rome'); {}",
+                              columns, kChildByName),
+                  {"DELETE FROM g"}, false);
+      db.later(rebuilt_as("p", kWithIds, select));
+      if (reuses) db.later("DELETE FROM p; INSERT INTO p VALUES (NULL, 'ann', 'bern')");
+      (void)db.undo_and_list_conflicts();
+      EXPECT_EQ(db.rows("SELECT * FROM g"), reuses ? "" : "ann") << columns;
+    }
+  }
+}
+
+TEST(MigratedKeysTest, ParentMustStillShowItsOldKey) {
+  Timeline db(
+      "CREATE TABLE p (a, b, name UNIQUE, PRIMARY KEY (a, b));"
+      "INSERT INTO p VALUES (1, 1, 'ann');" +
+          kChildByName,
+      {"DELETE FROM g"}, false);
+  db.later(rebuilt_as("p", "name PRIMARY KEY", "name"));
+  EXPECT_NE(db.undo_and_list_conflicts(), "");
+}
+
+TEST(MigratedKeysTest, OldValueIsNotTakenForANewId) {
+  for (const char* write : {"DELETE FROM m WHERE p = 2", "UPDATE m SET role = 'guest' WHERE p = 2",
+                            "INSERT INTO m VALUES (2, 'blue', 'owner')"}) {
+    Timeline db(
+        "CREATE TABLE p (no INT PRIMARY KEY, name); INSERT INTO p VALUES (2, 'ann'), (1, 'bob');"
+        "CREATE TABLE m (p REFERENCES p, team, role, PRIMARY KEY (p, team));"
+        "INSERT INTO m VALUES (2, 'red', 'owner'), (1, 'blue', 'owner');",
+        {write}, false);
+    db.later(rebuilt_as("p", "id INTEGER PRIMARY KEY, no, name", "3 - no, *") +
+             "UPDATE m SET p = -p; UPDATE m SET p = 3 + p");
+    const std::string content = content_of(db.now());
+    EXPECT_NE(db.undo_and_list_conflicts(), "") << write;
+    EXPECT_EQ(content_of(db.now()), content) << write;
+  }
+}
+
+TEST(MigratedKeysTest, EqualRowThatTookTheIdBeforeTheMigrationIsAnotherRow) {
+  const std::string setup =
+      "CREATE TABLE p (" + kWithIds + "); INSERT INTO p VALUES (1, 'ann', 'rome');" + kChildByName;
+  for (const std::string& migration : {std::string("ALTER TABLE p RENAME TO q"),
+                                       rebuilt_as("p", "id, name PRIMARY KEY, city", "*")}) {
+    Timeline db(setup, {"DELETE FROM g"}, false);
+    db.later("DELETE FROM p; INSERT INTO p VALUES (NULL, 'ann', 'rome')");
+    db.later(migration);
+    EXPECT_THAT(db.undo_and_list_conflicts(), testing::HasSubstr("another row of")) << migration;
+  }
+}
+
+TEST(MigratedKeysTest, RowsBetweenAChildAndAMigratedTableMayChange) {
+  Timeline db(
+      "CREATE TABLE p (id INTEGER PRIMARY KEY); INSERT INTO p VALUES (1);"
+      "CREATE TABLE m (p REFERENCES p, name UNIQUE, boss, role, PRIMARY KEY (p, name),"
+      "FOREIGN KEY (p, boss) REFERENCES m); INSERT INTO m VALUES (1, 'ann', 'ann', 'owner');"
+      "CREATE TABLE g (name REFERENCES m (name)); INSERT INTO g VALUES ('ann')",
+      {"DELETE FROM g"});
+  db.later("ALTER TABLE p RENAME TO q; UPDATE m SET role = 'guest'");
+  EXPECT_EQ(db.undo_and_list_conflicts(), "");
+}
+
+TEST(MigratedKeysTest, NewParentTableOfExistingValuesIsNoConflict) {
+  Timeline db("CREATE TABLE g (name); INSERT INTO g VALUES ('ann')", {"DELETE FROM g"}, false);
+  db.later("CREATE TABLE p (name PRIMARY KEY); INSERT INTO p VALUES ('ann');" +
+           rebuilt_as("g", "name REFERENCES p", "*"));
+  EXPECT_EQ(db.undo_and_list_conflicts(), "");
+}
+
+// People, their seats in teams, and notes that refer to a person in each possible way. A tag shows
+// which person or note a row is. No write leaves an orphan, or reuses a key that is not an id.
+class RandomMigrations {
+ public:
+  explicit RandomMigrations(std::uint64_t seed) : random_(seed), kind_(random_.below(4)) {}
+
+  std::string setup() {
+    return sql("CREATE TABLE {p} (" + columns() +
+               "); INSERT INTO {p} VALUES (1, 'a', 1, 0), (2, 'b', 2, 0), (3, 'c', 3, 0);"
+               "CREATE TABLE seats (person REFERENCES {p} ({id}), team, slot UNIQUE, role, "
+               "PRIMARY KEY (person, team));"
+               "INSERT INTO seats SELECT {id}, 1, code, 0 FROM {p};"
+               "CREATE TABLE notes (tag INT PRIMARY KEY, by_id REFERENCES {p} ({id}), "
+               "by_code REFERENCES {p} (code), by_slot REFERENCES seats (slot));"
+               "INSERT INTO notes SELECT 10 + tag, {id}, NULL, NULL FROM {p} UNION ALL "
+               "SELECT 20 + tag, NULL, code, NULL FROM {p} UNION ALL "
+               "SELECT 30 + tag, NULL, NULL, code FROM {p}");
+  }
+
+  std::string write(double migrations) {
+    person_ = random_.below(3);
+    fresh_++;
+    if (random_.chance(migrations)) return migration();
+    if (random_.chance(0.25)) return replacement();
+    return sql(pick({"DELETE FROM notes", "DELETE FROM notes WHERE tag % 3 = {n}",
+                     "UPDATE {p} SET v = {fresh} WHERE {id} = {who}",
+                     "INSERT INTO notes (tag, by_id) VALUES ({fresh}, {who})",
+                     "UPDATE notes SET by_id = {who} WHERE by_id NOT NULL AND tag % 2",
+                     "INSERT OR IGNORE INTO seats VALUES ({who}, 2, {fresh}, 0)",
+                     "UPDATE seats SET role = 1 - role WHERE person = {who}",
+                     ("DELETE FROM notes WHERE by_slot IN (SELECT slot FROM seats WHERE person = "
+                      "{who}); DELETE FROM seats WHERE person = {who}")}));
+  }
+
+  bool chance(double probability) { return random_.chance(probability); }
+
+ private:
+  std::string pick(std::initializer_list<const char*> choices) {
+    return choices.begin()[random_.below(choices.size())];
+  }
+  [[nodiscard]] bool has_rowids() const { return kind_ == 0; }
+  [[nodiscard]] std::string columns() const {
+    constexpr std::array kKeys{"{id} INTEGER PRIMARY KEY, code UNIQUE",
+                               "{id} INT PRIMARY KEY, code UNIQUE",
+                               "{id} INT UNIQUE, code PRIMARY KEY", "{id} INT UNIQUE, code UNIQUE"};
+    return std::string(kKeys.at(kind_)) + ", tag, v";
+  }
+  [[nodiscard]] std::string sql(const std::string& text) const {
+    const std::string who =
+        fmt::format("(SELECT {} FROM {} ORDER BY tag LIMIT 1 OFFSET {})", id_, people_, person_);
+    return fmt::format(fmt::runtime(text), fmt::arg("p", people_), fmt::arg("id", id_),
+                       fmt::arg("who", who), fmt::arg("n", person_), fmt::arg("fresh", fresh_));
+  }
+
+  // Another person gets the keys and the seats of one, as far as the key allows.
+  std::string replacement() {
+    const std::string keys = has_rowids() ? "id, code" : "{fresh}, {fresh}";
+    return sql(
+        "CREATE TEMP TABLE gone AS SELECT {id} AS id, code FROM {p} WHERE {id} = {who};"
+        "DELETE FROM notes WHERE by_id IN (SELECT id FROM gone) OR by_code IN (SELECT code FROM "
+        "gone) OR by_slot IN (SELECT slot FROM seats JOIN gone ON person = id);"
+        "DELETE FROM {p} WHERE {id} IN (SELECT id FROM gone);"
+        "INSERT INTO {p} SELECT " +
+        keys +
+        ", {fresh}, 0 FROM gone;"
+        "UPDATE seats SET person = (SELECT {id} FROM {p} WHERE tag = {fresh}) "
+        "WHERE person IN (SELECT id FROM gone); DROP TABLE gone");
+  }
+
+  std::string migration() {
+    if (has_changed_key_ || chance(0.4)) {
+      const bool renames_table = chance(0.5);
+      const std::string text = sql(renames_table ? "ALTER TABLE {p} RENAME TO people{fresh}"
+                                                 : "ALTER TABLE {p} RENAME {id} TO id{fresh}");
+      (renames_table ? people_ : id_) =
+          fmt::format("{}{}", renames_table ? "people" : "id", fresh_);
+      return text;
+    }
+    has_changed_key_ = true;
+    const bool had_rowids = has_rowids();
+    kind_ = random_.below(4);
+    if (!(had_rowids || has_rowids()) || chance(0.5)) return sql(rebuilt_as("{p}", columns(), "*"));
+    return sql(rebuilt_as("{p}", columns(), "4 - {id}, code, tag, v") +
+               "UPDATE notes SET by_id = 4 - by_id; UPDATE seats SET person = person + 9000;"
+               "UPDATE seats SET person = 9004 - person");
+  }
+
+  Random random_;
+  std::uint64_t kind_;
+  bool has_changed_key_ = false;
+  std::string people_ = "people";
+  std::string id_ = "id";
+  std::uint64_t person_ = 0;
+  std::uint64_t fresh_ = 100;
+};
+
+// The person of each note, and the role of each person in each team.
+using Facts = std::map<std::string, std::string>;
+
+Facts facts_of(sqlite::Connection& connection) {
+  const std::string people = rows_of(
+      connection, "SELECT name FROM sqlite_schema WHERE name LIKE 'people%' AND type = 'table'");
+  const std::string rows = rows_of(
+      connection,
+      fmt::format(
+          "WITH p (id, code, tag, v) AS (SELECT * FROM {}) "
+          "SELECT 'note' || n.tag || '=' || coalesce(p.tag, 'orphan') FROM notes n "
+          "LEFT JOIN seats ON slot = by_slot LEFT JOIN p ON id IN (by_id, person) OR code = "
+          "by_code "
+          "UNION ALL SELECT 'seat' || coalesce(tag, 'orphan') || '/' || team || '=' || role "
+          "FROM seats LEFT JOIN p ON id = person",
+          people));
+  Facts facts;
+  std::istringstream words(rows);
+  for (std::string each; words >> each;) {
+    const std::size_t at = each.find('=');
+    CHECK(at != std::string::npos);
+    facts[each.substr(0, at)] = each.substr(at + 1);
+  }
+  return facts;
+}
+
+TEST(MigratedKeysTest, RandomMigrationsLeaveEachRowWithItsParent) {
+  for (const std::uint64_t seed : seeds(300)) {
+    const CurrentSeed current(seed);
+    RandomMigrations random(seed);
+    const std::string setup = random.setup();
+    Script write{random.write(0.1)};
+    while (random.chance(0.5)) write.push_back(random.write(0.1));
+    Script later;
+    while (random.chance(0.8)) later.push_back(random.write(0.35));
+    const Names tables = random.chance(0.7)   ? Names{}
+                         : random.chance(0.5) ? Names{"notes"}
+                                              : Names{"notes", "seats"};
+    SCOPED_TRACE(fmt::format("seed {}, {} tables\n{}\n\n{}\n\n{}", seed, tables.size(), setup,
+                             fmt::join(write, "\n"), fmt::join(later, "\n")));
+    Timeline db(setup, write, false);
+    for (const std::string& each : later) db.later(each);
+    Facts before = facts_of(db.before());
+    Facts after = facts_of(db.after());
+    Facts now = facts_of(db.now());
+    const Result<Undo::Outcome> outcome = db.undo({.selection = {tables}, .skip = 999});
+    ASSERT_EQ(outcome.status().text(), "");
+    if (later.empty() && tables.empty()) {
+      ASSERT_EQ(content_of(db.now()), content_of(db.before()));
+    }
+    Facts undone = facts_of(db.now());
+    for (const auto& [fact, value] : now) undone.try_emplace(fact);
+    for (const auto& [fact, value] : undone) {
+      ASSERT_TRUE(value == now[fact] || (value == before[fact] && now[fact] == after[fact]))
+          << fact << ": " << before[fact] << " -> " << after[fact] << " -> " << now[fact] << " -> "
+          << value;
+    }
+  }
+}
+
+}  // namespace
+}  // namespace rqlite::undo
