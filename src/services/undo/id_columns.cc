@@ -13,19 +13,18 @@ namespace {
 // Follows the present foreign keys of a column to the tables whose ids it holds.
 class Origins {
  public:
-  explicit Origins(const States& states) : states_(states) {}
+  explicit Origins(State& now) : now_(now) {}
 
   void add_of(const ForeignKey& link, std::size_t position) {
-    const Table* parent = states_.now.table(link.parent);
+    const Table* parent = now_.table(link.parent);
     const std::optional<Key> key = parent != nullptr ? parent->parent_key(link) : std::nullopt;
     if (key) add_of(*parent, key->columns[position]);
   }
 
   void add_of(const Table& table, std::size_t column) {
     if (!seen_.emplace(&table, column).second) return;
-    if (has_ids(states_.now, table.name) && column == table.key.columns.front()) {
-      if (has_ids(states_.after, table.name)) tables.push_back(to_lower(table.name));
-      return;
+    if (has_ids(now_, table.name) && column == table.key.columns.front()) {
+      return tables.push_back(to_lower(table.name));
     }
     for (const ForeignKey& link : table.foreign_keys) {
       for (std::size_t i = 0; i < link.columns.size(); i++) {
@@ -37,7 +36,7 @@ class Origins {
   std::vector<std::string> tables;
 
  private:
-  const States& states_;
+  State& now_;
   std::set<std::pair<const Table*, std::size_t>> seen_;
 };
 
@@ -57,7 +56,7 @@ std::vector<IdColumn> id_columns_of(const States& states, const Change& change) 
   }
   for (const ForeignKey& link : change.table.foreign_keys) {
     for (std::size_t i = 0; i < link.columns.size(); i++) {
-      Origins origins(states);
+      Origins origins(states.now);
       origins.add_of(link, i);
       for (const std::string& table : origins.tables)
         all.push_back({link.columns[i], &link, table});
@@ -73,7 +72,7 @@ std::vector<IdColumn> ids_in_parent_key(const States& states, const ForeignKey& 
   if (!key) return all;
   for (const std::size_t column : parent->key.columns) {
     if (std::ranges::count(key->columns, column) > 0) continue;
-    Origins origins(states);
+    Origins origins(states.now);
     origins.add_of(*parent, column);
     for (const std::string& table : origins.tables) all.push_back({column, &link, table});
   }

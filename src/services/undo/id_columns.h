@@ -15,8 +15,7 @@ bool has_ids(State& state, std::string_view table);
 
 // A column that holds ids: an INTEGER PRIMARY KEY, or one that refers to such a key through any
 // number of foreign keys. Any other key is the application's choice, and means the same row.
-//
-// The table has ids under this name both now and after the write. migrated_keys.h covers the rest.
+// This goes by the present schema; migrated_keys.h covers a past one that differs.
 struct IdColumn {
   std::size_t column;
   const ForeignKey* link;  // the first on the way to that key; null: it is the key itself

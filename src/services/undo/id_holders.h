@@ -48,15 +48,16 @@ class IdHolders {
   void add_gap();
   // Call after add(), and before asking. Reads earlier writes if an undo refers to them.
   void settle();
-  // Ignores other tables from now on. Precondition: has_ids() in the state after the write.
+  // Ignores other tables from now on. It follows only tables that had ids after the write.
   void follow_only(const Names& tables);
 
   // The tables in which the write may have given the id of one row to another.
   [[nodiscard]] Names refilled() const;
 
-  // For these, `table` is in lower case. Precondition of summary(): it is followed.
-  [[nodiscard]] const Summary& summary(const std::string& table) const {
-    return tables_.at(table).summary;
+  // For these, `table` is in lower case. The later ids of one that it does not follow are unknown.
+  [[nodiscard]] Summary summary(const std::string& table) const {
+    const auto found = tables_.find(table);
+    return found != tables_.end() ? found->second.summary : Summary{.is_unknown_later = true};
   }
   struct OfId {
     Holder holder = kOriginal;

@@ -2,7 +2,6 @@
 
 #include <fmt/format.h>
 
-#include "services/undo/notes.h"
 #include "services/undo/terms.h"
 
 namespace rqlite::undo {
@@ -59,16 +58,25 @@ IdJudge::Decision IdJudge::judge(const sqlite::ValueView& id) {
   const bool has_after = after_.find(key);
   // The child was an orphan. The undo removes a parent that the write has given it.
   if (!before_.find(key)) return has_after ? Decision::kSame : Decision::kOther;
-  if (now_.has_row_of(before_)) return Decision::kSame;
+  if (now_.proves_row_of(before_)) return Decision::kSame;
   const bool is_doubtful =
-      (summary_.is_unknown_in_write && has_after && !after_.has_row_of(before_)) ||
-      (summary_.is_unknown_later && !(has_after && now_.has_row_of(after_)));
+      (summary_.is_unknown_in_write && has_after && !after_.proves_row_of(before_)) ||
+      (summary_.is_unknown_later && !(has_after && now_.proves_row_of(after_)));
   return is_doubtful ? Decision::kDoubtful : Decision::kSame;
 }
 
 RowSearch search_by_id(State& state, const std::string& table) {
   const Table* found = state.table(table);
   return {state, found, has_ids(state, table) ? std::optional(found->key) : std::nullopt};
+}
+
+std::string other_parent_in(const std::string& table) {
+  return fmt::format("another row of {} has the key of its parent", table);
+}
+
+std::string doubtful_parent_in(const std::string& table) {
+  return fmt::format(
+      "its parent in {} has changed, and history cannot tell whether it is the same row", table);
 }
 
 }  // namespace rqlite::undo

@@ -16,7 +16,7 @@ namespace rqlite::undo {
 // its values are.
 class IdJudge {
  public:
-  // All must outlive it, and `holders` must follow the table.
+  // All must outlive it, and `holders` must follow the table if it had ids after the write.
   IdJudge(Plan& plan, IdHolders& holders, const IdColumn& id);
 
   // The reason for a conflict; nullopt if there is none.
@@ -32,7 +32,7 @@ class IdJudge {
   IdHolders& holders_;
   const std::string followed_;
   const std::string table_name_;
-  const IdHolders::Summary& summary_;
+  const IdHolders::Summary summary_;
   const bool is_unknown_;
   const bool is_replaced_;  // the undo replaces the whole table
   RowSearch before_;
@@ -43,5 +43,9 @@ class IdJudge {
 
 // Finds a row by its id, or nothing if the table has no ids in this state.
 RowSearch search_by_id(State& state, const std::string& table);
+
+// Reasons for a conflict.
+std::string other_parent_in(const std::string& table);
+std::string doubtful_parent_in(const std::string& table);
 
 }  // namespace rqlite::undo

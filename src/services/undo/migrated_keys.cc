@@ -3,15 +3,14 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <map>
+#include <functional>
 #include <optional>
+#include <set>
 #include <string>
+#include <string_view>
 #include <utility>
-#include <vector>
 
 #include "common/base/text.h"
-#include "services/undo/id_columns.h"
-#include "services/undo/row_search.h"
 #include "services/undo/terms.h"
 
 namespace rqlite::undo {
@@ -26,168 +25,87 @@ bool is_same_key(const Table& was, const Key& old_key, const Table& is, const Ke
          std::ranges::equal(old_key.columns, key.columns, is_same_column);
 }
 
-// What one foreign key means in a past state and in the present: its parent, and in turn the
-// parents that the key of that one refers to.
-class Ancestry {
+bool overlap(const Columns& a, const Columns& b) {
+  return std::ranges::find_first_of(a, b) != a.end();
+}
+
+// Compares what one foreign key means in two schemas. Use it once.
+class Meaning {
  public:
-  using Objection = std::optional<std::string>;
+  using TableOf = std::function<const Table*(std::string_view name)>;
 
-  // `link` belongs to `change`. All must outlive it. Only a table that stays has its present
-  // definition in the change.
-  Ancestry(const Plan& plan, State& past, const Change& change, const ForeignKey& link)
-      : plan_(plan),
-        past_(past),
-        first_(add(change.kind == Change::Kind::kRows ? past.table(change.source) : nullptr,
-                   change.table, link)) {}
+  Meaning(State& past, TableOf present) : past_(past), present_(std::move(present)) {}
 
-  [[nodiscard]] bool is_migrated() const {
-    return std::ranges::any_of(parents_, [](const auto& each) { return each.second.is_migrated; });
-  }
-
-  void add_past_tables(Names& to) const {
-    for (const auto& [links, parent] : parents_) to.insert(links.first->parent);
-  }
-
-  // The reason for a conflict, unless `values` mean the same rows in both states.
-  Objection objection_to(Row values, IdHolders& holders) {
-    return first_ != nullptr ? objection_to(*first_, values, holders) : std::nullopt;
+  // Whether `link` of `child` leads to the same key of the same table as it did in `old_child`. The
+  // same must hold for the foreign keys inside that key, and inside the parent's primary key.
+  bool is_kept(const Table& old_child, const Table& child, const ForeignKey& link) {
+    if (!seen_.insert(&link).second) return true;
+    if (!had_link(old_child, child, link)) return false;
+    const Table* parent = present_(link.parent);
+    const std::optional<Key> key = parent != nullptr ? parent->parent_key(link) : std::nullopt;
+    return !key || std::ranges::all_of(parent->foreign_keys, [&](const ForeignKey& next) {
+      return !(overlap(next.columns, key->columns) || overlap(next.columns, parent->key.columns)) ||
+             is_kept(*past_.table(link.parent), *parent, next);
+    });
   }
 
  private:
-  struct Parent {
-    Parent(State& past, const ForeignKey& old_link, State& now, const ForeignKey& link)
-        : old_table(past.table(old_link.parent)),
-          table(*now.table(link.parent)),
-          was(past, old_link),
-          is(now, link) {}
-
-    const Table* const old_table;  // null: there was none
-    const Table& table;
-    RowSearch was;
-    RowSearch is;
-    bool is_migrated = true;
-    bool holds_ids = false;  // the child's values do, through any number of foreign keys
-    bool is_busy = false;    // ends a cycle of foreign keys
-    std::vector<std::pair<const ForeignKey*, Parent*>> parents;
-  };
-
-  // Null if the rules decide alone: there is no parent, or the undo replaces all of its table.
-  Parent* add(const Table* old_child, const Table& child, const ForeignKey& link) {
-    State& now = plan_.states.now;
-    const Table* table = now.table(link.parent);
-    const std::optional<Key> key = table != nullptr ? table->parent_key(link) : std::nullopt;
-    if (!key || plan_.step("table", link.parent) != nullptr) return nullptr;
-    const ForeignKey* found = old_child != nullptr ? old_child->counterpart(child, link) : nullptr;
-    const ForeignKey& old_link = found != nullptr ? *found : link;
-    const auto [at, is_new] = parents_.try_emplace({&old_link, &link}, past_, old_link, now, link);
-    Parent& parent = at->second;
-    if (!is_new) return &parent;
-
-    if (const Table* old = parent.old_table; old != nullptr && old_link.parent == link.parent) {
-      const std::optional<Key> old_key = old->parent_key(old_link);
-      parent.is_migrated = !old_key || !is_same_key(*old, *old_key, *table, *key) ||
-                           !is_same_key(*old, old->key, *table, table->key) ||
-                           old->key_is_rowid != table->key_is_rowid;
-    }
-    parent.holds_ids = table->has_id_in_key_of(link);
-    const auto identifies = [&](std::size_t column) {
-      return std::ranges::count(key->columns, column) > 0 ||
-             std::ranges::count(table->key.columns, column) > 0;
-    };
-    for (const ForeignKey& next : table->foreign_keys) {
-      if (std::ranges::none_of(next.columns, identifies)) continue;
-      if (Parent* above = add(parent.old_table, *table, next)) {
-        parent.parents.emplace_back(&next, above);
-        parent.holds_ids |= above->holds_ids;
+  // Columns that had no foreign key count as if they had this one.
+  bool had_link(const Table& old_child, const Table& child, const ForeignKey& link) {
+    bool had_other_link = false;
+    for (const ForeignKey& old : old_child.foreign_keys) {
+      if (child.find(old_child, old.columns) == link.columns && has_same_parent(old, link)) {
+        return true;
       }
+      had_other_link |= std::ranges::any_of(old.columns, [&](std::size_t each) {
+        return overlap(child.find(old_child, {each}).value_or(Columns()), link.columns);
+      });
     }
-    return &parent;
+    return !had_other_link && has_same_parent(link, link);
   }
 
-  Objection objection_to(Parent& parent, Row values, IdHolders& holders) {
-    // The rules see that a parent is missing.
-    if (parent.is_busy || !parent.is.find(values)) return std::nullopt;
-    const std::string& name = parent.table.name;
-    if (!parent.was.find(values)) {
-      return parent.holds_ids ? Objection(doubtful_parent_in(name)) : std::nullopt;
-    }
-    if (has_other_holder(parent, holders)) return other_parent_in(name);
-    const bool key_suffices = !parent.is_migrated && !parent.table.key_is_rowid;
-    if (!(key_suffices ? parent.is.has_key_of(parent.was) : parent.is.has_row_of(parent.was))) {
-      return doubtful_parent_in(name);
-    }
-    Objection objection;
-    parent.is_busy = true;
-    for (const auto& [link, above] : parent.parents) {
-      if (!objection) objection = objection_to(*above, parent.is.values(link->columns), holders);
-    }
-    parent.is_busy = false;
-    return objection;
+  bool has_same_parent(const ForeignKey& old_link, const ForeignKey& link) {
+    const Table* was = past_.table(old_link.parent);
+    const Table* is = present_(link.parent);
+    const std::optional<Key> old_key = was != nullptr ? was->parent_key(old_link) : std::nullopt;
+    const std::optional<Key> key = is != nullptr ? is->parent_key(link) : std::nullopt;
+    if (!key) return true;  // the rules see that the parent is missing
+    return old_key && old_link.parent == link.parent && was->key_is_rowid == is->key_is_rowid &&
+           is_same_key(*was, *old_key, *is, *key) && is_same_key(*was, was->key, *is, is->key);
   }
 
-  // Precondition: `parent.was` has found a row.
-  bool has_other_holder(const Parent& parent, IdHolders& holders) const {
-    const Table& old = *parent.old_table;
-    if (!old.key_is_rowid) return false;
-    const IdHolders::OfId id =
-        holders.of_id(to_lower(old.name), parent.was.value(old.key.columns.front()));
-    const bool means_given_row = id.is_given_by_write && &past_ == &plan_.states.after;
-    return id.holder != (means_given_row ? IdHolders::kOfWrite : IdHolders::kOriginal);
-  }
-
-  const Plan& plan_;
   State& past_;
-  // By the foreign key in the past, and that in the present.
-  std::map<std::pair<const ForeignKey*, const ForeignKey*>, Parent> parents_;
-  Parent* const first_;
+  const TableOf present_;
+  std::set<const ForeignKey*> seen_;
 };
 
-// Calls `visit` for each foreign key of staged rows that a migration concerns.
-template <class Visit>
-void for_each_migrated(const Plan& plan, const Visit& visit) {
-  for (const Change& change : plan.changes) {
-    for (const ForeignKey& link : change.table.foreign_keys) {
-      Ancestry before(plan, plan.states.before, change, link);
-      Ancestry after(plan, plan.states.after, change, link);
-      if (before.is_migrated() || after.is_migrated()) visit(change, link, before, after);
-    }
+void note_rows_of(const Plan& plan, const Change& change, const ForeignKey& link, Notes& notes) {
+  const auto is_migrated = [&](State& past, Meaning::TableOf present) {
+    return !Meaning(past, std::move(present))
+                .is_kept(*past.table(change.source), change.table, link);
+  };
+  const auto note = [&](const char* alias, const std::string& rows, const std::string& condition) {
+    notes.add_all(alias, "a migration has changed how it refers to " + link.parent,
+                  fmt::format("{} {} WHERE {} AND {}", rows, alias,
+                              not_null(staged(alias, link.columns)), condition));
+  };
+  const auto after_undo = [&plan](std::string_view name) { return plan.final_table(name); };
+  const auto now = [&plan](std::string_view name) { return plan.states.now.table(name); };
+  if (change.restores + change.reverts > 0 && is_migrated(plan.states.before, after_undo)) {
+    // If the write is the migration, an equal key before and after it may belong to two parents.
+    note("o", change.old_rows, change.is_in_key(link.columns) ? "1" : change.brings(link.columns));
   }
+  const std::optional<std::string> relies = change.relies_on(link.columns);
+  if (relies && is_migrated(plan.states.after, now)) note("n", change.new_rows, *relies);
 }
 
 }  // namespace
 
-void note_migrated_parents(const Plan& plan, IdHolders& holders, Notes& notes) {
-  for_each_migrated(
-      plan, [&](const Change& change, const ForeignKey& link, Ancestry& before, Ancestry& after) {
-        const auto check = [&](Ancestry& past, const char* alias, const std::string& rows,
-                               const std::string& condition) {
-          for (Cursor each = plan.states.now.query(fmt::format("SELECT id, {} FROM {} {} WHERE {}",
-                                                               listed(staged(alias, link.columns)),
-                                                               rows, alias, condition));
-               each.next();) {
-            const auto reason = past.objection_to(each.row().subspan(1), holders);
-            if (reason) notes.add(each.row()[0], *reason);
-          }
-        };
-        // An equal key before and after the write may belong to two parents.
-        if (change.is_in_key(link.columns)) {
-          check(before, "o", change.old_rows, "1");
-        } else if (change.may_bring(link.columns)) {
-          check(before, "o", change.old_rows, change.brings(link.columns));
-        }
-        if (const auto relies = change.relies_on(link.columns)) {
-          check(after, "n", change.new_rows, *relies);
-        }
-      });
-}
-
-Names tables_with_migrated_ids(const Plan& plan) {
-  Names tables;
-  for_each_migrated(plan, [&tables](const Change&, const ForeignKey&, const Ancestry&,
-                                    const Ancestry& after) { after.add_past_tables(tables); });
-  std::erase_if(tables,
-                [&plan](const std::string& each) { return !has_ids(plan.states.after, each); });
-  return tables;
+void note_migrated_keys(const Plan& plan, Notes& notes) {
+  for (const Change& change : plan.changes) {
+    for (const ForeignKey& link : change.table.foreign_keys)
+      note_rows_of(plan, change, link, notes);
+  }
 }
 
 }  // namespace rqlite::undo

@@ -19,13 +19,4 @@ void Notes::add_all(std::string_view alias, const std::string& reason, const std
                                        table_, alias, plan_.reason(reason), from));
 }
 
-std::string other_parent_in(const std::string& table) {
-  return fmt::format("another row of {} has the key of its parent", table);
-}
-
-std::string doubtful_parent_in(const std::string& table) {
-  return fmt::format(
-      "its parent in {} has changed, and history cannot tell whether it is the same row", table);
-}
-
 }  // namespace rqlite::undo

@@ -25,8 +25,4 @@ class Notes {
   std::optional<Cursor> add_;
 };
 
-// Reasons that several checks give.
-std::string other_parent_in(const std::string& table);
-std::string doubtful_parent_in(const std::string& table);
-
 }  // namespace rqlite::undo

@@ -103,8 +103,7 @@ void judge_breaches(const Plan& plan, const Rules::Reference& rule,
     return judge([&was](Row values) { return !was.find(values); });
   }
   // If the undo leaves out their table, it cannot tell which children the write has replaced.
-  const std::string children = to_lower(rule.child->name);
-  if (plan.written.all.contains(children) && !plan.selection.has(children)) return;
+  if (plan.leaves_out(to_lower(rule.child->name))) return;
   std::optional<RowSearch> was = child_search(plan.states.before, rule);
   std::optional<RowSearch> then = child_search(plan.states.after, rule);
   std::optional<RowSearch> is = child_search(plan.states.now, rule);

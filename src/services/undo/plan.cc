@@ -176,6 +176,13 @@ std::int64_t Plan::skipped_count() const {
   return count;
 }
 
+bool Plan::leaves_out(const std::string& table) const {
+  return (written.all.contains(table) && !selection.has(table)) ||
+         std::ranges::any_of(skipped, [&table](const Skipped& each) {
+           return equal_ignoring_case(each.conflict.table, table);
+         });
+}
+
 const Step* Plan::step(const std::string& type, std::string_view name) const {
   const auto found = std::ranges::find_if(steps, [&](const Step& each) {
     return each.object().type == type && equal_ignoring_case(each.object().name, name);

@@ -53,6 +53,10 @@ class Plan {
   // Gives up the steps that have a conflict, those that need them, and the changes of their tables.
   void drop_conflicting_steps();
 
+  // Whether the write may have changed this table, and the selection or a conflict of the schema
+  // keeps the undo from it. The name is in lower case.
+  [[nodiscard]] bool leaves_out(const std::string& table) const;
+
   // These return null if there is none.
   [[nodiscard]] const Step* step(const std::string& type, std::string_view name) const;
   // The change with the rows that the table gets back, and that with the rows that it has now.

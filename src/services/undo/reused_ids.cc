@@ -7,7 +7,6 @@
 
 #include "services/undo/id_columns.h"
 #include "services/undo/id_judge.h"
-#include "services/undo/migrated_keys.h"
 #include "services/undo/row_search.h"
 #include "services/undo/terms.h"
 
@@ -50,7 +49,8 @@ class IdCheck {
              fmt::format("SELECT id, {} FROM {} n WHERE {}", id, change_.new_rows, condition));
          each.next();) {
       const Row key = each.row().subspan(1);
-      if (then.find(key) && is.find(key) && !is.has_row_of(then)) notes_.add(each.row()[0], reason);
+      if (then.find(key) && is.find(key) && !is.proves_row_of(then))
+        notes_.add(each.row()[0], reason);
     }
   }
 
@@ -96,14 +96,14 @@ class IdCheck {
   Notes& notes_;
   const Change& change_;
   const IdColumn& id_;
-  const IdHolders::Summary& summary_;
+  const IdHolders::Summary summary_;
   const std::string table_name_;
 };
 
 }  // namespace
 
 Names tables_with_needed_ids(const Plan& plan) {
-  Names tables = tables_with_migrated_ids(plan);
+  Names tables;
   for (const Change& change : plan.changes) {
     for (const IdColumn& id : id_columns_of(plan.states, change)) tables.insert(id.table);
     // For parents.h.

@@ -37,15 +37,16 @@ void RowSearch::prepare(State& state, const std::string& condition) {
                               in_main(table_->name), condition));
 }
 
-std::vector<sqlite::ValueView> RowSearch::values(const Columns& columns) const {
-  std::vector<sqlite::ValueView> all;
-  for (const std::size_t each : columns) all.push_back(value(each));
-  return all;
+std::optional<bool> RowSearch::has_value_of(const RowSearch& earlier, std::size_t column) const {
+  const std::optional<std::size_t> own = table_->find(earlier.table_->columns[column].name);
+  if (!own || *own < columns_.front()) return std::nullopt;
+  return is_identical(value(*own), earlier.value(column));
 }
 
 bool RowSearch::has_key_of(const RowSearch& earlier) const {
-  const std::optional<Columns> key = table_->find_key_of(*earlier.table_);
-  return key && is_identical(values(*key), earlier.values(earlier.table_->key.columns));
+  return std::ranges::all_of(earlier.table_->key.columns, [&](std::size_t each) {
+    return has_value_of(earlier, each).value_or(false);
+  });
 }
 
 bool RowSearch::has_row_of(const RowSearch& earlier) const {
@@ -54,10 +55,9 @@ bool RowSearch::has_row_of(const RowSearch& earlier) const {
   for (const std::size_t each : earlier.columns_) {
     if (std::ranges::count(earlier.table_->key.columns, each) > 0) continue;
     has_more_columns = true;
-    const std::optional<std::size_t> own = table_->find(earlier.table_->columns[each].name);
-    if (!own || *own < columns_.front()) continue;
-    if (!is_identical(value(*own), earlier.value(each))) return false;
-    is_compared = true;
+    const std::optional<bool> is_equal = has_value_of(earlier, each);
+    if (is_equal && !*is_equal) return false;
+    is_compared |= is_equal.has_value();
   }
   return is_compared == has_more_columns && has_key_of(earlier);
 }

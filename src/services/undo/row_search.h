@@ -3,7 +3,6 @@
 #include <cstddef>
 #include <optional>
 #include <string>
-#include <vector>
 
 #include "services/undo/state.h"
 
@@ -24,16 +23,22 @@ class RowSearch {
   [[nodiscard]] const sqlite::ValueView& value(std::size_t column) const {
     return search_->row()[column - columns_.front()];
   }
-  [[nodiscard]] std::vector<sqlite::ValueView> values(const Columns& columns) const;
 
   // These compare the rows that both have found. Whether it has the primary key of `earlier`:
   [[nodiscard]] bool has_key_of(const RowSearch& earlier) const;
-  // And its values in all columns that both have. The key alone shows the same row only if
-  // `earlier` has no more columns.
+  // And its values in all columns that both have. If `earlier` has more columns than its key, one
+  // must be among them.
   [[nodiscard]] bool has_row_of(const RowSearch& earlier) const;
+  // And that shows the same row even if its id may have been given out again.
+  [[nodiscard]] bool proves_row_of(const RowSearch& earlier) const {
+    return !earlier.table_->has_only_ids() && has_row_of(earlier);
+  }
 
  private:
   void prepare(State& state, const std::string& condition);
+  // Compares a column of `earlier` with the one of the same name; nullopt if there is none.
+  [[nodiscard]] std::optional<bool> has_value_of(const RowSearch& earlier,
+                                                 std::size_t column) const;
 
   const Table* table_;
   Columns columns_;

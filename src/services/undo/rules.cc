@@ -7,6 +7,8 @@
 #include <optional>
 #include <utility>
 
+#include "services/undo/rebuilt_parents.h"
+
 namespace rqlite::undo {
 namespace {
 
@@ -91,7 +93,10 @@ void Rules::add(const std::string& needed, std::string_view id, const std::strin
 }
 
 void Rules::add_index(const std::string& staging_table, const Key& key) {
-  const std::string statement = index_of_staged_rows(staging_table, key);
+  add_once(index_of_staged_rows(staging_table, key));
+}
+
+void Rules::add_once(const std::string& statement) {
   if (indexes_.insert(statement).second) statements_.push_back(statement);
 }
 
@@ -260,8 +265,9 @@ void Rules::require_no_child(const Change& change, const State::Child& child) {
     from = fmt::format("{} t CROSS JOIN {} n ON {}", in_main(child.table->name), change.new_rows,
                        lookup(parents, children, *key));
   }
-  from += fmt::format(" WHERE {} AND NOT {}", change.takes(key->columns),
-                      is_replaced(change, *child.link, *key));
+  const KeptRow kept = kept_row(plan_, change, *child.link);
+  if (!kept.index.empty()) add_once(kept.index);
+  from += fmt::format(" WHERE {} AND NOT {}", change.takes(key->columns), kept.condition);
   const Change* const children_change = plan_.outgoing(child.table->name);
   const std::string own = leaving(children_change, child.link->columns);
   const Key child_key =
@@ -269,25 +275,6 @@ void Rules::require_no_child(const Change& change, const State::Child& child) {
   add_reference({0, child.table, child.link, true, {}, child_key},
                 fmt::format("coalesce({}, 0)", own), from,
                 fmt::format("rows of {} refer to it", child.table->name));
-}
-
-// A migration can give rows other keys, so the columns that both tables have must be equal.
-std::string Rules::is_replaced(const Change& change, const ForeignKey& link, const Key& key) {
-  const Change* fill = plan_.incoming(change.table.name);
-  if (change.kind != Change::Kind::kDrop || fill == nullptr) return "0";
-  const std::optional<Key> old_key = fill->table.parent_key(link);
-  if (!old_key) return "0";
-  add_index(fill->old_rows, *old_key);
-  Terms tests;
-  for (const std::size_t each : change.table.visible()) {
-    const Column& column = change.table.columns[each];
-    const std::optional<std::size_t> old = fill->table.find(column.name);
-    if (!old || column.is_generated || fill->table.columns[*old].is_generated) continue;
-    tests.push_back(fmt::format("o.c{} IS n.c{}", *old, each));
-  }
-  return fmt::format("coalesce((SELECT {} FROM {} o WHERE {}), 0)", conjunction(tests),
-                     fill->old_rows,
-                     lookup(staged("o", old_key->columns), staged("n", key.columns), *old_key));
 }
 
 }  // namespace rqlite::undo

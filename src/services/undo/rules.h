@@ -54,6 +54,7 @@ class Rules {
   void add(const std::string& needed, std::string_view id, const std::string& reason,
            const std::string& rest);
   void add_index(const std::string& staging_table, const Key& key);
+  void add_once(const std::string& statement);
   // The id under which the row `t` loses its values in these columns, or NULL.
   std::string leaving(const Change* change, const Columns& columns);
   // `from` has a WHERE clause, and `needed` is NULL if the rule asks for nothing.
@@ -68,8 +69,6 @@ class Rules {
   void require_holder(const Change& change, const IdColumn& id, const std::string& from,
                       const Terms& value);
   void require_no_child(const Change& change, const State::Child& child);
-  // A condition: the table that replaces that of `change` has the row `n`, too.
-  std::string is_replaced(const Change& change, const ForeignKey& link, const Key& key);
 
   Plan& plan_;
   const std::string needs_;

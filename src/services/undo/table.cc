@@ -168,25 +168,11 @@ std::optional<Columns> Table::find(const Table& other, const Columns& positions)
   return found;
 }
 
-std::optional<Columns> Table::find_key_of(const Table& earlier) const {
-  Columns found;
-  for (std::size_t i = 0; i < earlier.key.columns.size(); i++) {
-    const auto own = find(earlier.columns[earlier.key.columns[i]].name);
-    if (own && !(has_hidden_rowid && *own == 0)) {
-      found.push_back(*own);
-    } else if (i < key.columns.size() && !earlier.find(columns[key.columns[i]].name)) {
-      found.push_back(key.columns[i]);
-    } else {
-      return std::nullopt;
-    }
-  }
-  return found;
-}
-
 const ForeignKey* Table::counterpart(const Table& other, const ForeignKey& link) const {
   const ForeignKey* found = nullptr;
   for (const ForeignKey& each : foreign_keys) {
     if (each.columns != find(other, link.columns)) continue;
+    if (each.parent == link.parent && each.parent_columns == link.parent_columns) return &each;
     if (found == nullptr || each.parent == link.parent) found = &each;
   }
   return found;

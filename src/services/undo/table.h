@@ -73,14 +73,13 @@ struct Table {
   [[nodiscard]] bool has_rows() const { return kind == Kind::kOrdinary || kind == Kind::kVirtual; }
   // The primary key, or else the rowid.
   [[nodiscard]] Key identity() const { return key.columns.empty() ? Key::binary(0) : key; }
+  // Such rows have no value by which to tell one holder of an id from another.
+  [[nodiscard]] bool has_only_ids() const { return key_is_rowid && columns.size() == 1; }
   // All columns but a hidden rowid.
   [[nodiscard]] Columns visible() const;
   [[nodiscard]] std::optional<std::size_t> find(std::string_view column) const;
   // The columns with the names that `positions` have in `other`; nullopt if one is missing.
   [[nodiscard]] std::optional<Columns> find(const Table& other, const Columns& positions) const;
-  // Where the primary key of `earlier` is: in the columns with its names, or else in this table's
-  // key, if that looks renamed. A guess, so use it only to demand equal values.
-  [[nodiscard]] std::optional<Columns> find_key_of(const Table& earlier) const;
   // The foreign key with the columns that `link` has in `other`. Its parent may differ. Null: none.
   [[nodiscard]] const ForeignKey* counterpart(const Table& other, const ForeignKey& link) const;
   // The columns of this table that `link` refers to; nullopt if it has no such columns.

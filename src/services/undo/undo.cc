@@ -69,7 +69,8 @@ WrittenTables Undo::read_undone() {
   now_->execute("COMMIT");
   written.refilled = ids_->refilled();
   written.has_given = [this](const std::string& table, const sqlite::ValueView& id) {
-    return ids_->of_id(table, id).is_given_by_write;
+    return ids_->of_id(table, id).is_given_by_write ||
+           (ids_->summary(table).is_unknown_in_write && after_.table(table)->has_only_ids());
   };
   return written;
 }
@@ -80,6 +81,7 @@ bool Undo::read_later(const Past::Visit& visit) {
   now_->execute("BEGIN");
   const Result<bool> is_complete = past_.read_later([&](const PastWrite& write) {
     ids_->add(write);
+    rebuilt_->add(write);
     if (visit) visit(write);
   });
   ids_->settle();
@@ -87,14 +89,16 @@ bool Undo::read_later(const Past::Visit& visit) {
   attempt_.note(is_complete.status());
   if (!is_complete.ok() || *is_complete) return true;
   ids_->add_gap();
+  rebuilt_->add_gap();
   return false;
 }
 
 void Undo::follow_later_writes() {
+  rebuilt_.emplace(*plan_, *ids_);
   const Names tables = tables_with_needed_ids(*plan_);
   ids_->follow_only(tables);
-  relies_on_ids_ = !tables.empty();
-  if (!relies_on_ids_ && std::ranges::none_of(plan_->changes, EarlierUndos::concerns)) return;
+  relies_on_history_ = !tables.empty() || !rebuilt_->empty();
+  if (!relies_on_history_ && std::ranges::none_of(plan_->changes, EarlierUndos::concerns)) return;
   EarlierUndos undos;
   if (!read_later([&undos](const PastWrite& write) { undos.add(write); })) {
     plan_->warnings.emplace_back(
@@ -106,10 +110,10 @@ void Undo::follow_later_writes() {
 
 Script Undo::find_late_conflicts() {
   constexpr std::size_t kLateConflictsMax = 100'000;
-  if (!relies_on_ids_ && rules_->references().empty()) return {};
-  if (relies_on_ids_) read_later(nullptr);  // so that little is left while other writes wait
+  if (!relies_on_history_ && rules_->references().empty()) return {};
+  if (relies_on_history_) read_later(nullptr);  // so that little is left while other writes wait
   if (attempt_.ok()) attempt_.note(live_.hold_writes());
-  if (relies_on_ids_) read_later(nullptr);
+  if (relies_on_history_) read_later(nullptr);
   const StagingTable late{plan_->prefix + "late", plan_->notes().definition};
   now_->execute("BEGIN; " + late.create(true));
   note_conflicts_from_past(late.name);
@@ -129,9 +133,10 @@ Script Undo::find_late_conflicts() {
 void Undo::note_conflicts_from_past(const std::string& table) {
   if (!attempt_.ok()) return;
   Notes notes(*plan_, table);
+  note_migrated_keys(*plan_, notes);
   note_reused_ids(*plan_, *ids_, notes);
   note_lost_parents(*plan_, *ids_, notes);
-  note_migrated_parents(*plan_, *ids_, notes);
+  rebuilt_->note_conflicts(*plan_, notes);
 }
 
 void Undo::mark_conflicts() {

@@ -12,6 +12,7 @@
 #include "services/undo/live.h"
 #include "services/undo/past.h"
 #include "services/undo/plan.h"
+#include "services/undo/rebuilt_parents.h"
 #include "services/undo/report.h"
 #include "services/undo/rules.h"
 #include "storage/sqlite/sql_writer.h"
@@ -56,8 +57,8 @@ class Undo {
 
  private:
   WrittenTables read_undone();
-  // Passes the writes that it has not seen to `ids_` and `visit`. Returns false if some are
-  // missing.
+  // Passes the writes that it has not seen to `ids_`, `rebuilt_` and `visit`. Returns false if some
+  // are missing.
   bool read_later(const Past::Visit& visit);
   void follow_later_writes();
   // Holds other writes, and returns the statements for the conflicts that only history shows, and
@@ -80,7 +81,8 @@ class Undo {
   std::optional<State> now_;
   std::optional<Plan> plan_;
   std::optional<IdHolders> ids_;
-  bool relies_on_ids_ = false;
+  std::optional<RebuiltParents> rebuilt_;
+  bool relies_on_history_ = false;  // that of later writes
   std::optional<Rules> rules_;
   std::int64_t conflicts_ = 0;
 };

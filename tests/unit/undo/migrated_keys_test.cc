@@ -24,100 +24,119 @@ std::string rebuilt_as(std::string_view table, std::string_view columns, std::st
       table, columns, select);
 }
 
-const std::string kWithIds = "id INTEGER PRIMARY KEY, name UNIQUE, city";
-const std::string kChildByName =
-    "CREATE TABLE g (name REFERENCES p (name)); INSERT INTO g VALUES ('ann');";
+const std::string kPeople =
+    "CREATE TABLE p (id INTEGER PRIMARY KEY, no UNIQUE, name, org DEFAULT 1, UNIQUE (org, no));"
+    "INSERT INTO p (no, name) VALUES (2, 'ann'), (1, 'bob');"
+    "CREATE TABLE c (k PRIMARY KEY, org, p REFERENCES p); INSERT INTO c VALUES ('a', 1, 1);"
+    "CREATE TABLE m (p REFERENCES p, team, PRIMARY KEY (p, team));"
+    "INSERT INTO m VALUES (1, 'red'), (2, 'red');"
+    "CREATE TABLE g (p, team, FOREIGN KEY (p, team) REFERENCES m); INSERT INTO g VALUES (1, "
+    "'red');";
 
-TEST(MigratedKeysTest, ParentKeepsItsIdentityWhenItsKeyIsRenamed) {
-  for (const char* type : {"INTEGER", "TEXT"}) {
-    for (const bool moves : {false, true}) {
-      Timeline db(fmt::format("CREATE TABLE p (id {} PRIMARY KEY, name UNIQUE);"
-                              "INSERT INTO p VALUES (1, 'ann'), (2, 'bob'); {}",
-                              type, kChildByName),
-                  {"DELETE FROM g"});
-      db.later("ALTER TABLE p RENAME id TO number");
-      if (moves) db.later("DELETE FROM p WHERE number = 1; UPDATE p SET name = 'ann'");
-      (void)db.undo_and_list_conflicts();
-      EXPECT_EQ(db.rows("SELECT * FROM g"), moves ? "" : "ann") << type;
+TEST(MigratedKeysTest, ChildIsConflictOnceItsForeignKeyMeansSomethingElse) {
+  for (const std::string& migration : Script{
+           "ALTER TABLE p RENAME TO q",
+           "ALTER TABLE p RENAME id TO number",
+           rebuilt_as("p", "id INT PRIMARY KEY, no, name, org", "*"),
+           rebuilt_as("p", "id, no INTEGER PRIMARY KEY, name, org", "*"),
+           rebuilt_as("c", "k PRIMARY KEY, org, p REFERENCES p (no)", "*"),
+           rebuilt_as("c", "k PRIMARY KEY, org, p, FOREIGN KEY (org, p) REFERENCES p (org, no)",
+                      "*"),
+       }) {
+    for (const char* write : {"DELETE FROM c", "DELETE FROM c; UPDATE p SET name = upper(name)",
+                              "INSERT INTO c VALUES ('b', 1, 2)", "UPDATE c SET p = 2"}) {
+      Timeline db(kPeople, {write}, false);
+      db.later(migration);
+      const std::string children = db.rows("SELECT * FROM c");
+      EXPECT_THAT(db.undo_and_list_conflicts(), testing::HasSubstr("a migration has changed how"))
+          << migration << write;
+      EXPECT_EQ(db.rows("SELECT * FROM c"), children) << migration << write;
     }
   }
 }
 
-TEST(MigratedKeysTest, ParentThatHasGainedIdsIsJudgedByValues) {
-  for (const auto& [columns, select] :
-       {std::pair("id INT PRIMARY KEY, name UNIQUE, city", "*"),
-        std::pair("id INT UNIQUE, name UNIQUE, city", "*"),
-        std::pair("id INT UNIQUE, name PRIMARY KEY, city", "*"),
-        std::pair("id INT UNIQUE, name UNIQUE, city, PRIMARY KEY (name, city)", "*"),
-        std::pair("uid INT PRIMARY KEY, name UNIQUE, city", "*"),
-        std::pair("dropped, name UNIQUE, city", "NULL, name, city"),
-        std::pair("dropped, name PRIMARY KEY, city", "NULL, name, city")}) {
-    for (const bool reuses : {false, true}) {
-      Timeline db(fmt::format("CREATE TABLE p ({}); INSERT INTO p VALUES (1, 'ann', 'rome'); {}",
-                              columns, kChildByName),
-                  {"DELETE FROM g"}, false);
-      db.later(rebuilt_as("p", kWithIds, select));
-      if (reuses) db.later("DELETE FROM p; INSERT INTO p VALUES (NULL, 'ann', 'bern')");
-      (void)db.undo_and_list_conflicts();
-      EXPECT_EQ(db.rows("SELECT * FROM g"), reuses ? "" : "ann") << columns;
-    }
-  }
+TEST(MigratedKeysTest, FollowsTheKeyOfTheParent) {
+  Timeline db(kPeople, {"DELETE FROM g"}, false);
+  db.later("ALTER TABLE p RENAME TO q");
+  EXPECT_EQ(db.undo_and_list_conflicts(), "g rowid=1: a migration has changed how it refers to m");
 }
 
-TEST(MigratedKeysTest, ParentMustStillShowItsOldKey) {
-  Timeline db(
-      "CREATE TABLE p (a, b, name UNIQUE, PRIMARY KEY (a, b));"
-      "INSERT INTO p VALUES (1, 1, 'ann');" +
-          kChildByName,
-      {"DELETE FROM g"}, false);
-  db.later(rebuilt_as("p", "name PRIMARY KEY", "name"));
-  EXPECT_NE(db.undo_and_list_conflicts(), "");
-}
-
-TEST(MigratedKeysTest, OldValueIsNotTakenForANewId) {
-  for (const char* write : {"DELETE FROM m WHERE p = 2", "UPDATE m SET role = 'guest' WHERE p = 2",
-                            "INSERT INTO m VALUES (2, 'blue', 'owner')"}) {
-    Timeline db(
-        "CREATE TABLE p (no INT PRIMARY KEY, name); INSERT INTO p VALUES (2, 'ann'), (1, 'bob');"
-        "CREATE TABLE m (p REFERENCES p, team, role, PRIMARY KEY (p, team));"
-        "INSERT INTO m VALUES (2, 'red', 'owner'), (1, 'blue', 'owner');",
-        {write}, false);
-    db.later(rebuilt_as("p", "id INTEGER PRIMARY KEY, no, name", "3 - no, *") +
-             "UPDATE m SET p = -p; UPDATE m SET p = 3 + p");
-    const std::string content = content_of(db.now());
-    EXPECT_NE(db.undo_and_list_conflicts(), "") << write;
-    EXPECT_EQ(content_of(db.now()), content) << write;
-  }
-}
-
-TEST(MigratedKeysTest, EqualRowThatTookTheIdBeforeTheMigrationIsAnotherRow) {
-  const std::string setup =
-      "CREATE TABLE p (" + kWithIds + "); INSERT INTO p VALUES (1, 'ann', 'rome');" + kChildByName;
-  for (const std::string& migration : {std::string("ALTER TABLE p RENAME TO q"),
-                                       rebuilt_as("p", "id, name PRIMARY KEY, city", "*")}) {
-    Timeline db(setup, {"DELETE FROM g"}, false);
-    db.later("DELETE FROM p; INSERT INTO p VALUES (NULL, 'ann', 'rome')");
+TEST(MigratedKeysTest, OtherMigrationsAreNoConflict) {
+  for (const std::string& migration : Script{
+           "ALTER TABLE p RENAME name TO label; ALTER TABLE p ADD city",
+           "ALTER TABLE p RENAME TO q; ALTER TABLE q RENAME TO p",
+           "CREATE TABLE o (id INTEGER PRIMARY KEY); ALTER TABLE c ADD o REFERENCES o",
+           rebuilt_as("p", "name, id INTEGER PRIMARY KEY", "name, id"),
+           rebuilt_as("c", "k PRIMARY KEY, org REFERENCES p (no), p REFERENCES p (id)", "*"),
+       }) {
+    Timeline db(kPeople, {"DELETE FROM c"}, false);
     db.later(migration);
-    EXPECT_THAT(db.undo_and_list_conflicts(), testing::HasSubstr("another row of")) << migration;
+    EXPECT_EQ(db.undo_and_list_conflicts(), "") << migration;
   }
 }
 
-TEST(MigratedKeysTest, RowsBetweenAChildAndAMigratedTableMayChange) {
-  Timeline db(
-      "CREATE TABLE p (id INTEGER PRIMARY KEY); INSERT INTO p VALUES (1);"
-      "CREATE TABLE m (p REFERENCES p, name UNIQUE, boss, role, PRIMARY KEY (p, name),"
-      "FOREIGN KEY (p, boss) REFERENCES m); INSERT INTO m VALUES (1, 'ann', 'ann', 'owner');"
-      "CREATE TABLE g (name REFERENCES m (name)); INSERT INTO g VALUES ('ann')",
-      {"DELETE FROM g"});
-  db.later("ALTER TABLE p RENAME TO q; UPDATE m SET role = 'guest'");
+TEST(MigratedKeysTest, ColumnWithTwoForeignKeysIsNotMigrated) {
+  Timeline db(kPeople +
+                  "CREATE TABLE t (p REFERENCES p (id) REFERENCES p (no));"
+                  "INSERT INTO t VALUES (1), (7)",
+              {"DELETE FROM t"}, false);
   EXPECT_EQ(db.undo_and_list_conflicts(), "");
 }
 
-TEST(MigratedKeysTest, NewParentTableOfExistingValuesIsNoConflict) {
-  Timeline db("CREATE TABLE g (name); INSERT INTO g VALUES ('ann')", {"DELETE FROM g"}, false);
-  db.later("CREATE TABLE p (name PRIMARY KEY); INSERT INTO p VALUES ('ann');" +
-           rebuilt_as("g", "name REFERENCES p", "*"));
+TEST(MigratedKeysTest, DroppedTablesReturnOneByOne) {
+  Timeline db(kPeople, {"DROP TABLE c; DROP TABLE p"}, false);
+  EXPECT_EQ(db.undo_and_list_conflicts({{"p"}}), "");
+  EXPECT_EQ(db.undo_and_list_conflicts({{"c"}}), "");
+  EXPECT_EQ(content_of(db.now()), content_of(db.before()));
+}
+
+TEST(MigratedKeysTest, RenumberingIsUndoneOnlyWithoutLaterDescendants) {
+  const std::string same_table =
+      "CREATE TABLE n AS SELECT * FROM p; DROP TABLE p;" + kPeople.substr(0, kPeople.find(';')) +
+      "; INSERT INTO p SELECT 3 - id, no, name, org FROM n; DROP TABLE n;";
+  const std::string other_columns =
+      rebuilt_as("p", "id INTEGER PRIMARY KEY, label", "3 - id, name");
+  for (const std::string& write :
+       {same_table, other_columns,
+        other_columns +
+            rebuilt_as("m", "p REFERENCES p, team, x, PRIMARY KEY (p, team)", "*, 0")}) {
+    Timeline alone(kPeople, {write}, false);
+    EXPECT_EQ(alone.undo_and_list_conflicts(), "") << write;
+    for (const char* later :
+         {"INSERT INTO c VALUES ('b', 1, 2)", "INSERT INTO g VALUES (2, 'red')"}) {
+      for (const bool is_during_undo : {false, true}) {
+        Timeline db(kPeople, {write}, false);
+        db.before_hold = [&] {
+          if (is_during_undo) db.later(later);
+          return Status();
+        };
+        if (!is_during_undo) db.later(later);
+        (void)db.undo({.skip = 99});
+        EXPECT_EQ(db.rows("SELECT * FROM p"), rows_of(db.after(), "SELECT * FROM p"))
+            << write << later;
+      }
+    }
+  }
+}
+
+TEST(MigratedKeysTest, RebuildThatKeepsTheRowsIsUndoneUnderLaterChildren) {
+  Timeline db(kPeople, {rebuilt_as("p", "id INTEGER PRIMARY KEY, name", "id, name")}, false);
+  db.later("INSERT INTO c VALUES ('b', 1, 2); INSERT INTO g VALUES (2, 'red')");
   EXPECT_EQ(db.undo_and_list_conflicts(), "");
+}
+
+TEST(MigratedKeysTest, IdAloneDoesNotShowTheSameRowAfterARebuild) {
+  const std::string table =
+      "CREATE TABLE p (id INTEGER PRIMARY KEY); INSERT INTO p VALUES (1), (2);";
+  const std::string setup = table + "CREATE TABLE c (p REFERENCES p); INSERT INTO c VALUES (1)";
+  const std::string rebuild = "DROP TABLE p;" + table;
+  Timeline later(setup, {"DELETE FROM c"}, false);
+  later.later(rebuild);
+  EXPECT_NE(later.undo_and_list_conflicts(), "");
+
+  Timeline in_write(setup, {"DELETE FROM c;" + rebuild}, false);
+  EXPECT_NE(in_write.undo_and_list_conflicts({{"c"}}), "");
+  EXPECT_EQ(in_write.undo_and_list_conflicts(), "");
 }
 
 // People, their seats in teams, and notes that refer to a person in each possible way. A tag shows
@@ -144,14 +163,18 @@ class RandomMigrations {
     fresh_++;
     if (random_.chance(migrations)) return migration();
     if (random_.chance(0.25)) return replacement();
-    return sql(pick({"DELETE FROM notes", "DELETE FROM notes WHERE tag % 3 = {n}",
-                     "UPDATE {p} SET v = {fresh} WHERE {id} = {who}",
-                     "INSERT INTO notes (tag, by_id) VALUES ({fresh}, {who})",
-                     "UPDATE notes SET by_id = {who} WHERE by_id NOT NULL AND tag % 2",
-                     "INSERT OR IGNORE INTO seats VALUES ({who}, 2, {fresh}, 0)",
-                     "UPDATE seats SET role = 1 - role WHERE person = {who}",
-                     ("DELETE FROM notes WHERE by_slot IN (SELECT slot FROM seats WHERE person = "
-                      "{who}); DELETE FROM seats WHERE person = {who}")}));
+    return sql(
+        pick({"DELETE FROM notes", "DELETE FROM notes WHERE tag % 3 = {n}",
+              "UPDATE {p} SET v = {fresh} WHERE {id} = {who}",
+              "INSERT INTO notes (tag, by_id) VALUES ({fresh}, {who})",
+              "INSERT INTO notes (tag, by_slot) SELECT {fresh}, min(slot) FROM seats WHERE person "
+              "= {who}",
+              "INSERT INTO notes (tag, by_code) SELECT {fresh}, code FROM {p} WHERE {id} = {who}",
+              "UPDATE notes SET by_id = {who} WHERE by_id NOT NULL AND tag % 2",
+              "INSERT OR IGNORE INTO seats VALUES ({who}, 2, {fresh}, 0)",
+              "UPDATE seats SET role = 1 - role WHERE person = {who}",
+              ("DELETE FROM notes WHERE by_slot IN (SELECT slot FROM seats WHERE person = "
+               "{who}); DELETE FROM seats WHERE person = {who}")}));
   }
 
   bool chance(double probability) { return random_.chance(probability); }
@@ -190,6 +213,13 @@ class RandomMigrations {
   }
 
   std::string migration() {
+    if (chance(0.25)) {
+      return sql(
+          rebuilt_as("seats",
+                     "person REFERENCES {p} ({id}), team, slot UNIQUE, role DEFAULT {fresh}, "
+                     "PRIMARY KEY (person, team)",
+                     "*"));
+    }
     if (has_changed_key_ || chance(0.4)) {
       const bool renames_table = chance(0.5);
       const std::string text = sql(renames_table ? "ALTER TABLE {p} RENAME TO people{fresh}"
@@ -247,10 +277,10 @@ TEST(MigratedKeysTest, RandomMigrationsLeaveEachRowWithItsParent) {
     const CurrentSeed current(seed);
     RandomMigrations random(seed);
     const std::string setup = random.setup();
-    Script write{random.write(0.1)};
-    while (random.chance(0.5)) write.push_back(random.write(0.1));
+    Script write{random.write(0.2)};
+    while (random.chance(0.5)) write.push_back(random.write(0.2));
     Script later;
-    while (random.chance(0.8)) later.push_back(random.write(0.35));
+    while (random.chance(0.8)) later.push_back(random.write(0.2));
     const Names tables = random.chance(0.7)   ? Names{}
                          : random.chance(0.5) ? Names{"notes"}
                                               : Names{"notes", "seats"};

@@ -188,12 +188,7 @@ TEST(ReusedIdsTest, EqualRowToWhichTheWriteGaveTheIdIsAnotherRow) {
   EXPECT_EQ(db.rows("SELECT id FROM c WHERE p = 2"), "30");
 }
 
-TEST(ReusedIdsTest, RenamesDoNotHideAnotherParent) {
-  Timeline renamed(kFamily, {"DELETE FROM c"});
-  renamed.later(kReusesId + "; ALTER TABLE p RENAME TO q");
-  EXPECT_EQ(renamed.undo_and_list_conflicts(),
-            "c id=20: another row of q has the key of its parent");
-
+TEST(ReusedIdsTest, RenamedColumnsDoNotHideAnotherParent) {
   Timeline rebuilt(kFamily, {"DELETE FROM c WHERE p = 2"}, false);
   rebuilt.later(
       "CREATE TABLE n (id INTEGER PRIMARY KEY, label); INSERT INTO n SELECT 3 - id, name FROM p;"
@@ -283,8 +278,7 @@ const std::string kUniqueParents =
 
 TEST(ReusedIdsTest, IdOfAUniqueParentIsJudgedLikeThatOfADirectOne) {
   for (const char* parent : {"p (name)", "m (code)"}) {
-    for (const std::string& event :
-         Script{"SELECT 1", "gap", rebuild("SELECT * FROM p"), "ALTER TABLE p RENAME TO q"}) {
+    for (const std::string& event : Script{"SELECT 1", "gap", rebuild("SELECT * FROM p")}) {
       for (const bool reuses : {false, true}) {
         Timeline db(fmt::format(fmt::runtime(kUniqueParents), parent),
                     {"DELETE FROM g; DELETE FROM c"}, false);
@@ -319,22 +313,9 @@ TEST(ReusedIdsTest, ChildOfAUniqueParentReturnsOnlyWithTheHolderOfItsId) {
 }
 
 TEST(ReusedIdsTest, KeepsALaterReferenceToAnotherRowWithTheSameId) {
-  for (const char* rename : {"", "; ALTER TABLE p RENAME TO q"}) {
-    Timeline db(kFamily, {"UPDATE c SET p = 2"});
-    db.later("UPDATE c SET p = NULL;" + kReusesId + "; UPDATE c SET p = 2" + rename);
-    EXPECT_EQ(db.undo_and_list_conflicts(),
-              *rename == 0 ? "c id=10: it belongs to a later row of p"
-                           : "c id=10: another row of q has the key of its parent");
-  }
-}
-
-TEST(ReusedIdsTest, FollowsIdsInsideKeysAfterTheirTableIsRenamed) {
-  for (const char* write : {"UPDATE m SET role = 'guest'", "DELETE FROM g"}) {
-    Timeline db(kTeams, {write});
-    db.later("ALTER TABLE p RENAME TO q");
-    db.later(replaces_ann("q", "guest"));
-    EXPECT_THAT(db.undo_and_list_conflicts(), testing::HasSubstr("its parent in q has changed"));
-  }
+  Timeline db(kFamily, {"UPDATE c SET p = 2"});
+  db.later("UPDATE c SET p = NULL;" + kReusesId + "; UPDATE c SET p = 2");
+  EXPECT_EQ(db.undo_and_list_conflicts(), "c id=10: it belongs to a later row of p");
 }
 
 TEST(ReusedIdsTest, OrphansStayApartFromOtherRowsWithTheirParentsId) {

@@ -1,0 +1,45 @@
+#pragma once
+
+#include <map>
+#include <string>
+
+#include "services/undo/id_holders.h"
+#include "services/undo/notes.h"
+#include "services/undo/past.h"
+#include "services/undo/plan.h"
+
+namespace rqlite::undo {
+
+// A write that rebuilds a table can give its rows other keys, and history does not see which. Rows
+// of later writes may mean these keys, also through other tables. So the undo puts the old keys
+// back only if no later write has written a table that refers to the rebuilt one, however
+// indirectly.
+class RebuiltParents {
+ public:
+  // `holders` has seen the undone writes.
+  RebuiltParents(const Plan& plan, const IdHolders& holders);
+
+  [[nodiscard]] bool empty() const { return parents_.empty(); }
+  // Pass all later writes.
+  void add(const PastWrite& write);
+  void add_gap();
+  // Notes a conflict for each row of such a table that the write may have given another key.
+  void note_conflicts(const Plan& plan, Notes& notes) const;
+
+ private:
+  struct Parent {
+    Names descendants;
+    std::string written = {};  // one of them that a later write may have written
+  };
+  std::map<std::string, Parent> parents_;
+};
+
+// Tests whether the table that replaces that of `change` has the row `n`, under the key that `link`
+// refers to.
+struct KeptRow {
+  std::string condition = "0";
+  std::string index = {};  // a statement to run before; may be empty
+};
+KeptRow kept_row(const Plan& plan, const Change& change, const ForeignKey& link);
+
+}  // namespace rqlite::undo
