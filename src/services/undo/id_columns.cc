@@ -24,7 +24,7 @@ class Origins {
   void add_of(const Table& table, std::size_t column) {
     if (!seen_.emplace(&table, column).second) return;
     if (has_ids(now_, table.name) && column == table.key.columns.front()) {
-      return tables.push_back(to_lower(table.name));
+      tables.push_back(to_lower(table.name));
     }
     for (const ForeignKey& link : table.foreign_keys) {
       for (std::size_t i = 0; i < link.columns.size(); i++) {

@@ -92,7 +92,8 @@ std::optional<IdHolders::Ids> IdHolders::ids_of(State& state, const std::string&
 
 IdHolders::Followed* IdHolders::find(const std::string& table, bool may_begin) {
   if (const auto found = tables_.find(table); found != tables_.end()) return &found->second;
-  if (!may_begin || !has_ids(states_.after, table)) return nullptr;
+  if (!may_begin || !(has_ids(states_.before, table) || has_ids(states_.after, table)))
+    return nullptr;
   Followed followed{ids_of(states_.before, table), ids_of(states_.after, table), begin_, begin_};
   return &tables_.emplace(table, std::move(followed)).first->second;
 }

@@ -48,7 +48,8 @@ class IdHolders {
   void add_gap();
   // Call after add(), and before asking. Reads earlier writes if an undo refers to them.
   void settle();
-  // Ignores other tables from now on. It follows only tables that had ids after the write.
+  // Ignores other tables from now on. It follows only tables that had ids before or after the
+  // write.
   void follow_only(const Names& tables);
 
   // The tables in which the write may have given the id of one row to another.

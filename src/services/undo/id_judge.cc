@@ -11,7 +11,9 @@ IdJudge::IdJudge(Plan& plan, IdHolders& holders, const IdColumn& id)
       followed_(id.table),
       table_name_(plan.states.now.table(id.table)->name),
       summary_(holders.summary(id.table)),
-      is_unknown_(summary_.is_unknown_in_write || summary_.is_unknown_later),
+      // History does not see a table that takes a free name.
+      is_unknown_later_(summary_.is_unknown_later || !has_ids(plan.states.after, id.table)),
+      is_unknown_(summary_.is_unknown_in_write || is_unknown_later_),
       is_replaced_(plan.step("table", id.table) != nullptr),
       before_(search_by_id(plan.states.before, id.table)),
       after_(search_by_id(plan.states.after, id.table)),
@@ -61,7 +63,7 @@ IdJudge::Decision IdJudge::judge(const sqlite::ValueView& id) {
   if (now_.proves_row_of(before_)) return Decision::kSame;
   const bool is_doubtful =
       (summary_.is_unknown_in_write && has_after && !after_.proves_row_of(before_)) ||
-      (summary_.is_unknown_later && !(has_after && now_.proves_row_of(after_)));
+      (is_unknown_later_ && !(has_after && now_.proves_row_of(after_)));
   return is_doubtful ? Decision::kDoubtful : Decision::kSame;
 }
 

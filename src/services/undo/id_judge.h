@@ -16,7 +16,7 @@ namespace rqlite::undo {
 // its values are.
 class IdJudge {
  public:
-  // All must outlive it, and `holders` must follow the table if it had ids after the write.
+  // All must outlive it, and `holders` must follow the table.
   IdJudge(Plan& plan, IdHolders& holders, const IdColumn& id);
 
   // The reason for a conflict; nullopt if there is none.
@@ -33,6 +33,7 @@ class IdJudge {
   const std::string followed_;
   const std::string table_name_;
   const IdHolders::Summary summary_;
+  const bool is_unknown_later_;
   const bool is_unknown_;
   const bool is_replaced_;  // the undo replaces the whole table
   RowSearch before_;

@@ -10,20 +10,10 @@
 #include <string_view>
 #include <utility>
 
-#include "common/base/text.h"
 #include "services/undo/terms.h"
 
 namespace rqlite::undo {
 namespace {
-
-bool is_same_key(const Table& was, const Key& old_key, const Table& is, const Key& key) {
-  const auto is_same_column = [&](std::size_t old_column, std::size_t column) {
-    return equal_ignoring_case(was.columns[old_column].name, is.columns[column].name) &&
-           was.columns[old_column].affinity == is.columns[column].affinity;
-  };
-  return old_key.collations == key.collations &&
-         std::ranges::equal(old_key.columns, key.columns, is_same_column);
-}
 
 bool overlap(const Columns& a, const Columns& b) {
   return std::ranges::find_first_of(a, b) != a.end();

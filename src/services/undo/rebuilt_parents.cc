@@ -66,7 +66,7 @@ KeptRow kept_row(const Plan& plan, const Change& change, const ForeignKey& link)
   if (change.kind != Change::Kind::kDrop || fill == nullptr) return {};
   const std::optional<Key> key = change.table.parent_key(link);
   const std::optional<Key> old_key = fill->table.parent_key(link);
-  if (!key || !old_key) return {};
+  if (!key || !old_key || !is_same_key(fill->table, *old_key, change.table, *key)) return {};
   Terms tests;
   bool needs_value = change.table.has_id_in_key_of(link) || fill->table.has_id_in_key_of(link);
   for (const std::size_t each : change.table.visible()) {

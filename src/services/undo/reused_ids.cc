@@ -3,8 +3,9 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <optional>
 
+#include "common/base/text.h"
+#include "services/undo/adoptions.h"
 #include "services/undo/id_columns.h"
 #include "services/undo/id_judge.h"
 #include "services/undo/row_search.h"
@@ -54,28 +55,6 @@ class IdCheck {
     }
   }
 
-  // A restored row must not adopt the orphans of a later row that has had its id.
-  void check_children() {
-    if (!summary_.has_other_holders) return;
-    const std::string id = staged("o", {id_.column}).front();
-    const Table& table = *now_.table(id_.table);
-    const std::string is_held =
-        fmt::format("SELECT 1 FROM {} t WHERE {}", in_main(table.name),
-                    lookup(named("t", table, table.key.columns), {id}, table.key));
-    for (const State::Child& child : now_.children_of(id_.table)) {
-      const std::optional<Key> key = table.parent_key(*child.link);
-      for (std::size_t i = 0; key && i < key->columns.size(); i++) {
-        if (key->columns[i] != table.key.columns.front()) continue;
-        notes_.add_all(
-            "o", fmt::format("rows of {} refer to a later row with its id", child.table->name),
-            fmt::format("{} o WHERE {} AND NOT EXISTS ({}) AND {} IN (SELECT {} FROM {} t)",
-                        change_.old_rows, holders_.had_holder(id_.table, id, IdHolders::kLater),
-                        is_held, id, named("t", *child.table, {child.link->columns[i]}).front(),
-                        in_main(child.table->name)));
-      }
-    }
-  }
-
   void check_parents() {
     IdJudge judge(plan_, holders_, id_);
     const std::string id = staged("o", {id_.column}).front();
@@ -106,6 +85,7 @@ Names tables_with_needed_ids(const Plan& plan) {
   Names tables;
   for (const Change& change : plan.changes) {
     for (const IdColumn& id : id_columns_of(plan.states, change)) tables.insert(id.table);
+    if (may_adopt(plan, change)) tables.insert(to_lower(change.source));
     // For parents.h.
     for (const ForeignKey& link : change.table.foreign_keys) {
       for (const IdColumn& id : ids_in_parent_key(plan.states, link)) {
@@ -121,13 +101,7 @@ void note_reused_ids(Plan& plan, IdHolders& holders, Notes& notes) {
     for (const IdColumn& id : id_columns_of(plan.states, change)) {
       IdCheck check(plan, holders, notes, change, id);
       if (const auto relies = change.relies_on({id.column})) check.check_rows(*relies);
-      if (id.link == nullptr) {
-        if (change.kind == Change::Kind::kRows && change.may_bring({id.column})) {
-          check.check_children();
-        }
-      } else if (change.may_bring(id.link->columns)) {
-        check.check_parents();
-      }
+      if (id.link != nullptr && change.may_bring(id.link->columns)) check.check_parents();
     }
   }
 }

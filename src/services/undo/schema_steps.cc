@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <map>
+#include <optional>
 
 namespace rqlite::undo {
 namespace {
@@ -39,11 +40,50 @@ bool depends_on(const Object& user, const Step& step, State& now) {
          std::ranges::count(table.foreign_keys, name, &ForeignKey::parent) > 0;
 }
 
+// A table whose later foreign key would lose the unique key of its parent; null if there is none.
+const Table* child_that_needs(const Object& object, const Plan& plan) {
+  const auto& [before, after, now] = plan.states;
+  const Table* parent = now.table(object.owner);
+  const Table* old_parent = before.table(object.owner);
+  if (parent == nullptr || object.is_trigger()) return nullptr;
+  for (const State::Child& child : now.children_of(object.owner)) {
+    const bool is_later = !before.has(*now.find("table", child.table->name)) &&
+                          plan.step("table", child.table->name) == nullptr;
+    const std::optional<Key> key = parent->parent_key(*child.link);
+    if (!is_later || !key ||
+        (old_parent != nullptr && old_parent->has_unique_key_for(*child.link))) {
+      continue;
+    }
+    for (const Index& index : parent->indexes) {
+      const bool goes = object.is_table() || index.name == object.name;
+      if (goes && index.makes_unique(key->columns)) return child.table;
+    }
+  }
+  return nullptr;
+}
+
+// The undo of a rename creates a table with the old counter, which would give out later ids again.
+bool loses_counter(const Step& step, const Plan& plan) {
+  const auto counter_in = [&step](const State& state) {
+    const auto found = state.sequences().find(step.after->name);
+    return found != state.sequences().end() ? found->second : 0;
+  };
+  const auto creates_table = [](const Step& each) {
+    return each.before != nullptr && each.before->is_table();
+  };
+  return step.before == nullptr && counter_in(plan.states.now) != counter_in(plan.states.after) &&
+         std::ranges::any_of(plan.steps, creates_table);
+}
+
 std::string conflict_of_drop(const Step& step, const Plan& plan) {
   State& now = plan.states.now;
   if (now.find(*step.after) == nullptr) return "it is gone";
   if (!now.has(*step.after)) return "it has changed again";
+  if (const Table* child = child_that_needs(*step.after, plan)) {
+    return fmt::format("the table {} uses it", child->name);
+  }
   if (!step.after->is_owner()) return "";
+  if (loses_counter(step, plan)) return "later writes have moved its AUTOINCREMENT counter";
   for (const Object& each : now.objects()) {
     const bool is_as_before = plan.states.before.has(each) && plan.states.after.has(each);
     if (is_as_before || plan.step(each.type, each.name) != nullptr) continue;

@@ -145,6 +145,10 @@ void read_ordinary(Database& database, Table& table, const TableOptions& options
 
 }  // namespace
 
+bool Index::makes_unique(const Columns& columns) const {
+  return is_unique && is_plain && std::ranges::is_permutation(key.columns, columns);
+}
+
 Columns Table::visible() const {
   Columns all;
   for (std::size_t i = has_hidden_rowid ? 1 : 0; i < columns.size(); i++) all.push_back(i);
@@ -178,6 +182,13 @@ const ForeignKey* Table::counterpart(const Table& other, const ForeignKey& link)
   return found;
 }
 
+bool Table::has_unique_key_for(const ForeignKey& link) const {
+  const std::optional<Key> found = parent_key(link);
+  return found && std::ranges::any_of(indexes, [&found](const Index& each) {
+           return each.makes_unique(found->columns);
+         });
+}
+
 std::optional<Key> Table::parent_key(const ForeignKey& link) const {
   if (link.parent_columns.empty()) {
     return key.columns.size() == link.columns.size() ? std::optional(key) : std::nullopt;
@@ -189,10 +200,8 @@ std::optional<Key> Table::parent_key(const ForeignKey& link) const {
     found.columns.push_back(*at);
     found.collations.emplace_back("binary");
   }
-  const auto index = std::ranges::find_if(indexes, [&found](const Index& each) {
-    return each.is_unique && each.is_plain &&
-           std::ranges::is_permutation(each.key.columns, found.columns);
-  });
+  const auto index = std::ranges::find_if(
+      indexes, [&found](const Index& each) { return each.makes_unique(found.columns); });
   for (std::size_t i = 0; index != indexes.end() && i < found.columns.size(); i++) {
     const auto at = std::ranges::find(found.columns, index->key.columns[i]) - found.columns.begin();
     found.collations[static_cast<std::size_t>(at)] = index->key.collations[i];
@@ -212,6 +221,15 @@ bool Table::extends(const Table& earlier) const {
   return kind == earlier.kind && module == earlier.module && key == earlier.key &&
          has_hidden_rowid == earlier.has_hidden_rowid && key_is_rowid == earlier.key_is_rowid &&
          std::ranges::mismatch(earlier.columns, columns, is_same).in1 == earlier.columns.end();
+}
+
+bool is_same_key(const Table& was, const Key& old_key, const Table& is, const Key& key) {
+  const auto is_same_column = [&](std::size_t old_column, std::size_t column) {
+    return equal_ignoring_case(was.columns[old_column].name, is.columns[column].name) &&
+           was.columns[old_column].affinity == is.columns[column].affinity;
+  };
+  return old_key.collations == key.collations &&
+         std::ranges::equal(old_key.columns, key.columns, is_same_column);
 }
 
 Table read_table(Database& database, const std::string& name, const std::string& definition,

@@ -36,6 +36,8 @@ struct Index {
   Key key;           // up to the first expression
   bool is_unique = false;
   bool is_plain = true;  // neither partial nor with expressions
+
+  [[nodiscard]] bool makes_unique(const Columns& columns) const;
 };
 
 struct ForeignKey {
@@ -84,11 +86,16 @@ struct Table {
   [[nodiscard]] const ForeignKey* counterpart(const Table& other, const ForeignKey& link) const;
   // The columns of this table that `link` refers to; nullopt if it has no such columns.
   [[nodiscard]] std::optional<Key> parent_key(const ForeignKey& link) const;
-  // Whether its INTEGER PRIMARY KEY is among these.
+  // Whether these are unique. If not, SQLite refuses writes while it enforces foreign keys.
+  [[nodiscard]] bool has_unique_key_for(const ForeignKey& link) const;
+  // Whether its INTEGER PRIMARY KEY is among them.
   [[nodiscard]] bool has_id_in_key_of(const ForeignKey& link) const;
   // Whether it is `earlier`, at most with more columns at its end and other constraints.
   [[nodiscard]] bool extends(const Table& earlier) const;
 };
+
+// Whether both keys have columns of the same names, which compare alike.
+bool is_same_key(const Table& was, const Key& old_key, const Table& is, const Key& key);
 
 // From PRAGMA table_list.
 struct TableOptions {

@@ -8,6 +8,7 @@
 
 #include "common/base/text.h"
 #include "services/history/entry.h"
+#include "services/undo/adoptions.h"
 #include "services/undo/earlier_undos.h"
 #include "services/undo/migrated_keys.h"
 #include "services/undo/parents.h"
@@ -69,8 +70,9 @@ WrittenTables Undo::read_undone() {
   now_->execute("COMMIT");
   written.refilled = ids_->refilled();
   written.has_given = [this](const std::string& table, const sqlite::ValueView& id) {
+    const Table* then = after_.table(table);
     return ids_->of_id(table, id).is_given_by_write ||
-           (ids_->summary(table).is_unknown_in_write && after_.table(table)->has_only_ids());
+           (ids_->summary(table).is_unknown_in_write && then != nullptr && then->has_only_ids());
   };
   return written;
 }
@@ -135,6 +137,7 @@ void Undo::note_conflicts_from_past(const std::string& table) {
   Notes notes(*plan_, table);
   note_migrated_keys(*plan_, notes);
   note_reused_ids(*plan_, *ids_, notes);
+  note_adoptions(*plan_, *ids_, notes);
   note_lost_parents(*plan_, *ids_, notes);
   rebuilt_->note_conflicts(*plan_, notes);
 }

@@ -139,6 +139,42 @@ TEST(MigratedKeysTest, IdAloneDoesNotShowTheSameRowAfterARebuild) {
   EXPECT_EQ(in_write.undo_and_list_conflicts(), "");
 }
 
+TEST(MigratedKeysTest, KeepsAUniqueKeyThatALaterForeignKeyNeeds) {
+  for (const std::string& write :
+       Script{"CREATE UNIQUE INDEX i ON p (name)", rebuilt_as("p", "k, name UNIQUE", "*")}) {
+    Timeline db("CREATE TABLE p (k, name); INSERT INTO p VALUES (1, 'ann')", {write});
+    db.later("CREATE TABLE c (name REFERENCES p (name))");
+    EXPECT_THAT(db.undo_and_list_conflicts(), testing::HasSubstr("the table c uses it")) << write;
+  }
+}
+
+TEST(MigratedKeysTest, KeepsACollationThatALaterChildNeeds) {
+  Timeline db(
+      "CREATE TABLE p (k TEXT PRIMARY KEY); INSERT INTO p VALUES ('ann');"
+      "CREATE TABLE c (p REFERENCES p)",
+      {rebuilt_as("p", "k TEXT COLLATE NOCASE PRIMARY KEY", "*")});
+  db.later("INSERT INTO c VALUES ('Ann')");
+  EXPECT_NE(db.undo_and_list_conflicts(), "");
+  EXPECT_EQ(db.rows("PRAGMA foreign_key_check"), "");
+}
+
+TEST(MigratedKeysTest, KeepsALaterCounterOfARenamedTable) {
+  Timeline db("CREATE TABLE p (id INTEGER PRIMARY KEY AUTOINCREMENT)",
+              {"ALTER TABLE p RENAME TO q"});
+  db.later("INSERT INTO q VALUES (NULL); DELETE FROM q");
+  EXPECT_THAT(db.undo_and_list_conflicts(), testing::HasSubstr("AUTOINCREMENT counter"));
+}
+
+TEST(MigratedKeysTest, FollowsAnIdThatRefersToAnotherId) {
+  Timeline db(kPeople +
+                  "CREATE TABLE r (p INTEGER PRIMARY KEY REFERENCES p, flag);"
+                  "INSERT INTO r VALUES (1, 0), (2, 0);"
+                  "CREATE TABLE t (r REFERENCES r); INSERT INTO t VALUES (1)",
+              {"DELETE FROM t"}, false);
+  db.later(rebuilt_as("p", "id INTEGER PRIMARY KEY, name", "3 - id, name"));
+  EXPECT_THAT(db.undo_and_list_conflicts(), testing::HasSubstr("its parent in p has changed"));
+}
+
 // People, their seats in teams, and notes that refer to a person in each possible way. A tag shows
 // which person or note a row is. No write leaves an orphan, or reuses a key that is not an id.
 class RandomMigrations {

@@ -332,6 +332,27 @@ TEST(ReusedIdsTest, OrphansStayApartFromOtherRowsWithTheirParentsId) {
               testing::StartsWith("p id=2: rows of c refer to a later row with its id"));
 }
 
+TEST(ReusedIdsTest, RestoredRowAdoptsOnlyItsOwnOrphansWhereHistoryLacksTheIds) {
+  const std::string eve =
+      "INSERT INTO p (id) VALUES (2); INSERT INTO c VALUES (30, 2); DELETE FROM p WHERE id = 2";
+  for (const bool has_later_holder : {false, true}) {
+    const std::string orphan = has_later_holder ? eve : "SELECT 1";
+    Timeline rebuilt(kFamily, {"DELETE FROM p WHERE id = 2"}, false);
+    rebuilt.later(rebuild("SELECT * FROM p"));
+    rebuilt.later_in_gap(orphan);
+    EXPECT_EQ(rebuilt.undo_and_list_conflicts(),
+              has_later_holder ? "p id=2: rows of c may refer to a later row with its id" : "");
+
+    Timeline dropped(kFamily, {"DROP TABLE p"}, false);
+    dropped.later("CREATE TABLE p (id INTEGER PRIMARY KEY);" + orphan + "; DROP TABLE p");
+    EXPECT_EQ(dropped.undo_and_list_conflicts(),
+              has_later_holder ? "p id=2: rows of c refer to a later row with its id" : "");
+  }
+  Timeline db(kFamily, {"DROP TABLE p"}, false);
+  db.later("INSERT INTO c VALUES (30, 2)");
+  EXPECT_EQ(db.undo_and_list_conflicts(), "");
+}
+
 TEST(ReusedIdsTest, ChangesNothingAndReleasesWritesIfTheHoldFails) {
   Timeline db(kFamily, {"DELETE FROM c"});
   db.before_hold = [] { return Status(Code::kUnavailable, "too slow"); };
