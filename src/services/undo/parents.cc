@@ -8,7 +8,6 @@
 #include <optional>
 
 #include "common/base/text.h"
-#include "common/sql/scanner.h"
 #include "services/undo/id_columns.h"
 #include "services/undo/id_judge.h"
 #include "services/undo/reused_ids.h"
@@ -65,26 +64,6 @@ void note_lost_parents_of(Plan& plan, IdHolders& holders, const Change& change,
   }
 }
 
-// Finds the child with the values that Reference::breaches selects.
-std::optional<RowSearch> child_search(State& state, const Rules::Reference& rule) {
-  const Table* table = state.table(rule.child->name);
-  if (table == nullptr) return std::nullopt;
-  const Key& identity = rule.child_key;
-  const std::optional<Columns> link = table->find(*rule.child, rule.link->columns);
-  const std::optional<Columns> key = table->find(*rule.child, identity.columns);
-  if (!link || !key) return std::nullopt;
-  Terms tests;
-  for (const std::string& each : named("t", *table, *link)) {
-    tests.push_back(fmt::format("+{} = ? COLLATE binary", each));
-  }
-  const Terms names = named("t", *table, *key);
-  for (std::size_t i = 0; i < names.size(); i++) {
-    tests.push_back(
-        fmt::format("{} IS ? COLLATE {}", names[i], sql::quoted_name(identity.collations[i])));
-  }
-  return std::optional<RowSearch>(std::in_place, state, *table, conjunction(tests));
-}
-
 // Calls `visit` with the id and the detail of each breach, and with whether it is exempt.
 void judge_breaches(const Plan& plan, const Rules::Reference& rule,
                     const std::function<void(Row, bool)>& visit) {
@@ -104,13 +83,13 @@ void judge_breaches(const Plan& plan, const Rules::Reference& rule,
   }
   // If the undo leaves out their table, it cannot tell which children the write has replaced.
   if (plan.leaves_out(to_lower(rule.child->name))) return;
-  std::optional<RowSearch> was = child_search(plan.states.before, rule);
-  std::optional<RowSearch> then = child_search(plan.states.after, rule);
-  std::optional<RowSearch> is = child_search(plan.states.now, rule);
-  if (!was || !then || !is || old_link->parent != rule.link->parent) return;
+  if (old_link->parent != rule.link->parent) return;
+  RowSearch was = search_child(plan.states.before, {rule.child, rule.link}, rule.child_key);
+  RowSearch then = search_child(plan.states.after, {rule.child, rule.link}, rule.child_key);
+  RowSearch is = search_child(plan.states.now, {rule.child, rule.link}, rule.child_key);
   // A child that has changed since may be a later row, which means the present parent.
   judge([&](Row child) {
-    return was->find(child) && then->find(child) && is->find(child) && is->has_row_of(*then);
+    return was.find(child) && then.find(child) && is.find(child) && is.has_row_of(then);
   });
 }
 

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "common/sql/scanner.h"
 #include "services/undo/terms.h"
 
 namespace rqlite::undo {
@@ -60,6 +61,27 @@ bool RowSearch::has_row_of(const RowSearch& earlier) const {
     is_compared |= is_equal.has_value();
   }
   return is_compared == has_more_columns && has_key_of(earlier);
+}
+
+RowSearch search_child(State& state, const State::Child& child, const Key& identity) {
+  const Table* table = state.table(child.table->name);
+  if (table == nullptr) return {state, nullptr, std::nullopt};
+  const std::optional<Columns> link = table->find(*child.table, child.link->columns);
+  const Key key{table->find(*child.table, identity.columns).value_or(Columns()),
+                identity.collations};
+  if (!link || !(key == table->key || (table->has_hidden_rowid && key == Key::binary(0)))) {
+    return {state, nullptr, std::nullopt};
+  }
+  Terms tests;
+  for (const std::string& each : named("t", *table, *link)) {
+    tests.push_back(fmt::format("+{} = ? COLLATE binary", each));
+  }
+  const Terms names = named("t", *table, key.columns);
+  for (std::size_t i = 0; i < names.size(); i++) {
+    tests.push_back(
+        fmt::format("{} IS ? COLLATE {}", names[i], sql::quoted_name(key.collations[i])));
+  }
+  return {state, *table, conjunction(tests)};
 }
 
 }  // namespace rqlite::undo

@@ -45,4 +45,8 @@ class RowSearch {
   std::optional<Cursor> search_;
 };
 
+// Finds a child by its values for the foreign key, followed by those for `identity`. Finds nothing
+// if the table lacks these columns in this state, or has no such key: each search would be a scan.
+RowSearch search_child(State& state, const State::Child& child, const Key& identity);
+
 }  // namespace rqlite::undo

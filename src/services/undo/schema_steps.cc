@@ -40,24 +40,31 @@ bool depends_on(const Object& user, const Step& step, State& now) {
          std::ranges::count(table.foreign_keys, name, &ForeignKey::parent) > 0;
 }
 
+// The unique key that `object` declares for the columns that `link` refers to; null if there is
+// none.
+const Index* unique_key_of(const Object& object, State& state, const ForeignKey& link) {
+  const Table* table = state.table(object.owner);
+  const std::optional<Key> key = table != nullptr ? table->parent_key(link) : std::nullopt;
+  if (!key || object.is_trigger()) return nullptr;
+  const auto found = std::ranges::find_if(table->indexes, [&](const Index& each) {
+    const Object* own = state.find("index", each.name);
+    return (own != nullptr ? own->name == object.name : object.is_table()) &&
+           each.makes_unique(key->columns);
+  });
+  return found != table->indexes.end() ? &*found : nullptr;
+}
+
 // A table whose later foreign key would lose the unique key of its parent; null if there is none.
-const Table* child_that_needs(const Object& object, const Plan& plan) {
+const Table* child_that_needs(const Step& step, const Plan& plan) {
   const auto& [before, after, now] = plan.states;
-  const Table* parent = now.table(object.owner);
-  const Table* old_parent = before.table(object.owner);
-  if (parent == nullptr || object.is_trigger()) return nullptr;
-  for (const State::Child& child : now.children_of(object.owner)) {
+  for (const State::Child& child : now.children_of(step.after->owner)) {
     const bool is_later = !before.has(*now.find("table", child.table->name)) &&
                           plan.step("table", child.table->name) == nullptr;
-    const std::optional<Key> key = parent->parent_key(*child.link);
-    if (!is_later || !key ||
-        (old_parent != nullptr && old_parent->has_unique_key_for(*child.link))) {
-      continue;
-    }
-    for (const Index& index : parent->indexes) {
-      const bool goes = object.is_table() || index.name == object.name;
-      if (goes && index.makes_unique(key->columns)) return child.table;
-    }
+    const Index* used = is_later ? unique_key_of(*step.after, now, *child.link) : nullptr;
+    if (used == nullptr) continue;
+    const bool has_old = step.before != nullptr && step.before->owner == step.after->owner;
+    const Index* old = has_old ? unique_key_of(*step.before, before, *child.link) : nullptr;
+    if (old == nullptr || old->key.collations != used->key.collations) return child.table;
   }
   return nullptr;
 }
@@ -69,9 +76,11 @@ bool loses_counter(const Step& step, const Plan& plan) {
     return found != state.sequences().end() ? found->second : 0;
   };
   const auto creates_table = [](const Step& each) {
-    return each.before != nullptr && each.before->is_table();
+    return each.before != nullptr && each.before->is_table() &&
+           mentions(each.before->sql, "autoincrement");
   };
-  return step.before == nullptr && counter_in(plan.states.now) != counter_in(plan.states.after) &&
+  const bool keeps_name = step.before != nullptr && step.before->name == step.after->name;
+  return !keeps_name && counter_in(plan.states.now) != counter_in(plan.states.after) &&
          std::ranges::any_of(plan.steps, creates_table);
 }
 
@@ -79,7 +88,7 @@ std::string conflict_of_drop(const Step& step, const Plan& plan) {
   State& now = plan.states.now;
   if (now.find(*step.after) == nullptr) return "it is gone";
   if (!now.has(*step.after)) return "it has changed again";
-  if (const Table* child = child_that_needs(*step.after, plan)) {
+  if (const Table* child = child_that_needs(step, plan)) {
     return fmt::format("the table {} uses it", child->name);
   }
   if (!step.after->is_owner()) return "";

@@ -182,13 +182,6 @@ const ForeignKey* Table::counterpart(const Table& other, const ForeignKey& link)
   return found;
 }
 
-bool Table::has_unique_key_for(const ForeignKey& link) const {
-  const std::optional<Key> found = parent_key(link);
-  return found && std::ranges::any_of(indexes, [&found](const Index& each) {
-           return each.makes_unique(found->columns);
-         });
-}
-
 std::optional<Key> Table::parent_key(const ForeignKey& link) const {
   if (link.parent_columns.empty()) {
     return key.columns.size() == link.columns.size() ? std::optional(key) : std::nullopt;

@@ -86,8 +86,6 @@ struct Table {
   [[nodiscard]] const ForeignKey* counterpart(const Table& other, const ForeignKey& link) const;
   // The columns of this table that `link` refers to; nullopt if it has no such columns.
   [[nodiscard]] std::optional<Key> parent_key(const ForeignKey& link) const;
-  // Whether these are unique. If not, SQLite refuses writes while it enforces foreign keys.
-  [[nodiscard]] bool has_unique_key_for(const ForeignKey& link) const;
   // Whether its INTEGER PRIMARY KEY is among them.
   [[nodiscard]] bool has_id_in_key_of(const ForeignKey& link) const;
   // Whether it is `earlier`, at most with more columns at its end and other constraints.

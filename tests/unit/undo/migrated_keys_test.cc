@@ -148,6 +148,35 @@ TEST(MigratedKeysTest, KeepsAUniqueKeyThatALaterForeignKeyNeeds) {
   }
 }
 
+TEST(MigratedKeysTest, UniqueKeyThatIsGoneDoesNotServeALaterForeignKey) {
+  Timeline db("CREATE TABLE p (name); CREATE UNIQUE INDEX old ON p (name)",
+              {"CREATE UNIQUE INDEX i ON p (name)"});
+  db.later("DROP INDEX old; CREATE TABLE c (name REFERENCES p (name))");
+  EXPECT_EQ(db.undo_and_list_conflicts(), "p index i: the table c uses it");
+}
+
+TEST(MigratedKeysTest, RowThatARebuildHasLostAdoptsNoLaterChild) {
+  for (const char* key : {"INTEGER PRIMARY KEY", "INT PRIMARY KEY", "INT UNIQUE"}) {
+    Timeline db(
+        fmt::format("CREATE TABLE p (id {}, name); INSERT INTO p VALUES (1, 'ann'), (2, 'bob');"
+                    "CREATE TABLE c (p REFERENCES p (id))",
+                    key),
+        {"DELETE FROM p WHERE id = 2;" + rebuilt_as("p", "id INTEGER PRIMARY KEY, name", "*")},
+        false);
+    db.later(
+        "INSERT INTO p VALUES (NULL, 'eve'); INSERT INTO c VALUES (2); DELETE FROM p WHERE id = 2");
+    EXPECT_THAT(db.undo_and_list_conflicts(), testing::HasSubstr("to a later row with its id"))
+        << key;
+  }
+}
+
+TEST(MigratedKeysTest, OldChildWithANewReferenceIsALaterChild) {
+  Timeline db(kPeople, {"DELETE FROM p WHERE id = 2"}, false);
+  db.later("ALTER TABLE c ADD other REFERENCES p; UPDATE c SET other = 2");
+  db.later("DROP TABLE p; " + kPeople.substr(0, kPeople.find(';')));
+  EXPECT_EQ(db.undo_and_list_conflicts(), "p id=2: rows of c may refer to a later row with its id");
+}
+
 TEST(MigratedKeysTest, KeepsACollationThatALaterChildNeeds) {
   Timeline db(
       "CREATE TABLE p (k TEXT PRIMARY KEY); INSERT INTO p VALUES ('ann');"
