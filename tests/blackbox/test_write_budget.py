@@ -2,6 +2,7 @@
 
 import shutil
 import threading
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -67,6 +68,21 @@ def test_write_that_would_fill_the_disk_fails_and_queue_goes_on(start_node, smal
     node.kill()
     node.start()
     assert node.client.rows("SELECT v FROM t") == [[1]]
+
+
+@pytest.mark.parametrize("path", ["/db/execute", "/db/execute?queue&wait"])
+def test_writes_that_fill_the_disk_only_together_do_not_stop_the_node(start_node, small_disk, path):
+    node = start_node(directory=small_disk / "node")
+    node.client.must(TABLE)
+    part = f"INSERT INTO t(v) {NUMBERS} SELECT zeroblob(1000) FROM n LIMIT 6000"
+    with ThreadPoolExecutor(16) as pool:
+        replies = list(pool.map(lambda _: node.new_client(60).send("POST", path, [part]).text, range(16)))
+    refused = sum("disk is full: the request" in reply for reply in replies)
+    assert 0 < refused < 16, replies
+    node.client.must([INSERT, 1])
+    node.kill()
+    node.start()
+    assert node.client.value("SELECT count(*) FROM t") == (16 - refused) * 6000 + 1
 
 
 @pytest.mark.parametrize("statements", [

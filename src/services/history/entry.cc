@@ -23,6 +23,10 @@ void append_varints(Bytes& to, Numbers... numbers) {
   to.append(bytes.data(), static_cast<std::size_t>(end - bytes.data()));
 }
 
+// The flags of an entry.
+constexpr std::uint64_t kHasForeignKeys = 1;
+constexpr std::uint64_t kHasGrowth = 2;
+
 // Differences wrap around.
 std::uint64_t step_between(std::int64_t from, std::int64_t to) {
   return protozero::encode_zigzag64(
@@ -42,7 +46,9 @@ class EntryReader {
     header.unix_milliseconds = step(time_);
     header.seed = load_number<std::uint64_t>(bytes(sizeof header.seed).data());
     header.level = static_cast<std::uint32_t>(number());
-    header.foreign_keys = number() != 0;
+    const std::uint64_t flags = number();
+    header.foreign_keys = (flags & kHasForeignKeys) != 0;
+    if ((flags & kHasGrowth) != 0) header.growth = number();
     header.budget = {number(), number(), number()};
     for (std::uint64_t left = number(); left > 0; left--) read_request(entry);
     return entry;
@@ -103,8 +109,11 @@ void WritesBlock::add(const command::Header& header, std::span<const BytesView> 
 
   append_varints(plain_, header.index - index_, step_between(time_, header.unix_milliseconds));
   append_number(plain_, header.seed);
-  append_varints(plain_, header.level, header.foreign_keys ? 1U : 0U, header.budget.steps,
-                 header.budget.disk_bytes, header.budget.memory_bytes, requests.size());
+  append_varints(plain_, header.level,
+                 (header.foreign_keys ? kHasForeignKeys : 0) | (header.growth ? kHasGrowth : 0));
+  if (header.growth) append_varints(plain_, *header.growth);
+  append_varints(plain_, header.budget.steps, header.budget.disk_bytes, header.budget.memory_bytes,
+                 requests.size());
   index_ = header.index;
   time_ = header.unix_milliseconds;
   latest_time_ = std::max(latest_time_, time_);

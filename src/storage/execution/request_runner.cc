@@ -251,6 +251,7 @@ RequestRunner::Outcome RequestRunner::close_alone(const RequestReader& reader,
 
 Error RequestRunner::pass(std::size_t texts, StoredStatements::Text last) {
   if (!writer_.connection().is_autocommit()) return {};
+  writer_.count_growth();
   stored_.reach(texts, last, writer_.connection().commits());
   return writer_.compact_wal();
 }
@@ -270,7 +271,7 @@ bool RequestRunner::begin_request(const RequestReader& reader, RequestResult& re
   if (reader.flags().has_own_session() || reader.user().is_limited()) {
     writer_.begin_own_session(reader.session(), reader.flags());
   }
-  sqlite::Budget budget = writer_.budget();
+  sqlite::Budget budget = writer_.budget_for(reader.statements().size());
   if (const std::optional<std::uint64_t> on_branch = reader.branch_steps()) {
     const std::uint64_t steps = steps_for_replay(*on_branch);
     budget.steps = budget.steps == 0 ? steps : std::min(budget.steps, steps);
@@ -404,6 +405,7 @@ RequestRunner::Outcome RequestRunner::run_statements(RequestReader& reader, bool
           writer_.foreign_keys()) {
         return Outcome::kUngroup;
       }
+      if (!atomic) writer_.count_growth();
     } else if (flags.script && has_failed &&
                (flags.bails || flags.is_all_or_nothing || in_own_transaction ||
                 sqlite::is_server_error(each.codes.extended) ||
@@ -422,6 +424,7 @@ RequestRunner::Outcome RequestRunner::run_statements(RequestReader& reader, bool
     }
     if (atomic && failed) break;
   }
+  if (atomic && !failed) writer_.count_growth();
   result.has_partial_statement = is_fourth_level && !atomic && runner.has_failed_midway();
   runner.time_repeats();
   if (!reader.ok()) return in_trouble(Fault::kStorage, kMalformed);
@@ -463,6 +466,7 @@ RequestRunner::Outcome RequestRunner::replay(RequestReader& reader, bool in_grou
   runner.time_repeats();
   if (!reader.ok()) return in_trouble(Fault::kStorage, kMalformed);
   if (writer_.connection().has_deferred_violations()) return refuse(kConflict, number);
+  writer_.count_growth();
   return Outcome::kDone;
 }
 

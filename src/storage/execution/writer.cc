@@ -1,5 +1,6 @@
 #include "storage/execution/writer.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "common/base/log.h"
@@ -22,6 +23,7 @@ Status Writer::connect(const SessionState& state) {
   std::unique_ptr<sqlite::Connection> old = std::move(connection_);
   if (!pending_.is_active()) old.reset();
   kept_foreign_keys_ = state.foreign_keys;
+  growth_ = state.growth;
   own_.reset();
   schema_generation_++;
   Result<std::unique_ptr<sqlite::Connection>> opened =
@@ -73,6 +75,7 @@ Result<Writer*> Writer::for_dry_runs() {
     RETURN_IF_ERROR(dry_runs_->connect(state()));
   }
   dry_runs_->kept_foreign_keys_ = kept_foreign_keys_;
+  dry_runs_->growth_ = growth_;
   dry_runs_->connection_->restore_counters(connection_->counters());
   dry_runs_->apply_settings();
   return dry_runs_.get();
@@ -149,16 +152,32 @@ sqlite::Error Writer::save_own_session(std::string& to) {
   return {};
 }
 
+sqlite::Budget Writer::budget_for(std::size_t request_bytes) const {
+  sqlite::Budget budget = entry_.budget;
+  // A load begins the count anew.
+  if (entry_.growth) budget.share_disk(growth_ - std::min(growth_, *entry_.growth), request_bytes);
+  return budget;
+}
+
 void Writer::begin_request(const sqlite::Budget& budget, std::int64_t unix_milliseconds) {
   const bool has_own_time = unix_milliseconds != 0 && level() >= command::kFourthLevel;
   vfs_.set_time(has_own_time ? unix_milliseconds : entry_.unix_milliseconds);
   connection_->meter().start(budget);
   counters_before_ = connection_->counters();
   random_before_ = connection_->random();
+  growth_of_request_ = 0;
   summary_.rows = 0;
   summary_.last_rowid = 0;
   summary_.tables.clear();
   summary_.ids.clear();
+}
+
+void Writer::count_growth() {
+  const sqlite::Meter& meter = connection_->meter();
+  // What has exceeded a limit is rolled back.
+  if (!entry_.growth || meter.exceeded() != sqlite::Meter::Limit::kNone) return;
+  const std::uint64_t bytes = std::max(growth_of_request_, meter.database_bytes_used());
+  growth_ += bytes - std::exchange(growth_of_request_, bytes);
 }
 
 void Writer::abort_request() {
@@ -169,7 +188,9 @@ void Writer::abort_request() {
 
 bool Writer::foreign_keys() const { return connection_->foreign_keys(); }
 
-SessionState Writer::state() const { return {connection_->counters(), kept_foreign_keys_}; }
+SessionState Writer::state() const {
+  return {connection_->counters(), kept_foreign_keys_, growth_};
+}
 
 Status Writer::publish() {
   const Status status = pending_.publish();
@@ -194,6 +215,7 @@ void Writer::restore(const Mark& mark) {
   entry_ = mark.entry;
   vfs_.set_time(entry_.unix_milliseconds);
   kept_foreign_keys_ = mark.state.foreign_keys;
+  growth_ = mark.state.growth;
   own_.reset();
   connection_->restore_counters(mark.state.counters);
   connection_->meter().restore(mark.meter);

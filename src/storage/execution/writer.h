@@ -17,12 +17,15 @@
 
 namespace rqlite::execution {
 
-// The state of the writing connection that SQL can see, besides the database. It is replicated: a
-// node that starts from a snapshot gets the same state.
+// The state of the writing connection on which a statement's effect depends, besides the database.
+// It is replicated: a node that starts from a snapshot gets the same state.
 struct SessionState {
   sqlite::ChangeCounters counters;
   // Set by a client's PRAGMA foreign_keys; nullopt: the entry decides.
   std::optional<bool> foreign_keys;
+  // The sum of the disk space that requests have added, as their budgets count it. The leader
+  // measures the free space before earlier entries are applied, so members take the rest off.
+  std::uint64_t growth = 0;
 
   friend bool operator==(const SessionState&, const SessionState&) = default;
 };
@@ -71,7 +74,7 @@ class Writer {
   // Starts an entry, which sets SQL's current time and the seed of its random numbers.
   // Precondition: is_set_up_for() it.
   void begin_entry(const command::Header& entry);
-  // The budget of each of its requests.
+  // Its budget.
   [[nodiscard]] const sqlite::Budget& budget() const { return entry_.budget; }
   // Its index; 0 if it is not in the log.
   [[nodiscard]] std::uint64_t index() const { return entry_.index; }
@@ -101,9 +104,14 @@ class Writer {
   // transaction is open.
   sqlite::Error save_own_session(std::string& to);
 
+  // The budget of the entry's next request, which has this size.
+  [[nodiscard]] sqlite::Budget budget_for(std::size_t request_bytes) const;
   // Holds the request that runs next to `budget`. From level 4 on, its current time is
   // `unix_milliseconds`; 0: that of its entry.
   void begin_request(const sqlite::Budget& budget, std::int64_t unix_milliseconds);
+  // Adds what the request has stored so far to the growth. Call it wherever the request would
+  // commit if it ran alone.
+  void count_growth();
   // Call when it has exceeded that. From then on, the session is the same whether or not the last
   // statement has run: its counters are those from before the request.
   void abort_request();
@@ -197,6 +205,8 @@ class Writer {
   sqlite::ChangeCounters counters_before_;
   sqlite::EntryRandom random_before_;
   std::optional<bool> kept_foreign_keys_;
+  std::uint64_t growth_ = 0;
+  std::uint64_t growth_of_request_ = 0;
   std::optional<OwnSession> own_;
   std::uint64_t schema_generation_ = 0;
   DatabaseTally tally_;

@@ -133,6 +133,9 @@ class Machine {
   // snapshot's index. From any thread.
   [[nodiscard]] raft::Index last_command() const { return raft::Index(last_command_); }
   [[nodiscard]] raft::Index last_write() const { return raft::Index(last_write_); }
+  // The execution::SessionState::growth now, and at the last snapshot. From any thread.
+  [[nodiscard]] std::uint64_t growth() const { return growth_; }
+  [[nodiscard]] std::uint64_t saved_growth() const { return saved_growth_; }
 
  private:
   // How to treat an entry: its position in a write queue's stream or the origin of a forwarded
@@ -202,6 +205,8 @@ class Machine {
   snapshot::Snapshotter::Applied now_;
   std::atomic<std::uint64_t> last_command_;
   std::atomic<std::uint64_t> last_write_;
+  std::atomic<std::uint64_t> growth_{now_.state.session.growth};
+  std::atomic<std::uint64_t> saved_growth_{now_.state.session.growth};
   WallTime appended_at_{};
   WallTime batch_appended_at_{};      // the same of the batch
   std::deque<raft::Committed> todo_;  // after the batch

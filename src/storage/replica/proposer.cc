@@ -67,6 +67,7 @@ command::Header Proposer::make_header(const Resources& resources, BytesView batc
   command::Header header = make_header();
   if (header.level >= command::kFourthLevel && !batch.empty()) {
     header.budget = resources.budget_for(batch.size());
+    if (header.budget.disk_bytes != 0) header.growth = resources.growth;
   }
   return header;
 }

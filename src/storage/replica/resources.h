@@ -15,6 +15,8 @@ struct Resources {
   std::uint64_t memory_bytes = 0;         // 0: no limit
   std::uint64_t free_bytes = UINT64_MAX;  // by which the database's files can grow
   std::uint64_t database_bytes = 0;       // with the WAL
+  std::uint64_t growth = 0;               // see execution::SessionState; as of before `free_bytes`
+  std::uint64_t unsaved_bytes = 0;        // of `free_bytes`, which the next checkpoint takes
 
   // The budget of each request in a batch of `batch_bytes`.
   [[nodiscard]] sqlite::Budget budget_for(std::size_t batch_bytes) const;

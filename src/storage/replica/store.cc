@@ -365,10 +365,16 @@ Resources Store::resources() {
   Resources now{.write_timeout = options_.write_timeout,
                 .steps_per_second = sqlite::steps_per_second(),
                 .memory_bytes = options_.memory_bytes ? options_.memory_bytes() : 0};
-  for (const std::string& path : {paths_.main(), paths_.wal()}) {
+  const std::uint64_t saved_growth = machine_->saved_growth();
+  now.growth = machine_->growth();
+  const auto size_of = [this](const std::string& path) -> std::uint64_t {
     const Result<FileStamp> stamp = files_.stamp(path);
-    if (stamp.ok()) now.database_bytes += stamp->size;
-  }
+    return stamp.ok() ? stamp->size : 0;
+  };
+  const std::uint64_t wal_bytes = size_of(paths_.wal());
+  now.database_bytes = size_of(paths_.main()) + wal_bytes;
+  // The growth counts each row twice, and the WAL has one of the two.
+  now.unsaved_bytes = std::min(wal_bytes, (now.growth - std::min(now.growth, saved_growth)) / 2);
   if (const auto free = files_.free_bytes(paths_.directory); free.ok()) now.free_bytes = *free;
   if (file_bytes_max_ != UINT64_MAX) {
     now.free_bytes =

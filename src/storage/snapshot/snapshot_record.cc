@@ -42,6 +42,7 @@ enum RecordField : protozero::pbf_tag_type {
   kSecret = 26,            // likewise
   kHistoryByDefault = 27,  // only if true, which takes cluster level 4
   kHistoryErasedAt = 28,   // likewise if not 0
+  kGrowth = 29,            // likewise
 };
 enum MemberField : protozero::pbf_tag_type {
   kRaftId = 1,
@@ -232,6 +233,7 @@ Bytes encode_snapshot_record(const SnapshotRecord& record) {
   writer.add_sint64(kChanges, session.counters.changes);
   writer.add_sint64(kTotalChanges, session.counters.total_changes);
   if (session.foreign_keys) writer.add_bool(kForeignKeys, *session.foreign_keys);
+  if (session.growth != 0) writer.add_uint64(kGrowth, session.growth);
   for (const dedup::StreamPosition& stream : record.state.positions.streams) {
     protozero::pbf_writer nested(writer, kStream);
     nested.add_string(kStreamNodeId, stream.node_id);
@@ -339,6 +341,9 @@ std::optional<SnapshotRecord> decode_snapshot_record(BytesView bytes) {
         case kForeignKeys:
           record.state.session.foreign_keys =
               reader_of(reader, pbf_wire_type::varint).get_uint64() != 0;
+          break;
+        case kGrowth:
+          record.state.session.growth = reader_of(reader, pbf_wire_type::varint).get_uint64();
           break;
         case kStream:
           record.state.positions.streams.push_back(

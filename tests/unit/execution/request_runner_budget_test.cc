@@ -73,6 +73,39 @@ class BudgetTest : public ::testing::TestWithParam<bool> {
 
 INSTANTIATE_TEST_SUITE_P(Grouped, BudgetTest, ::testing::Bool());
 
+// Each takes 3.3 MB of such a budget.
+constexpr const char* kLargeInsert = "INSERT INTO t SELECT zeroblob(1000) FROM n LIMIT 1600";
+constexpr sqlite::Budget kSpaceForTwo{.disk_bytes = 8'000'000};
+
+TEST_P(BudgetTest, RequestsShareTheSpaceThatTheLeaderHasMeasured) {
+  const auto is_full = HasSubstr("disk is full");
+  EXPECT_THAT(errors({{.sql = {kLargeInsert}},
+                      {.sql = {kLargeInsert}, .transaction = true},
+                      {.sql = {kLargeInsert}},
+                      {.sql = {"INSERT INTO t VALUES(1)"}}},
+                     kSpaceForTwo),
+              ElementsAre("", "", is_full, ""));
+  ASSERT_TRUE(machine_.snapshot().ok());
+  machine_.close();
+  ASSERT_TRUE(machine_.open().ok());
+  EXPECT_THAT(error_of(kLargeInsert, kSpaceForTwo), is_full);
+  EXPECT_THAT(
+      errors({{.sql = {kLargeInsert}, .growth = machine_.machine().growth()}}, kSpaceForTwo),
+      ElementsAre(""));
+}
+
+TEST_P(BudgetTest, OnlyWhatARequestStoresIsTakenFromLaterOnes) {
+  const char* endless = "INSERT INTO t SELECT zeroblob(1000) FROM n";
+  const auto is_full = HasSubstr("disk is full");
+  EXPECT_THAT(errors({{.sql = {kLargeInsert, endless}, .transaction = true},
+                      {.sql = {kLargeInsert, endless}},
+                      {.sql = {"UPDATE t SET a = randomblob(1000)"}},
+                      {.sql = {kLargeInsert}},
+                      {.sql = {kLargeInsert}}},
+                     kSpaceForTwo),
+              ElementsAre("", is_full, "", is_full, "", "", is_full));
+}
+
 TEST_P(BudgetTest, EndlessStatementFailsWhereverItsLoopIs) {
   prepare({"CREATE TABLE fires(a)",
            "CREATE TRIGGER r AFTER INSERT ON fires BEGIN SELECT count(*) FROM n; END",

@@ -304,6 +304,7 @@ Bytes command_of(const TestEntry& entry, std::uint64_t index, bool foreign_keys)
     header.level = command::kLevelMax;
     header.foreign_keys = foreign_keys;
     header.budget = entry[0].budget;
+    header.growth = entry[0].growth;
   }
   if (!entry.empty() && entry[0].origin) {
     return command::encode_command(batch_of(entry), header, *entry[0].origin);

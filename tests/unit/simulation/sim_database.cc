@@ -339,8 +339,8 @@ void SimDatabase::compare() {
   world_.past.try_emplace(index().value(), all);
   for (const dedup::OutcomeRecord& each : outcomes_.records()) all += *each;
   const sqlite::ChangeCounters counters = writer_->state().counters;
-  all +=
-      fmt::format("{} {} {}", counters.last_insert_rowid, counters.changes, counters.total_changes);
+  all += fmt::format("{} {} {} {}", counters.last_insert_rowid, counters.changes,
+                     counters.total_changes, writer_->state().growth);
   const auto [known, is_new] = world_.contents.try_emplace(index().value(), all);
   if (is_new) return;
   world_.figures.compared++;
