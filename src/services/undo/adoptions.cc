@@ -29,21 +29,23 @@ void note_adoptions_of(const Plan& plan, const IdHolders& holders, const Change&
                                    IdHolders::kLater)
               : "0";
   const Terms values = named("t", *child.table, link.columns);
+  std::string join = lookup(staged("o", key->columns), values, *key);
   std::string condition = is_unknown ? "1" : had_later_holder;
   if (const auto held = present != nullptr ? present->parent_key(link) : std::nullopt) {
-    condition += fmt::format(" AND NOT EXISTS (SELECT 1 FROM {} p WHERE {})", in_main(link.parent),
-                             lookup(named("p", *present, held->columns), values, *held));
+    // A join, for which SQLite makes an index if the key has none.
+    const Terms columns = named("p", *present, held->columns);
+    join +=
+        fmt::format(" LEFT JOIN {} p ON {}", in_main(link.parent), lookup(columns, values, *held));
+    condition += fmt::format(" AND {} IS NULL", columns.front());
   }
   // Where history lacks the holders, only a child from the time of the write is no later row's.
-  const Key identity = child.table->identity();
-  RowSearch then = search_child(plan.states.after, child, identity);
-  RowSearch is = search_child(now, child, identity);
+  RowSearch then = search_child(plan.states.after, child);
+  RowSearch is = search_child(now, child);
   now.execute(index_of_staged_rows(change.old_rows, *key));
   for (Cursor each = now.query(fmt::format(
            "SELECT o.id, {}, {}, {} FROM {} t CROSS JOIN {} o ON {} WHERE {}", had_later_holder,
-           listed(values), listed(named("t", *child.table, identity.columns)),
-           in_main(child.table->name), change.old_rows,
-           lookup(staged("o", key->columns), values, *key), condition));
+           listed(values), listed(named("t", *child.table, child.table->locator())),
+           in_main(child.table->name), change.old_rows, join, condition));
        each.next();) {
     const bool is_certain = each.integer(1) != 0;
     const Row row = each.row().subspan(2);

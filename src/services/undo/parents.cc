@@ -83,10 +83,11 @@ void judge_breaches(const Plan& plan, const Rules::Reference& rule,
   }
   // If the undo leaves out their table, it cannot tell which children the write has replaced.
   if (plan.leaves_out(to_lower(rule.child->name))) return;
-  if (old_link->parent != rule.link->parent) return;
-  RowSearch was = search_child(plan.states.before, {rule.child, rule.link}, rule.child_key);
-  RowSearch then = search_child(plan.states.after, {rule.child, rule.link}, rule.child_key);
-  RowSearch is = search_child(plan.states.now, {rule.child, rule.link}, rule.child_key);
+  const Change* change = plan.outgoing(rule.child->name);
+  const bool is_keyless = change != nullptr && change->is_keyless;
+  RowSearch was = search_child(plan.states.before, {rule.child, rule.link}, is_keyless);
+  RowSearch then = search_child(plan.states.after, {rule.child, rule.link}, is_keyless);
+  RowSearch is = search_child(plan.states.now, {rule.child, rule.link}, is_keyless);
   // A child that has changed since may be a later row, which means the present parent.
   judge([&](Row child) {
     return was.find(child) && then.find(child) && is.find(child) && is.has_row_of(then);

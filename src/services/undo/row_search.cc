@@ -4,7 +4,6 @@
 
 #include <algorithm>
 
-#include "common/sql/scanner.h"
 #include "services/undo/terms.h"
 
 namespace rqlite::undo {
@@ -63,23 +62,31 @@ bool RowSearch::has_row_of(const RowSearch& earlier) const {
   return is_compared == has_more_columns && has_key_of(earlier);
 }
 
-RowSearch search_child(State& state, const State::Child& child, const Key& identity) {
+RowSearch search_child(State& state, const State::Child& child, bool is_keyless) {
   const Table* table = state.table(child.table->name);
-  if (table == nullptr) return {state, nullptr, std::nullopt};
-  const std::optional<Columns> link = table->find(*child.table, child.link->columns);
-  const Key key{table->find(*child.table, identity.columns).value_or(Columns()),
-                identity.collations};
-  if (!link || !(key == table->key || (table->has_hidden_rowid && key == Key::binary(0)))) {
+  const ForeignKey* link =
+      table != nullptr ? table->counterpart(*child.table, *child.link) : nullptr;
+  if (link == nullptr || link->parent != child.link->parent ||
+      table->has_hidden_rowid != child.table->has_hidden_rowid ||
+      !is_same_key(*table, table->key, *child.table, child.table->key)) {
     return {state, nullptr, std::nullopt};
   }
   Terms tests;
-  for (const std::string& each : named("t", *table, *link)) {
+  for (const std::string& each : named("t", *table, link->columns)) {
     tests.push_back(fmt::format("+{} = ? COLLATE binary", each));
   }
-  const Terms names = named("t", *table, key.columns);
-  for (std::size_t i = 0; i < names.size(); i++) {
-    tests.push_back(
-        fmt::format("{} IS ? COLLATE {}", names[i], sql::quoted_name(key.collations[i])));
+  Terms values;
+  for (std::size_t i = 1; i <= table->key.columns.size(); i++) {
+    values.push_back(fmt::format("?{}", link->columns.size() + i));
+  }
+  const std::string has_key = lookup(named("t", *table, table->key.columns), values, table->key);
+  if (table->has_hidden_rowid) {
+    tests.push_back(fmt::format(
+        "{0} = iif({1}, (SELECT {0} FROM {2} t WHERE {3}), ?{4})", named("t", *table, {0}).front(),
+        is_keyless || values.empty() ? "0" : not_null(values), in_main(table->name), has_key,
+        link->columns.size() + values.size() + 1));
+  } else {
+    tests.push_back(has_key);
   }
   return {state, *table, conjunction(tests)};
 }

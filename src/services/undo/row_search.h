@@ -45,8 +45,9 @@ class RowSearch {
   std::optional<Cursor> search_;
 };
 
-// Finds a child by its values for the foreign key, followed by those for `identity`. Finds nothing
-// if the table lacks these columns in this state, or has no such key: each search would be a scan.
-RowSearch search_child(State& state, const State::Child& child, const Key& identity);
+// Finds a child by its values for the foreign key, followed by those for Table::locator(). Finds
+// nothing unless the table has the same foreign key and the same primary key in this state.
+// `is_keyless`: as in Change.
+RowSearch search_child(State& state, const State::Child& child, bool is_keyless = false);
 
 }  // namespace rqlite::undo

@@ -157,7 +157,7 @@ void Rules::add_reference(Reference reference, const std::string& needed, const 
   Terms values = staged("o", reference.link->columns);
   if (reference.is_about_parent) {
     values = named("t", *reference.child, reference.link->columns);
-    for (const auto& each : named("t", *reference.child, reference.child_key.columns)) {
+    for (const auto& each : named("t", *reference.child, reference.child->locator())) {
       // quote() ends at a NUL, and hex() hides the type.
       detail += fmt::format(" || typeof({0}) || hex({0})", each);
       values.push_back(each);
@@ -270,10 +270,7 @@ void Rules::require_no_child(const Change& change, const State::Child& child) {
   from += fmt::format(" WHERE {} AND NOT {}", change.takes(key->columns), kept.condition);
   const Change* const children_change = plan_.outgoing(child.table->name);
   const std::string own = leaving(children_change, child.link->columns);
-  const Key child_key =
-      children_change != nullptr ? children_change->key() : child.table->identity();
-  add_reference({0, child.table, child.link, true, {}, child_key},
-                fmt::format("coalesce({}, 0)", own), from,
+  add_reference({0, child.table, child.link, true, {}}, fmt::format("coalesce({}, 0)", own), from,
                 fmt::format("rows of {} refer to it", child.table->name));
 }
 

@@ -29,9 +29,8 @@ class Rules {
     const ForeignKey* link;
     bool is_about_parent;  // the staged row is the parent, which would leave the child
     // Selects the id and the detail of each breach, the child's values for `link` and, if
-    // `is_about_parent`, those for `child_key`.
+    // `is_about_parent`, those for its Table::locator().
     std::string breaches;
-    Key child_key = {};  // tells the child from the other rows of its table
   };
 
   // `plan` must outlive it, and keep its changes.

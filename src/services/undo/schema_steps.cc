@@ -75,13 +75,12 @@ bool loses_counter(const Step& step, const Plan& plan) {
     const auto found = state.sequences().find(step.after->name);
     return found != state.sequences().end() ? found->second : 0;
   };
-  const auto creates_table = [](const Step& each) {
+  const auto may_be_old_name = [&step](const Step& each) {
     return each.before != nullptr && each.before->is_table() &&
-           mentions(each.before->sql, "autoincrement");
+           each.before->name != step.after->name && mentions(each.before->sql, "autoincrement");
   };
-  const bool keeps_name = step.before != nullptr && step.before->name == step.after->name;
-  return !keeps_name && counter_in(plan.states.now) != counter_in(plan.states.after) &&
-         std::ranges::any_of(plan.steps, creates_table);
+  return counter_in(plan.states.now) != counter_in(plan.states.after) &&
+         std::ranges::any_of(plan.steps, may_be_old_name);
 }
 
 std::string conflict_of_drop(const Step& step, const Plan& plan) {

@@ -149,6 +149,12 @@ bool Index::makes_unique(const Columns& columns) const {
   return is_unique && is_plain && std::ranges::is_permutation(key.columns, columns);
 }
 
+Columns Table::locator() const {
+  Columns all = key.columns;
+  if (has_hidden_rowid) all.push_back(0);
+  return all;
+}
+
 Columns Table::visible() const {
   Columns all;
   for (std::size_t i = has_hidden_rowid ? 1 : 0; i < columns.size(); i++) all.push_back(i);

@@ -75,6 +75,8 @@ struct Table {
   [[nodiscard]] bool has_rows() const { return kind == Kind::kOrdinary || kind == Kind::kVirtual; }
   // The primary key, or else the rowid.
   [[nodiscard]] Key identity() const { return key.columns.empty() ? Key::binary(0) : key; }
+  // The primary key, and then a hidden rowid, which tells apart rows with NULL in that key.
+  [[nodiscard]] Columns locator() const;
   // Such rows have no value by which to tell one holder of an id from another.
   [[nodiscard]] bool has_only_ids() const { return key_is_rowid && columns.size() == 1; }
   // All columns but a hidden rowid.

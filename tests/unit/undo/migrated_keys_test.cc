@@ -177,6 +177,16 @@ TEST(MigratedKeysTest, OldChildWithANewReferenceIsALaterChild) {
   EXPECT_EQ(db.undo_and_list_conflicts(), "p id=2: rows of c may refer to a later row with its id");
 }
 
+TEST(MigratedKeysTest, ChildOfAnotherTableIsALaterChild) {
+  Timeline db(kPeople +
+                  "CREATE TABLE q (id INTEGER PRIMARY KEY, no, name, org);"
+                  "CREATE TABLE t (p REFERENCES q); INSERT INTO t VALUES (2)",
+              {"DELETE FROM p WHERE id = 2"}, false);
+  db.later("DROP TABLE p; " + kPeople.substr(0, kPeople.find(';')) + ";" +
+           rebuilt_as("t", "p REFERENCES p", "*"));
+  EXPECT_EQ(db.undo_and_list_conflicts(), "p id=2: rows of t may refer to a later row with its id");
+}
+
 TEST(MigratedKeysTest, KeepsACollationThatALaterChildNeeds) {
   Timeline db(
       "CREATE TABLE p (k TEXT PRIMARY KEY); INSERT INTO p VALUES ('ann');"
@@ -188,10 +198,12 @@ TEST(MigratedKeysTest, KeepsACollationThatALaterChildNeeds) {
 }
 
 TEST(MigratedKeysTest, KeepsALaterCounterOfARenamedTable) {
-  Timeline db("CREATE TABLE p (id INTEGER PRIMARY KEY AUTOINCREMENT)",
-              {"ALTER TABLE p RENAME TO q"});
-  db.later("INSERT INTO q VALUES (NULL); DELETE FROM q");
-  EXPECT_THAT(db.undo_and_list_conflicts(), testing::HasSubstr("AUTOINCREMENT counter"));
+  for (const std::string setup : {"", "CREATE TABLE q (other)"}) {
+    Timeline db("CREATE TABLE p (id INTEGER PRIMARY KEY AUTOINCREMENT);" + setup,
+                {"DROP TABLE IF EXISTS q; ALTER TABLE p RENAME TO q"});
+    db.later("INSERT INTO q VALUES (NULL); DELETE FROM q");
+    EXPECT_THAT(db.undo_and_list_conflicts(), testing::HasSubstr("AUTOINCREMENT counter")) << setup;
+  }
 }
 
 TEST(MigratedKeysTest, FollowsAnIdThatRefersToAnotherId) {

@@ -353,6 +353,17 @@ TEST(ReusedIdsTest, RestoredRowAdoptsOnlyItsOwnOrphansWhereHistoryLacksTheIds) {
   EXPECT_EQ(db.undo_and_list_conflicts(), "");
 }
 
+TEST(ReusedIdsTest, OrphanWithNullInItsKeyDoesNotStandForALaterChild) {
+  for (const bool has_later_child : {false, true}) {
+    Timeline db(
+        "CREATE TABLE p (id INTEGER PRIMARY KEY); CREATE TABLE c (id SERIAL PRIMARY KEY, p "
+        "REFERENCES p); INSERT INTO c (p) VALUES (1)",
+        {"INSERT INTO p VALUES (1)"}, false);
+    if (has_later_child) db.later("INSERT INTO c (p) VALUES (1)");
+    EXPECT_EQ(db.undo_and_list_conflicts(), has_later_child ? "p id=1: rows of c refer to it" : "");
+  }
+}
+
 TEST(ReusedIdsTest, ChangesNothingAndReleasesWritesIfTheHoldFails) {
   Timeline db(kFamily, {"DELETE FROM c"});
   db.before_hold = [] { return Status(Code::kUnavailable, "too slow"); };
