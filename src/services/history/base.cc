@@ -56,7 +56,7 @@ bool set_base_field(Base& base, protozero::pbf_tag_type field, std::uint64_t val
     case BaseField::kChanges: counters.changes = static_cast<std::int64_t>(value); break;
     case BaseField::kTotalChanges: counters.total_changes = static_cast<std::int64_t>(value); break;
     case BaseField::kSessionForeignKeys: base.session.foreign_keys = value != 0; break;
-    case BaseField::kGrowth: base.session.growth = value; break;
+    case BaseField::kGrowth: base.session.growth = static_cast<std::int64_t>(value); break;
     case BaseField::kMayBeUncommitted: base.may_be_uncommitted = value != 0; break;
     case BaseField::kFlagForeignKeys: base.engine.foreign_keys = value != 0; break;
     default: return false;
@@ -137,7 +137,7 @@ Bytes encode_base(const Base& base) {
   if (const std::optional<bool> on = base.session.foreign_keys) {
     writer.add_bool(BaseField::kSessionForeignKeys, *on);
   }
-  if (base.session.growth != 0) writer.add_uint64(BaseField::kGrowth, base.session.growth);
+  if (base.session.growth != 0) writer.add_int64(BaseField::kGrowth, base.session.growth);
   writer.add_bool(BaseField::kFlagForeignKeys, base.engine.foreign_keys);
   if (base.may_be_uncommitted) writer.add_bool(BaseField::kMayBeUncommitted, true);
   writer.add_string(BaseField::kClusterId, base.cluster_id);

@@ -48,7 +48,7 @@ class EntryReader {
     header.level = static_cast<std::uint32_t>(number());
     const std::uint64_t flags = number();
     header.foreign_keys = (flags & kHasForeignKeys) != 0;
-    if ((flags & kHasGrowth) != 0) header.growth = number();
+    if ((flags & kHasGrowth) != 0) header.growth = protozero::decode_zigzag64(number());
     header.budget = {number(), number(), number()};
     for (std::uint64_t left = number(); left > 0; left--) read_request(entry);
     return entry;
@@ -111,7 +111,7 @@ void WritesBlock::add(const command::Header& header, std::span<const BytesView> 
   append_number(plain_, header.seed);
   append_varints(plain_, header.level,
                  (header.foreign_keys ? kHasForeignKeys : 0) | (header.growth ? kHasGrowth : 0));
-  if (header.growth) append_varints(plain_, *header.growth);
+  if (header.growth) append_varints(plain_, protozero::encode_zigzag64(*header.growth));
   append_varints(plain_, header.budget.steps, header.budget.disk_bytes, header.budget.memory_bytes,
                  requests.size());
   index_ = header.index;

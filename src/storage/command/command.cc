@@ -61,7 +61,7 @@ Bytes encode_command(Bytes batch, const Header& header, const std::optional<Stre
   if (budget.steps != 0) writer.add_uint64(CommandField::kSteps, budget.steps);
   if (budget.disk_bytes != 0) writer.add_uint64(CommandField::kDiskBytes, budget.disk_bytes);
   if (budget.memory_bytes != 0) writer.add_uint64(CommandField::kMemoryBytes, budget.memory_bytes);
-  if (header.growth) writer.add_uint64(CommandField::kGrowth, *header.growth);
+  if (header.growth) writer.add_sint64(CommandField::kGrowth, *header.growth);
   if (place) {
     writer.add_fixed64(CommandField::kEpoch, place->epoch);
     writer.add_fixed64(CommandField::kFirst, place->first);
@@ -197,7 +197,7 @@ std::optional<Command> decode_command(BytesView bytes) {
           command.header.budget.memory_bytes = reader.get_uint64();
           break;
         case protozero::tag_and_type(CommandField::kGrowth, protozero::pbf_wire_type::varint):
-          command.header.growth = reader.get_uint64();
+          command.header.growth = reader.get_sint64();
           break;
         case protozero::tag_and_type(CommandField::kRaise, protozero::pbf_wire_type::varint):
           if (!raise) raise.emplace();

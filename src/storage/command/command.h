@@ -23,7 +23,7 @@ struct Header {
   bool foreign_keys = false;
   sqlite::Budget budget = {};  // of each request, from level 4 on
   // The leader's execution::SessionState::growth when it measured the space for that budget.
-  std::optional<std::uint64_t> growth = std::nullopt;
+  std::optional<std::int64_t> growth = std::nullopt;
   std::uint64_t index = 0;  // of the entry, once it is in the log; not encoded
 };
 
@@ -111,7 +111,7 @@ struct ScrubStep {
 //  23 uint64  memory_bytes  }
 //  24 bool    is_new_cluster, if true; with field 14
 //  25 bool    true: history is erased
-//  26 uint64  growth; with field 22
+//  26 sint64  growth; with field 22
 //
 // Fields 6, 14, 16 and 25 come without requests. A command with neither is a barrier that a read
 // can wait for; it changes nothing. Field numbers are never reused, because old logs contain them.

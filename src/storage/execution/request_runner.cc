@@ -171,6 +171,7 @@ Status RequestRunner::run_alone(BytesView request, RequestResult& result) {
   Outcome outcome = run_setup_and_statements(reader, result);
   if (outcome == Outcome::kDone) outcome = close_alone(reader, result);
   CHECK(outcome != Outcome::kUngroup);
+  writer_.count_growth();
   return outcome == Outcome::kDone ? Status() : trouble_;
 }
 
@@ -251,7 +252,6 @@ RequestRunner::Outcome RequestRunner::close_alone(const RequestReader& reader,
 
 Error RequestRunner::pass(std::size_t texts, StoredStatements::Text last) {
   if (!writer_.connection().is_autocommit()) return {};
-  writer_.count_growth();
   stored_.reach(texts, last, writer_.connection().commits());
   return writer_.compact_wal();
 }
@@ -305,6 +305,7 @@ RequestRunner::Outcome RequestRunner::run_in_group(BytesView request, RequestRes
                                          : run_statements(reader, false, true, result, failed);
   }
   writer_.end_own_session();
+  writer_.count_growth();
   // Only a request that runs alone can be undone as a whole.
   return outcome == Outcome::kDone && has_changed_too_many_rows() ? Outcome::kUngroup : outcome;
 }
@@ -405,7 +406,6 @@ RequestRunner::Outcome RequestRunner::run_statements(RequestReader& reader, bool
           writer_.foreign_keys()) {
         return Outcome::kUngroup;
       }
-      if (!atomic) writer_.count_growth();
     } else if (flags.script && has_failed &&
                (flags.bails || flags.is_all_or_nothing || in_own_transaction ||
                 sqlite::is_server_error(each.codes.extended) ||
@@ -424,7 +424,6 @@ RequestRunner::Outcome RequestRunner::run_statements(RequestReader& reader, bool
     }
     if (atomic && failed) break;
   }
-  if (atomic && !failed) writer_.count_growth();
   result.has_partial_statement = is_fourth_level && !atomic && runner.has_failed_midway();
   runner.time_repeats();
   if (!reader.ok()) return in_trouble(Fault::kStorage, kMalformed);
@@ -466,7 +465,6 @@ RequestRunner::Outcome RequestRunner::replay(RequestReader& reader, bool in_grou
   runner.time_repeats();
   if (!reader.ok()) return in_trouble(Fault::kStorage, kMalformed);
   if (writer_.connection().has_deferred_violations()) return refuse(kConflict, number);
-  writer_.count_growth();
   return Outcome::kDone;
 }
 

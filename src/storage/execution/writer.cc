@@ -1,6 +1,5 @@
 #include "storage/execution/writer.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "common/base/log.h"
@@ -154,8 +153,9 @@ sqlite::Error Writer::save_own_session(std::string& to) {
 
 sqlite::Budget Writer::budget_for(std::size_t request_bytes) const {
   sqlite::Budget budget = entry_.budget;
-  // A load begins the count anew.
-  if (entry_.growth) budget.share_disk(growth_ - std::min(growth_, *entry_.growth), request_bytes);
+  if (entry_.growth && growth_ > *entry_.growth) {
+    budget.share_disk(static_cast<std::uint64_t>(growth_ - *entry_.growth), request_bytes);
+  }
   return budget;
 }
 
@@ -165,7 +165,6 @@ void Writer::begin_request(const sqlite::Budget& budget, std::int64_t unix_milli
   connection_->meter().start(budget);
   counters_before_ = connection_->counters();
   random_before_ = connection_->random();
-  growth_of_request_ = 0;
   summary_.rows = 0;
   summary_.last_rowid = 0;
   summary_.tables.clear();
@@ -173,11 +172,7 @@ void Writer::begin_request(const sqlite::Budget& budget, std::int64_t unix_milli
 }
 
 void Writer::count_growth() {
-  const sqlite::Meter& meter = connection_->meter();
-  // What has exceeded a limit is rolled back.
-  if (!entry_.growth || meter.exceeded() != sqlite::Meter::Limit::kNone) return;
-  const std::uint64_t bytes = std::max(growth_of_request_, meter.database_bytes_used());
-  growth_ += bytes - std::exchange(growth_of_request_, bytes);
+  if (entry_.growth) growth_ += connection_->meter().growth();
 }
 
 void Writer::abort_request() {

@@ -23,9 +23,9 @@ struct SessionState {
   sqlite::ChangeCounters counters;
   // Set by a client's PRAGMA foreign_keys; nullopt: the entry decides.
   std::optional<bool> foreign_keys;
-  // The sum of the disk space that requests have added, as their budgets count it. The leader
-  // measures the free space before earlier entries are applied, so members take the rest off.
-  std::uint64_t growth = 0;
+  // The sum of sqlite::Meter::growth() over all requests. The leader measures the free space before
+  // earlier entries are applied, so members take their growth off the budget.
+  std::int64_t growth = 0;
 
   friend bool operator==(const SessionState&, const SessionState&) = default;
 };
@@ -109,8 +109,7 @@ class Writer {
   // Holds the request that runs next to `budget`. From level 4 on, its current time is
   // `unix_milliseconds`; 0: that of its entry.
   void begin_request(const sqlite::Budget& budget, std::int64_t unix_milliseconds);
-  // Adds what the request has stored so far to the growth. Call it wherever the request would
-  // commit if it ran alone.
+  // Call once it has stored all that it will.
   void count_growth();
   // Call when it has exceeded that. From then on, the session is the same whether or not the last
   // statement has run: its counters are those from before the request.
@@ -205,8 +204,7 @@ class Writer {
   sqlite::ChangeCounters counters_before_;
   sqlite::EntryRandom random_before_;
   std::optional<bool> kept_foreign_keys_;
-  std::uint64_t growth_ = 0;
-  std::uint64_t growth_of_request_ = 0;
+  std::int64_t growth_ = 0;
   std::optional<OwnSession> own_;
   std::uint64_t schema_generation_ = 0;
   DatabaseTally tally_;

@@ -192,10 +192,21 @@ void Machine::rescale() {
   batch_bytes_wanted_ = sizes.batch_bytes;
 }
 
+void Machine::note_extent() {
+  const Extent now{now_.state.session.growth, snapshotter_.wal_bytes_now(),
+                   writer_.connection().checkpointed_bytes()};
+  MutexLock lock(extent_mutex_);
+  extent_ = now;
+}
+
+Machine::Extent Machine::extent() {
+  MutexLock lock(extent_mutex_);
+  return extent_;
+}
+
 Status Machine::poll_snapshots() {
   rescale();
   RETURN_IF_ERROR(snapshotter_.poll(now_));
-  saved_growth_ = snapshotter_.last().state.session.growth;
   // A snapshot in progress may still need a file.
   if (snapshotter_.is_idle()) {
     set_aside_.remove_old(snapshotter_.last().state.incoming, now_.state.incoming);
@@ -248,7 +259,7 @@ void Machine::finish_batch(Nanos took, std::uint64_t wal_bytes) {
   now_.index = batch.back().index;
   now_.term = batch.back().term;
   now_.state.session = writer_.state();
-  growth_ = now_.state.session.growth;
+  note_extent();
   incoming_.passed(now_.term);
   now_.state.incoming = incoming_.file();
   finish_task();
@@ -389,7 +400,7 @@ Status Machine::install(const snapshot::ReceivedSnapshot& received) {
   if (options_.on_members) options_.on_members(now_);
   applied_.advance(now_.index);
   last_command_ = last_write_ = now_.index.value();
-  growth_ = now_.state.session.growth;
+  note_extent();
   return {};
 }
 

@@ -133,9 +133,13 @@ class Machine {
   // snapshot's index. From any thread.
   [[nodiscard]] raft::Index last_command() const { return raft::Index(last_command_); }
   [[nodiscard]] raft::Index last_write() const { return raft::Index(last_write_); }
-  // The execution::SessionState::growth now, and at the last snapshot. From any thread.
-  [[nodiscard]] std::uint64_t growth() const { return growth_; }
-  [[nodiscard]] std::uint64_t saved_growth() const { return saved_growth_; }
+  // The sizes at the end of the last batch. From any thread.
+  struct Extent {
+    std::int64_t growth = 0;  // see execution::SessionState
+    std::uint64_t wal_bytes = 0;
+    std::uint64_t database_bytes = 0;  // may be 0 if the main file has all of it
+  };
+  [[nodiscard]] Extent extent() EXCLUDES(extent_mutex_);
 
  private:
   // How to treat an entry: its position in a write queue's stream or the origin of a forwarded
@@ -189,6 +193,7 @@ class Machine {
   Status pass_changes();
   // Passes on the sizes of `scale_`.
   void rescale();
+  void note_extent() EXCLUDES(extent_mutex_);
   void finish_batch(Nanos took, std::uint64_t wal_bytes);
   void tell(raft::Committed& entry, Place& at, execution::GroupApply::Work& work);
   std::vector<command::RequestResult> results_before(const Place& at, BytesView batch);
@@ -205,8 +210,8 @@ class Machine {
   snapshot::Snapshotter::Applied now_;
   std::atomic<std::uint64_t> last_command_;
   std::atomic<std::uint64_t> last_write_;
-  std::atomic<std::uint64_t> growth_{now_.state.session.growth};
-  std::atomic<std::uint64_t> saved_growth_{now_.state.session.growth};
+  Mutex extent_mutex_;
+  Extent extent_ GUARDED_BY(extent_mutex_){now_.state.session.growth};
   WallTime appended_at_{};
   WallTime batch_appended_at_{};      // the same of the batch
   std::deque<raft::Committed> todo_;  // after the batch

@@ -11,6 +11,9 @@ namespace {
 constexpr std::uint64_t kStepsPerDatabaseByte = 16;
 constexpr std::uint64_t kStepsPerRequestByte = 64;
 
+// If the disk is full, a small write waits for space.
+constexpr std::uint64_t kDiskBytesMin = 1 << 20;
+constexpr std::uint64_t kDiskBytesPerRequestByte = sqlite::Budget::kDiskBytesPerRequestByte;
 // A parameter, a value made from it, and the row.
 constexpr std::uint64_t kMemoryPerRequestByte = 3;
 
@@ -27,9 +30,11 @@ sqlite::Budget Resources::budget_for(std::size_t batch_bytes) const {
                    kStepsPerDatabaseByte * database_bytes + kStepsPerRequestByte * batch_bytes;
   }
   if (free_bytes != UINT64_MAX) {
+    const std::uint64_t usable =
+        std::max(free_bytes + later_wal_bytes, unsaved_bytes) - unsaved_bytes;
     // The rest is for the log, and for what the count leaves out.
-    budget.disk_bytes = std::max((free_bytes - std::min(free_bytes, unsaved_bytes)) / 10 * 9,
-                                 sqlite::Budget::least_disk_bytes(batch_bytes));
+    budget.disk_bytes =
+        std::max(usable / 10 * 9, kDiskBytesMin + kDiskBytesPerRequestByte * batch_bytes);
   }
   if (memory_bytes != 0) {
     // Requests and results have half of the memory, and a value may exist twice while it grows.
@@ -42,8 +47,8 @@ bool Resources::is_short_of_space(std::size_t batch_bytes) const {
   // The WAL may hold each page twice: as the request last committed it, and as its current
   // statement writes it. A third copy is in a statement's journal, or in the file of VACUUM.
   // The batch takes space in the log, and has a budget in any case.
-  return free_bytes < 3 * database_bytes + kFullBelowBytes +
-                          (1 + sqlite::Budget::kDiskBytesPerRequestByte) * batch_bytes;
+  return free_bytes <
+         3 * database_bytes + kFullBelowBytes + (1 + kDiskBytesPerRequestByte) * batch_bytes;
 }
 
 bool Resources::is_disk_full() const { return free_bytes < kFullBelowBytes; }

@@ -15,8 +15,11 @@ struct Resources {
   std::uint64_t memory_bytes = 0;         // 0: no limit
   std::uint64_t free_bytes = UINT64_MAX;  // by which the database's files can grow
   std::uint64_t database_bytes = 0;       // with the WAL
-  std::uint64_t growth = 0;               // see execution::SessionState; as of before `free_bytes`
-  std::uint64_t unsaved_bytes = 0;        // of `free_bytes`, which the next checkpoint takes
+  // A budget starts from the end of the last batch: from its execution::SessionState::growth, and
+  // from the space that was free then, less what the next checkpoint takes.
+  std::int64_t growth = 0;
+  std::uint64_t later_wal_bytes = 0;  // of the WAL's file, beyond that batch
+  std::uint64_t unsaved_bytes = 0;    // by which the database exceeds its main file
 
   // The budget of each request in a batch of `batch_bytes`.
   [[nodiscard]] sqlite::Budget budget_for(std::size_t batch_bytes) const;

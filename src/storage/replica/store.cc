@@ -365,16 +365,17 @@ Resources Store::resources() {
   Resources now{.write_timeout = options_.write_timeout,
                 .steps_per_second = sqlite::steps_per_second(),
                 .memory_bytes = options_.memory_bytes ? options_.memory_bytes() : 0};
-  const std::uint64_t saved_growth = machine_->saved_growth();
-  now.growth = machine_->growth();
+  const Machine::Extent applied = machine_->extent();
   const auto size_of = [this](const std::string& path) -> std::uint64_t {
     const Result<FileStamp> stamp = files_.stamp(path);
     return stamp.ok() ? stamp->size : 0;
   };
+  const std::uint64_t main_bytes = size_of(paths_.main());
   const std::uint64_t wal_bytes = size_of(paths_.wal());
-  now.database_bytes = size_of(paths_.main()) + wal_bytes;
-  // The growth counts each row twice, and the WAL has one of the two.
-  now.unsaved_bytes = std::min(wal_bytes, (now.growth - std::min(now.growth, saved_growth)) / 2);
+  now.database_bytes = main_bytes + wal_bytes;
+  now.growth = applied.growth;
+  now.later_wal_bytes = wal_bytes - std::min(wal_bytes, applied.wal_bytes);
+  now.unsaved_bytes = applied.database_bytes - std::min(applied.database_bytes, main_bytes);
   if (const auto free = files_.free_bytes(paths_.directory); free.ok()) now.free_bytes = *free;
   if (file_bytes_max_ != UINT64_MAX) {
     now.free_bytes =

@@ -233,7 +233,7 @@ Bytes encode_snapshot_record(const SnapshotRecord& record) {
   writer.add_sint64(kChanges, session.counters.changes);
   writer.add_sint64(kTotalChanges, session.counters.total_changes);
   if (session.foreign_keys) writer.add_bool(kForeignKeys, *session.foreign_keys);
-  if (session.growth != 0) writer.add_uint64(kGrowth, session.growth);
+  if (session.growth != 0) writer.add_sint64(kGrowth, session.growth);
   for (const dedup::StreamPosition& stream : record.state.positions.streams) {
     protozero::pbf_writer nested(writer, kStream);
     nested.add_string(kStreamNodeId, stream.node_id);
@@ -343,7 +343,7 @@ std::optional<SnapshotRecord> decode_snapshot_record(BytesView bytes) {
               reader_of(reader, pbf_wire_type::varint).get_uint64() != 0;
           break;
         case kGrowth:
-          record.state.session.growth = reader_of(reader, pbf_wire_type::varint).get_uint64();
+          record.state.session.growth = reader_of(reader, pbf_wire_type::varint).get_sint64();
           break;
         case kStream:
           record.state.positions.streams.push_back(

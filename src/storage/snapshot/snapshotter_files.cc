@@ -33,7 +33,9 @@ Status Snapshotter::replace_database(const Applied& applied,
   abandon_this();
   SnapshotRecord record;
   RETURN_IF_ERROR(note_state(applied, record));
-  record.state.session = {};
+  // The budgets of the next entries still refer to the growth.
+  record.state.session = {
+      .counters = {}, .foreign_keys = {}, .growth = applied.state.session.growth};
   RETURN_IF_ERROR(exchange(record, replacement, Lineage::kLoaded));
   return taken_over(std::move(record), /*replaced=*/true);
 }

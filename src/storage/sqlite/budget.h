@@ -20,16 +20,15 @@ struct Budget {
   // The limit also applies to texts that SQLite makes when it first uses a virtual table.
   static constexpr std::uint64_t kValueBytesMin = 64 << 10;
 
-  // A write that stores little more than it carries always gets this much disk space. If the disk
-  // is full, a small one waits for space.
+  // A write that stores little more than it carries always has the disk space for that.
   static constexpr std::uint64_t kDiskBytesPerRequestByte = 16;
-  static constexpr std::uint64_t least_disk_bytes(std::uint64_t request_bytes) {
-    return (1 << 20) + kDiskBytesPerRequestByte * request_bytes;
-  }
+
   // Takes off the disk space that other requests have used since the leader set this budget.
   void share_disk(std::uint64_t used_bytes, std::uint64_t request_bytes) {
-    disk_bytes = std::max(disk_bytes - std::min(disk_bytes, used_bytes),
-                          std::min(disk_bytes, least_disk_bytes(request_bytes)));
+    constexpr std::uint64_t kFewRowsBytes = 64 << 10;
+    const std::uint64_t least = kFewRowsBytes + kDiskBytesPerRequestByte * request_bytes;
+    disk_bytes =
+        std::max(disk_bytes - std::min(disk_bytes, used_bytes), std::min(disk_bytes, least));
   }
 
   // The most for all rows that a request returns, and for its largest value.

@@ -280,6 +280,8 @@ class Connection {
   };
   WalPosition wal_position();
   void set_wal_position(WalPosition position) { wal_position_ = position; }
+  // The size that a checkpoint would give the main file; 0 if the WAL has had no commit.
+  [[nodiscard]] std::uint64_t checkpointed_bytes() const;
 
   [[nodiscard]] std::optional<WalIndex> wal_index() const { return copy_wal_index(database_); }
 

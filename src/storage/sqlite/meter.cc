@@ -72,6 +72,8 @@ void Meter::start(const Budget& budget) {
   counters_.disk_bytes_max = limit_of(budget.disk_bytes);
   counters_.disk_bytes = 0;
   counters_.database_bytes = 0;
+  counters_.growth = 0;
+  counters_.committed = {};
   counters_.memory_bytes_max = budget.memory_bytes == 0 ? 0 : limit_of(budget.memory_bytes);
   counters_.charges_rewrites = 0;
   limit_compiling(budget.memory_bytes);

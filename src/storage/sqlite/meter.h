@@ -45,10 +45,8 @@ class Meter {
   void change_account();
 
   [[nodiscard]] std::uint64_t steps_used() const;
-  // The part of the disk space that is for rows of the database.
-  [[nodiscard]] std::uint64_t database_bytes_used() const {
-    return static_cast<std::uint64_t>(counters_.database_bytes);
-  }
+  // The disk space of the rows that the main database has gained since start(), less those lost.
+  [[nodiscard]] std::int64_t growth() const { return counters_.growth; }
   // The limit that a statement has exceeded since start().
   [[nodiscard]] Limit exceeded() const;
   // The error of that statement, and of all later ones. Ok if there was none.

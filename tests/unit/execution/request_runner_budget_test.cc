@@ -90,7 +90,7 @@ TEST_P(BudgetTest, RequestsShareTheSpaceThatTheLeaderHasMeasured) {
   ASSERT_TRUE(machine_.open().ok());
   EXPECT_THAT(error_of(kLargeInsert, kSpaceForTwo), is_full);
   EXPECT_THAT(
-      errors({{.sql = {kLargeInsert}, .growth = machine_.machine().growth()}}, kSpaceForTwo),
+      errors({{.sql = {kLargeInsert}, .growth = machine_.machine().extent().growth}}, kSpaceForTwo),
       ElementsAre(""));
 }
 
@@ -104,6 +104,43 @@ TEST_P(BudgetTest, OnlyWhatARequestStoresIsTakenFromLaterOnes) {
                       {.sql = {kLargeInsert}}},
                      kSpaceForTwo),
               ElementsAre("", is_full, "", is_full, "", "", is_full));
+}
+
+TEST_P(BudgetTest, GrowthIsWhatTheMainDatabaseKeeps) {
+  prepare({"CREATE TABLE u(a UNIQUE, b)"});
+  const auto growth_after = [this](std::vector<std::string> sql, bool is_atomic = false) {
+    (void)errors({{.sql = std::move(sql), .transaction = is_atomic}}, {.disk_bytes = 1 << 30});
+    return machine_.machine().extent().growth;
+  };
+  const std::int64_t one = growth_after({kLargeInsert});
+  EXPECT_GT(one, 3'200'000);
+  const char* fails = "INSERT INTO u SELECT i % 50, zeroblob(1000) FROM n";
+  for (const std::vector<std::string>& sql : std::vector<std::vector<std::string>>{
+           {"DELETE FROM t", kLargeInsert},
+           {fails},
+           {"BEGIN", kLargeInsert, "ROLLBACK"},
+           {"BEGIN", "DELETE FROM t"},
+           {"SAVEPOINT s", "DROP TABLE t", "ROLLBACK TO s", "RELEASE s"},
+           {"CREATE TEMP TABLE copy AS SELECT * FROM t"},
+           {"VACUUM"}}) {
+    EXPECT_EQ(growth_after(sql), one) << sql.front();
+  }
+  EXPECT_EQ(growth_after({kLargeInsert, fails}, true), one);
+  ASSERT_TRUE(machine_.apply(replica::replacement_by("CREATE TABLE other(a)")).ok());
+  EXPECT_EQ(machine_.machine().extent().growth, one);
+}
+
+TEST_P(BudgetTest, DeleteThatIsRolledBackGivesNoSpaceBack) {
+  const auto last_error = [this](const std::string& undone) {
+    return errors({{.sql = {kLargeInsert, undone, kLargeInsert, undone, kLargeInsert},
+                    .growth = machine_.machine().extent().growth}},
+                  kSpaceForTwo)
+        .back();
+  };
+  EXPECT_THAT(last_error("BEGIN; DELETE FROM t; ROLLBACK"), HasSubstr("disk is full"));
+  prepare({"DELETE FROM t", ("CREATE TRIGGER r BEFORE DELETE ON t WHEN old.rowid = 1600 "
+                             "BEGIN SELECT RAISE(ABORT, 'kept'); END")});
+  EXPECT_THAT(last_error("DELETE FROM t"), HasSubstr("disk is full"));
 }
 
 TEST_P(BudgetTest, EndlessStatementFailsWhereverItsLoopIs) {

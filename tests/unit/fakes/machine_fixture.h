@@ -58,7 +58,7 @@ struct TestRequest {
   std::optional<std::string> setup = {};  // it is a part of a script, with this in its session
   bool is_all_or_nothing = false;         // with `setup`
   command::User user = {};                // needs an entry with a budget
-  std::uint64_t growth = 0;               // with `budget`
+  std::int64_t growth = 0;                // with `budget`
 };
 using TestEntry = std::vector<TestRequest>;
 // The same write as forwarded by `origin`.

@@ -41,9 +41,11 @@ TEST(ResourcesTest, LongestTimeoutDoesNotOverflow) {
   EXPECT_GE(patient.budget_for(0).steps, kGiga * kGiga);
 }
 
-TEST(ResourcesTest, BudgetLeavesSpaceForTheNextCheckpoint) {
-  EXPECT_EQ((Resources{.free_bytes = 3 * kGiga, .unsaved_bytes = kGiga}.budget_for(0)),
-            Resources{.free_bytes = 2 * kGiga}.budget_for(0));
+TEST(ResourcesTest, BudgetIsOfTheLastBatchWithItsCheckpoint) {
+  EXPECT_EQ(
+      (Resources{.free_bytes = 4 * kGiga, .later_wal_bytes = kGiga, .unsaved_bytes = 3 * kGiga}
+           .budget_for(0)),
+      Resources{.free_bytes = 2 * kGiga}.budget_for(0));
 }
 
 TEST(ResourcesTest, SpaceIsShortUnlessAllPagesFitBesideTheBudget) {

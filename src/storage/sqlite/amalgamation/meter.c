@@ -50,8 +50,9 @@ static int is_stopped(const struct sqlite3 *);
 static int fail_like_allocation(struct sqlite3_value *);
 static void charge_conversion(const struct sqlite3_value *);
 static void release_values(struct VdbeFrame *);
-static int64_t open_savepoint(struct sqlite3 *);
-static void undo_refunds(struct sqlite3 *, int64_t database_bytes);
+static struct RqliteDiskMark disk_mark(const struct sqlite3 *);
+static struct RqliteDiskMark open_savepoint(struct sqlite3 *);
+static void return_to(struct sqlite3 *, struct RqliteDiskMark);
 static int64_t argument_bytes(const struct sqlite3_context *);
 static int64_t result_bytes(const struct sqlite3_context *);
 static int charge_row(struct BtShared *, int is_table, int64_t payload_bytes);
@@ -343,18 +344,24 @@ static void refund(sqlite3 *db, int64_t *charged, int64_t bytes) {
   db->meter.disk_bytes -= bytes;
 }
 
-// Called by SAVEPOINT, whose journal keeps each page that is written again. Returns the count for undo_refunds().
-static int64_t open_savepoint(sqlite3 *db) {
-  if (counts(db) && db->nVdbeExec == 1) db->meter.charges_rewrites = 1;
-  return db->meter.database_bytes;
+static struct RqliteDiskMark disk_mark(const sqlite3 *db) {
+  return (struct RqliteDiskMark){db->meter.database_bytes, db->meter.growth};
 }
 
-// Called by ROLLBACK TO, which brings deleted rows back. `database_bytes`: the count at its savepoint.
-static void undo_refunds(sqlite3 *db, int64_t database_bytes) {
+// Called by SAVEPOINT, whose journal keeps each page that is written again.
+static struct RqliteDiskMark open_savepoint(sqlite3 *db) {
+  if (counts(db) && db->nVdbeExec == 1) db->meter.charges_rewrites = 1;
+  return disk_mark(db);
+}
+
+// Called by the rollback of a statement, a savepoint or a transaction. It brings deleted rows back, so
+// their refunds end. Charges stay, because the WAL may have the pages.
+static void return_to(sqlite3 *db, struct RqliteDiskMark mark) {
+  db->meter.growth = mark.growth;
   int64_t *charged = &db->meter.database_bytes;
-  if (!counts(db) || db->nVdbeExec > 1 || *charged >= database_bytes) return;
-  db->meter.disk_bytes += database_bytes - *charged;
-  *charged = database_bytes;
+  if (!counts(db) || db->nVdbeExec > 1 || *charged >= mark.database_bytes) return;
+  db->meter.disk_bytes += mark.database_bytes - *charged;
+  *charged = mark.database_bytes;
 }
 
 // Called before a row is written.
@@ -362,7 +369,9 @@ static int charge_row(BtShared *file, int is_table, int64_t payload_bytes) {
   sqlite3 *db = file->db;
   if (!counts(db)) return SQLITE_OK;
   SPEND_BYTES(&db->meter.steps_to_check, payload_bytes);
-  return charge(&db->meter, charged_to(file), disk_bytes_of_row(file, is_table, payload_bytes));
+  const int64_t bytes = disk_bytes_of_row(file, is_table, payload_bytes);
+  if (file == db->aDb[0].pBt->pBt) db->meter.growth += bytes;
+  return charge(&db->meter, charged_to(file), bytes);
 }
 
 // Called for each cell that is deleted or overwritten.
@@ -370,9 +379,10 @@ static void refund_row(const MemPage *page, int64_t payload_bytes) {
   sqlite3 *db = page->pBt->db;
   // The inner pages of a table have no rows.
   if (!counts(db) || (page->intKey && !page->leaf)) return;
-  const int keeps_half = db->meter.charges_rewrites && page->pBt == db->aDb[0].pBt->pBt;
+  const int is_main = page->pBt == db->aDb[0].pBt->pBt;
   const int64_t bytes = disk_bytes_of_row(page->pBt, page->intKey, payload_bytes);
-  refund(db, charged_to(page->pBt), keeps_half ? bytes / 2 : bytes);
+  if (is_main) db->meter.growth -= bytes;
+  refund(db, charged_to(page->pBt), is_main && db->meter.charges_rewrites ? bytes / 2 : bytes);
 }
 
 static void charge_sorter(VdbeSorter *sorter, int64_t record_bytes) {

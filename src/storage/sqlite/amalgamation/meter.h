@@ -14,6 +14,12 @@ enum RqliteMeterStop {
   kRqliteMeterInterrupted,  // only on this node
 };
 
+// The counts of the same names, at a point that a rollback can return to.
+struct RqliteDiskMark {
+  int64_t database_bytes;
+  int64_t growth;
+};
+
 struct RqliteMeter {
   int is_on;  // a client's statement runs
   enum RqliteMeterStop stop;
@@ -28,6 +34,10 @@ struct RqliteMeter {
   int64_t database_bytes;  // the part of these in the main and the temporary database
   int charges_rewrites;    // a row that replaces another one still takes space in a savepoint's
                            // journal
+  // The rows that the main database has gained, less those that it has lost. Unlike the counts
+  // above, it may be negative, and a rollback restores it exactly.
+  int64_t growth;
+  struct RqliteDiskMark committed;
 
   int64_t memory_bytes_max;  // 0: no limit
 

@@ -136,6 +136,12 @@ unsigned long rqlite_wal_frames(sqlite3 *database) {
 // The same if SQLite has not reported the last commit to the WAL hook, which it then never does. Otherwise 0.
 unsigned long rqlite_take_unreported_frames(sqlite3 *database) { return sqlite3WalCallback(wal_of(database)); }
 
+// The size of the main database with the commits in the WAL; 0 if that has none.
+long long rqlite_wal_database_bytes(sqlite3 *database) {
+  Wal *wal = wal_of(database);
+  return wal != 0 ? (long long)walIndexHdr(wal)->nPage * sqlite3BtreeGetPageSize(database->aDb[0].pBt) : 0;
+}
+
 // Lets the main database's cache hold `kib`, if PRAGMA cache_size allows less. Unlike that PRAGMA, this changes
 // nothing that a statement can see, such as the memory of its sorters.
 void rqlite_enlarge_cache(sqlite3 *database, int kib) {
