@@ -85,6 +85,28 @@ TEST(WriterHistoryTest, AlterColumnNeedsTheFourthLevel) {
   EXPECT_TRUE(is_syntax_error({}));
 }
 
+TEST(WriterHistoryTest, CaseSensitiveLikeEndsWithItsRequestEvenIfAStatementIsOpen) {
+  for (const bool is_fourth_level : {false, true}) {
+    SimFileSystem files;
+    MachineOnDisk member(files, {});
+    ASSERT_TRUE(member.open().ok());
+    const auto result_of = [&](const std::vector<std::string>& sql) {
+      const sqlite::Budget budget{.steps = is_fourth_level ? 1U << 30 : 0};
+      EXPECT_TRUE(
+          member.apply({{.sql = sql, .transaction = true, .unified = true, .budget = budget}})
+              .ok());
+      return replica::text_of(member.results[0]);
+    };
+    result_of({"CREATE VIRTUAL TABLE r USING rtree(id, a, b)", "CREATE TABLE t(a TEXT PRIMARY KEY)",
+               "INSERT INTO t VALUES('Ann')"});
+    const std::string search = "SELECT a FROM t WHERE a LIKE 'a%'";
+    const std::string during =
+        result_of({"INSERT INTO r VALUES(1, 1, 2)", "PRAGMA case_sensitive_like = 1", search});
+    EXPECT_EQ(during.find("Ann") == std::string::npos, is_fourth_level) << during;
+    EXPECT_NE(result_of({search}).find("Ann"), std::string::npos);
+  }
+}
+
 TEST(WriterHistoryTest, ViewWithoutTablesIsDefinedAnew) {
   TwoMembers().apply_each({{"CREATE VIEW v AS SELECT * FROM (SELECT 1)"},
                            {"SELECT * FROM v"},
