@@ -12,7 +12,7 @@
 namespace rqlite::undo {
 namespace {
 
-void note_adoptions_of(const Plan& plan, const IdHolders& holders, const Change& change,
+void note_adoptions_of(const Plan& plan, IdHolders& holders, const Change& change,
                        const State::Child& child, Notes& notes) {
   State& now = plan.states.now;
   const ForeignKey& link = *child.link;
@@ -49,7 +49,10 @@ void note_adoptions_of(const Plan& plan, const IdHolders& holders, const Change&
        each.next();) {
     const bool is_certain = each.integer(1) != 0;
     const Row row = each.row().subspan(2);
-    if (!is_certain && then.find(row) && is.find(row) && is.has_row_of(then)) continue;
+    if (!is_certain && then.find(row) && is.find(row) && is.has_row_of(then) &&
+        !holders.is_later_row(*child.table, row.subspan(values.size()))) {
+      continue;
+    }
     notes.add(each.row()[0], fmt::format("rows of {} {} to a later row with its id",
                                          child.table->name, is_certain ? "refer" : "may refer"));
   }
@@ -64,7 +67,7 @@ bool may_adopt(const Plan& plan, const Change& change) {
          !states.now.children_of(change.source).empty();
 }
 
-void note_adoptions(const Plan& plan, const IdHolders& holders, Notes& notes) {
+void note_adoptions(const Plan& plan, IdHolders& holders, Notes& notes) {
   for (const Change& change : plan.changes) {
     if (!may_adopt(plan, change)) continue;
     for (const State::Child& child : plan.states.now.children_of(change.source)) {

@@ -12,7 +12,8 @@ namespace rqlite::undo {
 // Whether the undo may bring back ids of this table that other rows refer to.
 bool may_adopt(const Plan& plan, const Change& change);
 
-// Notes a conflict for each such row. `holders` must follow the tables for which may_adopt().
-void note_adoptions(const Plan& plan, const IdHolders& holders, Notes& notes);
+// Notes a conflict for each such row. `holders` must follow the tables for which may_adopt(), and
+// their children.
+void note_adoptions(const Plan& plan, IdHolders& holders, Notes& notes);
 
 }  // namespace rqlite::undo

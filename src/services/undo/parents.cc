@@ -65,7 +65,7 @@ void note_lost_parents_of(Plan& plan, IdHolders& holders, const Change& change,
 }
 
 // Calls `visit` with the id and the detail of each breach, and with whether it is exempt.
-void judge_breaches(const Plan& plan, const Rules::Reference& rule,
+void judge_breaches(const Plan& plan, IdHolders& holders, const Rules::Reference& rule,
                     const std::function<void(Row, bool)>& visit) {
   // A foreign key that was added later holds without exemptions.
   const Table* old_child = plan.states.before.table(rule.child->name);
@@ -90,7 +90,8 @@ void judge_breaches(const Plan& plan, const Rules::Reference& rule,
   RowSearch is = search_child(plan.states.now, {rule.child, rule.link}, is_keyless);
   // A child that has changed since may be a later row, which means the present parent.
   judge([&](Row child) {
-    return was.find(child) && then.find(child) && is.find(child) && is.has_row_of(then);
+    return was.find(child) && then.find(child) && is.find(child) && is.has_row_of(then) &&
+           !holders.is_later_row(*rule.child, child.subspan(rule.link->columns.size()));
   });
 }
 
@@ -104,12 +105,12 @@ void note_lost_parents(Plan& plan, IdHolders& holders, Notes& notes) {
   }
 }
 
-bool note_exemptions(const Plan& plan, const Rules& rules) {
+bool note_exemptions(const Plan& plan, IdHolders& holders, const Rules& rules) {
   bool has_any = false;
   for (const Rules::Reference& rule : rules.references()) {
     Cursor add = plan.states.now.query(
         fmt::format("INSERT OR IGNORE INTO {} VALUES ({}, ?, ?)", plan.notes().name, rule.number));
-    judge_breaches(plan, rule, [&](Row breach, bool is_exempt) {
+    judge_breaches(plan, holders, rule, [&](Row breach, bool is_exempt) {
       if (is_exempt) add.run(breach);
       has_any |= is_exempt;
     });
@@ -117,7 +118,8 @@ bool note_exemptions(const Plan& plan, const Rules& rules) {
   return has_any;
 }
 
-void note_lapsed_exemptions(const Plan& plan, const Rules& rules, const std::string& notes) {
+void note_lapsed_exemptions(const Plan& plan, IdHolders& holders, const Rules& rules,
+                            const std::string& notes) {
   State& now = plan.states.now;
   for (const Rules::Reference& rule : rules.references()) {
     const std::string of_rule =
@@ -125,7 +127,7 @@ void note_lapsed_exemptions(const Plan& plan, const Rules& rules, const std::str
     if (!rule.is_about_parent || now.number("SELECT 1 " + of_rule) == 0) continue;
     Cursor add = now.query(fmt::format(
         "INSERT OR IGNORE INTO {} SELECT 0, id, 0 {} AND id = ? AND detail = ?", notes, of_rule));
-    judge_breaches(plan, rule, [&add](Row breach, bool is_exempt) {
+    judge_breaches(plan, holders, rule, [&add](Row breach, bool is_exempt) {
       if (!is_exempt) add.run(breach);
     });
   }

@@ -19,9 +19,10 @@ void note_lost_parents(Plan& plan, IdHolders& holders, Notes& notes);
 // Exempts the rows that break a rule only as they did before the write: they had no parent, or kept
 // their reference while the write changed the parent's key. Adds them to Plan::notes(), and returns
 // whether there are any.
-bool note_exemptions(const Plan& plan, const Rules& rules);
+bool note_exemptions(const Plan& plan, IdHolders& holders, const Rules& rules);
 // Notes a conflict for each of these whose child has changed since that call. `notes` is a table
 // like Plan::notes().
-void note_lapsed_exemptions(const Plan& plan, const Rules& rules, const std::string& notes);
+void note_lapsed_exemptions(const Plan& plan, IdHolders& holders, const Rules& rules,
+                            const std::string& notes);
 
 }  // namespace rqlite::undo

@@ -87,6 +87,9 @@ Names tables_with_needed_ids(const Plan& plan) {
     for (const IdColumn& id : id_columns_of(plan.states, change)) tables.insert(id.table);
     if (may_adopt(plan, change)) tables.insert(to_lower(change.source));
     // For parents.h.
+    for (const State::Child& child : plan.states.now.children_of(change.source)) {
+      if (child.table->key_is_rowid) tables.insert(to_lower(child.table->name));
+    }
     for (const ForeignKey& link : change.table.foreign_keys) {
       for (const IdColumn& id : ids_in_parent_key(plan.states, link)) {
         tables.insert(id.table);

@@ -69,18 +69,19 @@ const Table* child_that_needs(const Step& step, const Plan& plan) {
   return nullptr;
 }
 
-// The undo of a rename creates a table with the old counter, which would give out later ids again.
+// The undo of a rename gives the old name its old counter, which would give out later ids again.
 bool loses_counter(const Step& step, const Plan& plan) {
   const auto counter_in = [&step](const State& state) {
     const auto found = state.sequences().find(step.after->name);
     return found != state.sequences().end() ? found->second : 0;
   };
-  const auto may_be_old_name = [&step](const Step& each) {
-    return each.before != nullptr && each.before->is_table() &&
-           each.before->name != step.after->name && mentions(each.before->sql, "autoincrement");
+  const auto may_be_old_name = [&](const Object& each) {
+    return each.is_table() && each.name != step.after->name &&
+           mentions(each.sql, "autoincrement") &&
+           (plan.step("table", each.name) != nullptr || plan.written.all.contains(each.owner));
   };
   return counter_in(plan.states.now) != counter_in(plan.states.after) &&
-         std::ranges::any_of(plan.steps, may_be_old_name);
+         std::ranges::any_of(plan.states.before.objects(), may_be_old_name);
 }
 
 std::string conflict_of_drop(const Step& step, const Plan& plan) {

@@ -119,7 +119,7 @@ Script Undo::find_late_conflicts() {
   const StagingTable late{plan_->prefix + "late", plan_->notes().definition};
   now_->execute("BEGIN; " + late.create(true));
   note_conflicts_from_past(late.name);
-  note_lapsed_exemptions(*plan_, *rules_, late.name);
+  note_lapsed_exemptions(*plan_, *ids_, *rules_, late.name);
   std::vector<std::int64_t> ids;
   for (Cursor each = now_->query(
            fmt::format("SELECT id FROM {} WHERE id NOT IN (SELECT id FROM {} WHERE rule = 0)",
@@ -157,7 +157,7 @@ void Undo::mark_conflicts() {
   rules_.emplace(*plan_);
   run(rules_->statements());
   if (now_->number("SELECT 1 FROM " + rules_->conflicts()) == 0) return;
-  if (!note_exemptions(*plan_, *rules_)) return;
+  if (!note_exemptions(*plan_, *ids_, *rules_)) return;
   run(rules_->drop_tables());
   run(rules_->statements());
 }

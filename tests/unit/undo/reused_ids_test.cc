@@ -364,6 +364,20 @@ TEST(ReusedIdsTest, OrphanWithNullInItsKeyDoesNotStandForALaterChild) {
   }
 }
 
+TEST(ReusedIdsTest, OrphanStandsOnlyForTheSameChildWithTheSameForeignKey) {
+  for (const char* later :
+       {"DELETE FROM c; INSERT INTO c (p) VALUES (1)",
+        ("DROP TABLE c; CREATE TABLE c (id INTEGER PRIMARY KEY, p REFERENCES p (no));"
+         "INSERT INTO c VALUES (1, 1)")}) {
+    Timeline db(
+        "CREATE TABLE p (id INTEGER PRIMARY KEY, no UNIQUE);"
+        "CREATE TABLE c (id INTEGER PRIMARY KEY, p REFERENCES p (id)); INSERT INTO c VALUES (1, 1)",
+        {"INSERT INTO p VALUES (1, 1)"}, false);
+    db.later(later);
+    EXPECT_EQ(db.undo_and_list_conflicts(), "p id=1: rows of c refer to it") << later;
+  }
+}
+
 TEST(ReusedIdsTest, ChangesNothingAndReleasesWritesIfTheHoldFails) {
   Timeline db(kFamily, {"DELETE FROM c"});
   db.before_hold = [] { return Status(Code::kUnavailable, "too slow"); };
