@@ -172,7 +172,9 @@ void Writer::begin_request(const sqlite::Budget& budget, std::int64_t unix_milli
 }
 
 void Writer::count_growth() {
-  if (entry_.growth) growth_ += connection_->meter().growth();
+  const std::int64_t growth = connection_->meter().growth();
+  // A row counts for the WAL and for the main file, and its deletion frees only the latter.
+  if (entry_.growth) growth_ += growth < 0 ? growth / 2 : growth;
 }
 
 void Writer::abort_request() {

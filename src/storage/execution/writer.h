@@ -23,8 +23,8 @@ struct SessionState {
   sqlite::ChangeCounters counters;
   // Set by a client's PRAGMA foreign_keys; nullopt: the entry decides.
   std::optional<bool> foreign_keys;
-  // The sum of sqlite::Meter::growth() over all requests. The leader measures the free space before
-  // earlier entries are applied, so members take their growth off the budget.
+  // The disk space that all requests have added; see sqlite::Meter::growth(). The leader measures
+  // the free space before earlier entries are applied, so members take their growth off the budget.
   std::int64_t growth = 0;
 
   friend bool operator==(const SessionState&, const SessionState&) = default;

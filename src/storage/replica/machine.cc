@@ -194,7 +194,8 @@ void Machine::rescale() {
 
 void Machine::note_extent() {
   const Extent now{now_.state.session.growth, snapshotter_.wal_bytes_now(),
-                   writer_.connection().checkpointed_bytes()};
+                   writer_.connection().checkpointed_bytes(),
+                   writer_.connection().free_page_bytes()};
   MutexLock lock(extent_mutex_);
   extent_ = now;
 }

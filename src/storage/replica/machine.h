@@ -138,6 +138,7 @@ class Machine {
     std::int64_t growth = 0;  // see execution::SessionState
     std::uint64_t wal_bytes = 0;
     std::uint64_t database_bytes = 0;  // may be 0 if the main file has all of it
+    std::uint64_t free_page_bytes = 0;
   };
   [[nodiscard]] Extent extent() EXCLUDES(extent_mutex_);
 

@@ -30,8 +30,10 @@ sqlite::Budget Resources::budget_for(std::size_t batch_bytes) const {
                    kStepsPerDatabaseByte * database_bytes + kStepsPerRequestByte * batch_bytes;
   }
   if (free_bytes != UINT64_MAX) {
-    const std::uint64_t usable =
-        std::max(free_bytes + later_wal_bytes, unsaved_bytes) - unsaved_bytes;
+    // A budget counts each row for the WAL and for the main file. Both may have unused space.
+    const std::uint64_t disk = free_bytes - std::min(free_bytes, unsaved_bytes);
+    const std::uint64_t usable = std::min(disk + later_wal_bytes + free_page_bytes,
+                                          2 * (disk + std::min(later_wal_bytes, free_page_bytes)));
     // The rest is for the log, and for what the count leaves out.
     budget.disk_bytes =
         std::max(usable / 10 * 9, kDiskBytesMin + kDiskBytesPerRequestByte * batch_bytes);

@@ -20,6 +20,7 @@ struct Resources {
   std::int64_t growth = 0;
   std::uint64_t later_wal_bytes = 0;  // of the WAL's file, beyond that batch
   std::uint64_t unsaved_bytes = 0;    // by which the database exceeds its main file
+  std::uint64_t free_page_bytes = 0;
 
   // The budget of each request in a batch of `batch_bytes`.
   [[nodiscard]] sqlite::Budget budget_for(std::size_t batch_bytes) const;

@@ -25,8 +25,7 @@ struct Budget {
 
   // Takes off the disk space that other requests have used since the leader set this budget.
   void share_disk(std::uint64_t used_bytes, std::uint64_t request_bytes) {
-    constexpr std::uint64_t kFewRowsBytes = 64 << 10;
-    const std::uint64_t least = kFewRowsBytes + kDiskBytesPerRequestByte * request_bytes;
+    const std::uint64_t least = 1 + kDiskBytesPerRequestByte * request_bytes;
     disk_bytes =
         std::max(disk_bytes - std::min(disk_bytes, used_bytes), std::min(disk_bytes, least));
   }

@@ -20,6 +20,7 @@ extern "C" void rqlite_set_changes(sqlite3* database, sqlite3_int64 changes);
 extern "C" std::uint64_t rqlite_wal_frames(sqlite3* database);
 extern "C" std::uint64_t rqlite_take_unreported_frames(sqlite3* database);
 extern "C" long long rqlite_wal_database_bytes(sqlite3* database);
+extern "C" long long rqlite_free_page_bytes(sqlite3* database);
 extern "C" int rqlite_has_deferred_violations(sqlite3* database);
 extern "C" int rqlite_has_orphans(sqlite3* database);
 extern "C" void rqlite_enlarge_cache(sqlite3* database, int kib);
@@ -214,6 +215,10 @@ Connection::WalPosition Connection::wal_position() {
 
 std::uint64_t Connection::checkpointed_bytes() const {
   return static_cast<std::uint64_t>(rqlite_wal_database_bytes(database_));
+}
+
+std::uint64_t Connection::free_page_bytes() const {
+  return static_cast<std::uint64_t>(rqlite_free_page_bytes(database_));
 }
 
 void Connection::let_others_leave_wal() {

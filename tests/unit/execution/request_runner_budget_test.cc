@@ -126,8 +126,10 @@ TEST_P(BudgetTest, GrowthIsWhatTheMainDatabaseKeeps) {
     EXPECT_EQ(growth_after(sql), one) << sql.front();
   }
   EXPECT_EQ(growth_after({kLargeInsert, fails}, true), one);
+  EXPECT_EQ(growth_after({"DELETE FROM t"}), one / 2);
+  EXPECT_GT(machine_.machine().extent().free_page_bytes, 1'600'000U);
   ASSERT_TRUE(machine_.apply(replica::replacement_by("CREATE TABLE other(a)")).ok());
-  EXPECT_EQ(machine_.machine().extent().growth, one);
+  EXPECT_EQ(machine_.machine().extent().growth, one / 2);
 }
 
 TEST_P(BudgetTest, DeleteThatIsRolledBackGivesNoSpaceBack) {

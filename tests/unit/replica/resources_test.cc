@@ -41,11 +41,16 @@ TEST(ResourcesTest, LongestTimeoutDoesNotOverflow) {
   EXPECT_GE(patient.budget_for(0).steps, kGiga * kGiga);
 }
 
-TEST(ResourcesTest, BudgetIsOfTheLastBatchWithItsCheckpoint) {
-  EXPECT_EQ(
-      (Resources{.free_bytes = 4 * kGiga, .later_wal_bytes = kGiga, .unsaved_bytes = 3 * kGiga}
-           .budget_for(0)),
-      Resources{.free_bytes = 2 * kGiga}.budget_for(0));
+TEST(ResourcesTest, BudgetCountsUnusedSpaceOnlyForTheFileThatHasIt) {
+  const auto giga_for = [](Resources node) {
+    node.free_bytes = 30 * kGiga;
+    return node.budget_for(0).disk_bytes / kGiga;
+  };
+  EXPECT_EQ(giga_for({}), 27U);
+  EXPECT_EQ(giga_for({.unsaved_bytes = 10 * kGiga}), 18U);
+  EXPECT_EQ(giga_for({.later_wal_bytes = 10 * kGiga}), 36U);
+  EXPECT_EQ(giga_for({.later_wal_bytes = 500 * kGiga}), 54U);
+  EXPECT_EQ(giga_for({.free_page_bytes = 500 * kGiga}), 54U);
 }
 
 TEST(ResourcesTest, SpaceIsShortUnlessAllPagesFitBesideTheBudget) {

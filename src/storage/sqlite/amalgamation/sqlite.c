@@ -142,6 +142,16 @@ long long rqlite_wal_database_bytes(sqlite3 *database) {
   return wal != 0 ? (long long)walIndexHdr(wal)->nPage * sqlite3BtreeGetPageSize(database->aDb[0].pBt) : 0;
 }
 
+// The size of the main database's free pages; 0 if its header is not in the cache.
+long long rqlite_free_page_bytes(sqlite3 *database) {
+  Btree *tree = database->aDb[0].pBt;
+  DbPage *first = sqlite3PagerLookup(sqlite3BtreePager(tree), 1);
+  if (first == 0) return 0;
+  const long long pages = sqlite3Get4byte((const u8 *)sqlite3PagerGetData(first) + 36);
+  sqlite3PcacheRelease(first);
+  return pages * sqlite3BtreeGetPageSize(tree);
+}
+
 // Lets the main database's cache hold `kib`, if PRAGMA cache_size allows less. Unlike that PRAGMA, this changes
 // nothing that a statement can see, such as the memory of its sorters.
 void rqlite_enlarge_cache(sqlite3 *database, int kib) {
