@@ -6,7 +6,7 @@
 #include <string>
 
 #include "services/undo/id_columns.h"
-#include "services/undo/row_search.h"
+#include "services/undo/old_children.h"
 #include "services/undo/terms.h"
 
 namespace rqlite::undo {
@@ -39,8 +39,7 @@ void note_adoptions_of(const Plan& plan, IdHolders& holders, const Change& chang
     condition += fmt::format(" AND {} IS NULL", columns.front());
   }
   // Where history lacks the holders, only a child from the time of the write is no later row's.
-  RowSearch then = search_child(plan.states.after, child);
-  RowSearch is = search_child(now, child);
+  OldChildren old(plan.states, holders, child);
   now.execute(index_of_staged_rows(change.old_rows, *key));
   for (Cursor each = now.query(fmt::format(
            "SELECT o.id, {}, {}, {} FROM {} t CROSS JOIN {} o ON {} WHERE {}", had_later_holder,
@@ -48,11 +47,7 @@ void note_adoptions_of(const Plan& plan, IdHolders& holders, const Change& chang
            in_main(child.table->name), change.old_rows, join, condition));
        each.next();) {
     const bool is_certain = each.integer(1) != 0;
-    const Row row = each.row().subspan(2);
-    if (!is_certain && then.find(row) && is.find(row) && is.has_row_of(then) &&
-        !holders.is_later_row(*child.table, row.subspan(values.size()))) {
-      continue;
-    }
+    if (!is_certain && old.has(each.row().subspan(2))) continue;
     notes.add(each.row()[0], fmt::format("rows of {} {} to a later row with its id",
                                          child.table->name, is_certain ? "refer" : "may refer"));
   }

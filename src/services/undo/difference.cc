@@ -221,7 +221,7 @@ void stage_difference(const States& states, Change& change, const WrittenTables&
     return states.now.attempt().note(invalid(fmt::format(
         "the table {} has NULL in its primary key, and its columns hide the rowid", table.name)));
   }
-  std::vector<IdColumn> reused = id_columns_of(states, change);
+  std::vector<IdColumn> reused = id_columns_of(states, change.table);
   std::erase_if(reused, [&](const IdColumn& each) {
     return !change.is_in_key({each.column}) || !written.refilled.contains(each.table);
   });

@@ -47,19 +47,16 @@ bool has_ids(State& state, std::string_view table) {
   return found != nullptr && found->kind == Table::Kind::kOrdinary && found->key_is_rowid;
 }
 
-std::vector<IdColumn> id_columns_of(const States& states, const Change& change) {
+std::vector<IdColumn> id_columns_of(const States& states, const Table& table) {
   std::vector<IdColumn> all;
-  if (change.kind == Change::Kind::kCopy) return all;
-  if (change.table.key_is_rowid && has_ids(states.now, change.source) &&
-      has_ids(states.after, change.source)) {
-    all.push_back({change.table.key.columns.front(), nullptr, to_lower(change.source)});
+  if (table.key_is_rowid && has_ids(states.now, table.name) && has_ids(states.after, table.name)) {
+    all.push_back({table.key.columns.front(), nullptr, to_lower(table.name)});
   }
-  for (const ForeignKey& link : change.table.foreign_keys) {
+  for (const ForeignKey& link : table.foreign_keys) {
     for (std::size_t i = 0; i < link.columns.size(); i++) {
       Origins origins(states.now);
       origins.add_of(link, i);
-      for (const std::string& table : origins.tables)
-        all.push_back({link.columns[i], &link, table});
+      for (const std::string& name : origins.tables) all.push_back({link.columns[i], &link, name});
     }
   }
   return all;
@@ -74,7 +71,7 @@ std::vector<IdColumn> ids_in_parent_key(const States& states, const ForeignKey& 
     if (std::ranges::count(key->columns, column) > 0) continue;
     Origins origins(states.now);
     origins.add_of(*parent, column);
-    for (const std::string& table : origins.tables) all.push_back({column, &link, table});
+    for (const std::string& name : origins.tables) all.push_back({column, &link, name});
   }
   return all;
 }

@@ -5,7 +5,6 @@
 #include <string_view>
 #include <vector>
 
-#include "services/undo/change.h"
 #include "services/undo/state.h"
 
 namespace rqlite::undo {
@@ -24,8 +23,8 @@ struct IdColumn {
   [[nodiscard]] bool is_direct() const { return link != nullptr && link->parent == table; }
 };
 
-// Those of the change's table. They point into `change`.
-std::vector<IdColumn> id_columns_of(const States& states, const Change& change);
+// They point into `table`.
+std::vector<IdColumn> id_columns_of(const States& states, const Table& table);
 
 // A foreign key to a UNIQUE column does not hold the ids that identify its parent. These are the
 // columns of the present parent's primary key that do.

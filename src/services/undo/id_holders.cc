@@ -217,10 +217,6 @@ IdHolders::OfId IdHolders::of_id(const std::string& table, const ValueView& id) 
   return found;
 }
 
-bool IdHolders::is_later_row(const Table& table, Row locator) {
-  return table.key_is_rowid && of_id(to_lower(table.name), locator.front()).holder == kLater;
-}
-
 Names IdHolders::refilled() const {
   Names names;
   for (const auto& [name, table] : tables_) {

@@ -65,8 +65,6 @@ class IdHolders {
     bool is_given_by_write = false;  // it has had a holder of the kind kOfWrite
   };
   OfId of_id(const std::string& table, const sqlite::ValueView& id);
-  // Whether a later write has given the id of a present row to it. `locator`: as for the table.
-  bool is_later_row(const Table& table, Row locator);
   // SQL expressions: the present holder, or NULL if it has always been the original; and whether
   // the id has had a holder of the kind kOfWrite or kLater.
   [[nodiscard]] std::string holder_of(const std::string& table, const std::string& id) const;

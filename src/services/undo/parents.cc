@@ -10,6 +10,7 @@
 #include "common/base/text.h"
 #include "services/undo/id_columns.h"
 #include "services/undo/id_judge.h"
+#include "services/undo/old_children.h"
 #include "services/undo/reused_ids.h"
 #include "services/undo/row_search.h"
 
@@ -86,13 +87,8 @@ void judge_breaches(const Plan& plan, IdHolders& holders, const Rules::Reference
   const Change* change = plan.outgoing(rule.child->name);
   const bool is_keyless = change != nullptr && change->is_keyless;
   RowSearch was = search_child(plan.states.before, {rule.child, rule.link}, is_keyless);
-  RowSearch then = search_child(plan.states.after, {rule.child, rule.link}, is_keyless);
-  RowSearch is = search_child(plan.states.now, {rule.child, rule.link}, is_keyless);
-  // A child that has changed since may be a later row, which means the present parent.
-  judge([&](Row child) {
-    return was.find(child) && then.find(child) && is.find(child) && is.has_row_of(then) &&
-           !holders.is_later_row(*rule.child, child.subspan(rule.link->columns.size()));
-  });
+  OldChildren old(plan.states, holders, {rule.child, rule.link}, is_keyless);
+  judge([&](Row child) { return was.find(child) && old.has(child); });
 }
 
 }  // namespace

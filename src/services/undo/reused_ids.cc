@@ -84,11 +84,11 @@ class IdCheck {
 Names tables_with_needed_ids(const Plan& plan) {
   Names tables;
   for (const Change& change : plan.changes) {
-    for (const IdColumn& id : id_columns_of(plan.states, change)) tables.insert(id.table);
+    for (const IdColumn& id : id_columns_of(plan.states, change.table)) tables.insert(id.table);
     if (may_adopt(plan, change)) tables.insert(to_lower(change.source));
-    // For parents.h.
+    // For old_children.h and parents.h.
     for (const State::Child& child : plan.states.now.children_of(change.source)) {
-      if (child.table->key_is_rowid) tables.insert(to_lower(child.table->name));
+      for (const IdColumn& id : id_columns_of(plan.states, *child.table)) tables.insert(id.table);
     }
     for (const ForeignKey& link : change.table.foreign_keys) {
       for (const IdColumn& id : ids_in_parent_key(plan.states, link)) {
@@ -101,7 +101,7 @@ Names tables_with_needed_ids(const Plan& plan) {
 
 void note_reused_ids(Plan& plan, IdHolders& holders, Notes& notes) {
   for (const Change& change : plan.changes) {
-    for (const IdColumn& id : id_columns_of(plan.states, change)) {
+    for (const IdColumn& id : id_columns_of(plan.states, change.table)) {
       IdCheck check(plan, holders, notes, change, id);
       if (const auto relies = change.relies_on({id.column})) check.check_rows(*relies);
       if (id.link != nullptr && change.may_bring(id.link->columns)) check.check_parents();
@@ -110,7 +110,7 @@ void note_reused_ids(Plan& plan, IdHolders& holders, Notes& notes) {
 }
 
 bool refers_to_id(const States& states, const Change& change, const ForeignKey& link) {
-  return std::ranges::any_of(id_columns_of(states, change), [&link](const IdColumn& each) {
+  return std::ranges::any_of(id_columns_of(states, change.table), [&link](const IdColumn& each) {
     return each.link == &link && each.is_direct();
   });
 }

@@ -67,7 +67,7 @@ RowSearch search_child(State& state, const State::Child& child, bool is_keyless)
   const ForeignKey* link =
       table != nullptr ? table->counterpart(*child.table, *child.link) : nullptr;
   if (link == nullptr || link->parent != child.link->parent ||
-      link->parent_columns != child.link->parent_columns ||
+      parent_key_in(state, *link) != parent_key_in(state, *child.link) ||
       table->has_hidden_rowid != child.table->has_hidden_rowid ||
       !is_same_key(*table, table->key, *child.table, child.table->key)) {
     return {state, nullptr, std::nullopt};

@@ -215,7 +215,7 @@ void Rules::require_parent(const Change& change, const ForeignKey& link) {
 // undo brings back under that id.
 void Rules::require_holders(const Change& change) {
   const std::string children = change.old_rows + " o";
-  for (const IdColumn& id : id_columns_of(plan_.states, change)) {
+  for (const IdColumn& id : id_columns_of(plan_.states, change.table)) {
     require_holder(change, id, children, staged("o", {id.column}));
   }
   for (const ForeignKey& link : change.table.foreign_keys) {
