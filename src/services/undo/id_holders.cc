@@ -106,6 +106,10 @@ void IdHolders::follow_only(const Names& tables) {
 
 void IdHolders::add(const PastWrite& write) {
   if (write.is_failed_undo) return;
+  if (write.id.before() >= end_ && write.effect.tables != last_tables_) {
+    last_tables_ = write.effect.tables;
+    for (const auto& each : history::tables_of(write.effect)) written_later_.insert(to_lower(each));
+  }
   const auto add_table = [&](std::string_view spelled, std::span<const sqlite::IdRun> runs) {
     const std::string name = to_lower(spelled);
     Followed* const table = find(name, !is_restricted_ && write.id.before() >= begin_);
@@ -118,6 +122,7 @@ void IdHolders::add(const PastWrite& write) {
 }
 
 void IdHolders::add_gap() {
+  has_gap_ = true;
   for (auto& [name, table] : tables_) table.summary.is_unknown_later = true;
 }
 

@@ -60,6 +60,10 @@ class IdHolders {
     const auto found = tables_.find(table);
     return found != tables_.end() ? found->second.summary : Summary{.is_unknown_later = true};
   }
+  // Whether a later write may have written it, even if it is not followed.
+  [[nodiscard]] bool is_written_later(const std::string& table) const {
+    return has_gap_ || written_later_.contains(table);
+  }
   struct OfId {
     Holder holder = kOriginal;
     bool is_given_by_write = false;  // it has had a holder of the kind kOfWrite
@@ -105,6 +109,9 @@ class IdHolders {
   std::optional<Cursor> holders_of_id_;
   std::map<std::string, Followed> tables_;
   bool is_restricted_ = false;
+  Names written_later_;
+  std::string last_tables_;  // of the last later write, as encoded
+  bool has_gap_ = false;
 };
 
 }  // namespace rqlite::undo

@@ -2,23 +2,36 @@
 
 #include <algorithm>
 
+#include "common/base/text.h"
+
 namespace rqlite::undo {
+namespace {
+
+// The row of a join table has none: it belongs to its parents.
+bool has_own_key(const Table& table) {
+  return !table.key.columns.empty() &&
+         std::ranges::none_of(table.foreign_keys, [&table](const ForeignKey& link) {
+           return std::ranges::find_first_of(link.columns, table.key.columns) != link.columns.end();
+         });
+}
+
+}  // namespace
 
 OldChildren::OldChildren(const States& states, IdHolders& holders, const State::Child& child,
                          bool is_keyless)
     : holders_(holders),
       table_(*child.table),
-      ids_(id_columns_of(states, table_)),
+      name_(to_lower(table_.name)),
+      has_own_key_(has_own_key(table_)),
       then_(search_child(states.after, child, is_keyless)),
       is_(search_child(states.now, child, is_keyless)) {}
 
 bool OldChildren::has(Row values) {
   if (!then_.find(values) || !is_.find(values) || !is_.has_row_of(then_)) return false;
-  return std::ranges::none_of(ids_, [this](const IdColumn& id) {
-    return holders_.of_id(id.table, is_.value(id.column)).holder == IdHolders::kLater ||
-           (id.link == nullptr && table_.has_only_ids() &&
-            holders_.summary(id.table).is_unknown_later);
-  });
+  if (!holders_.is_written_later(name_)) return true;
+  if (!has_own_key_) return false;
+  if (!table_.key_is_rowid) return true;
+  return holders_.of_id(name_, is_.value(table_.key.columns.front())).holder != IdHolders::kLater;
 }
 
 }  // namespace rqlite::undo

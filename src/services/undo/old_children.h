@@ -1,8 +1,7 @@
 #pragma once
 
-#include <vector>
+#include <string>
 
-#include "services/undo/id_columns.h"
 #include "services/undo/id_holders.h"
 #include "services/undo/row_search.h"
 
@@ -12,7 +11,7 @@ namespace rqlite::undo {
 // since. Any other child may be a later row, which means a later parent.
 class OldChildren {
  public:
-  // All must outlive it, and `holders` must follow the tables of the child's ids. `is_keyless`: as
+  // All must outlive it, and `holders` must follow the child's table. `is_keyless`: as
   // in Change.
   OldChildren(const States& states, IdHolders& holders, const State::Child& child,
               bool is_keyless = false);
@@ -23,7 +22,8 @@ class OldChildren {
  private:
   IdHolders& holders_;
   const Table& table_;
-  const std::vector<IdColumn> ids_;
+  const std::string name_;
+  const bool has_own_key_;
   RowSearch then_;
   RowSearch is_;
 };

@@ -88,7 +88,7 @@ Names tables_with_needed_ids(const Plan& plan) {
     if (may_adopt(plan, change)) tables.insert(to_lower(change.source));
     // For old_children.h and parents.h.
     for (const State::Child& child : plan.states.now.children_of(change.source)) {
-      for (const IdColumn& id : id_columns_of(plan.states, *child.table)) tables.insert(id.table);
+      tables.insert(to_lower(child.table->name));
     }
     for (const ForeignKey& link : change.table.foreign_keys) {
       for (const IdColumn& id : ids_in_parent_key(plan.states, link)) {

@@ -179,7 +179,7 @@ TEST(MigratedKeysTest, OldChildWithANewReferenceIsALaterChild) {
 
 TEST(MigratedKeysTest, ChildOfAnotherTableIsALaterChild) {
   Timeline db(kPeople +
-                  "CREATE TABLE q (id INTEGER PRIMARY KEY, no, name, org);"
+                  "DROP TABLE m; CREATE TABLE q (id INTEGER PRIMARY KEY, no, name, org);"
                   "CREATE TABLE t (p REFERENCES q); INSERT INTO t VALUES (2)",
               {"DELETE FROM p WHERE id = 2"}, false);
   db.later("DROP TABLE p; " + kPeople.substr(0, kPeople.find(';')) + ";" +

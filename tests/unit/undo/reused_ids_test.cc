@@ -378,14 +378,16 @@ TEST(ReusedIdsTest, OrphanStandsOnlyForTheSameChildWithTheSameForeignKey) {
   }
 }
 
-TEST(ReusedIdsTest, OrphanOfAJoinTableBelongsToItsOtherParent) {
+TEST(ReusedIdsTest, EqualRowOfAJoinTableMayBeALaterOne) {
   for (const bool reuses : {false, true}) {
     Timeline db(
         "CREATE TABLE p (id INTEGER PRIMARY KEY); CREATE TABLE a (id INTEGER PRIMARY KEY);"
         "CREATE TABLE c (a REFERENCES a, p REFERENCES p, PRIMARY KEY (a, p));"
         "INSERT INTO a VALUES (1); INSERT INTO c VALUES (1, 1)",
         {"INSERT INTO p VALUES (1)"}, false);
-    db.later(reuses ? "DELETE FROM a; INSERT INTO a VALUES (NULL)" : "INSERT INTO a VALUES (2)");
+    if (reuses)
+      db.later(
+          "DELETE FROM c; DELETE FROM a; INSERT INTO a VALUES (1); INSERT INTO c VALUES (1, 1)");
     EXPECT_EQ(db.undo_and_list_conflicts(), reuses ? "p id=1: rows of c refer to it" : "");
   }
 }
