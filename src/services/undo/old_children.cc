@@ -29,9 +29,14 @@ OldChildren::OldChildren(const States& states, IdHolders& holders, const State::
 bool OldChildren::has(Row values) {
   if (!then_.find(values) || !is_.find(values) || !is_.has_row_of(then_)) return false;
   if (!holders_.is_written_later(name_)) return true;
-  if (!has_own_key_) return false;
+  // Now only its key can show that it is the same row.
+  const auto is_null = [this](std::size_t each) {
+    return is_.value(each).type == sqlite::ValueType::kNull;
+  };
+  if (!has_own_key_ || std::ranges::any_of(table_.key.columns, is_null)) return false;
   if (!table_.key_is_rowid) return true;
-  return holders_.of_id(name_, is_.value(table_.key.columns.front())).holder != IdHolders::kLater;
+  return !holders_.summary(name_).is_unknown_later &&
+         holders_.of_id(name_, is_.value(table_.key.columns.front())).holder != IdHolders::kLater;
 }
 
 }  // namespace rqlite::undo

@@ -244,8 +244,8 @@ class RandomMigrations {
         pick({"DELETE FROM notes", "DELETE FROM notes WHERE tag % 3 = {n}",
               "UPDATE {p} SET v = {fresh} WHERE {id} = {who}",
               "INSERT INTO notes (tag, by_id) VALUES ({fresh}, {who})",
-              "INSERT INTO notes (tag, by_slot) SELECT {fresh}, min(slot) FROM seats WHERE person "
-              "= {who}",
+              ("INSERT INTO notes (tag, by_slot) SELECT {fresh}, min(slot) FROM seats WHERE person "
+               "= {who}"),
               "INSERT INTO notes (tag, by_code) SELECT {fresh}, code FROM {p} WHERE {id} = {who}",
               "UPDATE notes SET by_id = {who} WHERE by_id NOT NULL AND tag % 2",
               "INSERT OR IGNORE INTO seats VALUES ({who}, 2, {fresh}, 0)",

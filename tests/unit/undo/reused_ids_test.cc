@@ -339,7 +339,7 @@ TEST(ReusedIdsTest, RestoredRowAdoptsOnlyItsOwnOrphansWhereHistoryLacksTheIds) {
     const std::string orphan = has_later_holder ? eve : "SELECT 1";
     Timeline rebuilt(kFamily, {"DELETE FROM p WHERE id = 2"}, false);
     rebuilt.later(rebuild("SELECT * FROM p"));
-    rebuilt.later_in_gap(orphan);
+    if (has_later_holder) rebuilt.later_in_gap(eve);
     EXPECT_EQ(rebuilt.undo_and_list_conflicts(),
               has_later_holder ? "p id=2: rows of c may refer to a later row with its id" : "");
 
@@ -359,7 +359,7 @@ TEST(ReusedIdsTest, OrphanWithNullInItsKeyDoesNotStandForALaterChild) {
         "CREATE TABLE p (id INTEGER PRIMARY KEY); CREATE TABLE c (id SERIAL PRIMARY KEY, p "
         "REFERENCES p); INSERT INTO c (p) VALUES (1)",
         {"INSERT INTO p VALUES (1)"}, false);
-    if (has_later_child) db.later("INSERT INTO c (p) VALUES (1)");
+    if (has_later_child) db.later("DELETE FROM c; INSERT INTO c (p) VALUES (1)");
     EXPECT_EQ(db.undo_and_list_conflicts(), has_later_child ? "p id=1: rows of c refer to it" : "");
   }
 }
@@ -367,6 +367,9 @@ TEST(ReusedIdsTest, OrphanWithNullInItsKeyDoesNotStandForALaterChild) {
 TEST(ReusedIdsTest, OrphanStandsOnlyForTheSameChildWithTheSameForeignKey) {
   for (const char* later :
        {"DELETE FROM c; INSERT INTO c (p) VALUES (1)",
+        ("CREATE TABLE n (id INTEGER PRIMARY KEY, p REFERENCES p (id)); INSERT INTO n VALUES (1, "
+         "1);"
+         "DROP TABLE c; ALTER TABLE n RENAME TO c"),
         ("DROP TABLE c; CREATE TABLE c (id INTEGER PRIMARY KEY, p REFERENCES p (no));"
          "INSERT INTO c VALUES (1, 1)")}) {
     Timeline db(
