@@ -71,7 +71,8 @@ def test_preview_refusal_and_skip(shop):
 
 
 def test_migration_is_undone_redone_and_undone_by_script(shop):
-    write(shop, "CREATE VIRTUAL TABLE f USING fts5(a)",
+    # Undo and redo rebuild the table, after which an id alone would not show the same customer.
+    write(shop, "ALTER TABLE customers ADD city", "CREATE VIRTUAL TABLE f USING fts5(a)",
           "CREATE TABLE s (id INTEGER PRIMARY KEY AUTOINCREMENT)",
           "CREATE TRIGGER x AFTER DELETE ON orders BEGIN INSERT INTO f VALUES ('gone'); END")
     before = dump(shop)
