@@ -370,6 +370,8 @@ TEST(ReusedIdsTest, OrphanStandsOnlyForTheSameChildWithTheSameForeignKey) {
         ("CREATE TABLE n (id INTEGER PRIMARY KEY, p REFERENCES p (id)); INSERT INTO n VALUES (1, "
          "1);"
          "DROP TABLE c; ALTER TABLE n RENAME TO c"),
+        ("DROP TABLE c; CREATE TABLE c (id INTEGER PRIMARY KEY, p REFERENCES p (id)) WITHOUT ROWID;"
+         "INSERT INTO c VALUES (1, 1)"),
         ("DROP TABLE c; CREATE TABLE c (id INTEGER PRIMARY KEY, p REFERENCES p (no));"
          "INSERT INTO c VALUES (1, 1)")}) {
     Timeline db(
