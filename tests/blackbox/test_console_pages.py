@@ -367,13 +367,14 @@ def test_backup_page_saves_and_restores(page, browser, shared):
     browser.click("compress with gzip")
     browser.click("Save a backup")
     saved = browser.downloads / "backup.sqlite3.gz"
-    eventually(saved.exists)
+    # The browser creates an empty file first.
+    eventually(lambda: saved.exists() and saved.stat().st_size > 0)
     browser.click("SQL text")
     browser.type("#tables", "orders")
     browser.click("compress with gzip")
     browser.click("Save a backup")
     text = browser.downloads / "backup.sql"
-    eventually(text.exists)
+    eventually(lambda: text.exists() and text.stat().st_size > 0)
     assert "CREATE TABLE orders" in text.read_text() and "customers" not in text.read_text()
     shared.client.must("DROP TABLE orders", "DROP TABLE customers")
     browser.click("Restore")

@@ -216,7 +216,7 @@ def test_saved_result_has_all_rows(page):
     browser.click("Save as CSV")
     browser.click("Save as JSON")
     table, tree = browser.downloads / "result.csv", browser.downloads / "result.json"
-    eventually(lambda: table.exists() and tree.exists())
+    eventually(lambda: all(each.exists() and each.stat().st_size > 0 for each in (table, tree)))
     assert table.read_text().split() == ["i", *map(str, range(1, 30001))]
     assert json.loads(tree.read_text())["values"][-1] == [30000]
 
