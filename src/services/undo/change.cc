@@ -9,7 +9,7 @@
 namespace rqlite::undo {
 
 bool Change::is_in_key(const Columns& columns) const {
-  return is_keyless || std::ranges::find_first_of(columns, table.key.columns) != columns.end();
+  return is_keyless || overlap(columns, table.key.columns);
 }
 
 bool Change::is_grouped(std::size_t column) const {

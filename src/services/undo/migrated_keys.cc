@@ -15,10 +15,6 @@
 namespace rqlite::undo {
 namespace {
 
-bool overlap(const Columns& a, const Columns& b) {
-  return std::ranges::find_first_of(a, b) != a.end();
-}
-
 // Compares what one foreign key means in two schemas. Use it once.
 class Meaning {
  public:

@@ -11,7 +11,7 @@ namespace {
 bool has_own_key(const Table& table) {
   return !table.key.columns.empty() &&
          std::ranges::none_of(table.foreign_keys, [&table](const ForeignKey& link) {
-           return std::ranges::find_first_of(link.columns, table.key.columns) != link.columns.end();
+           return overlap(link.columns, table.key.columns);
          });
 }
 

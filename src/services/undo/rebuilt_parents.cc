@@ -7,7 +7,6 @@
 #include <utility>
 
 #include "common/base/text.h"
-#include "services/history/entry.h"
 #include "services/undo/terms.h"
 
 namespace rqlite::undo {
@@ -30,31 +29,22 @@ RebuiltParents::RebuiltParents(const Plan& plan, const IdHolders& holders) {
         (change.kind == Change::Kind::kRows && holders.summary(name).is_unknown_in_write);
     Names descendants;
     if (is_rebuilt) add_descendants(plan.states.now, name, descendants);
-    if (!descendants.empty()) parents_.emplace(name, Parent{std::move(descendants)});
+    if (!descendants.empty()) descendants_.emplace(name, std::move(descendants));
   }
 }
 
-void RebuiltParents::add(const PastWrite& write) {
-  if (empty() || write.is_failed_undo) return;
-  for (const std::string& table : history::tables_of(write.effect)) {
-    for (auto& [name, parent] : parents_) {
-      if (parent.descendants.contains(to_lower(table))) parent.written = table;
-    }
-  }
-}
-
-void RebuiltParents::add_gap() {
-  for (auto& [name, parent] : parents_) parent.written = *parent.descendants.begin();
-}
-
-void RebuiltParents::note_conflicts(const Plan& plan, Notes& notes) const {
-  for (const auto& [name, parent] : parents_) {
+void RebuiltParents::note_conflicts(const Plan& plan, const IdHolders& holders,
+                                    Notes& notes) const {
+  for (const auto& [name, descendants] : descendants_) {
     const Change* change = plan.outgoing(name);
-    if (change == nullptr || parent.written.empty()) continue;
+    const auto written = std::ranges::find_if(descendants, [&holders](const std::string& each) {
+      return holders.is_written_later(each);
+    });
+    if (change == nullptr || written == descendants.end()) continue;
     for (const State::Child& child : plan.states.now.children_of(name)) {
       const KeptRow kept = kept_row(plan, *change, *child.link);
       plan.states.now.execute(kept.index);
-      notes.add_all("n", fmt::format("later rows of {} may refer to it", parent.written),
+      notes.add_all("n", fmt::format("later rows of {} may refer to it", *written),
                     fmt::format("{} n WHERE NOT {}", change->new_rows, kept.condition));
     }
   }

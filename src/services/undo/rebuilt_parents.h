@@ -5,7 +5,6 @@
 
 #include "services/undo/id_holders.h"
 #include "services/undo/notes.h"
-#include "services/undo/past.h"
 #include "services/undo/plan.h"
 
 namespace rqlite::undo {
@@ -19,19 +18,13 @@ class RebuiltParents {
   // `holders` has seen the undone writes.
   RebuiltParents(const Plan& plan, const IdHolders& holders);
 
-  [[nodiscard]] bool empty() const { return parents_.empty(); }
-  // Pass all later writes.
-  void add(const PastWrite& write);
-  void add_gap();
+  [[nodiscard]] bool empty() const { return descendants_.empty(); }
   // Notes a conflict for each row of such a table that the write may have given another key.
-  void note_conflicts(const Plan& plan, Notes& notes) const;
+  // `holders` has seen the later writes.
+  void note_conflicts(const Plan& plan, const IdHolders& holders, Notes& notes) const;
 
  private:
-  struct Parent {
-    Names descendants;
-    std::string written = {};  // one of them that a later write may have written
-  };
-  std::map<std::string, Parent> parents_;
+  std::map<std::string, Names> descendants_;  // of each rebuilt table
 };
 
 // Tests whether the table that replaces that of `change` has the row `n`, under the key that `link`

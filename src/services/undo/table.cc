@@ -145,6 +145,10 @@ void read_ordinary(Database& database, Table& table, const TableOptions& options
 
 }  // namespace
 
+bool overlap(const Columns& a, const Columns& b) {
+  return std::ranges::find_first_of(a, b) != a.end();
+}
+
 bool Index::makes_unique(const Columns& columns) const {
   return is_unique && is_plain && std::ranges::is_permutation(key.columns, columns);
 }

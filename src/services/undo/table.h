@@ -22,6 +22,8 @@ struct Column {
 // Positions in Table::columns.
 using Columns = std::vector<std::size_t>;
 
+bool overlap(const Columns& a, const Columns& b);
+
 // Columns, and how their values are compared.
 struct Key {
   Columns columns;

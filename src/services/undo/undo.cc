@@ -83,7 +83,6 @@ bool Undo::read_later(const Past::Visit& visit) {
   now_->execute("BEGIN");
   const Result<bool> is_complete = past_.read_later([&](const PastWrite& write) {
     ids_->add(write);
-    rebuilt_->add(write);
     if (visit) visit(write);
   });
   ids_->settle();
@@ -91,7 +90,6 @@ bool Undo::read_later(const Past::Visit& visit) {
   attempt_.note(is_complete.status());
   if (!is_complete.ok() || *is_complete) return true;
   ids_->add_gap();
-  rebuilt_->add_gap();
   return false;
 }
 
@@ -139,7 +137,7 @@ void Undo::note_conflicts_from_past(const std::string& table) {
   note_reused_ids(*plan_, *ids_, notes);
   note_adoptions(*plan_, *ids_, notes);
   note_lost_parents(*plan_, *ids_, notes);
-  rebuilt_->note_conflicts(*plan_, notes);
+  rebuilt_->note_conflicts(*plan_, *ids_, notes);
 }
 
 void Undo::mark_conflicts() {

@@ -57,7 +57,7 @@ class Undo {
 
  private:
   WrittenTables read_undone();
-  // Passes the writes that it has not seen to `ids_`, `rebuilt_` and `visit`. Returns false if some
+  // Passes the writes that it has not seen to `ids_` and `visit`. Returns false if some
   // are missing.
   bool read_later(const Past::Visit& visit);
   void follow_later_writes();
