@@ -11,7 +11,7 @@
 namespace rqlite {
 namespace {
 
-// Several times what the longest test takes on a slow machine.
+// Of CPU time: several times what the longest test takes on a slow machine, however busy that is.
 #ifndef __has_feature
 #define __has_feature(name) 0
 #endif
@@ -29,9 +29,9 @@ constexpr double kBusyShare = 0.02;
 std::string hanging_text;
 bool has_limit = true;
 // Of the current test. Only the signal handler uses them while it runs.
-int seconds = 0;
 int idle_seconds = 0;
 double used_seconds = 0;
+double used_before_test = 0;
 
 double processor_seconds() {
   timespec used{};
@@ -44,9 +44,8 @@ void on_alarm(int) {
   const double used = processor_seconds();
   const bool is_idle = used - used_seconds < kBusyShare * kLookSeconds;
   used_seconds = used;
-  seconds += kLookSeconds;
   idle_seconds = is_idle ? idle_seconds + kLookSeconds : 0;
-  if (idle_seconds < kIdleSecondsMax && (!has_limit || seconds < kSecondsMax)) {
+  if (idle_seconds < kIdleSecondsMax && (!has_limit || used - used_before_test < kSecondsMax)) {
     ::alarm(kLookSeconds);
     return;
   }
@@ -59,8 +58,8 @@ class TimeLimit final : public ::testing::EmptyTestEventListener {
     hanging_text = fmt::format("{}.{} hangs\n", test.test_suite_name(), test.name());
     // With many seeds, a test may take hours.
     has_limit = std::getenv("RQLITE_SEEDS") == nullptr;
-    seconds = idle_seconds = 0;
-    used_seconds = processor_seconds();
+    idle_seconds = 0;
+    used_before_test = used_seconds = processor_seconds();
     std::signal(SIGALRM, on_alarm);
     ::alarm(kLookSeconds);
   }
