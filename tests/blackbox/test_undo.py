@@ -14,6 +14,7 @@ at_scale = pytest.mark.skipif(not os.environ.get("RQLITE_AT_SCALE"), reason="RQL
 SHOP = ["CREATE TABLE customers (id INTEGER PRIMARY KEY, name)",
         "CREATE TABLE orders (id INTEGER PRIMARY KEY, customer REFERENCES customers ON DELETE CASCADE)",
         "INSERT INTO customers VALUES (1, 'ann'), (2, 'bob')", "INSERT INTO orders VALUES (10, 1), (20, 2)"]
+PEOPLE = "CREATE TABLE people (id INTEGER PRIMARY KEY, name)"
 STAGING = "SELECT count(*) FROM sqlite_schema WHERE name GLOB '_rqlite_undo_*'"
 
 
@@ -213,6 +214,24 @@ def test_rows_that_an_undo_deletes_and_inserts_again_stay_the_same_rows(shop):
     assert dump(shop) == before
     write(shop, "INSERT INTO orders VALUES (30, 1)")
     assert undo(shop, first)["restored"] == 2
+
+
+@pytest.mark.parametrize("later", [[], ["ALTER TABLE logins RENAME TO visits"]], ids=["stays", "renamed"])
+@pytest.mark.parametrize("empty", [
+    ["DELETE FROM people"],
+    ["DELETE FROM people", "ALTER TABLE accounts ADD COLUMN note"],
+    ["DROP TABLE people", PEOPLE],
+], ids=["refill", "refill and migration", "rebuild"])
+def test_later_grandchild_keeps_the_holder_of_its_id(shop, empty, later):
+    write(shop, PEOPLE, "INSERT INTO people VALUES (1, 'ann'), (2, 'bob')",
+          "CREATE TABLE accounts (id INTEGER PRIMARY KEY REFERENCES people DEFERRABLE INITIALLY DEFERRED)",
+          "INSERT INTO accounts VALUES (1), (2)", "CREATE TABLE logins (account REFERENCES accounts)")
+    swap = write(shop, "BEGIN", *empty, "INSERT INTO people (name) VALUES ('bob'), ('ann')", "COMMIT")
+    assert undo(shop, swap, "GET")["conflict_count"] == 0
+    write(shop, "INSERT INTO logins VALUES (1)", *later)
+    undo(shop, swap, status=409)
+    undo(shop, f"{swap}?skip=9")
+    assert shop.value("SELECT name FROM people WHERE id = 1") == "bob"
 
 
 def test_failed_undo_can_be_sent_again(shop):

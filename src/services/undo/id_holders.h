@@ -60,9 +60,10 @@ class IdHolders {
     const auto found = tables_.find(table);
     return found != tables_.end() ? found->second.summary : Summary{.is_unknown_later = true};
   }
-  // Whether a later write may have written it, even if it is not followed.
+  // Whether a later write may have written it, even if it is not followed. History lists a renamed
+  // table only under its old name.
   [[nodiscard]] bool is_written_later(const std::string& table) const {
-    return has_gap_ || written_later_.contains(table);
+    return has_gap_ || written_later_.contains(table) || states_.after.table(table) == nullptr;
   }
   struct OfId {
     Holder holder = kOriginal;

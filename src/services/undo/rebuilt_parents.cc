@@ -10,16 +10,6 @@
 #include "services/undo/terms.h"
 
 namespace rqlite::undo {
-namespace {
-
-void add_descendants(State& state, const std::string& table, Names& to) {
-  for (const State::Child& child : state.children_of(table)) {
-    const auto [name, is_new] = to.insert(to_lower(child.table->name));
-    if (is_new) add_descendants(state, *name, to);
-  }
-}
-
-}  // namespace
 
 RebuiltParents::RebuiltParents(const Plan& plan, const IdHolders& holders) {
   for (const Change& change : plan.changes) {
@@ -27,8 +17,7 @@ RebuiltParents::RebuiltParents(const Plan& plan, const IdHolders& holders) {
     const bool is_rebuilt =
         change.kind == Change::Kind::kDrop ||
         (change.kind == Change::Kind::kRows && holders.summary(name).is_unknown_in_write);
-    Names descendants;
-    if (is_rebuilt) add_descendants(plan.states.now, name, descendants);
+    Names descendants = is_rebuilt ? plan.states.now.descendants_of(name) : Names();
     if (!descendants.empty()) descendants_.emplace(name, std::move(descendants));
   }
 }

@@ -55,6 +55,25 @@ class IdCheck {
     }
   }
 
+  // The write may have given the id of one row to another. Rules finds the later children of that
+  // one, but the id also reaches further descendants, through rows that are old or restored.
+  void check_descendants() {
+    if (!summary_.is_refilled) return;
+    const std::string id = staged("n", {id_.column}).front();
+    for (const std::string& name : now_.descendants_of(id_.table)) {
+      if (!holders_.is_written_later(name)) continue;
+      const Table& table = *now_.table(name);
+      for (const IdColumn& each : id_columns_of(plan_.states, table)) {
+        if (each.table != id_.table || each.link == nullptr || each.is_direct()) continue;
+        notes_.add_all(
+            "n", fmt::format("later rows of {} may refer to it", table.name),
+            fmt::format("{} n WHERE {} AND {} IN (SELECT {} FROM {} t)", change_.new_rows,
+                        holders_.had_holder(id_.table, id, IdHolders::kOfWrite), id,
+                        named("t", table, {each.column}).front(), in_main(table.name)));
+      }
+    }
+  }
+
   void check_parents() {
     IdJudge judge(plan_, holders_, id_);
     const std::string id = staged("o", {id_.column}).front();
@@ -104,6 +123,7 @@ void note_reused_ids(Plan& plan, IdHolders& holders, Notes& notes) {
     for (const IdColumn& id : id_columns_of(plan.states, change.table)) {
       IdCheck check(plan, holders, notes, change, id);
       if (const auto relies = change.relies_on({id.column})) check.check_rows(*relies);
+      if (id.link == nullptr) check.check_descendants();
       if (id.link != nullptr && change.may_bring(id.link->columns)) check.check_parents();
     }
   }

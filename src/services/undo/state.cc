@@ -91,4 +91,16 @@ const std::vector<State::Child>& State::children_of(std::string_view parent) {
   return children_[to_lower(parent)];
 }
 
+Names State::descendants_of(std::string_view table) {
+  Names all;
+  for (std::vector<std::string_view> parents{table}; !parents.empty();) {
+    const std::vector<Child>& children = children_of(parents.back());
+    parents.pop_back();
+    for (const Child& child : children) {
+      if (all.insert(to_lower(child.table->name)).second) parents.emplace_back(child.table->name);
+    }
+  }
+  return all;
+}
+
 }  // namespace rqlite::undo

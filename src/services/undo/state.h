@@ -54,6 +54,8 @@ class State : public Database {
     const ForeignKey* link;
   };
   const std::vector<Child>& children_of(std::string_view parent);
+  // The tables that refer to it, however indirectly, in lower case.
+  Names descendants_of(std::string_view table);
 
   // The counters of AUTOINCREMENT, by the exact name of their table.
   [[nodiscard]] const std::map<std::string, std::int64_t>& sequences() const { return sequences_; }
