@@ -7,6 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from conftest import start_trio
+from disk import mount_small, unmount
 from members import CALM, INSERT, TABLE
 from node import eventually
 from recovery import forget_to_join, peers, put
@@ -85,19 +86,55 @@ def test_writes_that_fill_the_disk_only_together_do_not_stop_the_node(start_node
     assert node.client.value("SELECT count(*) FROM t") == (16 - refused) * 6000 + 1
 
 
+@pytest.fixture
+def crowded_node(start_node, home):
+    """Starts a node that has run `statements`, with an empty WAL and so much free space."""
+    disk = home / "disk"
+    mount_small(disk, 140)
+
+    def start(statements, free_mebibytes):
+        node = start_node("-history", "0", directory=disk / "node")
+        node.client.must(*statements)
+        assert node.client.send("POST", "/snapshot").status in (200, 204)
+        node.stop()
+        node.start()
+        (disk / "other").write_bytes(bytes(shutil.disk_usage(disk).free - (free_mebibytes << 20)))
+        return node
+
+    yield start
+    unmount(disk)
+
+
+def insert_kilobytes(count):
+    return f"INSERT INTO t(v) {NUMBERS} SELECT zeroblob(1000) FROM n LIMIT {count}"
+
+
+@pytest.mark.parametrize("query", ["", "?queue&wait"])
+def test_rewrite_beside_an_insert_that_takes_the_rest_does_not_stop_the_node(crowded_node, query):
+    node = crowded_node([TABLE, insert_kilobytes(14_000)], 72)
+    writes = ["UPDATE t SET v = randomblob(1000) WHERE rowid <= 14000", insert_kilobytes(32_000)]
+    with ThreadPoolExecutor(2) as pool:
+        list(pool.map(lambda sql: node.new_client(60).send("POST", "/db/execute" + query, [sql]), writes))
+    node.kill()
+    node.start()
+    node.client.must([INSERT, 1])
+
+
+def test_rewrites_that_fit_only_one_at_a_time_are_all_stored(crowded_node):
+    node = crowded_node([TABLE, insert_kilobytes(12_000)], 30)
+    with ThreadPoolExecutor(12) as pool:
+        for _ in pool.map(lambda _: node.new_client(60).must("UPDATE t SET v = randomblob(1000)"), range(36)):
+            pass
+    node.client.must([INSERT, 1])
+
+
 @pytest.mark.parametrize("statements", [
     [f"UPDATE t SET v = 1 WHERE rowid = {2 * i}" for i in range(1, 4000)],
     ["INSERT INTO t(rowid) VALUES" + ", ".join(f"({2 * i + 1})" for i in range(4000))],
 ], ids=["by key", "values"])
-def test_small_changes_to_more_pages_than_fit_are_refused(start_node, small_disk, statements):
-    node = start_node(directory=small_disk / "node")
-    node.client.must("CREATE TABLE t(v, b)",
-                     f"INSERT INTO t(rowid, v, b) {NUMBERS} "
-                     "SELECT 2 * i, 0, zeroblob(3000) FROM n LIMIT 4000")
-    assert node.client.send("POST", "/snapshot").status == 200
-    node.stop()
-    node.start()
-    (small_disk / "other").write_bytes(bytes(shutil.disk_usage(small_disk).free - (12 << 20)))
+def test_small_changes_to_more_pages_than_fit_are_refused(crowded_node, statements):
+    fill = f"INSERT INTO t(rowid, v, b) {NUMBERS} SELECT 2 * i, 0, zeroblob(3000) FROM n LIMIT 4000"
+    node = crowded_node(["CREATE TABLE t(v, b)", fill], 12)
     assert "disk is full" in node.client.execute(statements).text
     node.client.must("INSERT INTO t(v) VALUES(1)")
 

@@ -26,6 +26,7 @@ void append_varints(Bytes& to, Numbers... numbers) {
 // The flags of an entry.
 constexpr std::uint64_t kHasForeignKeys = 1;
 constexpr std::uint64_t kHasGrowth = 2;
+constexpr std::uint64_t kCountsRewrites = 4;
 
 // Differences wrap around.
 std::uint64_t step_between(std::int64_t from, std::int64_t to) {
@@ -49,7 +50,8 @@ class EntryReader {
     const std::uint64_t flags = number();
     header.foreign_keys = (flags & kHasForeignKeys) != 0;
     if ((flags & kHasGrowth) != 0) header.growth = protozero::decode_zigzag64(number());
-    header.budget = {number(), number(), number()};
+    const std::uint64_t rewritten_bytes = (flags & kCountsRewrites) != 0 ? number() : 0;
+    header.budget = {number(), number(), number(), rewritten_bytes};
     for (std::uint64_t left = number(); left > 0; left--) read_request(entry);
     return entry;
   }
@@ -109,9 +111,12 @@ void WritesBlock::add(const command::Header& header, std::span<const BytesView> 
 
   append_varints(plain_, header.index - index_, step_between(time_, header.unix_milliseconds));
   append_number(plain_, header.seed);
+  const std::uint64_t rewritten_bytes = header.budget.rewritten_bytes;
   append_varints(plain_, header.level,
-                 (header.foreign_keys ? kHasForeignKeys : 0) | (header.growth ? kHasGrowth : 0));
+                 (header.foreign_keys ? kHasForeignKeys : 0) | (header.growth ? kHasGrowth : 0) |
+                     (rewritten_bytes != 0 ? kCountsRewrites : 0));
   if (header.growth) append_varints(plain_, protozero::encode_zigzag64(*header.growth));
+  if (rewritten_bytes != 0) append_varints(plain_, rewritten_bytes);
   append_varints(plain_, header.budget.steps, header.budget.disk_bytes, header.budget.memory_bytes,
                  requests.size());
   index_ = header.index;

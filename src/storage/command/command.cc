@@ -32,6 +32,7 @@ struct CommandField {
     kIsNewCluster = 24,
     kErasesHistory = 25,
     kGrowth = 26,
+    kRewrittenBytes = 27,
   };
 };
 
@@ -62,6 +63,9 @@ Bytes encode_command(Bytes batch, const Header& header, const std::optional<Stre
   if (budget.disk_bytes != 0) writer.add_uint64(CommandField::kDiskBytes, budget.disk_bytes);
   if (budget.memory_bytes != 0) writer.add_uint64(CommandField::kMemoryBytes, budget.memory_bytes);
   if (header.growth) writer.add_sint64(CommandField::kGrowth, *header.growth);
+  if (budget.rewritten_bytes != 0) {
+    writer.add_uint64(CommandField::kRewrittenBytes, budget.rewritten_bytes);
+  }
   if (place) {
     writer.add_fixed64(CommandField::kEpoch, place->epoch);
     writer.add_fixed64(CommandField::kFirst, place->first);
@@ -195,6 +199,10 @@ std::optional<Command> decode_command(BytesView bytes) {
           break;
         case protozero::tag_and_type(CommandField::kMemoryBytes, protozero::pbf_wire_type::varint):
           command.header.budget.memory_bytes = reader.get_uint64();
+          break;
+        case protozero::tag_and_type(CommandField::kRewrittenBytes,
+                                     protozero::pbf_wire_type::varint):
+          command.header.budget.rewritten_bytes = reader.get_uint64();
           break;
         case protozero::tag_and_type(CommandField::kGrowth, protozero::pbf_wire_type::varint):
           command.header.growth = reader.get_sint64();

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <string_view>
+#include <utility>
 
 #include "storage/command/request.h"
 #include "storage/execution/user_scope.h"
@@ -54,8 +55,22 @@ bool DryRun::has_loop(BytesView request, const command::Header& header, Loops lo
   return false;
 }
 
-Status DryRun::check_fit(BytesView request, const command::Header& header,
-                         const std::function<bool()>& cancelled, const IsSpaceLeft& is_space_left) {
+Status DryRun::check_fit(BytesView request, command::Header& header,
+                         const std::function<bool()>& cancelled, const SpareBytes& spare_bytes) {
+  Status fit = check_once(request, header, cancelled, spare_bytes);
+  if (!std::exchange(has_failed_by_estimate_, false) || !writer_.is_open()) return fit;
+  command::Header unestimated = header;
+  unestimated.budget.rewritten_bytes = 0;
+  runner_.abandon();
+  fit = check_once(request, unestimated, cancelled, spare_bytes);
+  if (fit.code() != Code::kDiskFull) {
+    header.budget.rewritten_bytes = std::min(header.budget.rewritten_bytes, rewritten_bytes_);
+  }
+  return fit;
+}
+
+Status DryRun::check_once(BytesView request, const command::Header& header,
+                          const std::function<bool()>& cancelled, const SpareBytes& spare_bytes) {
   writer_.set_up_for(header);
   runner_.stay_in_group(false);
   // As on the members: in a group if possible, and otherwise once more, alone.
@@ -63,7 +78,7 @@ Status DryRun::check_fit(BytesView request, const command::Header& header,
   const auto fit_in = [&](Mode mode) {
     return run(request, header, cancelled, Nanos::max(), mode, [&](const Run& done) {
       must_run_alone = done.must_run_alone;
-      return done.timed_out ? Status() : fit_of(done, is_space_left);
+      return done.timed_out ? Status() : fit_of(done, spare_bytes);
     });
   };
   const Status in_group = must_run_alone ? Status() : fit_in(Mode::kInTransaction);
@@ -73,19 +88,24 @@ Status DryRun::check_fit(BytesView request, const command::Header& header,
   return alone.ok() ? in_group : alone;
 }
 
-Status DryRun::fit_of(const Run& run, const IsSpaceLeft& is_space_left) {
+Status DryRun::fit_of(const Run& run, const SpareBytes& spare_bytes) {
   sqlite::Connection& connection = writer_.connection();
   const sqlite::Meter& meter = connection.meter();
   // The disk comes first, because the members store a part of a request that exceeds another limit.
-  if (meter.exceeded() == sqlite::Meter::Limit::kDisk)
+  if (meter.exceeded() == sqlite::Meter::Limit::kDisk) {
+    has_failed_by_estimate_ = meter.has_estimated_rewrites();
     return {Code::kDiskFull, meter.excess().text};
+  }
   RETURN_IF_ERROR(run.trouble);
   if (!connection.is_autocommit())
     RETURN_IF_ERROR(sqlite::status_of(connection.write_out(), "apply"));
   const Result<std::uint64_t> bytes = connection.database_bytes();
   if (!bytes.ok()) return bytes.error();
-  if (!is_space_left(*bytes - std::min(*bytes, run.bytes_before)))
-    return {Code::kDiskFull, "disk is full"};
+  const std::optional<std::uint64_t> spare =
+      spare_bytes(*bytes - std::min(*bytes, run.bytes_before));
+  if (!spare) return {Code::kDiskFull, "disk is full"};
+  const std::uint64_t budget = meter.budget().disk_bytes;
+  rewritten_bytes_ = budget - std::min(budget, meter.disk_bytes_peak() + *spare);
   if (!meter.excess().ok()) return {Code::kTooLarge, meter.excess().text};
   const auto& results = run.result.statements;
   const auto too_big =

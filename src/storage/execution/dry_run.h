@@ -35,13 +35,16 @@ class DryRun {
   // compile yet. All other statements change one row at most.
   enum class Loops { kOfWrites, kAll };
   bool has_loop(BytesView request, const command::Header& header, Loops loops);
-  // Is called with the bytes by which the next checkpoint would extend the main file.
-  using IsSpaceLeft = std::function<bool(std::uint64_t growth)>;
-  // Returns kDiskFull if the disk has no space for the request's changes, or if `is_space_left`
-  // returns false while they are on it, and kTooLarge if it exceeds another limit of the header's
-  // budget. Returns ok if it fits, and as soon as `cancelled` returns true.
-  Status check_fit(BytesView request, const command::Header& header,
-                   const std::function<bool()>& cancelled, const IsSpaceLeft& is_space_left);
+  // Is called while the request's changes are on the disk, with the bytes by which the next
+  // checkpoint would extend the main file. Returns how many are to spare; nullopt: too few are
+  // free.
+  using SpareBytes = std::function<std::optional<std::uint64_t>(std::uint64_t growth)>;
+  // Returns kDiskFull if the disk has no space for the request's changes, and kTooLarge if it
+  // exceeds another limit of the header's budget. Returns ok if it fits, and as soon as `cancelled`
+  // returns true. If only the budget's estimate of rewritten pages is too large, it lowers that to
+  // what it has measured.
+  Status check_fit(BytesView request, command::Header& header,
+                   const std::function<bool()>& cancelled, const SpareBytes& spare_bytes);
 
  private:
   struct Run {
@@ -53,15 +56,19 @@ class DryRun {
   };
   enum class Mode : std::uint8_t { kInTransaction, kAlone };
 
+  Status check_once(BytesView request, const command::Header& header,
+                    const std::function<bool()>& cancelled, const SpareBytes& spare_bytes);
   // Runs the request, calls `inspect`, and undoes all. Returns the error of `inspect`, or of
   // undoing.
   Status run(BytesView request, const command::Header& header, const std::function<bool()>& expired,
              Nanos at_most, Mode mode, const std::function<Status(const Run&)>& inspect);
   // Precondition: the request has run, and did not time out.
-  Status fit_of(const Run& run, const IsSpaceLeft& is_space_left);
+  Status fit_of(const Run& run, const SpareBytes& spare_bytes);
 
   Writer& writer_;
   RequestRunner runner_;
+  bool has_failed_by_estimate_ = false;
+  std::uint64_t rewritten_bytes_ = 0;  // of the last request: its budget, less rows and spare bytes
 };
 
 }  // namespace rqlite::execution

@@ -134,7 +134,10 @@ Status GroupApply::run_group(std::size_t end) {
         note_changes(item);
         break;
       case RequestRunner::Outcome::kTrouble:
-        return give_up(mark, at, runner_.trouble());
+        if (runner_.trouble().code() != Code::kDiskFull)
+          return give_up(mark, at, runner_.trouble());
+        // Alone, its statements need no journal.
+        [[fallthrough]];
       case RequestRunner::Outcome::kUngroup:
         ungrouped_++;
         RETURN_IF_ERROR(give_up(mark, at, {}));

@@ -3,6 +3,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "common/base/clock.h"
 #include "common/base/result.h"
@@ -109,11 +110,11 @@ class Writer {
   // Holds the request that runs next to `budget`. From level 4 on, its current time is
   // `unix_milliseconds`; 0: that of its entry.
   void begin_request(const sqlite::Budget& budget, std::int64_t unix_milliseconds);
-  // Call once it has stored all that it will.
-  void count_growth();
   // Call when it has exceeded that. From then on, the session is the same whether or not the last
   // statement has run: its counters are those from before the request.
   void abort_request();
+  // Call once it has stored all that it will.
+  void count_growth();
   [[nodiscard]] RunningRequest& running() { return *running_; }
 
   // A number that grows whenever the schema or its statistics may have changed.
@@ -136,6 +137,10 @@ class Writer {
   // of the session. Precondition: commits are held.
   Result<Mark> mark();
   Status put_back(const Mark& mark);
+  // Those that the WAL has gained since the last mark().
+  [[nodiscard]] std::vector<std::uint32_t> written_pages() const {
+    return pending_.written_pages();
+  }
   // Call between two statements outside of a transaction, so that a request with many commits does
   // not fill the disk. After an error, only put_back() may follow.
   sqlite::Error compact_wal() { return pending_.compact(budget().disk_bytes); }

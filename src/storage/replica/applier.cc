@@ -155,6 +155,7 @@ bool Applier::work() {
   if (is_held_up(status) && !installs && !is_stopping()) return true;
   // The snapshot also replaces entries that could not be applied.
   if (installs && (status.ok() || is_held_up(status))) status = install();
+  if (status.ok()) status = machine_.make_space();  // for dry runs
   if (status.ok()) run_jobs(&machine_);
   if (status.ok()) status = machine_.poll_snapshots();
   if (status.ok()) {

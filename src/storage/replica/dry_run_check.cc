@@ -33,11 +33,20 @@ bool has_few_statements(BytesView request, const command::Header& header,
   return command::RequestReader(request).count_up_to(few + 1) <= few;
 }
 
+void add_pages(std::vector<std::uint32_t>& sorted, std::vector<std::uint32_t> more) {
+  std::erase_if(more,
+                [&sorted](std::uint32_t page) { return std::ranges::binary_search(sorted, page); });
+  std::ranges::sort(more);
+  const auto added =
+      sorted.insert(sorted.end(), more.begin(), std::unique(more.begin(), more.end()));
+  std::inplace_merge(sorted.begin(), added, sorted.end());
+}
+
 }  // namespace
 
-Status DryRunCheck::check_request(Machine& machine, const command::Header& header,
+Status DryRunCheck::check_request(Machine& machine, command::Header& header,
                                   const Resources& resources, BytesView request,
-                                  std::size_t batch_bytes,
+                                  std::size_t batch_bytes, Pages& earlier,
                                   const std::function<Status()>& ended) const {
   const bool enforces_budget = has_no_budget(header, resources);
   using Loops = execution::DryRun::Loops;
@@ -53,11 +62,20 @@ Status DryRunCheck::check_request(Machine& machine, const command::Header& heade
       !dry_run.has_loop(request, header, enforces_budget ? Loops::kAll : Loops::kOfWrites)) {
     return {};
   }
-  const auto is_space_left = [&](std::uint64_t growth) {
-    return measure_().free_bytes >= growth + (batch_bytes < kSpareSegmentBytes ? 0 : batch_bytes);
+  const Result<std::uint64_t> page_bytes = (*writer)->connection().page_bytes();
+  if (!page_bytes.ok()) return page_bytes.error();
+  // No checkpoint comes between the requests of a batch, but its WAL keeps each page only once.
+  const std::uint64_t reserved = measure_().wal_bytes_max() + earlier.size() * *page_bytes +
+                                 (batch_bytes < kSpareSegmentBytes ? 0 : batch_bytes);
+  Pages written;
+  const auto spare_bytes = [&](std::uint64_t growth) -> std::optional<std::uint64_t> {
+    written = (*writer)->written_pages();
+    const std::uint64_t free = measure_().free_bytes;
+    return free < growth + reserved ? std::nullopt : std::optional(free - growth - reserved);
   };
-  Status fit = dry_run.check_fit(request, header, [&] { return !ended().ok(); }, is_space_left);
+  Status fit = dry_run.check_fit(request, header, [&] { return !ended().ok(); }, spare_bytes);
   RETURN_IF_ERROR(ended());
+  if (fit.code() != Code::kDiskFull) add_pages(earlier, std::move(written));
   // The members will stop the request themselves, and keep its earlier statements.
   if (fit.code() == Code::kTooLarge && !enforces_budget) return {};
   return fit;
@@ -68,7 +86,7 @@ bool DryRunCheck::is_needed(const command::Header& header, const Resources& reso
   return resources.is_short_of_space(batch_bytes) || has_no_budget(header, resources);
 }
 
-Status DryRunCheck::run(Machine& machine, const command::Header& header, const Resources& resources,
+Status DryRunCheck::run(Machine& machine, command::Header& header, const Resources& resources,
                         const std::optional<command::StreamPlace>& place, Bytes& batch,
                         const std::function<Status()>& ended) {
   const std::optional<command::Command> decoded = command::decode_command(batch);
@@ -77,12 +95,15 @@ Status DryRunCheck::run(Machine& machine, const command::Header& header, const R
   const auto before = std::ranges::find_if(checked_, [&](const Checked& each) {
     return each.place == place && each.refusals.size() == requests.size();
   });
-  Refusals refusals = before == checked_.end() ? Refusals() : before->refusals;
+  Checked checked = before == checked_.end() ? Checked{place} : *before;
+  Refusals& refusals = checked.refusals;
   command::Header bounded = header;
   if (has_no_budget(header, resources)) bounded.budget = resources.budget_for(batch.size());
+  const std::uint64_t estimate = bounded.budget.rewritten_bytes;
+  Pages written;
   while (refusals.size() < requests.size()) {
-    Status fit =
-        check_request(machine, bounded, resources, requests[refusals.size()], batch.size(), ended);
+    Status fit = check_request(machine, bounded, resources, requests[refusals.size()], batch.size(),
+                               written, ended);
     if (fit.code() == Code::kDiskFull && place && !resources.is_disk_full()) {
       refusals.emplace_back("disk is full: the request needs more space than is free");
     } else if (fit.ok() || fit.code() == Code::kTooLarge) {
@@ -91,9 +112,12 @@ Status DryRunCheck::run(Machine& machine, const command::Header& header, const R
       return fit;
     }
   }
+  if (bounded.budget.rewritten_bytes < estimate)
+    checked.rewritten_bytes = bounded.budget.rewritten_bytes;
+  header.budget.rewritten_bytes = std::min(header.budget.rewritten_bytes, checked.rewritten_bytes);
   if (place && before == checked_.end()) {
     if (checked_.size() == kCheckedBatchesMax) checked_.pop_front();
-    checked_.push_back({*place, refusals});
+    checked_.push_back(checked);
   }
   if (std::ranges::all_of(refusals, &std::string::empty)) return {};
   Bytes changed;

@@ -18,10 +18,10 @@ namespace rqlite::replica {
 
 class Machine;
 
-// Keeps writes out of the log that no budget in their entry can stop. It takes as long as the
+// Checks the writes that no budget in their entry can judge. It takes as long as the
 // write, so it is only for two cases:
-// - The leader is_short_of_space(). Only a dry run can tell how many pages a statement changes, and
-//   all later entries would wait for space that may never come.
+// - The leader is_short_of_space(). Only a dry run can tell how many pages a statement changes. The
+//   budget's estimate would refuse writes that fit.
 // - The cluster's level is below 4, so that entries have no budget.
 //
 // Threads: that which applies entries, between two batches.
@@ -36,8 +36,9 @@ class DryRunCheck {
   // Returns kDiskFull if a request in `batch` does not fit. In the batch of a queue, which has a
   // `place`, such a request is replaced by one that fails, unless the disk is full for all. So is
   // any request that exceeds the budget that its entry cannot have. Returns the error of `ended` as
-  // soon as it is one.
-  Status run(Machine& machine, const command::Header& header, const Resources& resources,
+  // soon as it is one. It may lower the estimate of the header's budget, as DryRun::check_fit()
+  // does.
+  Status run(Machine& machine, command::Header& header, const Resources& resources,
              const std::optional<command::StreamPlace>& place, Bytes& batch,
              const std::function<Status()>& ended);
 
@@ -45,12 +46,16 @@ class DryRunCheck {
   // For each request, why it does not fit; empty if it does.
   using Refusals = std::vector<std::string>;
   struct Checked {
-    command::StreamPlace place;
-    Refusals refusals;
+    std::optional<command::StreamPlace> place;
+    Refusals refusals = {};
+    std::uint64_t rewritten_bytes = UINT64_MAX;  // the estimate, if it was lowered
   };
 
-  Status check_request(Machine& machine, const command::Header& header, const Resources& resources,
-                       BytesView request, std::size_t batch_bytes,
+  // The pages that the earlier requests of a batch have written: sorted, each once.
+  using Pages = std::vector<std::uint32_t>;
+
+  Status check_request(Machine& machine, command::Header& header, const Resources& resources,
+                       BytesView request, std::size_t batch_bytes, Pages& earlier,
                        const std::function<Status()>& ended) const;
 
   const std::function<Resources()> measure_;

@@ -10,6 +10,7 @@
 #include "storage/command/command.h"
 #include "storage/command/request.h"
 #include "storage/dedup/outcome_journal.h"
+#include "storage/execution/dry_run.h"
 #include "storage/raft/members.h"
 #include "storage/replica/cluster_view.h"
 #include "storage/replica/membership.h"
@@ -96,7 +97,8 @@ Status Machine::take_batch() {
         return {Code::kFailed,
                 command::needs_later_release(name_of_entry(entry), raise->level, raise->release)};
       }
-      if (batch_.size() > 1 && begins_batch(*command)) {
+      const bool is_alone = may_fill_disk(*command);
+      if (batch_.size() > 1 && (is_alone || begins_batch(*command))) {
         todo_.push_front(std::move(batch_.back()));
         batch_.pop_back();
         work.pop_back();
@@ -105,7 +107,7 @@ Status Machine::take_batch() {
       }
       batch_appended_at_ = WallTime(std::chrono::milliseconds(command->header.unix_milliseconds));
       task_ = command->task;
-      ends = command->has_task();
+      ends = is_alone || command->has_task();
       if (now_.state.awaits_backup && !command->requests.empty()) {
         // It uses up neither its place in a queue's stream nor its number, so it can come again.
         place.is_refused = true;
@@ -131,6 +133,30 @@ Status Machine::take_batch() {
   }
   groups_.start(std::move(work), observer_ != nullptr && observer_->wants_effects());
   return {};
+}
+
+Status Machine::make_space() {
+  const TimePoint now = writer_.clock().now();
+  if (options_.measure && (now >= measure_at_ || unmeasured_bytes_ > options_.small_wal_bytes)) {
+    resources_ = options_.measure();
+    measure_at_ = now + Resources::kMeasureEvery;
+    unmeasured_bytes_ = 0;
+  }
+  if (!resources_.is_short_of_space()) return {};
+  const bool is_large =
+      snapshotter_.wal_bytes_now() > std::max(options_.small_wal_bytes, resources_.wal_bytes_max());
+  return is_large ? snapshotter_.empty_wal(now_) : Status();
+}
+
+bool Machine::may_fill_disk(const command::Command& command) {
+  if (!resources_.is_short_of_space() || command.requests.empty()) return false;
+  if (batch_.size() == 1 && todo_.empty()) return true;  // it is alone anyway
+  const Result<execution::Writer*> writer = writer_.for_dry_runs();
+  if (!writer.ok()) return true;
+  execution::DryRun dry_run(**writer);
+  return std::ranges::any_of(command.requests, [&](BytesView request) {
+    return dry_run.has_loop(request, command.header, execution::DryRun::Loops::kOfWrites);
+  });
 }
 
 bool Machine::begins_batch(const command::Command& command) const {
@@ -164,6 +190,7 @@ Status Machine::resume() {
     }
     if (now_.state.level > command::kLevelMax) return make_way();
     if (todo_.empty()) return {};
+    RETURN_IF_ERROR(make_space());
     RETURN_IF_ERROR(take_batch());
   }
 }
@@ -271,6 +298,7 @@ void Machine::finish_batch(Nanos took, std::uint64_t wal_bytes) {
   appended_at_ = batch_appended_at_;
   snapshotter_.note_applied(bytes, took);
   scale_.note({bytes, wal_bytes, took});
+  unmeasured_bytes_ += wal_bytes;
   if (observer_ != nullptr) observer_->on_applied(work, now_.index, now_.state, took);
   if (options_.on_batch) options_.on_batch();
   // Release readers first, so that a client that is told of its write can read it.

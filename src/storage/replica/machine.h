@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 #include <cstdint>
 #include <deque>
@@ -19,6 +20,7 @@
 #include "storage/raft/state_machine.h"
 #include "storage/replica/applied_index.h"
 #include "storage/replica/change_sink.h"
+#include "storage/replica/resources.h"
 #include "storage/replica/skipped_requests.h"
 #include "storage/replica/write.h"
 #include "storage/replica/write_scale.h"
@@ -75,10 +77,11 @@ class Machine {
     // everywhere.
     std::function<void()> on_batch = {};
     OnScrubStep on_scrub_step = {};
-    ChangeSink* changes = nullptr;                 // gets the changed rows; null: nobody wants them
-    std::size_t changes_bytes_max = 1 << 20;       // in a part of an entry's rows
-    SkippedRequests skipped = {};                  // only in a recovery, which makes a new cluster
-    std::function<std::uint64_t()> headroom = {};  // see WriteScale
+    ChangeSink* changes = nullptr;            // gets the changed rows; null: nobody wants them
+    std::size_t changes_bytes_max = 1 << 20;  // in a part of an entry's rows
+    SkippedRequests skipped = {};             // only in a recovery, which makes a new cluster
+    std::function<Resources()> measure = {};  // those of this node; null: they are unknown
+    std::uint64_t small_wal_bytes = 1 << 20;  // worth neither a measurement nor a snapshot
   };
 
   // All must outlive *this. `self` is this node; `state` is `snapshotter`'s last record.
@@ -115,6 +118,9 @@ class Machine {
   // See WriteScale::Sizes. From any thread.
   [[nodiscard]] std::size_t batch_bytes_wanted() const { return batch_bytes_wanted_; }
 
+  // While space is short, the leader has only checked that each entry fits by itself. So this
+  // empties a large WAL, which is not possible within a batch. Precondition: as for the next one.
+  Status make_space();
   // Does the snapshot work that is due. Precondition: the last apply() or resume() returned ok.
   Status poll_snapshots();
   [[nodiscard]] TimePoint snapshots_due() const { return snapshotter_.due(); }
@@ -158,6 +164,8 @@ class Machine {
     std::optional<dedup::ForwardedWrites::Answer> answer;  // what the first copy did
   };
 
+  // Whether space is short, and the command may rewrite many pages. It is then a batch of its own.
+  [[nodiscard]] bool may_fill_disk(const command::Command& command);
   // Whether the command must be the first of its batch.
   [[nodiscard]] bool begins_batch(const command::Command& command) const;
   // Ensures that a write queue's batches are applied once and in order.
@@ -224,7 +232,10 @@ class Machine {
 
   const raft::RaftId self_;
   const Options options_;
-  WriteScale scale_{options_.headroom};
+  Resources resources_;
+  TimePoint measure_at_;
+  std::uint64_t unmeasured_bytes_ = 0;  // written to the WAL since `resources_` was measured
+  WriteScale scale_{[this] { return std::min(resources_.memory_bytes, resources_.free_bytes); }};
   std::atomic<std::size_t> batch_bytes_wanted_{0};
   Mutex mutex_;
   BatchListener* listener_ GUARDED_BY(mutex_) = nullptr;

@@ -9,8 +9,6 @@
 namespace rqlite::replica {
 namespace {
 
-constexpr std::chrono::milliseconds kMeasureEvery{100};
-
 // Whether `batch`, from another node, is one well-formed request. A malformed entry would stop
 // every member.
 bool is_forwardable(BytesView batch, const command::Origin& origin) {
@@ -26,10 +24,12 @@ Status not_forwardable() { return {Code::kInvalid, "what was forwarded is not on
 
 }  // namespace
 
-Proposer::Proposer(Consensus& consensus, ApplyThread& apply_thread, ClusterView& view,
-                   std::function<Resources()> measure, const Clock& clock, bool foreign_keys)
+Proposer::Proposer(Consensus& consensus, ApplyThread& apply_thread, Machine& machine,
+                   ClusterView& view, std::function<Resources()> measure, const Clock& clock,
+                   bool foreign_keys)
     : consensus_(consensus),
       apply_thread_(apply_thread),
+      machine_(machine),
       view_(view),
       measure_(std::move(measure)),
       clock_(clock),
@@ -38,11 +38,14 @@ Proposer::Proposer(Consensus& consensus, ApplyThread& apply_thread, ClusterView&
       seeds_(random_from_system()) {}
 
 Resources Proposer::resources() {
+  // A budget has to assume the worst of what the database has gained since the measurement.
+  constexpr std::int64_t kGrowthMax = 4 << 20;
   const TimePoint now = clock_.now();
+  const std::int64_t growth = machine_.extent().growth;
   {
     MutexLock lock(mutex_);
-    if (now < measure_at_) return resources_;
-    measure_at_ = now + kMeasureEvery;
+    if (now < measure_at_ && growth - resources_.growth < kGrowthMax) return resources_;
+    measure_at_ = now + Resources::kMeasureEvery;
   }
   const Resources measured = measure_();
   MutexLock lock(mutex_);
@@ -113,15 +116,15 @@ void Proposer::submit(Write write) {
   apply_thread_.run_between([this, write = std::move(write)](Machine* machine) mutable {
     if (machine == nullptr) return write.callback->failed({Code::kUnavailable, "store not ready"});
     const Resources then = resources();
-    const command::Header header = make_header(then, write.batch);
+    command::Header header = make_header(then, write.batch);
     const Status status = dry_run(*machine, header, then, write);
     if (!status.ok()) return write.callback->failed(status);
     propose(std::move(write), header);
   });
 }
 
-Status Proposer::dry_run(Machine& machine, const command::Header& header,
-                         const Resources& resources, Write& write) {
+Status Proposer::dry_run(Machine& machine, command::Header& header, const Resources& resources,
+                         Write& write) {
   // Do not run a repetition: its outcome would say nothing about the first copy.
   if (write.origin && machine.has_applied(*write.origin)) return {};
   if (write.deadline != TimePoint::max()) {

@@ -33,8 +33,8 @@ class Machine;
 class Proposer {
  public:
   // All must outlive *this. `foreign_keys`: whether this node enforces foreign keys as the leader.
-  // `measure` is called from any thread, at most ten times a second.
-  Proposer(Consensus& consensus, ApplyThread& apply_thread, ClusterView& view,
+  // `measure` is called from any thread: ten times a second, and when the database has grown much.
+  Proposer(Consensus& consensus, ApplyThread& apply_thread, Machine& machine, ClusterView& view,
            std::function<Resources()> measure, const Clock& clock, bool foreign_keys);
 
   void write(Bytes batch, const std::optional<command::StreamPlace>& place,
@@ -77,8 +77,9 @@ class Proposer {
   // With the budget for a batch of requests.
   [[nodiscard]] command::Header make_header(const Resources& resources, BytesView batch);
   void submit(Write write);
-  // The dry runs of a write, between two batches. They may change it. If they fail, so does it.
-  Status dry_run(Machine& machine, const command::Header& header, const Resources& resources,
+  // The dry runs of a write, between two batches. They may change it and its header. If they fail,
+  // so does it.
+  Status dry_run(Machine& machine, command::Header& header, const Resources& resources,
                  Write& write);
   Status leave_out_what_is_slow(Machine& machine, const command::Header& header, Write& write);
   void propose(Write write, const command::Header& header);
@@ -87,6 +88,7 @@ class Proposer {
 
   Consensus& consensus_;
   ApplyThread& apply_thread_;
+  Machine& machine_;  // only for its extent(), except between two batches
   ClusterView& view_;
   const std::function<Resources()> measure_;
   const Clock& clock_;

@@ -17,6 +17,10 @@ constexpr std::uint64_t kDiskBytesPerRequestByte = sqlite::Budget::kDiskBytesPer
 // A parameter, a value made from it, and the row.
 constexpr std::uint64_t kMemoryPerRequestByte = 3;
 
+// The WAL may hold each page twice: as the request last committed it, and as its current statement
+// writes it. A third copy is in a statement's journal, or in the file of VACUUM.
+constexpr std::uint64_t kCopiesMax = 3;
+
 constexpr std::uint64_t kFullBelowBytes = 16 << 20;
 
 }  // namespace
@@ -35,8 +39,15 @@ sqlite::Budget Resources::budget_for(std::size_t batch_bytes) const {
     const std::uint64_t usable = std::min(disk + later_wal_bytes + free_page_bytes,
                                           2 * (disk + std::min(later_wal_bytes, free_page_bytes)));
     // The rest is for the log, and for what the count leaves out.
-    budget.disk_bytes =
-        std::max(usable / 10 * 9, kDiskBytesMin + kDiskBytesPerRequestByte * batch_bytes);
+    std::uint64_t bytes = usable / 10 * 9;
+    if (is_short_of_space(batch_bytes)) {
+      budget.rewritten_bytes = kCopiesMax * database_bytes;
+    } else {
+      // Any request of a batch may write all pages again. The half of the budget that is meant for
+      // the main file holds a statement's journal meanwhile.
+      bytes = std::min(bytes, usable - std::min(usable, database_bytes));
+    }
+    budget.disk_bytes = std::max(bytes, kDiskBytesMin + kDiskBytesPerRequestByte * batch_bytes);
   }
   if (memory_bytes != 0) {
     // Requests and results have half of the memory, and a value may exist twice while it grows.
@@ -46,11 +57,10 @@ sqlite::Budget Resources::budget_for(std::size_t batch_bytes) const {
 }
 
 bool Resources::is_short_of_space(std::size_t batch_bytes) const {
-  // The WAL may hold each page twice: as the request last committed it, and as its current
-  // statement writes it. A third copy is in a statement's journal, or in the file of VACUUM.
-  // The batch takes space in the log, and has a budget in any case.
-  return free_bytes <
-         3 * database_bytes + kFullBelowBytes + (1 + kDiskBytesPerRequestByte) * batch_bytes;
+  // With the half, a request can copy the whole database within its budget. The batch takes space
+  // in the log, and has a budget in any case.
+  return free_bytes < kCopiesMax * database_bytes + database_bytes / 2 + kFullBelowBytes +
+                          (1 + kDiskBytesPerRequestByte) * batch_bytes;
 }
 
 bool Resources::is_disk_full() const { return free_bytes < kFullBelowBytes; }

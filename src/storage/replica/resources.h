@@ -1,5 +1,6 @@
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 
@@ -10,6 +11,8 @@ namespace rqlite::replica {
 
 // What a node has for applying writes. The leader derives the budget of each entry from its own.
 struct Resources {
+  static constexpr std::chrono::milliseconds kMeasureEvery{100};
+
   Nanos write_timeout{0};  // 0: no limit
   std::uint64_t steps_per_second = 0;
   std::uint64_t memory_bytes = 0;         // 0: no limit
@@ -25,9 +28,10 @@ struct Resources {
   // The budget of each request in a batch of `batch_bytes`.
   [[nodiscard]] sqlite::Budget budget_for(std::size_t batch_bytes) const;
 
-  // A budget bounds what a request adds. But the WAL also takes each page that it changes, and
-  // members cannot count pages alike. Returns whether both might not fit.
+  // Whether a request that writes all pages again might not fit. Its budget then estimates them.
   [[nodiscard]] bool is_short_of_space(std::size_t batch_bytes = 0) const;
+  // While space is short, a member begins no batch with a larger WAL than this.
+  [[nodiscard]] std::uint64_t wal_bytes_max() const { return free_bytes / 32; }
   // Whether so little is free that no write is to blame for finding no space.
   [[nodiscard]] bool is_disk_full() const;
 

@@ -144,11 +144,7 @@ Status Store::start() {
                                raft::Index at,
                                const command::ScrubStep& step) { scrub_reader_->begin(at, step); },
           .changes = options_.changes,
-          .headroom =
-              [this] {
-                const Resources now = resources();
-                return std::min(now.memory_bytes, now.free_bytes);
-              }});
+          .measure = [this] { return resources(); }});
   Applier::Listener& listener = *this;
   applier_ = std::make_unique<Applier>(*machine_, applied_, clock_, listener,
                                        look_every(options_.consensus.apply_timeout));
@@ -277,7 +273,7 @@ Status Store::start_consensus(const snapshot::SnapshotRecord& record) {
   consensus_ = std::move(*consensus);
   machine_->started_after_write(record.index, consensus_->last_write_before_start());
   proposer_ = std::make_unique<Proposer>(
-      *consensus_, *apply_thread_, view_, [this] { return resources(); }, clock_,
+      *consensus_, *apply_thread_, *machine_, view_, [this] { return resources(); }, clock_,
       options_.connection.foreign_keys);
   const raft::Core::Status status = consensus_->status();
   view_.core_started(status);

@@ -123,6 +123,15 @@ Status Snapshotter::take_now(const Applied& applied) {
   return status;
 }
 
+Status Snapshotter::empty_wal(const Applied& applied) {
+  if (!wal_has_news() || phase_ == Phase::kMoving) return {};
+  wait_for_helper();
+  empties_wal_ = true;
+  Status status = poll(applied);
+  empties_wal_ = false;
+  return status;
+}
+
 Result<std::unique_ptr<View>> Snapshotter::take_view(raft::Index index) {
   execution::Writer& writer = deps_.writer;
   std::optional<sqlite::WalIndex> wal = writer.connection().wal_index();
@@ -163,7 +172,7 @@ std::uint64_t Snapshotter::urgent_wal_bytes() const {
 bool Snapshotter::is_wanted(const Applied& applied) const {
   const TimePoint now = deps_.clock.now();
   if (applied.index == last_.index || now < not_before_) return false;
-  if (!answering_.empty() || readers_.has_waiting()) return true;
+  if (empties_wal_ || !answering_.empty() || readers_.has_waiting()) return true;
   if (log_bytes_ >= options_.urgent_log_bytes) return true;
   const std::uint64_t wal = wal_has_news() ? wal_bytes_now() : 0;
   if (options_.wal_bytes_max > 0 && wal >= urgent_wal_bytes()) return true;
@@ -294,7 +303,7 @@ Status Snapshotter::step(const Applied& applied) {
   }
   if (!ready) return {};
   if (phase_ == Phase::kMoving) return go_on_moving(applied);
-  if (phase_ != Phase::kSyncingWal) return begin(applied);
+  if (phase_ != Phase::kSyncingWal || empties_wal_) return begin(applied);
   copy();
   return {};
 }
@@ -376,6 +385,7 @@ Status Snapshotter::begin(const Applied& applied) {
   if (Status status = renew_guard(); !status.ok()) return give_up(status);
   log_bytes_ = 0;
   replay_takes_ = {};
+  if (empties_wal_) return finish(applied);
   // If the WAL restarted since the last snapshot, nothing of it is copied yet.
   if (wal_bytes_now() < copied_bytes_ || rounds_ == 0) copied_bytes_ = 0;
   const bool much_kept = deps_.outcomes.unsaved_bytes() > options_.held_outcomes_bytes_max ||

@@ -191,6 +191,9 @@ class Snapshotter {
   // Takes a snapshot of exactly `applied` now, while writes wait. kUnavailable and kDiskFull: may
   // be retried. Any other error is final.
   Status take_now(const Applied& applied);
+  // Like poll(), but takes a snapshot now, while writes wait, so that the WAL can restart. Does
+  // nothing if that is not possible at the moment. Errors are final.
+  Status empty_wal(const Applied& applied);
 
   // Replaces the database with the file that was set aside, which is at once a snapshot. `applied`
   // is the state including the entry that asks for this. Readers keep their views of the old
@@ -379,6 +382,7 @@ class Snapshotter {
   std::optional<TimePoint> over_limit_since_;  // the WAL, because of readers
   bool moves_ = false;                         // instead of the next snapshot
   TimePoint move_not_before_;
+  bool empties_wal_ = false;
   std::shared_ptr<MergedCopy> copy_;  // while moving; used by the copier while it has a job
   std::uint64_t move_to_ = 0;         // the copy's number among the files set aside
 

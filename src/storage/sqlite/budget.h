@@ -14,6 +14,9 @@ struct Budget {
   std::uint64_t disk_bytes = 0;
   // For the values that a statement holds at one time, and for preparing it.
   std::uint64_t memory_bytes = 0;
+  // Pages that a request writes again also take disk space. Members count the worst case for each
+  // change, but at most this much in all. Here, zero is zero.
+  std::uint64_t rewritten_bytes = 0;
 
   // SQLite's own limit for a value or a row.
   static constexpr std::uint64_t kValueBytesMax = 1'000'000'000;
@@ -28,6 +31,7 @@ struct Budget {
     const std::uint64_t least = 1 + kDiskBytesPerRequestByte * request_bytes;
     disk_bytes =
         std::max(disk_bytes - std::min(disk_bytes, used_bytes), std::min(disk_bytes, least));
+    rewritten_bytes += used_bytes;  // their rows may be written again
   }
 
   // The most for all rows that a request returns, and for its largest value.

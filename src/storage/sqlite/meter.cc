@@ -72,6 +72,10 @@ void Meter::start(const Budget& budget) {
   counters_.disk_bytes_max = limit_of(budget.disk_bytes);
   counters_.disk_bytes = 0;
   counters_.database_bytes = 0;
+  counters_.disk_bytes_peak = 0;
+  counters_.rewritten_bytes = 0;
+  counters_.rewritten_bytes_max =
+      static_cast<std::int64_t>(std::min<std::uint64_t>(budget.rewritten_bytes, kUnlimited / 2));
   counters_.growth = 0;
   counters_.committed = {};
   counters_.memory_bytes_max = budget.memory_bytes == 0 ? 0 : limit_of(budget.memory_bytes);

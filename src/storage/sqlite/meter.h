@@ -47,6 +47,14 @@ class Meter {
   [[nodiscard]] std::uint64_t steps_used() const;
   // The disk space of the rows that the main database has gained since start(), less those lost.
   [[nodiscard]] std::int64_t growth() const { return counters_.growth; }
+  // The most disk space that the request has had, without pages that are written again.
+  [[nodiscard]] std::uint64_t disk_bytes_peak() const {
+    return static_cast<std::uint64_t>(counters_.disk_bytes_peak);
+  }
+  // Whether the count of disk space includes an estimate for pages that are written again.
+  [[nodiscard]] bool has_estimated_rewrites() const {
+    return budget_.rewritten_bytes != 0 && counters_.rewritten_bytes != 0;
+  }
   // The limit that a statement has exceeded since start().
   [[nodiscard]] Limit exceeded() const;
   // The error of that statement, and of all later ones. Ok if there was none.

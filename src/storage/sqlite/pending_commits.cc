@@ -12,6 +12,8 @@ extern "C" int rqlite_publish_commits(sqlite3* database);
 extern "C" void rqlite_set_undo_point(RqlitePending* pending);
 extern "C" int rqlite_undo_commits(sqlite3* database);
 extern "C" std::uint32_t rqlite_pending_frames(sqlite3* database, int after_undo_point);
+extern "C" void rqlite_written_pages(sqlite3* database, void (*visit)(void*, std::uint32_t),
+                                     void* visitor);
 extern "C" std::uint64_t rqlite_wal_frames(sqlite3* database);
 extern "C" int rqlite_wal_page_bytes(sqlite3* database);
 extern "C" int rqlite_compact_wal(sqlite3* database, std::uint32_t frames,
@@ -73,6 +75,19 @@ Status PendingCommits::move_to(Connection& connection) {
   Error error = connection.forget_schema();
   if (error.ok()) error = connection.refresh_schema();
   return status_of(error, "read the schema");
+}
+
+std::vector<std::uint32_t> PendingCommits::written_pages() const {
+  using Pages = std::vector<std::uint32_t>;
+  // No exception may pass through SQLite, so the memory comes first.
+  std::size_t count = 0;
+  const auto add_one = [](void* sum, std::uint32_t) { ++*static_cast<std::size_t*>(sum); };
+  rqlite_written_pages(connection_->database_, add_one, &count);
+  Pages pages;
+  pages.reserve(count);
+  const auto add = [](void* to, std::uint32_t page) { static_cast<Pages*>(to)->push_back(page); };
+  rqlite_written_pages(connection_->database_, add, &pages);
+  return pages;
 }
 
 Status PendingCommits::set_undo_point(std::uint64_t disk_bytes) {

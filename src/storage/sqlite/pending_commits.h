@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <vector>
 
 #include "common/base/status.h"
 #include "storage/sqlite/amalgamation/pending_commits.h"
@@ -14,8 +15,7 @@ namespace rqlite::sqlite {
 // - They can be undone, also those of VACUUM. So a request that meets a full disk starts again from
 //   its beginning, and any request can have a dry run.
 // - Frames whose pages were written again can be dropped. No checkpoint is possible in the middle
-// of
-//   an entry, so the WAL would otherwise grow with each commit of a request.
+//   of an entry, so the WAL would otherwise grow with each commit of a request.
 //
 // Threads: that of the connection. No other connection may write while this is active.
 class PendingCommits {
@@ -34,6 +34,10 @@ class PendingCommits {
   Status move_to(Connection& connection);
   // Drops all commits. The connection may only be closed afterwards.
   void abandon() { connection_ = nullptr; }
+
+  // The pages that this connection has written to the WAL since the undo point, perhaps with
+  // repetitions. Precondition: is_active().
+  [[nodiscard]] std::vector<std::uint32_t> written_pages() const;
 
   // For the rest, no transaction may be open. `disk_bytes`: the space that a request may use, of
   // which obsolete frames take a small part at most; 0 if that is unknown.

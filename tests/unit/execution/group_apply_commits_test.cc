@@ -66,12 +66,12 @@ class GroupApplyCommitsTest : public ::testing::Test {
 
   Status dry_run(const TestRequest& request) {
     const Bytes bytes = replica::command_of({request}, 9);
-    const std::optional<command::Command> command = command::decode_command(bytes);
+    std::optional<command::Command> command = command::decode_command(bytes);
     if (!command) return invalid("not a command");
     return DryRun(**machine_.writer().for_dry_runs())
         .check_fit(
             command->requests.front(), command->header, [] { return false; },
-            [](std::uint64_t) { return true; });
+            [](std::uint64_t) { return std::optional<std::uint64_t>(0); });
   }
 
   static std::string text_of(const std::vector<command::RequestResult>& results) {

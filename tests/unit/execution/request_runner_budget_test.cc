@@ -99,7 +99,7 @@ TEST_P(BudgetTest, OnlyWhatARequestStoresIsTakenFromLaterOnes) {
   const auto is_full = HasSubstr("disk is full");
   EXPECT_THAT(errors({{.sql = {kLargeInsert, endless}, .transaction = true},
                       {.sql = {kLargeInsert, endless}},
-                      {.sql = {"UPDATE t SET a = randomblob(1000)"}},
+                      {.sql = {"UPDATE t SET a = randomblob(1000) WHERE rowid < 100"}},
                       {.sql = {kLargeInsert}},
                       {.sql = {kLargeInsert}}},
                      kSpaceForTwo),
@@ -370,6 +370,47 @@ TEST_P(BudgetTest, RewrittenRowsDoNotCount) {
   EXPECT_THAT(errors({{.sql = {some, some}, .transaction = true}}, {.disk_bytes = 1'000'000}),
               ElementsAre("", ""));
   EXPECT_THAT(errors({{.sql = {some, some}}}, {.disk_bytes = 1'000'000}), ElementsAre("", ""));
+}
+
+TEST_P(BudgetTest, RewrittenPagesCountUpToTheLeadersLimit) {
+  prepare({kLargeInsert, "CREATE TABLE u(k INTEGER PRIMARY KEY, b UNIQUE)"});
+  const auto with_limit = [](std::uint64_t bytes) {
+    return sqlite::Budget{.disk_bytes = 1'000'000, .rewritten_bytes = bytes};
+  };
+  for (const char* sql : {"UPDATE t SET a = randomblob(1000)", "DELETE FROM t WHERE rowid % 9 = 0",
+                          "INSERT INTO u SELECT i, -i FROM n LIMIT 200",
+                          "INSERT INTO u SELECT -i, i FROM n LIMIT 200"}) {
+    EXPECT_EQ(error_of(sql, with_limit(2'000'000)), kOutOfDisk) << sql;
+    EXPECT_EQ(error_of(sql, with_limit(900'000)), "") << sql;
+  }
+  for (const char* sql : {"INSERT INTO u SELECT 1000 + i, 1000 + i FROM n LIMIT 5000",
+                          "CREATE INDEX i ON u(-b)", "CREATE TABLE copy AS SELECT * FROM u",
+                          "UPDATE t SET a = 1 WHERE rowid < 50", "DELETE FROM u", "DROP TABLE t"}) {
+    EXPECT_EQ(error_of(sql, with_limit(2'000'000)), "") << sql;
+  }
+}
+
+TEST_P(BudgetTest, RewritingTheRowsOfEarlierRequestsCounts) {
+  const TestEntry entry = {{.sql = {kLargeInsert}}, {.sql = {"UPDATE t SET a = randomblob(1000)"}}};
+  EXPECT_THAT(errors(entry, {.disk_bytes = 6'000'000}), ElementsAre("", HasSubstr("disk is full")));
+}
+
+TEST_P(BudgetTest, CountOfRewrittenPagesDoesNotDependOnTheLayout) {
+  const auto count_after = [this](const std::vector<std::string>& setup) {
+    prepare({"DROP TABLE IF EXISTS u", "CREATE TABLE u(k INTEGER PRIMARY KEY, b UNIQUE)"});
+    prepare(setup);
+    EXPECT_EQ(error_of("REPLACE INTO u SELECT i * 7 % 5003, printf('%80d', i * 11 % 5003) FROM n "
+                       "LIMIT 3000",
+                       {.disk_bytes = 1 << 30}),
+              "");
+    return machine_.writer().connection().meter().state().current.counters.rewritten_bytes;
+  };
+  const std::string fill = "INSERT INTO u SELECT i, printf('%80d', i) FROM ";
+  const std::int64_t packed = count_after({fill + "n LIMIT 2000"});
+  EXPECT_GT(packed, 0);
+  EXPECT_EQ(count_after({fill + "(SELECT i * 7 % 6007 AS i FROM n LIMIT 6006)",
+                         "DELETE FROM u WHERE k > 2000"}),
+            packed);
 }
 
 TEST_P(BudgetTest, RewrittenRowsCountAfterASavepoint) {

@@ -51,6 +51,7 @@ class TwoMembers {
     const sqlite::Meter::State one = old_.writer().connection().meter().state();
     ASSERT_EQ(old_.writer().connection().meter().steps_used(), meter.steps_used());
     ASSERT_EQ(one.current.counters.disk_bytes, meter.state().current.counters.disk_bytes);
+    ASSERT_EQ(one.current.counters.rewritten_bytes, meter.state().current.counters.rewritten_bytes);
   }
   // Each list of statements is a unified request in a transaction.
   void apply_each(const std::vector<std::vector<std::string>>& requests) {

@@ -366,7 +366,8 @@ Status MachineOnDisk::open() {
       *writer_, *snapshotter_, *set_aside_, *applied_, *outcomes_, *record, raft::RaftId(1),
       Machine::Options{.groups = {options_.group_max, options_.reconnects},
                        .level_max = options_.level_max,
-                       .changes = options_.changes});
+                       .changes = options_.changes,
+                       .measure = options_.measure});
   return {};
 }
 

@@ -111,6 +111,7 @@ class MachineOnDisk {
     std::uint64_t rewrite_journal_from = dedup::OutcomeJournal::kRewriteFrom;
     bool helper_is_slow = false;  // it runs one job after each entry, or while snapshot() waits
     snapshot::Observer* observer = nullptr;
+    std::function<Resources()> measure = {};
   };
   MachineOnDisk(SimFileSystem& files, Options options)
       : files_(files), vfs_(files), options_(options), helper_(options.helper_is_slow) {

@@ -33,7 +33,7 @@ class DryRunCheckTest : public ::testing::Test {
     TestEntry entry;
     for (const std::string& sql : requests) entry.push_back({{sql}});
     Bytes batch = batch_of(entry);
-    const Status status = check_.run(machine_.machine(), {}, resources_, place, batch, [this] {
+    const Status status = check_.run(machine_.machine(), header_, resources_, place, batch, [this] {
       asked_++;
       return Status();
     });
@@ -48,6 +48,7 @@ class DryRunCheckTest : public ::testing::Test {
 
   SimFileSystem files_;
   MachineOnDisk machine_{files_, {}};
+  command::Header header_;
   Resources resources_{.free_bytes = 1 << 30};
   DryRunCheck check_{[this] { return Resources{.free_bytes = *files_.free_bytes("/data")}; }};
   int asked_ = 0;  // grows with each dry run
@@ -106,6 +107,30 @@ TEST_F(DryRunCheckTest, QueuedWriteFailsAloneAndOnce) {
   asked_ = 0;
   EXPECT_EQ(check(batch, kQueued), "ok refused ");
   EXPECT_EQ(asked_, 0);
+}
+
+TEST_F(DryRunCheckTest, EstimateIsLoweredOnlyForAWriteThatNeedsThat) {
+  const auto estimate_after = [this](const std::string& sql, command::StreamPlace place) {
+    header_ = {.level = command::kFourthLevel,
+               .budget = {.disk_bytes = 1'800'000, .rewritten_bytes = 5'000'000}};
+    EXPECT_EQ(check({sql}, place), "ok ");
+    return header_.budget.rewritten_bytes;
+  };
+  files_.set_capacity(files_.used_bytes() + 2'000'000);
+  const std::uint64_t measured = estimate_after(kScattered, kQueued);
+  EXPECT_GT(measured, 300'000U);
+  EXPECT_LT(measured, 1'800'000U);
+  EXPECT_EQ(estimate_after(kScattered, kQueued), measured) << "the queue sends it again";
+  EXPECT_EQ(estimate_after("UPDATE t SET n = 1 WHERE id < 50", {1, 5, 6}), 5'000'000U);
+}
+
+TEST_F(DryRunCheckTest, PagesOfABatchMustFitTogether) {
+  files_.set_capacity(files_.used_bytes() + 700'000);
+  const auto part = [](int number) {
+    return "UPDATE t SET n = 1 WHERE id % 4 = " + std::to_string(number);
+  };
+  EXPECT_EQ(check({part(0), part(1), part(2), part(3)}, kQueued), "ok ok ok refused ");
+  EXPECT_EQ(check({part(0), part(1), part(0), part(1), part(0)}, kQueued), "ok ok ok ok ok ");
 }
 
 TEST_F(DryRunCheckTest, QueuedWriteWaitsIfTheDiskIsFullForAll) {

@@ -55,9 +55,12 @@ TEST(ResourcesTest, BudgetCountsUnusedSpaceOnlyForTheFileThatHasIt) {
 
 TEST(ResourcesTest, SpaceIsShortUnlessAllPagesFitBesideTheBudget) {
   Resources node = kUsualNode;
-  node.database_bytes = 33 * kGiga;
+  node.database_bytes = 28 * kGiga;
   EXPECT_FALSE(node.is_short_of_space());
-  node.database_bytes = 34 * kGiga;
+  EXPECT_EQ(node.budget_for(0).disk_bytes, 72 * kGiga);
+  EXPECT_EQ(node.budget_for(0).rewritten_bytes, 0U);
+  node.database_bytes = 29 * kGiga;
+  EXPECT_EQ(node.budget_for(0).rewritten_bytes, 87 * kGiga);
   EXPECT_TRUE(node.is_short_of_space());
   EXPECT_FALSE(node.is_disk_full());
 }

@@ -62,6 +62,9 @@ execution::GroupApply::Options groups_of(raft::RaftId id) {
 bool grows_wal(raft::RaftId id) { return id.value() % 2 == 1; }
 constexpr std::uint64_t kSmallWalBytes = 256 << 10;
 
+// Such a member empties its WAL between batches, and applies many entries alone.
+bool is_short_of_space(raft::RaftId id) { return id == raft::RaftId(3); }
+
 raft::Snapshot raft_snapshot(const snapshot::SnapshotRecord& record) {
   return {record.index, record.term, record.conf_state, encode_snapshot_record(record)};
 }
@@ -108,7 +111,12 @@ Status SimDatabase::open(const snapshot::SnapshotRecord& founded) {
           .on_scrub_step = [this](raft::Index at,
                                   const command::ScrubStep& step) { on_scrub_step(at, step); },
           .changes = changes_ ? &changes_->queue() : nullptr,
-          .changes_bytes_max = 300});
+          .changes_bytes_max = 300,
+          .measure =
+              [this] {
+                return replica::Resources{.free_bytes = is_short_of_space(id_) ? 0 : UINT64_MAX};
+              },
+          .small_wal_bytes = kSmallWalBytes / 4});
   replica::Applier::Listener& listener = *this;
   applier_ = std::make_unique<replica::Applier>(*machine_, applied_, world_.clock, listener,
                                                 std::chrono::milliseconds(100));
@@ -255,6 +263,7 @@ Status SimDatabase::work() {
     const auto seconds = world_.clock.now().time_since_epoch() / std::chrono::seconds(1);
     snapshotter_->let_wal_grow(static_cast<std::uint64_t>(seconds % 3) * 2 * kSmallWalBytes);
   }
+  if (is_short_of_space(id_)) finish_helper();  // which it would wait for
   pass_on();
   if (random.chance(0.5) && (applier_->has_work() || world_.clock.now() >= work_due_)) {
     if (must_arrive_) finish_helper();  // which a load would wait for

@@ -101,7 +101,10 @@ struct SimWorld {
     return {.unix_milliseconds = 1'700'000'000'000 + static_cast<std::int64_t>(now_ms),
             .seed = checker.proposes(),
             .level = command::kLevelMax,
-            .budget = {.steps = 10'000'000, .disk_bytes = 10'000'000, .memory_bytes = 1'000'000},
+            .budget = {.steps = 10'000'000,
+                       .disk_bytes = 10'000'000,
+                       .memory_bytes = 1'000'000,
+                       .rewritten_bytes = 5'000'000},
             .growth = 0};
   }
 

@@ -30,6 +30,7 @@ static _Thread_local struct {
 
 struct sqlite3;
 struct sqlite3_context;
+struct BtCursor;
 struct BtShared;
 struct MemPage;
 struct Parse;
@@ -57,10 +58,12 @@ static int64_t argument_bytes(const struct sqlite3_context *);
 static int64_t result_bytes(const struct sqlite3_context *);
 static int charge_row(struct BtShared *, int is_table, int64_t payload_bytes);
 static void refund_row(const struct MemPage *, int64_t payload_bytes);
+static int is_append(struct BtCursor *, int comparison);
+static int charge_rewrite(const struct BtCursor *);
 static int limits_memory(const struct sqlite3 *);
 static int64_t cache_bytes_max(const struct sqlite3 *);
 static void charge_sorter(struct VdbeSorter *, int64_t record_bytes);
-static void refund(struct sqlite3 *, int64_t *charged, int64_t bytes);
+static int64_t refund(struct sqlite3 *, int64_t *charged, int64_t bytes);
 static void charge_compiling(struct sqlite3 *, int64_t bytes);
 static char *copy_name(struct sqlite3 *, const char *name);
 static int64_t exchange_compiled_bytes(struct Parse *, int64_t bytes);
@@ -329,19 +332,28 @@ static int64_t *charged_to(BtShared *file) {
   return &file->nCharged;
 }
 
-static int charge(struct RqliteMeter *meter, int64_t *charged, int64_t bytes) {
-  *charged += bytes;
-  meter->disk_bytes += bytes;
-  if (meter->disk_bytes <= meter->disk_bytes_max) return SQLITE_OK;
+static int check_disk(struct RqliteMeter *meter) {
+  // A small write always has the space for its pages, as it has for its rows.
+  const int64_t free_bytes = 2 << 20;
+  const int64_t rewritten = MIN(MAX(meter->rewritten_bytes - free_bytes, 0), meter->rewritten_bytes_max);
+  if (meter->disk_bytes + rewritten <= meter->disk_bytes_max) return SQLITE_OK;
   stop_meter(meter, kRqliteMeterDisk);
   return SQLITE_INTERRUPT;
 }
 
+static int charge(struct RqliteMeter *meter, int64_t *charged, int64_t bytes) {
+  *charged += bytes;
+  meter->disk_bytes += bytes;
+  meter->disk_bytes_peak = MAX(meter->disk_bytes_peak, meter->disk_bytes);
+  return check_disk(meter);
+}
+
 // No file gives back more than the request has added to it: a rollback may bring deleted rows back.
-static void refund(sqlite3 *db, int64_t *charged, int64_t bytes) {
+static int64_t refund(sqlite3 *db, int64_t *charged, int64_t bytes) {
   bytes = MIN(bytes, *charged);
   *charged -= bytes;
   db->meter.disk_bytes -= bytes;
+  return bytes;
 }
 
 static struct RqliteDiskMark disk_mark(const sqlite3 *db) {
@@ -382,7 +394,27 @@ static void refund_row(const MemPage *page, int64_t payload_bytes) {
   const int is_main = page->pBt == db->aDb[0].pBt->pBt;
   const int64_t bytes = disk_bytes_of_row(page->pBt, page->intKey, payload_bytes);
   if (is_main) db->meter.growth -= bytes;
-  refund(db, charged_to(page->pBt), is_main && db->meter.charges_rewrites ? bytes / 2 : bytes);
+  const int64_t refunded =
+      refund(db, charged_to(page->pBt), is_main && db->meter.charges_rewrites ? bytes / 2 : bytes);
+  // The rows that take its place still go through the WAL.
+  if (is_main) db->meter.rewritten_bytes += refunded;
+}
+
+// Whether the key that `cursor` has searched is beyond all others. That does not depend on the pages.
+static int is_append(BtCursor *cursor, int comparison) {
+  const MemPage *page = cursor->pPage;
+  if (cursor->eState != CURSOR_VALID) return 1;  // the b-tree is empty
+  return comparison < 0 && page->leaf && cursor->ix + 1 == page->nCell && cursorOnLastPage(cursor);
+}
+
+// Called before any other change of a b-tree.
+static int charge_rewrite(const BtCursor *cursor) {
+  // A split writes three siblings and their parent, to the WAL and to a journal.
+  const int pages = 8;
+  sqlite3 *db = cursor->pBt->db;
+  if (!counts(db) || cursor->pBt != db->aDb[0].pBt->pBt) return SQLITE_OK;
+  db->meter.rewritten_bytes += pages * cursor->pBt->pageSize;
+  return check_disk(&db->meter);
 }
 
 static void charge_sorter(VdbeSorter *sorter, int64_t record_bytes) {

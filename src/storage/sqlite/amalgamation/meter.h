@@ -34,6 +34,10 @@ struct RqliteMeter {
   int64_t database_bytes;  // the part of these in the main and the temporary database
   int charges_rewrites;    // a row that replaces another one still takes space in a savepoint's
                            // journal
+  int64_t disk_bytes_peak;
+  // The worst case for pages that are written again. It adds to disk_bytes, up to its limit.
+  int64_t rewritten_bytes;
+  int64_t rewritten_bytes_max;
   // The rows that the main database has gained, less those that it has lost. Unlike the counts
   // above, it may be negative, and a rollback restores it exactly.
   int64_t growth;

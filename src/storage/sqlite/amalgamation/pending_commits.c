@@ -78,6 +78,15 @@ uint32_t rqlite_pending_frames(sqlite3 *database, int after_undo_point) {
   return frames_in(pending->newest) - frames_in(after_undo_point ? pending->undo_point : wal->apWiData[0]);
 }
 
+// Visits the page of each frame after the undo point, also of those that an open transaction has written.
+void rqlite_written_pages(sqlite3 *database, void (*visit)(void *, uint32_t), void *visitor) {
+  Wal *wal = wal_of(database);
+  const u32 last = MAX(wal->writeLock ? wal->hdr.mxFrame : 0, frames_in(wal->pPending->newest));
+  for (u32 frame = frames_in(wal->pPending->undo_point) + 1; frame <= last; frame++) {
+    visit(visitor, walFramePgno(wal, frame));
+  }
+}
+
 int rqlite_wal_page_bytes(sqlite3 *database) { return sqlite3BtreeGetPageSize(database->aDb[0].pBt); }
 
 // Sets the bit of each frame from `first` on whose page a later frame has again, counting from 1.
