@@ -216,16 +216,18 @@ def test_rows_that_an_undo_deletes_and_inserts_again_stay_the_same_rows(shop):
     assert undo(shop, first)["restored"] == 2
 
 
+@pytest.mark.parametrize("key", ["id", "code"])
 @pytest.mark.parametrize("later", [[], ["ALTER TABLE logins RENAME TO visits"]], ids=["stays", "renamed"])
 @pytest.mark.parametrize("empty", [
     ["DELETE FROM people"],
     ["DELETE FROM people", "ALTER TABLE accounts ADD COLUMN note"],
     ["DROP TABLE people", PEOPLE],
 ], ids=["refill", "refill and migration", "rebuild"])
-def test_later_grandchild_keeps_the_holder_of_its_id(shop, empty, later):
+def test_later_grandchild_keeps_the_holder_of_its_id(shop, empty, later, key):
     write(shop, PEOPLE, "INSERT INTO people VALUES (1, 'ann'), (2, 'bob')",
-          "CREATE TABLE accounts (id INTEGER PRIMARY KEY REFERENCES people DEFERRABLE INITIALLY DEFERRED)",
-          "INSERT INTO accounts VALUES (1), (2)", "CREATE TABLE logins (account REFERENCES accounts)")
+          "CREATE TABLE accounts (id INTEGER PRIMARY KEY REFERENCES people DEFERRABLE INITIALLY DEFERRED, "
+          "code UNIQUE)", "INSERT INTO accounts VALUES (1, 1), (2, 2)",
+          f"CREATE TABLE logins (account REFERENCES accounts ({key}))")
     swap = write(shop, "BEGIN", *empty, "INSERT INTO people (name) VALUES ('bob'), ('ann')", "COMMIT")
     assert undo(shop, swap, "GET")["conflict_count"] == 0
     write(shop, "INSERT INTO logins VALUES (1)", *later)

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <optional>
 
 #include "common/base/text.h"
 #include "services/undo/adoptions.h"
@@ -13,6 +14,16 @@
 
 namespace rqlite::undo {
 namespace {
+
+// Whether its foreign key is a part of its primary key, or of a key that others refer to.
+bool is_identified_by_parent(State& now, const State::Child& child) {
+  const Table& table = *child.table;
+  return overlap(child.link->columns, table.key.columns) ||
+         std::ranges::any_of(now.children_of(table.name), [&](const State::Child& next) {
+           const std::optional<Key> key = table.parent_key(*next.link);
+           return key && overlap(child.link->columns, key->columns);
+         });
+}
 
 class IdCheck {
  public:
@@ -56,20 +67,27 @@ class IdCheck {
   }
 
   // The write may have given the id of one row to another. Rules finds the later children of that
-  // one, but the id also reaches further descendants, through rows that are old or restored.
+  // one. But a child that the id identifies passes it on, even if it is old or restored.
   void check_descendants() {
     if (!summary_.is_refilled) return;
     const std::string id = staged("n", {id_.column}).front();
-    for (const std::string& name : now_.descendants_of(id_.table)) {
-      if (!holders_.is_written_later(name)) continue;
-      const Table& table = *now_.table(name);
-      for (const IdColumn& each : id_columns_of(plan_.states, table)) {
-        if (each.table != id_.table || each.link == nullptr || each.is_direct()) continue;
+    const auto is_written = [this](const std::string& name) {
+      return holders_.is_written_later(name);
+    };
+    for (const State::Child& child : now_.children_of(id_.table)) {
+      if (!is_identified_by_parent(now_, child)) continue;
+      const Names descendants = now_.descendants_of(child.table->name);
+      const auto written = std::ranges::find_if(descendants, is_written);
+      if (written == descendants.end()) continue;
+      for (const IdColumn& each : id_columns_of(plan_.states, *child.table)) {
+        if (each.link != child.link || each.table != id_.table) continue;
+        // In a CASE, SQLite searches the children for each id, and not the other way round.
         notes_.add_all(
-            "n", fmt::format("later rows of {} may refer to it", table.name),
-            fmt::format("{} n WHERE {} AND {} IN (SELECT {} FROM {} t)", change_.new_rows,
-                        holders_.had_holder(id_.table, id, IdHolders::kOfWrite), id,
-                        named("t", table, {each.column}).front(), in_main(table.name)));
+            "n", fmt::format("later rows of {} may refer to it", *written),
+            fmt::format("{} n WHERE CASE WHEN {} THEN {} IN (SELECT {} FROM {} t) END",
+                        change_.new_rows, holders_.had_holder(id_.table, id, IdHolders::kOfWrite),
+                        id, named("t", *child.table, {each.column}).front(),
+                        in_main(child.table->name)));
       }
     }
   }

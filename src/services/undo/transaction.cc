@@ -111,13 +111,16 @@ class Transaction {
         conjunction(conditions));
   }
 
-  // Covers each object that has the name of a changed table in its text, or that of its parents or
-  // descendants. Other parts of the schema may change meanwhile.
+  // Covers each object that has the name of a changed table in its text, or that of its parents, or
+  // of its descendants if its keys may mean other rows afterwards. Other parts of the schema may
+  // change meanwhile.
   void check_schema() {
     Names names = owners_;
     for (const Change& change : plan_.changes) {
       for (const ForeignKey& link : change.table.foreign_keys) names.insert(link.parent);
-      names.merge(now_.descendants_of(change.table.name));
+      if (change.may_replace_rows || change.kind == Change::Kind::kDrop) {
+        names.merge(now_.descendants_of(change.table.name));
+      }
     }
     for (const std::string& each : rebuilt_indexes(plan_)) names.insert(to_lower(each));
     Terms is_unrelated;
