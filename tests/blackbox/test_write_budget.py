@@ -120,6 +120,13 @@ def test_rewrite_beside_an_insert_that_takes_the_rest_does_not_stop_the_node(cro
     node.client.must([INSERT, 1])
 
 
+def test_request_that_rewrites_its_own_rows_leaves_space_for_the_checkpoint(crowded_node):
+    node = crowded_node([TABLE, insert_kilobytes(14_000)], 72)
+    node.client.must(insert_kilobytes(26_000), "UPDATE t SET v = randomblob(1000)")
+    assert node.client.send("POST", "/snapshot").status in (200, 204)
+    node.client.must([INSERT, 1])
+
+
 def test_rewrites_that_fit_only_one_at_a_time_are_all_stored(crowded_node):
     node = crowded_node([TABLE, insert_kilobytes(12_000)], 30)
     with ThreadPoolExecutor(12) as pool:

@@ -120,6 +120,7 @@ Error PendingCommits::compact(From from, std::uint32_t& examined, std::uint64_t 
     return {fault, sqlite3_errstr(code)};
   }
   connection_->set_wal_position({static_cast<std::uint32_t>(rqlite_wal_frames(database)), commits});
+  connection_->cut_wal();  // the checkpoint may need that space
   examined = rqlite_pending_frames(database, after_undo_point);
   return {};
 }
