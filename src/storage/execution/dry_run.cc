@@ -93,7 +93,7 @@ Status DryRun::fit_of(const Run& run, const SpareBytes& spare_bytes) {
   const sqlite::Meter& meter = connection.meter();
   // The disk comes first, because the members store a part of a request that exceeds another limit.
   if (meter.exceeded() == sqlite::Meter::Limit::kDisk) {
-    has_failed_by_estimate_ = meter.has_estimated_rewrites();
+    has_failed_by_estimate_ = meter.exceeded_by_estimate();
     return {Code::kDiskFull, meter.excess().text};
   }
   RETURN_IF_ERROR(run.trouble);

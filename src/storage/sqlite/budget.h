@@ -31,7 +31,7 @@ struct Budget {
     const std::uint64_t least = 1 + kDiskBytesPerRequestByte * request_bytes;
     disk_bytes =
         std::max(disk_bytes - std::min(disk_bytes, used_bytes), std::min(disk_bytes, least));
-    rewritten_bytes += used_bytes;  // their rows may be written again
+    rewritten_bytes += used_bytes / 2;  // their rows, which count twice, may be written again
   }
 
   // The most for all rows that a request returns, and for its largest value.

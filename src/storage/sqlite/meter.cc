@@ -18,6 +18,10 @@ namespace {
 // Half of the range, so that no sum overflows.
 constexpr std::int64_t kUnlimited = INT64_MAX / 2;
 
+constexpr const char* kByEstimate =
+    ", with the worst case for the pages that it writes again. It may fit once earlier writes have "
+    "ended";
+
 std::int64_t limit_of(std::uint64_t amount) {
   return amount == 0 ? kUnlimited
                      : static_cast<std::int64_t>(std::min<std::uint64_t>(amount, kUnlimited));
@@ -152,8 +156,9 @@ Error Meter::excess() const {
           fmt::format("execute timeout: the request exceeds its limit of {} steps (-write-timeout)",
                       budget_.steps));
     case Limit::kDisk:
-      return error(fmt::format("disk is full: the request exceeds its limit of {} of disk space",
-                               format_bytes(budget_.disk_bytes)));
+      return error(fmt::format("disk is full: the request exceeds its limit of {} of disk space{}",
+                               format_bytes(budget_.disk_bytes),
+                               exceeded_by_estimate() ? kByEstimate : ""));
     case Limit::kMemory:
       return error(fmt::format("out of memory: the request exceeds its limit of {} for values",
                                format_bytes(budget_.memory_bytes)));

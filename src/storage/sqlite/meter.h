@@ -51,9 +51,9 @@ class Meter {
   [[nodiscard]] std::uint64_t disk_bytes_peak() const {
     return static_cast<std::uint64_t>(counters_.disk_bytes_peak);
   }
-  // Whether the count of disk space includes an estimate for pages that are written again.
-  [[nodiscard]] bool has_estimated_rewrites() const {
-    return budget_.rewritten_bytes != 0 && counters_.rewritten_bytes != 0;
+  // Whether it has exceeded the disk space only with the worst case for those pages.
+  [[nodiscard]] bool exceeded_by_estimate() const {
+    return exceeded() == Limit::kDisk && counters_.disk_bytes_peak <= counters_.disk_bytes_max;
   }
   // The limit that a statement has exceeded since start().
   [[nodiscard]] Limit exceeded() const;

@@ -99,7 +99,7 @@ TEST_P(BudgetTest, OnlyWhatARequestStoresIsTakenFromLaterOnes) {
   const auto is_full = HasSubstr("disk is full");
   EXPECT_THAT(errors({{.sql = {kLargeInsert, endless}, .transaction = true},
                       {.sql = {kLargeInsert, endless}},
-                      {.sql = {"UPDATE t SET a = randomblob(1000) WHERE rowid < 100"}},
+                      {.sql = {"UPDATE t SET a = randomblob(1000)"}},
                       {.sql = {kLargeInsert}},
                       {.sql = {kLargeInsert}}},
                      kSpaceForTwo),
@@ -380,7 +380,7 @@ TEST_P(BudgetTest, RewrittenPagesCountUpToTheLeadersLimit) {
   for (const char* sql : {"UPDATE t SET a = randomblob(1000)", "DELETE FROM t WHERE rowid % 9 = 0",
                           "INSERT INTO u SELECT i, -i FROM n LIMIT 200",
                           "INSERT INTO u SELECT -i, i FROM n LIMIT 200"}) {
-    EXPECT_EQ(error_of(sql, with_limit(2'000'000)), kOutOfDisk) << sql;
+    EXPECT_THAT(error_of(sql, with_limit(2'000'000)), HasSubstr("the worst case")) << sql;
     EXPECT_EQ(error_of(sql, with_limit(900'000)), "") << sql;
   }
   for (const char* sql : {"INSERT INTO u SELECT 1000 + i, 1000 + i FROM n LIMIT 5000",
@@ -392,7 +392,7 @@ TEST_P(BudgetTest, RewrittenPagesCountUpToTheLeadersLimit) {
 
 TEST_P(BudgetTest, RewritingTheRowsOfEarlierRequestsCounts) {
   const TestEntry entry = {{.sql = {kLargeInsert}}, {.sql = {"UPDATE t SET a = randomblob(1000)"}}};
-  EXPECT_THAT(errors(entry, {.disk_bytes = 6'000'000}), ElementsAre("", HasSubstr("disk is full")));
+  EXPECT_THAT(errors(entry, {.disk_bytes = 4'500'000}), ElementsAre("", HasSubstr("disk is full")));
 }
 
 TEST_P(BudgetTest, CountOfRewrittenPagesDoesNotDependOnTheLayout) {
