@@ -127,6 +127,13 @@ def test_request_that_rewrites_its_own_rows_leaves_space_for_the_checkpoint(crow
     node.client.must([INSERT, 1])
 
 
+def test_db_timeout_ends_a_rewrite_while_space_is_short(crowded_node):
+    node = crowded_node([TABLE, insert_kilobytes(12_000)], 30)
+    slow_at_the_end = f"iif(rowid < 11000, v, ({NUMBERS} SELECT max(i) FROM n WHERE t.rowid))"
+    reply = node.client.execute([f"UPDATE t SET v = {slow_at_the_end}"], db_timeout="1s")
+    assert errors(reply) == ["execute timeout"]
+
+
 def test_rewrites_that_fit_only_one_at_a_time_are_all_stored(crowded_node):
     node = crowded_node([TABLE, insert_kilobytes(12_000)], 30)
     with ThreadPoolExecutor(12) as pool:

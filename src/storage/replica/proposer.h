@@ -81,7 +81,7 @@ class Proposer {
   // so does it.
   Status dry_run(Machine& machine, command::Header& header, const Resources& resources,
                  Write& write);
-  Status leave_out_what_is_slow(Machine& machine, const command::Header& header, Write& write);
+  Status leave_out_what_is_slow(Machine& machine, command::Header header, Write& write);
   void propose(Write write, const command::Header& header);
   void propose(Bytes command, std::unique_ptr<WriteCallback> callback);
   void propose_now(Bytes command, std::unique_ptr<WriteCallback> callback);
