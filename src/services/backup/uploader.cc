@@ -198,8 +198,7 @@ Status Uploader::make_backup(const Claim& claim, const Result<std::optional<Stor
   Result<Copy> made = copy();
   if (!made.ok()) return made.error();
   made->is_extra = is_extra;
-  const Status status =
-      upload(*made, claim, last.ok() ? last->value_or(Stored()).stamp : WallTime());
+  const Status status = upload(*made, claim, last.ok() ? *last : std::nullopt);
   free_gently(*made->content, deps_.clock, deps_.sleeper);
   return status;
 }
@@ -249,7 +248,7 @@ Result<Seal> Uploader::write_copy(File& to, const std::string& folder, Sha256& p
   return Seal{recipients_id_, *sha256};
 }
 
-Status Uploader::upload(const Copy& made, const Claim& claim, WallTime last_stamp) {
+Status Uploader::upload(const Copy& made, const Claim& claim, const std::optional<Stored>& last) {
   const Result<std::uint64_t> size = made.content->size();
   if (!size.ok()) return size.error();
   if (deps_.archive != nullptr) {
@@ -260,11 +259,12 @@ Status Uploader::upload(const Copy& made, const Claim& claim, WallTime last_stam
   const std::string& plain_name = name_of(config_.place);
   // Earlier releases have used the local time, which may be up to 14 hours ahead. Restores and
   // `keep` go by the order of the names.
+  const WallTime last_stamp = last ? last->stamp : WallTime();
   WallTime stamp = deps_.clock.wall_now();
   if (last_stamp > stamp && last_stamp < stamp + 15h) stamp = last_stamp + 1s;
   const std::string name = config_.timestamp ? with_stamp(plain_name, stamp) : plain_name;
   const TimePoint began = deps_.clock.now();
-  const Status stored = store(name, made, claim);
+  const Status stored = store(name, made, claim, last);
   if (!stored.ok()) {
     count([](UploadReport& report) { report.failed_uploads++; });
     return stored;
@@ -294,10 +294,13 @@ Status Uploader::upload(const Copy& made, const Claim& claim, WallTime last_stam
   return {};
 }
 
-Status Uploader::store(const std::string& name, const Copy& made, const Claim& claim) {
+Status Uploader::store(const std::string& name, const Copy& made, const Claim& claim,
+                       const std::optional<Stored>& last) {
   // The copy may have taken long enough for another node to lead and to store its backup.
   Result<std::optional<Stored>> there = last_backup();
   RETURN_IF_ERROR(may_store(there, claim));
+  // Its index is from before its copy, so it may have later writes than this one, too.
+  if (there.ok() && *there && *there != last) return replaced_meanwhile();
   if (config_.timestamp) {
     // A backup of the same second has the same name.
     there = deps_.storage.find(name);

@@ -138,9 +138,11 @@ class Uploader {
   // `claim` is from before the copy: what the database sees later is not in the backup.
   Status make_backup(const Claim& claim, const Result<std::optional<Stored>>& last, bool is_extra)
       EXCLUDES(mutex_);
-  Status upload(const Copy& made, const Claim& claim, WallTime last_stamp) EXCLUDES(mutex_);
-  // Stores `made` under `name` if nothing forbids it now.
-  Status store(const std::string& name, const Copy& made, const Claim& claim);
+  Status upload(const Copy& made, const Claim& claim, const std::optional<Stored>& last)
+      EXCLUDES(mutex_);
+  // Stores `made` under `name` if nothing forbids it now. `last` was there before the copy.
+  Status store(const std::string& name, const Copy& made, const Claim& claim,
+               const std::optional<Stored>& last);
 
   const BackupConfig config_;
   const std::string place_;  // for the log

@@ -173,6 +173,15 @@ TEST_F(UploaderTest, AnotherNodeMayStoreANewerBackupDuringTheCopy) {
   EXPECT_THAT(log_.lines().back(), HasSubstr("newer than the data of this node"));
 }
 
+TEST_F(UploaderTest, BackupThatCameDuringTheCopyStaysWhateverItsIndex) {
+  database_.on_copy = [this] { storage_.add("db", {1, "c"}); };
+  uploader_->check();
+  EXPECT_EQ(storage_.objects["db"], "earlier");
+  database_.on_copy = [] {};
+  uploader_->check();
+  EXPECT_EQ(storage_.objects["db"], "content");
+}
+
 // As after a pause of the leader: its copy is old by then, though its database is not.
 TEST_F(UploaderTest, CopyIsNotNewerBecauseItsNodeHasCaughtUp) {
   database_.on_copy = [this] {
