@@ -298,7 +298,8 @@ def test_node_with_empty_disk_joins_as_new_member(trio):
         path.rmdir() if path.is_dir() else path.unlink()
     third.start()
     assert third.rows() == 20
-    assert ids(trio[0].client.send("GET", "/nodes").json) == ["1", "2", "3"]
+    # It becomes a voter once it has caught up.
+    eventually(lambda: ids(trio[0].client.send("GET", "/nodes").json) == ["1", "2", "3"])
     assert trio[0].client.status("store.raft.num_peers") == 2
 
 
