@@ -71,21 +71,6 @@ def test_write_that_would_fill_the_disk_fails_and_queue_goes_on(start_node, smal
     assert node.client.rows("SELECT v FROM t") == [[1]]
 
 
-@pytest.mark.parametrize("path", ["/db/execute", "/db/execute?queue&wait"])
-def test_writes_that_fill_the_disk_only_together_do_not_stop_the_node(start_node, small_disk, path):
-    node = start_node(directory=small_disk / "node")
-    node.client.must(TABLE)
-    part = f"INSERT INTO t(v) {NUMBERS} SELECT zeroblob(1000) FROM n LIMIT 6000"
-    with ThreadPoolExecutor(16) as pool:
-        replies = list(pool.map(lambda _: node.new_client(60).send("POST", path, [part]).text, range(16)))
-    refused = sum("disk is full: the request" in reply for reply in replies)
-    assert 0 < refused < 16, replies
-    node.client.must([INSERT, 1])
-    node.kill()
-    node.start()
-    assert node.client.value("SELECT count(*) FROM t") == (16 - refused) * 6000 + 1
-
-
 @pytest.fixture
 def crowded_node(start_node, home):
     """Starts a node that has run `statements`, with an empty WAL and so much free space."""
@@ -107,6 +92,21 @@ def crowded_node(start_node, home):
 
 def insert_kilobytes(count):
     return f"INSERT INTO t(v) {NUMBERS} SELECT zeroblob(1000) FROM n LIMIT {count}"
+
+
+@pytest.mark.parametrize("path", ["/db/execute", "/db/execute?queue&wait"])
+def test_writes_that_fill_the_disk_only_together_do_not_stop_the_node(crowded_node, path):
+    # With less than 16 MiB free at the end, the queue would wait for space.
+    node = crowded_node([TABLE], 100)
+    part = insert_kilobytes(6000)
+    with ThreadPoolExecutor(16) as pool:
+        replies = list(pool.map(lambda _: node.new_client(60).send("POST", path, [part]).text, range(16)))
+    refused = sum("disk is full: the request" in reply for reply in replies)
+    assert 0 < refused < 16, replies
+    node.client.must([INSERT, 1])
+    node.kill()
+    node.start()
+    assert node.client.value("SELECT count(*) FROM t") == (16 - refused) * 6000 + 1
 
 
 @pytest.mark.parametrize("query", ["", "?queue&wait"])
