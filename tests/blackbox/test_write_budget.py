@@ -75,7 +75,7 @@ def test_write_that_would_fill_the_disk_fails_and_queue_goes_on(start_node, smal
 def crowded_node(start_node, home):
     """Starts a node that has run `statements`, with an empty WAL and so much free space."""
     disk = home / "disk"
-    mount_small(disk, 140)
+    mount_small(disk, 200)
 
     def start(statements, free_mebibytes):
         node = start_node("-history", "0", directory=disk / "node")
