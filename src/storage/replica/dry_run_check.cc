@@ -1,6 +1,7 @@
 #include "storage/replica/dry_run_check.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "storage/command/level.h"
@@ -34,12 +35,12 @@ bool has_few_statements(BytesView request, const command::Header& header,
 }
 
 void add_pages(std::vector<std::uint32_t>& sorted, std::vector<std::uint32_t> more) {
-  std::erase_if(more,
-                [&sorted](std::uint32_t page) { return std::ranges::binary_search(sorted, page); });
   std::ranges::sort(more);
-  const auto added =
-      sorted.insert(sorted.end(), more.begin(), std::unique(more.begin(), more.end()));
-  std::inplace_merge(sorted.begin(), added, sorted.end());
+  more.erase(std::unique(more.begin(), more.end()), more.end());
+  if (std::ranges::includes(sorted, more)) return;
+  std::vector<std::uint32_t> all;
+  std::ranges::set_union(sorted, more, std::back_inserter(all));
+  sorted = std::move(all);
 }
 
 }  // namespace
