@@ -299,7 +299,7 @@ Status Uploader::store(const std::string& name, const Copy& made, const Claim& c
   // The copy may have taken long enough for another node to lead and to store its backup.
   Result<std::optional<Stored>> there = last_backup();
   RETURN_IF_ERROR(may_store(there, claim));
-  // Its index is from before its copy, so it may have later writes than this one, too.
+  // A node reads the index before it copies, so the other backup may be newer than its index says.
   if (there.ok() && *there && *there != last) return replaced_meanwhile();
   if (config_.timestamp) {
     // A backup of the same second has the same name.

@@ -137,7 +137,7 @@ class Writer {
   // of the session. Precondition: commits are held.
   Result<Mark> mark();
   Status put_back(const Mark& mark);
-  // Those that the WAL has gained since the last mark().
+  // The pages that this writer has added to the WAL since the last mark().
   [[nodiscard]] std::vector<std::uint32_t> written_pages() const {
     return pending_.written_pages();
   }

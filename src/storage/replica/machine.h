@@ -77,11 +77,11 @@ class Machine {
     // everywhere.
     std::function<void()> on_batch = {};
     OnScrubStep on_scrub_step = {};
-    ChangeSink* changes = nullptr;            // gets the changed rows; null: nobody wants them
+    ChangeSink* changes = nullptr;            // null: this node has no change data capture
     std::size_t changes_bytes_max = 1 << 20;  // in a part of an entry's rows
     SkippedRequests skipped = {};             // only in a recovery, which makes a new cluster
-    std::function<Resources()> measure = {};  // those of this node; null: they are unknown
-    std::uint64_t small_wal_bytes = 1 << 20;  // worth neither a measurement nor a snapshot
+    std::function<Resources()> measure = {};  // this node's resources; null: no limits
+    std::uint64_t small_wal_bytes = 1 << 20;  // up to this size, make_space() ignores a WAL
   };
 
   // All must outlive *this. `self` is this node; `state` is `snapshotter`'s last record.

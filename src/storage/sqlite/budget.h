@@ -15,7 +15,7 @@ struct Budget {
   // For the values that a statement holds at one time, and for preparing it.
   std::uint64_t memory_bytes = 0;
   // Pages that a request writes again also take disk space. Members count the worst case for each
-  // change, but at most this much in all. Here, zero is zero.
+  // change, but at most this much in all. With zero, members count no such pages.
   std::uint64_t rewritten_bytes = 0;
 
   // SQLite's own limit for a value or a row.
