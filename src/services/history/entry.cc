@@ -101,13 +101,13 @@ std::vector<std::string> tables_of(const execution::RequestEffect& effect) {
 void WritesBlock::add(const command::Header& header, std::span<const BytesView> requests,
                       std::span<const execution::RequestEffect> effects) {
   CHECK(requests.size() == effects.size());
-  // Without it, the bytes behind a large request would double the block's memory.
+  // Growing would copy the block, and the bytes behind a large request would double its memory.
   constexpr std::size_t kNumbersBytes = 32;
-  std::size_t bytes = plain_.size() + 3 * kNumbersBytes;
+  std::size_t bytes = 3 * kNumbersBytes;
   for (std::size_t i = 0; i < requests.size(); i++) {
     bytes += requests[i].size() + effects[i].tables.size() + effects[i].ids.size() + kNumbersBytes;
   }
-  plain_.reserve(bytes);
+  if (plain_.size() + bytes > plain_.capacity()) plain_.reserve(std::max(plain_.size(), kFullBytes) + bytes);
 
   append_varints(plain_, header.index - index_, step_between(time_, header.unix_milliseconds));
   append_number(plain_, header.seed);

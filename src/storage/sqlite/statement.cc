@@ -135,9 +135,9 @@ Statement::Step Statement::step(Error& error) {
 
 void Statement::summarize(bool is_done) {
   WriteSummary& summary = *connection_->summary_;
-  add_names(summary.tables, tables_);
+  if (summary.tables != tables_) add_names(summary.tables, tables_);
   const std::int64_t rows = sqlite3_total_changes64(connection_->database_) - changes_before_;
-  if (!is_done || rows <= 0 || is_read_only()) return;
+  if (!is_done || rows <= 0 || sqlite3_stmt_readonly(statement_) != 0) return;
   summary.rows += static_cast<std::uint64_t>(rows);
   summary.last_rowid = sqlite3_last_insert_rowid(connection_->database_);
 }

@@ -1,7 +1,6 @@
 #include "storage/sqlite/taken_ids.h"
 
 #include <algorithm>
-#include <cstring>
 #include <new>
 #include <protozero/buffer_string.hpp>
 #include <protozero/varint.hpp>
@@ -16,25 +15,28 @@ constexpr std::size_t kKeptRunsMax = 1024;
 std::uint64_t bits_of(std::int64_t id) { return static_cast<std::uint64_t>(id); }
 std::int64_t id_of(std::uint64_t bits) { return static_cast<std::int64_t>(bits); }
 
+// Runs for each inserted row. Names are short, so a call of strcmp() would cost more than its work.
+bool is_same_name(const char* a, const char* b) {
+  for (; *a == *b; a++, b++) {
+    if (*a == '\0') return true;
+  }
+  return false;
+}
+
 }  // namespace
 
 TakenIds::Table& TakenIds::find_or_add(const char* name) {
-  const auto has_name = [name](const Table& each) {
-    return std::strcmp(each.name.c_str(), name) == 0;
-  };
-  if (tables_.empty() || !has_name(tables_[current_])) {
-    const auto found =
-        static_cast<std::size_t>(std::ranges::find_if(tables_, has_name) - tables_.begin());
-    if (found == tables_.size()) tables_.push_back({name});
-    current_ = found;
-  }
+  const auto found = std::ranges::find(tables_, std::string_view(name), &Table::name);
+  current_ = static_cast<std::size_t>(found - tables_.begin());
+  if (found == tables_.end()) tables_.push_back({name});
   return tables_[current_];
 }
 
 void TakenIds::add(const char* table, std::int64_t id) noexcept {
   if (!is_complete_) return;
   try {
-    std::vector<IdRun>& runs = find_or_add(table).runs;
+    const bool is_current = !tables_.empty() && is_same_name(tables_[current_].name.c_str(), table);
+    std::vector<IdRun>& runs = (is_current ? tables_[current_] : find_or_add(table)).runs;
     if (!runs.empty() && id > runs.back().last && id - 1 == runs.back().last) {
       runs.back().last = id;
     } else if (runs_++ < kRunsMax) {

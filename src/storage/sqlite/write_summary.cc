@@ -14,7 +14,6 @@ void add_names(Bytes& list, BytesView more) {
     list = more;
     return;
   }
-  if (list == more) return;
   while (!more.empty()) {
     const std::string_view name = more.substr(0, more.find('\0'));
     add_name(list, name);
