@@ -236,6 +236,65 @@ def test_later_grandchild_keeps_the_holder_of_its_id(shop, empty, later, key):
     assert shop.value("SELECT name FROM people WHERE id = 1") == "bob"
 
 
+LATE = "DEFERRABLE INITIALLY DEFERRED"
+USERS = "CREATE TABLE users (id INTEGER PRIMARY KEY, login UNIQUE, name)"
+# Ways in which an account passes its user on: its columns, the one that posts refer to, and what fills k.
+ACCOUNTS = {
+    "value": (f"k PRIMARY KEY REFERENCES users (login) {LATE}", "k", "login"),
+    "value beside the key": (f"k PRIMARY KEY REFERENCES users (login) {LATE}, "
+                             "code UNIQUE DEFAULT (random())", "code", "login"),
+    "generated key": (f"k REFERENCES users {LATE}, code AS ('u' || k) UNIQUE", "code", "id"),
+    "generated reference": (f"k INTEGER PRIMARY KEY, u AS (k) REFERENCES users {LATE}", "k", "id"),
+}
+RESEED = ["DELETE FROM users", "INSERT INTO users (login, name) VALUES ('x', 'bob'), ('y', 'ann')"]
+REPLACE = ["DELETE FROM users WHERE id = 1", "INSERT INTO users VALUES (3, 'x', 'bob')"]
+SWAP = ["UPDATE users SET login = NULL", "UPDATE users SET login = iif(name = 'bob', 'x', 'y')"]
+MOVES = [pytest.param(kind, move, id=f"{kind}, {name}")
+         for kind, (_, _, source) in ACCOUNTS.items()
+         for name, move in {"reseed": RESEED, "replace": REPLACE, "swap": SWAP}.items()
+         if source == "login" or move is RESEED]
+
+
+def add_accounts(client, kind):
+    """Returns a statement that adds a post by the account of the user with the id 1 and the login x."""
+    columns, key, source = ACCOUNTS[kind]
+    write(client, USERS, "INSERT INTO users VALUES (1, 'x', 'ann'), (2, 'y', 'bob')",
+          f"CREATE TABLE accounts ({columns})", f"INSERT INTO accounts (k) SELECT {source} FROM users",
+          f"CREATE TABLE posts (id INTEGER PRIMARY KEY, account REFERENCES accounts ({key}))")
+    return f"INSERT INTO posts SELECT 1, {key} FROM accounts WHERE k IN (1, 'x')"
+
+
+@pytest.mark.parametrize("kind, move", MOVES)
+def test_later_grandchild_keeps_the_user_that_its_parent_passes_on(shop, kind, move):
+    post = add_accounts(shop, kind)
+    moved = write(shop, "BEGIN", *move, "COMMIT")
+    assert undo(shop, moved, "GET")["conflict_count"] == 0
+    write(shop, post)
+    undo(shop, moved, status=409)
+    undo(shop, f"{moved}?skip=9")
+    assert shop.value("SELECT name FROM users WHERE login = 'x'") == "bob"
+
+
+@pytest.mark.parametrize("kind, move", MOVES)
+def test_grandchild_is_not_restored_under_another_user(shop, kind, move):
+    write(shop, add_accounts(shop, kind))
+    deleted = write(shop, "DELETE FROM posts")
+    write(shop, "UPDATE users SET name = upper(name) WHERE id = 1")
+    assert undo(shop, deleted, "GET")["conflict_count"] == 0
+    write(shop, "BEGIN", *move, "COMMIT")
+    assert [each["table"] for each in undo(shop, deleted, status=409)["conflicts"]] == ["posts"]
+
+
+@pytest.mark.parametrize("kind, move", MOVES)
+def test_grandchild_is_restored_only_with_its_user(shop, kind, move):
+    write(shop, add_accounts(shop, kind))
+    both = write(shop, "BEGIN", "DELETE FROM posts", *move, "COMMIT")
+    assert undo(shop, both, "GET")["conflict_count"] == 0
+    write(shop, "CREATE TABLE notes (user REFERENCES users (login))", "INSERT INTO notes VALUES ('x')")
+    undo(shop, f"{both}?skip=9")
+    assert shop.value("SELECT count(*) FROM posts") == 0
+
+
 def test_failed_undo_can_be_sent_again(shop):
     write(shop, "ALTER TABLE customers ADD gone",
           "CREATE UNIQUE INDEX i ON customers (name) WHERE gone IS NULL")

@@ -107,7 +107,8 @@ void WritesBlock::add(const command::Header& header, std::span<const BytesView> 
   for (std::size_t i = 0; i < requests.size(); i++) {
     bytes += requests[i].size() + effects[i].tables.size() + effects[i].ids.size() + kNumbersBytes;
   }
-  if (plain_.size() + bytes > plain_.capacity()) plain_.reserve(std::max(plain_.size(), kFullBytes) + bytes);
+  if (plain_.size() + bytes > plain_.capacity())
+    plain_.reserve(std::max(plain_.size(), kFullBytes) + bytes);
 
   append_varints(plain_, header.index - index_, step_between(time_, header.unix_milliseconds));
   append_number(plain_, header.seed);

@@ -11,28 +11,31 @@
 #include "services/undo/id_columns.h"
 #include "services/undo/id_judge.h"
 #include "services/undo/old_children.h"
-#include "services/undo/reused_ids.h"
+#include "services/undo/relatives.h"
 #include "services/undo/row_search.h"
 
 namespace rqlite::undo {
 namespace {
 
-void note_lost_parents_of(Plan& plan, IdHolders& holders, const Change& change,
-                          const ForeignKey& link, Notes& notes) {
+// `condition` selects the rows `o` that get this ancestor. `is_parent`: no row is in between.
+void note_lost_ancestors(Plan& plan, IdHolders& holders, const Ancestor& ancestor, bool is_parent,
+                         const std::string& condition, Notes& notes) {
   const auto& [before, after, now] = plan.states;
+  const ForeignKey& link = *ancestor.link;
   const Table* parent = now.table(link.parent);
-  if (parent == nullptr || plan.step("table", link.parent) != nullptr) return;
-  const std::optional<Key> key = parent->parent_key(link);
-  if (!key || refers_to_id(plan.states, change, link)) return;
+  const Key key = *parent->parent_key(link);
+  const bool is_found_by_id = has_ids(now, link.parent) && parent->has_id_in_key_of(link);
   const bool is_restored = plan.incoming(link.parent) != nullptr;
-  const bool may_be_deleted = !is_restored && plan.written.all.contains(link.parent);
-  const bool may_move = !std::ranges::is_permutation(key->columns, parent->key.columns);
-  if (!may_be_deleted && !may_move) return;
+  const bool may_be_deleted =
+      !is_found_by_id && !is_restored && plan.written.all.contains(link.parent);
+  const bool may_move =
+      !is_found_by_id && !std::ranges::is_permutation(key.columns, parent->key.columns);
+  const std::vector<IdColumn> ids = ids_in_parent_key(plan.states, link);
+  if (!may_be_deleted && !may_move && ids.empty()) return;
 
   RowSearch was(before, link);
   RowSearch then(after, link);
   RowSearch is(now, link);
-  const std::vector<IdColumn> ids = ids_in_parent_key(plan.states, link);
   std::deque<IdJudge> judges;
   for (const IdColumn& id : ids) judges.emplace_back(plan, holders, id);
   using Objection = std::optional<std::string>;
@@ -45,19 +48,18 @@ void note_lost_parents_of(Plan& plan, IdHolders& holders, const Change& change,
   };
   const Objection other = other_parent_in(parent->name);
   const auto objection_to = [&](Row values) -> Objection {
-    if (!was.find(values)) return std::nullopt;
+    if (!was.find(values) || (!is_parent && !is.find(values))) return std::nullopt;
     if (!then.find(values)) {
       if (!may_be_deleted) return std::nullopt;
       return is.find(values) && is.has_row_of(was) ? judge_ids() : other;
     }
     if (!is.find(values)) return std::nullopt;
     // If the write has moved the key, the plan moves it back.
-    if (!may_move || (is_restored && !then.has_key_of(was))) return std::nullopt;
-    return is.has_key_of(was) ? judge_ids() : other;
+    if (may_move && is_restored && !then.has_key_of(was)) return std::nullopt;
+    return !may_move || is.has_key_of(was) ? judge_ids() : other;
   };
-  Cursor rows =
-      now.query(fmt::format("SELECT o.id, {} FROM {} o WHERE {}", listed(staged("o", link.columns)),
-                            change.old_rows, change.brings(link.columns)));
+  Cursor rows = now.query(fmt::format("SELECT o.id, {} FROM {} WHERE {}", listed(ancestor.values),
+                                      ancestor.from, condition));
   while (rows.next()) {
     if (const Objection reason = objection_to(rows.row().subspan(1))) {
       notes.add(rows.row()[0], *reason);
@@ -96,7 +98,12 @@ void judge_breaches(const Plan& plan, IdHolders& holders, const Rules::Reference
 void note_lost_parents(Plan& plan, IdHolders& holders, Notes& notes) {
   for (const Change& change : plan.changes) {
     for (const ForeignKey& link : change.table.foreign_keys) {
-      if (change.may_bring(link.columns)) note_lost_parents_of(plan, holders, change, link, notes);
+      const std::optional<std::string> relies = relies_on_parent(plan.states.now, change, link);
+      if (!relies) continue;
+      const std::vector<Ancestor> ancestors = ancestors_of(plan, change, link);
+      for (const Ancestor& each : ancestors) {
+        note_lost_ancestors(plan, holders, each, &each == ancestors.data(), *relies, notes);
+      }
     }
   }
 }

@@ -13,7 +13,8 @@ namespace rqlite::undo {
 
 // Notes a conflict for each row whose parent's key now belongs to another row: the write has
 // deleted the parent and the plan does not restore it, or a row with another primary key has that
-// key. Leaves the parents of reused_ids.h to that file.
+// key. The same holds for each of its ancestors in relatives.h. Leaves the ids in the row's own
+// columns to reused_ids.h.
 void note_lost_parents(Plan& plan, IdHolders& holders, Notes& notes);
 
 // Exempts the rows that break a rule only as they did before the write: they had no parent, or kept

@@ -2,28 +2,18 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
 #include <optional>
 
 #include "common/base/text.h"
 #include "services/undo/adoptions.h"
 #include "services/undo/id_columns.h"
 #include "services/undo/id_judge.h"
+#include "services/undo/relatives.h"
 #include "services/undo/row_search.h"
 #include "services/undo/terms.h"
 
 namespace rqlite::undo {
 namespace {
-
-// Whether its foreign key is a part of its primary key, or of a key that others refer to.
-bool is_identified_by_parent(State& now, const State::Child& child) {
-  const Table& table = *child.table;
-  return overlap(child.link->columns, table.key.columns) ||
-         std::ranges::any_of(now.children_of(table.name), [&](const State::Child& next) {
-           const std::optional<Key> key = table.parent_key(*next.link);
-           return key && overlap(child.link->columns, key->columns);
-         });
-}
 
 class IdCheck {
  public:
@@ -66,40 +56,14 @@ class IdCheck {
     }
   }
 
-  // The write may have given the id of one row to another. Rules finds the later children of that
-  // one. But a child that the id identifies passes it on, even if it is old or restored.
-  void check_descendants() {
-    if (!summary_.is_refilled) return;
-    const std::string id = staged("n", {id_.column}).front();
-    const auto is_written = [this](const std::string& name) {
-      return holders_.is_written_later(name);
-    };
-    for (const State::Child& child : now_.children_of(id_.table)) {
-      if (!is_identified_by_parent(now_, child)) continue;
-      const Names descendants = now_.descendants_of(child.table->name);
-      const auto written = std::ranges::find_if(descendants, is_written);
-      if (written == descendants.end()) continue;
-      for (const IdColumn& each : id_columns_of(plan_.states, *child.table)) {
-        if (each.link != child.link || each.table != id_.table) continue;
-        // In a CASE, SQLite searches the children for each id, and not the other way round.
-        notes_.add_all(
-            "n", fmt::format("later rows of {} may refer to it", *written),
-            fmt::format("{} n WHERE CASE WHEN {} THEN {} IN (SELECT {} FROM {} t) END",
-                        change_.new_rows, holders_.had_holder(id_.table, id, IdHolders::kOfWrite),
-                        id, named("t", *child.table, {each.column}).front(),
-                        in_main(child.table->name)));
-      }
-    }
-  }
-
-  void check_parents() {
+  // `condition` selects the rows `o` that rely on the parent.
+  void check_parents(const std::string& condition) {
     IdJudge judge(plan_, holders_, id_);
     const std::string id = staged("o", {id_.column}).front();
     const std::string is_suspect = judge.may_object_to(id);
     if (is_suspect.empty()) return;
-    Cursor each =
-        now_.query(fmt::format("SELECT o.id, {} FROM {} o WHERE {} AND {}", id, change_.old_rows,
-                               is_suspect, change_.brings(id_.link->columns)));
+    Cursor each = now_.query(fmt::format("SELECT o.id, {} FROM {} o WHERE {} AND {}", id,
+                                         change_.old_rows, is_suspect, condition));
     while (each.next()) {
       if (const auto reason = judge.objection_to(each.row()[1])) notes_.add(each.row()[0], *reason);
     }
@@ -128,8 +92,10 @@ Names tables_with_needed_ids(const Plan& plan) {
       tables.insert(to_lower(child.table->name));
     }
     for (const ForeignKey& link : change.table.foreign_keys) {
-      for (const IdColumn& id : ids_in_parent_key(plan.states, link)) {
-        tables.insert(id.table);
+      for (const Ancestor& each : ancestors_of(plan, change, link)) {
+        for (const IdColumn& id : ids_in_parent_key(plan.states, *each.link)) {
+          tables.insert(id.table);
+        }
       }
     }
   }
@@ -141,16 +107,11 @@ void note_reused_ids(Plan& plan, IdHolders& holders, Notes& notes) {
     for (const IdColumn& id : id_columns_of(plan.states, change.table)) {
       IdCheck check(plan, holders, notes, change, id);
       if (const auto relies = change.relies_on({id.column})) check.check_rows(*relies);
-      if (id.link == nullptr) check.check_descendants();
-      if (id.link != nullptr && change.may_bring(id.link->columns)) check.check_parents();
+      if (id.link == nullptr) continue;
+      const std::optional<std::string> relies = relies_on_parent(plan.states.now, change, *id.link);
+      if (relies) check.check_parents(*relies);
     }
   }
-}
-
-bool refers_to_id(const States& states, const Change& change, const ForeignKey& link) {
-  return std::ranges::any_of(id_columns_of(states, change.table), [&link](const IdColumn& each) {
-    return each.link == &link && each.is_direct();
-  });
 }
 
 }  // namespace rqlite::undo

@@ -15,7 +15,4 @@ Names tables_with_needed_ids(const Plan& plan);
 // those tables.
 void note_reused_ids(Plan& plan, IdHolders& holders, Notes& notes);
 
-// Whether that function decides which parent such a foreign key means.
-bool refers_to_id(const States& states, const Change& change, const ForeignKey& link);
-
 }  // namespace rqlite::undo

@@ -7,28 +7,10 @@
 #include <optional>
 #include <utility>
 
-#include "services/undo/rebuilt_parents.h"
+#include "services/undo/moved_keys.h"
+#include "services/undo/relatives.h"
 
 namespace rqlite::undo {
-namespace {
-
-// Whether an index finds the children of a parent, and compares as the foreign key does.
-bool has_index_for(const State::Child& child, const Table& parent, const Key& key) {
-  bool is_found = false;
-  for (std::size_t i = 0; i < key.columns.size(); i++) {
-    const std::size_t column = child.link->columns[i];
-    if (child.table->columns[column].affinity != parent.columns[key.columns[i]].affinity) {
-      return false;
-    }
-    is_found |= std::ranges::any_of(child.table->indexes, [&](const Index& each) {
-      return each.is_plain && each.key.columns.front() == column &&
-             each.key.collations.front() == key.collations[i];
-    });
-  }
-  return is_found;
-}
-
-}  // namespace
 
 Rules::Rules(Plan& plan)
     : plan_(plan), needs_(plan.prefix + "needs"), conflicts_(plan.prefix + "conflicts") {
@@ -211,42 +193,54 @@ void Rules::require_parent(const Change& change, const ForeignKey& link) {
                             parent != nullptr ? parent->name : link.parent));
 }
 
-// An id may come through tables that the undo leaves alone. A row then still needs the one that the
-// undo brings back under that id.
+// A key may come through tables that the undo leaves alone. A row then still needs the one that the
+// undo brings back under that key.
 void Rules::require_holders(const Change& change) {
-  const std::string children = change.old_rows + " o";
-  for (const IdColumn& id : id_columns_of(plan_.states, change.table)) {
-    require_holder(change, id, children, staged("o", {id.column}));
-  }
+  const std::vector<IdColumn> ids = id_columns_of(plan_.states, change.table);
   for (const ForeignKey& link : change.table.foreign_keys) {
-    if (plan_.step("table", link.parent) != nullptr) continue;
-    for (const IdColumn& id : ids_in_parent_key(plan_.states, link)) {
-      const Table& parent = *plan_.states.now.table(link.parent);
-      const Key key = *parent.parent_key(link);
-      require_holder(
-          change, id,
-          fmt::format("{} CROSS JOIN {} t ON {}", children, in_main(parent.name),
-                      lookup(named("t", parent, key.columns), staged("o", link.columns), key)),
-          named("t", parent, {id.column}));
+    const std::optional<std::string> relies = relies_on_parent(plan_.states.now, change, link);
+    if (!relies) continue;
+    // Whether require_parent() has selected the same rows.
+    const bool has_parent = *relies == change.brings(link.columns);
+    for (const IdColumn& id : ids) {
+      if (id.link != &link || id.is_direct()) continue;
+      require_holder_of_id(id, change.old_rows + " o", staged("o", {id.column}), *relies);
+    }
+    const std::vector<Ancestor> ancestors = ancestors_of(plan_, change, link);
+    for (const Ancestor& each : ancestors) {
+      const Table& table = *plan_.states.now.table(each.link->parent);
+      const Key key = *table.parent_key(*each.link);
+      for (const IdColumn& id : ids_in_parent_key(plan_.states, *each.link)) {
+        if (id.is_direct()) continue;
+        require_holder_of_id(id, each.with_row("t", table, key), named("t", table, {id.column}),
+                             *relies);
+      }
+      const Change* holders = plan_.incoming(table.name);
+      if ((has_parent && &each == ancestors.data()) || holders == nullptr) continue;
+      if (const std::optional<Key> old_key = holders->table.parent_key(*each.link)) {
+        require_holder(*holders, *old_key, each.from, each.values, *relies);
+      }
     }
   }
 }
 
-void Rules::require_holder(const Change& change, const IdColumn& id, const std::string& from,
-                           const Terms& value) {
-  if (id.link == nullptr || id.is_direct() || !change.may_bring(id.link->columns)) return;
+void Rules::require_holder_of_id(const IdColumn& id, const std::string& from, const Terms& value,
+                                 const std::string& condition) {
   const Change* holders = plan_.incoming(id.table);
   if (holders == nullptr || !holders->table.key_is_rowid) return;
-  const Key& key = holders->table.key;
-  if (!holders->may_bring(key.columns)) return;
-  add_index(holders->old_rows, key);
+  require_holder(*holders, holders->table.key, from, value, condition);
+}
+
+void Rules::require_holder(const Change& holders, const Key& key, const std::string& from,
+                           const Terms& values, const std::string& condition) {
+  if (!holders.may_bring(key.columns)) return;
+  add_index(holders.old_rows, key);
   add("p.id", "o.id",
       std::to_string(plan_.reason(
-          fmt::format("its parent in {} is missing or in conflict", holders->table.name))),
+          fmt::format("its parent in {} is missing or in conflict", holders.table.name))),
       fmt::format("{} CROSS JOIN {} p ON {} WHERE {} AND (SELECT {} FROM {} o WHERE o.id = p.id)",
-                  from, holders->old_rows, lookup(staged("p", key.columns), value, key),
-                  change.brings(id.link->columns), holders->brings(key.columns),
-                  holders->old_rows));
+                  from, holders.old_rows, lookup(staged("p", key.columns), values, key), condition,
+                  holders.brings(key.columns), holders.old_rows));
 }
 
 void Rules::require_no_child(const Change& change, const State::Child& child) {
@@ -254,17 +248,8 @@ void Rules::require_no_child(const Change& change, const State::Child& child) {
   if (!key || !change.may_take(key->columns)) return;
   // All its present rows go.
   if (plan_.step("table", child.table->name) != nullptr) return;
-  const Terms parents = staged("n", key->columns);
-  const Terms children = named("t", *child.table, child.link->columns);
-  std::string from;
-  if (has_index_for(child, change.table, *key)) {
-    from = fmt::format("{} n CROSS JOIN {} t ON {}", change.new_rows, in_main(child.table->name),
-                       lookup(children, parents, *key));
-  } else {
-    add_index(change.new_rows, *key);
-    from = fmt::format("{} t CROSS JOIN {} n ON {}", in_main(child.table->name), change.new_rows,
-                       lookup(parents, children, *key));
-  }
+  auto [from, index] = join_children(change, child, *key);
+  if (!index.empty()) add_once(index);
   const KeptRow kept = kept_row(plan_, change, *child.link);
   if (!kept.index.empty()) add_once(kept.index);
   from += fmt::format(" WHERE {} AND NOT {}", change.takes(key->columns), kept.condition);

@@ -64,9 +64,11 @@ class Rules {
   void require_free(const Change& change, const Key& key);
   void require_parent(const Change& change, const ForeignKey& link);
   void require_holders(const Change& change);
-  // `value` is the id in the rows of `from`, which include `o`.
-  void require_holder(const Change& change, const IdColumn& id, const std::string& from,
-                      const Terms& value);
+  // Each row `o` of `from` for which `condition` holds needs the row that gets `values` back.
+  void require_holder(const Change& holders, const Key& key, const std::string& from,
+                      const Terms& values, const std::string& condition);
+  void require_holder_of_id(const IdColumn& id, const std::string& from, const Terms& value,
+                            const std::string& condition);
   void require_no_child(const Change& change, const State::Child& child);
 
   Plan& plan_;

@@ -217,6 +217,25 @@ bool Table::has_id_in_key_of(const ForeignKey& link) const {
   return key_is_rowid && found && std::ranges::count(found->columns, key.columns.front()) > 0;
 }
 
+bool Table::is_any_generated(const Columns& positions) const {
+  return std::ranges::any_of(positions,
+                             [this](std::size_t each) { return columns[each].is_generated; });
+}
+
+std::vector<const ForeignKey*> Table::links_fixed_by(const Key& found_by) const {
+  const auto is_in_key = [&](std::size_t each) {
+    return overlap({each}, key.columns) || overlap({each}, found_by.columns);
+  };
+  std::vector<const ForeignKey*> links;
+  for (const ForeignKey& link : foreign_keys) {
+    if (std::ranges::all_of(link.columns, is_in_key) || is_any_generated(link.columns) ||
+        is_any_generated(found_by.columns)) {
+      links.push_back(&link);
+    }
+  }
+  return links;
+}
+
 bool Table::extends(const Table& earlier) const {
   const auto is_same = [](const Column& a, const Column& b) {
     return a.name == b.name && a.affinity == b.affinity && a.is_generated == b.is_generated;

@@ -92,6 +92,11 @@ struct Table {
   [[nodiscard]] std::optional<Key> parent_key(const ForeignKey& link) const;
   // Whether its INTEGER PRIMARY KEY is among them.
   [[nodiscard]] bool has_id_in_key_of(const ForeignKey& link) const;
+  [[nodiscard]] bool is_any_generated(const Columns& positions) const;
+  // The foreign keys whose values follow from the primary key and `found_by`. A row with the same
+  // keys means the same only while these parents stay the same. A generated column may follow from
+  // any other.
+  [[nodiscard]] std::vector<const ForeignKey*> links_fixed_by(const Key& found_by) const;
   // Whether it is `earlier`, at most with more columns at its end and other constraints.
   [[nodiscard]] bool extends(const Table& earlier) const;
 };

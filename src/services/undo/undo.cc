@@ -94,10 +94,10 @@ bool Undo::read_later(const Past::Visit& visit) {
 }
 
 void Undo::follow_later_writes() {
-  rebuilt_.emplace(*plan_, *ids_);
+  moved_keys_.emplace(*plan_, *ids_);
   const Names tables = tables_with_needed_ids(*plan_);
   ids_->follow_only(tables);
-  relies_on_history_ = !tables.empty() || !rebuilt_->empty();
+  relies_on_history_ = !tables.empty() || !moved_keys_->empty();
   if (!relies_on_history_ && std::ranges::none_of(plan_->changes, EarlierUndos::concerns)) return;
   EarlierUndos undos;
   if (!read_later([&undos](const PastWrite& write) { undos.add(write); })) {
@@ -137,7 +137,7 @@ void Undo::note_conflicts_from_past(const std::string& table) {
   note_reused_ids(*plan_, *ids_, notes);
   note_adoptions(*plan_, *ids_, notes);
   note_lost_parents(*plan_, *ids_, notes);
-  rebuilt_->note_conflicts(*plan_, *ids_, notes);
+  moved_keys_->note_conflicts(*plan_, *ids_, notes);
 }
 
 void Undo::mark_conflicts() {

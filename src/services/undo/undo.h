@@ -10,9 +10,9 @@
 #include "services/history/progress.h"
 #include "services/undo/id_holders.h"
 #include "services/undo/live.h"
+#include "services/undo/moved_keys.h"
 #include "services/undo/past.h"
 #include "services/undo/plan.h"
-#include "services/undo/rebuilt_parents.h"
 #include "services/undo/report.h"
 #include "services/undo/rules.h"
 #include "storage/sqlite/sql_writer.h"
@@ -81,7 +81,7 @@ class Undo {
   std::optional<State> now_;
   std::optional<Plan> plan_;
   std::optional<IdHolders> ids_;
-  std::optional<RebuiltParents> rebuilt_;
+  std::optional<MovedKeys> moved_keys_;
   bool relies_on_history_ = false;  // that of later writes
   std::optional<Rules> rules_;
   std::int64_t conflicts_ = 0;

@@ -98,6 +98,7 @@ std::unique_ptr<Connection> Timeline::open(const std::string& path, const Script
 void Timeline::run(Connection& connection, const std::string& sql) const {
   const sqlite::Error error = connection.execute(sql);
   EXPECT_TRUE(may_fail_ || error.ok()) << sql << ": " << error.text;
+  if (!error.ok() && !connection.is_autocommit()) CHECK(connection.execute("ROLLBACK").ok());
 }
 
 std::uint64_t Timeline::later(const std::string& sql, std::optional<std::uint64_t> undoes) {

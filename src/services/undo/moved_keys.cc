@@ -1,0 +1,148 @@
+#include "services/undo/moved_keys.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "common/base/text.h"
+#include "services/undo/relatives.h"
+#include "services/undo/terms.h"
+
+namespace rqlite::undo {
+namespace {
+
+// The reason for a conflict, if a later write has written a table that refers to this one, however
+// indirectly.
+std::optional<std::string> later_rows_below(State& now, const IdHolders& holders,
+                                            const std::string& table) {
+  for (const std::string& each : now.descendants_of(table)) {
+    if (holders.is_written_later(each)) {
+      return fmt::format("later rows of {} may refer to it", each);
+    }
+  }
+  return std::nullopt;
+}
+
+// Whether the foreign key may be a part of what identifies the child to the rows below it.
+bool passes_key_on(State& now, const State::Child& child) {
+  const Table& table = *child.table;
+  return std::ranges::any_of(now.children_of(table.name), [&](const State::Child& next) {
+    const std::optional<Key> key = table.parent_key(*next.link);
+    return key && (overlap(child.link->columns, table.key.columns) ||
+                   overlap(child.link->columns, key->columns) ||
+                   std::ranges::count(table.links_fixed_by(*key), child.link) > 0);
+  });
+}
+
+// Whether a value of `key` can go to a row with another primary key.
+bool may_move_values(const Change& change, const Key& key) {
+  const Columns& primary = change.table.key.columns;
+  return !primary.empty() && !std::ranges::is_permutation(key.columns, primary) &&
+         change.may_take(key.columns) && change.may_bring(key.columns);
+}
+
+// The children of the changed table that pass its key on, each with that key.
+std::vector<std::pair<State::Child, Key>> carriers_of(State& now, const Change& change) {
+  std::vector<std::pair<State::Child, Key>> all;
+  if (change.kind != Change::Kind::kRows) return all;
+  for (const State::Child& child : now.children_of(change.source)) {
+    const std::optional<Key> key = change.table.parent_key(*child.link);
+    if (key && passes_key_on(now, child)) all.emplace_back(child, *key);
+  }
+  return all;
+}
+
+// A condition for the rows `n` to which the write has given the id or the `key` of another row.
+std::string has_moved(State& now, const IdHolders& holders, const Change& change, const Key& key) {
+  const std::string name = to_lower(change.source);
+  std::string condition = "0";
+  if (change.table.key_is_rowid && holders.summary(name).is_refilled) {
+    condition = holders.had_holder(name, staged("n", change.table.key.columns).front(),
+                                   IdHolders::kOfWrite);
+  }
+  if (!may_move_values(change, key)) return condition;
+  now.execute(index_of_staged_rows(change.old_rows, key));
+  return fmt::format("({} OR EXISTS (SELECT 1 FROM {} o WHERE {} AND o.id <> n.id))", condition,
+                     change.old_rows,
+                     lookup(staged("o", key.columns), staged("n", key.columns), key));
+}
+
+void note_carried_keys(State& now, const IdHolders& holders, const Change& change, Notes& notes) {
+  for (const auto& [child, key] : carriers_of(now, change)) {
+    const std::optional<std::string> reason = later_rows_below(now, holders, child.table->name);
+    if (!reason) continue;
+    const std::string moved = has_moved(now, holders, change, key);
+    // The join may read all children.
+    if (now.number(fmt::format("SELECT 1 FROM {} n WHERE {}", change.new_rows, moved)) == 0)
+      continue;
+    const ChildrenJoin join = join_children(change, child, key);
+    now.execute(join.index);
+    notes.add_all("n", *reason, fmt::format("{} WHERE {}", join.from, moved));
+  }
+}
+
+void note_rebuilt_rows(const Plan& plan, const IdHolders& holders, const Change& change,
+                       Notes& notes) {
+  State& now = plan.states.now;
+  const std::optional<std::string> reason = later_rows_below(now, holders, change.source);
+  if (!reason) return;
+  for (const State::Child& child : now.children_of(change.source)) {
+    const KeptRow kept = kept_row(plan, change, *child.link);
+    now.execute(kept.index);
+    notes.add_all("n", *reason, fmt::format("{} n WHERE NOT {}", change.new_rows, kept.condition));
+  }
+}
+
+}  // namespace
+
+MovedKeys::MovedKeys(const Plan& plan, const IdHolders& holders) {
+  State& now = plan.states.now;
+  for (const Change& change : plan.changes) {
+    const std::string name = to_lower(change.source);
+    const bool is_rebuilt =
+        change.kind == Change::Kind::kDrop ||
+        (change.kind == Change::Kind::kRows && holders.summary(name).is_unknown_in_write);
+    if (is_rebuilt && !now.children_of(name).empty()) rebuilt_.insert(name);
+    for (const auto& [child, key] : carriers_of(now, change)) {
+      has_carriers_ |= holders.summary(name).is_refilled || may_move_values(change, key);
+    }
+  }
+}
+
+void MovedKeys::note_conflicts(const Plan& plan, const IdHolders& holders, Notes& notes) const {
+  for (const Change& change : plan.changes) {
+    note_carried_keys(plan.states.now, holders, change, notes);
+  }
+  for (const std::string& name : rebuilt_) {
+    if (const Change* change = plan.outgoing(name))
+      note_rebuilt_rows(plan, holders, *change, notes);
+  }
+}
+
+// The columns that both tables have must be equal. An id alone shows nothing.
+KeptRow kept_row(const Plan& plan, const Change& change, const ForeignKey& link) {
+  const Change* fill = plan.incoming(change.table.name);
+  if (change.kind != Change::Kind::kDrop || fill == nullptr) return {};
+  const std::optional<Key> key = change.table.parent_key(link);
+  const std::optional<Key> old_key = fill->table.parent_key(link);
+  if (!key || !old_key || !is_same_key(fill->table, *old_key, change.table, *key)) return {};
+  Terms tests;
+  bool needs_value = change.table.has_id_in_key_of(link) || fill->table.has_id_in_key_of(link);
+  for (const std::size_t each : change.table.visible()) {
+    const Column& column = change.table.columns[each];
+    const std::optional<std::size_t> old = fill->table.find(column.name);
+    if (!old || column.is_generated || fill->table.columns[*old].is_generated) continue;
+    tests.push_back(fmt::format("o.c{} IS n.c{}", *old, each));
+    needs_value &= std::ranges::count(key->columns, each) > 0;
+  }
+  if (needs_value) return {};
+  return {
+      fmt::format("coalesce((SELECT {} FROM {} o WHERE {}), 0)", conjunction(tests), fill->old_rows,
+                  lookup(staged("o", old_key->columns), staged("n", key->columns), *old_key)),
+      index_of_staged_rows(fill->old_rows, *old_key)};
+}
+
+}  // namespace rqlite::undo

@@ -1,0 +1,153 @@
+#include "services/undo/relatives.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <array>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "common/base/random.h"
+#include "fakes/seeds.h"
+#include "undo/timeline.h"
+
+namespace rqlite::undo {
+namespace {
+
+// People in t0, posts in `leaf`, and tables in between that pass their parent on, each in one of
+// several ways. A person and a post have a unique tag.
+class RandomChain {
+ public:
+  explicit RandomChain(std::uint64_t seed) : random_(seed), depth_(1 + random_.below(3)) {
+    setup = "CREATE TABLE t0 (id INTEGER PRIMARY KEY, code INT UNIQUE, tag);";
+    keys_.emplace_back(random_.chance(0.5) ? "id" : "code");
+    for (std::size_t level = 1; level <= depth_; level++) add_table(level);
+    setup += fmt::format("CREATE TABLE leaf (tag INT PRIMARY KEY, ref {});", reference(depth_));
+    for (int i = 1; i <= 3; i++) setup += add_person(i);
+    setup += fill();
+    for (int i = 0; i < 2; i++) setup += add_post();
+  }
+
+  std::string transaction() {
+    std::string text = "BEGIN;";
+    for (std::uint64_t left = 1 + random_.below(3); left > 0; left--) text += statement();
+    return text + "COMMIT";
+  }
+
+  // The tag of the person that the post means; empty if there is no such post.
+  std::string author_of(sqlite::Connection& connection, std::uint64_t post) const {
+    std::string from = fmt::format("leaf JOIN t{0} ON t{0}.{1} = leaf.ref", depth_, keys_.back());
+    for (std::size_t level = depth_; level > 0; level--) {
+      from += fmt::format(" JOIN t{0} ON t{0}.{1} = t{2}.ref", level - 1, keys_[level - 1], level);
+    }
+    return rows_of(connection,
+                   fmt::format("SELECT t0.tag FROM {} WHERE leaf.tag = {}", from, post));
+  }
+
+  std::string setup;
+  std::uint64_t posts = 0;
+
+ private:
+  std::string reference(std::size_t level) {
+    return fmt::format("REFERENCES t{} ({}) {} DEFERRABLE INITIALLY DEFERRED", level, keys_[level],
+                       random_.chance(0.3) ? "ON DELETE CASCADE" : "");
+  }
+
+  void add_table(std::size_t level) {
+    struct Shape {
+      const char* columns;
+      const char* key;
+    };
+    static constexpr std::array kShapes{
+        Shape{"ref INT PRIMARY KEY {}", "ref"}, Shape{"ref INTEGER PRIMARY KEY {}", "ref"},
+        Shape{"id INTEGER PRIMARY KEY, ref INT UNIQUE {}", "ref"},
+        Shape{"ref INT PRIMARY KEY {}, code INT UNIQUE DEFAULT (random() / 4)", "code"},
+        Shape{"ref INT {}, code INT AS (ref + 10) UNIQUE", "code"}};
+    const Shape& shape = kShapes.at(random_.below(kShapes.size()));
+    setup += fmt::format("CREATE TABLE t{} ({});", level,
+                         fmt::format(fmt::runtime(shape.columns), reference(level - 1)));
+    keys_.emplace_back(shape.key);
+  }
+
+  std::string add_person(std::uint64_t code) {
+    return fmt::format("INSERT INTO t0 (code, tag) VALUES ({}, {});", code, ++people_);
+  }
+  std::string add_post() {
+    return fmt::format("INSERT INTO leaf SELECT {}, {} FROM t{} ORDER BY ref LIMIT 1 OFFSET {};",
+                       ++posts, keys_.back(), depth_, random_.below(3));
+  }
+  [[nodiscard]] std::string fill() const {
+    std::string text;
+    for (std::size_t level = 1; level <= depth_; level++) {
+      text += fmt::format("INSERT OR IGNORE INTO t{} (ref) SELECT {} FROM t{};", level,
+                          keys_[level - 1], level - 1);
+    }
+    return text;
+  }
+
+  std::string statement() {
+    const std::uint64_t code = 1 + random_.below(3);
+    const std::uint64_t kind = random_.below(8);
+    if (kind < 2) return add_post();
+    if (kind < 4) return fmt::format("DELETE FROM leaf WHERE tag % 3 <> {} - 1;", code);
+    if (kind == 4) return "UPDATE t0 SET code = -code; UPDATE t0 SET code = 4 + code;";
+    std::string text = fmt::format("DELETE FROM t0 WHERE code = {};", code);
+    if (kind > 5) text += add_person(code);
+    return text + fill();
+  }
+
+  Random random_;
+  const std::size_t depth_;
+  std::vector<std::string> keys_;  // by which the next table refers to each
+  std::uint64_t people_ = 0;
+};
+
+TEST(RelativesTest, PostKeepsItsAuthorThroughAnyChain) {
+  for (const std::uint64_t seed : seeds(300)) {
+    const CurrentSeed current(seed);
+    RandomChain chain(seed);
+    const std::string write = chain.transaction();
+    const std::uint64_t earlier_posts = chain.posts;
+    Script later(seed % 4);
+    for (std::string& each : later) each = chain.transaction();
+    SCOPED_TRACE(
+        fmt::format("seed {}\n{}\n{}\n{}", seed, chain.setup, write, fmt::join(later, "\n")));
+    Timeline db(chain.setup, {write}, true, true);
+    for (const std::string& each : later) db.later(each);
+    std::vector<std::string> present;
+    for (std::uint64_t post = 1; post <= chain.posts; post++) {
+      present.push_back(chain.author_of(db.now(), post));
+    }
+    ASSERT_EQ(db.undo({.skip = 99}).status().text(), "");
+    if (later.empty()) {
+      ASSERT_EQ(content_of(db.now()), content_of(db.before()));
+    }
+    for (std::uint64_t post = 1; post <= chain.posts; post++) {
+      const std::string author = chain.author_of(db.now(), post);
+      const std::string& was = present[post - 1];
+      if (post > earlier_posts) {
+        ASSERT_EQ(author, was) << "post " << post;
+      } else if (was.empty() && !author.empty()) {
+        ASSERT_EQ(author, chain.author_of(db.before(), post)) << "post " << post;
+      }
+    }
+  }
+}
+
+TEST(RelativesTest, EndlessWaysUpAreRefused) {
+  std::string setup = "CREATE TABLE t0 (k PRIMARY KEY); INSERT INTO t0 VALUES (1);";
+  for (int level = 1; level <= 30; level++) {
+    setup += fmt::format(
+        "CREATE TABLE t{0} (k PRIMARY KEY REFERENCES t{1} REFERENCES t{1} (k));"
+        "INSERT INTO t{0} VALUES (1);",
+        level, level - 1);
+  }
+  Timeline db(setup, {"DELETE FROM t30"});
+  EXPECT_THAT(db.undo_and_list_conflicts(), testing::HasSubstr("too many chains of foreign keys"));
+}
+
+}  // namespace
+}  // namespace rqlite::undo
