@@ -18,6 +18,9 @@ namespace {
 
 constexpr std::chrono::seconds kWorkEvery(1);
 constexpr std::chrono::seconds kRequestSnapshotEvery(5);
+// Waiting writes that make work() due. On a busy machine, each call takes the apply thread's core
+// and its cache, so fewer calls are cheaper. But a snapshot may have to compress this much.
+constexpr std::size_t kDueBytes = 2 << 20;
 // Beyond this, the apply thread stores the waiting writes itself.
 constexpr std::size_t kWaitingBytesMax = 32 << 20;
 constexpr std::size_t kPagesBlockBytes = 256 << 10;
@@ -108,9 +111,8 @@ void Recorder::on_applied(std::span<const execution::GroupApply::Work> entries, 
     MutexLock lock(folder_mutex_);
     attempt([&]() REQUIRES(folder_mutex_) { return check_tail(entries, index); });
   }
-  const Result<std::size_t> waiting_bytes = enqueue(entries, index, took);
-  if (waiting_bytes.ok() && *waiting_bytes < kWaitingBytesMax &&
-      state.history_erased_at.value() == erased_) {
+  const Result<std::size_t> waiting = enqueue(entries, index, took);
+  if (waiting.ok() && *waiting < kWaitingBytesMax && state.history_erased_at.value() == erased_) {
     return;
   }
   MutexLock lock(folder_mutex_);
@@ -144,7 +146,6 @@ Result<std::size_t> Recorder::enqueue(std::span<const execution::GroupApply::Wor
       if (std::ranges::none_of(each.effects, &execution::RequestEffect::has_run)) continue;
       if (waiting_.empty() || waiting_.back().is_full()) waiting_.emplace_back();
       waiting_.back().add(each.command.header, each.command.requests, each.effects);
-      if (waiting_.back().is_full()) due_.notify_all();
       last_entry_ = each.command.header;
       report_.last_write = last_entry_.index;
       report_.apply_time += std::exchange(took, {});
@@ -153,6 +154,12 @@ Result<std::size_t> Recorder::enqueue(std::span<const execution::GroupApply::Wor
     return lost_writes_ = no_memory_for_history();
   }
   applied_ = index.value();
+  const std::size_t bytes = waiting_bytes();
+  if (bytes >= kDueBytes) due_.notify_all();
+  return bytes;
+}
+
+std::size_t Recorder::waiting_bytes() const {
   std::size_t bytes = 0;
   for (const WritesBlock& each : waiting_) bytes += each.plain_bytes();
   return bytes;
@@ -219,8 +226,7 @@ void Recorder::on_diverged() { has_diverged_ = true; }
 bool Recorder::wait() {
   const TimePoint deadline = clock_.now() + kWorkEvery;
   MutexLock lock(mutex_);
-  while (!is_stopped_ && !lacks_pages_ && (waiting_.empty() || !waiting_.front().is_full()) &&
-         clock_.now() < deadline) {
+  while (!is_stopped_ && !lacks_pages_ && waiting_bytes() < kDueBytes && clock_.now() < deadline) {
     clock_.wait_until(due_, mutex_, deadline);
   }
   return !is_stopped_;

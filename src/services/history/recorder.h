@@ -113,6 +113,7 @@ class Recorder final : public snapshot::Observer, public Source, public SpareSpa
   // Returns the size of all writes that wait.
   Result<std::size_t> enqueue(std::span<const execution::GroupApply::Work> entries,
                               raft::Index index, Nanos took) EXCLUDES(mutex_);
+  [[nodiscard]] std::size_t waiting_bytes() const REQUIRES(mutex_);
   void follow_snapshot(const snapshot::SnapshotRecord& record, snapshot::MainFile main,
                        bool replaced) EXCLUDES(folder_mutex_);
   // Runs `step`, discards history if that fails, and updates the report.
@@ -185,7 +186,7 @@ class Recorder final : public snapshot::Observer, public Source, public SpareSpa
   TimePoint next_request_ GUARDED_BY(folder_mutex_);      // for a snapshot
 
   Mutex mutex_;
-  CondVar due_;  // a block is full, the checksum lacks pages, or stop() was called
+  CondVar due_;  // enough writes wait, the checksum lacks pages, or stop() was called
   bool is_stopped_ GUARDED_BY(mutex_) = false;
   std::deque<WritesBlock> waiting_ GUARDED_BY(mutex_);
   Status lost_writes_ GUARDED_BY(mutex_);        // why `waiting_` lacks some
