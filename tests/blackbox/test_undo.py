@@ -244,6 +244,8 @@ ACCOUNTS = {
     "value beside the key": (f"k PRIMARY KEY REFERENCES users (login) {LATE}, "
                              "code UNIQUE DEFAULT (random())", "code", "login"),
     "generated key": (f"k REFERENCES users {LATE}, code AS ('u' || k) UNIQUE", "code", "id"),
+    "value in a generated key": (f"k REFERENCES users (login) {LATE}, code AS ('u' || k) UNIQUE",
+                                 "code", "login"),
     "generated reference": (f"k INTEGER PRIMARY KEY, u AS (k) REFERENCES users {LATE}", "k", "id"),
 }
 RESEED = ["DELETE FROM users", "INSERT INTO users (login, name) VALUES ('x', 'bob'), ('y', 'ann')"]
@@ -283,6 +285,21 @@ def test_grandchild_is_not_restored_under_another_user(shop, kind, move):
     assert undo(shop, deleted, "GET")["conflict_count"] == 0
     write(shop, "BEGIN", *move, "COMMIT")
     assert [each["table"] for each in undo(shop, deleted, status=409)["conflicts"]] == ["posts"]
+
+
+@pytest.mark.parametrize("kind, move", MOVES)
+def test_renamed_table_does_not_hide_another_user(shop, kind, move):
+    write(shop, add_accounts(shop, kind))
+    deleted = write(shop, "DELETE FROM posts")
+    write(shop, "BEGIN", *move, "ALTER TABLE users RENAME TO people", "COMMIT")
+    undo(shop, deleted, status=409)
+
+
+@pytest.mark.parametrize("kind, move", MOVES)
+def test_grandchild_that_is_left_out_keeps_its_user(shop, kind, move):
+    both = write(shop, "BEGIN", *move, add_accounts(shop, kind), "COMMIT")
+    undo(shop, f"{both}?table=users", status=409)
+    undo(shop, both)
 
 
 @pytest.mark.parametrize("kind, move", MOVES)

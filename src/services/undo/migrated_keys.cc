@@ -23,15 +23,14 @@ class Meaning {
   Meaning(State& past, TableOf present) : past_(past), present_(std::move(present)) {}
 
   // Whether `link` of `child` leads to the same key of the same table as it did in `old_child`. The
-  // same must hold for the foreign keys inside that key, and inside the parent's primary key.
+  // same must hold for the foreign keys that the parent may pass on.
   bool is_kept(const Table& old_child, const Table& child, const ForeignKey& link) {
     if (!seen_.insert(&link).second) return true;
     if (!had_link(old_child, child, link)) return false;
     const Table* parent = present_(link.parent);
     const std::optional<Key> key = parent != nullptr ? parent->parent_key(link) : std::nullopt;
     return !key || std::ranges::all_of(parent->foreign_keys, [&](const ForeignKey& next) {
-      return !(overlap(next.columns, key->columns) || overlap(next.columns, parent->key.columns)) ||
-             is_kept(*past_.table(link.parent), *parent, next);
+      return !parent->may_pass_on(next, *key) || is_kept(*past_.table(link.parent), *parent, next);
     });
   }
 

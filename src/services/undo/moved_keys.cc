@@ -26,14 +26,24 @@ std::optional<std::string> later_rows_below(State& now, const IdHolders& holders
   return std::nullopt;
 }
 
+// The same, but also if the undo leaves rows of the write itself in such a table. rules.h sees only
+// those that are direct children.
+std::optional<std::string> staying_rows_below(const Plan& plan, const IdHolders& holders,
+                                              const State::Child& child) {
+  for (const std::string& each : plan.states.now.descendants_of(child.table->name)) {
+    if (plan.leaves_out(each)) {
+      return fmt::format("rows of {}, which the undo leaves out, may refer to it", each);
+    }
+  }
+  return later_rows_below(plan.states.now, holders, child.table->name);
+}
+
 // Whether the foreign key may be a part of what identifies the child to the rows below it.
 bool passes_key_on(State& now, const State::Child& child) {
   const Table& table = *child.table;
   return std::ranges::any_of(now.children_of(table.name), [&](const State::Child& next) {
     const std::optional<Key> key = table.parent_key(*next.link);
-    return key && (overlap(child.link->columns, table.key.columns) ||
-                   overlap(child.link->columns, key->columns) ||
-                   std::ranges::count(table.links_fixed_by(*key), child.link) > 0);
+    return key && table.may_pass_on(*child.link, *key);
   });
 }
 
@@ -70,9 +80,11 @@ std::string has_moved(State& now, const IdHolders& holders, const Change& change
                      lookup(staged("o", key.columns), staged("n", key.columns), key));
 }
 
-void note_carried_keys(State& now, const IdHolders& holders, const Change& change, Notes& notes) {
+void note_carried_keys(const Plan& plan, const IdHolders& holders, const Change& change,
+                       Notes& notes) {
+  State& now = plan.states.now;
   for (const auto& [child, key] : carriers_of(now, change)) {
-    const std::optional<std::string> reason = later_rows_below(now, holders, child.table->name);
+    const std::optional<std::string> reason = staying_rows_below(plan, holders, child);
     if (!reason) continue;
     const std::string moved = has_moved(now, holders, change, key);
     // The join may read all children.
@@ -87,7 +99,10 @@ void note_carried_keys(State& now, const IdHolders& holders, const Change& chang
 void note_rebuilt_rows(const Plan& plan, const IdHolders& holders, const Change& change,
                        Notes& notes) {
   State& now = plan.states.now;
-  const std::optional<std::string> reason = later_rows_below(now, holders, change.source);
+  std::optional<std::string> reason = later_rows_below(now, holders, change.source);
+  for (const auto& child : now.children_of(change.source)) {
+    if (!reason && passes_key_on(now, child)) reason = staying_rows_below(plan, holders, child);
+  }
   if (!reason) return;
   for (const State::Child& child : now.children_of(change.source)) {
     const KeptRow kept = kept_row(plan, change, *child.link);
@@ -114,7 +129,7 @@ MovedKeys::MovedKeys(const Plan& plan, const IdHolders& holders) {
 
 void MovedKeys::note_conflicts(const Plan& plan, const IdHolders& holders, Notes& notes) const {
   for (const Change& change : plan.changes) {
-    note_carried_keys(plan.states.now, holders, change, notes);
+    note_carried_keys(plan, holders, change, notes);
   }
   for (const std::string& name : rebuilt_) {
     if (const Change* change = plan.outgoing(name))

@@ -11,20 +11,20 @@ namespace rqlite::undo {
 
 // Joins staged rows with the present rows above and below them.
 
-// A row that a staged row `o` means: its parent, a parent that this one's key fixes (see
+// Rows that a staged row `o` means: its parent, a parent that this one's key fixes (see
 // Table::links_fixed_by()), and so on.
 struct Ancestor {
   const ForeignKey* link;  // the last on the way up
   std::string from;        // joins `o` with the rows in between
   Terms values;            // of `link`, in `from`
 
-  // The join that includes the ancestor itself, under this alias.
+  // The join that includes the ancestors themselves, under this alias.
   [[nodiscard]] std::string with_row(const std::string& alias, const Table& table,
                                      const Key& key) const;
 };
 
 // For one foreign key of `change`, beginning with the parent. It leaves out tables that are
-// missing, or that the undo replaces. Fails the attempt if there are too many ways up.
+// missing, or that the undo replaces. Fails the attempt if it finds too many foreign keys.
 std::vector<Ancestor> ancestors_of(const Plan& plan, const Change& change, const ForeignKey& link);
 
 // A condition for the rows `o` that rely on what `link` meant before the write: they get its values

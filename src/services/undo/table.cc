@@ -236,6 +236,11 @@ std::vector<const ForeignKey*> Table::links_fixed_by(const Key& found_by) const 
   return links;
 }
 
+bool Table::may_pass_on(const ForeignKey& link, const Key& found_by) const {
+  return overlap(link.columns, key.columns) || overlap(link.columns, found_by.columns) ||
+         std::ranges::count(links_fixed_by(found_by), &link) > 0;
+}
+
 bool Table::extends(const Table& earlier) const {
   const auto is_same = [](const Column& a, const Column& b) {
     return a.name == b.name && a.affinity == b.affinity && a.is_generated == b.is_generated;

@@ -97,6 +97,8 @@ struct Table {
   // keys means the same only while these parents stay the same. A generated column may follow from
   // any other.
   [[nodiscard]] std::vector<const ForeignKey*> links_fixed_by(const Key& found_by) const;
+  // Whether `link` is one of these, or shares a column with one of the two keys.
+  [[nodiscard]] bool may_pass_on(const ForeignKey& link, const Key& found_by) const;
   // Whether it is `earlier`, at most with more columns at its end and other constraints.
   [[nodiscard]] bool extends(const Table& earlier) const;
 };

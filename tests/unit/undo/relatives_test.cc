@@ -137,16 +137,59 @@ TEST(RelativesTest, PostKeepsItsAuthorThroughAnyChain) {
   }
 }
 
-TEST(RelativesTest, EndlessWaysUpAreRefused) {
-  std::string setup = "CREATE TABLE t0 (k PRIMARY KEY); INSERT INTO t0 VALUES (1);";
-  for (int level = 1; level <= 30; level++) {
+// Tables t0 to t<depth>, each with one row and two foreign keys to the one before.
+std::string ladder(int depth) {
+  std::string setup =
+      "CREATE TABLE t0 (id INTEGER PRIMARY KEY, k UNIQUE); INSERT INTO t0 VALUES (1, 1);";
+  for (int level = 1; level <= depth; level++) {
     setup += fmt::format(
-        "CREATE TABLE t{0} (k PRIMARY KEY REFERENCES t{1} REFERENCES t{1} (k));"
+        "CREATE TABLE t{0} (k PRIMARY KEY REFERENCES t{1} (k) REFERENCES t{1} (k));"
         "INSERT INTO t{0} VALUES (1);",
         level, level - 1);
   }
-  Timeline db(setup, {"DELETE FROM t30"});
-  EXPECT_THAT(db.undo_and_list_conflicts(), testing::HasSubstr("too many chains of foreign keys"));
+  return setup;
+}
+
+TEST(RelativesTest, ManyWaysUpAreFollowedUpToALimit) {
+  Timeline db(ladder(20), {"DELETE FROM t20"}, false);
+  db.later("UPDATE t0 SET id = 2");
+  EXPECT_EQ(db.undo_and_list_conflicts(), "t20 k=1: another row of t0 has the key of its parent");
+
+  Timeline too_long(ladder(70), {"DELETE FROM t70"}, false);
+  EXPECT_THAT(too_long.undo_and_list_conflicts(), testing::HasSubstr("too many foreign keys"));
+}
+
+TEST(RelativesTest, CycleOfForeignKeysIsFollowedToItsRoot) {
+  for (const std::string owner : {"", "ann", "bob"}) {
+    Timeline db(
+        "CREATE TABLE dirs (owner TEXT, code UNIQUE, up REFERENCES dirs (code), "
+        "PRIMARY KEY (owner, up));"
+        "INSERT INTO dirs VALUES ('ann', 1, 1), ('', 2, 1), ('', 3, 2), ('', 4, 3);"
+        "CREATE TABLE files (dir REFERENCES dirs (code)); INSERT INTO files VALUES (4)",
+        {"DELETE FROM files"});
+    if (!owner.empty()) db.later(fmt::format("UPDATE dirs SET owner = '{}' WHERE code = 1", owner));
+    EXPECT_EQ(db.undo_and_list_conflicts().empty(), owner != "bob") << owner;
+  }
+}
+
+TEST(RelativesTest, ChildrenAreSearchedOnlyWithAnIndexThatFindsFew) {
+  const auto searches = [](const std::string& index, std::int64_t rows) {
+    Timeline db(
+        "CREATE TABLE p (tenant, id, PRIMARY KEY (tenant, id));"
+        "CREATE TABLE c (tenant, id, p, FOREIGN KEY (tenant, p) REFERENCES p);" +
+            index,
+        {});
+    Attempt attempt(db.progress);
+    State state(db.now(), attempt);
+    const Change change{.table = *state.table("p"), .source = "p", .removes = rows};
+    return join_children(change, state.children_of("p").front(), change.table.key).index.empty();
+  };
+  EXPECT_FALSE(searches("", 1));
+  EXPECT_TRUE(searches("CREATE INDEX i ON c (tenant, id)", 1));
+  EXPECT_FALSE(searches("CREATE INDEX i ON c (tenant, id)", 1000));
+  EXPECT_TRUE(searches("CREATE INDEX i ON c (p, tenant, id)", 1000));
+  EXPECT_FALSE(searches("CREATE INDEX i ON c (p, tenant COLLATE nocase)", 1000));
+  EXPECT_TRUE(searches("CREATE UNIQUE INDEX i ON c (p)", 1000));
 }
 
 }  // namespace
