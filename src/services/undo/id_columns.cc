@@ -67,12 +67,10 @@ std::vector<IdColumn> ids_in_parent_key(const States& states, const ForeignKey& 
   const Table* parent = states.now.table(link.parent);
   const std::optional<Key> key = parent != nullptr ? parent->parent_key(link) : std::nullopt;
   if (!key) return all;
-  std::set<std::size_t> columns(parent->key.columns.begin(), parent->key.columns.end());
-  for (const ForeignKey* above : parent->links_fixed_by(*key)) {
-    columns.insert(above->columns.begin(), above->columns.end());
-  }
-  for (const std::size_t column : columns) {
+  const Table* old_parent = states.before.table(link.parent);
+  for (const std::size_t column : parent->columns_fixed_by(*key)) {
     if (std::ranges::count(key->columns, column) > 0) continue;
+    if (old_parent != nullptr && parent->has_added(column, *old_parent)) continue;
     Origins origins(states.now);
     origins.add_of(*parent, column);
     for (const std::string& name : origins.tables) all.push_back({column, &link, name});

@@ -27,7 +27,7 @@ struct IdColumn {
 std::vector<IdColumn> id_columns_of(const States& states, const Table& table);
 
 // A foreign key to a UNIQUE column does not hold the ids that identify its parent. These are the
-// columns of the present parent that do: in its primary key, or in Table::links_fixed_by().
+// columns of the present parent that do: see Table::columns_fixed_by().
 std::vector<IdColumn> ids_in_parent_key(const States& states, const ForeignKey& link);
 
 }  // namespace rqlite::undo

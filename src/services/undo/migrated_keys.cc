@@ -29,8 +29,12 @@ class Meaning {
     if (!had_link(old_child, child, link)) return false;
     const Table* parent = present_(link.parent);
     const std::optional<Key> key = parent != nullptr ? parent->parent_key(link) : std::nullopt;
-    return !key || std::ranges::all_of(parent->foreign_keys, [&](const ForeignKey& next) {
-      return !parent->may_pass_on(next, *key) || is_kept(*past_.table(link.parent), *parent, next);
+    if (!key) return true;
+    const Table& old_parent = *past_.table(link.parent);
+    return std::ranges::all_of(parent->foreign_keys, [&](const ForeignKey& next) {
+      return !parent->may_pass_on(next, *key) ||
+             parent->has_added(next.columns.front(), old_parent) ||
+             is_kept(old_parent, *parent, next);
     });
   }
 

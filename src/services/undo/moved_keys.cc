@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "common/base/text.h"
-#include "services/undo/relatives.h"
+#include "services/undo/children.h"
 #include "services/undo/terms.h"
 
 namespace rqlite::undo {

@@ -18,6 +18,11 @@ class Notes {
   void add(const sqlite::ValueView& staged_id, const std::string& reason);
   // All rows of `alias` that the clause `from` selects.
   void add_all(std::string_view alias, const std::string& reason, const std::string& from);
+  // For each conflict of `keys`, all staged rows that `edges` lead down to; see ancestors.h.
+  void add_below(const Notes& keys, const std::string& edges);
+
+  // Whether add() was never called.
+  [[nodiscard]] bool is_unused() const { return !add_; }
 
  private:
   Plan& plan_;

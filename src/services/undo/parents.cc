@@ -6,20 +6,21 @@
 #include <deque>
 #include <functional>
 #include <optional>
+#include <span>
 
 #include "common/base/text.h"
+#include "services/undo/ancestors.h"
 #include "services/undo/id_columns.h"
 #include "services/undo/id_judge.h"
 #include "services/undo/old_children.h"
-#include "services/undo/relatives.h"
 #include "services/undo/row_search.h"
 
 namespace rqlite::undo {
 namespace {
 
-// `condition` selects the rows `o` that get this ancestor. `is_parent`: no row is in between.
+// `is_parent`: no row is between it and the staged ones.
 void note_lost_ancestors(Plan& plan, IdHolders& holders, const Ancestor& ancestor, bool is_parent,
-                         const std::string& condition, Notes& notes) {
+                         Notes& notes) {
   const auto& [before, after, now] = plan.states;
   const ForeignKey& link = *ancestor.link;
   const Table* parent = now.table(link.parent);
@@ -42,6 +43,8 @@ void note_lost_ancestors(Plan& plan, IdHolders& holders, const Ancestor& ancesto
   // Precondition: `is` has found a row with the key of the old parent.
   const auto judge_ids = [&]() -> Objection {
     for (std::size_t i = 0; i < ids.size(); i++) {
+      // Then its keys do not fix that column, and it has simply got another parent.
+      if (was.has_value_of(is, ids[i].column) == false) continue;
       if (Objection reason = judges[i].objection_to(is.value(ids[i].column))) return reason;
     }
     return std::nullopt;
@@ -58,13 +61,27 @@ void note_lost_ancestors(Plan& plan, IdHolders& holders, const Ancestor& ancesto
     if (may_move && is_restored && !then.has_key_of(was)) return std::nullopt;
     return !may_move || is.has_key_of(was) ? judge_ids() : other;
   };
-  Cursor rows = now.query(fmt::format("SELECT o.id, {} FROM {} WHERE {}", listed(ancestor.values),
-                                      ancestor.from, condition));
+  Cursor rows = now.query(fmt::format("SELECT {}, {} FROM {} WHERE {}", ancestor.id,
+                                      listed(ancestor.values), ancestor.from, ancestor.condition));
   while (rows.next()) {
     if (const Objection reason = objection_to(rows.row().subspan(1))) {
       notes.add(rows.row()[0], *reason);
     }
   }
+}
+
+void note_lost_ancestry(Plan& plan, IdHolders& holders, const Ancestry& ancestry, Notes& notes) {
+  if (ancestry.ancestors.empty()) return;
+  note_lost_ancestors(plan, holders, ancestry.ancestors.front(), /*is_parent=*/true, notes);
+  if (ancestry.edges.empty()) return;
+  const std::string table = plan.prefix + "keys";
+  plan.states.now.execute(fmt::format("CREATE TEMP TABLE IF NOT EXISTS {0} {1}; DELETE FROM {0}",
+                                      table, plan.notes().definition));
+  Notes keys(plan, table);
+  for (const Ancestor& each : std::span(ancestry.ancestors).subspan(1)) {
+    note_lost_ancestors(plan, holders, each, /*is_parent=*/false, keys);
+  }
+  if (!keys.is_unused()) notes.add_below(keys, ancestry.edges);
 }
 
 // Calls `visit` with the id and the detail of each breach, and with whether it is exempt.
@@ -98,12 +115,7 @@ void judge_breaches(const Plan& plan, IdHolders& holders, const Rules::Reference
 void note_lost_parents(Plan& plan, IdHolders& holders, Notes& notes) {
   for (const Change& change : plan.changes) {
     for (const ForeignKey& link : change.table.foreign_keys) {
-      const std::optional<std::string> relies = relies_on_parent(plan.states.now, change, link);
-      if (!relies) continue;
-      const std::vector<Ancestor> ancestors = ancestors_of(plan, change, link);
-      for (const Ancestor& each : ancestors) {
-        note_lost_ancestors(plan, holders, each, &each == ancestors.data(), *relies, notes);
-      }
+      note_lost_ancestry(plan, holders, ancestry_of(plan, change, link), notes);
     }
   }
 }

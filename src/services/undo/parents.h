@@ -13,7 +13,7 @@ namespace rqlite::undo {
 
 // Notes a conflict for each row whose parent's key now belongs to another row: the write has
 // deleted the parent and the plan does not restore it, or a row with another primary key has that
-// key. The same holds for each of its ancestors in relatives.h. Leaves the ids in the row's own
+// key. The same holds for each of its ancestors in ancestors.h. Leaves the ids in the row's own
 // columns to reused_ids.h.
 void note_lost_parents(Plan& plan, IdHolders& holders, Notes& notes);
 

@@ -6,9 +6,9 @@
 
 #include "common/base/text.h"
 #include "services/undo/adoptions.h"
+#include "services/undo/ancestors.h"
 #include "services/undo/id_columns.h"
 #include "services/undo/id_judge.h"
-#include "services/undo/relatives.h"
 #include "services/undo/row_search.h"
 #include "services/undo/terms.h"
 
@@ -92,7 +92,8 @@ Names tables_with_needed_ids(const Plan& plan) {
       tables.insert(to_lower(child.table->name));
     }
     for (const ForeignKey& link : change.table.foreign_keys) {
-      for (const Ancestor& each : ancestors_of(plan, change, link)) {
+      const Ancestry ancestry = ancestry_of(plan, change, link);
+      for (const Ancestor& each : ancestry.ancestors) {
         for (const IdColumn& id : ids_in_parent_key(plan.states, *each.link)) {
           tables.insert(id.table);
         }

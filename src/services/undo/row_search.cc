@@ -37,10 +37,10 @@ void RowSearch::prepare(State& state, const std::string& condition) {
                               in_main(table_->name), condition));
 }
 
-std::optional<bool> RowSearch::has_value_of(const RowSearch& earlier, std::size_t column) const {
-  const std::optional<std::size_t> own = table_->find(earlier.table_->columns[column].name);
+std::optional<bool> RowSearch::has_value_of(const RowSearch& other, std::size_t column) const {
+  const std::optional<std::size_t> own = table_->find(other.table_->columns[column].name);
   if (!own || *own < columns_.front()) return std::nullopt;
-  return is_identical(value(*own), earlier.value(column));
+  return is_identical(value(*own), other.value(column));
 }
 
 bool RowSearch::has_key_of(const RowSearch& earlier) const {

@@ -33,12 +33,11 @@ class RowSearch {
   [[nodiscard]] bool proves_row_of(const RowSearch& earlier) const {
     return !earlier.table_->has_only_ids() && has_row_of(earlier);
   }
+  // Compares a column of `other` with the one of the same name; nullopt if there is none.
+  [[nodiscard]] std::optional<bool> has_value_of(const RowSearch& other, std::size_t column) const;
 
  private:
   void prepare(State& state, const std::string& condition);
-  // Compares a column of `earlier` with the one of the same name; nullopt if there is none.
-  [[nodiscard]] std::optional<bool> has_value_of(const RowSearch& earlier,
-                                                 std::size_t column) const;
 
   const Table* table_;
   Columns columns_;

@@ -7,10 +7,17 @@
 #include <optional>
 #include <utility>
 
+#include "services/undo/children.h"
 #include "services/undo/moved_keys.h"
-#include "services/undo/relatives.h"
 
 namespace rqlite::undo {
+namespace {
+
+std::string lost_parent_in(const std::string& table) {
+  return fmt::format("its parent in {} is missing or in conflict", table);
+}
+
+}  // namespace
 
 Rules::Rules(Plan& plan)
     : plan_(plan), needs_(plan.prefix + "needs"), conflicts_(plan.prefix + "conflicts") {
@@ -23,8 +30,10 @@ Rules::Rules(Plan& plan)
       const bool stays = plan.step("index", index.name) == nullptr;
       if (index.is_unique && index.is_plain && stays) require_free(change, index.key);
     }
-    for (const ForeignKey& link : change.table.foreign_keys) require_parent(change, link);
-    require_holders(change);
+    for (const ForeignKey& link : change.table.foreign_keys) {
+      require_parent(change, link);
+      require_holders_of(change, link);
+    }
     for (const State::Child& child : plan.states.now.children_of(change.table.name)) {
       require_no_child(change, child);
     }
@@ -33,10 +42,11 @@ Rules::Rules(Plan& plan)
   statements_.push_back(fmt::format(
       "INSERT OR IGNORE INTO {} WITH RECURSIVE found (id, reason) AS (VALUES (0, 0) UNION "
       "SELECT x.id, x.reason FROM found CROSS JOIN {} x ON x.needed = found.id) "
-      "SELECT * FROM found WHERE id > 0",
+      "SELECT * FROM found WHERE id > 0 AND typeof(id) = 'integer'",
       conflicts_, needs_));
 }
 
+// `needed` and `id` are staged rows, or the keys of ancestors.h, which only pass a conflict on.
 std::string Rules::create_needs() const {
   return fmt::format(
       "CREATE TEMP TABLE IF NOT EXISTS {} (needed INTEGER, id INTEGER, reason, "
@@ -189,58 +199,57 @@ void Rules::require_parent(const Change& change, const ForeignKey& link) {
                 cases.empty() ? "0" : "CASE" + cases + " ELSE 0 END",
                 fmt::format("{} WHERE {} AND {}", from, not_null(values),
                             replaces ? "1" : change.brings(link.columns)),
-                fmt::format("its parent in {} is missing or in conflict",
-                            parent != nullptr ? parent->name : link.parent));
+                lost_parent_in(parent != nullptr ? parent->name : link.parent));
 }
 
 // A key may come through tables that the undo leaves alone. A row then still needs the one that the
 // undo brings back under that key.
-void Rules::require_holders(const Change& change) {
-  const std::vector<IdColumn> ids = id_columns_of(plan_.states, change.table);
-  for (const ForeignKey& link : change.table.foreign_keys) {
-    const std::optional<std::string> relies = relies_on_parent(plan_.states.now, change, link);
-    if (!relies) continue;
-    // Whether require_parent() has selected the same rows.
-    const bool has_parent = *relies == change.brings(link.columns);
-    for (const IdColumn& id : ids) {
-      if (id.link != &link || id.is_direct()) continue;
-      require_holder_of_id(id, change.old_rows + " o", staged("o", {id.column}), *relies);
-    }
-    const std::vector<Ancestor> ancestors = ancestors_of(plan_, change, link);
-    for (const Ancestor& each : ancestors) {
-      const Table& table = *plan_.states.now.table(each.link->parent);
-      const Key key = *table.parent_key(*each.link);
-      for (const IdColumn& id : ids_in_parent_key(plan_.states, *each.link)) {
-        if (id.is_direct()) continue;
-        require_holder_of_id(id, each.with_row("t", table, key), named("t", table, {id.column}),
-                             *relies);
-      }
-      const Change* holders = plan_.incoming(table.name);
-      if ((has_parent && &each == ancestors.data()) || holders == nullptr) continue;
-      if (const std::optional<Key> old_key = holders->table.parent_key(*each.link)) {
-        require_holder(*holders, *old_key, each.from, each.values, *relies);
-      }
-    }
+void Rules::require_holders_of(const Change& change, const ForeignKey& link) {
+  State& now = plan_.states.now;
+  const std::optional<std::string> relies = relies_on_parent(now, change, link);
+  if (!relies) return;
+  for (const IdColumn& id : id_columns_of(plan_.states, change.table)) {
+    if (id.link != &link || id.is_direct()) continue;
+    require_holder_of_id(
+        id, {&link, change.old_rows + " o", *relies, staged("o", {id.column}), "o.id"});
   }
+  const Ancestry ancestry = ancestry_of(plan_, change, link);
+  bool needs_edges = false;
+  for (const Ancestor& each : ancestry.ancestors) {
+    const Table& table = *now.table(each.link->parent);
+    const bool is_first = &each == ancestry.ancestors.data();
+    bool has_rule = false;
+    for (const IdColumn& id : ids_in_parent_key(plan_.states, *each.link)) {
+      if (id.is_direct()) continue;
+      has_rule |= require_holder_of_id(id, {each.link, each.with_row(now), each.condition,
+                                            named("t", table, {id.column}), each.id});
+    }
+    // require_parent() has selected the same rows.
+    if (is_first && *relies == change.brings(link.columns)) continue;
+    const Change* holders = plan_.incoming(table.name);
+    const auto key = holders != nullptr ? holders->table.parent_key(*each.link) : std::nullopt;
+    if (key) has_rule |= require_holder(*holders, *key, each);
+    needs_edges |= has_rule && !is_first;
+  }
+  if (!needs_edges) return;
+  add("above", "below", std::to_string(plan_.reason(lost_parent_in(now.table(link.parent)->name))),
+      fmt::format("({})", ancestry.edges));
 }
 
-void Rules::require_holder_of_id(const IdColumn& id, const std::string& from, const Terms& value,
-                                 const std::string& condition) {
+bool Rules::require_holder_of_id(const IdColumn& id, const Ancestor& rows) {
   const Change* holders = plan_.incoming(id.table);
-  if (holders == nullptr || !holders->table.key_is_rowid) return;
-  require_holder(*holders, holders->table.key, from, value, condition);
+  return holders != nullptr && holders->table.key_is_rowid &&
+         require_holder(*holders, holders->table.key, rows);
 }
 
-void Rules::require_holder(const Change& holders, const Key& key, const std::string& from,
-                           const Terms& values, const std::string& condition) {
-  if (!holders.may_bring(key.columns)) return;
+bool Rules::require_holder(const Change& holders, const Key& key, const Ancestor& rows) {
+  if (!holders.may_bring(key.columns)) return false;
   add_index(holders.old_rows, key);
-  add("p.id", "o.id",
-      std::to_string(plan_.reason(
-          fmt::format("its parent in {} is missing or in conflict", holders.table.name))),
+  add("p.id", rows.id, std::to_string(plan_.reason(lost_parent_in(holders.table.name))),
       fmt::format("{} CROSS JOIN {} p ON {} WHERE {} AND (SELECT {} FROM {} o WHERE o.id = p.id)",
-                  from, holders.old_rows, lookup(staged("p", key.columns), values, key), condition,
-                  holders.brings(key.columns), holders.old_rows));
+                  rows.from, holders.old_rows, lookup(staged("p", key.columns), rows.values, key),
+                  rows.condition, holders.brings(key.columns), holders.old_rows));
+  return true;
 }
 
 void Rules::require_no_child(const Change& change, const State::Child& child) {

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "services/undo/ancestors.h"
 #include "services/undo/id_columns.h"
 #include "services/undo/plan.h"
 #include "services/undo/terms.h"
@@ -63,12 +64,11 @@ class Rules {
   void require_unchanged(const Change& change);
   void require_free(const Change& change, const Key& key);
   void require_parent(const Change& change, const ForeignKey& link);
-  void require_holders(const Change& change);
-  // Each row `o` of `from` for which `condition` holds needs the row that gets `values` back.
-  void require_holder(const Change& holders, const Key& key, const std::string& from,
-                      const Terms& values, const std::string& condition);
-  void require_holder_of_id(const IdColumn& id, const std::string& from, const Terms& value,
-                            const std::string& condition);
+  void require_holders_of(const Change& change, const ForeignKey& link);
+  // Each of `rows` needs the staged row that gets its values back. These return whether they have
+  // added a rule.
+  bool require_holder(const Change& holders, const Key& key, const Ancestor& rows);
+  bool require_holder_of_id(const IdColumn& id, const Ancestor& rows);
   void require_no_child(const Change& change, const State::Child& child);
 
   Plan& plan_;

@@ -222,23 +222,20 @@ bool Table::is_any_generated(const Columns& positions) const {
                              [this](std::size_t each) { return columns[each].is_generated; });
 }
 
-std::vector<const ForeignKey*> Table::links_fixed_by(const Key& found_by) const {
-  const auto is_in_key = [&](std::size_t each) {
-    return overlap({each}, key.columns) || overlap({each}, found_by.columns);
-  };
-  std::vector<const ForeignKey*> links;
+std::set<std::size_t> Table::columns_fixed_by(const Key& found_by) const {
+  std::set<std::size_t> fixed(key.columns.begin(), key.columns.end());
+  fixed.insert(found_by.columns.begin(), found_by.columns.end());
   for (const ForeignKey& link : foreign_keys) {
-    if (std::ranges::all_of(link.columns, is_in_key) || is_any_generated(link.columns) ||
-        is_any_generated(found_by.columns)) {
-      links.push_back(&link);
+    if (is_any_generated(link.columns) || is_any_generated(found_by.columns)) {
+      fixed.insert(link.columns.begin(), link.columns.end());
     }
   }
-  return links;
+  return fixed;
 }
 
 bool Table::may_pass_on(const ForeignKey& link, const Key& found_by) const {
-  return overlap(link.columns, key.columns) || overlap(link.columns, found_by.columns) ||
-         std::ranges::count(links_fixed_by(found_by), &link) > 0;
+  const std::set<std::size_t> fixed = columns_fixed_by(found_by);
+  return overlap(link.columns, Columns(fixed.begin(), fixed.end()));
 }
 
 bool Table::extends(const Table& earlier) const {

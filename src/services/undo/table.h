@@ -3,6 +3,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -93,12 +94,16 @@ struct Table {
   // Whether its INTEGER PRIMARY KEY is among them.
   [[nodiscard]] bool has_id_in_key_of(const ForeignKey& link) const;
   [[nodiscard]] bool is_any_generated(const Columns& positions) const;
-  // The foreign keys whose values follow from the primary key and `found_by`. A row with the same
-  // keys means the same only while these parents stay the same. A generated column may follow from
-  // any other.
-  [[nodiscard]] std::vector<const ForeignKey*> links_fixed_by(const Key& found_by) const;
-  // Whether `link` is one of these, or shares a column with one of the two keys.
+  // The columns whose values follow from the primary key and `found_by`. A row with the same keys
+  // means the same only while the parents in these columns stay the same. A generated column may
+  // follow from any other.
+  [[nodiscard]] std::set<std::size_t> columns_fixed_by(const Key& found_by) const;
+  // Whether `link` has one of these columns.
   [[nodiscard]] bool may_pass_on(const ForeignKey& link, const Key& found_by) const;
+  // Whether ADD COLUMN has brought this column since `earlier`.
+  [[nodiscard]] bool has_added(std::size_t column, const Table& earlier) const {
+    return column >= earlier.columns.size() && extends(earlier);
+  }
   // Whether it is `earlier`, at most with more columns at its end and other constraints.
   [[nodiscard]] bool extends(const Table& earlier) const;
 };

@@ -1,4 +1,4 @@
-#include "services/undo/relatives.h"
+#include "services/undo/ancestors.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -105,7 +105,7 @@ class RandomChain {
   std::uint64_t people_ = 0;
 };
 
-TEST(RelativesTest, PostKeepsItsAuthorThroughAnyChain) {
+TEST(AncestorsTest, PostKeepsItsAuthorThroughAnyChain) {
   for (const std::uint64_t seed : seeds(300)) {
     const CurrentSeed current(seed);
     RandomChain chain(seed);
@@ -137,29 +137,29 @@ TEST(RelativesTest, PostKeepsItsAuthorThroughAnyChain) {
   }
 }
 
-// Tables t0 to t<depth>, each with one row and two foreign keys to the one before.
+// Tables t0 to t<depth>, each with one row and a foreign key to the one before.
 std::string ladder(int depth) {
   std::string setup =
       "CREATE TABLE t0 (id INTEGER PRIMARY KEY, k UNIQUE); INSERT INTO t0 VALUES (1, 1);";
   for (int level = 1; level <= depth; level++) {
     setup += fmt::format(
-        "CREATE TABLE t{0} (k PRIMARY KEY REFERENCES t{1} (k) REFERENCES t{1} (k));"
+        "CREATE TABLE t{0} (k PRIMARY KEY REFERENCES t{1} (k));"
         "INSERT INTO t{0} VALUES (1);",
         level, level - 1);
   }
   return setup;
 }
 
-TEST(RelativesTest, ManyWaysUpAreFollowedUpToALimit) {
-  Timeline db(ladder(20), {"DELETE FROM t20"}, false);
+TEST(AncestorsTest, ChainOfTablesIsFollowedUpToALimit) {
+  Timeline db(ladder(70), {"DELETE FROM t70"}, false);
   db.later("UPDATE t0 SET id = 2");
-  EXPECT_EQ(db.undo_and_list_conflicts(), "t20 k=1: another row of t0 has the key of its parent");
+  EXPECT_EQ(db.undo_and_list_conflicts(), "t70 k=1: another row of t0 has the key of its parent");
 
-  Timeline too_long(ladder(70), {"DELETE FROM t70"}, false);
+  Timeline too_long(ladder(260), {"DELETE FROM t260"}, false);
   EXPECT_THAT(too_long.undo_and_list_conflicts(), testing::HasSubstr("too many foreign keys"));
 }
 
-TEST(RelativesTest, CycleOfForeignKeysIsFollowedToItsRoot) {
+TEST(AncestorsTest, CycleOfForeignKeysIsFollowedToItsRoot) {
   for (const std::string owner : {"", "ann", "bob"}) {
     Timeline db(
         "CREATE TABLE dirs (owner TEXT, code UNIQUE, up REFERENCES dirs (code), "
@@ -172,24 +172,49 @@ TEST(RelativesTest, CycleOfForeignKeysIsFollowedToItsRoot) {
   }
 }
 
-TEST(RelativesTest, ChildrenAreSearchedOnlyWithAnIndexThatFindsFew) {
-  const auto searches = [](const std::string& index, std::int64_t rows) {
+TEST(AncestorsTest, TenantPassesThroughKeysThatFixOnlyIt) {
+  const std::string setup =
+      "CREATE TABLE tenants (id INTEGER PRIMARY KEY, slug UNIQUE);"
+      "CREATE TABLE users (t REFERENCES tenants (slug), id, PRIMARY KEY (t, id));"
+      "CREATE TABLE orders (t, id, u, PRIMARY KEY (t, id), FOREIGN KEY (t, u) REFERENCES users);"
+      "CREATE TABLE items (id INTEGER PRIMARY KEY, t, o, FOREIGN KEY (t, o) REFERENCES orders);"
+      "INSERT INTO tenants VALUES (1, 'a'); INSERT INTO users VALUES ('a', 1), ('a', 2);"
+      "INSERT INTO orders VALUES ('a', 1, 1); INSERT INTO items VALUES (1, 'a', 1)";
+  Timeline other_tenant(setup, {"DELETE FROM items"});
+  other_tenant.later("REPLACE INTO tenants VALUES (9, 'a')");
+  EXPECT_EQ(other_tenant.undo_and_list_conflicts(),
+            "items id=1: another row of tenants has the key of its parent");
+
+  Timeline other_user(setup, {"DELETE FROM items"});
+  other_user.later("UPDATE orders SET u = 2; DELETE FROM users WHERE id = 1");
+  EXPECT_EQ(other_user.undo_and_list_conflicts(), "");
+}
+
+TEST(AncestorsTest, ParentWithAGeneratedKeyMayMoveOrGainAParent) {
+  for (const char* later :
+       {"INSERT INTO teams VALUES (2); UPDATE users SET team = 2",
+        "CREATE TABLE orgs (id INTEGER PRIMARY KEY); INSERT INTO orgs VALUES (1);"
+        "ALTER TABLE users ADD org AS (team) REFERENCES orgs"}) {
     Timeline db(
-        "CREATE TABLE p (tenant, id, PRIMARY KEY (tenant, id));"
-        "CREATE TABLE c (tenant, id, p, FOREIGN KEY (tenant, p) REFERENCES p);" +
-            index,
-        {});
-    Attempt attempt(db.progress);
-    State state(db.now(), attempt);
-    const Change change{.table = *state.table("p"), .source = "p", .removes = rows};
-    return join_children(change, state.children_of("p").front(), change.table.key).index.empty();
-  };
-  EXPECT_FALSE(searches("", 1));
-  EXPECT_TRUE(searches("CREATE INDEX i ON c (tenant, id)", 1));
-  EXPECT_FALSE(searches("CREATE INDEX i ON c (tenant, id)", 1000));
-  EXPECT_TRUE(searches("CREATE INDEX i ON c (p, tenant, id)", 1000));
-  EXPECT_FALSE(searches("CREATE INDEX i ON c (p, tenant COLLATE nocase)", 1000));
-  EXPECT_TRUE(searches("CREATE UNIQUE INDEX i ON c (p)", 1000));
+        "CREATE TABLE teams (id INTEGER PRIMARY KEY);"
+        "CREATE TABLE users (mail, team REFERENCES teams, k AS (lower(mail)) UNIQUE);"
+        "CREATE TABLE posts (author REFERENCES users (k)); INSERT INTO teams VALUES (1);"
+        "INSERT INTO users VALUES ('A', 1); INSERT INTO posts VALUES ('a')",
+        {"DELETE FROM posts"});
+    db.later(later);
+    EXPECT_EQ(db.undo_and_list_conflicts(), "") << later;
+  }
+}
+
+// With a walk for each row, this would exceed the time limit of a test.
+TEST(AncestorsTest, LongChainIsWalkedOnce) {
+  Timeline db(
+      "CREATE TABLE events (v INT PRIMARY KEY, last AS (nullif(v - 1, 0)) REFERENCES events);"
+      "CREATE TABLE notes (event REFERENCES events);"
+      "WITH RECURSIVE i (n) AS (VALUES (1) UNION SELECT n + 1 FROM i LIMIT 10000)"
+      "INSERT INTO events SELECT n FROM i; INSERT INTO notes SELECT v FROM events",
+      {"DELETE FROM notes; DELETE FROM events WHERE v = 10000"});
+  EXPECT_EQ(db.undo_and_list_conflicts(), "");
 }
 
 }  // namespace
