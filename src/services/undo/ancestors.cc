@@ -5,7 +5,6 @@
 
 #include <algorithm>
 #include <cstddef>
-#include <map>
 #include <set>
 #include <utility>
 
@@ -22,66 +21,6 @@ const Table* parent_of(const Plan& plan, const ForeignKey& link) {
   return has_key && plan.step("table", link.parent) == nullptr ? parent : nullptr;
 }
 
-bool has_same_target(const ForeignKey& a, const ForeignKey& b) {
-  return a.parent == b.parent && a.parent_columns == b.parent_columns;
-}
-
-// These columns of a row have the values of `link`, which may be that of a table further up.
-struct Hop {
-  const ForeignKey* link;
-  Columns columns;
-};
-
-// The hops from the parent of a foreign key to the rows that its keys fix. A column of these keys
-// can pass through foreign keys that they fix only in part, as a tenant does.
-class Hops {
- public:
-  Hops(const Plan& plan, const ForeignKey& link) : plan_(plan) {
-    const Table& parent = *parent_of(plan, link);
-    const Key key = *parent.parent_key(link);
-    // Without -fk, SQLite accepts a key that does not name one row.
-    const auto is_unique = [&key](const Index& each) { return each.makes_unique(key.columns); };
-    if (std::ranges::none_of(parent.indexes, is_unique)) return;
-    Sources sources;
-    for (const std::size_t each : parent.columns_fixed_by(key)) sources.emplace(each, each);
-    follow(parent, sources);
-  }
-
-  std::vector<Hop> all;
-
- private:
-  // For each fixed column of a table, the column of the first row that has its value.
-  using Sources = std::map<std::size_t, std::size_t>;
-
-  void follow(const Table& table, const Sources& sources) {
-    if (sources.empty() || !seen_.emplace(&table, sources).second) return;
-    for (const ForeignKey& link : table.foreign_keys) {
-      const Table* parent = parent_of(plan_, link);
-      if (parent == nullptr) continue;
-      const Key key = *parent->parent_key(link);
-      Hop hop{&link, {}};
-      Sources above;
-      for (std::size_t i = 0; i < link.columns.size(); i++) {
-        const auto source = sources.find(link.columns[i]);
-        if (source == sources.end()) continue;
-        hop.columns.push_back(source->second);
-        above.emplace(key.columns[i], source->second);
-      }
-      const auto is_same = [&hop](const Hop& each) {
-        return has_same_target(*each.link, *hop.link) && each.columns == hop.columns;
-      };
-      if (hop.columns.size() < link.columns.size()) {
-        follow(*parent, above);
-      } else if (std::ranges::none_of(all, is_same)) {
-        all.push_back(hop);
-      }
-    }
-  }
-
-  const Plan& plan_;
-  std::set<std::pair<const Table*, Sources>> seen_;
-};
-
 // Builds the recursive query that walks up from the staged rows. Rows decide how far it goes,
 // because foreign keys can form cycles. A row of `w` is an edge: the id of what is below, the
 // position of a foreign key in `links_`, and the values of that key.
@@ -92,7 +31,7 @@ class Walk {
       : plan_(plan), prefix_(std::move(prefix)) {
     add_hops(first);
     // Each hop may add a link.
-    for (std::size_t i = 0; i < links_.size() && !is_too_long(); i++) add_hops(keys_in("w", i));
+    for (std::size_t i = 0; i < links_.size() && !is_too_long(); i++) add_hops(keys_in(i));
   }
 
   [[nodiscard]] bool is_too_long() const { return selects_.size() > kHopsMax; }
@@ -102,9 +41,10 @@ class Walk {
     const std::string with = definition();
     std::string cases;
     for (std::size_t i = 0; i < links_.size(); i++) {
-      const std::string keys =
-          fmt::format("({} SELECT DISTINCT link, {} FROM w) w", with, listed(values(width())));
-      ancestry.ancestors.push_back(keys_in(keys, i));
+      Ancestor keys = keys_in(i);
+      keys.from =
+          fmt::format("({} SELECT * FROM w WHERE {} GROUP BY {}) w", with, keys.condition, keys.id);
+      ancestry.ancestors.push_back(std::move(keys));
       cases += fmt::format(" WHEN {} THEN {}", i, ancestry.ancestors.back().id);
     }
     ancestry.edges = fmt::format("{} SELECT CASE link{} END AS above, below FROM w", with, cases);
@@ -128,8 +68,8 @@ class Walk {
     return most;
   }
 
-  [[nodiscard]] Ancestor keys_in(const std::string& from, std::size_t link) const {
-    Ancestor keys{links_[link], from, fmt::format("w.link = {}", link),
+  [[nodiscard]] Ancestor keys_in(std::size_t link) const {
+    Ancestor keys{links_[link], "w", fmt::format("w.link = {}", link),
                   values(links_[link]->columns.size()), fmt::format("'{} {}'", prefix_, link)};
     for (const std::string& each : keys.values) {
       keys.id += fmt::format(" || ' ' || typeof({0}) || hex({0})", each);
@@ -141,12 +81,16 @@ class Walk {
     const Table& table = *parent_of(plan_, *below.link);
     const std::string from =
         fmt::format("{} WHERE {}", below.with_row(plan_.states.now), below.condition);
-    const Hops hops(plan_, *below.link);
-    for (const Hop& hop : hops.all) {
+    // Without -fk, SQLite accepts a key that does not name one row.
+    const Columns key = table.parent_key(*below.link)->columns;
+    const auto is_unique = [&key](const Index& each) { return each.makes_unique(key); };
+    if (std::ranges::none_of(table.indexes, is_unique)) return;
+    for (const ForeignKey& hop : plan_.states.now.hops().above(*below.link)) {
+      if (parent_of(plan_, hop) == nullptr) continue;
       const auto known = std::ranges::find_if(
-          links_, [&hop](const ForeignKey* each) { return has_same_target(*each, *hop.link); });
+          links_, [&hop](const ForeignKey* each) { return has_same_target(*each, hop); });
       Terms terms{"+" + below.id, std::to_string(known - links_.begin())};
-      if (known == links_.end()) links_.push_back(hop.link);
+      if (known == links_.end()) links_.push_back(&hop);
       // The columns of several tables share those of the query, so they must have no affinity.
       for (const std::string& each : named("t", table, hop.columns)) {
         terms.push_back(fmt::format("+{} COLLATE binary", each));
@@ -182,7 +126,11 @@ std::string Ancestor::with_row(State& now) const {
 }
 
 Ancestry ancestry_of(const Plan& plan, const Change& change, const ForeignKey& link) {
-  const std::optional<std::string> relies = relies_on_parent(plan.states.now, change, link);
+  // A reverted row is the same one only while the parents in its primary key are.
+  const bool is_part_of_rows =
+      change.reverts > 0 && overlap(link.columns, change.table.key.columns);
+  const std::optional<std::string> relies =
+      is_part_of_rows ? "1" : relies_on_parent(plan.states.now, change, link);
   if (!relies || parent_of(plan, link) == nullptr) return {};
   const Ancestor first{&link, change.old_rows + " o", *relies, staged("o", link.columns), "o.id"};
   const Walk walk(

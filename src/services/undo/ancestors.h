@@ -22,7 +22,7 @@ struct Ancestor {
 };
 
 // What the staged rows `o` mean by one foreign key: their parents, the rows that the keys of these
-// fix (see Table::columns_fixed_by()), and so on. It goes by the present rows, and visits each key
+// fix (see hops.h), and so on. It goes by the present rows, and visits each key
 // once, however many rows lead to it.
 struct Ancestry {
   // The first has the staged rows. It leaves out tables that are missing, or that the undo

@@ -32,8 +32,9 @@ Rules::Rules(Plan& plan)
     }
     for (const ForeignKey& link : change.table.foreign_keys) {
       require_parent(change, link);
-      require_holders_of(change, link);
+      require_ancestors(change, link);
     }
+    require_holders_of_ids(change);
     for (const State::Child& child : plan.states.now.children_of(change.table.name)) {
       require_no_child(change, child);
     }
@@ -204,15 +205,18 @@ void Rules::require_parent(const Change& change, const ForeignKey& link) {
 
 // A key may come through tables that the undo leaves alone. A row then still needs the one that the
 // undo brings back under that key.
-void Rules::require_holders_of(const Change& change, const ForeignKey& link) {
-  State& now = plan_.states.now;
-  const std::optional<std::string> relies = relies_on_parent(now, change, link);
-  if (!relies) return;
+void Rules::require_holders_of_ids(const Change& change) {
   for (const IdColumn& id : id_columns_of(plan_.states, change.table)) {
-    if (id.link != &link || id.is_direct()) continue;
+    if (id.link == nullptr || id.is_direct()) continue;
+    const std::optional<std::string> relies = relies_on_parent(plan_.states.now, change, *id.link);
+    if (!relies) continue;
     require_holder_of_id(
-        id, {&link, change.old_rows + " o", *relies, staged("o", {id.column}), "o.id"});
+        id, {id.link, change.old_rows + " o", *relies, staged("o", {id.column}), "o.id"});
   }
+}
+
+void Rules::require_ancestors(const Change& change, const ForeignKey& link) {
+  State& now = plan_.states.now;
   const Ancestry ancestry = ancestry_of(plan_, change, link);
   bool needs_edges = false;
   for (const Ancestor& each : ancestry.ancestors) {
@@ -225,7 +229,8 @@ void Rules::require_holders_of(const Change& change, const ForeignKey& link) {
                                             named("t", table, {id.column}), each.id});
     }
     // require_parent() has selected the same rows.
-    if (is_first && *relies == change.brings(link.columns)) continue;
+    if (is_first && change.may_bring(link.columns) && each.condition == change.brings(link.columns))
+      continue;
     const Change* holders = plan_.incoming(table.name);
     const auto key = holders != nullptr ? holders->table.parent_key(*each.link) : std::nullopt;
     if (key) has_rule |= require_holder(*holders, *key, each);

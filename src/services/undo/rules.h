@@ -64,7 +64,8 @@ class Rules {
   void require_unchanged(const Change& change);
   void require_free(const Change& change, const Key& key);
   void require_parent(const Change& change, const ForeignKey& link);
-  void require_holders_of(const Change& change, const ForeignKey& link);
+  void require_holders_of_ids(const Change& change);
+  void require_ancestors(const Change& change, const ForeignKey& link);
   // Each of `rows` needs the staged row that gets its values back. These return whether they have
   // added a rule.
   bool require_holder(const Change& holders, const Key& key, const Ancestor& rows);

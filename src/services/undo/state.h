@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "services/undo/database.h"
+#include "services/undo/hops.h"
 #include "services/undo/table.h"
 
 namespace rqlite::undo {
@@ -56,6 +57,7 @@ class State : public Database {
   const std::vector<Child>& children_of(std::string_view parent);
   // The tables that refer to it, however indirectly, in lower case.
   Names descendants_of(std::string_view table);
+  Hops& hops() { return hops_; }
 
   // The counters of AUTOINCREMENT, by the exact name of their table.
   [[nodiscard]] const std::map<std::string, std::int64_t>& sequences() const { return sequences_; }
@@ -69,6 +71,7 @@ class State : public Database {
   // Filled on demand.
   std::map<std::string, Table> tables_;
   std::map<std::string, std::vector<Child>> children_;
+  Hops hops_{[this](std::string_view name) { return table(name); }};
 };
 
 // Staging tables are temporary tables of `now`.

@@ -172,22 +172,69 @@ TEST(AncestorsTest, CycleOfForeignKeysIsFollowedToItsRoot) {
   }
 }
 
+const std::string kTenants =
+    "CREATE TABLE tenants (id INTEGER PRIMARY KEY, slug UNIQUE);"
+    "CREATE TABLE users (t REFERENCES tenants (slug), id, PRIMARY KEY (t, id));"
+    "CREATE TABLE orders (t, id, u, PRIMARY KEY (t, id), FOREIGN KEY (t, u) REFERENCES users);"
+    "CREATE TABLE items (id INTEGER PRIMARY KEY, t, o, FOREIGN KEY (t, o) REFERENCES orders);"
+    "INSERT INTO tenants VALUES (1, 'a'); INSERT INTO users VALUES ('a', 1), ('a', 2);"
+    "INSERT INTO orders VALUES ('a', 1, 1); INSERT INTO items VALUES (1, 'a', 1)";
+
 TEST(AncestorsTest, TenantPassesThroughKeysThatFixOnlyIt) {
-  const std::string setup =
-      "CREATE TABLE tenants (id INTEGER PRIMARY KEY, slug UNIQUE);"
-      "CREATE TABLE users (t REFERENCES tenants (slug), id, PRIMARY KEY (t, id));"
-      "CREATE TABLE orders (t, id, u, PRIMARY KEY (t, id), FOREIGN KEY (t, u) REFERENCES users);"
-      "CREATE TABLE items (id INTEGER PRIMARY KEY, t, o, FOREIGN KEY (t, o) REFERENCES orders);"
-      "INSERT INTO tenants VALUES (1, 'a'); INSERT INTO users VALUES ('a', 1), ('a', 2);"
-      "INSERT INTO orders VALUES ('a', 1, 1); INSERT INTO items VALUES (1, 'a', 1)";
-  Timeline other_tenant(setup, {"DELETE FROM items"});
+  Timeline other_tenant(kTenants, {"DELETE FROM items"});
   other_tenant.later("REPLACE INTO tenants VALUES (9, 'a')");
   EXPECT_EQ(other_tenant.undo_and_list_conflicts(),
             "items id=1: another row of tenants has the key of its parent");
 
-  Timeline other_user(setup, {"DELETE FROM items"});
+  Timeline other_user(kTenants, {"DELETE FROM items"});
   other_user.later("UPDATE orders SET u = 2; DELETE FROM users WHERE id = 1");
   EXPECT_EQ(other_user.undo_and_list_conflicts(), "");
+}
+
+TEST(AncestorsTest, MigrationOfKeysThatShareOnlyTheTenantChangesNoMeaning) {
+  for (const char* later :
+       {"ALTER TABLE orders RENAME u TO buyer", "ALTER TABLE users RENAME TO people"}) {
+    Timeline db(kTenants, {"DELETE FROM items"});
+    db.later(later);
+    EXPECT_EQ(db.undo_and_list_conflicts(), "") << later;
+  }
+  Timeline db(kTenants, {"DELETE FROM items"});
+  db.later("ALTER TABLE tenants RENAME TO accounts");
+  EXPECT_EQ(db.undo_and_list_conflicts(),
+            "items id=1: a migration has changed how it refers to orders");
+}
+
+TEST(AncestorsTest, RowIsRevertedOnlyWithItsTenant) {
+  Timeline db(kTenants, {"REPLACE INTO tenants VALUES (9, 'a'); UPDATE orders SET u = 2"}, false);
+  db.later("INSERT INTO users VALUES ('a', 3)");
+  EXPECT_THAT(db.undo_and_list_conflicts(), testing::HasSubstr("orders"));
+  EXPECT_EQ(db.rows("SELECT tenants.id, u FROM tenants, orders"), "9,2");
+}
+
+TEST(AncestorsTest, PartOfAForeignKeyCanNameItsParent) {
+  Timeline db(
+      "CREATE TABLE users (id INTEGER PRIMARY KEY, t, mail UNIQUE, UNIQUE (t, mail));"
+      "CREATE TABLE accounts (mail PRIMARY KEY, t, FOREIGN KEY (t, mail) REFERENCES users (t, "
+      "mail));"
+      "CREATE TABLE posts (id INTEGER PRIMARY KEY, author REFERENCES accounts);"
+      "INSERT INTO users VALUES (1, 7, 'a'); INSERT INTO accounts VALUES ('a', 7);"
+      "INSERT INTO posts VALUES (1, 'a')",
+      {"DELETE FROM posts"});
+  db.later("REPLACE INTO users VALUES (2, 7, 'a')");
+  EXPECT_EQ(db.undo_and_list_conflicts(),
+            "posts id=1: another row of users has the key of its parent");
+}
+
+TEST(AncestorsTest, EqualKeysOfTwoTypesBothPassAConflictOn) {
+  Timeline db(
+      "CREATE TABLE p (id INTEGER PRIMARY KEY, k INT UNIQUE);"
+      "CREATE TABLE c (k REFERENCES p (k), n, code UNIQUE, PRIMARY KEY (k, n));"
+      "CREATE TABLE g (c REFERENCES c (code)); INSERT INTO p VALUES (1, 7);"
+      "INSERT INTO c VALUES (7, 1, 1), (7.0, 2, 2); INSERT INTO g VALUES (1), (2)",
+      {"DELETE FROM g"});
+  db.later("UPDATE p SET id = 2");
+  EXPECT_NE(db.undo_and_list_conflicts(), "");
+  EXPECT_EQ(db.rows("SELECT count(*) FROM g"), "0");
 }
 
 TEST(AncestorsTest, ParentWithAGeneratedKeyMayMoveOrGainAParent) {
