@@ -34,7 +34,7 @@ class Walk {
     for (std::size_t i = 0; i < links_.size() && !is_too_long(); i++) add_hops(keys_in(i));
   }
 
-  [[nodiscard]] bool is_too_long() const { return selects_.size() > kHopsMax; }
+  [[nodiscard]] bool is_too_long() const { return lacks_hops_ || selects_.size() > kHopsMax; }
 
   void add_to(Ancestry& ancestry) const {
     if (links_.empty()) return;
@@ -82,10 +82,13 @@ class Walk {
     const std::string from =
         fmt::format("{} WHERE {}", below.with_row(plan_.states.now), below.condition);
     // Without -fk, SQLite accepts a key that does not name one row.
-    const Columns key = table.parent_key(*below.link)->columns;
-    const auto is_unique = [&key](const Index& each) { return each.makes_unique(key); };
+    const Key key = *table.parent_key(*below.link);
+    const auto is_unique = [&key](const Index& each) { return each.makes_unique(key.columns); };
     if (std::ranges::none_of(table.indexes, is_unique)) return;
-    for (const ForeignKey& hop : plan_.states.now.hops().above(*below.link)) {
+    const std::optional<std::vector<ForeignKey>>& hops = plan_.states.now.hops().from(table, key);
+    lacks_hops_ |= !hops;
+    if (!hops) return;
+    for (const ForeignKey& hop : *hops) {
       if (parent_of(plan_, hop) == nullptr) continue;
       const auto known = std::ranges::find_if(
           links_, [&hop](const ForeignKey* each) { return has_same_target(*each, hop); });
@@ -114,6 +117,7 @@ class Walk {
   const std::string prefix_;
   std::vector<const ForeignKey*> links_;
   std::vector<Select> selects_;
+  bool lacks_hops_ = false;
 };
 
 }  // namespace

@@ -2,9 +2,7 @@
 
 #include <algorithm>
 #include <cstddef>
-#include <optional>
 #include <set>
-#include <string>
 
 namespace rqlite::undo {
 namespace {
@@ -12,29 +10,8 @@ namespace {
 // For each fixed column of a table, the column of the first row that has its value.
 using Sources = std::map<std::size_t, std::size_t>;
 
-// Nullopt unless all of `columns` are fixed.
-std::optional<ForeignKey> hop_to(const std::string& name, const Table& table,
-                                 const Columns& columns, const Sources& sources) {
-  const auto is_fixed = [&sources](std::size_t each) { return sources.contains(each); };
-  if (!std::ranges::all_of(columns, is_fixed)) return std::nullopt;
-  ForeignKey hop{{}, name, {}};
-  for (const std::size_t each : columns) {
-    hop.columns.push_back(sources.at(each));
-    hop.parent_columns.push_back(table.columns[each].name);
-  }
-  return hop;
-}
-
-// To the key of `link`, or else to any unique one.
-std::optional<ForeignKey> hop_along(const ForeignKey& link, const Table& parent, const Key& key,
-                                    const Sources& sources) {
-  std::optional<ForeignKey> hop = hop_to(link.parent, parent, key.columns, sources);
-  for (const Index& each : parent.indexes) {
-    if (hop || !each.is_unique || !each.is_plain) continue;
-    hop = hop_to(link.parent, parent, each.key.columns, sources);
-  }
-  return hop;
-}
+// Foreign keys that permute columns can reach a table in very many ways.
+constexpr std::size_t kWaysMax = 10'000;
 
 Sources sources_in_parent(const ForeignKey& link, const Key& key, const Sources& sources) {
   Sources above;
@@ -45,22 +22,43 @@ Sources sources_in_parent(const ForeignKey& link, const Key& key, const Sources&
   return above;
 }
 
-std::vector<ForeignKey> find_hops(const Hops& schema, const Table& first, const Key& found_by) {
+// Whether the fixed part of a foreign key names its parent.
+bool names_parent(const Table& parent, const Sources& sources) {
+  return std::ranges::any_of(parent.indexes, [&sources](const Index& index) {
+    const auto is_fixed = [&sources](std::size_t each) { return sources.contains(each); };
+    return index.is_unique && index.is_plain && std::ranges::all_of(index.key.columns, is_fixed);
+  });
+}
+
+std::optional<std::vector<ForeignKey>> find_hops(const Hops::TableOf& table_of, const Table& first,
+                                                 const Key& found_by) {
   std::vector<ForeignKey> hops;
+  const auto add = [&hops](ForeignKey hop) {
+    const auto is_same = [&hop](const ForeignKey& each) {
+      return has_same_target(each, hop) && each.columns == hop.columns;
+    };
+    if (std::ranges::none_of(hops, is_same)) hops.push_back(std::move(hop));
+  };
   std::vector<std::pair<const Table*, Sources>> open{{&first, {}}};
   for (const std::size_t each : first.columns_fixed_by(found_by)) open[0].second[each] = each;
   std::set<std::pair<const Table*, Sources>> seen;
-  while (!open.empty()) {
+  for (bool is_first = true; !open.empty(); is_first = false) {
+    if (seen.size() > kWaysMax) return std::nullopt;
     const auto [table, sources] = std::move(open.back());
     open.pop_back();
     for (const ForeignKey& link : table->foreign_keys) {
-      const Table* parent = schema.table(link.parent);
+      const Table* parent = table_of(link.parent);
       const std::optional<Key> key = parent != nullptr ? parent->parent_key(link) : std::nullopt;
       const Sources above = key ? sources_in_parent(link, *key, sources) : Sources();
-      if (above.empty() || !seen.emplace(parent, above).second) continue;
-      std::optional<ForeignKey> hop = hop_along(link, *parent, *key, above);
-      if (!hop || hop->columns.size() < above.size()) open.emplace_back(parent, above);
-      if (hop) hops.push_back(*std::move(hop));
+      if (above.empty()) continue;
+      if (above.size() == link.columns.size()) {
+        ForeignKey hop = link;
+        for (std::size_t& each : hop.columns) each = sources.at(each);
+        add(std::move(hop));
+        continue;
+      }
+      if (is_first && names_parent(*parent, above)) add(link);
+      if (seen.emplace(parent, above).second) open.emplace_back(parent, above);
     }
   }
   return hops;
@@ -68,11 +66,9 @@ std::vector<ForeignKey> find_hops(const Hops& schema, const Table& first, const 
 
 }  // namespace
 
-const std::vector<ForeignKey>& Hops::above(const ForeignKey& link) {
-  const Table* parent = table(link.parent);
-  const std::optional<Key> key = parent != nullptr ? parent->parent_key(link) : std::nullopt;
-  const auto [at, is_new] = found_.try_emplace({parent, key ? key->columns : Columns()});
-  if (is_new && key) at->second = find_hops(*this, *parent, *key);
+const std::optional<std::vector<ForeignKey>>& Hops::from(const Table& table, const Key& key) {
+  const auto [at, is_new] = found_.try_emplace({&table, key.columns});
+  if (is_new) at->second = find_hops(table_of_, table, key);
   return at->second;
 }
 

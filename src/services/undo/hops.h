@@ -2,6 +2,7 @@
 
 #include <functional>
 #include <map>
+#include <optional>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -10,10 +11,9 @@
 
 namespace rqlite::undo {
 
-// Finds the rows that the keys of a row fix (see Table::columns_fixed_by()), in one schema. A hop
-// leads to the nearest such row, and has the form of a foreign key. It may be one. Or its columns
-// are a part of composite foreign keys, as a tenant is, and it leads to the first table in which
-// they name a row.
+// Finds the rows that the keys of a row fix (see Table::columns_fixed_by()). A hop leads to the
+// nearest such row, and has the form of a foreign key. It may be one. Or its columns are a part of
+// composite foreign keys, as a tenant is, and it leads to where they make up a whole one.
 class Hops {
  public:
   // Returns null for a missing table.
@@ -21,14 +21,13 @@ class Hops {
 
   explicit Hops(TableOf table_of) : table_of_(std::move(table_of)) {}
 
-  [[nodiscard]] const Table* table(std::string_view name) const { return table_of_(name); }
-  // From the parents of `link`; none if their table or key is missing. They last as long as it
-  // does.
-  const std::vector<ForeignKey>& above(const ForeignKey& link);
+  // From the row of `table` that is found by `key`. Nullopt: the search would take too long. They
+  // last as long as this object.
+  const std::optional<std::vector<ForeignKey>>& from(const Table& table, const Key& key);
 
  private:
   const TableOf table_of_;
-  std::map<std::pair<const Table*, Columns>, std::vector<ForeignKey>> found_;
+  std::map<std::pair<const Table*, Columns>, std::optional<std::vector<ForeignKey>>> found_;
 };
 
 // Whether both lead to the same columns of the same table.

@@ -193,7 +193,7 @@ TEST(AncestorsTest, TenantPassesThroughKeysThatFixOnlyIt) {
 
 TEST(AncestorsTest, MigrationOfKeysThatShareOnlyTheTenantChangesNoMeaning) {
   for (const char* later :
-       {"ALTER TABLE orders RENAME u TO buyer", "ALTER TABLE users RENAME TO people"}) {
+       {"ALTER TABLE orders RENAME u TO buyer", "CREATE UNIQUE INDEX i ON orders (t)"}) {
     Timeline db(kTenants, {"DELETE FROM items"});
     db.later(later);
     EXPECT_EQ(db.undo_and_list_conflicts(), "") << later;
@@ -202,6 +202,30 @@ TEST(AncestorsTest, MigrationOfKeysThatShareOnlyTheTenantChangesNoMeaning) {
   db.later("ALTER TABLE tenants RENAME TO accounts");
   EXPECT_EQ(db.undo_and_list_conflicts(),
             "items id=1: a migration has changed how it refers to orders");
+}
+
+TEST(AncestorsTest, TenantThatGetsAnotherKeyIsMigrated) {
+  Timeline db(kTenants, {"DELETE FROM items"}, false);
+  db.later(
+      "DROP TABLE users; DROP TABLE tenants; CREATE TABLE tenants (region, slug, PRIMARY KEY "
+      "(region, slug));"
+      "CREATE TABLE users (t, id, region, PRIMARY KEY (t, id), FOREIGN KEY (region, t) REFERENCES "
+      "tenants)");
+  EXPECT_EQ(db.undo_and_list_conflicts(),
+            "items id=1: a migration has changed how it refers to orders");
+}
+
+TEST(AncestorsTest, UniqueIndexOnTheTenantNeitherHidesItNorAddsAnAncestor) {
+  const std::string setup =
+      kTenants + "; DELETE FROM users WHERE id = 2; CREATE UNIQUE INDEX i ON users (t)";
+  Timeline other_user(setup, {"DELETE FROM items"}, false);
+  other_user.later("UPDATE users SET id = 5; UPDATE orders SET u = 5");
+  EXPECT_EQ(other_user.undo_and_list_conflicts(), "");
+
+  Timeline other_tenant(setup, {"DELETE FROM items"}, false);
+  other_tenant.later("UPDATE orders SET u = NULL; DELETE FROM users; UPDATE tenants SET id = 9");
+  EXPECT_EQ(other_tenant.undo_and_list_conflicts(),
+            "items id=1: another row of tenants has the key of its parent");
 }
 
 TEST(AncestorsTest, RowIsRevertedOnlyWithItsTenant) {
