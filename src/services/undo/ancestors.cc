@@ -79,27 +79,29 @@ class Walk {
 
   void add_hops(const Ancestor& below) {
     const Table& table = *parent_of(plan_, *below.link);
-    const std::string from =
-        fmt::format("{} WHERE {}", below.with_row(plan_.states.now), below.condition);
     // Without -fk, SQLite accepts a key that does not name one row.
     const Key key = *table.parent_key(*below.link);
     const auto is_unique = [&key](const Index& each) { return each.makes_unique(key.columns); };
     if (std::ranges::none_of(table.indexes, is_unique)) return;
-    const std::optional<std::vector<ForeignKey>>& hops = plan_.states.now.hops().from(table, key);
-    lacks_hops_ |= !hops;
-    if (!hops) return;
-    for (const ForeignKey& hop : *hops) {
-      if (parent_of(plan_, hop) == nullptr) continue;
-      const auto known = std::ranges::find_if(
-          links_, [&hop](const ForeignKey* each) { return has_same_target(*each, hop); });
-      Terms terms{"+" + below.id, std::to_string(known - links_.begin())};
-      if (known == links_.end()) links_.push_back(&hop);
-      // The columns of several tables share those of the query, so they must have no affinity.
-      for (const std::string& each : named("t", table, hop.columns)) {
-        terms.push_back(fmt::format("+{} COLLATE binary", each));
-      }
-      selects_.push_back({std::move(terms), from});
+    const Reach& reach = plan_.states.now.hops().above(*below.link);
+    lacks_hops_ |= !reach.is_complete;
+    for (const ForeignKey& hop : reach.hops) add_hop(below, hop);
+    for (const ForeignKey& hop : reach.hops_to_origins) add_hop(below, hop);
+  }
+
+  void add_hop(const Ancestor& below, const ForeignKey& hop) {
+    if (parent_of(plan_, hop) == nullptr) return;
+    const auto known = std::ranges::find_if(
+        links_, [&hop](const ForeignKey* each) { return has_same_target(*each, hop); });
+    Terms terms{"+" + below.id, std::to_string(known - links_.begin())};
+    if (known == links_.end()) links_.push_back(&hop);
+    // The columns of several tables share those of the query, so they must have no affinity.
+    for (const std::string& each : named("t", *parent_of(plan_, *below.link), hop.columns)) {
+      terms.push_back(fmt::format("+{} COLLATE binary", each));
     }
+    selects_.push_back(
+        {std::move(terms),
+         fmt::format("{} WHERE {}", below.with_row(plan_.states.now), below.condition)});
   }
 
   [[nodiscard]] std::string definition() const {

@@ -1,8 +1,11 @@
 #include "services/undo/hops.h"
 
 #include <algorithm>
-#include <cstddef>
+#include <optional>
 #include <set>
+#include <tuple>
+
+#include "common/base/text.h"
 
 namespace rqlite::undo {
 namespace {
@@ -22,53 +25,71 @@ Sources sources_in_parent(const ForeignKey& link, const Key& key, const Sources&
   return above;
 }
 
-// Whether the fixed part of a foreign key names its parent.
-bool names_parent(const Table& parent, const Sources& sources) {
-  return std::ranges::any_of(parent.indexes, [&sources](const Index& index) {
-    const auto is_fixed = [&sources](std::size_t each) { return sources.contains(each); };
-    return index.is_unique && index.is_plain && std::ranges::all_of(index.key.columns, is_fixed);
-  });
+bool has_all(const Sources& sources, const Columns& columns) {
+  return std::ranges::all_of(columns, [&](std::size_t each) { return sources.contains(each); });
 }
 
-std::optional<std::vector<ForeignKey>> find_hops(const Hops::TableOf& table_of, const Table& first,
-                                                 const Key& found_by) {
-  std::vector<ForeignKey> hops;
-  const auto add = [&hops](ForeignKey hop) {
-    const auto is_same = [&hop](const ForeignKey& each) {
-      return has_same_target(each, hop) && each.columns == hop.columns;
+// The order of the columns in a definition does not matter.
+ForeignKey hop_to(const Table& table, const Columns& columns, const Sources& sources) {
+  std::map<std::string, std::size_t> by_name;
+  for (const std::size_t each : columns)
+    by_name[to_lower(table.columns[each].name)] = sources.at(each);
+  ForeignKey hop{{}, to_lower(table.name), {}};
+  for (const auto& [name, source] : by_name) {
+    hop.parent_columns.push_back(name);
+    hop.columns.push_back(source);
+  }
+  return hop;
+}
+
+void add_hops_to_origins(const Table& table, const Sources& sources, Reach& to) {
+  for (const Index& index : table.indexes) {
+    const Columns& columns = index.key.columns;
+    const auto leads_on = [&columns](const ForeignKey& link) {
+      return overlap(link.columns, columns);
     };
-    if (std::ranges::none_of(hops, is_same)) hops.push_back(std::move(hop));
-  };
+    if (index.is_unique && index.is_plain && has_all(sources, columns) &&
+        std::ranges::none_of(table.foreign_keys, leads_on)) {
+      to.hops_to_origins.push_back(hop_to(table, columns, sources));
+    }
+  }
+}
+
+Reach find_reach(const Hops& schema, const Table& first, const Key& found_by) {
+  Reach reach;
   std::vector<std::pair<const Table*, Sources>> open{{&first, {}}};
   for (const std::size_t each : first.columns_fixed_by(found_by)) open[0].second[each] = each;
-  std::set<std::pair<const Table*, Sources>> seen;
-  for (bool is_first = true; !open.empty(); is_first = false) {
-    if (seen.size() > kWaysMax) return std::nullopt;
+  std::set<std::tuple<const Table*, Columns, Sources>> seen;
+  while (!open.empty() && seen.size() <= kWaysMax) {
     const auto [table, sources] = std::move(open.back());
     open.pop_back();
     for (const ForeignKey& link : table->foreign_keys) {
-      const Table* parent = table_of(link.parent);
+      const Table* parent = schema.table(link.parent);
       const std::optional<Key> key = parent != nullptr ? parent->parent_key(link) : std::nullopt;
       const Sources above = key ? sources_in_parent(link, *key, sources) : Sources();
-      if (above.empty()) continue;
-      if (above.size() == link.columns.size()) {
-        ForeignKey hop = link;
-        for (std::size_t& each : hop.columns) each = sources.at(each);
-        add(std::move(hop));
-        continue;
+      if (above.empty() || !seen.emplace(parent, key->columns, above).second) continue;
+      for (const auto& [column, source] : above) {
+        reach.stops.push_back({source, &link, to_lower(parent->columns[column].name)});
       }
-      if (is_first && names_parent(*parent, above)) add(link);
-      if (seen.emplace(parent, above).second) open.emplace_back(parent, above);
+      if (has_all(above, key->columns)) {
+        reach.hops.push_back(hop_to(*parent, key->columns, above));
+      } else {
+        add_hops_to_origins(*parent, above, reach);
+        open.emplace_back(parent, above);
+      }
     }
   }
-  return hops;
+  if (!open.empty()) return {.is_complete = false};
+  return reach;
 }
 
 }  // namespace
 
-const std::optional<std::vector<ForeignKey>>& Hops::from(const Table& table, const Key& key) {
-  const auto [at, is_new] = found_.try_emplace({&table, key.columns});
-  if (is_new) at->second = find_hops(table_of_, table, key);
+const Reach& Hops::above(const ForeignKey& link) {
+  const Table* parent = table(link.parent);
+  const std::optional<Key> key = parent != nullptr ? parent->parent_key(link) : std::nullopt;
+  const auto [at, is_new] = found_.try_emplace({parent, key ? key->columns : Columns()});
+  if (is_new && key) at->second = find_reach(*this, *parent, *key);
   return at->second;
 }
 

@@ -193,7 +193,8 @@ TEST(AncestorsTest, TenantPassesThroughKeysThatFixOnlyIt) {
 
 TEST(AncestorsTest, MigrationOfKeysThatShareOnlyTheTenantChangesNoMeaning) {
   for (const char* later :
-       {"ALTER TABLE orders RENAME u TO buyer", "CREATE UNIQUE INDEX i ON orders (t)"}) {
+       {"ALTER TABLE orders RENAME u TO buyer", "ALTER TABLE users RENAME TO people",
+        "CREATE UNIQUE INDEX i ON orders (t)"}) {
     Timeline db(kTenants, {"DELETE FROM items"});
     db.later(later);
     EXPECT_EQ(db.undo_and_list_conflicts(), "") << later;
@@ -211,6 +212,20 @@ TEST(AncestorsTest, TenantThatGetsAnotherKeyIsMigrated) {
       "(region, slug));"
       "CREATE TABLE users (t, id, region, PRIMARY KEY (t, id), FOREIGN KEY (region, t) REFERENCES "
       "tenants)");
+  EXPECT_EQ(db.undo_and_list_conflicts(),
+            "items id=1: a migration has changed how it refers to orders");
+}
+
+TEST(AncestorsTest, TenantIsAlsoMigratedBehindAForeignKeyThatWasGained) {
+  Timeline db(kTenants +
+                  "; DROP TABLE orders; CREATE TABLE orders (t, id, u, PRIMARY KEY (t, id));"
+                  "INSERT INTO orders VALUES ('a', 1, 1)",
+              {"DELETE FROM items"}, false);
+  db.later(
+      "DROP TABLE orders; CREATE TABLE orders (t, id, u, PRIMARY KEY (t, id), FOREIGN KEY (t, u) "
+      "REFERENCES users);"
+      "INSERT INTO orders VALUES ('a', 1, 1);"
+      "DROP TABLE tenants; CREATE TABLE tenants (id INTEGER PRIMARY KEY, slug TEXT UNIQUE)");
   EXPECT_EQ(db.undo_and_list_conflicts(),
             "items id=1: a migration has changed how it refers to orders");
 }
