@@ -40,12 +40,17 @@ class Meaning {
       return parent.has_added(std::ranges::max(hop.columns), old) ||
              (has_same_parent(hop, hop) && keeps_reach(hop));
     };
+    const auto keeps_origin = [&](const ForeignKey& hop) {
+      const Table* was = past_.table(hop.parent);
+      return was != nullptr && was->parent_key(hop) && keeps_reach(hop);
+    };
     const auto is_replaced = [&](const ForeignKey& was) {
       const std::optional<Columns> columns = parent.find(old, was.columns);
       const auto is_same = [&](const ForeignKey& hop) {
         return has_same_target(was, hop) && hop.columns == columns;
       };
       return columns && std::ranges::none_of(reach.hops, is_same) &&
+             std::ranges::none_of(reach.hops_to_origins, is_same) &&
              std::ranges::any_of(reach.stops, [&](const Reach::Stop& stop) {
                return overlap({stop.source}, *columns) && !had_stop(old, old_reach, parent, stop);
              });
@@ -53,7 +58,9 @@ class Meaning {
     return reach.is_complete && old_reach.is_complete &&
            std::ranges::all_of(reach.stops, keeps_table) &&
            std::ranges::none_of(old_reach.hops, is_replaced) &&
-           std::ranges::all_of(reach.hops, keeps_hop);
+           std::ranges::none_of(old_reach.hops_to_origins, is_replaced) &&
+           std::ranges::all_of(reach.hops, keeps_hop) &&
+           std::ranges::all_of(reach.hops_to_origins, keeps_origin);
   }
 
   static bool had_stop(const Table& old, const Reach& old_reach, const Table& table,

@@ -47,11 +47,23 @@ bool passes_key_on(State& now, const State::Child& child) {
   });
 }
 
-// Whether a value of `key` can go to a row with another primary key.
-bool may_move_values(const Change& change, const Key& key) {
+// `key`, and its parts that are unique, if the undo may give their values to a row with another
+// primary key.
+std::vector<Key> movable_keys(const Change& change, const Key& key) {
+  std::vector<Key> keys{key};
+  const auto is_in_key = [&key](std::size_t each) { return overlap({each}, key.columns); };
+  for (const Index& index : change.table.indexes) {
+    if (index.is_unique && index.is_plain && index.key.columns.size() < key.columns.size() &&
+        std::ranges::all_of(index.key.columns, is_in_key)) {
+      keys.push_back(index.key);
+    }
+  }
   const Columns& primary = change.table.key.columns;
-  return !primary.empty() && !std::ranges::is_permutation(key.columns, primary) &&
-         change.may_take(key.columns) && change.may_bring(key.columns);
+  std::erase_if(keys, [&](const Key& each) {
+    return primary.empty() || std::ranges::is_permutation(each.columns, primary) ||
+           !change.may_take(each.columns) || !change.may_bring(each.columns);
+  });
+  return keys;
 }
 
 // The children of the changed table that pass its key on, each with that key.
@@ -73,11 +85,13 @@ std::string has_moved(State& now, const IdHolders& holders, const Change& change
     condition = holders.had_holder(name, staged("n", change.table.key.columns).front(),
                                    IdHolders::kOfWrite);
   }
-  if (!may_move_values(change, key)) return condition;
-  now.execute(index_of_staged_rows(change.old_rows, key));
-  return fmt::format("({} OR EXISTS (SELECT 1 FROM {} o WHERE {} AND o.id <> n.id))", condition,
-                     change.old_rows,
-                     lookup(staged("o", key.columns), staged("n", key.columns), key));
+  for (const Key& each : movable_keys(change, key)) {
+    now.execute(index_of_staged_rows(change.old_rows, each));
+    condition +=
+        fmt::format(" OR EXISTS (SELECT 1 FROM {} o WHERE {} AND o.id <> n.id)", change.old_rows,
+                    lookup(staged("o", each.columns), staged("n", each.columns), each));
+  }
+  return condition;
 }
 
 void note_carried_keys(const Plan& plan, const IdHolders& holders, const Change& change,
@@ -122,7 +136,7 @@ MovedKeys::MovedKeys(const Plan& plan, const IdHolders& holders) {
         (change.kind == Change::Kind::kRows && holders.summary(name).is_unknown_in_write);
     if (is_rebuilt && !now.children_of(name).empty()) rebuilt_.insert(name);
     for (const auto& [child, key] : carriers_of(now, change)) {
-      has_carriers_ |= holders.summary(name).is_refilled || may_move_values(change, key);
+      has_carriers_ |= holders.summary(name).is_refilled || !movable_keys(change, key).empty();
     }
   }
 }

@@ -264,6 +264,37 @@ TEST(AncestorsTest, PartOfAForeignKeyCanNameItsParent) {
             "posts id=1: another row of users has the key of its parent");
 }
 
+// No foreign key consists of the tenant alone.
+const std::string kRegions =
+    "CREATE TABLE tenants (id INTEGER PRIMARY KEY, slug UNIQUE, region, owner, UNIQUE (slug, "
+    "region),"
+    "FOREIGN KEY (slug, owner) REFERENCES members);"
+    "CREATE TABLE members (t, name, PRIMARY KEY (t, name));"
+    "CREATE TABLE orders (t, id, r, PRIMARY KEY (t, id), FOREIGN KEY (t, r) REFERENCES tenants "
+    "(slug, region));"
+    "CREATE TABLE items (id INTEGER PRIMARY KEY, t, o, FOREIGN KEY (t, o) REFERENCES orders);"
+    "INSERT INTO tenants VALUES (1, 'a', 'eu', NULL); INSERT INTO orders VALUES ('a', 1, 'eu');"
+    "INSERT INTO items VALUES (1, 'a', 1)";
+
+TEST(AncestorsTest, TenantIsFollowedToWhereItIsUnique) {
+  for (const char* migration :
+       {"", "ALTER TABLE tenants RENAME TO orgs", "ALTER TABLE tenants RENAME slug TO handle"}) {
+    Timeline db(kRegions, {"DELETE FROM items"});
+    db.later(fmt::format("UPDATE tenants SET id = 2; {}", migration));
+    EXPECT_THAT(db.undo_and_list_conflicts(), testing::StartsWith("items id=1: ")) << migration;
+  }
+}
+
+TEST(AncestorsTest, UniquePartOfAKeyStaysWithTheRowThatLaterRowsMean) {
+  Timeline db(kRegions,
+              {"UPDATE tenants SET slug = 'old'; INSERT INTO tenants VALUES (2, 'a', 'us', NULL);"
+               "UPDATE orders SET r = 'us'"},
+              false);
+  db.later("INSERT INTO items VALUES (2, 'a', 1)");
+  EXPECT_NE(db.undo_and_list_conflicts(), "");
+  EXPECT_EQ(db.rows("SELECT id FROM tenants WHERE slug = 'a'"), "2");
+}
+
 TEST(AncestorsTest, EqualKeysOfTwoTypesBothPassAConflictOn) {
   Timeline db(
       "CREATE TABLE p (id INTEGER PRIMARY KEY, k INT UNIQUE);"
