@@ -80,9 +80,7 @@ class Walk {
   void add_hops(const Ancestor& below) {
     const Table& table = *parent_of(plan_, *below.link);
     // Without -fk, SQLite accepts a key that does not name one row.
-    const Key key = *table.parent_key(*below.link);
-    const auto is_unique = [&key](const Index& each) { return each.makes_unique(key.columns); };
-    if (std::ranges::none_of(table.indexes, is_unique)) return;
+    if (!table.is_unique(table.parent_key(*below.link)->columns)) return;
     const Reach& reach = plan_.states.now.hops().above(*below.link);
     lacks_hops_ |= !reach.is_complete;
     for (const ForeignKey& hop : reach.hops) add_hop(below, hop);

@@ -43,11 +43,9 @@ ForeignKey hop_to(const Table& table, const Columns& columns, const Sources& sou
 }
 
 void add_hops_to_origins(const Table& table, const Sources& sources, Reach& to) {
-  for (const Index& index : table.indexes) {
-    const Columns& columns = index.key.columns;
-    if (index.is_unique && index.is_plain && has_all(sources, columns)) {
-      to.hops_to_origins.push_back(hop_to(table, columns, sources));
-    }
+  for (const Key& key : table.own_keys()) {
+    if (has_all(sources, key.columns))
+      to.hops_to_origins.push_back(hop_to(table, key.columns, sources));
   }
 }
 
@@ -76,11 +74,6 @@ Reach find_reach(const Hops& schema, const Table& first, const Key& found_by) {
     }
   }
   if (!open.empty()) return {.is_complete = false};
-  std::erase_if(reach.hops_to_origins, [&reach](const ForeignKey& origin) {
-    return std::ranges::any_of(reach.hops, [&origin](const ForeignKey& hop) {
-      return std::ranges::is_permutation(hop.columns, origin.columns);
-    });
-  });
   return reach;
 }
 

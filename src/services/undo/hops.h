@@ -18,8 +18,7 @@ namespace rqlite::undo {
 struct Reach {
   // To where the columns make up a whole foreign key.
   std::vector<ForeignKey> hops = {};
-  // For columns without such a hop: to the tables on the way in which they are unique. These depend
-  // on indexes, which change no meaning.
+  // To Table::own_keys() on the way. These depend on indexes, which change no meaning.
   std::vector<ForeignKey> hops_to_origins = {};
 
   // One column in one foreign key on the way.

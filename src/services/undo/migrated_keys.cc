@@ -42,7 +42,10 @@ class Meaning {
     };
     const auto keeps_origin = [&](const ForeignKey& hop) {
       const Table* was = past_.table(hop.parent);
-      return was != nullptr && was->parent_key(hop) && keeps_reach(hop);
+      const std::optional<Key> key = was != nullptr ? was->parent_key(hop) : std::nullopt;
+      // Only an index shows how the columns compare, and it may be newer than the write.
+      return key && (!was->is_unique(key->columns) || has_same_parent(hop, hop)) &&
+             keeps_reach(hop);
     };
     const auto is_replaced = [&](const ForeignKey& was) {
       const std::optional<Columns> columns = parent.find(old, was.columns);
@@ -77,7 +80,7 @@ class Meaning {
     if (was == nullptr) return true;
     if (was->parent_key(link)) return has_same_parent(link, link);
     const Table& is = *present_.table(link.parent);
-    return is_same_key(*was, was->key, is, is.key);
+    return was->key_is_rowid == is.key_is_rowid && is_same_key(*was, was->key, is, is.key);
   }
 
   // Columns that had no foreign key count as if they had this one.

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -47,15 +48,28 @@ bool passes_key_on(State& now, const State::Child& child) {
   });
 }
 
-// `key`, and its parts that are unique, if the undo may give their values to a row with another
-// primary key.
-std::vector<Key> movable_keys(const Change& change, const Key& key) {
+// Whether the child passes on all of `part`, which are columns of the parent's `key`.
+bool passes_part_on(State& now, const State::Child& child, const Key& key, const Columns& part) {
+  return std::ranges::any_of(now.children_of(child.table->name), [&](const State::Child& next) {
+    const std::optional<Key> found_by = child.table->parent_key(*next.link);
+    if (!found_by) return false;
+    const std::set<std::size_t> fixed = child.table->columns_fixed_by(*found_by);
+    return std::ranges::all_of(part, [&](std::size_t column) {
+      const auto at =
+          static_cast<std::size_t>(std::ranges::find(key.columns, column) - key.columns.begin());
+      return at < key.columns.size() && fixed.contains(child.link->columns[at]);
+    });
+  });
+}
+
+// `key`, and its unique parts that the child passes on, if the undo may give their values to a row
+// with another primary key.
+std::vector<Key> movable_keys(State& now, const Change& change, const State::Child& child,
+                              const Key& key) {
   std::vector<Key> keys{key};
-  const auto is_in_key = [&key](std::size_t each) { return overlap({each}, key.columns); };
-  for (const Index& index : change.table.indexes) {
-    if (index.is_unique && index.is_plain && index.key.columns.size() < key.columns.size() &&
-        std::ranges::all_of(index.key.columns, is_in_key)) {
-      keys.push_back(index.key);
+  for (const Key& part : change.table.own_keys()) {
+    if (part.columns.size() < key.columns.size() && passes_part_on(now, child, key, part.columns)) {
+      keys.push_back(part);
     }
   }
   const Columns& primary = change.table.key.columns;
@@ -77,15 +91,16 @@ std::vector<std::pair<State::Child, Key>> carriers_of(State& now, const Change& 
   return all;
 }
 
-// A condition for the rows `n` to which the write has given the id or the `key` of another row.
-std::string has_moved(State& now, const IdHolders& holders, const Change& change, const Key& key) {
+// A condition for the rows `n` to which the write has given the id or one of `keys` of another row.
+std::string has_moved(State& now, const IdHolders& holders, const Change& change,
+                      const std::vector<Key>& keys) {
   const std::string name = to_lower(change.source);
   std::string condition = "0";
   if (change.table.key_is_rowid && holders.summary(name).is_refilled) {
     condition = holders.had_holder(name, staged("n", change.table.key.columns).front(),
                                    IdHolders::kOfWrite);
   }
-  for (const Key& each : movable_keys(change, key)) {
+  for (const Key& each : keys) {
     now.execute(index_of_staged_rows(change.old_rows, each));
     condition +=
         fmt::format(" OR EXISTS (SELECT 1 FROM {} o WHERE {} AND o.id <> n.id)", change.old_rows,
@@ -100,7 +115,8 @@ void note_carried_keys(const Plan& plan, const IdHolders& holders, const Change&
   for (const auto& [child, key] : carriers_of(now, change)) {
     const std::optional<std::string> reason = staying_rows_below(plan, holders, child);
     if (!reason) continue;
-    const std::string moved = has_moved(now, holders, change, key);
+    const std::string moved =
+        has_moved(now, holders, change, movable_keys(now, change, child, key));
     // The join may read all children.
     if (now.number(fmt::format("SELECT 1 FROM {} n WHERE {}", change.new_rows, moved)) == 0)
       continue;
@@ -136,7 +152,8 @@ MovedKeys::MovedKeys(const Plan& plan, const IdHolders& holders) {
         (change.kind == Change::Kind::kRows && holders.summary(name).is_unknown_in_write);
     if (is_rebuilt && !now.children_of(name).empty()) rebuilt_.insert(name);
     for (const auto& [child, key] : carriers_of(now, change)) {
-      has_carriers_ |= holders.summary(name).is_refilled || !movable_keys(change, key).empty();
+      has_carriers_ |=
+          holders.summary(name).is_refilled || !movable_keys(now, change, child, key).empty();
     }
   }
 }

@@ -217,6 +217,24 @@ bool Table::has_id_in_key_of(const ForeignKey& link) const {
   return key_is_rowid && found && std::ranges::count(found->columns, key.columns.front()) > 0;
 }
 
+bool Table::is_unique(const Columns& positions) const {
+  return std::ranges::any_of(indexes,
+                             [&](const Index& each) { return each.makes_unique(positions); });
+}
+
+std::vector<Key> Table::own_keys() const {
+  std::vector<Key> keys;
+  for (const Index& index : indexes) {
+    const auto is_on_key = [&index](const ForeignKey& link) {
+      return index.makes_unique(link.columns);
+    };
+    if (index.is_unique && index.is_plain && std::ranges::none_of(foreign_keys, is_on_key)) {
+      keys.push_back(index.key);
+    }
+  }
+  return keys;
+}
+
 bool Table::is_any_generated(const Columns& positions) const {
   return std::ranges::any_of(positions,
                              [this](std::size_t each) { return columns[each].is_generated; });

@@ -93,6 +93,9 @@ struct Table {
   [[nodiscard]] std::optional<Key> parent_key(const ForeignKey& link) const;
   // Whether its INTEGER PRIMARY KEY is among them.
   [[nodiscard]] bool has_id_in_key_of(const ForeignKey& link) const;
+  [[nodiscard]] bool is_unique(const Columns& positions) const;
+  // The unique keys whose values come from this table: no foreign key consists of their columns.
+  [[nodiscard]] std::vector<Key> own_keys() const;
   [[nodiscard]] bool is_any_generated(const Columns& positions) const;
   // The columns whose values follow from the primary key and `found_by`. A row with the same keys
   // means the same only while the parents in these columns stay the same. A generated column may

@@ -295,6 +295,19 @@ TEST(AncestorsTest, UniquePartOfAKeyStaysWithTheRowThatLaterRowsMean) {
   EXPECT_EQ(db.rows("SELECT id FROM tenants WHERE slug = 'a'"), "2");
 }
 
+TEST(AncestorsTest, UniquePartThatNoChildPassesOnMayMoveBack) {
+  Timeline db(
+      "CREATE TABLE projects (t, id UNIQUE, PRIMARY KEY (t, id));"
+      "CREATE TABLE tasks (t, id, p, PRIMARY KEY (t, id), FOREIGN KEY (t, p) REFERENCES projects "
+      "ON UPDATE CASCADE);"
+      "CREATE TABLE items (t, task, FOREIGN KEY (t, task) REFERENCES tasks);"
+      "INSERT INTO projects VALUES ('a', 1), ('c', 2); INSERT INTO tasks VALUES ('a', 1, 1), ('c', "
+      "1, 2)",
+      {"UPDATE projects SET t = 'b' WHERE id = 1"});
+  db.later("INSERT INTO items VALUES ('c', 1)");
+  EXPECT_EQ(db.undo_and_list_conflicts(), "");
+}
+
 TEST(AncestorsTest, EqualKeysOfTwoTypesBothPassAConflictOn) {
   Timeline db(
       "CREATE TABLE p (id INTEGER PRIMARY KEY, k INT UNIQUE);"
