@@ -62,31 +62,34 @@ bool passes_part_on(State& now, const State::Child& child, const Key& key, const
   });
 }
 
-// `key`, and its unique parts that the child passes on, if the undo may give their values to a row
-// with another primary key.
-std::vector<Key> movable_keys(State& now, const Change& change, const State::Child& child,
-                              const Key& key) {
-  std::vector<Key> keys{key};
-  for (const Key& part : change.table.own_keys()) {
-    if (part.columns.size() < key.columns.size() && passes_part_on(now, child, key, part.columns)) {
-      keys.push_back(part);
-    }
-  }
-  const Columns& primary = change.table.key.columns;
-  std::erase_if(keys, [&](const Key& each) {
-    return primary.empty() || std::ranges::is_permutation(each.columns, primary) ||
-           !change.may_take(each.columns) || !change.may_bring(each.columns);
-  });
-  return keys;
-}
+// A child of a changed table, and what it passes on of the `key` that it refers to.
+struct Carrier {
+  State::Child child;
+  Key key;
+  // Of the key itself and its unique parts: those that the child passes on, and that the undo may
+  // give to a row with another primary key.
+  std::vector<Key> movable;
+};
 
-// The children of the changed table that pass its key on, each with that key.
-std::vector<std::pair<State::Child, Key>> carriers_of(State& now, const Change& change) {
-  std::vector<std::pair<State::Child, Key>> all;
+std::vector<Carrier> carriers_of(State& now, const Change& change) {
+  std::vector<Carrier> all;
   if (change.kind != Change::Kind::kRows) return all;
+  const Table& table = change.table;
   for (const State::Child& child : now.children_of(change.source)) {
-    const std::optional<Key> key = change.table.parent_key(*child.link);
-    if (key && passes_key_on(now, child)) all.emplace_back(child, *key);
+    const std::optional<Key> key = table.parent_key(*child.link);
+    if (!key) continue;
+    std::vector<Key> keys = table.own_keys();
+    if (table.key_is_rowid) keys.push_back(table.key);
+    if (std::ranges::count(keys, *key) == 0) keys.push_back(*key);
+    std::erase_if(keys,
+                  [&](const Key& each) { return !passes_part_on(now, child, *key, each.columns); });
+    if (keys.empty()) continue;
+    std::erase_if(keys, [&](const Key& each) {
+      return table.key.columns.empty() ||
+             std::ranges::is_permutation(each.columns, table.key.columns) ||
+             !change.may_take(each.columns) || !change.may_bring(each.columns);
+    });
+    all.push_back({child, *key, std::move(keys)});
   }
   return all;
 }
@@ -112,11 +115,10 @@ std::string has_moved(State& now, const IdHolders& holders, const Change& change
 void note_carried_keys(const Plan& plan, const IdHolders& holders, const Change& change,
                        Notes& notes) {
   State& now = plan.states.now;
-  for (const auto& [child, key] : carriers_of(now, change)) {
+  for (const auto& [child, key, movable] : carriers_of(now, change)) {
     const std::optional<std::string> reason = staying_rows_below(plan, holders, child);
     if (!reason) continue;
-    const std::string moved =
-        has_moved(now, holders, change, movable_keys(now, change, child, key));
+    const std::string moved = has_moved(now, holders, change, movable);
     // The join may read all children.
     if (now.number(fmt::format("SELECT 1 FROM {} n WHERE {}", change.new_rows, moved)) == 0)
       continue;
@@ -151,9 +153,8 @@ MovedKeys::MovedKeys(const Plan& plan, const IdHolders& holders) {
         change.kind == Change::Kind::kDrop ||
         (change.kind == Change::Kind::kRows && holders.summary(name).is_unknown_in_write);
     if (is_rebuilt && !now.children_of(name).empty()) rebuilt_.insert(name);
-    for (const auto& [child, key] : carriers_of(now, change)) {
-      has_carriers_ |=
-          holders.summary(name).is_refilled || !movable_keys(now, change, child, key).empty();
+    for (const Carrier& each : carriers_of(now, change)) {
+      has_carriers_ |= holders.summary(name).is_refilled || !each.movable.empty();
     }
   }
 }

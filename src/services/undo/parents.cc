@@ -34,8 +34,8 @@ void note_lost_ancestors(Plan& plan, IdHolders& holders, const Ancestor& ancesto
   const std::vector<IdColumn> ids = ids_in_parent_key(plan.states, link);
   if (!may_be_deleted && !may_move && ids.empty()) return;
 
-  RowSearch was(before, link);
-  RowSearch then(after, link);
+  RowSearch was(before, link, now, plan.prefix + "before");
+  RowSearch then(after, link, now, plan.prefix + "after");
   RowSearch is(now, link);
   std::deque<IdJudge> judges;
   for (const IdColumn& id : ids) judges.emplace_back(plan, holders, id);

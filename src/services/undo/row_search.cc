@@ -1,9 +1,12 @@
 #include "services/undo/row_search.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
+#include <utility>
 
+#include "common/sql/scanner.h"
 #include "services/undo/terms.h"
 
 namespace rqlite::undo {
@@ -29,6 +32,45 @@ RowSearch::RowSearch(State& state, const Table& table, const std::string& condit
 
 RowSearch::RowSearch(State& state, const ForeignKey& link)
     : RowSearch(state, state.table(link.parent), parent_key_in(state, link)) {}
+
+RowSearch::RowSearch(State& past, const ForeignKey& link, State& now, const std::string& prefix)
+    : RowSearch(past, link) {
+  constexpr int kScansMax = 8;
+  if (!search_) return;
+  Key key = *table_->parent_key(link);
+  if (table_->is_unique(key.columns)) return;
+  const std::string name =
+      fmt::format("{} {} {}", prefix, fmt::join(key.columns, " "), link.parent);
+  Terms columns;
+  for (const std::size_t each : columns_) {
+    columns.push_back(fmt::format("c{} {}", each, table_->columns[each].affinity));
+  }
+  // Later, a new temporary table would abort the caller's running statements.
+  now.execute(fmt::format("CREATE TEMP TABLE IF NOT EXISTS {} ({})", sql::quoted_name(name),
+                          listed(columns)));
+  now.execute(index_of_staged_rows(name, key));
+  copy_ = {&past, &now, sql::quoted_name(name), std::move(key), kScansMax};
+}
+
+bool RowSearch::find(Row values) {
+  if (copy_ && copy_->scans_left-- == 0) search_in(*std::exchange(copy_, std::nullopt));
+  return search_ && search_->run(values);
+}
+
+void RowSearch::search_in(const Copy& copy) {
+  State& now = *copy.to;
+  const std::string& table = copy.name;
+  if (now.number("SELECT 1 FROM " + table) == 0) {
+    Cursor add = now.query(
+        fmt::format("INSERT INTO {} VALUES ({})", table, listed(placeholders(columns_.size()))));
+    Cursor rows = copy.from->query(fmt::format(
+        "SELECT {} FROM {} t", listed(named("t", *table_, columns_)), in_main(table_->name)));
+    while (rows.next()) add.run(rows.row());
+  }
+  const Columns& key = copy.key.columns;
+  search_.emplace(now, fmt::format("SELECT * FROM {} t WHERE {}", table,
+                                   lookup(staged("t", key), placeholders(key.size()), copy.key)));
+}
 
 void RowSearch::prepare(State& state, const std::string& condition) {
   columns_ = table_->visible();

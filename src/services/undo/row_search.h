@@ -18,7 +18,11 @@ class RowSearch {
   // Finds the parents for a foreign key.
   RowSearch(State& state, const ForeignKey& link);
 
-  bool find(Row values) { return search_ && search_->run(values); }
+  // For parents in a past state. If no index serves the search, it soon copies the table into an
+  // indexed temporary table of `now`. Searches with the same `prefix` share that copy.
+  RowSearch(State& past, const ForeignKey& link, State& now, const std::string& prefix);
+
+  bool find(Row values);
   // Of the row that it has found. Precondition: the column is no hidden rowid.
   [[nodiscard]] const sqlite::ValueView& value(std::size_t column) const {
     return search_->row()[column - columns_.front()];
@@ -37,11 +41,21 @@ class RowSearch {
   [[nodiscard]] std::optional<bool> has_value_of(const RowSearch& other, std::size_t column) const;
 
  private:
+  struct Copy {
+    State* from;
+    State* to;
+    std::string name;  // in quotes
+    Key key;
+    int scans_left;
+  };
+
   void prepare(State& state, const std::string& condition);
+  void search_in(const Copy& copy);
 
   const Table* table_;
   Columns columns_;
   std::optional<Cursor> search_;
+  std::optional<Copy> copy_;  // that it has yet to make
 };
 
 // Finds a child by its values for the foreign key, followed by those for Table::locator(). Finds

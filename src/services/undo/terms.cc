@@ -72,7 +72,7 @@ std::string index_of_staged_rows(const std::string& staging_table, const Key& ke
         fmt::format("c{} COLLATE {}", key.columns[i], sql::quoted_name(key.collations[i])));
   }
   return fmt::format("CREATE INDEX IF NOT EXISTS {} ON {} ({})", sql::quoted_name(name),
-                     staging_table, listed(terms));
+                     sql::quoted_name(staging_table), listed(terms));
 }
 
 std::string select_by(const Table& table, const Key& key, const std::string& result) {

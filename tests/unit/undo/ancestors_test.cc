@@ -308,6 +308,33 @@ TEST(AncestorsTest, UniquePartThatNoChildPassesOnMayMoveBack) {
   EXPECT_EQ(db.undo_and_list_conflicts(), "");
 }
 
+TEST(AncestorsTest, KeyOfWhichAChildPassesOnOnlyTheTenantMayMoveBack) {
+  Timeline db(
+      "CREATE TABLE projects (id INTEGER PRIMARY KEY, t, code, UNIQUE (t, code));"
+      "CREATE TABLE tasks (t, id, p, PRIMARY KEY (t, id), FOREIGN KEY (t, p) REFERENCES projects "
+      "(t, code) ON UPDATE CASCADE);"
+      "CREATE TABLE items (t, task, FOREIGN KEY (t, task) REFERENCES tasks);"
+      "INSERT INTO projects VALUES (1, 'a', 1), (2, 'a', 2); INSERT INTO tasks VALUES ('a', 1, 1)",
+      {"UPDATE projects SET code = -code; UPDATE projects SET code = 3 + code"});
+  db.later("INSERT INTO items VALUES ('a', 1)");
+  EXPECT_EQ(db.undo_and_list_conflicts(), "");
+}
+
+// With a scan for each row, this would exceed the time limit of a test.
+TEST(AncestorsTest, KeyThatHadNoIndexIsSearchedInACopy) {
+  Timeline db(
+      "CREATE TABLE users (id INTEGER PRIMARY KEY, login INT);"
+      "CREATE TABLE posts (id INTEGER PRIMARY KEY, author INT REFERENCES users (login));"
+      "WITH RECURSIVE i (n) AS (VALUES (1) UNION SELECT n + 1 FROM i LIMIT 20000)"
+      "INSERT INTO users SELECT n, n FROM i; INSERT INTO posts SELECT * FROM users",
+      {"UPDATE posts SET author = NULL"}, false);
+  db.later(
+      "CREATE UNIQUE INDEX i ON users (login); UPDATE users SET id = -id WHERE id IN (2, 999)");
+  EXPECT_EQ(db.undo_and_list_conflicts(),
+            "posts id=2: another row of users has the key of its parent\n"
+            "posts id=999: another row of users has the key of its parent");
+}
+
 TEST(AncestorsTest, EqualKeysOfTwoTypesBothPassAConflictOn) {
   Timeline db(
       "CREATE TABLE p (id INTEGER PRIMARY KEY, k INT UNIQUE);"
