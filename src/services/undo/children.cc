@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
-#include <set>
 
 #include "services/undo/terms.h"
 
@@ -23,17 +22,10 @@ bool has_index_for(const State::Child& child, const Change& change, const Key& k
     const Column& parent_column = change.table.columns[key.columns[i]];
     if (child.table->columns[columns[i]].affinity != parent_column.affinity) return false;
   }
+  const Key wanted{columns, key.collations};
   return std::ranges::any_of(child.table->indexes, [&](const Index& index) {
-    std::set<std::size_t> searched;
-    for (std::size_t i = 0; index.is_plain && i < index.key.columns.size(); i++) {
-      const auto at = static_cast<std::size_t>(std::ranges::find(columns, index.key.columns[i]) -
-                                               columns.begin());
-      if (at == columns.size() || index.key.collations[i] != key.collations[at]) break;
-      searched.insert(at);
-    }
-    // A part of the key, such as a tenant, may select most children.
-    return !searched.empty() && (searched.size() == columns.size() || change.rows() <= kFewRows ||
-                                 (index.is_unique && searched.size() == index.key.columns.size()));
+    return index.serves(wanted) ||
+           (change.rows() <= kFewRows && index.searched_columns(wanted) > 0);
   });
 }
 

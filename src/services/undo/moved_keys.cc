@@ -78,8 +78,10 @@ std::vector<Carrier> carriers_of(State& now, const Change& change) {
   for (const State::Child& child : now.children_of(change.source)) {
     const std::optional<Key> key = table.parent_key(*child.link);
     if (!key) continue;
-    std::vector<Key> keys = table.own_keys();
-    if (table.key_is_rowid) keys.push_back(table.key);
+    std::vector<Key> keys;
+    for (const Index& index : table.indexes) {
+      if (index.is_unique && index.is_plain) keys.push_back(index.key);
+    }
     if (std::ranges::count(keys, *key) == 0) keys.push_back(*key);
     std::erase_if(keys,
                   [&](const Key& each) { return !passes_part_on(now, child, *key, each.columns); });

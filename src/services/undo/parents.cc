@@ -36,7 +36,7 @@ void note_lost_ancestors(Plan& plan, IdHolders& holders, const Ancestor& ancesto
 
   RowSearch was(before, link, now, plan.prefix + "before");
   RowSearch then(after, link, now, plan.prefix + "after");
-  RowSearch is(now, link);
+  RowSearch is(now, link, now, plan.prefix + "now");
   std::deque<IdJudge> judges;
   for (const IdColumn& id : ids) judges.emplace_back(plan, holders, id);
   using Objection = std::optional<std::string>;

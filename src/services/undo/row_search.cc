@@ -33,12 +33,16 @@ RowSearch::RowSearch(State& state, const Table& table, const std::string& condit
 RowSearch::RowSearch(State& state, const ForeignKey& link)
     : RowSearch(state, state.table(link.parent), parent_key_in(state, link)) {}
 
-RowSearch::RowSearch(State& past, const ForeignKey& link, State& now, const std::string& prefix)
-    : RowSearch(past, link) {
+RowSearch::RowSearch(State& state, const ForeignKey& link, State& now, const std::string& prefix)
+    : RowSearch(state, link) {
   constexpr int kScansMax = 8;
   if (!search_) return;
   Key key = *table_->parent_key(link);
   if (table_->is_unique(key.columns)) return;
+  prepare(state, lookup(named("t", *table_, key.columns), placeholders(key.columns.size()), key) +
+                     order());
+  const auto serves = [&key](const Index& each) { return each.serves(key); };
+  if (std::ranges::any_of(table_->indexes, serves)) return;
   const std::string name =
       fmt::format("{} {} {}", prefix, fmt::join(key.columns, " "), link.parent);
   Terms columns;
@@ -49,12 +53,20 @@ RowSearch::RowSearch(State& past, const ForeignKey& link, State& now, const std:
   now.execute(fmt::format("CREATE TEMP TABLE IF NOT EXISTS {} ({})", sql::quoted_name(name),
                           listed(columns)));
   now.execute(index_of_staged_rows(name, key));
-  copy_ = {&past, &now, sql::quoted_name(name), std::move(key), kScansMax};
+  if (&state == &now) now.execute("DELETE FROM " + sql::quoted_name(name));
+  copy_ = {&state, &now, sql::quoted_name(name), std::move(key), kScansMax};
 }
 
 bool RowSearch::find(Row values) {
   if (copy_ && copy_->scans_left-- == 0) search_in(*std::exchange(copy_, std::nullopt));
   return search_ && search_->run(values);
+}
+
+// With +, SQLite does not prefer a scan in this order to an index.
+std::string RowSearch::order() const {
+  Terms terms = named("t", *table_, table_->identity().columns);
+  for (std::string& each : terms) each.insert(0, "+");
+  return " ORDER BY " + listed(terms);
 }
 
 void RowSearch::search_in(const Copy& copy) {
@@ -63,12 +75,13 @@ void RowSearch::search_in(const Copy& copy) {
   if (now.number("SELECT 1 FROM " + table) == 0) {
     Cursor add = now.query(
         fmt::format("INSERT INTO {} VALUES ({})", table, listed(placeholders(columns_.size()))));
-    Cursor rows = copy.from->query(fmt::format(
-        "SELECT {} FROM {} t", listed(named("t", *table_, columns_)), in_main(table_->name)));
+    Cursor rows =
+        copy.from->query(fmt::format("SELECT {} FROM {} t{}", listed(named("t", *table_, columns_)),
+                                     in_main(table_->name), order()));
     while (rows.next()) add.run(rows.row());
   }
   const Columns& key = copy.key.columns;
-  search_.emplace(now, fmt::format("SELECT * FROM {} t WHERE {}", table,
+  search_.emplace(now, fmt::format("SELECT * FROM {} t WHERE {} ORDER BY rowid", table,
                                    lookup(staged("t", key), placeholders(key.size()), copy.key)));
 }
 

@@ -18,9 +18,10 @@ class RowSearch {
   // Finds the parents for a foreign key.
   RowSearch(State& state, const ForeignKey& link);
 
-  // For parents in a past state. If no index serves the search, it soon copies the table into an
-  // indexed temporary table of `now`. Searches with the same `prefix` share that copy.
-  RowSearch(State& past, const ForeignKey& link, State& now, const std::string& prefix);
+  // The same for many searches. Of several parents, it finds the first by Table::identity(). If no
+  // index serves the search, it soon copies the table into an indexed temporary table of `now`.
+  // Searches in a past state share that copy if they have the same `prefix`.
+  RowSearch(State& state, const ForeignKey& link, State& now, const std::string& prefix);
 
   bool find(Row values);
   // Of the row that it has found. Precondition: the column is no hidden rowid.
@@ -50,6 +51,7 @@ class RowSearch {
   };
 
   void prepare(State& state, const std::string& condition);
+  [[nodiscard]] std::string order() const;
   void search_in(const Copy& copy);
 
   const Table* table_;

@@ -153,6 +153,23 @@ bool Index::makes_unique(const Columns& columns) const {
   return is_unique && is_plain && std::ranges::is_permutation(key.columns, columns);
 }
 
+std::size_t Index::searched_columns(const Key& wanted) const {
+  std::set<std::size_t> searched;
+  for (std::size_t i = 0; is_plain && i < key.columns.size(); i++) {
+    const auto at = static_cast<std::size_t>(std::ranges::find(wanted.columns, key.columns[i]) -
+                                             wanted.columns.begin());
+    if (at == wanted.columns.size() || key.collations[i] != wanted.collations[at]) break;
+    searched.insert(at);
+  }
+  return searched.size();
+}
+
+bool Index::serves(const Key& wanted) const {
+  const std::size_t count = searched_columns(wanted);
+  return count > 0 &&
+         (count == wanted.columns.size() || (is_unique && count == key.columns.size()));
+}
+
 Columns Table::locator() const {
   Columns all = key.columns;
   if (has_hidden_rowid) all.push_back(0);

@@ -41,6 +41,11 @@ struct Index {
   bool is_plain = true;  // neither partial nor with expressions
 
   [[nodiscard]] bool makes_unique(const Columns& columns) const;
+  // How many columns of `wanted` a search can use.
+  [[nodiscard]] std::size_t searched_columns(const Key& wanted) const;
+  // Whether such a search reads hardly more rows than it finds. A part of a key, such as a tenant,
+  // may select most of the table.
+  [[nodiscard]] bool serves(const Key& wanted) const;
 };
 
 struct ForeignKey {

@@ -8,6 +8,7 @@
 #include <array>
 #include <cstdint>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "common/base/random.h"
@@ -333,6 +334,36 @@ TEST(AncestorsTest, KeyThatHadNoIndexIsSearchedInACopy) {
   EXPECT_EQ(db.undo_and_list_conflicts(),
             "posts id=2: another row of users has the key of its parent\n"
             "posts id=999: another row of users has the key of its parent");
+}
+
+TEST(AncestorsTest, KeyThatNamesSeveralRowsIsNoConflict) {
+  const std::string index = "CREATE INDEX i ON products (sku, lang)";
+  for (const auto& [earlier, later] :
+       {std::pair{"", ""}, {index.c_str(), ""}, {"", index.c_str()}}) {
+    Timeline db(
+        fmt::format("CREATE TABLE products (id INTEGER PRIMARY KEY, sku, lang);"
+                    "CREATE TABLE orders (sku REFERENCES products (sku));"
+                    "WITH RECURSIVE i (n) AS (VALUES (1) UNION SELECT n + 1 FROM i LIMIT 40)"
+                    "INSERT INTO products SELECT n, n / 2, -n FROM i;"
+                    "INSERT INTO orders SELECT sku FROM products; {}",
+                    earlier),
+        {"DELETE FROM orders"}, false);
+    db.later(later);
+    EXPECT_EQ(db.undo_and_list_conflicts(), "") << earlier << "; " << later;
+  }
+}
+
+TEST(AncestorsTest, UniquePartStaysWithItsRowEvenIfItIsAForeignKey) {
+  Timeline db(
+      "CREATE TABLE users (u PRIMARY KEY);"
+      "CREATE TABLE staff (id INTEGER PRIMARY KEY, t, u UNIQUE REFERENCES users, UNIQUE (t, u));"
+      "CREATE TABLE profiles (t, u PRIMARY KEY, FOREIGN KEY (t, u) REFERENCES staff (t, u));"
+      "CREATE TABLE posts (u REFERENCES profiles); INSERT INTO users VALUES ('x');"
+      "INSERT INTO staff VALUES (1, 1, 'x'); INSERT INTO profiles VALUES (1, 'x')",
+      {"UPDATE staff SET id = 2, t = 2; UPDATE profiles SET t = 2"}, false);
+  db.later("INSERT INTO posts VALUES ('x')");
+  EXPECT_THAT(db.undo_and_list_conflicts(),
+              testing::HasSubstr("later rows of posts may refer to it"));
 }
 
 TEST(AncestorsTest, EqualKeysOfTwoTypesBothPassAConflictOn) {
