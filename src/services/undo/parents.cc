@@ -59,7 +59,10 @@ void note_lost_ancestors(Plan& plan, IdHolders& holders, const Ancestor& ancesto
     if (!is.find(values)) return std::nullopt;
     // If the write has moved the key, the plan moves it back.
     if (may_move && is_restored && !then.has_key_of(was)) return std::nullopt;
-    return !may_move || is.has_key_of(was) ? judge_ids() : other;
+    if (!may_move || is.has_key_of(was)) return judge_ids();
+    // Without -fk, SQLite accepts a key that names several rows. Then the value is all that it
+    // means.
+    return was.finds_several(values) || is.finds_several(values) ? std::nullopt : other;
   };
   Cursor rows = now.query(fmt::format("SELECT {}, {} FROM {} WHERE {}", ancestor.id,
                                       listed(ancestor.values), ancestor.from, ancestor.condition));

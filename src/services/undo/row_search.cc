@@ -38,9 +38,6 @@ RowSearch::RowSearch(State& state, const ForeignKey& link, State& now, const std
   constexpr int kScansMax = 8;
   if (!search_) return;
   Key key = *table_->parent_key(link);
-  if (table_->is_unique(key.columns)) return;
-  prepare(state, lookup(named("t", *table_, key.columns), placeholders(key.columns.size()), key) +
-                     order());
   const auto serves = [&key](const Index& each) { return each.serves(key); };
   if (std::ranges::any_of(table_->indexes, serves)) return;
   const std::string name =
@@ -62,26 +59,18 @@ bool RowSearch::find(Row values) {
   return search_ && search_->run(values);
 }
 
-// With +, SQLite does not prefer a scan in this order to an index.
-std::string RowSearch::order() const {
-  Terms terms = named("t", *table_, table_->identity().columns);
-  for (std::string& each : terms) each.insert(0, "+");
-  return " ORDER BY " + listed(terms);
-}
-
 void RowSearch::search_in(const Copy& copy) {
   State& now = *copy.to;
   const std::string& table = copy.name;
   if (now.number("SELECT 1 FROM " + table) == 0) {
     Cursor add = now.query(
         fmt::format("INSERT INTO {} VALUES ({})", table, listed(placeholders(columns_.size()))));
-    Cursor rows =
-        copy.from->query(fmt::format("SELECT {} FROM {} t{}", listed(named("t", *table_, columns_)),
-                                     in_main(table_->name), order()));
+    Cursor rows = copy.from->query(fmt::format(
+        "SELECT {} FROM {} t", listed(named("t", *table_, columns_)), in_main(table_->name)));
     while (rows.next()) add.run(rows.row());
   }
   const Columns& key = copy.key.columns;
-  search_.emplace(now, fmt::format("SELECT * FROM {} t WHERE {} ORDER BY rowid", table,
+  search_.emplace(now, fmt::format("SELECT * FROM {} t WHERE {}", table,
                                    lookup(staged("t", key), placeholders(key.size()), copy.key)));
 }
 

@@ -18,12 +18,14 @@ class RowSearch {
   // Finds the parents for a foreign key.
   RowSearch(State& state, const ForeignKey& link);
 
-  // The same for many searches. Of several parents, it finds the first by Table::identity(). If no
-  // index serves the search, it soon copies the table into an indexed temporary table of `now`.
-  // Searches in a past state share that copy if they have the same `prefix`.
+  // The same for many searches. If no index serves them, it soon copies the table into an indexed
+  // temporary table of `now`. Searches in a past state share that copy if they have the same
+  // `prefix`.
   RowSearch(State& state, const ForeignKey& link, State& now, const std::string& prefix);
 
   bool find(Row values);
+  // Call find() again before reading a row.
+  bool finds_several(Row values) { return find(values) && search_->next(); }
   // Of the row that it has found. Precondition: the column is no hidden rowid.
   [[nodiscard]] const sqlite::ValueView& value(std::size_t column) const {
     return search_->row()[column - columns_.front()];
@@ -51,7 +53,6 @@ class RowSearch {
   };
 
   void prepare(State& state, const std::string& condition);
-  [[nodiscard]] std::string order() const;
   void search_in(const Copy& copy);
 
   const Table* table_;

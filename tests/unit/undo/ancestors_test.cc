@@ -338,8 +338,10 @@ TEST(AncestorsTest, KeyThatHadNoIndexIsSearchedInACopy) {
 
 TEST(AncestorsTest, KeyThatNamesSeveralRowsIsNoConflict) {
   const std::string index = "CREATE INDEX i ON products (sku, lang)";
-  for (const auto& [earlier, later] :
-       {std::pair{"", ""}, {index.c_str(), ""}, {"", index.c_str()}}) {
+  for (const auto& [earlier, later] : {std::pair{"", ""},
+                                       {index.c_str(), ""},
+                                       {"", index.c_str()},
+                                       {"", "INSERT INTO products VALUES (-1, 0, 0)"}}) {
     Timeline db(
         fmt::format("CREATE TABLE products (id INTEGER PRIMARY KEY, sku, lang);"
                     "CREATE TABLE orders (sku REFERENCES products (sku));"
