@@ -79,8 +79,7 @@ class Meaning {
     const Table* was = past_.table(link.parent);
     if (was == nullptr) return true;
     if (was->parent_key(link)) return has_same_parent(link, link);
-    const Table& is = *present_.table(link.parent);
-    return was->key_is_rowid == is.key_is_rowid && is_same_key(*was, was->key, is, is.key);
+    return has_same_primary_key(*was, *present_.table(link.parent));
   }
 
   // Columns that had no foreign key count as if they had this one.
@@ -103,8 +102,8 @@ class Meaning {
     const std::optional<Key> old_key = was != nullptr ? was->parent_key(old_link) : std::nullopt;
     const std::optional<Key> key = is != nullptr ? is->parent_key(link) : std::nullopt;
     if (!key) return true;  // the rules see that the parent is missing
-    return old_key && old_link.parent == link.parent && was->key_is_rowid == is->key_is_rowid &&
-           is_same_key(*was, *old_key, *is, *key) && is_same_key(*was, was->key, *is, is->key);
+    return old_key && old_link.parent == link.parent && is_same_key(*was, *old_key, *is, *key) &&
+           has_same_primary_key(*was, *is);
   }
 
   Hops& past_;

@@ -113,8 +113,7 @@ RowSearch search_child(State& state, const State::Child& child, bool is_keyless)
   if (link == nullptr || link->parent != child.link->parent ||
       parent_key_in(state, *link) != parent_key_in(state, *child.link) ||
       table->has_hidden_rowid != child.table->has_hidden_rowid ||
-      table->key_is_rowid != child.table->key_is_rowid ||
-      !is_same_key(*table, table->key, *child.table, child.table->key)) {
+      !has_same_primary_key(*table, *child.table)) {
     return {state, nullptr, std::nullopt};
   }
   Terms tests;

@@ -118,6 +118,10 @@ struct Table {
 
 // Whether both keys have columns of the same names, which compare alike.
 bool is_same_key(const Table& was, const Key& old_key, const Table& is, const Key& key);
+// The same for their primary keys. Either both are the rowid, or neither is.
+inline bool has_same_primary_key(const Table& was, const Table& is) {
+  return was.key_is_rowid == is.key_is_rowid && is_same_key(was, was.key, is, is.key);
+}
 
 // From PRAGMA table_list.
 struct TableOptions {
