@@ -364,6 +364,37 @@ TEST_P(BudgetTest, SpaceThatIsGivenBackDoesNotCount) {
             "");
 }
 
+TEST_P(BudgetTest, NewPagesFitIntoTheBudgetHoweverEmptyTheyAre) {
+  const char* mixed = "INSERT INTO u SELECT i, zeroblob(iif(i % 2, 4000, 100)) FROM n";
+  const char* equal = "INSERT INTO u SELECT i, zeroblob(200) FROM n";
+  const char* large = "INSERT INTO u SELECT i, zeroblob(3900) FROM n";
+  const std::vector<std::pair<std::string, std::string>> writes = {
+      {mixed, "SELECT 1"},
+      {"INSERT INTO u SELECT random(), zeroblob(2100) FROM n", "SELECT 1"},
+      {large, "UPDATE u SET b = NULL WHERE k = new.k"},
+      {equal, "DELETE FROM u WHERE k = new.k - 100 AND k % 8 > 2"},
+      {mixed, "DELETE FROM u WHERE k = new.k - 100 AND k % 2 = 1"}};
+  for (const auto& [insert, trigger] : writes) {
+    prepare({"DROP TABLE IF EXISTS u", "CREATE TABLE u(k INTEGER PRIMARY KEY, b)",
+             "CREATE TRIGGER thin AFTER INSERT ON u BEGIN " + trigger + "; END", "VACUUM"});
+    for (int rows = 100;; rows += rows / 5) {
+      const std::string sql = insert + " LIMIT " + std::to_string(rows);
+      const std::int64_t growth = machine_.machine().extent().growth;
+      if (errors({{.sql = {sql}, .growth = growth}}, {.disk_bytes = 1'000'000})[0] == kOutOfDisk) {
+        break;
+      }
+      ASSERT_TRUE(machine_.results[0][0].ok()) << text_of_last();
+      ASSERT_LT(*machine_.writer().connection().database_bytes(), 1'050'000U) << sql << trigger;
+      prepare({"DELETE FROM u"});
+    }
+  }
+}
+
+TEST_P(BudgetTest, MakingOldRowsSmallerTakesNoSpace) {
+  prepare({"INSERT INTO t SELECT zeroblob(300) FROM n LIMIT 5000"});
+  EXPECT_EQ(error_of("UPDATE t SET a = zeroblob(200)", {.disk_bytes = 10'000}), "");
+}
+
 TEST_P(BudgetTest, RewrittenRowsDoNotCount) {
   prepare({"INSERT INTO t SELECT zeroblob(9000) FROM n LIMIT 500"});
   const std::string some = "UPDATE t SET a = randomblob(9000) WHERE rowid < 80";

@@ -58,6 +58,8 @@ static int64_t argument_bytes(const struct sqlite3_context *);
 static int64_t result_bytes(const struct sqlite3_context *);
 static int charge_row(struct BtShared *, int is_table, int64_t payload_bytes);
 static void refund_row(const struct MemPage *, int64_t payload_bytes);
+static void note_deletion(struct sqlite3 *, int64_t charged_before);
+static void note_overwrite(const struct MemPage *, int64_t charged_before, int64_t old_bytes, int64_t new_bytes);
 static int is_append(struct BtCursor *, int comparison);
 static int charge_rewrite(const struct BtCursor *);
 static int limits_memory(const struct sqlite3 *);
@@ -309,15 +311,21 @@ static int64_t share_of_page(const BtShared *file, int64_t payload_bytes) {
   return file->pageSize / MAX(file->usableSize / ((uint32_t)payload_bytes + cell_overhead), 1);
 }
 
-// The disk space for a row of a table or an index. It counts twice: a row is written to the WAL and then to
-// the database.
-static int64_t disk_bytes_of_row(const BtShared *file, int is_table, int64_t payload_bytes) {
-  const int64_t overflow_bytes = file->usableSize - 4;
+// The part of a row that is not in overflow pages: SQLite's "Database File Format", 1.6.
+static int64_t local_bytes_of_row(const BtShared *file, int is_table, int64_t payload_bytes) {
   const int64_t local_max = is_table ? file->maxLeaf : file->maxLocal;
-  if (payload_bytes <= local_max) return 2 * share_of_page(file, payload_bytes);
-  // SQLite's "Database File Format", 1.6.
-  int64_t local = file->minLocal + (payload_bytes - file->minLocal) % overflow_bytes;
-  if (local > local_max) local = file->minLocal;
+  if (payload_bytes <= local_max) return payload_bytes;
+  const int64_t local = file->minLocal + (payload_bytes - file->minLocal) % (file->usableSize - 4);
+  return local > local_max ? file->minLocal : local;
+}
+
+// The disk space for a row of a table or an index. It counts twice: a row is written to the WAL and then to
+// the database. Inserts may also leave pages half empty. Then these still fit into the WAL, and the server
+// moves them into the database without a second copy.
+static int64_t disk_bytes_of_row(const BtShared *file, int is_table, int64_t payload_bytes) {
+  const int64_t local = local_bytes_of_row(file, is_table, payload_bytes);
+  if (local == payload_bytes) return 2 * share_of_page(file, local);
+  const int64_t overflow_bytes = file->usableSize - 4;
   const int64_t pages = (payload_bytes - local + overflow_bytes - 1) / overflow_bytes;
   return 2 * (share_of_page(file, local) + pages * file->pageSize);
 }
@@ -332,11 +340,16 @@ static int64_t *charged_to(BtShared *file) {
   return &file->nCharged;
 }
 
+// SQLite merges a page only when deletes have left it less than a third full.
+static int64_t with_gaps(const struct RqliteMeter *meter) {
+  return meter->disk_bytes + MIN(meter->deleted_bytes, meter->database_bytes / 2);
+}
+
 static int check_disk(struct RqliteMeter *meter) {
   // A small write always has the space for its pages, as it has for its rows.
   const int64_t free_bytes = 2 << 20;
   const int64_t rewritten = MIN(MAX(meter->rewritten_bytes - free_bytes, 0), meter->rewritten_bytes_max);
-  if (meter->disk_bytes + rewritten <= meter->disk_bytes_max) return SQLITE_OK;
+  if (with_gaps(meter) + rewritten <= meter->disk_bytes_max) return SQLITE_OK;
   stop_meter(meter, kRqliteMeterDisk);
   return SQLITE_INTERRUPT;
 }
@@ -344,7 +357,7 @@ static int check_disk(struct RqliteMeter *meter) {
 static int charge(struct RqliteMeter *meter, int64_t *charged, int64_t bytes) {
   *charged += bytes;
   meter->disk_bytes += bytes;
-  meter->disk_bytes_peak = MAX(meter->disk_bytes_peak, meter->disk_bytes);
+  meter->disk_bytes_peak = MAX(meter->disk_bytes_peak, with_gaps(meter));
   return check_disk(meter);
 }
 
@@ -398,6 +411,25 @@ static void refund_row(const MemPage *page, int64_t payload_bytes) {
       refund(db, charged_to(page->pBt), is_main && db->meter.charges_rewrites ? bytes / 2 : bytes);
   // The rows that take its place still go through the WAL.
   if (is_main) db->meter.rewritten_bytes += refunded;
+}
+
+// Called after the refund for a single row. `charged_before` is database_bytes before that refund.
+static void note_deletion(sqlite3 *db, int64_t charged_before) {
+  db->meter.deleted_bytes += charged_before - db->meter.database_bytes;
+}
+
+// The same for a row that another one replaces. SQLite merges no page whose rows have only become smaller, so
+// the request gets no credit for the difference.
+static void note_overwrite(const MemPage *page, int64_t charged_before, int64_t old_bytes, int64_t new_bytes) {
+  const BtShared *file = page->pBt;
+  struct RqliteMeter *meter = &file->db->meter;
+  if (old_bytes <= new_bytes) return;
+  const int64_t credit = charged_before - meter->database_bytes - disk_bytes_of_row(file, page->intKey, new_bytes);
+  const int64_t gap = 2 * (share_of_page(file, local_bytes_of_row(file, page->intKey, old_bytes)) -
+                           share_of_page(file, local_bytes_of_row(file, page->intKey, new_bytes)));
+  const int64_t kept = MAX(MIN(credit, gap), 0);
+  meter->database_bytes += kept;
+  meter->disk_bytes += kept;
 }
 
 // Whether the key that `cursor` has searched is beyond all others. That does not depend on the pages.
