@@ -127,6 +127,22 @@ def test_request_that_rewrites_its_own_rows_leaves_space_for_the_checkpoint(crow
     node.client.must([INSERT, 1])
 
 
+@pytest.mark.parametrize("table, rows, count", [
+    ("w(k INTEGER PRIMARY KEY, v)", "i, randomblob(iif(i % 2, 4000, 100))", 14_000),
+    ("w(k PRIMARY KEY, v) WITHOUT ROWID", "random(), randomblob(900)", 33_000),
+], ids=["mixed sizes", "random keys"])
+def test_insert_whose_pages_fit_only_once_is_stored(crowded_node, table, rows, count):
+    node = crowded_node([TABLE, f"CREATE TABLE {table}"], 76)
+    node.client.must(f"INSERT INTO w {NUMBERS} SELECT {rows} FROM n LIMIT {count}")
+    node.await_log("moving the WAL in pieces")
+    node.client.must([INSERT, 1])
+    node.kill()
+    node.start()
+    node.client.must([INSERT, 2])
+    assert node.client.value("SELECT count(v) FROM w") == count
+    assert node.client.value("PRAGMA integrity_check") == "ok"
+
+
 def test_db_timeout_ends_a_rewrite_while_space_is_short(crowded_node):
     node = crowded_node([TABLE, insert_kilobytes(12_000)], 30)
     slow_at_the_end = f"iif(rowid < 11000, v, ({NUMBERS} SELECT max(i) FROM n WHERE t.rowid))"

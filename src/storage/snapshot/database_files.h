@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "common/base/file_system.h"
 #include "common/base/result.h"
 
 namespace rqlite::snapshot {
@@ -67,11 +68,8 @@ struct DatabaseFiles {
   static bool has(const std::string& name);
 };
 
-// SQLite's WAL: a header, then frames, each a header and a page (file format, section 4.1).
-inline constexpr std::uint64_t kWalHeaderBytes = 32;
-constexpr std::uint64_t wal_bytes(std::uint64_t frames, std::uint64_t page_bytes) {
-  return frames == 0 ? 0 : kWalHeaderBytes + frames * (24 + page_bytes);
-}
+// The free space on the disk of a data directory; 0 if it is unknown.
+std::uint64_t free_bytes_for(FileSystem& files, const DatabaseFiles& paths);
 
 // Keeps a second process from using a data directory. The operating system releases the lock when
 // the process ends, however it ends.

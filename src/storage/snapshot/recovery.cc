@@ -4,6 +4,8 @@
 
 #include "common/base/log.h"
 #include "storage/raft/log_recovery.h"
+#include "storage/snapshot/wal_drain.h"
+#include "storage/snapshot/wal_format.h"
 #include "storage/sqlite/connection.h"
 #include "storage/sqlite/entry_vfs.h"
 #include "storage/sqlite/file_check.h"
@@ -91,15 +93,40 @@ Status copy_wal(const DatabaseFiles& paths, const SnapshotRecord& intent, const 
   if (!connection.ok()) return connection.error();
   Result<std::uint64_t> page_bytes = (*connection)->page_bytes();
   if (!page_bytes.ok()) return page_bytes.error();
-  Result<sqlite::Connection::Checkpoint> done = (*connection)->checkpoint_passive();
-  if (!done.ok()) return done.error();
-  const auto frames = static_cast<std::uint64_t>(done->wal_frames);
-  if (done->copied_frames != done->wal_frames ||
-      wal_bytes(frames, *page_bytes) != intent.wal_bytes) {
+  const std::optional<sqlite::WalIndex> index = (*connection)->wal_index();
+  const std::uint64_t frames = index ? index->frames : 0;
+  if (wal_bytes(frames, *page_bytes) != intent.wal_bytes) {
     return damaged(fmt::format("{} has {} intact frames, which is not what the snapshot needs",
                                paths.wal(), frames));
   }
-  return {};
+  Result<sqlite::Connection::Checkpoint> done = (*connection)->checkpoint_passive();
+  if (!done.ok()) return done.error();
+  if (done->copied_frames == done->wal_frames) return {};
+  return {Code::kFailed, "another program keeps " + paths.wal() + " from being checkpointed"};
+}
+
+// Completes a snapshot whose intent is durable, with a checkpoint if the disk has space for one.
+Status finish_snapshot(FileSystem& files, const DatabaseFiles& paths, SlotFile& slot,
+                       SnapshotRecord& record, const char* base_vfs) {
+  log("snapshot", "finishing the snapshot at {} that was in progress", record.index.to_string());
+  // The last run's shared-memory file may describe more frames than the truncated WAL has.
+  RETURN_IF_ERROR(files.remove(paths.shm()));
+  RETURN_IF_ERROR(cut_wal(files, paths, record));
+  const bool is_draining = record.phase == SnapshotRecord::Phase::kDrain;
+  const Status copied = is_draining ? Status() : copy_wal(paths, record, base_vfs);
+  if (!copied.ok() && copied.code() != Code::kDiskFull) return copied;
+  Result<std::unique_ptr<File>> main = files.open(paths.main(), FileSystem::Open::kExisting);
+  if (!main.ok()) return main.error();
+  if (!is_draining && copied.ok()) {
+    RETURN_IF_ERROR((*main)->sync_data());
+    record.complete();
+    return slot.replace(encode_snapshot_record(record));
+  }
+  Result<std::unique_ptr<File>> wal = files.open(paths.wal(), FileSystem::Open::kExisting);
+  if (!wal.ok()) return wal.error();
+  WalDrain drain(**main, **wal, slot, record);
+  if (!is_draining) RETURN_IF_ERROR(drain.take_back_copies());
+  return drain.run([&] { return free_bytes_for(files, paths); });
 }
 
 }  // namespace
@@ -138,19 +165,9 @@ Result<SnapshotRecord> recover_database(FileSystem& files, const DatabaseFiles& 
   if (!record) return damaged(paths.snapshot() + " cannot be read");
   disarm_other_programs(files, paths);
   if (is_changed_outside(files, paths, *record)) warn_of_change(paths);
-  if (record->phase == SnapshotRecord::Phase::kIntent) {
-    log("snapshot", "finishing the snapshot at {} that was in progress", record->index.to_string());
-    // The last run's shared-memory file may describe more frames than the truncated WAL has.
-    if (Status status = files.remove(paths.shm()); !status.ok()) return status;
-    if (Status status = cut_wal(files, paths, *record); !status.ok()) return status;
-    if (Status status = copy_wal(paths, *record, base_vfs); !status.ok()) return status;
-    Result<std::unique_ptr<File>> main = files.open(paths.main(), FileSystem::Open::kExisting);
-    if (!main.ok()) return main.error();
-    if (Status status = (*main)->sync_data(); !status.ok()) return status;
-    record->phase = SnapshotRecord::Phase::kComplete;
-    record->wal_bytes = 0;
-    record->wal_header.clear();
-    if (Status status = slot.replace(encode_snapshot_record(*record)); !status.ok()) return status;
+  if (record->phase == SnapshotRecord::Phase::kIntent ||
+      record->phase == SnapshotRecord::Phase::kDrain) {
+    RETURN_IF_ERROR(finish_snapshot(files, paths, slot, *record, base_vfs));
   }
   if (record->phase == SnapshotRecord::Phase::kReplace) {
     log("snapshot", "finishing the database replacement that was decided at index {}",
@@ -158,8 +175,7 @@ Result<SnapshotRecord> recover_database(FileSystem& files, const DatabaseFiles& 
     if (Status status = put_in_place(files, paths, record->replacement); !status.ok()) {
       return status;
     }
-    record->phase = SnapshotRecord::Phase::kComplete;
-    record->replacement = 0;
+    record->complete();
     if (Status status = slot.replace(encode_snapshot_record(*record)); !status.ok()) return status;
   }
   if (Status status = remove_wal(files, paths); !status.ok()) return status;

@@ -159,7 +159,7 @@ std::pair<raft::RaftId, Member> read_member(protozero::pbf_reader reader) {
 
 SnapshotRecord::Phase phase_of(std::uint32_t number) {
   using Phase = SnapshotRecord::Phase;
-  for (Phase phase : {Phase::kComplete, Phase::kIntent, Phase::kReplace}) {
+  for (Phase phase : {Phase::kComplete, Phase::kIntent, Phase::kReplace, Phase::kDrain}) {
     if (static_cast<std::uint32_t>(phase) == number) return phase;
   }
   throw protozero::exception();

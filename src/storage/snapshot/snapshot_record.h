@@ -79,6 +79,7 @@ struct SnapshotRecord {
     kComplete,  // the main file is the database at `index`; the WAL is not needed
     kIntent,    // the same, once the first `wal_bytes` of the WAL are copied into it
     kReplace,   // the file `replacement` is to replace the main file, and the WAL is to be deleted
+    kDrain,     // as kIntent, but only WalDrain can copy the rest of the WAL
   };
 
   Phase phase = Phase::kComplete;
@@ -90,6 +91,14 @@ struct SnapshotRecord {
   std::uint64_t wal_bytes = 0;
   Bytes wal_header;
   std::uint64_t replacement = 0;  // number of the file that was set aside
+
+  // The main file has become what this record describes.
+  void complete() {
+    phase = Phase::kComplete;
+    wal_bytes = 0;
+    wal_header.clear();
+    replacement = 0;
+  }
 };
 
 Bytes encode_snapshot_record(const SnapshotRecord& record);

@@ -7,6 +7,9 @@
 #include "common/base/log.h"
 #include "storage/snapshot/frozen_main.h"
 #include "storage/snapshot/recovery.h"
+#include "storage/snapshot/wal_drain.h"
+#include "storage/snapshot/wal_format.h"
+#include "storage/sqlite/wal_lock.h"
 
 namespace rqlite::snapshot {
 namespace {
@@ -18,6 +21,12 @@ constexpr std::chrono::milliseconds kRetryAfter = 100ms;
 constexpr std::chrono::milliseconds kRetryWhenFull = 1s;
 // The WAL grows only to what a snapshot moves in this time, which the write queue can bridge.
 constexpr std::chrono::milliseconds kGrownHoldMax = 1s;
+// Each attempt makes the reads of this node wait, and another program may read for long.
+constexpr std::chrono::milliseconds kDrainAgainAfter = 10s;
+
+Status reads_block_drain() {
+  return {Code::kDiskFull, "disk is full, and a read keeps the WAL from being moved in pieces"};
+}
 
 }  // namespace
 
@@ -189,8 +198,14 @@ bool Snapshotter::is_for_wal(const Applied& applied) const {
 Status Snapshotter::checkpoint(sqlite::FileWatcher& watcher) {
   checkpoint_vfs_.set_watcher(&watcher);
   const TimePoint start = deps_.clock.now();
+  const Result<std::uint64_t> main_bytes = main_file_->size();
+  if (!main_bytes.ok()) return main_bytes.error();
   past_->begin_checkpoint(intent_.wal_bytes);
   const Result<sqlite::Connection::Checkpoint> done = checkpointer_->checkpoint_passive();
+  if (done.status().code() == Code::kDiskFull) {
+    // The new pages stay in the WAL, so their copies would only keep the disk full.
+    (void)main_file_->truncate(*main_bytes);
+  }
   past_->end_checkpoint();
   counters_.last_checkpoint_ns = (deps_.clock.now() - start).count();
   counters_.checkpoints++;
@@ -204,6 +219,56 @@ Status Snapshotter::checkpoint(sqlite::FileWatcher& watcher) {
       wal_bytes(static_cast<std::uint64_t>(done->copied_frames), page_bytes_);
   CHECK(copied <= intent_.wal_bytes);  // the guard reads at N, so no later frame is copied
   return copied == intent_.wal_bytes ? Status() : readers_in_the_way();
+}
+
+std::uint64_t Snapshotter::free_bytes() const {
+  return deps_.free_bytes ? deps_.free_bytes() : free_bytes_for(deps_.files, paths_);
+}
+
+std::uint64_t Snapshotter::main_growth_bytes() const {
+  const std::uint64_t after = deps_.writer.connection().checkpointed_bytes();
+  const Result<std::uint64_t> now = main_file_->size();
+  return now.ok() ? after - std::min(after, *now) : 0;
+}
+
+Status Snapshotter::checkpoint_or_drain() {
+  const std::uint64_t free = free_bytes();
+  const bool can_drain = free >= options_.drain_free_bytes_min;
+  if (!can_drain || main_growth_bytes() < free) {
+    Status copied = checkpoint(*past_);  // no syncs in between, because writes wait
+    if (!can_drain || copied.code() != Code::kDiskFull) return copied;
+  }
+  if (deps_.clock.now() < drain_not_before_) return reads_block_drain();
+  close_guard();
+  deps_.keep_out(true);
+  Status status = drain();
+  if (status.code() == Code::kFailed) return status;  // reads would find half a database
+  deps_.keep_out(false);
+  if (!status.ok()) RETURN_IF_ERROR(renew_guard());
+  return status;
+}
+
+Status Snapshotter::drain() {
+  sqlite::WalLock lock(*checkpointer_);
+  if (!lock.take(options_.drain_waits_for_reads, deps_.end_reads)) {
+    drain_not_before_ = deps_.clock.now() + kDrainAgainAfter;
+    return reads_block_drain();
+  }
+  log("snapshot", "moving the WAL in pieces, because the disk has no space for a copy. Reads wait");
+  past_->close("the disk had no space for its pages");
+  const Status moved =
+      WalDrain(*main_file_, *wal_file_, deps_.slot, intent_).run([this] { return free_bytes(); });
+  if (!moved.ok() && intent_.phase != SnapshotRecord::Phase::kIntent) {
+    lock.keep();
+    return {Code::kFailed, "moving the WAL: " + moved.text() + ". The next start continues"};
+  }
+  past_->open(main_file_, wal_file_);
+  RETURN_IF_ERROR(moved);
+  lock.restart_wal();
+  sqlite::Connection& writer = deps_.writer.connection();
+  writer.set_wal_position({0, writer.wal_position().commits});
+  counters_.drained++;
+  return {};
 }
 
 void Snapshotter::count(const sqlite::Connection::Checkpoint& done) {
@@ -315,12 +380,9 @@ void Snapshotter::take_requests() {
 
 void Snapshotter::shrink_wal() {
   const sqlite::Connection::WalPosition at = deps_.writer.connection().wal_position();
-  const auto free_bytes = [this] {
-    const Result<std::uint64_t> free = deps_.files.free_bytes(paths_.directory);
-    return free.ok() ? *free : 0;
-  };
   const WalShrinker::Wal wal{wal_bytes(at.frames, page_bytes_), at.commits};
-  if (const std::optional<std::uint64_t> size = shrinker_.cut(deps_.clock.now(), wal, free_bytes)) {
+  if (const std::optional<std::uint64_t> size =
+          shrinker_.cut(deps_.clock.now(), wal, [this] { return free_bytes(); })) {
     past_->before_truncate(sqlite::DatabaseFile::kWal, *size);
     // If this fails, the file keeps its size until the next snapshot.
     if (!wal_file_->truncate(*size).ok()) shrinker_.set_file_bytes(0);
@@ -385,7 +447,9 @@ Status Snapshotter::begin(const Applied& applied) {
   if (Status status = renew_guard(); !status.ok()) return give_up(status);
   log_bytes_ = 0;
   replay_takes_ = {};
-  if (empties_wal_) return finish(applied);
+  // Writes must not take the space that the checkpoint needs.
+  const bool is_tight = disk_full_ || 2 * main_growth_bytes() > free_bytes();
+  if (empties_wal_ || is_tight) return finish(applied);
   // If the WAL restarted since the last snapshot, nothing of it is copied yet.
   if (wal_bytes_now() < copied_bytes_ || rounds_ == 0) copied_bytes_ = 0;
   const bool much_kept = deps_.outcomes.unsaved_bytes() > options_.held_outcomes_bytes_max ||
@@ -484,11 +548,15 @@ Status Snapshotter::move_all(const Applied& applied) {
     RETURN_IF_ERROR(make_intent(applied));
     RETURN_IF_ERROR(sync(wal_syncs_, &WriteBehind::sync_data));
     RETURN_IF_ERROR(put_record(intent_));
-    RETURN_IF_ERROR(checkpoint(*past_));  // no syncs in between, because writes wait
-    RETURN_IF_ERROR(sync(main_syncs_, &WriteBehind::sync_data));
-    counters_.last_bytes = intent_.wal_bytes;
+    const std::uint64_t bytes = intent_.wal_bytes;
+    RETURN_IF_ERROR(checkpoint_or_drain());
+    if (intent_.phase == SnapshotRecord::Phase::kIntent) {
+      RETURN_IF_ERROR(sync(main_syncs_, &WriteBehind::sync_data));
+    }
+    counters_.last_bytes = bytes;
     moved_commits_ = deps_.writer.connection().wal_position().commits;
-    missed_restart_ = std::exchange(moved_wal_header_, intent_.wal_header) == intent_.wal_header;
+    missed_restart_ = std::exchange(moved_wal_header_, intent_.wal_header) == intent_.wal_header &&
+                      !intent_.wal_header.empty();
     if (missed_restart_) counters_.missed_restarts++;
     if (Result<std::uint64_t> size = wal_file_->size(); size.ok()) shrinker_.set_file_bytes(*size);
   } else {
@@ -497,9 +565,7 @@ Status Snapshotter::move_all(const Applied& applied) {
     counters_.last_bytes = 0;
     RETURN_IF_ERROR(note_state(applied, intent_));
   }
-  intent_.phase = SnapshotRecord::Phase::kComplete;
-  intent_.wal_bytes = 0;
-  intent_.wal_header.clear();
+  intent_.complete();
   RETURN_IF_ERROR(put_record(intent_));
   deps_.writer.connection().let_others_leave_wal();
   last_ = intent_;

@@ -74,8 +74,10 @@ namespace rqlite::snapshot {
 //                                                                              writer blocked, and
 //                                                                              exchange()
 //
-// Backups and other members read the main file between two snapshots (MainFileReaders). On a full
-// disk, what is not copied stays in the WAL, and the log is kept.
+// Backups and other members read the main file between two snapshots (MainFileReaders).
+//
+// If the disk has no space for the checkpoint, finish() uses a WalDrain instead, while reads wait,
+// too. If it has no space at all, the pages stay in the WAL, and the log is kept.
 //
 // Threads: the apply thread, except for request() and freeze(). Failure: the first error other than
 // a full disk or readers in the way is final.
@@ -110,6 +112,9 @@ class Snapshotter {
     // See WriteBehind. Only a large statement, or a long read, lets the WAL get this far.
     std::uint64_t unsynced_wal_bytes_max = 32 << 20;
     std::uint64_t unsynced_main_bytes_max = 8 << 20;
+    // A drain cannot be given up, so it begins only with this much free space, and without reads.
+    std::uint64_t drain_free_bytes_min = 1 << 20;
+    std::chrono::milliseconds drain_waits_for_reads{2000};
     std::uint64_t past_bytes_max = 256 << 20;  // see Past
   };
 
@@ -145,6 +150,8 @@ class Snapshotter {
     // thread or the helper's. Empty: there is nothing.
     std::function<Status()> save_changes = {};
     Observer* observer = nullptr;  // null: there is none
+    // The space that snapshots may use. Empty: all that is free.
+    std::function<std::uint64_t()> free_bytes = {};
   };
   static Result<std::unique_ptr<Snapshotter>> open(Dependencies deps, const DatabaseFiles& paths,
                                                    Options options, const SnapshotRecord& last,
@@ -229,6 +236,7 @@ class Snapshotter {
     std::atomic<std::uint64_t> copies{0};           // of the main file, for long reads
     std::atomic<std::uint64_t> exchanged{0};        // times that another database replaced this one
     std::atomic<std::uint64_t> moved{0};            // times that this one moved to new files
+    std::atomic<std::uint64_t> drained{0};          // times that a WalDrain replaced the checkpoint
     std::atomic<std::uint64_t> checkpoints{0};
     std::atomic<std::uint64_t> partial_checkpoints{0};  // stopped early by readers
     std::atomic<std::uint64_t> failed_checkpoints{0};   // failed with an error
@@ -255,6 +263,12 @@ class Snapshotter {
   // Copies the intent's frames into the main file. kUnavailable: readers are in the way. Like
   // sync(), it runs on the apply thread, or on the helper's while the helper has a job.
   Status checkpoint(sqlite::FileWatcher& watcher);
+  [[nodiscard]] std::uint64_t free_bytes() const;
+  // How much a checkpoint of the whole WAL would extend the main file.
+  [[nodiscard]] std::uint64_t main_growth_bytes() const;
+  // For an intent of the whole WAL, with the writer blocked. A drain makes intent_ complete.
+  Status checkpoint_or_drain();
+  Status drain();
   void count(const sqlite::Connection::Checkpoint& done);
   // Records that writes were blocked for `time`.
   void held_for(Nanos time);
@@ -382,6 +396,7 @@ class Snapshotter {
   std::optional<TimePoint> over_limit_since_;  // the WAL, because of readers
   bool moves_ = false;                         // instead of the next snapshot
   TimePoint move_not_before_;
+  TimePoint drain_not_before_;
   bool empties_wal_ = false;
   std::shared_ptr<MergedCopy> copy_;  // while moving; used by the copier while it has a job
   std::uint64_t move_to_ = 0;         // the copy's number among the files set aside

@@ -6,6 +6,7 @@
 #include "storage/snapshot/outside_readers.h"
 #include "storage/snapshot/recovery.h"
 #include "storage/snapshot/snapshotter.h"
+#include "storage/snapshot/wal_format.h"
 
 namespace rqlite::snapshot {
 namespace {
@@ -72,8 +73,7 @@ Status Snapshotter::exchange(SnapshotRecord record, const command::Replacement& 
   Status status = put_in_place(deps_.files, paths_, file.file);
   if (status.ok()) status = deps_.writer.reopen(record.state.session);
   if (status.ok()) status = open_files();
-  record.phase = SnapshotRecord::Phase::kComplete;
-  record.replacement = 0;
+  record.complete();
   if (status.ok()) status = deps_.slot.replace(encode_snapshot_record(record));
   if (!status.ok()) return {Code::kFailed, "replacing the database: " + status.text()};
   deps_.keep_out(false);

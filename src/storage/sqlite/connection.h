@@ -325,6 +325,7 @@ class Connection {
  private:
   friend class PendingCommits;
   friend class Statement;
+  friend class WalLock;
 
   enum class Locality : std::uint8_t { kUnwatched, kShared, kLocal };
 

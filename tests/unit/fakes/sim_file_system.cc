@@ -8,6 +8,7 @@ namespace rqlite {
 
 // Each sector reaches the disk completely or not at all.
 constexpr std::size_t kSectorBytes = 512;
+constexpr std::size_t kBlockBytes = 4096;
 
 class SimFile final : public File {
  public:
@@ -33,7 +34,7 @@ class SimFile final : public File {
     const Status status = system_.step("write " + path_, false);
     if (!status.ok() && system_.was_frozen()) return status;
     if (!status.ok()) bytes.resize(bytes.size() / 2);
-    RETURN_IF_ERROR(system_.grow(*inode_, offset + bytes.size(), "write " + path_));
+    RETURN_IF_ERROR(system_.allocate(*inode_, offset, offset + bytes.size(), "write " + path_));
     SimFileSystem::put(inode_->now, offset, bytes);
     inode_->changed = system_.time_;
     inode_->unsynced.push_back({offset, std::move(bytes), std::nullopt});
@@ -43,7 +44,7 @@ class SimFile final : public File {
   Status reserve(std::uint64_t size) override {
     MutexLock lock(system_.mutex_);
     RETURN_IF_ERROR(system_.step("reserve " + path_, false));
-    RETURN_IF_ERROR(system_.grow(*inode_, size, "reserve " + path_));
+    RETURN_IF_ERROR(system_.allocate(*inode_, 0, size, "reserve " + path_));
     if (inode_->now.size() >= size) return {};
     inode_->now.resize(size, '\0');
     inode_->changed = system_.time_;
@@ -54,6 +55,10 @@ class SimFile final : public File {
   Status truncate(std::uint64_t size) override {
     MutexLock lock(system_.mutex_);
     RETURN_IF_ERROR(system_.step("truncate " + path_, false));
+    std::set<std::uint64_t>& holes = inode_->holes;
+    holes.erase(holes.lower_bound(size / kBlockBytes), holes.end());
+    const std::uint64_t blocks = (inode_->now.size() + kBlockBytes - 1) / kBlockBytes;
+    for (std::uint64_t block = blocks; block < size / kBlockBytes; block++) holes.insert(block);
     inode_->now.resize(size, '\0');
     inode_->changed = system_.time_;
     inode_->unsynced.push_back({0, {}, size});
@@ -109,6 +114,7 @@ void SimFileSystem::lose_power(Inode& inode, Random& random) {
   }
   inode.unsynced.clear();
   inode.now = inode.durable;
+  inode.holes.erase(inode.holes.lower_bound(inode.now.size() / kBlockBytes), inode.holes.end());
 }
 
 void SimFileSystem::crash(Crash kind, Random& random) {
@@ -200,15 +206,23 @@ std::uint64_t SimFileSystem::used() const {
   std::uint64_t total = 0;
   std::set<const Inode*> counted;  // a file may have two names
   for (const auto& [path, inode] : now_) {
-    if (counted.insert(inode.get()).second) total += inode->now.size();
+    if (counted.insert(inode.get()).second)
+      total += inode->now.size() - inode->holes.size() * kBlockBytes;
   }
   return total;
 }
 
-Status SimFileSystem::grow(const Inode& inode, std::uint64_t size, const std::string& what) {
-  if (!capacity_ || are_faults_suspended_ || size <= inode.now.size()) return {};
-  if (used() + (size - inode.now.size()) <= *capacity_) return {};
-  return status_from_errno(what, ENOSPC);
+Status SimFileSystem::allocate(Inode& inode, std::uint64_t begin, std::uint64_t end,
+                               const std::string& what) {
+  const auto first = inode.holes.lower_bound(begin / kBlockBytes);
+  const auto last = inode.holes.lower_bound((end + kBlockBytes - 1) / kBlockBytes);
+  const std::uint64_t bytes = end - std::min<std::uint64_t>(end, inode.now.size()) +
+                              static_cast<std::uint64_t>(std::distance(first, last)) * kBlockBytes;
+  if (capacity_ && !are_faults_suspended_ && bytes > 0 && used() + bytes > *capacity_) {
+    return status_from_errno(what, ENOSPC);
+  }
+  inode.holes.erase(first, last);
+  return {};
 }
 
 bool SimFileSystem::was_frozen() const { return frozen_from_ && operations_ > *frozen_from_ + 1; }
@@ -239,6 +253,7 @@ Result<std::unique_ptr<File>> SimFileSystem::open(const std::string& path, Open 
     if (found != now_.end()) {
       inode = found->second;
       inode->now.clear();
+      inode->holes.clear();
       inode->unsynced.push_back({0, {}, 0});
     } else {
       inode = std::make_shared<Inode>();

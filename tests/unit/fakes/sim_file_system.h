@@ -55,7 +55,7 @@ class SimFileSystem final : public FileSystem {
   void set_time(WallTime now);
   // Limits the total size of all files; nullopt for no limit.
   void set_capacity(std::optional<std::uint64_t> bytes);
-  // The total size of all files.
+  // The total size of all files, without their holes.
   [[nodiscard]] std::uint64_t used_bytes();
 
   Result<std::unique_ptr<File>> open(const std::string& path, Open how) override;
@@ -83,6 +83,7 @@ class SimFileSystem final : public FileSystem {
     Bytes now;
     Bytes durable;
     std::vector<Write> unsynced;
+    std::set<std::uint64_t> holes;  // blocks that truncate() has added, and nobody has written
     std::uint64_t number = 0;
     WallTime changed;
   };
@@ -96,7 +97,9 @@ class SimFileSystem final : public FileSystem {
 
   // Counts a modifying operation. Returns an error if it must fail.
   Status step(const std::string& what, bool is_sync) REQUIRES(mutex_);
-  Status grow(const Inode& inode, std::uint64_t size, const std::string& what) REQUIRES(mutex_);
+  // Takes the space for a write between two offsets.
+  Status allocate(Inode& inode, std::uint64_t begin, std::uint64_t end, const std::string& what)
+      REQUIRES(mutex_);
   std::uint64_t used() const REQUIRES(mutex_);
   // Whether the last operation came after the disk froze.
   bool was_frozen() const REQUIRES(mutex_);

@@ -260,7 +260,9 @@ const sqlite3_io_methods* SimVfs::Impl::methods() {
     m.xShmMap = &shm_map;
     m.xShmLock = &shm_lock;
     m.xShmBarrier = [](sqlite3_file*) { std::atomic_thread_fence(std::memory_order_seq_cst); };
-    m.xShmUnmap = [](sqlite3_file*, int) { return SQLITE_OK; };
+    m.xShmUnmap = [](sqlite3_file* raw, int) {
+      return shm_lock(raw, 0, SQLITE_SHM_NLOCK, SQLITE_SHM_UNLOCK);
+    };
     return m;
   }();
   return &kMethods;

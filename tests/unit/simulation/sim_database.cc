@@ -16,6 +16,7 @@ namespace {
 
 // Members compare their content at each multiple of this index.
 constexpr std::uint64_t kCompareEvery = 64;
+constexpr std::uint64_t kPageBytes = 4096;
 
 // The first lines that differ.
 std::string difference(const std::string& one, const std::string& other) {
@@ -175,12 +176,20 @@ Status SimDatabase::open_files(const snapshot::SnapshotRecord& record) {
     if (random.chance(0.5)) options.wal_bytes_kept = random.below(100'000);
     options.wal_bytes_freed_at_once = 10'000 + random.below(500'000);
   }
+  // In some lives, snapshots see only one free page, and drain the WAL whenever the database grows.
+  const std::uint64_t free_bytes_max = random.chance(0.3) ? kPageBytes : UINT64_MAX;
+  options.drain_free_bytes_min = kPageBytes;
+  options.drain_waits_for_reads = {};
+  const auto free_bytes = [this, free_bytes_max] {
+    return std::min(free_bytes_max, free_bytes_for(files_, paths_));
+  };
   auto snapshotter = snapshot::Snapshotter::open(
       {files_, helper_, copier_, *writer_, *slot_, outcomes_, *journal_, world_.clock,
        [this] { applier_->expect_work(); },
        [this](const snapshot::SnapshotRecord& taken, bool replaced) { on_taken(taken, replaced); },
        [this](bool out) { readers_->keep_out(out); }, [] {},
-       [this] { return changes_ ? changes_->queue().sync() : Status(); }, &history_.observer()},
+       [this] { return changes_ ? changes_->queue().sync() : Status(); }, &history_.observer(),
+       free_bytes},
       paths_, options, record, vfs_);
   if (!snapshotter.ok()) return snapshotter.error();
   snapshotter_ = std::move(*snapshotter);
@@ -392,6 +401,8 @@ Status SimDatabase::put_aside(BytesView content, std::optional<command::Replacem
 
 void SimDatabase::on_taken(const snapshot::SnapshotRecord& record, bool replaced) {
   if (!replaced) world_.figures.snapshots++;
+  const std::uint64_t drained = snapshotter_->counters().drained;
+  world_.figures.drains += drained - std::exchange(drained_, drained);
   publish(record);
   taken_ = {raft_snapshot(record), replaced};
 }

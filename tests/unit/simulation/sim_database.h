@@ -142,6 +142,7 @@ class SimDatabase final : public raft::StateMachine, private replica::Applier::L
   std::unique_ptr<execution::Writer> writer_;
   std::unique_ptr<execution::ReaderPool> readers_;
   std::unique_ptr<snapshot::Snapshotter> snapshotter_;
+  std::uint64_t drained_ = 0;  // of its snapshots, already in the figures
   std::unique_ptr<replica::Machine> machine_;
   std::unique_ptr<replica::Applier> applier_;
 

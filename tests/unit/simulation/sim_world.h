@@ -53,6 +53,7 @@ struct SimWorld {
     std::uint64_t pauses = 0;     // of members whose writes have outrun a snapshot
     std::uint64_t stalls = 0;     // members that waited for disk space
     std::uint64_t snapshots = 0;  // taken
+    std::uint64_t drains = 0;     // snapshots without space for a checkpoint
     std::uint64_t installed = 0;  // of other members
     std::uint64_t compared = 0;   // contents of two members at the same index
     std::uint64_t starts = 0;

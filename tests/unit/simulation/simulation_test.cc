@@ -74,6 +74,7 @@ void run_histories(SimCluster::Load load, std::uint64_t count) {
     sum["pauses"] += figures.pauses;
     sum["stalls"] += figures.stalls;
     sum["snapshots"] += figures.snapshots;
+    sum["drains"] += figures.drains;
     sum["installed"] += figures.installed;
     sum["compared"] += figures.compared;
     sum["starts"] += figures.starts;

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "snapshot/snapshotter_fixture.h"
+#include "storage/snapshot/wal_format.h"
 
 namespace rqlite::snapshot {
 namespace {

@@ -103,6 +103,7 @@ static void publish(struct Wal *);
 #include "pending_commits.c"
 #include "rights.c"
 #include "taken_ids.c"
+#include "wal_lock.c"  // uses pending_commits.c
 
 // Gives way to src/storage/sqlite/randomness.cc, where that is linked in.
 __attribute__((weak)) void sqlite3_randomness(int size, void *to) {

@@ -1,0 +1,33 @@
+#include "storage/sqlite/wal_lock.h"
+
+#include <sqlite3.h>
+
+#include "common/base/check.h"
+
+// In src/storage/sqlite/amalgamation/wal_lock.c.
+extern "C" int rqlite_lock_wal(sqlite3* database);
+extern "C" void rqlite_unlock_wal(sqlite3* database);
+extern "C" void rqlite_restart_wal(sqlite3* database);
+
+namespace rqlite::sqlite {
+
+WalLock::~WalLock() {
+  if (is_held_) rqlite_unlock_wal(database_);
+}
+
+bool WalLock::take(std::chrono::milliseconds timeout, const std::function<void()>& while_waiting) {
+  constexpr int kPauseMs = 10;
+  for (int waited_ms = 0; rqlite_lock_wal(database_) == 0; waited_ms += sqlite3_sleep(kPauseMs)) {
+    while_waiting();
+    if (waited_ms >= timeout.count()) return false;
+  }
+  is_held_ = true;
+  return true;
+}
+
+void WalLock::restart_wal() {
+  CHECK(is_held_);
+  rqlite_restart_wal(database_);
+}
+
+}  // namespace rqlite::sqlite
