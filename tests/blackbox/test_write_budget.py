@@ -1,8 +1,10 @@
 """A write that is endless, huge or fills the disk fails alike on all members, and the cluster goes on."""
 
 import shutil
+import sqlite3
 import threading
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
 
 import pytest
 
@@ -135,6 +137,8 @@ def test_insert_whose_pages_fit_only_once_is_stored(crowded_node, table, rows, c
     node = crowded_node([TABLE, f"CREATE TABLE {table}"], 76)
     node.client.must(f"INSERT INTO w {NUMBERS} SELECT {rows} FROM n LIMIT {count}")
     node.await_log("moving the WAL in pieces")
+    with closing(sqlite3.connect(f"file:{node.directory}/db.sqlite?mode=ro", uri=True)) as outside:
+        assert outside.execute("SELECT count(v) FROM w").fetchone() == (count,)
     node.client.must([INSERT, 1])
     node.kill()
     node.start()

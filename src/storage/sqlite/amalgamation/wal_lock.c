@@ -1,12 +1,20 @@
 // For src/storage/sqlite/wal_lock.h. sqlite.c includes this file after SQLite's source.
 
-// Takes all locks of the main database's WAL, or none. Returns whether it did.
+// Takes all locks of the main database's WAL, or none. Returns whether it did. Like SQLite, it never puts those
+// of readers into one range with the others: entry_vfs.cc relies on that.
 int rqlite_lock_wal(sqlite3 *database) {
   Wal *wal = wal_of(database);
-  return wal != 0 && walLockExclusive(wal, 0, SQLITE_SHM_NLOCK) == SQLITE_OK;
+  if (wal == 0 || walLockExclusive(wal, 0, WAL_READ_LOCK(0)) != SQLITE_OK) return 0;
+  if (walLockExclusive(wal, WAL_READ_LOCK(0), WAL_NREADER) == SQLITE_OK) return 1;
+  walUnlockExclusive(wal, 0, WAL_READ_LOCK(0));
+  return 0;
 }
 
-void rqlite_unlock_wal(sqlite3 *database) { walUnlockExclusive(wal_of(database), 0, SQLITE_SHM_NLOCK); }
+void rqlite_unlock_wal(sqlite3 *database) {
+  Wal *wal = wal_of(database);
+  walUnlockExclusive(wal, WAL_READ_LOCK(0), WAL_NREADER);
+  walUnlockExclusive(wal, 0, WAL_READ_LOCK(0));
+}
 
 // As the end of a checkpoint in the mode TRUNCATE. The caller holds all locks.
 void rqlite_restart_wal(sqlite3 *database) {
