@@ -76,7 +76,7 @@ void Meter::start(const Budget& budget) {
   counters_.disk_bytes_max = limit_of(budget.disk_bytes);
   counters_.disk_bytes = 0;
   counters_.database_bytes = 0;
-  counters_.deleted_bytes = 0;
+  counters_.gap_bytes = 0;
   counters_.disk_bytes_peak = 0;
   counters_.rewritten_bytes = 0;
   counters_.rewritten_bytes_max =

@@ -372,6 +372,9 @@ TEST_P(BudgetTest, NewPagesFitIntoTheBudgetHoweverEmptyTheyAre) {
       {mixed, "SELECT 1"},
       {"INSERT INTO u SELECT random(), zeroblob(2100) FROM n", "SELECT 1"},
       {large, "UPDATE u SET b = NULL WHERE k = new.k"},
+      {large,
+       "UPDATE u SET b = zeroblob(4070) WHERE k = new.k; UPDATE u SET b = 1 WHERE k = new.k"},
+      {equal, "UPDATE u SET b = zeroblob(70) WHERE k = new.k - 100"},
       {equal, "DELETE FROM u WHERE k = new.k - 100 AND k % 8 > 2"},
       {mixed, "DELETE FROM u WHERE k = new.k - 100 AND k % 2 = 1"}};
   for (const auto& [insert, trigger] : writes) {
@@ -387,6 +390,26 @@ TEST_P(BudgetTest, NewPagesFitIntoTheBudgetHoweverEmptyTheyAre) {
       ASSERT_LT(*machine_.writer().connection().database_bytes(), 1'050'000U) << sql << trigger;
       prepare({"DELETE FROM u"});
     }
+  }
+}
+
+TEST_P(BudgetTest, OverwritingFewRowsOftenTakesLittleSpace) {
+  prepare({"CREATE TABLE u(k INTEGER PRIMARY KEY, b)"});
+  EXPECT_EQ(error_of("INSERT INTO u SELECT i % 50, zeroblob(abs(random()) % 3000) FROM n WHERE 1 "
+                     "LIMIT 20000 ON CONFLICT DO UPDATE SET b = excluded.b",
+                     {.disk_bytes = 1'000'000}),
+            "");
+}
+
+TEST_P(BudgetTest, PagesThatUpdatesEmptyAreMergedAndKeepTheirRows) {
+  for (const std::string kind : {"", " WITHOUT ROWID"}) {
+    prepare({"DROP TABLE IF EXISTS u", "CREATE TABLE u(k INTEGER PRIMARY KEY, n, b)" + kind,
+             "INSERT INTO u SELECT i, 0, zeroblob(900) FROM n LIMIT 3000", "DELETE FROM t"});
+    EXPECT_EQ(error_of("UPDATE u SET b = NULL, n = n + k", {.disk_bytes = 1'000'000}), "");
+    prepare({"INSERT INTO t SELECT count(*) || ' ' || sum(n = k) FROM u",
+             "INSERT INTO t SELECT * FROM pragma_integrity_check"});
+    EXPECT_THAT(machine_.dump(), HasSubstr("3000 3000|\nok|"));
+    EXPECT_GT(machine_.machine().extent().free_page_bytes, 2'500'000U);
   }
 }
 

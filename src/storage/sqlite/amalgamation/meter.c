@@ -58,8 +58,8 @@ static int64_t argument_bytes(const struct sqlite3_context *);
 static int64_t result_bytes(const struct sqlite3_context *);
 static int charge_row(struct BtShared *, int is_table, int64_t payload_bytes);
 static void refund_row(const struct MemPage *, int64_t payload_bytes);
-static void note_deletion(struct sqlite3 *, int64_t charged_before);
-static void note_overwrite(const struct MemPage *, int64_t charged_before, int64_t old_bytes, int64_t new_bytes);
+static void note_gap(const struct MemPage *, int64_t charged_before, int64_t old_bytes, int64_t new_bytes);
+static int has_become_sparse(const struct BtCursor *, int free_bytes_before);
 static int is_append(struct BtCursor *, int comparison);
 static int charge_rewrite(const struct BtCursor *);
 static int limits_memory(const struct sqlite3 *);
@@ -340,9 +340,9 @@ static int64_t *charged_to(BtShared *file) {
   return &file->nCharged;
 }
 
-// SQLite merges a page only when deletes have left it less than a third full.
+// Gaps stay until a page is less than a third full. The count allows for pages that are half full.
 static int64_t with_gaps(const struct RqliteMeter *meter) {
-  return meter->disk_bytes + MIN(meter->deleted_bytes, meter->database_bytes / 2);
+  return meter->disk_bytes + MIN(meter->gap_bytes, meter->database_bytes / 2);
 }
 
 static int check_disk(struct RqliteMeter *meter) {
@@ -413,23 +413,24 @@ static void refund_row(const MemPage *page, int64_t payload_bytes) {
   if (is_main) db->meter.rewritten_bytes += refunded;
 }
 
-// Called after the refund for a single row. `charged_before` is database_bytes before that refund.
-static void note_deletion(sqlite3 *db, int64_t charged_before) {
-  db->meter.deleted_bytes += charged_before - db->meter.database_bytes;
-}
-
-// The same for a row that another one replaces. SQLite merges no page whose rows have only become smaller, so
-// the request gets no credit for the difference.
-static void note_overwrite(const MemPage *page, int64_t charged_before, int64_t old_bytes, int64_t new_bytes) {
+// Called after the refund for a row that another one replaces, or none if `new_bytes` is negative.
+// `charged_before` is database_bytes before that refund. Overflow pages leave no gap.
+static void note_gap(const MemPage *page, int64_t charged_before, int64_t old_bytes, int64_t new_bytes) {
   const BtShared *file = page->pBt;
   struct RqliteMeter *meter = &file->db->meter;
-  if (old_bytes <= new_bytes) return;
-  const int64_t credit = charged_before - meter->database_bytes - disk_bytes_of_row(file, page->intKey, new_bytes);
-  const int64_t gap = 2 * (share_of_page(file, local_bytes_of_row(file, page->intKey, old_bytes)) -
-                           share_of_page(file, local_bytes_of_row(file, page->intKey, new_bytes)));
-  const int64_t kept = MAX(MIN(credit, gap), 0);
-  meter->database_bytes += kept;
-  meter->disk_bytes += kept;
+  const int64_t refunded = charged_before - meter->database_bytes;
+  if (refunded == 0) return;
+  int64_t gap = share_of_page(file, local_bytes_of_row(file, page->intKey, old_bytes));
+  if (new_bytes >= 0) gap -= share_of_page(file, local_bytes_of_row(file, page->intKey, new_bytes));
+  meter->gap_bytes += MIN(MAX(2 * gap, 0), refunded);
+}
+
+// Whether a smaller row has just left the cursor's page less than a third full. SQLite merges such a page with
+// its siblings after a delete. Without the same after an update, gaps would have no bound.
+static int has_become_sparse(const BtCursor *cursor, int free_bytes_before) {
+  const int free_bytes_max = (int)cursor->pBt->usableSize * 2 / 3;
+  return cursor->pPage->nFree > free_bytes_max && free_bytes_before <= free_bytes_max && cursor->iPage > 0 &&
+         counts(cursor->pBt->db);
 }
 
 // Whether the key that `cursor` has searched is beyond all others. That does not depend on the pages.

@@ -34,7 +34,7 @@ struct RqliteMeter {
   int64_t database_bytes;  // the part of these in the main and the temporary database
   int charges_rewrites;    // a row that replaces another one still takes space in a savepoint's
                            // journal
-  int64_t deleted_bytes;   // taken off database_bytes for single rows, whose pages may stay
+  int64_t gap_bytes;       // taken off database_bytes for rows whose pages may stay
   int64_t disk_bytes_peak;
   // The worst case for pages that are written again. It adds to disk_bytes, up to its limit.
   int64_t rewritten_bytes;
