@@ -131,13 +131,13 @@ def test_request_that_rewrites_its_own_rows_leaves_space_for_the_checkpoint(crow
 
 @pytest.mark.parametrize("table, rows, count", [
     ("w(k INTEGER PRIMARY KEY, v)", "i, randomblob(iif(i % 2, 4000, 100))", 14_000),
-    ("w(k PRIMARY KEY, v) WITHOUT ROWID", "random(), randomblob(900)", 33_000),
+    ("w(k PRIMARY KEY, v) WITHOUT ROWID", "random(), randomblob(900)", 34_500),
 ], ids=["mixed sizes", "random keys"])
 def test_insert_whose_pages_fit_only_once_is_stored(crowded_node, table, rows, count):
     node = crowded_node([TABLE, f"CREATE TABLE {table}"], 76)
     node.client.must(f"INSERT INTO w {NUMBERS} SELECT {rows} FROM n LIMIT {count}")
     node.await_log("moving the WAL in pieces")
-    with closing(sqlite3.connect(f"file:{node.directory}/db.sqlite?mode=ro", uri=True)) as outside:
+    with closing(sqlite3.connect(f"file:{node.data}/db.sqlite?mode=ro", uri=True)) as outside:
         assert outside.execute("SELECT count(v) FROM w").fetchone() == (count,)
     node.client.must([INSERT, 1])
     node.kill()
