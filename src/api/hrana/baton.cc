@@ -4,6 +4,7 @@
 #include <protozero/pbf_writer.hpp>
 
 #include "common/base/base64.h"
+#include "common/base/protobuf_fields.h"
 #include "common/base/text.h"
 #include "storage/sqlite/sql_text.h"
 
@@ -32,51 +33,48 @@ struct BatonField {
 
 // Returns false if the field is not valid.
 bool read_baton_field(protozero::pbf_reader& reader, std::int64_t& text_id, StreamState& to) {
-  const bool has_bytes = reader.tag() == BatonField::kName || reader.tag() == BatonField::kText ||
-                         reader.tag() == BatonField::kSavepoint ||
-                         reader.tag() == BatonField::kDeferral;
-  using enum protozero::pbf_wire_type;
-  if (reader.wire_type() != (has_bytes ? length_delimited : varint)) return false;
-  switch (reader.tag()) {
-    case BatonField::kMode: {
+  using protobuf::text;
+  using protobuf::varint;
+  switch (reader.tag_and_type()) {
+    case varint(BatonField::kMode): {
       const std::uint64_t mode = reader.get_uint64();
       to.mode = static_cast<StreamState::Mode>(mode);
       return mode <= static_cast<std::uint64_t>(StreamState::Mode::kExpired);
     }
-    case BatonField::kName:
+    case text(BatonField::kName):
       to.transaction.name = reader.get_string();
       return true;
-    case BatonField::kCalls:
+    case varint(BatonField::kCalls):
       to.transaction.calls = reader.get_uint64();
       return true;
-    case BatonField::kReadsOnly:
+    case varint(BatonField::kReadsOnly):
       to.transaction.reads_only = reader.get_uint64() != 0;
       return true;
-    case BatonField::kIsSavepoint:
+    case varint(BatonField::kIsSavepoint):
       to.transaction.is_savepoint = reader.get_uint64() != 0;
       return true;
-    case BatonField::kIsImmediate:
+    case varint(BatonField::kIsImmediate):
       to.transaction.is_immediate = reader.get_uint64() != 0;
       return true;
-    case BatonField::kSavepoint:
+    case text(BatonField::kSavepoint):
       to.transaction.savepoints.push_back(reader.get_string());
       return to.transaction.savepoints.size() <= StreamState::kSavepointsMax;
-    case BatonField::kDeferral:
+    case text(BatonField::kDeferral):
       to.deferral = reader.get_string();
       return to.deferral.empty() || defers_foreign_keys(to.deferral);
-    case BatonField::kLastInsertRowid:
+    case varint(BatonField::kLastInsertRowid):
       to.session.last_insert_rowid = reader.get_sint64();
       return true;
-    case BatonField::kChanges:
+    case varint(BatonField::kChanges):
       to.session.changes = reader.get_sint64();
       return true;
-    case BatonField::kForeignKeys:
+    case varint(BatonField::kForeignKeys):
       to.session.foreign_keys = reader.get_uint64() != 0;
       return true;
-    case BatonField::kTextId:
+    case varint(BatonField::kTextId):
       text_id = reader.get_sint64();
       return true;
-    case BatonField::kText:
+    case text(BatonField::kText):
       to.texts[text_id] = reader.get_string();
       return to.texts.size() <= StreamState::kTextsMax &&
              to.texts[text_id].size() <= StreamState::kTextBytesMax;
@@ -125,14 +123,10 @@ std::optional<StreamState> state_in(std::string_view baton) {
   if (!encoded) return std::nullopt;
   StreamState state;
   std::int64_t text_id = 0;
-  try {
-    protozero::pbf_reader reader(*encoded);
-    while (reader.next()) {
-      if (!read_baton_field(reader, text_id, state)) return std::nullopt;
-    }
-  } catch (const protozero::exception&) {
-    return std::nullopt;
-  }
+  const bool is_valid = protobuf::read_fields(
+      BytesView(*encoded),
+      [&](protozero::pbf_reader& reader) { return read_baton_field(reader, text_id, state); });
+  if (!is_valid) return std::nullopt;
   return state;
 }
 

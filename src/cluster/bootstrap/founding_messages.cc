@@ -3,15 +3,15 @@
 #include <protozero/pbf_writer.hpp>
 #include <utility>
 
-#include "cluster/peer/fields.h"
+#include "common/base/protobuf_fields.h"
 
 namespace rqlite::bootstrap {
 namespace {
 
-using peer::fixed64;
-using peer::read_fields;
-using peer::text;
-using peer::varint;
+using protobuf::fixed64;
+using protobuf::read_fields;
+using protobuf::text;
+using protobuf::varint;
 
 using protozero::pbf_reader;
 using protozero::pbf_tag_type;

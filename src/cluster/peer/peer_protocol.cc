@@ -10,14 +10,19 @@
 #include <utility>
 #include <vector>
 
-#include "cluster/peer/fields.h"
 #include "common/base/check.h"
+#include "common/base/protobuf_fields.h"
 #include "common/base/text.h"
 #include "storage/raft/members.h"
 
 namespace rqlite::peer {
 
 namespace {
+
+using protobuf::fixed64;
+using protobuf::read_fields;
+using protobuf::text;
+using protobuf::varint;
 
 using Key = command::RequestResult::Key;
 

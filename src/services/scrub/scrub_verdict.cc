@@ -4,16 +4,16 @@
 #include <protozero/pbf_writer.hpp>
 #include <utility>
 
-#include "cluster/peer/fields.h"
 #include "common/base/check.h"
+#include "common/base/protobuf_fields.h"
 
 namespace rqlite::scrub {
 namespace {
 
-using peer::fixed64;
-using peer::read_fields;
-using peer::text;
-using peer::varint;
+using protobuf::fixed64;
+using protobuf::read_fields;
+using protobuf::text;
+using protobuf::varint;
 
 using execution::ContentDigest;
 using execution::TableDigest;

@@ -6,8 +6,8 @@
 #include <protozero/pbf_writer.hpp>
 #include <utility>
 
-#include "cluster/peer/fields.h"
 #include "cluster/peer/peer_protocol.h"
+#include "common/base/protobuf_fields.h"
 #include "common/base/random.h"
 
 namespace rqlite::transactions {
@@ -61,16 +61,16 @@ Bytes read_request(protozero::pbf_reader& reader) {
 
 bool read_field(protozero::pbf_reader& reader, Call& call) {
   switch (reader.tag_and_type()) {
-    case peer::text(CallField::kName):
+    case protobuf::text(CallField::kName):
       call.name = reader.get_string();
       break;
-    case peer::varint(CallField::kLevel):
+    case protobuf::varint(CallField::kLevel):
       call.begin.level = read_enum(reader, execution::Level::kStrong);
       break;
-    case peer::varint(CallField::kReadsOnly):
+    case protobuf::varint(CallField::kReadsOnly):
       call.begin.reads_only = reader.get_uint64() != 0;
       break;
-    case peer::text(CallField::kSettings): {
+    case protobuf::text(CallField::kSettings): {
       const Bytes request = read_request(reader);
       const command::RequestReader settings(command::first_request(request));
       call.begin.native = settings.flags().native;
@@ -78,34 +78,34 @@ bool read_field(protozero::pbf_reader& reader, Call& call) {
       call.begin.session = settings.session();
       break;
     }
-    case peer::varint(CallField::kInteractive):
+    case protobuf::varint(CallField::kInteractive):
       call.begin.is_interactive = reader.get_uint64() != 0;
       break;
-    case peer::varint(CallField::kImmediate):
+    case protobuf::varint(CallField::kImmediate):
       call.begin.is_immediate = reader.get_uint64() != 0;
       break;
-    case peer::text(CallField::kUser):
+    case protobuf::text(CallField::kUser):
       call.user = reader.get_string();
       break;
-    case peer::text(CallField::kSenderName):
+    case protobuf::text(CallField::kSenderName):
       call.sender.name = reader.get_string();
       break;
-    case peer::text(CallField::kSenderLimits):
+    case protobuf::text(CallField::kSenderLimits):
       call.sender.limits = reader.get_bytes();
       break;
-    case peer::varint(CallField::kNumber):
+    case protobuf::varint(CallField::kNumber):
       call.number = reader.get_uint64();
       break;
-    case peer::text(CallField::kRequest):
+    case protobuf::text(CallField::kRequest):
       call.request = read_request(reader);
       break;
-    case peer::varint(CallField::kTimeout):
+    case protobuf::varint(CallField::kTimeout):
       call.timeout = Nanos(reader.get_int64());
       break;
-    case peer::varint(CallField::kEnd):
+    case protobuf::varint(CallField::kEnd):
       call.end = read_enum(reader, Call::End::kRollBack);
       break;
-    case peer::text(CallField::kKey):
+    case protobuf::text(CallField::kKey):
       call.key = reader.get_string();
       break;
     default:
@@ -116,16 +116,16 @@ bool read_field(protozero::pbf_reader& reader, Call& call) {
 
 bool read_field(protozero::pbf_reader& reader, Reply& reply) {
   switch (reader.tag_and_type()) {
-    case peer::varint(ReplyField::kState):
+    case protobuf::varint(ReplyField::kState):
       reply.state = read_enum(reader, State::kUnknown);
       break;
-    case peer::text(ReplyField::kWhy):
+    case protobuf::text(ReplyField::kWhy):
       reply.why = reader.get_string();
       break;
-    case peer::text(ReplyField::kName):
+    case protobuf::text(ReplyField::kName):
       reply.name = reader.get_string();
       break;
-    case peer::text(ReplyField::kResults): {
+    case protobuf::text(ReplyField::kResults): {
       const protozero::data_view view = reader.get_view();
       auto results = peer::decode_batch_results({view.data(), view.size()});
       if (!results || results->results.size() != 1) throw protozero::exception();
@@ -133,10 +133,10 @@ bool read_field(protozero::pbf_reader& reader, Reply& reply) {
       reply.result = std::move(results->results.front());
       break;
     }
-    case peer::varint(ReplyField::kSavepoints):
+    case protobuf::varint(ReplyField::kSavepoints):
       reply.savepoints = reader.get_uint32();
       break;
-    case peer::varint(ReplyField::kStored):
+    case protobuf::varint(ReplyField::kStored):
       reply.stored = read_enum(reader, Stored::kYes);
       break;
     default:
@@ -149,7 +149,7 @@ template <typename Message>
 std::optional<Message> decode_message(BytesView bytes) {
   Message message;
   const auto field = [&message](protozero::pbf_reader& from) { return read_field(from, message); };
-  if (!peer::read_fields(bytes, field)) return std::nullopt;
+  if (!protobuf::read_fields(bytes, field)) return std::nullopt;
   return message;
 }
 

@@ -3,8 +3,14 @@
 #include <array>
 #include <utility>
 
+#include "common/base/protobuf_fields.h"
+
 namespace rqlite::command {
 namespace {
+
+using protobuf::fixed64;
+using protobuf::text;
+using protobuf::varint;
 
 struct CommandField {
   enum : protozero::pbf_tag_type {
@@ -140,104 +146,97 @@ std::optional<Command> decode_command(BytesView bytes) {
     protozero::pbf_reader reader(bytes.data(), bytes.size());
     while (reader.next()) {
       switch (reader.tag_and_type()) {
-        case protozero::tag_and_type(CommandField::kTime, protozero::pbf_wire_type::varint):
+        case varint(CommandField::kTime):
           command.header.unix_milliseconds = reader.get_sint64();
           break;
-        case protozero::tag_and_type(CommandField::kSeed, protozero::pbf_wire_type::fixed64):
+        case fixed64(CommandField::kSeed):
           command.header.seed = reader.get_fixed64();
           break;
-        case protozero::tag_and_type(CommandField::kEpoch, protozero::pbf_wire_type::fixed64):
+        case fixed64(CommandField::kEpoch):
           place.epoch = reader.get_fixed64();
           break;
-        case protozero::tag_and_type(CommandField::kFirst, protozero::pbf_wire_type::fixed64):
+        case fixed64(CommandField::kFirst):
           place.first = reader.get_fixed64();
           break;
-        case protozero::tag_and_type(CommandField::kMember, protozero::pbf_wire_type::fixed64):
+        case fixed64(CommandField::kMember):
           place.member = reader.get_fixed64();
           command.place.emplace();
           break;
-        case protozero::tag_and_type(CommandField::kFile, protozero::pbf_wire_type::fixed64):
+        case fixed64(CommandField::kFile):
           file = reader.get_fixed64();
           break;
-        case protozero::tag_and_type(CommandField::kFileBytes, protozero::pbf_wire_type::varint):
+        case varint(CommandField::kFileBytes):
           replacement.emplace().bytes = reader.get_uint64();
           break;
-        case protozero::tag_and_type(CommandField::kIsAwaited, protozero::pbf_wire_type::varint):
+        case varint(CommandField::kIsAwaited):
           is_awaited = reader.get_uint64() != 0;
           break;
-        case protozero::tag_and_type(CommandField::kOffset, protozero::pbf_wire_type::varint):
+        case varint(CommandField::kOffset):
           piece.offset = reader.get_uint64();
           break;
-        case protozero::tag_and_type(CommandField::kPiece,
-                                     protozero::pbf_wire_type::length_delimited): {
+        case text(CommandField::kPiece): {
           const protozero::data_view view = reader.get_view();
           piece.bytes = {view.data(), view.size()};
           is_piece = true;
           break;
         }
-        case protozero::tag_and_type(CommandField::kOrigin,
-                                     protozero::pbf_wire_type::length_delimited):
+        case text(CommandField::kOrigin):
           if (command.origin) return std::nullopt;
           command.origin = read_origin(reader);
           break;
-        case protozero::tag_and_type(kRequestField, protozero::pbf_wire_type::length_delimited): {
+        case text(kRequestField): {
           const protozero::data_view view = reader.get_view();
           command.requests.emplace_back(view.data(), view.size());
           break;
         }
-        case protozero::tag_and_type(CommandField::kLevel, protozero::pbf_wire_type::varint):
+        case varint(CommandField::kLevel):
           command.header.level = reader.get_uint32();
           break;
-        case protozero::tag_and_type(CommandField::kForeignKeys, protozero::pbf_wire_type::varint):
+        case varint(CommandField::kForeignKeys):
           command.header.foreign_keys = reader.get_bool();
           break;
-        case protozero::tag_and_type(CommandField::kSteps, protozero::pbf_wire_type::varint):
+        case varint(CommandField::kSteps):
           command.header.budget.steps = reader.get_uint64();
           break;
-        case protozero::tag_and_type(CommandField::kDiskBytes, protozero::pbf_wire_type::varint):
+        case varint(CommandField::kDiskBytes):
           command.header.budget.disk_bytes = reader.get_uint64();
           break;
-        case protozero::tag_and_type(CommandField::kMemoryBytes, protozero::pbf_wire_type::varint):
+        case varint(CommandField::kMemoryBytes):
           command.header.budget.memory_bytes = reader.get_uint64();
           break;
-        case protozero::tag_and_type(CommandField::kRewrittenBytes,
-                                     protozero::pbf_wire_type::varint):
+        case varint(CommandField::kRewrittenBytes):
           command.header.budget.rewritten_bytes = reader.get_uint64();
           break;
-        case protozero::tag_and_type(CommandField::kGrowth, protozero::pbf_wire_type::varint):
+        case varint(CommandField::kGrowth):
           command.header.growth = reader.get_sint64();
           break;
-        case protozero::tag_and_type(CommandField::kRaise, protozero::pbf_wire_type::varint):
+        case varint(CommandField::kRaise):
           if (!raise) raise.emplace();
           raise->level = reader.get_uint32();
           break;
-        case protozero::tag_and_type(CommandField::kRelease,
-                                     protozero::pbf_wire_type::length_delimited):
+        case text(CommandField::kRelease):
           if (!raise) raise.emplace();
           raise->release = reader.get_string();
           break;
-        case protozero::tag_and_type(CommandField::kSecret,
-                                     protozero::pbf_wire_type::length_delimited):
+        case text(CommandField::kSecret):
           if (!raise) raise.emplace();
           raise->secret = reader.get_string();
           break;
-        case protozero::tag_and_type(CommandField::kScrubFrom,
-                                     protozero::pbf_wire_type::length_delimited): {
+        case text(CommandField::kScrubFrom): {
           const protozero::data_view view = reader.get_view();
           if (!scrub) scrub.emplace();
           scrub->from = {view.data(), view.size()};
           break;
         }
-        case protozero::tag_and_type(CommandField::kScrubBytes, protozero::pbf_wire_type::varint):
+        case varint(CommandField::kScrubBytes):
           if (!scrub) scrub.emplace();
           scrub->bytes_max = reader.get_uint32();
           break;
-        case protozero::tag_and_type(CommandField::kIsNewCluster, protozero::pbf_wire_type::varint):
+        case varint(CommandField::kIsNewCluster):
           if (!raise) raise.emplace();
           raise->is_new_cluster = reader.get_uint64() != 0;
           break;
-        case protozero::tag_and_type(CommandField::kErasesHistory,
-                                     protozero::pbf_wire_type::varint):
+        case varint(CommandField::kErasesHistory):
           erases = reader.get_uint64() != 0;
           break;
         default:

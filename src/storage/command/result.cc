@@ -5,9 +5,14 @@
 #include <protozero/pbf_writer.hpp>
 
 #include "common/base/check.h"
+#include "common/base/protobuf_fields.h"
 
 namespace rqlite::command {
 namespace {
+
+using protobuf::read_fields;
+using protobuf::text;
+using protobuf::varint;
 
 // Field numbers are never reused, because snapshots contain them.
 struct ResultField {
@@ -34,14 +39,6 @@ struct ResultStatementField {
 struct RowsField {
   enum : protozero::pbf_tag_type { kColumn = 1, kType = 2, kValues = 3, kCount = 4 };
 };
-
-// A field with its wire type. With another wire type it counts as an unknown field.
-constexpr std::uint32_t number(protozero::pbf_tag_type tag) {
-  return protozero::tag_and_type(tag, protozero::pbf_wire_type::varint);
-}
-constexpr std::uint32_t bytes(protozero::pbf_tag_type tag) {
-  return protozero::tag_and_type(tag, protozero::pbf_wire_type::length_delimited);
-}
 
 void encode_statement(protozero::pbf_writer& to, const StatementResult& statement,
                       bool local_errors) {
@@ -70,16 +67,16 @@ std::unique_ptr<Rows> decode_rows(protozero::pbf_reader reader) {
   auto rows = std::make_unique<Rows>();
   while (reader.next()) {
     switch (reader.tag_and_type()) {
-      case bytes(RowsField::kColumn):
+      case text(RowsField::kColumn):
         rows->columns.push_back(reader.get_string());
         break;
-      case bytes(RowsField::kType):
+      case text(RowsField::kType):
         rows->types.push_back(reader.get_string());
         break;
-      case bytes(RowsField::kValues):
+      case text(RowsField::kValues):
         rows->values = reader.get_bytes();
         break;
-      case number(RowsField::kCount):
+      case varint(RowsField::kCount):
         rows->count = reader.get_uint64();
         break;
       default:
@@ -93,22 +90,22 @@ StatementResult decode_statement(protozero::pbf_reader reader) {
   StatementResult statement;
   while (reader.next()) {
     switch (reader.tag_and_type()) {
-      case number(ResultStatementField::kLastInsertId):
+      case varint(ResultStatementField::kLastInsertId):
         statement.last_insert_id = reader.get_sint64();
         break;
-      case number(ResultStatementField::kRowsAffected):
+      case varint(ResultStatementField::kRowsAffected):
         statement.rows_affected = reader.get_sint64();
         break;
-      case bytes(ResultStatementField::kStatementError):
+      case text(ResultStatementField::kStatementError):
         statement.error = reader.get_string();
         break;
-      case bytes(ResultStatementField::kRows):
+      case text(ResultStatementField::kRows):
         statement.rows = decode_rows(reader.get_message());
         break;
-      case number(ResultStatementField::kExtendedCode):
+      case varint(ResultStatementField::kExtendedCode):
         statement.codes.extended = reader.get_sint32();
         break;
-      case number(ResultStatementField::kSystemErrno):
+      case varint(ResultStatementField::kSystemErrno):
         statement.codes.system_errno = reader.get_sint32();
         break;
       default:
@@ -218,38 +215,34 @@ Bytes encode_result(const RequestResult& result, bool local_errors) {
 
 std::optional<RequestResult> decode_result(BytesView encoded) {
   RequestResult result;
-  try {
-    protozero::pbf_reader reader(encoded.data(), encoded.size());
-    while (reader.next()) {
-      switch (reader.tag_and_type()) {
-        case bytes(ResultField::kError):
-          result.error = reader.get_string();
-          break;
-        case number(ResultField::kConflict):
-          result.conflict = reader.get_uint64();
-          break;
-        case bytes(ResultField::kSession):
-          result.session = reader.get_string();
-          break;
-        case bytes(ResultField::kRuns):
-          for (const std::uint64_t each : reader.get_packed_uint64()) result.runs.push_back(each);
-          break;
-        case number(ResultField::kRefused):
-          result.is_refused = reader.get_bool();
-          break;
-        case number(ResultField::kPartialStatement):
-          result.has_partial_statement = reader.get_bool();
-          break;
-        case bytes(ResultField::kStatement):
-          result.statements.push_back(decode_statement(reader.get_message()));
-          break;
-        default:
-          return std::nullopt;
-      }
+  const bool is_valid = read_fields(encoded, [&](protozero::pbf_reader& reader) {
+    switch (reader.tag_and_type()) {
+      case text(ResultField::kError):
+        result.error = reader.get_string();
+        return true;
+      case varint(ResultField::kConflict):
+        result.conflict = reader.get_uint64();
+        return true;
+      case text(ResultField::kSession):
+        result.session = reader.get_string();
+        return true;
+      case text(ResultField::kRuns):
+        for (const std::uint64_t each : reader.get_packed_uint64()) result.runs.push_back(each);
+        return true;
+      case varint(ResultField::kRefused):
+        result.is_refused = reader.get_uint64() != 0;
+        return true;
+      case varint(ResultField::kPartialStatement):
+        result.has_partial_statement = reader.get_uint64() != 0;
+        return true;
+      case text(ResultField::kStatement):
+        result.statements.push_back(decode_statement(reader.get_message()));
+        return true;
+      default:
+        return false;
     }
-  } catch (const protozero::exception&) {
-    return std::nullopt;
-  }
+  });
+  if (!is_valid) return std::nullopt;
   return result;
 }
 

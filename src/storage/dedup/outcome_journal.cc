@@ -7,11 +7,17 @@
 #include <protozero/pbf_writer.hpp>
 #include <utility>
 
+#include "common/base/protobuf_fields.h"
 #include "storage/raft/log_recovery.h"
 
 namespace rqlite::dedup {
 
 namespace {
+
+using protobuf::fixed64;
+using protobuf::read_fields;
+using protobuf::text;
+using protobuf::varint;
 
 // Field numbers are never reused, because journals contain them.
 struct OutcomeField {
@@ -30,8 +36,6 @@ struct OutcomeField {
 };
 
 using KeyUse = command::RequestResult::Key;
-
-BytesView view_of(protozero::data_view view) { return {view.data(), view.size()}; }
 
 }  // namespace
 
@@ -78,53 +82,47 @@ OutcomeRecord make_record(const KeptOutcome& outcome) {
 }
 
 std::optional<KeptOutcome> read_record(BytesView bytes) {
-  using protozero::pbf_wire_type;
-  using protozero::tag_and_type;
   KeptOutcome outcome;
-  try {
-    protozero::pbf_reader reader(bytes.data(), bytes.size());
-    while (reader.next()) {
-      switch (reader.tag_and_type()) {
-        case tag_and_type(OutcomeField::kEpoch, pbf_wire_type::fixed64):
-          outcome.epoch = reader.get_fixed64();
-          break;
-        case tag_and_type(OutcomeField::kNumber, pbf_wire_type::fixed64):
-          outcome.number = reader.get_fixed64();
-          break;
-        case tag_and_type(OutcomeField::kIndex, pbf_wire_type::varint):
-          outcome.index = raft::Index(reader.get_uint64());
-          break;
-        case tag_and_type(OutcomeField::kSender, pbf_wire_type::fixed64):
-        case tag_and_type(OutcomeField::kQueueOf, pbf_wire_type::fixed64):
-          outcome.kind = reader.tag() == OutcomeField::kSender ? KeptOutcome::Kind::kForwarded
-                                                               : KeptOutcome::Kind::kQueued;
-          outcome.member = raft::RaftId(reader.get_fixed64());
-          break;
-        case tag_and_type(OutcomeField::kKeyUse, pbf_wire_type::varint): {
-          const std::uint32_t use = reader.get_uint32();
-          if (use > static_cast<std::uint32_t>(KeyUse::kReused)) return std::nullopt;
-          outcome.key_use = static_cast<KeyUse>(use);
-          break;
-        }
-        case tag_and_type(OutcomeField::kKey, pbf_wire_type::length_delimited):
-          outcome.key = view_of(reader.get_view());
-          break;
-        case tag_and_type(OutcomeField::kFingerprintLow, pbf_wire_type::fixed64):
-          outcome.fingerprint.low = reader.get_fixed64();
-          break;
-        case tag_and_type(OutcomeField::kFingerprintHigh, pbf_wire_type::fixed64):
-          outcome.fingerprint.high = reader.get_fixed64();
-          break;
-        case tag_and_type(OutcomeField::kResult, pbf_wire_type::length_delimited):
-          outcome.result = view_of(reader.get_view());
-          break;
-        default:
-          return std::nullopt;
+  const bool is_valid = read_fields(bytes, [&](protozero::pbf_reader& reader) {
+    switch (reader.tag_and_type()) {
+      case fixed64(OutcomeField::kEpoch):
+        outcome.epoch = reader.get_fixed64();
+        return true;
+      case fixed64(OutcomeField::kNumber):
+        outcome.number = reader.get_fixed64();
+        return true;
+      case varint(OutcomeField::kIndex):
+        outcome.index = raft::Index(reader.get_uint64());
+        return true;
+      case fixed64(OutcomeField::kSender):
+      case fixed64(OutcomeField::kQueueOf):
+        outcome.kind = reader.tag() == OutcomeField::kSender ? KeptOutcome::Kind::kForwarded
+                                                             : KeptOutcome::Kind::kQueued;
+        outcome.member = raft::RaftId(reader.get_fixed64());
+        return true;
+      case varint(OutcomeField::kKeyUse): {
+        const std::uint32_t use = reader.get_uint32();
+        if (use > static_cast<std::uint32_t>(KeyUse::kReused)) return false;
+        outcome.key_use = static_cast<KeyUse>(use);
+        return true;
       }
+      case text(OutcomeField::kKey):
+        outcome.key = protobuf::view_of(reader);
+        return true;
+      case fixed64(OutcomeField::kFingerprintLow):
+        outcome.fingerprint.low = reader.get_fixed64();
+        return true;
+      case fixed64(OutcomeField::kFingerprintHigh):
+        outcome.fingerprint.high = reader.get_fixed64();
+        return true;
+      case text(OutcomeField::kResult):
+        outcome.result = protobuf::view_of(reader);
+        return true;
+      default:
+        return false;
     }
-  } catch (const protozero::exception&) {
-    return std::nullopt;
-  }
+  });
+  if (!is_valid) return std::nullopt;
   const bool is_keyed = outcome.kind == KeptOutcome::Kind::kKeyed;
   if (is_keyed == outcome.key.empty() || is_keyed != (outcome.member == raft::RaftId())) {
     return std::nullopt;

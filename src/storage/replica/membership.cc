@@ -4,10 +4,16 @@
 #include <protozero/pbf_reader.hpp>
 #include <protozero/pbf_writer.hpp>
 
+#include "common/base/protobuf_fields.h"
 #include "storage/raft/members.h"
 
 namespace rqlite::replica {
 namespace {
+
+using protobuf::fixed64;
+using protobuf::read_fields;
+using protobuf::text;
+using protobuf::varint;
 
 struct MembershipField {
   enum : protozero::pbf_tag_type {
@@ -84,30 +90,25 @@ Bytes encode_membership_change(const MembershipChange& change) {
 
 std::optional<MembershipChange> decode_membership_change(BytesView bytes) {
   MembershipChange change;
-  try {
-    protozero::pbf_reader reader(bytes.data(), bytes.size());
-    while (reader.next()) {
-      switch (reader.tag()) {
-        case MembershipField::kRaftId:
-          change.raft_id = raft::RaftId(reader.get_fixed64());
-          break;
-        case MembershipField::kNodeId:
-          change.member.node_id = reader.get_string();
-          break;
-        case MembershipField::kRaftAddress:
-          change.member.raft_address = reader.get_string();
-          break;
-        case MembershipField::kReadsOnly:
-          change.member.wants_vote = reader.get_uint64() == 0;
-          break;
-        default:
-          return std::nullopt;
-      }
+  const bool is_valid = read_fields(bytes, [&](protozero::pbf_reader& reader) {
+    switch (reader.tag_and_type()) {
+      case fixed64(MembershipField::kRaftId):
+        change.raft_id = raft::RaftId(reader.get_fixed64());
+        return true;
+      case text(MembershipField::kNodeId):
+        change.member.node_id = reader.get_string();
+        return true;
+      case text(MembershipField::kRaftAddress):
+        change.member.raft_address = reader.get_string();
+        return true;
+      case varint(MembershipField::kReadsOnly):
+        change.member.wants_vote = reader.get_uint64() == 0;
+        return true;
+      default:
+        return false;
     }
-  } catch (const protozero::exception&) {
-    return std::nullopt;
-  }
-  if (change.raft_id == raft::RaftId()) return std::nullopt;
+  });
+  if (!is_valid || change.raft_id == raft::RaftId()) return std::nullopt;
   return change;
 }
 

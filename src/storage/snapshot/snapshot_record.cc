@@ -4,10 +4,15 @@
 #include <protozero/pbf_writer.hpp>
 #include <utility>
 
+#include "common/base/protobuf_fields.h"
+
 namespace rqlite::snapshot {
 namespace {
 
-using protozero::pbf_wire_type;
+using protobuf::fixed64;
+using protobuf::read_fields;
+using protobuf::text;
+using protobuf::varint;
 
 // Protobuf encoding. Field numbers are never reused. Version 1 has no level. Its readers skip
 // unknown fields, but reject other versions.
@@ -69,39 +74,33 @@ enum SenderField : protozero::pbf_tag_type {
   kSenderBegun = 4,
 };
 
-// Returns `reader` if its field has wire type `form`; else throws: other nodes may send anything.
-protozero::pbf_reader& reader_of(protozero::pbf_reader& reader, pbf_wire_type form) {
-  if (!reader.has_wire_type(form)) throw protozero::exception();
-  return reader;
-}
-
 dedup::StreamPosition read_stream(protozero::pbf_reader reader) {
   dedup::StreamPosition stream;
   while (reader.next()) {
-    switch (reader.tag()) {
-      case kStreamNodeId:
-        stream.node_id = reader_of(reader, pbf_wire_type::length_delimited).get_string();
+    switch (reader.tag_and_type()) {
+      case text(kStreamNodeId):
+        stream.node_id = reader.get_string();
         break;
-      case kEpoch:
-        stream.epoch = reader_of(reader, pbf_wire_type::fixed64).get_fixed64();
+      case fixed64(kEpoch):
+        stream.epoch = reader.get_fixed64();
         break;
-      case kStreamMember:
-        stream.member = raft::RaftId(reader_of(reader, pbf_wire_type::fixed64).get_fixed64());
+      case fixed64(kStreamMember):
+        stream.member = raft::RaftId(reader.get_fixed64());
         break;
-      case kLast:
-        stream.last = reader_of(reader, pbf_wire_type::fixed64).get_fixed64();
+      case fixed64(kLast):
+        stream.last = reader.get_fixed64();
         break;
-      case kUsed:
-        stream.used = raft::Index(reader_of(reader, pbf_wire_type::varint).get_uint64());
+      case varint(kUsed):
+        stream.used = raft::Index(reader.get_uint64());
         break;
-      case kSuccessesFirst:
-        stream.successes.first = reader_of(reader, pbf_wire_type::fixed64).get_fixed64();
+      case fixed64(kSuccessesFirst):
+        stream.successes.first = reader.get_fixed64();
         break;
-      case kSuccessesBits:
-        stream.successes.bits = reader_of(reader, pbf_wire_type::length_delimited).get_bytes();
+      case text(kSuccessesBits):
+        stream.successes.bits = reader.get_bytes();
         break;
-      case kFailuresFrom:
-        stream.failures_from = reader_of(reader, pbf_wire_type::fixed64).get_fixed64();
+      case fixed64(kFailuresFrom):
+        stream.failures_from = reader.get_fixed64();
         break;
       default:
         throw protozero::exception();
@@ -113,18 +112,18 @@ dedup::StreamPosition read_stream(protozero::pbf_reader reader) {
 dedup::SenderPosition read_sender(protozero::pbf_reader reader) {
   dedup::SenderPosition sender;
   while (reader.next()) {
-    switch (reader.tag()) {
-      case kSenderMember:
-        sender.member = raft::RaftId(reader_of(reader, pbf_wire_type::fixed64).get_fixed64());
+    switch (reader.tag_and_type()) {
+      case fixed64(kSenderMember):
+        sender.member = raft::RaftId(reader.get_fixed64());
         break;
-      case kSenderEpoch:
-        sender.epoch = reader_of(reader, pbf_wire_type::fixed64).get_fixed64();
+      case fixed64(kSenderEpoch):
+        sender.epoch = reader.get_fixed64();
         break;
-      case kAnsweredBelow:
-        sender.answered_below = reader_of(reader, pbf_wire_type::fixed64).get_fixed64();
+      case fixed64(kAnsweredBelow):
+        sender.answered_below = reader.get_fixed64();
         break;
-      case kSenderBegun:
-        sender.begun = raft::Index(reader_of(reader, pbf_wire_type::varint).get_uint64());
+      case varint(kSenderBegun):
+        sender.begun = raft::Index(reader.get_uint64());
         break;
       default:
         throw protozero::exception();
@@ -137,18 +136,18 @@ std::pair<raft::RaftId, Member> read_member(protozero::pbf_reader reader) {
   raft::RaftId id;
   Member member;
   while (reader.next()) {
-    switch (reader.tag()) {
-      case kRaftId:
-        id = raft::RaftId(reader_of(reader, pbf_wire_type::fixed64).get_fixed64());
+    switch (reader.tag_and_type()) {
+      case fixed64(kRaftId):
+        id = raft::RaftId(reader.get_fixed64());
         break;
-      case kNodeId:
-        member.node_id = reader_of(reader, pbf_wire_type::length_delimited).get_string();
+      case text(kNodeId):
+        member.node_id = reader.get_string();
         break;
-      case kRaftAddress:
-        member.raft_address = reader_of(reader, pbf_wire_type::length_delimited).get_string();
+      case text(kRaftAddress):
+        member.raft_address = reader.get_string();
         break;
-      case kReadsOnly:
-        member.wants_vote = reader_of(reader, pbf_wire_type::varint).get_uint64() == 0;
+      case varint(kReadsOnly):
+        member.wants_vote = reader.get_uint64() == 0;
         break;
       default:
         throw protozero::exception();
@@ -271,123 +270,112 @@ std::optional<SnapshotRecord> decode_snapshot_record(BytesView bytes) {
   std::uint32_t version = 0;
   IncomingFile incoming;
   sqlite::ChangeCounters& counters = record.state.session.counters;
-  try {
-    protozero::pbf_reader reader(bytes.data(), bytes.size());
-    while (reader.next()) {
-      switch (reader.tag()) {
-        case kVersionField:
-          version = reader_of(reader, pbf_wire_type::varint).get_uint32();
-          break;
-        case kLevel:
-          record.state.level = reader_of(reader, pbf_wire_type::varint).get_uint32();
-          break;
-        case kPhase:
-          record.phase = phase_of(reader_of(reader, pbf_wire_type::varint).get_uint32());
-          break;
-        case kReplacement:
-          record.replacement = reader_of(reader, pbf_wire_type::fixed64).get_fixed64();
-          break;
-        case kIndex:
-          record.index = raft::Index(reader_of(reader, pbf_wire_type::varint).get_uint64());
-          break;
-        case kTerm:
-          record.term = raft::Term(reader_of(reader, pbf_wire_type::varint).get_uint64());
-          break;
-        case kConfState:
-          record.conf_state = reader_of(reader, pbf_wire_type::length_delimited).get_string();
-          break;
-        case kWalBytes:
-          record.wal_bytes = reader_of(reader, pbf_wire_type::varint).get_uint64();
-          break;
-        case kWalHeader:
-          record.wal_header = reader_of(reader, pbf_wire_type::length_delimited).get_string();
-          break;
-        case kClusterId:
-          record.state.cluster_id = reader_of(reader, pbf_wire_type::length_delimited).get_string();
-          break;
-        case kSecret:
-          record.state.secret = reader_of(reader, pbf_wire_type::length_delimited).get_string();
-          break;
-        case kAwaitsBackup:
-          record.state.awaits_backup = reader_of(reader, pbf_wire_type::varint).get_uint64() != 0;
-          break;
-        case kHistoryByDefault:
-          record.state.has_history_by_default =
-              reader_of(reader, pbf_wire_type::varint).get_uint64() != 0;
-          break;
-        case kHistoryErasedAt:
-          record.state.history_erased_at =
-              raft::Index(reader_of(reader, pbf_wire_type::varint).get_uint64());
-          break;
-        case kMember:
-          record.state.members.insert(
-              read_member(reader_of(reader, pbf_wire_type::length_delimited).get_message()));
-          break;
-        case kFormer: {
-          auto [id, member] =
-              read_member(reader_of(reader, pbf_wire_type::length_delimited).get_message());
-          record.state.former.push_back({id, std::move(member.node_id)});
-          break;
-        }
-        case kLastInsertRowid:
-          counters.last_insert_rowid = reader_of(reader, pbf_wire_type::varint).get_sint64();
-          break;
-        case kChanges:
-          counters.changes = reader_of(reader, pbf_wire_type::varint).get_sint64();
-          break;
-        case kTotalChanges:
-          counters.total_changes = reader_of(reader, pbf_wire_type::varint).get_sint64();
-          break;
-        case kForeignKeys:
-          record.state.session.foreign_keys =
-              reader_of(reader, pbf_wire_type::varint).get_uint64() != 0;
-          break;
-        case kGrowth:
-          record.state.session.growth = reader_of(reader, pbf_wire_type::varint).get_sint64();
-          break;
-        case kStream:
-          record.state.positions.streams.push_back(
-              read_stream(reader_of(reader, pbf_wire_type::length_delimited).get_message()));
-          break;
-        case kSender:
-          record.state.positions.senders.push_back(
-              read_sender(reader_of(reader, pbf_wire_type::length_delimited).get_message()));
-          break;
-        case kJournalSequence:
-          record.state.journal.sequence = reader_of(reader, pbf_wire_type::varint).get_uint64();
-          break;
-        case kJournalBytes:
-          record.state.journal.bytes = reader_of(reader, pbf_wire_type::varint).get_uint64();
-          break;
-        case kJournalChecksum:
-          record.state.journal.checksum = reader_of(reader, pbf_wire_type::fixed64).get_fixed64();
-          break;
-        case kIncomingFile:
-          incoming.file = reader_of(reader, pbf_wire_type::fixed64).get_fixed64();
-          record.state.incoming.emplace();
-          break;
-        case kIncomingBytes:
-          incoming.bytes = reader_of(reader, pbf_wire_type::varint).get_uint64();
-          break;
-        case kIncomingTerm:
-          incoming.term = raft::Term(reader_of(reader, pbf_wire_type::varint).get_uint64());
-          break;
-        default:
-          return std::nullopt;
+  const bool is_valid = read_fields(bytes, [&](protozero::pbf_reader& reader) {
+    switch (reader.tag_and_type()) {
+      case varint(kVersionField):
+        version = reader.get_uint32();
+        return true;
+      case varint(kLevel):
+        record.state.level = reader.get_uint32();
+        return true;
+      case varint(kPhase):
+        record.phase = phase_of(reader.get_uint32());
+        return true;
+      case fixed64(kReplacement):
+        record.replacement = reader.get_fixed64();
+        return true;
+      case varint(kIndex):
+        record.index = raft::Index(reader.get_uint64());
+        return true;
+      case varint(kTerm):
+        record.term = raft::Term(reader.get_uint64());
+        return true;
+      case text(kConfState):
+        record.conf_state = reader.get_string();
+        return true;
+      case varint(kWalBytes):
+        record.wal_bytes = reader.get_uint64();
+        return true;
+      case text(kWalHeader):
+        record.wal_header = reader.get_string();
+        return true;
+      case text(kClusterId):
+        record.state.cluster_id = reader.get_string();
+        return true;
+      case text(kSecret):
+        record.state.secret = reader.get_string();
+        return true;
+      case varint(kAwaitsBackup):
+        record.state.awaits_backup = reader.get_uint64() != 0;
+        return true;
+      case varint(kHistoryByDefault):
+        record.state.has_history_by_default = reader.get_uint64() != 0;
+        return true;
+      case varint(kHistoryErasedAt):
+        record.state.history_erased_at = raft::Index(reader.get_uint64());
+        return true;
+      case text(kMember):
+        record.state.members.insert(read_member(reader.get_message()));
+        return true;
+      case text(kFormer): {
+        auto [id, member] = read_member(reader.get_message());
+        record.state.former.push_back({id, std::move(member.node_id)});
+        return true;
       }
+      case varint(kLastInsertRowid):
+        counters.last_insert_rowid = reader.get_sint64();
+        return true;
+      case varint(kChanges):
+        counters.changes = reader.get_sint64();
+        return true;
+      case varint(kTotalChanges):
+        counters.total_changes = reader.get_sint64();
+        return true;
+      case varint(kForeignKeys):
+        record.state.session.foreign_keys = reader.get_uint64() != 0;
+        return true;
+      case varint(kGrowth):
+        record.state.session.growth = reader.get_sint64();
+        return true;
+      case text(kStream):
+        record.state.positions.streams.push_back(read_stream(reader.get_message()));
+        return true;
+      case text(kSender):
+        record.state.positions.senders.push_back(read_sender(reader.get_message()));
+        return true;
+      case varint(kJournalSequence):
+        record.state.journal.sequence = reader.get_uint64();
+        return true;
+      case varint(kJournalBytes):
+        record.state.journal.bytes = reader.get_uint64();
+        return true;
+      case fixed64(kJournalChecksum):
+        record.state.journal.checksum = reader.get_fixed64();
+        return true;
+      case fixed64(kIncomingFile):
+        incoming.file = reader.get_fixed64();
+        record.state.incoming.emplace();
+        return true;
+      case varint(kIncomingBytes):
+        incoming.bytes = reader.get_uint64();
+        return true;
+      case varint(kIncomingTerm):
+        incoming.term = raft::Term(reader.get_uint64());
+        return true;
+      default:
+        return false;
     }
-  } catch (const protozero::exception&) {
-    return std::nullopt;
-  }
+  });
   if (record.state.incoming) record.state.incoming = incoming;
-  if (version < 1 || version > kVersion) return std::nullopt;
+  if (!is_valid || version < 1 || version > kVersion) return std::nullopt;
   return record;
 }
 
 std::uint32_t level_in_snapshot_record(BytesView bytes) {
   try {
     protozero::pbf_reader reader(bytes.data(), bytes.size());
-    if (reader.next(kLevel)) return reader_of(reader, pbf_wire_type::varint).get_uint32();
+    if (reader.next(kLevel))
+      return reader.tag_and_type() == varint(kLevel) ? reader.get_uint32() : 0;
   } catch (const protozero::exception&) {
     return 0;
   }

@@ -4,7 +4,7 @@
 
 #include "common/base/bytes.h"
 
-namespace rqlite::peer {
+namespace rqlite::protobuf {
 
 // Labels for a switch over pbf_reader::tag_and_type(): the number and wire type of a protobuf
 // field.
@@ -18,6 +18,12 @@ constexpr auto varint(protozero::pbf_tag_type tag) {
 // Strings, bytes and nested messages.
 constexpr auto text(protozero::pbf_tag_type tag) {
   return protozero::tag_and_type(tag, protozero::pbf_wire_type::length_delimited);
+}
+
+// The bytes of such a field, without a copy.
+inline BytesView view_of(protozero::pbf_reader& reader) {
+  const protozero::data_view view = reader.get_view();
+  return {view.data(), view.size()};
 }
 
 // Reads a nested message. Calls `field` for each field; it returns false if it does not know the
@@ -41,4 +47,4 @@ bool read_fields(BytesView bytes, Field field) {
   return true;
 }
 
-}  // namespace rqlite::peer
+}  // namespace rqlite::protobuf
