@@ -35,7 +35,7 @@ void FollowerReads::catch_up(Then then) {
     round->reads.push_back(std::move(then));
     was_asking = std::exchange(is_asking_, true);
   }
-  if (!deps_.later(kWaitMax, [this, round] { end(round, false); })) end(round, false);
+  if (!scheduler_.later(kWaitMax, [this, round] { end(round, false); })) end(round, false);
   if (!was_asking) ask_next();
 }
 
@@ -51,7 +51,7 @@ void FollowerReads::ask_next() {
   }
   deps_.ask_read_index([this, round, gap](const Result<raft::Index>& index) {
     answered(round, index);
-    if (gap == Nanos(0) || !deps_.later(gap, [this] { ask_next(); })) ask_next();
+    if (gap == Nanos(0) || !scheduler_.later(gap, [this] { ask_next(); })) ask_next();
   });
 }
 

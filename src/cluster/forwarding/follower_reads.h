@@ -8,6 +8,7 @@
 #include "common/base/clock.h"
 #include "common/base/mutex.h"
 #include "common/base/result.h"
+#include "common/base/scheduler.h"
 #include "common/base/unique_function.h"
 #include "storage/raft/types.h"
 
@@ -39,13 +40,11 @@ class FollowerReads {
     virtual void ask_read_index(OnIndex then) = 0;
     virtual void when_applied(raft::Index index, UniqueFunction<void(const Status&)> then) = 0;
     [[nodiscard]] virtual raft::Index applied_index() = 0;
-    // Runs `work` after `delay`, not on this stack. False: it never will, because the node stops.
-    virtual bool later(Nanos delay, std::function<void()> work) = 0;
   };
 
-  // Both must outlive *this.
-  FollowerReads(Dependencies& dependencies, const Clock& clock)
-      : deps_(dependencies), clock_(clock) {}
+  // All must outlive *this.
+  FollowerReads(Dependencies& dependencies, Scheduler& scheduler, const Clock& clock)
+      : deps_(dependencies), scheduler_(scheduler), clock_(clock) {}
 
   // Whether catch_up() is likely to succeed.
   [[nodiscard]] bool is_available() EXCLUDES(mutex_);
@@ -70,6 +69,7 @@ class FollowerReads {
   void end(const std::shared_ptr<Round>& round, bool is_current) EXCLUDES(mutex_);
 
   Dependencies& deps_;
+  Scheduler& scheduler_;
   const Clock& clock_;
 
   Mutex mutex_;

@@ -147,7 +147,8 @@ class LeaderProxy::InFlight final : public RelayedRequest,
         return client_->run_here(
             origin_, [self = shared_from_this()](const Status& why) { self->failed({why}); });
       case RetryPolicy::Action::kWait:
-        if (proxy_.deps_.later(step.delay, [self = shared_from_this()] { self->begin(); })) return;
+        if (proxy_.scheduler_.later(step.delay, [self = shared_from_this()] { self->begin(); }))
+          return;
         return fail(step.why);
       case RetryPolicy::Action::kFail:
         return fail(step.why);
@@ -188,9 +189,11 @@ class LeaderProxy::InFlight final : public RelayedRequest,
   net::CallHandle call_ GUARDED_BY(proxy_.mutex_);  // of the last copy
 };
 
-LeaderProxy::LeaderProxy(Dependencies& dependencies, dedup::OriginNumbers& numbers,
-                         Counters& counters, const Clock& clock, const Options& options)
+LeaderProxy::LeaderProxy(Dependencies& dependencies, Scheduler& scheduler,
+                         dedup::OriginNumbers& numbers, Counters& counters, const Clock& clock,
+                         const Options& options)
     : deps_(dependencies),
+      scheduler_(scheduler),
       numbers_(numbers),
       counters_(counters),
       clock_(clock),
@@ -231,7 +234,7 @@ void LeaderProxy::release_permit(Lane lane) {
   if (!next) return;
   // Not on this stack: the thread that releases a permit may hold locks.
   const Permit permit = new_permit(lane);
-  if (deps_.later(Nanos(0), [next = *next, permit] { next->admit(permit); })) return;
+  if (scheduler_.later(Nanos(0), [next = *next, permit] { next->admit(permit); })) return;
   std::vector<std::shared_ptr<InFlight>> all;
   {
     MutexLock lock(mutex_);
@@ -243,7 +246,7 @@ void LeaderProxy::release_permit(Lane lane) {
 
 bool LeaderProxy::watch_waiters() {
   if (!is_watched_)
-    is_watched_ = deps_.later(kWaiterCheckInterval, [this] { fail_late_waiters(); });
+    is_watched_ = scheduler_.later(kWaiterCheckInterval, [this] { fail_late_waiters(); });
   return is_watched_;
 }
 
@@ -317,7 +320,7 @@ void LeaderProxy::await_leader(std::function<void(bool)> then) {
     }
     waiter(false);
   };
-  if (!deps_.later(left, stop_waiting)) stop_waiting();
+  if (!scheduler_.later(left, stop_waiting)) stop_waiting();
 }
 
 void LeaderProxy::leader_changed() {
@@ -348,7 +351,7 @@ std::vector<std::shared_ptr<LeaderProxy::InFlight>> LeaderProxy::in_flight() {
 }
 
 void LeaderProxy::end_after(Nanos patience) {
-  (void)deps_.later(patience, [this] {
+  (void)scheduler_.later(patience, [this] {
     std::vector<std::shared_ptr<InFlight>> waiters;
     {
       MutexLock lock(mutex_);

@@ -15,6 +15,7 @@
 #include "cluster/forwarding/retry_policy.h"
 #include "common/base/clock.h"
 #include "common/base/mutex.h"
+#include "common/base/scheduler.h"
 #include "storage/command/command.h"
 #include "storage/dedup/forwarded_writes.h"
 #include "storage/replica/cluster_view.h"
@@ -39,8 +40,6 @@ class LeaderProxy {
     virtual ~Dependencies() = default;
     // Called with the proxy's lock held. When its result changes, call leader_changed().
     [[nodiscard]] virtual std::optional<Leader> leader() = 0;
-    // Runs `work` after `delay`, not on this stack. False: it never will, because the node stops.
-    virtual bool later(Nanos delay, std::function<void()> work) = 0;
   };
 
   struct Options {
@@ -50,8 +49,8 @@ class LeaderProxy {
   };
 
   // All must outlive it.
-  LeaderProxy(Dependencies& dependencies, dedup::OriginNumbers& numbers, Counters& counters,
-              const Clock& clock, const Options& options);
+  LeaderProxy(Dependencies& dependencies, Scheduler& scheduler, dedup::OriginNumbers& numbers,
+              Counters& counters, const Clock& clock, const Options& options);
 
   // Ends a request early, by closing its connection to the leader. Any thread may call it.
   using Cancel = std::function<void()>;
@@ -90,6 +89,7 @@ class LeaderProxy {
   Nanos note_leader(const std::optional<Leader>& leader, TimePoint now) REQUIRES(mutex_);
 
   Dependencies& deps_;
+  Scheduler& scheduler_;
   dedup::OriginNumbers& numbers_;
   Counters& counters_;
   const Clock& clock_;

@@ -121,7 +121,7 @@ void Cluster::open(replica::Store& store, std::uint64_t epoch) {
   origin_numbers_ = std::make_unique<dedup::OriginNumbers>(store.raft_id(), epoch);
   forwarding::LeaderProxy::Dependencies& dependencies = *this;
   leader_proxy_ = std::make_unique<forwarding::LeaderProxy>(
-      dependencies, *origin_numbers_, counters_.proxy, clock_, options_.proxy);
+      dependencies, client_, *origin_numbers_, counters_.proxy, clock_, options_.proxy);
   forwarder_ = std::make_unique<forwarding::Forwarder>(
       store, *leader_proxy_, follower_reads_, client_, [this] { return headers(); }, clock_);
   founder_->start(store);
@@ -460,10 +460,6 @@ void Cluster::say_clock_differs(const snapshot::Member& member, std::chrono::sec
 }
 
 std::optional<replica::Leader> Cluster::leader() { return store_.load()->leader(); }
-
-bool Cluster::later(std::chrono::nanoseconds delay, std::function<void()> work) {
-  return client_.later(delay, std::move(work));
-}
 
 bool Cluster::is_healthy_follower() {
   replica::Store& store = *store_.load();

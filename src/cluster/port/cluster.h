@@ -163,7 +163,6 @@ class Cluster final : private peer::RaftTransport::Listener,
   void on_unreachable(raft::RaftId to) override;
 
   std::optional<replica::Leader> leader() override;
-  bool later(std::chrono::nanoseconds delay, std::function<void()> work) override;
 
   bool is_healthy_follower() override;
   void ask_read_index(forwarding::FollowerReads::OnIndex then) override;
@@ -202,7 +201,7 @@ class Cluster final : private peer::RaftTransport::Listener,
   // Declared before the client, whose calls refer to them.
   std::unique_ptr<dedup::OriginNumbers> origin_numbers_;
   std::unique_ptr<forwarding::LeaderProxy> leader_proxy_;
-  forwarding::FollowerReads follower_reads_{*this, clock_};
+  forwarding::FollowerReads follower_reads_{*this, client_, clock_};
   ClockCheck clock_check_;
   net::Client client_;
   net::Client stream_client_;  // for Raft's streams, on a thread of its own

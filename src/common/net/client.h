@@ -10,6 +10,7 @@
 
 #include "common/base/bytes.h"
 #include "common/base/result.h"
+#include "common/base/scheduler.h"
 #include "common/net/header_fields.h"
 
 namespace rqlite::net {
@@ -144,7 +145,7 @@ struct ClientReport {
 //
 // Threads: the client runs all callbacks on a thread of its own. Methods may be called from any
 // thread. Bounds: on response heads and idle connections, but not on the number of calls in flight.
-class Client {
+class Client final : public Scheduler {
  public:
   struct Options {
     // For name lookup, TCP connect and TLS handshake together.
@@ -160,7 +161,7 @@ class Client {
 
   explicit Client(Options options);
   // Calls close().
-  ~Client();
+  ~Client() override;
   Client(const Client&) = delete;
   Client& operator=(const Client&) = delete;
 
@@ -182,9 +183,8 @@ class Client {
   // returns null if the client is closed or the system refuses.
   [[nodiscard]] std::unique_ptr<Socket> adopt(std::unique_ptr<Socket> socket);
 
-  // Runs `work` on the client's thread after `delay`, or when the client is closed, if that is
-  // earlier. Never runs it before returning. Returns false if the client is already closed.
-  bool later(std::chrono::nanoseconds delay, std::function<void()> work);
+  // The work runs on the client's thread, at the latest when the client is closed.
+  bool later(Nanos delay, std::function<void()> work) override;
 
   // One entry per address.
   [[nodiscard]] std::vector<ClientReport> report() const;

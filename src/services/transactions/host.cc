@@ -103,10 +103,11 @@ struct Host::Transaction {
   bool has_new_turn = false;
 };
 
-Host::Host(raft::RaftId self, Dependencies& dependencies, const Limits& limits,
-           Branch::Options branches, const Clock& clock)
+Host::Host(raft::RaftId self, Dependencies& dependencies, Scheduler& scheduler,
+           const Limits& limits, Branch::Options branches, const Clock& clock)
     : self_(self),
       deps_(dependencies),
+      scheduler_(scheduler),
       limits_(limits),
       clock_(clock),
       budget_(limits.bytes_max),
@@ -200,7 +201,7 @@ void Host::release_lock(Turns::Id id) {
     if (!next) return;
     // Not on this stack: thousands of waiters may end one after the other.
     const auto waiter = std::make_shared<WriteLock::Waiter>(std::move(next->waiter));
-    if (deps_.later(Nanos(0), [waiter] { (*waiter)({}); })) return;
+    if (scheduler_.later(Nanos(0), [waiter] { (*waiter)({}); })) return;
     (*waiter)(node_has_stopped());
     id = next->to;
   }
@@ -275,7 +276,7 @@ void Host::take_turns(const Open& transaction) {
   const auto stop = [this, waiter = std::weak_ptr(transaction), number = *wait] {
     if (const Open still = waiter.lock()) stop_waiting(still, number);
   };
-  if (!deps_.later(Turns::kWaitMax, stop)) stop();
+  if (!scheduler_.later(Turns::kWaitMax, stop)) stop();
 }
 
 void Host::stop_waiting(const Open& transaction, std::uint64_t wait) {
@@ -580,7 +581,7 @@ Status Host::check(const Transaction& transaction, TimePoint now) const {
 }
 
 void Host::keep_sweeping() {
-  if (!is_sweeping_.exchange(true)) (void)deps_.later(kSweepEvery, [this] { sweep(); });
+  if (!is_sweeping_.exchange(true)) (void)scheduler_.later(kSweepEvery, [this] { sweep(); });
 }
 
 void Host::sweep() {

@@ -14,6 +14,7 @@
 #include "common/base/clock.h"
 #include "common/base/mutex.h"
 #include "common/base/result.h"
+#include "common/base/scheduler.h"
 #include "common/base/unique_function.h"
 #include "services/requests/requests.h"
 #include "services/transactions/branch_pool.h"
@@ -58,8 +59,6 @@ class Host {
     virtual void run(UniqueFunction<void(const Status&)> work) = 0;
     // Has the leader put `request` into the log, once.
     virtual void commit(Bytes request, requests::Requests::Then then) = 0;
-    // Runs `work` after `delay`, not on this stack. False: it never will, because the node stops.
-    virtual bool later(Nanos delay, std::function<void()> work) = 0;
   };
 
   struct Limits {
@@ -76,7 +75,7 @@ class Host {
   };
 
   // `dependencies` and `clock` must outlive *this, and *this all their callbacks.
-  Host(raft::RaftId self, Dependencies& dependencies, const Limits& limits,
+  Host(raft::RaftId self, Dependencies& dependencies, Scheduler& scheduler, const Limits& limits,
        Branch::Options branches, const Clock& clock);
   ~Host();
 
@@ -154,6 +153,7 @@ class Host {
 
   const raft::RaftId self_;
   Dependencies& deps_;
+  Scheduler& scheduler_;
   const Limits limits_;
   const Clock& clock_;
   Budget budget_;

@@ -55,7 +55,8 @@ Transactions::Transactions(const Node& node, const Host::Limits& limits)
              [this](Call call, const std::optional<command::Origin>&, Then then) {
                host_.call(std::move(call), std::move(then));
              }},
-      host_(node_.self.raft_id(), *this, limits, branch_options(node_), node_.clock) {}
+      host_(node_.self.raft_id(), *this, node_.client, limits, branch_options(node_), node_.clock) {
+}
 
 void Transactions::add_routes(peer::Routes& routes) {
   routes.add("POST", peer::kTransactionPath, std::bind_front(&Transactions::answer, this));
@@ -151,10 +152,6 @@ void Transactions::run(UniqueFunction<void(const Status&)> work) {
 
 void Transactions::commit(Bytes request, requests::Requests::Then then) {
   node_.requests.run(std::move(request), {}, std::move(then));
-}
-
-bool Transactions::later(Nanos delay, std::function<void()> work) {
-  return node_.client.later(delay, std::move(work));
 }
 
 }  // namespace rqlite::transactions

@@ -56,7 +56,6 @@ class Transactions final : private Host::Dependencies {
   raft::Index applied_index() override;
   void run(UniqueFunction<void(const Status&)> work) override;
   void commit(Bytes request, requests::Requests::Then then) override;
-  bool later(Nanos delay, std::function<void()> work) override;
 
   const Node node_;
   const forwarding::LeaderRoute<Call, Reply> route_;

@@ -14,7 +14,9 @@
 namespace rqlite::forwarding {
 namespace {
 
-class FollowerReadsTest : public ::testing::Test, public FollowerReads::Dependencies {
+class FollowerReadsTest : public ::testing::Test,
+                          public FollowerReads::Dependencies,
+                          public Scheduler {
  public:
   bool is_healthy_follower() override { return is_healthy_; }
   void ask_read_index(FollowerReads::OnIndex then) override {
@@ -58,7 +60,7 @@ class FollowerReadsTest : public ::testing::Test, public FollowerReads::Dependen
   bool stops_ = false;
   std::string here_;
   std::string forwarded_;
-  FollowerReads reads_{*this, clock_};
+  FollowerReads reads_{*this, *this, clock_};
 };
 
 TEST_F(FollowerReadsTest, ReadWaitsUntilTheLeadersIndexIsApplied) {

@@ -20,7 +20,7 @@ namespace rqlite::forwarding {
 inline constexpr std::size_t kAtOnce = 4;
 
 // Requests stay in flight until the test ends them.
-class FakeDependencies final : public LeaderProxy::Dependencies {
+class FakeDependencies final : public LeaderProxy::Dependencies, public Scheduler {
  public:
   // A copy of a request.
   struct Sent {
@@ -144,6 +144,7 @@ class LeaderProxyTest : public testing::Test {
   dedup::OriginNumbers numbers_{kSelf, 7};
   Counters counters_;
   LeaderProxy proxy_{
+      deps_,
       deps_,
       numbers_,
       counters_,

@@ -64,15 +64,12 @@ class LeaderProxySocketsTest : public ::testing::Test, private LeaderProxy::Depe
   std::optional<replica::Leader> leader() override {
     return replica::Leader{leader_, {"", address_, true}, false};
   }
-  bool later(Nanos delay, std::function<void()> work) override {
-    return client_.later(delay, std::move(work));
-  }
 
   std::string address_;
   dedup::OriginNumbers numbers_{kSelf, 7};
 
  protected:
-  LeaderProxy proxy_{*this, numbers_, counters_, clock_, {.retry = {.patience = 0s}}};
+  LeaderProxy proxy_{*this, client_, numbers_, counters_, clock_, {.retry = {.patience = 0s}}};
   net::Client client_{net::Client::Options()};
   Relay relay_{client_, [] { return net::HeaderFields(); }, 1};
 };

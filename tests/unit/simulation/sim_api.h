@@ -23,7 +23,8 @@ class SimNode;
 // follower and the real write queue.
 class SimApi final : private forwarding::LeaderProxy::Dependencies,
                      private forwarding::FollowerReads::Dependencies,
-                     private replica::BatchSink {
+                     private replica::BatchSink,
+                     public Scheduler {
  public:
   // Both must outlive it.
   SimApi(SimNode& node, SimWorld& world, queue::SequenceNumbers numbers,
@@ -70,7 +71,7 @@ class SimApi final : private forwarding::LeaderProxy::Dependencies,
   dedup::OriginNumbers origins_;
   forwarding::Counters counters_;
   forwarding::LeaderProxy proxy_;
-  forwarding::FollowerReads follower_reads_{*this, world_.clock};
+  forwarding::FollowerReads follower_reads_{*this, *this, world_.clock};
   std::unique_ptr<queue::WriteQueue> queue_;
 };
 

@@ -52,7 +52,7 @@ transactions::Host::Limits any_host_limits(Random& random) {
 SimHost::SimHost(SimNode& node, SimWorld& world, const char* vfs)
     : node_(node),
       world_(world),
-      host_(node.id(), static_cast<transactions::Host::Dependencies&>(*this),
+      host_(node.id(), static_cast<transactions::Host::Dependencies&>(*this), *this,
             any_host_limits(world.random), {.connection = {.base_vfs = vfs}}, world.clock) {}
 
 void SimHost::count_waits() {

@@ -13,7 +13,7 @@ class SimNode;
 // The real host of a simulated member's transactions. What it does on other threads happens a
 // random time later, and never once the member has ended. Now and then, there is no thread for its
 // statements, or SQLite runs out of memory in them.
-class SimHost final : private transactions::Host::Dependencies {
+class SimHost final : private transactions::Host::Dependencies, public Scheduler {
  public:
   // `node` and `world` must outlive it, and it all that the member holds for its transactions.
   SimHost(SimNode& node, SimWorld& world, const char* vfs);

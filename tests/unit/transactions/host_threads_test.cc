@@ -34,7 +34,7 @@ class Committed final : public replica::WriteCallback {
   const requests::Requests::Then then_;
 };
 
-class HostThreadsTest : public ::testing::Test, private Host::Dependencies {
+class HostThreadsTest : public ::testing::Test, private Host::Dependencies, public Scheduler {
  protected:
   void SetUp() override {
     replica::Store::Options options;
@@ -50,7 +50,7 @@ class HostThreadsTest : public ::testing::Test, private Host::Dependencies {
     while (!store_->is_ready()) std::this_thread::yield();
     Host::Dependencies& dependencies = *this;
     // The test may be slow, and keeps no time.
-    host_.emplace(raft::RaftId(1), dependencies,
+    host_.emplace(raft::RaftId(1), dependencies, *this,
                   Host::Limits{.idle_max = 1h, .age_max = 1h, .running_max = 1h},
                   Branch::Options{.connection = options.connection}, clock_);
     write("CREATE TABLE accounts(id INTEGER PRIMARY KEY, balance, note)");

@@ -83,7 +83,7 @@ inline Status apply_requests(replica::MachineOnDisk& machine, const std::vector<
 }
 
 // A host on one state machine, without threads: the test is the log and the clock.
-class HostedMachine final : private Host::Dependencies {
+class HostedMachine final : private Host::Dependencies, public Scheduler {
  public:
   struct Options {
     replica::MachineOnDisk::Options machine = {};
@@ -95,7 +95,8 @@ class HostedMachine final : private Host::Dependencies {
     EXPECT_EQ(machine.open().text(), "");
     options.branches.connection = {.foreign_keys = foreign_keys_, .base_vfs = machine.vfs_name()};
     Host::Dependencies& dependencies = *this;
-    host.emplace(raft::RaftId(1), dependencies, options.limits, options.branches, machine.clock());
+    host.emplace(raft::RaftId(1), dependencies, *this, options.limits, options.branches,
+                 machine.clock());
   }
   ~HostedMachine() override { host.reset(); }
 
