@@ -11,6 +11,7 @@
 
 // In src/storage/sqlite/amalgamation/meter.c.
 extern "C" RqliteMeter* rqlite_meter(sqlite3* database);
+extern "C" std::int64_t rqlite_gap_bytes(const RqliteGaps* gaps, std::int64_t row_bytes);
 
 namespace rqlite::sqlite {
 namespace {
@@ -76,7 +77,7 @@ void Meter::start(const Budget& budget) {
   counters_.disk_bytes_max = limit_of(budget.disk_bytes);
   counters_.disk_bytes = 0;
   counters_.database_bytes = 0;
-  counters_.gap_bytes = 0;
+  counters_.gaps = {};
   counters_.disk_bytes_peak = 0;
   counters_.rewritten_bytes = 0;
   counters_.rewritten_bytes_max =
@@ -130,6 +131,10 @@ void Meter::interrupt_while(const std::atomic<bool>& flag) {
 std::uint64_t Meter::steps_used() const {
   return static_cast<std::uint64_t>(limit_of(budget_.steps) - counters_.steps_after_check -
                                     counters_.steps_to_check);
+}
+
+std::int64_t Meter::growth() const {
+  return counters_.growth + rqlite_gap_bytes(&counters_.gaps, counters_.growth);
 }
 
 Meter::Limit Meter::exceeded() const {

@@ -45,8 +45,9 @@ class Meter {
   void change_account();
 
   [[nodiscard]] std::uint64_t steps_used() const;
-  // The disk space of the rows that the main database has gained since start(), less those lost.
-  [[nodiscard]] std::int64_t growth() const { return counters_.growth; }
+  // The disk space of the rows that the main database has gained since start(), less those lost,
+  // and of the gaps between them.
+  [[nodiscard]] std::int64_t growth() const;
   // The most disk space that the request has had, without pages that are written again.
   [[nodiscard]] std::uint64_t disk_bytes_peak() const {
     return static_cast<std::uint64_t>(counters_.disk_bytes_peak);

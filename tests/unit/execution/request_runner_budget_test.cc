@@ -9,6 +9,7 @@
 
 #include "fakes/captured_log.h"
 #include "fakes/machine_fixture.h"
+#include "fakes/seeds.h"
 #include "storage/execution/request_runner.h"
 
 namespace rqlite::execution {
@@ -375,6 +376,7 @@ TEST_P(BudgetTest, NewPagesFitIntoTheBudgetHoweverEmptyTheyAre) {
       {large,
        "UPDATE u SET b = zeroblob(4070) WHERE k = new.k; UPDATE u SET b = 1 WHERE k = new.k"},
       {equal, "UPDATE u SET b = zeroblob(70) WHERE k = new.k - 100"},
+      {mixed, "UPDATE u SET b = zeroblob(1351) WHERE k = new.k - 9 AND k % 2 = 1"},
       {equal, "DELETE FROM u WHERE k = new.k - 100 AND k % 8 > 2"},
       {mixed, "DELETE FROM u WHERE k = new.k - 100 AND k % 2 = 1"}};
   for (const auto& [insert, trigger] : writes) {
@@ -401,15 +403,34 @@ TEST_P(BudgetTest, OverwritingFewRowsOftenTakesLittleSpace) {
             "");
 }
 
-TEST_P(BudgetTest, PagesThatUpdatesEmptyAreMergedAndKeepTheirRows) {
-  for (const std::string kind : {"", " WITHOUT ROWID"}) {
-    prepare({"DROP TABLE IF EXISTS u", "CREATE TABLE u(k INTEGER PRIMARY KEY, n, b)" + kind,
-             "INSERT INTO u SELECT i, 0, zeroblob(900) FROM n LIMIT 3000", "DELETE FROM t"});
-    EXPECT_EQ(error_of("UPDATE u SET b = NULL, n = n + k", {.disk_bytes = 1'000'000}), "");
-    prepare({"INSERT INTO t SELECT count(*) || ' ' || sum(n = k) FROM u",
-             "INSERT INTO t SELECT * FROM pragma_integrity_check"});
-    EXPECT_THAT(machine_.dump(), HasSubstr("3000 3000|\nok|"));
-    EXPECT_GT(machine_.machine().extent().free_page_bytes, 2'500'000U);
+TEST_P(BudgetTest, GapsAreTakenFromLaterRequests) {
+  const char* insert = "INSERT INTO t SELECT zeroblob(1000) FROM n LIMIT 1600";
+  const TestRequest thins = {.sql = {insert, "UPDATE t SET a = 1"}, .transaction = true};
+  EXPECT_THAT(errors({thins, {.sql = {insert}}, {.sql = {insert}}}, kSpaceForTwo),
+              ElementsAre("", "", "", HasSubstr("disk is full")));
+}
+
+TEST_P(BudgetTest, RandomChangesOfNewRowsFitIntoTheirCount) {
+  for (const std::uint64_t seed : seeds(20)) {
+    Random random(seed);
+    const auto size = [&] { return random.below(random.chance(0.5) ? 100 : 4200); };
+    prepare({"DROP TABLE IF EXISTS u", "CREATE TABLE u(k INTEGER PRIMARY KEY, b)", "VACUUM"});
+    std::vector<std::string> sql;
+    for (int i = 0; i < 6; i++) {
+      const std::uint64_t kind = i == 0 ? 0 : random.below(4);
+      const std::string some = fmt::format("k % 8 < {}", 1 + random.below(7));
+      sql.push_back(
+          kind == 0   ? fmt::format("INSERT INTO u(b) SELECT zeroblob(iif(i % 2, {}, {})) FROM n "
+                                      "LIMIT 400",
+                                    size(), size())
+          : kind == 1 ? "DELETE FROM u WHERE " + some
+                      : fmt::format("UPDATE u SET b = zeroblob({}) WHERE {}", size(), some));
+    }
+    (void)errors({{.sql = sql, .transaction = true}}, {.disk_bytes = 1 << 30});
+    sqlite::Connection& connection = machine_.writer().connection();
+    constexpr std::uint64_t kOtherPages = 8 * 4096;
+    EXPECT_LE(*connection.database_bytes(), connection.meter().disk_bytes_peak() + kOtherPages)
+        << "seed " << seed << ": " << ::testing::PrintToString(sql);
   }
 }
 

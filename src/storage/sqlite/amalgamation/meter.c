@@ -59,7 +59,6 @@ static int64_t result_bytes(const struct sqlite3_context *);
 static int charge_row(struct BtShared *, int is_table, int64_t payload_bytes);
 static void refund_row(const struct MemPage *, int64_t payload_bytes);
 static void note_gap(const struct MemPage *, int64_t charged_before, int64_t old_bytes, int64_t new_bytes);
-static int has_become_sparse(const struct BtCursor *, int free_bytes_before);
 static int is_append(struct BtCursor *, int comparison);
 static int charge_rewrite(const struct BtCursor *);
 static int limits_memory(const struct sqlite3 *);
@@ -340,9 +339,15 @@ static int64_t *charged_to(BtShared *file) {
   return &file->nCharged;
 }
 
-// Gaps stay until a page is less than a third full. The count allows for pages that are half full.
+// The gaps that can still exist between rows of that count. SQLite merges a page that a delete leaves less than a
+// third full, though its neighbour may be nearly empty. It never merges a page whose rows have only become
+// smaller. But each page has at least one row.
+int64_t rqlite_gap_bytes(const struct RqliteGaps *gaps, int64_t row_bytes) {
+  return MIN(gaps->shrunk_bytes + MIN(gaps->deleted_bytes, 2 * MAX(row_bytes, 0)), gaps->bytes_max);
+}
+
 static int64_t with_gaps(const struct RqliteMeter *meter) {
-  return meter->disk_bytes + MIN(meter->gap_bytes, meter->database_bytes / 2);
+  return meter->disk_bytes + rqlite_gap_bytes(&meter->gaps, meter->database_bytes);
 }
 
 static int check_disk(struct RqliteMeter *meter) {
@@ -370,7 +375,7 @@ static int64_t refund(sqlite3 *db, int64_t *charged, int64_t bytes) {
 }
 
 static struct RqliteDiskMark disk_mark(const sqlite3 *db) {
-  return (struct RqliteDiskMark){db->meter.database_bytes, db->meter.growth};
+  return (struct RqliteDiskMark){db->meter.database_bytes, db->meter.growth, db->meter.gaps};
 }
 
 // Called by SAVEPOINT, whose journal keeps each page that is written again.
@@ -383,6 +388,7 @@ static struct RqliteDiskMark open_savepoint(sqlite3 *db) {
 // their refunds end. Charges stay, because the WAL may have the pages.
 static void return_to(sqlite3 *db, struct RqliteDiskMark mark) {
   db->meter.growth = mark.growth;
+  db->meter.gaps = mark.gaps;
   int64_t *charged = &db->meter.database_bytes;
   if (!counts(db) || db->nVdbeExec > 1 || *charged >= mark.database_bytes) return;
   db->meter.disk_bytes += mark.database_bytes - *charged;
@@ -396,7 +402,9 @@ static int charge_row(BtShared *file, int is_table, int64_t payload_bytes) {
   SPEND_BYTES(&db->meter.steps_to_check, payload_bytes);
   const int64_t bytes = disk_bytes_of_row(file, is_table, payload_bytes);
   if (file == db->aDb[0].pBt->pBt) db->meter.growth += bytes;
-  return charge(&db->meter, charged_to(file), bytes);
+  int64_t *charged = charged_to(file);
+  if (charged == &db->meter.database_bytes) db->meter.gaps.bytes_max += file->pageSize;
+  return charge(&db->meter, charged, bytes);
 }
 
 // Called for each cell that is deleted or overwritten.
@@ -407,8 +415,11 @@ static void refund_row(const MemPage *page, int64_t payload_bytes) {
   const int is_main = page->pBt == db->aDb[0].pBt->pBt;
   const int64_t bytes = disk_bytes_of_row(page->pBt, page->intKey, payload_bytes);
   if (is_main) db->meter.growth -= bytes;
-  const int64_t refunded =
-      refund(db, charged_to(page->pBt), is_main && db->meter.charges_rewrites ? bytes / 2 : bytes);
+  int64_t *charged = charged_to(page->pBt);
+  if (charged == &db->meter.database_bytes) {
+    db->meter.gaps.bytes_max = MAX(db->meter.gaps.bytes_max - page->pBt->pageSize, 0);
+  }
+  const int64_t refunded = refund(db, charged, is_main && db->meter.charges_rewrites ? bytes / 2 : bytes);
   // The rows that take its place still go through the WAL.
   if (is_main) db->meter.rewritten_bytes += refunded;
 }
@@ -422,15 +433,7 @@ static void note_gap(const MemPage *page, int64_t charged_before, int64_t old_by
   if (refunded == 0) return;
   int64_t gap = share_of_page(file, local_bytes_of_row(file, page->intKey, old_bytes));
   if (new_bytes >= 0) gap -= share_of_page(file, local_bytes_of_row(file, page->intKey, new_bytes));
-  meter->gap_bytes += MIN(MAX(2 * gap, 0), refunded);
-}
-
-// Whether a smaller row has just left the cursor's page less than a third full. SQLite merges such a page with
-// its siblings after a delete. Without the same after an update, gaps would have no bound.
-static int has_become_sparse(const BtCursor *cursor, int free_bytes_before) {
-  const int free_bytes_max = (int)cursor->pBt->usableSize * 2 / 3;
-  return cursor->pPage->nFree > free_bytes_max && free_bytes_before <= free_bytes_max && cursor->iPage > 0 &&
-         counts(cursor->pBt->db);
+  *(new_bytes < 0 ? &meter->gaps.deleted_bytes : &meter->gaps.shrunk_bytes) += MIN(MAX(2 * gap, 0), refunded);
 }
 
 // Whether the key that `cursor` has searched is beyond all others. That does not depend on the pages.

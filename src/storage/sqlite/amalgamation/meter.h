@@ -14,10 +14,18 @@ enum RqliteMeterStop {
   kRqliteMeterInterrupted,  // only on this node
 };
 
+// What was taken off database_bytes for rows whose pages may stay.
+struct RqliteGaps {
+  int64_t deleted_bytes;
+  int64_t shrunk_bytes;
+  int64_t bytes_max;  // a page for each row that the request has added and not deleted
+};
+
 // The counts of the same names, at a point that a rollback can return to.
 struct RqliteDiskMark {
   int64_t database_bytes;
   int64_t growth;
+  struct RqliteGaps gaps;
 };
 
 struct RqliteMeter {
@@ -34,7 +42,7 @@ struct RqliteMeter {
   int64_t database_bytes;  // the part of these in the main and the temporary database
   int charges_rewrites;    // a row that replaces another one still takes space in a savepoint's
                            // journal
-  int64_t gap_bytes;       // taken off database_bytes for rows whose pages may stay
+  struct RqliteGaps gaps;
   int64_t disk_bytes_peak;
   // The worst case for pages that are written again. It adds to disk_bytes, up to its limit.
   int64_t rewritten_bytes;
