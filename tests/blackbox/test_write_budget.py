@@ -147,6 +147,19 @@ def test_insert_whose_pages_fit_only_once_is_stored(crowded_node, table, rows, c
     assert node.client.value("PRAGMA integrity_check") == "ok"
 
 
+def test_write_that_empties_its_new_rows_does_not_fill_the_disk(crowded_node):
+    clear = """CREATE TRIGGER c AFTER DELETE ON jobs BEGIN
+                 INSERT INTO t VALUES(old.id, zeroblob(3000));
+                 UPDATE t SET v = 0 WHERE id = old.id - 10;
+               END"""
+    node = crowded_node([TABLE, f"CREATE TABLE jobs AS {NUMBERS} SELECT i AS id FROM n LIMIT 20000", clear], 40)
+    assert "Split it into smaller requests" in node.client.execute(["DELETE FROM jobs"]).text
+    node.client.must("DELETE FROM jobs WHERE id <= 2000")
+    node.kill()
+    node.start()
+    assert node.client.value("SELECT count(*) FROM t") == 2000
+
+
 def test_db_timeout_ends_a_rewrite_while_space_is_short(crowded_node):
     node = crowded_node([TABLE, insert_kilobytes(12_000)], 30)
     slow_at_the_end = f"iif(rowid < 11000, v, ({NUMBERS} SELECT max(i) FROM n WHERE t.rowid))"

@@ -23,6 +23,10 @@ constexpr const char* kByEstimate =
     ", with the worst case for the pages that it writes again. It may fit once earlier writes have "
     "ended";
 
+constexpr const char* kByGaps =
+    ", with the worst case for the gaps that its deletes and updates leave in pages. Split it into "
+    "smaller requests";
+
 std::int64_t limit_of(std::uint64_t amount) {
   return amount == 0 ? kUnlimited
                      : static_cast<std::int64_t>(std::min<std::uint64_t>(amount, kUnlimited));
@@ -161,10 +165,12 @@ Error Meter::excess() const {
       return error(
           fmt::format("execute timeout: the request exceeds its limit of {} steps (-write-timeout)",
                       budget_.steps));
-    case Limit::kDisk:
+    case Limit::kDisk: {
+      const char* by_gaps = counters_.has_exceeded_by_gaps != 0 ? kByGaps : "";
       return error(fmt::format("disk is full: the request exceeds its limit of {} of disk space{}",
                                format_bytes(budget_.disk_bytes),
-                               exceeded_by_estimate() ? kByEstimate : ""));
+                               exceeded_by_estimate() ? kByEstimate : by_gaps));
+    }
     case Limit::kMemory:
       return error(fmt::format("out of memory: the request exceeds its limit of {} for values",
                                format_bytes(budget_.memory_bytes)));

@@ -17,6 +17,7 @@ namespace {
 
 using replica::MachineOnDisk;
 using replica::TestEntry;
+using ::testing::Each;
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 using ::testing::Not;
@@ -366,31 +367,32 @@ TEST_P(BudgetTest, SpaceThatIsGivenBackDoesNotCount) {
 }
 
 TEST_P(BudgetTest, NewPagesFitIntoTheBudgetHoweverEmptyTheyAre) {
-  const char* mixed = "INSERT INTO u SELECT i, zeroblob(iif(i % 2, 4000, 100)) FROM n";
-  const char* equal = "INSERT INTO u SELECT i, zeroblob(200) FROM n";
-  const char* large = "INSERT INTO u SELECT i, zeroblob(3900) FROM n";
-  const std::vector<std::pair<std::string, std::string>> writes = {
-      {mixed, "SELECT 1"},
-      {"INSERT INTO u SELECT random(), zeroblob(2100) FROM n", "SELECT 1"},
-      {large, "UPDATE u SET b = NULL WHERE k = new.k"},
-      {large,
-       "UPDATE u SET b = zeroblob(4070) WHERE k = new.k; UPDATE u SET b = 1 WHERE k = new.k"},
-      {equal, "UPDATE u SET b = zeroblob(70) WHERE k = new.k - 100"},
-      {mixed, "UPDATE u SET b = zeroblob(1351) WHERE k = new.k - 9 AND k % 2 = 1"},
-      {equal, "DELETE FROM u WHERE k = new.k - 100 AND k % 8 > 2"},
-      {mixed, "DELETE FROM u WHERE k = new.k - 100 AND k % 2 = 1"}};
-  for (const auto& [insert, trigger] : writes) {
+  const std::string mixed = "INSERT INTO u VALUES(new.a, zeroblob(iif(new.a % 2, 4000, 100)));";
+  const std::string equal = "INSERT INTO u VALUES(new.a, zeroblob(200));";
+  const std::string large = "INSERT INTO u VALUES(new.a, zeroblob(3900));";
+  const std::vector<std::string> triggers = {
+      mixed,
+      "INSERT INTO u VALUES(random(), zeroblob(2100));",
+      large + "UPDATE u SET b = NULL WHERE k = new.a - 3;",
+      large + "UPDATE u SET b = zeroblob(4070) WHERE k = new.a - 3;" +
+          "UPDATE u SET b = 1 WHERE k = new.a - 3;",
+      equal + "UPDATE u SET b = zeroblob(70) WHERE k = new.a - 100;",
+      mixed + "UPDATE u SET b = zeroblob(1351) WHERE k = new.a - 9 AND k % 2 = 1;",
+      equal + "DELETE FROM u WHERE k = new.a - 100 AND k % 8 > 2;",
+      mixed + "DELETE FROM u WHERE k = new.a - 100 AND k % 2 = 1;"};
+  for (const std::string& trigger : triggers) {
     prepare({"DROP TABLE IF EXISTS u", "CREATE TABLE u(k INTEGER PRIMARY KEY, b)",
-             "CREATE TRIGGER thin AFTER INSERT ON u BEGIN " + trigger + "; END", "VACUUM"});
+             "DROP TRIGGER IF EXISTS fill",
+             "CREATE TRIGGER fill AFTER INSERT ON t BEGIN " + trigger + " END", "VACUUM"});
     for (int rows = 100;; rows += rows / 5) {
-      const std::string sql = insert + " LIMIT " + std::to_string(rows);
+      const std::string sql = "INSERT INTO t SELECT i FROM n LIMIT " + std::to_string(rows);
       const std::int64_t growth = machine_.machine().extent().growth;
-      if (errors({{.sql = {sql}, .growth = growth}}, {.disk_bytes = 1'000'000})[0] == kOutOfDisk) {
-        break;
-      }
+      const std::string error =
+          errors({{.sql = {sql}, .growth = growth}}, {.disk_bytes = 1'000'000})[0];
+      if (error.starts_with(kOutOfDisk)) break;
       ASSERT_TRUE(machine_.results[0][0].ok()) << text_of_last();
-      ASSERT_LT(*machine_.writer().connection().database_bytes(), 1'050'000U) << sql << trigger;
-      prepare({"DELETE FROM u"});
+      ASSERT_LT(*machine_.writer().connection().database_bytes(), 1'050'000U) << trigger;
+      prepare({"DELETE FROM u", "DELETE FROM t"});
     }
   }
 }
@@ -401,6 +403,14 @@ TEST_P(BudgetTest, OverwritingFewRowsOftenTakesLittleSpace) {
                      "LIMIT 20000 ON CONFLICT DO UPDATE SET b = excluded.b",
                      {.disk_bytes = 1'000'000}),
             "");
+}
+
+TEST_P(BudgetTest, DeletingOldRowsCancelsNoGaps) {
+  prepare(
+      {"INSERT INTO t SELECT i FROM n LIMIT 1000", "CREATE TABLE u(k INTEGER PRIMARY KEY, b)",
+       "CREATE TRIGGER move AFTER DELETE ON t BEGIN INSERT INTO u VALUES(old.a, zeroblob(1500)); "
+       "UPDATE u SET b = NULL WHERE k = old.a; END"});
+  EXPECT_THAT(error_of("DELETE FROM t", {.disk_bytes = 1'000'000}), HasSubstr("the gaps"));
 }
 
 TEST_P(BudgetTest, GapsAreTakenFromLaterRequests) {
@@ -414,7 +424,6 @@ TEST_P(BudgetTest, RandomChangesOfNewRowsFitIntoTheirCount) {
   for (const std::uint64_t seed : seeds(20)) {
     Random random(seed);
     const auto size = [&] { return random.below(random.chance(0.5) ? 100 : 4200); };
-    prepare({"DROP TABLE IF EXISTS u", "CREATE TABLE u(k INTEGER PRIMARY KEY, b)", "VACUUM"});
     std::vector<std::string> sql;
     for (int i = 0; i < 6; i++) {
       const std::uint64_t kind = i == 0 ? 0 : random.below(4);
@@ -426,10 +435,17 @@ TEST_P(BudgetTest, RandomChangesOfNewRowsFitIntoTheirCount) {
           : kind == 1 ? "DELETE FROM u WHERE " + some
                       : fmt::format("UPDATE u SET b = zeroblob({}) WHERE {}", size(), some));
     }
-    (void)errors({{.sql = sql, .transaction = true}}, {.disk_bytes = 1 << 30});
-    sqlite::Connection& connection = machine_.writer().connection();
-    constexpr std::uint64_t kOtherPages = 8 * 4096;
-    EXPECT_LE(*connection.database_bytes(), connection.meter().disk_bytes_peak() + kOtherPages)
+    const auto errors_with = [&](std::uint64_t disk_bytes) {
+      prepare({"DROP TABLE IF EXISTS u", "CREATE TABLE u(k INTEGER PRIMARY KEY, b)", "VACUUM"});
+      const std::int64_t growth = machine_.machine().extent().growth;
+      return errors({{.sql = sql, .transaction = true, .growth = growth}},
+                    {.disk_bytes = disk_bytes});
+    };
+    ASSERT_THAT(errors_with(1 << 30), Each(""));
+    constexpr std::uint64_t kOtherPagesBytes = 6 * 4096;
+    const std::uint64_t bytes = *machine_.writer().connection().database_bytes();
+    if (bytes <= kOtherPagesBytes) continue;
+    EXPECT_THAT(errors_with(bytes - kOtherPagesBytes).back(), HasSubstr("disk is full"))
         << "seed " << seed << ": " << ::testing::PrintToString(sql);
   }
 }

@@ -275,7 +275,8 @@ sqlite::Budget RandomStatements::budget() {
   const auto up_to = [this](std::uint64_t tight, std::uint64_t ample) {
     return random_.chance(0.1) ? 100 + random_.below(tight) : ample + random_.below(ample);
   };
-  return {up_to(2000, 100'000), up_to(2000, 200'000), up_to(2000, 100'000), up_to(2000, 100'000)};
+  return {up_to(2000, 100'000), up_to(2000, 200'000), up_to(2000, 100'000),
+          random_.chance(0.5) ? up_to(2000, 100'000) : 0};
 }
 
 std::string RandomStatements::read() {

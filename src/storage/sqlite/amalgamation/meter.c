@@ -355,6 +355,7 @@ static int check_disk(struct RqliteMeter *meter) {
   const int64_t free_bytes = 2 << 20;
   const int64_t rewritten = MIN(MAX(meter->rewritten_bytes - free_bytes, 0), meter->rewritten_bytes_max);
   if (with_gaps(meter) + rewritten <= meter->disk_bytes_max) return SQLITE_OK;
+  meter->has_exceeded_by_gaps = meter->disk_bytes + rewritten <= meter->disk_bytes_max;
   stop_meter(meter, kRqliteMeterDisk);
   return SQLITE_INTERRUPT;
 }
@@ -415,11 +416,8 @@ static void refund_row(const MemPage *page, int64_t payload_bytes) {
   const int is_main = page->pBt == db->aDb[0].pBt->pBt;
   const int64_t bytes = disk_bytes_of_row(page->pBt, page->intKey, payload_bytes);
   if (is_main) db->meter.growth -= bytes;
-  int64_t *charged = charged_to(page->pBt);
-  if (charged == &db->meter.database_bytes) {
-    db->meter.gaps.bytes_max = MAX(db->meter.gaps.bytes_max - page->pBt->pageSize, 0);
-  }
-  const int64_t refunded = refund(db, charged, is_main && db->meter.charges_rewrites ? bytes / 2 : bytes);
+  const int64_t refunded =
+      refund(db, charged_to(page->pBt), is_main && db->meter.charges_rewrites ? bytes / 2 : bytes);
   // The rows that take its place still go through the WAL.
   if (is_main) db->meter.rewritten_bytes += refunded;
 }
@@ -427,10 +425,12 @@ static void refund_row(const MemPage *page, int64_t payload_bytes) {
 // Called after the refund for a row that another one replaces, or none if `new_bytes` is negative.
 // `charged_before` is database_bytes before that refund. Overflow pages leave no gap.
 static void note_gap(const MemPage *page, int64_t charged_before, int64_t old_bytes, int64_t new_bytes) {
-  const BtShared *file = page->pBt;
+  BtShared *file = page->pBt;
   struct RqliteMeter *meter = &file->db->meter;
+  if (!counts(file->db) || charged_to(file) != &meter->database_bytes) return;
+  if (new_bytes >= 0) meter->gaps.bytes_max -= file->pageSize;  // charge_row() has taken it for a new row
   const int64_t refunded = charged_before - meter->database_bytes;
-  if (refunded == 0) return;
+  if (refunded == 0 || new_bytes == old_bytes) return;
   int64_t gap = share_of_page(file, local_bytes_of_row(file, page->intKey, old_bytes));
   if (new_bytes >= 0) gap -= share_of_page(file, local_bytes_of_row(file, page->intKey, new_bytes));
   *(new_bytes < 0 ? &meter->gaps.deleted_bytes : &meter->gaps.shrunk_bytes) += MIN(MAX(2 * gap, 0), refunded);

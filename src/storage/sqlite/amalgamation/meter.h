@@ -18,7 +18,7 @@ enum RqliteMeterStop {
 struct RqliteGaps {
   int64_t deleted_bytes;
   int64_t shrunk_bytes;
-  int64_t bytes_max;  // a page for each row that the request has added and not deleted
+  int64_t bytes_max;  // a page for each row that the request has inserted
 };
 
 // The counts of the same names, at a point that a rollback can return to.
@@ -43,6 +43,7 @@ struct RqliteMeter {
   int charges_rewrites;    // a row that replaces another one still takes space in a savepoint's
                            // journal
   struct RqliteGaps gaps;
+  int has_exceeded_by_gaps;  // set with kRqliteMeterDisk
   int64_t disk_bytes_peak;
   // The worst case for pages that are written again. It adds to disk_bytes, up to its limit.
   int64_t rewritten_bytes;
