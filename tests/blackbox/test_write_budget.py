@@ -153,7 +153,7 @@ def test_write_that_empties_its_new_rows_does_not_fill_the_disk(crowded_node):
                  UPDATE t SET v = 0 WHERE id = old.id - 10;
                END"""
     node = crowded_node([TABLE, f"CREATE TABLE jobs AS {NUMBERS} SELECT i AS id FROM n LIMIT 20000", clear], 40)
-    assert "Split it into smaller requests" in node.client.execute(["DELETE FROM jobs"]).text
+    assert "the worst case for the gaps" in node.client.execute(["DELETE FROM jobs"]).text
     node.client.must("DELETE FROM jobs WHERE id <= 2000")
     node.kill()
     node.start()

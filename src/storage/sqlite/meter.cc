@@ -24,8 +24,7 @@ constexpr const char* kByEstimate =
     "ended";
 
 constexpr const char* kByGaps =
-    ", with the worst case for the gaps that its deletes and updates leave in pages. Split it into "
-    "smaller requests";
+    ", with the worst case for the gaps that deleted and smaller rows leave in pages";
 
 std::int64_t limit_of(std::uint64_t amount) {
   return amount == 0 ? kUnlimited

@@ -405,6 +405,23 @@ TEST_P(BudgetTest, OverwritingFewRowsOftenTakesLittleSpace) {
             "");
 }
 
+TEST_P(BudgetTest, ShrunkRowBetweenOldOnesCountsTwoPages) {
+  prepare({"CREATE TABLE u(k INTEGER PRIMARY KEY, b)",
+           "INSERT INTO u SELECT 2 * i, zeroblob(100) FROM n LIMIT 200",
+           "CREATE TRIGGER fill AFTER INSERT ON t BEGIN "
+           "INSERT INTO u VALUES(2 * new.a + 1, zeroblob(4000)); "
+           "UPDATE u SET b = NULL WHERE k = 2 * new.a - 19; END"});
+  EXPECT_THAT(error_of("INSERT INTO t SELECT i FROM n LIMIT 200", {.disk_bytes = 1'000'000}),
+              HasSubstr("the gaps"));
+}
+
+TEST_P(BudgetTest, DeletedRowsThatFilledTheirPagesLeaveNoGaps) {
+  const char* insert = "INSERT INTO t SELECT zeroblob(4000) FROM n LIMIT 55";
+  EXPECT_THAT(errors({{.sql = {insert, "DELETE FROM t WHERE rowid > 0", insert, insert}}},
+                     {.disk_bytes = 1'000'000}),
+              Each(""));
+}
+
 TEST_P(BudgetTest, DeletingOldRowsCancelsNoGaps) {
   prepare(
       {"INSERT INTO t SELECT i FROM n LIMIT 1000", "CREATE TABLE u(k INTEGER PRIMARY KEY, b)",

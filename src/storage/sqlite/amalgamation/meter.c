@@ -340,10 +340,9 @@ static int64_t *charged_to(BtShared *file) {
 }
 
 // The gaps that can still exist between rows of that count. SQLite merges a page that a delete leaves less than a
-// third full, though its neighbour may be nearly empty. It never merges a page whose rows have only become
-// smaller. But each page has at least one row.
+// third full, and the count already allows for half. It never merges a page whose rows have only become smaller.
 int64_t rqlite_gap_bytes(const struct RqliteGaps *gaps, int64_t row_bytes) {
-  return MIN(gaps->shrunk_bytes + MIN(gaps->deleted_bytes, 2 * MAX(row_bytes, 0)), gaps->bytes_max);
+  return MIN(gaps->shrunk_bytes + MIN(gaps->deleted_bytes, MAX(row_bytes, 0) / 2), gaps->bytes_max);
 }
 
 static int64_t with_gaps(const struct RqliteMeter *meter) {
@@ -396,6 +395,9 @@ static void return_to(sqlite3 *db, struct RqliteDiskMark mark) {
   *charged = mark.database_bytes;
 }
 
+// At most: a large row takes a page of its own, and splits that of its neighbours.
+#define PAGES_PER_INSERT 2
+
 // Called before a row is written.
 static int charge_row(BtShared *file, int is_table, int64_t payload_bytes) {
   sqlite3 *db = file->db;
@@ -404,7 +406,7 @@ static int charge_row(BtShared *file, int is_table, int64_t payload_bytes) {
   const int64_t bytes = disk_bytes_of_row(file, is_table, payload_bytes);
   if (file == db->aDb[0].pBt->pBt) db->meter.growth += bytes;
   int64_t *charged = charged_to(file);
-  if (charged == &db->meter.database_bytes) db->meter.gaps.bytes_max += file->pageSize;
+  if (charged == &db->meter.database_bytes) db->meter.gaps.bytes_max += PAGES_PER_INSERT * file->pageSize;
   return charge(&db->meter, charged, bytes);
 }
 
@@ -428,10 +430,13 @@ static void note_gap(const MemPage *page, int64_t charged_before, int64_t old_by
   BtShared *file = page->pBt;
   struct RqliteMeter *meter = &file->db->meter;
   if (!counts(file->db) || charged_to(file) != &meter->database_bytes) return;
-  if (new_bytes >= 0) meter->gaps.bytes_max -= file->pageSize;  // charge_row() has taken it for a new row
+  if (new_bytes >= 0) meter->gaps.bytes_max -= PAGES_PER_INSERT * file->pageSize;  // it was no insert
   const int64_t refunded = charged_before - meter->database_bytes;
   if (refunded == 0 || new_bytes == old_bytes) return;
-  int64_t gap = share_of_page(file, local_bytes_of_row(file, page->intKey, old_bytes));
+  const int64_t local = local_bytes_of_row(file, page->intKey, old_bytes);
+  // Without such a row, its page is merged. Full-text tables delete many of them.
+  if (new_bytes < 0 && 3 * local > 2 * file->usableSize) return;
+  int64_t gap = share_of_page(file, local);
   if (new_bytes >= 0) gap -= share_of_page(file, local_bytes_of_row(file, page->intKey, new_bytes));
   *(new_bytes < 0 ? &meter->gaps.deleted_bytes : &meter->gaps.shrunk_bytes) += MIN(MAX(2 * gap, 0), refunded);
 }

@@ -18,7 +18,7 @@ enum RqliteMeterStop {
 struct RqliteGaps {
   int64_t deleted_bytes;
   int64_t shrunk_bytes;
-  int64_t bytes_max;  // a page for each row that the request has inserted
+  int64_t bytes_max;  // the most that the inserts of the request can have added
 };
 
 // The counts of the same names, at a point that a rollback can return to.
