@@ -152,7 +152,8 @@ def test_write_that_empties_its_new_rows_does_not_fill_the_disk(crowded_node):
                  INSERT INTO t VALUES(old.id, zeroblob(3000));
                  UPDATE t SET v = 0 WHERE id = old.id - 10;
                END"""
-    node = crowded_node([TABLE, f"CREATE TABLE jobs AS {NUMBERS} SELECT i AS id FROM n LIMIT 20000", clear], 40)
+    jobs = f"CREATE TABLE jobs AS {NUMBERS} SELECT i AS id FROM n LIMIT 20000"
+    node = crowded_node([TABLE, jobs, clear], 40)
     assert "the worst case for the gaps" in node.client.execute(["DELETE FROM jobs"]).text
     node.client.must("DELETE FROM jobs WHERE id <= 2000")
     node.kill()

@@ -17,6 +17,7 @@ namespace {
 
 using replica::MachineOnDisk;
 using replica::TestEntry;
+using replica::TestRequest;
 using ::testing::Each;
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;

@@ -28,8 +28,8 @@ TestEntry RandomStatements::schema() {
       "CREATE VIRTUAL TABLE words USING fts5(w)",
       "CREATE TABLE strict(i INTEGER, t TEXT UNIQUE) STRICT",
       "INSERT INTO parent(id) VALUES(1), (2), (3)",
-      "CREATE VIEW numbers AS WITH c(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM c) SELECT i FROM "
-      "c",
+      R"(CREATE VIEW numbers AS WITH c(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM c)
+      SELECT i FROM c)",
       "CREATE TABLE circles(a)",
       "CREATE TRIGGER cr AFTER INSERT ON circles BEGIN SELECT count(*) FROM numbers; END",
       "CREATE VIRTUAL TABLE older USING fts4(w)",
