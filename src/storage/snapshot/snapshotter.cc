@@ -236,6 +236,7 @@ Status Snapshotter::checkpoint_or_drain() {
   const bool can_drain = free >= options_.drain_free_bytes_min;
   if (!can_drain || main_growth_bytes() < free) {
     Status copied = checkpoint(*past_);  // no syncs in between, because writes wait
+    if (copied.ok()) return sync(main_syncs_, &WriteBehind::sync_data);
     if (!can_drain || copied.code() != Code::kDiskFull) return copied;
   }
   if (deps_.clock.now() < drain_not_before_) return reads_block_drain();
@@ -550,9 +551,6 @@ Status Snapshotter::move_all(const Applied& applied) {
     RETURN_IF_ERROR(put_record(intent_));
     const std::uint64_t bytes = intent_.wal_bytes;
     RETURN_IF_ERROR(checkpoint_or_drain());
-    if (intent_.phase == SnapshotRecord::Phase::kIntent) {
-      RETURN_IF_ERROR(sync(main_syncs_, &WriteBehind::sync_data));
-    }
     counters_.last_bytes = bytes;
     moved_commits_ = deps_.writer.connection().wal_position().commits;
     missed_restart_ = std::exchange(moved_wal_header_, intent_.wal_header) == intent_.wal_header &&

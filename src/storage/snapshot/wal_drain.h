@@ -26,7 +26,7 @@ class WalDrain {
   WalDrain(File& main, File& wal, SlotFile& slot, SnapshotRecord& record);
 
   // Frees the space that a failed checkpoint has taken at the end of the main file. Only for a
-  // database that nobody has open: a connection may expect those pages there.
+  // database without open connections, which may expect those pages there.
   Status take_back_copies();
 
   // Makes the record complete and the WAL empty. A piece takes half of `free_bytes` at most. After

@@ -83,7 +83,7 @@ class SimFileSystem final : public FileSystem {
     Bytes now;
     Bytes durable;
     std::vector<Write> unsynced;
-    std::set<std::uint64_t> holes;  // blocks that truncate() has added, and nobody has written
+    std::set<std::uint64_t> holes;  // blocks that truncate() has added and no write has filled
     std::uint64_t number = 0;
     WallTime changed;
   };
