@@ -162,6 +162,7 @@ class MachineOnDisk {
   [[nodiscard]] execution::Writer& writer() { return *writer_; }
   [[nodiscard]] FakeClock& clock() { return clock_; }
   [[nodiscard]] const char* vfs_name() const { return vfs_.name(); }
+  std::uint64_t take_largest_temporary_bytes() { return vfs_.take_largest_temporary_bytes(); }
   [[nodiscard]] const snapshot::DatabaseFiles& paths() const { return paths_; }
 
   // The database's content as text, or the damage in the file.

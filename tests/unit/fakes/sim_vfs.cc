@@ -46,6 +46,7 @@ struct SimVfs::Impl {
   sqlite3_vfs vfs{};
   std::string name;
   FileSystem* files = nullptr;
+  std::atomic<std::uint64_t> largest_temporary_bytes{0};
   Mutex mutex;
   std::map<std::uint64_t, Shared> shared GUARDED_BY(mutex);  // by inode
 
@@ -129,6 +130,7 @@ int SimVfs::Impl::write(sqlite3_file* raw, const void* from, int size, sqlite3_i
   }
   const auto end = static_cast<std::size_t>(offset) + bytes.size();
   if (file.temporary->size() < end) file.temporary->resize(end, '\0');
+  if (file.impl->largest_temporary_bytes < end) file.impl->largest_temporary_bytes = end;
   file.temporary->replace(static_cast<std::size_t>(offset), bytes.size(), bytes);
   return SQLITE_OK;
 }
@@ -301,6 +303,10 @@ SimVfs::SimVfs(FileSystem& files) : impl_(std::make_unique<Impl>()) {
 }
 
 SimVfs::~SimVfs() { sqlite3_vfs_unregister(&impl_->vfs); }
+
+std::uint64_t SimVfs::take_largest_temporary_bytes() {
+  return impl_->largest_temporary_bytes.exchange(0);
+}
 
 const char* SimVfs::name() const { return impl_->name.c_str(); }
 

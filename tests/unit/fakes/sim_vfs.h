@@ -22,6 +22,8 @@ class SimVfs {
   SimVfs& operator=(const SimVfs&) = delete;
 
   [[nodiscard]] const char* name() const;
+  // Temporary files are in memory. Returns the size of the largest one since the last call.
+  std::uint64_t take_largest_temporary_bytes();
 
   struct Impl;
 

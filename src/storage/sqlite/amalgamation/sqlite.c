@@ -90,6 +90,7 @@ static void publish(struct Wal *);
 #include "meter.c"
 #include "pending_commits.h"
 #include "rights.c"
+#include "savepoint_journal.c"
 #include "taken_ids.c"
 
 #define malloc(bytes) noting_malloc(bytes)
@@ -102,6 +103,7 @@ static void publish(struct Wal *);
 #include "meter.c"
 #include "pending_commits.c"
 #include "rights.c"
+#include "savepoint_journal.c"
 #include "taken_ids.c"
 #include "wal_lock.c"  // uses pending_commits.c
 

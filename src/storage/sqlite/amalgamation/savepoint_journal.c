@@ -1,0 +1,50 @@
+// Bounds the journal of savepoints, which SQLite calls the sub-journal. sqlite.c includes this file twice:
+// before SQLite's source for the declaration, and after it.
+//
+// A record is a page's number and its earlier content. A rollback to a savepoint restores each page from its
+// first record since that savepoint, and ignores the others.
+#ifndef SQLITE_VERSION
+
+struct Pager;
+static int drop_repeated_records(struct Pager *);
+
+#else
+
+static int move_record(Pager *pager, u32 from, u32 to, Pgno page) {
+  const i64 record_bytes = 4 + pager->pageSize;
+  int code = sqlite3OsRead(pager->sjfd, pager->pTmpSpace, pager->pageSize, from * record_bytes + 4);
+  if (code == SQLITE_OK) code = write32bits(pager->sjfd, to * record_bytes, page);
+  if (code == SQLITE_OK) code = sqlite3OsWrite(pager->sjfd, pager->pTmpSpace, pager->pageSize, to * record_bytes + 4);
+  return code;
+}
+
+// Called when a savepoint or a statement is released. Afterwards, the innermost savepoint has at most a
+// quarter more records than the file had pages when it began. meter.c relies on that.
+static int drop_repeated_records(Pager *pager) {
+  const u32 records_min = 64;  // so that a small file does not get here at each release
+  // A journal in memory is small, and cannot be overwritten.
+  if (pager->nSavepoint == 0 || !isOpen(pager->sjfd) || sqlite3JournalIsInMemory(pager->sjfd)) return SQLITE_OK;
+  const PagerSavepoint *innermost = &pager->aSavepoint[pager->nSavepoint - 1];
+  if (pager->nSubRec - innermost->iSubRec <= (i64)innermost->nOrig + MAX(innermost->nOrig / 4, records_min)) {
+    return SQLITE_OK;
+  }
+  Pgno pages = 0;  // no rollback restores a later one
+  for (int i = 0; i < pager->nSavepoint; i++) pages = MAX(pages, pager->aSavepoint[i].nOrig);
+  Bitvec *seen = sqlite3BitvecCreate(pages);
+  int code = seen == 0 ? SQLITE_NOMEM : SQLITE_OK;
+  u32 kept = innermost->iSubRec;
+  for (u32 record = kept; code == SQLITE_OK && record < pager->nSubRec; record++) {
+    u32 page;
+    code = read32bits(pager->sjfd, record * (4 + pager->pageSize), &page);
+    if (code != SQLITE_OK || page == 0 || page > pages || sqlite3BitvecTest(seen, page)) continue;
+    code = sqlite3BitvecSet(seen, page);
+    if (code == SQLITE_OK && kept < record) code = move_record(pager, record, kept, page);
+    kept++;
+  }
+  sqlite3BitvecDestroy(seen);
+  if (code == SQLITE_OK) pager->nSubRec = kept;
+  // After a failed write, no savepoint may restore a torn record.
+  return pager_error(pager, code);
+}
+
+#endif
