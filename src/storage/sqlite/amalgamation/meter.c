@@ -50,6 +50,7 @@ static int may_hold(struct sqlite3 *, int64_t bytes);
 static int is_stopped(const struct sqlite3 *);
 static int fail_like_allocation(struct sqlite3_value *);
 static void charge_conversion(const struct sqlite3_value *);
+static int charge_decoding(struct sqlite3 *, int bytes);
 static void release_values(struct VdbeFrame *);
 static struct RqliteDiskMark disk_mark(const struct sqlite3 *);
 static struct RqliteDiskMark open_savepoint(struct sqlite3 *);
@@ -115,6 +116,17 @@ static void charge_conversion(const Mem *value) {
   if (value->n > 1024 && value->db != 0 && counts(value->db)) {
     SPEND_BYTES(&value->db->meter.steps_to_check, value->n);
   }
+}
+
+// Called by a module before it takes `bytes` apart. One instruction may do that very often.
+static int charge_decoding(sqlite3 *db, int bytes) {
+  const int bytes_per_step = 8;
+  if (!counts(db)) return SQLITE_OK;
+  struct RqliteMeter *meter = &db->meter;
+  meter->steps_to_check -= bytes / bytes_per_step;
+  if (meter->steps_to_check + meter->steps_after_check >= 0) return SQLITE_OK;
+  stop_meter(meter, kRqliteMeterSteps);
+  return SQLITE_INTERRUPT;
 }
 
 // Called before a zeroblob gets its memory. One instruction may do that for all its operands, so the next check
