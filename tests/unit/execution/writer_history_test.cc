@@ -171,6 +171,19 @@ TEST(WriterHistoryTest, TablesAreClearedBeforeARandomRowidIsChosen) {
        {"DELETE FROM t", "DELETE FROM k", "INSERT INTO full VALUES(NULL)"}});
 }
 
+TEST(WriterHistoryTest, RowThatReplacesAnEqualOneStoresNothing) {
+  TwoMembers members;
+  members.apply_each(
+      {{"CREATE TABLE t(k INTEGER PRIMARY KEY, v)", "INSERT INTO t VALUES(1, 2)",
+        "CREATE TABLE w(k PRIMARY KEY, v) WITHOUT ROWID", "INSERT INTO w VALUES(1, 2)"}});
+  for (const char* sql :
+       {"REPLACE INTO t VALUES(1, 2)", "REPLACE INTO w VALUES(1, 2)", "UPDATE t SET v = 2",
+        "UPDATE w SET v = 2", "INSERT INTO t VALUES(1, 2) ON CONFLICT DO UPDATE SET v = 2"}) {
+    // The error of the open transaction lists what is stored.
+    members.apply({{.sql = {sql, "BEGIN"}, .budget = {.steps = 1 << 30}}});
+  }
+}
+
 TEST(WriterHistoryTest, NewConnectionsGiveTheSameResultsAndCounts) {
   const CapturedLog quiet;
   for (const std::uint64_t seed : seeds(15)) {
