@@ -124,9 +124,21 @@ def test_rewrite_beside_an_insert_that_takes_the_rest_does_not_stop_the_node(cro
 
 def test_request_that_rewrites_its_own_rows_leaves_space_for_the_checkpoint(crowded_node):
     node = crowded_node([TABLE, insert_kilobytes(14_000)], 72)
-    node.client.must(insert_kilobytes(26_000), "UPDATE t SET v = randomblob(1000)")
+    node.client.must(insert_kilobytes(18_000), "UPDATE t SET v = randomblob(1000)")
     assert node.client.send("POST", "/snapshot").status in (200, 204)
     node.client.must([INSERT, 1])
+
+
+@pytest.mark.parametrize("transaction", [False, True])
+def test_request_that_changes_its_own_half_empty_pages_does_not_fill_the_disk(crowded_node, transaction):
+    node = crowded_node([TABLE], 76)
+    insert = f"INSERT INTO t(v) {NUMBERS} SELECT randomblob(iif(i % 2, 4000, 100)) FROM n LIMIT 15000"
+    path = "/db/execute?transaction" if transaction else "/db/execute"
+    assert "keeps for a rollback" in node.client.send("POST", path, [insert, "UPDATE t SET v = v || ''"]).text
+    node.kill()
+    node.start()
+    node.client.must([INSERT, 1])
+    assert node.client.value("SELECT count(*) FROM t") == (1 if transaction else 15_001)
 
 
 @pytest.mark.parametrize("table, rows, count", [

@@ -27,6 +27,7 @@ void append_varints(Bytes& to, Numbers... numbers) {
 constexpr std::uint64_t kHasForeignKeys = 1;
 constexpr std::uint64_t kHasGrowth = 2;
 constexpr std::uint64_t kCountsRewrites = 4;
+constexpr std::uint64_t kCountsCopies = 8;
 
 // Differences wrap around.
 std::uint64_t step_between(std::int64_t from, std::int64_t to) {
@@ -51,7 +52,8 @@ class EntryReader {
     header.foreign_keys = (flags & kHasForeignKeys) != 0;
     if ((flags & kHasGrowth) != 0) header.growth = protozero::decode_zigzag64(number());
     const std::uint64_t rewritten_bytes = (flags & kCountsRewrites) != 0 ? number() : 0;
-    header.budget = {number(), number(), number(), rewritten_bytes};
+    const std::uint64_t database_bytes = (flags & kCountsCopies) != 0 ? number() : 0;
+    header.budget = {number(), number(), number(), rewritten_bytes, database_bytes};
     for (std::uint64_t left = number(); left > 0; left--) read_request(entry);
     return entry;
   }
@@ -103,7 +105,7 @@ void WritesBlock::add(const command::Header& header, std::span<const BytesView> 
   CHECK(requests.size() == effects.size());
   // Growing would copy the block, and the bytes behind a large request would double its memory.
   constexpr std::size_t kNumbersBytes = 32;
-  std::size_t bytes = 3 * kNumbersBytes;
+  std::size_t bytes = 4 * kNumbersBytes;
   for (std::size_t i = 0; i < requests.size(); i++) {
     bytes += requests[i].size() + effects[i].tables.size() + effects[i].ids.size() + kNumbersBytes;
   }
@@ -113,11 +115,14 @@ void WritesBlock::add(const command::Header& header, std::span<const BytesView> 
   append_varints(plain_, header.index - index_, step_between(time_, header.unix_milliseconds));
   append_number(plain_, header.seed);
   const std::uint64_t rewritten_bytes = header.budget.rewritten_bytes;
+  const std::uint64_t database_bytes = header.budget.database_bytes;
   append_varints(plain_, header.level,
                  (header.foreign_keys ? kHasForeignKeys : 0) | (header.growth ? kHasGrowth : 0) |
-                     (rewritten_bytes != 0 ? kCountsRewrites : 0));
+                     (rewritten_bytes != 0 ? kCountsRewrites : 0) |
+                     (database_bytes != 0 ? kCountsCopies : 0));
   if (header.growth) append_varints(plain_, protozero::encode_zigzag64(*header.growth));
   if (rewritten_bytes != 0) append_varints(plain_, rewritten_bytes);
+  if (database_bytes != 0) append_varints(plain_, database_bytes);
   append_varints(plain_, header.budget.steps, header.budget.disk_bytes, header.budget.memory_bytes,
                  requests.size());
   index_ = header.index;

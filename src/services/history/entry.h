@@ -33,7 +33,8 @@ std::vector<std::string> tables_of(const execution::RequestEffect& effect);
 //
 //   entry    index and time (zigzag), each less that of the entry before; 8 bytes of seed; level;
 //            flags, of which 1 is foreign_keys; with flag 2, growth (zigzag); with flag 4, the
-//            budget's rewritten bytes; its steps, disk and memory; the number of requests
+//            budget's rewritten bytes; with flag 8, its database bytes; its steps, disk and
+//            memory; the number of requests
 //   request  0 if it has not run. Otherwise 1 + its size; its bytes; error; rows; last_rowid less
 //            that of the request before (zigzag); the size and bytes of `tables`; those of `ids`
 class WritesBlock {

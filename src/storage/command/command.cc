@@ -39,6 +39,7 @@ struct CommandField {
     kErasesHistory = 25,
     kGrowth = 26,
     kRewrittenBytes = 27,
+    kDatabaseBytes = 28,
   };
 };
 
@@ -71,6 +72,9 @@ Bytes encode_command(Bytes batch, const Header& header, const std::optional<Stre
   if (header.growth) writer.add_sint64(CommandField::kGrowth, *header.growth);
   if (budget.rewritten_bytes != 0) {
     writer.add_uint64(CommandField::kRewrittenBytes, budget.rewritten_bytes);
+  }
+  if (budget.database_bytes != 0) {
+    writer.add_uint64(CommandField::kDatabaseBytes, budget.database_bytes);
   }
   if (place) {
     writer.add_fixed64(CommandField::kEpoch, place->epoch);
@@ -206,6 +210,9 @@ std::optional<Command> decode_command(BytesView bytes) {
           break;
         case varint(CommandField::kRewrittenBytes):
           command.header.budget.rewritten_bytes = reader.get_uint64();
+          break;
+        case varint(CommandField::kDatabaseBytes):
+          command.header.budget.database_bytes = reader.get_uint64();
           break;
         case varint(CommandField::kGrowth):
           command.header.growth = reader.get_sint64();

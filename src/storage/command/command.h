@@ -113,6 +113,7 @@ struct ScrubStep {
 //  25 bool    true: history is erased
 //  26 sint64  growth; with field 22
 //  27 uint64  rewritten_bytes of the budget
+//  28 uint64  database_bytes of the budget
 //
 // Fields 6, 14, 16 and 25 come without requests. A command with neither is a barrier that a read
 // can wait for; it changes nothing. Field numbers are never reused, because old logs contain them.

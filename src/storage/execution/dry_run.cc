@@ -60,11 +60,12 @@ Status DryRun::check_fit(BytesView request, command::Header& header,
   Status fit = check_once(request, header, cancelled, spare_bytes);
   if (!std::exchange(has_failed_by_estimate_, false) || !writer_.is_open()) return fit;
   command::Header unestimated = header;
-  unestimated.budget.rewritten_bytes = 0;
+  unestimated.budget = header.budget.without_estimates();
   runner_.abandon();
   fit = check_once(request, unestimated, cancelled, spare_bytes);
   if (fit.code() != Code::kDiskFull) {
     header.budget.rewritten_bytes = std::min(header.budget.rewritten_bytes, rewritten_bytes_);
+    header.budget.database_bytes = 0;
   }
   return fit;
 }

@@ -100,7 +100,7 @@ Status DryRunCheck::run(Machine& machine, command::Header& header, const Resourc
   Refusals& refusals = checked.refusals;
   command::Header bounded = header;
   if (has_no_budget(header, resources)) bounded.budget = resources.budget_for(batch.size());
-  const std::uint64_t estimate = bounded.budget.rewritten_bytes;
+  const sqlite::Budget estimated = bounded.budget;
   Pages written;
   while (refusals.size() < requests.size()) {
     Status fit = check_request(machine, bounded, resources, requests[refusals.size()], batch.size(),
@@ -113,9 +113,11 @@ Status DryRunCheck::run(Machine& machine, command::Header& header, const Resourc
       return fit;
     }
   }
-  if (bounded.budget.rewritten_bytes < estimate)
-    checked.rewritten_bytes = bounded.budget.rewritten_bytes;
-  header.budget.rewritten_bytes = std::min(header.budget.rewritten_bytes, checked.rewritten_bytes);
+  if (bounded.budget != estimated) checked.rewritten_bytes = bounded.budget.rewritten_bytes;
+  if (const std::optional<std::uint64_t> measured = checked.rewritten_bytes) {
+    header.budget.rewritten_bytes = std::min(header.budget.rewritten_bytes, *measured);
+    header.budget.database_bytes = 0;
+  }
   if (place && before == checked_.end()) {
     if (checked_.size() == kCheckedBatchesMax) checked_.pop_front();
     checked_.push_back(checked);

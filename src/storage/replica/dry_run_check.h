@@ -48,7 +48,8 @@ class DryRunCheck {
   struct Checked {
     std::optional<command::StreamPlace> place;
     Refusals refusals = {};
-    std::uint64_t rewritten_bytes = UINT64_MAX;  // the estimate, if it was lowered
+    // The budget's limit for rewritten pages, if a dry run has replaced the worst cases.
+    std::optional<std::uint64_t> rewritten_bytes = {};
   };
 
   // The pages that the earlier requests of a batch have written: sorted, each once.

@@ -137,7 +137,7 @@ Status Proposer::dry_run(Machine& machine, command::Header& header, const Resour
 
 Status Proposer::leave_out_what_is_slow(Machine& machine, command::Header header, Write& write) {
   // The estimate may be lowered afterwards, so it must not end a slow statement here.
-  header.budget.rewritten_bytes = 0;
+  header.budget = header.budget.without_estimates();
   const BytesView request = command::first_request(write.batch);
   if (machine.has_applied(request)) return {};
   const Result<execution::Writer*> writer = machine.writer().for_dry_runs();

@@ -21,6 +21,10 @@ constexpr std::uint64_t kMemoryPerRequestByte = 3;
 // writes it. A third copy is in a statement's journal, or in the file of VACUUM.
 constexpr std::uint64_t kCopiesMax = 3;
 
+// A request that copies the database counts it twice, and twice more if it then changes the rows.
+// The budget holds back a fifth.
+constexpr std::uint64_t kAmpleCopies = 5;
+
 constexpr std::uint64_t kFullBelowBytes = 16 << 20;
 
 }  // namespace
@@ -48,6 +52,7 @@ sqlite::Budget Resources::budget_for(std::size_t batch_bytes) const {
       bytes = std::min(bytes, usable - std::min(usable, database_bytes));
     }
     budget.disk_bytes = std::max(bytes, kDiskBytesMin + kDiskBytesPerRequestByte * batch_bytes);
+    budget.database_bytes = std::max<std::uint64_t>(database_bytes, 1);
   }
   if (memory_bytes != 0) {
     // Requests and results have half of the memory, and a value may exist twice while it grows.
@@ -57,9 +62,8 @@ sqlite::Budget Resources::budget_for(std::size_t batch_bytes) const {
 }
 
 bool Resources::is_short_of_space(std::size_t batch_bytes) const {
-  // With the half, a request can copy the whole database within its budget. The batch takes space
-  // in the log, and has a budget in any case.
-  return free_bytes < kCopiesMax * database_bytes + database_bytes / 2 + kFullBelowBytes +
+  // The batch takes space in the log, and has a budget in any case.
+  return free_bytes < kAmpleCopies * database_bytes + kFullBelowBytes +
                           (1 + kDiskBytesPerRequestByte) * batch_bytes;
 }
 

@@ -17,6 +17,10 @@ struct Budget {
   // Pages that a request writes again also take disk space. Members count the worst case for each
   // change, but at most this much in all. With zero, members count no such pages.
   std::uint64_t rewritten_bytes = 0;
+  // The size of the leader's database. With it, members also count the worst case for the copies of
+  // pages that statements and savepoints keep, and for pages that larger rows split. It is zero if
+  // a dry run has measured these.
+  std::uint64_t database_bytes = 0;
 
   // SQLite's own limit for a value or a row.
   static constexpr std::uint64_t kValueBytesMax = 1'000'000'000;
@@ -31,8 +35,11 @@ struct Budget {
     const std::uint64_t least = 1 + kDiskBytesPerRequestByte * request_bytes;
     disk_bytes =
         std::max(disk_bytes - std::min(disk_bytes, used_bytes), std::min(disk_bytes, least));
-    rewritten_bytes += used_bytes / 2;  // their rows, which count twice, may be written again
+    rewritten_bytes += used_bytes;  // their pages, which may be half empty, may be written again
   }
+
+  // For a dry run, which measures the space for pages in place of their worst case.
+  [[nodiscard]] Budget without_estimates() const { return {steps, disk_bytes, memory_bytes}; }
 
   // The most for all rows that a request returns, and for its largest value.
   [[nodiscard]] std::uint64_t result_bytes() const {

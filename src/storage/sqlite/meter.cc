@@ -11,6 +11,7 @@
 
 // In src/storage/sqlite/amalgamation/meter.c.
 extern "C" RqliteMeter* rqlite_meter(sqlite3* database);
+extern "C" void rqlite_begin_statement(sqlite3* database);
 extern "C" std::int64_t rqlite_gap_bytes(const RqliteGaps* gaps, std::int64_t row_bytes);
 
 namespace rqlite::sqlite {
@@ -19,12 +20,26 @@ namespace {
 // Half of the range, so that no sum overflows.
 constexpr std::int64_t kUnlimited = INT64_MAX / 2;
 
-constexpr const char* kByEstimate =
-    ", with the worst case for the pages that it writes again. It may fit once earlier writes have "
-    "ended";
+const char* explanation_of(RqliteWorstCase cause) {
+  switch (cause) {
+    case kRqliteWorstGaps:
+      return ", with the worst case for the gaps that deleted and smaller rows leave in pages";
+    case kRqliteWorstCopies:
+      return ", with the worst case for the pages that it keeps for a rollback. Its statements may "
+             "fit as separate requests";
+    case kRqliteWorstRewrites:
+      return ", with the worst case for the pages that it writes again. It may fit once earlier "
+             "writes have ended";
+    case kRqliteNoWorstCase:
+      break;
+  }
+  return "";
+}
 
-constexpr const char* kByGaps =
-    ", with the worst case for the gaps that deleted and smaller rows leave in pages";
+// Small enough that several of these can be added to a limit.
+std::int64_t estimate_of(std::uint64_t bytes) {
+  return static_cast<std::int64_t>(std::min<std::uint64_t>(bytes, kUnlimited / 4));
+}
 
 std::int64_t limit_of(std::uint64_t amount) {
   return amount == 0 ? kUnlimited
@@ -83,15 +98,18 @@ void Meter::start(const Budget& budget) {
   counters_.gaps = {};
   counters_.disk_bytes_peak = 0;
   counters_.rewritten_bytes = 0;
-  counters_.rewritten_bytes_max =
-      static_cast<std::int64_t>(std::min<std::uint64_t>(budget.rewritten_bytes, kUnlimited / 2));
+  counters_.rewritten_bytes_max = estimate_of(budget.rewritten_bytes);
+  counters_.copies = {};
+  counters_.copies.database_bytes = estimate_of(budget.database_bytes);
   counters_.growth = 0;
   counters_.committed = {};
   counters_.memory_bytes_max = budget.memory_bytes == 0 ? 0 : limit_of(budget.memory_bytes);
-  counters_.charges_rewrites = 0;
+  counters_.has_opened_savepoint = 0;
   limit_compiling(budget.memory_bytes);
   other_ = {counters_, result_bytes_left_};
 }
+
+void Meter::begin_statement() { rqlite_begin_statement(database_); }
 
 void Meter::add_row() {
   if (rows_left_ > 0) {
@@ -164,12 +182,10 @@ Error Meter::excess() const {
       return error(
           fmt::format("execute timeout: the request exceeds its limit of {} steps (-write-timeout)",
                       budget_.steps));
-    case Limit::kDisk: {
-      const char* by_gaps = counters_.has_exceeded_by_gaps != 0 ? kByGaps : "";
+    case Limit::kDisk:
       return error(fmt::format("disk is full: the request exceeds its limit of {} of disk space{}",
                                format_bytes(budget_.disk_bytes),
-                               exceeded_by_estimate() ? kByEstimate : by_gaps));
-    }
+                               explanation_of(counters_.exceeded_by)));
     case Limit::kMemory:
       return error(fmt::format("out of memory: the request exceeds its limit of {} for values",
                                format_bytes(budget_.memory_bytes)));

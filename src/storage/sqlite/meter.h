@@ -27,6 +27,8 @@ class Meter {
 
   // Begins to count from zero.
   void start(const Budget& budget);
+  // Call it before each statement of the request that may write.
+  void begin_statement();
   // Whether the statement that steps next counts. Those of the server do not.
   void set_counting(bool counts) { counters_.is_on = counts ? 1 : 0; }
   // Statements that count fail with Fault::kInterrupt while `flag` is set. It must outlive *this.
@@ -52,9 +54,9 @@ class Meter {
   [[nodiscard]] std::uint64_t disk_bytes_peak() const {
     return static_cast<std::uint64_t>(counters_.disk_bytes_peak);
   }
-  // Whether it has exceeded the disk space only with the worst case for those pages.
+  // Whether it has exceeded the disk space only with the worst case for its pages.
   [[nodiscard]] bool exceeded_by_estimate() const {
-    return exceeded() == Limit::kDisk && counters_.disk_bytes_peak <= counters_.disk_bytes_max;
+    return exceeded() == Limit::kDisk && counters_.exceeded_by != kRqliteNoWorstCase;
   }
   // The limit that a statement has exceeded since start().
   [[nodiscard]] Limit exceeded() const;

@@ -522,14 +522,121 @@ TEST_P(BudgetTest, CountOfRewrittenPagesDoesNotDependOnTheLayout) {
             packed);
 }
 
-TEST_P(BudgetTest, RewrittenRowsCountAfterASavepoint) {
-  prepare({"INSERT INTO t SELECT zeroblob(9000) FROM n LIMIT 500"});
-  const std::string some = "UPDATE t SET a = randomblob(9000) WHERE rowid < 80";
-  EXPECT_THAT(errors({{.sql = {some, some}, .transaction = true}}, {.disk_bytes = 1'000'000}),
-              ElementsAre("", ""));
-  EXPECT_THAT(errors({{.sql = {"SAVEPOINT a", some, "SAVEPOINT b", some}, .transaction = true}},
-                     {.disk_bytes = 1'000'000}),
-              ElementsAre("", "", "", kOutOfDisk));
+TEST_P(BudgetTest, ChangingItsOwnRowsCountsTheirPagesAgain) {
+  const char* some = "UPDATE t SET a = randomblob(1000) WHERE rowid % 4 = 0";
+  const auto errors_with = [this](std::vector<std::string> sql, std::uint64_t disk_bytes) {
+    prepare({"DELETE FROM t"});
+    const std::int64_t growth = machine_.machine().extent().growth;
+    return errors({{.sql = std::move(sql), .growth = growth}},
+                  {.disk_bytes = disk_bytes, .database_bytes = 1});
+  };
+  EXPECT_THAT(errors_with({kLargeInsert, some}, 6'000'000),
+              ElementsAre("", HasSubstr("keeps for a rollback")));
+  EXPECT_THAT(errors_with({kLargeInsert, some, some, some}, 7'000'000), Each(""));
+  EXPECT_THAT(errors_with({kLargeInsert, "UPDATE t SET a = 1 WHERE rowid < 9"}, 3'400'000),
+              Each(""));
+  // Within one statement, new pages are overwritten.
+  prepare({"CREATE INDEX i ON t(a)"});
+  EXPECT_THAT(errors_with({"INSERT INTO t SELECT randomblob(90) FROM n LIMIT 5000"}, 2'200'000),
+              Each(""));
+}
+
+TEST_P(BudgetTest, EachOpenSavepointCountsACopyOfTheDatabase) {
+  prepare({kLargeInsert});
+  const char* all = "UPDATE t SET a = randomblob(1000)";
+  constexpr sqlite::Budget kOneCopy{.disk_bytes = 3'000'000, .database_bytes = 1'700'000};
+  const auto errors_of = [&](std::vector<std::string> sql) {
+    const std::int64_t growth = machine_.machine().extent().growth;
+    return errors({{.sql = std::move(sql), .transaction = true, .growth = growth}}, kOneCopy);
+  };
+  EXPECT_THAT(errors_of({"SAVEPOINT a", all, all, "RELEASE a", "SAVEPOINT b", all}), Each(""));
+  EXPECT_THAT(errors_of({"SAVEPOINT a", all, "SAVEPOINT b", all}),
+              ElementsAre("", "", "", HasSubstr("keeps for a rollback")));
+}
+
+TEST_P(BudgetTest, OldRowsThatGrowAndShrinkAgainLeaveGaps) {
+  prepare({"INSERT INTO t SELECT zeroblob(50) FROM n LIMIT 2000", "CREATE VIEW jobs(k) AS SELECT 1",
+           "CREATE TRIGGER work INSTEAD OF INSERT ON jobs BEGIN "
+           "UPDATE t SET a = zeroblob(4000) WHERE rowid = new.k; "
+           "UPDATE t SET a = zeroblob(50) WHERE rowid = new.k - 3; END"});
+  const char* sql = "INSERT INTO jobs SELECT i FROM n LIMIT 1000";
+  EXPECT_THAT(error_of(sql, {.disk_bytes = 1'000'000, .database_bytes = 1}), HasSubstr("the gaps"));
+  EXPECT_EQ(error_of(sql, {.disk_bytes = 1'000'000}), "");
+}
+
+TEST_P(BudgetTest, WalAndJournalOfRandomRequestsFitIntoTheirCount) {
+  for (const std::uint64_t seed : seeds(10)) {
+    Random random(seed);
+    const auto blob = [&] {
+      const auto size = [&] { return random.below(random.chance(0.5) ? 100 : 4200); };
+      const std::uint64_t odd = size();
+      return fmt::format("randomblob(iif(k % 2, {}, {}))", odd, size());
+    };
+    const auto insert = [&](std::uint64_t rows) {
+      return fmt::format("INSERT INTO u(b) SELECT {} FROM (SELECT i AS k FROM n LIMIT {})", blob(),
+                         rows);
+    };
+    const std::string first_rows = insert(random.below(700));
+    const bool transaction = random.chance(0.5);
+    std::vector<std::string> sql = {insert(2000 + random.below(2000))};
+    for (int i = 0; i < 5; i++) {
+      const std::uint64_t kind = random.below(5);
+      const std::string some = fmt::format(" WHERE k % 8 < {}", 1 + random.below(7));
+      sql.push_back(kind == 0                  ? insert(random.below(2000))
+                    : kind == 1                ? "DELETE FROM u" + some
+                    : kind == 2 && transaction ? "SAVEPOINT a"
+                                               : "UPDATE u SET b = " + blob() + some);
+    }
+    SCOPED_TRACE(fmt::format("seed {}: {}", seed, ::testing::PrintToString(sql)));
+    // The space that the request takes, beyond the copy of the database that a leader holds back.
+    const auto space_with = [&](std::uint64_t disk_bytes) {
+      prepare({"DROP TABLE IF EXISTS u", "CREATE TABLE u(k INTEGER PRIMARY KEY, b NOT NULL)",
+               first_rows, "VACUUM"});
+      EXPECT_TRUE(machine_.snapshot().ok());
+      machine_.close();  // which gives back the space of the WAL
+      EXPECT_TRUE(machine_.open().ok());
+      const std::uint64_t database_bytes = *machine_.writer().connection().database_bytes();
+      const auto before = static_cast<std::int64_t>(files_.used_bytes() + database_bytes);
+      (void)machine_.take_largest_temporary_bytes();
+      const std::int64_t growth = machine_.machine().extent().growth;
+      errors({{.sql = sql, .transaction = transaction, .growth = growth}},
+             {.disk_bytes = disk_bytes, .database_bytes = database_bytes});
+      const std::uint64_t after = files_.used_bytes() + machine_.take_largest_temporary_bytes();
+      return static_cast<std::int64_t>(after) - before;
+    };
+    constexpr std::int64_t kUncountedBytes = 2'500'000;
+    const std::int64_t less = space_with(1 << 30) - kUncountedBytes;
+    ASSERT_TRUE(machine_.results[0][0].ok()) << text_of_last();
+    if (less <= 0) continue;
+    space_with(static_cast<std::uint64_t>(less));
+    EXPECT_THAT(text_of_last(), HasSubstr("the request exceeds its limit"));
+  }
+}
+
+TEST_P(BudgetTest, FullTextQueriesCountWhatTheyRead) {
+  for (const std::string module : {"fts4", "fts5"}) {
+    prepare({"DROP TABLE IF EXISTS f", "CREATE VIRTUAL TABLE f USING " + module + "(x)",
+             "INSERT INTO f SELECT 'w' || i FROM n LIMIT 20000"});
+    const auto searches_for = [](const std::string& terms) {
+      return "INSERT INTO t SELECT (SELECT 1 FROM f WHERE f MATCH '" + terms +
+             " x' || i) FROM n LIMIT 300";
+    };
+    EXPECT_EQ(error_of(searches_for("w77")), "") << module;
+    EXPECT_EQ(error_of(searches_for("w* w* w*")), kOutOfSteps) << module;
+  }
+}
+
+TEST_P(BudgetTest, SnippetsCountTheirTextAndTheirMatches) {
+  const auto words = [](int count) {
+    return fmt::format("replace(printf('%.{}c', 'a'), 'a', 'a ')", count);
+  };
+  prepare({"CREATE VIRTUAL TABLE f USING fts5(x)", "INSERT INTO f VALUES(" + words(9000) + ")",
+           "INSERT INTO f VALUES('b ' || replace(" + words(90'000) + ", 'a', 'c'))"});
+  const std::string snippet = "SELECT snippet(f, 0, '', '', '', 5) FROM f";
+  EXPECT_EQ(error_of("INSERT INTO t " + snippet + "('b')"), "");
+  EXPECT_EQ(error_of("INSERT INTO t " + snippet + "('a')"), kOutOfSteps);
+  EXPECT_EQ(error_of("INSERT INTO t SELECT (" + snippet + "('b') WHERE i) FROM n LIMIT 50"),
+            kOutOfSteps);
 }
 
 TEST_P(BudgetTest, VacuumIntoTakesNothingFromTheBudgetOfWrites) {

@@ -259,8 +259,10 @@ std::string RandomStatements::setup() {
 }
 
 std::string RandomStatements::endless() {
-  static constexpr std::array<const char*, 8> kAll{
+  static constexpr std::array<const char*, 10> kAll{
       "SELECT count(*) FROM numbers",
+      "SELECT sum((SELECT length(snippet(words, 0, i, '', '', 3)) FROM words('w*'))) FROM numbers",
+      "INSERT INTO log SELECT i, zeroblob(900) FROM numbers LIMIT 70; UPDATE log SET n = 1",
       "INSERT INTO circles VALUES(1)",
       "INSERT INTO log SELECT i, random() FROM numbers",
       "INSERT INTO log SELECT i, zeroblob(5000) FROM numbers",
@@ -276,7 +278,8 @@ sqlite::Budget RandomStatements::budget() {
     return random_.chance(0.1) ? 100 + random_.below(tight) : ample + random_.below(ample);
   };
   return {up_to(2000, 100'000), up_to(2000, 200'000), up_to(2000, 100'000),
-          random_.chance(0.5) ? up_to(2000, 100'000) : 0};
+          random_.chance(0.5) ? up_to(2000, 100'000) : 0,
+          random_.chance(0.8) ? up_to(2000, 100'000) : 0};
 }
 
 std::string RandomStatements::read() {

@@ -14,7 +14,7 @@ constexpr Resources kUsualNode{.write_timeout = std::chrono::seconds(10),
                                .free_bytes = 100 * kGiga};
 
 TEST(ResourcesTest, BudgetFollowsTimeoutDiskAndMemory) {
-  EXPECT_EQ(kUsualNode.budget_for(0), (sqlite::Budget{10 * kGiga, 90 * kGiga, kGiga}));
+  EXPECT_EQ(kUsualNode.budget_for(0), (sqlite::Budget{10 * kGiga, 90 * kGiga, kGiga, 0, 1}));
 }
 
 TEST(ResourcesTest, WhatIsUnknownOrSwitchedOffSetsNoLimit) {
@@ -55,12 +55,13 @@ TEST(ResourcesTest, BudgetCountsUnusedSpaceOnlyForTheFileThatHasIt) {
 
 TEST(ResourcesTest, SpaceIsShortUnlessAllPagesFitBesideTheBudget) {
   Resources node = kUsualNode;
-  node.database_bytes = 28 * kGiga;
+  node.database_bytes = 19 * kGiga;
   EXPECT_FALSE(node.is_short_of_space());
-  EXPECT_EQ(node.budget_for(0).disk_bytes, 72 * kGiga);
+  EXPECT_EQ(node.budget_for(0).disk_bytes, 81 * kGiga);
   EXPECT_EQ(node.budget_for(0).rewritten_bytes, 0U);
-  node.database_bytes = 29 * kGiga;
-  EXPECT_EQ(node.budget_for(0).rewritten_bytes, 87 * kGiga);
+  EXPECT_EQ(node.budget_for(0).database_bytes, 19 * kGiga);
+  node.database_bytes = 21 * kGiga;
+  EXPECT_EQ(node.budget_for(0).rewritten_bytes, 63 * kGiga);
   EXPECT_TRUE(node.is_short_of_space());
   EXPECT_FALSE(node.is_disk_full());
 }

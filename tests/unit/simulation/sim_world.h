@@ -105,7 +105,8 @@ struct SimWorld {
             .budget = {.steps = 10'000'000,
                        .disk_bytes = 10'000'000,
                        .memory_bytes = 1'000'000,
-                       .rewritten_bytes = 5'000'000},
+                       .rewritten_bytes = 5'000'000,
+                       .database_bytes = 100'000},
             .growth = 0};
   }
 

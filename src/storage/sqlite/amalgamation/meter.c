@@ -357,16 +357,40 @@ int64_t rqlite_gap_bytes(const struct RqliteGaps *gaps, int64_t row_bytes) {
   return MIN(gaps->shrunk_bytes + MIN(gaps->deleted_bytes, MAX(row_bytes, 0) / 2), gaps->bytes_max);
 }
 
-static int64_t with_gaps(const struct RqliteMeter *meter) {
-  return meter->disk_bytes + rqlite_gap_bytes(&meter->gaps, meter->database_bytes);
+static int64_t gap_bytes(const struct RqliteMeter *meter) {
+  return rqlite_gap_bytes(&meter->gaps, meter->database_bytes);
+}
+
+// Called before each statement of a request. Pages that the statement adds itself need no copy.
+void rqlite_begin_statement(sqlite3 *db) {
+  struct RqliteMeter *meter = &db->meter;
+  struct RqlitePageCopies *copies = &meter->copies;
+  if (copies->database_bytes == 0) return;
+  copies->new_bytes = MAX(copies->new_bytes, meter->database_bytes + gap_bytes(meter));
+  copies->bytes_max = copies->new_bytes;
+  // A request with savepoints runs alone. Others may run inside of one, on some members.
+  if (!meter->has_opened_savepoint || db->nSavepoint == 0) {
+    copies->rewritten_before = meter->rewritten_bytes;
+    return;
+  }
+  const int64_t journal_bytes = (copies->database_bytes + copies->new_bytes) / 4 * 5;  // savepoint_journal.c
+  copies->bytes_max += MIN(journal_bytes, LARGEST_INT64 / 8 / db->nSavepoint) * db->nSavepoint;
 }
 
 static int check_disk(struct RqliteMeter *meter) {
   // A small write always has the space for its pages, as it has for its rows.
   const int64_t free_bytes = 2 << 20;
-  const int64_t rewritten = MIN(MAX(meter->rewritten_bytes - free_bytes, 0), meter->rewritten_bytes_max);
-  if (with_gaps(meter) + rewritten <= meter->disk_bytes_max) return SQLITE_OK;
-  meter->has_exceeded_by_gaps = meter->disk_bytes + rewritten <= meter->disk_bytes_max;
+  const int64_t rows = meter->disk_bytes + gap_bytes(meter);
+  const int64_t all = MAX(meter->rewritten_bytes - free_bytes, 0);
+  const int64_t rewritten = MIN(all, meter->rewritten_bytes_max);
+  const int64_t copied = MIN(meter->rewritten_bytes - meter->copies.rewritten_before, meter->copies.bytes_max);
+  const int64_t left = meter->disk_bytes_max - rows;
+  meter->disk_bytes_peak = MAX(meter->disk_bytes_peak, rows);
+  if (MIN(all, rewritten + copied) <= left) return SQLITE_OK;
+  meter->exceeded_by = meter->disk_bytes > meter->disk_bytes_max ? kRqliteNoWorstCase
+                       : left < 0                                ? kRqliteWorstGaps
+                       : left < rewritten                        ? kRqliteWorstRewrites
+                                                                 : kRqliteWorstCopies;
   stop_meter(meter, kRqliteMeterDisk);
   return SQLITE_INTERRUPT;
 }
@@ -374,7 +398,6 @@ static int check_disk(struct RqliteMeter *meter) {
 static int charge(struct RqliteMeter *meter, int64_t *charged, int64_t bytes) {
   *charged += bytes;
   meter->disk_bytes += bytes;
-  meter->disk_bytes_peak = MAX(meter->disk_bytes_peak, with_gaps(meter));
   return check_disk(meter);
 }
 
@@ -392,7 +415,7 @@ static struct RqliteDiskMark disk_mark(const sqlite3 *db) {
 
 // Called by SAVEPOINT, whose journal keeps each page that is written again.
 static struct RqliteDiskMark open_savepoint(sqlite3 *db) {
-  if (counts(db) && db->nVdbeExec == 1) db->meter.charges_rewrites = 1;
+  if (counts(db) && db->nVdbeExec == 1) db->meter.has_opened_savepoint = 1;
   return disk_mark(db);
 }
 
@@ -427,13 +450,12 @@ static void refund_row(const MemPage *page, int64_t payload_bytes) {
   sqlite3 *db = page->pBt->db;
   // The inner pages of a table have no rows.
   if (!counts(db) || (page->intKey && !page->leaf)) return;
-  const int is_main = page->pBt == db->aDb[0].pBt->pBt;
   const int64_t bytes = disk_bytes_of_row(page->pBt, page->intKey, payload_bytes);
-  if (is_main) db->meter.growth -= bytes;
-  const int64_t refunded =
-      refund(db, charged_to(page->pBt), is_main && db->meter.charges_rewrites ? bytes / 2 : bytes);
-  // The rows that take its place still go through the WAL.
-  if (is_main) db->meter.rewritten_bytes += refunded;
+  if (page->pBt == db->aDb[0].pBt->pBt) db->meter.growth -= bytes;
+  int64_t *charged = charged_to(page->pBt);
+  const int64_t refunded = refund(db, charged, bytes);
+  // The rows that take its place still go through the WAL or a journal.
+  if (charged == &db->meter.database_bytes) db->meter.rewritten_bytes += refunded;
 }
 
 // Called after the refund for a row that another one replaces, or none if `new_bytes` is negative.
@@ -442,20 +464,25 @@ static void note_gap(const MemPage *page, int64_t charged_before, int64_t old_by
   BtShared *file = page->pBt;
   struct RqliteMeter *meter = &file->db->meter;
   if (!counts(file->db) || charged_to(file) != &meter->database_bytes) return;
-  if (new_bytes >= 0) meter->gaps.bytes_max -= PAGES_PER_INSERT * file->pageSize;  // it was no insert
+  const int64_t local = local_bytes_of_row(file, page->intKey, old_bytes);
+  const int64_t new_local = local_bytes_of_row(file, page->intKey, new_bytes);
+  // A larger row may split its page like a new one, unless a dry run has shown that the request fits.
+  const int may_split = new_local > local && meter->copies.database_bytes != 0;
+  if (new_bytes >= 0 && !may_split) meter->gaps.bytes_max -= PAGES_PER_INSERT * file->pageSize;
   const int64_t refunded = charged_before - meter->database_bytes;
   if (refunded == 0 || new_bytes == old_bytes) return;
-  const int64_t local = local_bytes_of_row(file, page->intKey, old_bytes);
   // Without such a row, its page is merged. Full-text tables delete many of them.
   if (new_bytes < 0 && 3 * local > 2 * file->usableSize) return;
   int64_t gap = share_of_page(file, local);
-  if (new_bytes >= 0) gap -= share_of_page(file, local_bytes_of_row(file, page->intKey, new_bytes));
+  if (new_bytes >= 0) gap -= share_of_page(file, new_local);
   *(new_bytes < 0 ? &meter->gaps.deleted_bytes : &meter->gaps.shrunk_bytes) += MIN(MAX(2 * gap, 0), refunded);
 }
 
-// Whether the key that `cursor` has searched is beyond all others. That does not depend on the pages.
+// Whether the key that `cursor` has searched is beyond all others, which does not depend on the pages. Such a
+// row counts no rewrite, unless savepoints may each keep a copy of the last page.
 static int is_append(BtCursor *cursor, int comparison) {
   const MemPage *page = cursor->pPage;
+  if (cursor->pBt->db->meter.has_opened_savepoint) return 0;
   if (cursor->eState != CURSOR_VALID) return 1;  // the b-tree is empty
   return comparison < 0 && page->leaf && cursor->ix + 1 == page->nCell && cursorOnLastPage(cursor);
 }
@@ -465,7 +492,7 @@ static int charge_rewrite(const BtCursor *cursor) {
   // A split writes three siblings and their parent, to the WAL and to a journal.
   const int pages = 8;
   sqlite3 *db = cursor->pBt->db;
-  if (!counts(db) || cursor->pBt != db->aDb[0].pBt->pBt) return SQLITE_OK;
+  if (!counts(db) || charged_to(cursor->pBt) != &db->meter.database_bytes) return SQLITE_OK;
   db->meter.rewritten_bytes += pages * cursor->pBt->pageSize;
   return check_disk(&db->meter);
 }

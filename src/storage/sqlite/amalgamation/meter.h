@@ -18,7 +18,24 @@ enum RqliteMeterStop {
 struct RqliteGaps {
   int64_t deleted_bytes;
   int64_t shrunk_bytes;
-  int64_t bytes_max;  // the most that the inserts of the request can have added
+  int64_t bytes_max;  // the most that new and larger rows can have added
+};
+
+// The earlier versions of pages, which a statement and each open savepoint keep for a rollback.
+struct RqlitePageCopies {
+  int64_t database_bytes;  // before the request; 0: no copies are counted
+  int64_t new_bytes;       // the most that the request had added when a statement began
+  int64_t bytes_max;       // of all copies but one of the database, which the leader holds back
+  int64_t
+      rewritten_before;  // rewritten_bytes when the statement, or the outermost savepoint, began
+};
+
+// Which worst case has taken a request over its disk space.
+enum RqliteWorstCase {
+  kRqliteNoWorstCase = 0,
+  kRqliteWorstGaps,
+  kRqliteWorstCopies,
+  kRqliteWorstRewrites
 };
 
 // The counts of the same names, at a point that a rollback can return to.
@@ -40,14 +57,15 @@ struct RqliteMeter {
   int64_t disk_bytes_max;
   int64_t disk_bytes;      // in all b-trees and sorters
   int64_t database_bytes;  // the part of these in the main and the temporary database
-  int charges_rewrites;    // a row that replaces another one still takes space in a savepoint's
-                           // journal
+  int has_opened_savepoint;
   struct RqliteGaps gaps;
-  int has_exceeded_by_gaps;  // set with kRqliteMeterDisk
+  enum RqliteWorstCase exceeded_by;  // set with kRqliteMeterDisk
   int64_t disk_bytes_peak;
-  // The worst case for pages that are written again. It adds to disk_bytes, up to its limit.
+  // The worst case for pages that are written again. It adds to disk_bytes, up to the sum of both
+  // limits.
   int64_t rewritten_bytes;
   int64_t rewritten_bytes_max;
+  struct RqlitePageCopies copies;
   // The rows that the main database has gained, less those that it has lost. Unlike the counts
   // above, it may be negative, and a rollback restores it exactly.
   int64_t growth;
