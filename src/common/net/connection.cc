@@ -1,10 +1,12 @@
 #include "common/net/connection.h"
 
 #include <algorithm>
+#include <boost/asio/buffer.hpp>
 #include <boost/asio/dispatch.hpp>
 #include <boost/asio/post.hpp>
 #include <utility>
 
+#include "common/base/check.h"
 #include "common/base/text.h"
 #include "common/net/beast_message.h"
 #include "common/net/connection_reply.h"
@@ -17,6 +19,10 @@ namespace {
 
 // A client must send this much of a body within the body timeout.
 constexpr std::size_t kBodyStepBytes = 4 * 1024;
+// A client must accept this much of a response within the write timeout.
+constexpr std::size_t kWriteStepBytes = 256 * 1024;
+// How long a refused client may continue to send.
+constexpr std::chrono::seconds kLinger{2};
 // So many requests in a row take a connection to the solo lane, or back.
 constexpr int kSoloRequests = 16;
 
@@ -33,7 +39,8 @@ Connection::Connection(Socket socket, Lane& home)
       common_(home.common),
       home_(home),
       lane_(&home),
-      reader_(common_.limits, common_.budget) {}
+      reader_(common_.limits, common_.budget),
+      writer_(common_.fixed_headers, common_.limits.large_bytes, common_.budget) {}
 
 Connection::~Connection() { leave_lane(); }
 
@@ -112,8 +119,8 @@ void Connection::on_handshake(const boost::system::error_code& error) {
 }
 
 void Connection::refuse_clear_text() {
-  output_ = "HTTP/1.0 400 Bad Request\r\n\r\nClient sent an HTTP request to an HTTPS server.\n";
-  write(true);
+  writer_.add_clear_text_refusal();
+  write();
 }
 
 void Connection::begin_request() {
@@ -202,7 +209,7 @@ void Connection::admit() {
 void Connection::on_admitted(Handler::Admission admission) {
   if (closing_) return;
   if (admission.refusal) {
-    keep_alive_ = false;
+    writer_.close_afterwards();
     return respond(std::move(*admission.refusal));
   }
   sink_ = std::move(admission.sink);
@@ -230,7 +237,7 @@ void Connection::pass_body_on() {
   auto passed = [this](const Status& status) {
     if (closing_) return;
     if (status.ok()) return read_on();
-    keep_alive_ = false;
+    writer_.close_afterwards();
     respond(Response::text(500, status.text()));
   };
   sink_->write(reader_.take_piece(), [self = shared_from_this(), passed](const Status& status) {
@@ -252,16 +259,16 @@ std::optional<Request> Connection::read_head() {
   request->client = client_.substr(0, client_.rfind(':'));
   has_asked_ = true;
   shows_login_ = reader_.fields().count(boost::beast::http::field::authorization) > 0;
-  keep_alive_ = reader_.keeps_alive();
-  // Handlers see a GET.
-  head_ = request->method == "HEAD";
-  if (head_) request->method = "GET";
+  ResponseWriter::Form form{reader_.keeps_alive(), reader_.is_http_1_0(),
+                            request->method != "HEAD"};
+  if (!form.has_body) request->method = "GET";  // for the handlers
   asks_to_upgrade_ = !request->upgrade.empty();
   if (!common_.reflected_origins.empty()) {
     const std::string_view origin = reader_.fields()[boost::beast::http::field::origin];
     const auto is_same = [&](const std::string& each) { return equal_ignoring_case(each, origin); };
-    reflected_origin_ = std::ranges::any_of(common_.reflected_origins, is_same) ? origin : "";
+    if (std::ranges::any_of(common_.reflected_origins, is_same)) form.reflected_origin = origin;
   }
+  writer_.set_form(std::move(form));
   return request;
 }
 
@@ -345,6 +352,168 @@ void Connection::close() {
   // A client that waits for data must not mistake this for a normal end.
   if (state_ == State::kIdle) socket_.say_end_now();
   socket_.close();
+}
+
+void Connection::call_if_gone(std::function<void()> gone) { gone_ = std::move(gone); }
+
+void Connection::call_later(std::chrono::nanoseconds delay, std::function<void()> late) {
+  has_timer_ = true;
+  if (!timer_) timer_.emplace(executor());
+  timer_->expires_after(delay);
+  timer_->async_wait([late = std::move(late)](const boost::system::error_code& cancelled) {
+    if (!cancelled) late();
+  });
+}
+
+bool Connection::begin_answer(int status) {
+  if (std::exchange(has_timer_, false)) timer_->cancel();
+  gone_ = nullptr;
+  if (closing_) return false;
+  reader_.give_back();
+  if (lane_->stopping) writer_.close_afterwards();
+  if (status < 400) has_login_ = has_login_ || shows_login_;
+  if (status == 401) has_login_ = false;
+  return true;
+}
+
+void Connection::respond(Response response) {
+  if (!begin_answer(response.status)) return;
+  writer_.add_response(std::move(response));
+  if (writer_.has_large_body()) socket_.keep_little_unsent();
+  write();
+}
+
+void Connection::begin_stream(Response head, std::shared_ptr<Outflow> outflow) {
+  if (!begin_answer(head.status)) return outflow->close();
+  if (writer_.add_stream_head(head)) {
+    // If this process is killed, the system must reset the connection, or a partial body would look
+    // complete.
+    if (writer_.is_ended_by_close()) socket_.break_off();
+    socket_.keep_little_unsent();
+    is_patient_ = head.is_patient;
+    outflow_ = std::move(outflow);
+    self_ = shared_from_this();
+  } else {
+    outflow->close();
+  }
+  write();
+}
+
+void Connection::send_stream() {
+  if (closing_ || !outflow_) return;
+  const Outflow::Taken taken = outflow_->take();
+  writer_.add_piece(taken.bytes);
+  switch (taken.end) {
+    case Outflow::End::kNotYet:
+      // Nothing to send yet. That is not the client's fault, so there is no deadline.
+      if (taken.bytes.empty()) {
+        deadline_ = TimePoint::max();
+        return;
+      }
+      break;
+    case Outflow::End::kFinished:
+      writer_.end_stream();
+      end_stream();
+      break;
+    case Outflow::End::kAbandoned:
+      // The missing end tells the client that the body is incomplete.
+      return close();
+  }
+  if (writer_.unsent().empty()) return on_written(0);
+  // Keep the deadline of the pieces before, unless the client had to wait for us.
+  if (deadline_ == TimePoint::max()) begin_write_step();
+  write_some();
+}
+
+std::shared_ptr<Connection> Connection::end_stream() {
+  if (outflow_) std::exchange(outflow_, nullptr)->close();
+  return std::exchange(self_, nullptr);
+}
+
+void Connection::upgrade(std::string_view protocol, Response head, Reply::Takeover then) {
+  CHECK(asks_to_upgrade_);  // otherwise the client would not understand the response
+  if (lane_->stopping) return respond(Response::text(503, "shutting down"));
+  if (!begin_answer(head.status)) return;
+  writer_.add_upgrade(protocol, head);
+  takeover_ = std::move(then);
+  write();
+}
+
+void Connection::hand_over() {
+  closing_ = true;  // only this object is done: the socket stays open
+  const Reply::Takeover then = std::exchange(takeover_, nullptr);
+  then(std::make_unique<Socket>(std::move(socket_)), reader_.take_rest());
+}
+
+void Connection::answer_for_server() {
+  if (lane_->stopping) writer_.close_afterwards();
+  writer_.add_server_options();
+  reader_.give_back();
+  write();
+}
+
+void Connection::refuse(const RequestReader::Refusal& refusal) {
+  // The rest of the request is not needed.
+  reader_.drop();
+  writer_.add_refusal(refusal.status, refusal.reason, refusal.body);
+  write();
+}
+
+void Connection::write() {
+  state_ = State::kWriting;
+  begin_write_step();
+  write_some();
+}
+
+void Connection::begin_write_step() {
+  written_in_step_ = 0;
+  // For a patient response, TCP detects a client that is gone.
+  const bool is_patient = outflow_ && is_patient_;
+  deadline_ = is_patient ? TimePoint::max() : after(common_.limits.write_timeout);
+}
+
+void Connection::write_some() {
+  const BytesView unsent = writer_.unsent();
+  socket_.async_write_some(
+      asio::buffer(unsent.data(), unsent.size()),
+      [self = shared_from_this()](const boost::system::error_code& error, std::size_t bytes) {
+        if (self->closing_) return;
+        error ? self->close() : self->on_written(bytes);
+      });
+}
+
+void Connection::on_written(std::size_t bytes) {
+  writer_.note_sent(bytes);
+  written_in_step_ += bytes;
+  if (written_in_step_ >= kWriteStepBytes) begin_write_step();
+  if (!writer_.unsent().empty()) return write_some();
+  if (outflow_) return send_stream();
+  if (takeover_) return hand_over();
+  writer_.closes() ? end() : begin_request();
+}
+
+void Connection::end() {
+  if (writer_.is_ended_by_close()) socket_.end_in_order();
+  socket_.async_end([self = shared_from_this()](const boost::system::error_code&, std::size_t) {
+    if (!self->closing_) self->on_end();
+  });
+}
+
+void Connection::on_end() {
+  if (received_) return close();
+  deadline_ = after(kLinger);
+  linger();
+}
+
+// A refused client may still be sending. Closing now would make the system reset the connection,
+// and the client might never see the answer.
+void Connection::linger() {
+  reader_.drop();
+  socket_.async_read_some(reader_.room(), [self = shared_from_this()](
+                                              const boost::system::error_code& error, std::size_t) {
+    if (error || self->closing_) return self->close();
+    self->linger();
+  });
 }
 
 }  // namespace rqlite::net

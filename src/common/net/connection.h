@@ -20,6 +20,7 @@
 #include "common/net/connection_reply.h"
 #include "common/net/message.h"
 #include "common/net/request_reader.h"
+#include "common/net/response_writer.h"
 #include "common/net/server.h"
 #include "common/net/socket.h"
 #include "common/net/tls_context.h"
@@ -149,21 +150,18 @@ class Connection final : public std::enable_shared_from_this<Connection> {
   // Does the work that the handler has offered, which usually answers the request.
   void work_for_answer(InlineCommit& work, bool is_answered);
 
-  // Cancels the callbacks of the request. Returns false if the connection is closed.
-  bool begin_answer();
-  // Appends the status line and headers to output_. Returns whether the connection closes after the
-  // response.
-  bool start_output(const Response& response);
-  // Appends a piece of the body, as a chunk if the body is chunked.
-  void append_piece(BytesView piece);
+  // Cancels the callbacks of the request, whose response has `status`. Returns false if the
+  // connection is closed.
+  bool begin_answer(int status);
   void answer_for_server();
   void refuse(const RequestReader::Refusal& refusal);
-  // Writes output_, then continues with the stream, the upgrade, the next request or the end.
-  void write(bool close_after);
+  // Sends what writer_ has, then continues with the stream, the upgrade, the next request or the
+  // end.
+  void write();
   void write_some();
   // Restarts the write timeout.
   void begin_write_step();
-  void on_written();
+  void on_written(std::size_t bytes);
   // Releases the producer of the body. Returns self_, which the caller may need to stay alive.
   std::shared_ptr<Connection> end_stream();
   void hand_over();
@@ -191,10 +189,7 @@ class Connection final : public std::enable_shared_from_this<Connection> {
   bool has_asked_ = false;    // the client has sent a request
   bool has_login_ = false;    // one with a login was answered, and none was refused since
   bool shows_login_ = false;  // the current one has a login
-  bool keep_alive_ = true;
-  bool head_ = false;  // a HEAD request: the response has no body
   bool asks_to_upgrade_ = false;
-  std::string reflected_origin_;      // for the response; empty: none
   std::size_t received_in_step_ = 0;  // body bytes since the deadline was last set
   std::shared_ptr<BodySink> sink_;    // receives the body, unless it stays in memory
   // For the current request.
@@ -202,18 +197,12 @@ class Connection final : public std::enable_shared_from_this<Connection> {
   std::function<void()> gone_;                      // called if the client disconnects
   bool has_timer_ = false;                          // timer_ is set
 
-  std::string output_;
-  Bytes large_body_;  // follows output_; it would take long to copy
-  MemoryBudget::Share output_share_{common_.budget};
-  std::size_t written_ = 0;          // of output_
-  std::size_t written_in_step_ = 0;  // response bytes since the deadline was last set
-  bool close_after_ = false;
+  ResponseWriter writer_;
+  std::size_t written_in_step_ = 0;   // response bytes since the deadline was last set
   std::shared_ptr<Outflow> outflow_;  // of a body that is still being produced
   std::shared_ptr<Connection> self_;  // set with outflow_: nothing else may hold the connection
-  bool chunked_ = false;
-  bool ends_body_ = false;    // closing the connection ends the body
-  bool is_patient_ = false;   // as Response::is_patient
-  Reply::Takeover takeover_;  // set while the 101 response is being written
+  bool is_patient_ = false;           // as Response::is_patient
+  Reply::Takeover takeover_;          // set while the 101 response is being written
 };
 
 }  // namespace rqlite::net
