@@ -5,7 +5,9 @@
 
 #include "common/base/check.h"
 #include "common/base/log.h"
+#include "common/base/random.h"
 #include "storage/snapshot/frozen_main.h"
+#include "storage/snapshot/outside_readers.h"
 #include "storage/snapshot/recovery.h"
 #include "storage/snapshot/wal_drain.h"
 #include "storage/snapshot/wal_format.h"
@@ -23,6 +25,8 @@ constexpr std::chrono::milliseconds kRetryWhenFull = 1s;
 constexpr std::chrono::milliseconds kGrownHoldMax = 1s;
 // Each attempt makes the reads of this node wait, and another program may read for long.
 constexpr std::chrono::milliseconds kDrainAgainAfter = 10s;
+// After a failed attempt to move to new files.
+constexpr std::chrono::milliseconds kMoveAgainAfter = 1min;
 
 Status reads_block_drain() {
   return {Code::kDiskFull, "disk is full, and a read keeps the WAL from being moved in pieces"};
@@ -35,12 +39,12 @@ Snapshotter::Snapshotter(Dependencies deps, const DatabaseFiles& paths, Options 
     : deps_(std::move(deps)),
       paths_(paths),
       options_(options),
-      base_vfs_(base_vfs),
       past_(std::make_shared<Past>(options.past_bytes_max)),
       readers_({deps_.files, deps_.copier, deps_.clock, deps_.wake, paths.scratch(),
                 options.wal_bytes_for_reads, counters_.copies}),
       main_syncs_(sqlite::DatabaseFile::kMain, options.unsynced_main_bytes_max, at_once_, *past_),
       wal_syncs_(sqlite::DatabaseFile::kWal, options.unsynced_wal_bytes_max, deps_.helper, *past_),
+      open_(deps_.files, paths, base_vfs),
       last_(std::move(last)) {
   next_look_ = due_ = later(deps_.clock.now(), options_.interval);
   deps_.writer.set_watcher(&wal_syncs_);
@@ -52,8 +56,7 @@ Snapshotter::~Snapshotter() {
   if (copy_) copy_->cancel();
   wait_for_helper();
   drop_copy();
-  close_guard();
-  guard_.reset();
+  open_.close_guard();
   if (deps_.observer != nullptr) deps_.observer->on_close();
 }
 
@@ -63,45 +66,18 @@ Result<std::unique_ptr<Snapshotter>> Snapshotter::open(Dependencies deps,
                                                        const char* base_vfs) {
   std::unique_ptr<Snapshotter> made(
       new Snapshotter(std::move(deps), paths, options, last, base_vfs));
-  if (Status status = made->open_files(); !status.ok()) return status;
+  RETURN_IF_ERROR(made->open_.open());
+  made->use_open_files();
   if (Observer* observer = made->observer()) {
-    observer->on_open(last, {made->main_file_, made->page_bytes_});
+    observer->on_open(last, {made->open_.main(), made->open_.page_bytes()});
   }
   return made;
 }
 
-Status Snapshotter::open_files() {
-  // The guard's connection stays open, which keeps SQLite's shared memory in place while the
-  // writer's connection is replaced.
-  Result<std::unique_ptr<sqlite::Connection>> guard =
-      sqlite::Connection::open_reader(paths_.main(), false, base_vfs_);
-  if (!guard.ok()) return guard.error();
-  guard_ = std::move(*guard);
-  Result<std::unique_ptr<sqlite::Connection>> checkpointer =
-      sqlite::Connection::open_writer(paths_.main(), checkpoint_vfs_, false);
-  if (!checkpointer.ok()) return checkpointer.error();
-  checkpointer_ = std::move(*checkpointer);
-  Result<std::uint64_t> page_bytes = guard_->page_bytes();
-  if (!page_bytes.ok()) return page_bytes.error();
-  page_bytes_ = *page_bytes;
-  // Opened once and kept open: closing any descriptor of a file releases all locks that this
-  // process holds on it, including SQLite's.
-  FileSystem& files = deps_.files;
-  Result<std::unique_ptr<File>> main = files.open(paths_.main(), FileSystem::Open::kExisting);
-  if (!main.ok()) return main.error();
-  main_file_ = std::move(*main);
-  Result<std::unique_ptr<File>> wal = files.open(paths_.wal(), FileSystem::Open::kExisting);
-  if (!wal.ok()) return wal.error();
-  wal_file_ = std::move(*wal);
-  past_->open(main_file_, wal_file_);
-  main_syncs_.open(main_file_);
-  wal_syncs_.open(wal_file_);
-  // Where the file system allows it. Later, the second name must not be that of an earlier WAL.
-  (void)files.link(paths_.wal(), paths_.kept_wal());
-  RETURN_IF_ERROR(files.sync_directory(paths_.raft()));
-  // The initial main file and both file names must be as durable as what follows.
-  RETURN_IF_ERROR(main_file_->sync_data());
-  return files.sync_directory(paths_.directory);
+void Snapshotter::use_open_files() {
+  past_->open(open_.main(), open_.wal());
+  main_syncs_.open(open_.main());
+  wal_syncs_.open(open_.wal());
 }
 
 void Snapshotter::wait_for_helper() {
@@ -117,7 +93,7 @@ void Snapshotter::abandon_this() {
   bool ready = false;
   const Status left = take_helper_result(ready);
   if (phase_ == Phase::kSavingOutcomes && !left.ok()) deps_.outcomes.drop_unsaved();
-  close_guard();
+  open_.close_guard();
   phase_ = Phase::kIdle;
 }
 
@@ -127,7 +103,7 @@ Status Snapshotter::take_now(const Applied& applied) {
   abandon_this();
   RETURN_IF_ERROR(renew_guard());
   Status status = move_all(applied);
-  if (status.ok()) close_guard();
+  if (status.ok()) open_.close_guard();
   if (status.code() == Code::kUnavailable) deps_.end_reads();
   return status;
 }
@@ -146,7 +122,7 @@ Result<std::unique_ptr<View>> Snapshotter::take_view(raft::Index index) {
   std::optional<sqlite::WalIndex> wal = writer.connection().wal_index();
   if (!wal) return Status(Code::kUnavailable, "the index of the WAL cannot be read");
   return past_->take_view(
-      std::move(wal->regions), wal_bytes(wal->frames, page_bytes_),
+      std::move(wal->regions), wal_bytes(wal->frames, open_.page_bytes()),
       {index, writer.schema_generation(), writer.foreign_keys(), writer.connection().counters()},
       has_grown() ? 2 * grown_wal_bytes_ : 0);
 }
@@ -160,7 +136,7 @@ void Snapshotter::request(Callback done) {
 }
 
 std::uint64_t Snapshotter::wal_bytes_now() const {
-  return wal_bytes(deps_.writer.connection().wal_position().frames, page_bytes_);
+  return wal_bytes(deps_.writer.connection().wal_position().frames, open_.page_bytes());
 }
 
 // Whether anything was written since the WAL was copied completely. If not, the WAL may still hold
@@ -196,15 +172,15 @@ bool Snapshotter::is_for_wal(const Applied& applied) const {
 }
 
 Status Snapshotter::checkpoint(sqlite::FileWatcher& watcher) {
-  checkpoint_vfs_.set_watcher(&watcher);
+  open_.watch_checkpoints(watcher);
   const TimePoint start = deps_.clock.now();
-  const Result<std::uint64_t> main_bytes = main_file_->size();
+  const Result<std::uint64_t> main_bytes = open_.main()->size();
   if (!main_bytes.ok()) return main_bytes.error();
   past_->begin_checkpoint(intent_.wal_bytes);
-  const Result<sqlite::Connection::Checkpoint> done = checkpointer_->checkpoint_passive();
+  const Result<sqlite::Connection::Checkpoint> done = open_.checkpointer().checkpoint_passive();
   if (done.status().code() == Code::kDiskFull) {
     // The new pages stay in the WAL, so their copies would only keep the disk full.
-    (void)main_file_->truncate(*main_bytes);
+    (void)open_.main()->truncate(*main_bytes);
   }
   past_->end_checkpoint();
   counters_.last_checkpoint_ns = (deps_.clock.now() - start).count();
@@ -216,7 +192,7 @@ Status Snapshotter::checkpoint(sqlite::FileWatcher& watcher) {
   if (done->copied_frames < 0) return readers_in_the_way();
   count(*done);
   const std::uint64_t copied =
-      wal_bytes(static_cast<std::uint64_t>(done->copied_frames), page_bytes_);
+      wal_bytes(static_cast<std::uint64_t>(done->copied_frames), open_.page_bytes());
   CHECK(copied <= intent_.wal_bytes);  // the guard reads at N, so no later frame is copied
   return copied == intent_.wal_bytes ? Status() : readers_in_the_way();
 }
@@ -227,7 +203,7 @@ std::uint64_t Snapshotter::free_bytes() const {
 
 std::uint64_t Snapshotter::main_growth_bytes() const {
   const std::uint64_t after = deps_.writer.connection().checkpointed_bytes();
-  const Result<std::uint64_t> now = main_file_->size();
+  const Result<std::uint64_t> now = open_.main()->size();
   return now.ok() ? after - std::min(after, *now) : 0;
 }
 
@@ -240,7 +216,7 @@ Status Snapshotter::checkpoint_or_drain() {
     if (!can_drain || copied.code() != Code::kDiskFull) return copied;
   }
   if (deps_.clock.now() < drain_not_before_) return reads_block_drain();
-  close_guard();
+  open_.close_guard();
   deps_.keep_out(true);
   Status status = drain();
   if (status.code() == Code::kFailed) return status;  // reads would find half a database
@@ -250,20 +226,21 @@ Status Snapshotter::checkpoint_or_drain() {
 }
 
 Status Snapshotter::drain() {
-  sqlite::WalLock lock(*checkpointer_);
+  sqlite::WalLock lock(open_.checkpointer());
   if (!lock.take(options_.drain_waits_for_reads, deps_.end_reads)) {
     drain_not_before_ = deps_.clock.now() + kDrainAgainAfter;
     return reads_block_drain();
   }
   log("snapshot", "moving the WAL in pieces, because the disk has no space for a copy. Reads wait");
   past_->close("the disk had no space for its pages");
-  const Status moved =
-      WalDrain(*main_file_, *wal_file_, deps_.slot, intent_).run([this] { return free_bytes(); });
+  const Status moved = WalDrain(*open_.main(), *open_.wal(), deps_.slot, intent_).run([this] {
+    return free_bytes();
+  });
   if (!moved.ok() && intent_.phase != SnapshotRecord::Phase::kIntent) {
     lock.keep();
     return {Code::kFailed, "moving the WAL: " + moved.text() + ". The next start continues"};
   }
-  past_->open(main_file_, wal_file_);
+  past_->open(open_.main(), open_.wal());
   RETURN_IF_ERROR(moved);
   lock.restart_wal();
   sqlite::Connection& writer = deps_.writer.connection();
@@ -325,7 +302,7 @@ Status Snapshotter::step(const Applied& applied) {
       if (deps_.observer != nullptr) deps_.observer->on_nothing_new();
       answer({{}, /*nothing_new=*/true});
     }
-    if (applied.index == last_.index) readers_.hand_out(main_file_, last_);
+    if (applied.index == last_.index) readers_.hand_out(open_.main(), last_);
     const bool held = readers_.is_read();
     if (held && !answering_.empty()) {
       answer({{Code::kUnavailable,
@@ -337,12 +314,12 @@ Status Snapshotter::step(const Applied& applied) {
       if (now >= next_look_) {
         next_look_ = later(now, options_.interval);
         readers_.end_copies_if_full();
-        std::erase_if(left_, [](const Left& each) { return !each.guard->is_open_elsewhere(); });
+        open_.close_replaced();
       }
       due_ = next_look_;
     }
     const TimePoint next = readers_.make_way(
-        main_file_, {[&] { return is_wanted(applied); }, [this] { return wal_bytes_now(); }});
+        open_.main(), {[&] { return is_wanted(applied); }, [this] { return wal_bytes_now(); }});
     due_ = std::min(due_, next);
     shrink_wal();
     rounds_ = 0;
@@ -381,12 +358,12 @@ void Snapshotter::take_requests() {
 
 void Snapshotter::shrink_wal() {
   const sqlite::Connection::WalPosition at = deps_.writer.connection().wal_position();
-  const WalShrinker::Wal wal{wal_bytes(at.frames, page_bytes_), at.commits};
+  const WalShrinker::Wal wal{wal_bytes(at.frames, open_.page_bytes()), at.commits};
   if (const std::optional<std::uint64_t> size =
           shrinker_.cut(deps_.clock.now(), wal, [this] { return free_bytes(); })) {
     past_->before_truncate(sqlite::DatabaseFile::kWal, *size);
     // If this fails, the file keeps its size until the next snapshot.
-    if (!wal_file_->truncate(*size).ok()) shrinker_.set_file_bytes(0);
+    if (!open_.wal()->truncate(*size).ok()) shrinker_.set_file_bytes(0);
   }
   due_ = std::min(due_, shrinker_.due());
 }
@@ -419,7 +396,7 @@ void Snapshotter::note_wal_pages() {
 
 Status Snapshotter::announce(bool replaced) {
   if (deps_.observer != nullptr)
-    deps_.observer->on_snapshot(last_, {main_file_, page_bytes_}, replaced);
+    deps_.observer->on_snapshot(last_, {open_.main(), open_.page_bytes()}, replaced);
   deps_.on_taken(last_, replaced);
   return deps_.journal.drop_old();
 }
@@ -490,7 +467,7 @@ Status Snapshotter::make_intent(const Applied& applied) {
   intent_.wal_bytes = wal_bytes_now();
   intent_.wal_header.resize(kWalHeaderBytes);
   Result<std::size_t> got =
-      wal_file_->read(0, intent_.wal_header.data(), intent_.wal_header.size());
+      open_.wal()->read(0, intent_.wal_header.data(), intent_.wal_header.size());
   if (!got.ok()) return got.error();
   return *got == kWalHeaderBytes ? Status() : Status(Code::kFailed, "the WAL has no header");
 }
@@ -522,7 +499,7 @@ Status Snapshotter::finish(const Applied& applied) {
 
 void Snapshotter::note_taken(TimePoint start) {
   held_for(deps_.clock.now() - start);
-  close_guard();
+  open_.close_guard();
   phase_ = Phase::kIdle;
   disk_full_ = false;
   counters_.taken++;
@@ -541,7 +518,7 @@ void Snapshotter::note_taken(TimePoint start) {
   readers_.put_off_deadlines(now - began_);
   // No write has come since the snapshot's index, so it also serves those who have asked meanwhile.
   readers_.take_requests();
-  readers_.hand_out(main_file_, last_);
+  readers_.hand_out(open_.main(), last_);
 }
 
 Status Snapshotter::move_all(const Applied& applied) {
@@ -556,7 +533,8 @@ Status Snapshotter::move_all(const Applied& applied) {
     missed_restart_ = std::exchange(moved_wal_header_, intent_.wal_header) == intent_.wal_header &&
                       !intent_.wal_header.empty();
     if (missed_restart_) counters_.missed_restarts++;
-    if (Result<std::uint64_t> size = wal_file_->size(); size.ok()) shrinker_.set_file_bytes(*size);
+    if (Result<std::uint64_t> size = open_.wal()->size(); size.ok())
+      shrinker_.set_file_bytes(*size);
   } else {
     // The entries since the last snapshot wrote nothing, so the main file is also current for them.
     intent_ = last_;
@@ -617,20 +595,146 @@ Status Snapshotter::take_helper_result(bool& ready) {
 }
 
 Status Snapshotter::renew_guard() {
-  const std::uint64_t commits = deps_.writer.connection().wal_position().commits;
-  // If nothing was written since, a new guard might find all frames copied and not hold the WAL.
-  if (guarding_ && commits == guarded_commits_) return {};
-  close_guard();
-  guarding_ = true;
-  guarded_commits_ = commits;
-  // A transaction's view begins with its first read. This one does not parse the schema.
-  return sqlite::status_of(guard_->execute("BEGIN; PRAGMA schema_version"), "snapshot");
+  return open_.renew_guard(deps_.writer.connection().wal_position().commits);
 }
 
-void Snapshotter::close_guard() {
-  if (!std::exchange(guarding_, false)) return;
-  // An error here cannot leave the read transaction open.
-  (void)guard_->execute("ROLLBACK");
+Status Snapshotter::check_set_aside(const command::Replacement& file) {
+  const std::string path = paths_.set_aside(file.file);
+  Result<std::unique_ptr<File>> opened = deps_.files.open(path, FileSystem::Open::kReadOnly);
+  if (!opened.ok()) return opened.error();
+  Result<std::uint64_t> size = (*opened)->size();
+  if (!size.ok()) return size.error();
+  if (*size == file.bytes) return {};
+  return {Code::kFailed, path + " is not the file that was to replace the database"};
+}
+
+Status Snapshotter::replace_database(const Applied& applied,
+                                     const command::Replacement& replacement) {
+  RETURN_IF_ERROR(check_set_aside(replacement));
+  abandon_this();
+  SnapshotRecord record;
+  RETURN_IF_ERROR(note_state(applied, record));
+  // The budgets of the next entries still refer to the growth.
+  record.state.session = {
+      .counters = {}, .foreign_keys = {}, .growth = applied.state.session.growth};
+  RETURN_IF_ERROR(exchange(record, replacement, Lineage::kLoaded));
+  return taken_over(std::move(record), /*replaced=*/true);
+}
+
+Status Snapshotter::install(const ReceivedSnapshot& received) {
+  if (received.file) RETURN_IF_ERROR(check_set_aside(*received.file));
+  abandon_this();
+  if (!deps_.outcomes.replace(received.record.state.positions, known_nodes(received.record.state),
+                              received.kept))
+    return dedup::unknown_outcomes();
+  RETURN_IF_ERROR(deps_.journal.rewrite(deps_.outcomes.take_all()));
+  SnapshotRecord record = received.record;
+  record.state.journal = deps_.journal.extent();
+  if (received.file) {
+    RETURN_IF_ERROR(exchange(record, *received.file, Lineage::kInstalled));
+  } else {
+    RETURN_IF_ERROR(deps_.slot.replace(encode_snapshot_record(record)));
+  }
+  return taken_over(std::move(record), /*replaced=*/true);
+}
+
+Status Snapshotter::exchange(SnapshotRecord record, const command::Replacement& file,
+                             Lineage lineage) {
+  record.phase = SnapshotRecord::Phase::kReplace;
+  record.replacement = file.file;
+  note_wal_pages();
+  RETURN_IF_ERROR(put_record(record, lineage));
+
+  // The point of no return: after a crash, the next start completes the replacement.
+  deps_.keep_out(true);
+  past_->close("the database's files were replaced");
+  main_syncs_.close();
+  wal_syncs_.close();
+  Status status = open_.replace_by(file.file, deps_.writer, record.state.session);
+  if (status.ok()) use_open_files();
+  record.complete();
+  if (status.ok()) status = deps_.slot.replace(encode_snapshot_record(record));
+  if (!status.ok()) return {Code::kFailed, "replacing the database: " + status.text()};
+  deps_.keep_out(false);
+  return {};
+}
+
+Status Snapshotter::taken_over(SnapshotRecord record, bool replaced) {
+  if (replaced) counters_.exchanged++;
+  last_ = std::move(record);
+  log_bytes_ = copied_bytes_ = 0;
+  shrinker_.set_file_bytes(0);
+  moved_commits_ = deps_.writer.connection().wal_position().commits;
+  moved_wal_header_.clear();
+  missed_restart_ = false;
+  over_limit_since_.reset();
+  return announce(replaced);
+}
+
+void Snapshotter::end_or_leave_reads() {
+  if (wal_bytes_now() < options_.wal_bytes_for_reads) return;
+  deps_.end_reads();
+  const TimePoint now = deps_.clock.now();
+  if (!over_limit_since_) over_limit_since_ = now;
+  moves_ = now >= *over_limit_since_ + options_.reads_end_within && now >= move_not_before_;
+}
+
+Status Snapshotter::begin_move() {
+  moves_ = false;
+  if (Status status = renew_guard(); !status.ok()) return give_up(status);
+  move_to_ = random_from_system();
+  copy_ = std::make_shared<MergedCopy>(deps_.files, paths_.set_aside(move_to_), open_.page_bytes());
+  phase_ = Phase::kMoving;
+  run_on(deps_.copier, [this, frames = deps_.writer.connection().wal_position().frames] {
+    return copy_->begin(*open_.main(), *open_.wal(), frames);
+  });
+  return {};
+}
+
+Status Snapshotter::go_on_moving(const Applied& applied) {
+  const std::uint64_t frames = deps_.writer.connection().wal_position().frames;
+  const std::uint64_t left = wal_bytes(frames - copy_->frames(), open_.page_bytes());
+  if (left > options_.held_bytes_max && ++rounds_ <= options_.rounds_max) {
+    run_on(deps_.copier, [this, frames] { return copy_->add(*open_.wal(), frames); });
+    return {};
+  }
+  const TimePoint start = deps_.clock.now();
+  SnapshotRecord record;
+  Status status = copy_->add(*open_.wal(), frames);
+  if (status.ok()) status = note_state(applied, record);
+  const Result<std::uint64_t> size = copy_->close();
+  if (status.ok()) status = size.status();
+  if (status.ok()) status = deps_.files.sync_directory(paths_.set_aside());
+  if (!status.ok()) return give_up_moving(status);
+  open_.close_guard();
+  const std::string who = outside_readers(deps_.files, paths_.shm());
+  status = exchange(record, {move_to_, *size}, Lineage::kApplied);
+  if (status.code() == Code::kDiskFull) return give_up_moving(status);
+  RETURN_IF_ERROR(status);
+  copy_.reset();
+  warn("snapshot",
+       "moved to new database files, because a read by {} blocked the old ones. They take up disk "
+       "space until that program has closed them",
+       who.empty() ? "another program" : who);
+  counters_.moved++;
+  RETURN_IF_ERROR(taken_over(std::move(record), /*replaced=*/false));
+  note_taken(start);
+  return {};
+}
+
+Status Snapshotter::give_up_moving(const Status& why) {
+  warn(
+      "snapshot",
+      "cannot move to new database files: {}. {} grows until all programs that read {} have exited",
+      why.text(), paths_.wal(), paths_.main());
+  drop_copy();
+  move_not_before_ = deps_.clock.now() + kMoveAgainAfter;
+  return give_up(readers_in_the_way());
+}
+
+void Snapshotter::drop_copy() {
+  if (!copy_) return;
+  deps_.copier.post([copy = std::exchange(copy_, nullptr)] { copy->discard(); });
 }
 
 }  // namespace rqlite::snapshot

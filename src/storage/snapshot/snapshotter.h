@@ -23,6 +23,7 @@
 #include "storage/snapshot/frozen_main.h"
 #include "storage/snapshot/merged_copy.h"
 #include "storage/snapshot/observer.h"
+#include "storage/snapshot/open_files.h"
 #include "storage/snapshot/pace.h"
 #include "storage/snapshot/past.h"
 #include "storage/snapshot/snapshot_record.h"
@@ -297,8 +298,6 @@ class Snapshotter {
   // Replaces the main file with the file set aside, whose content `record` describes. kDiskFull:
   // nothing has changed.
   Status exchange(SnapshotRecord record, const command::Replacement& file, Lineage lineage);
-  // Closes the files of the database, or keeps them in left_ if another program has them open.
-  void leave_old_files();
   // Makes `record`, of new files, the last snapshot. `replaced`: as for OnTaken.
   Status taken_over(SnapshotRecord record, bool replaced);
   // Readers have blocked a snapshot, or the WAL's restart. If the WAL is too large, ends those of
@@ -328,45 +327,28 @@ class Snapshotter {
   void run_on_helper(std::function<Status()> work) EXCLUDES(mutex_) {
     run_on(deps_.helper, std::move(work));
   }
-  // Opens this object's connections and the database's files, which must exist.
-  Status open_files();
+  // Gives the files that open_ has just opened to the other members.
+  void use_open_files();
   void wait_for_helper() EXCLUDES(mutex_);
   // Makes the guard read at the end of the WAL. Writer blocked, so that no write comes in between.
   Status renew_guard();
-  void close_guard();
 
   // Constant after construction.
   const Dependencies deps_;
   const DatabaseFiles& paths_;
   const Options options_;
-  const char* const base_vfs_;
-  std::uint64_t page_bytes_ = 4096;
 
   Counters counters_;
   const std::shared_ptr<Past> past_;  // shared with its views
 
   // Used only on the apply thread, except that the helper checkpoints and syncs the files.
-  std::shared_ptr<File> main_file_;
   MainFileReaders readers_;
-  std::shared_ptr<File> wal_file_;
   InlineExecutor at_once_;  // a checkpoint waits for its syncs, so it never outruns the disk
   WriteBehind main_syncs_;
   WriteBehind wal_syncs_;
   WalShrinker shrinker_{{options_.wal_bytes_kept, options_.wal_bytes_freed_at_once}};
-  sqlite::EntryVfs checkpoint_vfs_{base_vfs_};
-  std::unique_ptr<sqlite::Connection> checkpointer_;  // runs no statements
-  std::unique_ptr<sqlite::Connection> guard_;
-  bool guarding_ = false;
-  // Replaced databases that another program still has open. When it closes one, SQLite there
-  // deletes the WAL by its name, which is now that of the new WAL, unless this process has it open,
-  // too.
-  struct Left {
-    std::shared_ptr<File> main;  // closing it would release the guard's lock
-    std::unique_ptr<sqlite::Connection> guard;
-  };
-  std::vector<Left> left_;
-  std::uint64_t guarded_commits_ = 0;  // WAL position when the guard began to read
-  bool disk_full_ = false;             // at the last attempt
+  OpenFiles open_;          // after all that share its files, so that its connections close first
+  bool disk_full_ = false;  // at the last attempt
   Phase phase_ = Phase::kIdle;
   SnapshotRecord last_;                                       // complete
   SnapshotRecord intent_;                                     // of the snapshot in progress
