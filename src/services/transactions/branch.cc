@@ -177,7 +177,7 @@ Result<bool> Branch::begin(std::unique_ptr<snapshot::View> view, Record& record,
   const WatchScope watched(connection, with_size_limit(watch));
   MemoryScope memory(options_.budget, budget_, watch.is_over);
   if (!session.setup.empty()) error = connection.run_setup(session.setup);
-  (void)connection.take_setting_changed();
+  (void)connection.authorizer().take_setting_changed();
   if (error.ok()) error = connection.execute_prepared("BEGIN");
   RETURN_IF_ERROR(memory.status());
   if (!error.ok()) return why_ended(error.fault, error.text);
@@ -395,7 +395,7 @@ Status Branch::run_statement(const RequestReader& reader, Record& record,
   if (usual_limit) writer_->connection().limit_values(*usual_limit);
   vfs_.limit_reads(std::nullopt);
   const bool is_suspect = may_be_local(reader.sql()) && runner.ran_as_query();
-  const bool changes_setting = writer_->connection().take_setting_changed();
+  const bool changes_setting = writer_->connection().authorizer().take_setting_changed();
   if (fault != Fault::kNone) return why_ended(fault, result.error);
   RETURN_IF_ERROR(check_meter(result, record));
   RETURN_IF_ERROR(note_dropped_tables(reader.sql()));
@@ -436,7 +436,7 @@ Status Branch::check_meter(const StatementResult& result, Record& record) {
 }
 
 Status Branch::note_dropped_tables(BytesView sql) {
-  if (!connection().schema_changed()) return {};
+  if (!connection().authorizer().schema_changed()) return {};
   const sqlite::SqlShape shape = sqlite::shape_of(sql);
   if (shape.single && shape.first != sqlite::Keyword::kDefinition) return {};
   const sqlite::Error error = tables_.forget_dropped(writer_->connection());
@@ -444,7 +444,7 @@ Status Branch::note_dropped_tables(BytesView sql) {
 }
 
 bool Branch::may_be_local(BytesView sql) {
-  const bool is_local = writer_->connection().take_local_read();
+  const bool is_local = writer_->connection().authorizer().take_local_read();
   sqlite::StatementCache::Entry* cached = writer_->cache().find(sql);
   if (cached == nullptr || !cached->shape.single) {
     return is_local || sqlite::ends_with_local_report(sql);
@@ -463,7 +463,7 @@ Result<bool> Branch::has_local_result(BytesView sql) {
   // It is no PRAGMA, so preparing it again has no effect.
   sqlite::Error error;
   (void)writer_->connection().prepare(last, false, error);
-  const bool is_local = writer_->connection().take_local_read();
+  const bool is_local = writer_->connection().authorizer().take_local_read();
   if (!error.ok() && error.fault != Fault::kStatement) return why_ended(error.fault, error.text);
   return is_local;
 }
@@ -510,7 +510,7 @@ Status Branch::why_ended(Fault fault, const std::string& text) const {
 
 bool Branch::is_light() const {
   return !is_broken_ && excess_ == Excess::kNone && vfs_.bytes() <= kLightBytesMax &&
-         !connection().session_changed() && !connection().schema_changed();
+         !connection().session_changed() && !connection().authorizer().schema_changed();
 }
 
 bool Branch::end() {

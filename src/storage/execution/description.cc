@@ -23,9 +23,9 @@ void pass_part(QuerySink& sink, DescribedPart part, std::string_view name = {},
 sqlite::Error describe(sqlite::Connection& connection, BytesView sql, QuerySink& sink) {
   sqlite::Error error = connection.refresh_schema();
   if (!error.ok()) return error;
-  connection.ignore_settings(true);
+  connection.authorizer().rules().ignores_settings = true;
   const sqlite::Statement statement = connection.prepare(sql, false, error);
-  connection.ignore_settings(false);
+  connection.authorizer().rules().ignores_settings = false;
   if (!error.ok()) return error;
   sink.columns({"part", "name", "type"}, {"integer", "text", "text"});
   if (!statement.has_value()) return {};

@@ -485,7 +485,7 @@ bool RequestRunner::must_ungroup(StatementRunner& runner) {
   if (stays_in_group_) return writer_.connection().is_autocommit();
   const sqlite::Connection& connection = writer_.connection();
   return connection.is_autocommit() || connection.session_changed() ||
-         connection.schema_changed() || runner.take_virtual_table_written();
+         connection.authorizer().schema_changed() || runner.take_virtual_table_written();
 }
 
 }  // namespace rqlite::execution

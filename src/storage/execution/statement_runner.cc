@@ -360,7 +360,7 @@ Error StatementRunner::run_cached(sqlite::StatementCache::Entry& cached,
   Error error = run_one(cached.statement, cached.shape.first, parameters, used, result);
   cached.statement.clear_bindings();
   // SQLite reports this only while it prepares a statement, so keep it with the statement.
-  cached.writes_virtual_table |= connection_.take_virtual_table_written();
+  cached.writes_virtual_table |= connection_.authorizer().take_virtual_table_written();
   virtual_table_written_ |= cached.writes_virtual_table;
   return error;
 }
@@ -430,7 +430,7 @@ void StatementRunner::count_result(StatementResult& result) {
 }
 
 bool StatementRunner::take_virtual_table_written() {
-  const bool uncached = connection_.take_virtual_table_written();
+  const bool uncached = connection_.authorizer().take_virtual_table_written();
   return std::exchange(virtual_table_written_, false) || uncached;
 }
 
@@ -444,7 +444,7 @@ Error StatementRunner::run_one(Statement& statement, sqlite::Keyword keyword,
   // VACUUM attaches a file, which is forbidden to all other statements.
   const bool vacuums =
       keyword == sqlite::Keyword::kVacuum || keyword == sqlite::Keyword::kVacuumInto;
-  if (vacuums) connection_.set_vacuum_allowed(true);
+  if (vacuums) connection_.authorizer().rules().allows_vacuum = true;
   const std::int64_t rowid = vacuums ? connection_.last_insert_rowid() : 0;
   if (copies) {
     const Status may = sqlite::check_copy_here(statement.sql(), connection_.path());
@@ -455,7 +455,7 @@ Error StatementRunner::run_one(Statement& statement, sqlite::Keyword keyword,
   // Step before asking about the result: the first step may prepare the statement again.
   const Statement::Step first = error.ok() ? statement.step(error) : Statement::Step::kError;
   if (vacuums) {
-    connection_.set_vacuum_allowed(false);
+    connection_.authorizer().rules().allows_vacuum = false;
     // VACUUM changes it.
     connection_.set_last_insert_rowid(rowid);
   }

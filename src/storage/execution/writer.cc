@@ -95,10 +95,11 @@ Writer::Settings Writer::settings_of(const command::Header& entry) const {
 void Writer::apply_settings() {
   const bool shared = kept_foreign_keys_.value_or(settings_.foreign_keys);
   connection_->set_foreign_keys(own_ ? own_->foreign_keys.value_or(shared) : shared);
-  connection_->guard_transaction(own_ && own_->is_guarded);
   connection_->limit_temporary_data(own_ && own_->limits_commits);
-  connection_->hide_layout(settings_.level >= command::kSecondLevel);
-  connection_->judge_by_name(settings_.level < command::kFourthLevel);
+  sqlite::Authorizer::Rules& rules = connection_->authorizer().rules();
+  rules.guards_transaction = own_ && own_->is_guarded;
+  rules.hides_layout = settings_.level >= command::kSecondLevel;
+  rules.judges_by_name = settings_.level < command::kFourthLevel;
   connection_->hide_history(settings_.level >= command::kFourthLevel);
   connection_->allow_alter_column(settings_.level >= command::kFourthLevel);
   connection_->honor_late_foreign_keys_off(settings_.level >= command::kFourthLevel && own_ &&
@@ -139,7 +140,8 @@ void Writer::end_own_session() {
 
 sqlite::Error Writer::save_own_session(std::string& to) {
   command::Session session{connection_->last_insert_rowid(), connection_->changes()};
-  if ((own_ && own_->foreign_keys) || connection_->has_set("foreign_keys")) {
+  if ((own_ && own_->foreign_keys) ||
+      connection_->authorizer().settings().has_set("foreign_keys")) {
     session.foreign_keys = connection_->foreign_keys();
   }
   std::optional<std::string> setup;
@@ -236,7 +238,7 @@ Status Writer::end_request() {
 }
 
 Status Writer::plan_afresh() {
-  if (!connection_->take_schema_changed()) return {};
+  if (!connection_->authorizer().take_schema_changed()) return {};
   schema_generation_++;
   dry_runs_.reset();
   return sqlite::status_of(connection_->forget_schema(), "read the schema");

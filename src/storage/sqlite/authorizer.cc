@@ -1,4 +1,5 @@
-// What the statements of clients may do: SQLite's authorizer callback, and what it notes.
+#include "storage/sqlite/authorizer.h"
+
 #include <sqlite3.h>
 
 #include <algorithm>
@@ -7,8 +8,8 @@
 
 #include "common/base/text.h"
 #include "storage/sqlite/access_check.h"
-#include "storage/sqlite/connection.h"
 #include "storage/sqlite/sql_text.h"
+#include "storage/sqlite/write_summary.h"
 
 // In src/storage/sqlite/amalgamation/sqlite.c.
 extern "C" const char* rqlite_provider_of(sqlite3* database, const char* table, const char* schema);
@@ -19,6 +20,10 @@ extern "C" int rqlite_authorizes_shadow_table(sqlite3* database, const char* nam
 
 namespace rqlite::sqlite {
 namespace {
+
+// The savepoint of a request that shares a transaction with others. SQL functions that run SQL
+// themselves must not touch it.
+constexpr std::string_view kRequestSavepoint = "request";
 
 // Whether `function` returns an address in the process, or takes one to call.
 bool reaches_into_process(std::string_view function) {
@@ -92,114 +97,12 @@ const char* table_changed_by(int action, const char* first, const char* second,
   }
 }
 
-}  // namespace
-
-int Connection::authorize_pragma(const char* schema, std::string_view name, const char* value) {
-  const bool has_value = value != nullptr;
-  if (is_forbidden_pragma(name, has_value)) return SQLITE_DENY;
-  const bool is_setting = has_value && !leaves_session_alone(name);
-  if (!is_setting) return SQLITE_OK;
-  if (settings_ignored_) return SQLITE_IGNORE;
-  if (vfs_ != nullptr) settings_.note(schema, name, value);
-  settings_changed_++;
-  setting_changed_ = true;
-  return SQLITE_OK;
-}
-
-void Connection::check_rights(bool checks) {
-  if (checks) denial_.clear();
-  rqlite_ask_for_rights(database_, checks ? 1 : 0);
-}
-
-bool Connection::is_denied(int action, const char* first, const char* second) {
-  // VACUUM attaches its file in a statement of its own.
-  if (rqlite_authorizes_own_text(database_) == 0 && action != SQLITE_ATTACH) return false;
-  std::string why = denial_of_action(*limits_, action, first, second, foreign_keys());
-  if (why.empty()) return false;
-  if (denial_.empty()) denial_ = std::move(why);
-  return true;
-}
-
-int Connection::authorize(int action, const char* first, const char* second, const char* schema) {
-  if (internal_) return SQLITE_OK;
-  if (text_only_) return action == SQLITE_PRAGMA ? SQLITE_IGNORE : SQLITE_OK;
-  if (limits_ && is_denied(action, first, second)) return SQLITE_DENY;
-  if (const char* table = table_changed_by(action, first, second, schema);
-      table != nullptr && !std::string_view(table).starts_with("sqlite_") &&
-      rqlite_authorizes_shadow_table(database_, table) == 0) {
-    add_name(compiled_tables_, table);
-  }
-  switch (action) {
-    case SQLITE_ATTACH:
-    case SQLITE_DETACH:
-      return vacuum_allowed_ ? SQLITE_OK : SQLITE_DENY;
-    case SQLITE_TRANSACTION:
-      // An extension function may run SQL, but must not end the transaction that others share with
-      // it. VACUUM has its own transactions.
-      return (transaction_guarded_ || is_nested()) && !vacuum_allowed_ ? SQLITE_DENY : SQLITE_OK;
-    case SQLITE_SAVEPOINT:
-      return is_nested() && equal_ignoring_case(second, kRequestSavepoint) ? SQLITE_DENY
-                                                                           : SQLITE_OK;
-    case SQLITE_FUNCTION:
-      reads_local_ |= contains({"sqlite_compileoption_get", "sqlite_compileoption_used"}, second);
-      local_read_ |= reads_local_;
-      return reaches_into_process(second) ? SQLITE_DENY : SQLITE_OK;
-    case SQLITE_READ: {
-      const char* provider = rqlite_provider_of(database_, first, schema);
-      reads_local_ |= is_local_column(provider, second == nullptr ? "" : second);
-      local_read_ |= reads_local_;
-      const char* table = judges_by_name_ ? first : provider;
-      if (tells_of_process(table)) reads_own_ = "what only this connection knows";
-      if (layout_hidden_ && tells_of_layout(table)) reads_own_ = "what differs between members";
-      return SQLITE_OK;
-    }
-    case SQLITE_PRAGMA:
-      return authorize_pragma(schema, first, second);
-    case SQLITE_CREATE_TEMP_INDEX:
-    case SQLITE_CREATE_TEMP_TABLE:
-    case SQLITE_CREATE_TEMP_TRIGGER:
-    case SQLITE_CREATE_TEMP_VIEW:
-      temporary_object_made_ = true;
-      return SQLITE_OK;
-    case SQLITE_CREATE_VTABLE:
-      temporary_object_made_ |= schema != nullptr && std::string_view(schema) == "temp";
-      virtual_tables_.insert(to_lower(first));
-      virtual_table_written_ = true;
-      return SQLITE_OK;
-    case SQLITE_DROP_VTABLE:
-      virtual_table_written_ = true;
-      return SQLITE_OK;
-    case SQLITE_ALTER_TABLE:
-      virtual_tables_known_ = false;  // it may rename a virtual table
-      return SQLITE_OK;
-    case SQLITE_ANALYZE:
-      // It writes its statistics without asking. Those in memory would outlive a rollback.
-      schema_changed_ = true;
-      return SQLITE_OK;
-    case SQLITE_INSERT:
-    case SQLITE_UPDATE:
-    case SQLITE_DELETE:
-      if (!writes_) first_written_ = first;
-      writes_ = true;
-      if (!virtual_tables_.empty() && virtual_tables_.contains(to_lower(first))) {
-        virtual_table_written_ = true;
-      }
-      if (informs_planner(first)) schema_changed_ = true;
-      return SQLITE_OK;
-    default:
-      return SQLITE_OK;
-  }
-}
-
-int Connection::limit_values(int bytes_max) {
-  return sqlite3_limit(database_, SQLITE_LIMIT_LENGTH, bytes_max);
-}
-
-bool Connection::is_nested() const {
-  if (stepping_ == nullptr) return false;
+// Whether the statement that is being prepared comes from a function that `stepping` calls.
+bool is_nested_in(sqlite3_stmt* stepping) {
+  if (stepping == nullptr) return false;
   // On the first step of a statement, SQLite may prepare it again. Statements that control
   // transactions call no functions.
-  switch (shape_of(sqlite3_sql(stepping_)).first) {
+  switch (shape_of(sqlite3_sql(stepping)).first) {
     case Keyword::kBegin:
     case Keyword::kCommit:
     case Keyword::kRollback:
@@ -208,6 +111,126 @@ bool Connection::is_nested() const {
       return false;
     default:
       return true;
+  }
+}
+
+}  // namespace
+
+void Authorizer::attach(sqlite3* database, bool is_writer) {
+  database_ = database;
+  is_writer_ = is_writer;
+}
+
+void Authorizer::add_virtual_table(std::string_view name) {
+  virtual_tables_.insert(to_lower(name));
+}
+
+void Authorizer::note_read(const char* table, const char* column, const char* schema) {
+  const char* provider = rqlite_provider_of(database_, table, schema);
+  last_.reads_local |= is_local_column(provider, column);
+  local_read_ |= last_.reads_local;
+  const char* judged = rules_.judges_by_name ? table : provider;
+  if (tells_of_process(judged)) last_.reads_own = "what only this connection knows";
+  if (rules_.hides_layout && tells_of_layout(judged)) {
+    last_.reads_own = "what differs between members";
+  }
+}
+
+void Authorizer::note_write(const char* table) {
+  if (!std::exchange(last_.writes, true)) last_.first_written = table;
+  if (!virtual_tables_.empty() && virtual_tables_.contains(to_lower(table))) {
+    virtual_table_written_ = true;
+  }
+  if (informs_planner(table)) schema_changed_ = true;
+}
+
+int Authorizer::authorize_pragma(const char* schema, std::string_view name, const char* value) {
+  const bool has_value = value != nullptr;
+  if (is_forbidden_pragma(name, has_value)) return SQLITE_DENY;
+  const bool is_setting = has_value && !leaves_session_alone(name);
+  if (!is_setting) return SQLITE_OK;
+  if (rules_.ignores_settings) return SQLITE_IGNORE;
+  if (is_writer_) settings_.note(schema, name, value);
+  settings_changed_++;
+  setting_changed_ = true;
+  return SQLITE_OK;
+}
+
+void Authorizer::check_rights(bool checks) {
+  if (checks) denial_.clear();
+  rqlite_ask_for_rights(database_, checks ? 1 : 0);
+}
+
+bool Authorizer::is_denied(int action, const char* first, const char* second) {
+  // VACUUM attaches its file in a statement of its own.
+  if (rqlite_authorizes_own_text(database_) == 0 && action != SQLITE_ATTACH) return false;
+  int has_foreign_keys = 0;
+  sqlite3_db_config(database_, SQLITE_DBCONFIG_ENABLE_FKEY, -1, &has_foreign_keys);
+  std::string why = denial_of_action(*limits_, action, first, second, has_foreign_keys != 0);
+  if (why.empty()) return false;
+  if (denial_.empty()) denial_ = std::move(why);
+  return true;
+}
+
+int Authorizer::authorize(int action, const char* first, const char* second, const char* schema,
+                          sqlite3_stmt* stepping) {
+  if (rules_.checks_text_only) return action == SQLITE_PRAGMA ? SQLITE_IGNORE : SQLITE_OK;
+  if (limits_ && is_denied(action, first, second)) return SQLITE_DENY;
+  if (const char* table = table_changed_by(action, first, second, schema);
+      table != nullptr && !std::string_view(table).starts_with("sqlite_") &&
+      rqlite_authorizes_shadow_table(database_, table) == 0) {
+    add_name(changed_tables_, table);
+  }
+  switch (action) {
+    case SQLITE_ATTACH:
+    case SQLITE_DETACH:
+      return rules_.allows_vacuum ? SQLITE_OK : SQLITE_DENY;
+    case SQLITE_TRANSACTION:
+      // An extension function may run SQL, but must not end the transaction that others share with
+      // it. VACUUM has its own transactions.
+      if (rules_.allows_vacuum) return SQLITE_OK;
+      return rules_.guards_transaction || is_nested_in(stepping) ? SQLITE_DENY : SQLITE_OK;
+    case SQLITE_SAVEPOINT:
+      return is_nested_in(stepping) && equal_ignoring_case(second, kRequestSavepoint) ? SQLITE_DENY
+                                                                                      : SQLITE_OK;
+    case SQLITE_FUNCTION:
+      last_.reads_local |=
+          contains({"sqlite_compileoption_get", "sqlite_compileoption_used"}, second);
+      local_read_ |= last_.reads_local;
+      return reaches_into_process(second) ? SQLITE_DENY : SQLITE_OK;
+    case SQLITE_READ:
+      note_read(first, second == nullptr ? "" : second, schema);
+      return SQLITE_OK;
+    case SQLITE_PRAGMA:
+      return authorize_pragma(schema, first, second);
+    case SQLITE_CREATE_TEMP_INDEX:
+    case SQLITE_CREATE_TEMP_TABLE:
+    case SQLITE_CREATE_TEMP_TRIGGER:
+    case SQLITE_CREATE_TEMP_VIEW:
+      has_made_temporary_object_ = true;
+      return SQLITE_OK;
+    case SQLITE_CREATE_VTABLE:
+      has_made_temporary_object_ |= schema != nullptr && std::string_view(schema) == "temp";
+      add_virtual_table(first);
+      virtual_table_written_ = true;
+      return SQLITE_OK;
+    case SQLITE_DROP_VTABLE:
+      virtual_table_written_ = true;
+      return SQLITE_OK;
+    case SQLITE_ALTER_TABLE:
+      knows_virtual_tables_ = false;  // it may rename a virtual table
+      return SQLITE_OK;
+    case SQLITE_ANALYZE:
+      // It writes its statistics without asking. Those in memory would outlive a rollback.
+      schema_changed_ = true;
+      return SQLITE_OK;
+    case SQLITE_INSERT:
+    case SQLITE_UPDATE:
+    case SQLITE_DELETE:
+      note_write(first);
+      return SQLITE_OK;
+    default:
+      return SQLITE_OK;
   }
 }
 

@@ -166,11 +166,14 @@ Error Connection::set_up(bool writer, bool foreign_keys, const Extensions& exten
   if (const int code = add_user_functions(database_); code != SQLITE_OK) return error_of(code);
   // Before the server's own functions, so that no extension can replace these.
   if (Error error = load_extensions(database_, extensions); !error.ok()) return error;
+  authorizer_.attach(database_, writer);
   sqlite3_set_authorizer(
       database_,
       [](void* connection, int action, const char* first, const char* second, const char* schema,
          const char*) {
-        return static_cast<Connection*>(connection)->authorize(action, first, second, schema);
+        auto* const own = static_cast<Connection*>(connection);
+        if (own->internal_) return SQLITE_OK;
+        return own->authorizer_.authorize(action, first, second, schema, own->stepping_);
       },
       this);
   if (!writer) {
@@ -295,27 +298,23 @@ Error Connection::add_functions() {
 }
 
 Error Connection::find_virtual_tables() {
-  const Scoped known(virtual_tables_known_);  // because this function prepares a statement itself
   const Scoped internal(internal_);
   std::string_view sql = "SELECT name FROM sqlite_schema WHERE type = 'table' AND rootpage = 0";
   Error error;
   Statement statement = prepare(sql, false, error);
   if (!error.ok()) return error;
   while (statement.step(error) == Statement::Step::kRow) {
-    virtual_tables_.insert(to_lower(statement.column(0).bytes));
+    authorizer_.add_virtual_table(statement.column(0).bytes);
   }
   return error;
 }
 
-bool Connection::take_virtual_table_written() {
-  return std::exchange(virtual_table_written_, false);
-}
-
 Statement Connection::prepare(std::string_view& sql, bool reused, Error& error) {
-  if (!virtual_tables_known_ && vfs_ != nullptr) {
+  if (!authorizer_.knows_virtual_tables() && vfs_ != nullptr) {
+    authorizer_.set_knows_virtual_tables(true);  // finding them prepares a statement, too
     error = find_virtual_tables();
+    authorizer_.set_knows_virtual_tables(error.ok());
     if (!error.ok()) return {};
-    virtual_tables_known_ = true;
   }
   sqlite3_stmt* statement = nullptr;
   const char* tail = nullptr;
@@ -326,15 +325,13 @@ Statement Connection::prepare(std::string_view& sql, bool reused, Error& error) 
              .codes = {.extended = SQLITE_TOOBIG}};
     return {};
   }
-  writes_ = false;
-  reads_local_ = false;
-  reads_own_ = nullptr;
+  authorizer_.begin_statement();
   // SQLite copies the whole text if it does not end with a zero. In a text with many statements,
   // that would be the whole rest for each. So pass only the beginning, and more only if the first
   // statement may continue after it.
   int code = SQLITE_OK;
   std::size_t bytes = 0;
-  Bytes tables = std::exchange(compiled_tables_, {});  // of a statement that is running
+  Bytes tables = std::exchange(authorizer_.changed_tables(), {});  // of a statement that is running
   do {
     sqlite3_finalize(statement);
     const CheckingRights checking(*this);
@@ -343,7 +340,7 @@ Statement Connection::prepare(std::string_view& sql, bool reused, Error& error) 
                               reused ? SQLITE_PREPARE_PERSISTENT : 0, &statement, &tail);
   } while (bytes < sql.size() && code != SQLITE_NOMEM &&
            (code != SQLITE_OK || tail == sql.data() + bytes));
-  std::swap(tables, compiled_tables_);
+  std::swap(tables, authorizer_.changed_tables());
   error = error_of(code);
   if (!error.ok() && may_be_limited_change(error.text)) {
     return prepare_limited_change(sql, reused, error);
@@ -351,23 +348,27 @@ Statement Connection::prepare(std::string_view& sql, bool reused, Error& error) 
   if (tail != nullptr) sql.remove_prefix(static_cast<std::size_t>(tail - sql.data()));
   Statement prepared(this, statement);
   prepared.tables_ = std::move(tables);
-  if (limits_ && !internal_ && prepared.has_value()) {
+  if (is_limited() && prepared.has_value()) {
     // SQLite drops some errors while it tries out what a name may mean.
-    if (denial_.empty()) denial_ = denial_of_statement(prepared.sql());
-    if (!denial_.empty()) {
-      error = denied(std::exchange(denial_, {}));
+    std::string denial = authorizer_.take_denial();
+    if (denial.empty()) denial = denial_of_statement(prepared.sql());
+    if (!denial.empty()) {
+      error = denied(std::move(denial));
       return {};
     }
   }
-  if (hides_history_ && prepared.has_value()) prepared.is_local_ = is_local(prepared, reads_local_);
+  const Authorizer::LastStatement& noted = authorizer_.last_statement();
+  if (hides_history_ && prepared.has_value())
+    prepared.is_local_ = is_local(prepared, noted.reads_local);
   // Statements that change the schema write to SQLite's own tables first.
-  if (table_writes_ != nullptr && writes_ && !internal_ && !first_written_.starts_with("sqlite_") &&
-      !prepared.is_read_only()) {
-    prepared.table_ = first_written_;
+  if (table_writes_ != nullptr && noted.writes && !internal_ &&
+      !noted.first_written.starts_with("sqlite_") && !prepared.is_read_only()) {
+    prepared.table_ = noted.first_written;
   }
   // A virtual table prepares statements that write when it is first used, even by a read.
-  if (writes_ && reads_own_ != nullptr && vfs_ != nullptr && !prepared.is_read_only()) {
-    error = {Fault::kStatement, fmt::format("a statement that writes cannot read {}", reads_own_)};
+  if (noted.writes && noted.reads_own != nullptr && vfs_ != nullptr && !prepared.is_read_only()) {
+    error = {Fault::kStatement,
+             fmt::format("a statement that writes cannot read {}", noted.reads_own)};
     return {};
   }
   return prepared;
@@ -484,15 +485,16 @@ void Connection::restore_counters(const ChangeCounters& wanted) {
 bool Connection::session_changed() const {
   // Below level 4, a connection whose temporary database is open but empty stays, as in the
   // releases that share such a cluster.
-  return settings_changed_ > 0 ||
-         (hides_history_ ? rqlite_has_temporary_database(database_) != 0 : temporary_object_made_);
+  return authorizer_.settings_changed() > 0 ||
+         (hides_history_ ? rqlite_has_temporary_database(database_) != 0
+                         : authorizer_.has_made_temporary_object());
 }
 
 std::uint64_t Connection::compile_stamp() const {
   if (!hides_history_) return 0;
   constexpr int kSettingsShift = 48;  // above the counts of the schema
   // The budget for memory decides what can be prepared.
-  return rqlite_schema_stamp(database_) + (settings_changed_ << kSettingsShift) +
+  return rqlite_schema_stamp(database_) + (authorizer_.settings_changed() << kSettingsShift) +
          Random(meter_->budget().memory_bytes).next();
 }
 
@@ -513,8 +515,6 @@ void Connection::change_account() {
   meter_->change_account();
   std::swap(random_, other_random_);
 }
-
-bool Connection::take_schema_changed() { return std::exchange(schema_changed_, false); }
 
 Error Connection::forget_schema() { return execute("PRAGMA writable_schema=RESET"); }
 
@@ -547,6 +547,10 @@ void Connection::watch(std::function<bool()> expired, Nanos at_most) {
 void Connection::end_watch() {
   sqlite3_progress_handler(database_, 0, nullptr, nullptr);
   alarm_.end_limit(bell_);
+}
+
+int Connection::limit_values(int bytes_max) {
+  return sqlite3_limit(database_, SQLITE_LIMIT_LENGTH, bytes_max);
 }
 
 void Connection::end(const char* why) {
@@ -615,7 +619,7 @@ Error Connection::error_of(int code) {
   if (meter_) {
     if (Error excess = meter_->take_compile_excess(); !excess.ok()) return excess;
   }
-  if (std::string why = std::exchange(denial_, {});
+  if (std::string why = authorizer_.take_denial();
       !why.empty() && error.fault == Fault::kStatement) {
     return denied(std::move(why));
   }

@@ -5,7 +5,6 @@
 #include <map>
 #include <memory>
 #include <optional>
-#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -13,6 +12,7 @@
 #include "common/base/clock.h"
 #include "common/base/result.h"
 #include "storage/sqlite/alarm_thread.h"
+#include "storage/sqlite/authorizer.h"
 #include "storage/sqlite/branch_vfs.h"
 #include "storage/sqlite/change_capture.h"
 #include "storage/sqlite/change_counts.h"
@@ -21,7 +21,6 @@
 #include "storage/sqlite/extensions.h"
 #include "storage/sqlite/meter.h"
 #include "storage/sqlite/randomness.h"
-#include "storage/sqlite/setting_history.h"
 #include "storage/sqlite/statement.h"
 #include "storage/sqlite/table_writes.h"
 #include "storage/sqlite/user_limits.h"
@@ -136,14 +135,15 @@ class Connection {
   // run count towards its rows, from zero. Those that are prepared already are not checked again.
   void limit_user(std::optional<UserLimits> limits);
 
+  // Decides what the statements of clients may do, and tells what the prepared ones would.
+  [[nodiscard]] Authorizer& authorizer() { return authorizer_; }
+  [[nodiscard]] const Authorizer& authorizer() const { return authorizer_; }
   // Holds the statements of clients to a budget.
   [[nodiscard]] Meter& meter() { return *meter_; }
 
   // Whether clients' statements have left settings or temporary objects on this connection. No
   // rollback undoes that, so only a new connection is like all others.
   [[nodiscard]] bool session_changed() const;
-  // Whether a client's PRAGMA has set `name`, which is in lower case.
-  [[nodiscard]] bool has_set(std::string_view name) const { return settings_.has_set(name); }
 
   // A setup is SQL that gives a new connection the settings and the temporary objects of this one,
   // except for PRAGMA foreign_keys. Precondition of these two: is_autocommit().
@@ -165,35 +165,9 @@ class Connection {
   // optimize, FTS5's counters, and the two functions above. It also turns on LocalScope.
   void hide_history(bool hidden);
 
-  // Whether a statement prepared since the last call changes the schema or its statistics. The
-  // connection then plans queries by what it has in memory. It may return and store rows in another
-  // order than a connection that has just read the schema, such as that of a restarted member.
-  bool take_schema_changed();
-  [[nodiscard]] bool schema_changed() const { return schema_changed_; }
   // Makes the next statement read the schema again, so that it is planned as on a new connection.
   Error forget_schema();
 
-  // Whether a statement prepared since the last call writes to a virtual table. Such a table may
-  // buffer changes until the commit, so its content can reveal where transactions began and ended.
-  bool take_virtual_table_written();
-
-  // Whether a statement prepared since the last call reads a column or calls a function whose value
-  // may differ between members, because it shows the connection, the host or the file's layout.
-  bool take_local_read() { return std::exchange(local_read_, false); }
-  // Whether such a statement changes a setting of the connection.
-  bool take_setting_changed() { return std::exchange(setting_changed_, false); }
-
-  // While this is on, statements that begin or end a transaction are refused when they are
-  // prepared.
-  void guard_transaction(bool guarded) { transaction_guarded_ = guarded; }
-  // While this is on, a PRAGMA that would change a setting is prepared as an empty statement.
-  void ignore_settings(bool ignored) { settings_ignored_ = ignored; }
-
-  // From now on, statements that write cannot read how the database lies in its file, which differs
-  // between members. Call before preparing any statement that runs later.
-  void hide_layout(bool hidden) { layout_hidden_ = hidden; }
-  // Whether the name of a table decides if such statements may read it, as below cluster level 4.
-  void judge_by_name(bool by_name) { judges_by_name_ = by_name; }
   // Whether libSQL's ALTER COLUMN … TO … is a statement, as from cluster level 4 on. Otherwise it
   // is a syntax error, even if it is prepared already.
   void allow_alter_column(bool allowed);
@@ -222,29 +196,6 @@ class Connection {
    private:
     Connection& connection_;
   };
-
-  // While this object exists, statements are only prepared to check their text: none is refused,
-  // and no PRAGMA takes effect, as some otherwise do when prepared. These statements must not be
-  // run.
-  class TextOnly {
-   public:
-    explicit TextOnly(Connection& connection) : connection_(connection) {
-      connection_.text_only_ = true;
-    }
-    ~TextOnly() { connection_.text_only_ = false; }
-    TextOnly(const TextOnly&) = delete;
-    TextOnly& operator=(const TextOnly&) = delete;
-
-   private:
-    Connection& connection_;
-  };
-
-  // The savepoint of a request that shares a transaction with others. SQL functions that run SQL
-  // themselves must not touch it.
-  static constexpr std::string_view kRequestSavepoint = "request";
-
-  // VACUUM attaches a file, which is otherwise refused: call with true before it and false after.
-  void set_vacuum_allowed(bool allowed) { vacuum_allowed_ = allowed; }
 
   [[nodiscard]] bool foreign_keys() const;
   // Sets PRAGMA foreign_keys. Precondition: is_autocommit().
@@ -329,12 +280,11 @@ class Connection {
 
   enum class Locality : std::uint8_t { kUnwatched, kShared, kLocal };
 
-  // While it exists, what SQLite compiles is a client's statement. Outside of it, SQLite may still
-  // compile those of a virtual table.
+  // See Authorizer::check_rights().
   class CheckingRights {
    public:
     explicit CheckingRights(Connection& connection)
-        : checked_(connection.limits_ && !connection.internal_ ? &connection : nullptr) {
+        : checked_(connection.is_limited() ? &connection.authorizer_ : nullptr) {
       if (checked_ != nullptr) checked_->check_rights(true);
     }
     ~CheckingRights() {
@@ -344,27 +294,21 @@ class Connection {
     CheckingRights& operator=(const CheckingRights&) = delete;
 
    private:
-    Connection* const checked_;
+    Authorizer* const checked_;
   };
 
   explicit Connection(Alarm& alarm);
-  void check_rights(bool checks);
-  // Notes why, if the user's limits do not allow the authorizer's action.
-  bool is_denied(int action, const char* first, const char* second);
+  // Whether the statement that is prepared or runs is that of a limited user.
+  [[nodiscard]] bool is_limited() const { return authorizer_.is_limited() && !internal_; }
   void set_row_hooks();
   void count_row(int operation, const char* table);
   void change_account();
   Error set_up(bool writer, bool foreign_keys, const Extensions& extensions);
   Error add_functions();
-  // SQLite's authorizer callback, called for each action that it compiles.
-  int authorize(int action, const char* first, const char* second, const char* schema);
-  int authorize_pragma(const char* schema, std::string_view name, const char* value);
   // SQLite's commit hook. Returns false to roll back instead.
   bool may_commit();
   // Prepares a statement that SQLite's parser does not support (limited_change.h).
   Statement prepare_limited_change(std::string_view& sql, bool reused, Error& error);
-  // Whether the statement being prepared comes from a function that a running statement calls.
-  [[nodiscard]] bool is_nested() const;
   Error find_virtual_tables();
   // The result of a query of the server's.
   Result<std::uint64_t> number_of(std::string_view sql);
@@ -374,14 +318,12 @@ class Connection {
   ChangeCapture* capture_ = nullptr;  // null: nobody wants the changed rows
   ChangeCounts* counts_ = nullptr;    // likewise
   std::optional<Meter> meter_;        // from set_up() on
-  std::optional<UserLimits> limits_;
+  Authorizer authorizer_;
   bool limits_rows_ = false;
-  std::string denial_;  // the first since check_rights(true), until error_of() has told it
   EntryRandom random_;
   EntryRandom other_random_;  // see LocalScope
   Locality locality_ = Locality::kUnwatched;
   bool hides_history_ = false;
-  bool temporary_object_made_ = false;
   std::int64_t total_changes_before_ = 0;  // of the connections that this one replaced
   WalPosition wal_position_;
   Statement schema_version_;
@@ -390,34 +332,14 @@ class Connection {
   int watch_steps_ = kWatchSteps;
   Alarm& alarm_;
   Alarm::Bell bell_;
-  bool text_only_ = false;
-  bool layout_hidden_ = false;
-  bool judges_by_name_ = false;
   TableWrites* table_writes_ = nullptr;
   WriteSummary* summary_ = nullptr;
-  Bytes compiled_tables_;             // as in WriteSummary, until their statement takes them
   bool internal_ = false;             // a statement of the server runs: nothing is refused
   sqlite3_stmt* stepping_ = nullptr;  // the statement in sqlite3_step()
-  bool vacuum_allowed_ = false;
-  bool transaction_guarded_ = false;
-  bool settings_ignored_ = false;
-  bool local_read_ = false;
-  bool setting_changed_ = false;
-  std::uint64_t settings_changed_ = 0;
-  SettingHistory settings_;
   std::int64_t temporary_bytes_ = 0;  // after the last commit
   bool limits_temporary_data_ = false;
   bool is_setting_up_ = false;
   const char* commit_refusal_ = nullptr;  // until error_of() has told it
-  bool schema_changed_ = false;
-  // About the last prepared statement:
-  bool writes_ = false;
-  std::string first_written_;  // the table, if `writes_`
-  bool reads_local_ = false;
-  const char* reads_own_ = nullptr;  // what it reads that other members do not have, for an error
-  bool virtual_table_written_ = false;
-  bool virtual_tables_known_ = false;
-  std::set<std::string> virtual_tables_;  // lower-case names, perhaps also of dropped tables
 };
 
 }  // namespace rqlite::sqlite

@@ -43,8 +43,8 @@ void Connection::summarize_in(WriteSummary* summary) {
 }
 
 void Connection::limit_user(std::optional<UserLimits> limits) {
-  if (!limits && !limits_) return;
-  limits_ = limits;
+  if (!limits && !authorizer_.is_limited()) return;
+  authorizer_.limit_user(limits);
   const std::optional<std::uint64_t> max_rows = limits ? limits->max_rows() : std::nullopt;
   limits_rows_ = max_rows.has_value();
   if (max_rows) meter_->limit_rows(*max_rows);

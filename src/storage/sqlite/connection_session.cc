@@ -158,7 +158,8 @@ Error Connection::save_setup(std::optional<std::string>& to) {
   internal_ = was_internal;
   if (!is_whole) return error.fault == Fault::kStatement ? Error() : error;
 
-  to = settings_.to_sql({"foreign_keys", "defer_foreign_keys", "ignore_check_constraints"});
+  to = authorizer_.settings().to_sql(
+      {"foreign_keys", "defer_foreign_keys", "ignore_check_constraints"});
   if (ignores_checks || !objects.empty()) *to += "PRAGMA ignore_check_constraints=ON;\n";
   *to += objects;
   if (!ignores_checks && !objects.empty()) *to += "PRAGMA ignore_check_constraints=OFF;\n";

@@ -71,7 +71,7 @@ Status PendingCommits::move_to(Connection& connection) {
   if (!is_active()) return {};
   RETURN_IF_ERROR(attach(connection));
   // It has read the published schema.
-  connection.virtual_tables_known_ = false;
+  connection.authorizer().set_knows_virtual_tables(false);
   Error error = connection.forget_schema();
   if (error.ok()) error = connection.refresh_schema();
   return status_of(error, "read the schema");

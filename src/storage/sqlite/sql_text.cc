@@ -320,10 +320,21 @@ bool is_syntax_error(std::string_view text) {
          text == "parser stack overflow" || text == "string or blob too big";
 }
 
+class TextOnly {
+ public:
+  explicit TextOnly(Authorizer::Rules& rules) : rules_(rules) { rules_.checks_text_only = true; }
+  ~TextOnly() { rules_.checks_text_only = false; }
+  TextOnly(const TextOnly&) = delete;
+  TextOnly& operator=(const TextOnly&) = delete;
+
+ private:
+  Authorizer::Rules& rules_;
+};
+
 }  // namespace
 
 std::optional<std::string> syntax_error(Connection& connection, std::string_view sql) {
-  const Connection::TextOnly text_only(connection);
+  const TextOnly text_only(connection.authorizer().rules());
   sql = sql.substr(0, sql.find('\0'));
   bool any = false;
   while (!sql.empty()) {

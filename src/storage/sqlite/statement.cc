@@ -116,8 +116,9 @@ Statement::Step Statement::step(Error& error) {
   }
   const int code = sqlite3_step(statement_);
   // The step has compiled the statement again, or has called a function that writes.
-  if (!connection_->compiled_tables_.empty() && outer == nullptr) {
-    add_names(tables_, std::exchange(connection_->compiled_tables_, {}));
+  if (Bytes& compiled = connection_->authorizer_.changed_tables();
+      !compiled.empty() && outer == nullptr) {
+    add_names(tables_, std::exchange(compiled, {}));
   }
   if (summarizes && !tables_.empty()) summarize(code == SQLITE_DONE);
   if (writes != nullptr && code == SQLITE_DONE) {

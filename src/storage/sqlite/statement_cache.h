@@ -55,7 +55,7 @@ class StatementCache {
     Statement statement;
     bool writes_virtual_table = false;  // known after the first run
     RunLength length;
-    bool reads_local = false;  // see Connection::take_local_read(); known only on a branch
+    bool reads_local = false;  // see Authorizer::take_local_read(); known only on a branch
     std::size_t bytes = 0;     // that the cache counts for it
     bool is_measured = false;  // `bytes` includes the prepared statement
     Bytes user_limits = {};    // under which it is prepared

@@ -260,11 +260,11 @@ TEST_F(AlterColumnTest, ObeysTheBudget) {
 
 TEST_F(AlterColumnTest, CountsAsAChangeOfTheSchema) {
   given("CREATE TABLE t(a)");
-  writer().take_schema_changed();
+  writer().authorizer().take_schema_changed();
   std::string_view sql = "ALTER TABLE t ALTER a TO a INT";
   Error error;
   EXPECT_FALSE(writer().prepare(sql, false, error).is_read_only());
-  EXPECT_TRUE(writer().take_schema_changed());
+  EXPECT_TRUE(writer().authorizer().take_schema_changed());
 }
 
 TEST_F(AlterColumnTest, OtherFormsOfAlterTableStillWork) {

@@ -64,9 +64,9 @@ TEST_F(ConnectionTest, AWriterNeedsAFileThatItCanWrite) {
 TEST_F(ConnectionTest, VacuumRunsOnceItIsAllowed) {
   apply("CREATE TABLE t(x)");
   EXPECT_EQ(apply("VACUUM"), "error: authorization denied");
-  writer().set_vacuum_allowed(true);
+  writer().authorizer().rules().allows_vacuum = true;
   EXPECT_EQ(apply("VACUUM"), "");
-  writer().set_vacuum_allowed(false);
+  writer().authorizer().rules().allows_vacuum = false;
   EXPECT_EQ(apply("ATTACH ':memory:' AS m"), "error: not authorized");
 }
 
@@ -123,12 +123,12 @@ class VirtualTableTest : public ConnectionTest {
   VirtualTableTest() {
     apply("CREATE TABLE t(x)");
     apply("CREATE VIRTUAL TABLE Docs USING fts5(body)");
-    writer().take_virtual_table_written();
+    writer().authorizer().take_virtual_table_written();
   }
   // Whether `sql` counts as a write to a virtual table.
   bool writes(const char* sql) {
     EXPECT_EQ(apply(sql).rfind("error", 0), std::string::npos) << sql;
-    return writer().take_virtual_table_written();
+    return writer().authorizer().take_virtual_table_written();
   }
 };
 
@@ -160,7 +160,7 @@ TEST_F(VirtualTableTest, KnowsThoseThatWereThereWhenItOpened) {
 
 TEST_F(VirtualTableTest, KnowsThemByTheirNewNames) {
   apply("ALTER TABLE docs RENAME TO papers");
-  writer().take_virtual_table_written();
+  writer().authorizer().take_virtual_table_written();
   EXPECT_TRUE(writes("INSERT INTO papers VALUES('a')"));
 }
 

@@ -113,7 +113,7 @@ TEST_F(ExtensionsTest, TransactionControlStillRunsAfterSqliteReprepares) {
 
 TEST_F(ExtensionsTest, VacuumStillHasItsOwnTransaction) {
   EXPECT_EQ(write("CREATE TABLE t(x COLLATE backwards UNIQUE); INSERT INTO t VALUES('a')"), "");
-  writer_->set_vacuum_allowed(true);
+  writer_->authorizer().rules().allows_vacuum = true;
   EXPECT_EQ(write("VACUUM"), "");
   EXPECT_EQ(write("SELECT x FROM t"), "a");
 }
@@ -139,7 +139,7 @@ TEST_F(ExtensionsTest, FileThatNeedsExtensionsPassesTheCheckWithThem) {
   EXPECT_EQ(write("CREATE TABLE t(x COLLATE backwards, y AS (rot13(x)) STORED);"
                   "CREATE INDEX i ON t(rot13(x)); INSERT INTO t(x) VALUES('ab')"),
             "");
-  writer_->set_vacuum_allowed(true);
+  writer_->authorizer().rules().allows_vacuum = true;
   EXPECT_EQ(write("VACUUM INTO '" + folder_ + "/copy'"), "");
   const auto check = [this](const Extensions& extensions) {
     return check_file(posix_file_system(), folder_ + "/copy", CheckDepth::kIndexes, nullptr,
