@@ -141,6 +141,14 @@ def test_request_that_changes_its_own_half_empty_pages_does_not_fill_the_disk(cr
     assert node.client.value("SELECT count(*) FROM t") == (1 if transaction else 15_001)
 
 
+def test_journal_of_an_update_leaves_less_space_for_later_statements(crowded_node):
+    node = crowded_node([TABLE, insert_kilobytes(20_000)], 150)
+    endless = f"INSERT INTO t(v) {NUMBERS} SELECT zeroblob(iif(i % 2, 4000, 100)) FROM n"
+    reply = node.client.send("POST", "/db/execute?transaction", ["UPDATE t SET v = randomblob(1000)", endless])
+    assert "the request exceeds its limit" in reply.text
+    node.client.must([INSERT, 1])
+
+
 @pytest.mark.parametrize("table, rows, count", [
     ("w(k INTEGER PRIMARY KEY, v)", "i, randomblob(iif(i % 2, 4000, 100))", 14_000),
     ("w(k PRIMARY KEY, v) WITHOUT ROWID", "random(), randomblob(900)", 34_500),

@@ -17,13 +17,9 @@ constexpr std::uint64_t kDiskBytesPerRequestByte = sqlite::Budget::kDiskBytesPer
 // A parameter, a value made from it, and the row.
 constexpr std::uint64_t kMemoryPerRequestByte = 3;
 
-// The WAL may hold each page twice: as the request last committed it, and as its current statement
-// writes it. A third copy is in a statement's journal, or in the file of VACUUM.
-constexpr std::uint64_t kCopiesMax = 3;
-
-// A request that copies the database counts it twice, and twice more if it then changes the rows.
-// The budget holds back a fifth.
-constexpr std::uint64_t kAmpleCopies = 5;
+// With so many times the database free, a request can write all pages again (three times: twice to
+// the WAL, and to a journal), and also copy all rows (which count twice), with one to spare.
+constexpr std::uint64_t kAmpleCopies = 6;
 
 constexpr std::uint64_t kFullBelowBytes = 16 << 20;
 
@@ -44,11 +40,10 @@ sqlite::Budget Resources::budget_for(std::size_t batch_bytes) const {
                                           2 * (disk + std::min(later_wal_bytes, free_page_bytes)));
     // The rest is for the log, and for what the count leaves out.
     std::uint64_t bytes = usable / 10 * 9;
+    // Any request of a batch may write all pages again. Members count the further copies.
     if (is_short_of_space(batch_bytes)) {
-      budget.rewritten_bytes = kCopiesMax * database_bytes;
+      budget.rewritten_bytes = database_bytes;
     } else {
-      // Any request of a batch may write all pages again. The half of the budget that is meant for
-      // the main file holds a statement's journal meanwhile.
       bytes = std::min(bytes, usable - std::min(usable, database_bytes));
     }
     budget.disk_bytes = std::max(bytes, kDiskBytesMin + kDiskBytesPerRequestByte * batch_bytes);

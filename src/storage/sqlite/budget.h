@@ -35,7 +35,12 @@ struct Budget {
     const std::uint64_t least = 1 + kDiskBytesPerRequestByte * request_bytes;
     disk_bytes =
         std::max(disk_bytes - std::min(disk_bytes, used_bytes), std::min(disk_bytes, least));
-    rewritten_bytes += used_bytes;  // their pages, which may be half empty, may be written again
+    // Their pages, which may be half empty, may be written again to the WAL and to a journal.
+    if (database_bytes != 0) {
+      database_bytes += used_bytes;
+    } else {
+      rewritten_bytes += 2 * used_bytes;
+    }
   }
 
   // For a dry run, which measures the space for pages in place of their worst case.

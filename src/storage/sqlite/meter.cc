@@ -11,7 +11,7 @@
 
 // In src/storage/sqlite/amalgamation/meter.c.
 extern "C" RqliteMeter* rqlite_meter(sqlite3* database);
-extern "C" void rqlite_begin_statement(sqlite3* database);
+extern "C" void rqlite_begin_statement(sqlite3* database, int may_begin_transaction);
 extern "C" std::int64_t rqlite_gap_bytes(const RqliteGaps* gaps, std::int64_t row_bytes);
 
 namespace rqlite::sqlite {
@@ -25,8 +25,8 @@ const char* explanation_of(RqliteWorstCase cause) {
     case kRqliteWorstGaps:
       return ", with the worst case for the gaps that deleted and smaller rows leave in pages";
     case kRqliteWorstCopies:
-      return ", with the worst case for the pages that it keeps for a rollback. Its statements may "
-             "fit as separate requests";
+      return ", with the worst case for the pages that it keeps for a rollback. It may fit in "
+             "smaller parts";
     case kRqliteWorstRewrites:
       return ", with the worst case for the pages that it writes again. It may fit once earlier "
              "writes have ended";
@@ -38,7 +38,7 @@ const char* explanation_of(RqliteWorstCase cause) {
 
 // Small enough that several of these can be added to a limit.
 std::int64_t estimate_of(std::uint64_t bytes) {
-  return static_cast<std::int64_t>(std::min<std::uint64_t>(bytes, kUnlimited / 4));
+  return static_cast<std::int64_t>(std::min<std::uint64_t>(bytes, kUnlimited / 8));
 }
 
 std::int64_t limit_of(std::uint64_t amount) {
@@ -100,16 +100,18 @@ void Meter::start(const Budget& budget) {
   counters_.rewritten_bytes = 0;
   counters_.rewritten_bytes_max = estimate_of(budget.rewritten_bytes);
   counters_.copies = {};
+  counters_.copies.bytes_at_savepoint = -1;
   counters_.copies.database_bytes = estimate_of(budget.database_bytes);
   counters_.growth = 0;
   counters_.committed = {};
   counters_.memory_bytes_max = budget.memory_bytes == 0 ? 0 : limit_of(budget.memory_bytes);
-  counters_.has_opened_savepoint = 0;
   limit_compiling(budget.memory_bytes);
   other_ = {counters_, result_bytes_left_};
 }
 
-void Meter::begin_statement() { rqlite_begin_statement(database_); }
+void Meter::begin_statement(bool may_begin_transaction) {
+  rqlite_begin_statement(database_, may_begin_transaction ? 1 : 0);
+}
 
 void Meter::add_row() {
   if (rows_left_ > 0) {

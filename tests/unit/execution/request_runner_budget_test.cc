@@ -102,7 +102,7 @@ TEST_P(BudgetTest, OnlyWhatARequestStoresIsTakenFromLaterOnes) {
   const auto is_full = HasSubstr("disk is full");
   EXPECT_THAT(errors({{.sql = {kLargeInsert, endless}, .transaction = true},
                       {.sql = {kLargeInsert, endless}},
-                      {.sql = {"UPDATE t SET a = randomblob(1000)"}},
+                      {.sql = {"UPDATE t SET a = randomblob(1000) WHERE rowid < 150"}},
                       {.sql = {kLargeInsert}},
                       {.sql = {kLargeInsert}}},
                      kSpaceForTwo),
@@ -541,17 +541,25 @@ TEST_P(BudgetTest, ChangingItsOwnRowsCountsTheirPagesAgain) {
               Each(""));
 }
 
-TEST_P(BudgetTest, EachOpenSavepointCountsACopyOfTheDatabase) {
+TEST_P(BudgetTest, OpenSavepointsCountWhatTheirJournalsMayHold) {
   prepare({kLargeInsert});
-  const char* all = "UPDATE t SET a = randomblob(1000)";
-  constexpr sqlite::Budget kOneCopy{.disk_bytes = 3'000'000, .database_bytes = 1'700'000};
+  const std::string all = "UPDATE t SET a = randomblob(1000)";
   const auto errors_of = [&](std::vector<std::string> sql) {
     const std::int64_t growth = machine_.machine().extent().growth;
-    return errors({{.sql = std::move(sql), .transaction = true, .growth = growth}}, kOneCopy);
+    return errors({{.sql = std::move(sql), .transaction = true, .growth = growth}},
+                  {.disk_bytes = 6'500'000, .database_bytes = 1'700'000});
   };
   EXPECT_THAT(errors_of({"SAVEPOINT a", all, all, "RELEASE a", "SAVEPOINT b", all}), Each(""));
+  EXPECT_THAT(errors_of({"SAVEPOINT a", "SAVEPOINT b", "SAVEPOINT c", all}), Each(""));
   EXPECT_THAT(errors_of({"SAVEPOINT a", all, "SAVEPOINT b", all}),
               ElementsAre("", "", "", HasSubstr("keeps for a rollback")));
+  // A savepoint for each row, of which some are skipped and stay open.
+  std::vector<std::string> rows;
+  for (int i = 0; i < 1000; i++) {
+    rows.insert(rows.end(), {"SAVEPOINT r", "INSERT INTO t VALUES(1)",
+                             i % 100 == 0 ? "ROLLBACK TO r" : "RELEASE r"});
+  }
+  EXPECT_THAT(errors_of(rows), Each(""));
 }
 
 TEST_P(BudgetTest, OldRowsThatGrowAndShrinkAgainLeaveGaps) {
@@ -568,25 +576,32 @@ TEST_P(BudgetTest, WalAndJournalOfRandomRequestsFitIntoTheirCount) {
   for (const std::uint64_t seed : seeds(10)) {
     Random random(seed);
     const auto blob = [&] {
-      const auto size = [&] { return random.below(random.chance(0.5) ? 100 : 4200); };
-      const std::uint64_t odd = size();
-      return fmt::format("randomblob(iif(k % 2, {}, {}))", odd, size());
+      // These two sizes leave the pages emptiest.
+      const bool is_worst = random.chance(0.6);
+      const std::uint64_t odd = is_worst ? 4000 : random.below(4200);
+      return fmt::format("randomblob(iif(k % 2, {}, {}))", odd,
+                         is_worst ? 100 : random.below(4200));
     };
     const auto insert = [&](std::uint64_t rows) {
       return fmt::format("INSERT INTO u(b) SELECT {} FROM (SELECT i AS k FROM n LIMIT {})", blob(),
                          rows);
     };
-    const std::string first_rows = insert(random.below(700));
-    const bool transaction = random.chance(0.5);
-    std::vector<std::string> sql = {insert(2000 + random.below(2000))};
+    const std::string first_rows = insert(random.below(2000));
+    // The request runs in a transaction, begins one later, or has none.
+    const int begins_at = static_cast<int>(random.below(8)) - 2;
+    const bool transaction = begins_at < 0;
+    std::vector<std::string> sql = {insert(random.below(4000))};
     for (int i = 0; i < 5; i++) {
+      if (i == begins_at) sql.emplace_back("BEGIN");
       const std::uint64_t kind = random.below(5);
       const std::string some = fmt::format(" WHERE k % 8 < {}", 1 + random.below(7));
-      sql.push_back(kind == 0                  ? insert(random.below(2000))
-                    : kind == 1                ? "DELETE FROM u" + some
-                    : kind == 2 && transaction ? "SAVEPOINT a"
-                                               : "UPDATE u SET b = " + blob() + some);
+      sql.push_back(kind == 0                     ? insert(random.below(2000))
+                    : kind == 1                   ? "DELETE FROM u" + some
+                    : kind == 2 && i >= begins_at ? "SAVEPOINT a"
+                                                  : "UPDATE u SET b = " + blob() + some);
     }
+    sql.push_back(insert(random.below(4000)));
+    if (!transaction && begins_at < 5) sql.emplace_back("COMMIT");
     SCOPED_TRACE(fmt::format("seed {}: {}", seed, ::testing::PrintToString(sql)));
     // The space that the request takes, beyond the copy of the database that a leader holds back.
     const auto space_with = [&](std::uint64_t disk_bytes) {

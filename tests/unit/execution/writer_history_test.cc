@@ -54,7 +54,7 @@ class TwoMembers {
     ASSERT_EQ(one.current.counters.rewritten_bytes, meter.state().current.counters.rewritten_bytes);
     const RqlitePageCopies copies = meter.state().current.counters.copies;
     ASSERT_EQ(one.current.counters.copies.bytes_max, copies.bytes_max);
-    ASSERT_EQ(one.current.counters.copies.rewritten_before, copies.rewritten_before);
+    ASSERT_EQ(one.current.counters.copies.bytes, copies.bytes);
   }
   // Each list of statements is a unified request in a transaction.
   void apply_each(const std::vector<std::vector<std::string>>& requests) {

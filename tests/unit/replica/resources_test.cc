@@ -55,13 +55,13 @@ TEST(ResourcesTest, BudgetCountsUnusedSpaceOnlyForTheFileThatHasIt) {
 
 TEST(ResourcesTest, SpaceIsShortUnlessAllPagesFitBesideTheBudget) {
   Resources node = kUsualNode;
-  node.database_bytes = 19 * kGiga;
+  node.database_bytes = 16 * kGiga;
   EXPECT_FALSE(node.is_short_of_space());
-  EXPECT_EQ(node.budget_for(0).disk_bytes, 81 * kGiga);
+  EXPECT_EQ(node.budget_for(0).disk_bytes, 84 * kGiga);
   EXPECT_EQ(node.budget_for(0).rewritten_bytes, 0U);
-  EXPECT_EQ(node.budget_for(0).database_bytes, 19 * kGiga);
-  node.database_bytes = 21 * kGiga;
-  EXPECT_EQ(node.budget_for(0).rewritten_bytes, 63 * kGiga);
+  EXPECT_EQ(node.budget_for(0).database_bytes, 16 * kGiga);
+  node.database_bytes = 17 * kGiga;
+  EXPECT_EQ(node.budget_for(0).rewritten_bytes, 17 * kGiga);
   EXPECT_TRUE(node.is_short_of_space());
   EXPECT_FALSE(node.is_disk_full());
 }

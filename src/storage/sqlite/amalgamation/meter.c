@@ -120,7 +120,7 @@ static void charge_conversion(const Mem *value) {
 
 // Called by a module before it takes `bytes` apart. One instruction may do that very often.
 static int charge_decoding(sqlite3 *db, int bytes) {
-  const int bytes_per_step = 8;
+  const int bytes_per_step = 4;
   if (!counts(db)) return SQLITE_OK;
   struct RqliteMeter *meter = &db->meter;
   meter->steps_to_check -= bytes / bytes_per_step;
@@ -362,19 +362,30 @@ static int64_t gap_bytes(const struct RqliteMeter *meter) {
 }
 
 // Called before each statement of a request. Pages that the statement adds itself need no copy.
-void rqlite_begin_statement(sqlite3 *db) {
-  struct RqliteMeter *meter = &db->meter;
-  struct RqlitePageCopies *copies = &meter->copies;
+//
+// A request that controls transactions runs alone. Any other one runs inside of a transaction and a
+// savepoint on some members only, so these must not count.
+void rqlite_begin_statement(sqlite3 *db, int may_begin_transaction) {
+  struct RqlitePageCopies *copies = &db->meter.copies;
   if (copies->database_bytes == 0) return;
-  copies->new_bytes = MAX(copies->new_bytes, meter->database_bytes + gap_bytes(meter));
-  copies->bytes_max = copies->new_bytes;
-  // A request with savepoints runs alone. Others may run inside of one, on some members.
-  if (!meter->has_opened_savepoint || db->nSavepoint == 0) {
-    copies->rewritten_before = meter->rewritten_bytes;
-    return;
-  }
-  const int64_t journal_bytes = (copies->database_bytes + copies->new_bytes) / 4 * 5;  // savepoint_journal.c
-  copies->bytes_max += MIN(journal_bytes, LARGEST_INT64 / 8 / db->nSavepoint) * db->nSavepoint;
+  copies->new_bytes = MAX(copies->new_bytes, db->meter.database_bytes + gap_bytes(&db->meter));
+  if (may_begin_transaction && db->autoCommit) copies->committed_bytes = copies->new_bytes;
+  // The journal of the statement may get each page. The WAL keeps the committed version of a page, and
+  // earlier requests may have put all pages there.
+  const int64_t all_bytes = copies->database_bytes + copies->new_bytes;
+  copies->bytes_max = all_bytes + copies->database_bytes + copies->committed_bytes;
+  if (copies->bytes_at_savepoint < 0 || db->nSavepoint == 0) return;
+  // Only the journal of the innermost savepoint grows, and savepoint_journal.c bounds it.
+  const int64_t journal_bytes = all_bytes / 4 * 5;
+  const int outer = db->nSavepoint - 1;
+  copies->bytes_max += journal_bytes;
+  if (outer > 0) copies->bytes_max += MIN(copies->bytes_at_savepoint / outer, journal_bytes) * outer;
+}
+
+static void add_rewritten(struct RqliteMeter *meter, int64_t bytes) {
+  struct RqlitePageCopies *copies = &meter->copies;
+  meter->rewritten_bytes += bytes;
+  copies->bytes = MAX(copies->bytes, MIN(copies->bytes + bytes, copies->bytes_max));
 }
 
 static int check_disk(struct RqliteMeter *meter) {
@@ -383,10 +394,9 @@ static int check_disk(struct RqliteMeter *meter) {
   const int64_t rows = meter->disk_bytes + gap_bytes(meter);
   const int64_t all = MAX(meter->rewritten_bytes - free_bytes, 0);
   const int64_t rewritten = MIN(all, meter->rewritten_bytes_max);
-  const int64_t copied = MIN(meter->rewritten_bytes - meter->copies.rewritten_before, meter->copies.bytes_max);
   const int64_t left = meter->disk_bytes_max - rows;
   meter->disk_bytes_peak = MAX(meter->disk_bytes_peak, rows);
-  if (MIN(all, rewritten + copied) <= left) return SQLITE_OK;
+  if (MIN(all, rewritten + meter->copies.bytes) <= left) return SQLITE_OK;
   meter->exceeded_by = meter->disk_bytes > meter->disk_bytes_max ? kRqliteNoWorstCase
                        : left < 0                                ? kRqliteWorstGaps
                        : left < rewritten                        ? kRqliteWorstRewrites
@@ -415,7 +425,7 @@ static struct RqliteDiskMark disk_mark(const sqlite3 *db) {
 
 // Called by SAVEPOINT, whose journal keeps each page that is written again.
 static struct RqliteDiskMark open_savepoint(sqlite3 *db) {
-  if (counts(db) && db->nVdbeExec == 1) db->meter.has_opened_savepoint = 1;
+  if (counts(db) && db->nVdbeExec == 1) db->meter.copies.bytes_at_savepoint = db->meter.copies.bytes;
   return disk_mark(db);
 }
 
@@ -455,7 +465,7 @@ static void refund_row(const MemPage *page, int64_t payload_bytes) {
   int64_t *charged = charged_to(page->pBt);
   const int64_t refunded = refund(db, charged, bytes);
   // The rows that take its place still go through the WAL or a journal.
-  if (charged == &db->meter.database_bytes) db->meter.rewritten_bytes += refunded;
+  if (charged == &db->meter.database_bytes) add_rewritten(&db->meter, refunded);
 }
 
 // Called after the refund for a row that another one replaces, or none if `new_bytes` is negative.
@@ -479,10 +489,11 @@ static void note_gap(const MemPage *page, int64_t charged_before, int64_t old_by
 }
 
 // Whether the key that `cursor` has searched is beyond all others, which does not depend on the pages. Such a
-// row counts no rewrite, unless savepoints may each keep a copy of the last page.
+// row counts no rewrite, unless many savepoints may each keep a copy of the last page.
 static int is_append(BtCursor *cursor, int comparison) {
+  const int few_savepoints = 16;
   const MemPage *page = cursor->pPage;
-  if (cursor->pBt->db->meter.has_opened_savepoint) return 0;
+  if (cursor->pBt->db->nSavepoint > few_savepoints) return 0;
   if (cursor->eState != CURSOR_VALID) return 1;  // the b-tree is empty
   return comparison < 0 && page->leaf && cursor->ix + 1 == page->nCell && cursorOnLastPage(cursor);
 }
@@ -493,7 +504,7 @@ static int charge_rewrite(const BtCursor *cursor) {
   const int pages = 8;
   sqlite3 *db = cursor->pBt->db;
   if (!counts(db) || charged_to(cursor->pBt) != &db->meter.database_bytes) return SQLITE_OK;
-  db->meter.rewritten_bytes += pages * cursor->pBt->pageSize;
+  add_rewritten(&db->meter, pages * cursor->pBt->pageSize);
   return check_disk(&db->meter);
 }
 

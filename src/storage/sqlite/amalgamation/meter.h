@@ -21,13 +21,15 @@ struct RqliteGaps {
   int64_t bytes_max;  // the most that new and larger rows can have added
 };
 
-// The earlier versions of pages, which a statement and each open savepoint keep for a rollback.
+// The earlier versions of pages, which the WAL and the journals keep for a rollback. These files do
+// not shrink, so no count does.
 struct RqlitePageCopies {
-  int64_t database_bytes;  // before the request; 0: no copies are counted
-  int64_t new_bytes;       // the most that the request had added when a statement began
-  int64_t bytes_max;       // of all copies but one of the database, which the leader holds back
-  int64_t
-      rewritten_before;  // rewritten_bytes when the statement, or the outermost savepoint, began
+  int64_t database_bytes;      // before the request; 0: no copies are counted
+  int64_t new_bytes;           // the most that the request had added when a statement began
+  int64_t committed_bytes;     // those of them that were committed when it began a transaction
+  int64_t bytes;               // the worst case so far
+  int64_t bytes_max;           // to which the current statement can raise that
+  int64_t bytes_at_savepoint;  // `bytes` when the request last opened one; negative: it never did
 };
 
 // Which worst case has taken a request over its disk space.
@@ -57,7 +59,6 @@ struct RqliteMeter {
   int64_t disk_bytes_max;
   int64_t disk_bytes;      // in all b-trees and sorters
   int64_t database_bytes;  // the part of these in the main and the temporary database
-  int has_opened_savepoint;
   struct RqliteGaps gaps;
   enum RqliteWorstCase exceeded_by;  // set with kRqliteMeterDisk
   int64_t disk_bytes_peak;
