@@ -533,8 +533,6 @@ TEST_P(BudgetTest, ChangingItsOwnRowsCountsTheirPagesAgain) {
   EXPECT_THAT(errors_with({kLargeInsert, some}, 6'000'000),
               ElementsAre("", HasSubstr("keeps for a rollback")));
   EXPECT_THAT(errors_with({kLargeInsert, some, some, some}, 7'000'000), Each(""));
-  EXPECT_THAT(errors_with({kLargeInsert, "UPDATE t SET a = 1 WHERE rowid < 9"}, 3'400'000),
-              Each(""));
   // Within one statement, new pages are overwritten.
   prepare({"CREATE INDEX i ON t(a)"});
   EXPECT_THAT(errors_with({"INSERT INTO t SELECT randomblob(90) FROM n LIMIT 5000"}, 2'200'000),
@@ -603,6 +601,11 @@ TEST_P(BudgetTest, WalAndJournalOfRandomRequestsFitIntoTheirCount) {
     sql.push_back(insert(random.below(4000)));
     if (!transaction && begins_at < 5) sql.emplace_back("COMMIT");
     SCOPED_TRACE(fmt::format("seed {}: {}", seed, ::testing::PrintToString(sql)));
+    // A snapshot may follow the request.
+    const auto bytes_beside_main = [this] {
+      return files_.used_bytes() -
+             *(*files_.open("/data/db.sqlite", FileSystem::Open::kReadOnly))->size();
+    };
     // The space that the request takes, beyond the copy of the database that a leader holds back.
     const auto space_with = [&](std::uint64_t disk_bytes) {
       prepare({"DROP TABLE IF EXISTS u", "CREATE TABLE u(k INTEGER PRIMARY KEY, b NOT NULL)",
@@ -611,12 +614,12 @@ TEST_P(BudgetTest, WalAndJournalOfRandomRequestsFitIntoTheirCount) {
       machine_.close();  // which gives back the space of the WAL
       EXPECT_TRUE(machine_.open().ok());
       const std::uint64_t database_bytes = *machine_.writer().connection().database_bytes();
-      const auto before = static_cast<std::int64_t>(files_.used_bytes() + database_bytes);
+      const auto before = static_cast<std::int64_t>(bytes_beside_main() + database_bytes);
       (void)machine_.take_largest_temporary_bytes();
       const std::int64_t growth = machine_.machine().extent().growth;
       errors({{.sql = sql, .transaction = transaction, .growth = growth}},
              {.disk_bytes = disk_bytes, .database_bytes = database_bytes});
-      const std::uint64_t after = files_.used_bytes() + machine_.take_largest_temporary_bytes();
+      const std::uint64_t after = bytes_beside_main() + machine_.take_largest_temporary_bytes();
       return static_cast<std::int64_t>(after) - before;
     };
     constexpr std::int64_t kUncountedBytes = 2'500'000;

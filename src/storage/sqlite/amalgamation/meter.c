@@ -361,6 +361,12 @@ static int64_t gap_bytes(const struct RqliteMeter *meter) {
   return rqlite_gap_bytes(&meter->gaps, meter->database_bytes);
 }
 
+static void add_rewritten(struct RqliteMeter *meter, int64_t bytes) {
+  struct RqlitePageCopies *copies = &meter->copies;
+  meter->rewritten_bytes += bytes;
+  copies->bytes = MAX(copies->bytes, MIN(copies->bytes + bytes, copies->bytes_max));
+}
+
 // Called before each statement of a request. Pages that the statement adds itself need no copy.
 //
 // A request that controls transactions runs alone. Any other one runs inside of a transaction and a
@@ -374,18 +380,20 @@ void rqlite_begin_statement(sqlite3 *db, int may_begin_transaction) {
   // earlier requests may have put all pages there.
   const int64_t all_bytes = copies->database_bytes + copies->new_bytes;
   copies->bytes_max = all_bytes + copies->database_bytes + copies->committed_bytes;
-  if (copies->bytes_at_savepoint < 0 || db->nSavepoint == 0) return;
-  // Only the journal of the innermost savepoint grows, and savepoint_journal.c bounds it.
-  const int64_t journal_bytes = all_bytes / 4 * 5;
-  const int outer = db->nSavepoint - 1;
-  copies->bytes_max += journal_bytes;
-  if (outer > 0) copies->bytes_max += MIN(copies->bytes_at_savepoint / outer, journal_bytes) * outer;
-}
-
-static void add_rewritten(struct RqliteMeter *meter, int64_t bytes) {
-  struct RqlitePageCopies *copies = &meter->copies;
-  meter->rewritten_bytes += bytes;
-  copies->bytes = MAX(copies->bytes, MIN(copies->bytes + bytes, copies->bytes_max));
+  const int savepoints = copies->bytes_at_savepoint < 0 ? 0 : db->nSavepoint;
+  if (savepoints > 0) {
+    // Only the journal of the innermost savepoint grows, and savepoint_journal.c bounds each.
+    const int64_t journal_bytes = all_bytes / 4 * 5;
+    const int outer = savepoints - 1;
+    copies->bytes_max += journal_bytes;
+    if (outer > 0) copies->bytes_max += MIN(copies->bytes_at_savepoint / outer, journal_bytes) * outer;
+  }
+  // A journal also gets the pages of earlier statements that the cache writes out meanwhile.
+  const int64_t cached = savepoints > 0 ? copies->new_bytes : MIN(copies->new_bytes, cache_bytes_max(db));
+  if (cached > copies->cached_bytes) {
+    add_rewritten(&db->meter, cached - copies->cached_bytes);
+    copies->cached_bytes = cached;
+  }
 }
 
 static int check_disk(struct RqliteMeter *meter) {
