@@ -123,8 +123,8 @@ def test_rewrite_beside_an_insert_that_takes_the_rest_does_not_stop_the_node(cro
 
 
 def test_request_that_rewrites_its_own_rows_leaves_space_for_the_checkpoint(crowded_node):
-    node = crowded_node([TABLE, insert_kilobytes(14_000)], 72)
-    node.client.must(insert_kilobytes(18_000), "UPDATE t SET v = randomblob(1000)")
+    node = crowded_node([TABLE, insert_kilobytes(14_000)], 115)
+    node.client.must(insert_kilobytes(14_000), "UPDATE t SET v = randomblob(1000)")
     assert node.client.send("POST", "/snapshot").status in (200, 204)
     node.client.must([INSERT, 1])
 
@@ -142,7 +142,7 @@ def test_request_that_changes_its_own_half_empty_pages_does_not_fill_the_disk(cr
 
 
 def test_journal_of_an_update_leaves_less_space_for_later_statements(crowded_node):
-    node = crowded_node([TABLE, insert_kilobytes(20_000)], 150)
+    node = crowded_node([TABLE, insert_kilobytes(14_000)], 125)
     endless = f"INSERT INTO t(v) {NUMBERS} SELECT zeroblob(iif(i % 2, 4000, 100)) FROM n"
     reply = node.client.send("POST", "/db/execute?transaction", ["UPDATE t SET v = randomblob(1000)", endless])
     assert "the request exceeds its limit" in reply.text

@@ -533,6 +533,9 @@ TEST_P(BudgetTest, ChangingItsOwnRowsCountsTheirPagesAgain) {
   EXPECT_THAT(errors_with({kLargeInsert, some}, 6'000'000),
               ElementsAre("", HasSubstr("keeps for a rollback")));
   EXPECT_THAT(errors_with({kLargeInsert, some, some, some}, 7'000'000), Each(""));
+  EXPECT_THAT(errors_with({kLargeInsert, "INSERT INTO t VALUES(1)"}, 3'400'000), Each(""));
+  const std::string part = "INSERT INTO t SELECT zeroblob(1000) FROM n LIMIT 100";
+  EXPECT_THAT(errors_with(std::vector(40, part), 8'300'000), Each(""));
   // Within one statement, new pages are overwritten.
   prepare({"CREATE INDEX i ON t(a)"});
   EXPECT_THAT(errors_with({"INSERT INTO t SELECT randomblob(90) FROM n LIMIT 5000"}, 2'200'000),
@@ -558,6 +561,22 @@ TEST_P(BudgetTest, OpenSavepointsCountWhatTheirJournalsMayHold) {
                              i % 100 == 0 ? "ROLLBACK TO r" : "RELEASE r"});
   }
   EXPECT_THAT(errors_of(rows), Each(""));
+}
+
+TEST_P(BudgetTest, SecureDeleteCountsThePagesThatItErases) {
+  prepare({"INSERT INTO t SELECT zeroblob(200000) FROM n LIMIT 10"});
+  for (const char* erases :
+       {"DELETE FROM t", "DELETE FROM t WHERE rowid > 0", "DROP TABLE t", "UPDATE t SET a = 1"}) {
+    for (const bool is_secure : {false, true}) {
+      std::vector<std::string> sql = {is_secure ? "PRAGMA secure_delete=ON" : "SELECT 1"};
+      for (int i = 0; i < 5; i++) sql.insert(sql.end(), {"SAVEPOINT a", erases, "ROLLBACK TO a"});
+      const std::int64_t growth = machine_.machine().extent().growth;
+      const std::string last = errors({{.sql = sql, .transaction = true, .growth = growth}},
+                                      {.disk_bytes = 9'000'000, .database_bytes = 2'100'000})
+                                   .back();
+      EXPECT_EQ(last.starts_with("disk is full"), is_secure) << erases << ": " << last;
+    }
+  }
 }
 
 TEST_P(BudgetTest, OldRowsThatGrowAndShrinkAgainLeaveGaps) {
@@ -588,13 +607,14 @@ TEST_P(BudgetTest, WalAndJournalOfRandomRequestsFitIntoTheirCount) {
     // The request runs in a transaction, begins one later, or has none.
     const int begins_at = static_cast<int>(random.below(8)) - 2;
     const bool transaction = begins_at < 0;
-    std::vector<std::string> sql = {insert(random.below(4000))};
+    std::vector<std::string> sql = {random.chance(0.3) ? "PRAGMA secure_delete=ON" : "SELECT 1",
+                                    insert(random.below(4000))};
     for (int i = 0; i < 5; i++) {
       if (i == begins_at) sql.emplace_back("BEGIN");
       const std::uint64_t kind = random.below(5);
       const std::string some = fmt::format(" WHERE k % 8 < {}", 1 + random.below(7));
-      sql.push_back(kind == 0                     ? insert(random.below(2000))
-                    : kind == 1                   ? "DELETE FROM u" + some
+      sql.push_back(kind == 0   ? insert(random.below(2000))
+                    : kind == 1 ? "DELETE FROM u" + (random.chance(0.5) ? some : "")
                     : kind == 2 && i >= begins_at ? "SAVEPOINT a"
                                                   : "UPDATE u SET b = " + blob() + some);
     }

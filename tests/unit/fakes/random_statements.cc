@@ -237,6 +237,7 @@ std::string RandomStatements::remembered() {
       "INSERT INTO older VALUES('word" + number(9) + "')",
       "INSERT INTO older(older) VALUES('automerge=" + number(4) + "')",
       "INSERT INTO log SELECT docid, offsets(older) FROM older WHERE w MATCH 'word*' LIMIT 2",
+      "PRAGMA secure_delete=ON; DELETE FROM log",
       "INSERT INTO boxes VALUES(NULL, " + number(9) + ", 10)",
       "INSERT INTO log SELECT id, low FROM boxes WHERE low > " + number(9) + " LIMIT 2",
   };

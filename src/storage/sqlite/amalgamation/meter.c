@@ -58,7 +58,7 @@ static void return_to(struct sqlite3 *, struct RqliteDiskMark);
 static int64_t argument_bytes(const struct sqlite3_context *);
 static int64_t result_bytes(const struct sqlite3_context *);
 static int charge_row(struct BtShared *, int is_table, int64_t payload_bytes);
-static void refund_row(const struct MemPage *, int64_t payload_bytes);
+static int refund_row(const struct MemPage *, int64_t payload_bytes);
 static void note_gap(const struct MemPage *, int64_t charged_before, int64_t old_bytes, int64_t new_bytes);
 static int is_append(struct BtCursor *, int comparison);
 static int charge_rewrite(const struct BtCursor *);
@@ -388,12 +388,18 @@ void rqlite_begin_statement(sqlite3 *db, int may_begin_transaction) {
     copies->bytes_max += journal_bytes;
     if (outer > 0) copies->bytes_max += MIN(copies->bytes_at_savepoint / outer, journal_bytes) * outer;
   }
-  // A journal also gets the pages of earlier statements that the cache writes out meanwhile.
-  const int64_t cached = savepoints > 0 ? copies->new_bytes : MIN(copies->new_bytes, cache_bytes_max(db));
-  if (cached > copies->cached_bytes) {
-    add_rewritten(&db->meter, cached - copies->cached_bytes);
-    copies->cached_bytes = cached;
-  }
+  copies->cached_bytes = savepoints > 0 ? copies->new_bytes : MIN(copies->new_bytes, cache_bytes_max(db));
+  if (savepoints == 0) copies->added_bytes = 0;
+}
+
+// New pages make the cache write out those of earlier statements, which a journal then gets, too.
+static void note_eviction(struct RqliteMeter *meter, int64_t new_bytes) {
+  struct RqlitePageCopies *copies = &meter->copies;
+  copies->added_bytes += new_bytes;
+  const int64_t evicted = MIN(copies->added_bytes, copies->cached_bytes);
+  if (evicted <= copies->evicted_bytes) return;
+  add_rewritten(meter, evicted - copies->evicted_bytes);
+  copies->evicted_bytes = evicted;
 }
 
 static int check_disk(struct RqliteMeter *meter) {
@@ -405,10 +411,11 @@ static int check_disk(struct RqliteMeter *meter) {
   const int64_t left = meter->disk_bytes_max - rows;
   meter->disk_bytes_peak = MAX(meter->disk_bytes_peak, rows);
   if (MIN(all, rewritten + meter->copies.bytes) <= left) return SQLITE_OK;
-  meter->exceeded_by = meter->disk_bytes > meter->disk_bytes_max ? kRqliteNoWorstCase
-                       : left < 0                                ? kRqliteWorstGaps
-                       : left < rewritten                        ? kRqliteWorstRewrites
-                                                                 : kRqliteWorstCopies;
+  // The error names the largest.
+  meter->exceeded_by = meter->disk_bytes > meter->disk_bytes_max                 ? kRqliteNoWorstCase
+                       : gap_bytes(meter) >= MAX(rewritten, meter->copies.bytes) ? kRqliteWorstGaps
+                       : rewritten >= meter->copies.bytes                        ? kRqliteWorstRewrites
+                                                                                 : kRqliteWorstCopies;
   stop_meter(meter, kRqliteMeterDisk);
   return SQLITE_INTERRUPT;
 }
@@ -459,21 +466,28 @@ static int charge_row(BtShared *file, int is_table, int64_t payload_bytes) {
   const int64_t bytes = disk_bytes_of_row(file, is_table, payload_bytes);
   if (file == db->aDb[0].pBt->pBt) db->meter.growth += bytes;
   int64_t *charged = charged_to(file);
-  if (charged == &db->meter.database_bytes) db->meter.gaps.bytes_max += PAGES_PER_INSERT * file->pageSize;
+  if (charged == &db->meter.database_bytes) {
+    db->meter.gaps.bytes_max += PAGES_PER_INSERT * file->pageSize;
+    note_eviction(&db->meter, bytes);
+  }
   return charge(&db->meter, charged, bytes);
 }
 
 // Called for each cell that is deleted or overwritten.
-static void refund_row(const MemPage *page, int64_t payload_bytes) {
+static int refund_row(const MemPage *page, int64_t payload_bytes) {
   sqlite3 *db = page->pBt->db;
   // The inner pages of a table have no rows.
-  if (!counts(db) || (page->intKey && !page->leaf)) return;
+  if (!counts(db) || (page->intKey && !page->leaf)) return SQLITE_OK;
   const int64_t bytes = disk_bytes_of_row(page->pBt, page->intKey, payload_bytes);
   if (page->pBt == db->aDb[0].pBt->pBt) db->meter.growth -= bytes;
   int64_t *charged = charged_to(page->pBt);
   const int64_t refunded = refund(db, charged, bytes);
-  // The rows that take its place still go through the WAL or a journal.
-  if (charged == &db->meter.database_bytes) add_rewritten(&db->meter, refunded);
+  if (charged != &db->meter.database_bytes) return SQLITE_OK;
+  // The rows that take its place still go through the WAL or a journal. With PRAGMA secure_delete, so do
+  // the zeros that replace it, and one instruction may delete a whole table.
+  const int is_erased = (page->pBt->btsFlags & BTS_SECURE_DELETE) != 0;
+  add_rewritten(&db->meter, is_erased ? 2 * bytes : refunded);
+  return is_erased ? check_disk(&db->meter) : SQLITE_OK;
 }
 
 // Called after the refund for a row that another one replaces, or none if `new_bytes` is negative.
