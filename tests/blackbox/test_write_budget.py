@@ -144,8 +144,8 @@ def test_request_that_changes_its_own_half_empty_pages_does_not_fill_the_disk(cr
 def test_journal_of_an_update_leaves_less_space_for_later_statements(crowded_node):
     node = crowded_node([TABLE, insert_kilobytes(14_000)], 125)
     endless = f"INSERT INTO t(v) {NUMBERS} SELECT zeroblob(iif(i % 2, 4000, 100)) FROM n"
-    reply = node.client.send("POST", "/db/execute?transaction", ["UPDATE t SET v = randomblob(1000)", endless])
-    assert "the request exceeds its limit" in reply.text
+    statements = ["UPDATE t SET v = randomblob(1000)", endless]
+    assert "exceeds its limit" in node.client.send("POST", "/db/execute?transaction", statements).text
     node.client.must([INSERT, 1])
 
 
