@@ -97,6 +97,7 @@ Status DryRun::fit_of(const Run& run, const SpareBytes& spare_bytes) {
     has_failed_by_estimate_ = meter.exceeded_by_estimate();
     return {Code::kDiskFull, meter.excess().text};
   }
+  if (run.trouble.code() == Code::kDiskFull) return {Code::kDiskFull, "disk is full"};
   RETURN_IF_ERROR(run.trouble);
   if (!connection.is_autocommit())
     RETURN_IF_ERROR(sqlite::status_of(connection.write_out(), "apply"));

@@ -579,6 +579,32 @@ TEST_P(BudgetTest, SecureDeleteCountsThePagesThatItErases) {
   }
 }
 
+TEST_P(BudgetTest, PagesWithFewRowsOrNoneCount) {
+  prepare({"INSERT INTO t SELECT zeroblob(3000) FROM n LIMIT 500", "UPDATE t SET a = 1"});
+  const auto last_error_of = [this](std::vector<std::string> sql, int times,
+                                    const std::vector<std::string>& repeated) {
+    for (int i = 0; i < times; i++) sql.insert(sql.end(), repeated.begin(), repeated.end());
+    const std::int64_t growth = machine_.machine().extent().growth;
+    return errors({{.sql = sql, .transaction = true, .growth = growth}},
+                  {.disk_bytes = 9'000'000, .database_bytes = 2'100'000})
+        .back();
+  };
+  const auto is_full = HasSubstr("disk is full");
+  std::string columns = "a";
+  for (int i = 0; i < 1200; i++) columns += fmt::format(", c{} UNIQUE", i);
+  EXPECT_THAT(last_error_of({"CREATE TABLE u(" + columns + ")"}, 0, {}), is_full);
+  EXPECT_THAT(last_error_of({}, 3000, {"SAVEPOINT a", "PRAGMA user_version = 1"}), is_full);
+  EXPECT_EQ(last_error_of({}, 3000, {"SAVEPOINT a", "PRAGMA user_version = 1", "RELEASE a"}), "");
+  EXPECT_THAT(last_error_of({"PRAGMA secure_delete = 1"}, 6,
+                            {"SAVEPOINT a", "DELETE FROM t", "ROLLBACK TO a"}),
+              is_full);
+  // With a smaller cache, a statement that adds one row can push all pages into its journal.
+  const std::string fill = "INSERT INTO t SELECT zeroblob(1000) FROM n LIMIT 3500";
+  EXPECT_THAT(last_error_of({fill, "PRAGMA cache_size = 10", "INSERT INTO t VALUES(1)"}, 0, {}),
+              is_full);
+  EXPECT_EQ(last_error_of({fill, "INSERT INTO t VALUES(1)"}, 0, {}), "");
+}
+
 TEST_P(BudgetTest, OldRowsThatGrowAndShrinkAgainLeaveGaps) {
   prepare({"INSERT INTO t SELECT zeroblob(50) FROM n LIMIT 2000", "CREATE VIEW jobs(k) AS SELECT 1",
            "CREATE TRIGGER work INSTEAD OF INSERT ON jobs BEGIN "

@@ -62,6 +62,7 @@ static int refund_row(const struct MemPage *, int64_t payload_bytes);
 static void note_gap(const struct MemPage *, int64_t charged_before, int64_t old_bytes, int64_t new_bytes);
 static int is_append(struct BtCursor *, int comparison);
 static int charge_rewrite(const struct BtCursor *);
+static int charge_root(struct BtShared *, int added);
 static int limits_memory(const struct sqlite3 *);
 static int64_t cache_bytes_max(const struct sqlite3 *);
 static void charge_sorter(struct VdbeSorter *, int64_t record_bytes);
@@ -367,11 +368,21 @@ static void add_rewritten(struct RqliteMeter *meter, int64_t bytes) {
   copies->bytes = MAX(copies->bytes, MIN(copies->bytes + bytes, copies->bytes_max));
 }
 
+// New pages make the cache write out those of earlier statements, which a journal then gets, too.
+static void note_eviction(struct RqliteMeter *meter, int64_t new_bytes) {
+  struct RqlitePageCopies *copies = &meter->copies;
+  copies->added_bytes += new_bytes;
+  const int64_t evicted = MIN(copies->added_bytes, copies->cached_bytes);
+  if (evicted <= copies->evicted_bytes) return;
+  add_rewritten(meter, evicted - copies->evicted_bytes);
+  copies->evicted_bytes = evicted;
+}
+
 // Called before each statement of a request. Pages that the statement adds itself need no copy.
 //
 // A request that controls transactions runs alone. Any other one runs inside of a transaction and a
 // savepoint on some members only, so these must not count.
-void rqlite_begin_statement(sqlite3 *db, int may_begin_transaction) {
+void rqlite_begin_statement(sqlite3 *db, int may_begin_transaction, int may_have_resized_cache) {
   struct RqlitePageCopies *copies = &db->meter.copies;
   if (copies->database_bytes == 0) return;
   copies->new_bytes = MAX(copies->new_bytes, db->meter.database_bytes + gap_bytes(&db->meter));
@@ -390,16 +401,7 @@ void rqlite_begin_statement(sqlite3 *db, int may_begin_transaction) {
   }
   copies->cached_bytes = savepoints > 0 ? copies->new_bytes : MIN(copies->new_bytes, cache_bytes_max(db));
   if (savepoints == 0) copies->added_bytes = 0;
-}
-
-// New pages make the cache write out those of earlier statements, which a journal then gets, too.
-static void note_eviction(struct RqliteMeter *meter, int64_t new_bytes) {
-  struct RqlitePageCopies *copies = &meter->copies;
-  copies->added_bytes += new_bytes;
-  const int64_t evicted = MIN(copies->added_bytes, copies->cached_bytes);
-  if (evicted <= copies->evicted_bytes) return;
-  add_rewritten(meter, evicted - copies->evicted_bytes);
-  copies->evicted_bytes = evicted;
+  if (may_have_resized_cache) note_eviction(&db->meter, copies->cached_bytes);  // then reads evict, too
 }
 
 static int check_disk(struct RqliteMeter *meter) {
@@ -484,9 +486,9 @@ static int refund_row(const MemPage *page, int64_t payload_bytes) {
   const int64_t refunded = refund(db, charged, bytes);
   if (charged != &db->meter.database_bytes) return SQLITE_OK;
   // The rows that take its place still go through the WAL or a journal. With PRAGMA secure_delete, so do
-  // the zeros that replace it, and one instruction may delete a whole table.
+  // the zeros that replace it, in a page of which it may be the only row. One instruction may delete a table.
   const int is_erased = (page->pBt->btsFlags & BTS_SECURE_DELETE) != 0;
-  add_rewritten(&db->meter, is_erased ? 2 * bytes : refunded);
+  add_rewritten(&db->meter, is_erased ? 2 * MAX(bytes, 2 * page->pBt->pageSize) : refunded);
   return is_erased ? check_disk(&db->meter) : SQLITE_OK;
 }
 
@@ -520,14 +522,28 @@ static int is_append(BtCursor *cursor, int comparison) {
   return comparison < 0 && page->leaf && cursor->ix + 1 == page->nCell && cursorOnLastPage(cursor);
 }
 
-// Called before any other change of a b-tree.
-static int charge_rewrite(const BtCursor *cursor) {
+static int charge_change(BtShared *file) {
   // A split writes three siblings and their parent, to the WAL and to a journal.
   const int pages = 8;
-  sqlite3 *db = cursor->pBt->db;
-  if (!counts(db) || charged_to(cursor->pBt) != &db->meter.database_bytes) return SQLITE_OK;
-  add_rewritten(&db->meter, pages * cursor->pBt->pageSize);
+  sqlite3 *db = file->db;
+  if (charged_to(file) == &db->meter.database_bytes) add_rewritten(&db->meter, pages * file->pageSize);
   return check_disk(&db->meter);
+}
+
+// Called before any other change of a b-tree.
+static int charge_rewrite(const BtCursor *cursor) {
+  return counts(cursor->pBt->db) ? charge_change(cursor->pBt) : SQLITE_OK;
+}
+
+// Called before a b-tree is created (1) or dropped (-1), or a root or the file's header is written (0).
+static int charge_root(BtShared *file, int added) {
+  sqlite3 *db = file->db;
+  if (!counts(db)) return SQLITE_OK;
+  const int64_t bytes = 2 * file->pageSize;
+  if (file == db->aDb[0].pBt->pBt) db->meter.growth += added * bytes;
+  if (added > 0) (void)charge(&db->meter, charged_to(file), bytes);
+  if (added < 0) refund(db, charged_to(file), bytes);
+  return charge_change(file);
 }
 
 static void charge_sorter(VdbeSorter *sorter, int64_t record_bytes) {
