@@ -450,9 +450,8 @@ Error StatementRunner::run_one(Statement& statement, sqlite::Keyword keyword,
     const Status may = sqlite::check_copy_here(statement.sql(), connection_.path());
     if (!may.ok()) error = {Fault::kStatement, may.text(), false, sqlite::kGenericError};
   }
-  connection_.meter().begin_statement(
-      keyword == sqlite::Keyword::kBegin || keyword == sqlite::Keyword::kSavepoint,
-      connection_.authorizer().has_set_cache());
+  connection_.meter().begin_statement(keyword == sqlite::Keyword::kBegin ||
+                                      keyword == sqlite::Keyword::kSavepoint);
   const sqlite::Connection::LocalScope scope(connection_);
   // Step before asking about the result: the first step may prepare the statement again.
   const Statement::Step first = error.ok() ? statement.step(error) : Statement::Step::kError;

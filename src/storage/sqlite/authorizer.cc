@@ -152,7 +152,6 @@ int Authorizer::authorize_pragma(const char* schema, std::string_view name, cons
   if (rules_.ignores_settings) return SQLITE_IGNORE;
   if (is_writer_) settings_.note(schema, name, value);
   settings_changed_++;
-  has_set_cache_ |= contains({"cache_size", "default_cache_size", "cache_spill"}, name);
   setting_changed_ = true;
   return SQLITE_OK;
 }

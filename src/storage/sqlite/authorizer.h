@@ -69,8 +69,6 @@ class Authorizer {
   // How many PRAGMAs have changed a setting, and, on a connection that writes, which ones.
   [[nodiscard]] std::uint64_t settings_changed() const { return settings_changed_; }
   [[nodiscard]] const SettingHistory& settings() const { return settings_; }
-  // Whether one of them may have changed the size of the cache.
-  [[nodiscard]] bool has_set_cache() const { return has_set_cache_; }
 
   // The remaining methods are for the connection.
 
@@ -119,7 +117,6 @@ class Authorizer {
   bool has_made_temporary_object_ = false;
   std::uint64_t settings_changed_ = 0;
   SettingHistory settings_;
-  bool has_set_cache_ = false;
 
   bool knows_virtual_tables_ = false;
   std::set<std::string> virtual_tables_;  // lower-case names, perhaps also of dropped tables

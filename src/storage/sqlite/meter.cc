@@ -11,8 +11,7 @@
 
 // In src/storage/sqlite/amalgamation/meter.c.
 extern "C" RqliteMeter* rqlite_meter(sqlite3* database);
-extern "C" void rqlite_begin_statement(sqlite3* database, int may_begin_transaction,
-                                       int may_have_resized_cache);
+extern "C" void rqlite_begin_statement(sqlite3* database, int may_begin_transaction);
 extern "C" std::int64_t rqlite_gap_bytes(const RqliteGaps* gaps, std::int64_t row_bytes);
 
 namespace rqlite::sqlite {
@@ -110,8 +109,8 @@ void Meter::start(const Budget& budget) {
   other_ = {counters_, result_bytes_left_};
 }
 
-void Meter::begin_statement(bool may_begin_transaction, bool may_have_resized_cache) {
-  rqlite_begin_statement(database_, may_begin_transaction ? 1 : 0, may_have_resized_cache ? 1 : 0);
+void Meter::begin_statement(bool may_begin_transaction) {
+  rqlite_begin_statement(database_, may_begin_transaction ? 1 : 0);
 }
 
 void Meter::add_row() {

@@ -28,7 +28,7 @@ class Meter {
   // Begins to count from zero.
   void start(const Budget& budget);
   // Call it before each statement of the request that may write.
-  void begin_statement(bool may_begin_transaction, bool may_have_resized_cache);
+  void begin_statement(bool may_begin_transaction);
   // Whether the statement that steps next counts. Those of the server do not.
   void set_counting(bool counts) { counters_.is_on = counts ? 1 : 0; }
   // Statements that count fail with Fault::kInterrupt while `flag` is set. It must outlive *this.

@@ -563,20 +563,43 @@ TEST_P(BudgetTest, OpenSavepointsCountWhatTheirJournalsMayHold) {
   EXPECT_THAT(errors_of(rows), Each(""));
 }
 
-TEST_P(BudgetTest, SecureDeleteCountsThePagesThatItErases) {
+TEST_P(BudgetTest, FreedPagesCountUnderSavepointsAndWithSecureDelete) {
   prepare({"INSERT INTO t SELECT zeroblob(200000) FROM n LIMIT 10"});
-  for (const char* erases :
+  const auto is_refused = [this](std::vector<std::string> sql, std::uint64_t disk_bytes) {
+    sql.emplace_back("SELECT nothing");  // which rolls back
+    const std::int64_t growth = machine_.machine().extent().growth;
+    errors({{.sql = sql, .transaction = true, .growth = growth}},
+           {.disk_bytes = disk_bytes, .database_bytes = 2'100'000});
+    return text_of_last().find("disk is full") != std::string::npos;
+  };
+  for (const char* frees :
        {"DELETE FROM t", "DELETE FROM t WHERE rowid > 0", "DROP TABLE t", "UPDATE t SET a = 1"}) {
-    for (const bool is_secure : {false, true}) {
-      std::vector<std::string> sql = {is_secure ? "PRAGMA secure_delete=ON" : "SELECT 1"};
-      for (int i = 0; i < 5; i++) sql.insert(sql.end(), {"SAVEPOINT a", erases, "ROLLBACK TO a"});
-      const std::int64_t growth = machine_.machine().extent().growth;
-      const std::string last = errors({{.sql = sql, .transaction = true, .growth = growth}},
-                                      {.disk_bytes = 9'000'000, .database_bytes = 2'100'000})
-                                   .back();
-      EXPECT_EQ(last.starts_with("disk is full"), is_secure) << erases << ": " << last;
-    }
+    EXPECT_FALSE(is_refused({frees}, 1'000'000)) << frees;
+    EXPECT_TRUE(is_refused({"PRAGMA secure_delete=ON", frees}, 1'000'000)) << frees;
+    EXPECT_FALSE(is_refused({"SAVEPOINT a", frees}, 9'000'000)) << frees;
+    std::vector<std::string> nested;
+    for (int i = 0; i < 5; i++)
+      nested.insert(nested.end(), {"SAVEPOINT a", frees, "ROLLBACK TO a"});
+    EXPECT_TRUE(is_refused(nested, 9'000'000)) << frees;
   }
+}
+
+TEST_P(BudgetTest, ClearingATableCountsStepsForItsRows) {
+  prepare({"INSERT INTO t SELECT i FROM n LIMIT 30000"});
+  EXPECT_THAT(
+      errors({{.sql = {"DELETE FROM t", "SELECT 1"}, .transaction = true}}, {.steps = 20'000})
+          .back(),
+      HasSubstr("execute timeout"));
+}
+
+TEST_P(BudgetTest, SmallerCachePushesNoPagesIntoAJournal) {
+  (void)machine_.take_largest_temporary_bytes();
+  EXPECT_THAT(errors({{.sql = {kLargeInsert, "SAVEPOINT a", "PRAGMA cache_size = 10",
+                               "INSERT INTO t VALUES(zeroblob(400000))"},
+                       .transaction = true}},
+                     {.memory_bytes = 1 << 30}),
+              Each(""));
+  EXPECT_LT(machine_.take_largest_temporary_bytes(), 100'000U);
 }
 
 TEST_P(BudgetTest, PagesWithFewRowsOrNoneCount) {
@@ -598,11 +621,14 @@ TEST_P(BudgetTest, PagesWithFewRowsOrNoneCount) {
   EXPECT_THAT(last_error_of({"PRAGMA secure_delete = 1"}, 6,
                             {"SAVEPOINT a", "DELETE FROM t", "ROLLBACK TO a"}),
               is_full);
-  // With a smaller cache, a statement that adds one row can push all pages into its journal.
-  const std::string fill = "INSERT INTO t SELECT zeroblob(1000) FROM n LIMIT 3500";
-  EXPECT_THAT(last_error_of({fill, "PRAGMA cache_size = 10", "INSERT INTO t VALUES(1)"}, 0, {}),
-              is_full);
-  EXPECT_EQ(last_error_of({fill, "INSERT INTO t VALUES(1)"}, 0, {}), "");
+  // New tables without savepoints count only their roots.
+  std::vector<std::string> tables;
+  tables.reserve(80);
+  for (int i = 0; i < 80; i++) {
+    tables.push_back(
+        fmt::format("CREATE TABLE t{}(a UNIQUE, b UNIQUE, c UNIQUE, d UNIQUE, e UNIQUE)", i));
+  }
+  EXPECT_EQ(last_error_of(tables, 0, {}), "");
 }
 
 TEST_P(BudgetTest, OldRowsThatGrowAndShrinkAgainLeaveGaps) {

@@ -32,6 +32,7 @@ struct sqlite3;
 struct sqlite3_context;
 struct BtCursor;
 struct BtShared;
+struct Btree;
 struct MemPage;
 struct Parse;
 struct sqlite3_value;
@@ -65,6 +66,7 @@ static int charge_rewrite(const struct BtCursor *);
 static int charge_root(struct BtShared *, int added);
 static int limits_memory(const struct sqlite3 *);
 static int64_t cache_bytes_max(const struct sqlite3 *);
+static int keeps_cache_size(const struct Btree *);
 static void charge_sorter(struct VdbeSorter *, int64_t record_bytes);
 static int64_t refund(struct sqlite3 *, int64_t *charged, int64_t bytes);
 static void charge_compiling(struct sqlite3 *, int64_t bytes);
@@ -248,6 +250,8 @@ static int64_t cache_bytes_max(const sqlite3 *db) {
   return limits_memory(db) ? MAX(db->meter.memory_bytes_max / 16, 16 << 20) : LARGEST_INT64;
 }
 
+static int keeps_cache_size(const Btree *file) { return limits_memory(file->db) && file->inTrans == TRANS_WRITE; }
+
 static void limit_caches(sqlite3 *db) {
   for (int i = 0; i < db->nDb; i++) {
     if (db->aDb[i].pBt == 0) continue;
@@ -362,6 +366,10 @@ static int64_t gap_bytes(const struct RqliteMeter *meter) {
   return rqlite_gap_bytes(&meter->gaps, meter->database_bytes);
 }
 
+// Those that the request has opened itself. Such a request runs alone. Any other one runs inside of a savepoint
+// on some members only.
+static int open_savepoints(const sqlite3 *db) { return db->meter.copies.bytes_at_savepoint < 0 ? 0 : db->nSavepoint; }
+
 static void add_rewritten(struct RqliteMeter *meter, int64_t bytes) {
   struct RqlitePageCopies *copies = &meter->copies;
   meter->rewritten_bytes += bytes;
@@ -379,19 +387,17 @@ static void note_eviction(struct RqliteMeter *meter, int64_t new_bytes) {
 }
 
 // Called before each statement of a request. Pages that the statement adds itself need no copy.
-//
-// A request that controls transactions runs alone. Any other one runs inside of a transaction and a
-// savepoint on some members only, so these must not count.
-void rqlite_begin_statement(sqlite3 *db, int may_begin_transaction, int may_have_resized_cache) {
+void rqlite_begin_statement(sqlite3 *db, int may_begin_transaction) {
   struct RqlitePageCopies *copies = &db->meter.copies;
   if (copies->database_bytes == 0) return;
   copies->new_bytes = MAX(copies->new_bytes, db->meter.database_bytes + gap_bytes(&db->meter));
+  // Such a request runs alone. Others run inside of a transaction on some members only.
   if (may_begin_transaction && db->autoCommit) copies->committed_bytes = copies->new_bytes;
   // The journal of the statement may get each page. The WAL keeps the committed version of a page, and
   // earlier requests may have put all pages there.
   const int64_t all_bytes = copies->database_bytes + copies->new_bytes;
   copies->bytes_max = all_bytes + copies->database_bytes + copies->committed_bytes;
-  const int savepoints = copies->bytes_at_savepoint < 0 ? 0 : db->nSavepoint;
+  const int savepoints = open_savepoints(db);
   if (savepoints > 0) {
     // Only the journal of the innermost savepoint grows, and savepoint_journal.c bounds each.
     const int64_t journal_bytes = all_bytes / 4 * 5;
@@ -401,7 +407,6 @@ void rqlite_begin_statement(sqlite3 *db, int may_begin_transaction, int may_have
   }
   copies->cached_bytes = savepoints > 0 ? copies->new_bytes : MIN(copies->new_bytes, cache_bytes_max(db));
   if (savepoints == 0) copies->added_bytes = 0;
-  if (may_have_resized_cache) note_eviction(&db->meter, copies->cached_bytes);  // then reads evict, too
 }
 
 static int check_disk(struct RqliteMeter *meter) {
@@ -481,15 +486,16 @@ static int refund_row(const MemPage *page, int64_t payload_bytes) {
   // The inner pages of a table have no rows.
   if (!counts(db) || (page->intKey && !page->leaf)) return SQLITE_OK;
   const int64_t bytes = disk_bytes_of_row(page->pBt, page->intKey, payload_bytes);
+  db->meter.steps_to_check -= 1 + bytes / (8 * BYTES_PER_STEP);  // one instruction may delete a whole table
   if (page->pBt == db->aDb[0].pBt->pBt) db->meter.growth -= bytes;
   int64_t *charged = charged_to(page->pBt);
   const int64_t refunded = refund(db, charged, bytes);
   if (charged != &db->meter.database_bytes) return SQLITE_OK;
-  // The rows that take its place still go through the WAL or a journal. With PRAGMA secure_delete, so do
-  // the zeros that replace it, in a page of which it may be the only row. One instruction may delete a table.
-  const int is_erased = (page->pBt->btsFlags & BTS_SECURE_DELETE) != 0;
-  add_rewritten(&db->meter, is_erased ? 2 * MAX(bytes, 2 * page->pBt->pageSize) : refunded);
-  return is_erased ? check_disk(&db->meter) : SQLITE_OK;
+  // The rows that take its place still go through the WAL or a journal. So may the pages that it leaves, of which
+  // it may be the only row: PRAGMA secure_delete erases them, and each savepoint keeps the free list's changes.
+  const int writes_pages = (page->pBt->btsFlags & BTS_SECURE_DELETE) != 0 || open_savepoints(db) > 0;
+  add_rewritten(&db->meter, writes_pages ? 2 * MAX(bytes, 2 * page->pBt->pageSize) : refunded);
+  return writes_pages ? check_disk(&db->meter) : SQLITE_OK;
 }
 
 // Called after the refund for a row that another one replaces, or none if `new_bytes` is negative.
@@ -541,9 +547,10 @@ static int charge_root(BtShared *file, int added) {
   if (!counts(db)) return SQLITE_OK;
   const int64_t bytes = 2 * file->pageSize;
   if (file == db->aDb[0].pBt->pBt) db->meter.growth += added * bytes;
-  if (added > 0) (void)charge(&db->meter, charged_to(file), bytes);
   if (added < 0) refund(db, charged_to(file), bytes);
-  return charge_change(file);
+  const int code = added > 0 ? charge(&db->meter, charged_to(file), bytes) : SQLITE_OK;
+  // Only savepoints can keep more copies of these few pages than the leader holds back.
+  return code == SQLITE_OK && open_savepoints(db) > 0 ? charge_change(file) : code;
 }
 
 static void charge_sorter(VdbeSorter *sorter, int64_t record_bytes) {
