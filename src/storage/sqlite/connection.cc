@@ -13,6 +13,7 @@
 #include "storage/sqlite/access_check.h"
 #include "storage/sqlite/entry_vfs.h"
 #include "storage/sqlite/limited_change.h"
+#include "storage/sqlite/scoped_flag.h"
 #include "storage/sqlite/sql_text.h"
 
 // In src/storage/sqlite/amalgamation/sqlite.c.
@@ -66,17 +67,6 @@ int add_user_functions(sqlite3* database) {
 Connection* self(sqlite3_context* context) {
   return static_cast<Connection*>(sqlite3_user_data(context));
 }
-
-// Sets a flag for the duration of a scope.
-class Scoped {
- public:
-  explicit Scoped(bool& flag) : flag_(flag), before_(std::exchange(flag, true)) {}
-  ~Scoped() { flag_ = before_; }
-
- private:
-  bool& flag_;
-  const bool before_;
-};
 
 // Whether the statement changes nothing that members share, and its work may differ between them.
 bool is_local(const Statement& statement, bool reads_local) {
@@ -298,7 +288,7 @@ Error Connection::add_functions() {
 }
 
 Error Connection::find_virtual_tables() {
-  const Scoped internal(internal_);
+  const ScopedFlag internal(internal_);
   std::string_view sql = "SELECT name FROM sqlite_schema WHERE type = 'table' AND rootpage = 0";
   Error error;
   Statement statement = prepare(sql, false, error);
@@ -378,7 +368,7 @@ Statement Connection::prepare_limited_change(std::string_view& sql, bool reused,
   std::size_t end = 0;
   Error own;
   const std::optional<std::string> rewritten = [&] {
-    const Scoped internal(internal_);
+    const ScopedFlag internal(internal_);
     return rewrite_limited_change(*this, sql, end, own);
   }();
   if (!own.ok()) error = std::move(own);
@@ -395,7 +385,7 @@ Error Connection::refresh_schema() {
 }
 
 Error Connection::execute(std::string_view sql) {
-  const Scoped internal(internal_);
+  const ScopedFlag internal(internal_);
   while (!sql.empty()) {
     Error error;
     Statement statement = prepare(sql, false, error);
@@ -411,7 +401,7 @@ Error Connection::execute(std::string_view sql) {
 }
 
 Error Connection::execute_prepared(std::string_view sql) {
-  const Scoped internal(internal_);
+  const ScopedFlag internal(internal_);
   Error error;
   Statement& statement = prepared_[sql];
   if (!statement.has_value()) {
@@ -568,7 +558,7 @@ Result<std::uint64_t> Connection::database_bytes() {
 }
 
 Result<std::uint64_t> Connection::number_of(std::string_view sql) {
-  const Scoped internal(internal_);
+  const ScopedFlag internal(internal_);
   const std::string what(sql);
   Error error;
   Statement statement = prepare(sql, false, error);
@@ -579,7 +569,7 @@ Result<std::uint64_t> Connection::number_of(std::string_view sql) {
 }
 
 std::int64_t Connection::schema_version() {
-  const Scoped internal(internal_);
+  const ScopedFlag internal(internal_);
   Error error;
   if (!schema_version_.has_value()) {
     std::string_view sql = "PRAGMA schema_version";

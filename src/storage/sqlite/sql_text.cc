@@ -11,6 +11,7 @@
 #include "common/sql/scanner.h"
 #include "common/sql/statements.h"
 #include "storage/sqlite/connection.h"
+#include "storage/sqlite/scoped_flag.h"
 
 namespace rqlite::sqlite {
 
@@ -320,21 +321,10 @@ bool is_syntax_error(std::string_view text) {
          text == "parser stack overflow" || text == "string or blob too big";
 }
 
-class TextOnly {
- public:
-  explicit TextOnly(Authorizer::Rules& rules) : rules_(rules) { rules_.checks_text_only = true; }
-  ~TextOnly() { rules_.checks_text_only = false; }
-  TextOnly(const TextOnly&) = delete;
-  TextOnly& operator=(const TextOnly&) = delete;
-
- private:
-  Authorizer::Rules& rules_;
-};
-
 }  // namespace
 
 std::optional<std::string> syntax_error(Connection& connection, std::string_view sql) {
-  const TextOnly text_only(connection.authorizer().rules());
+  const ScopedFlag text_only(connection.authorizer().rules().checks_text_only);
   sql = sql.substr(0, sql.find('\0'));
   bool any = false;
   while (!sql.empty()) {
