@@ -327,7 +327,7 @@ class Snapshotter {
   void run_on_helper(std::function<Status()> work) EXCLUDES(mutex_) {
     run_on(deps_.helper, std::move(work));
   }
-  // Gives the files that open_ has just opened to the other members.
+  // Passes the files that open_ has just opened to past_ and to both WriteBehinds.
   void use_open_files();
   void wait_for_helper() EXCLUDES(mutex_);
   // Makes the guard read at the end of the WAL. Writer blocked, so that no write comes in between.
