@@ -4,6 +4,8 @@
 #include <numbers>
 #include <utility>
 
+#include "common/base/check.h"
+
 namespace rqlite::snapshot {
 namespace {
 
@@ -28,6 +30,7 @@ void Pace::begin_run(TimePoint now, std::uint64_t bytes, std::uint64_t spare_byt
 }
 
 TimePoint Pace::note_written(TimePoint now, std::uint64_t written, bool is_wal_too_large) {
+  CHECK(written >= written_);
   const double share = ratio(written - std::exchange(written_, written), allowed_bytes_);
   // By the time t, that adds up to log2(1 + t / expected) times the allowed bytes.
   const Seconds pause = (expected_ + (now - began_)) * std::numbers::ln2 * share;

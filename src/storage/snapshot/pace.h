@@ -25,6 +25,7 @@ class Pace {
   // A run begins, and moves `bytes` of the WAL. Precondition: `bytes` is not 0.
   void begin_run(TimePoint now, std::uint64_t bytes, std::uint64_t spare_bytes);
   // Writes have added `written` bytes since the run began. Returns when they may continue.
+  // Precondition: `written` has not fallen since the last call of this run.
   TimePoint note_written(TimePoint now, std::uint64_t written, bool is_wal_too_large);
 
   // Whether the run had no spare bytes, and has still hardly gained on the writes.

@@ -273,9 +273,9 @@ void Snapshotter::held_for(Nanos time) {
 }
 
 Status Snapshotter::poll(const Applied& applied) {
-  Status status = step(applied);
+  RETURN_IF_ERROR(step(applied));
   pace_writes();
-  return status;
+  return {};
 }
 
 bool Snapshotter::is_wal_too_large() const {
