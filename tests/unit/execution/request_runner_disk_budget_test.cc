@@ -357,14 +357,42 @@ TEST_P(DiskBudgetTest, FreedPagesCountUnderSavepointsAndWithSecureDelete) {
   }
 }
 
-TEST_P(DiskBudgetTest, SmallerCachePushesNoPagesIntoAJournal) {
-  (void)machine_.take_largest_temporary_bytes();
-  EXPECT_THAT(errors({{.sql = {kLargeInsert, "SAVEPOINT a", "PRAGMA cache_size = 10",
-                               "INSERT INTO t VALUES(zeroblob(400000))"},
-                       .transaction = true}},
-                     {.memory_bytes = 1 << 30}),
-              Each(""));
-  EXPECT_LT(machine_.take_largest_temporary_bytes(), 100'000U);
+TEST_P(DiskBudgetTest, EvictedPagesOfEarlierStatementsStayOutOfJournals) {
+  prepare({"CREATE TABLE u(a NOT NULL)", "CREATE TABLE old(a)",
+           "INSERT INTO old SELECT zeroblob(3000) FROM n LIMIT 1500"});
+  const std::string fills_cache = "INSERT INTO t SELECT zeroblob(1000) FROM n LIMIT 15000";
+  const std::string adds = "INSERT INTO u SELECT zeroblob(1000) FROM n LIMIT 8000";
+  std::string pins = "INSERT INTO u VALUES(nullif(1, 0))";  // each cursor holds a page
+  for (int i = 1; i <= 1500; i++)
+    pins += fmt::format(", ((SELECT a FROM old WHERE rowid = {}) IS 1)", i);
+  const auto in_one = [&](std::vector<std::string> sql) {
+    sql.insert(sql.begin(), fills_cache);
+    return TestEntry{{.sql = std::move(sql), .transaction = true}};
+  };
+  int number = 0;
+  for (TestEntry entry :
+       {in_one({adds}), in_one({pins}), in_one({"PRAGMA cache_spill = OFF", adds}),
+        in_one({"SAVEPOINT a", "INSERT INTO t VALUES(1)", "PRAGMA cache_size = 10",
+                "INSERT INTO t VALUES(zeroblob(400000))"}),
+        TestEntry{{.sql = {fills_cache}}, {.sql = {adds}, .transaction = true}}}) {
+    SCOPED_TRACE(number++);
+    prepare({"DELETE FROM t", "DELETE FROM u", "VACUUM"});
+    (void)machine_.take_largest_temporary_bytes();
+    entry.front().growth = machine_.machine().extent().growth;
+    EXPECT_THAT(errors(entry, {.disk_bytes = 64'000'000, .memory_bytes = 1 << 28}), Each(""));
+    EXPECT_LT(machine_.take_largest_temporary_bytes(), 100'000U);
+  }
+}
+
+TEST_P(DiskBudgetTest, RollbackKeepsThePagesThatWereWrittenOutBeforeIt) {
+  prepare({"CREATE TABLE u(a UNIQUE)"});
+  const char* fails = "UPDATE u SET a = iif(a = 900, -1, -a)";
+  errors({{.sql = {"BEGIN", "INSERT INTO u SELECT i FROM n LIMIT 9000", "SAVEPOINT a",
+                   "DELETE FROM u WHERE a > 1000", fails, "ROLLBACK TO a", fails, "COMMIT",
+                   "INSERT INTO t SELECT sum(a) FROM u",
+                   "INSERT INTO t SELECT * FROM pragma_integrity_check"}}},
+         {.disk_bytes = 2'000'000});
+  EXPECT_THAT(machine_.dump(), HasSubstr("\nt:\n40504500|\nok|\n")) << text_of_last();
 }
 
 TEST_P(DiskBudgetTest, PagesWithFewRowsOrNoneCount) {

@@ -32,7 +32,6 @@ struct sqlite3;
 struct sqlite3_context;
 struct BtCursor;
 struct BtShared;
-struct Btree;
 struct MemPage;
 struct Parse;
 struct sqlite3_value;
@@ -66,7 +65,6 @@ static int charge_rewrite(const struct BtCursor *);
 static int charge_root(struct BtShared *, int added);
 static int limits_memory(const struct sqlite3 *);
 static int64_t cache_bytes_max(const struct sqlite3 *);
-static int keeps_cache_size(const struct Btree *);
 static void charge_sorter(struct VdbeSorter *, int64_t record_bytes);
 static int64_t refund(struct sqlite3 *, int64_t *charged, int64_t bytes);
 static void charge_compiling(struct sqlite3 *, int64_t bytes);
@@ -250,8 +248,6 @@ static int64_t cache_bytes_max(const sqlite3 *db) {
   return limits_memory(db) ? MAX(db->meter.memory_bytes_max / 16, 16 << 20) : LARGEST_INT64;
 }
 
-static int keeps_cache_size(const Btree *file) { return limits_memory(file->db) && file->inTrans == TRANS_WRITE; }
-
 static void limit_caches(sqlite3 *db) {
   for (int i = 0; i < db->nDb; i++) {
     if (db->aDb[i].pBt == 0) continue;
@@ -376,16 +372,6 @@ static void add_rewritten(struct RqliteMeter *meter, int64_t bytes) {
   copies->bytes = MAX(copies->bytes, MIN(copies->bytes + bytes, copies->bytes_max));
 }
 
-// New pages make the cache write out those of earlier statements, which a journal then gets, too.
-static void note_eviction(struct RqliteMeter *meter, int64_t new_bytes) {
-  struct RqlitePageCopies *copies = &meter->copies;
-  copies->added_bytes += new_bytes;
-  const int64_t evicted = MIN(copies->added_bytes, copies->cached_bytes);
-  if (evicted <= copies->evicted_bytes) return;
-  add_rewritten(meter, evicted - copies->evicted_bytes);
-  copies->evicted_bytes = evicted;
-}
-
 // Called before each statement of a request. Pages that the statement adds itself need no copy.
 void rqlite_begin_statement(sqlite3 *db, int may_begin_transaction) {
   struct RqlitePageCopies *copies = &db->meter.copies;
@@ -405,8 +391,6 @@ void rqlite_begin_statement(sqlite3 *db, int may_begin_transaction) {
     copies->bytes_max += journal_bytes;
     if (outer > 0) copies->bytes_max += MIN(copies->bytes_at_savepoint / outer, journal_bytes) * outer;
   }
-  copies->cached_bytes = savepoints > 0 ? copies->new_bytes : MIN(copies->new_bytes, cache_bytes_max(db));
-  if (savepoints == 0) copies->added_bytes = 0;
 }
 
 static int check_disk(struct RqliteMeter *meter) {
@@ -473,10 +457,7 @@ static int charge_row(BtShared *file, int is_table, int64_t payload_bytes) {
   const int64_t bytes = disk_bytes_of_row(file, is_table, payload_bytes);
   if (file == db->aDb[0].pBt->pBt) db->meter.growth += bytes;
   int64_t *charged = charged_to(file);
-  if (charged == &db->meter.database_bytes) {
-    db->meter.gaps.bytes_max += PAGES_PER_INSERT * file->pageSize;
-    note_eviction(&db->meter, bytes);
-  }
+  if (charged == &db->meter.database_bytes) db->meter.gaps.bytes_max += PAGES_PER_INSERT * file->pageSize;
   return charge(&db->meter, charged, bytes);
 }
 

@@ -24,14 +24,11 @@ struct RqliteGaps {
 // The earlier versions of pages, which the WAL and the journals keep for a rollback. These files do
 // not shrink, so no count does.
 struct RqlitePageCopies {
-  int64_t database_bytes;   // before the request; 0: no copies are counted
-  int64_t new_bytes;        // the most that the request had added when a statement began
-  int64_t committed_bytes;  // those of them that were committed when it began a transaction
-  int64_t cached_bytes;     // those of them that the cache may hold
-  int64_t added_bytes;      // by the current statement, and by earlier ones under a savepoint
-  int64_t evicted_bytes;    // the most of the cached ones that these may have pushed into a journal
-  int64_t bytes;            // the worst case so far
-  int64_t bytes_max;        // to which the current statement can raise that
+  int64_t database_bytes;      // before the request; 0: no copies are counted
+  int64_t new_bytes;           // the most that the request had added when a statement began
+  int64_t committed_bytes;     // those of them that were committed when it began a transaction
+  int64_t bytes;               // the worst case so far
+  int64_t bytes_max;           // to which the current statement can raise that
   int64_t bytes_at_savepoint;  // `bytes` when the request last opened one; negative: it never did
 };
 

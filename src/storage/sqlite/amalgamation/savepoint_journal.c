@@ -1,14 +1,32 @@
 // Bounds the journal of savepoints, which SQLite calls the sub-journal. sqlite.c includes this file twice:
-// before SQLite's source for the declaration, and after it.
+// before SQLite's source for the declarations, and after it.
 //
 // A record is a page's number and its earlier content. A rollback to a savepoint restores each page from its
 // first record since that savepoint, and ignores the others.
 #ifndef SQLITE_VERSION
 
+struct Btree;
 struct Pager;
+static int open_journals(struct Btree *, int count);
 static int drop_repeated_records(struct Pager *);
 
 #else
+
+// Opens the journals of savepoints and of a statement, up to `count`. Each dirty page may be evicted and get a
+// record, which meter.c does not count. So these records stay within a part of the space that a budget leaves over.
+static int open_journals(Btree *file, int count) {
+  const int part_of_budget = 64;
+  Pager *pager = file->pBt->pPager;
+  if (count <= pager->nSavepoint) return SQLITE_OK;
+  const i64 records = (i64)pager->nSubRec + pager->pPCache->nDirty;
+  const i64 budget = file->db->meter.disk_bytes_max;  // 0 on a connection without a Meter
+  if (budget != 0 && records * pager->pageSize > budget / part_of_budget && pagerUseWal(pager)) {
+    pager->doNotSpill &= ~SPILLFLAG_OFF;
+    const int code = sqlite3PagerFlush(pager);
+    if (code != SQLITE_OK) return code;
+  }
+  return sqlite3PagerOpenSavepoint(pager, count);
+}
 
 static int move_record(Pager *pager, u32 from, u32 to, Pgno page) {
   const i64 record_bytes = 4 + pager->pageSize;
