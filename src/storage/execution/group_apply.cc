@@ -72,9 +72,9 @@ Status GroupApply::run() {
   RETURN_IF_ERROR(writer_.hold_commits());
   Status status = run_items();
   if (Status published = writer_.publish(); !published.ok()) status = std::move(published);
-  if (status.code() == Code::kFailed) {
+  if (status.code() == Code::kFailed || status.code() == Code::kDiskFull) {
     if (const std::optional<RunningRequest::Report> last = writer_.running().report()) {
-      status = {Code::kFailed, status.text() + ", in request " + last->name()};
+      status = {status.code(), status.text() + ", in request " + last->name()};
     }
   }
   writer_.running().end();
@@ -146,7 +146,11 @@ Status GroupApply::run_group(std::size_t end) {
     }
   }
   const sqlite::Error committed = connection.commit();
-  if (!committed.ok()) return give_up(mark, at, sqlite::status_of(committed, "apply"));
+  if (!committed.ok()) {
+    // An operator may skip the request that an error names, and any of the group may be the cause.
+    if (at - next_ > 1) writer_.running().end();
+    return give_up(mark, at, sqlite::status_of(committed, "apply"));
+  }
   commit_kept();
   groups_++;
   next_ = at;

@@ -236,6 +236,22 @@ TEST(GroupApply, RollbackAfterVirtualTableDoesNotBlockSnapshot) {
   EXPECT_EQ(machine.snapshot().text(), "");
 }
 
+TEST(GroupApply, FullDiskNamesARequestOnlyIfThatOneHasFailed) {
+  const auto error_of = [](const char* second) {
+    SimFileSystem files;
+    MachineOnDisk machine(files, {});
+    EXPECT_TRUE(machine.open().ok());
+    EXPECT_TRUE(machine.apply({{{"CREATE TABLE t(v)"}}}).ok());
+    files.set_capacity(files.used_bytes() + 40'000);
+    const char* small = "INSERT INTO t VALUES(1)";
+    return machine.apply_batch({{{{small}}}, {{{second}}}, {{{small}}}}).text();
+  };
+  EXPECT_EQ(error_of("CREATE TABLE u AS SELECT zeroblob(100000)"),
+            "entry 3: apply: disk is full, in request 4.1");
+  // The three share a commit.
+  EXPECT_EQ(error_of("INSERT INTO t VALUES(zeroblob(100000))"), "entry 3: apply: disk is full");
+}
+
 TEST(GroupApply, ApplyContinuesAfterFullDisk) {
   SimFileSystem files;
   MachineOnDisk machine(files, {});
