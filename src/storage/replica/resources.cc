@@ -36,17 +36,17 @@ sqlite::Budget Resources::budget_for(std::size_t batch_bytes) const {
   if (free_bytes != UINT64_MAX) {
     // A budget counts each row for the WAL and for the main file. Both may have unused space.
     const std::uint64_t disk = free_bytes - std::min(free_bytes, unsaved_bytes);
-    const std::uint64_t usable = std::min(disk + later_wal_bytes + free_page_bytes,
-                                          2 * (disk + std::min(later_wal_bytes, free_page_bytes)));
-    // The rest is for the log, and for what the count leaves out.
-    std::uint64_t bytes = usable / 10 * 9;
+    std::uint64_t usable = std::min(disk + later_wal_bytes + free_page_bytes,
+                                    2 * (disk + std::min(later_wal_bytes, free_page_bytes)));
     // Any request of a batch may write all pages again. Members count the further copies.
     if (is_short_of_space(batch_bytes)) {
       budget.rewritten_bytes = database_bytes;
     } else {
-      bytes = std::min(bytes, usable - std::min(usable, database_bytes));
+      usable -= std::min(usable, database_bytes);
     }
-    budget.disk_bytes = std::max(bytes, kDiskBytesMin + kDiskBytesPerRequestByte * batch_bytes);
+    // The last tenth is for the log, and for what the count leaves out.
+    budget.disk_bytes =
+        std::max(usable / 10 * 9, kDiskBytesMin + kDiskBytesPerRequestByte * batch_bytes);
     budget.database_bytes = std::max<std::uint64_t>(database_bytes, 1);
   }
   if (memory_bytes != 0) {

@@ -53,11 +53,25 @@ TEST(ResourcesTest, BudgetCountsUnusedSpaceOnlyForTheFileThatHasIt) {
   EXPECT_EQ(giga_for({.free_page_bytes = 500 * kGiga}), 54U);
 }
 
+TEST(ResourcesTest, MarginIsLeftAfterTheWalHasTakenAllPagesAndTheBudget) {
+  for (std::uint64_t database = 0; database <= 16 * kGiga; database += kGiga) {
+    for (const std::uint64_t free_pages : {std::uint64_t{0}, database / 2, database}) {
+      Resources node = kUsualNode;
+      node.database_bytes = database;
+      node.free_page_bytes = free_pages;
+      // Half-empty pages take their whole count in the WAL, which cannot use free pages.
+      const std::uint64_t budget = node.budget_for(0).disk_bytes;
+      EXPECT_LE(database - free_pages + budget + budget / 10, node.free_bytes)
+          << database << ", " << free_pages;
+    }
+  }
+}
+
 TEST(ResourcesTest, SpaceIsShortUnlessAllPagesFitBesideTheBudget) {
   Resources node = kUsualNode;
   node.database_bytes = 16 * kGiga;
   EXPECT_FALSE(node.is_short_of_space());
-  EXPECT_EQ(node.budget_for(0).disk_bytes, 84 * kGiga);
+  EXPECT_EQ(node.budget_for(0).disk_bytes, 84 * kGiga / 10 * 9);
   EXPECT_EQ(node.budget_for(0).rewritten_bytes, 0U);
   EXPECT_EQ(node.budget_for(0).database_bytes, 16 * kGiga);
   node.database_bytes = 17 * kGiga;
