@@ -72,7 +72,7 @@ Status GroupApply::run() {
   RETURN_IF_ERROR(writer_.hold_commits());
   Status status = run_items();
   if (Status published = writer_.publish(); !published.ok()) status = std::move(published);
-  if (status.code() == Code::kFailed || status.code() == Code::kDiskFull) {
+  if (!status.ok()) {
     if (const std::optional<RunningRequest::Report> last = writer_.running().report()) {
       status = {status.code(), status.text() + ", in request " + last->name()};
     }
