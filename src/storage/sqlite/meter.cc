@@ -12,6 +12,7 @@
 // In src/storage/sqlite/amalgamation/meter.c.
 extern "C" RqliteMeter* rqlite_meter(sqlite3* database);
 extern "C" void rqlite_begin_statement(sqlite3* database, int may_begin_transaction);
+extern "C" std::int64_t rqlite_disk_bytes_left(const RqliteMeter* meter);
 extern "C" std::int64_t rqlite_gap_bytes(const RqliteGaps* gaps, std::int64_t row_bytes);
 
 namespace rqlite::sqlite {
@@ -106,7 +107,7 @@ void Meter::start(const Budget& budget) {
   counters_.committed = {};
   counters_.memory_bytes_max = budget.memory_bytes == 0 ? 0 : limit_of(budget.memory_bytes);
   limit_compiling(budget.memory_bytes);
-  other_ = {counters_, result_bytes_left_};
+  other_ = {counters_, result_bytes_left_, /*is_local=*/true};
 }
 
 void Meter::begin_statement(bool may_begin_transaction) {
@@ -132,6 +133,8 @@ void Meter::limit_compiling(std::uint64_t bytes) {
 }
 
 void Meter::change_account() {
+  if (other_.is_local) other_.counters.disk_bytes_max = rqlite_disk_bytes_left(&counters_);
+  other_.is_local = !other_.is_local;
   std::swap(counters_, other_.counters);
   std::swap(result_bytes_left_, other_.result_bytes_left);
 }

@@ -42,8 +42,8 @@ class Meter {
   // Limits only the memory for preparing a statement, on a connection that has no budgets.
   void limit_compiling(std::uint64_t bytes);
 
-  // Work that differs between members has an account of its own, with the same budget. Each call
-  // changes to the other account.
+  // Work that differs between members has an account of its own, with the same budget, but only
+  // the disk space that the shared one has left. Each call changes to the other account.
   void change_account();
 
   [[nodiscard]] std::uint64_t steps_used() const;
@@ -78,6 +78,7 @@ class Meter {
   struct Account {
     RqliteMeter counters{};
     std::uint64_t result_bytes_left = 0;
+    bool is_local = false;
   };
   // For a request that goes back to an earlier statement.
   struct State {
@@ -87,7 +88,7 @@ class Meter {
     std::uint64_t rows_left = 0;
   };
   [[nodiscard]] State state() const {
-    return {budget_, {counters_, result_bytes_left_}, other_, rows_left_};
+    return {budget_, {counters_, result_bytes_left_, !other_.is_local}, other_, rows_left_};
   }
   void restore(const State& state);
 

@@ -395,6 +395,47 @@ TEST_P(DiskBudgetTest, RollbackKeepsThePagesThatWereWrittenOutBeforeIt) {
   EXPECT_THAT(machine_.dump(), HasSubstr("\nt:\n40504500|\nok|\n")) << text_of_last();
 }
 
+TEST_P(DiskBudgetTest, ReusingThePagesOfRemovedRowsCounts) {
+  const char* adds = "INSERT INTO u SELECT zeroblob(1000) FROM n LIMIT 3200";
+  for (const char* size : {"3000", "1"}) {
+    for (const std::string removes : {"DROP TABLE t", "DELETE FROM t", "SELECT 1"}) {
+      prepare({"DROP TABLE IF EXISTS t; DROP TABLE IF EXISTS u; CREATE TABLE u(a)",
+               "CREATE TABLE t AS SELECT zeroblob(3000) AS a FROM n LIMIT 1000",
+               fmt::format("UPDATE t SET a = zeroblob({})", size)});
+      const std::int64_t growth = machine_.machine().extent().growth;
+      errors({{.sql = {removes, adds}, .transaction = true, .growth = growth}},
+             {.disk_bytes = 7'000'000, .database_bytes = 4'200'000});
+      EXPECT_EQ(text_of_last().find("keeps for a rollback") == std::string::npos,
+                removes == "SELECT 1")
+          << removes << ": " << text_of_last();
+    }
+  }
+}
+
+TEST_P(DiskBudgetTest, VacuumCountsItsCopyAndItsWayBack) {
+  const auto errors_with = [this](std::uint64_t disk_bytes, std::uint64_t database_bytes) {
+    prepare({"DELETE FROM t"});
+    const std::int64_t growth = machine_.machine().extent().growth;
+    return errors({{.sql = {kLargeInsert, kLargeInsert, "VACUUM"}, .growth = growth}},
+                  {.disk_bytes = disk_bytes, .database_bytes = database_bytes});
+  };
+  EXPECT_THAT(errors_with(13'800'000, 1), ElementsAre("", "", HasSubstr("disk is full")));
+  EXPECT_THAT(errors_with(14'800'000, 1), Each(""));
+  EXPECT_THAT(errors_with(13'800'000, 0), Each(""));  // after a dry run
+}
+
+TEST_P(DiskBudgetTest, LocalReadsGetOnlyTheSpaceThatIsLeft) {
+  const char* sorts =
+      "SELECT count(*) FROM (SELECT DISTINCT i, zeroblob(500), (SELECT count(*) FROM dbstat) "
+      "FROM (SELECT i FROM n LIMIT 2000))";
+  constexpr sqlite::Budget kSpaceForEither{.disk_bytes = 4'500'000};
+  EXPECT_EQ(error_of(sorts, kSpaceForEither), "");
+  EXPECT_THAT(
+      errors({{.sql = {sorts, kLargeInsert, sorts, "INSERT INTO t VALUES(1)"}, .unified = true}},
+             kSpaceForEither),
+      ElementsAre("", "", HasSubstr("disk is full"), ""));
+}
+
 TEST_P(DiskBudgetTest, PagesWithFewRowsOrNoneCount) {
   prepare({"INSERT INTO t SELECT zeroblob(3000) FROM n LIMIT 500", "UPDATE t SET a = 1"});
   const auto last_error_of = [this](std::vector<std::string> sql, int times,

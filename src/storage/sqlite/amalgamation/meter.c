@@ -63,6 +63,7 @@ static void note_gap(const struct MemPage *, int64_t charged_before, int64_t old
 static int is_append(struct BtCursor *, int comparison);
 static int charge_rewrite(const struct BtCursor *);
 static int charge_root(struct BtShared *, int added);
+static int charge_copy_back(const struct BtShared *);
 static int limits_memory(const struct sqlite3 *);
 static int64_t cache_bytes_max(const struct sqlite3 *);
 static void charge_sorter(struct VdbeSorter *, int64_t record_bytes);
@@ -393,16 +394,23 @@ void rqlite_begin_statement(sqlite3 *db, int may_begin_transaction) {
   }
 }
 
-static int check_disk(struct RqliteMeter *meter) {
+static int64_t rewritten_bytes(const struct RqliteMeter *meter, int64_t at_most) {
   // A small write always has the space for its pages, as it has for its rows.
   const int64_t free_bytes = 2 << 20;
-  const int64_t rows = meter->disk_bytes + gap_bytes(meter);
-  const int64_t all = MAX(meter->rewritten_bytes - free_bytes, 0);
-  const int64_t rewritten = MIN(all, meter->rewritten_bytes_max);
-  const int64_t left = meter->disk_bytes_max - rows;
-  meter->disk_bytes_peak = MAX(meter->disk_bytes_peak, rows);
-  if (MIN(all, rewritten + meter->copies.bytes) <= left) return SQLITE_OK;
+  return MIN(MAX(meter->rewritten_bytes - free_bytes, 0), at_most);
+}
+
+// Negative if the request has exceeded its limit.
+int64_t rqlite_disk_bytes_left(const struct RqliteMeter *meter) {
+  return meter->disk_bytes_max - meter->disk_bytes - gap_bytes(meter) -
+         rewritten_bytes(meter, meter->rewritten_bytes_max + meter->copies.bytes);
+}
+
+static int check_disk(struct RqliteMeter *meter) {
+  meter->disk_bytes_peak = MAX(meter->disk_bytes_peak, meter->disk_bytes + gap_bytes(meter));
+  if (rqlite_disk_bytes_left(meter) >= 0) return SQLITE_OK;
   // The error names the largest.
+  const int64_t rewritten = rewritten_bytes(meter, meter->rewritten_bytes_max);
   meter->exceeded_by = meter->disk_bytes > meter->disk_bytes_max                 ? kRqliteNoWorstCase
                        : gap_bytes(meter) >= MAX(rewritten, meter->copies.bytes) ? kRqliteWorstGaps
                        : rewritten >= meter->copies.bytes                        ? kRqliteWorstRewrites
@@ -457,7 +465,13 @@ static int charge_row(BtShared *file, int is_table, int64_t payload_bytes) {
   const int64_t bytes = disk_bytes_of_row(file, is_table, payload_bytes);
   if (file == db->aDb[0].pBt->pBt) db->meter.growth += bytes;
   int64_t *charged = charged_to(file);
-  if (charged == &db->meter.database_bytes) db->meter.gaps.bytes_max += PAGES_PER_INSERT * file->pageSize;
+  if (charged == &db->meter.database_bytes) {
+    db->meter.gaps.bytes_max += PAGES_PER_INSERT * file->pageSize;
+    // A journal gets a copy of each page that its transaction has freed and uses again.
+    const int64_t reused = MIN(bytes, db->meter.copies.freed_bytes);
+    db->meter.copies.freed_bytes -= reused;
+    add_rewritten(&db->meter, reused);
+  }
   return charge(&db->meter, charged, bytes);
 }
 
@@ -472,10 +486,12 @@ static int refund_row(const MemPage *page, int64_t payload_bytes) {
   int64_t *charged = charged_to(page->pBt);
   const int64_t refunded = refund(db, charged, bytes);
   if (charged != &db->meter.database_bytes) return SQLITE_OK;
-  // The rows that take its place still go through the WAL or a journal. So may the pages that it leaves, of which
-  // it may be the only row: PRAGMA secure_delete erases them, and each savepoint keeps the free list's changes.
+  const int64_t freed = MAX(bytes, 2 * page->pBt->pageSize);  // it may be the only row of its page
+  db->meter.copies.freed_bytes += freed - refunded;
+  // The rows that take its place still go through the WAL or a journal. So may the pages that it leaves:
+  // PRAGMA secure_delete erases them, and each savepoint keeps the free list's changes.
   const int writes_pages = (page->pBt->btsFlags & BTS_SECURE_DELETE) != 0 || open_savepoints(db) > 0;
-  add_rewritten(&db->meter, writes_pages ? 2 * MAX(bytes, 2 * page->pBt->pageSize) : refunded);
+  add_rewritten(&db->meter, writes_pages ? 2 * freed : refunded);
   return writes_pages ? check_disk(&db->meter) : SQLITE_OK;
 }
 
@@ -528,10 +544,21 @@ static int charge_root(BtShared *file, int added) {
   if (!counts(db)) return SQLITE_OK;
   const int64_t bytes = 2 * file->pageSize;
   if (file == db->aDb[0].pBt->pBt) db->meter.growth += added * bytes;
-  if (added < 0) refund(db, charged_to(file), bytes);
+  if (added < 0) {
+    refund(db, charged_to(file), bytes);
+    db->meter.copies.freed_bytes += bytes;
+  }
   const int code = added > 0 ? charge(&db->meter, charged_to(file), bytes) : SQLITE_OK;
   // Only savepoints can keep more copies of these few pages than the leader holds back.
   return code == SQLITE_OK && open_savepoints(db) > 0 ? charge_change(file) : code;
+}
+
+// Called before VACUUM writes its copy to the WAL. If a dry run has shown that this fits, it counts nothing.
+static int charge_copy_back(const BtShared *copy) {
+  struct RqliteMeter *meter = &copy->db->meter;
+  if (!counts(copy->db) || meter->copies.database_bytes == 0) return SQLITE_OK;
+  add_rewritten(meter, (int64_t)copy->nPage * copy->pageSize);  // made of the rows alone, so equal on all members
+  return check_disk(meter);
 }
 
 static void charge_sorter(VdbeSorter *sorter, int64_t record_bytes) {
