@@ -412,6 +412,24 @@ TEST_P(DiskBudgetTest, ReusingThePagesOfRemovedRowsCounts) {
   }
 }
 
+TEST_P(DiskBudgetTest, ReuseCountsOneDatabaseAtMostAndAlwaysWithAutoVacuum) {
+  const auto last_error_with = [this](const char* first, std::uint64_t disk_bytes) {
+    prepare({"DELETE FROM t", "INSERT INTO t SELECT i FROM n LIMIT 4000"});
+    const std::int64_t growth = machine_.machine().extent().growth;
+    return errors({{.sql = {first, "INSERT INTO t SELECT zeroblob(1000) FROM n LIMIT 4800"},
+                    .growth = growth}},
+                  {.disk_bytes = disk_bytes, .database_bytes = 4'000'000})
+        .back();
+  };
+  EXPECT_EQ(last_error_with("DELETE FROM t", 12'000'000), "");
+  EXPECT_EQ(last_error_with("SELECT 1", 10'000'000), "");
+  for (const char* mode : {"FULL", "INCREMENTAL"}) {
+    prepare({fmt::format("PRAGMA auto_vacuum = {}", mode), "VACUUM"});
+    EXPECT_THAT(last_error_with("SELECT 1", 10'000'000), HasSubstr("disk is full")) << mode;
+    EXPECT_EQ(last_error_with("SELECT 1", 12'000'000), "") << mode;
+  }
+}
+
 TEST_P(DiskBudgetTest, VacuumCountsItsCopyAndItsWayBack) {
   const auto errors_with = [this](std::uint64_t disk_bytes, std::uint64_t database_bytes) {
     prepare({"DELETE FROM t"});

@@ -454,6 +454,17 @@ static void return_to(sqlite3 *db, struct RqliteDiskMark mark) {
   *charged = mark.database_bytes;
 }
 
+// A journal gets one copy of each page that its transaction has freed and uses again. With auto_vacuum, new rows
+// may end up in any existing page without a change of a b-tree: SQLite moves them there, or cuts the file before.
+static void note_reuse(const BtShared *file, int64_t new_bytes) {
+  struct RqlitePageCopies *copies = &file->db->meter.copies;
+  const int64_t freed = file->autoVacuum ? copies->database_bytes : MIN(copies->freed_bytes, copies->database_bytes);
+  const int64_t reused = MIN(new_bytes, freed - copies->reused_bytes);
+  if (reused <= 0) return;
+  copies->reused_bytes += reused;
+  add_rewritten(&file->db->meter, reused);
+}
+
 // At most: a large row takes a page of its own, and splits that of its neighbours.
 #define PAGES_PER_INSERT 2
 
@@ -467,10 +478,7 @@ static int charge_row(BtShared *file, int is_table, int64_t payload_bytes) {
   int64_t *charged = charged_to(file);
   if (charged == &db->meter.database_bytes) {
     db->meter.gaps.bytes_max += PAGES_PER_INSERT * file->pageSize;
-    // A journal gets a copy of each page that its transaction has freed and uses again.
-    const int64_t reused = MIN(bytes, db->meter.copies.freed_bytes);
-    db->meter.copies.freed_bytes -= reused;
-    add_rewritten(&db->meter, reused);
+    note_reuse(file, bytes);
   }
   return charge(&db->meter, charged, bytes);
 }

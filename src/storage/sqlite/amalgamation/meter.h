@@ -27,7 +27,8 @@ struct RqlitePageCopies {
   int64_t database_bytes;      // before the request; 0: no copies are counted
   int64_t new_bytes;           // the most that the request had added when a statement began
   int64_t committed_bytes;     // those of them that were committed when it began a transaction
-  int64_t freed_bytes;         // of pages that removed rows may have left, and no new row has taken
+  int64_t freed_bytes;         // of existing pages that removed rows may have left
+  int64_t reused_bytes;        // those of them that new rows may have taken
   int64_t bytes;               // the worst case so far
   int64_t bytes_max;           // to which the current statement can raise that
   int64_t bytes_at_savepoint;  // `bytes` when the request last opened one; negative: it never did
