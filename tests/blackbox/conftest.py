@@ -171,10 +171,13 @@ def small_disk(home):
 
 @pytest.fixture
 def hanging_disk(home):
-    disk = HangingDisk(home / "disk")
+    # In memory, so that its syncs are quick however busy the machine's own disk is.
+    mount_small(home / "images", 200)
+    disk = HangingDisk(home / "disk", home / "images" / "disk.img")
     yield disk
     disk.go_on()
     unmount(home / "disk")
+    unmount(home / "images")
 
 
 @pytest.fixture

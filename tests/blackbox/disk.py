@@ -25,9 +25,8 @@ def unmount(directory):
 class HangingDisk:
     """A disk of its own, mounted there, on which nothing is written while it hangs."""
 
-    def __init__(self, directory, mebibytes=200, has_journal=True):
+    def __init__(self, directory, image, mebibytes=200, has_journal=True):
         self._directory = directory
-        image = directory.with_suffix(".img")
         with open(image, "wb") as file:
             file.truncate(mebibytes * MEBI)
         directory.mkdir()

@@ -110,7 +110,8 @@ def lone_write_that_hangs(make_member, directory, hanging_disk):
 def cached_disk(home, hanging_disk):
     """A disk in a file on `hanging_disk`. It takes writes into its cache, so only syncs hang."""
     directory = home / "disk" / "cached"
-    HangingDisk(directory, mebibytes=150, has_journal=False)  # reads would wait for a journal
+    # Reads would wait for a journal.
+    HangingDisk(directory, directory.with_suffix(".img"), mebibytes=150, has_journal=False)
     yield directory
     unmount(directory)
 
