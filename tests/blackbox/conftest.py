@@ -32,6 +32,7 @@ QUICK_FILES = {"test_cluster.py"}
 
 def pytest_configure(config):
     config.addinivalue_line("markers", "slow: runs with `scripts/test all`, but not with `scripts/test`")
+    config.addinivalue_line("markers", "fast_elections: the test waits for one, so its members get FAST")
 
 
 @pytest.hookimpl(tryfirst=True)
@@ -268,12 +269,13 @@ def start_stuck(start_node, small_disk):
 # For tests of clusters.
 
 @pytest.fixture
-def make_member(home):
+def make_member(request, home):
     made = Nodes()
+    timeouts = FAST if request.node.get_closest_marker("fast_elections") else CALM
 
     def make(*flags, first=None, name=None, directory=None):
         node = Member(directory or home / f"node{len(made) + 1}", "-node-id", name or str(len(made) + 1),
-                      *(("-join", first.raft_address) if first else ()), *FAST, *flags)
+                      *(("-join", first.raft_address) if first else ()), *timeouts, *flags)
         made.append(node)
         return node
 
@@ -296,15 +298,9 @@ def start_trio(make_member, *flags):
 
 @pytest.fixture
 def trio(make_member):
-    """Three voters with an empty table t."""
-    return start_trio(make_member)
-
-
-@pytest.fixture
-def calm_trio(make_member):
-    """The same, in which nothing happens by itself: however busy the machine is, the first one goes
-    on leading, and nobody asks to be let in any more, as a voter does that is one already."""
-    nodes = start_trio(make_member, *CALM)
+    """Three voters with an empty table t. The first one leads, and the others have stopped sending
+    join requests."""
+    nodes = start_trio(make_member)
     for node in nodes[1:]:
         eventually(lambda: "successfully joined cluster at" in node.log())
     return nodes
@@ -314,7 +310,7 @@ def calm_trio(make_member):
 def hasty_trio(make_member):
     """Three voters that stay what they are for some seconds, whatever happens, and whose stops have
     little patience. Each queued request is a batch, and there is no spool."""
-    return start_trio(make_member, *CALM, *MEMORY_ONLY, "-write-queue-drain-timeout", "500ms",
+    return start_trio(make_member, *MEMORY_ONLY, "-write-queue-drain-timeout", "500ms",
                       "-write-queue-batch-size", "1")
 
 

@@ -8,7 +8,7 @@ TABLE = "CREATE TABLE t(id INTEGER PRIMARY KEY, v)"
 INSERT = "INSERT INTO t(v) VALUES(?)"
 FAST = ("-raft-heartbeat-timeout", "300ms", "-raft-election-timeout", "300ms",
         "-raft-leader-lease-timeout", "200ms")
-# For tests that a new election would disturb: FAST makes one when the machine is busy.
+# The default of make_member, because FAST starts elections when the machine is busy.
 CALM = ("-raft-heartbeat-timeout", "5s", "-raft-election-timeout", "5s",
         "-raft-leader-lease-timeout", "5s")
 

@@ -82,8 +82,8 @@ def test_a_running_write_cannot_be_stopped(node):
     writer.join()
 
 
-def test_a_forwarded_read_is_stopped_on_the_leader(calm_trio):
-    leader, follower = calm_trio.leader(), calm_trio.followers()[0]
+def test_a_forwarded_read_is_stopped_on_the_leader(trio):
+    leader, follower = trio.leader(), trio.followers()[0]
     reader, replies = in_background(lambda: follower.new_client().send("POST", "/db/query", [ENDLESS]))
     [read] = eventually(lambda: running(leader))
     [forwarded] = eventually(lambda: running(follower))

@@ -16,9 +16,9 @@ from members import INSERT, TABLE
 from node import eventually
 
 
-def test_writes_and_reads_through_any_node(calm_trio):
-    leader = calm_trio.leader()
-    for count, node in enumerate(calm_trio, 1):
+def test_writes_and_reads_through_any_node(trio):
+    leader = trio.leader()
+    for count, node in enumerate(trio, 1):
         reply = node.client.execute([[INSERT, count]])
         assert reply.results == [{"last_insert_id": count, "rows_affected": 1}]
         served_by = node.address if node is leader else leader.raft_address
@@ -28,8 +28,8 @@ def test_writes_and_reads_through_any_node(calm_trio):
         reply = node.client.send("POST", "/db/request", [[INSERT, count], "SELECT 1"])
         assert reply.results[1]["values"] == [[1]]
         node.client.must(["DELETE FROM t WHERE id > ?", count])
-    reply = calm_trio[1].client.query(["SELECT 1"], level="none")
-    assert reply.headers["X-Rqlite-Served-By"] == calm_trio[1].address
+    reply = trio[1].client.query(["SELECT 1"], level="none")
+    assert reply.headers["X-Rqlite-Served-By"] == trio[1].address
 
 
 def test_unified_request_that_writes_runs_on_leader_at_each_level(make_member):
@@ -50,20 +50,20 @@ def test_unified_request_that_writes_runs_on_leader_at_each_level(make_member):
         assert reply.headers["X-Rqlite-Served-By"] == node.address
 
 
-def test_invalid_request_gets_its_error_from_any_node(calm_trio):
-    for node in calm_trio:
+def test_invalid_request_gets_its_error_from_any_node(trio):
+    for node in trio:
         assert node.client.send("POST", "/db/execute", "[").status == 400
         reply = node.client.execute(["NONSENSE"])
         assert 'near "NONSENSE": syntax error' in reply.results[0]["error"]
 
 
-def test_write_over_db_timeout_gets_same_error_from_any_node(calm_trio):
+def test_write_over_db_timeout_gets_same_error_from_any_node(trio):
     slow = ("INSERT INTO t(v) WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n "
             "WHERE i < 100000000) SELECT max(i) FROM n")
     # Time enough to begin: a request whose time ends before its first statement has another error.
-    answers = {node.client.execute([slow], db_timeout="500ms").text for node in calm_trio}
+    answers = {node.client.execute([slow], db_timeout="500ms").text for node in trio}
     assert answers == {'{"results":[{"error":"execute timeout"}]}'}
-    assert calm_trio[0].rows() == 0
+    assert trio[0].rows() == 0
 
 
 def test_request_to_unresponsive_member_ends_at_its_timeout(trio):
@@ -88,14 +88,14 @@ def test_request_to_unresponsive_member_ends_at_its_timeout(trio):
         follower.signal(signal.SIGCONT)
 
 
-def test_queued_write_through_any_node_returns_timings(calm_trio):
-    for node in calm_trio:
+def test_queued_write_through_any_node_returns_timings(trio):
+    for node in trio:
         reply = node.client.queue([[INSERT, 1], [INSERT, 2]], "wait", "results", "timings")
         assert [each["time"] > 0 for each in reply.results] == [True, True], node.flags
 
 
-def test_queue_state_on_other_node_says_how_to_ask(calm_trio):
-    leader, follower = calm_trio.leader(), calm_trio.followers()[0]
+def test_queue_state_on_other_node_says_how_to_ask(trio):
+    leader, follower = trio.leader(), trio.followers()[0]
     number = follower.client.queue([[INSERT, 1]], "wait").number
     assert json.loads(follower.client.ask(number, "wait").text)["state"] == "applied"
     reply = json.loads(leader.client.ask(number).text)
@@ -105,21 +105,21 @@ def test_queue_state_on_other_node_says_how_to_ask(calm_trio):
     assert json.loads(named.text)["state"] == "applied"
 
 
-def test_queued_writes_through_any_node(calm_trio):
-    for node in calm_trio:
+def test_queued_writes_through_any_node(trio):
+    for node in trio:
         reply = node.client.queue([[INSERT, 1]], "wait")
         assert reply.status == 200 and reply.number > 0
         failed = node.client.queue([["INSERT INTO nowhere VALUES(1)"]], "wait")
         assert "no such table" in failed.results[0]["error"]
-    assert calm_trio[0].rows("strong") == 3
-    calm_trio.wait_until_equal()
-    for node in calm_trio:
+    assert trio[0].rows("strong") == 3
+    trio.wait_until_equal()
+    for node in trio:
         assert node.rows() == 3
 
 
-def test_write_applied_by_followers_queue_is_readable_on_leader(calm_trio):
+def test_write_applied_by_followers_queue_is_readable_on_leader(trio):
     """Also while the leader has so much to do that followers are ahead of it, and behind."""
-    leader, follower = calm_trio.leader(), calm_trio.followers()[0]
+    leader, follower = trio.leader(), trio.followers()[0]
     stop = threading.Event()
 
     def load():
@@ -148,8 +148,8 @@ def test_write_applied_by_followers_queue_is_readable_on_leader(calm_trio):
 NEWEST = "SELECT DISTINCT v FROM t WHERE id > (SELECT max(id) FROM t) - 5000 AND v = ?"
 
 
-def test_redirect_parameter_returns_301_to_leader(calm_trio):
-    leader, follower = calm_trio.leader(), calm_trio.followers()[0]
+def test_redirect_parameter_returns_301_to_leader(trio):
+    leader, follower = trio.leader(), trio.followers()[0]
     reply = follower.client.execute([[INSERT, 1]], "redirect")
     assert (reply.status, reply.body) == (301, b"")
     assert reply.headers["Location"] == f"http://{leader.address}/db/execute?redirect&errors=v1"
@@ -173,8 +173,8 @@ FOR_THE_LEADER = [
 ]
 
 
-def test_redirect_works_on_every_forwarded_route(calm_trio):
-    leader, follower = calm_trio.leader(), calm_trio.followers()[0]
+def test_redirect_works_on_every_forwarded_route(trio):
+    leader, follower = trio.leader(), trio.followers()[0]
     for method, target, body, preset in FOR_THE_LEADER:
         reply = follower.client.send(method, target, body)
         assert (reply.status, reply.body, reply.headers.get("Content-Type"),
@@ -183,6 +183,7 @@ def test_redirect_works_on_every_forwarded_route(calm_trio):
         assert "X-Rqlite-Served-By" not in reply.headers
 
 
+@pytest.mark.fast_elections
 def test_redirect_without_leader_fails_at_once(trio):
     """They hear it at once: to wait for the next one was not what they asked for."""
     leader, (follower, other) = trio.leader(), trio.followers()
@@ -199,8 +200,8 @@ def test_redirect_without_leader_fails_at_once(trio):
     assert follower.client.send("GET", "/db/backup?redirect&noleader").status == 200
 
 
-def test_redirect_to_unresponsive_leader_fails_at_timeout(calm_trio):
-    leader, follower = calm_trio[:2]
+def test_redirect_to_unresponsive_leader_fails_at_timeout(trio):
+    leader, follower = trio[:2]
     leader.signal(signal.SIGSTOP)
     try:
         reply = follower.client.query(["SELECT 1"], "redirect", timeout="200ms")
@@ -209,33 +210,33 @@ def test_redirect_to_unresponsive_leader_fails_at_timeout(calm_trio):
         leader.signal(signal.SIGCONT)
 
 
-def test_a_backup_comes_from_the_leader(calm_trio):
+def test_a_backup_comes_from_the_leader(trio):
     for v in range(500):
-        calm_trio[0].client.must([INSERT, "x" * 1000])
-    for node in calm_trio:
+        trio[0].client.must([INSERT, "x" * 1000])
+    for node in trio:
         reply = node.client.send("GET", "/db/backup")
         assert reply.status == 200 and reply.body.startswith(b"SQLite format 3\0")
         assert len(reply.body) > 500_000
 
 
-def test_large_results_are_forwarded_unchanged(calm_trio):
-    follower = calm_trio.followers()[0]
-    calm_trio[0].client.must(["INSERT INTO t(v) WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT "
-                              "i + 1 FROM n WHERE i < 20000) SELECT hex(zeroblob(50)) FROM n"])
-    here = calm_trio[0].client.query(["SELECT * FROM t"])
+def test_large_results_are_forwarded_unchanged(trio):
+    follower = trio.followers()[0]
+    trio[0].client.must(["INSERT INTO t(v) WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT "
+                         "i + 1 FROM n WHERE i < 20000) SELECT hex(zeroblob(50)) FROM n"])
+    here = trio[0].client.query(["SELECT * FROM t"])
     there = follower.client.query(["SELECT * FROM t"])
     assert len(here.body) > 1_000_000 and there.body == here.body
 
 
-def test_readyz_sync_on_follower_reports_ok(calm_trio):
-    follower = calm_trio.followers()[0]
+def test_readyz_sync_on_follower_reports_ok(trio):
+    follower = trio.followers()[0]
     reply = follower.client.send("GET", "/readyz?sync")
     assert reply.text == "[+]node ok\n[+]leader ok\n[+]store ok\n[+]sync ok\n[+]db ok"
 
 
-def test_readyz_on_follower_fails_while_leader_is_unresponsive(calm_trio):
+def test_readyz_on_follower_fails_while_leader_is_unresponsive(trio):
     """And says so when the time is up that it is given, not when it loses its patience itself."""
-    leader, follower = calm_trio[:2]
+    leader, follower = trio[:2]
     leader.signal(signal.SIGSTOP)
     try:
         began = time.monotonic()
@@ -278,6 +279,7 @@ def test_freshness_limits_time_since_contact_with_leader(trio):
     assert follower.client.query(["SELECT 1"], level="none").results[0]["values"] == [[1]]
 
 
+@pytest.mark.fast_elections
 def test_freshness_strict_limits_age_of_applied_data(trio):
     """Two writes that take long: while the second is applied, what the first did is old."""
     follower = trio.followers()[0]
@@ -298,6 +300,7 @@ def test_freshness_strict_limits_age_of_applied_data(trio):
     assert read("freshness_strict").results[0]["values"] == [[4]]
 
 
+@pytest.mark.fast_elections
 def test_reads_in_progress_get_503_when_leader_loses_majority(trio):
     """The leader is cut off from a majority with reads under way: they hear 503 within the lease."""
     leader, followers = trio.leader(), trio.followers()
@@ -337,6 +340,7 @@ def test_snapshot_transfer_is_compressed_if_either_side_asks(make_member, packs)
     assert sent < size / 10 if any(packs) else sent > size / 2
 
 
+@pytest.mark.fast_elections
 def test_member_that_does_not_fetch_its_snapshot_delays_nobody(make_member):
     first = make_member("-raft-snap-wal-size", "100000", "-raft-snap-int", "100ms")
     first.start()

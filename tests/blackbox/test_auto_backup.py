@@ -17,7 +17,7 @@ import sqlite_library  # noqa: F401  (before sqlite3)
 import sqlite3
 from certificates import Authority
 from http_service import HttpService, QuietHandler
-from members import CALM, Nodes
+from members import Nodes
 from node import eventually, free_ports, launch
 from recovery import peers, put, stop_all
 from storages import (KEYS, Gcs, counts, directory, in_environment, seconds_of,
@@ -217,9 +217,9 @@ def test_restored_cluster_replaces_the_backup_that_it_began_with(start, s3, back
 
 
 def test_recovered_cluster_continues_its_backups(make_member, backups, home):
-    survivor = make_member(*CALM, *backups.backup(directory(home / "place")))
+    survivor = make_member(*backups.backup(directory(home / "place")))
     survivor.start()
-    lost = make_member(*CALM, first=survivor)
+    lost = make_member(first=survivor)
     lost.start()
     survivor.client.must(TABLE)
     wait_until_stored(survivor)
@@ -293,8 +293,8 @@ def test_restart_finds_last_timestamped_backup(start, s3, backups):
 
 def test_s3_keeps_latest_backups_and_each_can_be_restored(make_member, s3, backups):
     place = s3.place("dir/db.gz")
-    first = in_environment(make_member(*CALM, *backups.backup(place, timestamp=True, keep=2,
-                                                              interval="1s")))
+    first = in_environment(make_member(*backups.backup(place, timestamp=True, keep=2,
+                                                       interval="1s")))
     first.start()
     first.client.must(TABLE)
     # Two backups of the same second have the same name, so the third may not be enough.
@@ -309,7 +309,7 @@ def test_s3_keeps_latest_backups_and_each_can_be_restored(make_member, s3, backu
 
     # Three new nodes, each of which has the flag.
     flags = ("-bootstrap-expect", "3", *backups.restore(place, timestamp=True))
-    nodes = [in_environment(make_member(*CALM, *flags)) for _ in range(3)]
+    nodes = [in_environment(make_member(*flags)) for _ in range(3)]
     for node in nodes:
         node.flags += ("-join", ",".join(each.raft_address for each in nodes))
     launch(nodes)
@@ -374,6 +374,7 @@ def test_storage_may_have_certificate_of_private_authority(start, backups, home,
             eventually(lambda: re.search("failed to upload .* the server answered 418", node.log()))
 
 
+@pytest.mark.fast_elections
 def test_leader_suspended_during_upload_does_not_replace_newer_backup(make_member, s3, backups):
     flags = backups.backup(s3.place("held/db"))
     first = in_environment(make_member(*flags))

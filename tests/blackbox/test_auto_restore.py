@@ -4,7 +4,6 @@ import pytest
 
 import sqlite_library  # noqa: F401  (before sqlite3)
 import sqlite3
-from members import CALM
 from node import eventually, launch
 from storages import counts, in_environment, wait_until_stored
 
@@ -29,7 +28,7 @@ def names(node):
 def lone(make_member, s3, backups):
     """Launches a founder whose backup is not in the storage."""
     def start(**settings):
-        node = in_environment(make_member(*CALM, "-bootstrap-expect", "1",
+        node = in_environment(make_member("-bootstrap-expect", "1",
                                           *backups.restore(s3.place(), **settings)))
         node.flags += ("-join", node.raft_address)
         node.launch()
@@ -83,8 +82,8 @@ def test_cluster_begins_empty_after_failed_download_if_configured(lone):
 def test_members_that_join_during_a_restore_get_the_backup(make_member, s3, backups):
     s3.put("db.gz", database("from the backup", mebibytes=30))
     place = s3.place()
-    first = in_environment(make_member(*CALM, *backups.restore(place), *backups.backup(place)))
-    nodes = [first, *(make_member(*CALM, first=first) for _ in range(2))]
+    first = in_environment(make_member(*backups.restore(place), *backups.backup(place)))
+    nodes = [first, *(make_member(first=first) for _ in range(2))]
     launch(nodes)
     for node in nodes:
         eventually(node.is_ready, within=60)
@@ -99,7 +98,7 @@ def test_members_that_join_during_a_restore_get_the_backup(make_member, s3, back
 
 def test_removed_member_joins_again_without_the_backup(make_member, s3, backups):
     s3.put("db.gz", database("from the backup"))
-    flags = (*CALM, "-bootstrap-expect", "3", *backups.restore(s3.place()))
+    flags = ("-bootstrap-expect", "3", *backups.restore(s3.place()))
     nodes = [in_environment(make_member(*flags)) for _ in range(3)]
     for node in nodes:
         node.flags += ("-join", ",".join(each.raft_address for each in nodes))
@@ -117,6 +116,7 @@ def test_removed_member_joins_again_without_the_backup(make_member, s3, backups)
     assert counts(removed, "downloader")["num_downloads_fail"] == 0
 
 
+@pytest.mark.fast_elections
 def test_leader_without_the_backup_hands_over_to_a_member_that_has_it(make_member, s3, backups):
     sound = database("from the backup")
     s3.put("db.gz", sound[:4096] + bytes(len(sound) - 4096))  # only the header is sound

@@ -8,7 +8,7 @@ import pytest
 
 from conftest import start_trio
 from http_service import HttpService, QuietHandler
-from members import FAST, INSERT, TABLE
+from members import INSERT, TABLE
 from node import eventually
 
 
@@ -205,9 +205,10 @@ def test_changes_are_kept_while_receiver_is_down(start_node, tmp_path):
         back.close()
 
 
+@pytest.mark.fast_elections
 def test_changes_are_sent_by_two_of_three_voters(make_member, receiver, tmp_path):
     path = config(tmp_path, endpoint=receiver.url)
-    nodes = start_trio(make_member, *FAST, "-cdc-config", path)
+    nodes = start_trio(make_member, "-cdc-config", path)
     gone = nodes.leader()
     gone.kill()
     nodes.leader().client.must([INSERT, "first"])
@@ -218,10 +219,11 @@ def test_changes_are_sent_by_two_of_three_voters(make_member, receiver, tmp_path
     assert eventually(lambda: receiver.entries()[-1]["events"][0]["after"]["v"] == "second")
 
 
+@pytest.mark.fast_elections
 def test_voter_that_may_hold_unsent_changes_is_awaited(make_member, tmp_path):
     away = Receiver()
     away.close()
-    flags = [*FAST, "-cdc-config", config(tmp_path, endpoint=away.url)]
+    flags = ["-cdc-config", config(tmp_path, endpoint=away.url)]
     first = make_member(*flags)
     first.start()
     first.client.must(TABLE, [INSERT, "only there"])

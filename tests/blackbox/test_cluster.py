@@ -6,6 +6,7 @@ import re
 import signal
 import time
 
+import pytest
 
 from guards import basic, user
 from members import INSERT, TABLE, Nodes, ids
@@ -87,6 +88,7 @@ def test_reaped_member_rejoins_and_stays(make_member):
     assert first.log().count("reaped") == 1
 
 
+@pytest.mark.fast_elections
 def test_leader_reaps_nobody_after_suspension_of_its_machine(make_member):
     flags = ("-raft-reap-node-timeout", "4s")
     nodes = [make_member(*flags)]
@@ -105,8 +107,8 @@ def test_leader_reaps_nobody_after_suspension_of_its_machine(make_member):
     assert not any("reaped" in node.log() for node in nodes)
 
 
-def test_leader_logs_silent_member_and_its_return_once(calm_trio):
-    leader, third = calm_trio[0], calm_trio[2]
+def test_leader_logs_silent_member_and_its_return_once(trio):
+    leader, third = trio[0], trio[2]
     silent = f"[cluster] no message from node 3 at {third.raft_address} for 5s"
     back = f"node 3 at {third.raft_address} sends messages again"
     third.kill()
@@ -115,7 +117,7 @@ def test_leader_logs_silent_member_and_its_return_once(calm_trio):
     third.start()
     eventually(lambda: back in leader.log())
     assert without_times().count(silent) == leader.log().count(back) == 1
-    assert not any("no message from node" in node.log() for node in calm_trio[1:])
+    assert not any("no message from node" in node.log() for node in trio[1:])
 
 
 # Copies that only read.
@@ -233,22 +235,23 @@ def test_nodes_of_other_cluster_are_refused(make_member):
     assert peer.getresponse().status == 404
 
 
-def test_snapshot_keeps_requested_number_of_log_entries(calm_trio):
-    client = calm_trio.leader().client
+def test_snapshot_keeps_requested_number_of_log_entries(trio):
+    client = trio.leader().client
     for _ in range(18):  # six segments of the log, of which two may be kept for what comes
         client.must(["INSERT INTO t(v) VALUES(?)", "x" * 5_000_000])
-    calm_trio.wait_until_equal()
-    for node in calm_trio:
+    trio.wait_until_equal()
+    for node in trio:
         assert node.client.status("store.trailing_logs") == 10240
         assert node.client.send("POST", "/snapshot").status in (200, 204)
         assert len(node.log_segments()) >= 6
     client.must("INSERT INTO t(v) VALUES(1)")
-    calm_trio.wait_until_equal()
-    for node in calm_trio:
+    trio.wait_until_equal()
+    for node in trio:
         assert node.client.send("POST", "/snapshot?trailing_logs=2").status == 200
         assert eventually(lambda: len(node.log_segments()) <= 4)
 
 
+@pytest.mark.fast_elections
 def test_read_only_node_forgets_dead_leader(make_member):
     """It stands for no election in which it would notice."""
     first = make_member()
@@ -265,6 +268,7 @@ def test_read_only_node_forgets_dead_leader(make_member):
     assert reader.client.execute([[INSERT, 2]]).results[0]["rows_affected"] == 1
 
 
+@pytest.mark.fast_elections
 def test_read_only_node_that_missed_its_removal_has_no_leader(make_member):
     first = make_member()
     first.start()

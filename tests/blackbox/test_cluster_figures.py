@@ -10,7 +10,7 @@ import pytest
 
 from exposition import parse
 from guards import basic
-from members import INSERT, TABLE
+from members import FAST, INSERT, TABLE
 from node import eventually
 
 CLUSTER = """num_backup_req num_broadcast_hwm_req num_client_execute_retries
@@ -77,8 +77,8 @@ def test_all_counters_exist_from_start(make_member):
     assert (store["num_restores_start"], store["num_restores_start_skipped"]) == (0, 1)
 
 
-def test_status_shows_inter_node_port(calm_trio):
-    leader, follower = calm_trio.leader(), calm_trio.followers()[0]
+def test_status_shows_inter_node_port(trio):
+    leader, follower = trio.leader(), trio.followers()[0]
     assert leader.client.status("mux") == {
         "addr": leader.raft_address, "handlers": "HTTP/1.1", "timeout": "30s", "tls": "disabled"}
     assert follower.client.status("http.cluster.timeout") == "30s"
@@ -91,7 +91,7 @@ def test_status_shows_inter_node_port(calm_trio):
 
 
 def test_status_shows_reap_timeouts(make_member):
-    node = make_member("-raft-reap-node-timeout", "90m", "-raft-log-level", "ERROR")
+    node = make_member("-raft-reap-node-timeout", "90m", "-raft-log-level", "ERROR", *FAST)
     node.start()
     store = node.client.status("store")
     assert (store["reap_timeout"], store["reap_read_only_timeout"]) == ("1h30m0s", "0s")
@@ -122,21 +122,21 @@ def test_snapshot_name_has_term_index_and_time(make_member):
     assert node.client.status("store.snapshot_store")["snapshots"] == [name]
 
 
-def test_leader_append_time_is_equal_on_all_nodes(calm_trio):
-    calm_trio[0].client.must([INSERT, 1])
-    calm_trio.wait_until_equal()
-    assert len({node.client.status("store.leader_appended_at_time") for node in calm_trio}) == 1
+def test_leader_append_time_is_equal_on_all_nodes(trio):
+    trio[0].client.must([INSERT, 1])
+    trio.wait_until_equal()
+    assert len({node.client.status("store.leader_appended_at_time") for node in trio}) == 1
 
 
-def test_status_shows_index_of_last_membership_change(calm_trio, make_member):
-    before = calm_trio[0].client.status("store.raft.latest_configuration_index")
-    make_member(first=calm_trio[0]).start()
-    after = calm_trio[0].client.status("store.raft.latest_configuration_index")
-    assert before < after <= calm_trio[0].client.status("store.raft.applied_index")
+def test_status_shows_index_of_last_membership_change(trio, make_member):
+    before = trio[0].client.status("store.raft.latest_configuration_index")
+    make_member(first=trio[0]).start()
+    after = trio[0].client.status("store.raft.latest_configuration_index")
+    assert before < after <= trio[0].client.status("store.raft.applied_index")
 
 
-def test_status_shows_term_of_last_strong_read(calm_trio):
-    leader = calm_trio.leader()
+def test_status_shows_term_of_last_strong_read(trio):
+    leader = trio.leader()
     assert leader.client.status("store.strong_read_term") == 0
     assert leader.rows("strong") == 0
     assert leader.client.status("store.strong_read_term") == leader.client.status("store.raft.term")
@@ -155,8 +155,8 @@ FORWARDED = [
 ]
 
 
-def test_forwarded_requests_are_counted_on_both_nodes(calm_trio):
-    leader, follower = calm_trio.leader(), calm_trio.followers()[0]
+def test_forwarded_requests_are_counted_on_both_nodes(trio):
+    leader, follower = trio.leader(), trio.followers()[0]
     for send, here, there in FORWARDED:
         def work():
             assert grown(follower, "proxy", lambda: send(follower)) == {here: 1}
@@ -165,8 +165,8 @@ def test_forwarded_requests_are_counted_on_both_nodes(calm_trio):
         assert grown(leader, "proxy", lambda: send(leader)) == {}
 
 
-def test_leadership_transfers_are_counted(calm_trio):
-    leader, follower = calm_trio.leader(), calm_trio.followers()[0]
+def test_leadership_transfers_are_counted(trio):
+    leader, follower = trio.leader(), trio.followers()[0]
     target = {"id": follower.flags[1]}
 
     def hand_over():
@@ -174,14 +174,14 @@ def test_leadership_transfers_are_counted(calm_trio):
 
     before = counts(leader, "store")["leader_changes_observed"]
     assert without_clock_checks(grown(leader, "cluster", hand_over)) == {"num_stepdown_req": 1}
-    assert calm_trio.leader() is follower
+    assert trio.leader() is follower
     eventually(lambda: counts(leader, "store")["leader_changes_observed"] > before)
     assert value(follower, "rqlite_raft_elections_total") == 1
     assert counts(follower, "proxy")["remote_stepdowns"] == 1
 
 
-def test_forwarded_queue_batch_counts_as_one_execute(calm_trio):
-    leader, follower = calm_trio.leader(), calm_trio.followers()[0]
+def test_forwarded_queue_batch_counts_as_one_execute(trio):
+    leader, follower = trio.leader(), trio.followers()[0]
     assert grown(leader, "cluster",
                  lambda: follower.client.queue([[INSERT, 1]], "wait")) == {"num_execute_req": 1}
 
@@ -218,8 +218,8 @@ def test_failed_forwards_are_counted(trio, make_member):
             node.signal(signal.SIGCONT)
 
 
-def test_forward_timeouts_are_counted(calm_trio):
-    leader, follower = calm_trio[:2]
+def test_forward_timeouts_are_counted(trio):
+    leader, follower = trio[:2]
     leader.signal(signal.SIGSTOP)
     try:
         reply = follower.client.execute([[INSERT, "x" * 30_000_000]], timeout="200ms")
@@ -229,8 +229,8 @@ def test_forward_timeouts_are_counted(calm_trio):
         leader.signal(signal.SIGCONT)
 
 
-def test_requests_between_nodes_are_counted(calm_trio):
-    first, second = calm_trio[0], calm_trio[1]
+def test_requests_between_nodes_are_counted(trio):
+    first, second = trio[0], trio[1]
 
     def ask():
         assert second.client.send("GET", "/nodes").status == 200
@@ -241,8 +241,8 @@ def test_requests_between_nodes_are_counted(calm_trio):
 
 # The port.
 
-def test_unknown_requests_on_inter_node_port_are_counted(calm_trio):
-    node = calm_trio[0]
+def test_unknown_requests_on_inter_node_port_are_counted(trio):
+    node = trio[0]
 
     def knock():
         with socket.create_connection((node.host, node.raft_port), timeout=10) as connection:
@@ -269,8 +269,8 @@ def test_rejected_connections_on_inter_node_port_are_counted(make_member):
     eventually(lambda: value(node, "rqlite_peer_port_connections") == 0)
 
 
-def test_many_clients_of_follower_do_not_exhaust_leader_connections(calm_trio):
-    leader, follower = calm_trio[:2]
+def test_many_clients_of_follower_do_not_exhaust_leader_connections(trio):
+    leader, follower = trio[:2]
     body = json.dumps([[INSERT, 1]]).encode()
     head = ("POST /db/execute HTTP/1.1\r\nHost: a\r\nContent-Type: application/json\r\n"
             f"Connection: close\r\nContent-Length: {len(body)}\r\n\r\n").encode()
@@ -294,8 +294,8 @@ def test_many_clients_of_follower_do_not_exhaust_leader_connections(calm_trio):
 
 # Members that come and go.
 
-def test_joins_are_counted(calm_trio):
-    first, second = calm_trio[0], calm_trio[1]
+def test_joins_are_counted(trio):
+    first, second = trio[0], trio[1]
     store = counts(first, "store")
     assert (store["num_joins"], store["num_ignored_joins"],
             store["num_removed_before_joins"]) == (2, 0, 0)
@@ -306,7 +306,7 @@ def test_joins_are_counted(calm_trio):
         eventually(lambda: "successfully joined cluster at" in second.log())
     assert grown(first, "store", come_back).get("num_ignored_joins") == 1
     # Each was begun with what the first one had.
-    assert counts(calm_trio[2], "store")["num_restores"] == 1
+    assert counts(trio[2], "store")["num_restores"] == 1
 
 
 def test_replaced_members_are_counted(make_member):
@@ -333,8 +333,8 @@ def test_membership_changes_do_not_count_as_commands(make_member):
         (before["fsm_index"], before["db_applied_index"])
 
 
-def test_join_is_counted_on_contacted_node(calm_trio, make_member):
-    follower = calm_trio.followers()[0]
+def test_join_is_counted_on_contacted_node(trio, make_member):
+    follower = trio.followers()[0]
     grew = grown(follower, "cluster", make_member(first=follower).start)
     assert grew["num_join_req"] == 1
     assert counts(follower, "store")["num_joins"] == 0
@@ -370,19 +370,19 @@ def test_lag_of_members_is_shown(trio):
     eventually(lambda: value(leader, "rqlite_peer_lag_entries", node=name) == 0)
 
 
-def test_leader_shows_connections_to_members(calm_trio):
-    leader, follower = calm_trio.leader(), calm_trio.followers()[0]
+def test_leader_shows_connections_to_members(trio):
+    leader, follower = trio.leader(), trio.followers()[0]
     name = follower.flags[1]
     now = metrics(leader)
     assert {dict(each.labels)["node"] for each in now["rqlite_peer_connected"].samples} == {
-        node.flags[1] for node in calm_trio if node is not leader}
+        node.flags[1] for node in trio if node is not leader}
     assert now["rqlite_peer_connected"].value(node=name) == 1
     assert 0 < now["rqlite_peer_round_trip_seconds"].value(node=name) < 1
     assert 0 <= now["rqlite_peer_last_contact_seconds"].value(node=name) < 5
     sent = now["rqlite_peer_sent_bytes_total"].value(node=name)
     received = now["rqlite_peer_received_messages_total"].value(node=name)
     leader.client.must([INSERT, "x" * 100_000])
-    calm_trio.wait_until_equal()
+    trio.wait_until_equal()
     now = metrics(leader)
     assert now["rqlite_peer_sent_bytes_total"].value(node=name) > sent + 100_000
     assert now["rqlite_peer_received_messages_total"].value(node=name) > received
@@ -405,6 +405,7 @@ def test_dead_member_is_shown_as_disconnected(trio):
     assert len(now["rqlite_peer_round_trip_seconds"].samples) == 1
 
 
+@pytest.mark.fast_elections
 def test_elections_and_leader_changes_are_counted(trio):
     old = trio.leader()
     followers = trio.followers()
@@ -438,6 +439,7 @@ def test_snapshot_transfers_are_counted(make_member):
         assert transfers(node, direction=direction, result="failed") == 0
 
 
+@pytest.mark.fast_elections
 def test_failed_snapshot_transfers_are_counted(make_member):
     first = make_member()
     first.start()
@@ -455,8 +457,8 @@ def test_failed_snapshot_transfers_are_counted(make_member):
     assert value(first, "rqlite_snapshot_transfers_running", direction="out") == 0
 
 
-def test_duration_of_forwarded_requests_is_measured(calm_trio):
-    leader, follower = calm_trio.leader(), calm_trio.followers()[0]
+def test_duration_of_forwarded_requests_is_measured(trio):
+    leader, follower = trio.leader(), trio.followers()[0]
     for send, _, _ in FORWARDED:
         send(follower)
     for kind in ("execute", "query", "request", "backup", "remove"):

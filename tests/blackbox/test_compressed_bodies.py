@@ -99,6 +99,6 @@ def test_small_body_with_large_content_leaves_the_shared_threads_free(start_node
     assert cpu_ticks(node, "http-large") > 0.7 * cpu_ticks(node, "http-")
 
 
-def test_follower_forwards_the_content(calm_trio):
+def test_follower_forwards_the_content(trio):
     body = gzip.compress(json.dumps([[INSERT, "a" * 500_000]]).encode())
-    assert post(calm_trio[1].client, body, path="/db/execute").results[0]["rows_affected"] == 1
+    assert post(trio[1].client, body, path="/db/execute").results[0]["rows_affected"] == 1

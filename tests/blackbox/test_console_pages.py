@@ -6,7 +6,7 @@ import pytest
 
 from console import NEEDS_BROWSER, copied, many_tables
 from guards import basic, user
-from members import CALM, TABLE
+from members import TABLE
 from node import eventually
 from queues import in_background
 from storages import directory, wait_until_stored
@@ -180,7 +180,7 @@ def test_url_with_credentials_works(page, shared):
 # Status.
 
 def test_status_page_of_each_member_shows_age_of_last_backup(browser, make_member, backups, home):
-    flags = (*CALM, *backups.backup(directory(home / "place"), interval="24h"))
+    flags = backups.backup(directory(home / "place"), interval="24h")
     leader = make_member(*flags)
     leader.start()
     browser.open(f"http://{leader.address}/console/")
@@ -273,8 +273,8 @@ def test_state_is_no_answer_as_soon_as_any_request_fails(browser, start_node):
 
 
 @pytest.mark.parametrize("size", [(1280, 720), (390, 844)])
-def test_unreachable_node_is_shown_without_scrolling(browser, calm_trio, size):
-    first, _, third = calm_trio
+def test_unreachable_node_is_shown_without_scrolling(browser, trio, size):
+    first, _, third = trio
     browser.resize(*size)
     browser.open(f"http://{first.address}/console/")
     browser.wait_for("3, all reachable", "#figures")

@@ -5,11 +5,9 @@ import signal
 
 import pytest
 
+from members import FAST
 from name_service import ConsulStandIn, Etcd
 from node import Node, eventually, free_ports, launch
-
-FAST = ("-raft-heartbeat-timeout", "300ms", "-raft-election-timeout", "300ms",
-        "-raft-leader-lease-timeout", "200ms")
 
 
 @pytest.fixture

@@ -200,8 +200,8 @@ def test_limited_user_keeps_its_limits(start_guarded):
     assert "max_rows" in reply["error"] and (reply["results"], reply["changes"]) == ([], {})
 
 
-def test_follower_passes_it_to_the_leader(calm_trio):
-    leader, follower, _ = calm_trio
+def test_follower_passes_it_to_the_leader(trio):
+    leader, follower, _ = trio
     leader.client.must(*STORE)
     assert dry_run(follower.client, ["DELETE FROM items"]).json["changes"] == {"items": {"delete": 3}}
     assert dry_run(follower.client, ["SELECT 1"], level="none").json["changes"] == {}

@@ -14,7 +14,6 @@ import pytest
 import sqlite_library  # noqa: F401  (before sqlite3)
 import sqlite3
 from http_service import HttpService
-from members import CALM
 from node import eventually, run
 from storages import Gcs, counts, directory, in_environment, wait_for, wait_until_stored
 
@@ -197,7 +196,7 @@ def test_restore_fails_rather_than_take_an_older_backup_or_none(make, backups, s
 
 def test_cluster_with_a_wrong_key_waits_for_the_right_one(make_member, backups, s3, key, other_key):
     s3.put("db.gz", key.encrypt(gzip.compress(database(1024))))
-    node = in_environment(make_member(*CALM, "-bootstrap-expect", "1", *other_key.identity,
+    node = in_environment(make_member("-bootstrap-expect", "1", *other_key.identity,
                                       *backups.restore(s3.place(), continue_on_failure=True)))
     node.flags += ("-join", node.raft_address)
     node.launch()

@@ -8,10 +8,11 @@ import time
 
 import pytest
 
-from members import CALM, INSERT
+from members import INSERT
 from node import eventually
 
 
+@pytest.mark.fast_elections
 def test_cluster_continues_after_leader_is_killed(trio):
     for v in range(10):
         trio[0].client.must([INSERT, v])
@@ -27,6 +28,7 @@ def test_cluster_continues_after_leader_is_killed(trio):
     assert old.rows() == 12
 
 
+@pytest.mark.fast_elections
 def test_write_without_majority_is_not_acknowledged(trio):
     leader = trio.leader()
     for node in trio.followers():
@@ -41,6 +43,7 @@ def test_write_without_majority_is_not_acknowledged(trio):
     assert leader.rows("none") == 0
 
 
+@pytest.mark.fast_elections
 def test_all_nodes_restart_together(trio):
     for v in range(10):
         trio[v % 3].client.must([INSERT, v])
@@ -53,6 +56,7 @@ def test_all_nodes_restart_together(trio):
     assert trio[1].rows("strong") == 10
 
 
+@pytest.mark.fast_elections
 def test_members_restart_without_node_named_in_join_flag(trio):
     """Its address is on their command lines for ever; the two others are a majority all the same."""
     trio[0].client.must([INSERT, 1])
@@ -68,29 +72,29 @@ def test_members_restart_without_node_named_in_join_flag(trio):
     assert trio[2].rows("strong") == 2
 
 
-def test_leadership_is_transferred_to_named_node(calm_trio):
+def test_leadership_is_transferred_to_named_node(trio):
     for target in ("2", "3", "1"):
-        for node in calm_trio:
+        for node in trio:
             reply = node.client.send("POST", "/leader?wait", {"id": target},
                                      {"Content-Type": "application/json"})
             if reply.status == 200:
                 break
             assert "cannot step down to the current Leader" in reply.text
-        assert eventually(lambda: calm_trio.leader() is calm_trio[int(target) - 1])
-        calm_trio[0].client.must([INSERT, 1])
-    assert calm_trio[0].rows("strong") == 3
+        assert eventually(lambda: trio.leader() is trio[int(target) - 1])
+        trio[0].client.must([INSERT, 1])
+    assert trio[0].rows("strong") == 3
 
 
-def test_leadership_transfer_through_follower_without_wait(calm_trio):
+def test_leadership_transfer_through_follower_without_wait(trio):
     for asked, target in ((1, "2"), (2, "3"), (1, "1")):
-        reply = calm_trio[asked].client.send("POST", "/leader", {"id": target},
-                                             {"Content-Type": "application/json"})
+        reply = trio[asked].client.send("POST", "/leader", {"id": target},
+                                        {"Content-Type": "application/json"})
         assert (reply.status, reply.text) == (200, "")
-        eventually(lambda: calm_trio.leader() is calm_trio[int(target) - 1])
+        eventually(lambda: trio.leader() is trio[int(target) - 1])
 
 
-def test_dead_leader_is_shown_until_election(calm_trio):
-    leader, (follower, _) = calm_trio.leader(), calm_trio.followers()
+def test_dead_leader_is_shown_until_election(trio):
+    leader, (follower, _) = trio.leader(), trio.followers()
     leader.kill()
     reply = follower.client.send("GET", "/leader")
     assert reply.status == 200
@@ -100,6 +104,7 @@ def test_dead_leader_is_shown_until_election(calm_trio):
     assert shown["error"] and "api_addr" not in shown
 
 
+@pytest.mark.fast_elections
 def test_no_leader_is_shown_without_majority(trio):
     leader, (follower, other) = trio.leader(), trio.followers()
     leader.kill()
@@ -112,6 +117,7 @@ def test_no_leader_is_shown_without_majority(trio):
     eventually(shows_none)
 
 
+@pytest.mark.fast_elections
 def test_isolated_node_does_not_raise_term(trio):
     """It only asks whether it would get votes."""
     follower, *others = sorted(trio, key=lambda node: node is trio.leader())
@@ -131,12 +137,12 @@ def test_isolated_node_does_not_raise_term(trio):
     trio.leader().client.must([INSERT, 1])
 
 
-def test_status_shows_last_contact_with_leader(calm_trio):
-    leader, (follower, other) = calm_trio.leader(), calm_trio.followers()
+def test_status_shows_last_contact_with_leader(trio):
+    leader, (follower, other) = trio.leader(), trio.followers()
     assert leader.client.status("store.raft.last_contact") == 0
     for node in (follower, other):
         assert re.fullmatch(r"[0-9.]+(ns|µs|ms|s)", node.client.status("store.raft.last_contact"))
-    for node in calm_trio:
+    for node in trio:
         node.kill()
     follower.launch()
 
@@ -149,16 +155,16 @@ def test_status_shows_last_contact_with_leader(calm_trio):
     eventually(has_heard_nobody)
 
 
-def test_restarted_follower_without_leader_has_almost_all_writes(calm_trio):
-    leader, follower = calm_trio.leader(), calm_trio.followers()[0]
+def test_restarted_follower_without_leader_has_almost_all_writes(trio):
+    leader, follower = trio.leader(), trio.followers()[0]
     for number in range(20):
         leader.client.must([INSERT, number])
     eventually(lambda: follower.rows() == 20)
-    for node in calm_trio:
+    for node in trio:
         node.kill()
     follower.launch()
     eventually(lambda: served_rows(follower) in (19, 20))
-    for node in calm_trio:
+    for node in trio:
         if node is not follower:
             node.launch()
     eventually(lambda: served_rows(follower) == 20)
@@ -172,16 +178,16 @@ def served_rows(node):
         return None
 
 
-def test_leadership_transfer_between_members_without_prior_connection(calm_trio, make_member):
+def test_leadership_transfer_between_members_without_prior_connection(trio, make_member):
     """Followers have nothing to say to each other, until one of them asks for votes."""
-    fourth = make_member(*CALM, first=calm_trio[0])
+    fourth = make_member(first=trio[0])
     fourth.start()
-    calm_trio.wait_until_equal()
+    trio.wait_until_equal()
     for target in ("4", "2", "3", "1"):
-        reply = calm_trio.leader().client.send("POST", "/leader?wait", {"id": target},
-                                               {"Content-Type": "application/json"})
+        reply = trio.leader().client.send("POST", "/leader?wait", {"id": target},
+                                          {"Content-Type": "application/json"})
         assert reply.status == 200, (target, reply.text)
-        assert calm_trio.leader() is calm_trio[int(target) - 1]
+        assert trio.leader() is trio[int(target) - 1]
 
 
 def test_stopping_leader_transfers_leadership(trio):
@@ -192,10 +198,10 @@ def test_stopping_leader_transfers_leadership(trio):
 
 
 def test_stopping_leader_keeps_leadership_if_configured(make_member):
-    nodes = [make_member("-raft-shutdown-stepdown=false", *CALM)]
+    nodes = [make_member("-raft-shutdown-stepdown=false")]
     nodes[0].start()
     for _ in range(2):
-        nodes.append(make_member("-raft-shutdown-stepdown=false", *CALM, first=nodes[0]))
+        nodes.append(make_member("-raft-shutdown-stepdown=false", first=nodes[0]))
         nodes[-1].start()
     assert nodes[0].stop() == 0
     assert "stepping down as Leader before shutdown" not in nodes[0].log()
@@ -203,6 +209,7 @@ def test_stopping_leader_keeps_leadership_if_configured(make_member):
     assert [node.client.status("store.raft.state") for node in nodes[1:]] == ["Follower"] * 2
 
 
+@pytest.mark.fast_elections
 def test_requests_during_leadership_transfer_succeed(trio):
     """To one who does not answer, so that it takes a while, and nothing comes of it."""
     trio[0].client.must([INSERT, 0])
@@ -222,13 +229,13 @@ def test_requests_during_leadership_transfer_succeed(trio):
 
 
 @pytest.mark.parametrize("path", ["/db/execute", "/db/request", "/db/load", "/v2/pipeline"])
-def test_write_that_is_not_in_the_log_follows_a_transfer(calm_trio, path):
+def test_write_that_is_not_in_the_log_follows_a_transfer(trio, path):
     """Many writers, so that some have reached the leader just as a transfer begins."""
     sql = "INSERT INTO t(v) VALUES(1)"
     body = {"/db/load": sql.encode(),
             "/v2/pipeline": {"requests": [{"type": "execute", "stmt": {"sql": sql}}, {"type": "close"}]}
             }.get(path, [sql])
-    leader, is_over = calm_trio.leader(), threading.Event()
+    leader, is_over = trio.leader(), threading.Event()
 
     def write():
         client, answers = leader.new_client(), []
@@ -246,7 +253,7 @@ def test_write_that_is_not_in_the_log_follows_a_transfer(calm_trio, path):
     answers = [answer for writer in writers for answer in writer.result()]
     assert not [each for each in answers if re.search("not leader|leader not found|in progress", each)]
     unknown = sum("error" in each for each in answers)
-    assert len(answers) - unknown <= calm_trio.leader().rows("strong") <= len(answers)
+    assert len(answers) - unknown <= trio.leader().rows("strong") <= len(answers)
 
 
 def test_queued_writes_survive_leader_change(trio):

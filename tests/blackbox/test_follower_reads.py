@@ -5,7 +5,7 @@ import json
 
 import pytest
 
-from members import CALM, INSERT
+from members import INSERT
 from node import eventually
 from streams import batch, execute
 
@@ -38,9 +38,9 @@ def counts(node):
               for route in ("query", "request", "script"))}
 
 
-def test_followers_and_read_only_nodes_serve_linearizable_reads(calm_trio, make_member):
-    leader, follower, _ = calm_trio
-    copy = make_member(*CALM, "-raft-non-voter", first=leader)
+def test_followers_and_read_only_nodes_serve_linearizable_reads(trio, make_member):
+    leader, follower, _ = trio
+    copy = make_member("-raft-non-voter", first=leader)
     copy.start()
 
     def serves_itself(node):
@@ -67,8 +67,8 @@ def test_followers_and_read_only_nodes_serve_linearizable_reads(calm_trio, make_
             assert (here.status, here.text) == (there.status, there.text)
 
 
-def test_follower_without_a_leader_serves_after_but_no_linearizable_read(calm_trio):
-    leader, follower, other = calm_trio
+def test_follower_without_a_leader_serves_after_but_no_linearizable_read(trio):
+    leader, follower, other = trio
     for rows in range(1, 11):
         index = leader.client.execute([[INSERT, 1]], "raft_index").json["raft_index"]
         assert count_in(follower.client.query([COUNT], level="none", after=index)) == rows

@@ -42,8 +42,8 @@ def test_follower_stops_while_leader_is_unresponsive(hasty_trio):
 
 # Clients that go away.
 
-def test_leader_cancels_forwarded_read_when_client_disconnects(calm_trio):
-    leader, follower = calm_trio.leader(), calm_trio.followers()[0]
+def test_leader_cancels_forwarded_read_when_client_disconnects(trio):
+    leader, follower = trio.leader(), trio.followers()[0]
     in_use = lambda: leader.client.status("store.sqlite3.conn_pool_stats.ro.in_use")
     endless = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n) SELECT i FROM n"
     reader = SlowReader(follower, "/db/query?q=" + quote(endless))
@@ -54,15 +54,15 @@ def test_leader_cancels_forwarded_read_when_client_disconnects(calm_trio):
 
 # A leader that refuses.
 
-def test_follower_returns_refusal_of_leader_unchanged(calm_trio):
-    leader, follower = calm_trio.leader(), calm_trio.followers()[0]
+def test_follower_returns_refusal_of_leader_unchanged(trio):
+    leader, follower = trio.leader(), trio.followers()[0]
     said = [node.client.execute(["VACUUM"], db_timeout="1h") for node in (leader, follower)]
     assert "db_timeout needs statements" in said[0].text
     assert (said[1].status, said[1].text) == (said[0].status, said[0].text)
 
 
-def test_backup_error_is_equal_on_all_nodes(calm_trio):
-    leader, follower = calm_trio.leader(), calm_trio.followers()[0]
+def test_backup_error_is_equal_on_all_nodes(trio):
+    leader, follower = trio.leader(), trio.followers()[0]
     scratch = leader.data / "scratch"
     scratch.rename(leader.data / "elsewhere")
     said = [node.client.send("GET", "/db/backup?vacuum") for node in (leader, follower)]

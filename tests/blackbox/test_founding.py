@@ -8,10 +8,9 @@ import socket
 import pytest
 
 from guards import user
+from members import FAST
 from node import Node, eventually, free_ports, launch
 
-FAST = ("-raft-heartbeat-timeout", "300ms", "-raft-election-timeout", "300ms",
-        "-raft-leader-lease-timeout", "200ms")
 TABLE = "CREATE TABLE t(id INTEGER PRIMARY KEY, v)"
 
 

@@ -6,7 +6,6 @@ import time
 import pytest
 
 from disk import MEBI, Ballast
-from members import CALM
 from node import eventually
 from test_cluster_figures import value
 from writers import INSERT, TABLE, Ledger, Writers, plain
@@ -61,9 +60,9 @@ def write_until_another_leads(full, others, ledger):
 
 @pytest.mark.parametrize("leave", [0, 6 * MEBI])
 def test_leader_with_full_disk_transfers_leadership(make_member, small_disk, leave):
-    full = make_member(*CALM, directory=small_disk / "node")
+    full = make_member(directory=small_disk / "node")
     full.start()
-    others = [make_member(*CALM, first=full) for _ in range(2)]
+    others = [make_member(first=full) for _ in range(2)]
     for node in others:
         node.start()
     full.client.must(TABLE)
@@ -100,10 +99,10 @@ def test_leader_with_full_disk_transfers_leadership(make_member, small_disk, lea
 
 def test_follower_reports_its_full_disk(make_member, small_disk):
     """And nobody else, for others have room, and its log has entries that it cannot apply."""
-    leader = make_member(*CALM)
+    leader = make_member()
     leader.start()
-    full = make_member(*CALM, first=leader, directory=small_disk / "node")
-    last = make_member(*CALM, first=leader)
+    full = make_member(first=leader, directory=small_disk / "node")
+    last = make_member(first=leader)
     for node in (full, last):
         node.start()
     leader.client.must(TABLE)
@@ -129,11 +128,11 @@ def test_follower_reports_its_full_disk(make_member, small_disk):
 
 
 def test_failed_reaping_is_reported(make_member, small_disk):
-    leader = make_member(*CALM, "-raft-reap-read-only-node-timeout", "1s",
+    leader = make_member("-raft-reap-read-only-node-timeout", "1s",
                          directory=small_disk / "node")
     leader.start()
     leader.client.must(TABLE)
-    copy = make_member(*CALM, "-raft-non-voter", first=leader)
+    copy = make_member("-raft-non-voter", first=leader)
     copy.start()
     ballast = Ballast(small_disk)
     ballast.fill(0)
@@ -146,10 +145,10 @@ def test_failed_reaping_is_reported(make_member, small_disk):
 
 def test_leader_with_full_disk_stays_if_majority_is_full(make_member, small_disks):
     """It says that the disk is full, and reads go on; until another disk has room again."""
-    leader = make_member(*CALM, directory=small_disks[0] / "node")
+    leader = make_member(directory=small_disks[0] / "node")
     leader.start()
-    follower = make_member(*CALM, first=leader, directory=small_disks[1] / "node")
-    last = make_member(*CALM, first=leader)
+    follower = make_member(first=leader, directory=small_disks[1] / "node")
+    last = make_member(first=leader)
     for node in (follower, last):
         node.start()
     leader.client.must(TABLE)
@@ -234,9 +233,9 @@ def test_leader_reports_that_no_majority_can_store(make_member, small_disk):
 
 def test_leader_serves_reads_while_followers_have_full_disks(make_member, small_disks):
     """They answer it, so it leads. What goes through the log waits, however short its `timeout`."""
-    leader = make_member(*CALM)
+    leader = make_member()
     leader.start()
-    followers = [make_member(*CALM, first=leader, directory=disk / "node") for disk in small_disks]
+    followers = [make_member(first=leader, directory=disk / "node") for disk in small_disks]
     for node in followers:
         node.start()
     leader.client.must(TABLE)

@@ -3,11 +3,11 @@
 import concurrent.futures
 import time
 
-from members import CALM, INSERT, TABLE
+from members import INSERT, TABLE
 
 
 def test_writes_time_out_while_disk_hangs(make_member, home, hanging_disk):
-    node = make_member(*CALM, "-raft-apply-timeout", "1s", directory=home / "disk" / "node")
+    node = make_member("-raft-apply-timeout", "1s", directory=home / "disk" / "node")
     node.start()
     node.client.must(TABLE)
     with concurrent.futures.ThreadPoolExecutor() as pool:

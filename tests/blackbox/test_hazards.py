@@ -31,6 +31,7 @@ def never(condition, within=3.0):
 
 # 1: a member that lost its disk has forgotten what it acknowledged, and its vote.
 
+@pytest.mark.fast_elections
 def test_member_that_lost_its_disk_does_not_vote(trio):
     """Rows are on the leader and on one follower. Both are lost, the follower with its disk: with its
     old vote it could make the third one leader, which never saw them."""
@@ -58,6 +59,7 @@ def test_member_that_lost_its_disk_does_not_vote(trio):
 
 # 3: a node with a cluster of its own.
 
+@pytest.mark.fast_elections
 def test_single_node_cluster_is_not_added_to_other_cluster(make_member):
     """Not by the list of nodes to begin a cluster with, either; both go on as they were."""
     nodes = [make_member() for _ in range(4)]
@@ -136,6 +138,7 @@ def test_survivors_with_conflicting_last_entries_elect_no_leader(trio):
 
 
 @pytest.mark.parametrize("seed", range(6))
+@pytest.mark.fast_elections
 def test_recovered_survivors_have_equal_data_or_form_no_cluster(trio, seed):
     """All nodes die under load, some of them held up for a while before. Two are recovered together:
     they run as one cluster, with all that was acknowledged, or not at all."""
@@ -271,6 +274,7 @@ def start_first_without_disk(trio):
     trio[0].start()
 
 
+@pytest.mark.fast_elections
 def test_accidental_second_cluster_without_data_joins_first_cluster(trio):
     start_first_without_disk(trio)
     for node in trio[1:]:
@@ -282,6 +286,7 @@ def test_accidental_second_cluster_without_data_joins_first_cluster(trio):
     assert [node.rows() for node in trio] == [2, 2, 2]
 
 
+@pytest.mark.fast_elections
 def test_accidental_second_cluster_with_data_refuses_writes_when_first_cluster_starts(trio):
     start_first_without_disk(trio)
     trio[0].client.must(TABLE, [INSERT, "a"], [INSERT, "b"])

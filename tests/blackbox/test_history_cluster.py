@@ -1,7 +1,7 @@
 """History on several nodes."""
 
 from archives import restored
-from members import CALM, INSERT, TABLE
+from members import INSERT, TABLE
 from node import eventually
 from past import (ENDLESS, await_recording, begin_job, copies, erase, get, is_cancelled, jobs, names, values,
                   write, writes)
@@ -9,12 +9,12 @@ from recovery import forget_to_join, peers, put, stop_all
 from test_upgrades import RELEASED, unpack
 
 
-def test_all_members_record_and_followers_forward(calm_trio):
-    leader, follower, _ = calm_trio
-    await_recording(*calm_trio)
+def test_all_members_record_and_followers_forward(trio):
+    leader, follower, _ = trio
+    await_recording(*trio)
     write(follower, [INSERT, 1])
     name = write(follower, "DELETE FROM t")
-    for node in calm_trio:
+    for node in trio:
         assert writes(node, "noleader", limit=2, after=name) == writes(follower, limit=2)
         assert values(node, "noleader", before=name) == [1]
     reply = get(follower, "/db/query", q="SELECT 1", level="none", before=name)
@@ -35,9 +35,9 @@ def test_all_members_record_and_followers_forward(calm_trio):
 
 
 def test_error_of_leader_suggests_another_member(make_member):
-    leader = make_member(*CALM, "-history", "0")
+    leader = make_member("-history", "0")
     leader.start()
-    follower = make_member(*CALM, first=leader)
+    follower = make_member(first=leader)
     follower.start()
     await_recording(follower)
     name = write(leader, TABLE, [INSERT, 1])
@@ -46,14 +46,14 @@ def test_error_of_leader_suggests_another_member(make_member):
     assert values(follower, "noleader", at=name, after=name) == [1]
 
 
-def test_erasure_reaches_all_members(calm_trio):
-    leader, follower, absent = calm_trio
+def test_erasure_reaches_all_members(trio):
+    leader, follower, absent = trio
     marker = "a secret that must go"
 
     def snapshot_after(sql):
         name = write(leader, sql)
-        calm_trio.wait_until_equal()
-        for node in calm_trio.living():
+        trio.wait_until_equal()
+        for node in trio.living():
             node.client.send("POST", "/snapshot")
         return name
 
@@ -62,10 +62,10 @@ def test_erasure_reaches_all_members(calm_trio):
 
     write(leader, [INSERT, marker])
     erase(leader)  # so that history begins with the marker, and keeps its page uncompressed
-    calm_trio.wait_until_equal()
-    await_recording(*calm_trio)
+    trio.wait_until_equal()
+    await_recording(*trio)
     name = snapshot_after("DELETE FROM t")
-    assert all(map(has_marker, calm_trio))
+    assert all(map(has_marker, trio))
     connection, _ = begin_job(follower, "/db/query", "noleader", q=ENDLESS, before=name)
     absent.kill()
 
@@ -75,21 +75,21 @@ def test_erasure_reaches_all_members(calm_trio):
     eventually(lambda: not copies(follower))
     absent.start()
     eventually(lambda: absent.client.status("history.erased_index") == index)
-    await_recording(*calm_trio)
+    await_recording(*trio)
     later = snapshot_after([INSERT, "later"])
-    for node in calm_trio:
+    for node in trio:
         assert names(node, "noleader") == [later] and not has_marker(node)
 
 
-def test_survivor_has_all_history_without_a_quorum_and_after_recoveries(calm_trio):
-    leader = calm_trio[0]
-    await_recording(*calm_trio)
+def test_survivor_has_all_history_without_a_quorum_and_after_recoveries(trio):
+    leader = trio[0]
+    await_recording(*trio)
     write(leader, [INSERT, 1])
     leader.client.send("POST", "/snapshot")
     write(leader, [INSERT, 2])
     mistake = write(leader, "DELETE FROM t")
     listed = writes(leader)
-    stop_all(calm_trio)
+    stop_all(trio)
 
     def answers():
         try:
@@ -105,7 +105,7 @@ def test_survivor_has_all_history_without_a_quorum_and_after_recoveries(calm_tri
 
     forget_to_join(leader)
     # The second recovery has no entries to apply.
-    for members in (calm_trio[:2], [leader]):
+    for members in (trio[:2], [leader]):
         put(leader, peers(*members))
         leader.launch()
         eventually(answers)

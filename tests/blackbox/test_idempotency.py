@@ -320,20 +320,20 @@ def test_keys_survive_a_restart(start_queue, stop, snapshot):
 
 # In a cluster.
 
-def test_replay_is_marked_on_every_member(calm_trio):
-    for first in calm_trio:
+def test_replay_is_marked_on_every_member(trio):
+    for first in trio:
         for once_way in (PLAIN, QUEUED):
             key = f"{first.raft_port}-{len(once_way)}"
             body = ["INSERT INTO t(v) VALUES('a') RETURNING id, random()"]
             once = first.client.keyed(key, body, *once_way)
             assert (once.status, is_replay(once)) == (200, False)
-            for node in calm_trio:
+            for node in trio:
                 for way in (PLAIN, QUEUED):
                     twice = node.client.keyed(key, body, *way)
                     assert (twice.results, is_replay(twice)) == (once.results, True)
                     other = node.client.keyed(key, ["INSERT INTO t(v) VALUES('b')"], *way)
                     assert (other.status, other.text, is_replay(other)) == (422, REUSED, False)
-    assert calm_trio[0].rows("strong") == 6
+    assert trio[0].rows("strong") == 6
 
 
 # How much is kept.

@@ -34,8 +34,8 @@ def named(node, name):
     node.flags = ("-node-id", name, *node.flags[2:])
 
 
-def test_new_http_address_needs_no_join(calm_trio):
-    leader, third = calm_trio[0], calm_trio[2]
+def test_new_http_address_needs_no_join(trio):
+    leader, third = trio[0], trio[2]
     before = joins(leader)
     assert third.stop() == 0
     old = third.address
@@ -46,6 +46,7 @@ def test_new_http_address_needs_no_join(calm_trio):
     assert joins(leader) == before
 
 
+@pytest.mark.fast_elections
 def test_new_raft_address_needs_join(trio):
     """Without one it is where nobody looks for it, and nobody tells it of a leader."""
     third = trio[2]
@@ -128,6 +129,7 @@ def test_join_with_new_id_at_same_address_replaces_old_id(trio):
     assert third.rows() == 1
 
 
+@pytest.mark.fast_elections
 def test_queued_writes_continue_while_node_id_changes(trio):
     """The node serves clients before its cluster hears of the name: whom it asks first is silent."""
     leader, third = trio.leader(), trio.followers()[0]
@@ -152,17 +154,17 @@ def test_queued_writes_continue_while_node_id_changes(trio):
         assert leader.client.ask(number, node="new").json["state"] == "applied"
 
 
-def test_node_with_unannounced_new_id_acts_under_old_one(calm_trio):
+def test_node_with_unannounced_new_id_acts_under_old_one(trio):
     """It was not told to join, so nobody has heard of the other name."""
-    third = calm_trio[2]
+    third = trio[2]
     assert third.stop() == 0
     forget_to_join(third)
     named(third, "new")
     third.flags += ("-raft-cluster-remove-shutdown",)
     third.start()
     first = third.client.queue([[INSERT, 1]], "wait", timeout="10s")
-    assert calm_trio[0].client.send("POST", "/leader?wait", '{"id":"3"}',
-                                    {"Content-Type": "application/json"}).status == 200
+    assert trio[0].client.send("POST", "/leader?wait", '{"id":"3"}',
+                               {"Content-Type": "application/json"}).status == 200
     eventually(lambda: third.client.status("store.raft.state") == "Leader")
     second = third.client.queue([[INSERT, 2]], "wait", timeout="10s")
     assert [first.status, second.status, third.rows()] == [200, 200, 2]
@@ -170,7 +172,7 @@ def test_node_with_unannounced_new_id_acts_under_old_one(calm_trio):
         assert third.client.state(reply.number) == "applied"
         assert third.client.ask(reply.number, node="3").json["state"] == "applied"
     assert third.stop() == 0
-    assert ids(shown(calm_trio[0])) == ["1", "2"]
+    assert ids(shown(trio[0])) == ["1", "2"]
 
 
 def twin_of(make_member, nodes, original, name):
@@ -185,9 +187,9 @@ def twin_of(make_member, nodes, original, name):
 
 
 @pytest.mark.parametrize("name", ["3", "4"])
-def test_copied_data_directory_of_live_member_is_refused(calm_trio, make_member, name):
-    leader, third = calm_trio[0], calm_trio[2]
-    copy = twin_of(make_member, calm_trio, third, name)
+def test_copied_data_directory_of_live_member_is_refused(trio, make_member, name):
+    leader, third = trio[0], trio[2]
+    copy = twin_of(make_member, trio, third, name)
     third.start()
     before = shown(leader)
     code, log = copy.fail_to_start()
@@ -198,13 +200,13 @@ def test_copied_data_directory_of_live_member_is_refused(calm_trio, make_member,
     assert ids(now) == ids(before) == ["1", "2", "3"]
     assert {each["addr"] for each in now.values()} == {each["addr"] for each in before.values()}
     leader.client.must([INSERT, 1])
-    calm_trio.wait_until_equal()
+    trio.wait_until_equal()
     assert third.rows() == 1
 
 
-def test_copied_data_directory_replaces_dead_member(calm_trio, make_member):
-    leader, third = calm_trio[0], calm_trio[2]
-    copy = twin_of(make_member, calm_trio, third, "3")
+def test_copied_data_directory_replaces_dead_member(trio, make_member):
+    leader, third = trio[0], trio[2]
+    copy = twin_of(make_member, trio, third, "3")
     copy.start()  # it serves before its cluster knows where it is
     eventually(lambda: shown(leader)["3"]["addr"] == copy.raft_address)
     third.flags += ("-join-attempts", "2", "-join-interval", "100ms")
@@ -215,8 +217,8 @@ def test_copied_data_directory_replaces_dead_member(calm_trio, make_member):
     eventually(lambda: copy.rows() == 1)
 
 
-def test_other_spelling_of_same_address_is_accepted(calm_trio):
-    leader, third = calm_trio[0], calm_trio[2]
+def test_other_spelling_of_same_address_is_accepted(trio):
+    leader, third = trio[0], trio[2]
     assert third.stop() == 0
     spelled = f"localhost:{third.raft_port}"
     assert spelled != third.raft_address
@@ -266,24 +268,25 @@ def check_that_it_ends(node, *why):
         assert "panicked" not in log
 
 
-def test_restored_older_data_directory_is_detected(calm_trio):
-    third = calm_trio[2]
-    calm_trio[0].client.must([INSERT, 1])
+def test_restored_older_data_directory_is_detected(trio):
+    third = trio[2]
+    trio[0].client.must([INSERT, 1])
     copy_of(third)
     for v in range(20):
-        calm_trio[0].client.must([INSERT, v])
-    calm_trio.wait_until_equal()
+        trio[0].client.must([INSERT, v])
+    trio.wait_until_equal()
     assert third.stop() == 0
     set_back(third)
     check_that_it_ends(third, "this node's log ends at entry ", ", but it has acknowledged entry ",
                        "its data directory is older than what it has promised. Empty it")
-    calm_trio[0].client.must([INSERT, "without it"])
+    trio[0].client.must([INSERT, "without it"])
     shutil.rmtree(third.data)
     third.start()
-    calm_trio.wait_until_equal()
-    assert [node.rows() for node in calm_trio] == [22, 22, 22]
+    trio.wait_until_equal()
+    assert [node.rows() for node in trio] == [22, 22, 22]
 
 
+@pytest.mark.fast_elections
 def test_member_ahead_of_restored_majority_stops(trio):
     """Two of three go on without what one of them had acknowledged; the third one has applied it."""
     whole, forgetful, absent = trio

@@ -9,16 +9,16 @@ import time
 import pytest
 
 from certificates import Authority
-from members import CALM, INSERT, TABLE, Member, Nodes, ids
+from members import INSERT, TABLE, Member, Nodes, ids
 from node import eventually, free_ports
 from recovery import name_of
 
 
-def test_joined_nodes_are_listed_on_all_members(calm_trio):
-    for node in calm_trio:
+def test_joined_nodes_are_listed_on_all_members(trio):
+    for node in trio:
         shown = node.client.send("GET", "/nodes").json
         assert ids(shown) == ["1", "2", "3"]
-        for each, of in zip(calm_trio, "123"):
+        for each, of in zip(trio, "123"):
             assert shown[of]["addr"] == each.raft_address
             assert shown[of]["api_addr"] == f"http://{each.address}"
             assert (shown[of]["voter"], shown[of]["reachable"]) == (True, True)
@@ -27,12 +27,12 @@ def test_joined_nodes_are_listed_on_all_members(calm_trio):
         listed = node.client.status("store.nodes")
         assert [(each["id"], each["suffrage"]) for each in listed] == [
             ("1", "voter"), ("2", "voter"), ("3", "voter")]
-    assert calm_trio[0].client.status("store.raft.num_peers") == 2
-    leader = {"node_id": "1", "addr": calm_trio[0].raft_address}
-    assert calm_trio[1].client.status("store.leader") == leader
+    assert trio[0].client.status("store.raft.num_peers") == 2
+    leader = {"node_id": "1", "addr": trio[0].raft_address}
+    assert trio[1].client.status("store.leader") == leader
 
 
-def test_every_node_logs_current_leader(calm_trio):
+def test_every_node_logs_current_leader(trio):
     def said(node, leader):
         own = node is leader
         who = f"ID={leader.flags[1]}, addr=" if own else f"{leader.flags[1]} at "
@@ -44,13 +44,13 @@ def test_every_node_logs_current_leader(calm_trio):
         return any(line.startswith(start) and line.endswith(end)
                    for line in node.log().splitlines(keepends=True))
 
-    for node in calm_trio:
-        eventually(lambda: is_said(node, calm_trio[0]))
+    for node in trio:
+        eventually(lambda: is_said(node, trio[0]))
     body = {"id": "2"}
-    assert calm_trio[0].client.send("POST", "/leader?wait", body,
-                                    {"Content-Type": "application/json"}).status == 200
-    for node in calm_trio:
-        eventually(lambda: is_said(node, calm_trio[1]))
+    assert trio[0].client.send("POST", "/leader?wait", body,
+                               {"Content-Type": "application/json"}).status == 200
+    for node in trio:
+        eventually(lambda: is_said(node, trio[1]))
 
 
 def test_joining_node_gets_existing_data(make_member):
@@ -73,16 +73,16 @@ def test_repeated_join_of_member_changes_nothing(trio):
     assert ids(trio[0].client.send("GET", "/nodes").json) == ["1", "2", "3"]
 
 
-def test_node_joins_through_follower(calm_trio, make_member):
-    fourth = make_member(*CALM, first=calm_trio.followers()[0])
+def test_node_joins_through_follower(trio, make_member):
+    fourth = make_member(first=trio.followers()[0])
     fourth.start()
     assert len(fourth.client.send("GET", "/nodes").json) == 4
 
 
-def test_ready_member_lists_itself(calm_trio, make_member):
+def test_ready_member_lists_itself(trio, make_member):
     """The leader has heard of it a moment before; whoever waits for the node asks the node."""
     for flags in [[], ["-raft-non-voter"]] * 5:
-        member = make_member(*CALM, *flags, first=calm_trio[1])
+        member = make_member(*flags, first=trio[1])
         member.start()
         known = member.client.send("GET", "/nodes?nonvoters").json
         assert known[member.flags[1]]["voter"] == (not flags)
@@ -238,6 +238,7 @@ def test_single_node_started_with_join_accepts_no_write(make_member):
     assert other.rows() == 0
 
 
+@pytest.mark.fast_elections
 def test_last_remaining_member_joins_no_other_cluster_after_crash(make_member):
     """That the other one was removed is in its log; its last snapshot is older."""
     first, left = make_member(), make_member()
@@ -257,6 +258,7 @@ def test_last_remaining_member_joins_no_other_cluster_after_crash(make_member):
     assert left.rows() == 1
 
 
+@pytest.mark.fast_elections
 def test_restarted_member_with_slow_replay_stays_member(make_member):
     """Behind a slow statement in its log; nobody whom it is told to join answers."""
     first = make_member()
@@ -279,12 +281,12 @@ def test_restarted_member_with_slow_replay_stays_member(make_member):
     eventually(lambda: second.rows() == 2)
 
 
-def test_duplicate_id_of_live_node_is_refused(calm_trio, make_member):
-    twin = make_member("-join-attempts", "1", first=calm_trio[0], name="2")
+def test_duplicate_id_of_live_node_is_refused(trio, make_member):
+    twin = make_member("-join-attempts", "1", first=trio[0], name="2")
     code, log = twin.fail_to_start()
     assert code == 1
     assert "node ID 2 is in use by a live node at" in log
-    assert len(calm_trio[0].client.send("GET", "/nodes").json) == 3
+    assert len(trio[0].client.send("GET", "/nodes").json) == 3
 
 
 def test_node_with_empty_disk_joins_as_new_member(trio):

@@ -75,6 +75,7 @@ def write_through(node, stop, prefix):
 
 
 @HOW
+@pytest.mark.fast_elections
 def test_writes_through_followers_succeed_during_failover(trio, how):
     """Each is there once, and acknowledged, in the row that the answer named."""
     leader, followers = trio.leader(), trio.followers()
@@ -112,6 +113,7 @@ def queue_through(node, stop, prefix):
 
 
 @HOW
+@pytest.mark.fast_elections
 def test_queued_writes_on_followers_continue_after_failover(trio, how):
     """Only for the next one, in less than the 5 s after which one that leads and is silent is sent a
     batch again. Each request is there once, and acknowledged."""
@@ -177,6 +179,7 @@ READS = ("/db/query?level=weak", "/db/query?level=strong", "/db/query?level=line
 
 
 @HOW
+@pytest.mark.fast_elections
 def test_reads_through_followers_succeed_during_failover(trio, how):
     """They hear no error, and what is more than weak sees all that was acknowledged before."""
     leader, followers = trio.leader(), trio.followers()
@@ -196,6 +199,7 @@ def test_reads_through_followers_succeed_during_failover(trio, how):
 
 
 @HOW
+@pytest.mark.fast_elections
 def test_request_without_leader_waits_for_election(trio, how):
     """Requests of each kind, which begin while the follower knows of no leader."""
     leader, (follower, other) = trio.leader(), trio.followers()
@@ -224,6 +228,7 @@ def test_request_without_leader_waits_for_election(trio, how):
         leader.signal(signal.SIGCONT)
 
 
+@pytest.mark.fast_elections
 def test_queued_write_without_leader_is_accepted_after_election(trio):
     leader, (follower, other) = trio.leader(), trio.followers()
     # Without it nobody is elected.
@@ -244,6 +249,7 @@ def test_queued_write_without_leader_is_accepted_after_election(trio):
     assert follower.rows("strong") == 4
 
 
+@pytest.mark.fast_elections
 def test_wait_for_leader_ends_at_timeout_of_request(trio):
     """With the majority gone readers hear so when their own time is over, or that of the cluster, and
     at once when it has been gone for long."""
@@ -270,9 +276,9 @@ def test_wait_for_leader_ends_at_timeout_of_request(trio):
     assert time.monotonic() - began < 4
 
 
-def test_unanswered_write_reports_unknown_outcome(calm_trio):
+def test_unanswered_write_reports_unknown_outcome(trio):
     """The leader does not answer, and still leads."""
-    leader, follower = calm_trio.leader(), calm_trio.followers()[0]
+    leader, follower = trio.leader(), trio.followers()[0]
     leader.signal(signal.SIGSTOP)
     try:
         reply = follower.client.execute([[INSERT, "small"]], timeout="300ms")
@@ -293,9 +299,9 @@ def test_unanswered_write_reports_unknown_outcome(calm_trio):
     assert leader.rows("strong") in (0, 1)
 
 
-def test_request_to_unresponsive_leader_ends_at_its_timeout(calm_trio):
+def test_request_to_unresponsive_leader_ends_at_its_timeout(trio):
     """However many tries there are: a read for `timeout`, a write for twice as long."""
-    leader, follower = calm_trio.leader(), calm_trio.followers()[0]
+    leader, follower = trio.leader(), trio.followers()[0]
     for path, times in (("/db/query?level=weak&timeout=1s", 1),
                         ("/db/query?level=strong&timeout=1s&retries=4", 1),
                         ("/db/request?level=strong&timeout=1s", 2)):
@@ -310,8 +316,8 @@ def test_request_to_unresponsive_leader_ends_at_its_timeout(calm_trio):
         eventually(lambda: follower.client.query(["SELECT 1"], level="strong").results)
 
 
-def test_waiting_request_is_answered_before_node_stops(calm_trio):
-    leader, follower, other = calm_trio
+def test_waiting_request_is_answered_before_node_stops(trio):
+    leader, follower, other = trio
     for node in (leader, other):
         node.signal(signal.SIGSTOP)
     with concurrent.futures.ThreadPoolExecutor(1) as pool:
@@ -321,6 +327,7 @@ def test_waiting_request_is_answered_before_node_stops(calm_trio):
         assert "the outcome is unknown" in waits.result().text
 
 
+@pytest.mark.fast_elections
 def test_request_without_retries_fails_at_once_without_leader(trio, home):
     """What is passed on once is refused at once; whoever wants to go to the leader is sent nowhere."""
     leader, (follower, other) = trio.leader(), trio.followers()

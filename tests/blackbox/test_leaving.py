@@ -140,6 +140,7 @@ def test_single_node_cannot_leave(make_member):
     node.start()  # and nothing is lost
 
 
+@pytest.mark.fast_elections
 def test_leaving_without_majority_fails(start_trio):
     trio = start_trio(LEAVES)
     trio[0].kill()
@@ -169,6 +170,7 @@ def test_leaving_needs_permission(make_member, home, perms, code):
 # A leader that is removed.
 
 @pytest.mark.parametrize("flags, state", [((), "Follower"), (("-raft-remove-shutdown",), "Shutdown")])
+@pytest.mark.fast_elections
 def test_removed_leader_becomes_follower_or_shuts_down_raft(start_trio, flags, state):
     trio = start_trio(*flags)
     trio[0].client.must([INSERT, 1])
@@ -212,6 +214,7 @@ def test_the_leader_of_three_can_be_removed_through_each_of_the_others(start_tri
     leader.client.must([INSERT, 1])
 
 
+@pytest.mark.fast_elections
 def test_a_removal_waits_for_the_next_leader(start_trio):
     old, asked, other = start_trio()
     old.kill()

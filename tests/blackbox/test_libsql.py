@@ -9,7 +9,7 @@ import pytest
 
 from conftest import start_trio
 from guards import basic, user
-from members import CALM, INSERT, TABLE
+from members import INSERT, TABLE
 from node import eventually
 from queues import in_background
 from streams import (ENDLESS, Stream, atomic, batch, bearer, encoded, execute, ok, open_transactions,
@@ -462,7 +462,7 @@ def test_user_who_loses_execute_commits_nothing(start_guarded):
 # A cluster.
 
 def test_stream_moves_between_nodes_and_ends_only_with_node_of_its_transaction(make_member):
-    first, second, third = cluster = start_trio(make_member, *CALM, "-transaction-idle", "1m")
+    first, second, third = cluster = start_trio(make_member, "-transaction-idle", "1m")
     stream = Stream(second)
     stream.must("CREATE TABLE new(a)")
     stream.node = third

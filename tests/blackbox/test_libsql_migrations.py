@@ -4,7 +4,6 @@ import pytest
 
 from conftest import EMPTY_DATABASE, start_trio
 from hrana_socket import HranaSocket
-from members import CALM
 from streams import Stream, Transaction, atomic, batch
 from test_scrub import NOTHING, scrub
 
@@ -202,7 +201,7 @@ def test_other_protocols_ignore_a_late_pragma_as_sqlite_does(family):
 
 
 def test_all_members_keep_the_rows_also_after_a_restart(make_member):
-    leader, follower, other = cluster = start_trio(make_member, *CALM, "-fk")
+    leader, follower, other = cluster = start_trio(make_member, "-fk")
     leader.client.must(*SCHEMA)
     for way in WAYS:
         way(follower, [OFF, *REBUILD])

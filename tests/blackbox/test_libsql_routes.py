@@ -6,7 +6,7 @@ import pytest
 
 from conftest import start_trio
 from guards import user
-from members import CALM, TABLE
+from members import TABLE
 from streams import Stream, batch, bearer, execute
 
 CLOSE = {"type": "close"}
@@ -120,7 +120,7 @@ def test_cursor_reports_an_error_after_the_rows_that_it_has_sent(emptied):
 
 
 def test_follower_serves_large_cursors_dumps_and_reads_without_a_leader(make_member):
-    leader, follower, other = start_trio(make_member, *CALM)
+    leader, follower, other = start_trio(make_member)
     body = {"batch": batch(counting(1100, "printf('%.65536c', 'x')"))["batch"]}
     before = follower.peak_mebibytes()
     lines = follower.client.send("POST", "/v3/cursor", body).body.splitlines()

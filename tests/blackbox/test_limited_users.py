@@ -10,7 +10,6 @@ import sqlite3
 from client import target
 from guards import ROUTES, ask, basic, user
 from hrana_socket import HranaSocket
-from members import CALM
 from node import ROOT, eventually
 from queues import HOLD
 from streams import statement
@@ -199,7 +198,7 @@ def test_each_cell_has_its_outcome(start_limited):
 
 
 def test_each_cell_has_its_outcome_through_a_follower(make_member, home):
-    flags = (*write_users(home), "-join-as", "root", "-write-queue-timeout", "1ms", *CALM)
+    flags = (*write_users(home), "-join-as", "root", "-write-queue-timeout", "1ms")
     leader = make_member(*flags)
     follower = make_member(*flags, first=leader)
     for node in leader, follower:

@@ -25,37 +25,37 @@ def check_equal(nodes):
     assert len({dump(node) for node in nodes}) == 1
 
 
-def test_sql_text_goes_through_any_node(calm_trio):
-    for node in calm_trio:
+def test_sql_text_goes_through_any_node(trio):
+    for node in trio:
         reply = node.client.send("POST", "/db/load", "INSERT INTO t(v) VALUES(1), (2)")
         assert reply.status == 200 and reply.json["results"][0]["rows_affected"] == 2
         assert reply.headers["Content-Type"] == "text/plain; charset=utf-8"
         assert reply.headers["X-Rqlite-Served-By"] == (
-            node.address if node is calm_trio.leader() else calm_trio.leader().raft_address)
-    check_equal(calm_trio)
-    assert calm_trio[0].rows("strong") == 6
+            node.address if node is trio.leader() else trio.leader().raft_address)
+    check_equal(trio)
+    assert trio[0].rows("strong") == 6
 
 
-def test_large_sql_text_is_streamed_to_leader(calm_trio):
+def test_large_sql_text_is_streamed_to_leader(trio):
     text = "INSERT INTO t(v) VALUES('" + "x" * 1_000_000 + "');"
-    follower = calm_trio.followers()[0]
+    follower = trio.followers()[0]
     reply = follower.client.send("POST", "/db/load", text * 20)
     assert reply.status == 200 and "error" not in reply.json, reply.text
-    check_equal(calm_trio)
-    assert calm_trio[0].rows("strong") == 20
+    check_equal(trio)
+    assert trio[0].rows("strong") == 20
 
 
-def test_sql_text_error_is_equal_on_all_nodes(calm_trio):
-    for node in calm_trio:
+def test_sql_text_error_is_equal_on_all_nodes(trio):
+    for node in trio:
         reply = node.client.send("POST", "/db/load?errors=v1", "INSERT INTO nosuch VALUES(1)")
         assert reply.status == 200 and reply.json["results"] == [{"error": "no such table: nosuch"}]
 
 
-def test_redirect_parameter_returns_301_to_leader(calm_trio):
-    follower = calm_trio.followers()[0]
+def test_redirect_parameter_returns_301_to_leader(trio):
+    follower = trio.followers()[0]
     reply = follower.client.send("POST", "/db/load?redirect&pretty", "SELECT 1")
     assert reply.status == 301
-    assert reply.headers["Location"] == f"http://{calm_trio.leader().address}/db/load?redirect&pretty"
+    assert reply.headers["Location"] == f"http://{trio.leader().address}/db/load?redirect&pretty"
 
 
 def test_leader_checks_permission_to_load(make_member, home):
@@ -73,18 +73,18 @@ def test_leader_checks_permission_to_load(make_member, home):
     assert first.rows("strong") == 0
 
 
-def test_boot_is_refused_in_cluster(calm_trio, home):
+def test_boot_is_refused_in_cluster(trio, home):
     content = database(home, "CREATE TABLE other(n)")
-    for node in calm_trio:
+    for node in trio:
         reply = node.client.send("POST", "/boot", content)
-        text = "not single-node" if node is calm_trio.leader() else "not leader"
+        text = "not single-node" if node is trio.leader() else "not leader"
         assert (reply.status, reply.text.strip()) == (503, text)
-    assert calm_trio[0].rows("strong") == 0
+    assert trio[0].rows("strong") == 0
 
 
 @pytest.mark.parametrize("body", [b"SQLite format", b""])
-def test_almost_empty_bodies_are_accepted(calm_trio, body):
-    for node in calm_trio:
+def test_almost_empty_bodies_are_accepted(trio, body):
+    for node in trio:
         assert node.client.send("POST", "/db/load", body).status == 200
 
 
@@ -110,13 +110,13 @@ def test_database_file_is_loaded_through_any_node(trio, home):
         assert not list((node.data / "aside").iterdir())
 
 
-def test_damaged_database_file_is_refused_by_any_node(calm_trio, home):
+def test_damaged_database_file_is_refused_by_any_node(trio, home):
     damaged = bytearray(database(home, *rows_of(100)))
     damaged[5000:9000] = b"\1" * 4000
-    for node in calm_trio:
+    for node in trio:
         reply = node.client.send("POST", "/db/load", bytes(damaged))
         assert reply.status in (400, 500) and reply.text, reply.status
-    assert calm_trio[0].rows("strong") == 0
+    assert trio[0].rows("strong") == 0
 
 
 def test_late_and_returning_members_get_loaded_database(trio, home, make_member):
@@ -161,9 +161,9 @@ LOST = "(read|write) tcp .*: (EOF|connection reset by peer|broken pipe)"
 @pytest.mark.parametrize("padding, said", [
     (MUCH, "the database was not loaded: not all of the request was sent"),
     (LITTLE, "it is unknown whether the database was loaded")])
-def test_load_of_database_reports_unknown_outcome(calm_trio, home, padding, said):
+def test_load_of_database_reports_unknown_outcome(trio, home, padding, said):
     content = database(home, "CREATE TABLE other(n)", f"INSERT INTO other VALUES(zeroblob({padding}))")
-    reply = lose_the_leader_under(calm_trio, content)
+    reply = lose_the_leader_under(trio, content)
     assert reply.status == 500
     assert re.fullmatch(f"{said}: {LOST}\n", reply.text), reply.text
 
@@ -171,14 +171,15 @@ def test_load_of_database_reports_unknown_outcome(calm_trio, home, padding, said
 @pytest.mark.parametrize("padding, said", [
     (MUCH, "the SQL was not executed: not all of the request was sent"),
     (LITTLE, "it is unknown whether the SQL was executed")])
-def test_load_of_sql_text_reports_unknown_outcome(calm_trio, padding, said):
+def test_load_of_sql_text_reports_unknown_outcome(trio, padding, said):
     text = "INSERT INTO t(v) VALUES('" + "x" * padding + "')"
-    reply = lose_the_leader_under(calm_trio, text)
+    reply = lose_the_leader_under(trio, text)
     assert (reply.status, reply.json["results"]) == (200, [])
     assert re.fullmatch(f"{said}: {LOST}", reply.json["error"]), reply.text
 
 
 @pytest.mark.parametrize("victim", ["the leader", "a follower"])
+@pytest.mark.fast_elections
 def test_kill_of_leader_during_load_leaves_old_or_new_database(trio, home, victim):
     trio.leader().client.must("INSERT INTO t(v) VALUES('before')")
     content = database(home, *rows_of(60000))

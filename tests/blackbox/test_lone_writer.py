@@ -11,7 +11,7 @@ import time
 import pytest
 
 from disk import HangingDisk, unmount
-from members import CALM, INSERT, TABLE
+from members import INSERT, TABLE
 from node import eventually
 
 
@@ -86,7 +86,7 @@ def test_others_see_each_write_at_once(node):
 @contextlib.contextmanager
 def lone_write_that_hangs(make_member, directory, hanging_disk):
     """Gives another client of the node, and the number of rows before that write."""
-    node = make_member(*CALM, "-raft-apply-timeout", "1s", directory=directory / "node")
+    node = make_member("-raft-apply-timeout", "1s", directory=directory / "node")
     node.start()
     node.client.must(TABLE)
     open_two_readers(node)
@@ -129,7 +129,7 @@ def test_others_see_no_write_before_it_is_durable(make_member, cached_disk, hang
 
 
 def test_rounds_go_on_while_its_write_takes_long(make_member):
-    node = make_member(*CALM)
+    node = make_member()
     node.start()
     node.client.must(TABLE)
     write_alone(node, itertools.count())

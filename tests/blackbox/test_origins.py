@@ -87,10 +87,10 @@ def test_single_origin_is_named_in_every_response(start_node):
     assert reply.headers["Access-Control-Allow-Origin"] == PAGE and "Vary" not in reply.headers
 
 
-def test_follower_checks_origin_before_forwarding(calm_trio):
-    client = calm_trio.followers()[0].client
+def test_follower_checks_origin_before_forwarding(trio):
+    client = trio.followers()[0].client
     assert write(client, BROWSERS["in clear"]).status == 403
-    own = {"Origin": f"http://{calm_trio.followers()[0].address}"}
+    own = {"Origin": f"http://{trio.followers()[0].address}"}
     assert client.send("POST", "/db/execute", ["SELECT 1"], own).results == [{}]
 
 

@@ -199,13 +199,13 @@ def test_malformed_queue_batch_of_member_is_refused(trio):
     check_that_all_is_well(trio)
 
 
-def test_leader_reports_applied_index(calm_trio):
-    known = cluster_of(calm_trio[0])
-    index = calm_trio[0].client.status("store.raft.applied_index")
-    assert ask(calm_trio[0], "GET", f"/peer/2/applied?index={index}", None, known)[0] == 200
-    assert ask(calm_trio[0], "GET", f"/peer/2/applied?index={index + 1000}", None, known)[0] == 503
-    assert ask(calm_trio[1], "GET", f"/peer/2/applied?index={index}", None, known)[0] == 503
-    check_that_all_is_well(calm_trio)
+def test_leader_reports_applied_index(trio):
+    known = cluster_of(trio[0])
+    index = trio[0].client.status("store.raft.applied_index")
+    assert ask(trio[0], "GET", f"/peer/2/applied?index={index}", None, known)[0] == 200
+    assert ask(trio[0], "GET", f"/peer/2/applied?index={index + 1000}", None, known)[0] == 503
+    assert ask(trio[1], "GET", f"/peer/2/applied?index={index}", None, known)[0] == 503
+    check_that_all_is_well(trio)
 
 
 def test_forwarded_request_needs_valid_login(make_member, home):

@@ -429,8 +429,8 @@ def stop_joining(node, number=signal.SIGTERM):
 
 
 @BOTH_SIGNALS
-def test_stop_of_joining_member_stores_accepted_writes(calm_trio, nowhere, number):
-    trio, node = calm_trio, calm_trio[2]
+def test_stop_of_joining_member_stores_accepted_writes(trio, nowhere, number):
+    trio, node = trio, trio[2]
     start_joining(node, nowhere, *HOLD)
     assert node.leader_address() == trio[0].raft_address
     for n in range(20):
@@ -441,8 +441,8 @@ def test_stop_of_joining_member_stores_accepted_writes(calm_trio, nowhere, numbe
     assert trio[0].rows("strong") == 20
 
 
-def test_stop_of_joining_leader_stores_writes_before_leadership_transfer(calm_trio, nowhere):
-    trio, node = calm_trio, calm_trio[2]
+def test_stop_of_joining_leader_stores_writes_before_leadership_transfer(trio, nowhere):
+    trio, node = trio, trio[2]
     start_joining(node, nowhere, *HOLD)
     assert trio[0].client.send("POST", "/leader?wait", {"id": "3"},
                                {"Content-Type": "application/json"}).status == 200

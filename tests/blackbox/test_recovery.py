@@ -22,6 +22,7 @@ def check_recovered(node):
     assert not path.exists() and (node.data / "raft" / "peers.info").exists()
 
 
+@pytest.mark.fast_elections
 def test_single_survivor_is_recovered_and_empty_nodes_join(trio):
     for v in range(50):
         trio[0].client.must([INSERT, v])
@@ -51,6 +52,7 @@ def test_single_survivor_is_recovered_and_empty_nodes_join(trio):
     assert survivor.rows("strong") == 52
 
 
+@pytest.mark.fast_elections
 def test_unrecovered_node_cannot_rejoin(trio):
     trio[0].client.must([INSERT, 1])
     trio.wait_until_equal()
@@ -71,6 +73,7 @@ def test_unrecovered_node_cannot_rejoin(trio):
     assert trio[1].rows() == 3
 
 
+@pytest.mark.fast_elections
 def test_two_survivors_with_equal_logs_form_one_cluster(trio):
     for v in range(30):
         trio[0].client.must([INSERT, v])
@@ -312,6 +315,7 @@ def test_recovered_peers_without_data_join_peer_with_data(recovered):
     assert [node.rows() for node in recovered] == [2, 2, 2]
 
 
+@pytest.mark.fast_elections
 def test_same_peers_file_at_next_start_changes_nothing(recovered):
     for node in recovered:
         assert node.stop() == 0
@@ -325,6 +329,7 @@ def test_same_peers_file_at_next_start_changes_nothing(recovered):
     assert [node.rows() for node in recovered] == [2, 2, 2]
 
 
+@pytest.mark.fast_elections
 def test_peers_file_before_each_start_of_healthy_cluster_changes_nothing(trio):
     cluster = trio[0].client.status("store.raft.latest_configuration")
     text = peers(*trio)

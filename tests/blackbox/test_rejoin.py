@@ -15,11 +15,6 @@ from queues import HOLD
 from recovery import forget_to_join
 
 
-@pytest.fixture
-def trio(calm_trio):
-    return calm_trio
-
-
 def remove(node, name):
     assert node.client.send("DELETE", "/remove", {"id": name}).status == 200
 
@@ -115,6 +110,7 @@ def test_node_removed_while_down_rejoins(trio):
     assert trio[2].rows() == 1
 
 
+@pytest.mark.fast_elections
 def test_node_removed_before_first_data_rejoins_with_new_raft_id(make_member, small_disk):
     first = make_member()
     first.start()

@@ -8,7 +8,7 @@ import sqlite_library  # noqa: F401  (before sqlite3)
 import sqlite3
 
 from guards import basic, user
-from members import CALM, INSERT
+from members import INSERT
 from node import eventually
 
 NOTHING = {"differing": {}, "disputed": [], "damaged": {}, "left_out": []}
@@ -149,9 +149,9 @@ def test_leader_and_read_only_node_with_different_damage_are_both_repaired(trio,
 
 
 def test_difference_between_two_members_is_only_reported(make_member):
-    first = make_member(*CALM)
+    first = make_member()
     first.start()
-    second = make_member(*CALM, first=first)
+    second = make_member(first=first)
     second.start()
     fill(first.client)
     make_member.all.wait_until_equal()

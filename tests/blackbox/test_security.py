@@ -90,9 +90,9 @@ def test_vacuum_into_writes_only_to_configured_folder(start_node, home, flag):
     node.start()
 
 
-def test_vacuum_into_writes_into_no_members_data(calm_trio):
-    leader = calm_trio.leader()
-    other = next(node for node in calm_trio if node is not leader)
+def test_vacuum_into_writes_into_no_members_data(trio):
+    leader = trio.leader()
+    other = next(node for node in trio if node is not leader)
     leader.client.execute([f"VACUUM INTO '{other.data}/raft.db'"])
     eventually(lambda: "the file is in the data directory" in other.log())
 

@@ -5,7 +5,6 @@ import time
 
 import pytest
 
-from members import CALM
 from node import eventually, run
 from queues import HOLD, INSERT, LOG, busy, dead_letters, in_background, lines
 from recovery import peers, put, stop_all
@@ -121,7 +120,7 @@ def test_plain_write_that_times_out_behind_the_queue_is_not_executed(start_queue
 @pytest.fixture
 def pair(make_member):
     """A leader, and a read-only node that holds queued writes back."""
-    leader = make_member(*CALM)
+    leader = make_member()
     leader.start()
     leader.client.must(LOG)
     reader = make_member(*HOLD, *QUICK_STOP, "-raft-non-voter", "-write-queue-capacity", "8",
@@ -195,7 +194,7 @@ def test_spool_of_another_cluster_becomes_dead_letters(start_queue):
 
 
 def test_rows_that_can_be_neither_spooled_nor_delivered_get_503_only_without_a_number(make_member):
-    leader = make_member(*CALM)
+    leader = make_member()
     leader.start()
     reader = make_member(*QUICK_STOP, "-raft-non-voter", "-write-queue-noleader",
                          "-write-queue-spool-bytes", "65536", first=leader)

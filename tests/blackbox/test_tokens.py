@@ -10,7 +10,6 @@ import pytest
 
 from guards import ROUTES, ask, basic, user
 from hrana_socket import HranaSocket
-from members import CALM
 from node import RQLITED, eventually
 from streams import Transaction, statement
 
@@ -157,8 +156,8 @@ def test_keys_alone_protect_a_node_and_are_reloaded(make_node, flags, key, home)
 
 
 def test_token_works_through_a_follower(make_member, flags, key):
-    leader = start(make_member(*flags, *CALM))
-    follower = start(make_member(*flags, *CALM, "-join-as", "root", first=leader))
+    leader = start(make_member(*flags))
+    follower = start(make_member(*flags, "-join-as", "root", first=leader))
     token = bearer(key.issue("-user", "agent"))
     assert "not authorized" in ask(follower, "POST", "/db/execute", token, ["DROP TABLE t"]).text
     assert ask(follower, "POST", "/db/execute", token, WRITE).results[0]["rows_affected"] == 1

@@ -11,7 +11,7 @@ from conftest import start_trio
 from disk import Ballast
 from exposition import parse
 from guards import ask, basic, user
-from members import CALM, INSERT, TABLE
+from members import INSERT, TABLE
 from node import ROOT, eventually
 from queues import in_background, run_threads
 from streams import ENDLESS, Transaction, open_transactions, running
@@ -436,7 +436,7 @@ def test_killed_node_applies_log_again_with_same_outcomes(node):
 
 @pytest.fixture
 def cluster(make_member):
-    return start_trio(make_member, *CALM, "-transaction-idle", "1m")
+    return start_trio(make_member, "-transaction-idle", "1m")
 
 
 def test_transaction_through_all_nodes_survives_change_of_leader_and_members_agree(cluster):

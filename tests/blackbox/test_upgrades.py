@@ -150,6 +150,7 @@ def test_node_of_earlier_release_cannot_join(make_member):
     assert f"this cluster has level {NEXT_LEVEL}, and the other node's release supports {LEVEL}" in log
 
 
+@pytest.mark.fast_elections
 def test_new_level_takes_effect_at_same_entry_on_all_members(make_member):
     """As it does if it brings another SQLite: until all have it, each runs the earlier one."""
     nodes = make_member.all

@@ -10,7 +10,7 @@ import pytest
 
 from conftest import start_trio
 from disk import mount_small, unmount
-from members import CALM, INSERT, TABLE
+from members import INSERT, TABLE
 from node import eventually
 from recovery import forget_to_join, peers, put
 
@@ -45,7 +45,7 @@ def name_of_endless(node):
 
 
 def test_writes_over_write_timeout_fail_on_any_node_and_in_queue(make_member):
-    trio = start_trio(make_member, "-write-timeout", "100ms", *CALM)
+    trio = start_trio(make_member, "-write-timeout", "100ms")
     for node in trio[:2]:
         reply = node.client.execute([[INSERT, 1], [ENDLESS], [INSERT, 2]])
         assert errors(reply) == ["", "execute timeout", "execute timeout"]
@@ -241,9 +241,9 @@ def test_node_names_long_write_and_stops_during_it(make_member):
 
 
 def test_node_is_not_ready_while_a_write_outlasts_its_write_timeout(make_member):
-    leader = make_member("-write-timeout", "0", *CALM)
+    leader = make_member("-write-timeout", "0")
     leader.start()
-    follower = make_member("-write-timeout", "1s", *CALM, first=leader)
+    follower = make_member("-write-timeout", "1s", first=leader)
     follower.start()
     leader.client.must(TABLE)
     name = send_endless(leader)

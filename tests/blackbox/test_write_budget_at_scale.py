@@ -6,7 +6,7 @@ import re
 import pytest
 
 from disk import mount_small, unmount
-from members import CALM, INSERT, TABLE
+from members import INSERT, TABLE
 
 pytestmark = pytest.mark.skipif(not os.environ.get("RQLITE_AT_SCALE"), reason="RQLITE_AT_SCALE is not set")
 
@@ -36,7 +36,7 @@ def small_trio(make_member, home):
     disks = [home / f"disk{number}" for number in range(3)]
     for disk in disks:
         mount_small(disk, 300)
-        member = make_member("-write-timeout", "1s", *CALM, directory=disk / "node",
+        member = make_member("-write-timeout", "1s", directory=disk / "node",
                              first=make_member.all[0] if make_member.all else None)
         member.wrapper = ["prlimit", f"--data={1 << 30}"]
         member.start()

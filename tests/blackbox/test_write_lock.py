@@ -5,7 +5,6 @@ from concurrent.futures import ThreadPoolExecutor
 
 from conftest import start_trio
 from hrana_socket import HranaSocket
-from members import CALM
 from node import eventually
 from queues import in_background
 from streams import Transaction, open_transactions
@@ -33,7 +32,7 @@ def waits(node):
 
 
 def test_writers_on_all_nodes_need_no_retries(make_member):
-    cluster = start_trio(make_member, *CALM)
+    cluster = start_trio(make_member)
     cluster[0].client.must(*COUNTER)
     with ThreadPoolExecutor(24) as pool:
         list(pool.map(lambda i: (add_by_api, add_by_socket)[i % 2](cluster[i % 3]), range(120)))
@@ -41,7 +40,7 @@ def test_writers_on_all_nodes_need_no_retries(make_member):
 
 
 def test_waiters_of_a_killed_follower_do_not_take_the_lock_in_turn(make_member):
-    leader, follower, _ = start_trio(make_member, *CALM, "-transaction-idle", "1m")
+    leader, follower, _ = start_trio(make_member, "-transaction-idle", "1m")
     leader.client.must(*COUNTER)
     Transaction(follower, READ, flags=["immediate"])
     body = json.dumps([READ])
