@@ -140,6 +140,34 @@ TEST_P(DiskBudgetTest, SpaceThatIsGivenBackDoesNotCount) {
             "");
 }
 
+TEST_P(DiskBudgetTest, DeletedRowsMakeSpaceOnlyInTheirOwnFile) {
+  const auto errors_of = [this](std::vector<std::string> sql) {
+    prepare({"DELETE FROM t"});
+    const std::int64_t growth = machine_.machine().extent().growth;
+    return errors({{.sql = std::move(sql), .growth = growth}},
+                  {.disk_bytes = 5'000'000, .database_bytes = 1});
+  };
+  const auto is_full = HasSubstr("disk is full");
+  const auto scratch = [](const char* kind) {
+    return fmt::format(
+        "DROP TABLE IF EXISTS work; CREATE {} TABLE work(a); CREATE TEMP VIEW job(a) AS SELECT 1; "
+        "CREATE TEMP TRIGGER run INSTEAD OF INSERT ON job BEGIN INSERT INTO work "
+        "SELECT zeroblob(1000) FROM n LIMIT 1600; DELETE FROM work; END; INSERT INTO job VALUES(1)",
+        kind);
+  };
+  const char* sorts =
+      "SELECT count(*) FROM (SELECT zeroblob(1000) || i AS v FROM "
+      "(SELECT i FROM n LIMIT 3000)) GROUP BY v";
+  EXPECT_THAT(errors_of({sorts, sorts}), Each(""));
+  EXPECT_THAT(errors_of({scratch(""), sorts}), ElementsAre("", is_full));
+  EXPECT_THAT(errors_of({scratch("TEMP"), kLargeInsert}), ElementsAre("", is_full));
+  // The queue of a recursive query drains into the table.
+  EXPECT_THAT(errors_of({"INSERT INTO t WITH RECURSIVE q(v) AS (SELECT * FROM (SELECT "
+                         "zeroblob(900) FROM n LIMIT 1600) UNION ALL SELECT v FROM q WHERE 0) "
+                         "SELECT v FROM q"}),
+              ElementsAre(is_full));
+}
+
 TEST_P(DiskBudgetTest, NewPagesFitIntoTheBudgetHoweverEmptyTheyAre) {
   const std::string mixed = "INSERT INTO u VALUES(new.a, zeroblob(iif(new.a % 2, 4000, 100)));";
   const std::string equal = "INSERT INTO u VALUES(new.a, zeroblob(200));";

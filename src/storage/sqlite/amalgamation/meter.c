@@ -67,7 +67,7 @@ static int charge_copy_back(const struct BtShared *);
 static int limits_memory(const struct sqlite3 *);
 static int64_t cache_bytes_max(const struct sqlite3 *);
 static void charge_sorter(struct VdbeSorter *, int64_t record_bytes);
-static int64_t refund(struct sqlite3 *, int64_t *charged, int64_t bytes);
+static void refund(struct sqlite3 *, int64_t *charged);
 static void charge_compiling(struct sqlite3 *, int64_t bytes);
 static char *copy_name(struct sqlite3 *, const char *name);
 static int64_t exchange_compiled_bytes(struct Parse *, int64_t bytes);
@@ -363,6 +363,17 @@ static int64_t gap_bytes(const struct RqliteMeter *meter) {
   return rqlite_gap_bytes(&meter->gaps, meter->database_bytes);
 }
 
+static int64_t database_use(const struct RqliteMeter *meter) {
+  return meter->database_bytes + gap_bytes(meter) + meter->temporary_free_bytes;
+}
+
+// A file keeps its size when rows are deleted, so only its own later rows can use their space.
+static void raise_peak(struct RqliteMeter *meter, int64_t *peak, int64_t bytes) {
+  if (bytes <= *peak) return;
+  meter->disk_bytes += bytes - *peak;
+  *peak = bytes;
+}
+
 // Those that the request has opened itself. Such a request runs alone. Any other one runs inside of a savepoint
 // on some members only.
 static int open_savepoints(const sqlite3 *db) { return db->meter.copies.bytes_at_savepoint < 0 ? 0 : db->nSavepoint; }
@@ -377,7 +388,7 @@ static void add_rewritten(struct RqliteMeter *meter, int64_t bytes) {
 void rqlite_begin_statement(sqlite3 *db, int may_begin_transaction) {
   struct RqlitePageCopies *copies = &db->meter.copies;
   if (copies->database_bytes == 0) return;
-  copies->new_bytes = MAX(copies->new_bytes, db->meter.database_bytes + gap_bytes(&db->meter));
+  copies->new_bytes = MAX(db->meter.database_peak, database_use(&db->meter));
   // Such a request runs alone. Others run inside of a transaction on some members only.
   if (may_begin_transaction && db->autoCommit) copies->committed_bytes = copies->new_bytes;
   // The journal of the statement may get each page. The WAL keeps the committed version of a page, and
@@ -402,35 +413,58 @@ static int64_t rewritten_bytes(const struct RqliteMeter *meter, int64_t at_most)
 
 // Negative if the request has exceeded its limit.
 int64_t rqlite_disk_bytes_left(const struct RqliteMeter *meter) {
-  return meter->disk_bytes_max - meter->disk_bytes - gap_bytes(meter) -
+  return meter->disk_bytes_max - meter->disk_bytes -
          rewritten_bytes(meter, meter->rewritten_bytes_max + meter->copies.bytes);
 }
 
 static int check_disk(struct RqliteMeter *meter) {
-  meter->disk_bytes_peak = MAX(meter->disk_bytes_peak, meter->disk_bytes + gap_bytes(meter));
+  raise_peak(meter, &meter->database_peak, database_use(meter));
+  meter->disk_bytes_peak = MAX(meter->disk_bytes_peak, meter->disk_bytes);
   if (rqlite_disk_bytes_left(meter) >= 0) return SQLITE_OK;
   // The error names the largest.
   const int64_t rewritten = rewritten_bytes(meter, meter->rewritten_bytes_max);
-  meter->exceeded_by = meter->disk_bytes > meter->disk_bytes_max                 ? kRqliteNoWorstCase
-                       : gap_bytes(meter) >= MAX(rewritten, meter->copies.bytes) ? kRqliteWorstGaps
-                       : rewritten >= meter->copies.bytes                        ? kRqliteWorstRewrites
-                                                                                 : kRqliteWorstCopies;
+  const int64_t gaps = gap_bytes(meter);
+  meter->exceeded_by = meter->disk_bytes - gaps > meter->disk_bytes_max ? kRqliteNoWorstCase
+                       : gaps >= MAX(rewritten, meter->copies.bytes)    ? kRqliteWorstGaps
+                       : rewritten >= meter->copies.bytes               ? kRqliteWorstRewrites
+                                                                        : kRqliteWorstCopies;
   stop_meter(meter, kRqliteMeterDisk);
   return SQLITE_INTERRUPT;
 }
 
-static int charge(struct RqliteMeter *meter, int64_t *charged, int64_t bytes) {
+static int is_temporary_database(const BtShared *file) {
+  const Btree *temporary = file->db->aDb[1].pBt;
+  return temporary != 0 && temporary->pBt == file;
+}
+
+static int add_to_file(BtShared *file, int64_t bytes) {
+  struct RqliteMeter *meter = &file->db->meter;
+  int64_t *charged = charged_to(file);
+  if (charged == &meter->database_bytes) {
+    // Rows that take the place of others still go through the WAL or a journal.
+    const int64_t freed = meter->database_peak - database_use(meter);
+    if (freed > 0) add_rewritten(meter, MIN(bytes, freed));
+    if (is_temporary_database(file)) meter->temporary_free_bytes -= MIN(bytes, meter->temporary_free_bytes);
+  } else {
+    raise_peak(meter, &file->nPeak, *charged + bytes);
+  }
   *charged += bytes;
-  meter->disk_bytes += bytes;
   return check_disk(meter);
 }
 
 // No file gives back more than the request has added to it: a rollback may bring deleted rows back.
-static int64_t refund(sqlite3 *db, int64_t *charged, int64_t bytes) {
+static int64_t take_from_file(BtShared *file, int64_t bytes) {
+  int64_t *charged = charged_to(file);
   bytes = MIN(bytes, *charged);
   *charged -= bytes;
-  db->meter.disk_bytes -= bytes;
+  if (is_temporary_database(file)) file->db->meter.temporary_free_bytes += bytes;
   return bytes;
+}
+
+// Called when a temporary file is closed.
+static void refund(sqlite3 *db, int64_t *charged) {
+  db->meter.disk_bytes -= *charged;
+  *charged = 0;
 }
 
 static struct RqliteDiskMark disk_mark(const sqlite3 *db) {
@@ -448,10 +482,7 @@ static struct RqliteDiskMark open_savepoint(sqlite3 *db) {
 static void return_to(sqlite3 *db, struct RqliteDiskMark mark) {
   db->meter.growth = mark.growth;
   db->meter.gaps = mark.gaps;
-  int64_t *charged = &db->meter.database_bytes;
-  if (!counts(db) || db->nVdbeExec > 1 || *charged >= mark.database_bytes) return;
-  db->meter.disk_bytes += mark.database_bytes - *charged;
-  *charged = mark.database_bytes;
+  if (counts(db) && db->nVdbeExec <= 1) db->meter.database_bytes = MAX(db->meter.database_bytes, mark.database_bytes);
 }
 
 // A journal gets one copy of each page that its transaction has freed and uses again. With auto_vacuum, new rows
@@ -475,12 +506,11 @@ static int charge_row(BtShared *file, int is_table, int64_t payload_bytes) {
   SPEND_BYTES(&db->meter.steps_to_check, payload_bytes);
   const int64_t bytes = disk_bytes_of_row(file, is_table, payload_bytes);
   if (file == db->aDb[0].pBt->pBt) db->meter.growth += bytes;
-  int64_t *charged = charged_to(file);
-  if (charged == &db->meter.database_bytes) {
+  if (charged_to(file) == &db->meter.database_bytes) {
     db->meter.gaps.bytes_max += PAGES_PER_INSERT * file->pageSize;
     note_reuse(file, bytes);
   }
-  return charge(&db->meter, charged, bytes);
+  return add_to_file(file, bytes);
 }
 
 // Called for each cell that is deleted or overwritten.
@@ -491,16 +521,14 @@ static int refund_row(const MemPage *page, int64_t payload_bytes) {
   const int64_t bytes = disk_bytes_of_row(page->pBt, page->intKey, payload_bytes);
   db->meter.steps_to_check -= 1 + bytes / (8 * BYTES_PER_STEP);  // one instruction may delete a whole table
   if (page->pBt == db->aDb[0].pBt->pBt) db->meter.growth -= bytes;
-  int64_t *charged = charged_to(page->pBt);
-  const int64_t refunded = refund(db, charged, bytes);
-  if (charged != &db->meter.database_bytes) return SQLITE_OK;
+  const int64_t refunded = take_from_file(page->pBt, bytes);
+  if (charged_to(page->pBt) != &db->meter.database_bytes) return SQLITE_OK;
   const int64_t freed = MAX(bytes, 2 * page->pBt->pageSize);  // it may be the only row of its page
   db->meter.copies.freed_bytes += freed - refunded;
-  // The rows that take its place still go through the WAL or a journal. So may the pages that it leaves:
-  // PRAGMA secure_delete erases them, and each savepoint keeps the free list's changes.
-  const int writes_pages = (page->pBt->btsFlags & BTS_SECURE_DELETE) != 0 || open_savepoints(db) > 0;
-  add_rewritten(&db->meter, writes_pages ? 2 * freed : refunded);
-  return writes_pages ? check_disk(&db->meter) : SQLITE_OK;
+  // PRAGMA secure_delete erases the pages that it leaves, and each savepoint keeps the free list's changes.
+  if ((page->pBt->btsFlags & BTS_SECURE_DELETE) == 0 && open_savepoints(db) == 0) return SQLITE_OK;
+  add_rewritten(&db->meter, 2 * freed);
+  return check_disk(&db->meter);
 }
 
 // Called after the refund for a row that another one replaces, or none if `new_bytes` is negative.
@@ -553,10 +581,10 @@ static int charge_root(BtShared *file, int added) {
   const int64_t bytes = 2 * file->pageSize;
   if (file == db->aDb[0].pBt->pBt) db->meter.growth += added * bytes;
   if (added < 0) {
-    refund(db, charged_to(file), bytes);
+    take_from_file(file, bytes);
     db->meter.copies.freed_bytes += bytes;
   }
-  const int code = added > 0 ? charge(&db->meter, charged_to(file), bytes) : SQLITE_OK;
+  const int code = added > 0 ? add_to_file(file, bytes) : SQLITE_OK;
   // Only savepoints can keep more copies of these few pages than the leader holds back.
   return code == SQLITE_OK && open_savepoints(db) > 0 ? charge_change(file) : code;
 }
@@ -570,7 +598,9 @@ static int charge_copy_back(const BtShared *copy) {
 }
 
 static void charge_sorter(VdbeSorter *sorter, int64_t record_bytes) {
-  if (counts(sorter->db)) (void)charge(&sorter->db->meter, &sorter->nCharged, record_bytes + 2);
+  if (!counts(sorter->db)) return;
+  raise_peak(&sorter->db->meter, &sorter->nCharged, sorter->nCharged + record_bytes + 2);
+  (void)check_disk(&sorter->db->meter);
 }
 
 // Called for each expression, query and instruction that SQLite makes while it prepares a statement. A short

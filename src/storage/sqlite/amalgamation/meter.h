@@ -59,8 +59,10 @@ struct RqliteMeter {
   int64_t steps_after_check;
 
   int64_t disk_bytes_max;
-  int64_t disk_bytes;      // in all b-trees and sorters
-  int64_t database_bytes;  // the part of these in the main and the temporary database
+  int64_t disk_bytes;            // the sum of the peaks of all open files
+  int64_t database_peak;         // that of the main and the temporary database, with their gaps
+  int64_t database_bytes;        // the rows that the request has in these two now
+  int64_t temporary_free_bytes;  // what its deletes have left in the temporary one
   struct RqliteGaps gaps;
   enum RqliteWorstCase exceeded_by;  // set with kRqliteMeterDisk
   int64_t disk_bytes_peak;
