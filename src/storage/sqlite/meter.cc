@@ -95,9 +95,10 @@ void Meter::start(const Budget& budget) {
   counters_.steps_after_check = limit_of(budget.steps) - counters_.steps_to_check;
   counters_.disk_bytes_max = limit_of(budget.disk_bytes);
   counters_.disk_bytes = 0;
-  counters_.database_peak = 0;
+  counters_.main_peak = 0;
+  counters_.temporary_peak = 0;
   counters_.database_bytes = 0;
-  counters_.temporary_free_bytes = 0;
+  counters_.temporary_bytes = 0;
   counters_.gaps = {};
   counters_.disk_bytes_peak = 0;
   counters_.rewritten_bytes = 0;

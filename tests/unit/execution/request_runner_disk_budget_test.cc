@@ -161,6 +161,9 @@ TEST_P(DiskBudgetTest, DeletedRowsMakeSpaceOnlyInTheirOwnFile) {
   EXPECT_THAT(errors_of({sorts, sorts}), Each(""));
   EXPECT_THAT(errors_of({scratch(""), sorts}), ElementsAre("", is_full));
   EXPECT_THAT(errors_of({scratch("TEMP"), kLargeInsert}), ElementsAre("", is_full));
+  EXPECT_THAT(
+      errors_of({scratch(""), "CREATE TEMP TABLE u AS SELECT zeroblob(1000) FROM n LIMIT 900"}),
+      ElementsAre("", is_full));
   // The queue of a recursive query drains into the table.
   EXPECT_THAT(errors_of({"INSERT INTO t WITH RECURSIVE q(v) AS (SELECT * FROM (SELECT "
                          "zeroblob(900) FROM n LIMIT 1600) UNION ALL SELECT v FROM q WHERE 0) "
@@ -456,6 +459,22 @@ TEST_P(DiskBudgetTest, ReuseCountsOneDatabaseAtMostAndAlwaysWithAutoVacuum) {
     EXPECT_THAT(last_error_with("SELECT 1", 10'000'000), HasSubstr("disk is full")) << mode;
     EXPECT_EQ(last_error_with("SELECT 1", 12'000'000), "") << mode;
   }
+}
+
+TEST_P(DiskBudgetTest, OwnRowsThatAreOverwrittenOrMovedCountAgain) {
+  const auto last_error_of = [this](std::vector<std::string> sql) {
+    const std::int64_t growth = machine_.machine().extent().growth;
+    return errors({{.sql = std::move(sql), .growth = growth}},
+                  {.disk_bytes = 12'000'000, .database_bytes = 1})
+        .back();
+  };
+  const auto is_full = HasSubstr("keeps for a rollback");
+  const std::string table = " TABLE u AS SELECT zeroblob(200000) AS a FROM n LIMIT 25";
+  EXPECT_THAT(last_error_of({"CREATE TEMP" + table, "UPDATE u SET a = randomblob(200000)"}),
+              is_full);
+  EXPECT_EQ(last_error_of({"CREATE" + table, "DROP TABLE u"}), "");
+  prepare({"PRAGMA auto_vacuum = FULL", "VACUUM"});
+  EXPECT_THAT(last_error_of({"CREATE" + table, "DROP TABLE u"}), is_full);
 }
 
 TEST_P(DiskBudgetTest, VacuumCountsItsCopyAndItsWayBack) {

@@ -363,9 +363,7 @@ static int64_t gap_bytes(const struct RqliteMeter *meter) {
   return rqlite_gap_bytes(&meter->gaps, meter->database_bytes);
 }
 
-static int64_t database_use(const struct RqliteMeter *meter) {
-  return meter->database_bytes + gap_bytes(meter) + meter->temporary_free_bytes;
-}
+static int64_t main_bytes(const struct RqliteMeter *meter) { return meter->database_bytes - meter->temporary_bytes; }
 
 // A file keeps its size when rows are deleted, so only its own later rows can use their space.
 static void raise_peak(struct RqliteMeter *meter, int64_t *peak, int64_t bytes) {
@@ -388,7 +386,7 @@ static void add_rewritten(struct RqliteMeter *meter, int64_t bytes) {
 void rqlite_begin_statement(sqlite3 *db, int may_begin_transaction) {
   struct RqlitePageCopies *copies = &db->meter.copies;
   if (copies->database_bytes == 0) return;
-  copies->new_bytes = MAX(db->meter.database_peak, database_use(&db->meter));
+  copies->new_bytes = MAX(db->meter.main_peak, main_bytes(&db->meter) + gap_bytes(&db->meter)) + db->meter.temporary_peak;
   // Such a request runs alone. Others run inside of a transaction on some members only.
   if (may_begin_transaction && db->autoCommit) copies->committed_bytes = copies->new_bytes;
   // The journal of the statement may get each page. The WAL keeps the committed version of a page, and
@@ -418,7 +416,8 @@ int64_t rqlite_disk_bytes_left(const struct RqliteMeter *meter) {
 }
 
 static int check_disk(struct RqliteMeter *meter) {
-  raise_peak(meter, &meter->database_peak, database_use(meter));
+  raise_peak(meter, &meter->main_peak, main_bytes(meter) + gap_bytes(meter));
+  raise_peak(meter, &meter->temporary_peak, meter->temporary_bytes);
   meter->disk_bytes_peak = MAX(meter->disk_bytes_peak, meter->disk_bytes);
   if (rqlite_disk_bytes_left(meter) >= 0) return SQLITE_OK;
   // The error names the largest.
@@ -442,9 +441,11 @@ static int add_to_file(BtShared *file, int64_t bytes) {
   int64_t *charged = charged_to(file);
   if (charged == &meter->database_bytes) {
     // Rows that take the place of others still go through the WAL or a journal.
-    const int64_t freed = meter->database_peak - database_use(meter);
+    const int is_temporary = is_temporary_database(file);
+    const int64_t freed = is_temporary ? meter->temporary_peak - meter->temporary_bytes
+                                       : meter->main_peak - main_bytes(meter) - gap_bytes(meter);
     if (freed > 0) add_rewritten(meter, MIN(bytes, freed));
-    if (is_temporary_database(file)) meter->temporary_free_bytes -= MIN(bytes, meter->temporary_free_bytes);
+    if (is_temporary) meter->temporary_bytes += bytes;
   } else {
     raise_peak(meter, &file->nPeak, *charged + bytes);
   }
@@ -454,10 +455,15 @@ static int add_to_file(BtShared *file, int64_t bytes) {
 
 // No file gives back more than the request has added to it: a rollback may bring deleted rows back.
 static int64_t take_from_file(BtShared *file, int64_t bytes) {
+  struct RqliteMeter *meter = &file->db->meter;
   int64_t *charged = charged_to(file);
-  bytes = MIN(bytes, *charged);
+  if (is_temporary_database(file)) {
+    bytes = MIN(bytes, meter->temporary_bytes);
+    meter->temporary_bytes -= bytes;
+  } else {
+    bytes = MIN(bytes, charged == &meter->database_bytes ? main_bytes(meter) : *charged);
+  }
   *charged -= bytes;
-  if (is_temporary_database(file)) file->db->meter.temporary_free_bytes += bytes;
   return bytes;
 }
 
@@ -468,7 +474,7 @@ static void refund(sqlite3 *db, int64_t *charged) {
 }
 
 static struct RqliteDiskMark disk_mark(const sqlite3 *db) {
-  return (struct RqliteDiskMark){db->meter.database_bytes, db->meter.growth, db->meter.gaps};
+  return (struct RqliteDiskMark){db->meter.database_bytes, db->meter.temporary_bytes, db->meter.growth, db->meter.gaps};
 }
 
 // Called by SAVEPOINT, whose journal keeps each page that is written again.
@@ -482,7 +488,10 @@ static struct RqliteDiskMark open_savepoint(sqlite3 *db) {
 static void return_to(sqlite3 *db, struct RqliteDiskMark mark) {
   db->meter.growth = mark.growth;
   db->meter.gaps = mark.gaps;
-  if (counts(db) && db->nVdbeExec <= 1) db->meter.database_bytes = MAX(db->meter.database_bytes, mark.database_bytes);
+  if (!counts(db) || db->nVdbeExec > 1) return;
+  const int64_t in_main = MAX(main_bytes(&db->meter), mark.database_bytes - mark.temporary_bytes);
+  db->meter.temporary_bytes = MAX(db->meter.temporary_bytes, mark.temporary_bytes);
+  db->meter.database_bytes = in_main + db->meter.temporary_bytes;
 }
 
 // A journal gets one copy of each page that its transaction has freed and uses again. With auto_vacuum, new rows
@@ -526,8 +535,10 @@ static int refund_row(const MemPage *page, int64_t payload_bytes) {
   const int64_t freed = MAX(bytes, 2 * page->pBt->pageSize);  // it may be the only row of its page
   db->meter.copies.freed_bytes += freed - refunded;
   // PRAGMA secure_delete erases the pages that it leaves, and each savepoint keeps the free list's changes.
-  if ((page->pBt->btsFlags & BTS_SECURE_DELETE) == 0 && open_savepoints(db) == 0) return SQLITE_OK;
-  add_rewritten(&db->meter, 2 * freed);
+  // With auto_vacuum, the commit moves other pages there; note_reuse() has counted that for existing ones.
+  const int writes_pages = (page->pBt->btsFlags & BTS_SECURE_DELETE) != 0 || open_savepoints(db) > 0;
+  if (!writes_pages && !page->pBt->autoVacuum) return SQLITE_OK;
+  add_rewritten(&db->meter, writes_pages ? 2 * freed : refunded);
   return check_disk(&db->meter);
 }
 

@@ -45,6 +45,7 @@ enum RqliteWorstCase {
 // The counts of the same names, at a point that a rollback can return to.
 struct RqliteDiskMark {
   int64_t database_bytes;
+  int64_t temporary_bytes;
   int64_t growth;
   struct RqliteGaps gaps;
 };
@@ -59,10 +60,11 @@ struct RqliteMeter {
   int64_t steps_after_check;
 
   int64_t disk_bytes_max;
-  int64_t disk_bytes;            // the sum of the peaks of all open files
-  int64_t database_peak;         // that of the main and the temporary database, with their gaps
-  int64_t database_bytes;        // the rows that the request has in these two now
-  int64_t temporary_free_bytes;  // what its deletes have left in the temporary one
+  int64_t disk_bytes;       // the sum of the peaks of all open files
+  int64_t main_peak;        // that of the main database, with the gaps
+  int64_t temporary_peak;   // that of the temporary one
+  int64_t database_bytes;   // the rows that the request has in these two now
+  int64_t temporary_bytes;  // those of them in the temporary one
   struct RqliteGaps gaps;
   enum RqliteWorstCase exceeded_by;  // set with kRqliteMeterDisk
   int64_t disk_bytes_peak;
