@@ -95,10 +95,8 @@ void Meter::start(const Budget& budget) {
   counters_.steps_after_check = limit_of(budget.steps) - counters_.steps_to_check;
   counters_.disk_bytes_max = limit_of(budget.disk_bytes);
   counters_.disk_bytes = 0;
-  counters_.main_peak = 0;
-  counters_.temporary_peak = 0;
-  counters_.database_bytes = 0;
-  counters_.temporary_bytes = 0;
+  counters_.main = {};
+  counters_.temporary = {};
   counters_.gaps = {};
   counters_.disk_bytes_peak = 0;
   counters_.rewritten_bytes = 0;
@@ -110,7 +108,8 @@ void Meter::start(const Budget& budget) {
   counters_.committed = {};
   counters_.memory_bytes_max = budget.memory_bytes == 0 ? 0 : limit_of(budget.memory_bytes);
   limit_compiling(budget.memory_bytes);
-  other_ = {counters_, result_bytes_left_, /*is_local=*/true};
+  other_ = {counters_, result_bytes_left_};
+  is_local_ = false;
 }
 
 void Meter::begin_statement(bool may_begin_transaction) {
@@ -136,8 +135,8 @@ void Meter::limit_compiling(std::uint64_t bytes) {
 }
 
 void Meter::change_account() {
-  if (other_.is_local) other_.counters.disk_bytes_max = rqlite_disk_bytes_left(&counters_);
-  other_.is_local = !other_.is_local;
+  is_local_ = !is_local_;
+  if (is_local_) other_.counters.disk_bytes_max = rqlite_disk_bytes_left(&counters_);
   std::swap(counters_, other_.counters);
   std::swap(result_bytes_left_, other_.result_bytes_left);
 }
@@ -147,6 +146,7 @@ void Meter::restore(const State& state) {
   counters_ = state.current.counters;
   result_bytes_left_ = state.current.result_bytes_left;
   other_ = state.other;
+  is_local_ = state.is_local;
   rows_left_ = state.rows_left;
 }
 

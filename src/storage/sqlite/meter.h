@@ -78,17 +78,17 @@ class Meter {
   struct Account {
     RqliteMeter counters{};
     std::uint64_t result_bytes_left = 0;
-    bool is_local = false;
   };
   // For a request that goes back to an earlier statement.
   struct State {
     Budget budget;
     Account current;
     Account other;
+    bool is_local = false;
     std::uint64_t rows_left = 0;
   };
   [[nodiscard]] State state() const {
-    return {budget_, {counters_, result_bytes_left_, !other_.is_local}, other_, rows_left_};
+    return {budget_, {counters_, result_bytes_left_}, other_, is_local_, rows_left_};
   }
   void restore(const State& state);
 
@@ -100,6 +100,7 @@ class Meter {
   Budget budget_;
   std::uint64_t result_bytes_left_ = 0;
   Account other_;
+  bool is_local_ = false;  // the current account
   std::uint64_t rows_max_ = 0;
   std::uint64_t rows_left_ = 0;
 };

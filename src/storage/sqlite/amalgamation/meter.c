@@ -57,6 +57,7 @@ static struct RqliteDiskMark open_savepoint(struct sqlite3 *);
 static void return_to(struct sqlite3 *, struct RqliteDiskMark);
 static int64_t argument_bytes(const struct sqlite3_context *);
 static int64_t result_bytes(const struct sqlite3_context *);
+static int64_t database_bytes(const struct RqliteMeter *);
 static int charge_row(struct BtShared *, int is_table, int64_t payload_bytes);
 static int refund_row(const struct MemPage *, int64_t payload_bytes);
 static void note_gap(const struct MemPage *, int64_t charged_before, int64_t old_bytes, int64_t new_bytes);
@@ -218,7 +219,7 @@ static int64_t memory_of_cursor(const VdbeCursor *cursor) {
     return MIN(sorter->nCharged, run_bytes) + runs * sorter->mxKeysize;
   }
   if (cursor->eCurType == CURTYPE_BTREE && cursor->isEphemeral && cursor->ub.pBtx != 0) {
-    return MIN(cursor->ub.pBtx->pBt->nCharged / 2, temporary_cache_bytes);
+    return MIN(cursor->ub.pBtx->pBt->space.bytes / 2, temporary_cache_bytes);
   }
   return 0;
 }
@@ -345,13 +346,16 @@ static int64_t disk_bytes_of_row(const BtShared *file, int is_table, int64_t pay
 
 // What the request has added to a file. A file that it has opened itself, such as the copy that VACUUM
 // makes, gives that back when it is closed.
-static int64_t *charged_to(BtShared *file) {
+static struct RqliteFileSpace *space_of(BtShared *file) {
   sqlite3 *db = file->db;
-  for (int i = 0; i < 2; i++) {
-    if (db->aDb[i].pBt != 0 && db->aDb[i].pBt->pBt == file) return &db->meter.database_bytes;
-  }
-  return &file->nCharged;
+  if (db->aDb[0].pBt->pBt == file) return &db->meter.main;
+  return db->aDb[1].pBt != 0 && db->aDb[1].pBt->pBt == file ? &db->meter.temporary : &file->space;
 }
+
+// Only the main and the temporary database have a WAL or a journal.
+static int is_database(BtShared *file) { return space_of(file) != &file->space; }
+
+static int64_t database_bytes(const struct RqliteMeter *meter) { return meter->main.bytes + meter->temporary.bytes; }
 
 // The gaps that can still exist between rows of that count. SQLite merges a page that a delete leaves less than a
 // third full, and the count already allows for half. It never merges a page whose rows have only become smaller.
@@ -359,17 +363,17 @@ int64_t rqlite_gap_bytes(const struct RqliteGaps *gaps, int64_t row_bytes) {
   return MIN(gaps->shrunk_bytes + MIN(gaps->deleted_bytes, MAX(row_bytes, 0) / 2), gaps->bytes_max);
 }
 
-static int64_t gap_bytes(const struct RqliteMeter *meter) {
-  return rqlite_gap_bytes(&meter->gaps, meter->database_bytes);
+static int64_t gap_bytes(const struct RqliteMeter *meter) { return rqlite_gap_bytes(&meter->gaps, database_bytes(meter)); }
+
+// What deleted rows have left to later rows of a file. Negative until raise_peak() has seen the newest ones.
+static int64_t spare_bytes(const struct RqliteMeter *meter, const struct RqliteFileSpace *space) {
+  return space->peak - space->bytes - (space == &meter->main ? gap_bytes(meter) : 0);
 }
 
-static int64_t main_bytes(const struct RqliteMeter *meter) { return meter->database_bytes - meter->temporary_bytes; }
-
-// A file keeps its size when rows are deleted, so only its own later rows can use their space.
-static void raise_peak(struct RqliteMeter *meter, int64_t *peak, int64_t bytes) {
-  if (bytes <= *peak) return;
-  meter->disk_bytes += bytes - *peak;
-  *peak = bytes;
+static void raise_peak(struct RqliteMeter *meter, struct RqliteFileSpace *space) {
+  const int64_t missing = MAX(-spare_bytes(meter, space), 0);
+  space->peak += missing;
+  meter->disk_bytes += missing;
 }
 
 // Those that the request has opened itself. Such a request runs alone. Any other one runs inside of a savepoint
@@ -384,14 +388,15 @@ static void add_rewritten(struct RqliteMeter *meter, int64_t bytes) {
 
 // Called before each statement of a request. Pages that the statement adds itself need no copy.
 void rqlite_begin_statement(sqlite3 *db, int may_begin_transaction) {
-  struct RqlitePageCopies *copies = &db->meter.copies;
+  struct RqliteMeter *meter = &db->meter;
+  struct RqlitePageCopies *copies = &meter->copies;
   if (copies->database_bytes == 0) return;
-  copies->new_bytes = MAX(db->meter.main_peak, main_bytes(&db->meter) + gap_bytes(&db->meter)) + db->meter.temporary_peak;
+  const int64_t new_bytes = MAX(meter->main.peak, meter->main.bytes + gap_bytes(meter)) + meter->temporary.peak;
   // Such a request runs alone. Others run inside of a transaction on some members only.
-  if (may_begin_transaction && db->autoCommit) copies->committed_bytes = copies->new_bytes;
+  if (may_begin_transaction && db->autoCommit) copies->committed_bytes = new_bytes;
   // The journal of the statement may get each page. The WAL keeps the committed version of a page, and
   // earlier requests may have put all pages there.
-  const int64_t all_bytes = copies->database_bytes + copies->new_bytes;
+  const int64_t all_bytes = copies->database_bytes + new_bytes;
   copies->bytes_max = all_bytes + copies->database_bytes + copies->committed_bytes;
   const int savepoints = open_savepoints(db);
   if (savepoints > 0) {
@@ -416,8 +421,8 @@ int64_t rqlite_disk_bytes_left(const struct RqliteMeter *meter) {
 }
 
 static int check_disk(struct RqliteMeter *meter) {
-  raise_peak(meter, &meter->main_peak, main_bytes(meter) + gap_bytes(meter));
-  raise_peak(meter, &meter->temporary_peak, meter->temporary_bytes);
+  raise_peak(meter, &meter->main);
+  raise_peak(meter, &meter->temporary);
   meter->disk_bytes_peak = MAX(meter->disk_bytes_peak, meter->disk_bytes);
   if (rqlite_disk_bytes_left(meter) >= 0) return SQLITE_OK;
   // The error names the largest.
@@ -431,39 +436,22 @@ static int check_disk(struct RqliteMeter *meter) {
   return SQLITE_INTERRUPT;
 }
 
-static int is_temporary_database(const BtShared *file) {
-  const Btree *temporary = file->db->aDb[1].pBt;
-  return temporary != 0 && temporary->pBt == file;
-}
-
 static int add_to_file(BtShared *file, int64_t bytes) {
   struct RqliteMeter *meter = &file->db->meter;
-  int64_t *charged = charged_to(file);
-  if (charged == &meter->database_bytes) {
-    // Rows that take the place of others still go through the WAL or a journal.
-    const int is_temporary = is_temporary_database(file);
-    const int64_t freed = is_temporary ? meter->temporary_peak - meter->temporary_bytes
-                                       : meter->main_peak - main_bytes(meter) - gap_bytes(meter);
-    if (freed > 0) add_rewritten(meter, MIN(bytes, freed));
-    if (is_temporary) meter->temporary_bytes += bytes;
-  } else {
-    raise_peak(meter, &file->nPeak, *charged + bytes);
-  }
-  *charged += bytes;
+  struct RqliteFileSpace *space = space_of(file);
+  // Rows that take the place of others still go through the WAL or a journal.
+  const int64_t spare = is_database(file) ? spare_bytes(meter, space) : 0;
+  if (spare > 0) add_rewritten(meter, MIN(bytes, spare));
+  space->bytes += bytes;
+  if (!is_database(file)) raise_peak(meter, space);
   return check_disk(meter);
 }
 
 // No file gives back more than the request has added to it: a rollback may bring deleted rows back.
 static int64_t take_from_file(BtShared *file, int64_t bytes) {
-  struct RqliteMeter *meter = &file->db->meter;
-  int64_t *charged = charged_to(file);
-  if (is_temporary_database(file)) {
-    bytes = MIN(bytes, meter->temporary_bytes);
-    meter->temporary_bytes -= bytes;
-  } else {
-    bytes = MIN(bytes, charged == &meter->database_bytes ? main_bytes(meter) : *charged);
-  }
-  *charged -= bytes;
+  struct RqliteFileSpace *space = space_of(file);
+  bytes = MIN(bytes, space->bytes);
+  space->bytes -= bytes;
   return bytes;
 }
 
@@ -474,7 +462,7 @@ static void refund(sqlite3 *db, int64_t *charged) {
 }
 
 static struct RqliteDiskMark disk_mark(const sqlite3 *db) {
-  return (struct RqliteDiskMark){db->meter.database_bytes, db->meter.temporary_bytes, db->meter.growth, db->meter.gaps};
+  return (struct RqliteDiskMark){db->meter.main.bytes, db->meter.temporary.bytes, db->meter.growth, db->meter.gaps};
 }
 
 // Called by SAVEPOINT, whose journal keeps each page that is written again.
@@ -489,9 +477,8 @@ static void return_to(sqlite3 *db, struct RqliteDiskMark mark) {
   db->meter.growth = mark.growth;
   db->meter.gaps = mark.gaps;
   if (!counts(db) || db->nVdbeExec > 1) return;
-  const int64_t in_main = MAX(main_bytes(&db->meter), mark.database_bytes - mark.temporary_bytes);
-  db->meter.temporary_bytes = MAX(db->meter.temporary_bytes, mark.temporary_bytes);
-  db->meter.database_bytes = in_main + db->meter.temporary_bytes;
+  db->meter.main.bytes = MAX(db->meter.main.bytes, mark.main_bytes);
+  db->meter.temporary.bytes = MAX(db->meter.temporary.bytes, mark.temporary_bytes);
 }
 
 // A journal gets one copy of each page that its transaction has freed and uses again. With auto_vacuum, new rows
@@ -515,7 +502,7 @@ static int charge_row(BtShared *file, int is_table, int64_t payload_bytes) {
   SPEND_BYTES(&db->meter.steps_to_check, payload_bytes);
   const int64_t bytes = disk_bytes_of_row(file, is_table, payload_bytes);
   if (file == db->aDb[0].pBt->pBt) db->meter.growth += bytes;
-  if (charged_to(file) == &db->meter.database_bytes) {
+  if (is_database(file)) {
     db->meter.gaps.bytes_max += PAGES_PER_INSERT * file->pageSize;
     note_reuse(file, bytes);
   }
@@ -531,7 +518,7 @@ static int refund_row(const MemPage *page, int64_t payload_bytes) {
   db->meter.steps_to_check -= 1 + bytes / (8 * BYTES_PER_STEP);  // one instruction may delete a whole table
   if (page->pBt == db->aDb[0].pBt->pBt) db->meter.growth -= bytes;
   const int64_t refunded = take_from_file(page->pBt, bytes);
-  if (charged_to(page->pBt) != &db->meter.database_bytes) return SQLITE_OK;
+  if (!is_database(page->pBt)) return SQLITE_OK;
   const int64_t freed = MAX(bytes, 2 * page->pBt->pageSize);  // it may be the only row of its page
   db->meter.copies.freed_bytes += freed - refunded;
   // PRAGMA secure_delete erases the pages that it leaves, and each savepoint keeps the free list's changes.
@@ -543,17 +530,17 @@ static int refund_row(const MemPage *page, int64_t payload_bytes) {
 }
 
 // Called after the refund for a row that another one replaces, or none if `new_bytes` is negative.
-// `charged_before` is database_bytes before that refund. Overflow pages leave no gap.
+// `charged_before` is database_bytes() before that refund. Overflow pages leave no gap.
 static void note_gap(const MemPage *page, int64_t charged_before, int64_t old_bytes, int64_t new_bytes) {
   BtShared *file = page->pBt;
   struct RqliteMeter *meter = &file->db->meter;
-  if (!counts(file->db) || charged_to(file) != &meter->database_bytes) return;
+  if (!counts(file->db) || !is_database(file)) return;
   const int64_t local = local_bytes_of_row(file, page->intKey, old_bytes);
   const int64_t new_local = local_bytes_of_row(file, page->intKey, new_bytes);
   // A larger row may split its page like a new one, unless a dry run has shown that the request fits.
   const int may_split = new_local > local && meter->copies.database_bytes != 0;
   if (new_bytes >= 0 && !may_split) meter->gaps.bytes_max -= PAGES_PER_INSERT * file->pageSize;
-  const int64_t refunded = charged_before - meter->database_bytes;
+  const int64_t refunded = charged_before - database_bytes(meter);
   if (refunded == 0 || new_bytes == old_bytes) return;
   // Without such a row, its page is merged. Full-text tables delete many of them.
   if (new_bytes < 0 && 3 * local > 2 * file->usableSize) return;
@@ -576,7 +563,7 @@ static int charge_change(BtShared *file) {
   // A split writes three siblings and their parent, to the WAL and to a journal.
   const int pages = 8;
   sqlite3 *db = file->db;
-  if (charged_to(file) == &db->meter.database_bytes) add_rewritten(&db->meter, pages * file->pageSize);
+  if (is_database(file)) add_rewritten(&db->meter, pages * file->pageSize);
   return check_disk(&db->meter);
 }
 
@@ -610,7 +597,9 @@ static int charge_copy_back(const BtShared *copy) {
 
 static void charge_sorter(VdbeSorter *sorter, int64_t record_bytes) {
   if (!counts(sorter->db)) return;
-  raise_peak(&sorter->db->meter, &sorter->nCharged, sorter->nCharged + record_bytes + 2);
+  const int64_t bytes = record_bytes + 2;  // with its length
+  sorter->nCharged += bytes;
+  sorter->db->meter.disk_bytes += bytes;
   (void)check_disk(&sorter->db->meter);
 }
 

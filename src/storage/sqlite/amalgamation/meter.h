@@ -14,7 +14,14 @@ enum RqliteMeterStop {
   kRqliteMeterInterrupted,  // only on this node
 };
 
-// What was taken off database_bytes for rows whose pages may stay.
+// The disk space of the rows that a request has in one file. A file keeps its size when rows are
+// deleted, so only its own later rows can use their space.
+struct RqliteFileSpace {
+  int64_t bytes;
+  int64_t peak;
+};
+
+// What was taken off the space of the two databases for rows whose pages may stay.
 struct RqliteGaps {
   int64_t deleted_bytes;
   int64_t shrunk_bytes;
@@ -25,8 +32,7 @@ struct RqliteGaps {
 // not shrink, so no count does.
 struct RqlitePageCopies {
   int64_t database_bytes;      // before the request; 0: no copies are counted
-  int64_t new_bytes;           // the most that the request had added when a statement began
-  int64_t committed_bytes;     // those of them that were committed when it began a transaction
+  int64_t committed_bytes;     // that the request had added when it began a transaction
   int64_t freed_bytes;         // of existing pages that removed rows may have left
   int64_t reused_bytes;        // those of them that new rows may have taken
   int64_t bytes;               // the worst case so far
@@ -42,9 +48,9 @@ enum RqliteWorstCase {
   kRqliteWorstRewrites
 };
 
-// The counts of the same names, at a point that a rollback can return to.
+// The counts at a point that a rollback can return to.
 struct RqliteDiskMark {
-  int64_t database_bytes;
+  int64_t main_bytes;
   int64_t temporary_bytes;
   int64_t growth;
   struct RqliteGaps gaps;
@@ -60,11 +66,9 @@ struct RqliteMeter {
   int64_t steps_after_check;
 
   int64_t disk_bytes_max;
-  int64_t disk_bytes;       // the sum of the peaks of all open files
-  int64_t main_peak;        // that of the main database, with the gaps
-  int64_t temporary_peak;   // that of the temporary one
-  int64_t database_bytes;   // the rows that the request has in these two now
-  int64_t temporary_bytes;  // those of them in the temporary one
+  int64_t disk_bytes;           // the sum of the peaks of all open files
+  struct RqliteFileSpace main;  // its peak includes the gaps
+  struct RqliteFileSpace temporary;
   struct RqliteGaps gaps;
   enum RqliteWorstCase exceeded_by;  // set with kRqliteMeterDisk
   int64_t disk_bytes_peak;
