@@ -72,13 +72,13 @@ Status GroupApply::run() {
   RETURN_IF_ERROR(writer_.hold_commits());
   Status status = run_items();
   if (Status published = writer_.publish(); !published.ok()) status = std::move(published);
-  if (!status.ok()) {
-    if (const std::optional<RunningRequest::Report> last = writer_.running().report()) {
-      status = {status.code(), status.text() + ", in request " + last->name()};
-    }
-  }
   writer_.running().end();
   return status;
+}
+
+Status GroupApply::in_running_request(const Status& error) {
+  const std::optional<RunningRequest::Report> request = writer_.running().report();
+  return request ? Status(error.code(), error.text() + ", in request " + request->name()) : error;
 }
 
 Status GroupApply::run_items() {
@@ -134,8 +134,9 @@ Status GroupApply::run_group(std::size_t end) {
         note_changes(item);
         break;
       case RequestRunner::Outcome::kTrouble:
-        if (runner_.trouble().code() != Code::kDiskFull)
-          return give_up(mark, at, runner_.trouble());
+        if (runner_.trouble().code() != Code::kDiskFull) {
+          return give_up(mark, at, in_running_request(runner_.trouble()));
+        }
         // Alone, its statements need no journal.
         [[fallthrough]];
       case RequestRunner::Outcome::kUngroup:
@@ -147,9 +148,9 @@ Status GroupApply::run_group(std::size_t end) {
   }
   const sqlite::Error committed = connection.commit();
   if (!committed.ok()) {
-    // An operator may skip the request that an error names, and any of the group may be the cause.
-    if (at - next_ > 1) writer_.running().end();
-    return give_up(mark, at, sqlite::status_of(committed, "apply"));
+    const Status error = sqlite::status_of(committed, "apply");
+    const bool is_one_request = at - next_ == 1 && items_[next_].has_request;
+    return give_up(mark, at, is_one_request ? in_running_request(error) : error);
   }
   commit_kept();
   groups_++;
@@ -265,7 +266,7 @@ Status GroupApply::run_alone(std::size_t end) {
       if (!mark.ok()) return mark.error();
       Status status = runner_.run_alone(request_of(item), result_of(item));
       if (status.ok()) status = runner_.end_request(request_of(item), *mark, result_of(item));
-      if (!status.ok()) return give_up(*mark, next_ + 1, status);
+      if (!status.ok()) return give_up(*mark, next_ + 1, in_running_request(status));
       keep(item);
       limit_results(item);
       note_changes(item);

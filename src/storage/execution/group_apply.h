@@ -98,6 +98,8 @@ class GroupApply {
   Status run_group(std::size_t end);
   Status run_alone(std::size_t end);
   Status give_up(const Writer::Mark& mark, std::size_t end, const Status& why);
+  // Adds the request's name. An operator may then skip it, so no other can have caused the error.
+  Status in_running_request(const Status& error);
 
   // Whether the request must not run, because its key is known or it was refused. If so, sets
   // `result`.

@@ -252,6 +252,26 @@ TEST(GroupApply, FullDiskNamesARequestOnlyIfThatOneHasFailed) {
   EXPECT_EQ(error_of("INSERT INTO t VALUES(zeroblob(100000))"), "entry 3: apply: disk is full");
 }
 
+TEST(GroupApply, ErrorBetweenTwoRequestsNamesNeither) {
+  TestEntry update = {{{"UPDATE t SET v = v + 1"}}};
+  update[0].budget.disk_bytes = 1 << 20;  // a few obsolete frames are then worth a compaction
+  int failed_compactions = 0;
+  for (std::uint64_t operations = 0; operations < 30; operations++) {
+    SimFileSystem files;
+    MachineOnDisk::Options options;
+    options.group_max = 0;
+    MachineOnDisk machine(files, options);
+    ASSERT_TRUE(machine.open().ok());
+    ASSERT_TRUE(machine.apply({{{"CREATE TABLE t AS SELECT 1 AS v"}}}).ok());
+    files.fail_after(operations, EIO);
+    const Status status = machine.apply_batch(std::vector(20, update));
+    if (status.text().find("compact the WAL") == std::string::npos) continue;
+    failed_compactions++;
+    EXPECT_EQ(status.text().find("in request"), std::string::npos) << status.text();
+  }
+  EXPECT_GT(failed_compactions, 0);
+}
+
 TEST(GroupApply, ApplyContinuesAfterFullDisk) {
   SimFileSystem files;
   MachineOnDisk machine(files, {});
