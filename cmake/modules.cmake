@@ -8,6 +8,12 @@ set(RQLITE_TESTS_WITHOUT_THREADS age command csv hrana http json monitoring outp
 set(RQLITE_HOT_MODULES base command execution history http json net queue raft replica requests results sqlite)
 set(RQLITE_HOT_OPTIONS -fno-plt --param=inline-unit-growth=200)
 
+# There are about 70 programs with tests, and the usual linker takes seconds for each.
+find_program(MOLD mold)
+if(MOLD)
+  set(RQLITE_TEST_LINK_OPTIONS -fuse-ld=mold)
+endif()
+
 # rqlite_test(<name> [<library>...])
 #
 # Makes of tests/unit/<name>/*.cc the program <name>_test, which `ctest` runs and the target unit_tests builds.
@@ -21,6 +27,7 @@ function(rqlite_test name)
   if(NOT RQLITE_FAST_TESTS)
     target_compile_options(${name}_test PRIVATE $<$<CONFIG:RelWithDebInfo>:-O0>)
   endif()
+  target_link_options(${name}_test PRIVATE ${RQLITE_TEST_LINK_OPTIONS})
   target_include_directories(${name}_test PRIVATE ${CMAKE_SOURCE_DIR}/tests/unit)
   target_link_libraries(${name}_test PRIVATE ${ARGN} fakes GTest::gtest GTest::gmock GTest::gtest_main)
   if(RQLITE_SANITIZE STREQUAL "thread" AND name IN_LIST RQLITE_TESTS_WITHOUT_THREADS)

@@ -2,7 +2,7 @@
 function(rqlite_fuzzer name)
   add_executable(${name}_fuzz ${name}_fuzz.cc)
   target_link_libraries(${name}_fuzz PRIVATE ${ARGN})
-  target_link_options(${name}_fuzz PRIVATE -fsanitize=fuzzer)
+  target_link_options(${name}_fuzz PRIVATE -fsanitize=fuzzer ${RQLITE_TEST_LINK_OPTIONS})
   add_dependencies(fuzzers ${name}_fuzz)
   # Beside the unit tests, it runs each input of its corpus once.
   if(RQLITE_TESTS)
