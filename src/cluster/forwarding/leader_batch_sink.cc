@@ -44,16 +44,14 @@ void LeaderBatchSink::confirm(raft::Index index, std::unique_ptr<replica::WriteC
 
 void LeaderBatchSink::ask_leader(const std::optional<replica::Leader>& leader, net::Call call,
                                  std::unique_ptr<replica::WriteCallback> callback) {
-  // Shared, because callbacks must be copyable. Called once.
-  auto tell = [waiting = std::make_shared<std::unique_ptr<replica::WriteCallback>>(
-                   std::move(callback))](Result<peer::BatchResults> results) {
-    if (!results.ok()) return (*waiting)->failed(results.error());
-    (*waiting)->applied(results->index, std::move(results->results));
+  auto tell = [callback = std::move(callback)](Result<peer::BatchResults> results) {
+    if (!results.ok()) return callback->failed(results.error());
+    callback->applied(results->index, std::move(results->results));
   };
-  if (leader) return ask(*leader, std::move(call), tell);
+  if (leader) return ask(*leader, std::move(call), std::move(tell));
   const std::optional<replica::Leader> heir = log_.heir();
   if (!heir || !has_come_forward(*heir)) return tell(Status(Code::kNoLeader, "leader not found"));
-  ask(*heir, std::move(call), [this, tell](Result<peer::BatchResults> results) {
+  ask(*heir, std::move(call), [this, tell = std::move(tell)](Result<peer::BatchResults> results) {
     if (!results.ok()) {
       MutexLock lock(mutex_);
       came_forward_.reset();

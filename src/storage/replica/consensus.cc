@@ -89,7 +89,7 @@ Consensus::~Consensus() {
 
 void Consensus::propose_change(raft::ChangeKind kind, raft::RaftId id, Bytes context,
                                std::unique_ptr<raft::Proposal> proposal) {
-  // Shared because std::function copies the callback, which runs once.
+  // Shared, because a thread that has stopped drops the callback.
   auto shared = std::make_shared<std::unique_ptr<raft::Proposal>>(std::move(proposal));
   const bool taken =
       thread_->call([kind, id, context = std::move(context), shared](raft::Driver& driver) {

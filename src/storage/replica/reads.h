@@ -64,7 +64,7 @@ class Reads {
   [[nodiscard]] Report report() const;
 
  private:
-  // Shared because std::function copies the callback; each read runs once.
+  // Shared, because a sink that refuses a callback drops it. Each read runs once.
   using Waiting =
       std::shared_ptr<std::pair<execution::Query, std::unique_ptr<execution::QuerySink>>>;
   // Collects reads that arrive while the first one's thread is busy. They go to the Raft thread
