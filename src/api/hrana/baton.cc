@@ -6,6 +6,8 @@
 #include "common/base/base64.h"
 #include "common/base/protobuf_fields.h"
 #include "common/base/text.h"
+#include "common/sql/pragma.h"
+#include "common/sql/shape.h"
 #include "storage/sqlite/sql_text.h"
 
 namespace rqlite::hrana {
@@ -86,8 +88,8 @@ bool read_baton_field(protozero::pbf_reader& reader, std::int64_t& text_id, Stre
 }  // namespace
 
 bool defers_foreign_keys(std::string_view sql) {
-  return sqlite::first_keyword(sql) == sqlite::Keyword::kPragma && sqlite::shape_of(sql).single &&
-         equal_ignoring_case(sqlite::pragma_name(sql), "defer_foreign_keys") &&
+  return sql::first_keyword(sql) == sql::Keyword::kPragma && sql::shape_of(sql).single &&
+         equal_ignoring_case(sql::pragma_name(sql), "defer_foreign_keys") &&
          sqlite::may_change_session(sql);
 }
 

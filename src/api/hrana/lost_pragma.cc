@@ -6,8 +6,9 @@
 #include <utility>
 
 #include "common/base/text.h"
+#include "common/sql/pragma.h"
+#include "common/sql/shape.h"
 #include "common/sql/statements.h"
-#include "storage/sqlite/sql_text.h"
 
 namespace rqlite::hrana {
 namespace {
@@ -64,8 +65,8 @@ bool ends_with_foreign_keys_off(const Request& request,
   };
   bool is_off = false;
   const auto add = [&is_off](std::string_view statement) {
-    is_off = sqlite::first_keyword(statement) == sqlite::Keyword::kPragma &&
-             !sqlite::foreign_keys_set_by(statement).value_or(!is_off);
+    is_off = sql::first_keyword(statement) == sql::Keyword::kPragma &&
+             !sql::foreign_keys_set_by(statement).value_or(!is_off);
   };
   if (request.type == Request::Type::kSequence && mentions_foreign_keys(sql_of(request.text))) {
     sql::StatementReader reader(sql_of(request.text));

@@ -14,6 +14,7 @@
 #include "api/hrana/result_json.h"
 #include "common/sql/control.h"
 #include "common/sql/nesting.h"
+#include "common/sql/shape.h"
 #include "common/sql/statements.h"
 #include "storage/sqlite/sql_text.h"
 
@@ -207,7 +208,7 @@ class PipelineRun final : public std::enable_shared_from_this<PipelineRun> {
         SqlOrError sql = statement_of(request().text);
         if (auto* error = std::get_if<Error>(&sql)) return refuse(std::move(*error));
         const std::string_view statement = std::get<std::string_view>(sql);
-        result().is_explain = sqlite::first_keyword(statement) == sqlite::Keyword::kExplain;
+        result().is_explain = sql::first_keyword(statement) == sql::Keyword::kExplain;
         stream_.describe(statement, on_result());
         return true;
       }

@@ -6,7 +6,8 @@
 
 #include "common/sql/nesting.h"
 #include "common/sql/outline.h"
-#include "storage/sqlite/sql_text.h"
+#include "common/sql/pragma.h"
+#include "common/sql/shape.h"
 
 namespace rqlite::hrana {
 namespace {
@@ -93,7 +94,7 @@ std::optional<StepResult> Stream::execute_here(Control control, std::string_view
     if (begins) return done();
   }
   // A limited user's PRAGMA runs, and succeeds only if it changes nothing.
-  if (const std::optional<bool> foreign_keys = sqlite::foreign_keys_set_by(sql);
+  if (const std::optional<bool> foreign_keys = sql::foreign_keys_set_by(sql);
       foreign_keys && !client_.sender.is_limited()) {
     if (mode != Mode::kOpen) state_.session.foreign_keys = foreign_keys;
     // In a transaction, it applies only to DROP TABLE, from level 4 on. The branch and all members
@@ -164,7 +165,7 @@ void Stream::run(const Statement& statement, bool describes, Then then) {
          // As in SQLite, it lasts to the end of the next transaction, even one of one statement.
          if (step.ok() && defers_foreign_keys(sql) && database_.has_fourth_level()) {
            state_.deferral = sql;
-         } else if (!sql.empty() && sqlite::first_keyword(sql) != sqlite::Keyword::kPragma) {
+         } else if (!sql.empty() && sql::first_keyword(sql) != sql::Keyword::kPragma) {
            state_.deferral.clear();
          }
          then(std::move(step));
@@ -376,7 +377,7 @@ requests::Statements encode(const Client& client, std::span<const Stream::Statem
     }
     // EXPLAIN needs no values.
     if (arguments.empty() && !flags.describes &&
-        sqlite::first_keyword(sql) == sqlite::Keyword::kExplain) {
+        sql::first_keyword(sql) == sql::Keyword::kExplain) {
       const std::size_t count = std::min(sql::parameters_of(sql).highest, kParametersMax);
       for (std::size_t i = 0; i < count; i++) writer.add_value(Argument().view());
     }

@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "common/base/text.h"
+#include "common/sql/shape.h"
 #include "common/sql/statements.h"
 #include "storage/command/request.h"
 #include "storage/sqlite/sql_text.h"
@@ -45,7 +46,7 @@ bool may_read_connection(BytesView sql) {
 }
 
 RequestShape request_shape(BytesView request) {
-  using enum sqlite::Keyword;
+  using enum sql::Keyword;
   RequestShape shape;
   BytesView previous;
   std::size_t count = 0;
@@ -59,7 +60,7 @@ RequestShape request_shape(BytesView request) {
       changes_connection = sqlite::may_change_session(previous);
       sql::StatementReader statements(reader.sql());
       for (count = 0; const auto each = statements.next(); count++) {
-        const sqlite::Keyword first = sqlite::first_keyword(each->text);
+        const sql::Keyword first = sql::first_keyword(each->text);
         shape.controls_transactions |= first == kBegin || first == kCommit || first == kRollback ||
                                        first == kSavepoint || first == kRelease;
         changes_connection |= sql::temporary_object_of(each->text).has_value();

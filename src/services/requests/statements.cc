@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "common/base/result.h"
+#include "common/sql/shape.h"
 #include "storage/sqlite/copy_target.h"
 #include "storage/sqlite/sql_text.h"
 
@@ -56,7 +57,7 @@ void StatementsWriter::begin_statement(BytesView sql) {
     sqlite::CheckedText checked = sqlite::check_text(sql);
     std::ranges::move(checked.copies, std::back_inserter(written_.copies));
     if (checked.forbidden && written_.forbidden.empty()) written_.forbidden = *checked.forbidden;
-    const BytesView shorter = sqlite::without_empty_end(sql);
+    const BytesView shorter = sql::without_empty_end(sql);
     if (texts_ == Texts::kToRun && (shorter.size() != sql.size() || checked.has_settings)) {
       to_run_ = shorter;
       if (checked.has_settings) sqlite::take_out_settings(to_run_);

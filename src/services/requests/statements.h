@@ -21,7 +21,7 @@ struct Statements {
 };
 
 // Whether to change statements so that they run as their authors intend, or to keep them as sent.
-// See without_empty_end() and take_out_settings() in sqlite/sql_text.h. kAfterSession is
+// See sql::without_empty_end() and sqlite::take_out_settings(). kAfterSession is
 // kToRun for texts of which the first is not a statement, but a session (command/session.h).
 enum class Texts { kToRun, kAsSent, kAfterSession };
 

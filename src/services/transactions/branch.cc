@@ -13,6 +13,7 @@
 #include "common/base/check.h"
 #include "common/base/file_system.h"
 #include "common/sql/control.h"
+#include "common/sql/shape.h"
 #include "common/sql/statements.h"
 #include "services/transactions/memory_scope.h"
 #include "storage/execution/replay.h"
@@ -58,7 +59,7 @@ void hide_ignored_pragmas(BytesView request, command::RequestResult& result) {
   for (auto each = result.statements.begin();
        each != result.statements.end() && reader.next_sql();) {
     if (reader.sql().empty()) continue;  // it has no result
-    if (sqlite::first_keyword(reader.sql()) == sqlite::Keyword::kPragma) hide_ignored_pragma(*each);
+    if (sql::first_keyword(reader.sql()) == sql::Keyword::kPragma) hide_ignored_pragma(*each);
     ++each;
   }
 }
@@ -317,7 +318,7 @@ std::optional<Status> Branch::run_if_short(BytesView request, Record& record,
   // First, so that the program that is judged here is the one that runs.
   writer_->cache().forget_prepared_unless(connection().compile_stamp());
   const sqlite::StatementCache::Entry* cached = writer_->cache().find(reader.sql());
-  if (cached == nullptr || cached->shape.first != sqlite::Keyword::kOther ||
+  if (cached == nullptr || cached->shape.first != sql::Keyword::kOther ||
       !cached->statement.has_value() || !cached->statement.has_short_steps() ||
       cached->length.is_long()) {
     return std::nullopt;
@@ -411,13 +412,12 @@ Status Branch::run_statement(const RequestReader& reader, Record& record,
   // What differs between members must never decide whether they commit.
   const Result<bool> is_local = is_suspect ? has_local_result(reader.sql()) : Result<bool>(false);
   if (!is_local.ok()) return is_local.error();
-  const sqlite::SqlShape shape = sqlite::shape_of(reader.sql());
+  const sql::Shape shape = sql::shape_of(reader.sql());
   if (*is_local) hide_ignored_pragma(result);
   // Only a single read certainly has no effect on later statements.
   if (*is_local && shape.single && !changes_setting) return {};
   if (!*is_local) trace.digest = execution::digest_of(result);
-  trace.only_reads =
-      runner.ran_as_query() && shape.single && shape.first == sqlite::Keyword::kOther;
+  trace.only_reads = runner.ran_as_query() && shape.single && shape.first == sql::Keyword::kOther;
   record.add(reader, trace);
   return {};
 }
@@ -437,8 +437,8 @@ Status Branch::check_meter(const StatementResult& result, Record& record) {
 
 Status Branch::note_dropped_tables(BytesView sql) {
   if (!connection().authorizer().schema_changed()) return {};
-  const sqlite::SqlShape shape = sqlite::shape_of(sql);
-  if (shape.single && shape.first != sqlite::Keyword::kDefinition) return {};
+  const sql::Shape shape = sql::shape_of(sql);
+  if (shape.single && shape.first != sql::Keyword::kDefinition) return {};
   const sqlite::Error error = tables_.forget_dropped(writer_->connection());
   return error.ok() ? Status() : why_ended(error.fault, error.text);
 }
@@ -457,7 +457,7 @@ Result<bool> Branch::has_local_result(BytesView sql) {
   std::string_view last;
   sql::StatementReader reader(sql);
   while (const auto next = reader.next()) last = next->text;
-  if (sqlite::is_answered_when_prepared(sqlite::first_keyword(last))) {
+  if (sqlite::is_answered_when_prepared(sql::first_keyword(last))) {
     return sqlite::ends_with_local_report(last);
   }
   // It is no PRAGMA, so preparing it again has no effect.

@@ -4,12 +4,14 @@
 #include <bit>
 #include <chrono>
 
+#include "common/sql/shape.h"
 #include "storage/command/command.h"
 #include "storage/execution/description.h"
 #include "storage/execution/slowest_statements.h"
 #include "storage/execution/statement_runner.h"
 #include "storage/execution/user_scope.h"
 #include "storage/sqlite/allocation_guard.h"
+#include "storage/sqlite/sql_text.h"
 
 namespace rqlite::execution {
 
@@ -255,8 +257,8 @@ Error QueryRunner::run_text(BytesView sql, const std::vector<command::Parameter>
   std::string_view rest = sql;
   while (true) {
     const std::string_view before = rest;
-    const sqlite::Keyword keyword = sqlite::first_keyword(before);
-    if (is_answered_when_prepared(keyword)) {
+    const sql::Keyword keyword = sql::first_keyword(before);
+    if (sqlite::is_answered_when_prepared(keyword)) {
       error = connection_.refresh_schema();
       if (!error.ok()) return error;
     }
@@ -281,15 +283,15 @@ bool QueryRunner::is_too_large(std::span<const sqlite::ValueView> row) {
   return bytes_ > *bytes_max_;
 }
 
-Error QueryRunner::run_last(Statement& statement, sqlite::Keyword keyword,
-                            command::RequestFlags flags, QuerySink& sink) {
+Error QueryRunner::run_last(Statement& statement, sql::Keyword keyword, command::RequestFlags flags,
+                            QuerySink& sink) {
   // A read-only connection rejects writes itself, and more precisely than SQLite's test for
   // statements, which also reports harmless ones as writes: a DROP TABLE IF EXISTS without a table,
   // or the EXPLAIN of an INSERT. Only VACUUM INTO would create a file.
-  if (keyword == sqlite::Keyword::kVacuum || keyword == sqlite::Keyword::kVacuumInto)
+  if (keyword == sql::Keyword::kVacuum || keyword == sql::Keyword::kVacuumInto)
     return {Fault::kReadOnly, kWouldWrite};
   if (writes_ == Writes::kRefused && !statement.is_read_only() &&
-      keyword != sqlite::Keyword::kExplain) {
+      keyword != sql::Keyword::kExplain) {
     return {Fault::kStatement, kWouldWrite};
   }
   Error error;

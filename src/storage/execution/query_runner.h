@@ -6,6 +6,7 @@
 
 #include "common/base/clock.h"
 #include "common/base/memory_budget.h"
+#include "common/sql/shape.h"
 #include "storage/command/request.h"
 #include "storage/execution/database_counts.h"
 #include "storage/execution/query.h"
@@ -63,7 +64,7 @@ class QueryRunner {
   bool reserve(std::size_t bytes);
   // Adds the row to the result of a read that must be small.
   bool is_too_large(std::span<const sqlite::ValueView> row);
-  sqlite::Error run_last(sqlite::Statement& statement, sqlite::Keyword keyword,
+  sqlite::Error run_last(sqlite::Statement& statement, sql::Keyword keyword,
                          command::RequestFlags flags, QuerySink& sink);
 
   sqlite::Connection& connection_;

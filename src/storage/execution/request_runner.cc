@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "common/base/log.h"
+#include "common/sql/shape.h"
 #include "storage/execution/replay.h"
 #include "storage/execution/user_scope.h"
 #include "storage/sqlite/missing_extension.h"
@@ -41,12 +42,12 @@ std::uint64_t steps_for_replay(std::uint64_t branch_steps) {
 // PRAGMA foreign_keys outlives its request only as a statement of its own, not inside a longer text
 // such as a dump.
 bool is_lone_pragma(BytesView sql) {
-  const sqlite::SqlShape shape = sqlite::shape_of(sql);
-  return shape.single && shape.first == sqlite::Keyword::kPragma;
+  const sql::Shape shape = sql::shape_of(sql);
+  return shape.single && shape.first == sql::Keyword::kPragma;
 }
 
-bool is_about_savepoint(sqlite::SqlShape shape) {
-  using enum sqlite::Keyword;
+bool is_about_savepoint(sql::Shape shape) {
+  using enum sql::Keyword;
   return shape.single &&
          (shape.first == kSavepoint || shape.first == kRelease || shape.first == kRollback);
 }
@@ -137,14 +138,14 @@ bool RequestRunner::can_run_inside(BytesView request, bool beside_others) {
     if (last != nullptr && reader.sql().data() == last) continue;
     last = reader.sql().data();
     const sqlite::StatementCache::Entry* entry = writer_.cache().find(reader.sql());
-    const sqlite::SqlShape shape = entry != nullptr ? entry->shape : sqlite::shape_of(reader.sql());
+    const sql::Shape shape = entry != nullptr ? entry->shape : sql::shape_of(reader.sql());
     // A replayed request cannot end its transaction with a savepoint.
     if (!beside_others && reader.flags().replayed && is_about_savepoint(shape)) continue;
     if (!sqlite::is_groupable(shape)) return false;
     if (!beside_others) continue;
     // After a schema change, later requests of the group would be planned differently than on a
     // member that has just started.
-    if (shape.first == sqlite::Keyword::kDefinition) return false;
+    if (shape.first == sql::Keyword::kDefinition) return false;
     if (entry != nullptr && entry->writes_virtual_table) return false;
   }
   return true;

@@ -13,6 +13,7 @@
 #include "common/base/file_system.h"
 #include "common/base/log.h"
 #include "common/base/text.h"
+#include "common/sql/shape.h"
 #include "storage/execution/query_runner.h"
 #include "storage/execution/slowest_statements.h"
 #include "storage/sqlite/allocation_guard.h"
@@ -218,18 +219,18 @@ void describe_columns(const Statement& statement, bool first_row, command::Reque
 StatementKind kind_of_first(sqlite::Connection& connection, sqlite::StatementCache* cache,
                             BytesView sql, Error& error) {
   sqlite::StatementCache::Entry* cached = cache == nullptr ? nullptr : cache->find(sql);
-  const sqlite::SqlShape shape = cached != nullptr ? cached->shape : sqlite::shape_of(sql);
+  const sql::Shape shape = cached != nullptr ? cached->shape : sql::shape_of(sql);
   auto kind_of = [&](const Statement& first) {
     if (!error.ok()) return StatementKind::kNone;
     // SQLite's test looks at the explained statement, but EXPLAIN itself never changes anything.
-    if (!first.has_value() || shape.first == sqlite::Keyword::kExplain) return StatementKind::kRead;
+    if (!first.has_value() || shape.first == sql::Keyword::kExplain) return StatementKind::kRead;
     const bool has_columns = first.column_count() > 0;
     if (!first.is_read_only()) {
       return has_columns ? StatementKind::kReturningWrite : StatementKind::kWrite;
     }
     // SQLite's test also reports a DROP IF EXISTS without a target as a read.
-    const bool reads = has_columns || (shape.first != sqlite::Keyword::kOther &&
-                                       shape.first != sqlite::Keyword::kDefinition);
+    const bool reads = has_columns || (shape.first != sql::Keyword::kOther &&
+                                       shape.first != sql::Keyword::kDefinition);
     return reads ? StatementKind::kRead : StatementKind::kWrite;
   };
   if (cached != nullptr && shape.single) {
@@ -301,7 +302,7 @@ Error StatementRunner::run_unified(BytesView sql, const std::vector<Parameter>& 
   const bool was_prepared = cached != nullptr && cached->statement.has_value();
   const bool autocommit = connection_.is_autocommit();
   Error error;
-  if (cached == nullptr && sqlite::first_keyword(sql) == sqlite::Keyword::kOptimize) {
+  if (cached == nullptr && sql::first_keyword(sql) == sql::Keyword::kOptimize) {
     error = forget_used_tables();
     if (!error.ok()) return error;
   }
@@ -372,8 +373,8 @@ Error StatementRunner::run_uncached(BytesView sql, std::span<const Parameter> pa
   std::string_view rest = sql;
   while (!rest.empty()) {
     const std::string_view before = rest;
-    const sqlite::Keyword keyword = sqlite::first_keyword(rest);
-    if (keyword == sqlite::Keyword::kOptimize) error = forget_used_tables();
+    const sql::Keyword keyword = sql::first_keyword(rest);
+    if (keyword == sql::Keyword::kOptimize) error = forget_used_tables();
     if (!error.ok()) return error;
     Statement statement = connection_.prepare(rest, false, error);
     if (!error.ok()) return error;
@@ -434,24 +435,23 @@ bool StatementRunner::take_virtual_table_written() {
   return std::exchange(virtual_table_written_, false) || uncached;
 }
 
-Error StatementRunner::run_one(Statement& statement, sqlite::Keyword keyword,
+Error StatementRunner::run_one(Statement& statement, sql::Keyword keyword,
                                std::span<const Parameter> parameters, std::size_t& used,
                                StatementResult& result) {
   Error error = flags_.native ? bind_exactly(statement, parameters)
                               : bind_parameters(statement, parameters, used, Shortage::kTellsAll);
-  if (!error.ok() || (skips_copies_ && keyword == sqlite::Keyword::kVacuumInto)) return error;
-  const bool copies = keyword == sqlite::Keyword::kVacuumInto && connection_.is_autocommit();
+  if (!error.ok() || (skips_copies_ && keyword == sql::Keyword::kVacuumInto)) return error;
+  const bool copies = keyword == sql::Keyword::kVacuumInto && connection_.is_autocommit();
   // VACUUM attaches a file, which is forbidden to all other statements.
-  const bool vacuums =
-      keyword == sqlite::Keyword::kVacuum || keyword == sqlite::Keyword::kVacuumInto;
+  const bool vacuums = keyword == sql::Keyword::kVacuum || keyword == sql::Keyword::kVacuumInto;
   if (vacuums) connection_.authorizer().rules().allows_vacuum = true;
   const std::int64_t rowid = vacuums ? connection_.last_insert_rowid() : 0;
   if (copies) {
     const Status may = sqlite::check_copy_here(statement.sql(), connection_.path());
     if (!may.ok()) error = {Fault::kStatement, may.text(), false, sqlite::kGenericError};
   }
-  connection_.meter().begin_statement(keyword == sqlite::Keyword::kBegin ||
-                                      keyword == sqlite::Keyword::kSavepoint);
+  connection_.meter().begin_statement(keyword == sql::Keyword::kBegin ||
+                                      keyword == sql::Keyword::kSavepoint);
   const sqlite::Connection::LocalScope scope(connection_);
   // Step before asking about the result: the first step may prepare the statement again.
   const Statement::Step first = error.ok() ? statement.step(error) : Statement::Step::kError;
@@ -469,7 +469,7 @@ Error StatementRunner::run_one(Statement& statement, sqlite::Keyword keyword,
     result.is_local = true;
   }
   was_local_ = scope.is_local() || result.is_local;
-  const bool changes_rows = keyword == sqlite::Keyword::kOther && !statement.is_read_only();
+  const bool changes_rows = keyword == sql::Keyword::kOther && !statement.is_read_only();
   const bool is_exact = flags_.native || flags_.script;
   const bool returning = first != Statement::Step::kError && statement.column_count() > 0 &&
                          (changes_rows || is_exact);
@@ -488,7 +488,7 @@ Error StatementRunner::run_one(Statement& statement, sqlite::Keyword keyword,
   }
   half_done_ = half_done_ || (error.fault == Fault::kStatement && !error.is_constraint &&
                               !statement.is_read_only());
-  if (error.ok() && keyword == sqlite::Keyword::kDefinition && schema_log_ != nullptr) {
+  if (error.ok() && keyword == sql::Keyword::kDefinition && schema_log_ != nullptr) {
     if (const auto version = statement.new_schema_version())
       schema_log_->note(statement.sql(), *version);
   }

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/sql/shape.h"
 #include "storage/command/request.h"
 #include "storage/command/result.h"
 #include "storage/execution/schema_log.h"
@@ -98,7 +99,7 @@ class StatementRunner {
                            command::StatementResult& result);
   sqlite::Error run_uncached(BytesView sql, std::span<const command::Parameter> parameters,
                              command::StatementResult& result);
-  sqlite::Error run_one(sqlite::Statement& statement, sqlite::Keyword keyword,
+  sqlite::Error run_one(sqlite::Statement& statement, sql::Keyword keyword,
                         std::span<const command::Parameter> parameters, std::size_t& used,
                         command::StatementResult& result);
   sqlite::Error collect_rows(sqlite::Statement& statement, command::StatementResult& result);

@@ -7,6 +7,7 @@
 #include <initializer_list>
 
 #include "common/base/text.h"
+#include "common/sql/shape.h"
 #include "storage/sqlite/amalgamation/rights.h"
 #include "storage/sqlite/sql_text.h"
 
@@ -135,11 +136,11 @@ std::string denial_of_action(const UserLimits& limits, int action, const char* f
 }
 
 std::string denial_of_statement(std::string_view sql) {
-  switch (first_keyword(sql)) {
-    case Keyword::kVacuum:
-    case Keyword::kVacuumInto:
+  switch (sql::first_keyword(sql)) {
+    case sql::Keyword::kVacuum:
+    case sql::Keyword::kVacuumInto:
       return limited_user_cannot("run VACUUM");
-    case Keyword::kDefinition:
+    case sql::Keyword::kDefinition:
       return limited_user_cannot("change the schema");
     default:
       return "";

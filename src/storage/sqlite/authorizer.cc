@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "common/base/text.h"
+#include "common/sql/shape.h"
 #include "storage/sqlite/access_check.h"
 #include "storage/sqlite/sql_text.h"
 #include "storage/sqlite/write_summary.h"
@@ -102,12 +103,12 @@ bool is_nested_in(sqlite3_stmt* stepping) {
   if (stepping == nullptr) return false;
   // On the first step of a statement, SQLite may prepare it again. Statements that control
   // transactions call no functions.
-  switch (shape_of(sqlite3_sql(stepping)).first) {
-    case Keyword::kBegin:
-    case Keyword::kCommit:
-    case Keyword::kRollback:
-    case Keyword::kSavepoint:
-    case Keyword::kRelease:
+  switch (sql::shape_of(sqlite3_sql(stepping)).first) {
+    case sql::Keyword::kBegin:
+    case sql::Keyword::kCommit:
+    case sql::Keyword::kRollback:
+    case sql::Keyword::kSavepoint:
+    case sql::Keyword::kRelease:
       return false;
     default:
       return true;

@@ -10,6 +10,7 @@
 #include "common/base/check.h"
 #include "common/base/memory_limit.h"
 #include "common/base/text.h"
+#include "common/sql/shape.h"
 #include "storage/sqlite/access_check.h"
 #include "storage/sqlite/entry_vfs.h"
 #include "storage/sqlite/limited_change.h"
@@ -70,10 +71,10 @@ Connection* self(sqlite3_context* context) {
 
 // Whether the statement changes nothing that members share, and its work may differ between them.
 bool is_local(const Statement& statement, bool reads_local) {
-  const Keyword keyword = first_keyword(statement.sql());
-  if (keyword == Keyword::kVacuumInto) return true;
+  const sql::Keyword keyword = sql::first_keyword(statement.sql());
+  if (keyword == sql::Keyword::kVacuumInto) return true;
   if (!statement.is_read_only()) return false;
-  return reads_local || ((keyword == Keyword::kPragma || keyword == Keyword::kExplain) &&
+  return reads_local || ((keyword == sql::Keyword::kPragma || keyword == sql::Keyword::kExplain) &&
                          statement.column_count() > 0 && ends_with_local_report(statement.sql()));
 }
 

@@ -8,9 +8,9 @@
 
 #include "common/base/text.h"
 #include "common/sql/scanner.h"
+#include "common/sql/shape.h"
 #include "common/sql/statements.h"
 #include "storage/sqlite/connection.h"
-#include "storage/sqlite/sql_text.h"
 #include "storage/sqlite/sql_writer.h"
 
 // In src/storage/sqlite/amalgamation/sqlite.c.
@@ -180,7 +180,7 @@ Error Connection::run_setup(std::string_view sql) {
     while (statement.has_value() && statement.step(error) == Statement::Step::kRow) {
     }
     // Such a PRAGMA also failed when the client sent it, or it has stored its value then.
-    const bool is_pragma = first_keyword(next->text) == Keyword::kPragma;
+    const bool is_pragma = sql::first_keyword(next->text) == sql::Keyword::kPragma;
     if (is_pragma && error.fault == Fault::kStatement && meter_->excess().ok()) error = {};
     if (error.ok() && !is_autocommit()) error = {Fault::kStatement, "it begins a transaction"};
   }

@@ -6,6 +6,8 @@
 #include <memory>
 
 #include "common/base/text.h"
+#include "common/sql/pragma.h"
+#include "common/sql/shape.h"
 #include "common/sql/statements.h"
 #include "storage/sqlite/connection.h"
 #include "storage/sqlite/dump.h"
@@ -92,29 +94,29 @@ void wrap_in_transaction(std::string& sql) {
   std::size_t statements = 0;
   bool setting_behind = false;
   while (const auto statement = reader.next()) {
-    switch (first_keyword(statement->text)) {
-      case Keyword::kPragma:
+    switch (sql::first_keyword(statement->text)) {
+      case sql::Keyword::kPragma:
         // The PRAGMA that has no effect in a transaction.
-        if (equal_ignoring_case(pragma_name(statement->text), "foreign_keys")) {
+        if (equal_ignoring_case(sql::pragma_name(statement->text), "foreign_keys")) {
           setting_behind = begin.has_value();
           continue;
         }
         break;
-      case Keyword::kBegin:
-      case Keyword::kCommit:
-      case Keyword::kRollback:
-      case Keyword::kSavepoint:
-      case Keyword::kRelease:
-      case Keyword::kAttach:
-      case Keyword::kDetach:
-      case Keyword::kVacuum:
-      case Keyword::kVacuumInto:
+      case sql::Keyword::kBegin:
+      case sql::Keyword::kCommit:
+      case sql::Keyword::kRollback:
+      case sql::Keyword::kSavepoint:
+      case sql::Keyword::kRelease:
+      case sql::Keyword::kAttach:
+      case sql::Keyword::kDetach:
+      case sql::Keyword::kVacuum:
+      case sql::Keyword::kVacuumInto:
         return;
-      case Keyword::kNone:
-      case Keyword::kOptimize:
-      case Keyword::kExplain:
-      case Keyword::kDefinition:
-      case Keyword::kOther:
+      case sql::Keyword::kNone:
+      case sql::Keyword::kOptimize:
+      case sql::Keyword::kExplain:
+      case sql::Keyword::kDefinition:
+      case sql::Keyword::kOther:
         break;
     }
     if (setting_behind) return;  // the setting is meant for the statements after it
@@ -156,8 +158,8 @@ bool writes_schema(std::string_view sql) {
   if (sql.find(kWritableSchema) == std::string_view::npos) return false;  // as the shell spells it
   sql::StatementReader reader(sql);
   while (const auto statement = reader.next()) {
-    if (first_keyword(statement->text) == Keyword::kPragma &&
-        equal_ignoring_case(pragma_name(statement->text), kWritableSchema)) {
+    if (sql::first_keyword(statement->text) == sql::Keyword::kPragma &&
+        equal_ignoring_case(sql::pragma_name(statement->text), kWritableSchema)) {
       return true;
     }
   }

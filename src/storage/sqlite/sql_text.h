@@ -5,53 +5,21 @@
 #include <string_view>
 #include <vector>
 
+#include "common/sql/shape.h"
+
 namespace rqlite::sqlite {
 
 class Connection;
 
-// What can be learned from an SQL text without parsing it: by SQLite's lexical rules for blanks,
-// comments, strings and quoted names, and from the first words of each statement. The prepared
-// statement tells everything else.
-
-// The kind of a statement by its first words.
-enum class Keyword {
-  kNone,  // an empty statement: blanks and comments only
-  kBegin,
-  kCommit,  // and END
-  kRollback,
-  kSavepoint,
-  kRelease,
-  kPragma,
-  kOptimize,  // PRAGMA optimize
-  kAttach,
-  kDetach,
-  kVacuum,
-  kVacuumInto,  // into another file
-  kExplain,
-  kDefinition,  // CREATE, DROP, ALTER, REINDEX or ANALYZE
-  kOther,
-};
-
-// The kind of the first statement of `sql`. Reads only its first words.
-Keyword first_keyword(std::string_view sql);
-
-struct SqlShape {
-  Keyword first = Keyword::kNone;
-  // At most one statement, followed only by white space: a comment after its `;` counts as an empty
-  // statement, whose result is that of the text. If a `;` is not a separator (in the body of a
-  // trigger), this may be false for a single statement. It is never true for several.
-  bool single = true;
-};
-
-SqlShape shape_of(std::string_view sql);
+// The server's rules for SQL texts that it has not prepared yet.
 
 // Whether all of `sql` may share a transaction with other requests: it is a single statement that
 // neither controls transactions nor behaves differently, or changes its connection, inside one.
-bool is_groupable(SqlShape shape);
+bool is_groupable(sql::Shape shape);
 
 // Whether the result of such a statement may be fixed when it is prepared: EXPLAIN and PRAGMA use
 // the schema as the connection knows it then, and do not check it again when they run.
-bool is_answered_when_prepared(Keyword first);
+bool is_answered_when_prepared(sql::Keyword first);
 
 // Why no statement with this text may run, or nullopt: a PRAGMA reserved for the server
 // ("disallowed pragma"), or an ATTACH ("disallowed attach"). Checks every statement in the text.
@@ -68,21 +36,10 @@ struct CheckedText {
 };
 CheckedText check_text(std::string_view sql);
 
-// Returns `sql` without the comments and empty statements after its last statement, which would
-// count as statements with an empty result.
-std::string_view without_empty_end(std::string_view sql);
-
 // Removes the values from PRAGMAs that applications send at start but that only the server may set,
 // such as `journal_size_limit`. They then return the current value. Returns false if there are
 // none.
 bool take_out_settings(std::string& sql);
-
-// The name of the PRAGMA at the start of `sql`, as written but without quotes. Precondition: the
-// first keyword is kPragma or kOptimize.
-std::string pragma_name(std::string_view sql);
-
-// The value that the statement gives to PRAGMA foreign_keys; nullopt if it is another statement.
-std::optional<bool> foreign_keys_set_by(std::string_view statement);
 
 // Whether a statement of `sql` is a PRAGMA that may change a setting of its connection.
 bool may_change_session(std::string_view sql);

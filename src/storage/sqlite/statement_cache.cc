@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "common/sql/shape.h"
+
 namespace rqlite::sqlite {
 
 void RunLength::note_run(bool was_long) {
@@ -23,7 +25,7 @@ StatementCache::Entry* StatementCache::find_or_add(std::string_view sql) {
     return trim();
   }
   if (sql.size() > limits_.sql_bytes_max) return nullptr;
-  const SqlShape shape = shape_of(sql);
+  const sql::Shape shape = sql::shape_of(sql);
   if (is_answered_when_prepared(shape.first)) return nullptr;
   entries_.push_front({std::string(sql), shape, Statement(), false, {}});
   Entry& added = entries_.front();

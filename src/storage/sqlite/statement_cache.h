@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "common/base/bytes.h"
-#include "storage/sqlite/sql_text.h"
+#include "common/sql/shape.h"
 #include "storage/sqlite/statement.h"
 
 namespace rqlite::sqlite {
@@ -51,7 +51,7 @@ class StatementCache {
   // and again after it was removed because it failed.
   struct Entry {
     std::string sql;
-    SqlShape shape;
+    sql::Shape shape;
     Statement statement;
     bool writes_virtual_table = false;  // known after the first run
     RunLength length;

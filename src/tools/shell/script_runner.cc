@@ -6,6 +6,8 @@
 #include <utility>
 
 #include "common/base/text.h"
+#include "common/sql/pragma.h"
+#include "common/sql/shape.h"
 #include "common/sql/statements.h"
 #include "common/sql/table_statements.h"
 #include "storage/sqlite/error.h"
@@ -89,8 +91,8 @@ Status ScriptRunner::check_drop(const sql::TableName& table, const Peek& peek) {
   ScriptClient::Texts before;
   std::optional<bool> foreign_keys;
   for (const Statement& each : waiting_) {
-    if (sqlite::first_keyword(each.sql) != sqlite::Keyword::kVacuumInto) before.push_back(each.sql);
-    const std::optional<bool> set = sqlite::foreign_keys_set_by(each.sql);
+    if (sql::first_keyword(each.sql) != sql::Keyword::kVacuumInto) before.push_back(each.sql);
+    const std::optional<bool> set = sql::foreign_keys_set_by(each.sql);
     if (set && !each.is_in_transaction) foreign_keys = set;
   }
   const DropGuard::Ask ask = [&](const std::vector<std::string>& queries) {
@@ -303,7 +305,7 @@ void ScriptRunner::send_held_units(Mode mode) {
   if (!holds_units_ || (whole_ == tried_ && !is_last) || !may_go_on(/*changes_data=*/true)) return;
   // No undo removes a copy, and since only some members may fail to make it, that ends no request.
   for (std::size_t i = 0; i < whole_; i++) {
-    if (sqlite::first_keyword(waiting_[i].sql) != sqlite::Keyword::kVacuumInto) continue;
+    if (sql::first_keyword(waiting_[i].sql) != sql::Keyword::kVacuumInto) continue;
     if (!is_last) return;
     if (has_change(i + 1, whole_))
       return stop_at(waiting_[i].place, "no change may follow this VACUUM INTO");
@@ -440,7 +442,7 @@ Status ScriptRunner::check_plain(std::size_t index, std::size_t unit_end) {
   }
   if (statement.is_in_transaction) return {};
   // With .forcewrites, the setting is one for the whole cluster.
-  if (settings_.forcewrites || sqlite::foreign_keys_set_by(statement.sql).value_or(true)) return {};
+  if (settings_.forcewrites || sql::foreign_keys_set_by(statement.sql).value_or(true)) return {};
   const Result<std::vector<std::string>> now = client_.ask({"PRAGMA foreign_keys"});
   const bool are_off = now.ok() && *now == std::vector<std::string>{"0"};
   return are_off ? Status() : invalid("foreign keys would stay on. To switch them off, " + why);

@@ -3,7 +3,9 @@
 #include <string>
 
 #include "common/base/text.h"
+#include "common/sql/pragma.h"
 #include "common/sql/scanner.h"
+#include "common/sql/shape.h"
 #include "common/sql/statements.h"
 #include "storage/sqlite/sql_text.h"
 
@@ -25,12 +27,12 @@ bool sets_up_session(std::string_view statement) {
 }
 
 bool protects_rows(std::string_view statement) {
-  return sets_up_session(statement) || sqlite::foreign_keys_set_by(statement).has_value() ||
-         sqlite::first_keyword(statement) == sqlite::Keyword::kAttach;
+  return sets_up_session(statement) || sql::foreign_keys_set_by(statement).has_value() ||
+         sql::first_keyword(statement) == sql::Keyword::kAttach;
 }
 
 bool may_be_refused(std::string_view statement) {
-  return sqlite::first_keyword(statement) == sqlite::Keyword::kVacuumInto ||
+  return sql::first_keyword(statement) == sql::Keyword::kVacuumInto ||
          sqlite::forbidden(statement).has_value();
 }
 
@@ -39,7 +41,7 @@ bool is_dispensable(std::string_view statement) {
   if (first != "pragma") {
     return first.empty() || first == "select" || first == "values" || first == "explain";
   }
-  const std::string name = to_lower(sqlite::pragma_name(statement));
+  const std::string name = to_lower(sql::pragma_name(statement));
   return sqlite::forbidden(statement) && name != "query_only" && name != "writable_schema";
 }
 

@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "common/sql/shape.h"
 #include "storage/sqlite/connection.h"
 #include "storage/sqlite/entry_vfs.h"
 #include "storage/sqlite/statement_cache.h"
@@ -210,7 +211,7 @@ TEST_F(StatementCacheTest, TextsThatDifferAreDifferent) {
 }
 
 TEST_F(StatementCacheTest, KnowsTheShapeOfItsTexts) {
-  EXPECT_EQ(cache_.find("SAVEPOINT s")->shape.first, Keyword::kSavepoint);
+  EXPECT_EQ(cache_.find("SAVEPOINT s")->shape.first, sql::Keyword::kSavepoint);
   EXPECT_FALSE(cache_.find("SELECT 1; SELECT 2")->shape.single);
 }
 
