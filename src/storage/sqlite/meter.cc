@@ -97,7 +97,6 @@ void Meter::start(const Budget& budget) {
   counters_.disk_bytes = 0;
   counters_.main = {};
   counters_.temporary = {};
-  counters_.gaps = {};
   counters_.disk_bytes_peak = 0;
   counters_.rewritten_bytes = 0;
   counters_.rewritten_bytes_max = estimate_of(budget.rewritten_bytes);
@@ -163,7 +162,7 @@ std::uint64_t Meter::steps_used() const {
 }
 
 std::int64_t Meter::growth() const {
-  return counters_.growth + rqlite_gap_bytes(&counters_.gaps, counters_.growth);
+  return counters_.growth + rqlite_gap_bytes(&counters_.main.gaps, counters_.growth);
 }
 
 Meter::Limit Meter::exceeded() const {

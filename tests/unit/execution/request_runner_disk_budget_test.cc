@@ -235,6 +235,23 @@ TEST_P(DiskBudgetTest, DeletingOldRowsCancelsNoGaps) {
   EXPECT_THAT(error_of("DELETE FROM t", {.disk_bytes = 1'000'000}), HasSubstr("the gaps"));
 }
 
+TEST_P(DiskBudgetTest, GapsCountInTheirOwnFile) {
+  const std::string fills_and_empties =
+      "INSERT INTO t SELECT zeroblob(1000) FROM n LIMIT 300; DELETE FROM t";
+  std::string leaves_gaps = "CREATE TEMP TABLE u(a)";
+  for (int id = 1; id <= 70; id++) {
+    leaves_gaps += "; INSERT INTO u VALUES(zeroblob(4000)); UPDATE u SET a = 1 WHERE rowid = " +
+                   std::to_string(id);
+  }
+  const auto last_error_of = [this](std::vector<std::string> sql) {
+    const std::int64_t growth = machine_.machine().extent().growth;
+    return errors({{.sql = std::move(sql), .growth = growth}}).back();
+  };
+  EXPECT_EQ(last_error_of({fills_and_empties}), "");
+  EXPECT_EQ(last_error_of({leaves_gaps}), "");
+  EXPECT_THAT(last_error_of({fills_and_empties, leaves_gaps}), HasSubstr("the gaps"));
+}
+
 TEST_P(DiskBudgetTest, GapsAreTakenFromLaterRequests) {
   const char* insert = "INSERT INTO t SELECT zeroblob(1000) FROM n LIMIT 1600";
   const TestRequest thins = {.sql = {insert, "UPDATE t SET a = 1"}, .transaction = true};

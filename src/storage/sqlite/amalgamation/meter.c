@@ -57,7 +57,7 @@ static struct RqliteDiskMark open_savepoint(struct sqlite3 *);
 static void return_to(struct sqlite3 *, struct RqliteDiskMark);
 static int64_t argument_bytes(const struct sqlite3_context *);
 static int64_t result_bytes(const struct sqlite3_context *);
-static int64_t database_bytes(const struct RqliteMeter *);
+static struct RqliteFileSpace *space_of(struct BtShared *);
 static int charge_row(struct BtShared *, int is_table, int64_t payload_bytes);
 static int refund_row(const struct MemPage *, int64_t payload_bytes);
 static void note_gap(const struct MemPage *, int64_t charged_before, int64_t old_bytes, int64_t new_bytes);
@@ -355,23 +355,19 @@ static struct RqliteFileSpace *space_of(BtShared *file) {
 // Only the main and the temporary database have a WAL or a journal.
 static int is_database(BtShared *file) { return space_of(file) != &file->space; }
 
-static int64_t database_bytes(const struct RqliteMeter *meter) { return meter->main.bytes + meter->temporary.bytes; }
-
 // The gaps that can still exist between rows of that count. SQLite merges a page that a delete leaves less than a
 // third full, and the count already allows for half. It never merges a page whose rows have only become smaller.
 int64_t rqlite_gap_bytes(const struct RqliteGaps *gaps, int64_t row_bytes) {
   return MIN(gaps->shrunk_bytes + MIN(gaps->deleted_bytes, MAX(row_bytes, 0) / 2), gaps->bytes_max);
 }
 
-static int64_t gap_bytes(const struct RqliteMeter *meter) { return rqlite_gap_bytes(&meter->gaps, database_bytes(meter)); }
+static int64_t gap_bytes(const struct RqliteFileSpace *space) { return rqlite_gap_bytes(&space->gaps, space->bytes); }
 
-// What deleted rows have left to later rows of a file. Negative until raise_peak() has seen the newest ones.
-static int64_t spare_bytes(const struct RqliteMeter *meter, const struct RqliteFileSpace *space) {
-  return space->peak - space->bytes - (space == &meter->main ? gap_bytes(meter) : 0);
-}
+static int64_t used_bytes(const struct RqliteFileSpace *space) { return space->bytes + gap_bytes(space); }
 
+// Call it whenever a file may use more.
 static void raise_peak(struct RqliteMeter *meter, struct RqliteFileSpace *space) {
-  const int64_t missing = MAX(-spare_bytes(meter, space), 0);
+  const int64_t missing = MAX(used_bytes(space) - space->peak, 0);
   space->peak += missing;
   meter->disk_bytes += missing;
 }
@@ -391,7 +387,7 @@ void rqlite_begin_statement(sqlite3 *db, int may_begin_transaction) {
   struct RqliteMeter *meter = &db->meter;
   struct RqlitePageCopies *copies = &meter->copies;
   if (copies->database_bytes == 0) return;
-  const int64_t new_bytes = MAX(meter->main.peak, meter->main.bytes + gap_bytes(meter)) + meter->temporary.peak;
+  const int64_t new_bytes = meter->main.peak + meter->temporary.peak;
   // Such a request runs alone. Others run inside of a transaction on some members only.
   if (may_begin_transaction && db->autoCommit) copies->committed_bytes = new_bytes;
   // The journal of the statement may get each page. The WAL keeps the committed version of a page, and
@@ -421,13 +417,11 @@ int64_t rqlite_disk_bytes_left(const struct RqliteMeter *meter) {
 }
 
 static int check_disk(struct RqliteMeter *meter) {
-  raise_peak(meter, &meter->main);
-  raise_peak(meter, &meter->temporary);
   meter->disk_bytes_peak = MAX(meter->disk_bytes_peak, meter->disk_bytes);
   if (rqlite_disk_bytes_left(meter) >= 0) return SQLITE_OK;
   // The error names the largest.
   const int64_t rewritten = rewritten_bytes(meter, meter->rewritten_bytes_max);
-  const int64_t gaps = gap_bytes(meter);
+  const int64_t gaps = gap_bytes(&meter->main) + gap_bytes(&meter->temporary);
   meter->exceeded_by = meter->disk_bytes - gaps > meter->disk_bytes_max ? kRqliteNoWorstCase
                        : gaps >= MAX(rewritten, meter->copies.bytes)    ? kRqliteWorstGaps
                        : rewritten >= meter->copies.bytes               ? kRqliteWorstRewrites
@@ -440,10 +434,10 @@ static int add_to_file(BtShared *file, int64_t bytes) {
   struct RqliteMeter *meter = &file->db->meter;
   struct RqliteFileSpace *space = space_of(file);
   // Rows that take the place of others still go through the WAL or a journal.
-  const int64_t spare = is_database(file) ? spare_bytes(meter, space) : 0;
+  const int64_t spare = is_database(file) ? space->peak - used_bytes(space) : 0;
   if (spare > 0) add_rewritten(meter, MIN(bytes, spare));
   space->bytes += bytes;
-  if (!is_database(file)) raise_peak(meter, space);
+  raise_peak(meter, space);
   return check_disk(meter);
 }
 
@@ -462,7 +456,7 @@ static void refund(sqlite3 *db, int64_t *charged) {
 }
 
 static struct RqliteDiskMark disk_mark(const sqlite3 *db) {
-  return (struct RqliteDiskMark){db->meter.main.bytes, db->meter.temporary.bytes, db->meter.growth, db->meter.gaps};
+  return (struct RqliteDiskMark){db->meter.main, db->meter.temporary, db->meter.growth};
 }
 
 // Called by SAVEPOINT, whose journal keeps each page that is written again.
@@ -471,14 +465,19 @@ static struct RqliteDiskMark open_savepoint(sqlite3 *db) {
   return disk_mark(db);
 }
 
+static void return_file_to(sqlite3 *db, struct RqliteFileSpace *space, struct RqliteFileSpace mark) {
+  space->gaps = mark.gaps;
+  if (!counts(db) || db->nVdbeExec > 1) return;
+  space->bytes = MAX(space->bytes, mark.bytes);
+  raise_peak(&db->meter, space);
+}
+
 // Called by the rollback of a statement, a savepoint or a transaction. It brings deleted rows back, so
 // their refunds end. Charges stay, because the WAL may have the pages.
 static void return_to(sqlite3 *db, struct RqliteDiskMark mark) {
   db->meter.growth = mark.growth;
-  db->meter.gaps = mark.gaps;
-  if (!counts(db) || db->nVdbeExec > 1) return;
-  db->meter.main.bytes = MAX(db->meter.main.bytes, mark.main_bytes);
-  db->meter.temporary.bytes = MAX(db->meter.temporary.bytes, mark.temporary_bytes);
+  return_file_to(db, &db->meter.main, mark.main);
+  return_file_to(db, &db->meter.temporary, mark.temporary);
 }
 
 // A journal gets one copy of each page that its transaction has freed and uses again. With auto_vacuum, new rows
@@ -503,7 +502,7 @@ static int charge_row(BtShared *file, int is_table, int64_t payload_bytes) {
   const int64_t bytes = disk_bytes_of_row(file, is_table, payload_bytes);
   if (file == db->aDb[0].pBt->pBt) db->meter.growth += bytes;
   if (is_database(file)) {
-    db->meter.gaps.bytes_max += PAGES_PER_INSERT * file->pageSize;
+    space_of(file)->gaps.bytes_max += PAGES_PER_INSERT * file->pageSize;
     note_reuse(file, bytes);
   }
   return add_to_file(file, bytes);
@@ -530,23 +529,25 @@ static int refund_row(const MemPage *page, int64_t payload_bytes) {
 }
 
 // Called after the refund for a row that another one replaces, or none if `new_bytes` is negative.
-// `charged_before` is database_bytes() before that refund. Overflow pages leave no gap.
+// `charged_before` is the file's bytes before that refund. Overflow pages leave no gap.
 static void note_gap(const MemPage *page, int64_t charged_before, int64_t old_bytes, int64_t new_bytes) {
   BtShared *file = page->pBt;
   struct RqliteMeter *meter = &file->db->meter;
   if (!counts(file->db) || !is_database(file)) return;
+  struct RqliteFileSpace *space = space_of(file);
   const int64_t local = local_bytes_of_row(file, page->intKey, old_bytes);
   const int64_t new_local = local_bytes_of_row(file, page->intKey, new_bytes);
   // A larger row may split its page like a new one, unless a dry run has shown that the request fits.
   const int may_split = new_local > local && meter->copies.database_bytes != 0;
-  if (new_bytes >= 0 && !may_split) meter->gaps.bytes_max -= PAGES_PER_INSERT * file->pageSize;
-  const int64_t refunded = charged_before - database_bytes(meter);
+  if (new_bytes >= 0 && !may_split) space->gaps.bytes_max -= PAGES_PER_INSERT * file->pageSize;
+  const int64_t refunded = charged_before - space->bytes;
   if (refunded == 0 || new_bytes == old_bytes) return;
   // Without such a row, its page is merged. Full-text tables delete many of them.
   if (new_bytes < 0 && 3 * local > 2 * file->usableSize) return;
   int64_t gap = share_of_page(file, local);
   if (new_bytes >= 0) gap -= share_of_page(file, new_local);
-  *(new_bytes < 0 ? &meter->gaps.deleted_bytes : &meter->gaps.shrunk_bytes) += MIN(MAX(2 * gap, 0), refunded);
+  *(new_bytes < 0 ? &space->gaps.deleted_bytes : &space->gaps.shrunk_bytes) += MIN(MAX(2 * gap, 0), refunded);
+  raise_peak(meter, space);
 }
 
 // Whether the key that `cursor` has searched is beyond all others, which does not depend on the pages. Such a

@@ -14,18 +14,19 @@ enum RqliteMeterStop {
   kRqliteMeterInterrupted,  // only on this node
 };
 
-// The disk space of the rows that a request has in one file. A file keeps its size when rows are
-// deleted, so only its own later rows can use their space.
-struct RqliteFileSpace {
-  int64_t bytes;
-  int64_t peak;
-};
-
-// What was taken off the space of the two databases for rows whose pages may stay.
+// What was taken off a file's bytes for rows whose pages may stay.
 struct RqliteGaps {
   int64_t deleted_bytes;
   int64_t shrunk_bytes;
   int64_t bytes_max;  // the most that new and larger rows can have added
+};
+
+// The disk space of the rows that a request has in one file. A file keeps its size when rows are
+// deleted, so only its own later rows can use their space.
+struct RqliteFileSpace {
+  int64_t bytes;
+  struct RqliteGaps gaps;  // only of the main and the temporary database
+  int64_t peak;            // of both together
 };
 
 // The earlier versions of pages, which the WAL and the journals keep for a rollback. These files do
@@ -50,10 +51,9 @@ enum RqliteWorstCase {
 
 // The counts at a point that a rollback can return to.
 struct RqliteDiskMark {
-  int64_t main_bytes;
-  int64_t temporary_bytes;
+  struct RqliteFileSpace main;
+  struct RqliteFileSpace temporary;
   int64_t growth;
-  struct RqliteGaps gaps;
 };
 
 struct RqliteMeter {
@@ -66,10 +66,9 @@ struct RqliteMeter {
   int64_t steps_after_check;
 
   int64_t disk_bytes_max;
-  int64_t disk_bytes;           // the sum of the peaks of all open files
-  struct RqliteFileSpace main;  // its peak includes the gaps
+  int64_t disk_bytes;  // the sum of the peaks of all open files
+  struct RqliteFileSpace main;
   struct RqliteFileSpace temporary;
-  struct RqliteGaps gaps;
   enum RqliteWorstCase exceeded_by;  // set with kRqliteMeterDisk
   int64_t disk_bytes_peak;
   // The worst case for pages that are written again. It adds to disk_bytes, up to the sum of both
