@@ -4,12 +4,32 @@
 #include <signal.h>
 #include <sys/resource.h>
 
+#include <cstddef>
+#include <mutex>
 #include <system_error>
 #include <utility>
 
 #include "common/base/check.h"
 
 namespace rqlite {
+namespace {
+
+// The default follows `ulimit -s`, and is only 2 MiB if that is unlimited. Most threads may run
+// SQL, whose limits on depth rely on this size.
+void raise_default_stack_size() {
+  constexpr std::size_t kStackBytesMin = 8 << 20;
+  pthread_attr_t attributes;
+  CHECK(pthread_getattr_default_np(&attributes) == 0);
+  std::size_t bytes = 0;
+  pthread_attr_getstacksize(&attributes, &bytes);
+  if (bytes < kStackBytesMin) {
+    pthread_attr_setstacksize(&attributes, kStackBytesMin);
+    CHECK(pthread_setattr_default_np(&attributes) == 0);
+  }
+  pthread_attr_destroy(&attributes);
+}
+
+}  // namespace
 
 Thread::Thread(std::string name, std::function<void()> body) {
   std::optional<Thread> started = try_start(std::move(name), std::move(body));
@@ -19,6 +39,8 @@ Thread::Thread(std::string name, std::function<void()> body) {
 
 std::optional<Thread> Thread::try_start(std::string name, std::function<void()> body) {
   CHECK(name.size() <= 15);
+  static std::once_flag once;
+  std::call_once(once, raise_default_stack_size);
   // Only the main thread handles signals. A new thread inherits this mask, which blocks them all.
   sigset_t all;
   sigset_t before;
