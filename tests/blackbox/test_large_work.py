@@ -102,6 +102,21 @@ def test_a_request_that_comes_alone_may_exceed_the_memory(start_node):
         assert node.client.value("SELECT count(*) FROM t WHERE v = ?", "x" * 2 * MEGABYTE) == 1
 
 
+def test_deep_statement_is_refused_whatever_the_stack_limit(make_node):
+    node = make_node()
+    node.wrapper = ["sh", "-c", 'ulimit -s 1024 && exec "$0" "$@"']
+    node.start()
+    node.client.must("CREATE TABLE t0(a)")
+    links = ", ".join(f"t{i + 1}(a) AS (SELECT a{'+1' * 900} FROM t{i})" for i in range(30))
+    query = f"WITH {links} SELECT a FROM t30"
+    columns = "".join(f", c{i + 1} AS (c{i}{'+1' * 900})" for i in range(30))
+    table = f"CREATE TABLE g(c0{columns})"
+    for path, body in [("/db/query", [query]), ("/db/execute", [table]), ("/db/load", table),
+                       ("/db/request?transaction", [table]), ("/db/dry-run", [table])]:
+        assert "the limit of 5000 levels" in node.client.send("POST", path, body).text, path
+    node.client.must("CREATE TABLE g(a)")
+
+
 def test_request_that_would_exhaust_the_memory_is_refused_on_every_route(make_node):
     node = make_node()
     node.wrapper = ["sh", "-c", f'ulimit -d {1 << 20} && exec "$0" "$@"']  # 1 GiB

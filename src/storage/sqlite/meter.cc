@@ -76,6 +76,7 @@ std::uint64_t measure_steps_per_second() {
 
 Meter::Meter(sqlite3* database) : database_(database), counters_(*rqlite_meter(database)) {
   start({});
+  counters_.allows_any_depth = 0;
 }
 
 void Meter::set_budget(const Budget& budget) {
@@ -107,6 +108,7 @@ void Meter::start(const Budget& budget) {
   counters_.committed = {};
   counters_.memory_bytes_max = budget.memory_bytes == 0 ? 0 : limit_of(budget.memory_bytes);
   limit_compiling(budget.memory_bytes);
+  counters_.allows_any_depth = budget.memory_bytes == 0 ? 1 : 0;
   other_ = {counters_, result_bytes_left_};
   is_local_ = false;
 }
@@ -221,12 +223,23 @@ void Meter::explain(Error& error) const {
 }
 
 Error Meter::take_compile_excess() {
-  if (std::exchange(counters_.has_compiled_too_much, 0) == 0) return {};
-  return {
-      .fault = Fault::kStatement,
-      .text = fmt::format("out of memory: the statement exceeds the limit of {} for compiling",
-                          format_bytes(static_cast<std::uint64_t>(counters_.compile_bytes_max))),
-      .codes = kTooBigError};
+  const auto error = [](std::string text) {
+    return Error{.fault = Fault::kStatement, .text = std::move(text), .codes = kTooBigError};
+  };
+  switch (std::exchange(counters_.compile_excess, kRqliteNoCompileExcess)) {
+    case kRqliteCompiledTooMuch:
+      return error(
+          fmt::format("out of memory: the statement exceeds the limit of {} for compiling",
+                      format_bytes(static_cast<std::uint64_t>(counters_.compile_bytes_max))));
+    case kRqliteCompiledTooDeep:
+      return error(fmt::format(
+          "nested too deep: the statement exceeds the limit of {} levels, with its views, triggers "
+          "and generated columns",
+          int{kRqliteLevelsMax}));
+    case kRqliteNoCompileExcess:
+      break;
+  }
+  return {};
 }
 
 std::uint64_t steps_per_second() {

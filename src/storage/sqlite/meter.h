@@ -65,7 +65,7 @@ class Meter {
   // Makes the error of a statement name its cause, if that is the budget or an interrupt. SQLite's
   // modules report these in their own words.
   void explain(Error& error) const;
-  // The error of the last call into SQLite, if that failed at the limit for preparing. Else ok.
+  // The error of the last call into SQLite, if that failed at a limit for preparing. Else ok.
   [[nodiscard]] Error take_compile_excess();
 
   // For the rows that the request returns.

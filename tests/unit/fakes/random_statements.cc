@@ -271,7 +271,14 @@ std::string RandomStatements::endless() {
       "INSERT INTO words SELECT 'word' || i FROM numbers",
       "CREATE TEMP TABLE all_numbers AS SELECT i FROM numbers",
       "INSERT INTO log SELECT 0, json_group_array(hex(zeroblob(2000))) FROM numbers"};
-  return kAll[random_.below(kAll.size())];
+  const std::size_t chosen = random_.below(kAll.size() + 1);
+  if (chosen < kAll.size()) return kAll[chosen];
+  // Each flattened subquery makes the expression deeper, up to about the limit.
+  std::string sum = "n";
+  for (std::uint64_t terms = 820 + random_.below(20); terms > 0; terms--) sum += "+1";
+  std::string query = "SELECT n FROM log LIMIT 1";
+  for (int i = 0; i < 6; i++) query = "SELECT " + sum + " AS n FROM (" + query + ")";
+  return "INSERT INTO log SELECT n, 'deep' FROM (" + query + ")";
 }
 
 sqlite::Budget RandomStatements::budget() {

@@ -611,7 +611,7 @@ static void charge_compiling(sqlite3 *db, int64_t bytes) {
   Parse *statement = sqlite3ParseToplevel(db->pParse);
   statement->nCompiledBytes += bytes;
   if (statement->nCompiledBytes <= db->meter.compile_bytes_max || db->mallocFailed || db->bBenignMalloc) return;
-  db->meter.has_compiled_too_much = 1;
+  db->meter.compile_excess = kRqliteCompiledTooMuch;
   sqlite3OomFault(db);
 }
 

@@ -14,6 +14,14 @@ enum RqliteMeterStop {
   kRqliteMeterInterrupted,  // only on this node
 };
 
+// Why a statement could not be prepared.
+enum RqliteCompileExcess {
+  kRqliteNoCompileExcess = 0,
+  kRqliteCompiledTooMuch,
+  kRqliteCompiledTooDeep
+};
+enum { kRqliteLevelsMax = 5000 };  // see depth.c
+
 // What was taken off a file's bytes for rows whose pages may stay.
 struct RqliteGaps {
   int64_t deleted_bytes;
@@ -84,7 +92,9 @@ struct RqliteMeter {
   int64_t memory_bytes_max;  // 0: no limit
 
   int64_t compile_bytes_max;  // for preparing one statement; 0: no limit
-  int has_compiled_too_much;  // the cause of the last SQLITE_NOMEM; its reader resets it
+  int allows_any_depth;       // as entries without a budget do
+  enum RqliteCompileExcess
+      compile_excess;  // the cause of the last SQLITE_NOMEM; its reader resets it
 
   // Asked at each check; may be null.
   int (*is_interrupted)(const void* owner);

@@ -86,6 +86,7 @@ struct Wal;
 static void publish(struct Wal *);
 
 #include "alter_column.c"
+#include "depth.c"
 #include "late_pragma.c"
 #include "meter.c"
 #include "pending_commits.h"
@@ -99,6 +100,7 @@ static void publish(struct Wal *);
 
 #include "grammar.c"
 #include "alter_column.c"  // uses grammar.c
+#include "depth.c"
 #include "late_pragma.c"
 #include "meter.c"
 #include "pending_commits.c"
