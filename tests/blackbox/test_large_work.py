@@ -4,6 +4,7 @@ import concurrent.futures
 import contextlib
 import http.client
 import json
+import sqlite3
 import urllib.parse
 
 import pytest
@@ -115,6 +116,16 @@ def test_deep_statement_is_refused_whatever_the_stack_limit(make_node):
                        ("/db/request?transaction", [table]), ("/db/dry-run", [table])]:
         assert "the limit of 5000 levels" in node.client.send("POST", path, body).text, path
     node.client.must("CREATE TABLE g(a)")
+
+
+def test_file_with_a_deep_schema_is_not_loaded(node, home):
+    view = "CREATE VIEW v AS SELECT " + "(1," * 600 + "1" + ("+1" * 900 + ")") * 600
+    with contextlib.closing(sqlite3.connect(home / "deep.db", isolation_level=None)) as database:
+        database.executescript("CREATE VIEW v AS SELECT 1; PRAGMA writable_schema=ON")
+        database.execute("UPDATE sqlite_master SET sql = ?", [view])
+    reply = node.client.send("POST", "/db/load", (home / "deep.db").read_bytes())
+    assert "the limit is 20000 levels" in reply.text
+    node.client.must("CREATE TABLE v(a)")
 
 
 def test_request_that_would_exhaust_the_memory_is_refused_on_every_route(make_node):

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <string>
+#include <utility>
 
 #include "execution/budget_fixture.h"
 
@@ -52,6 +53,22 @@ TEST_P(DepthTest, FlattenedSubqueriesAddTheirDepths) {
   };
   EXPECT_THAT(query(300), HasSubstr("5000 levels"));
   EXPECT_EQ(query(5), "");
+}
+
+TEST_P(DepthTest, EveryKindOfNestingInOneTextCounts) {
+  for (const auto& [before, after] : {std::pair{"(1,", ")"},
+                                      {"sum(1 ORDER BY ", ")"},
+                                      {"sum(1) FILTER (WHERE ", ")"},
+                                      {"sum(1) OVER (PARTITION BY ", ")"},
+                                      {"(SELECT 1 FROM t JOIN t ON ", ")"},
+                                      {"(SELECT * FROM (SELECT ", "))"},
+                                      {"(WITH c AS (SELECT ", ") SELECT 1)"}}) {
+    const std::string deep = chain_of(200, before) + "1" + chain_of(200, sum_ + after);
+    for (const char* use : {"SELECT {}", "CREATE VIEW v AS SELECT {}", "SELECT {} FROM FROM"}) {
+      EXPECT_THAT(outcome_of(fmt::format(fmt::runtime(use), deep)), HasSubstr("5000 levels"))
+          << before << use;
+    }
+  }
 }
 
 TEST_P(DepthTest, ViewsInsideExpressionsAddTheirDepths) {

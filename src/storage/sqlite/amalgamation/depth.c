@@ -10,6 +10,7 @@
 #ifndef SQLITE_VERSION
 
 struct sqlite3;
+struct Parse;
 struct Table;
 struct Vdbe;
 
@@ -28,6 +29,7 @@ static void return_to_depth(const struct Depth *);
 static int begin_measuring_depth(void);
 static void end_measuring_depth(struct Table *, int outer_peak);
 static void count_measured_depth(const struct Table *);
+static void count_parsed_height(struct Parse *, int height);
 static int is_nested_too_deep(struct Vdbe *);
 
 #else
@@ -71,6 +73,17 @@ static void end_measuring_depth(Table *table, int outer_peak) {
 }
 
 static void count_measured_depth(const Table *table) { reach_levels(depth.levels + table->nLevels); }
+
+// Called for each expression that the parser builds. A schema may be of an earlier release, and reading it takes
+// less stack, so its limit is higher.
+static void count_parsed_height(Parse *parse, int height) {
+  const int schema_height_max = 4 * kRqliteLevelsMax;
+  if (!parse->db->init.busy) {
+    reach_levels(depth.levels + height);
+  } else if (height > schema_height_max) {
+    sqlite3ErrorMsg(parse, "nested too deep: the limit is %d levels", schema_height_max);
+  }
+}
 
 // Called before a statement uses a virtual table or a function. The innermost statements of a module do neither,
 // and only some members run them.
