@@ -221,6 +221,28 @@ TEST_P(BudgetTest, FullTextQueriesCountWhatTheyRead) {
   }
 }
 
+TEST_P(BudgetTest, FullTextQueriesCountTheirTerms) {
+  prepare({"CREATE VIRTUAL TABLE f USING fts5(x)"});
+  for (const char* term : {"a ", "a OR "}) {
+    const auto searches_for = [term](int count) {
+      return fmt::format("SELECT 1 FROM f(replace(printf('%.{}c', '-'), '-', '{}') || 'b')", count,
+                         term);
+    };
+    EXPECT_EQ(error_of(searches_for(500)), "") << term;
+    EXPECT_EQ(error_of(searches_for(10'000)), kOutOfSteps) << term;
+  }
+}
+
+TEST_P(BudgetTest, FullTextQueryMayHaveSeveralConditions) {
+  prepare({"CREATE VIRTUAL TABLE f USING fts5(a, b, tokenize=trigram)",
+           "INSERT INTO f VALUES('abc def', 'ghi'), ('abc', 'jkl')"});
+  for (const std::string conditions :
+       {"a MATCH 'abc' AND b MATCH 'ghi'", "a LIKE '%abc%' AND a GLOB '*def*'"}) {
+    EXPECT_EQ(error_of("INSERT INTO t SELECT rowid FROM f WHERE " + conditions), "");
+  }
+  EXPECT_EQ(rows(), "1|\n1|\n");
+}
+
 TEST_P(BudgetTest, SnippetsCountTheirTextAndTheirMatches) {
   const auto words = [](int count) {
     return fmt::format("replace(printf('%.{}c', 'a'), 'a', 'a ')", count);
