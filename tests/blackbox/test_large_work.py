@@ -118,13 +118,20 @@ def test_deep_statement_is_refused_whatever_the_stack_limit(make_node):
     node.client.must("CREATE TABLE g(a)")
 
 
-def test_file_with_a_deep_schema_is_not_loaded(node, home):
-    view = "CREATE VIEW v AS SELECT " + "(1," * 600 + "1" + ("+1" * 900 + ")") * 600
+@pytest.mark.parametrize("kind", ["view", "check"])
+def test_file_with_a_deep_schema_is_not_loaded(node, home, kind):
+    first, deep = {
+        "view": ("CREATE VIEW v AS SELECT 1",
+                 "CREATE VIEW v AS SELECT " + "(1," * 600 + "1" + ("+1" * 900 + ")") * 600),
+        "check": ("CREATE TABLE v(a)",
+                  "CREATE TABLE v(a CHECK(" + "((" * 44 + "a"
+                  + (",1)=(1,1))" + " NOT LIKE 1" * 450) * 44 + "))"),
+    }[kind]
     with contextlib.closing(sqlite3.connect(home / "deep.db", isolation_level=None)) as database:
-        database.executescript("CREATE VIEW v AS SELECT 1; PRAGMA writable_schema=ON")
-        database.execute("UPDATE sqlite_master SET sql = ?", [view])
+        database.executescript(f"{first}; PRAGMA writable_schema=ON")
+        database.execute("UPDATE sqlite_master SET sql = ?", [deep])
     reply = node.client.send("POST", "/db/load", (home / "deep.db").read_bytes())
-    assert "the limit is 20000 levels" in reply.text
+    assert "the limit is 5000 levels" in reply.text
     node.client.must("CREATE TABLE v(a)")
 
 

@@ -74,14 +74,13 @@ static void end_measuring_depth(Table *table, int outer_peak) {
 
 static void count_measured_depth(const Table *table) { reach_levels(depth.levels + table->nLevels); }
 
-// Called for each expression that the parser builds. A schema may be of an earlier release, and reading it takes
-// less stack, so its limit is higher.
+// Called for each expression that the parser builds. That of a schema may come from a loaded file. Its limit does
+// not depend on the statement for which a member reads the schema.
 static void count_parsed_height(Parse *parse, int height) {
-  const int schema_height_max = 4 * kRqliteLevelsMax;
   if (!parse->db->init.busy) {
     reach_levels(depth.levels + height);
-  } else if (height > schema_height_max) {
-    sqlite3ErrorMsg(parse, "nested too deep: the limit is %d levels", schema_height_max);
+  } else if (height > kRqliteLevelsMax) {
+    sqlite3ErrorMsg(parse, "nested too deep: the limit is %d levels", kRqliteLevelsMax);
   }
 }
 
