@@ -9,7 +9,7 @@
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   using namespace rqlite::sqlite;
   const std::string_view sql(reinterpret_cast<const char*>(data), size);
-  const sql::Shape shape = sql::shape_of(sql);
+  const rqlite::sql::Shape shape = rqlite::sql::shape_of(sql);
   const auto why = forbidden(sql);
   // What is forbidden is a PRAGMA or a file, and neither may share a transaction.
   if (why && shape.single) CHECK(!is_groupable(shape));
