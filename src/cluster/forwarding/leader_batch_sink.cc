@@ -49,15 +49,18 @@ void LeaderBatchSink::ask_leader(const std::optional<replica::Leader>& leader, n
     callback->applied(results->index, std::move(results->results));
   };
   if (leader) return ask(*leader, std::move(call), std::move(tell));
-  const std::optional<replica::Leader> heir = log_.heir();
-  if (!heir || !has_come_forward(*heir)) return tell(Status(Code::kNoLeader, "leader not found"));
-  ask(*heir, std::move(call), [this, tell = std::move(tell)](Result<peer::BatchResults> results) {
-    if (!results.ok()) {
-      MutexLock lock(mutex_);
-      came_forward_.reset();
-    }
-    tell(std::move(results));
-  });
+  const std::optional<replica::Leader> presumed_leader = log_.heir();
+  if (!presumed_leader || !has_come_forward(*presumed_leader)) {
+    return tell(Status(Code::kNoLeader, "leader not found"));
+  }
+  ask(*presumed_leader, std::move(call),
+      [this, tell = std::move(tell)](Result<peer::BatchResults> results) {
+        if (!results.ok()) {
+          MutexLock lock(mutex_);
+          came_forward_.reset();
+        }
+        tell(std::move(results));
+      });
 }
 
 bool LeaderBatchSink::has_come_forward(const replica::Leader& heir) {

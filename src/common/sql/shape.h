@@ -8,10 +8,10 @@
 
 namespace rqlite::sql {
 
-// The kind of a statement by its first words, whatever follows them. control.h also checks the
-// syntax of those about transactions.
+// The statement type, from its leading keywords alone. control_of() in control.h also checks the
+// syntax of transaction statements.
 enum class Keyword {
-  kNone,  // an empty statement: blanks and comments only
+  kNone,  // an empty statement: whitespace and comments only
   kBegin,
   kCommit,  // and END
   kRollback,
@@ -28,7 +28,7 @@ enum class Keyword {
   kOther,
 };
 
-// The kind that one word gives, so neither kOptimize nor kVacuumInto.
+// Looks up a single keyword, so it never returns kOptimize or kVacuumInto.
 Keyword keyword_of(std::string_view word);
 // The kind of the first statement of `sql`. Reads only its first words.
 Keyword first_keyword(std::string_view sql);
