@@ -3,6 +3,7 @@ nodes say when they start none."""
 
 import os
 import re
+import shutil
 import signal
 import socket
 import subprocess
@@ -11,7 +12,7 @@ from pathlib import Path
 import pytest
 
 from client import Client
-from node import eventually
+from node import RQLITED, eventually
 
 ROOT = Path(__file__).resolve().parents[2]
 PORTS = 6
@@ -35,12 +36,27 @@ def obey_ctrl_c():
 
 
 @pytest.fixture
-def run_cluster(home):
+def scripts(home):
+    """A copy of both scripts. It builds nothing, because other tests are running the same server."""
+    folder = home / "clone/scripts"
+    folder.mkdir(parents=True)
+    for name in "run", "run-cluster":
+        shutil.copy(ROOT / "scripts" / name, folder)
+    for name in "setup", "build":
+        (folder / name).symlink_to(shutil.which("true"))
+    server = home / "clone/build/release/bin/rqlited"
+    server.parent.mkdir(parents=True)
+    server.symlink_to(RQLITED)
+    return folder
+
+
+@pytest.fixture
+def run_cluster(home, scripts):
     """Starts it, and gives the process with its nodes' processes once all are ready."""
     started = []
 
     def start(port):
-        process = subprocess.Popen([ROOT / "scripts/run-cluster", "-raft-heartbeat-timeout", "500ms"],
+        process = subprocess.Popen([scripts / "run-cluster", "-raft-heartbeat-timeout", "500ms"],
                                    env=os.environ | {"RQLITE_PORT": str(port),
                                                      "RQLITE_DATA": str(home / "cluster")},
                                    stdout=subprocess.PIPE, text=True, preexec_fn=obey_ctrl_c)
@@ -89,25 +105,25 @@ def test_run_cluster_starts_three_nodes(run_cluster):
 
 def run(script, *arguments, port=4001, data):
     """Of a script that ends by itself."""
-    return subprocess.run([ROOT / "scripts" / script, *arguments], capture_output=True, text=True,
+    return subprocess.run([script, *arguments], capture_output=True, text=True,
                           env=os.environ | {"RQLITE_PORT": str(port), "RQLITE_DATA": str(data)},
                           timeout=60, check=False)
 
 
 @pytest.mark.parametrize("nth", range(PORTS))
-def test_busy_port_is_reported_and_nothing_starts(home, nth):
+def test_busy_port_is_reported_and_nothing_starts(home, scripts, nth):
     """Whoever listens there may be ready, as a node is that has nothing to do with this."""
     port = free_run_of_ports()
     with socket.create_server(("127.0.0.1", port + nth)):
-        done = run("run-cluster", port=port, data=home / "cluster")
+        done = run(scripts / "run-cluster", port=port, data=home / "cluster")
     assert (done.returncode, done.stdout) == (1, "")
     assert f"something listens on port {port + nth} here already" in done.stderr
     assert not (home / "cluster").exists()
 
 
 @pytest.mark.parametrize("port", ["x", "0", "-1", "40 01", "04001", "65531", "a[$(exit 7)]"])
-def test_invalid_port_is_refused(home, port):
-    done = run("run-cluster", port=port, data=home / "cluster")
+def test_invalid_port_is_refused(home, scripts, port):
+    done = run(scripts / "run-cluster", port=port, data=home / "cluster")
     assert (done.returncode, done.stdout) == (1, "")
     assert done.stderr == ("run-cluster: RQLITE_PORT is the first of six ports, a number from 1 to "
                            f"65530, and not {port}\n")
@@ -116,20 +132,19 @@ def test_invalid_port_is_refused(home, port):
 
 @pytest.mark.parametrize("flag", ["-version", "--version"])
 @pytest.mark.parametrize("script", ["run", "run-cluster"])
-def test_version_flag_prints_version_once_and_starts_nothing(home, script, flag):
-    done = run(script, "-fk", flag, port=free_run_of_ports(), data=home / "cluster")
+def test_version_flag_prints_version_once_and_starts_nothing(home, scripts, script, flag):
+    done = run(scripts / script, "-fk", flag, port=free_run_of_ports(), data=home / "cluster")
     assert done.returncode == 0, done.stderr
-    assert done.returncode == 0
     assert re.fullmatch(r"rqlited \S.*\n", done.stdout + done.stderr)
     assert not (home / "cluster").exists()
 
 
 @pytest.mark.parametrize("flag", ["-h", "--help"])
 @pytest.mark.parametrize("script", ["run", "run-cluster"])
-def test_help_flag_prints_usage_and_starts_nothing(home, script, flag):
-    before = sorted(ROOT.iterdir())
-    done = run(script, "-fk", flag, port=free_run_of_ports(), data=home / "cluster")
+def test_help_flag_prints_usage_and_starts_nothing(home, scripts, script, flag):
+    before = sorted(scripts.parent.iterdir())
+    done = run(scripts / script, "-fk", flag, port=free_run_of_ports(), data=home / "cluster")
     assert done.returncode == 0
     assert "Usage: " in done.stdout + done.stderr
     assert "node 1 serves" not in done.stdout and "once the node is up" not in done.stdout
-    assert not (home / "cluster").exists() and sorted(ROOT.iterdir()) == before
+    assert not (home / "cluster").exists() and sorted(scripts.parent.iterdir()) == before
