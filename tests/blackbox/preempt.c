@@ -31,7 +31,7 @@ static __thread unsigned seed;
 __attribute__((constructor)) static void read_environment(void) {
   const char* milliseconds = getenv("PREEMPT_MS");
   if (milliseconds == NULL || strstr(program_invocation_short_name, "rqlited") == NULL) return;
-  sleep_nanos = atol(milliseconds) * (kSecond / 1000);
+  sleep_nanos = strtol(milliseconds, NULL, 10) * (kSecond / 1000);
 }
 
 static void maybe_sleep(void) {

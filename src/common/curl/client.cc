@@ -143,7 +143,7 @@ class Client::Transfer {
   static std::size_t read(char* to, std::size_t size, std::size_t count, void* self);
   static int seek(void* self, curl_off_t offset, int origin);
   static std::size_t write(const char* from, std::size_t size, std::size_t count, void* self);
-  static std::size_t take_header(const char* from, std::size_t size, std::size_t count, void* self);
+  static std::size_t on_header(const char* from, std::size_t size, std::size_t count, void* self);
   static int report(void* self, curl_off_t to_receive, curl_off_t received, curl_off_t to_send,
                     curl_off_t sent);
 
@@ -215,9 +215,7 @@ Status Client::Transfer::prepare() {
   set_headers();
   set(easy_, CURLOPT_WRITEFUNCTION, &Transfer::write);
   set(easy_, CURLOPT_WRITEDATA, this);
-  set(easy_, CURLOPT_HEADERFUNCTION,
-      static_cast<std::size_t (*)(const char*, std::size_t, std::size_t, void*)>(
-          &Transfer::take_header));
+  set(easy_, CURLOPT_HEADERFUNCTION, &Transfer::on_header);
   set(easy_, CURLOPT_HEADERDATA, this);
   if (request_.on_progress) {
     set(easy_, CURLOPT_NOPROGRESS, 0L);
@@ -338,8 +336,8 @@ Status Client::Transfer::take(BytesView piece) {
   return {};
 }
 
-std::size_t Client::Transfer::take_header(const char* from, std::size_t size, std::size_t count,
-                                          void* self) {
+std::size_t Client::Transfer::on_header(const char* from, std::size_t size, std::size_t count,
+                                        void* self) {
   static_cast<Transfer*>(self)->take_header({from, size * count});
   return size * count;
 }

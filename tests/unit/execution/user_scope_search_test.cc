@@ -41,8 +41,8 @@ std::vector<std::string> schema_with_secret(int secret) {
       "CREATE TABLE inbox(id INTEGER PRIMARY KEY, v)",
       fmt::format("INSERT INTO inbox VALUES(1, 's{}')", secret),
       "CREATE VIEW door AS SELECT * FROM inbox",
-      "CREATE TRIGGER enters INSTEAD OF INSERT ON door BEGIN "
-      "INSERT INTO inbox VALUES(new.id, new.v); END",
+      ("CREATE TRIGGER enters INSTEAD OF INSERT ON door BEGIN "
+       "INSERT INTO inbox VALUES(new.id, new.v); END"),
       // It may change this one blindly.
       "CREATE TABLE blind(id INTEGER PRIMARY KEY, v, w)",
       fmt::format("INSERT INTO blind VALUES(1, 's{0}', 's{0}')", secret),

@@ -28,8 +28,8 @@ class SavepointJournalTest : public ::testing::Test {
            fmt::format("INSERT INTO t {} LIMIT {}", rows, kRows),
            "INSERT INTO fresh " + rows + " LIMIT 200",
            // So each statement changes a page that no savepoint has copied yet.
-           "CREATE TRIGGER touch AFTER UPDATE ON t WHEN new.k = 1 BEGIN UPDATE fresh SET v = 2 "
-           "WHERE k = (SELECT min(k) FROM fresh WHERE v = 0); END"});
+           ("CREATE TRIGGER touch AFTER UPDATE ON t WHEN new.k = 1 BEGIN UPDATE fresh SET v = 2 "
+            "WHERE k = (SELECT min(k) FROM fresh WHERE v = 0); END")});
   }
 
   void apply(const std::vector<std::string>& sql) {

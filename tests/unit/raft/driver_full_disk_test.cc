@@ -14,10 +14,10 @@ using Type = PeerMessage::Type;
 // The leader of three members, with a full disk. The others may or may not answer.
 class FullLeaderTest : public LeaderFixture {
  protected:
-  void begin() {
+  void begin_recording_handovers() {
     driver_options.handover_pause_ticks = 20;
     driver_options.on_handover = [this](RaftId to) { asked_.push_back(to.value()); };
-    LeaderFixture::begin();
+    begin();
     last_ = driver->status().last.value();
   }
   void fill_disk() { files.set_capacity(files.used_bytes()); }
@@ -50,7 +50,7 @@ class FullLeaderTest : public LeaderFixture {
 };
 
 TEST_F(FullLeaderTest, AsksAnotherMemberToLead) {
-  begin();
+  begin_recording_handovers();
   fill_disk();
   write_until_refused();
   EXPECT_TRUE(asked_.empty());
@@ -65,7 +65,7 @@ TEST_F(FullLeaderTest, AsksAnotherMemberToLead) {
 }
 
 TEST_F(FullLeaderTest, AsksEachMemberOnceInAWhile) {
-  begin();
+  begin_recording_handovers();
   fill_disk();
   write_until_refused();
   go_on(100, {2, 3});
@@ -75,7 +75,7 @@ TEST_F(FullLeaderTest, AsksEachMemberOnceInAWhile) {
 }
 
 TEST_F(FullLeaderTest, AsksNobodyWithoutMajority) {
-  begin();
+  begin_recording_handovers();
   fill_disk();
   write_until_refused();
   for (int i = 0; i < 6; i++) {
@@ -89,7 +89,7 @@ TEST_F(FullLeaderTest, AsksNobodyWithoutMajority) {
 }
 
 TEST_F(FullLeaderTest, AsksNobodyWhileOthersAreFull) {
-  begin();
+  begin_recording_handovers();
   fill_disk();
   write_until_refused();
   PeerMessage heartbeat = from(2, Type::kHeartbeatResponse, term());
@@ -103,7 +103,7 @@ TEST_F(FullLeaderTest, AsksNobodyWhileOthersAreFull) {
 }
 
 TEST_F(FullLeaderTest, AsksNoMemberThatLacksCommittedEntries) {
-  begin();
+  begin_recording_handovers();
   fill_disk();
   for (std::shared_ptr<Outcome> outcome; !outcome || outcome->codes.empty();) {
     outcome = propose(Bytes(1000, 'x'));
@@ -118,7 +118,7 @@ TEST_F(FullLeaderTest, AsksNoMemberThatLacksCommittedEntries) {
 }
 
 TEST_F(FullLeaderTest, ContinuesWhenDiskHasSpace) {
-  begin();
+  begin_recording_handovers();
   fill_disk();
   write_until_refused();
   go_on(1, {2, 3});
@@ -138,7 +138,7 @@ TEST_F(FullLeaderTest, ContinuesWhenDiskHasSpace) {
 }
 
 TEST_F(FullLeaderTest, LeaderThatCannotApplyAsksOthers) {
-  begin();
+  begin_recording_handovers();
   machine.stalled_ = {Code::kUnavailable, "a reader holds it up"};
   driver->tick();
   ASSERT_TRUE(round().ok());
@@ -150,7 +150,7 @@ TEST_F(FullLeaderTest, LeaderThatCannotApplyAsksOthers) {
 }
 
 TEST_F(FullLeaderTest, OversizedEntryDoesNotTransferLeadership) {
-  begin();
+  begin_recording_handovers();
   (void)log->has_room();  // prepares the next segment
   fill_disk();
   EXPECT_EQ(propose(Bytes(100'000, 'x'))->codes, Codes{Code::kDiskFull});

@@ -294,6 +294,7 @@ static int make_new_text(sqlite3_context *call, struct ColumnChange *change, con
 
 // Arguments: the schema's index, the table's name, the column's index, the definition. Returns a ColumnChange.
 static void plan_change(sqlite3_context *call, int count, sqlite3_value **arguments) {
+  UNUSED_PARAMETER(count);
   sqlite3 *db = sqlite3_context_db_handle(call);
   struct ColumnChange *change = sqlite3MallocZero(sizeof *change);
   if (change == 0) return sqlite3_result_error_nomem(call);
@@ -322,6 +323,7 @@ static void plan_change(sqlite3_context *call, int count, sqlite3_value **argume
 }
 
 static void get_create_sql(sqlite3_context *call, int count, sqlite3_value **arguments) {
+  UNUSED_PARAMETER(count);
   const struct ColumnChange *change = sqlite3_value_pointer(arguments[0], kColumnChange);
   sqlite3_result_text(call, change->create_sql, -1, SQLITE_TRANSIENT);
 }
@@ -358,6 +360,7 @@ static int is_lossless(Mem *original, Mem *converted) {
 
 // Arguments: a value, the new affinity, and "table.column". Returns the value to store.
 static void convert_value(sqlite3_context *call, int count, sqlite3_value **arguments) {
+  UNUSED_PARAMETER(count);
   sqlite3 *db = sqlite3_context_db_handle(call);
   Mem converted;
   sqlite3VdbeMemInit(&converted, db, MEM_Null);
@@ -428,7 +431,7 @@ static void code_rewrite(Parse *parse, struct ColumnChange *change, Table *table
   const int converts = table->aCol[change->column].affinity != change->old_affinity;
   const int field_count = key != 0 ? key->nColumn : table->nNVCol;
   const int altered = key != 0 ? sqlite3TableColumnToIndex(key, change->column)
-                               : sqlite3TableColumnToStorage(table, change->column);
+                               : sqlite3TableColumnToStorage(table, (i16)change->column);
   const int fields = new_registers(parse, field_count);
   const int record = new_registers(parse, 1);
   const int next_row = sqlite3VdbeMakeLabel(parse);
@@ -440,7 +443,7 @@ static void code_rewrite(Parse *parse, struct ColumnChange *change, Table *table
     if (i == altered) {
       SWAP(sqlite3_value *, absent, change->old_default);
     } else {
-      Column *other = &table->aCol[key != 0 ? key->aiColumn[i] : sqlite3StorageColumnToTable(table, i)];
+      Column *other = &table->aCol[key != 0 ? key->aiColumn[i] : sqlite3StorageColumnToTable(table, (i16)i)];
       sqlite3ValueFromExpr(parse->db, sqlite3ColumnExpr(table, other), ENC(parse->db), other->affinity, &absent);
     }
     code_field(program, i, absent, fields + i);
@@ -583,6 +586,7 @@ static const char *obstacle_to(const struct ColumnChange *change, Table *table, 
 }
 
 static void adapt_table(sqlite3_context *call, int count, sqlite3_value **arguments) {
+  UNUSED_PARAMETER(count);
   sqlite3 *db = sqlite3_context_db_handle(call);
   struct ColumnChange *change = sqlite3_value_pointer(arguments[0], kColumnChange);
   Table *table = table_of(db, change);

@@ -126,8 +126,9 @@ static int never_fails(int operator) {
     case TK_VARIABLE: case TK_COLLATE: case TK_UMINUS: case TK_UPLUS: case TK_VECTOR:
     case TK_NULL: case TK_TRUEFALSE: case TK_INTEGER: case TK_FLOAT: case TK_STRING: case TK_BLOB:
       return 1;
+    default:
+      return 0;
   }
-  return 0;
 }
 
 static int report_leak(Walker *walker) {

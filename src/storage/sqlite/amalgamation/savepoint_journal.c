@@ -29,10 +29,11 @@ static int open_journals(Btree *file, int count) {
 }
 
 static int move_record(Pager *pager, u32 from, u32 to, Pgno page) {
-  const i64 record_bytes = 4 + pager->pageSize;
-  int code = sqlite3OsRead(pager->sjfd, pager->pTmpSpace, pager->pageSize, from * record_bytes + 4);
+  const int page_bytes = (int)pager->pageSize;
+  const i64 record_bytes = 4 + page_bytes;
+  int code = sqlite3OsRead(pager->sjfd, pager->pTmpSpace, page_bytes, from * record_bytes + 4);
   if (code == SQLITE_OK) code = write32bits(pager->sjfd, to * record_bytes, page);
-  if (code == SQLITE_OK) code = sqlite3OsWrite(pager->sjfd, pager->pTmpSpace, pager->pageSize, to * record_bytes + 4);
+  if (code == SQLITE_OK) code = sqlite3OsWrite(pager->sjfd, pager->pTmpSpace, page_bytes, to * record_bytes + 4);
   return code;
 }
 
