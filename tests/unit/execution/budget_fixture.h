@@ -50,6 +50,12 @@ class BudgetFixture : public ::testing::TestWithParam<bool> {
   std::string error_of(const std::string& sql, const sqlite::Budget& budget = kSmallBudget) {
     return errors({{.sql = {sql}, .unified = true}}, budget).at(0);
   }
+  // Of a request whose budget is for the database as it is now.
+  std::string last_error_of(std::vector<std::string> sql,
+                            const sqlite::Budget& budget = kSmallBudget) {
+    const std::int64_t growth = machine_.machine().extent().growth;
+    return errors({{.sql = std::move(sql), .growth = growth}}, budget).back();
+  }
   std::string text_of_last() const { return replica::text_of(machine_.results[0]); }
   // The rows of t, such as "1|\n2|\n".
   std::string rows() {

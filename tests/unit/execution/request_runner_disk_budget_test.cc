@@ -243,10 +243,6 @@ TEST_P(DiskBudgetTest, GapsCountInTheirOwnFile) {
     leaves_gaps += "; INSERT INTO u VALUES(zeroblob(4000)); UPDATE u SET a = 1 WHERE rowid = " +
                    std::to_string(id);
   }
-  const auto last_error_of = [this](std::vector<std::string> sql) {
-    const std::int64_t growth = machine_.machine().extent().growth;
-    return errors({{.sql = std::move(sql), .growth = growth}}).back();
-  };
   EXPECT_EQ(last_error_of({fills_and_empties}), "");
   EXPECT_EQ(last_error_of({leaves_gaps}), "");
   EXPECT_THAT(last_error_of({fills_and_empties, leaves_gaps}), HasSubstr("the gaps"));
@@ -480,10 +476,8 @@ TEST_P(DiskBudgetTest, ReuseCountsOneDatabaseAtMostAndAlwaysWithAutoVacuum) {
 
 TEST_P(DiskBudgetTest, OwnRowsThatAreOverwrittenOrMovedCountAgain) {
   const auto last_error_of = [this](std::vector<std::string> sql) {
-    const std::int64_t growth = machine_.machine().extent().growth;
-    return errors({{.sql = std::move(sql), .growth = growth}},
-                  {.disk_bytes = 12'000'000, .database_bytes = 1})
-        .back();
+    return BudgetFixture::last_error_of(std::move(sql),
+                                        {.disk_bytes = 12'000'000, .database_bytes = 1});
   };
   const auto is_full = HasSubstr("keeps for a rollback");
   const std::string table = " TABLE u AS SELECT zeroblob(200000) AS a FROM n LIMIT 25";
