@@ -391,9 +391,9 @@ RequestRunner::Outcome RequestRunner::run_statements(RequestReader& reader, bool
       if (!expired_ && !is_copy_) tell_of_excess(reader.sql(), each.error);
       excess_ = {reader.statements().data(), number, each.error};
       writer_.abort_request();
-    } else if (has_failed && is_fourth_level && in_own_transaction && connection.is_autocommit() &&
-               runner.had_too_many_rows()) {
-      // That has rolled the transaction back, so the rest of it must not be stored alone.
+    } else if (has_failed && is_fourth_level && !in_group && !atomic &&
+               runner.limit_ended_transaction(each)) {
+      // The rest of the transaction must not be stored alone.
       excess_ = {reader.statements().data(), number + 1, each.error};
     }
     const bool ends = has_failed && (every_error_ends || !runner.failed_to_compile());

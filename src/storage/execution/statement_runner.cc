@@ -254,6 +254,7 @@ Fault StatementRunner::run(BytesView sql, const std::vector<Parameter>& paramete
   ran_as_query_ = false;
   was_local_ = false;
   had_too_many_rows_ = false;
+  was_in_transaction_ = !connection_.is_autocommit();
   cache_.forget_prepared_unless(connection_.compile_stamp());
   Error error =
       flags.unified ? run_unified(sql, parameters, result) : run_all(sql, parameters, result);
@@ -278,6 +279,11 @@ Fault StatementRunner::run(BytesView sql, const std::vector<Parameter>& paramete
     result.seconds = std::chrono::duration<double>(took).count();
   }
   return Fault::kNone;
+}
+
+bool StatementRunner::limit_ended_transaction(const StatementResult& result) const {
+  return (had_too_many_rows_ || result.codes == sqlite::kTooBigError) && was_in_transaction_ &&
+         connection_.is_autocommit();
 }
 
 Nanos StatementRunner::note_time(BytesView sql, int runs) {
@@ -386,6 +392,7 @@ Error StatementRunner::run_uncached(BytesView sql, std::span<const Parameter> pa
     }
     error = run_one(statement, keyword, parameters, used, result);
     if (!error.ok()) return error;
+    was_in_transaction_ = !connection_.is_autocommit();
     if (rest.find_first_not_of(" \t\r\n\f") == std::string_view::npos) break;
     if (between_) error = between_();
     if (!error.ok()) return error;

@@ -65,6 +65,9 @@ class StatementRunner {
   // Whether the last text failed for that reason, or for its budget.
   [[nodiscard]] bool had_too_many_rows() const { return had_too_many_rows_; }
 
+  // Whether `result`, of the last text, is the error of a limit that has rolled back a transaction.
+  [[nodiscard]] bool limit_ended_transaction(const command::StatementResult& result) const;
+
   // `log` must outlive *this.
   void note_definitions_in(SchemaLog& log) { schema_log_ = &log; }
 
@@ -115,6 +118,7 @@ class StatementRunner {
   // only to the client, have no such limit.
   std::size_t rows_bytes_max_ = 256 << 20;
   bool had_too_many_rows_ = false;
+  bool was_in_transaction_ = false;  // when the last SQL statement began
   bool is_on_branch_ = false;
   bool skips_copies_ = false;
   bool ran_as_query_ = false;

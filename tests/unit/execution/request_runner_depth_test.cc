@@ -4,12 +4,14 @@
 
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "execution/budget_fixture.h"
 
 namespace rqlite::execution {
 namespace {
 
+using ::testing::AnyOf;
 using ::testing::HasSubstr;
 
 // So large that only the depth can stop a statement.
@@ -117,6 +119,48 @@ TEST_P(DepthTest, LimitForVirtualTablesDoesNotDependOnEarlierStatements) {
   EXPECT_THAT(outcome_of("SELECT 1 FROM f6 LIMIT 0"), HasSubstr("5000 levels"));
   EXPECT_EQ(outcome_of("SELECT 1 FROM f3 LIMIT 0"), "");
   EXPECT_THAT(outcome_of("SELECT 1 FROM f6 LIMIT 0"), HasSubstr("5000 levels"));
+}
+
+TEST_P(DepthTest, LimitInARunningStatementLeavesNoPartOfATransaction) {
+  const std::string deep = chain_of(7, "CREATE VIEW v{0} AS SELECT a{2} AS a FROM v{1};", sum_);
+  prepare({"CREATE VIEW v0 AS SELECT 1 AS rowid, 1 AS a;" + deep,
+           "CREATE VIEW c AS SELECT 1 AS rowid, a FROM v7",
+           "CREATE VIRTUAL TABLE f USING fts5(a, content=c)"});
+  const auto rows_after = [this](std::vector<std::string> begin, const std::string& failing) {
+    prepare({"DELETE FROM t"});
+    begin.back() += failing;
+    begin.insert(begin.end(), {"INSERT INTO t VALUES(3)", "COMMIT"});
+    EXPECT_THAT(errors({{.sql = begin}}, kAmpleBudget),
+                ::testing::Contains(AnyOf(HasSubstr("5000 levels"), HasSubstr("too big"))));
+    return rows();
+  };
+  const std::string first = "BEGIN; INSERT INTO t VALUES(1);";
+  EXPECT_EQ(rows_after({first, ""}, "SELECT a FROM f"), "1|\n3|\n");
+  for (const char* write :
+       {"INSERT INTO t VALUES((SELECT a FROM f))", "INSERT INTO t VALUES(zeroblob(2000000000))"}) {
+    EXPECT_EQ(rows_after({first, ""}, write), "") << write;
+    EXPECT_EQ(rows_after({first}, write), "") << write;
+  }
+  // SQLite can undo this statement alone.
+  const std::string create = "CREATE TABLE g(c0" + chain_of(6, ", c{0} AS (c{1}{2})", sum_) + ")";
+  EXPECT_EQ(rows_after({first, ""}, create), "1|\n3|\n");
+}
+
+TEST_P(DepthTest, TableListDoesNotDependOnEarlierStatements) {
+  prepare({"CREATE VIEW l0 AS SELECT 1 AS a;" +
+           chain_of(8,
+                    "CREATE VIEW l{0} AS SELECT (SELECT * FROM l{1}){2}; "
+                    "CREATE VIEW broken{0} AS SELECT * FROM missing; "
+                    "CREATE VIEW sound{0} AS SELECT 1, 2;",
+                    sum_)});
+  const std::string list =
+      "INSERT INTO t SELECT sum(ncol) FROM pragma_table_list WHERE name GLOB '[lbs]*[0-9]'";
+  forget_schema();
+  EXPECT_EQ(outcome_of(list), "");
+  EXPECT_EQ(outcome_of(chain_of(8, "SELECT * FROM sound{0};") + "PRAGMA table_info(l1)"), "");
+  EXPECT_EQ(outcome_of(list), "");
+  // Of the chain, two views are within SQLite's limit and the server's.
+  EXPECT_EQ(rows(), "18|\n18|\n");
 }
 
 TEST_P(DepthTest, StatementsCannotCallEachOtherForEver) {

@@ -216,6 +216,8 @@ std::string RandomStatements::remembered() {
       view,
       "DROP VIEW IF EXISTS seen; " + view,
       "SAVEPOINT v; DROP VIEW IF EXISTS seen; " + view + "; ROLLBACK TO v; RELEASE v",
+      "CREATE VIEW IF NOT EXISTS over" + number(9) + " AS SELECT * FROM made" + number(2),
+      "INSERT INTO log SELECT sum(ncol), group_concat(name) FROM pragma_table_list",
       "CREATE TEMP VIEW seen AS SELECT 'temporary' AS a",
       "CREATE TABLE temp.stack(a)",
       "CREATE TRIGGER temp.tt AFTER INSERT ON t BEGIN INSERT INTO log VALUES(0, 'tt'); END",

@@ -45,9 +45,7 @@ static void reach_levels(int levels) {
   // Members read the schema at different times. That expands nothing.
   if (db == 0 || db->init.busy) return;
   peak_levels = MAX(peak_levels, levels);
-  if (levels <= kRqliteLevelsMax || db->meter.allows_any_depth || db->mallocFailed) return;
-  db->meter.compile_excess = kRqliteCompiledTooDeep;
-  sqlite3OomFault(db);
+  if (levels > kRqliteLevelsMax && !db->meter.allows_any_depth) stop_compiling(db, kRqliteCompiledTooDeep);
 }
 
 static struct Depth descend(sqlite3 *db, int levels) {

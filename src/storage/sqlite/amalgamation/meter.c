@@ -196,7 +196,7 @@ static int64_t memory_of_register(const Mem *value) {
     void (*const step)(sqlite3_context *, int, sqlite3_value **) = value->u.pDef->xSFunc;
     if (step == groupConcatStep) return ((const GroupConcatCtx *)value->z)->str.nChar;
     // At the end, the text may be translated to JSONB.
-    if (step == jsonArrayStep || step == jsonObjectStep) return 2 * ((const JsonString *)value->z)->nUsed;
+    if (step == jsonArrayStep || step == jsonObjectStep) return 2 * (int64_t)((const JsonString *)value->z)->nUsed;
     const Mem *kept = 0;
     if (step == minmaxStep) kept = (const Mem *)value->z;
     if (step == last_valueStepFunc) kept = ((const struct LastValueCtx *)value->z)->pVal;
@@ -610,9 +610,7 @@ static void charge_compiling(sqlite3 *db, int64_t bytes) {
   if (db->meter.compile_bytes_max == 0 || db->pParse == 0 || db->init.busy) return;
   Parse *statement = sqlite3ParseToplevel(db->pParse);
   statement->nCompiledBytes += bytes;
-  if (statement->nCompiledBytes <= db->meter.compile_bytes_max || db->mallocFailed || db->bBenignMalloc) return;
-  db->meter.compile_excess = kRqliteCompiledTooMuch;
-  sqlite3OomFault(db);
+  if (statement->nCompiledBytes > db->meter.compile_bytes_max) stop_compiling(db, kRqliteCompiledTooMuch);
 }
 
 static char *copy_name(sqlite3 *db, const char *name) {

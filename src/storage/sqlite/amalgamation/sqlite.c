@@ -86,12 +86,14 @@ struct Wal;
 static void publish(struct Wal *);
 
 #include "alter_column.c"
+#include "compile_error.c"
 #include "depth.c"
 #include "late_pragma.c"
 #include "meter.c"
 #include "pending_commits.h"
 #include "rights.c"
 #include "savepoint_journal.c"
+#include "table_list.c"
 #include "taken_ids.c"
 
 #define malloc(bytes) noting_malloc(bytes)
@@ -100,12 +102,14 @@ static void publish(struct Wal *);
 
 #include "grammar.c"
 #include "alter_column.c"  // uses grammar.c
+#include "compile_error.c"
 #include "depth.c"
 #include "late_pragma.c"
 #include "meter.c"
 #include "pending_commits.c"
 #include "rights.c"
 #include "savepoint_journal.c"
+#include "table_list.c"  // uses compile_error.c
 #include "taken_ids.c"
 #include "wal_lock.c"  // uses pending_commits.c
 
