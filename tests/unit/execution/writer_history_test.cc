@@ -73,6 +73,41 @@ class TwoMembers {
   MachineOnDisk new_;
 };
 
+TEST(WriterHistoryTest, OnlyRunningStatementsDrawRandomNumbers) {
+  const CapturedLog log;
+  TwoMembers().apply_each({{"CREATE TABLE t(id)", "INSERT INTO t VALUES(fts5_locale('de', 'a'))"},
+                           {"CREATE TABLE c AS SELECT id, id, id, id, id, id, id, id FROM t"},
+                           {"CREATE VIEW v AS SELECT * FROM t, t, t, t, t, t, t"},
+                           {"INSERT INTO t SELECT name FROM pragma_table_info('v')"},
+                           {"INSERT INTO t SELECT name FROM pragma_table_info('c')"}});
+}
+
+TEST(WriterHistoryTest, NoStatementPassesItsErrorOffAsTheNodes) {
+  const CapturedLog log;
+  SimFileSystem files;
+  MachineOnDisk member(files, {});
+  ASSERT_TRUE(member.open().ok());
+  const auto error_of = [&member](const std::string& sql) {
+    EXPECT_EQ(member.apply({{.sql = {sql}}}).text(), "") << sql;
+    return member.results.at(0).at(0).statements.at(0).error;
+  };
+  ASSERT_EQ(error_of("CREATE TABLE t(a); CREATE VIRTUAL TABLE f USING fts4(a);"
+                     "INSERT INTO f VALUES('a'); INSERT INTO f VALUES('b')"),
+            "");
+  const std::string before = member.dump();
+  for (const char* sql :
+       {"CREATE TABLE IF NOT EXISTS if(a)", "CREATE TABLE main.if(a)",
+        "CREATE TEMP TABLE IF NOT EXISTS if(a)", "CREATE VIEW IF NOT EXISTS if AS SELECT 1",
+        "CREATE INDEX IF NOT EXISTS if ON t(a)",
+        "CREATE TRIGGER IF NOT EXISTS if INSERT ON t BEGIN SELECT 1; END",
+        "CREATE VIRTUAL TABLE IF NOT EXISTS if USING fts5(a)",
+        "CREATE TABLE r AS SELECT optimize(f) FROM f", "INSERT INTO t SELECT optimize(f) FROM f"}) {
+    EXPECT_NE(error_of(sql), "") << sql;
+    EXPECT_EQ(member.dump(), before) << sql;
+  }
+  EXPECT_EQ(error_of("INSERT INTO t VALUES(1)"), "");
+}
+
 TEST(WriterHistoryTest, AlterColumnNeedsTheFourthLevel) {
   SimFileSystem files;
   MachineOnDisk member(files, {});

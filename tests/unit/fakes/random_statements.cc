@@ -239,6 +239,8 @@ std::string RandomStatements::remembered() {
       "INSERT INTO older VALUES('word" + number(9) + "')",
       "INSERT INTO older(older) VALUES('automerge=" + number(4) + "')",
       "INSERT INTO log SELECT docid, offsets(older) FROM older WHERE w MATCH 'word*' LIMIT 2",
+      "INSERT INTO log SELECT 0, optimize(older) FROM older LIMIT 1",
+      "CREATE TABLE IF NOT EXISTS if(a)",
       "PRAGMA secure_delete=ON; DELETE FROM log",
       "INSERT INTO boxes VALUES(NULL, " + number(9) + ", 10)",
       "INSERT INTO log SELECT id, low FROM boxes WHERE low > " + number(9) + " LIMIT 2",
