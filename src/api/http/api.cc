@@ -25,6 +25,7 @@
 #include "api/http/read_waits.h"
 #include "api/http/request_options.h"
 #include "api/http/rows.h"
+#include "api/http/shared_request.h"
 #include "api/http/status.h"
 #include "api/http/transaction.h"
 #include "api/http/undo.h"
@@ -356,14 +357,11 @@ std::optional<net::Response> too_many(auth::Gate::Queueing outcome) {
 
 void Api::handle_when_hashed(const Route& route, const auth::Login& login, net::Request request,
                              std::shared_ptr<net::Reply> reply) {
-  // The headers must live until the password is hashed.
-  const std::shared_ptr<const net::Headers> headers = request.headers->keep();
-  const auto waiting = std::make_shared<net::Request>(std::move(request));
-  waiting->headers = headers.get();
+  const auto waiting = share(std::move(request));
   const auth::Gate::Queueing outcome =
       gate_.verify(waiting->client, login, route.needed,
-                   [this, &route, headers, waiting, reply](const auth::Decision& decision) {
-                     reply->post([this, &route, headers, waiting, reply, decision] {
+                   [this, &route, waiting, reply](const auth::Decision& decision) {
+                     reply->post([this, &route, waiting, reply, decision] {
                        decided(route, decision, std::move(*waiting), reply);
                      });
                    });

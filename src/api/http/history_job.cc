@@ -6,6 +6,7 @@
 
 #include "api/http/proxy_to_leader.h"
 #include "api/http/request_options.h"
+#include "api/http/shared_request.h"
 #include "cluster/port/cluster.h"
 #include "services/requests/requests.h"
 #include "storage/command/level.h"
@@ -22,16 +23,14 @@ void answer_from_history_by(TimePoint deadline, LocalNode& node, net::Request& r
 
 void await_history_leader(TimePoint deadline, LocalNode& node, net::Request& request,
                           const std::shared_ptr<net::Reply>& reply, HistoryHere here) {
-  const std::shared_ptr<const net::Headers> headers = request.headers->keep();
-  const auto kept = std::make_shared<net::Request>(std::move(request));
-  kept->headers = headers.get();
+  const auto kept = share(std::move(request));
   node.cluster()->forwarder().await_next_leader(
-      deadline, [deadline, &node, kept, headers, reply, here](bool has_leader) {
+      deadline, [deadline, &node, kept, reply, here](bool has_leader) {
         if (!has_leader) {
           return reply->send(node.member().is_leader() ? retry_later("store not ready")
                                                        : leader_not_found(node.counters()));
         }
-        reply->post([deadline, &node, kept, headers, reply, here] {
+        reply->post([deadline, &node, kept, reply, here] {
           answer_from_history_by(deadline, node, *kept, reply, here);
         });
       });

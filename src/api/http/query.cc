@@ -11,6 +11,7 @@
 #include "api/http/execute.h"
 #include "api/http/read_waits.h"
 #include "api/http/request_options.h"
+#include "api/http/shared_request.h"
 #include "api/http/sql_request.h"
 #include "common/base/check.h"
 #include "common/base/text.h"
@@ -328,11 +329,9 @@ void unified_by_kind(LocalNode& node, net::Request request, std::shared_ptr<net:
     return write_on_leader(node, std::move(request), std::move(reply), unified_on_leader);
   }
   const auto encoded = std::make_shared<Bytes>(std::move(parsed->encoded));
-  const std::shared_ptr<const net::Headers> headers = request.headers->keep();
-  const auto kept = std::make_shared<net::Request>(std::move(request));
-  kept->headers = headers.get();
-  node.database().find_out_if_reads(*encoded, [&node, encoded, kept, headers, reply](bool reads) {
-    reply->post([&node, kept, headers, reply, reads] {
+  const auto kept = share(std::move(request));
+  node.database().find_out_if_reads(*encoded, [&node, encoded, kept, reply](bool reads) {
+    reply->post([&node, kept, reply, reads] {
       if (reads) return unified_read(node, std::move(*kept), reply);
       write_after_queue(node, std::move(*kept), reply, unified_on_leader);
     });
@@ -428,11 +427,9 @@ void unified(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> 
     return write_on_leader(node, std::move(request), std::move(reply), unified_on_leader);
   }
   // This node answers if the request only reads. Otherwise the leader gets this copy.
-  const std::shared_ptr<const net::Headers> headers = request.headers->keep();
-  const auto kept = std::make_shared<net::Request>(request);
-  kept->headers = headers.get();
-  unified_here(node, request, reply, std::nullopt, [&node, kept, headers, reply] {
-    reply->post([&node, kept, headers, reply] {
+  const auto kept = share(request);
+  unified_here(node, request, reply, std::nullopt, [&node, kept, reply] {
+    reply->post([&node, kept, reply] {
       write_after_queue(node, std::move(*kept), reply, unified_on_leader);
     });
   });

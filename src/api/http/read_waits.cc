@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "api/http/proxy_to_leader.h"
+#include "api/http/shared_request.h"
 #include "cluster/port/cluster.h"
 #include "common/base/text.h"
 #include "storage/replica/database.h"
@@ -15,18 +16,6 @@ namespace {
 
 // Limits `timeout`, because a waiting request stays in memory even if its client has left.
 constexpr Nanos kAfterWaitMax = kDefaultTimeout;
-
-// A request that outlives its handler.
-struct WaitingRead {
-  WaitingRead(net::Request from, std::shared_ptr<net::Reply> to)
-      : request(std::move(from)), headers(request.headers->keep()), reply(std::move(to)) {
-    request.headers = headers.get();
-  }
-
-  net::Request request;
-  const std::shared_ptr<const net::Headers> headers;
-  const std::shared_ptr<net::Reply> reply;
-};
 
 }  // namespace
 
@@ -40,21 +29,22 @@ void read_on_follower(LocalNode& node, net::Request request, std::shared_ptr<net
                       std::function<void(net::Request&, OnRejected)> here,
                       std::function<void(net::Request&, TimePoint)> forward) {
   const TimePoint deadline = KeptRequest::deadline_of(node, request);
-  const auto read = std::make_shared<WaitingRead>(std::move(request), std::move(reply));
-  OnRejected to_leader = [&node, read, deadline, forward = std::move(forward)](const Status& why) {
-    read->reply->post([&node, read, deadline, forward, why] {
-      if (why.code() != Code::kDeadline) return forward(read->request, deadline);
+  const auto read = share(std::move(request));
+  OnRejected to_leader = [&node, read, reply, deadline,
+                          forward = std::move(forward)](const Status& why) {
+    reply->post([&node, read, reply, deadline, forward, why] {
+      if (why.code() != Code::kDeadline) return forward(*read, deadline);
       // The read has used up its `db_timeout`.
-      read->reply->send(refused({read->request.parameters, node.counters()}, why));
+      reply->send(refused({read->parameters, node.counters()}, why));
     });
   };
-  node.cluster()->forwarder().catch_up(
-      [read, here = std::move(here), to_leader = std::move(to_leader)](bool is_current) mutable {
-        if (!is_current) return to_leader({});
-        read->reply->post([read, here = std::move(here), to_leader = std::move(to_leader)] {
-          here(read->request, to_leader);
-        });
-      });
+  node.cluster()->forwarder().catch_up([read, reply, here = std::move(here),
+                                        to_leader = std::move(to_leader)](bool is_current) mutable {
+    if (!is_current) return to_leader({});
+    reply->post([read, reply, here = std::move(here), to_leader = std::move(to_leader)] {
+      here(*read, to_leader);
+    });
+  });
 }
 
 void read_after_index(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply,
@@ -66,12 +56,13 @@ void read_after_index(LocalNode& node, net::Request request, std::shared_ptr<net
   replica::Database& database = node.database();
   if (database.applied_index() >= index) return then(request);
   const Nanos timeout = std::min(timeout_of(request.parameters), kAfterWaitMax);
-  const auto read = std::make_shared<WaitingRead>(std::move(request), std::move(reply));
+  const auto read = share(std::move(request));
   database.when_applied_or_stopping(
-      index, timeout, [&database, index, read, then = std::move(then)](const Status& status) {
-        if (status.ok()) return read->reply->post([read, then] { then(read->request); });
-        if (status.code() != Code::kDeadline) return read->reply->send(retry_later(status.text()));
-        read->reply->send(
+      index, timeout,
+      [&database, index, read, reply, then = std::move(then)](const Status& status) {
+        if (status.ok()) return reply->post([read, reply, then] { then(*read); });
+        if (status.code() != Code::kDeadline) return reply->send(retry_later(status.text()));
+        reply->send(
             retry_later(fmt::format("timeout waiting for index {}: this node has applied index {}",
                                     index.value(), database.applied_index().value())));
       });
