@@ -1,4 +1,5 @@
-# Runs the tests that take too long for every change: new random seeds, fuzzing, and a rolling upgrade.
+# Runs the tests that take too long for every change: new random seeds, fuzzing, sanitizers
+# on the real server, and a rolling upgrade.
 name: scheduled
 
 on:
@@ -20,7 +21,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        test: [soak, fuzz, upgrade]
+        test: [soak, fuzz, asan, tsan, upgrade]
     container:
       image: debian:12
       # The fault tests make networks and mounts of their own.
@@ -45,6 +46,9 @@ jobs:
           restore-keys: fuzz-corpus-
       - if: matrix.test == 'fuzz'
         run: scripts/fuzz 120
+
+      - if: endsWith(matrix.test, 'san')
+        run: scripts/sanitize ${{ matrix.test }}
 
       - if: matrix.test == 'upgrade'
         run: |
