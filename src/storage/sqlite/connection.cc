@@ -32,6 +32,7 @@ extern "C" int rqlite_is_open_elsewhere(sqlite3* database);
 extern "C" int rqlite_has_temporary_database(sqlite3* database);
 extern "C" void rqlite_forget_interrupt(sqlite3* database);
 extern "C" unsigned long long rqlite_schema_stamp(sqlite3* database);
+extern "C" void rqlite_forget_outdated_state(sqlite3* database);
 extern "C" void rqlite_hide_history(sqlite3* database, int hidden);
 // In src/storage/sqlite/amalgamation/late_pragma.c.
 extern "C" void rqlite_honor_late_pragma(sqlite3* database, int honors);
@@ -316,6 +317,7 @@ Statement Connection::prepare(std::string_view& sql, bool reused, Error& error) 
              .codes = {.extended = SQLITE_TOOBIG}};
     return {};
   }
+  rqlite_forget_outdated_state(database_);
   authorizer_.begin_statement();
   // SQLite copies the whole text if it does not end with a zero. In a text with many statements,
   // that would be the whole rest for each. So pass only the beginning, and more only if the first

@@ -73,6 +73,16 @@ class TwoMembers {
   MachineOnDisk new_;
 };
 
+TEST(WriterHistoryTest, CapturingAZeroblobCostsNoSteps) {
+  const CapturedLog log;
+  TwoMembers().apply_each(
+      {{"CREATE TABLE t(a, b)", "CREATE TABLE w(a PRIMARY KEY, b) WITHOUT ROWID"},
+       {"INSERT INTO t VALUES(1, zeroblob(9000))"},
+       {"INSERT INTO w VALUES(1, zeroblob(9000))"},
+       {"UPDATE t SET b = zeroblob(8000)", "UPDATE w SET b = zeroblob(8000)"},
+       {"ALTER TABLE t ADD c DEFAULT 1", "DELETE FROM t", "DELETE FROM w"}});
+}
+
 TEST(WriterHistoryTest, OnlyRunningStatementsDrawRandomNumbers) {
   const CapturedLog log;
   TwoMembers().apply_each({{"CREATE TABLE t(id)", "INSERT INTO t VALUES(fts5_locale('de', 'a'))"},
@@ -85,14 +95,24 @@ TEST(WriterHistoryTest, OnlyRunningStatementsDrawRandomNumbers) {
 TEST(WriterHistoryTest, NoStatementPassesItsErrorOffAsTheNodes) {
   const CapturedLog log;
   SimFileSystem files;
-  MachineOnDisk member(files, {});
+  MachineOnDisk member(files, {.foreign_keys = true});
   ASSERT_TRUE(member.open().ok());
   const auto error_of = [&member](const std::string& sql) {
-    EXPECT_EQ(member.apply({{.sql = {sql}}}).text(), "") << sql;
-    return member.results.at(0).at(0).statements.at(0).error;
+    EXPECT_EQ(
+        member.apply({{.sql = {"BEGIN", sql, "COMMIT"}, .budget = {.steps = 1 << 30}}}).text(), "")
+        << sql;
+    const std::vector<command::StatementResult>& results = member.results.at(0).at(0).statements;
+    return results.at(1).error + results.at(2).error;
   };
   ASSERT_EQ(error_of("CREATE TABLE t(a); CREATE VIRTUAL TABLE f USING fts4(a);"
                      "INSERT INTO f VALUES('a'); INSERT INTO f VALUES('b')"),
+            "");
+  ASSERT_EQ(error_of("CREATE VIRTUAL TABLE five USING fts5(a);"
+                     "CREATE TABLE child(a REFERENCES five_data(missing));"
+                     "CREATE TABLE w(k PRIMARY KEY, a, b) WITHOUT ROWID;"
+                     "CREATE UNIQUE INDEX stale ON w(a) WHERE b LIKE 'a';"
+                     "INSERT INTO w VALUES(1, 1, 'A'); PRAGMA case_sensitive_like=1; DELETE FROM w "
+                     "WHERE k = 1"),
             "");
   const std::string before = member.dump();
   for (const char* sql :
@@ -101,11 +121,70 @@ TEST(WriterHistoryTest, NoStatementPassesItsErrorOffAsTheNodes) {
         "CREATE INDEX IF NOT EXISTS if ON t(a)",
         "CREATE TRIGGER IF NOT EXISTS if INSERT ON t BEGIN SELECT 1; END",
         "CREATE VIRTUAL TABLE IF NOT EXISTS if USING fts5(a)",
-        "CREATE TABLE r AS SELECT optimize(f) FROM f", "INSERT INTO t SELECT optimize(f) FROM f"}) {
+        "CREATE TABLE r AS SELECT optimize(f) FROM f", "INSERT INTO t SELECT optimize(f) FROM f",
+        "INSERT INTO five VALUES('a')",
+        "INSERT INTO w VALUES(2, 1, 'a') ON CONFLICT DO UPDATE SET b = 3"}) {
     EXPECT_NE(error_of(sql), "") << sql;
     EXPECT_EQ(member.dump(), before) << sql;
   }
-  EXPECT_EQ(error_of("INSERT INTO t VALUES(1)"), "");
+  // Each ALTER TABLE reads the schema again.
+  EXPECT_EQ(error_of("PRAGMA case_sensitive_like=1; ALTER TABLE t ADD b"), "");
+  EXPECT_EQ(error_of("CREATE TABLE checked(a CHECK(rtreedepth(a)))"), "");
+  EXPECT_EQ(error_of("PRAGMA trusted_schema=0; ALTER TABLE t ADD c"), "");
+  EXPECT_NE(error_of("PRAGMA trusted_schema=0; INSERT INTO checked VALUES(x'0001')"), "");
+}
+
+TEST(WriterHistoryTest, WhatWasDerivedEndsWithWhatItDependsOn) {
+  const CapturedLog log;
+  const std::string columns_of_v = "INSERT INTO w SELECT ncol FROM pragma_table_list('v')";
+  const std::string plan = "EXPLAIN QUERY PLAN SELECT * FROM r, w";
+  // The schema, a statement that derives something, and a request that outdates it.
+  const std::vector<std::vector<std::vector<std::string>>> cases = {
+      {{"CREATE TABLE t(a)", "CREATE VIRTUAL TABLE f USING fts4(content=t)"},
+       {"SELECT * FROM f"},
+       {"DROP TABLE t", "CREATE TABLE t(a, b)", "INSERT INTO f(docid, a, b) VALUES(1, 2, 3)"}},
+      {{"CREATE VIEW v AS SELECT * FROM json_each"},
+       {columns_of_v},
+       {"CREATE TABLE json_each(a)", columns_of_v}},
+      {{"CREATE VIEW v AS SELECT rtreedepth(NULL)"},
+       {columns_of_v},
+       {"PRAGMA trusted_schema=0", columns_of_v}},
+      {{"CREATE VIRTUAL TABLE r USING rtree(id, a, b)"},
+       {"SELECT * FROM r"},
+       {"CREATE TABLE c(a REFERENCES r_node(missing))", "INSERT INTO w SELECT count(*) FROM r"}},
+      {{"CREATE VIRTUAL TABLE r USING rtree(id, a, b)", "ANALYZE"},
+       {plan},
+       {"INSERT INTO sqlite_stat1 VALUES('r_rowid', NULL, '1000000000')", plan}}};
+  for (std::vector<std::vector<std::string>> requests : cases) {
+    requests[0].emplace_back("CREATE TABLE w(a)");
+    TwoMembers(/*foreign_keys=*/true).apply_each(requests);
+  }
+}
+
+TEST(WriterHistoryTest, ChangeOfTheSchemaKeepsWhatAVirtualTableHasInMemory) {
+  const CapturedLog log;
+  SimFileSystem files;
+  MachineOnDisk member(files, {});
+  ASSERT_TRUE(member.open().ok());
+  const std::string add = "INSERT INTO f VALUES('a')";
+  const std::string count = "INSERT INTO t SELECT count(*) FROM f('a')";
+  ASSERT_TRUE(member
+                  .apply({{.sql = {"CREATE VIRTUAL TABLE f USING fts5(a)", "CREATE TABLE t(a)",
+                                   "BEGIN", add, "PRAGMA recursive_triggers=1", add, count,
+                                   "COMMIT", "BEGIN", add, "INSERT INTO f VALUES('a b')", count,
+                                   "COMMIT", "INSERT INTO f(f) VALUES('integrity-check')"},
+                           .budget = {.steps = 1 << 30}}})
+                  .ok());
+  for (const auto& each : member.results.at(0).at(0).statements) EXPECT_EQ(each.error, "");
+  EXPECT_TRUE(member.dump().ends_with("t:\n2|\n4|\n")) << member.dump();
+}
+
+TEST(WriterHistoryTest, OnlyTheFileDecidesWhetherItsEncodingCanChange) {
+  const CapturedLog log;
+  const std::vector<std::string> change = {"PRAGMA encoding=utf16", "CREATE TABLE w(a)",
+                                           "INSERT INTO w VALUES(hex('a'))", "SELECT * FROM w"};
+  TwoMembers().apply_each({{"CREATE TABLE t(a)", "DROP TABLE t"}, change});
+  TwoMembers().apply_each({{"CREATE TABLE t(a)", "SELECT missing"}, change});
 }
 
 TEST(WriterHistoryTest, AlterColumnNeedsTheFourthLevel) {

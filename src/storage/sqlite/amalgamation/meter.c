@@ -38,6 +38,15 @@ struct sqlite3_value;
 struct Vdbe;
 struct VdbeFrame;
 struct VdbeSorter;
+
+// What work that only some members do must leave as it was.
+struct Unmetered {
+  int was_on;
+  struct sqlite3_value *zeroblob;  // a record that ends with one; may be null
+  int bytes;
+  int zeros;
+};
+
 static const unsigned char kExtraSteps[256];
 static int64_t *steps_for(struct Vdbe *);
 static int64_t *more_steps(struct Vdbe *, int64_t *steps);
@@ -49,6 +58,8 @@ static int may_expand(const struct sqlite3_value *);
 static int may_hold(struct sqlite3 *, int64_t bytes);
 static int is_stopped(const struct sqlite3 *);
 static int fail_like_allocation(struct sqlite3_value *);
+static struct Unmetered begin_unmetered(struct sqlite3 *, struct sqlite3_value *record);
+static void end_unmetered(struct sqlite3 *, const struct Unmetered *);
 static void charge_conversion(const struct sqlite3_value *);
 static int charge_decoding(struct sqlite3 *, int bytes);
 static void release_values(struct VdbeFrame *);
@@ -144,6 +155,22 @@ static int may_expand(const Mem *zeroblob) {
   if (!limits_memory(db) || -meter->steps_to_check <= meter->memory_bytes_max / BYTES_PER_STEP) return 1;
   stop_meter(meter, kRqliteMeterMemory);
   return 0;
+}
+
+static struct Unmetered begin_unmetered(sqlite3 *db, Mem *record) {
+  const int was_on = db->meter.is_on;
+  db->meter.is_on = 0;
+  if (record == 0 || (record->flags & MEM_Zero) == 0) return (struct Unmetered){.was_on = was_on};
+  return (struct Unmetered){was_on, record, record->n, record->u.nZero};
+}
+
+static void end_unmetered(sqlite3 *db, const struct Unmetered *before) {
+  db->meter.is_on = before->was_on;
+  Mem *record = before->zeroblob;
+  if (record == 0 || db->mallocFailed) return;
+  record->flags |= MEM_Zero;
+  record->n = before->bytes;
+  record->u.nZero = before->zeros;
 }
 
 // Called by a module before it adds to the `bytes` that it holds outside of registers.

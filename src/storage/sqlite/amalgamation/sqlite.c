@@ -88,6 +88,7 @@ static void publish(struct Wal *);
 #include "alter_column.c"
 #include "compile_error.c"
 #include "depth.c"
+#include "derived_state.c"
 #include "late_pragma.c"
 #include "meter.c"
 #include "pending_commits.h"
@@ -104,6 +105,7 @@ static void publish(struct Wal *);
 #include "alter_column.c"  // uses grammar.c
 #include "compile_error.c"
 #include "depth.c"
+#include "derived_state.c"
 #include "late_pragma.c"
 #include "meter.c"
 #include "pending_commits.c"
@@ -345,7 +347,7 @@ long long rqlite_temporary_bytes(sqlite3 *database) {
 
 // A number that changes whenever the schema in memory does, also by a rollback.
 unsigned long long rqlite_schema_stamp(sqlite3 *database) {
-  unsigned long long stamp = 0;
+  unsigned long long stamp = database->derived.changes;
   for (int i = 0; i < 2; i++) {
     const Schema *schema = database->aDb[i].pSchema;
     // The generation grows when the schema is read anew. Until then, the cookie only grows.

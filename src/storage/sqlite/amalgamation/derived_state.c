@@ -1,0 +1,95 @@
+// Keeps what a connection derives from the database equal to what a new connection would derive. sqlite.c includes
+// this file twice: before SQLite's source for the declarations, and after it.
+//
+// SQLite finds the columns of a view, and connects a virtual table, when a statement first needs them. The results
+// depend on other tables, on settings and on statistics, but SQLite keeps them when those change.
+#ifndef SQLITE_VERSION
+
+struct sqlite3;
+struct Parse;
+struct Table;
+
+struct DerivedState {
+  unsigned changes;  // of what it depends on
+  int is_outdated;
+  int is_outdated_in_transaction;  // only for the virtual tables that the transaction has written to
+};
+
+static void outdate_derived_state(struct sqlite3 *);
+static void note_written_table(struct Parse *, const struct Table *);
+static int may_change_encoding(struct Parse *);
+
+#else
+
+static void outdate_derived_state(sqlite3 *db) {
+  if (!hides_history(db)) return;
+  db->derived.changes++;
+  db->derived.is_outdated = 1;
+}
+
+// An R-tree reads its statistics when it connects.
+static void note_written_table(Parse *parse, const Table *table) {
+  if (!hides_history(parse->db) || sqlite3StrICmp(table->zName, "sqlite_stat1") != 0) return;
+  Vdbe *program = sqlite3GetVdbe(parse);
+  if (program != 0) sqlite3VdbeAddOp2(program, OP_Expire, 0, 1);
+}
+
+// Such a table may have changes in memory. It is connected on every member, because the request has used it.
+static int is_in_transaction(sqlite3 *db, Table *table) {
+  const VTable *connected = sqlite3GetVTable(db, table);
+  for (int i = 0; i < db->nVTrans; i++) {
+    if (db->aVTrans[i] == connected) return 1;
+  }
+  return 0;
+}
+
+static void disconnect(sqlite3 *db, Table *table) {
+  sqlite3VtabDisconnect(db, table);
+  sqlite3DeleteColumnNames(db, table);
+  if (table->pIndex != 0) sqlite3FreeIndex(db, table->pIndex);
+  table->pIndex = 0;
+  table->tabFlags &= ~(u32)(TF_WithoutRowid | TF_NoVisibleRowid | TF_HasHidden | TF_OOOHidden);
+}
+
+// Call it before preparing a client's statement. Other statements that are prepared already will be prepared again.
+void rqlite_forget_outdated_state(sqlite3 *db) {
+  struct DerivedState *state = &db->derived;
+  if (!state->is_outdated && !(state->is_outdated_in_transaction && db->nVTrans == 0)) return;
+  // A hook prepares inside of another statement. SQLite hides the list of tables while they commit.
+  if (db->nVdbeExec > 0 || db->pParse != 0 || (db->nVTrans > 0 && db->aVTrans == 0)) return;
+  state->is_outdated = 0;
+  state->is_outdated_in_transaction = db->nVTrans > 0;
+  for (int i = 0; i < db->nDb; i++) {
+    sqliteViewResetAll(db, i);
+    for (HashElem *each = sqliteHashFirst(&db->aDb[i].pSchema->tblHash); each != 0; each = sqliteHashNext(each)) {
+      Table *table = sqliteHashData(each);
+      if (IsVirtual(table) && !is_in_transaction(db, table)) disconnect(db, table);
+    }
+  }
+  sqlite3ExpirePreparedStatements(db, 1);
+}
+
+// Returns 0 for a file that has never had a table, and -1 after an error.
+static int stored_encoding(Parse *parse, Btree *file) {
+  if (file == 0) return 0;
+  const int begins = sqlite3BtreeTxnState(file) == SQLITE_TXN_NONE;
+  const int code = begins ? sqlite3BtreeBeginTrans(file, 0, 0) : SQLITE_OK;
+  if (code != SQLITE_OK) {
+    sqlite3ErrorMsg(parse, "%s", sqlite3ErrStr(code));
+    parse->rc = code;
+    return -1;
+  }
+  u32 encoding = 0;
+  sqlite3BtreeGetMeta(file, BTREE_TEXT_ENCODING, &encoding);
+  if (begins) (void)sqlite3BtreeCommit(file);
+  return (int)(encoding & 3);
+}
+
+// SQLite asks whether the connection has ever read a row of a schema.
+static int may_change_encoding(Parse *parse) {
+  sqlite3 *db = parse->db;
+  if (!hides_history(db)) return (db->mDbFlags & DBFLAG_EncodingFixed) == 0;
+  return stored_encoding(parse, db->aDb[0].pBt) == 0 && stored_encoding(parse, db->aDb[1].pBt) == 0;
+}
+
+#endif
