@@ -210,3 +210,11 @@ def test_mathematical_functions_are_equal_on_all_processors():
     plain = results(GLIBC_TUNABLES="glibc.cpu.hwcaps=-FMA,-FMA4,-AVX2,-FMA_Usable,-AVX2_Usable")
     assert len(plain) > 1_000_000
     assert results() == plain
+
+
+def test_integrity_check_sees_the_current_full_text_index(emptied):
+    client = emptied.client
+    client.must("CREATE VIRTUAL TABLE f USING fts5(a)")
+    for _ in range(8):
+        client.must("INSERT INTO f VALUES('word')")
+        assert client.column("PRAGMA integrity_check") == ["ok"]

@@ -10,10 +10,14 @@ struct Parse;
 struct Table;
 
 struct DerivedState {
-  unsigned changes;  // of what it depends on
+  int exists;  // any may have been derived since it was last forgotten
+  unsigned long long settings;  // under which that happened
+  unsigned changes;  // of the schema and the statistics
   int is_outdated;
   int is_outdated_in_transaction;  // only for the virtual tables that the transaction has written to
 };
+
+enum { kExpiresStatistics = 1 };  // the third operand of OP_Expire
 
 static void outdate_derived_state(struct sqlite3 *);
 static void note_written_table(struct Parse *, const struct Table *);
@@ -27,11 +31,20 @@ static void outdate_derived_state(sqlite3 *db) {
   db->derived.is_outdated = 1;
 }
 
+// No instruction marks a change of these: a PRAGMA takes effect when it compiles. The others belong to a transaction.
+static u64 settings_of(const sqlite3 *db) { return db->flags & ~(u64)(SQLITE_DeferFKs | SQLITE_CorruptRdOnly); }
+
+// Changes whenever the derived state becomes outdated.
+static u64 derived_stamp(const sqlite3 *db) {
+  const u64 spreads_bits = 0x9e3779b97f4a7c15;
+  return db->derived.changes + settings_of(db) * spreads_bits;
+}
+
 // An R-tree reads its statistics when it connects.
 static void note_written_table(Parse *parse, const Table *table) {
   if (!hides_history(parse->db) || sqlite3StrICmp(table->zName, "sqlite_stat1") != 0) return;
   Vdbe *program = sqlite3GetVdbe(parse);
-  if (program != 0) sqlite3VdbeAddOp2(program, OP_Expire, 0, 1);
+  if (program != 0) sqlite3VdbeAddOp3(program, OP_Expire, 0, 1, kExpiresStatistics);
 }
 
 // Such a table may have changes in memory. It is connected on every member, because the request has used it.
@@ -54,11 +67,15 @@ static void disconnect(sqlite3 *db, Table *table) {
 // Call it before preparing a client's statement. Other statements that are prepared already will be prepared again.
 void rqlite_forget_outdated_state(sqlite3 *db) {
   struct DerivedState *state = &db->derived;
-  if (!state->is_outdated && !(state->is_outdated_in_transaction && db->nVTrans == 0)) return;
   // A hook prepares inside of another statement. SQLite hides the list of tables while they commit.
   if (db->nVdbeExec > 0 || db->pParse != 0 || (db->nVTrans > 0 && db->aVTrans == 0)) return;
+  if (state->settings != settings_of(db) && hides_history(db)) state->is_outdated = 1;
+  state->settings = settings_of(db);
+  if (!state->is_outdated && !(state->is_outdated_in_transaction && db->nVTrans == 0)) return;
   state->is_outdated = 0;
   state->is_outdated_in_transaction = db->nVTrans > 0;
+  if (!state->exists) return;
+  state->exists = db->nVTrans > 0;
   for (int i = 0; i < db->nDb; i++) {
     sqliteViewResetAll(db, i);
     for (HashElem *each = sqliteHashFirst(&db->aDb[i].pSchema->tblHash); each != 0; each = sqliteHashNext(each)) {

@@ -347,7 +347,7 @@ long long rqlite_temporary_bytes(sqlite3 *database) {
 
 // A number that changes whenever the schema in memory does, also by a rollback.
 unsigned long long rqlite_schema_stamp(sqlite3 *database) {
-  unsigned long long stamp = database->derived.changes;
+  unsigned long long stamp = derived_stamp(database);
   for (int i = 0; i < 2; i++) {
     const Schema *schema = database->aDb[i].pSchema;
     // The generation grows when the schema is read anew. Until then, the cookie only grows.
