@@ -90,6 +90,7 @@ class OutflowStream final : public BodyStream {
 ConnectionReply::ConnectionReply(std::shared_ptr<Connection> connection)
     : executor_(connection->executor()),
       large_executor_(connection->large_executor()),
+      weak_connection_(connection),
       connection_(std::move(connection)) {}
 
 ConnectionReply::~ConnectionReply() {
@@ -122,12 +123,11 @@ std::unique_ptr<BodyStream> ConnectionReply::begin(Response head) {
     return std::make_unique<OutflowStream>(std::move(closed));
   }
   // Weak: a producer must not keep the connection alive.
-  auto outflow =
-      std::make_shared<Outflow>([executor = executor_, weak = std::weak_ptr(connection_)] {
-        if (auto connection = weak.lock()) {
-          asio::post(executor, [connection = std::move(connection)] { connection->send_stream(); });
-        }
-      });
+  auto outflow = std::make_shared<Outflow>([executor = executor_, weak = weak_connection_] {
+    if (auto connection = weak.lock()) {
+      asio::post(executor, [connection = std::move(connection)] { connection->send_stream(); });
+    }
+  });
   asio::dispatch(executor_,
                  [connection = std::move(connection_), outflow, head = std::move(head)]() mutable {
                    connection->begin_stream(std::move(head), std::move(outflow));
@@ -162,9 +162,10 @@ void ConnectionReply::post_long(UniqueFunction<void()> work) {
 }
 
 void ConnectionReply::send_after(std::chrono::nanoseconds delay, LateResponse make) {
-  if (sent_) return;
+  const std::shared_ptr<Connection> connection = weak_connection_.lock();
+  if (sent_ || !connection) return;
   // Weak: a reply that was destroyed has sent its response.
-  connection_->call_later(delay, [weak = weak_from_this(), make = std::move(make)] {
+  connection->call_later(delay, [weak = weak_from_this(), make = std::move(make)] {
     const auto self = weak.lock();
     if (!self) return;
     if (std::optional<Response> response = make()) self->send(std::move(*response));
@@ -172,8 +173,9 @@ void ConnectionReply::send_after(std::chrono::nanoseconds delay, LateResponse ma
 }
 
 void ConnectionReply::on_gone(std::function<void()> gone) {
-  if (sent_) return;
-  connection_->call_if_gone([weak = weak_from_this(), gone = std::move(gone)] {
+  const std::shared_ptr<Connection> connection = weak_connection_.lock();
+  if (sent_ || !connection) return;
+  connection->call_if_gone([weak = weak_from_this(), gone = std::move(gone)] {
     gone();
     // No response can be sent any more, so release the connection.
     const auto self = weak.lock();

@@ -88,6 +88,8 @@ class ConnectionReply final : public Reply, public std::enable_shared_from_this<
  private:
   const boost::asio::any_io_executor executor_;
   const boost::asio::any_io_executor large_executor_;
+  // For the calls that send nothing: another thread may send, and take connection_, at any time.
+  const std::weak_ptr<Connection> weak_connection_;
   std::shared_ptr<Connection> connection_;  // until the response is passed on
   std::atomic<bool> sent_{false};
 
