@@ -39,7 +39,7 @@ struct Vdbe;
 struct VdbeFrame;
 struct VdbeSorter;
 
-// What work that only some members do must leave as it was.
+// The state that the meter restores after a pre-update hook, which only some members have.
 struct Unmetered {
   int was_on;
   struct sqlite3_value *zeroblob;  // a record that ends with one; may be null
