@@ -256,13 +256,23 @@ def test_unknown_requests_on_inter_node_port_are_counted(trio):
 def test_rejected_connections_on_inter_node_port_are_counted(make_member):
     node = make_member()
     node.start()
-    connections = [socket.create_connection((node.host, node.raft_port), timeout=10)
-                   for _ in range(3107)]
+    limit = 3104
+    connections = []
+
+    def connect(count):
+        """Returns once the node has accepted the connections, and has closed those that they replace."""
+        connections.extend(socket.create_connection((node.host, node.raft_port), timeout=10)
+                           for _ in range(count))
+        eventually(lambda: counts(node, "mux")["num_connections_handled"] == len(connections))
+        eventually(lambda: value(node, "rqlite_peer_port_connections") == limit)
+
     try:
-        eventually(lambda: counts(node, "cluster")["num_conn_rejected"] == 3)
-        assert counts(node, "mux")["num_connections_handled"] == 3107  # in the place of others
+        connect(limit)
+        assert counts(node, "cluster")["num_conn_rejected"] == 0
+        for rejected in (1, 2, 3):
+            connect(1)
+            assert counts(node, "cluster")["num_conn_rejected"] == rejected
         assert value(node, "rqlite_peer_port_turned_away_total") == 3
-        eventually(lambda: value(node, "rqlite_peer_port_connections") == 3104)
     finally:
         for each in connections:
             each.close()
