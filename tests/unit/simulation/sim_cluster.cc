@@ -126,12 +126,19 @@ void SimCluster::storm() {
 
 void SimCluster::calm() {
   storm_.end();
-  for (int i = 0; i < 10 && ok(); i++) {
+  // A new member needs a new snapshot. A leader that is short of disk space, and was blocked by a
+  // read, takes one only after 10 seconds. These do not count.
+  int spare_seconds = 10;
+  const auto awaits_snapshot = [](const auto& node) {
+    return node->runs() && node->database().index() == raft::Index();
+  };
+  for (int seconds = 0; seconds < 10 && ok();) {
     for (const auto& node : nodes_) {
       if (node->is_in_use() && !node->runs()) node->start();
     }
     operator_.finish();
     advance(1000);
+    if (std::ranges::none_of(nodes_, awaits_snapshot) || spare_seconds-- <= 0) seconds++;
   }
 }
 
