@@ -247,7 +247,10 @@ def test_invalid_timeout_or_freshness_is_refused(client, flags, parameters, mess
 
 @pytest.mark.parametrize("timeout", ["0", "1s", "2562047h", "-1s"])
 def test_linearizable_timeout_accepts_valid_values(bays, timeout):
-    reply = bays.query(["SELECT 1 AS one"], level="linearizable", linearizable_timeout=timeout)
-    assert reply.status == 200
-    # An index that was reached before the time was up is not late.
-    assert reply.results[0]["values"] == [[1]]
+    def results_of_read():
+        reply = bays.query(["SELECT 1 AS one"], level="linearizable", linearizable_timeout=timeout)
+        assert reply.status == 200
+        return reply.results
+
+    # A read needs no time once the node has applied its whole log.
+    assert eventually(results_of_read)[0]["values"] == [[1]]
