@@ -1,4 +1,5 @@
 // What an entry does must not depend on what its connection has done before.
+#include <fmt/format.h>
 #include <gtest/gtest.h>
 
 #include <string>
@@ -162,6 +163,100 @@ TEST(WriterHistoryTest, WhatWasDerivedEndsWithWhatItDependsOn) {
     requests[0].emplace_back("CREATE TABLE w(a)");
     TwoMembers(/*foreign_keys=*/true).apply_each(requests);
   }
+}
+
+TEST(WriterHistoryTest, NoStatementShowsWhetherAVirtualTableIsConnected) {
+  const CapturedLog log;
+  std::vector<std::string> statements = {
+      "INSERT INTO child VALUES('a')",
+      "INSERT INTO child VALUES(NULL)",
+      "INSERT INTO w SELECT count(*) FROM pragma_foreign_key_check",
+      "ANALYZE v",
+      "REINDEX v",
+      "CREATE INDEX i ON v(term)",
+      "ALTER TABLE v ADD b",
+      "ALTER TABLE v RENAME TO renamed",
+      "DROP INDEX sqlite_autoindex_v_1",
+      "DROP TABLE v"};
+  for (const char* pragma : {"foreign_key_list", "index_info", "index_list", "index_xinfo",
+                             "integrity_check", "table_info", "table_list", "table_xinfo"}) {
+    statements.push_back(fmt::format("SELECT * FROM pragma_{}('v')", pragma));
+  }
+  for (const char* module : {"fts5vocab(five, row)", "fts4aux(four)", "fts4(content=w)", "fts5(a)",
+                             "fts3tokenize(simple)", "rtree(id, a, b)"}) {
+    for (const std::string& sql : statements) {
+      TwoMembers(/*foreign_keys=*/true)
+          .apply_each(
+              {{"CREATE VIRTUAL TABLE five USING fts5(a)", "CREATE TABLE w(a)",
+                "CREATE VIRTUAL TABLE four USING fts4(a)", "CREATE TABLE child(a REFERENCES v)",
+                fmt::format("CREATE VIRTUAL TABLE v USING {}", module)},
+               {"SELECT * FROM v WHERE 0"},
+               {sql}});
+    }
+  }
+}
+
+TEST(WriterHistoryTest, FullTextTableForgetsAMergeSettingThatWasRolledBack) {
+  const CapturedLog log;
+  int documents = 0;
+  const auto insert = [&documents](int terms) {
+    return fmt::format(
+        "INSERT INTO f WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT {}) "
+        "SELECT group_concat(i || 'word{}', ' ') FROM n",
+        terms, documents++);
+  };
+  std::vector<std::vector<std::string>> requests = {{"CREATE VIRTUAL TABLE f USING fts4(a)"}};
+  // FTS4 merges by that setting only if the index has two levels, and the document is large.
+  while (documents < 20) requests.push_back({insert(5000)});
+  requests.push_back({"SAVEPOINT s", "INSERT INTO f(f) VALUES('automerge=2')", "ROLLBACK TO s"});
+  requests.push_back({insert(25'000)});
+  requests.push_back({"SELECT count(*) FROM f_segdir"});
+  TwoMembers().apply_each(requests);
+}
+
+TEST(WriterHistoryTest, FullTextTableIsDroppedWithoutItsContentTable) {
+  const CapturedLog log;
+  SimFileSystem files;
+  MachineOnDisk member(files, {});
+  ASSERT_TRUE(member.open().ok());
+  const auto errors_of = [&member](const std::vector<std::string>& sql) {
+    EXPECT_TRUE(member.apply({{.sql = sql, .budget = {.steps = 1 << 30}}}).ok());
+    std::string errors;
+    for (const auto& each : member.results.at(0).at(0).statements) errors += each.error;
+    return errors;
+  };
+  EXPECT_EQ(errors_of({"CREATE TABLE t(a, b)",
+                       "CREATE VIRTUAL TABLE f USING fts4(content=t, notindexed=b)",
+                       "EXPLAIN DROP TABLE f", "INSERT INTO f(docid, a, b) VALUES(1, 2, 3)"}),
+            "");
+  EXPECT_EQ(errors_of({"DROP TABLE t", "DROP TABLE f", "CREATE TABLE f_segdir(a)"}), "");
+}
+
+// The release before level 4 has these results.
+TEST(WriterHistoryTest, CreateTriggerFlushesNoFullTextTableBelowTheFourthLevel) {
+  const CapturedLog log;
+  SimFileSystem files;
+  MachineOnDisk member(files, {});
+  ASSERT_TRUE(member.open().ok());
+  ASSERT_TRUE(
+      member.apply({{.sql = {"CREATE VIRTUAL TABLE f USING fts5(a)", "CREATE TABLE t(a)"}}}).ok());
+  ASSERT_TRUE(member
+                  .apply({{.sql = {"INSERT INTO f VALUES('a')",
+                                   "CREATE TRIGGER g DELETE ON t BEGIN SELECT 1; END",
+                                   "INSERT INTO f VALUES('b')"},
+                           .transaction = true},
+                          {.sql = {"INSERT INTO t SELECT count(*) FROM f_data"}}})
+                  .ok());
+  const std::string before = member.dump();
+  EXPECT_TRUE(before.ends_with("t:\n3|\n")) << before;
+  // That release exits here.
+  ASSERT_TRUE(
+      member
+          .apply(
+              {{.sql = {"BEGIN", "CREATE TRIGGER IF NOT EXISTS if INSERT ON t BEGIN SELECT 1; END",
+                        "COMMIT"}}})
+          .ok());
+  EXPECT_EQ(member.dump(), before);
 }
 
 TEST(WriterHistoryTest, ChangeOfTheSchemaKeepsWhatAVirtualTableHasInMemory) {

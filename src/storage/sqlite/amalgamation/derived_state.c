@@ -6,6 +6,8 @@
 #ifndef SQLITE_VERSION
 
 struct sqlite3;
+struct Index;
+struct Module;
 struct Parse;
 struct Table;
 
@@ -15,12 +17,16 @@ struct DerivedState {
   unsigned changes;  // of the schema and the statistics
   int is_outdated;
   int is_outdated_in_transaction;  // only for the virtual tables that the transaction has written to
+  int connects_to_drop;  // a module need not find the table's columns
 };
 
 enum { kExpiresStatistics = 1 };  // the third operand of OP_Expire
 
 static void outdate_derived_state(struct sqlite3 *);
 static void note_written_table(struct Parse *, const struct Table *);
+static struct Index *stored_indexes(const struct sqlite3 *, const struct Table *);
+static int connect_to_drop(struct Parse *, struct Table *);
+static struct Module *find_module(struct sqlite3 *, const char *name);
 static int may_change_encoding(struct Parse *);
 
 #else
@@ -45,6 +51,28 @@ static void note_written_table(Parse *parse, const Table *table) {
   if (!hides_history(parse->db) || sqlite3StrICmp(table->zName, "sqlite_stat1") != 0) return;
   Vdbe *program = sqlite3GetVdbe(parse);
   if (program != 0) sqlite3VdbeAddOp3(program, OP_Expire, 0, 1, kExpiresStatistics);
+}
+
+// The index of a virtual table only describes its key, and exists only while the table is connected.
+static Index *stored_indexes(const sqlite3 *db, const Table *table) {
+  return IsVirtual(table) && hides_history(db) ? 0 : table->pIndex;
+}
+
+// Returns nonzero after an error.
+static int connect_to_drop(Parse *parse, Table *table) {
+  sqlite3 *db = parse->db;
+  db->derived.connects_to_drop = hides_history(db);
+  const int failed = sqlite3ViewGetColumnNames(parse, table);
+  db->derived.connects_to_drop = 0;
+  outdate_derived_state(db);  // the statement may never run
+  return failed;
+}
+
+// For a table in the schema. Leaves out the modules that a new connection lacks.
+static Module *find_module(sqlite3 *db, const char *name) {
+  Module *found = sqlite3HashFind(&db->aModule, name);
+  if (found == 0 || !hides_history(db)) return found;
+  return found->pModule == &pragmaVtabModule || found->pModule == &jsonEachModule ? 0 : found;
 }
 
 // Such a table may have changes in memory. It is connected on every member, because the request has used it.
