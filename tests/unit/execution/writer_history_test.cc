@@ -214,6 +214,30 @@ TEST(WriterHistoryTest, FullTextTableForgetsAMergeSettingThatWasRolledBack) {
   TwoMembers().apply_each(requests);
 }
 
+TEST(WriterHistoryTest, FullTextTableForgetsDocumentsWithoutTerms) {
+  const std::string empty = "INSERT INTO f(rowid, a) SELECT max(rowid) + 1, '' FROM f";
+  TwoMembers().apply_each(
+      {{"CREATE VIRTUAL TABLE f USING fts5(a, content='', contentless_delete=1)",
+        "INSERT INTO f(rowid, a) VALUES(1, 'a')"},
+       {empty},
+       {empty},
+       {empty},
+       {"INSERT INTO f(rowid, a) VALUES(9, 'b')"},
+       {"SELECT hex(block) FROM f_data"}});
+}
+
+TEST(WriterHistoryTest, FullTextTableHasItsColumnsWhileItIsDropped) {
+  TwoMembers(/*foreign_keys=*/true)
+      .apply_each(
+          {{"CREATE TABLE t(a, b)", "CREATE VIRTUAL TABLE f USING fts4(content=t)",
+            "INSERT INTO f(docid, a) VALUES(1, 'a')", "CREATE TABLE w(a)",
+            "CREATE TABLE c(d REFERENCES f_docsize ON DELETE CASCADE)", "INSERT INTO c VALUES(1)",
+            "CREATE TRIGGER g AFTER DELETE ON c BEGIN "
+            "INSERT INTO w SELECT name FROM pragma_table_info('f'); END"},
+           {"SELECT * FROM f"},
+           {"DROP TABLE f"}});
+}
+
 TEST(WriterHistoryTest, FullTextTableIsDroppedWithoutItsContentTable) {
   const CapturedLog log;
   SimFileSystem files;

@@ -17,7 +17,7 @@ struct DerivedState {
   unsigned changes;  // of the schema and the statistics
   int is_outdated;
   int is_outdated_in_transaction;  // only for the virtual tables that the transaction has written to
-  int connects_to_drop;  // a module need not find the table's columns
+  int ignores_content;  // FTS4 connects and checks a table without the user's content table
 };
 
 enum { kExpiresStatistics = 1 };  // the third operand of OP_Expire
@@ -58,12 +58,14 @@ static Index *stored_indexes(const sqlite3 *db, const Table *table) {
   return IsVirtual(table) && hides_history(db) ? 0 : table->pIndex;
 }
 
+void rqlite_ignore_content_tables(sqlite3 *db) { db->derived.ignores_content = 1; }
+
 // Returns nonzero after an error.
 static int connect_to_drop(Parse *parse, Table *table) {
   sqlite3 *db = parse->db;
-  db->derived.connects_to_drop = hides_history(db);
+  db->derived.ignores_content = hides_history(db);
   const int failed = sqlite3ViewGetColumnNames(parse, table);
-  db->derived.connects_to_drop = 0;
+  db->derived.ignores_content = 0;
   outdate_derived_state(db);  // the statement may never run
   return failed;
 }
