@@ -11,6 +11,9 @@
 
 #include "common/base/text.h"
 
+// Defined in amalgamation/derived_state.c.
+extern "C" void rqlite_ignore_content_tables(sqlite3* database);
+
 namespace rqlite::sqlite {
 namespace {
 
@@ -139,6 +142,8 @@ Status check_content(const std::string& path, CheckDepth depth, const char* base
     return status_of(error, "check " + path);
   }
   sqlite3_db_config(opened, SQLITE_DBCONFIG_DEFENSIVE, 1, nullptr);
+  // SQL alone can make an FTS4 index differ from its content table, so a backup may have that.
+  rqlite_ignore_content_tables(opened);
   // CHECK constraints are not checked: SQLite can read values that violate them.
   const std::string settings = fmt::format(
       "PRAGMA cache_size=-{}; PRAGMA mmap_size=0; PRAGMA cell_size_check=ON;"

@@ -210,6 +210,23 @@ TEST_F(FileCheckTest, AnIndexThatDoesNotFitItsTableIsFound) {
   EXPECT_EQ(check(bytes, CheckDepth::kPages), "");
 }
 
+TEST_F(FileCheckTest, FullTextIndexIsCheckedWithoutItsContentTable) {
+  for (const char* module : {"fts4(content=t, notindexed=b)", "fts5(a, content=t)"}) {
+    const std::string indexed = "CREATE TABLE t(a, b); CREATE VIRTUAL TABLE f USING "s + module +
+                                "; INSERT INTO f(rowid, a) VALUES(1, 'word');";
+    for (const char* change : {"", "INSERT INTO t VALUES('other', 2)", "DROP TABLE t",
+                               "ALTER TABLE t DROP b", "DROP TABLE t; CREATE VIEW t AS SELECT 1, 2",
+                               "DROP TABLE t; CREATE VIEW t AS SELECT * FROM f"}) {
+      EXPECT_EQ(check(database(indexed + change)), "") << module << change;
+    }
+    // The term gets a length beyond its page.
+    std::string bytes = database(indexed);
+    const std::size_t term = bytes.rfind("word");
+    bytes.replace(term - 2, 2, "\0\x7f"s);
+    EXPECT_NE(check(bytes), "") << module;
+  }
+}
+
 TEST_F(FileCheckTest, OtherFilesBesideItAreLeftAlone) {
   const std::string bytes = database("PRAGMA journal_mode=WAL;" + kTables);
   write(bytes);
