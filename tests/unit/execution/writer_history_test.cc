@@ -214,16 +214,23 @@ TEST(WriterHistoryTest, FullTextTableForgetsAMergeSettingThatWasRolledBack) {
   TwoMembers().apply_each(requests);
 }
 
-TEST(WriterHistoryTest, FullTextTableForgetsDocumentsWithoutTerms) {
-  const std::string empty = "INSERT INTO f(rowid, a) SELECT max(rowid) + 1, '' FROM f";
-  TwoMembers().apply_each(
-      {{"CREATE VIRTUAL TABLE f USING fts5(a, content='', contentless_delete=1)",
-        "INSERT INTO f(rowid, a) VALUES(1, 'a')"},
-       {empty},
-       {empty},
-       {empty},
-       {"INSERT INTO f(rowid, a) VALUES(9, 'b')"},
-       {"SELECT hex(block) FROM f_data"}});
+TEST(WriterHistoryTest, FullTextTableForgetsDocumentsWithoutTermsAtTheirCommit) {
+  const auto index_after = [](const std::vector<std::vector<std::string>>& requests) {
+    SimFileSystem files;
+    MachineOnDisk member(files, {.reconnects = true});
+    EXPECT_TRUE(member.open().ok());
+    for (const std::vector<std::string>& sql : requests) {
+      EXPECT_TRUE(member.apply({{.sql = sql, .unified = true, .budget = {.steps = 1 << 30}}}).ok());
+    }
+    return replica::text_of(member.results[0]);
+  };
+  const std::string create =
+      "CREATE VIRTUAL TABLE f USING fts5(a, content='', contentless_delete=1)";
+  const std::string empty = "INSERT INTO f VALUES('')";
+  const std::string word = "INSERT INTO f VALUES('word')";
+  const std::string read = "SELECT hex(block) FROM f_data";
+  EXPECT_EQ(index_after({{create}, {empty, word}, {read}}),
+            index_after({{create}, {empty}, {word}, {read}}));
 }
 
 TEST(WriterHistoryTest, FullTextTableHasItsColumnsWhileItIsDropped) {
