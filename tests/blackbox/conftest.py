@@ -104,10 +104,11 @@ def s3(home):
 
 
 @pytest.fixture(scope="module")
-def shared():
-    """One node for all tests of a file, which leave nothing in it that another would notice."""
+def shared(request):
+    """One node for all tests of a file, which leave nothing in it that another would notice. The file
+    may define SHARED_FLAGS."""
     with tempfile.TemporaryDirectory(prefix="rqlited-") as path:
-        node = Node(Path(path) / "shared")
+        node = Node(Path(path) / "shared", *getattr(request.module, "SHARED_FLAGS", ()))
         node.start()
         yield node
         node.kill()

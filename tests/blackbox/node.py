@@ -16,14 +16,16 @@ RQLITED = os.path.abspath(os.environ.get("RQLITED", ROOT / "build/release/bin/rq
 HOST = "127.0.0.1"
 
 
-def eventually(condition, within=20.0, every=0.005):
-    """Waits until the condition holds and returns what it returned."""
-    deadline = time.monotonic() + within
+def eventually(condition, within=20.0, every=None):
+    """Waits until the condition holds and returns what it returned. Without `every`, it checks less
+    often as time passes, which leaves the CPUs to other tests."""
+    began = time.monotonic()
     while True:
         if result := condition():
             return result
-        assert time.monotonic() < deadline, f"not within {within} s"
-        time.sleep(every)
+        waited = time.monotonic() - began
+        assert waited < within, f"not within {within} s"
+        time.sleep(min(0.005 + waited / 10, 0.05) if every is None else every)
 
 
 def is_free(port):
@@ -105,7 +107,7 @@ class Node:
         """Starts it, waits until it is ready, and returns how long that took."""
         began = time.monotonic()
         self.launch()
-        eventually(self.is_ready, every=0.002)
+        eventually(self.is_ready)
         return time.monotonic() - began
 
     def is_ready(self):

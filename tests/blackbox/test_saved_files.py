@@ -15,6 +15,11 @@ ENCODINGS = {
 }
 
 
+@pytest.fixture
+def client(emptied):
+    return emptied.client
+
+
 @pytest.fixture(params=ENCODINGS)
 def saved(request):
     """The bytes of a text, saved by one of the editors there are."""

@@ -19,11 +19,19 @@ THROUGH_COPY = ["CREATE TEMP TABLE k AS SELECT * FROM child", "DROP TABLE child"
                 "INSERT INTO child SELECT * FROM k"]
 LARGE = ("INSERT INTO child SELECT NULL "
          "FROM json_each('[' || replace(hex(zeroblob(100000)), '0', '1,') || '1]')")
+SHARED_FLAGS = ("-fk", "-transaction-idle", "100ms")
 
 
 @pytest.fixture
-def node(start_node):
-    started = start_node("-fk", "-transaction-idle", "100ms")
+def node(emptied):
+    emptied.client.must(*FAMILY)
+    return emptied
+
+
+@pytest.fixture
+def own_node(start_node):
+    """For a test that counts transactions."""
+    started = start_node(*SHARED_FLAGS)
     started.client.must(*FAMILY)
     return started
 
@@ -155,16 +163,16 @@ def test_command_that_writes_is_refused_in_a_transaction(node, shell, tmp_path):
     assert children(node) == 2
 
 
-def test_program_gets_results_inside_its_transaction(node, tmp_path):
-    shell = subprocess.Popen([RQLITE, "-p", str(node.port)], env=environment(tmp_path),
+def test_program_gets_results_inside_its_transaction(own_node, tmp_path):
+    shell = subprocess.Popen([RQLITE, "-p", str(own_node.port)], env=environment(tmp_path),
                              stdin=subprocess.PIPE, stdout=subprocess.PIPE)
     shell.stdin.write(b"BEGIN;\nDELETE FROM child;\nSELECT 'left: ' || count(*) FROM child;\n")
     shell.stdin.flush()
     while b"left: 0" not in (line := shell.stdout.readline()):
         assert line, "the shell has ended"
     assert b"has no COMMIT" in shell.communicate(timeout=10)[0]
-    assert children(node) == 2
-    assert node.client.status()["transactions"]["open"] == 0
+    assert children(own_node) == 2
+    assert own_node.client.status()["transactions"]["open"] == 0
 
 
 @pytest.mark.parametrize("first, said", [
@@ -715,8 +723,8 @@ def test_person_at_a_simple_terminal_has_time_for_a_condition(node, tmp_path):
     assert terminal.end() == 0
 
 
-def test_person_types_a_transaction(node, tmp_path):
-    terminal = Terminal("-p", node.port, home=tmp_path)
+def test_person_types_a_transaction(own_node, tmp_path):
+    terminal = Terminal("-p", own_node.port, home=tmp_path)
     assert "Invalid command" not in terminal.wait_for("> ")
     for line, shown in [("PRAGMA foreign_keys=OFF", "affected"), ("BEGIN", "*> "),
                         (THROUGH_COPY[0], "affected"), ("DELETE FROM parent;", "2 rows"),
@@ -724,14 +732,14 @@ def test_person_types_a_transaction(node, tmp_path):
                         ("SELECT 'left: ' || count(*) FROM parent", "left: 0")]:
         terminal.type(line + "\r")
         terminal.wait_for(shown)
-    assert node.client.value("SELECT count(*) FROM parent") == 2
+    assert own_node.client.value("SELECT count(*) FROM parent") == 2
     # It outlasts one of a program that began later.
-    other = post(node, "/db/transaction", []).json["transaction"]
-    eventually(lambda: node.client.status()["transactions"]["ended"]["aborted"] == 1)
-    assert post(node, f"/db/transaction/{other}/commit", []).status == 404
+    other = post(own_node, "/db/transaction", []).json["transaction"]
+    eventually(lambda: own_node.client.status()["transactions"]["ended"]["aborted"] == 1)
+    assert post(own_node, f"/db/transaction/{other}/commit", []).status == 404
     terminal.type("COMMIT\rSELECT 'kept: ' || count(*) FROM k\r")
     terminal.wait_for("kept: 2")
-    assert (node.client.value("SELECT count(*) FROM parent"), children(node)) == (0, 2)
+    assert (own_node.client.value("SELECT count(*) FROM parent"), children(own_node)) == (0, 2)
     terminal.type(".quit\r")
     assert terminal.end() == 0
 

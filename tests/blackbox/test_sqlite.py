@@ -132,10 +132,10 @@ def test_savepoints_work_within_request(client):
     (["CREATE TABLE f(a)", "CREATE TABLE g(b)", "INSERT INTO f VALUES(1)", "INSERT INTO g VALUES(2)"],
      "SELECT coalesce(a, b) FROM f FULL JOIN g ON a = b ORDER BY 1", [1, 2]),
 ])
-def test_sqlite_feature_is_available(client, statements, ask, answer):
-    client.must("", *statements)
-    assert client.column(ask) == answer
-    assert client.request([ask, "PRAGMA user_version=0"]).results[0]["values"] == [
+def test_sqlite_feature_is_available(emptied, statements, ask, answer):
+    emptied.client.must("", *statements)
+    assert emptied.client.column(ask) == answer
+    assert emptied.client.request([ask, "PRAGMA user_version=0"]).results[0]["values"] == [
         [each] for each in answer]
 
 
