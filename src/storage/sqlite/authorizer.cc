@@ -63,10 +63,7 @@ bool informs_planner(std::string_view table) {
 // Whether members with equal rows may have different values in the column.
 bool is_local_column(std::string_view table, std::string_view column) {
   if (informs_planner(table)) return equal_ignoring_case(column, "rootpage");
-  return tells_of_process(table) || tells_of_layout(table) ||
-         contains({"pragma_compile_options", "pragma_integrity_check", "pragma_quick_check",
-                   "pragma_schema_version", "pragma_max_page_count", "pragma_query_only"},
-                  table);
+  return is_local_table(table);
 }
 
 // The table or view of the main database that an action changes or defines; null: none.
@@ -116,6 +113,13 @@ bool is_nested_in(sqlite3_stmt* stepping) {
 }
 
 }  // namespace
+
+bool is_local_table(std::string_view table) {
+  return tells_of_process(table) || tells_of_layout(table) ||
+         contains({"pragma_compile_options", "pragma_integrity_check", "pragma_quick_check",
+                   "pragma_schema_version", "pragma_max_page_count", "pragma_query_only"},
+                  table);
+}
 
 void Authorizer::attach(sqlite3* database, bool is_writer) {
   database_ = database;

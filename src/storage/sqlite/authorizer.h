@@ -16,6 +16,9 @@ struct sqlite3_stmt;
 
 namespace rqlite::sqlite {
 
+// Whether the virtual tables of this module may show other rows on other members.
+bool is_local_table(std::string_view table);
+
 // The authorizer of one connection. SQLite calls it for each action of a client's statement that it
 // compiles. It refuses what is forbidden, and notes what the statement would do.
 //

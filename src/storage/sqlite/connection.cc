@@ -12,6 +12,7 @@
 #include "common/base/text.h"
 #include "common/sql/shape.h"
 #include "storage/sqlite/access_check.h"
+#include "storage/sqlite/amalgamation/rights.h"
 #include "storage/sqlite/entry_vfs.h"
 #include "storage/sqlite/limited_change.h"
 #include "storage/sqlite/scoped_flag.h"
@@ -164,6 +165,7 @@ Error Connection::set_up(bool writer, bool foreign_keys, const Extensions& exten
       [](void* connection, int action, const char* first, const char* second, const char* schema,
          const char*) {
         auto* const own = static_cast<Connection*>(connection);
+        if (action == kRqliteNestedOpen) return is_local_table(first) ? SQLITE_DENY : SQLITE_OK;
         if (own->internal_) return SQLITE_OK;
         return own->authorizer_.authorize(action, first, second, schema, own->stepping_);
       },

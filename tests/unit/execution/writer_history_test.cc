@@ -233,6 +233,41 @@ TEST(WriterHistoryTest, FullTextTableForgetsDocumentsWithoutTermsAtTheirCommit) 
             index_after({{create}, {empty}, {word}, {read}}));
 }
 
+TEST(WriterHistoryTest, FullTextTableCannotReadWhatDiffersBetweenMembers) {
+  const CapturedLog log;
+  for (const char* module : {"fts4(content=v)", "fts5(a, content=v)"}) {
+    for (const char* source :
+         {"pragma_page_count", "pragma_data_version", "pragma_schema_version"}) {
+      const std::vector<std::string> schema = {
+          "CREATE TABLE w(a)",
+          fmt::format("CREATE VIEW v(rowid, a) AS SELECT 1, * FROM {}", source),
+          fmt::format("CREATE VIRTUAL TABLE f USING {}", module)};
+      const std::string only_connects = "INSERT INTO w SELECT a FROM f WHERE 0";
+      TwoMembers().apply_each({schema, {only_connects}, {only_connects}});
+
+      SimFileSystem files;
+      MachineOnDisk member(files, {});
+      ASSERT_TRUE(member.open().ok());
+      ASSERT_TRUE(member.apply({{.sql = schema, .budget = {.steps = 1 << 30}}}).ok());
+      for (const char* sql :
+           {"INSERT INTO w SELECT a FROM f", "INSERT INTO f(f) VALUES('rebuild')"}) {
+        ASSERT_TRUE(member.apply({{.sql = {sql}, .budget = {.steps = 1 << 30}}}).ok());
+        EXPECT_NE(member.results.at(0).at(0).statements.at(0).error, "") << module << source << sql;
+      }
+    }
+  }
+}
+
+TEST(WriterHistoryTest, ReadingTheSettingsOfAFullTextTableCostsNoSteps) {
+  std::vector<std::string> schema = {"CREATE VIRTUAL TABLE f USING fts5(a)"};
+  for (const char* key : {"rank", "Rank", "RANK"}) {
+    schema.push_back(
+        fmt::format("INSERT INTO f(f, rank) VALUES('{}', printf('bm25(%700000s)', '1'))", key));
+  }
+  const std::vector<std::string> search = {"SELECT a FROM f('x')"};
+  TwoMembers().apply_each({schema, search, search});
+}
+
 TEST(WriterHistoryTest, FullTextTableHasItsColumnsWhileItIsDropped) {
   TwoMembers(/*foreign_keys=*/true)
       .apply_each(

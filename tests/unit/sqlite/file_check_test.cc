@@ -216,7 +216,8 @@ TEST_F(FileCheckTest, FullTextIndexIsCheckedWithoutItsContentTable) {
                                 "; INSERT INTO f(rowid, a) VALUES(1, 'word');";
     for (const char* change : {"", "INSERT INTO t VALUES('other', 2)", "DROP TABLE t",
                                "ALTER TABLE t DROP b", "DROP TABLE t; CREATE VIEW t AS SELECT 1, 2",
-                               "DROP TABLE t; CREATE VIEW t AS SELECT * FROM f"}) {
+                               "DROP TABLE t; CREATE VIEW t AS SELECT * FROM f",
+                               "ALTER TABLE t ADD docid", "ALTER TABLE f RENAME TO a"}) {
       EXPECT_EQ(check(database(indexed + change)), "") << module << change;
     }
     // The term gets a length beyond its page.
@@ -225,6 +226,8 @@ TEST_F(FileCheckTest, FullTextIndexIsCheckedWithoutItsContentTable) {
     bytes.replace(term - 2, 2, "\0\x7f"s);
     EXPECT_NE(check(bytes), "") << module;
   }
+  EXPECT_EQ(check(database("CREATE VIRTUAL TABLE f USING fts4(compress=zip, uncompress=unzip)")),
+            "");
 }
 
 TEST_F(FileCheckTest, OtherFilesBesideItAreLeftAlone) {

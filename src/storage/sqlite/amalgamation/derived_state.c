@@ -17,7 +17,7 @@ struct DerivedState {
   unsigned changes;  // of the schema and the statistics
   int is_outdated;
   int is_outdated_in_transaction;  // only for the virtual tables that the transaction has written to
-  int ignores_content;  // FTS4 connects and checks a table without the user's content table
+  int ignores_content;  // FTS4 connects and checks a table without its content
 };
 
 enum { kExpiresStatistics = 1 };  // the third operand of OP_Expire
@@ -26,6 +26,7 @@ static void outdate_derived_state(struct sqlite3 *);
 static void note_written_table(struct Parse *, const struct Table *);
 static struct Index *stored_indexes(const struct sqlite3 *, const struct Table *);
 static int connect_to_drop(struct Parse *, struct Table *);
+static void ignore_failure_to_connect(struct Parse *);
 static struct Module *find_module(struct sqlite3 *, const char *name);
 static int may_change_encoding(struct Parse *);
 
@@ -68,6 +69,15 @@ static int connect_to_drop(Parse *parse, Table *table) {
   db->derived.ignores_content = 0;
   outdate_derived_state(db);  // the statement may never run
   return failed;
+}
+
+// Errors of the disk and the memory, and corrupt pages, have other codes.
+static void ignore_failure_to_connect(Parse *parse) {
+  if (!parse->db->derived.ignores_content || (parse->rc != SQLITE_ERROR && parse->rc != SQLITE_LOCKED)) return;
+  sqlite3DbFree(parse->db, parse->zErrMsg);
+  parse->zErrMsg = 0;
+  parse->nErr = 0;
+  parse->rc = SQLITE_OK;
 }
 
 // For a table in the schema. Leaves out the modules that a new connection lacks.

@@ -1,5 +1,5 @@
-// The actions that rights.c reports to the authorizer, besides SQLite's own. The first argument of
-// each is the name of the table or function. C and C++ share this header.
+// The actions that the patches report to the authorizer, besides SQLite's own. The first argument
+// of each is the name of the table or function. C and C++ share this header.
 #pragma once
 
 enum RqliteAction {
@@ -8,4 +8,5 @@ enum RqliteAction {
   kRqliteSetHiddenColumn,  // which is how a virtual table takes commands; second: the column
   kRqliteUseUnsafeModule,  // a table-valued function that is not marked as innocuous
   kRqliteCallUnsafe,       // a function that may have effects, or read more than its arguments
+  kRqliteNestedOpen,       // a statement inside of another one opens a table of this module
 };

@@ -79,6 +79,9 @@ static float transformed(double x_factor, float x, double y_factor, float y, dou
 struct sqlite3;
 static int hides_history(const struct sqlite3 *);
 
+struct VTable;
+static int may_open_table(struct sqlite3 *, const struct VTable *);
+
 struct Db;
 static int report_cleared_rows(struct Vdbe *, struct Db *, unsigned int root_page);
 
@@ -360,12 +363,19 @@ unsigned long long rqlite_schema_stamp(sqlite3 *database) {
 void rqlite_set_changes(sqlite3 *database, sqlite3_int64 changes) { database->nChange = changes; }
 
 // What provides the rows of a table that the authorizer is told of: the module of a virtual table, or one
-// of SQLite's own tables. Empty for a client's table or view. `schema` may be null.
+// of SQLite's own tables. Empty for a client's table or view, and for what a module names while it connects,
+// which only some members do. `schema` may be null.
 const char *rqlite_provider_of(sqlite3 *database, const char *table, const char *schema) {
+  if (hides_history(database) && database->pVtabCtx != 0) return "";
   const Table *found = sqlite3FindTable(database, table, schema);
   if (found == 0) return table;  // a module is its own table, without a place in the schema
   if (IsVirtual(found)) return found->u.vtab.azArg[0];
   return sqlite3_strnicmp(table, "sqlite_", 7) == 0 ? table : "";
+}
+
+static int may_open_table(sqlite3 *database, const VTable *table) {
+  if (!hides_history(database) || database->nVdbeExec == 1 || database->xAuth == 0) return 1;
+  return database->xAuth(database->pAuthArg, kRqliteNestedOpen, table->pMod->zName, 0, 0, 0) == SQLITE_OK;
 }
 
 // For src/storage/sqlite/rowids.h.
