@@ -9,6 +9,7 @@
 #include "common/base/text.h"
 #include "common/sql/shape.h"
 #include "storage/sqlite/access_check.h"
+#include "storage/sqlite/amalgamation/rights.h"
 #include "storage/sqlite/sql_text.h"
 #include "storage/sqlite/write_summary.h"
 
@@ -63,7 +64,12 @@ bool informs_planner(std::string_view table) {
 // Whether members with equal rows may have different values in the column.
 bool is_local_column(std::string_view table, std::string_view column) {
   if (informs_planner(table)) return equal_ignoring_case(column, "rootpage");
-  return is_local_table(table);
+  // It writes, so all members must run it alike.
+  if (equal_ignoring_case(table, "pragma_optimize")) return false;
+  return is_hidden_from_writes(table) ||
+         contains({"pragma_compile_options", "pragma_integrity_check", "pragma_quick_check",
+                   "pragma_schema_version", "pragma_max_page_count", "pragma_query_only"},
+                  table);
 }
 
 // The table or view of the main database that an action changes or defines; null: none.
@@ -114,11 +120,8 @@ bool is_nested_in(sqlite3_stmt* stepping) {
 
 }  // namespace
 
-bool is_local_table(std::string_view table) {
-  return tells_of_process(table) || tells_of_layout(table) ||
-         contains({"pragma_compile_options", "pragma_integrity_check", "pragma_quick_check",
-                   "pragma_schema_version", "pragma_max_page_count", "pragma_query_only"},
-                  table);
+bool is_hidden_from_writes(std::string_view module) {
+  return tells_of_process(module) || tells_of_layout(module);
 }
 
 void Authorizer::attach(sqlite3* database, bool is_writer) {
@@ -130,8 +133,7 @@ void Authorizer::add_virtual_table(std::string_view name) {
   virtual_tables_.insert(to_lower(name));
 }
 
-void Authorizer::note_read(const char* table, const char* column, const char* schema) {
-  const char* provider = rqlite_provider_of(database_, table, schema);
+void Authorizer::note_read(const char* table, const char* column, const char* provider) {
   last_.reads_local |= is_local_column(provider, column);
   local_read_ |= last_.reads_local;
   const char* judged = rules_.judges_by_name ? table : provider;
@@ -180,6 +182,10 @@ bool Authorizer::is_denied(int action, const char* first, const char* second) {
 int Authorizer::authorize(int action, const char* first, const char* second, const char* schema,
                           sqlite3_stmt* stepping) {
   if (rules_.checks_text_only) return action == SQLITE_PRAGMA ? SQLITE_IGNORE : SQLITE_OK;
+  if (action == kRqliteOpen) {
+    note_read(first, "", first);
+    return SQLITE_OK;
+  }
   if (limits_ && is_denied(action, first, second)) return SQLITE_DENY;
   if (const char* table = table_changed_by(action, first, second, schema);
       table != nullptr && !std::string_view(table).starts_with("sqlite_") &&
@@ -204,7 +210,8 @@ int Authorizer::authorize(int action, const char* first, const char* second, con
       local_read_ |= last_.reads_local;
       return reaches_into_process(second) ? SQLITE_DENY : SQLITE_OK;
     case SQLITE_READ:
-      note_read(first, second == nullptr ? "" : second, schema);
+      note_read(first, second == nullptr ? "" : second,
+                rqlite_provider_of(database_, first, schema));
       return SQLITE_OK;
     case SQLITE_PRAGMA:
       return authorize_pragma(schema, first, second);

@@ -16,8 +16,9 @@ struct sqlite3_stmt;
 
 namespace rqlite::sqlite {
 
-// Whether the virtual tables of this module may show other rows on other members.
-bool is_local_table(std::string_view table);
+// Whether a write must not read the virtual tables of this module, because they differ between
+// members.
+bool is_hidden_from_writes(std::string_view module);
 
 // The authorizer of one connection. SQLite calls it for each action of a client's statement that it
 // compiles. It refuses what is forbidden, and notes what the statement would do.
@@ -102,7 +103,8 @@ class Authorizer {
  private:
   int authorize_pragma(const char* schema, std::string_view name, const char* value);
   bool is_denied(int action, const char* first, const char* second);
-  void note_read(const char* table, const char* column, const char* schema);
+  // `provider`: see rqlite_provider_of().
+  void note_read(const char* table, const char* column, const char* provider);
   void note_write(const char* table);
 
   sqlite3* database_ = nullptr;

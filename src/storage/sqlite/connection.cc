@@ -35,6 +35,7 @@ extern "C" void rqlite_forget_interrupt(sqlite3* database);
 extern "C" unsigned long long rqlite_schema_stamp(sqlite3* database);
 extern "C" void rqlite_forget_outdated_state(sqlite3* database);
 extern "C" void rqlite_hide_history(sqlite3* database, int hidden);
+extern "C" void rqlite_set_local_read(sqlite3* database, int is_local);
 // In src/storage/sqlite/amalgamation/late_pragma.c.
 extern "C" void rqlite_honor_late_pragma(sqlite3* database, int honors);
 // In src/storage/sqlite/amalgamation/alter_column.c.
@@ -165,7 +166,8 @@ Error Connection::set_up(bool writer, bool foreign_keys, const Extensions& exten
       [](void* connection, int action, const char* first, const char* second, const char* schema,
          const char*) {
         auto* const own = static_cast<Connection*>(connection);
-        if (action == kRqliteNestedOpen) return is_local_table(first) ? SQLITE_DENY : SQLITE_OK;
+        if (action == kRqliteNestedOpen)
+          return is_hidden_from_writes(first) ? SQLITE_DENY : SQLITE_OK;
         if (own->internal_) return SQLITE_OK;
         return own->authorizer_.authorize(action, first, second, schema, own->stepping_);
       },
@@ -506,7 +508,8 @@ void Connection::honor_late_foreign_keys_off(bool honors) {
   rqlite_honor_late_pragma(database_, honors ? 1 : 0);
 }
 
-void Connection::change_account() {
+void Connection::change_account(bool to_local) {
+  rqlite_set_local_read(database_, to_local ? 1 : 0);
   meter_->change_account();
   std::swap(random_, other_random_);
 }

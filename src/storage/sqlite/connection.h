@@ -177,14 +177,14 @@ class Connection {
 
   // Is around one statement of a request. If that is a read whose work may differ between members,
   // it draws on the meter's other account and on other random numbers until the scope ends. So it
-  // cannot change how the request's writes end.
+  // cannot change how the request's writes end. Nor can it write through a function or a module.
   class LocalScope {
    public:
     explicit LocalScope(Connection& connection) : connection_(connection) {
       connection_.locality_ = Locality::kShared;
     }
     ~LocalScope() {
-      if (is_local()) connection_.change_account();
+      if (is_local()) connection_.change_account(/*to_local=*/false);
       connection_.locality_ = Locality::kUnwatched;
     }
     LocalScope(const LocalScope&) = delete;
@@ -302,7 +302,7 @@ class Connection {
   [[nodiscard]] bool is_limited() const { return authorizer_.is_limited() && !internal_; }
   void set_row_hooks();
   void count_row(int operation, const char* table);
-  void change_account();
+  void change_account(bool to_local);
   Error set_up(bool writer, bool foreign_keys, const Extensions& extensions);
   Error add_functions();
   // SQLite's commit hook. Returns false to roll back instead.

@@ -96,7 +96,7 @@ void Statement::clear_bindings() { sqlite3_clear_bindings(statement_); }
 Statement::Step Statement::step(Error& error) {
   if (is_local_ && connection_->locality_ == Connection::Locality::kShared) {
     connection_->locality_ = Connection::Locality::kLocal;
-    connection_->change_account();
+    connection_->change_account(/*to_local=*/true);
   }
   sqlite3_stmt* const outer = std::exchange(connection_->stepping_, statement_);
   const RandomnessScope randomness(connection_->vfs_ == nullptr ? nullptr : &connection_->random_);

@@ -236,8 +236,7 @@ TEST(WriterHistoryTest, FullTextTableForgetsDocumentsWithoutTermsAtTheirCommit) 
 TEST(WriterHistoryTest, FullTextTableCannotReadWhatDiffersBetweenMembers) {
   const CapturedLog log;
   for (const char* module : {"fts4(content=v)", "fts5(a, content=v)"}) {
-    for (const char* source :
-         {"pragma_page_count", "pragma_data_version", "pragma_schema_version"}) {
+    for (const char* source : {"pragma_page_count", "pragma_data_version"}) {
       const std::vector<std::string> schema = {
           "CREATE TABLE w(a)",
           fmt::format("CREATE VIEW v(rowid, a) AS SELECT 1, * FROM {}", source),
@@ -265,7 +264,57 @@ TEST(WriterHistoryTest, ReadingTheSettingsOfAFullTextTableCostsNoSteps) {
         fmt::format("INSERT INTO f(f, rank) VALUES('{}', printf('bm25(%700000s)', '1'))", key));
   }
   const std::vector<std::string> search = {"SELECT a FROM f('x')"};
-  TwoMembers().apply_each({schema, search, search});
+  TwoMembers members;
+  members.apply({{.sql = schema}});  // below level 4, each spelling gets a row
+  members.apply_each({search, search});
+}
+
+TEST(WriterHistoryTest, LastSpellingOfAFullTextSettingWins) {
+  SimFileSystem files;
+  MachineOnDisk member(files, {.reconnects = true});
+  ASSERT_TRUE(member.open().ok());
+  for (const char* sql :
+       {"CREATE TABLE w(a)", "CREATE VIRTUAL TABLE f USING fts5(a)", "INSERT INTO f VALUES('x')",
+        "INSERT INTO f(f, rank) VALUES('rank', 'bm25(1)')",
+        "INSERT INTO f(f, rank) VALUES('RANK', 'bm25(0)')",
+        "INSERT INTO w SELECT rank = 0 FROM f('x')"}) {
+    ASSERT_TRUE(member.apply({{.sql = {sql}, .budget = {.steps = 1 << 30}}}).ok());
+  }
+  EXPECT_TRUE(member.dump().ends_with("w:\n1|\n")) << member.dump();
+}
+
+TEST(WriterHistoryTest, ReadOfWhatDiffersBetweenMembersChangesNothing) {
+  const CapturedLog log;
+  const auto dump_after = [](const std::string& sql) {
+    SimFileSystem files;
+    MachineOnDisk member(files, {});
+    EXPECT_TRUE(member.open().ok());
+    const std::vector<std::string> request = {
+        "CREATE TABLE t(page_count); CREATE INDEX i ON t(page_count); INSERT INTO t VALUES(1)",
+        "CREATE VIRTUAL TABLE four USING fts4(a); INSERT INTO four VALUES('a')",
+        "INSERT INTO four VALUES('b')",
+        "CREATE VIRTUAL TABLE five USING fts5(a, tokendata=1)",
+        "CREATE VIRTUAL TABLE terms USING fts5vocab(five, row)",
+        "BEGIN",
+        "INSERT INTO five VALUES('a')",
+        sql,
+        "INSERT INTO five VALUES('b')",
+        "COMMIT"};
+    EXPECT_TRUE(
+        member.apply({{.sql = request, .unified = true, .budget = {.steps = 1 << 30}}}).ok());
+    return member.dump();
+  };
+  const std::string unchanged = dump_after("SELECT 1");
+  for (const char* sql :
+       {"SELECT optimize(four) FROM four, pragma_page_count",
+        "SELECT * FROM terms, pragma_page_count", "SELECT * FROM five('a'), pragma_page_count",
+        "SELECT * FROM pragma_page_count, pragma_optimize(0x10002)",
+        "SELECT 1 FROM terms, t LEFT JOIN pragma_page_count USING(page_count)",
+        "INSERT INTO t SELECT 2 FROM t LEFT JOIN pragma_page_count USING(page_count)",
+        "INSERT INTO t SELECT 2 FROM t NATURAL LEFT JOIN pragma_page_count"}) {
+    EXPECT_EQ(dump_after(sql), unchanged) << sql;
+  }
+  EXPECT_NE(dump_after("SELECT * FROM pragma_optimize(0x10002)"), unchanged);
 }
 
 TEST(WriterHistoryTest, FullTextTableHasItsColumnsWhileItIsDropped) {

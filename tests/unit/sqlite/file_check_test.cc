@@ -230,6 +230,16 @@ TEST_F(FileCheckTest, FullTextIndexIsCheckedWithoutItsContentTable) {
             "");
 }
 
+TEST_F(FileCheckTest, ShadowTableThatIsAViewIsRefused) {
+  for (const auto& [module, shadow] :
+       {std::pair("fts5(a)", "f_config"), {"rtree(id, a, b)", "f_node"}}) {
+    EXPECT_NE(check(database("CREATE VIRTUAL TABLE f USING "s + module + "; DROP TABLE " + shadow +
+                             "; CREATE VIEW " + shadow + " AS SELECT 'version' AS k, 4 AS v")),
+              "")
+        << module;
+  }
+}
+
 TEST_F(FileCheckTest, OtherFilesBesideItAreLeftAlone) {
   const std::string bytes = database("PRAGMA journal_mode=WAL;" + kTables);
   write(bytes);

@@ -26,7 +26,7 @@ static void outdate_derived_state(struct sqlite3 *);
 static void note_written_table(struct Parse *, const struct Table *);
 static struct Index *stored_indexes(const struct sqlite3 *, const struct Table *);
 static int connect_to_drop(struct Parse *, struct Table *);
-static void ignore_failure_to_connect(struct Parse *);
+static void ignore_failure_to_connect(struct Parse *, struct Table *);
 static struct Module *find_module(struct sqlite3 *, const char *name);
 static int may_change_encoding(struct Parse *);
 
@@ -71,9 +71,20 @@ static int connect_to_drop(Parse *parse, Table *table) {
   return failed;
 }
 
+// A module reads some of them without a budget, so they must compute nothing.
+static int has_plain_shadow_tables(sqlite3 *db, Table *table) {
+  for (HashElem *each = sqliteHashFirst(&table->pSchema->tblHash); each != 0; each = sqliteHashNext(each)) {
+    const Table *other = sqliteHashData(each);
+    const int is_plain = IsOrdinaryTable(other) && (other->tabFlags & TF_HasGenerated) == 0;
+    if (!is_plain && sqlite3IsShadowTableOf(db, table, other->zName)) return 0;
+  }
+  return 1;
+}
+
 // Errors of the disk and the memory, and corrupt pages, have other codes.
-static void ignore_failure_to_connect(Parse *parse) {
+static void ignore_failure_to_connect(Parse *parse, Table *table) {
   if (!parse->db->derived.ignores_content || (parse->rc != SQLITE_ERROR && parse->rc != SQLITE_LOCKED)) return;
+  if (!has_plain_shadow_tables(parse->db, table)) return;
   sqlite3DbFree(parse->db, parse->zErrMsg);
   parse->zErrMsg = 0;
   parse->nErr = 0;

@@ -8,5 +8,6 @@ enum RqliteAction {
   kRqliteSetHiddenColumn,  // which is how a virtual table takes commands; second: the column
   kRqliteUseUnsafeModule,  // a table-valued function that is not marked as innocuous
   kRqliteCallUnsafe,       // a function that may have effects, or read more than its arguments
+  kRqliteOpen,             // the statement will open a virtual table of this module
   kRqliteNestedOpen,       // a statement inside of another one opens a table of this module
 };

@@ -79,9 +79,6 @@ static float transformed(double x_factor, float x, double y_factor, float y, dou
 struct sqlite3;
 static int hides_history(const struct sqlite3 *);
 
-struct VTable;
-static int may_open_table(struct sqlite3 *, const struct VTable *);
-
 struct Db;
 static int report_cleared_rows(struct Vdbe *, struct Db *, unsigned int root_page);
 
@@ -93,6 +90,7 @@ static void publish(struct Wal *);
 #include "depth.c"
 #include "derived_state.c"
 #include "late_pragma.c"
+#include "local_reads.c"
 #include "meter.c"
 #include "pending_commits.h"
 #include "rights.c"
@@ -110,6 +108,7 @@ static void publish(struct Wal *);
 #include "depth.c"
 #include "derived_state.c"
 #include "late_pragma.c"
+#include "local_reads.c"
 #include "meter.c"
 #include "pending_commits.c"
 #include "rights.c"
@@ -371,11 +370,6 @@ const char *rqlite_provider_of(sqlite3 *database, const char *table, const char 
   if (found == 0) return table;  // a module is its own table, without a place in the schema
   if (IsVirtual(found)) return found->u.vtab.azArg[0];
   return sqlite3_strnicmp(table, "sqlite_", 7) == 0 ? table : "";
-}
-
-static int may_open_table(sqlite3 *database, const VTable *table) {
-  if (!hides_history(database) || database->nVdbeExec == 1 || database->xAuth == 0) return 1;
-  return database->xAuth(database->pAuthArg, kRqliteNestedOpen, table->pMod->zName, 0, 0, 0) == SQLITE_OK;
 }
 
 // For src/storage/sqlite/rowids.h.

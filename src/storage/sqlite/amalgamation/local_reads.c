@@ -1,0 +1,54 @@
+// Finds the reads of what differs between members, and keeps them from changing the database. sqlite.c includes this
+// file twice: before SQLite's source for the declarations, and after it.
+//
+// The authorizer knows which modules show such things.
+#ifndef SQLITE_VERSION
+
+#include "rights.h"
+
+struct sqlite3;
+struct Table;
+struct Vdbe;
+struct VTable;
+
+struct LocalRead {
+  int runs;
+  int has_tried_to_write;
+};
+
+static void report_opened_table(struct sqlite3 *, struct Table *);
+static int may_open_table(struct sqlite3 *, const struct VTable *);
+static int refuses_write(struct sqlite3 *);
+static void explain_refused_write(struct Vdbe *);
+
+#else
+
+// While a statement compiles. Only some members connect a table at that time, so its statements do not count.
+static void report_opened_table(sqlite3 *db, Table *table) {
+  if (!hides_history(db) || db->pVtabCtx != 0 || db->xAuth == 0) return;
+  (void)db->xAuth(db->pAuthArg, kRqliteOpen, table->u.vtab.azArg[0], 0, 0, 0);
+}
+
+// While a statement runs.
+static int may_open_table(sqlite3 *db, const VTable *table) {
+  if (!hides_history(db) || db->nVdbeExec == 1 || db->xAuth == 0) return 1;
+  return db->xAuth(db->pAuthArg, kRqliteNestedOpen, table->pMod->zName, 0, 0, 0) == SQLITE_OK;
+}
+
+// Whether the statement that runs from now on may do other work on other members.
+void rqlite_set_local_read(sqlite3 *db, int is_local) { db->localRead = (struct LocalRead){.runs = is_local}; }
+
+// Call it before a function or a module changes anything. VACUUM INTO writes to another file.
+static int refuses_write(sqlite3 *db) {
+  if (!db->localRead.runs || (db->mDbFlags & DBFLAG_Vacuum) != 0) return 0;
+  db->localRead.has_tried_to_write = 1;
+  return 1;
+}
+
+// Modules drop the error texts of their own statements.
+static void explain_refused_write(Vdbe *program) {
+  if (!program->db->localRead.has_tried_to_write) return;
+  sqlite3VdbeError(program, "a statement that reads what differs between members cannot write");
+}
+
+#endif
