@@ -230,14 +230,22 @@ TEST_F(FileCheckTest, FullTextIndexIsCheckedWithoutItsContentTable) {
             "");
 }
 
-TEST_F(FileCheckTest, ShadowTableThatIsAViewIsRefused) {
+TEST_F(FileCheckTest, ShadowTableThatComputesIsRefused) {
   for (const auto& [module, shadow] :
        {std::pair("fts5(a)", "f_config"), {"rtree(id, a, b)", "f_node"}}) {
-    EXPECT_NE(check(database("CREATE VIRTUAL TABLE f USING "s + module + "; DROP TABLE " + shadow +
-                             "; CREATE VIEW " + shadow + " AS SELECT 'version' AS k, 4 AS v")),
-              "")
-        << module;
+    for (const std::string& replacement : {""s, "CREATE VIEW "s + shadow + " AS SELECT 1",
+                                           "CREATE TABLE "s + shadow + "(k, v AS (4))"}) {
+      // The check of the other tables must not clear the error.
+      const std::string sql =
+          "CREATE VIRTUAL TABLE e USING fts5(a); CREATE VIRTUAL TABLE f USING "s + module +
+          "; CREATE VIRTUAL TABLE g USING fts5(a); DROP TABLE " + shadow + ";" + replacement;
+      EXPECT_EQ(check(database(sql)),
+                shadow + " must be an ordinary table without generated columns"s);
+    }
   }
+  EXPECT_EQ(check(database("CREATE VIEW f_content AS SELECT 1 AS a;"
+                           "CREATE VIRTUAL TABLE f USING fts5(a, content=f_content)")),
+            "");
 }
 
 TEST_F(FileCheckTest, OtherFilesBesideItAreLeftAlone) {

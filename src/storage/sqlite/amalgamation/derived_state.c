@@ -26,7 +26,7 @@ static void outdate_derived_state(struct sqlite3 *);
 static void note_written_table(struct Parse *, const struct Table *);
 static struct Index *stored_indexes(const struct sqlite3 *, const struct Table *);
 static int connect_to_drop(struct Parse *, struct Table *);
-static void ignore_failure_to_connect(struct Parse *, struct Table *);
+static void connect_to_check(struct Parse *, struct Table *);
 static struct Module *find_module(struct sqlite3 *, const char *name);
 static int may_change_encoding(struct Parse *);
 
@@ -71,20 +71,26 @@ static int connect_to_drop(Parse *parse, Table *table) {
   return failed;
 }
 
-// A module reads some of them without a budget, so they must compute nothing.
-static int has_plain_shadow_tables(sqlite3 *db, Table *table) {
-  for (HashElem *each = sqliteHashFirst(&table->pSchema->tblHash); each != 0; each = sqliteHashNext(each)) {
-    const Table *other = sqliteHashData(each);
-    const int is_plain = IsOrdinaryTable(other) && (other->tabFlags & TF_HasGenerated) == 0;
-    if (!is_plain && sqlite3IsShadowTableOf(db, table, other->zName)) return 0;
+// For one that a module reads without a budget, so that it must compute nothing. Returns false after any error.
+static int check_shadow_table(Parse *parse, Table *table, const char *suffix) {
+  sqlite3 *db = parse->db;
+  char *name = sqlite3MPrintf(db, "%s_%s", table->zName, suffix);
+  if (name != 0 && sqlite3IsShadowTableOf(db, table, name)) {
+    const Table *found = sqlite3HashFind(&table->pSchema->tblHash, name);
+    if (found == 0 || !IsOrdinaryTable(found) || (found->tabFlags & TF_HasGenerated) != 0) {
+      sqlite3ErrorMsg(parse, "%s must be an ordinary table without generated columns", name);
+    }
   }
-  return 1;
+  sqlite3DbFree(db, name);
+  return parse->nErr == 0;
 }
 
-// Errors of the disk and the memory, and corrupt pages, have other codes.
-static void ignore_failure_to_connect(Parse *parse, Table *table) {
-  if (!parse->db->derived.ignores_content || (parse->rc != SQLITE_ERROR && parse->rc != SQLITE_LOCKED)) return;
-  if (!has_plain_shadow_tables(parse->db, table)) return;
+static void connect_to_check(Parse *parse, Table *table) {
+  const int checks_file = parse->db->derived.ignores_content;
+  if (checks_file && !(check_shadow_table(parse, table, "config") && check_shadow_table(parse, table, "node"))) return;
+  (void)sqlite3ViewGetColumnNames(parse, table);
+  // Errors of the disk and the memory, and corrupt pages, have other codes.
+  if (!checks_file || (parse->rc != SQLITE_ERROR && parse->rc != SQLITE_LOCKED)) return;
   sqlite3DbFree(parse->db, parse->zErrMsg);
   parse->zErrMsg = 0;
   parse->nErr = 0;

@@ -38,9 +38,9 @@ static int may_open_table(sqlite3 *db, const VTable *table) {
 // Whether the statement that runs from now on may do other work on other members.
 void rqlite_set_local_read(sqlite3 *db, int is_local) { db->localRead = (struct LocalRead){.runs = is_local}; }
 
-// Call it before a function or a module changes anything. VACUUM INTO writes to another file.
+// Call it before a function or a module changes anything.
 static int refuses_write(sqlite3 *db) {
-  if (!db->localRead.runs || (db->mDbFlags & DBFLAG_Vacuum) != 0) return 0;
+  if (!db->localRead.runs) return 0;
   db->localRead.has_tried_to_write = 1;
   return 1;
 }
