@@ -12,7 +12,7 @@
 #include "common/base/text.h"
 
 // Defined in amalgamation/derived_state.c.
-extern "C" void rqlite_ignore_content_tables(sqlite3* database);
+extern "C" void rqlite_begin_file_check(sqlite3* database);
 
 namespace rqlite::sqlite {
 namespace {
@@ -130,6 +130,8 @@ Status check_content(const std::string& path, CheckDepth depth, const char* base
   const Database database(opened, &close_with_extensions);
   if (code != SQLITE_OK) return status_of_check(opened, code, path);
 
+  // Makes SQLite parse triggers, and accept what SQL alone can do to a virtual table.
+  rqlite_begin_file_check(opened);
   // The schema is not trusted: it must not call functions with side effects, and SQLite must not
   // ignore errors in it.
   for (int off : {SQLITE_DBCONFIG_WRITABLE_SCHEMA, SQLITE_DBCONFIG_ENABLE_TRIGGER,
@@ -142,8 +144,6 @@ Status check_content(const std::string& path, CheckDepth depth, const char* base
     return status_of(error, "check " + path);
   }
   sqlite3_db_config(opened, SQLITE_DBCONFIG_DEFENSIVE, 1, nullptr);
-  // SQL alone can make an FTS4 index differ from its content table, so a backup may have that.
-  rqlite_ignore_content_tables(opened);
   // CHECK constraints are not checked: SQLite can read values that violate them.
   const std::string settings = fmt::format(
       "PRAGMA cache_size=-{}; PRAGMA mmap_size=0; PRAGMA cell_size_check=ON;"

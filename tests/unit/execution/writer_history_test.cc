@@ -317,6 +317,15 @@ TEST(WriterHistoryTest, ReadOfWhatDiffersBetweenMembersChangesNothing) {
   EXPECT_NE(dump_after("SELECT * FROM pragma_optimize(0x10002)"), unchanged);
 }
 
+TEST(WriterHistoryTest, TableWithATriggerBecomesAShadowTable) {
+  TwoMembers().apply_each({{"CREATE VIRTUAL TABLE f USING fts5(a, content=doc_content)",
+                            "CREATE TABLE doc_content(a)", "CREATE INDEX i ON doc_content(a)",
+                            "CREATE TRIGGER g INSERT ON doc_content BEGIN SELECT 1; END"},
+                           {"ALTER TABLE f RENAME TO doc"},
+                           {"INSERT INTO doc_content VALUES(1)"},
+                           {"CREATE TABLE later(a)"}});
+}
+
 TEST(WriterHistoryTest, FullTextTableHasItsColumnsWhileItIsDropped) {
   TwoMembers(/*foreign_keys=*/true)
       .apply_each(

@@ -231,8 +231,9 @@ TEST_F(FileCheckTest, FullTextIndexIsCheckedWithoutItsContentTable) {
 }
 
 TEST_F(FileCheckTest, ShadowTableThatComputesIsRefused) {
-  for (const auto& [module, shadow] :
-       {std::pair("fts5(a)", "f_config"), {"rtree(id, a, b)", "f_node"}}) {
+  for (const auto& [module, shadow] : {std::pair("fts5(a)", "f_config"),
+                                       {"rtree(id, a, b)", "f_node"},
+                                       {"rtree(id, a, b)", "f_parent"}}) {
     for (const std::string& replacement : {""s, "CREATE VIEW "s + shadow + " AS SELECT 1",
                                            "CREATE TABLE "s + shadow + "(k, v AS (4))"}) {
       // The check of the other tables must not clear the error.
@@ -246,6 +247,14 @@ TEST_F(FileCheckTest, ShadowTableThatComputesIsRefused) {
   EXPECT_EQ(check(database("CREATE VIEW f_content AS SELECT 1 AS a;"
                            "CREATE VIRTUAL TABLE f USING fts5(a, content=f_content)")),
             "");
+}
+
+TEST_F(FileCheckTest, MalformedTriggerIsRefused) {
+  std::string bytes =
+      database("CREATE TABLE t(a); CREATE TRIGGER g DELETE ON t BEGIN SELECT 1; END");
+  EXPECT_EQ(check(bytes), "");
+  bytes.replace(bytes.find("SELECT"), 3, "REF");
+  EXPECT_TRUE(check(bytes).starts_with("malformed database schema (g)"));
 }
 
 TEST_F(FileCheckTest, OtherFilesBesideItAreLeftAlone) {

@@ -17,6 +17,7 @@ struct DerivedState {
   unsigned changes;  // of the schema and the statistics
   int is_outdated;
   int is_outdated_in_transaction;  // only for the virtual tables that the transaction has written to
+  int checks_file;  // from outside, which may replace the database
   int ignores_content;  // FTS4 connects and checks a table without its content
 };
 
@@ -59,7 +60,7 @@ static Index *stored_indexes(const sqlite3 *db, const Table *table) {
   return IsVirtual(table) && hides_history(db) ? 0 : table->pIndex;
 }
 
-void rqlite_ignore_content_tables(sqlite3 *db) { db->derived.ignores_content = 1; }
+void rqlite_begin_file_check(sqlite3 *db) { db->derived.checks_file = db->derived.ignores_content = 1; }
 
 // Returns nonzero after an error.
 static int connect_to_drop(Parse *parse, Table *table) {
@@ -71,7 +72,7 @@ static int connect_to_drop(Parse *parse, Table *table) {
   return failed;
 }
 
-// For one that a module reads without a budget, so that it must compute nothing. Returns false after any error.
+// A view would keep the table from connecting only during the check. Returns false after any error.
 static int check_shadow_table(Parse *parse, Table *table, const char *suffix) {
   sqlite3 *db = parse->db;
   char *name = sqlite3MPrintf(db, "%s_%s", table->zName, suffix);
@@ -86,8 +87,12 @@ static int check_shadow_table(Parse *parse, Table *table, const char *suffix) {
 }
 
 static void connect_to_check(Parse *parse, Table *table) {
-  const int checks_file = parse->db->derived.ignores_content;
-  if (checks_file && !(check_shadow_table(parse, table, "config") && check_shadow_table(parse, table, "node"))) return;
+  const int checks_file = parse->db->derived.checks_file;
+  // FTS5 and R-trees use these while they connect, without a budget.
+  static const char *const kSuffixes[] = {"config", "node", "parent", "rowid"};
+  for (int i = 0; checks_file && i < ArraySize(kSuffixes); i++) {
+    if (!check_shadow_table(parse, table, kSuffixes[i])) return;
+  }
   (void)sqlite3ViewGetColumnNames(parse, table);
   // Errors of the disk and the memory, and corrupt pages, have other codes.
   if (!checks_file || (parse->rc != SQLITE_ERROR && parse->rc != SQLITE_LOCKED)) return;
