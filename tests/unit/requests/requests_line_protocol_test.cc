@@ -119,6 +119,10 @@ class Member {
     ASSERT_NE(result.outcome, membership::MembersService::Joined::Decision::kRefused)
         << result.text;
   }
+  // A new leader takes writes before it has applied its log, but no reads.
+  void wait_until_it_leads() {
+    while (!store_->may_write().ok() || !store_->is_ready()) std::this_thread::yield();
+  }
   [[nodiscard]] replica::Store& store() { return *store_; }
   [[nodiscard]] Requests& requests() { return *requests_; }
   [[nodiscard]] std::string pass() {
@@ -173,7 +177,7 @@ class Member {
 
 TEST(LineProtocolTest, AnyNodeAnswersReadsAndWrites) {
   Member leader("a", true);
-  while (!leader.store().may_write().ok()) std::this_thread::yield();
+  leader.wait_until_it_leads();
   EXPECT_EQ(leader.ask("CREATE TABLE t(a, b)"), "changed 0\n\n");
   EXPECT_EQ(leader.ask("INSERT INTO t VALUES(1, 'one'), (2, 'two')"), "changed 2\n\n");
   EXPECT_EQ(leader.ask("SELECT * FROM t"), "1|one\n2|two\n\n");
@@ -190,7 +194,7 @@ TEST(LineProtocolTest, AnyNodeAnswersReadsAndWrites) {
 
 TEST(LineProtocolTest, LeaderRefusesTwoRequestsInOneMessage) {
   Member leader("a", true);
-  while (!leader.store().may_write().ok()) std::this_thread::yield();
+  leader.wait_until_it_leads();
   Bytes batch;
   for (int i = 0; i < 2; i++) command::RequestBuilder(batch, {}).begin_statement("SELECT 1");
   FakeHeaders headers;
@@ -211,7 +215,7 @@ TEST(LineProtocolTest, LeaderRefusesTwoRequestsInOneMessage) {
 
 TEST(LineProtocolTest, LeaderAppliesARepeatedWriteOnce) {
   Member leader("a", true);
-  while (!leader.store().may_write().ok()) std::this_thread::yield();
+  leader.wait_until_it_leads();
   EXPECT_EQ(leader.ask("CREATE TABLE t(a)"), "changed 0\n\n");
   for (int copy = 0; copy < 2; copy++) {
     EXPECT_EQ(leader.forward("INSERT INTO t VALUES(1)", leader.pass()).status, 200);
@@ -221,7 +225,7 @@ TEST(LineProtocolTest, LeaderAppliesARepeatedWriteOnce) {
 
 TEST(LineProtocolTest, LeaderRefusesAWriteWithoutTheSecret) {
   Member leader("a", true);
-  while (!leader.store().may_write().ok()) std::this_thread::yield();
+  leader.wait_until_it_leads();
   EXPECT_THAT(leader.forward("CREATE TABLE t(a)", leader.store().cluster_id()).body,
               HasSubstr("does not show the secret"));
   EXPECT_EQ(leader.ask("SELECT count(*) FROM sqlite_schema"), "0\n\n");
