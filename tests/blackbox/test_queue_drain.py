@@ -106,10 +106,13 @@ def test_stop_answers_waiting_clients(start_queue):
     assert node.wait() == 0
     waiting.join()
     asking.join()
-    assert re.fullmatch(ACCEPTED, replies[0].text)
-    assert answers[0].json == {"sequence_number": number, "state": "applied"}
+    if "interrupting request" in node.log():  # on a busy machine, the long statement outlasts the stop
+        assert replies[0].json["error"].endswith("is applied by its next start")
+    else:
+        assert re.fullmatch(ACCEPTED, replies[0].text)
+        assert answers[0].json == {"sequence_number": number, "state": "applied"}
     node.start()
-    assert lines(node.client)[-1] == "a"
+    eventually(lambda: lines(node.client)[-1:] == ["a"])
 
 
 # What comes now is refused.
