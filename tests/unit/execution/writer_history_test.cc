@@ -327,15 +327,16 @@ TEST(WriterHistoryTest, TableWithATriggerBecomesAShadowTable) {
 }
 
 TEST(WriterHistoryTest, FullTextTableHasItsColumnsWhileItIsDropped) {
+  const std::string trigger =
+      "CREATE TRIGGER g AFTER DELETE ON c BEGIN "
+      "INSERT INTO w SELECT name FROM pragma_table_info('f'); END";
   TwoMembers(/*foreign_keys=*/true)
-      .apply_each(
-          {{"CREATE TABLE t(a, b)", "CREATE VIRTUAL TABLE f USING fts4(content=t)",
-            "INSERT INTO f(docid, a) VALUES(1, 'a')", "CREATE TABLE w(a)",
-            "CREATE TABLE c(d REFERENCES f_docsize ON DELETE CASCADE)", "INSERT INTO c VALUES(1)",
-            "CREATE TRIGGER g AFTER DELETE ON c BEGIN "
-            "INSERT INTO w SELECT name FROM pragma_table_info('f'); END"},
-           {"SELECT * FROM f"},
-           {"DROP TABLE f"}});
+      .apply_each({{"CREATE TABLE t(a, b)", "CREATE VIRTUAL TABLE f USING fts4(content=t)",
+                    "INSERT INTO f(docid, a) VALUES(1, 'a')", "CREATE TABLE w(a)",
+                    "CREATE TABLE c(d REFERENCES f_docsize ON DELETE CASCADE)",
+                    "INSERT INTO c VALUES(1)", trigger},
+                   {"SELECT * FROM f"},
+                   {"DROP TABLE f"}});
 }
 
 TEST(WriterHistoryTest, FullTextTableIsDroppedWithoutItsContentTable) {
