@@ -39,7 +39,7 @@ struct Vdbe;
 struct VdbeFrame;
 struct VdbeSorter;
 
-// The state that the meter restores after a pre-update hook, which only some members have.
+// The state that the meter restores after work that only some members do, such as a pre-update hook.
 struct Unmetered {
   int was_on;
   struct sqlite3_value *zeroblob;  // a record that ends with one; may be null
