@@ -11,7 +11,7 @@
 
 #include "common/base/text.h"
 
-// Defined in amalgamation/derived_state.c.
+// Defined in amalgamation/file_check.c.
 extern "C" void rqlite_begin_file_check(sqlite3* database);
 
 namespace rqlite::sqlite {

@@ -27,7 +27,6 @@ static void outdate_derived_state(struct sqlite3 *);
 static void note_written_table(struct Parse *, const struct Table *);
 static struct Index *stored_indexes(const struct sqlite3 *, const struct Table *);
 static int connect_to_drop(struct Parse *, struct Table *);
-static void connect_to_check(struct Parse *, struct Table *);
 static struct Module *find_module(struct sqlite3 *, const char *name);
 static int may_change_encoding(struct Parse *);
 
@@ -60,8 +59,6 @@ static Index *stored_indexes(const sqlite3 *db, const Table *table) {
   return IsVirtual(table) && hides_history(db) ? 0 : table->pIndex;
 }
 
-void rqlite_begin_file_check(sqlite3 *db) { db->derived.checks_file = db->derived.ignores_content = 1; }
-
 // Returns nonzero after an error.
 static int connect_to_drop(Parse *parse, Table *table) {
   sqlite3 *db = parse->db;
@@ -70,36 +67,6 @@ static int connect_to_drop(Parse *parse, Table *table) {
   db->derived.ignores_content = 0;
   outdate_derived_state(db);  // the statement may never run
   return failed;
-}
-
-// A view would keep the table from connecting only during the check. Returns false after any error.
-static int check_shadow_table(Parse *parse, Table *table, const char *suffix) {
-  sqlite3 *db = parse->db;
-  char *name = sqlite3MPrintf(db, "%s_%s", table->zName, suffix);
-  if (name != 0 && sqlite3IsShadowTableOf(db, table, name)) {
-    const Table *found = sqlite3HashFind(&table->pSchema->tblHash, name);
-    if (found == 0 || !IsOrdinaryTable(found) || (found->tabFlags & TF_HasGenerated) != 0) {
-      sqlite3ErrorMsg(parse, "%s must be an ordinary table without generated columns", name);
-    }
-  }
-  sqlite3DbFree(db, name);
-  return parse->nErr == 0;
-}
-
-static void connect_to_check(Parse *parse, Table *table) {
-  const int checks_file = parse->db->derived.checks_file;
-  // FTS5 and R-trees use these while they connect, without a budget.
-  static const char *const kSuffixes[] = {"config", "node", "parent", "rowid"};
-  for (int i = 0; checks_file && i < ArraySize(kSuffixes); i++) {
-    if (!check_shadow_table(parse, table, kSuffixes[i])) return;
-  }
-  (void)sqlite3ViewGetColumnNames(parse, table);
-  // Errors of the disk and the memory, and corrupt pages, have other codes.
-  if (!checks_file || (parse->rc != SQLITE_ERROR && parse->rc != SQLITE_LOCKED)) return;
-  sqlite3DbFree(parse->db, parse->zErrMsg);
-  parse->zErrMsg = 0;
-  parse->nErr = 0;
-  parse->rc = SQLITE_OK;
 }
 
 // For a table in the schema. Leaves out the modules that a new connection lacks.

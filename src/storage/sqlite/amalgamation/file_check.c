@@ -1,0 +1,44 @@
+// Decides which virtual tables a loaded file may have; ../file_check.cc runs the check. sqlite.c includes this file
+// twice: before SQLite's source for the declarations, and after it.
+#ifndef SQLITE_VERSION
+
+struct Parse;
+struct Table;
+
+static void connect_to_check(struct Parse *, struct Table *);
+
+#else
+
+void rqlite_begin_file_check(sqlite3 *db) { db->derived.checks_file = db->derived.ignores_content = 1; }
+
+// A view would keep the table from connecting only during the check. Returns false after any error.
+static int check_shadow_table(Parse *parse, Table *table, const char *suffix) {
+  sqlite3 *db = parse->db;
+  char *name = sqlite3MPrintf(db, "%s_%s", table->zName, suffix);
+  if (name != 0 && sqlite3IsShadowTableOf(db, table, name)) {
+    const Table *found = sqlite3HashFind(&table->pSchema->tblHash, name);
+    if (found == 0 || !IsOrdinaryTable(found) || (found->tabFlags & TF_HasGenerated) != 0) {
+      sqlite3ErrorMsg(parse, "%s must be an ordinary table without generated columns", name);
+    }
+  }
+  sqlite3DbFree(db, name);
+  return parse->nErr == 0;
+}
+
+static void connect_to_check(Parse *parse, Table *table) {
+  const int checks_file = parse->db->derived.checks_file;
+  // FTS5 and R-trees use these while they connect, without a budget.
+  static const char *const kSuffixes[] = {"config", "node", "parent", "rowid"};
+  for (int i = 0; checks_file && i < ArraySize(kSuffixes); i++) {
+    if (!check_shadow_table(parse, table, kSuffixes[i])) return;
+  }
+  (void)sqlite3ViewGetColumnNames(parse, table);
+  // Errors of the disk and the memory, and corrupt pages, have other codes.
+  if (!checks_file || (parse->rc != SQLITE_ERROR && parse->rc != SQLITE_LOCKED)) return;
+  sqlite3DbFree(parse->db, parse->zErrMsg);
+  parse->zErrMsg = 0;
+  parse->nErr = 0;
+  parse->rc = SQLITE_OK;
+}
+
+#endif
