@@ -15,6 +15,7 @@
 #include "storage/replica/data_directory.h"
 #include "storage/replica/database.h"
 #include "storage/sqlite/script.h"
+#include "storage/sqlite/shell_dump.h"
 
 namespace rqlite::http {
 namespace {

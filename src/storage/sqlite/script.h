@@ -1,10 +1,6 @@
 #pragma once
 
 #include <string>
-#include <string_view>
-
-#include "common/base/result.h"
-#include "storage/sqlite/extensions.h"
 
 namespace rqlite::sqlite {
 
@@ -19,20 +15,5 @@ void wrap_in_transaction(std::string& sql);
 // each one that ends a comment with a line feed, so that the next line is not skipped. Quoted text
 // is unchanged.
 void end_comments_at_returns(std::string& sql);
-
-// Dumps of the sqlite3 shell. For virtual tables (full-text search, R-tree) they write directly to
-// the schema and to the module's own tables, which client statements must not do.
-
-// Whether `sql` enables that.
-bool writes_schema(std::string_view sql);
-
-// Converts such a dump to one that needs no special rights: runs `sql`, a complete dump, in a new
-// database at `path`, and writes that database as write_dump() does. The caller must delete the
-// file, whatever the outcome.
-//
-// Returns kInvalid, with SQLite's message, if `sql` fails there, or if its result cannot be written
-// as SQL: a contentless full-text table has only its index. Blocks.
-Result<std::string> rewrite_shell_dump(const std::string& sql, const std::string& path,
-                                       const Extensions& extensions);
 
 }  // namespace rqlite::sqlite
