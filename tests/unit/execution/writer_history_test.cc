@@ -524,6 +524,45 @@ TEST(WriterHistoryTest, RowThatReplacesAnEqualOneStoresNothing) {
   }
 }
 
+TEST(WriterHistoryTest, WritesDoNotSeeWhereTablesLieInTheFile) {
+  const CapturedLog log;
+  for (const bool has_gap : {false, true}) {
+    SimFileSystem files;
+    MachineOnDisk member(files, {});
+    ASSERT_TRUE(member.open().ok());
+    const auto rows_of = [&member](const std::string& sql) {
+      EXPECT_TRUE(
+          member.apply({{.sql = {sql}, .unified = true, .budget = {.steps = 1 << 30}}}).ok());
+      EXPECT_EQ(member.results.at(0).at(0).statements.at(0).error, "") << sql;
+      return replica::text_of(member.results[0]);
+    };
+    rows_of("CREATE TABLE w(a)");
+    if (has_gap) rows_of("INSERT INTO w VALUES(zeroblob(50000))");
+    for (const char* sql :
+         {"CREATE TABLE t(a)", "CREATE VIEW v AS SELECT * FROM sqlite_schema",
+          "CREATE TABLE copy(type TEXT, name TEXT, tbl_name TEXT, rootpage INT, sql TEXT)",
+          "CREATE VIRTUAL TABLE f USING fts5(name, rootpage, content=sqlite_master)",
+          "DELETE FROM w", "INSERT INTO copy SELECT * FROM sqlite_master",
+          "CREATE TABLE made AS SELECT * FROM sqlite_master",
+          "INSERT INTO w SELECT rootpage FROM copy WHERE name IN ('t', 'v')",
+          "INSERT INTO w SELECT rootpage FROM made WHERE name = 't'",
+          "INSERT INTO w SELECT rootpage FROM v WHERE name = 't'",
+          "INSERT INTO w SELECT rootpage FROM f WHERE name = 't'",
+          "INSERT INTO w SELECT a.rootpage FROM sqlite_master a JOIN sqlite_master b "
+          "USING(rootpage) "
+          "WHERE b.name = 't'"}) {
+      rows_of(sql);
+    }
+    EXPECT_NE(member.dump().find("\nw:\n0|\n3|\n3|\n3|\n3|\n3|\n"), std::string::npos)
+        << member.dump();
+    const std::string read = rows_of(
+        "SELECT iif(rootpage > 10, 'far', 'near') AS place FROM sqlite_master WHERE name = 't'");
+    EXPECT_NE(read.find(has_gap ? "far" : "near"), std::string::npos) << read;
+    rows_of("DROP TABLE t; ALTER TABLE w RENAME TO renamed; VACUUM");
+    EXPECT_NE(rows_of("PRAGMA integrity_check").find("ok"), std::string::npos);
+  }
+}
+
 TEST(WriterHistoryTest, NewConnectionsGiveTheSameResultsAndCounts) {
   const CapturedLog quiet;
   for (const std::uint64_t seed : seeds(15)) {

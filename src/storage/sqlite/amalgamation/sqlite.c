@@ -95,6 +95,7 @@ static void publish(struct Wal *);
 #include "meter.c"
 #include "pending_commits.h"
 #include "rights.c"
+#include "root_pages.c"
 #include "savepoint_journal.c"
 #include "table_list.c"
 #include "taken_ids.c"
@@ -114,6 +115,7 @@ static void publish(struct Wal *);
 #include "meter.c"
 #include "pending_commits.c"
 #include "rights.c"
+#include "root_pages.c"
 #include "savepoint_journal.c"
 #include "table_list.c"  // uses compile_error.c
 #include "taken_ids.c"
