@@ -240,6 +240,21 @@ def test_node_names_long_write_and_stops_during_it(make_member):
     node.await_log(f"interrupting request {name} to shut down: {ENDLESS}")
 
 
+def test_endless_dump_of_the_shell_fails_and_does_not_delay_a_stop(make_member):
+    def load(node):
+        dump = f"PRAGMA writable_schema=ON; {TABLE}; {ENDLESS};"
+        return node.new_client().send("POST", "/db/load", dump)
+
+    limited, unlimited = make_member("-write-timeout", "100ms"), make_member("-write-timeout", "0")
+    limited.start()
+    assert errors(load(limited)) == ["execute timeout"]
+    unlimited.start()
+    with ThreadPoolExecutor() as pool:
+        pool.submit(load, unlimited)
+        eventually(lambda: list((unlimited.data / "scratch").glob("*")))
+        assert unlimited.stop() == 0
+
+
 def test_node_is_not_ready_while_a_write_outlasts_its_write_timeout(make_member):
     leader = make_member("-write-timeout", "0")
     leader.start()

@@ -46,13 +46,22 @@ Status make_readable(Bytes& sql, bool any_bytes) {
   return {};
 }
 
-Result<Bytes> rewrite_dump(const Bytes& sql, LocalNode& node) {
+using PooledReader = Result<execution::ReaderPool::Reader>;
+
+// Runs on the thread of `reader`, and ends early if the node stops or an operator says so.
+Result<Bytes> rewrite_dump(const Bytes& sql, LocalNode& node, const PooledReader& reader,
+                           net::Reply& reply) {
+  if (!reader.ok()) return reader.error();
+  reply.stop_switch().connect();
+  const sqlite::DumpLimits limits{
+      .budget = node.database().resources().budget_for(sql.size()),
+      .is_ended = [&] { return reader->is_pool_closed() || reply.stop_switch().is_on(); }};
   replica::DataDirectory& directory = node.directory();
   const std::string path = directory.scratch_path();
   // SQLite would let other users read a file that it creates.
   RETURN_IF_ERROR(directory.files().open(path, FileSystem::Open::kCreateOrTruncate).status());
-  Result<Bytes> rewritten =
-      sqlite::rewrite_shell_dump(sql, path, node.database().connection_settings().extensions);
+  Result<Bytes> rewritten = sqlite::rewrite_shell_dump(
+      sql, path, node.database().connection_settings().extensions, limits);
   if (const Status removed = directory.files().remove(path); !removed.ok()) {
     log("http", "cannot remove a temporary database: {}", removed.text());
   }
@@ -123,7 +132,8 @@ void load_database(const RequestOptions& options, const std::shared_ptr<net::Rep
 // Blocks.
 void load_text(const RequestOptions& options, std::shared_ptr<net::Reply> reply, LocalNode& node,
                Upload& body, const std::string& served_by, bool any_bytes,
-               const command::User& sender, std::optional<ForwardedWrite> kept) {
+               const command::User& sender, std::optional<ForwardedWrite> kept,
+               const PooledReader& reader) {
   // In two steps: the text must fit before it is read from its file. content() refuses a longer
   // one.
   const RequestCost cost = node.cost(RequestCost::Form::kSql, /*may_write=*/true);
@@ -135,12 +145,16 @@ void load_text(const RequestOptions& options, std::shared_ptr<net::Reply> reply,
   if (const Status status = make_readable(*sql, any_bytes); !status.ok()) {
     return reply->send(net::Response::text(400, status.text()));
   }
-  held = node.memory().admit(cost.of(*sql), least / RequestMemory::kCopies, reply);
+  const std::uint64_t needed = cost.of(*sql);
+  held = node.memory().admit(needed, least / RequestMemory::kCopies, reply);
   if (!held.ok()) return reply->send(refused(options, held));
   sqlite::wrap_in_transaction(*sql);
   if (sqlite::writes_schema(*sql)) {
-    sql = rewrite_dump(*sql, node);
+    sql = rewrite_dump(*sql, node, reader, *reply);
     if (!sql.ok()) return reply->send(failed_text(options, sql.error().text(), served_by));
+    // A short dump can compute many rows.
+    held = node.memory().admit(cost.of(*sql), needed / RequestMemory::kCopies, reply);
+    if (!held.ok()) return reply->send(refused(options, held));
   }
   requests::Statements parsed =
       StatementsParser::of_text(*sql, options.flags, {}, requests::Texts::kToRun, sender.view());
@@ -179,9 +193,9 @@ void load_here(LocalNode& node, net::Request request, std::shared_ptr<net::Reply
                ->as_write();
   }
   // The rest blocks on files.
-  node.database().on_reader([=, &node, &served_by](const Result<execution::ReaderPool::Reader>&) {
+  node.database().on_reader([=, &node, &served_by](const PooledReader& reader) {
     if (!body->is_database())
-      return load_text(options, reply, node, *body, served_by, any_bytes, sender, kept);
+      return load_text(options, reply, node, *body, served_by, any_bytes, sender, kept, reader);
     load_database(options, reply, node, *body, served_by);
   });
 }

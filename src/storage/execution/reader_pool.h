@@ -71,6 +71,8 @@ class ReaderPool {
     [[nodiscard]] sqlite::StatementCache& cache() const { return seat_->cache; }
     // Makes statements compile with the current schema from now on.
     void forget_stale_statements() const;
+    // Whether close() waits for this reader. For a job that runs SQL on another connection.
+    [[nodiscard]] bool is_pool_closed() const { return pool_->is_closed(); }
     // Makes this the reader of a large read. False: there are too many; use submit_large().
     [[nodiscard]] bool try_large() const { return pool_->try_large(*seat_); }
 
@@ -131,6 +133,10 @@ class ReaderPool {
 
   void enqueue(Job job, bool is_large) EXCLUDES(mutex_);
   bool try_large(Seat& seat) EXCLUDES(mutex_);
+  [[nodiscard]] bool is_closed() EXCLUDES(mutex_) {
+    MutexLock lock(mutex_);
+    return closed_;
+  }
   [[nodiscard]] bool has_room_for_large() const REQUIRES(mutex_);
   [[nodiscard]] bool has_jobs() const REQUIRES(mutex_) {
     return !jobs_.empty() || (!large_jobs_.empty() && has_room_for_large());

@@ -17,6 +17,7 @@
 #include "storage/execution/reader_pool.h"
 #include "storage/execution/slow_log.h"
 #include "storage/raft/types.h"
+#include "storage/replica/resources.h"
 #include "storage/replica/write.h"
 #include "storage/snapshot/past.h"
 #include "storage/sqlite/connection.h"
@@ -73,6 +74,7 @@ class Database {
       std::string_view node_id, std::size_t count) = 0;
 
   // For callers that open connections of their own.
+  [[nodiscard]] virtual Resources resources() = 0;
   [[nodiscard]] virtual const sqlite::ConnectionSettings& connection_settings() const = 0;
   [[nodiscard]] virtual const execution::SlowLog& slow_log() const = 0;
 };

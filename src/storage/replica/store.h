@@ -175,6 +175,7 @@ class Store final : public Database,
       std::string_view node_id, std::size_t count) override {
     return outcomes_.last_failures(node_id, count);
   }
+  [[nodiscard]] Resources resources() override;
   [[nodiscard]] const sqlite::ConnectionSettings& connection_settings() const override {
     return options_.connection;
   }
@@ -326,7 +327,6 @@ class Store final : public Database,
     return set_aside_.read(file, offset, to, size);
   }
 
-  [[nodiscard]] Resources resources();
   // The request that is being applied, and the same if it has run for too long.
   using Applying = std::optional<execution::RunningRequest::Report>;
   [[nodiscard]] Applying applying() { return writer_->running().report(); }

@@ -113,6 +113,16 @@ void Meter::start(const Budget& budget) {
   is_local_ = false;
 }
 
+void Meter::start_alone(const Budget& budget, const std::function<bool()>& is_ended) {
+  start(budget.without_estimates());
+  set_counting(true);
+  counters_.counts_preparing = 1;
+  counters_.owner = &is_ended;
+  counters_.is_interrupted = [](const void* owner) {
+    return (*static_cast<const std::function<bool()>*>(owner))() ? 1 : 0;
+  };
+}
+
 void Meter::begin_statement(bool may_begin_transaction) {
   rqlite_begin_statement(database_, may_begin_transaction ? 1 : 0);
 }

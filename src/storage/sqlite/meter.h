@@ -2,6 +2,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <functional>
 
 #include "storage/sqlite/amalgamation/meter.h"
 #include "storage/sqlite/budget.h"
@@ -27,6 +28,10 @@ class Meter {
 
   // Begins to count from zero.
   void start(const Budget& budget);
+  // The same for work that no other member repeats, so that what modules do while a statement
+  // is prepared can count too. Statements fail with Fault::kInterrupt once
+  // `is_ended` returns true. It must outlive the connection.
+  void start_alone(const Budget& budget, const std::function<bool()>& is_ended);
   // Call it before each statement of the request that may write.
   void begin_statement(bool may_begin_transaction);
   // Whether the statement that steps next counts. Those of the server do not.

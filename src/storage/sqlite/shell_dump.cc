@@ -1,16 +1,19 @@
 #include "storage/sqlite/shell_dump.h"
 
+#include <fmt/format.h>
 #include <sqlite3.h>
 
 #include <algorithm>
 #include <memory>
 
+#include "common/base/file_system.h"
 #include "common/base/text.h"
 #include "common/sql/pragma.h"
 #include "common/sql/shape.h"
 #include "common/sql/statements.h"
 #include "storage/sqlite/connection.h"
 #include "storage/sqlite/dump.h"
+#include "storage/sqlite/meter.h"
 #include "storage/sqlite/sql_text.h"
 
 namespace rqlite::sqlite {
@@ -40,7 +43,8 @@ int authorize(void*, int action, const char* first, const char* second, const ch
 
 Status error_in(sqlite3* database) { return invalid(sqlite3_errmsg(database)); }
 
-Status run(const std::string& sql, const std::string& path, const Extensions& extensions) {
+Status run(const std::string& sql, const std::string& path, const Extensions& extensions,
+           const DumpLimits& limits) {
   sqlite3* opened = nullptr;
   const int code =
       sqlite3_open_v2(path.c_str(), &opened,
@@ -51,13 +55,17 @@ Status run(const std::string& sql, const std::string& path, const Extensions& ex
     return status_of(error, "load extensions");
   }
   // Nothing in this file has to survive a crash.
-  if (sqlite3_exec(opened, "PRAGMA journal_mode=MEMORY; PRAGMA synchronous=OFF", nullptr, nullptr,
-                   nullptr) != SQLITE_OK) {
+  if (sqlite3_exec(opened, "PRAGMA synchronous=OFF", nullptr, nullptr, nullptr) != SQLITE_OK) {
     return error_in(opened);
   }
   sqlite3_set_authorizer(opened, &authorize, nullptr);
+  Meter meter(opened);
+  meter.start_alone(limits.budget, limits.is_ended);
   if (sqlite3_exec(opened, sql.c_str(), nullptr, nullptr, nullptr) != SQLITE_OK) {
-    return error_in(opened);
+    Error error = meter.take_compile_excess();
+    if (error.ok()) error = {Fault::kStatement, sqlite3_errmsg(opened)};
+    meter.explain(error);
+    return invalid(error.text);
   }
   if (sqlite3_get_autocommit(opened) == 0) return invalid("the text ends within a transaction");
   return {};
@@ -85,6 +93,20 @@ Status check_that_rows_tell_all(Connection& connection) {
   return error.ok() ? Status() : invalid(error.text);
 }
 
+Result<std::string> text_of(Connection& connection, std::uint64_t bytes_max) {
+  RETURN_IF_ERROR(check_that_rows_tell_all(connection));
+  std::string dump;
+  RETURN_IF_ERROR(write_dump(connection, {}, [&dump, bytes_max](std::string_view piece) {
+    if (dump.size() + piece.size() > bytes_max) {
+      return invalid(fmt::format("out of memory: the rows of the dump exceed its limit of {}",
+                                 format_bytes(bytes_max)));
+    }
+    dump += piece;
+    return Status();
+  }));
+  return dump;
+}
+
 }  // namespace
 
 bool writes_schema(std::string_view sql) {
@@ -100,17 +122,17 @@ bool writes_schema(std::string_view sql) {
 }
 
 Result<std::string> rewrite_shell_dump(const std::string& sql, const std::string& path,
-                                       const Extensions& extensions) {
-  RETURN_IF_ERROR(run(sql, path, extensions));
+                                       const Extensions& extensions, const DumpLimits& limits) {
+  RETURN_IF_ERROR(run(sql, path, extensions, limits));
   const Result<std::unique_ptr<Connection>> reader =
       Connection::open_reader(path, false, nullptr, extensions);
   if (!reader.ok()) return reader.error();
-  RETURN_IF_ERROR(check_that_rows_tell_all(**reader));
-  std::string dump;
-  RETURN_IF_ERROR(write_dump(**reader, {}, [&dump](std::string_view piece) {
-    dump += piece;
-    return Status();
-  }));
+  Meter& meter = (*reader)->meter();
+  meter.start_alone(limits.budget, limits.is_ended);
+  Result<std::string> dump = text_of(**reader, limits.budget.result_bytes());
+  // write_dump() goes on after a virtual table that it cannot read.
+  if (const Error excess = meter.excess(); !excess.ok()) return invalid(excess.text);
+  if (limits.is_ended()) return invalid("interrupted");
   return dump;
 }
 

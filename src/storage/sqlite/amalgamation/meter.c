@@ -103,7 +103,8 @@ static const unsigned char kExtraSteps[256] = {
 // Whether the work that is being done counts. Members prepare statements and read the schema at different
 // times, and VACUUM INTO may fail on some of them.
 static int counts(const sqlite3 *db) {
-  return db->meter.is_on && !db->init.busy && db->pParse == 0 && (db->mDbFlags & DBFLAG_VacuumInto) == 0;
+  return (db->pParse == 0 ? db->meter.is_on : db->meter.counts_preparing) && !db->init.busy &&
+         (db->mDbFlags & DBFLAG_VacuumInto) == 0;
 }
 
 // Makes the next instruction fail.

@@ -65,7 +65,8 @@ struct RqliteDiskMark {
 };
 
 struct RqliteMeter {
-  int is_on;  // a client's statement runs
+  int is_on;             // a client's statement runs
+  int counts_preparing;  // the statements that modules run meanwhile
   enum RqliteMeterStop stop;
 
   // The steps that are left are the sum of both. When the first is used up, the meter makes the
