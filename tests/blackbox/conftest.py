@@ -14,7 +14,9 @@ from guards import basic, user
 from members import CALM, FAST, TABLE, Member, Nodes
 from name_service import NameService
 from node import Node, eventually
-from queues import BATCHES, INSERT, LOG, MEMORY_ONLY, SLOW, Stuck, in_background
+from pause import PAUSE_SOURCE, Pause
+from queues import BATCHES, INSERT, LOG, MEMORY_ONLY, Stuck
+from shared_library import compile_library
 from shell import NAMES, Script
 from storages import S3, Backups
 
@@ -241,13 +243,23 @@ def emptied_queue(emptied):
     return emptied
 
 
+@pytest.fixture(scope="session")
+def pause_library(tmp_path_factory):
+    return compile_library(PAUSE_SOURCE, tmp_path_factory.mktemp("extension") / "pause.so")
+
+
 @pytest.fixture
-def full(start_queue):
-    """A node whose queue of four is full until a long statement ends. `accepted` is what it holds,
+def start_pausable(start_queue, pause_library):
+    """Like start_queue, for pause.py."""
+    return lambda *flags: start_queue("-extensions-path", str(pause_library), *flags)
+
+
+@pytest.fixture
+def full(start_pausable):
+    """A node whose queue of four is full until its `pause` ends. `accepted` is what it holds,
     the first four of which are on their way."""
-    node = start_queue("-write-queue-capacity", "4", "-write-queue-batch-size", "1")
-    node.busy = in_background(lambda: node.new_client().execute([SLOW]))[0]
-    eventually(lambda: node.client.status("store.raft.fsm_pending") > 0)
+    node = start_pausable("-write-queue-capacity", "4", "-write-queue-batch-size", "1")
+    node.pause = Pause(node)
     node.accepted = [str(n) for n in range(BATCHES + 4)]
     for line in node.accepted:
         assert node.client.queue([[INSERT, line]]).status == 200
@@ -255,7 +267,7 @@ def full(start_queue):
     assert (report["in_flight"], report["depth"]) == (BATCHES, 4)
     yield node
     node.kill()
-    node.busy.join()
+    node.pause.close()
 
 
 @pytest.fixture

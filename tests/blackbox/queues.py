@@ -2,7 +2,6 @@
 
 import json
 import threading
-from contextlib import contextmanager
 from http.client import HTTPException
 
 from client import target
@@ -19,9 +18,6 @@ HOLD = ("-write-queue-timeout", "1h", "-write-queue-batch-size", "100000")
 MEMORY_ONLY = ("-write-queue-spool-bytes", "0")
 # Batches that may be on their way at a time.
 BATCHES = 4
-# A statement that keeps the node busy for half a second or so.
-SLOW = ("WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n WHERE i < 2000000) "
-        "INSERT INTO log(line) SELECT count(*) FROM n")
 
 
 def lines(client):
@@ -48,15 +44,6 @@ def in_background(call):
     thread = threading.Thread(target=run, daemon=True)
     thread.start()
     return thread, outcome
-
-
-@contextmanager
-def busy(node):
-    """The node applies a long statement: what is persisted behind it is not applied yet."""
-    slow, _ = in_background(lambda: node.new_client().execute([SLOW]))
-    eventually(lambda: node.client.status("store.raft.fsm_pending") > 0)
-    yield
-    slow.join()
 
 
 def run_threads(*calls):

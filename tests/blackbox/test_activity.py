@@ -5,7 +5,8 @@ from urllib.parse import quote
 from guards import basic, user
 from members import TABLE
 from node import eventually
-from queues import SLOW, in_background
+from pause import STATEMENT, paused
+from queues import in_background
 from streams import ENDLESS, running, stop
 
 
@@ -71,15 +72,12 @@ def test_a_running_read_is_listed_and_can_be_stopped(node):
     assert node.client.send("POST", f"/activity?stop={read['id']}").status == 404
 
 
-def test_a_running_write_cannot_be_stopped(node):
-    node.client.must("CREATE TABLE log(line)")
-    slower = SLOW.replace("2000000", "100000000")
-    writer = in_background(lambda: node.new_client().execute([slower]))[0]
-    [write] = eventually(lambda: running(node, slower))
-    reply = node.client.send("POST", f"/activity?stop={write['id']}")
+def test_a_running_write_cannot_be_stopped(start_pausable):
+    node = start_pausable()
+    with paused(node):
+        [write] = eventually(lambda: running(node, STATEMENT))
+        reply = node.client.send("POST", f"/activity?stop={write['id']}")
     assert reply.status == 409 and "only a read" in reply.text
-    node.kill()
-    writer.join()
 
 
 def test_a_forwarded_read_is_stopped_on_the_leader(trio):

@@ -2,7 +2,6 @@
 
 import os
 import shutil
-import subprocess
 import tarfile
 
 import pytest
@@ -10,6 +9,7 @@ import pytest
 from archives import ARCHIVED, SELECT, archive, refusal, restored, tool, wait_until_archived
 from members import INSERT, TABLE
 from node import ROOT, eventually
+from shared_library import compile_library
 from storages import Gcs, counts, directory, in_environment, wait_for
 from test_encrypted_backups import Key
 
@@ -140,9 +140,7 @@ def test_marker_is_in_no_encrypted_object_and_the_leader_verifies(start, backups
 
 
 def test_new_extension_gets_a_backup_and_is_needed_for_the_replay(start, backups, home):
-    library = home / "rot13.so"
-    subprocess.run(["gcc", "-shared", "-fPIC", "-o", library, ROOT / "tests/unit/fakes/extension.c"],
-                   check=True)
+    library = compile_library(ROOT / "tests/unit/fakes/extension.c", home / "rot13.so")
     flags = backups.backup(directory(home / "b"), **ARCHIVED)
     node = start(*flags)
     archive(node, TABLE)

@@ -7,7 +7,8 @@ import pytest
 
 from disk import MEBI, Ballast
 from node import eventually
-from queues import HOLD, INSERT, busy, dead_letters, lines
+from pause import paused
+from queues import HOLD, INSERT, dead_letters, lines
 
 PATH = "/db/queue/failed"
 ALL = f"{PATH}?to={2 ** 64 - 1}"
@@ -51,8 +52,10 @@ def test_statements_are_a_body_that_stores_the_same_values(client):
     assert rows[:len(body)] == rows[len(body):]
 
 
-def test_client_whose_wait_timed_out_leaves_a_letter(emptied_queue, client):
-    with busy(emptied_queue):
+def test_client_whose_wait_timed_out_leaves_a_letter(start_pausable):
+    node = start_pausable()
+    client = node.client
+    with paused(node):
         assert client.queue([[GHOST, 1]], "wait", timeout="1ms").status == 408
     client.queue([], "wait")
     assert len(dead_letters(client)) == 1

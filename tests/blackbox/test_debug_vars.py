@@ -7,6 +7,7 @@ from urllib.parse import quote
 import pytest
 
 from node import eventually
+from pause import paused
 
 HTTP = """auth_fail auth_ok backups boot execute_stmts_rx executions leader_not_found loads
 num_readyz num_status queries query_stmts_rx queued_executions queued_executions_failed
@@ -240,11 +241,10 @@ def test_request_refused_by_full_queue_is_not_counted(full):
     assert counts(client)["queued_executions_wait"] == before["queued_executions_wait"]
 
 
-def test_queue_wait_timeouts_are_counted(start_queue):
-    node = start_queue()
-    slow = ["WITH RECURSIVE c(x) AS (SELECT 1 UNION ALL SELECT x + 1 FROM c LIMIT 3000000) "
-            "INSERT INTO log(line) SELECT max(x) FROM c"]
-    grew = grown(node.client, lambda: node.new_client().queue(slow, "wait", timeout="1ms"))
+def test_queue_wait_timeouts_are_counted(start_pausable):
+    node = start_pausable()
+    with paused(node):
+        grew = grown(node.client, lambda: node.new_client().queue(["DELETE FROM log"], "wait", timeout="1ms"))
     assert grew["queued_executions_wait"] == grew["queued_executions_wait_timeout"] == 1
 
 

@@ -4,13 +4,13 @@ import io
 import os
 import shutil
 import sqlite3
-import subprocess
 import tarfile
 import zipfile
 
 import pytest
 
 from node import ROOT, run
+from shared_library import compile_library
 
 SOURCE = ROOT / "tests/unit/fakes/extension.c"
 
@@ -18,10 +18,7 @@ SOURCE = ROOT / "tests/unit/fakes/extension.c"
 @pytest.fixture(scope="session")
 def library(tmp_path_factory):
     """An extension with rot13(), run_sql() and the collation `backwards`."""
-    made = tmp_path_factory.mktemp("extension") / "rot13.so"
-    subprocess.run([os.environ.get("CC", "gcc"), "-shared", "-fPIC", "-O1", "-o", made, SOURCE],
-                   check=True)
-    return made
+    return compile_library(SOURCE, tmp_path_factory.mktemp("extension") / "rot13.so")
 
 
 @pytest.fixture
@@ -284,7 +281,7 @@ def test_broken_library_is_fatal(make_node, home, library):
 def test_library_that_is_no_extension_is_fatal(make_node, home):
     source = home / "plain.c"
     source.write_text("int nothing(void) { return 0; }\n")
-    subprocess.run(["gcc", "-shared", "-fPIC", "-o", home / "plain.so", source], check=True)
+    compile_library(source, home / "plain.so")
     message = failure(make_node, home / "plain.so")
     assert message.startswith("failed to open store: failed to create on-disk database: ")
     assert "sqlite3_plain_init" in message

@@ -7,7 +7,8 @@ import pytest
 
 from bulk import pipeline
 from node import eventually
-from queues import INSERT, busy, in_background, lines, run_threads
+from pause import paused
+from queues import INSERT, in_background, lines, run_threads
 from tables import BAYS
 
 REPLAYED = "Idempotency-Replayed"
@@ -255,9 +256,9 @@ def test_concurrent_requests_with_same_key_execute_once(start_queue):
         assert len({json.dumps(reply.results) for reply in answers}) == 1
 
 
-def test_retry_after_timeout_writes_once(start_queue):
-    node = start_queue()
-    with busy(node):
+def test_retry_after_timeout_writes_once(start_pausable):
+    node = start_pausable()
+    with paused(node):
         assert node.client.keyed("key", [[INSERT, "a"]], "queue", "wait",
                                  timeout="50ms").status == 408
         again, replies = in_background(
@@ -267,18 +268,22 @@ def test_retry_after_timeout_writes_once(start_queue):
     assert lines(node.client)[1:] == ["a"]
 
 
-def test_retry_with_expired_db_timeout_returns_first_result(start_queue):
-    node = start_queue()
+def test_retry_with_expired_db_timeout_returns_first_result(start_pausable):
+    node = start_pausable()
     once = node.client.keyed("key", [[INSERT, "a"]], db_timeout="1h")
-    with busy(node):
-        twice = node.client.keyed("key", [[INSERT, "a"]], db_timeout="1ms")
+    with paused(node):
+        retry, replies = in_background(
+            lambda: node.new_client().keyed("key", [[INSERT, "a"]], db_timeout="1ms"))
+        retry.join(0.1)  # its time is up while it waits
+    retry.join()
+    twice = replies[0]
     assert (twice.results, is_replay(twice)) == (once.results, True)
 
 
 @WAYS
-def test_retry_after_kill_writes_once(start_queue, way):
-    node = start_queue()
-    with busy(node):
+def test_retry_after_kill_writes_once(start_pausable, way):
+    node = start_pausable()
+    with paused(node):
         before = node.client.status("store.raft.commit_index")
         unanswered, _ = in_background(
             lambda: node.new_client().keyed("key", [[INSERT, "a"]], *way))

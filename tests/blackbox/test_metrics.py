@@ -13,7 +13,7 @@ import pytest
 
 from exposition import parse
 from node import HOST, eventually, free_ports
-from queues import BATCHES, HOLD, INSERT, busy, in_background, run_threads
+from queues import BATCHES, HOLD, INSERT, in_background, run_threads
 
 FAILING = ["INSERT INTO ghosts VALUES(1)"]
 
@@ -188,7 +188,7 @@ def test_batches_in_flight_are_shown(full):
     eventually(lambda: value(full.client, "rqlite_queue_waiting_for_room") == 1)
     assert value(full.client, "rqlite_queue_in_flight") == BATCHES
     assert value(full.client, "rqlite_queue_depth") == 4
-    full.busy.join()
+    full.pause.close()
     waiting.join()
     full.client.queue("[]", "wait")
     now = metrics(full.client)
@@ -264,10 +264,9 @@ def test_store_metrics_are_shown(client):
 
 def test_commit_duration_is_measured(start_queue):
     node = start_queue()
-    with busy(node):
-        began = time.monotonic()
-        node.client.queue([[INSERT, "a"]], "wait")
-        took = time.monotonic() - began
+    began = time.monotonic()
+    node.client.queue([[INSERT, "a"]], "wait")
+    took = time.monotonic() - began
     commit = metrics(node.client)["rqlite_queue_commit_seconds"]
     assert commit.part("_count") == 1
     assert 0 < commit.part("_sum") <= took

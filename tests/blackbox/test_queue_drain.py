@@ -9,7 +9,8 @@ import pytest
 
 from members import INSERT as TRIO_INSERT
 from node import HOST, eventually
-from queues import ACCEPTED, BATCHES, HOLD, INSERT, MEMORY_ONLY, busy, in_background, lines
+from pause import paused
+from queues import ACCEPTED, BATCHES, HOLD, INSERT, MEMORY_ONLY, in_background, lines
 
 BOTH_SIGNALS = pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGINT],
                                        ids=["SIGTERM", "SIGINT"])
@@ -20,9 +21,10 @@ def request_bytes(body, path="/db/execute?queue"):
             f"{body}").encode()
 
 
-def read_all(connection):
+def read_refusal(connection):
+    """Up to the end of the body's first line. A node that stops may keep the connection open."""
     answer = b""
-    while part := connection.recv(65536):
+    while b"\n" not in answer.partition(b"\r\n\r\n")[2] and (part := connection.recv(65536)):
         answer += part
     return answer
 
@@ -62,9 +64,9 @@ def test_stop_stores_accepted_writes(start_queue, number):
 
 
 @BOTH_SIGNALS
-def test_stop_stores_batches_in_flight_and_waiting_writes(start_queue, number):
-    node = start_queue("-write-queue-batch-size", "1")
-    with busy(node):
+def test_stop_stores_batches_in_flight_and_waiting_writes(start_pausable, number):
+    node = start_pausable("-write-queue-batch-size", "1")
+    with paused(node):
         accepted = [node.client.queue([[INSERT, n]]).number for n in range(BATCHES + 100)]
         report = node.client.queue_report()
         assert (report["in_flight"], report["depth"]) == (BATCHES, 100)
@@ -93,9 +95,9 @@ def test_state_of_writes_stored_by_stop_is_known_after_restart(start_queue):
     assert node.client.ask(failed).json["results"] == [{"error": "no such table: ghosts"}]
 
 
-def test_stop_answers_waiting_clients(start_queue):
-    node = start_queue()
-    with busy(node):
+def test_stop_answers_waiting_clients(start_pausable):
+    node = start_pausable()
+    with paused(node):
         waiting, replies = in_background(
             lambda: node.new_client().queue([[INSERT, "a"]], "wait"))
         eventually(lambda: node.client.queue_report()["in_flight"] == 1)
@@ -106,11 +108,8 @@ def test_stop_answers_waiting_clients(start_queue):
     assert node.wait() == 0
     waiting.join()
     asking.join()
-    if "interrupting request" in node.log():  # on a busy machine, the long statement outlasts the stop
-        assert replies[0].json["error"].endswith("is applied by its next start")
-    else:
-        assert re.fullmatch(ACCEPTED, replies[0].text)
-        assert answers[0].json == {"sequence_number": number, "state": "applied"}
+    assert re.fullmatch(ACCEPTED, replies[0].text)
+    assert answers[0].json == {"sequence_number": number, "state": "applied"}
     node.start()
     eventually(lambda: lines(node.client)[-1:] == ["a"])
 
@@ -126,25 +125,25 @@ def test_stop_refuses_clients_waiting_for_full_queue(full):
     assert (replies[0].status, replies[0].text) == (503, "shutting down\n")
     assert replies[0].headers["Retry-After"] == "1"
     assert full.process.poll() is None  # what was accepted is still to be stored
+    full.pause.close()
     assert full.wait() == 0
     full.start()
-    # On a busy machine, the stop leaves some in the spool.
-    eventually(lambda: lines(full.client)[1:] == full.accepted)
+    assert lines(full.client)[1:] == full.accepted
 
 
 @pytest.mark.parametrize("flags", ["queue", "queue&wait"])
-def test_request_received_during_stop_is_refused(start_queue, flags):
-    node = start_queue()
+def test_request_received_during_stop_is_refused(start_pausable, flags):
+    node = start_pausable()
     request = request_bytes('[["INSERT INTO log(line) VALUES(?)", "late"]]',
                             f"/db/execute?{flags}")
-    with node.connect() as connection, busy(node):
+    with node.connect() as connection, paused(node):
         connection.sendall(request[:60])
         node.client.queue([[INSERT, "a"]])
         node.signal(signal.SIGTERM)
         eventually(lambda: "received signal" in node.log())
         time.sleep(0.1)  # what the node does on its signal
         connection.sendall(request[60:])
-        answer = read_all(connection)
+        answer = read_refusal(connection)
     assert answer.startswith(b"HTTP/1.1 503 ")
     assert b"\r\nRetry-After: 1\r\n" in answer
     assert answer.endswith(b"\r\n\r\nshutting down\n")
@@ -153,16 +152,16 @@ def test_request_received_during_stop_is_refused(start_queue, flags):
     assert lines(node.client)[1:] == ["a"]
 
 
-def test_new_connection_during_stop_is_refused(start_queue):
-    node = start_queue()
-    with busy(node):
+def test_new_connection_during_stop_is_refused(start_pausable):
+    node = start_pausable()
+    with paused(node):
         node.client.queue([[INSERT, "a"]])
         node.signal(signal.SIGTERM)
         eventually(lambda: "received signal" in node.log())
         time.sleep(0.1)  # what the node does on its signal
         with socket.create_connection((HOST, node.port)) as connection:
             connection.sendall(request_bytes('[["INSERT INTO log(line) VALUES(?)", "late"]]'))
-            answer = read_all(connection)
+            answer = read_refusal(connection)
     assert answer.startswith(b"HTTP/1.1 503 ")
     assert b"\r\nRetry-After: 1\r\n" in answer
     assert node.wait() == 0
@@ -234,14 +233,14 @@ def test_client_waiting_at_drain_timeout_gets_number_without_success(stuck):
     assert answers[0].json == {"sequence_number": stuck.numbers[-1], "state": "queued"}
 
 
-def test_client_waiting_for_persisted_write_is_not_told_of_loss(start_queue):
-    node = start_queue("-write-queue-drain-timeout", "50ms")
-    with busy(node):
+def test_client_waiting_for_persisted_write_is_not_told_of_loss(start_pausable):
+    node = start_pausable("-write-queue-drain-timeout", "50ms")
+    with paused(node):
         waiting, replies = in_background(
             lambda: node.new_client().queue([[INSERT, "persisted"]], "wait"))
         number = eventually(lambda: node.client.queue_report()["persisted"])
         node.signal(signal.SIGTERM)
-    waiting.join()
+        waiting.join()
     assert node.wait() == 0
     node.start()
     assert (node.client.state(number), lines(node.client)[-1]) == ("applied", "persisted")
@@ -367,29 +366,31 @@ def test_unconfirmed_writes_of_follower_may_be_stored_after_its_stop(hasty_trio)
 
 
 @pytest.fixture
-def cut_short(start_queue):
+def cut_short(start_pausable):
     """A node that was stopped in the middle of its work. `numbers` are those of twenty requests,
     the first four of which were persisted before."""
-    node = start_queue(*MEMORY_ONLY, "-write-queue-drain-timeout", "50ms",
-                       "-write-queue-batch-size", "1")
-    with busy(node):
-        node.numbers = [node.client.queue([[INSERT, n]]).number for n in range(20)]
+    node = start_pausable(*MEMORY_ONLY, "-write-queue-drain-timeout", "50ms",
+                          "-write-queue-batch-size", "1")
+    with paused(node):
+        node.numbers = [node.client.queue([[INSERT, n]]).number for n in range(19)]
+        last, _ = in_background(lambda: node.new_client().queue([[INSERT, 19]], "wait"))
+        node.numbers.append(node.numbers[-1] + 1)
+        eventually(lambda: node.client.queue_report()["accepted"] == node.numbers[-1])
         eventually(lambda: node.client.state(node.numbers[BATCHES - 1]) == "persisted")
         node.signal(signal.SIGTERM)
-        node.code = node.wait()
+        last.join()  # the drain has timed out
+    node.code = node.wait()
     return node
 
 
 def test_interrupted_drain_loses_only_reported_writes(cut_short):
     named = left_behind(cut_short)
     in_doubt = left_in_doubt(cut_short)
-    assert cut_short.code == (1 if named or in_doubt else 0)
+    assert cut_short.code == 1
     numbers = cut_short.numbers
     end = numbers[-1] + 1
-    not_stored = end  # the first that is not; it may be quicker than expected
-    if named:
-        not_stored = named[1]
-        assert named == [end - not_stored, not_stored, end - 1]
+    not_stored = named[1]
+    assert named == [end - not_stored, not_stored, end - 1]
     open_from = in_doubt[1] if in_doubt else not_stored
     if in_doubt:
         assert in_doubt == [not_stored - open_from, open_from, not_stored - 1]
@@ -469,10 +470,10 @@ def test_stop_during_bootstrap_stores_accepted_writes(start_queue, nowhere, numb
     assert lines(node.client) == list(range(20))
 
 
-def test_stop_during_bootstrap_answers_waiting_client(start_queue, nowhere):
-    node = start_queue()
+def test_stop_during_bootstrap_answers_waiting_client(start_pausable, nowhere):
+    node = start_pausable()
     start_joining(node, nowhere, "-bootstrap-expect", "2")
-    with busy(node):
+    with paused(node):
         waiting, replies = in_background(
             lambda: node.new_client().queue([[INSERT, "a"]], "wait"))
         eventually(lambda: node.client.queue_report()["in_flight"] == 1)
@@ -481,7 +482,7 @@ def test_stop_during_bootstrap_answers_waiting_client(start_queue, nowhere):
         time.sleep(0.1)  # what the node does on its signal
         with socket.create_connection((HOST, node.port)) as connection:
             connection.sendall(request_bytes('[["INSERT INTO log(line) VALUES(?)", "late"]]'))
-            assert read_all(connection).endswith(b"\r\n\r\nshutting down\n")
+            assert read_refusal(connection).endswith(b"\r\n\r\nshutting down\n")
     assert node.wait() == 0
     waiting.join()
     assert re.fullmatch(ACCEPTED, replies[0].text)

@@ -39,7 +39,7 @@ def test_full_queue_refuses_request_at_timeout(full):
     assert reply.headers["Retry-After"] == "1"
     assert "X-Rqlite-Sequence-Number" not in reply.headers
     assert 0.2 <= took < 0.2 + ROOM
-    full.busy.join()
+    full.pause.close()
     full.client.queue("[]", "wait")
     assert lines(full.client)[1:] == full.accepted
 
@@ -60,6 +60,7 @@ def test_full_queue_accepts_waiting_requests_when_space_is_free(full, timeout):
             lambda n=n: full.new_client().queue([[INSERT, f"in {n}"]], *[["wait"], []][n % 2],
                                                 timeout=timeout)))
         eventually(lambda n=n: waiting_for_room(full) == n + 1)
+    full.pause.close()
     for n, (thread, replies) in enumerate(waiting):
         thread.join()
         assert re.fullmatch(ACCEPTED, replies[0].text)
@@ -71,7 +72,7 @@ def test_full_queue_accepts_waiting_requests_when_space_is_free(full, timeout):
 def test_refused_request_gets_no_sequence_number(full):
     last = full.client.queue_report()["accepted"]
     assert full.client.queue([[INSERT, "late"]], timeout="10ms").status == 503
-    full.busy.join()
+    full.pause.close()
     assert full.client.queue("[]", "wait").number == last + 1
 
 

@@ -8,7 +8,8 @@ import pytest
 
 from bulk import pipeline
 from node import eventually
-from queues import BATCHES, HOLD, INSERT, MEMORY_ONLY, busy, in_background, lines, run_threads
+from pause import paused
+from queues import BATCHES, HOLD, INSERT, MEMORY_ONLY, in_background, lines, run_threads
 from tables import BAYS
 
 # Three results, one of each kind, the last of which is a failure.
@@ -54,9 +55,9 @@ def test_queue_shows_waiting_requests(start_queue):
     assert (report["accepted"], report["persisted"], report["applied"]) == (checkpoint,) * 3
 
 
-def test_queue_shows_batches_in_flight(start_queue):
-    node = start_queue("-write-queue-batch-size", "1")
-    with busy(node):
+def test_queue_shows_batches_in_flight(start_pausable):
+    node = start_pausable("-write-queue-batch-size", "1")
+    with paused(node):
         numbers = [node.client.queue([[INSERT, n]]).number for n in range(BATCHES + 2)]
         report = node.client.queue_report()
         assert (report["in_flight"], report["depth"]) == (BATCHES, 2)
@@ -110,26 +111,20 @@ def test_a_request_is_queued_until_its_batch_leaves(start_queue):
     assert client.ask(number).text == f'{{"sequence_number":{number},"state":"applied"}}'
 
 
-def test_a_request_is_persisted_before_it_is_applied(start_queue):
-    node = start_queue()
-    persisted = False
-    for _ in range(5):  # a sync may take as long as the node is busy
-        with busy(node):
-            number = node.client.queue([[INSERT, "a"]]).number
-            eventually(lambda: node.client.state(number) != "queued")
-            text = node.client.ask(number).text
-        persisted = text == f'{{"sequence_number":{number},"state":"persisted"}}'
-        if persisted:
-            break
-    assert persisted, text
+def test_a_request_is_persisted_before_it_is_applied(start_pausable):
+    node = start_pausable()
+    with paused(node):
+        number = node.client.queue([[INSERT, "a"]]).number
+        eventually(lambda: node.client.state(number) != "queued")
+        assert node.client.ask(number).text == f'{{"sequence_number":{number},"state":"persisted"}}'
     eventually(lambda: node.client.state(number) != "persisted")
     assert node.client.state(number) == "applied"
     assert "a" in lines(node.client)
 
 
-def test_persisted_write_survives_kill(start_queue):
-    node = start_queue()
-    with busy(node):
+def test_persisted_write_survives_kill(start_pausable):
+    node = start_pausable()
+    with paused(node):
         number = node.client.queue([[INSERT, "a"]]).number
         eventually(lambda: node.client.state(number) == "persisted")
         node.kill()

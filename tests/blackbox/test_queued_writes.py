@@ -6,7 +6,8 @@ import time
 import pytest
 
 from node import eventually
-from queues import ACCEPTED, BATCHES, HOLD, INSERT, MEMORY_ONLY, busy, lines, run_threads
+from pause import paused
+from queues import ACCEPTED, BATCHES, HOLD, INSERT, MEMORY_ONLY, lines, run_threads
 from tables import BAYS, CREW
 
 QUEUE = "http.queue._default"
@@ -178,10 +179,10 @@ def test_a_batch_is_one_log_entry(start_queue):
     assert lines(client) == list(range(50))
 
 
-def test_requests_waiting_for_full_pipeline_form_one_batch(start_queue):
-    node = start_queue("-write-queue-batch-size", "2")
+def test_requests_waiting_for_full_pipeline_form_one_batch(start_pausable):
+    node = start_pausable("-write-queue-batch-size", "2")
     client = node.client
-    with busy(node):
+    with paused(node):
         full = client.status("store.raft.last_log_index") + BATCHES
         for n in range(2 * BATCHES + 50):
             client.queue([[INSERT, n]])
@@ -389,9 +390,9 @@ def test_response_fields_have_fixed_order(client):
     assert list(reply.json) == ["results", "time", "sequence_number", "raft_index"]
 
 
-def test_wait_timeout_returns_sequence_number(start_queue):
-    node = start_queue()
-    with busy(node):
+def test_wait_timeout_returns_sequence_number(start_pausable):
+    node = start_pausable()
+    with paused(node):
         began = time.monotonic()
         reply = node.client.queue([[INSERT, "patience"]], "wait", timeout="150ms")
         assert (reply.status, reply.text) == (408, "queue wait timeout\n")
@@ -404,9 +405,9 @@ def test_wait_timeout_returns_sequence_number(start_queue):
 
 
 @pytest.mark.parametrize("timeout", ["0", "-1s"])
-def test_wait_with_zero_timeout_returns_408_and_write_is_stored(start_queue, timeout):
-    node = start_queue()
-    with busy(node):
+def test_wait_with_zero_timeout_returns_408_and_write_is_stored(start_pausable, timeout):
+    node = start_pausable()
+    with paused(node):
         assert node.client.queue([[INSERT, "a"]], "wait", timeout=timeout).status == 408
     node.client.queue("[]", "wait")
     assert lines(node.client)[-1] == "a"

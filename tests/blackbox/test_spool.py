@@ -6,7 +6,8 @@ import time
 import pytest
 
 from node import eventually, run
-from queues import HOLD, INSERT, LOG, busy, dead_letters, in_background, lines
+from pause import paused
+from queues import HOLD, INSERT, LOG, dead_letters, in_background, lines
 from recovery import peers, put, stop_all
 
 QUICK_STOP = ("-write-queue-drain-timeout", "50ms")
@@ -105,9 +106,9 @@ def test_plain_write_follows_queued_writes(start_queue):
     check_plain_writes_follow(start_queue(*HOLD))
 
 
-def test_plain_write_that_times_out_behind_the_queue_is_not_executed(start_queue):
-    node = start_queue()
-    with busy(node):
+def test_plain_write_that_times_out_behind_the_queue_is_not_executed(start_pausable):
+    node = start_pausable()
+    with paused(node):
         accept(node, ["queued"])
         reply = node.client.execute([[INSERT, "plain"]], timeout="1ms")
     assert reply.status == 503 and "earlier queued writes" in reply.text
