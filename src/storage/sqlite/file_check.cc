@@ -121,6 +121,30 @@ Status status_of_check(sqlite3* database, int code, const std::string& path) {
 using Database = std::unique_ptr<sqlite3, decltype(&close_with_extensions)>;
 using Prepared = std::unique_ptr<sqlite3_stmt, decltype(&sqlite3_finalize)>;
 
+// Runs a query whose first value is "ok", or else says what is wrong.
+Status check_by(sqlite3* database, const char* sql, const std::string& path) {
+  sqlite3_stmt* prepared = nullptr;
+  int code = sqlite3_prepare_v2(database, sql, -1, &prepared, nullptr);
+  const Prepared statement(prepared, &sqlite3_finalize);
+  if (code == SQLITE_OK) code = sqlite3_step(prepared);
+  if (code != SQLITE_ROW) return status_of_check(database, code, path);
+  const auto* found = reinterpret_cast<const char*>(sqlite3_column_text(prepared, 0));
+  if (found == nullptr) return status_of_check(database, SQLITE_NOMEM, path);
+  std::string_view finding = found;
+  if (finding == "ok") return {};
+  constexpr std::string_view kTitle = "*** in database main ***\n";
+  if (finding.starts_with(kTitle)) finding.remove_prefix(kTitle.size());
+  return invalid_data(finding);
+}
+
+// SQLite reads these columns as C strings, but DROP and VACUUM compare their values. They would
+// miss such a row, and leave a schema that cannot be read.
+constexpr const char* kCheckOfNames =
+    "SELECT coalesce('malformed database schema (' || min(printf('%s', name)) || ') - type, name "
+    "and tbl_name "
+    "must be texts', 'ok') FROM main.sqlite_master WHERE typeof(type) <> 'text' OR typeof(name) <> "
+    "'text' OR typeof(tbl_name) <> 'text' OR instr(type || name || tbl_name, char(0))";
+
 Status check_content(const std::string& path, CheckDepth depth, const char* base_vfs,
                      const Extensions& extensions) {
   sqlite3* opened = nullptr;
@@ -152,21 +176,11 @@ Status check_content(const std::string& path, CheckDepth depth, const char* base
   code = sqlite3_exec(opened, settings.c_str(), nullptr, nullptr, nullptr);
   if (code != SQLITE_OK) return status_of_check(opened, code, path);
 
+  RETURN_IF_ERROR(check_by(opened, kCheckOfNames, path));
   // Stop at the first problem.
   const char* pragma = depth == CheckDepth::kIndexes ? "PRAGMA main.integrity_check(1)"
                                                      : "PRAGMA main.quick_check(1)";
-  sqlite3_stmt* prepared = nullptr;
-  code = sqlite3_prepare_v2(opened, pragma, -1, &prepared, nullptr);
-  const Prepared statement(prepared, &sqlite3_finalize);
-  if (code == SQLITE_OK) code = sqlite3_step(prepared);
-  if (code != SQLITE_ROW) return status_of_check(opened, code, path);
-  const auto* found = reinterpret_cast<const char*>(sqlite3_column_text(prepared, 0));
-  if (found == nullptr) return status_of_check(opened, SQLITE_NOMEM, path);
-  std::string_view finding = found;
-  if (finding == "ok") return {};
-  constexpr std::string_view kTitle = "*** in database main ***\n";
-  if (finding.starts_with(kTitle)) finding.remove_prefix(kTitle.size());
-  return invalid_data(finding);
+  return check_by(opened, pragma, path);
 }
 
 }  // namespace

@@ -548,9 +548,7 @@ TEST(WriterHistoryTest, WritesDoNotSeeWhereTablesLieInTheFile) {
           "INSERT INTO w SELECT rootpage FROM made WHERE name = 't'",
           "INSERT INTO w SELECT rootpage FROM v WHERE name = 't'",
           "INSERT INTO w SELECT rootpage FROM f WHERE name = 't'",
-          "INSERT INTO w SELECT a.rootpage FROM sqlite_master a JOIN sqlite_master b "
-          "USING(rootpage) "
-          "WHERE b.name = 't'"}) {
+          "INSERT INTO w SELECT rootpage FROM v a JOIN v b USING(rootpage) WHERE b.name = 't'"}) {
       rows_of(sql);
     }
     EXPECT_NE(member.dump().find("\nw:\n0|\n3|\n3|\n3|\n3|\n3|\n"), std::string::npos)
@@ -558,6 +556,13 @@ TEST(WriterHistoryTest, WritesDoNotSeeWhereTablesLieInTheFile) {
     const std::string read = rows_of(
         "SELECT iif(rootpage > 10, 'far', 'near') AS place FROM sqlite_master WHERE name = 't'");
     EXPECT_NE(read.find(has_gap ? "far" : "near"), std::string::npos) << read;
+    // The authorizer does not learn of these reads, so their results may decide a commit.
+    for (const char* source :
+         {"(SELECT 3 AS rootpage) JOIN sqlite_master USING(rootpage) WHERE name = 't'",
+          "f WHERE rootpage = 3 AND name = 't'"}) {
+      rows_of(fmt::format("SELECT 1 FROM {}", source));
+      EXPECT_EQ(member.results[0][0].statements[0].rows->count, 1U) << source;
+    }
     rows_of("DROP TABLE t; ALTER TABLE w RENAME TO renamed; VACUUM");
     EXPECT_NE(rows_of("PRAGMA integrity_check").find("ok"), std::string::npos);
   }

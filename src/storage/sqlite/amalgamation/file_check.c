@@ -1,11 +1,14 @@
-// Decides which virtual tables a loaded file may have; ../file_check.cc runs the check. sqlite.c includes this file
-// twice: before SQLite's source for the declarations, and after it.
+// Decides which virtual tables and indexes a loaded file may have; ../file_check.cc runs the check. sqlite.c
+// includes this file twice: before SQLite's source for the declarations, and after it.
 #ifndef SQLITE_VERSION
 
+struct Index;
 struct Parse;
+struct sqlite3;
 struct Table;
 
 static void connect_to_check(struct Parse *, struct Table *);
+static int fails_file_check(const struct sqlite3 *, const struct Index *, const char *type, const char *table);
 
 #else
 
@@ -39,6 +42,13 @@ static void connect_to_check(Parse *parse, Table *table) {
   parse->zErrMsg = 0;
   parse->nErr = 0;
   parse->rc = SQLITE_OK;
+}
+
+// For a row of the schema without SQL, which must be the index of a constraint. DROP TABLE finds it by these columns.
+static int fails_file_check(const sqlite3 *db, const Index *index, const char *type, const char *table) {
+  return db->derived.checks_file &&
+         (index->idxType == SQLITE_IDXTYPE_APPDEF || sqlite3_stricmp(type, "index") != 0 ||
+          sqlite3_stricmp(table, index->pTable->zName) != 0);
 }
 
 #endif

@@ -95,8 +95,8 @@ static void publish(struct Wal *);
 #include "meter.c"
 #include "pending_commits.h"
 #include "rights.c"
-#include "root_pages.c"
 #include "savepoint_journal.c"
+#include "schema_table.c"
 #include "table_list.c"
 #include "taken_ids.c"
 
@@ -115,8 +115,8 @@ static void publish(struct Wal *);
 #include "meter.c"
 #include "pending_commits.c"
 #include "rights.c"
-#include "root_pages.c"
 #include "savepoint_journal.c"
+#include "schema_table.c"
 #include "table_list.c"  // uses compile_error.c
 #include "taken_ids.c"
 #include "wal_lock.c"  // uses pending_commits.c
