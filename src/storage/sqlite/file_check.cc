@@ -139,11 +139,12 @@ Status check_by(sqlite3* database, const char* sql, const std::string& path) {
 
 // SQLite reads these columns as C strings, but DROP and VACUUM compare their values. They would
 // miss such a row, and leave a schema that cannot be read.
-constexpr const char* kCheckOfNames =
-    "SELECT coalesce('malformed database schema (' || min(printf('%s', name)) || ') - type, name "
-    "and tbl_name "
-    "must be texts', 'ok') FROM main.sqlite_master WHERE typeof(type) <> 'text' OR typeof(name) <> "
-    "'text' OR typeof(tbl_name) <> 'text' OR instr(type || name || tbl_name, char(0))";
+constexpr const char* kCheckOfColumns = R"(
+    SELECT ifnull('malformed database schema (' || min(printf('%s', name)) ||
+                  ') - rootpage must be an integer, and type, name and tbl_name texts', 'ok')
+    FROM main.sqlite_master
+    WHERE typeof(rootpage) <> 'integer' OR typeof(type) <> 'text' OR typeof(name) <> 'text' OR
+          typeof(tbl_name) <> 'text' OR instr(type || name || tbl_name, char(0)))";
 
 Status check_content(const std::string& path, CheckDepth depth, const char* base_vfs,
                      const Extensions& extensions) {
@@ -176,7 +177,7 @@ Status check_content(const std::string& path, CheckDepth depth, const char* base
   code = sqlite3_exec(opened, settings.c_str(), nullptr, nullptr, nullptr);
   if (code != SQLITE_OK) return status_of_check(opened, code, path);
 
-  RETURN_IF_ERROR(check_by(opened, kCheckOfNames, path));
+  RETURN_IF_ERROR(check_by(opened, kCheckOfColumns, path));
   // Stop at the first problem.
   const char* pragma = depth == CheckDepth::kIndexes ? "PRAGMA main.integrity_check(1)"
                                                      : "PRAGMA main.quick_check(1)";

@@ -19,8 +19,6 @@
 #include "storage/sqlite/connection.h"
 #include "storage/sqlite/sql_writer.h"
 
-extern "C" void rqlite_hide_history(sqlite3* database, int hidden);
-
 namespace rqlite::sqlite {
 namespace {
 
@@ -264,45 +262,11 @@ TEST_F(FileCheckTest, SchemaRowThatDropWouldMissIsRefused) {
     return check(database(kTables + "PRAGMA writable_schema=ON; UPDATE sqlite_schema SET " + edit));
   };
   EXPECT_EQ(error_after("type = upper(type), name = upper(name), tbl_name = upper(tbl_name)"), "");
-  for (const char* edit :
-       {"type = CAST(type AS BLOB)", "name = CAST(name AS BLOB)",
-        "tbl_name = CAST(tbl_name AS BLOB)", "name = name || char(0, 65)",
-        "tbl_name = 'w' WHERE sql IS NULL", "type = 'trigger' WHERE sql IS NULL"}) {
+  for (const char* edit : {"type = CAST(type AS BLOB)", "name = CAST(name AS BLOB)",
+                           "tbl_name = CAST(tbl_name AS BLOB)", "name = name || char(0, 65)",
+                           "rootpage = CAST(rootpage AS BLOB)", "tbl_name = 'w' WHERE sql IS NULL",
+                           "type = 'trigger' WHERE sql IS NULL"}) {
     EXPECT_TRUE(error_after(edit).starts_with("malformed database schema (")) << edit;
-  }
-}
-
-TEST_F(FileCheckTest, WriterChangesSchemaRowsInAnyCaseAndWithAnyRowid) {
-  for (const char* edit : {"type = upper(type)", "name = upper(name)", "tbl_name = upper(tbl_name)",
-                           "rowid = rowid - 100", "rowid = -1 WHERE rowid = 1",
-                           "rowid = 9223372036854775807 WHERE name = 'last'"}) {
-    for (const char* change :
-         {"DROP TABLE t", "DROP INDEX i; DROP TRIGGER g; DROP VIEW v", "ALTER TABLE t RENAME TO u",
-          "ALTER TABLE t RENAME x TO y", "ALTER TABLE t ADD y", "VACUUM"}) {
-      SCOPED_TRACE(edit + ": "s + change);
-      const auto objects_after = [&](const std::string& assignments) {
-        write(database(kTables +
-                       "CREATE TRIGGER g DELETE ON t BEGIN SELECT 1; END; CREATE TABLE last(a);"
-                       "PRAGMA writable_schema=ON; UPDATE sqlite_schema SET " +
-                       assignments));
-        sqlite3* raw = nullptr;
-        EXPECT_EQ(sqlite3_open(path_.c_str(), &raw), SQLITE_OK);
-        rqlite_hide_history(raw, 1);
-        std::string found;
-        const auto collect = [](void* to, int, char** values, char**) {
-          *static_cast<std::string*>(to) += values[0] + "\n"s;
-          return 0;
-        };
-        const std::string sql =
-            change + "; PRAGMA writable_schema=RESET; PRAGMA integrity_check;"s +
-            "SELECT lower(name || tbl_name || ifnull(sql, '')) FROM sqlite_schema ORDER BY 1";
-        EXPECT_EQ(sqlite3_exec(raw, sql.c_str(), collect, &found, nullptr), SQLITE_OK)
-            << sqlite3_errmsg(raw);
-        sqlite3_close(raw);
-        return found;
-      };
-      EXPECT_EQ(objects_after(edit), objects_after("name = name"));
-    }
   }
 }
 

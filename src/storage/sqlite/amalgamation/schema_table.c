@@ -1,13 +1,17 @@
-// Decides what statements see in the table sqlite_schema. sqlite.c includes this file twice: before SQLite's source for
-// the declarations, and after it.
+// Decides what statements see in the table sqlite_schema, whose rows may have been edited by hand. sqlite.c includes
+// this file twice: before SQLite's source for the declarations, and after it.
 #ifndef SQLITE_VERSION
 
 struct Parse;
+struct Schema;
+struct sqlite3;
 struct Table;
 
 static int hides_root_pages(const struct Parse *, const struct Table *);
 static int code_root_page(struct Parse *, const struct Table *, int cursor, int column, int target);
 static const char *collation_of_column(const struct Parse *, const struct Table *, int column);
+static int is_definition(const struct sqlite3 *, const char *sql);
+static int check_copy(struct sqlite3 *, const struct Schema *original, const struct Schema *copy, char **error);
 
 #else
 
@@ -52,12 +56,46 @@ static int code_root_page(Parse *parse, const Table *table, int cursor, int colu
   return 1;
 }
 
+// VACUUM INTO needs no cluster level, because its file belongs to one node.
+static int handles_edited_rows(const sqlite3 *db) {
+  return hides_history(db) || (db->mDbFlags & DBFLAG_VacuumInto) != 0;
+}
+
 // SQLite ignores the case of types and names when it reads the schema, so it must when it changes it.
 static const char *collation_of_column(const Parse *parse, const Table *table, int column) {
-  if (is_schema_table(table) && column < ROOT_PAGE_COLUMN && hides_history(parse->db) && is_sqlites_own(parse)) {
+  if (is_schema_table(table) && column < ROOT_PAGE_COLUMN && handles_edited_rows(parse->db) && is_sqlites_own(parse)) {
     return "NOCASE";
   }
   return sqlite3ColumnColl(&table->aCol[column]);
+}
+
+// Whether VACUUM is to run this text from the schema.
+static int is_definition(const sqlite3 *db, const char *sql) {
+  return handles_edited_rows(db) ? sqlite3_strnicmp(sql, "CRE", 3) == 0 : strncmp(sql, "CRE", 3) == 0;
+}
+
+// The name of a table or an index that `copy` lacks; null if there is none.
+static const char *find_missing(const Schema *original, const Schema *copy) {
+  for (HashElem *each = sqliteHashFirst(&original->tblHash); each != 0; each = sqliteHashNext(each)) {
+    const Table *table = sqliteHashData(each);
+    // The copy has sqlite_sequence only if a table needs it.
+    if (!IsOrdinaryTable(table) || is_schema_table(table) || table == original->pSeqTab) continue;
+    if (sqlite3HashFind(&copy->tblHash, table->zName) == 0) return table->zName;
+    for (const Index *index = table->pIndex; index != 0; index = index->pNext) {
+      if (index->idxType != SQLITE_IDXTYPE_APPDEF) continue;
+      if (sqlite3HashFind(&copy->idxHash, index->zName) == 0) return index->zName;
+    }
+  }
+  return 0;
+}
+
+// Called by VACUUM when it has created the tables and indexes of its copy.
+static int check_copy(sqlite3 *db, const Schema *original, const Schema *copy, char **error) {
+  const char *missing = handles_edited_rows(db) ? find_missing(original, copy) : 0;
+  if (missing == 0) return SQLITE_OK;
+  sqlite3DbFree(db, *error);
+  *error = sqlite3MPrintf(db, "VACUUM would lose %s, whose row in sqlite_schema is malformed", missing);
+  return SQLITE_ERROR;
 }
 
 #endif
