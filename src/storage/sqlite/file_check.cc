@@ -13,6 +13,7 @@
 
 // Defined in amalgamation/file_check.c.
 extern "C" void rqlite_begin_file_check(sqlite3* database);
+extern "C" const char* rqlite_malformed_own_table(sqlite3* database);
 
 namespace rqlite::sqlite {
 namespace {
@@ -137,14 +138,25 @@ Status check_by(sqlite3* database, const char* sql, const std::string& path) {
   return invalid_data(finding);
 }
 
-// SQLite reads these columns as C strings, but DROP and VACUUM compare their values. They would
-// miss such a row, and leave a schema that cannot be read.
-constexpr const char* kCheckOfColumns = R"(
-    SELECT ifnull('malformed database schema (' || min(printf('%s', name)) ||
-                  ') - rootpage must be an integer, and type, name and tbl_name texts', 'ok')
-    FROM main.sqlite_master
-    WHERE typeof(rootpage) <> 'integer' OR typeof(type) <> 'text' OR typeof(name) <> 'text' OR
-          typeof(tbl_name) <> 'text' OR instr(type || name || tbl_name, char(0)))";
+// Refuses rows that only PRAGMA writable_schema can make, and that SQLite reads without an error.
+// DROP, VACUUM or a dump would miss them, and lose a table or leave a schema that cannot be read.
+Status check_schema_rows(sqlite3* database, const std::string& path) {
+  constexpr const char* kFindEditedRow = R"(
+      SELECT printf('malformed database schema (%s) - %s', name, fault) FROM (
+        SELECT name, CASE
+          WHEN type NOT IN ('table', 'index', 'view', 'trigger') THEN 'unknown type'
+          WHEN typeof(rootpage) <> 'integer' THEN 'rootpage is not an integer'
+          WHEN typeof(name) <> 'text' OR typeof(tbl_name) <> 'text' OR
+               instr(name || tbl_name, char(0)) THEN 'name or tbl_name is not a text'
+          WHEN count(*) OVER (PARTITION BY lower(name), type = 'trigger') > 1 THEN 'defined twice'
+        END AS fault FROM main.sqlite_master)
+      WHERE fault IS NOT NULL UNION ALL SELECT 'ok')";
+  RETURN_IF_ERROR(check_by(database, kFindEditedRow, path));
+  const char* table = rqlite_malformed_own_table(database);
+  if (table == nullptr) return {};
+  return invalid_data(
+      fmt::format("malformed database schema ({}) - not as SQLite creates it", table));
+}
 
 Status check_content(const std::string& path, CheckDepth depth, const char* base_vfs,
                      const Extensions& extensions) {
@@ -177,7 +189,7 @@ Status check_content(const std::string& path, CheckDepth depth, const char* base
   code = sqlite3_exec(opened, settings.c_str(), nullptr, nullptr, nullptr);
   if (code != SQLITE_OK) return status_of_check(opened, code, path);
 
-  RETURN_IF_ERROR(check_by(opened, kCheckOfColumns, path));
+  RETURN_IF_ERROR(check_schema_rows(opened, path));
   // Stop at the first problem.
   const char* pragma = depth == CheckDepth::kIndexes ? "PRAGMA main.integrity_check(1)"
                                                      : "PRAGMA main.quick_check(1)";

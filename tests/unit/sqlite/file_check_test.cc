@@ -261,12 +261,37 @@ TEST_F(FileCheckTest, SchemaRowThatDropWouldMissIsRefused) {
   const auto error_after = [this](const std::string& edit) {
     return check(database(kTables + "PRAGMA writable_schema=ON; UPDATE sqlite_schema SET " + edit));
   };
-  EXPECT_EQ(error_after("type = upper(type), name = upper(name), tbl_name = upper(tbl_name)"), "");
-  for (const char* edit : {"type = CAST(type AS BLOB)", "name = CAST(name AS BLOB)",
-                           "tbl_name = CAST(tbl_name AS BLOB)", "name = name || char(0, 65)",
-                           "rootpage = CAST(rootpage AS BLOB)", "tbl_name = 'w' WHERE sql IS NULL",
-                           "type = 'trigger' WHERE sql IS NULL"}) {
+  EXPECT_EQ(error_after("sql = lower(sql), name = upper(name), tbl_name = upper(tbl_name)"), "");
+  for (const char* edit :
+       {"type = upper(type)", "type = CAST(type AS BLOB)", "name = CAST(name AS BLOB)",
+        "tbl_name = CAST(tbl_name AS BLOB)", "name = name || char(0, 65)",
+        "rootpage = CAST(rootpage AS BLOB)", "tbl_name = 'w' WHERE sql IS NULL",
+        "type = 'trigger' WHERE sql IS NULL"}) {
     EXPECT_TRUE(error_after(edit).starts_with("malformed database schema (")) << edit;
+  }
+}
+
+TEST_F(FileCheckTest, DuplicateRowOfTheSchemaIsRefused) {
+  const std::string trigger = "CREATE TRIGGER v DELETE ON t BEGIN SELECT 1; END;";
+  EXPECT_EQ(check(database(kTables + trigger)), "");
+  EXPECT_EQ(check(database(kTables + R"(PRAGMA writable_schema=ON; INSERT INTO sqlite_schema
+                       VALUES('view', 'v', 'v', 0, 'CREATE VIEW IF NOT EXISTS v AS SELECT 1'))")),
+            "malformed database schema (v) - defined twice");
+}
+
+TEST_F(FileCheckTest, SqlitesOwnTablesMustHaveTheirUsualForm) {
+  const auto error_with = [this](const std::string& definition) {
+    return check(database("CREATE TABLE t(a); PRAGMA writable_schema=ON; CREATE " + definition));
+  };
+  EXPECT_EQ(error_with(R"(TABLE "sqlite_sequence" ("name" TEXT, "seq" INT))"), "");
+  for (const char* definition :
+       {"TABLE sqlite_stat1(tbl PRIMARY KEY, idx, stat) WITHOUT ROWID",
+        "TABLE sqlite_stat1(tbl, idx UNIQUE, stat)",
+        "TABLE sqlite_stat1(tbl INTEGER PRIMARY KEY, idx, stat)",
+        "TABLE sqlite_stat1(tbl, idx, stat AS (1))", "VIEW sqlite_stat4 AS SELECT 1",
+        "VIEW sqlite_sequence AS SELECT 1", "INDEX sqlite_sequence ON t(a)",
+        "TABLE sqlite_Sequence(name, seq)"}) {
+    EXPECT_TRUE(error_with(definition).ends_with("not as SQLite creates it")) << definition;
   }
 }
 

@@ -1,4 +1,4 @@
-// Decides which virtual tables and indexes a loaded file may have; ../file_check.cc runs the check. sqlite.c
+// Decides which tables and indexes a loaded file may have; ../file_check.cc runs the check. sqlite.c
 // includes this file twice: before SQLite's source for the declarations, and after it.
 #ifndef SQLITE_VERSION
 
@@ -49,6 +49,23 @@ static int fails_file_check(const sqlite3 *db, const Index *index, const char *t
   return db->derived.checks_file &&
          (index->idxType == SQLITE_IDXTYPE_APPDEF || sqlite3_stricmp(type, "index") != 0 ||
           sqlite3_stricmp(table, index->pTable->zName) != 0);
+}
+
+// SQLite writes to its own tables without looking at their definitions. Returns the name of one that has another form
+// than SQLite gives it, or null. The schema must have been read.
+const char *rqlite_malformed_own_table(sqlite3 *db) {
+  static const char *const kNames[] = {"sqlite_sequence", "sqlite_stat1", "sqlite_stat3", "sqlite_stat4"};
+  const Schema *schema = db->aDb[0].pSchema;
+  for (int i = 0; i < ArraySize(kNames); i++) {
+    if (sqlite3HashFind(&schema->idxHash, kNames[i]) != 0) return kNames[i];
+    const Table *table = sqlite3HashFind(&schema->tblHash, kNames[i]);
+    if (table == 0) continue;
+    if (strcmp(table->zName, kNames[i]) != 0 || !IsOrdinaryTable(table) || table->pIndex != 0 || table->iPKey >= 0 ||
+        (table->tabFlags & TF_HasGenerated) != 0) {
+      return kNames[i];
+    }
+  }
+  return 0;
 }
 
 #endif
