@@ -10,10 +10,10 @@
 #include <string_view>
 
 #include "common/base/text.h"
+#include "storage/sqlite/schema_check.h"
 
 // Defined in amalgamation/file_check.c.
 extern "C" void rqlite_begin_file_check(sqlite3* database);
-extern "C" const char* rqlite_malformed_own_table(sqlite3* database);
 
 namespace rqlite::sqlite {
 namespace {
@@ -122,42 +122,6 @@ Status status_of_check(sqlite3* database, int code, const std::string& path) {
 using Database = std::unique_ptr<sqlite3, decltype(&close_with_extensions)>;
 using Prepared = std::unique_ptr<sqlite3_stmt, decltype(&sqlite3_finalize)>;
 
-// Runs a query whose first value is "ok", or else says what is wrong.
-Status check_by(sqlite3* database, const char* sql, const std::string& path) {
-  sqlite3_stmt* prepared = nullptr;
-  int code = sqlite3_prepare_v2(database, sql, -1, &prepared, nullptr);
-  const Prepared statement(prepared, &sqlite3_finalize);
-  if (code == SQLITE_OK) code = sqlite3_step(prepared);
-  if (code != SQLITE_ROW) return status_of_check(database, code, path);
-  const auto* found = reinterpret_cast<const char*>(sqlite3_column_text(prepared, 0));
-  if (found == nullptr) return status_of_check(database, SQLITE_NOMEM, path);
-  std::string_view finding = found;
-  if (finding == "ok") return {};
-  constexpr std::string_view kTitle = "*** in database main ***\n";
-  if (finding.starts_with(kTitle)) finding.remove_prefix(kTitle.size());
-  return invalid_data(finding);
-}
-
-// Refuses rows that only PRAGMA writable_schema can make, and that SQLite reads without an error.
-// DROP, VACUUM or a dump would miss them, and lose a table or leave a schema that cannot be read.
-Status check_schema_rows(sqlite3* database, const std::string& path) {
-  constexpr const char* kFindEditedRow = R"(
-      SELECT printf('malformed database schema (%s) - %s', name, fault) FROM (
-        SELECT name, CASE
-          WHEN type NOT IN ('table', 'index', 'view', 'trigger') THEN 'unknown type'
-          WHEN typeof(rootpage) <> 'integer' THEN 'rootpage is not an integer'
-          WHEN typeof(name) <> 'text' OR typeof(tbl_name) <> 'text' OR
-               instr(name || tbl_name, char(0)) THEN 'name or tbl_name is not a text'
-          WHEN count(*) OVER (PARTITION BY lower(name), type = 'trigger') > 1 THEN 'defined twice'
-        END AS fault FROM main.sqlite_master)
-      WHERE fault IS NOT NULL UNION ALL SELECT 'ok')";
-  RETURN_IF_ERROR(check_by(database, kFindEditedRow, path));
-  const char* table = rqlite_malformed_own_table(database);
-  if (table == nullptr) return {};
-  return invalid_data(
-      fmt::format("malformed database schema ({}) - not as SQLite creates it", table));
-}
-
 Status check_content(const std::string& path, CheckDepth depth, const char* base_vfs,
                      const Extensions& extensions) {
   sqlite3* opened = nullptr;
@@ -189,11 +153,26 @@ Status check_content(const std::string& path, CheckDepth depth, const char* base
   code = sqlite3_exec(opened, settings.c_str(), nullptr, nullptr, nullptr);
   if (code != SQLITE_OK) return status_of_check(opened, code, path);
 
-  RETURN_IF_ERROR(check_schema_rows(opened, path));
+  std::string fault;
+  code = find_edited_row(opened, fault);
+  if (code != SQLITE_OK) return status_of_check(opened, code, path);
+  if (!fault.empty()) return invalid_data(fault);
+
   // Stop at the first problem.
   const char* pragma = depth == CheckDepth::kIndexes ? "PRAGMA main.integrity_check(1)"
                                                      : "PRAGMA main.quick_check(1)";
-  return check_by(opened, pragma, path);
+  sqlite3_stmt* prepared = nullptr;
+  code = sqlite3_prepare_v2(opened, pragma, -1, &prepared, nullptr);
+  const Prepared statement(prepared, &sqlite3_finalize);
+  if (code == SQLITE_OK) code = sqlite3_step(prepared);
+  if (code != SQLITE_ROW) return status_of_check(opened, code, path);
+  const auto* found = reinterpret_cast<const char*>(sqlite3_column_text(prepared, 0));
+  if (found == nullptr) return status_of_check(opened, SQLITE_NOMEM, path);
+  std::string_view finding = found;
+  if (finding == "ok") return {};
+  constexpr std::string_view kTitle = "*** in database main ***\n";
+  if (finding.starts_with(kTitle)) finding.remove_prefix(kTitle.size());
+  return invalid_data(finding);
 }
 
 }  // namespace

@@ -273,7 +273,7 @@ TEST_F(FileCheckTest, SchemaRowThatDropWouldMissIsRefused) {
 
 TEST_F(FileCheckTest, DuplicateRowOfTheSchemaIsRefused) {
   const std::string trigger = "CREATE TRIGGER v DELETE ON t BEGIN SELECT 1; END;";
-  EXPECT_EQ(check(database(kTables + trigger)), "");
+  EXPECT_EQ(check(database(kTables + trigger + "CREATE TABLE Ä(a); CREATE TABLE ä(a)")), "");
   EXPECT_EQ(check(database(kTables + R"(PRAGMA writable_schema=ON; INSERT INTO sqlite_schema
                        VALUES('view', 'v', 'v', 0, 'CREATE VIEW IF NOT EXISTS v AS SELECT 1'))")),
             "malformed database schema (v) - defined twice");
@@ -290,8 +290,13 @@ TEST_F(FileCheckTest, SqlitesOwnTablesMustHaveTheirUsualForm) {
         "TABLE sqlite_stat1(tbl INTEGER PRIMARY KEY, idx, stat)",
         "TABLE sqlite_stat1(tbl, idx, stat AS (1))", "VIEW sqlite_stat4 AS SELECT 1",
         "VIEW sqlite_sequence AS SELECT 1", "INDEX sqlite_sequence ON t(a)",
-        "TABLE sqlite_Sequence(name, seq)"}) {
+        "TABLE sqlite_Sequence(name, seq)", "VIEW sqlite_stat2 AS SELECT 1"}) {
     EXPECT_TRUE(error_with(definition).ends_with("not as SQLite creates it")) << definition;
+  }
+  EXPECT_EQ(error_with("TABLE sqlite_tool_settings(a UNIQUE)"), "");
+  for (const char* definition :
+       {"INDEX sqlite_autoindex_u_1 ON t(a)", "VIEW SQLite_temp_master AS SELECT 1"}) {
+    EXPECT_TRUE(error_with(definition).ends_with("its name is reserved")) << definition;
   }
 }
 

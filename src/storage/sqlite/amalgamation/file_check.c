@@ -54,7 +54,7 @@ static int fails_file_check(const sqlite3 *db, const Index *index, const char *t
 // SQLite writes to its own tables without looking at their definitions. Returns the name of one that has another form
 // than SQLite gives it, or null. The schema must have been read.
 const char *rqlite_malformed_own_table(sqlite3 *db) {
-  static const char *const kNames[] = {"sqlite_sequence", "sqlite_stat1", "sqlite_stat3", "sqlite_stat4"};
+  static const char *const kNames[] = {"sqlite_sequence", "sqlite_stat1", "sqlite_stat2", "sqlite_stat3", "sqlite_stat4"};
   const Schema *schema = db->aDb[0].pSchema;
   for (int i = 0; i < ArraySize(kNames); i++) {
     if (sqlite3HashFind(&schema->idxHash, kNames[i]) != 0) return kNames[i];
