@@ -568,6 +568,32 @@ TEST(WriterHistoryTest, WritesDoNotSeeWhereTablesLieInTheFile) {
   }
 }
 
+TEST(WriterHistoryTest, StaleIndexDoesNotDamageItsTable) {
+  const CapturedLog log;
+  for (const char* options : {"", "WITHOUT ROWID"}) {
+    for (const char* write :
+         {"REPLACE INTO t VALUES(7, 2, 'z')", "REPLACE INTO t(k, a, z) SELECT 7, 2, 'z'",
+          "UPDATE OR REPLACE t SET k = 7, a = 2, z = 'z' WHERE k = 3",
+          "INSERT INTO t VALUES(7, 2, 'z') ON CONFLICT DO UPDATE SET a = 9"}) {
+      SCOPED_TRACE(fmt::format("{} {}", write, options));
+      SimFileSystem files;
+      MachineOnDisk member(files, {});
+      ASSERT_TRUE(member.open().ok());
+      // "z" is a string at first, and then a column.
+      const std::string stale = fmt::format(R"(
+          CREATE TABLE t(k INTEGER PRIMARY KEY, a) {}; CREATE UNIQUE INDEX i ON t(a) WHERE "z" = 'z';
+          INSERT INTO t VALUES(1, 1), (2, 2), (3, 3), (4, 4), (9, 9); ALTER TABLE t ADD z;
+          DELETE FROM t WHERE k < 3)",
+                                            options);
+      const std::vector<std::string> sql = {stale, write, "REINDEX", "PRAGMA integrity_check"};
+      ASSERT_TRUE(member.apply({{.sql = sql, .unified = true, .budget = {.steps = 1 << 30}}}).ok());
+      const command::StatementResult& check = member.results.at(0).at(0).statements.at(3);
+      ASSERT_NE(check.rows, nullptr);
+      EXPECT_TRUE(check.rows->values.ends_with("ok")) << replica::text_of(member.results[0]);
+    }
+  }
+}
+
 TEST(WriterHistoryTest, NewConnectionsGiveTheSameResultsAndCounts) {
   const CapturedLog quiet;
   for (const std::uint64_t seed : seeds(15)) {
