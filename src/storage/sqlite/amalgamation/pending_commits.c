@@ -138,7 +138,8 @@ static int drop_frames(Wal *wal, u32 first, Bitvec *obsolete) {
 }
 
 // Drops the obsolete ones among the last `frames` frames, which are pending, if there are `obsolete_min` or
-// more. After an error, all of these frames are lost. Precondition: no transaction writes.
+// more. After an error other than SQLITE_BUSY_SNAPSHOT, all of these frames are lost. Precondition: no
+// transaction writes.
 int rqlite_compact_wal(sqlite3 *database, uint32_t frames, uint32_t obsolete_min) {
   Wal *wal = wal_of(database);
   // A connection that has not read the newest commit yet cannot go on from it.
