@@ -280,6 +280,12 @@ class Connection {
 
   enum class Locality : std::uint8_t { kUnwatched, kShared, kLocal };
 
+  // SQLite ignores some errors, such as that of a virtual table which PRAGMA table_list connects.
+  // The outcome of the statement may then differ from that on other members.
+  [[nodiscard]] bool has_failed_read() const {
+    return vfs_ != nullptr && vfs_->trouble().read_failed;
+  }
+
   // See Authorizer::check_rights().
   class CheckingRights {
    public:

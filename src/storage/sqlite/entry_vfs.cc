@@ -138,12 +138,14 @@ struct EntryVfs::State {
         return ours.base->xShmLock(file, first, count, flags);
       };
     }
-    if (role == FileRole::kTemporary) {
-      added.table.xRead = [](sqlite3_file* file, void* to, int size, sqlite3_int64 offset) {
-        const Methods& ours = Methods::of(file);
-        return ours.owner->note(ours.base->xRead(file, to, size, offset), ours.role);
-      };
-    }
+    added.table.xRead = [](sqlite3_file* file, void* to, int size, sqlite3_int64 offset) {
+      const Methods& ours = Methods::of(file);
+      const int code = ours.base->xRead(file, to, size, offset);
+      ours.owner->trouble.read_failed |= (code & 0xff) == SQLITE_IOERR &&
+                                         code != SQLITE_IOERR_SHORT_READ &&
+                                         ours.role != FileRole::kTemporary;
+      return ours.owner->note(code, ours.role);
+    };
     return &added.table;
   }
 };
@@ -187,6 +189,8 @@ void EntryVfs::set_watcher(FileWatcher* watcher) { state_->watcher = watcher; }
 std::int64_t EntryVfs::wal_end() const { return state_->wal_end; }
 
 void EntryVfs::leave_read_marks() { state_->leaves_read_marks = true; }
+
+const EntryVfs::Trouble& EntryVfs::trouble() const { return state_->trouble; }
 
 EntryVfs::Trouble EntryVfs::take_trouble() { return std::exchange(state_->trouble, {}); }
 

@@ -50,8 +50,10 @@ class EntryVfs {
   struct Trouble {
     bool disk_full = false;       // a write found no room
     bool temporary_file = false;  // a temporary file could not be created, written or read
+    bool read_failed = false;     // of another file; SQLite may have dropped that error
   };
   Trouble take_trouble();
+  [[nodiscard]] const Trouble& trouble() const;
 
  private:
   struct State;

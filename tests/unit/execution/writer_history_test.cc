@@ -594,6 +594,28 @@ TEST(WriterHistoryTest, StaleIndexDoesNotDamageItsTable) {
   }
 }
 
+TEST(WriterHistoryTest, FailedReadOfOneMemberNeverBecomesAResult) {
+  const CapturedLog log;
+  for (std::uint64_t reads = 0;; reads++) {
+    SimFileSystem files;
+    MachineOnDisk member(files, {.reconnects = true});
+    ASSERT_TRUE(member.open().ok());
+    const auto apply = [&member](const std::string& sql) {
+      return member.apply({{.sql = {sql}, .budget = {.steps = 1 << 30, .memory_bytes = 1 << 30}}});
+    };
+    ASSERT_TRUE(apply("CREATE TABLE w(a); CREATE VIRTUAL TABLE f USING fts5(a)").ok());
+    files.fail_read_after(reads);
+    const Status status = apply("INSERT INTO w SELECT ncol FROM pragma_table_list('f')");
+    if (files.fail_read_after(std::nullopt)) {
+      EXPECT_GT(reads, 0U);
+      return;
+    }
+    if (status.ok()) {
+      EXPECT_NE(member.dump().find("\nw:\n3|\n"), std::string::npos) << reads;
+    }
+  }
+}
+
 TEST(WriterHistoryTest, NewConnectionsGiveTheSameResultsAndCounts) {
   const CapturedLog quiet;
   for (const std::uint64_t seed : seeds(15)) {
