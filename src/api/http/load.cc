@@ -48,14 +48,11 @@ Status make_readable(Bytes& sql, bool any_bytes) {
 
 using PooledReader = Result<execution::ReaderPool::Reader>;
 
-// Runs on the thread of `reader`, and ends early if the node stops or an operator says so.
-Result<Bytes> rewrite_dump(const Bytes& sql, LocalNode& node, const PooledReader& reader,
-                           net::Reply& reply) {
+// Runs on the thread of `reader`, and ends early if the node stops.
+Result<Bytes> rewrite_dump(const Bytes& sql, LocalNode& node, const PooledReader& reader) {
   if (!reader.ok()) return reader.error();
-  reply.stop_switch().connect();
-  const sqlite::DumpLimits limits{
-      .budget = node.database().resources().budget_for(sql.size()),
-      .is_ended = [&] { return reader->is_pool_closed() || reply.stop_switch().is_on(); }};
+  const sqlite::DumpLimits limits{.budget = node.database().resources().budget_for(sql.size()),
+                                  .is_ended = [&] { return reader->is_pool_closed(); }};
   replica::DataDirectory& directory = node.directory();
   const std::string path = directory.scratch_path();
   // SQLite would let other users read a file that it creates.
@@ -150,7 +147,7 @@ void load_text(const RequestOptions& options, std::shared_ptr<net::Reply> reply,
   if (!held.ok()) return reply->send(refused(options, held));
   sqlite::wrap_in_transaction(*sql);
   if (sqlite::writes_schema(*sql)) {
-    sql = rewrite_dump(*sql, node, reader, *reply);
+    sql = rewrite_dump(*sql, node, reader);
     if (!sql.ok()) return reply->send(failed_text(options, sql.error().text(), served_by));
     // A short dump can compute many rows.
     held = node.memory().admit(cost.of(*sql), needed / RequestMemory::kCopies, reply);
