@@ -24,7 +24,7 @@ struct DumpLimits {
 
 // Converts such a dump to one that needs no special rights: runs `sql`, a complete dump, in a new
 // database at `path`, and writes that database as write_dump() does. The caller must delete the
-// file, whatever the outcome.
+// file after success and after an error.
 //
 // Returns kInvalid, with SQLite's message, if `sql` fails there or exceeds `limits`, or if its
 // result cannot be written as SQL: a contentless full-text table has only its index. Blocks.
