@@ -145,7 +145,7 @@ bool Applier::work() {
   }
   MutexLock machine(machine_mutex_);
   if (end_if_done()) {
-    run_jobs(nullptr);
+    run_jobs(refusal());
     return false;
   }
   Status status = apply_waiting();
@@ -166,7 +166,7 @@ bool Applier::work() {
   }
   // Stopping does not wait for disk space: the remaining entries are in the log.
   is_held_up(status) && is_stopping() ? leave(status) : fail(status);
-  run_jobs(nullptr);
+  run_jobs(refusal());
   return false;
 }
 
@@ -214,7 +214,7 @@ void Applier::stall(const Status& why) {
                            ": the write is stored in the log and is applied when this is over. Do "
                            "not send it again, unless it had an Idempotency-Key");
   machine_.tell_waiting(unknown);
-  run_jobs(nullptr);
+  run_jobs(refusal());
   MutexLock lock(mutex_);
   fail_proposals(waiting_, unknown);
 }
@@ -282,10 +282,15 @@ void Applier::run_between(Job job) {
       return;
     }
   }
-  job(nullptr);
+  job(refusal());
 }
 
-void Applier::run_jobs(Machine* machine) {
+Status Applier::refusal() {
+  const Status why = stalled();
+  return why.code() == Code::kDiskFull ? why : Status(Code::kUnavailable, "store not ready");
+}
+
+void Applier::run_jobs(const Result<Machine*>& machine) {
   std::vector<Job> jobs;
   {
     MutexLock lock(mutex_);

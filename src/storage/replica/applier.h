@@ -81,9 +81,9 @@ class Applier {
   // How the installation has ended; nullopt if it has not yet.
   [[nodiscard]] std::optional<Status> installed() EXCLUDES(mutex_);
 
-  // Runs `job` between two batches. If this is stalled or stops, calls `job` with null instead,
-  // immediately or later.
-  using Job = UniqueFunction<void(Machine*)>;
+  // Runs `job` between two batches. If this is stalled or stops, calls `job` with an error instead,
+  // immediately or later. The error names a full disk.
+  using Job = UniqueFunction<void(const Result<Machine*>&)>;
   void run_between(Job job) EXCLUDES(mutex_);
 
   // Why entries cannot be applied, for now or for good; ok if they can.
@@ -105,7 +105,9 @@ class Applier {
   [[nodiscard]] bool is_asked_to_install() EXCLUDES(mutex_);
   Status install() REQUIRES(machine_mutex_) EXCLUDES(mutex_);
   // Null refuses them.
-  void run_jobs(Machine* machine) REQUIRES(machine_mutex_) EXCLUDES(mutex_);
+  void run_jobs(const Result<Machine*>& machine) REQUIRES(machine_mutex_) EXCLUDES(mutex_);
+  // The error for a job that cannot run.
+  [[nodiscard]] Status refusal() EXCLUDES(mutex_);
   // Whether entries must wait, so that a snapshot gains on them.
   [[nodiscard]] bool is_paced() const REQUIRES(mutex_);
   [[nodiscard]] bool is_stopping() EXCLUDES(mutex_);

@@ -113,14 +113,15 @@ void Proposer::submit(Write write) {
   }
   // Only the leader proposes, so only it needs the dry run.
   if (Status status = may_write(); !status.ok()) return write.callback->failed(status);
-  apply_thread_.run_between([this, write = std::move(write)](Machine* machine) mutable {
-    if (machine == nullptr) return write.callback->failed({Code::kUnavailable, "store not ready"});
-    const Resources then = resources();
-    command::Header header = make_header(then, write.batch);
-    const Status status = dry_run(*machine, header, then, write);
-    if (!status.ok()) return write.callback->failed(status);
-    propose(std::move(write), header);
-  });
+  apply_thread_.run_between(
+      [this, write = std::move(write)](const Result<Machine*>& machine) mutable {
+        if (!machine.ok()) return write.callback->failed(machine.error());
+        const Resources then = resources();
+        command::Header header = make_header(then, write.batch);
+        const Status status = dry_run(**machine, header, then, write);
+        if (!status.ok()) return write.callback->failed(status);
+        propose(std::move(write), header);
+      });
 }
 
 Status Proposer::dry_run(Machine& machine, command::Header& header, const Resources& resources,

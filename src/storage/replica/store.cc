@@ -34,19 +34,18 @@ Consensus& Store::consensus() {
 }
 
 void Store::dry_run(WriterJob job) {
-  apply_thread_->run_between([job = std::move(job)](Machine* machine) {
-    if (machine == nullptr) return job(Status(Code::kUnavailable, "store not ready"));
-    job(machine->writer().for_dry_runs());
+  apply_thread_->run_between([job = std::move(job)](const Result<Machine*>& machine) {
+    if (!machine.ok()) return job(machine.error());
+    job((*machine)->writer().for_dry_runs());
   });
 }
 
 std::size_t Store::batch_bytes_wanted() const { return machine_->batch_bytes_wanted(); }
 
 void Store::take_view(OnView then) {
-  apply_thread_->run_between([this, then = std::move(then)](Machine* machine) {
-    if (machine != nullptr) return then(machine->take_view());
-    const Status why = apply_thread_->stalled();
-    then(why.code() == Code::kDiskFull ? why : Status(Code::kUnavailable, "store not ready"));
+  apply_thread_->run_between([then = std::move(then)](const Result<Machine*>& machine) {
+    if (!machine.ok()) return then(machine.error());
+    then((*machine)->take_view());
   });
 }
 

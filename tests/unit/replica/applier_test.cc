@@ -120,12 +120,16 @@ TEST_F(ApplierTest, SnapshotReplacesEntriesThatWaitForDiskSpace) {
 }
 
 TEST_F(ApplierTest, JobsAreRefusedWhileEntriesWaitForDiskSpace) {
+  std::vector<Code> refusals;
+  const auto job = [&](const Result<Machine*>& machine) {
+    refusals.push_back(machine.ok() ? Code::kOk : machine.error().code());
+  };
   fill_disk();
   apply(3, kInsertApplied);
+  applier_->run_between(job);
   (void)applier_->work();
-  bool was_refused = false;
-  applier_->run_between([&](Machine* machine) { was_refused = machine == nullptr; });
-  EXPECT_TRUE(was_refused);
+  applier_->run_between(job);
+  EXPECT_EQ(refusals, (std::vector{Code::kDiskFull, Code::kDiskFull}));
 }
 
 TEST_F(ApplierTest, StopDoesNotWaitForDiskSpace) {
@@ -167,7 +171,7 @@ TEST_F(ApplierTest, InlineEntryThatFindsDiskFullIsAppliedLater) {
 TEST_F(ApplierTest, DeadlinesExpireAndJobsWaitWhileAnEntryIsAppliedInline) {
   bool has_run = false;
   on_told_ = [&] {
-    applier_->run_between([&](Machine*) { has_run = true; });
+    applier_->run_between([&](const Result<Machine*>&) { has_run = true; });
     clock_.advance(1h);
     EXPECT_TRUE(applier_->work());
     EXPECT_EQ(expiries_, 1);

@@ -209,9 +209,9 @@ void SimDatabase::check_past() {
 }
 
 void SimDatabase::take_view(std::function<void(Result<std::unique_ptr<snapshot::View>>)> then) {
-  applier_->run_between([then = std::move(then)](replica::Machine* machine) {
-    if (machine == nullptr) return then(Status(Code::kUnavailable, "store not ready"));
-    then(machine->take_view());
+  applier_->run_between([then = std::move(then)](const Result<replica::Machine*>& machine) {
+    if (!machine.ok()) return then(machine.error());
+    then((*machine)->take_view());
   });
 }
 
