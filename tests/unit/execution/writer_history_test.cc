@@ -10,6 +10,7 @@
 #include "fakes/random_statements.h"
 #include "fakes/seeds.h"
 #include "storage/execution/writer.h"
+#include "storage/sqlite/maintenance.h"
 
 namespace rqlite::execution {
 namespace {
@@ -566,6 +567,25 @@ TEST(WriterHistoryTest, WritesDoNotSeeWhereTablesLieInTheFile) {
     rows_of("DROP TABLE t; ALTER TABLE w RENAME TO renamed; VACUUM");
     EXPECT_NE(rows_of("PRAGMA integrity_check").find("ok"), std::string::npos);
   }
+}
+
+TEST(WriterHistoryTest, WritesDoNotLearnWhichCompilerBuiltTheMember) {
+  const CapturedLog log;
+  SimFileSystem files;
+  MachineOnDisk member(files, {});
+  ASSERT_TRUE(member.open().ok());
+  const std::string compiler = sqlite::compile_options().at(1);
+  ASSERT_TRUE(compiler.starts_with("COMPILER="));
+  const std::string sql = fmt::format(R"(
+      CREATE TABLE w AS SELECT compile_options, sqlite_compileoption_get(1),
+        sqlite_compileoption_used('{}'), sqlite_compileoption_used('sqlite_enable_fts5'),
+        sqlite_compileoption_used('ENABLE_FTS')
+      FROM pragma_compile_options WHERE compile_options GLOB 'COMPILER*')",
+                                      compiler);
+  ASSERT_TRUE(member.apply({{.sql = {sql}, .budget = {.steps = 1 << 30}}}).ok());
+  EXPECT_NE(member.dump().find("\nw:\nCOMPILER=unknown|COMPILER=unknown|0|1|0|\n"),
+            std::string::npos)
+      << member.dump();
 }
 
 TEST(WriterHistoryTest, StaleIndexDoesNotDamageItsTable) {

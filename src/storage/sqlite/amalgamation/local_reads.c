@@ -20,6 +20,8 @@ static void report_opened_table(struct sqlite3 *, struct Table *);
 static int may_open_table(struct sqlite3 *, const struct VTable *);
 static int refuses_write(struct sqlite3 *);
 static void explain_refused_write(struct Vdbe *);
+static const char *compile_option(const struct sqlite3 *, int number);
+static int uses_compile_option(const struct sqlite3 *, const char *name);
 
 #else
 
@@ -49,6 +51,23 @@ static int refuses_write(sqlite3 *db) {
 static void explain_refused_write(Vdbe *program) {
   if (!program->db->localRead.has_tried_to_write) return;
   sqlite3VdbeError(program, "a statement that reads what differs between members cannot write");
+}
+
+// Members may come from different compilers.
+static const char *compile_option(const sqlite3 *db, int number) {
+  const char *option = sqlite3_compileoption_get(number);
+  return option != 0 && hides_history(db) && sqlite3_strglob("COMPILER=*", option) == 0 ? "COMPILER=unknown" : option;
+}
+
+// Like sqlite3_compileoption_used(), for the options above.
+static int uses_compile_option(const sqlite3 *db, const char *name) {
+  if (sqlite3StrNICmp(name, "SQLITE_", 7) == 0) name += 7;
+  const int length = sqlite3Strlen30(name);
+  const char *option = 0;
+  for (int number = 0; (option = compile_option(db, number)) != 0; number++) {
+    if (sqlite3StrNICmp(name, option, length) == 0 && !sqlite3IsIdChar((u8)option[length])) return 1;
+  }
+  return 0;
 }
 
 #endif
