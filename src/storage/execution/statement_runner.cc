@@ -454,6 +454,7 @@ Error StatementRunner::run_one(Statement& statement, sql::Keyword keyword,
   if (vacuums) connection_.authorizer().rules().allows_vacuum = true;
   const std::int64_t rowid = vacuums ? connection_.last_insert_rowid() : 0;
   if (copies) {
+    connection_.ignore_failed_reads(true);
     const Status may = sqlite::check_copy_here(statement.sql(), connection_.path());
     if (!may.ok()) error = {Fault::kStatement, may.text(), false, sqlite::kGenericError};
   }
@@ -464,6 +465,7 @@ Error StatementRunner::run_one(Statement& statement, sql::Keyword keyword,
   const Statement::Step first = error.ok() ? statement.step(error) : Statement::Step::kError;
   if (vacuums) {
     connection_.authorizer().rules().allows_vacuum = false;
+    connection_.ignore_failed_reads(false);
     // VACUUM changes it.
     connection_.set_last_insert_rowid(rowid);
   }

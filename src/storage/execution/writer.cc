@@ -192,7 +192,10 @@ SessionState Writer::state() const {
 }
 
 Status Writer::publish() {
-  const Status status = pending_.publish();
+  // A statement that went on after a failed read may have done something else on other members.
+  const Status status = vfs_.has_failed_read()
+                            ? Status(Code::kFailed, "read the database: disk I/O error")
+                            : pending_.publish();
   if (!status.ok()) close();
   return status;
 }

@@ -612,14 +612,11 @@ Result<Connection::Checkpoint> Connection::checkpoint_passive() {
 
 Error Connection::error_of(int code) {
   if (code == SQLITE_OK) return {};
-  const bool read_failed = has_failed_read();
   Error error = sqlite::error_of(
       database_, code, vfs_ == nullptr ? std::nullopt : std::optional(vfs_->take_trouble()));
-  const Error excess = meter_ ? meter_->take_compile_excess() : Error();
-  if (read_failed && (error.ok() || error.fault == Fault::kStatement)) {
-    return {Fault::kStorage, sqlite3_errstr(SQLITE_IOERR)};
+  if (meter_) {
+    if (Error excess = meter_->take_compile_excess(); !excess.ok()) return excess;
   }
-  if (!excess.ok()) return excess;
   if (std::string why = authorizer_.take_denial();
       !why.empty() && error.fault == Fault::kStatement) {
     return denied(std::move(why));

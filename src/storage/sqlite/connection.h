@@ -164,6 +164,10 @@ class Connection {
   // From now on, statements act as if none had run before, as cluster level 4 demands: PRAGMA
   // optimize, FTS5's counters, and the two functions above. It also turns on LocalScope.
   void hide_history(bool hidden);
+  // See EntryVfs.
+  void ignore_failed_reads(bool ignores) {
+    if (vfs_ != nullptr) vfs_->ignore_failed_reads(ignores);
+  }
 
   // Makes the next statement read the schema again, so that it is planned as on a new connection.
   Error forget_schema();
@@ -279,12 +283,6 @@ class Connection {
   friend class WalLock;
 
   enum class Locality : std::uint8_t { kUnwatched, kShared, kLocal };
-
-  // SQLite ignores some errors, such as that of a virtual table which PRAGMA table_list connects.
-  // The outcome of the statement may then differ from that on other members.
-  [[nodiscard]] bool has_failed_read() const {
-    return vfs_ != nullptr && vfs_->trouble().read_failed;
-  }
 
   // See Authorizer::check_rights().
   class CheckingRights {

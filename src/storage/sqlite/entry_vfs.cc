@@ -58,6 +58,8 @@ struct EntryVfs::State {
   std::string name;
   std::int64_t julian_ms = kUnixEpochJulianMs;
   Trouble trouble;
+  bool has_failed_read = false;
+  bool ignores_failed_reads = false;
 
   FileWatcher* watcher = nullptr;
   std::int64_t wal_end = 0;
@@ -141,9 +143,10 @@ struct EntryVfs::State {
     added.table.xRead = [](sqlite3_file* file, void* to, int size, sqlite3_int64 offset) {
       const Methods& ours = Methods::of(file);
       const int code = ours.base->xRead(file, to, size, offset);
-      ours.owner->trouble.read_failed |= (code & 0xff) == SQLITE_IOERR &&
-                                         code != SQLITE_IOERR_SHORT_READ &&
-                                         ours.role != FileRole::kTemporary;
+      if (code != SQLITE_OK && code != SQLITE_IOERR_SHORT_READ &&
+          ours.role != FileRole::kTemporary && !ours.owner->ignores_failed_reads) {
+        ours.owner->has_failed_read = true;
+      }
       return ours.owner->note(code, ours.role);
     };
     return &added.table;
@@ -190,9 +193,11 @@ std::int64_t EntryVfs::wal_end() const { return state_->wal_end; }
 
 void EntryVfs::leave_read_marks() { state_->leaves_read_marks = true; }
 
-const EntryVfs::Trouble& EntryVfs::trouble() const { return state_->trouble; }
-
 EntryVfs::Trouble EntryVfs::take_trouble() { return std::exchange(state_->trouble, {}); }
+
+bool EntryVfs::has_failed_read() const { return state_->has_failed_read; }
+
+void EntryVfs::ignore_failed_reads(bool ignores) { state_->ignores_failed_reads = ignores; }
 
 void use_utc_as_localtime() {
   // Meant for tests of SQLite, but exactly what is needed: 2 installs another localtime().

@@ -50,10 +50,14 @@ class EntryVfs {
   struct Trouble {
     bool disk_full = false;       // a write found no room
     bool temporary_file = false;  // a temporary file could not be created, written or read
-    bool read_failed = false;     // of another file; SQLite may have dropped that error
   };
   Trouble take_trouble();
-  [[nodiscard]] const Trouble& trouble() const;
+
+  // Whether a read of a file other than a temporary one has ever failed. SQLite ignores some
+  // errors, such as that of a virtual table which PRAGMA table_list connects.
+  [[nodiscard]] bool has_failed_read() const;
+  // For VACUUM INTO, whose file and outcome concern one node only.
+  void ignore_failed_reads(bool ignores);
 
  private:
   struct State;

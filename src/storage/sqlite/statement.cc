@@ -128,7 +128,7 @@ Statement::Step Statement::step(Error& error) {
   if (code == SQLITE_ROW) return Step::kRow;
   if (capture != nullptr) capture->after_step(statement_, code != SQLITE_DONE);
   if (counts != nullptr) counts->after_step(statement_, code != SQLITE_DONE);
-  if (code == SQLITE_DONE && !connection_->has_failed_read()) return Step::kDone;
+  if (code == SQLITE_DONE) return Step::kDone;
   error = connection_->error_of(code);
   connection_->meter_->explain(error);
   return Step::kError;

@@ -614,18 +614,19 @@ TEST(WriterHistoryTest, StaleIndexDoesNotDamageItsTable) {
   }
 }
 
-TEST(WriterHistoryTest, FailedReadOfOneMemberNeverBecomesAResult) {
-  const CapturedLog log;
+// Fails each read of `sql` in turn. If the member goes on, it must have stored the number 3.
+void expect_that_no_failed_read_changes(const std::string& sql) {
+  SCOPED_TRACE(sql);
   for (std::uint64_t reads = 0;; reads++) {
     SimFileSystem files;
     MachineOnDisk member(files, {.reconnects = true});
     ASSERT_TRUE(member.open().ok());
-    const auto apply = [&member](const std::string& sql) {
-      return member.apply({{.sql = {sql}, .budget = {.steps = 1 << 30, .memory_bytes = 1 << 30}}});
+    const auto apply = [&member](const std::string& text) {
+      return member.apply({{.sql = {text}, .budget = {.steps = 1 << 20, .memory_bytes = 1 << 30}}});
     };
     ASSERT_TRUE(apply("CREATE TABLE w(a); CREATE VIRTUAL TABLE f USING fts5(a)").ok());
     files.fail_read_after(reads);
-    const Status status = apply("INSERT INTO w SELECT ncol FROM pragma_table_list('f')");
+    const Status status = apply(sql);
     if (files.fail_read_after(std::nullopt)) {
       EXPECT_GT(reads, 0U);
       return;
@@ -634,6 +635,16 @@ TEST(WriterHistoryTest, FailedReadOfOneMemberNeverBecomesAResult) {
       EXPECT_NE(member.dump().find("\nw:\n3|\n"), std::string::npos) << reads;
     }
   }
+}
+
+TEST(WriterHistoryTest, FailedReadOfOneMemberNeverBecomesAResult) {
+  const CapturedLog log;
+  expect_that_no_failed_read_changes("INSERT INTO w SELECT ncol FROM pragma_table_list('f')");
+  // With another number of columns, this one exceeds its budget.
+  expect_that_no_failed_read_changes(R"(
+      INSERT INTO w WITH RECURSIVE c(x) AS (
+        SELECT ncol FROM pragma_table_list('f') UNION ALL SELECT x FROM c WHERE x <> 3)
+      SELECT max(x) FROM c)");
 }
 
 TEST(WriterHistoryTest, NewConnectionsGiveTheSameResultsAndCounts) {
