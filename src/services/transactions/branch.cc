@@ -397,6 +397,7 @@ Status Branch::run_statement(const RequestReader& reader, Record& record,
   vfs_.limit_reads(std::nullopt);
   const bool is_suspect = may_be_local(reader.sql()) && runner.ran_as_query();
   const bool changes_setting = writer_->connection().authorizer().take_setting_changed();
+  if (writer_->has_failed_read()) return why_ended(Fault::kStorage, "disk I/O error");
   if (fault != Fault::kNone) return why_ended(fault, result.error);
   RETURN_IF_ERROR(check_meter(result, record));
   RETURN_IF_ERROR(note_dropped_tables(reader.sql()));
@@ -509,8 +510,9 @@ Status Branch::why_ended(Fault fault, const std::string& text) const {
 }
 
 bool Branch::is_light() const {
-  return !is_broken_ && excess_ == Excess::kNone && vfs_.bytes() <= kLightBytesMax &&
-         !connection().session_changed() && !connection().authorizer().schema_changed();
+  return !is_broken_ && !writer_->has_failed_read() && excess_ == Excess::kNone &&
+         vfs_.bytes() <= kLightBytesMax && !connection().session_changed() &&
+         !connection().authorizer().schema_changed();
 }
 
 bool Branch::end() {

@@ -43,7 +43,7 @@ class RunningRequest {
   // in the log, so this decides nothing.
   void interrupt() { is_interrupted_ = true; }
   void resume() { is_interrupted_ = false; }
-  [[nodiscard]] const std::atomic<bool>& is_interrupted() const { return is_interrupted_; }
+  [[nodiscard]] bool is_interrupted() const { return is_interrupted_; }
 
  private:
   struct Current {

@@ -35,7 +35,7 @@ Status Writer::connect(const SessionState& state) {
   connection_ = std::move(*opened);
   connection_->set_wal_position(position);
   connection_->ask_every(options_.watch_steps);
-  connection_->meter().interrupt_while(running_->is_interrupted());
+  connection_->meter().interrupt_while(must_stop_);
   apply_settings();
   cache_ = std::make_unique<sqlite::StatementCache>();
   connection_->restore_counters(state.counters);

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -121,6 +122,8 @@ class Writer {
   [[nodiscard]] std::uint64_t schema_generation() const { return schema_generation_; }
   // See sqlite::EntryVfs.
   void set_watcher(sqlite::FileWatcher* watcher);
+  // If so, long statements are interrupted, publish() fails, and this writer is of no more use.
+  [[nodiscard]] bool has_failed_read() const { return vfs_.has_failed_read(); }
 
   // The state between two requests.
   struct Mark {
@@ -198,6 +201,9 @@ class Writer {
   const Options options_;
   const std::shared_ptr<RunningRequest> running_;  // shared with `dry_runs_`
   sqlite::EntryVfs vfs_;
+  const std::function<bool()> must_stop_ = [this] {
+    return running_->is_interrupted() || vfs_.has_failed_read();
+  };
   sqlite::FileWatcher* watcher_ = nullptr;
   sqlite::PendingCommits pending_;
   std::unique_ptr<sqlite::Connection> connection_;

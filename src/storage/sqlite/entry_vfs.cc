@@ -143,7 +143,7 @@ struct EntryVfs::State {
     added.table.xRead = [](sqlite3_file* file, void* to, int size, sqlite3_int64 offset) {
       const Methods& ours = Methods::of(file);
       const int code = ours.base->xRead(file, to, size, offset);
-      if (code != SQLITE_OK && code != SQLITE_IOERR_SHORT_READ &&
+      if ((code & 0xff) == SQLITE_IOERR && code != SQLITE_IOERR_SHORT_READ &&
           ours.role != FileRole::kTemporary && !ours.owner->ignores_failed_reads) {
         ours.owner->has_failed_read = true;
       }
@@ -163,6 +163,10 @@ EntryVfs::EntryVfs(const char* base) : state_(std::make_unique<State>()) {
   state_->vfs.xOpen = [](sqlite3_vfs* vfs, const char* path, sqlite3_file* file, int flags,
                          int* out_flags) {
     auto* state = reinterpret_cast<State*>(vfs);
+    if (state->has_failed_read) {
+      file->pMethods = nullptr;
+      return SQLITE_IOERR;
+    }
     const RandomnessScope own(nullptr);  // names of temporary files must differ
     const int code = state->base->xOpen(state->base, path, file, flags, out_flags);
     if (code == SQLITE_OK) file->pMethods = state->watched(file->pMethods, role_of(flags));

@@ -54,7 +54,8 @@ class EntryVfs {
   Trouble take_trouble();
 
   // Whether a read of a file other than a temporary one has ever failed. SQLite ignores some
-  // errors, such as that of a virtual table which PRAGMA table_list connects.
+  // errors, such as that of a virtual table which PRAGMA table_list connects. From then on, no file
+  // can be opened, so that VACUUM INTO cannot copy what may be wrong.
   [[nodiscard]] bool has_failed_read() const;
   // For VACUUM INTO, whose file and outcome concern one node only.
   void ignore_failed_reads(bool ignores);

@@ -117,10 +117,7 @@ void Meter::start_alone(const Budget& budget, const std::function<bool()>& is_en
   start(budget.without_estimates());
   set_counting(true);
   counters_.counts_preparing = 1;
-  counters_.owner = &is_ended;
-  counters_.is_interrupted = [](const void* owner) {
-    return (*static_cast<const std::function<bool()>*>(owner))() ? 1 : 0;
-  };
+  interrupt_while(is_ended);
 }
 
 void Meter::begin_statement(bool may_begin_transaction) {
@@ -161,10 +158,10 @@ void Meter::restore(const State& state) {
   rows_left_ = state.rows_left;
 }
 
-void Meter::interrupt_while(const std::atomic<bool>& flag) {
-  counters_.owner = &flag;
+void Meter::interrupt_while(const std::function<bool()>& condition) {
+  counters_.owner = &condition;
   counters_.is_interrupted = [](const void* owner) {
-    return static_cast<const std::atomic<bool>*>(owner)->load() ? 1 : 0;
+    return (*static_cast<const std::function<bool()>*>(owner))() ? 1 : 0;
   };
 }
 

@@ -1,6 +1,5 @@
 #pragma once
 
-#include <atomic>
 #include <cstdint>
 #include <functional>
 
@@ -29,15 +28,15 @@ class Meter {
   // Begins to count from zero.
   void start(const Budget& budget);
   // The same for work that no other member repeats, so that what modules do while a statement
-  // is prepared can count too. Statements fail with Fault::kInterrupt once
-  // `is_ended` returns true. It must outlive the connection.
+  // is prepared can count too. `is_ended` is for interrupt_while().
   void start_alone(const Budget& budget, const std::function<bool()>& is_ended);
   // Call it before each statement of the request that may write.
   void begin_statement(bool may_begin_transaction);
   // Whether the statement that steps next counts. Those of the server do not.
   void set_counting(bool counts) { counters_.is_on = counts ? 1 : 0; }
-  // Statements that count fail with Fault::kInterrupt while `flag` is set. It must outlive *this.
-  void interrupt_while(const std::atomic<bool>& flag);
+  // Statements that count fail with Fault::kInterrupt while `condition` holds. It must outlive the
+  // connection.
+  void interrupt_while(const std::function<bool()>& condition);
 
   // Lets add_row() be called so many times. One more call exceeds the limit. If that is for its
   // last row, the statement still succeeds, so ask exceeded() after each.

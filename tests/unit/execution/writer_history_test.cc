@@ -622,7 +622,7 @@ void expect_that_no_failed_read_changes(const std::string& sql) {
     MachineOnDisk member(files, {.reconnects = true});
     ASSERT_TRUE(member.open().ok());
     const auto apply = [&member](const std::string& text) {
-      return member.apply({{.sql = {text}, .budget = {.steps = 1 << 20, .memory_bytes = 1 << 30}}});
+      return member.apply({{.sql = {text}, .budget = {.memory_bytes = 1 << 30}}});
     };
     ASSERT_TRUE(apply("CREATE TABLE w(a); CREATE VIRTUAL TABLE f USING fts5(a)").ok());
     files.fail_read_after(reads);
@@ -631,6 +631,8 @@ void expect_that_no_failed_read_changes(const std::string& sql) {
       EXPECT_GT(reads, 0U);
       return;
     }
+    const Result<Bytes> copy = files.read_file("/copy.db");
+    EXPECT_FALSE(copy.ok() && copy->find("wrong") != std::string::npos) << reads;
     if (status.ok()) {
       EXPECT_NE(member.dump().find("\nw:\n3|\n"), std::string::npos) << reads;
     }
@@ -640,7 +642,10 @@ void expect_that_no_failed_read_changes(const std::string& sql) {
 TEST(WriterHistoryTest, FailedReadOfOneMemberNeverBecomesAResult) {
   const CapturedLog log;
   expect_that_no_failed_read_changes("INSERT INTO w SELECT ncol FROM pragma_table_list('f')");
-  // With another number of columns, this one exceeds its budget.
+  expect_that_no_failed_read_changes(R"(
+      INSERT INTO w SELECT iif(ncol = 3, 3, 'wrong') FROM pragma_table_list('f');
+      VACUUM INTO '/copy.db')");
+  // With another number of columns, this one would never end.
   expect_that_no_failed_read_changes(R"(
       INSERT INTO w WITH RECURSIVE c(x) AS (
         SELECT ncol FROM pragma_table_list('f') UNION ALL SELECT x FROM c WHERE x <> 3)

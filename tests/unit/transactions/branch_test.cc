@@ -129,10 +129,13 @@ TEST(BranchTest, EachFailedReadEndsTransactionOrChangesNothing) {
     ASSERT_TRUE(node.machine.snapshot().ok());
     node.write({insert_rows(20)});
     node.files.fail_read_after(reads);
-    const Reply reply = node.call({.request = request_of({"UPDATE t SET n = 1", kSumOfRows})});
+    Reply reply = node.call({.request = request_of({"UPDATE t SET n = 1", kSumOfRows})});
     node.files.fail_read_after(std::nullopt);
-    ended += reply.state == State::kGone ? 1 : 0;
-    if (reply.state == State::kGone) continue;
+    if (reply.state == State::kGone) {
+      ended++;
+      // The next transaction may get the same branch.
+      reply = node.call({.request = request_of({"UPDATE t SET n = 1", kSumOfRows})});
+    }
     EXPECT_EQ(values_in(reply.result), "|40 40 40000") << reads;
     EXPECT_EQ(node.commit(reply.name).state, State::kCommitted);
   }
