@@ -41,6 +41,8 @@ constexpr const char* kControlRefused =
     "BEGIN, COMMIT and ROLLBACK cannot be statements of a transaction";
 constexpr const char* kForeignKeysRefused =
     "not authorized: a limited user cannot set PRAGMA foreign_keys";
+// SQLite may have ignored the error.
+constexpr const char* kReadFailed = "disk I/O error";
 
 Status result_too_large(std::uint64_t limit) {
   return {Code::kTooLarge, "its result is too large: the limit is " + format_bytes(limit)};
@@ -152,7 +154,7 @@ Result<bool> Branch::begin(std::unique_ptr<snapshot::View> view, Record& record,
   vfs_.show(view_.get());
   is_broken_ = true;
   // SQLite would not notice new statistics, or other files with the same header.
-  if (!writer_ || schema_generation_ != state.schema_generation) {
+  if (!writer_ || writer_->has_failed_read() || schema_generation_ != state.schema_generation) {
     if (Status status = connect(); !status.ok()) return why_ended(Fault::kStorage, status.text());
   }
   writer_->set_up_for(
@@ -197,6 +199,7 @@ Result<bool> Branch::begin(std::unique_ptr<snapshot::View> view, Record& record,
     if (status.ok()) status = check_size(reader.sql());
     return !status.ok() || !transaction.agrees(reader, result);
   });
+  if (writer_->has_failed_read()) return why_ended(Fault::kStorage, kReadFailed);
   if (!status.ok()) return status;
   is_broken_ = false;
   if (!differs) record.set_view(state.index.value(), state.foreign_keys);
@@ -222,6 +225,7 @@ Result<DryRunReply> Branch::dry_run(std::unique_ptr<snapshot::View> view, BytesV
     writer_->begin_entry(entry);
     MemoryScope memory(options_.budget, budget_, watch.is_over);
     status = apply(command::first_request(request), watch, memory, reply);
+    if (writer_->has_failed_read()) return why_ended(Fault::kStorage, kReadFailed);
     if (!memory.keep(result_bytes_)) return memory.status();
     reply.result.memory = memory.share_of_results();
   }
@@ -397,7 +401,7 @@ Status Branch::run_statement(const RequestReader& reader, Record& record,
   vfs_.limit_reads(std::nullopt);
   const bool is_suspect = may_be_local(reader.sql()) && runner.ran_as_query();
   const bool changes_setting = writer_->connection().authorizer().take_setting_changed();
-  if (writer_->has_failed_read()) return why_ended(Fault::kStorage, "disk I/O error");
+  if (writer_->has_failed_read()) return why_ended(Fault::kStorage, kReadFailed);
   if (fault != Fault::kNone) return why_ended(fault, result.error);
   RETURN_IF_ERROR(check_meter(result, record));
   RETURN_IF_ERROR(note_dropped_tables(reader.sql()));
@@ -510,9 +514,8 @@ Status Branch::why_ended(Fault fault, const std::string& text) const {
 }
 
 bool Branch::is_light() const {
-  return !is_broken_ && !writer_->has_failed_read() && excess_ == Excess::kNone &&
-         vfs_.bytes() <= kLightBytesMax && !connection().session_changed() &&
-         !connection().authorizer().schema_changed();
+  return !is_broken_ && excess_ == Excess::kNone && vfs_.bytes() <= kLightBytesMax &&
+         !connection().session_changed() && !connection().authorizer().schema_changed();
 }
 
 bool Branch::end() {

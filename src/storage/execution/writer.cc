@@ -65,7 +65,7 @@ Status Writer::reconnect() {
 }
 
 Result<Writer*> Writer::for_dry_runs() {
-  if (!dry_runs_ || !dry_runs_->is_open()) {
+  if (!dry_runs_ || !dry_runs_->is_open() || dry_runs_->has_failed_read()) {
     dry_runs_.reset(new Writer(
         {.path = options_.path, .connection = options_.connection, .clock = options_.clock},
         running_));

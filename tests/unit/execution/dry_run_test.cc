@@ -62,6 +62,22 @@ TEST_F(DryRunTest, CountsStatementsThatRanBeforeDeadline) {
   EXPECT_EQ(dry_run(inserts, kNever), "all");
 }
 
+TEST_F(DryRunTest, FailedReadDoesNotAffectTheNextOne) {
+  const std::vector<std::string> insert = {"INSERT INTO t(b) VALUES(1)"};
+  for (std::uint64_t reads = 0;; reads++) {
+    // After this write, the connection for dry runs has to read its pages again.
+    ASSERT_TRUE(machine_.apply({{insert}}).ok());
+    ASSERT_EQ(dry_run(insert, kNever), "all") << reads;
+    ASSERT_TRUE(machine_.apply({{insert}}).ok());
+    files_.fail_read_after(reads);
+    dry_run(insert, kNever);
+    if (files_.fail_read_after(std::nullopt)) {
+      EXPECT_GT(reads, 0U);
+      return;
+    }
+  }
+}
+
 TEST_F(DryRunTest, AStatementIsInterrupted) {
   EXPECT_EQ(
       dry_run({"INSERT INTO t(b) VALUES(1)", kEndlessStatement, "INSERT INTO t(b) VALUES(2)"}, 100),

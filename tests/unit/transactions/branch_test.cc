@@ -107,6 +107,21 @@ TEST(BranchTest, OldestViewIsLostWhenTooMuchIsKept) {
   EXPECT_EQ(node.machine.snapshotter().past_bytes(), 0);
 }
 
+TEST(BranchTest, RollbackOnLostViewDoesNotAffectNextTransaction) {
+  HostedMachine::Options options;
+  options.machine.snapshots.past_bytes_max = 50'000;
+  HostedMachine node(options);
+  node.write({kCreateRows, insert_rows(200)});
+  ASSERT_TRUE(node.machine.snapshot().ok());
+  const std::string old = node.begin();
+  // The file grows, so the rollback reads its first page again.
+  node.run(old, {insert_rows(20)});
+  node.write({"UPDATE t SET n = 2"});
+  ASSERT_TRUE(node.machine.snapshot().ok());
+  EXPECT_EQ(node.commit(old).state, State::kGone);
+  EXPECT_EQ(node.run(node.begin(), {kSumOfRows}), "200 400 200000");
+}
+
 TEST(BranchTest, ReplacedDatabaseEndsTransactionsAndNextOneSeesIt) {
   HostedMachine node({});
   node.write({kCreateRows, insert_rows(3)});

@@ -54,6 +54,20 @@ TEST_F(HostDryRunTest, TakesThePlaceOfATransactionAndKeepsItsView) {
   EXPECT_EQ(error.code(), Code::kFull);
 }
 
+TEST_F(HostDryRunTest, FailedReadNeverChangesTheResult) {
+  node.write({"CREATE VIRTUAL TABLE f USING fts5(a)"});
+  for (std::uint64_t reads = 0;; reads++) {
+    node.files.fail_read_after(reads);
+    start({.request = request_of(
+               {"INSERT INTO secret SELECT 1 FROM pragma_table_list('f') WHERE ncol = 3"})});
+    const bool none_failed = node.files.fail_read_after(std::nullopt).has_value();
+    if (reply || none_failed) {
+      EXPECT_EQ(changes(), (Changed{{"secret", {.inserted = 1}}})) << reads;
+    }
+    if (none_failed) return;
+  }
+}
+
 TEST_F(HostDryRunTest, EndsWhenItIsNotWanted) {
   int asked = 0;
   start({.request = request_of({"WITH c(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM c) "
