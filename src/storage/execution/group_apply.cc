@@ -71,8 +71,7 @@ void GroupApply::abandon() {
 Status GroupApply::run() {
   RETURN_IF_ERROR(writer_.hold_commits());
   Status status = run_items();
-  Status published = writer_.publish();
-  if (!published.ok() && status.code() != Code::kFailed) status = std::move(published);
+  if (Status published = writer_.publish(); !published.ok()) status = std::move(published);
   writer_.running().end();
   return status;
 }
