@@ -21,6 +21,14 @@ bool is_held_up(const Status& status) {
   return status.code() == Code::kDiskFull || status.code() == Code::kUnavailable;
 }
 
+// For the client of a committed entry, which a retry or a restart will apply.
+Status not_applied_yet(const std::string& why) {
+  return {Code::kUnknown,
+          why +
+              ": the write is stored in the log and is applied when this is over. Do not send it "
+              "again, unless it had an Idempotency-Key"};
+}
+
 void fail_proposals(std::vector<raft::Committed>& entries, const Status& why) {
   for (raft::Committed& entry : entries) {
     if (entry.proposal) entry.proposal->failed(why);
@@ -66,7 +74,7 @@ bool Applier::apply(std::vector<raft::Committed> entries) {
       return true;
     }
   }
-  fail_proposals(entries, {Code::kUnknown, "the node is stopping"});
+  fail_proposals(entries, not_applied_yet("the node is stopping"));
   return false;
 }
 
@@ -209,10 +217,7 @@ void Applier::stall(const Status& why) {
     retry_at_ = clock_.now() + kPause;
   }
   // The stall may last, so tell the waiting clients now that the outcome is unknown.
-  const Status unknown(Code::kUnknown,
-                       why.text() +
-                           ": the write is stored in the log and is applied when this is over. Do "
-                           "not send it again, unless it had an Idempotency-Key");
+  const Status unknown = not_applied_yet(why.text());
   machine_.tell_waiting(unknown);
   run_jobs(refusal());
   MutexLock lock(mutex_);
@@ -321,8 +326,7 @@ bool Applier::end_if_done() {
 }
 
 void Applier::leave(const Status& why) {
-  // The entries are in the log, and a restart applies them.
-  const Status unknown(Code::kUnknown, why.text());
+  const Status unknown = not_applied_yet(why.text());
   machine_.tell_waiting(unknown);
   std::vector<raft::Committed> left;
   {

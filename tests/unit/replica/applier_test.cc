@@ -34,6 +34,7 @@ class ApplierTest : public ::testing::Test, private Applier::Listener {
     made.proposal = std::make_unique<WriteProposal>(command_of(entry, index),
                                                     on_done([this](const Status& told) {
                                                       told_.push_back(told.code());
+                                                      last_told_ = told.text();
                                                       on_told_();
                                                     }));
     return made;
@@ -74,6 +75,8 @@ class ApplierTest : public ::testing::Test, private Applier::Listener {
   AppliedIndex applied_;
   std::optional<Applier> applier_;
   std::vector<Code> told_;  // of each write
+  std::string last_told_;
+  bool may_fail_ = false;
   int expiries_ = 0;
   std::function<void()> on_told_ = [] {};
 
@@ -83,7 +86,7 @@ class ApplierTest : public ::testing::Test, private Applier::Listener {
   void expire_waiting() override { expiries_++; }
   void on_status(const raft::Core::Status&) override {}
   void on_snapshot_wanted() override {}
-  void on_failure(const Status& why) override { ADD_FAILURE() << why.text(); }
+  void on_failure(const Status& why) override { EXPECT_TRUE(may_fail_) << why.text(); }
 };
 
 TEST_F(ApplierTest, EntriesWaitForDiskSpaceInOrder) {
@@ -140,6 +143,17 @@ TEST_F(ApplierTest, StopDoesNotWaitForDiskSpace) {
   EXPECT_FALSE(applier_->work());
   apply(4, kInsertApplied);
   EXPECT_EQ(told_, (std::vector{Code::kUnknown, Code::kUnknown}));
+  EXPECT_NE(last_told_.find("Do not send it again"), std::string::npos);
+}
+
+TEST_F(ApplierTest, FailedNodeTellsClientThatItsWriteIsInTheLog) {
+  ASSERT_TRUE(member_.writer().reconnect().ok());
+  may_fail_ = true;
+  files_.fail_read_after(0);
+  apply(3, kInsertApplied);
+  EXPECT_FALSE(applier_->work());
+  EXPECT_EQ(told_, std::vector{Code::kUnknown});
+  EXPECT_NE(last_told_.find("Do not send it again"), std::string::npos) << last_told_;
 }
 
 TEST_F(ApplierTest, ThreadAppliesItsOwnEntryInline) {
