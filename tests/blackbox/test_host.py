@@ -53,14 +53,20 @@ def test_statements_with_temporary_files_work_on_read_only_root(make_node, home)
     node = make_node()
     node.data = "/mnt/data"
     node.wrapper = ["unshare", "-m", "sh", "-c", READ_ONLY, "sh", str(home / "volume")]
+
+    def start():
+        """Applies the statements of the last run again, which takes as long as it did then."""
+        node.launch()
+        eventually(node.is_ready, within=120)
+
     for _ in range(2):  # it was the next start that failed, too
-        node.start()
+        start()
         node.client.must(
             "DROP TABLE IF EXISTS t", "CREATE TABLE t(id INTEGER PRIMARY KEY, v, w)",
             "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 200000) "
             "INSERT INTO t SELECT i, i * 7919 % 200003, hex(zeroblob(60)) FROM n",
             "CREATE INDEX tw ON t(w, v)", "UPDATE t SET w = id", "VACUUM")
         node.kill()
-    node.start()
+    start()
     assert node.client.rows("SELECT count(*) FROM t WHERE w = id") == [[200000]]
     eventually(lambda: node.client.send("GET", "/readyz").status == 200)
