@@ -176,10 +176,11 @@ def test_requests_that_do_not_fit_on_the_disk_are_kept_or_get_503(start_queue, s
         if reply.status == 200:
             keys.append(f"key{len(keys)}")
             client.queue([], "wait")
-        return reply.status == 503 and "disk is full" in reply.text
+        # Three dead letters exceed the limit. Before that, a refusal may overtake the acknowledgement.
+        return len(keys) >= 3 and reply.status == 503 and "disk is full" in reply.text
 
     eventually(is_refused)
-    assert len(dead_letters(client)) == len(keys) > 2
+    assert len(dead_letters(client)) == len(keys)
     queue_and_settle(client, ["UPDATE sizes SET bytes = 1"])
     assert "error" not in client.keyed(keys[0], body).text
     assert client.send("POST", ALL).json == {"stored": len(keys), "failed": 0, "skipped": 0}
