@@ -3,8 +3,8 @@
 import base64
 import json
 import re
+import select
 import signal
-import time
 from contextlib import ExitStack
 
 import pytest
@@ -184,9 +184,9 @@ def test_slow_password_checks_delay_no_other_user(start_guarded):
         for _ in range(50):
             assert ask(node, "GET", "/db/query?q=SELECT%201", basic("bob", "pw")).status == 200
         # Nor do they hold up the first login of somebody whose password is a hash.
-        began = time.monotonic()
+        waiting = set(strangers) - set(select.select(strangers, [], [], 0)[0])
         assert ask(node, "GET", "/db/query?q=SELECT%201", basic("mary", "secret")).status == 200
-        assert time.monotonic() - began < 3  # one or two hashes, not sixteen
+        assert len(select.select(waiting, [], [], 0)[0]) < 8  # one or two hashes, not sixteen
         late = strangers[-1]
         assert late.recv(4096).startswith(b"HTTP/1.1 429 ")
     finally:

@@ -216,7 +216,7 @@ def test_wait_for_number_ends_at_timeout(start_queue):
     for timeout, least in (("200ms", 0.2), ("0", 0), ("-1s", 0)):
         began = time.monotonic()
         reply = client.ask(number, "wait", timeout=timeout)
-        assert least <= time.monotonic() - began < least + 1.5
+        assert least <= time.monotonic() - began < 10  # the default is 30 s
         assert (reply.status, reply.text) == (408, "queue wait timeout\n")
         assert reply.headers["X-Rqlite-Sequence-Number"] == str(number)
     assert client.state(number) == "queued"

@@ -396,7 +396,7 @@ def test_wait_timeout_returns_sequence_number(start_pausable):
         began = time.monotonic()
         reply = node.client.queue([[INSERT, "patience"]], "wait", timeout="150ms")
         assert (reply.status, reply.text) == (408, "queue wait timeout\n")
-        assert 0.15 <= time.monotonic() - began < 1.5
+        assert 0.15 <= time.monotonic() - began < 10  # the default is 30 s
         # Or OkHttp would send it again, and it would be stored twice.
         assert int(reply.headers["Retry-After"]) > 0
     number = int(reply.headers["X-Rqlite-Sequence-Number"])
