@@ -104,7 +104,7 @@ class Applier {
   // Whether begin_install() was called for a snapshot that is not installed yet.
   [[nodiscard]] bool is_asked_to_install() EXCLUDES(mutex_);
   Status install() REQUIRES(machine_mutex_) EXCLUDES(mutex_);
-  // Null refuses them.
+  // An error refuses them.
   void run_jobs(const Result<Machine*>& machine) REQUIRES(machine_mutex_) EXCLUDES(mutex_);
   // The error for a job that cannot run.
   [[nodiscard]] Status refusal() EXCLUDES(mutex_);
