@@ -174,24 +174,24 @@ def test_slow_password_checks_delay_no_other_user(start_guarded):
     node = start_guarded(user("bob", "query"), user("slow", "query", password=SLOW_BCRYPT),
                          user("mary", "query", password=BCRYPT_OF_SECRET))
     head = b"GET /db/query?q=SELECT%%201 HTTP/1.1\r\nHost: a\r\nAuthorization: %s\r\n\r\n"
-    strangers = []
+    peers = []
     try:
         for n in range(120):
-            stranger = node.connect()
-            strangers.append(stranger)
-            stranger.sendall(head % basic("eve", str(n))["Authorization"].encode())
+            peer = node.connect()
+            peers.append(peer)
+            peer.sendall(head % basic("eve", str(n))["Authorization"].encode())
         # Far less than it takes to hash them all, and none of them was let in meanwhile.
         for _ in range(50):
             assert ask(node, "GET", "/db/query?q=SELECT%201", basic("bob", "pw")).status == 200
         # Nor do they hold up the first login of somebody whose password is a hash.
-        waiting = set(strangers) - set(select.select(strangers, [], [], 0)[0])
+        waiting = set(peers) - set(select.select(peers, [], [], 0)[0])
         assert ask(node, "GET", "/db/query?q=SELECT%201", basic("mary", "secret")).status == 200
         assert len(select.select(waiting, [], [], 0)[0]) < 8  # one or two hashes, not sixteen
-        late = strangers[-1]
+        late = peers[-1]
         assert late.recv(4096).startswith(b"HTTP/1.1 429 ")
     finally:
-        for stranger in strangers:
-            stranger.close()
+        for peer in peers:
+            peer.close()
     assert node.stop() == 0
 
 

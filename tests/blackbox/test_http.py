@@ -400,27 +400,27 @@ def test_incomplete_requests_delay_nobody_and_use_little_memory(node):
     client = node.client
     client.must("CREATE TABLE t(n)")
     before = node.resident_bytes()
-    strangers = []
+    peers = []
     try:
         for n in range(500):
-            stranger = node.connect()
-            strangers.append(stranger)
+            peer = node.connect()
+            peers.append(peer)
             if n % 2 == 0:
-                stranger.sendall(b"POST /db/execute HTTP/1.1\r\nHost: a\r\nContent-Len")
+                peer.sendall(b"POST /db/execute HTTP/1.1\r\nHost: a\r\nContent-Len")
             else:
-                stranger.sendall(b"POST /db/execute HTTP/1.1\r\nHost: a\r\n"
-                                 b"Content-Length: 200000000\r\n\r\n[\"" + b"x" * 10000)
+                peer.sendall(b"POST /db/execute HTTP/1.1\r\nHost: a\r\n"
+                             b"Content-Length: 200000000\r\n\r\n[\"" + b"x" * 10000)
         for n in range(20):
             client.must(["INSERT INTO t VALUES(?)", n])
         # The node has not given up on any of them, so the writes did not wait for that.
         ended = select.poll()
-        for stranger in strangers:
-            ended.register(stranger, select.POLLIN)
+        for peer in peers:
+            ended.register(peer, select.POLLIN)
         assert ended.poll(0) == []
         assert node.resident_bytes() - before < 100 * MEBI
     finally:
-        for stranger in strangers:
-            stranger.close()
+        for peer in peers:
+            peer.close()
     assert client.value("SELECT count(*) FROM t") == 20
 
 
