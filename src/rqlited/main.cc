@@ -2,6 +2,7 @@
 #include <malloc.h>
 #include <signal.h>
 
+#include <chrono>
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
@@ -12,12 +13,14 @@
 #include <thread>
 #include <vector>
 
+#include "common/base/clock.h"
 #include "common/base/file_system.h"
 #include "common/base/log.h"
 #include "rqlited/announcements.h"
 #include "rqlited/node.h"
 #include "rqlited/options.h"
 #include "rqlited/process_status.h"
+#include "rqlited/readiness_wait.h"
 #include "rqlited/settings.h"
 #include "rqlited/token_command.h"
 #include "rqlited/version.h"
@@ -66,17 +69,28 @@ sigset_t block_hangup_too(sigset_t signals, const Options& options) {
   return signals;
 }
 
-// Checks the credentials file every second, and at once on SIGHUP. Returns false if the node has to
-// start again, to join its old cluster.
+// Tells the service manager when the node is ready. Checks the credentials file every second, and
+// at once on SIGHUP. Returns false if the node has to start again, to join its old cluster.
 bool serve_until_stop(Node& node, const sigset_t& signals,
                       const std::function<bool()>& stop_is_wanted) {
   constexpr timespec kBetweenLooks{1, 0};
+  constexpr timespec kWhileStarting{0, 10'000'000};
+  const Clock& clock = system_clock();
+  std::optional<ReadinessWait> starting(clock.now());
+  TimePoint looked_at = clock.now();
   while (true) {
-    const int number = sigtimedwait(&signals, nullptr, &kBetweenLooks);
+    if (starting && starting->is_over(node.readiness(), clock.now())) {
+      notify_service_manager("READY=1");
+      starting.reset();
+    }
+    const int number = sigtimedwait(&signals, nullptr, starting ? &kWhileStarting : &kBetweenLooks);
     if (number == SIGINT || number == SIGTERM) {
       say_received(number);
       return true;
     }
+    const bool is_early = clock.now() - looked_at < std::chrono::seconds(kBetweenLooks.tv_sec);
+    if (is_early && number != SIGHUP) continue;
+    looked_at = clock.now();
     node.look_at_users_file(number == SIGHUP);
     if (node.has_old_cluster(stop_is_wanted)) return false;
   }
@@ -162,7 +176,6 @@ int run(const std::vector<std::string>& arguments) {
       log("rqlited", "{}", status.text());
       return 1;
     }
-    notify_service_manager("READY=1");
     if (serve_until_stop(*node, all_signals, stop_is_wanted)) break;
     node->stop(false);
     node.emplace(line.options);

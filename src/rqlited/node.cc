@@ -540,6 +540,10 @@ void Node::open_queue(queue::SequenceNumbers numbers, std::unique_ptr<queue::Spo
   queue_->start();
 }
 
+ReadinessWait::State Node::readiness() {
+  return {.is_ready = store_->leader() && store_->is_ready(), .applied = store_->applied_index()};
+}
+
 bool Node::has_old_cluster(const std::function<bool()>& stop_is_wanted) {
   return second_cluster_.look(options_, *cluster_, *store_, *queue_, stop_is_wanted) ==
          SecondCluster::State::kBack;

@@ -27,6 +27,7 @@
 #include "rqlited/options.h"
 #include "rqlited/peers_file.h"
 #include "rqlited/profiles.h"
+#include "rqlited/readiness_wait.h"
 #include "rqlited/recorded_history.h"
 #include "rqlited/second_cluster.h"
 #include "rqlited/services.h"
@@ -55,6 +56,9 @@ class Node {
   // After start(): whether the cluster has removed this node. Then stop it and start a new Node,
   // which joins under a new Raft id.
   [[nodiscard]] bool was_removed() const { return was_removed_; }
+
+  // After a successful start(), which does not wait for an election or the replay of the log.
+  [[nodiscard]] ReadinessWait::State readiness();
 
   // Reloads the credentials file and the keys of tokens, if they have changed. Ignores an invalid
   // file. Also logs refused logins.

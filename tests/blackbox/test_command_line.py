@@ -1,10 +1,11 @@
 """rqlited as scripts, service managers and people at a terminal see it."""
 
 import re
+import select
 import signal
 import socket
 import time
-from contextlib import suppress
+from contextlib import contextmanager, suppress
 from pathlib import Path
 from xml.etree import ElementTree
 
@@ -12,6 +13,7 @@ import pytest
 
 from exposition import parse
 from node import HOST, eventually, run
+from pause import paused
 
 LINE = r"\[\w[\w-]*\] \d{4}/\d\d/\d\d \d\d:\d\d:\d\d .+"
 
@@ -286,20 +288,49 @@ def test_signal_during_startup_stops_node(make_node):
         assert node.stop() == 0
 
 
-@pytest.mark.parametrize("is_abstract", [False, True])
-def test_service_manager_is_notified_of_readiness_and_stop(make_node, home, is_abstract):
-    name = f"{home}/notify"
+@contextmanager
+def launched_as_service(node, is_abstract=False):
+    """Yields the socket on which the service manager receives notifications."""
+    name = f"{node.home.parent}/notify"
     with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as manager:
         manager.bind("\0" + name if is_abstract else name)
-        manager.settimeout(20)
-        node = make_node()
+        manager.settimeout(60)
         node.wrapper = ["env", f"NOTIFY_SOCKET={'@' if is_abstract else ''}{name}"]
         node.launch()
+        yield manager
+
+
+@pytest.mark.parametrize("is_abstract", [False, True])
+def test_service_manager_is_notified_of_readiness_and_stop(make_node, is_abstract):
+    node = make_node()
+    with launched_as_service(node, is_abstract) as manager:
         assert manager.recv(100) == b"READY=1"
         assert node.is_ready()
         node.signal(signal.SIGTERM)
         assert manager.recv(100) == b"STOPPING=1"
         assert node.wait() == 0
+
+
+def test_service_manager_waits_for_the_replay_of_the_log(start_pausable):
+    node = start_pausable()
+    with paused(node) as pause:
+        node.kill()
+        with launched_as_service(node) as manager:
+            node.await_log("node HTTP API available")
+            assert not node.is_ready()
+            assert not select.select([manager], [], [], 0.2)[0]
+            pause.close()
+            assert manager.recv(100) == b"READY=1"
+            assert node.is_ready()
+
+
+def test_service_manager_does_not_wait_forever_for_a_majority(trio):
+    """An operator who starts one member after the other would never get to the second."""
+    for node in trio:
+        node.kill()
+    with launched_as_service(trio[0]) as manager:
+        assert manager.recv(100) == b"READY=1"
+        assert not trio[0].is_ready()
 
 
 def test_a_stop_does_not_wait_for_idle_connections(node):
