@@ -1,7 +1,10 @@
 add_custom_target(unit_tests)
 
-# Their tests start no thread, so the thread sanitizer leaves them out. tests/house checks that.
-set(RQLITE_TESTS_WITHOUT_THREADS age command csv hrana http json monitoring output results scrub shell snapshot sql)
+# Few tests of these modules start a thread, so the thread sanitizer gets only the test files that match
+# RQLITE_STARTS_THREADS. tests/house checks that their fixtures start none.
+set(RQLITE_TESTS_WITH_FEW_THREADS age command csv dedup execution hrana http json monitoring output raft results
+  scrub shell simulation snapshot sql sqlite)
+set(RQLITE_STARTS_THREADS "std::(j?thread|async)|Thread|Worker|ReaderPool|WriteQueue|Server::listen|Store::open")
 
 # Each read or write runs through these modules. GCC stops inlining in a file once that has grown by 40 %, and
 # then calls even the smallest functions of std::string. Without that limit, compiling takes 15 % longer.
@@ -14,6 +17,17 @@ if(MOLD)
   set(RQLITE_TEST_LINK_OPTIONS -fuse-ld=mold)
 endif()
 
+# Removes the test files that start no thread from the list in a variable.
+function(keep_tests_with_threads variable)
+  foreach(file IN LISTS ${variable})
+    file(STRINGS ${file} starts REGEX "${RQLITE_STARTS_THREADS}")
+    if(file MATCHES "_test\\.cc$" AND NOT starts)
+      list(REMOVE_ITEM ${variable} ${file})
+    endif()
+  endforeach()
+  set(${variable} ${${variable}} PARENT_SCOPE)
+endfunction()
+
 # rqlite_test(<name> [<library>...])
 #
 # Makes of tests/unit/<name>/*.cc the program <name>_test, which `ctest` runs and the target unit_tests builds.
@@ -21,6 +35,9 @@ function(rqlite_test name)
   file(GLOB tests CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/tests/unit/${name}/*.cc)
   if(NOT RQLITE_TESTS OR NOT tests)
     return()
+  endif()
+  if(RQLITE_SANITIZE STREQUAL "thread" AND name IN_LIST RQLITE_TESTS_WITH_FEW_THREADS)
+    keep_tests_with_threads(tests)
   endif()
   add_executable(${name}_test ${tests} ${CMAKE_SOURCE_DIR}/tests/unit/fakes/time_limit.cc)
   # To optimise tests takes longer than to run them once as they are.
@@ -30,7 +47,7 @@ function(rqlite_test name)
   target_link_options(${name}_test PRIVATE ${RQLITE_TEST_LINK_OPTIONS})
   target_include_directories(${name}_test PRIVATE ${CMAKE_SOURCE_DIR}/tests/unit)
   target_link_libraries(${name}_test PRIVATE ${ARGN} fakes GTest::gtest GTest::gmock GTest::gtest_main)
-  if(RQLITE_SANITIZE STREQUAL "thread" AND name IN_LIST RQLITE_TESTS_WITHOUT_THREADS)
+  if(NOT tests MATCHES "_test\\.cc")
     return()
   endif()
   add_test(NAME ${name}_test COMMAND ${name}_test)
