@@ -28,6 +28,10 @@ return all.find((each) => words(each) === arguments[0])
 """
 
 
+class StaleElement(AssertionError):
+    """The page has replaced the element since it was found, so the browser did nothing."""
+
+
 class Browser:
     """What the protocol has for all browsers. `home` is an empty directory, in which downloads arrive, too.
 
@@ -71,7 +75,9 @@ class Browser:
             with urllib.request.urlopen(request, timeout=60) as answer:
                 return json.load(answer)["value"]
         except urllib.error.HTTPError as error:
-            raise AssertionError(json.load(error)["value"]["message"]) from None
+            failure = json.load(error)["value"]
+            kind = StaleElement if failure["error"] == "stale element reference" else AssertionError
+            raise kind(failure["message"]) from None
 
     # As a user.
 
@@ -83,8 +89,17 @@ class Browser:
 
     def click(self, text):
         """Clicks what has this text as soon as it is there."""
-        found = eventually(lambda: self.run(CLICKABLE, text), every=0.02)
-        self._call("POST", f"/element/{found[ELEMENT]}/click")
+        def has_clicked():
+            found = self.run(CLICKABLE, text)
+            if found is None:
+                return False
+            try:
+                self._call("POST", f"/element/{found[ELEMENT]}/click")
+            except StaleElement:
+                return False
+            return True
+
+        eventually(has_clicked, every=0.02)
 
     def type(self, selector, text):
         """Appends the text to a field, or chooses a file for one."""
