@@ -176,8 +176,9 @@ def test_requests_that_do_not_fit_on_the_disk_are_kept_or_get_503(start_queue, s
         if reply.status == 200:
             keys.append(f"key{len(keys)}")
             client.queue([], "wait")
-        # Three dead letters exceed the limit. Before that, a refusal may overtake the acknowledgement.
-        return len(keys) >= 3 and reply.status == 503 and "disk is full" in reply.text
+        # Two dead letters and their file's header exceed the limit, once the node has written them.
+        # Before that, a refusal may overtake the acknowledgement.
+        return len(keys) >= 2 and reply.status == 503 and "disk is full" in reply.text
 
     eventually(is_refused)
     assert len(dead_letters(client)) == len(keys)
