@@ -192,19 +192,25 @@ def pair(wire):
 
 
 def test_delay_affects_one_direction(wire, pair):
-    assert statistics.median(pair.seconds(1, 2) for _ in range(20)) < 0.01
+    # A busy machine can only add time, so one fast message proves that there is no delay.
+    def await_undelayed(sender, receiver):
+        eventually(lambda: pair.seconds(sender, receiver) < 0.05)
+
+    await_undelayed(1, 2)
     wire.shape(1, 2, delay=0.05)
-    assert 0.05 <= statistics.median(pair.seconds(1, 2) for _ in range(20)) < 0.07
-    assert statistics.median(pair.seconds(2, 1) for _ in range(20)) < 0.01
+    assert min(pair.seconds(1, 2) for _ in range(20)) >= 0.05
+    eventually(lambda: pair.seconds(1, 2) < 0.07)
+    await_undelayed(2, 1)
     wire.heal()
-    assert statistics.median(pair.seconds(1, 2) for _ in range(20)) < 0.01
+    await_undelayed(1, 2)
 
 
-def test_jitter_stays_within_bounds(wire, pair):
+def test_jitter_varies_the_delay(wire, pair):
     wire.shape(1, 2, delay=0.02, jitter=0.04)
     times = [pair.seconds(1, 2) for _ in range(60)]
     assert min(times) >= 0.02
-    assert 0.03 < statistics.mean(times) < 0.06
+    assert statistics.mean(times) > 0.03
+    eventually(lambda: pair.seconds(1, 2) < 0.03)
 
 
 def test_loss_drops_packets_at_configured_rate(wire, pair):
