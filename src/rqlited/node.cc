@@ -541,7 +541,11 @@ void Node::open_queue(queue::SequenceNumbers numbers, std::unique_ptr<queue::Spo
 }
 
 ReadinessWait::State Node::readiness() {
-  return {.is_ready = store_->leader() && store_->is_ready(), .applied = store_->applied_index()};
+  const replica::Store::Report report = store_->report();
+  return {.is_ready = store_->leader() && store_->is_ready(),
+          .commit = report.raft.commit,
+          .applied = report.applied,
+          .is_applying = store_->applying() && !report.stalled && !store_->stuck_request()};
 }
 
 bool Node::has_old_cluster(const std::function<bool()>& stop_is_wanted) {

@@ -14,6 +14,7 @@ import pytest
 from exposition import parse
 from node import HOST, eventually, run
 from pause import paused
+from queues import LOG
 
 LINE = r"\[\w[\w-]*\] \d{4}/\d\d/\d\d \d\d:\d\d:\d\d .+"
 
@@ -322,6 +323,24 @@ def test_service_manager_waits_for_the_replay_of_the_log(start_pausable):
             pause.close()
             assert manager.recv(100) == b"READY=1"
             assert node.is_ready()
+
+
+def test_service_manager_waits_for_the_replay_of_a_follower(make_member, pause_library):
+    first = make_member("-extensions-path", str(pause_library))
+    follower = make_member("-extensions-path", str(pause_library), "-raft-non-voter", first=first)
+    first.start()
+    follower.start()
+    first.client.must(LOG)
+    with paused(first) as pause:
+        eventually(lambda: follower.client.status("store.raft.fsm_pending") > 0)
+        follower.kill()
+        with launched_as_service(follower) as manager:
+            follower.await_log("node HTTP API available")
+            assert not select.select([manager], [], [], 1)[0]
+            pause.close()
+            assert manager.recv(100) == b"READY=1"
+            reply = follower.client.query(["SELECT count(*) FROM log"], level="none")
+            assert reply.results[0]["values"] == [[1]]
 
 
 def test_service_manager_does_not_wait_forever_for_a_majority(trio):
