@@ -1,12 +1,12 @@
 #include "api/http/history_job.h"
 
 #include <chrono>
-#include <optional>
 #include <utility>
 
 #include "api/http/proxy_to_leader.h"
 #include "api/http/request_options.h"
 #include "api/http/shared_request.h"
+#include "cluster/forwarding/forwarder.h"
 #include "cluster/port/cluster.h"
 #include "services/requests/requests.h"
 #include "storage/command/level.h"
@@ -38,19 +38,17 @@ void await_history_leader(TimePoint deadline, LocalNode& node, net::Request& req
 
 void answer_from_history_by(TimePoint deadline, LocalNode& node, net::Request& request,
                             const std::shared_ptr<net::Reply>& reply, HistoryHere here) {
-  replica::ClusterMember& member = node.member();
-  const std::optional<replica::Leader> leader = member.leader();
-  const bool is_local =
-      request.parameters.has("noleader") || (member.leads_on() && member.is_ready());
-  if (!is_local && (!leader || leader->is_self)) {
-    return await_history_leader(deadline, node, request, reply, here);
-  }
+  using Place = forwarding::Forwarder::Place;
+  const Place place = request.parameters.has("noleader")
+                          ? Place::kHere
+                          : node.cluster()->forwarder().place_of_ready_leader();
+  if (place == Place::kNotYet) return await_history_leader(deadline, node, request, reply, here);
   // Below that level, the leader may run a release that ignores `at` and returns the present.
-  if (const Status level = requests::has_level(member, command::kFourthLevel); !level.ok()) {
+  if (const Status level = requests::has_level(node.member(), command::kFourthLevel); !level.ok()) {
     return reply->send(
         net::Response::text(level.code() == Code::kNoLeader ? 503 : 501, level.text()));
   }
-  if (is_local) return here(node, request, reply);
+  if (place == Place::kHere) return here(node, request, reply);
   if (request.is_forwarded) return reply->send(retry_later("the leader has changed"));
   const bool may_write = request.method != "GET" && !request.path.starts_with("/db/query");
   proxy_to_leader({.node = node,

@@ -12,6 +12,11 @@ bool Forwarder::forwards(Repeat repeat) const {
   return leader && !leader->is_self;
 }
 
+Forwarder::Place Forwarder::place_of_ready_leader() const {
+  if (self_.leads_on() && self_.is_ready()) return Place::kHere;
+  return forwards(Repeat::kOnce) ? Place::kLeader : Place::kNotYet;
+}
+
 bool Forwarder::reads_on_follower(execution::Level level, Nanos timeout) const {
   // If this node does not catch up, half of the time is left for forwarding.
   return level == execution::Level::kLinearizable && timeout >= 2 * FollowerReads::kWaitMax &&

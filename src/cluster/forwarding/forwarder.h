@@ -48,6 +48,10 @@ class Forwarder {
   // Whether a request goes to the LeaderProxy. If not, this node executes it: it leads, or it can
   // only report that there is no leader.
   [[nodiscard]] bool forwards(Repeat repeat) const;
+  // Where a request runs that needs a leader which has applied all acknowledged writes. kNotYet:
+  // ask again after await_next_leader().
+  enum class Place { kHere, kLeader, kNotYet };
+  [[nodiscard]] Place place_of_ready_leader() const;
   // Whether a read that needs the leader should try catch_up() first, and run here if that
   // succeeds.
   [[nodiscard]] bool reads_on_follower(execution::Level level, Nanos timeout) const;
