@@ -25,7 +25,14 @@ security:
 tags:
   - {name: SQL, description: Writes and reads.}
   - {name: Transactions, description: Transactions over several requests.}
-  - {name: libSQL, description: "Hrana over HTTP, the protocol of libSQL clients."}
+  - name: libSQL
+    description: |
+      Hrana over HTTP, the protocol of libSQL clients. These paths, and `/`, may follow segments with
+      settings, as in `/no-fk/level-none/v2/pipeline`:
+
+      - `/no-fk`: each request begins with foreign keys off.
+      - `/level-none`, `/level-weak`, `/level-linearizable`, `/level-strong`, `/level-auto`: the read level.
+      - `/fk-off`: the node sends a client there after `PRAGMA foreign_keys=OFF`.
   - {name: Backups, description: "Backups, loads and snapshots."}
   - {name: History, description: Recorded writes and past states.}
   - {name: Cluster, description: Members and leadership.}
