@@ -288,7 +288,7 @@ Status Clustering::join_through(const std::string& address) {
 Status Clustering::found_alone() {
   if (deps_.cluster.founder().is_bound()) {
     return {Code::kInvalid,
-            "this node has promised to found a cluster with others: empty its data directory"};
+            "this node has promised to bootstrap a cluster with others: empty its data directory"};
   }
   log("rqlited", "bootstrapping single new node");
   const Options& options = deps_.options;
@@ -299,7 +299,7 @@ Status Clustering::found_alone() {
   const TimePoint deadline = later(deps_.clock.now(), kFoundedAfter);
   while (deps_.store.waits()) {
     if (deps_.clock.now() >= deadline) {
-      return {Code::kFailed, "the cluster could not be founded: see the log"};
+      return {Code::kFailed, "the cluster could not be bootstrapped: see the log"};
     }
     if (!pause_.sleep(kWatchEvery)) return {Code::kUnavailable, "discovery canceled"};
   }

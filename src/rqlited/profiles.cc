@@ -77,7 +77,7 @@ std::string cpu_table(std::vector<ThreadTime> threads, Nanos process, Nanos elap
     return a.ran != b.ran ? a.ran > b.ran : a.id < b.id;
   });
   std::string text = fmt::format(
-      "Processor time by thread, in the {:.1f} s that the process ran.\n\n"
+      "CPU time by thread, in the {:.1f} s that the process ran.\n\n"
       "{:<16}{:>8}{:>12}{:>12}{:>9}\n",
       seconds(elapsed), "thread", "id", "ran s", "waited s", "share");
   Nanos ended = process;

@@ -93,12 +93,13 @@ Status check_claims(const Options& options, port::Cluster& cluster, const Clock&
       claim_until(later(clock.now(), kCallTime + heartbeat_timeout(options) / 10), cluster, clock,
                   stop_is_wanted);
   if (member.empty()) return {};
-  return {Code::kInvalid,
-          fmt::format("this node has no data, but the node at {0} counts it as a member of its "
-                      "cluster, so no other cluster is founded here. To bring this node back, "
-                      "start it with -join {0}. To found another cluster at {1}, first remove the "
-                      "member with this address from the old one",
-                      member, options.raft_adv_addr)};
+  return {
+      Code::kInvalid,
+      fmt::format("this node has no data, but the node at {0} counts it as a member of its "
+                  "cluster, so no other cluster is bootstrapped here. To bring this node back, "
+                  "start it with -join {0}. To bootstrap another cluster at {1}, first remove the "
+                  "member with this address from the old one",
+                  member, options.raft_adv_addr)};
 }
 
 std::string wait_for_claim(const Options& options, port::Cluster& cluster, const Clock& clock,

@@ -219,7 +219,7 @@ def test_damage_before_intact_log_records_is_fatal(killed, back):
         code, log = killed.fail_to_start()
         assert code == 1
         message = re.search(r"failed to open store: (.*)", log)[1]
-        assert path.name in message and "damaged" in message
+        assert path.name in message and "corrupt" in message
         assert "A member of a cluster joins again with an empty one" in message
         assert "A node that is alone begins with an empty one and loads a backup" in message
     assert path.read_bytes() == before
@@ -307,7 +307,7 @@ def test_damaged_snapshot_record_is_reported(start_node, offset):
     path, at = damage_newest_record(node, offset)
     code, log = node.fail_to_start()
     assert code == 1
-    assert f"failed to open store: {path} is damaged at byte {at}: " in log
+    assert f"failed to open store: {path} is corrupt at byte {at}: " in log
 
 
 def test_damaged_snapshot_record_is_rebuilt_from_wal(start_node):

@@ -167,7 +167,7 @@ def test_scrub_of_single_node_finds_damage(node):
     change_behind_its_back(node, change_byte("rfind"))
     found = scrub(node)
     assert list(found["damaged"]) == ["t"]
-    node.await_log("SQLite finds table t damaged")
+    node.await_log("SQLite finds table t corrupt")
     assert node.client.value("SELECT count(*) FROM other") == 1  # it goes on
 
 

@@ -128,7 +128,7 @@ Status check_rejected(BytesView body) {
     if (rejected == 0) return {};
     return {Code::kUnavailable, "it rejected " + std::to_string(rejected) + " metrics: " + why};
   } catch (const protozero::exception&) {
-    return {Code::kUnavailable, "its response is damaged"};
+    return {Code::kUnavailable, "its response is corrupt"};
   }
 }
 

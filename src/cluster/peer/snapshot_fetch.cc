@@ -139,7 +139,7 @@ Status SnapshotFetch::fetch_files(const Transfer& transfer, snapshot::ReceivedSn
       *outcomes, offer.record.state.journal,
       [&](dedup::OutcomeRecord each) { received.kept.push_back(std::move(each)); });
   if (!whole && offer.record.state.journal.sequence != 0) {
-    return {Code::kInvalid, "what is kept of requests is damaged"};
+    return {Code::kInvalid, "the deduplication state is corrupt"};
   }
 
   const std::string main = to_.new_aside(received.file.emplace());
@@ -234,7 +234,7 @@ Result<Bytes> SnapshotFetch::fetch_part(const Transfer& transfer, SnapshotFile f
                                          : std::optional<Bytes>(std::move(answer->body));
       if (part) part = decode_part(std::move(*part));
       if (part) return std::move(*part);
-      if (++damaged == kDamagedMax) return Status(Code::kInvalid, "a part came damaged");
+      if (++damaged == kDamagedMax) return Status(Code::kInvalid, "a part arrived corrupt");
     } else if (clock_.now() >= deadline) {
       return answer.error();
     }

@@ -20,7 +20,7 @@ constexpr auto kRepeatRefusalAfter = 10min;
 
 Status gone() { return {Code::kUnavailable, "this snapshot is not held any more"}; }
 
-Status damaged() { return {Code::kUnavailable, "the database of the leader is damaged"}; }
+Status damaged() { return {Code::kUnavailable, "the database of the leader is corrupt"}; }
 
 }  // namespace
 

@@ -67,7 +67,7 @@ Result<SlotFile> SlotFile::open(FileSystem& files, const std::string& path, Byte
     if (!slot && bytes.find_first_not_of('\0') != BytesView::npos) slots.damaged_at_ = at;
     if (slot && (!newest || slot->sequence > newest->sequence)) newest = std::move(slot);
   }
-  if (!newest) return Status(Code::kFailed, path + " is damaged: neither of its copies is intact");
+  if (!newest) return Status(Code::kFailed, path + " is corrupt: neither of its copies is intact");
   slots.sequence_ = newest->sequence;
   slots.value_ = std::move(newest->value);
   Result<std::unique_ptr<File>> file = files.open(path, FileSystem::Open::kExisting);

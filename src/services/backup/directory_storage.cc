@@ -208,7 +208,7 @@ Status DirectoryStorage::check_space(std::uint64_t bytes) {
   if (!free.ok()) return free.error();
   if (*free >= bytes + deps_.free_bytes_min) return {};
   return {Code::kDiskFull,
-          fmt::format("there is no room for {} in {}", format_bytes(bytes), config_.dir)};
+          fmt::format("there is no free space for {} in {}", format_bytes(bytes), config_.dir)};
 }
 
 Status DirectoryStorage::copy(File& content, const std::string& to) {

@@ -24,7 +24,7 @@ constexpr std::size_t kWholeBytesMax = 64 << 20;
 
 Status damaged(const std::string& path) {
   return {Code::kFailed, path +
-                             " is damaged. To go on without the changes that receivers do not have "
+                             " is corrupt. To go on without the changes that receivers do not have "
                              "yet, delete its folder"};
 }
 

@@ -247,7 +247,7 @@ Status Scrubber::conclude() {
                     fmt::join(report_.disputed, ", ")));
   }
   for (const auto& [table, finding] : report_.findings) {
-    say(fmt::format("SQLite finds table {} damaged: {}", table, finding));
+    say(fmt::format("SQLite finds table {} corrupt: {}", table, finding));
   }
   if (said.empty()) return {};
   return {Code::kFailed, fmt::format("{}", fmt::join(said, "; "))};

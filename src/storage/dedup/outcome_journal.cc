@@ -225,7 +225,7 @@ Status OutcomeJournal::read(const Extent& extent, const Sink& sink) {
   const std::string name = path(extent.sequence);
   const Status damaged(
       Code::kFailed,
-      fmt::format("{} is damaged or missing. What this node acknowledged may be applied twice "
+      fmt::format("{} is corrupt or missing. What this node acknowledged may be applied twice "
                   "without it, so it does not start. {}",
                   name, raft::kDataIsOfNoUse));
   Result<std::unique_ptr<File>> file = files_.open(name, FileSystem::Open::kExisting);

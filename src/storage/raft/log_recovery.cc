@@ -114,7 +114,7 @@ Result<bool> LogRecovery::replay(Segment& segment) {
     case ScanEnd::Why::kDamaged:
       break;
   }
-  return log_damaged(fmt::format("{} is damaged at offset {}, in front of intact records",
+  return log_damaged(fmt::format("{} is corrupt at offset {}, in front of intact records",
                                  segment.path, end.offset));
 }
 

@@ -245,7 +245,7 @@ Result<Record> read_record(const Segment& segment, std::uint64_t offset, Bytes& 
   if (!got.ok()) return got.error();
   const std::optional<Record> record = decode_record(buffer, segment.salt);
   if (record) return *record;
-  return Status(Code::kFailed, fmt::format("{} is damaged at offset {}", segment.path, offset));
+  return Status(Code::kFailed, fmt::format("{} is corrupt at offset {}", segment.path, offset));
 }
 
 Result<Segment> open_segment(FileSystem& files, const std::string& path) {
@@ -267,7 +267,7 @@ Result<Segment> open_segment(FileSystem& files, const std::string& path) {
                       load_number<std::uint64_t>(&header[32]) == XXH3_64bits(header.data(), 32) &&
                       *size <= segment.bytes &&
                       segment_path(parent_directory(path), segment.sequence) == path;
-  if (!intact) return Status(Code::kFailed, "the header of " + path + " is damaged");
+  if (!intact) return Status(Code::kFailed, "the header of " + path + " is corrupt");
   return segment;
 }
 

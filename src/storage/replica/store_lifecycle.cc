@@ -203,7 +203,7 @@ Result<snapshot::SnapshotRecord> Store::recover() {
 Status Store::blame_snapshot_slot(const Status& why) const {
   const std::optional<std::uint64_t> at = snapshot_slot_->damaged_at();
   if (why.code() != Code::kFailed || !at) return why;
-  return why.with_context(fmt::format("{} is damaged at byte {}", paths_.snapshot(), *at));
+  return why.with_context(fmt::format("{} is corrupt at byte {}", paths_.snapshot(), *at));
 }
 
 Status Store::clear_scratch() {

@@ -15,7 +15,7 @@ namespace {
 
 Status damaged(const std::string& what) {
   return {Code::kFailed,
-          fmt::format("{}. The database is damaged or not this node's, so the node does not start. "
+          fmt::format("{}. The database is corrupt or not this node's, so the node does not start. "
                       "{}",
                       what, raft::kDataIsOfNoUse)};
 }

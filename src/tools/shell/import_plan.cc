@@ -86,7 +86,7 @@ void note_separator(const csv::Survey& survey, const ImportArguments& arguments,
                     (survey.separator == '\t' ? "tabs" : fmt::format("'{}'", survey.separator)));
   }
   if (survey.has_blanks_after_separators) {
-    notes.emplace_back("the blanks after the separators are left out");
+    notes.emplace_back("the whitespace after the separators is left out");
   }
 }
 

@@ -170,7 +170,7 @@ TEST_F(DirectoryStorageTest, BackupThatSomeoneHasCopiedHereIsNeverOverwritten) {
 
 TEST_F(DirectoryStorageTest, NeedsRoom) {
   files_.set_capacity(files_.used_bytes() + 15);
-  EXPECT_EQ(put("db", "0123456789").text(), "there is no room for 10 B in /srv/backups");
+  EXPECT_EQ(put("db", "0123456789").text(), "there is no free space for 10 B in /srv/backups");
 }
 
 TEST_F(DirectoryStorageTest, EndsWhenTheNodeStops) {

@@ -163,7 +163,7 @@ TEST_F(SlotFileTest, TwoDamagedCopiesAreAnError) {
     ASSERT_TRUE(file.ok());
     ASSERT_TRUE((*file)->write(0, Bytes(128 * 1024, '\x55')).ok());
   }
-  EXPECT_EQ(value(), "/data/slot is damaged: neither of its copies is intact");
+  EXPECT_EQ(value(), "/data/slot is corrupt: neither of its copies is intact");
 }
 
 }  // namespace

@@ -184,7 +184,7 @@ TEST_F(ChangeQueueTest, DamageIsNamed) {
   std::unique_ptr<File> file = *files_.open("/cdc/changes-1", FileSystem::Open::kExisting);
   ASSERT_TRUE(file->write(3000, "damage").ok());
   const Result<ChangeQueue::Reading> next = queue_->read({}, kEnd, SIZE_MAX, SIZE_MAX);
-  EXPECT_THAT(next.status().text(), HasSubstr("/cdc/changes-1 is damaged"));
+  EXPECT_THAT(next.status().text(), HasSubstr("/cdc/changes-1 is corrupt"));
 }
 
 // After a crash, the log brings back what was not synced: nothing is missing, and nothing else is

@@ -53,7 +53,7 @@ TEST(OtlpProtocolTest, ACollectorCanRejectAPart) {
   };
   EXPECT_EQ(accepted("\x0a\x06\x08\x03\x12\x02no"), "it rejected 3 metrics: no");
   EXPECT_EQ(accepted("\x0a\x04\x12\x02hm"), "") << "a remark about accepted metrics";
-  EXPECT_EQ(accepted("\x0a\x06\x08\x03"), "its response is damaged");
+  EXPECT_EQ(accepted("\x0a\x06\x08\x03"), "its response is corrupt");
 }
 
 }  // namespace

@@ -217,7 +217,7 @@ TEST_F(SnapshotFetchTest, JournalWithWrongChecksumIsRefused) {
   to_.begins_ = false;  // so that the fetch fails in any case, and the test does not wait in vain
   begin(sender_);
   EXPECT_EQ(failure_told(), "arrived=0&id=77");
-  EXPECT_EQ(sender_.reason(), "what is kept of requests is damaged");
+  EXPECT_EQ(sender_.reason(), "the deduplication state is corrupt");
   EXPECT_THAT(sender_.parts(), ElementsAre("file 1 from 0"));
 }
 

@@ -321,7 +321,7 @@ TEST_F(SnapshotSourceTest, FileRemovedByLaterSnapshotIsStillSent) {
 TEST_F(SnapshotSourceTest, DamagedDatabaseIsNotSent) {
   const std::uint64_t id = offer(kSecond)->id;
   content_.damaged_ = true;
-  EXPECT_EQ(part(id), "the database of the leader is damaged");
+  EXPECT_EQ(part(id), "the database of the leader is corrupt");
   EXPECT_FALSE(offer(kThird).ok());
 }
 

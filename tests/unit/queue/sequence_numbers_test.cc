@@ -128,7 +128,7 @@ TEST_F(SequenceNumbersTest, ADamagedFileIsAnError) {
   start_and_take(1);
   ASSERT_TRUE(files_.replace_file("/data/numbers", "junk").ok());
   EXPECT_EQ(open().status(), Status(Code::kFailed,
-                                    "/data/numbers is damaged: neither of its "
+                                    "/data/numbers is corrupt: neither of its "
                                     "copies is intact"));
 }
 

@@ -146,7 +146,7 @@ TEST_F(LogRecoveryTest, DamageInFrontOfWhatWasSyncedLaterIsRefused) {
     const Status status = open_with(name, flipped_at(intact, at));
     ASSERT_FALSE(status.ok()) << "flipped at " << at;
     expect_refusal(status);
-    EXPECT_NE(status.text().find("is damaged at offset"), std::string::npos) << status.text();
+    EXPECT_NE(status.text().find("is corrupt at offset"), std::string::npos) << status.text();
   }
 }
 

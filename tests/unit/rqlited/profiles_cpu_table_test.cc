@@ -9,7 +9,7 @@ using namespace std::chrono_literals;
 
 TEST(CpuTableTest, HasTheBusiestFirstAndThenTheEndedAndAll) {
   EXPECT_EQ(cpu_table({{"queue", 12, 250ms, 1ms}, {"raft", 11, 1500ms, 2s}}, 4s, 12345ms),
-            "Processor time by thread, in the 12.3 s that the process ran.\n"
+            "CPU time by thread, in the 12.3 s that the process ran.\n"
             "\n"
             "thread                id       ran s    waited s    share\n"
             "raft                  11       1.500       2.000    37.5%\n"

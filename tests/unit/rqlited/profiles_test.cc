@@ -28,7 +28,7 @@ TEST_F(ProfilesTest, AreMadeAtTheStartAndFilledAtTheEnd) {
   clock_.advance(std::chrono::seconds(90));
   profiles->write([] { return Bytes("figures 1\n"); });
   EXPECT_TRUE(files_.read_file("/p/cpu")->starts_with(
-      "Processor time by thread, in the 90.0 s that the process ran.\n"));
+      "CPU time by thread, in the 90.0 s that the process ran.\n"));
   EXPECT_TRUE(files_.read_file("/p/mem")->starts_with("<malloc version="));
   EXPECT_EQ(*files_.read_file("/p/trace"), "figures 1\n");
 }

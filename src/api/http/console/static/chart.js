@@ -47,7 +47,7 @@ export class Chart {
   #times = [];
   #lines = [];
   #pointed = null;  // the index of the point under the mouse
-  #emptyText = "No figures yet";
+  #emptyText = "No data yet";
   #width = 0;  // at the last drawing
 
   // `unit` says what the numbers count. `axisMin` is the least value at the top of the axis, which
@@ -75,7 +75,7 @@ export class Chart {
     this.#times = times;
     this.#lines = lines;
     this.#note.replaceChildren(note);
-    this.#draw(times.length ? empty : "No figures yet");
+    this.#draw(times.length ? empty : "No data yet");
   }
 
   // The time axis grows with what there is to show.
