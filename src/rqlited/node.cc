@@ -543,7 +543,7 @@ void Node::open_queue(queue::SequenceNumbers numbers, std::unique_ptr<queue::Spo
 ReadinessWait::State Node::readiness() {
   const replica::Store::Report report = store_->report();
   return {.is_ready = store_->leader() && store_->is_ready(),
-          .commit = report.raft.commit,
+          .last = report.raft.last,
           .applied = report.applied,
           .is_applying = store_->applying() && !report.stalled && !store_->stuck_request()};
 }

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 
 #include "common/base/clock.h"
@@ -16,7 +17,7 @@ class ReadinessWait {
 
   struct State {
     bool is_ready = false;  // a follower is, as soon as it knows a leader
-    raft::Index commit;
+    raft::Index last;       // of the log: after a crash, the commit index may lag behind
     raft::Index applied;
     bool is_applying = false;  // `applied` advances only after a whole batch of entries
   };
@@ -27,8 +28,9 @@ class ReadinessWait {
   [[nodiscard]] bool is_over(const State& state, TimePoint now) {
     if (state.is_applying || state.applied != applied_) progress_at_ = now;
     applied_ = state.applied;
-    // Later entries do not count, or a follower in a busy cluster might never catch up.
-    if (!was_ready_) replay_end_ = state.commit;
+    // Later entries do not count, or a follower in a busy cluster might never catch up. The leader
+    // may also truncate the log.
+    replay_end_ = was_ready_ ? std::min(replay_end_, state.last) : state.last;
     was_ready_ |= state.is_ready;
     if (state.is_ready && applied_ >= replay_end_) return true;
     return now - progress_at_ >= kWithoutProgressMax;

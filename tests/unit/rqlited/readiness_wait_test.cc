@@ -10,9 +10,9 @@ namespace {
 
 TimePoint at_second(std::uint64_t second) { return TimePoint(std::chrono::seconds(second)); }
 
-ReadinessWait::State store_state(bool is_ready, std::uint64_t commit, std::uint64_t applied,
+ReadinessWait::State store_state(bool is_ready, std::uint64_t last, std::uint64_t applied,
                                  bool is_applying = false) {
-  return {is_ready, raft::Index(commit), raft::Index(applied), is_applying};
+  return {is_ready, raft::Index(last), raft::Index(applied), is_applying};
 }
 
 TEST(ReadinessWaitTest, EndsAsSoonAsTheNodeIsReady) {
@@ -21,12 +21,18 @@ TEST(ReadinessWaitTest, EndsAsSoonAsTheNodeIsReady) {
   EXPECT_TRUE(wait.is_over(store_state(true, 3, 3), at_second(100)));
 }
 
-TEST(ReadinessWaitTest, FollowerReplaysWhatWasCommittedWhenItFoundTheLeader) {
+TEST(ReadinessWaitTest, FollowerReplaysWhatItHadWhenItFoundTheLeader) {
   ReadinessWait wait(at_second(0));
   EXPECT_FALSE(wait.is_over(store_state(false, 2, 1), at_second(0)));
   EXPECT_FALSE(wait.is_over(store_state(true, 5, 2), at_second(1)));
   EXPECT_FALSE(wait.is_over(store_state(true, 8, 4), at_second(2)));
   EXPECT_TRUE(wait.is_over(store_state(true, 9, 5), at_second(3)));
+}
+
+TEST(ReadinessWaitTest, TruncatedEntriesAreNotAwaited) {
+  ReadinessWait wait(at_second(0));
+  EXPECT_FALSE(wait.is_over(store_state(true, 9, 2), at_second(0)));
+  EXPECT_TRUE(wait.is_over(store_state(true, 4, 4), at_second(1)));
 }
 
 TEST(ReadinessWaitTest, EndsIfTheNodeNeverAppliesAnEntry) {
