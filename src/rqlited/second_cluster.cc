@@ -60,10 +60,9 @@ void SecondCluster::begin_to_end(const Options& options, port::Cluster& cluster,
   cluster.end_writes(fmt::format(
       "the node at {0} counts this node as a member of its cluster, so this node has lost its data "
       "and bootstrapped another cluster. It takes no more writes. To bring it back, save what is "
-      "needed "
-      "of its new data (/db/backup), and start it with an empty data directory and -join {0}. If "
-      "the clusters have nothing to do with each other, remove the member at {1} from the other "
-      "one, and restart this node",
+      "needed of its new data (/db/backup), and start it with an empty data directory and -join "
+      "{0}. If the clusters have nothing to do with each other, remove the member at {1} from the "
+      "other one, and restart this node",
       member_, options.raft_adv_addr));
   warn("cluster", "{}", cluster.takes_writes().text());
 }
