@@ -210,7 +210,7 @@ Result<Bytes> SnapshotFetch::fetch_outcomes(const Transfer& transfer) {
   while (outcomes.size() < transfer.offer.record.state.journal.bytes) {
     const Result<Bytes> part = fetch_part(transfer, SnapshotFile::kOutcomes, outcomes.size());
     if (!part.ok()) return part.error();
-    if (part->empty()) return Status(Code::kInvalid, "what is kept of requests is cut short");
+    if (part->empty()) return Status(Code::kInvalid, "the deduplication state is truncated");
     outcomes += *part;
   }
   return outcomes;
