@@ -3,6 +3,7 @@
 import itertools
 import os
 import random
+import re
 import signal
 import socket
 import subprocess
@@ -140,6 +141,14 @@ class Node:
         except (FileNotFoundError, ProcessLookupError):  # a thread has just ended
             return False
         return all(text.rpartition(")")[2].split()[0] in "TtZX" for text in texts)
+
+    def log_write_hangs(self):
+        """Whether the Raft thread, or an HTTP thread in an inline commit, waits for the disk."""
+        stats = Path(f"/proc/{self.process.pid}/task").glob("*/stat")
+        try:
+            return any(re.search(r"\((raft|http)[^)]*\) D ", stat.read_text()) for stat in stats)
+        except (FileNotFoundError, ProcessLookupError):  # a thread has just ended
+            return False
 
     def wait(self, within=30):
         code = self.process.wait(within)

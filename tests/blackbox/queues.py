@@ -101,13 +101,18 @@ class Stuck:
     def waiting_for_room(self):
         return self.client.queue_report()["waiting_for_room"]
 
-    def send(self, line, *flags):
-        """Sends an insert and waits for nothing but that it waits for room."""
-        before = self.waiting_for_room()
+    def send_only(self, line, *flags):
+        """Sends an insert, and returns its connection."""
         body = json.dumps([[INSERT, line]])
         connection = self.node.connect()
         connection.sendall(f"POST {target('/db/execute', ['queue', *flags])} HTTP/1.1\r\n"
                            f"Host: a\r\nContent-Length: {len(body)}\r\n\r\n{body}".encode())
+        return connection
+
+    def send(self, line, *flags):
+        """Sends an insert and waits for nothing but that it waits for room."""
+        before = self.waiting_for_room()
+        connection = self.send_only(line, *flags)
         eventually(lambda: self.waiting_for_room() == before + 1)
         return connection
 

@@ -1,9 +1,9 @@
 """A disk that does not answer for a while, as those of clouds do."""
 
 import concurrent.futures
-import time
 
 from members import INSERT, TABLE
+from node import eventually
 
 
 def test_writes_time_out_while_disk_hangs(make_member, home, hanging_disk):
@@ -14,7 +14,7 @@ def test_writes_time_out_while_disk_hangs(make_member, home, hanging_disk):
         hanging_disk.hang()
         try:
             first = pool.submit(node.new_client().execute, [[INSERT, "first"]])
-            time.sleep(0.3)  # until it is being written
+            eventually(node.log_write_hangs)
             assert (node.client.execute([[INSERT, "second"]]).json ==
                     {"results": [], "error": "timed out enqueuing operation"})
             for path in "/metrics", "/status":

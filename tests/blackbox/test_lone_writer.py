@@ -6,7 +6,6 @@ import http.client
 import itertools
 import pathlib
 import sqlite3
-import time
 
 import pytest
 
@@ -97,7 +96,7 @@ def lone_write_that_hangs(make_member, directory, hanging_disk):
         hanging_disk.hang()
         try:
             lone = pool.submit(node.client.must, [INSERT, last])
-            time.sleep(0.3)  # until it is being written
+            eventually(node.log_write_hangs)
             yield node.new_client(timeout=10), last
             assert not lone.done()
         finally:

@@ -6,6 +6,7 @@ import threading
 
 import pytest
 
+from client import target
 from node import eventually
 from tables import BAYS, INSERT_CREW, make_crew
 
@@ -405,11 +406,10 @@ def test_large_result_is_complete(client):
 
 def test_disconnect_during_query_releases_reader(node):
     endless = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n) SELECT max(i) FROM n"
-    impatient = node.new_client(timeout=0.05)
-    with pytest.raises(TimeoutError):
-        impatient.query([endless])
     readers = "store.sqlite3.conn_pool_stats.ro.in_use"
-    eventually(lambda: node.client.status(readers) == 1)
+    with node.connect() as connection:
+        connection.sendall(f"GET {target('/db/query', q=endless)} HTTP/1.1\r\nHost: a\r\n\r\n".encode())
+        eventually(lambda: node.client.status(readers) == 1)
     eventually(lambda: node.client.status(readers) == 0)
 
 

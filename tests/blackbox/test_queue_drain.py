@@ -1,9 +1,12 @@
 """A clean stop: what was accepted is stored, what comes now is refused, and it has an end."""
 
+import http.client
+import json
 import re
 import signal
 import socket
 import time
+from contextlib import closing
 
 import pytest
 
@@ -19,6 +22,10 @@ BOTH_SIGNALS = pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGINT]
 def request_bytes(body, path="/db/execute?queue"):
     return (f"POST {path} HTTP/1.1\r\nHost: a\r\nContent-Length: {len(body)}\r\n\r\n"
             f"{body}").encode()
+
+
+def await_stopping(node):
+    eventually(lambda: node.client.queue(["SELECT 1"]).status == 503)
 
 
 def read_refusal(connection):
@@ -102,14 +109,15 @@ def test_stop_answers_waiting_clients(start_pausable):
             lambda: node.new_client().queue([[INSERT, "a"]], "wait"))
         eventually(lambda: node.client.queue_report()["in_flight"] == 1)
         number = node.client.queue_report()["accepted"]
-        asking, answers = in_background(lambda: node.new_client().ask(number, "wait"))
-        time.sleep(0.1)  # that it asks cannot be seen from outside
+        asking = http.client.HTTPConnection(HOST, node.port, timeout=60)
+        asking.request("GET", f"/db/queue?wait&sequence_number={number}")
         node.signal(signal.SIGTERM)
+        await_stopping(node)
+    with closing(asking):
+        assert json.load(asking.getresponse()) == {"sequence_number": number, "state": "applied"}
     assert node.wait() == 0
     waiting.join()
-    asking.join()
     assert re.fullmatch(ACCEPTED, replies[0].text)
-    assert answers[0].json == {"sequence_number": number, "state": "applied"}
     node.start()
     eventually(lambda: lines(node.client)[-1:] == ["a"])
 
@@ -140,8 +148,7 @@ def test_request_received_during_stop_is_refused(start_pausable, flags):
         connection.sendall(request[:60])
         node.client.queue([[INSERT, "a"]])
         node.signal(signal.SIGTERM)
-        eventually(lambda: "received signal" in node.log())
-        time.sleep(0.1)  # what the node does on its signal
+        await_stopping(node)
         connection.sendall(request[60:])
         answer = read_refusal(connection)
     assert answer.startswith(b"HTTP/1.1 503 ")
@@ -157,8 +164,7 @@ def test_new_connection_during_stop_is_refused(start_pausable):
     with paused(node):
         node.client.queue([[INSERT, "a"]])
         node.signal(signal.SIGTERM)
-        eventually(lambda: "received signal" in node.log())
-        time.sleep(0.1)  # what the node does on its signal
+        await_stopping(node)
         with socket.create_connection((HOST, node.port)) as connection:
             connection.sendall(request_bytes('[["INSERT INTO log(line) VALUES(?)", "late"]]'))
             answer = read_refusal(connection)
@@ -478,8 +484,7 @@ def test_stop_during_bootstrap_answers_waiting_client(start_pausable, nowhere):
             lambda: node.new_client().queue([[INSERT, "a"]], "wait"))
         eventually(lambda: node.client.queue_report()["in_flight"] == 1)
         node.signal(signal.SIGTERM)
-        eventually(lambda: "received signal" in node.log())
-        time.sleep(0.1)  # what the node does on its signal
+        await_stopping(node)
         with socket.create_connection((HOST, node.port)) as connection:
             connection.sendall(request_bytes('[["INSERT INTO log(line) VALUES(?)", "late"]]'))
             assert read_refusal(connection).endswith(b"\r\n\r\nshutting down\n")

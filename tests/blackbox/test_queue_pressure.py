@@ -168,8 +168,8 @@ def test_disconnect_while_waiting_for_full_queue_writes_nothing(stuck, flags):
 
 def test_disconnect_after_acceptance_keeps_write(stuck):
     before = stuck.client.queue_report()["accepted"]
-    with pytest.raises(TimeoutError):
-        stuck.node.new_client(timeout=0.3).queue([[INSERT, "small"]], "wait")
+    with stuck.send_only("small", "wait"):
+        eventually(lambda: stuck.client.queue_report()["accepted"] == before + 1)
     assert stuck.client.queue_report()["accepted"] == before + 1
     stuck.release()
     assert lines(stuck.client) == [*stuck.lines, "small"]
