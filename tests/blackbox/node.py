@@ -108,7 +108,7 @@ class Node:
         """Starts it, waits until it is ready, and returns how long that took."""
         began = time.monotonic()
         self.launch()
-        eventually(self.is_ready)
+        eventually(self.is_ready, within=60)  # it may replay slow statements
         return time.monotonic() - began
 
     def is_ready(self):

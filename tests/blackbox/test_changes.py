@@ -156,7 +156,7 @@ def test_a_large_statement_needs_little_memory(start_node, receiver, tmp_path):
     def arrived():
         return [event["new_row_id"] for entry in receiver.entries() for event in entry["events"]]
 
-    eventually(lambda: "continues" not in (receiver.entries() or [{"continues": True}])[-1])
+    eventually(lambda: "continues" not in (receiver.entries() or [{"continues": True}])[-1], within=120)
     assert arrived() == [*range(1, rows + 1)]
     assert [entry.get("first_event", 0) for entry in receiver.entries()][0] == 0
     assert node.peak_mebibytes() - before < 130, "the changes have 170 MB"

@@ -218,8 +218,12 @@ def test_failed_forwards_are_counted(trio, make_member):
             node.signal(signal.SIGCONT)
 
 
-def test_forward_timeouts_are_counted(trio):
-    leader, follower = trio[:2]
+def test_forward_timeouts_are_counted(make_member):
+    leader = make_member()
+    leader.start()
+    # An election would cancel the call, and a busy machine takes seconds to read such a request.
+    follower = make_member("-raft-heartbeat-timeout", "60s", "-raft-election-timeout", "60s", first=leader)
+    follower.start()
     leader.signal(signal.SIGSTOP)
     try:
         reply = follower.client.execute([[INSERT, "x" * 30_000_000]], timeout="200ms")
