@@ -11,7 +11,7 @@ from browser import CHOSEN_BROWSER
 from console import SHOP, database
 from disk import Ballast, HangingDisk, mount_small, unmount
 from guards import basic, user
-from members import CALM, FAST, TABLE, Member, Nodes
+from members import CALM, FAST, STEADY, TABLE, Member, Nodes
 from name_service import NameService
 from node import Node, eventually
 from pause import PAUSE_SOURCE, Pause
@@ -35,6 +35,7 @@ QUICK_FILES = {"test_cluster.py"}
 def pytest_configure(config):
     config.addinivalue_line("markers", "slow: runs with `scripts/test all`, but not with `scripts/test`")
     config.addinivalue_line("markers", "fast_elections: the test waits for one, so its members get FAST")
+    config.addinivalue_line("markers", "no_elections: the test freezes the leader, so its members get STEADY")
 
 
 @pytest.hookimpl(tryfirst=True)
@@ -285,6 +286,8 @@ def start_stuck(start_node, small_disk):
 def make_member(request, home):
     made = Nodes()
     timeouts = FAST if request.node.get_closest_marker("fast_elections") else CALM
+    if request.node.get_closest_marker("no_elections"):
+        timeouts = STEADY
 
     def make(*flags, first=None, name=None, directory=None):
         node = Member(directory or home / f"node{len(made) + 1}", "-node-id", name or str(len(made) + 1),

@@ -11,6 +11,9 @@ FAST = ("-raft-heartbeat-timeout", "300ms", "-raft-election-timeout", "300ms",
 # The default of make_member, because FAST starts elections when the machine is busy.
 CALM = ("-raft-heartbeat-timeout", "5s", "-raft-election-timeout", "5s",
         "-raft-leader-lease-timeout", "5s")
+# Followers keep a leader that a test has frozen.
+STEADY = ("-raft-heartbeat-timeout", "60s", "-raft-election-timeout", "60s",
+          "-raft-leader-lease-timeout", "60s")
 
 
 class Nodes(list):

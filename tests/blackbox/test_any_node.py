@@ -200,6 +200,7 @@ def test_redirect_without_leader_fails_at_once(trio):
     assert follower.client.send("GET", "/db/backup?redirect&noleader").status == 200
 
 
+@pytest.mark.no_elections
 def test_redirect_to_unresponsive_leader_fails_at_timeout(trio):
     leader, follower = trio[:2]
     leader.signal(signal.SIGSTOP)
@@ -234,6 +235,7 @@ def test_readyz_sync_on_follower_reports_ok(trio):
     assert reply.text == "[+]node ok\n[+]leader ok\n[+]store ok\n[+]sync ok\n[+]db ok"
 
 
+@pytest.mark.no_elections
 def test_readyz_on_follower_fails_while_leader_is_unresponsive(trio):
     """And says so when the time is up that it is given, not when it loses its patience itself."""
     leader, follower = trio[:2]

@@ -218,12 +218,9 @@ def test_failed_forwards_are_counted(trio, make_member):
             node.signal(signal.SIGCONT)
 
 
-def test_forward_timeouts_are_counted(make_member):
-    leader = make_member()
-    leader.start()
-    # An election would cancel the call, and a busy machine takes seconds to read such a request.
-    follower = make_member("-raft-heartbeat-timeout", "60s", "-raft-election-timeout", "60s", first=leader)
-    follower.start()
+@pytest.mark.no_elections
+def test_forward_timeouts_are_counted(trio):
+    leader, follower = trio[:2]
     leader.signal(signal.SIGSTOP)
     try:
         reply = follower.client.execute([[INSERT, "x" * 30_000_000]], timeout="200ms")
@@ -283,6 +280,7 @@ def test_rejected_connections_on_inter_node_port_are_counted(make_member):
     eventually(lambda: value(node, "rqlite_peer_port_connections") == 0)
 
 
+@pytest.mark.no_elections
 def test_many_clients_of_follower_do_not_exhaust_leader_connections(trio):
     leader, follower = trio[:2]
     body = json.dumps([[INSERT, 1]]).encode()

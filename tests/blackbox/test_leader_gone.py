@@ -276,6 +276,7 @@ def test_wait_for_leader_ends_at_timeout_of_request(trio):
     assert time.monotonic() - began < 4
 
 
+@pytest.mark.no_elections
 def test_unanswered_write_reports_unknown_outcome(trio):
     """The leader does not answer, and still leads."""
     leader, follower = trio.leader(), trio.followers()[0]
@@ -294,11 +295,10 @@ def test_unanswered_write_reports_unknown_outcome(trio):
     finally:
         leader.signal(signal.SIGCONT)
     assert leader.client.value("SELECT count(*) FROM t WHERE length(v) > 5") == 0
-    # It may have been away for so long that another one leads.
-    eventually(lambda: "values" in leader.client.query(["SELECT 1"], level="strong").results[0])
     assert leader.rows("strong") in (0, 1)
 
 
+@pytest.mark.no_elections
 def test_request_to_unresponsive_leader_ends_at_its_timeout(trio):
     """However many tries there are: a read for `timeout`, a write for twice as long."""
     leader, follower = trio.leader(), trio.followers()[0]
