@@ -2638,4 +2638,6 @@ components:
         - type: object
           required: [error]
           properties:
-            error: {const: true}
+            error:
+              description: "`true`, or the message for `POST /`."
+              oneOf: [{const: true}, {type: string}]
