@@ -133,22 +133,24 @@ class Node:
         if number == signal.SIGSTOP:
             eventually(self._stands_still)  # until then it may answer yet
 
-    def _stands_still(self):
-        """No thread runs: all are stopped, or the process has ended."""
+    def _threads(self):
+        """The name and state of each thread; None if one has just ended."""
         tasks = Path(f"/proc/{self.process.pid}/task")
         try:
             texts = [stat.read_text() for stat in tasks.glob("*/stat")]
-        except (FileNotFoundError, ProcessLookupError):  # a thread has just ended
-            return False
-        return all(text.rpartition(")")[2].split()[0] in "TtZX" for text in texts)
+        except (FileNotFoundError, ProcessLookupError):
+            return None
+        return [re.match(r"\d+ \((.*)\) (\w)", text).groups() for text in texts]
+
+    def _stands_still(self):
+        """No thread runs: all are stopped, or the process has ended."""
+        threads = self._threads()
+        return threads is not None and all(state in "TtZX" for _, state in threads)
 
     def log_write_hangs(self):
         """Whether the Raft thread, or an HTTP thread in an inline commit, waits for the disk."""
-        stats = Path(f"/proc/{self.process.pid}/task").glob("*/stat")
-        try:
-            return any(re.search(r"\((raft|http)[^)]*\) D ", stat.read_text()) for stat in stats)
-        except (FileNotFoundError, ProcessLookupError):  # a thread has just ended
-            return False
+        return any(name.startswith(("raft", "http")) and state == "D"
+                   for name, state in self._threads() or ())
 
     def wait(self, within=30):
         code = self.process.wait(within)
