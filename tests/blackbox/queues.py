@@ -110,7 +110,7 @@ class Stuck:
         return connection
 
     def send(self, line, *flags):
-        """Sends an insert and waits for nothing but that it waits for room."""
+        """Like send_only(), but returns only when the insert waits for capacity in the queue."""
         before = self.waiting_for_room()
         connection = self.send_only(line, *flags)
         eventually(lambda: self.waiting_for_room() == before + 1)
