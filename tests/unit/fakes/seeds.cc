@@ -39,7 +39,8 @@ std::uint64_t from_environment(const char* name, std::uint64_t otherwise) {
 
 std::vector<std::uint64_t> seeds(std::uint64_t count) {
   const std::uint64_t first = from_environment("RQLITE_FIRST_SEED", 1);
-  std::vector<std::uint64_t> all(from_environment("RQLITE_SEEDS", (count + kFewer - 1) / kFewer));
+  const std::uint64_t percent = from_environment("RQLITE_SEEDS_PERCENT", 100 / kFewer);
+  std::vector<std::uint64_t> all(from_environment("RQLITE_SEEDS", (count * percent + 99) / 100));
   for (std::uint64_t i = 0; i < all.size(); i++) all[i] = first + i;
   if (!all.empty()) fmt::print("seeds {} to {}\n", all.front(), all.back());
   return all;

@@ -7,8 +7,9 @@ namespace rqlite {
 
 // Returns the seeds for a random test, and prints them: `count` from 1 on. Under the address
 // sanitizer, which makes tests several times slower, only a quarter of them; under the thread
-// sanitizer a twentieth, because random tests have one thread. RQLITE_FIRST_SEED and RQLITE_SEEDS
-// change either number, to repeat one history or to run others (scripts/soak).
+// sanitizer a twentieth, because random tests have one thread. RQLITE_SEEDS_PERCENT sets another
+// share. RQLITE_FIRST_SEED and RQLITE_SEEDS set the first seed and the number of seeds, to repeat
+// one history or to run others (scripts/soak).
 std::vector<std::uint64_t> seeds(std::uint64_t count);
 
 // The distance between the steps at which a test injects a failure: 1, or more under a sanitizer.
