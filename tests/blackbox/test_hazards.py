@@ -226,12 +226,14 @@ def digests(directory):
 def test_second_process_changes_nothing_in_data_directory_in_use(start_node):
     node = start_node()
     node.client.must(TABLE, [INSERT, 1])
+    node.signal(signal.SIGSTOP)  # or it could still record the write in its history
     before = digests(node.data)
     ended = run(*(word for port, flag in zip(free_ports(2), ("-http-addr", "-raft-addr"))
                   for word in (flag, f"127.0.0.1:{port}")), node.data)
     assert ended.returncode == 1
     assert "another process uses this data directory" in ended.stderr
     assert digests(node.data) == before
+    node.signal(signal.SIGCONT)
     node.client.must([INSERT, 2])
     node.restart()
     assert node.client.value("SELECT count(*) FROM t") == 2
