@@ -49,6 +49,8 @@ jobs:
 
       - if: endsWith(matrix.test, 'san')
         run: scripts/sanitize ${{ matrix.test }}
+      - if: matrix.test == 'asan' && !cancelled()
+        run: scripts/unit-tests asan
 
       - if: matrix.test == 'upgrade'
         run: |
