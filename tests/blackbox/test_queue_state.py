@@ -202,10 +202,15 @@ def test_invalid_sequence_number_is_refused(client, number, flags):
 
 @pytest.mark.parametrize("body, state", [([[INSERT, "a"]], "applied"), (FAILING, "failed")])
 def test_wait_for_number_returns_final_state(start_queue, body, state):
-    client = start_queue("-write-queue-timeout", "300ms").client
+    node = start_queue(*HOLD)
+    client = node.client
     number = client.queue(body).number
-    assert client.state(number) == "queued"
-    reply = client.ask(number, "wait")
+    waiter, replies = in_background(lambda: node.new_client().ask(number, "wait"))
+    waiter.join(0.3)
+    assert not replies and client.state(number) == "queued"
+    client.queue("[]", "wait")  # sends the batch
+    waiter.join()
+    [reply] = replies
     assert reply.json["state"] == state
     assert reply.json.get("results") == (None if state == "applied" else [GHOSTS])
 

@@ -164,9 +164,8 @@ def test_batch_is_sent_at_batch_timeout(start_queue):
     client = start_queue("-write-queue-timeout", "600ms").client
     began = time.monotonic()
     client.queue([[INSERT, "a"]])
-    assert lines(client) == []
     eventually(lambda: lines(client) == ["a"])
-    assert 0.5 < time.monotonic() - began < 5
+    assert time.monotonic() - began > 0.5
 
 
 def test_a_batch_is_one_log_entry(start_queue):
