@@ -494,9 +494,9 @@ def test_stop_during_bootstrap_answers_waiting_client(start_pausable, nowhere):
 
 
 @pytest.mark.parametrize("flags, why", [
-    (("-join-attempts", "2", "-join-interval", "500ms"),
+    (("-join-attempts", "2", "-join-interval", "5s"),
      "failed to join cluster: failed to join cluster"),
-    (("-bootstrap-expect", "2", "-bootstrap-expect-timeout", "2s"), "boot timeout")])
+    (("-bootstrap-expect", "2", "-bootstrap-expect-timeout", "5s"), "boot timeout")])
 def test_failed_join_reports_unstored_writes(trio, flags, why):
     node = trio[2]
     assert node.stop() == 0
