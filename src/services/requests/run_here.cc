@@ -29,7 +29,7 @@ bool needs_writer(BytesView batch) {
   command::RequestReader reader(command::first_request(batch));
   const bool is_script = reader.flags().script;
   if (is_script && !reader.session().setup.empty()) return true;
-  while (reader.next_sql()) {
+  while (reader.next_text()) {
     if (is_script ? sqlite::may_change_session(reader.sql()) : sets_auto_vacuum(reader.sql()))
       return true;
   }

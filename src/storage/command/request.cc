@@ -1,6 +1,9 @@
 #include "storage/command/request.h"
 
 #include <algorithm>
+#include <bit>
+#include <cstring>
+#include <protozero/varint.hpp>
 #include <utility>
 
 #include "common/base/check.h"
@@ -107,15 +110,87 @@ bool is_ignored(protozero::pbf_tag_type tag) {
   return tag != RequestField::kStatement && tag <= RequestField::kRunsMax;
 }
 
+// Reads the fields of statements. A bulk request has thousands, and is read several times. Unlike
+// protozero's reader, this one stays in registers, and leaves the check of a key to its caller.
+// Throws protozero::exception at the end of the bytes.
+class FieldCursor {
+ public:
+  explicit FieldCursor(BytesView bytes) : at_(bytes.data()), end_(at_ + bytes.size()) {}
+
+  [[nodiscard]] bool has_more() const { return at_ != end_; }
+  [[nodiscard]] BytesView rest() const { return {at_, end_}; }
+
+  [[gnu::always_inline]] std::uint64_t varint() {
+    if (has_more() && static_cast<unsigned char>(*at_) < 0x80) [[likely]] {
+      return static_cast<unsigned char>(*at_++);
+    }
+    const char* next = at_;
+    const std::uint64_t value = protozero::decode_varint(&next, end_);
+    at_ = next;
+    return value;
+  }
+  // As protozero::tag_and_type() makes it.
+  [[gnu::always_inline]] std::uint32_t key() { return static_cast<std::uint32_t>(varint()); }
+  [[gnu::always_inline]] BytesView bytes() { return take(static_cast<std::uint32_t>(varint())); }
+  [[gnu::always_inline]] std::uint64_t fixed64() {
+    static_assert(std::endian::native == std::endian::little);
+    std::uint64_t value = 0;
+    std::memcpy(&value, take(sizeof value).data(), sizeof value);
+    return value;
+  }
+
+ private:
+  [[gnu::always_inline]] BytesView take(std::size_t count) {
+    if (count > rest().size()) throw protozero::exception();
+    return {std::exchange(at_, at_ + count), count};
+  }
+
+  const char* at_;
+  const char* end_;
+};
+
+[[gnu::noinline]] BytesView after_ignored_field(BytesView fields) {
+  protozero::pbf_reader reader(fields.data(), fields.size());
+  if (!reader.next() || !is_ignored(reader.tag())) throw protozero::exception();
+  reader.skip();
+  return bytes_of(reader.data());
+}
+
+// Returns the next encoded statement of a request.
+[[gnu::always_inline]] inline std::optional<BytesView> take_statement(FieldCursor& fields) {
+  while (fields.has_more()) {
+    const BytesView rest = fields.rest();
+    if (fields.key() == protozero::tag_and_type(RequestField::kStatement,
+                                                protozero::pbf_wire_type::length_delimited))
+        [[likely]] {
+      return fields.bytes();
+    }
+    fields = FieldCursor(after_ignored_field(rest));
+  }
+  return std::nullopt;
+}
+
+// The text, if there is one, is the first field.
+[[gnu::always_inline]] inline std::optional<BytesView> own_sql_of(BytesView statement) {
+  FieldCursor fields(statement);
+  if (!fields.has_more() ||
+      fields.key() != protozero::tag_and_type(RequestStatementField::kSql,
+                                              protozero::pbf_wire_type::length_delimited)) {
+    return std::nullopt;
+  }
+  return fields.bytes();
+}
+
 void read_trace_bits(std::uint32_t bits, Trace& to) {
   if ((bits & ~(kTraceQualifies | kTraceOnlyReads)) != 0) throw protozero::exception();
   to.qualify_columns = (bits & kTraceQualifies) != 0;
   to.only_reads = (bits & kTraceOnlyReads) != 0;
 }
 
-RowidRun read_rowid_run(protozero::pbf_reader reader) {
+[[gnu::noinline]] RowidRun read_rowid_run(BytesView encoded) {
   using protozero::pbf_wire_type;
   using protozero::tag_and_type;
+  protozero::pbf_reader reader(encoded.data(), encoded.size());
   RowidRun run;
   while (reader.next()) {
     switch (reader.tag_and_type()) {
@@ -371,7 +446,7 @@ RequestReader::RequestReader(BytesView request) {
           break;
         case tag_and_type(RequestField::kStatement, pbf_wire_type::length_delimited):
           statements_ = request.substr(request.size() - left);
-          reader_ = {statements_.data(), statements_.size()};
+          rest_ = statements_;
           return;
         default:
           throw protozero::exception();
@@ -385,9 +460,7 @@ RequestReader::RequestReader(BytesView request) {
 std::size_t RequestReader::count_up_to(std::size_t limit) const {
   std::size_t count = 0;
   try {
-    for (auto rest = reader_; count < limit && rest.next(RequestField::kStatement); count++) {
-      rest.skip();
-    }
+    for (FieldCursor fields(rest_); count < limit && take_statement(fields);) count++;
   } catch (const protozero::exception&) {
     return count;
   }
@@ -396,7 +469,9 @@ std::size_t RequestReader::count_up_to(std::size_t limit) const {
 
 bool RequestReader::next() {
   try {
-    if (const std::optional<protozero::pbf_reader> statement = next_statement()) {
+    FieldCursor fields(rest_);
+    if (const std::optional<BytesView> statement = ok_ ? take_statement(fields) : std::nullopt) {
+      rest_ = fields.rest();
       read_statement(*statement);
       return true;
     }
@@ -408,14 +483,10 @@ bool RequestReader::next() {
 
 bool RequestReader::next_sql() {
   try {
-    if (std::optional<protozero::pbf_reader> statement = next_statement()) {
-      // The text, if there is one, is the first field.
-      if (statement->next() &&
-          statement->tag_and_type() ==
-              protozero::tag_and_type(RequestStatementField::kSql,
-                                      protozero::pbf_wire_type::length_delimited)) {
-        sql_ = bytes_of(statement->get_view());
-      }
+    FieldCursor fields(rest_);
+    if (const std::optional<BytesView> statement = ok_ ? take_statement(fields) : std::nullopt) {
+      rest_ = fields.rest();
+      sql_ = own_sql_of(*statement).value_or(sql_);
       return true;
     }
   } catch (const protozero::exception&) {
@@ -424,22 +495,25 @@ bool RequestReader::next_sql() {
   return false;
 }
 
-std::optional<protozero::pbf_reader> RequestReader::next_statement() {
-  while (ok_ && reader_.next()) {
-    if (reader_.tag_and_type() ==
-        protozero::tag_and_type(RequestField::kStatement,
-                                protozero::pbf_wire_type::length_delimited)) {
+bool RequestReader::next_text() {
+  if (sql_.empty()) return next_sql();
+  try {
+    FieldCursor fields(rest_);
+    BytesView rest = rest_;
+    while (const std::optional<BytesView> statement = take_statement(fields)) {
+      if (own_sql_of(*statement)) break;
+      rest = fields.rest();
       // The request comes from another processor's cache, and each step depends on the one before.
-      __builtin_prefetch(reader_.data().data() + std::min(reader_.length(), kPrefetchedBytes));
-      return reader_.get_message();
+      __builtin_prefetch(rest.data() + std::min(rest.size(), kPrefetchedBytes));
     }
-    if (!is_ignored(reader_.tag())) throw protozero::exception();
-    reader_.skip();
+    rest_ = rest;
+  } catch (const protozero::exception&) {
+    ok_ = false;
   }
-  return std::nullopt;
+  return next_sql();
 }
 
-void RequestReader::read_statement(protozero::pbf_reader statement) {
+[[gnu::always_inline]] inline void RequestReader::read_statement(BytesView statement) {
   parameters_.clear();
   if (flags_.replayed) trace_ = {};
   BytesView name;
@@ -453,39 +527,40 @@ void RequestReader::read_statement(protozero::pbf_reader statement) {
   };
   using protozero::pbf_wire_type;
   using protozero::tag_and_type;
-  for (bool is_first = true; statement.next(); is_first = false) {
-    switch (statement.tag_and_type()) {
+  FieldCursor fields(statement);
+  for (bool is_first = true; fields.has_more(); is_first = false) {
+    switch (fields.key()) {
       case tag_and_type(RequestStatementField::kSql, pbf_wire_type::length_delimited):
         if (!is_first) throw protozero::exception();  // next_sql() would miss it
-        sql_ = bytes_of(statement.get_view());
+        sql_ = fields.bytes();
         break;
       case tag_and_type(RequestStatementField::kNull, pbf_wire_type::varint):
-        statement.skip();
+        fields.varint();
         add(sqlite::ValueType::kNull);
         break;
       case tag_and_type(RequestStatementField::kInteger, pbf_wire_type::varint):
-        add(sqlite::ValueType::kInteger).integer = statement.get_sint64();
+        add(sqlite::ValueType::kInteger).integer = protozero::decode_zigzag64(fields.varint());
         break;
       case tag_and_type(RequestStatementField::kReal, pbf_wire_type::fixed64):
-        add(sqlite::ValueType::kReal).real = statement.get_double();
+        add(sqlite::ValueType::kReal).real = std::bit_cast<double>(fields.fixed64());
         break;
       case tag_and_type(RequestStatementField::kText, pbf_wire_type::length_delimited):
-        add(sqlite::ValueType::kText).bytes = bytes_of(statement.get_view());
+        add(sqlite::ValueType::kText).bytes = fields.bytes();
         break;
       case tag_and_type(RequestStatementField::kBlob, pbf_wire_type::length_delimited):
-        add(sqlite::ValueType::kBlob).bytes = bytes_of(statement.get_view());
+        add(sqlite::ValueType::kBlob).bytes = fields.bytes();
         break;
       case tag_and_type(RequestStatementField::kName, pbf_wire_type::length_delimited):
-        name = bytes_of(statement.get_view());
+        name = fields.bytes();
         break;
       case tag_and_type(RequestStatementField::kDigest, pbf_wire_type::fixed64):
-        trace_.digest = statement.get_fixed64();
+        trace_.digest = fields.fixed64();
         break;
       case tag_and_type(RequestStatementField::kTraceBits, pbf_wire_type::varint):
-        read_trace_bits(statement.get_uint32(), trace_);
+        read_trace_bits(static_cast<std::uint32_t>(fields.varint()), trace_);
         break;
       case tag_and_type(RequestStatementField::kRowids, pbf_wire_type::length_delimited):
-        trace_.rowids.push_back(read_rowid_run(statement.get_message()));
+        trace_.rowids.push_back(read_rowid_run(fields.bytes()));
         break;
       default:
         throw protozero::exception();

@@ -222,16 +222,16 @@ class RequestReader {
   bool next();
   // The same, but reads only sql(), which is faster.
   bool next_sql();
+  // The same, but may skip statements that repeat the current text.
+  bool next_text();
   [[nodiscard]] BytesView sql() const { return sql_; }
   [[nodiscard]] const std::vector<Parameter>& parameters() const { return parameters_; }
   [[nodiscard]] const Trace& trace() const { return trace_; }
 
  private:
-  // Returns the encoded statement.
-  std::optional<protozero::pbf_reader> next_statement();
-  void read_statement(protozero::pbf_reader statement);
+  void read_statement(BytesView statement);
 
-  protozero::pbf_reader reader_;  // of the statements
+  BytesView rest_;  // of the statements
   bool ok_ = true;
   RequestFlags flags_;
   BytesView key_;

@@ -250,6 +250,26 @@ TEST(RequestTest, StatementsAreCountedAcrossRequests) {
   EXPECT_LE(statements_in(BytesView(batch).substr(0, batch.size() - 3)), 4u);
 }
 
+TEST(RequestTest, ReaderMaySkipRepeatsOfAText) {
+  Bytes batch;
+  {
+    RequestBuilder builder(batch, {});
+    for (const char* sql : {"a", "a", "a", "b", "", "a", "a"}) {
+      builder.begin_statement(sql);
+      builder.add_value(ValueView::of_text(std::string(200, 'x')));
+    }
+  }
+  const auto texts_of = [](BytesView request) {
+    std::string texts;
+    RequestReader reader(request);
+    while (reader.next_text()) texts.append(reader.sql()).push_back(';');
+    return reader.ok() ? texts : "malformed";
+  };
+  const BytesView request = first_request(batch);
+  EXPECT_EQ(texts_of(request), "a;b;;a;");
+  EXPECT_EQ(texts_of(request.substr(0, request.size() - 1)), "malformed");
+}
+
 TEST(RequestTest, ReaderCountsTheStatementsThatAreLeft) {
   Bytes batch;
   {
