@@ -20,6 +20,7 @@
 #include "storage/sqlite/step_effect.h"
 
 // In src/storage/sqlite/amalgamation/sqlite.c.
+extern "C" RqliteFields rqlite_fields(sqlite3* database);
 extern "C" void rqlite_set_changes(sqlite3* database, sqlite3_int64 changes);
 extern "C" std::uint64_t rqlite_wal_frames(sqlite3* database);
 extern "C" std::uint64_t rqlite_take_unreported_frames(sqlite3* database);
@@ -133,6 +134,7 @@ Connection::~Connection() {
 
 Error Connection::set_up(bool writer, bool foreign_keys, const Extensions& extensions) {
   meter_.emplace(database_);
+  fields_ = rqlite_fields(database_);
   sqlite3_extended_result_codes(database_, 1);
   sqlite3_busy_timeout(database_, kBusyTimeoutMs);
   // Closing the last connection must not checkpoint: only snapshots do.
@@ -345,6 +347,7 @@ Statement Connection::prepare(std::string_view& sql, bool reused, Error& error) 
   if (tail != nullptr) sql.remove_prefix(static_cast<std::size_t>(tail - sql.data()));
   Statement prepared(this, statement);
   prepared.tables_ = std::move(tables);
+  summarized_ = nullptr;  // the new statement may have its address
   if (is_limited() && prepared.has_value()) {
     // SQLite drops some errors while it tries out what a name may mean.
     std::string denial = authorizer_.take_denial();
@@ -448,8 +451,6 @@ Error Connection::roll_back() {
   return is_autocommit() ? Error() : error;
 }
 
-bool Connection::is_autocommit() const { return sqlite3_get_autocommit(database_) != 0; }
-
 bool Connection::has_written() const {
   return sqlite3_txn_state(database_, "main") == SQLITE_TXN_WRITE;
 }
@@ -462,13 +463,9 @@ bool Connection::has_deferred_violations() const {
 
 bool Connection::has_orphans() const { return rqlite_has_orphans(database_) != 0; }
 
-std::int64_t Connection::last_insert_rowid() const { return sqlite3_last_insert_rowid(database_); }
-
 void Connection::set_last_insert_rowid(std::int64_t rowid) {
   sqlite3_set_last_insert_rowid(database_, rowid);
 }
-
-std::int64_t Connection::changes() const { return sqlite3_changes64(database_); }
 
 ChangeCounters Connection::counters() const {
   return {last_insert_rowid(), changes(),
@@ -492,9 +489,10 @@ bool Connection::session_changed() const {
 std::uint64_t Connection::compile_stamp() const {
   if (!hides_history_) return 0;
   constexpr int kSettingsShift = 48;  // above the counts of the schema
-  // The budget for memory decides what can be prepared.
+  // The budget for memory decides what can be prepared. The factor spreads it over all bits.
+  constexpr std::uint64_t kGoldenRatio = 0x9e3779b97f4a7c15;
   return rqlite_schema_stamp(database_) + (authorizer_.settings_changed() << kSettingsShift) +
-         Random(meter_->budget().memory_bytes).next();
+         (meter_->budget().memory_bytes + 1) * kGoldenRatio;
 }
 
 void Connection::hide_history(bool hidden) {

@@ -13,6 +13,7 @@
 #include "common/base/clock.h"
 #include "common/base/result.h"
 #include "storage/sqlite/alarm_thread.h"
+#include "storage/sqlite/amalgamation/fields.h"
 #include "storage/sqlite/authorizer.h"
 #include "storage/sqlite/branch_vfs.h"
 #include "storage/sqlite/change_capture.h"
@@ -98,7 +99,7 @@ class Connection {
   Error roll_back();
 
   // Whether no transaction is open.
-  [[nodiscard]] bool is_autocommit() const;
+  [[nodiscard]] bool is_autocommit() const { return *fields_.is_autocommit != 0; }
   [[nodiscard]] std::string path() const;  // of the main file
   // Whether the open transaction has begun to write to the database.
   [[nodiscard]] bool has_written() const;
@@ -115,8 +116,8 @@ class Connection {
 
   [[nodiscard]] ChangeCounters counters() const;
   // The counters after the last change; cheaper than counters().
-  [[nodiscard]] std::int64_t last_insert_rowid() const;
-  [[nodiscard]] std::int64_t changes() const;
+  [[nodiscard]] std::int64_t last_insert_rowid() const { return *fields_.last_insert_rowid; }
+  [[nodiscard]] std::int64_t changes() const { return *fields_.changes; }
   void set_last_insert_rowid(std::int64_t rowid);
   // Sets what counters() returns.
   void restore_counters(const ChangeCounters& counters);
@@ -330,6 +331,7 @@ class Connection {
   ChangeCapture* capture_ = nullptr;  // null: nobody wants the changed rows
   ChangeCounts* counts_ = nullptr;    // likewise
   std::optional<Meter> meter_;        // from set_up() on
+  RqliteFields fields_{};             // likewise
   Authorizer authorizer_;
   bool limits_rows_ = false;
   EntryRandom random_;
@@ -346,6 +348,8 @@ class Connection {
   Alarm::Bell bell_;
   TableWrites* table_writes_ = nullptr;
   WriteSummary* summary_ = nullptr;
+  // The summary has all tables of this statement, unless its owner has emptied it.
+  const sqlite3_stmt* summarized_ = nullptr;
   bool internal_ = false;             // a statement of the server runs: nothing is refused
   sqlite3_stmt* stepping_ = nullptr;  // the statement in sqlite3_step()
   std::int64_t temporary_bytes_ = 0;  // after the last commit

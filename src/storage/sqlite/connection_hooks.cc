@@ -34,6 +34,7 @@ void Connection::count_changes(ChangeCounts* counts) {
 
 void Connection::summarize_in(WriteSummary* summary) {
   summary_ = summary;
+  summarized_ = nullptr;
   rqlite_id_hook(
       database_, summary != nullptr ? &summary->ids : nullptr,
       [](void* ids, const char* table, sqlite3_int64 id) {

@@ -174,23 +174,6 @@ std::int64_t Meter::growth() const {
   return counters_.growth + rqlite_gap_bytes(&counters_.main.gaps, counters_.growth);
 }
 
-Meter::Limit Meter::exceeded() const {
-  switch (counters_.stop) {
-    case kRqliteMeterSteps:
-      return Limit::kSteps;
-    case kRqliteMeterDisk:
-      return Limit::kDisk;
-    case kRqliteMeterMemory:
-      return Limit::kMemory;
-    case kRqliteMeterRows:
-      return Limit::kRows;
-    case kRqliteMeterRuns:
-    case kRqliteMeterInterrupted:
-      break;
-  }
-  return Limit::kNone;
-}
-
 Error Meter::excess() const {
   const auto error = [](std::string text) { return Error{Fault::kStatement, std::move(text)}; };
   switch (exceeded()) {

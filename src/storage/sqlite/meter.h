@@ -58,12 +58,31 @@ class Meter {
   [[nodiscard]] std::uint64_t disk_bytes_peak() const {
     return static_cast<std::uint64_t>(counters_.disk_bytes_peak);
   }
+  // The worst case for the pages that it has written again. After start(), it may begin with the
+  // count of earlier requests.
+  [[nodiscard]] std::int64_t rewritten_bytes() const { return counters_.rewritten_bytes; }
+  void set_rewritten_bytes(std::int64_t bytes) { counters_.rewritten_bytes = bytes; }
   // Whether it has exceeded the disk space only with the worst case for its pages.
   [[nodiscard]] bool exceeded_by_estimate() const {
     return exceeded() == Limit::kDisk && counters_.exceeded_by != kRqliteNoWorstCase;
   }
   // The limit that a statement has exceeded since start().
-  [[nodiscard]] Limit exceeded() const;
+  [[nodiscard]] Limit exceeded() const {
+    switch (counters_.stop) {
+      case kRqliteMeterSteps:
+        return Limit::kSteps;
+      case kRqliteMeterDisk:
+        return Limit::kDisk;
+      case kRqliteMeterMemory:
+        return Limit::kMemory;
+      case kRqliteMeterRows:
+        return Limit::kRows;
+      case kRqliteMeterRuns:
+      case kRqliteMeterInterrupted:
+        break;
+    }
+    return Limit::kNone;
+  }
   // The error of that statement, and of all later ones. Ok if there was none.
   [[nodiscard]] Error excess() const;
   // Makes the error of a statement name its cause, if that is the budget or an interrupt. SQLite's

@@ -66,30 +66,26 @@ std::string_view Statement::parameter_name(int index) const {
   return name == nullptr ? std::string_view() : name;
 }
 
-Error Statement::bind(int index, const ValueView& value) {
-  int code = SQLITE_OK;
+int Statement::try_bind(int index, const ValueView& value) {
   // A null pointer would bind NULL, not an empty text or blob.
-  const char* bytes = value.bytes.data() == nullptr ? "" : value.bytes.data();
+  const auto bytes = [&value] { return value.bytes.data() == nullptr ? "" : value.bytes.data(); };
   switch (value.type) {
     case ValueType::kNull:
-      code = sqlite3_bind_null(statement_, index);
       break;
     case ValueType::kInteger:
-      code = sqlite3_bind_int64(statement_, index, value.integer);
-      break;
+      return sqlite3_bind_int64(statement_, index, value.integer);
     case ValueType::kReal:
-      code = sqlite3_bind_double(statement_, index, value.real);
-      break;
+      return sqlite3_bind_double(statement_, index, value.real);
     case ValueType::kText:
-      code = sqlite3_bind_text64(statement_, index, bytes, value.bytes.size(), SQLITE_STATIC,
+      return sqlite3_bind_text64(statement_, index, bytes(), value.bytes.size(), SQLITE_STATIC,
                                  SQLITE_UTF8);
-      break;
     case ValueType::kBlob:
-      code = sqlite3_bind_blob64(statement_, index, bytes, value.bytes.size(), SQLITE_STATIC);
-      break;
+      return sqlite3_bind_blob64(statement_, index, bytes(), value.bytes.size(), SQLITE_STATIC);
   }
-  return code == SQLITE_OK ? Error() : connection_->error_of(code);
+  return sqlite3_bind_null(statement_, index);
 }
+
+Error Statement::error_of(int code) { return connection_->error_of(code); }
 
 void Statement::clear_bindings() { sqlite3_clear_bindings(statement_); }
 
@@ -107,11 +103,10 @@ Statement::Step Statement::step(Error& error) {
   // After a change of the schema, the step compiles the statement again.
   const Connection::CheckingRights checking(*connection_);
   connection_->meter_->set_counting(!connection_->internal_);
-  sqlite3* const database = connection_->database_;
   TableWrites* const writes = table_.empty() ? nullptr : connection_->table_writes_;
   const bool summarizes = connection_->summary_ != nullptr;
   if ((writes != nullptr || summarizes) && sqlite3_stmt_busy(statement_) == 0) {
-    changes_before_ = sqlite3_total_changes64(database);
+    changes_before_ = *connection_->fields_.total_changes;
     if (writes != nullptr) writes->begin_statement(changes_before_);
   }
   const int code = sqlite3_step(statement_);
@@ -119,10 +114,11 @@ Statement::Step Statement::step(Error& error) {
   if (Bytes& compiled = connection_->authorizer_.changed_tables();
       !compiled.empty() && outer == nullptr) {
     add_names(tables_, std::exchange(compiled, {}));
+    connection_->summarized_ = nullptr;
   }
   if (summarizes && !tables_.empty()) summarize(code == SQLITE_DONE);
   if (writes != nullptr && code == SQLITE_DONE) {
-    writes->end_statement(table_, sqlite3_changes64(database), sqlite3_total_changes64(database));
+    writes->end_statement(table_, connection_->changes(), *connection_->fields_.total_changes);
   }
   connection_->stepping_ = outer;
   if (code == SQLITE_ROW) return Step::kRow;
@@ -134,13 +130,16 @@ Statement::Step Statement::step(Error& error) {
   return Step::kError;
 }
 
-void Statement::summarize(bool is_done) {
+inline void Statement::summarize(bool is_done) {
   WriteSummary& summary = *connection_->summary_;
-  if (summary.tables != tables_) add_names(summary.tables, tables_);
-  const std::int64_t rows = sqlite3_total_changes64(connection_->database_) - changes_before_;
+  if (connection_->summarized_ != statement_ || summary.tables.empty()) {
+    add_names(summary.tables, tables_);
+    connection_->summarized_ = statement_;
+  }
+  const std::int64_t rows = *connection_->fields_.total_changes - changes_before_;
   if (!is_done || rows <= 0 || sqlite3_stmt_readonly(statement_) != 0) return;
   summary.rows += static_cast<std::uint64_t>(rows);
-  summary.last_rowid = sqlite3_last_insert_rowid(connection_->database_);
+  summary.last_rowid = connection_->last_insert_rowid();
 }
 
 void Statement::reset() { sqlite3_reset(statement_); }

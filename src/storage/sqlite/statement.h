@@ -64,7 +64,11 @@ class Statement {
   [[nodiscard]] std::string_view parameter_name(int index) const;
   // Precondition: 1 <= index <= parameter_count(), and the statement is reset. The bytes of `value`
   // must stay valid until the next reset().
-  [[nodiscard]] Error bind(int index, const ValueView& value);
+  [[nodiscard]] Error bind(int index, const ValueView& value) {
+    // Here, so that a caller makes no Error for a success.
+    const int code = try_bind(index, value);
+    return code == 0 ? Error() : error_of(code);
+  }
   void clear_bindings();
 
   // After an error, call reset().
@@ -91,6 +95,9 @@ class Statement {
 
  private:
   friend class Connection;
+  // Returns SQLite's result code.
+  int try_bind(int index, const ValueView& value);
+  Error error_of(int code);
   void read_column(int column, ValueView& to) const;
   void summarize(bool is_done);
 

@@ -42,9 +42,7 @@ class TableWrites {
       EXCLUDES(mutex_) {
     // After EXPLAIN, `changes` is that of an earlier statement, but the total has not grown.
     if (changes <= 0 || total_changes - total_changes_ <= reported_) return;
-    if (reported_ > 0 && (table_ == table || earlier_tables_.contains(table))) return;
-    if (table_ != table) turn_to(table.c_str());
-    add(static_cast<std::uint64_t>(changes));
+    add_unreported(table, changes);
   }
 
   [[nodiscard]] std::vector<TopList::Entry> highest(std::size_t tables_max) EXCLUDES(mutex_) {
@@ -55,6 +53,12 @@ class TableWrites {
   }
 
  private:
+  [[gnu::noinline]] void add_unreported(const std::string& table, std::int64_t changes)
+      EXCLUDES(mutex_) {
+    if (reported_ > 0 && (table_ == table || earlier_tables_.contains(table))) return;
+    if (table_ != table) turn_to(table.c_str());
+    add(static_cast<std::uint64_t>(changes));
+  }
   void add(std::uint64_t rows) {
     rows_.store(rows_.load(std::memory_order_relaxed) + rows, std::memory_order_relaxed);
   }

@@ -23,6 +23,13 @@ bool is_same_name(const char* a, const char* b) {
   return false;
 }
 
+// Adds `id` to the last run, if it follows that.
+bool extend(std::vector<IdRun>& runs, std::int64_t id) {
+  if (runs.empty() || id <= runs.back().last || id - 1 != runs.back().last) return false;
+  runs.back().last = id;
+  return true;
+}
+
 }  // namespace
 
 TakenIds::Table& TakenIds::find_or_add(const char* name) {
@@ -33,13 +40,16 @@ TakenIds::Table& TakenIds::find_or_add(const char* name) {
 }
 
 void TakenIds::add(const char* table, std::int64_t id) noexcept {
+  const bool is_current = !tables_.empty() && is_same_name(tables_[current_].name.c_str(), table);
+  if (!is_current || !extend(tables_[current_].runs, id)) add_with_allocation(table, id);
+}
+
+[[gnu::noinline]] void TakenIds::add_with_allocation(const char* table, std::int64_t id) noexcept {
   if (!is_complete_) return;
   try {
-    const bool is_current = !tables_.empty() && is_same_name(tables_[current_].name.c_str(), table);
-    std::vector<IdRun>& runs = (is_current ? tables_[current_] : find_or_add(table)).runs;
-    if (!runs.empty() && id > runs.back().last && id - 1 == runs.back().last) {
-      runs.back().last = id;
-    } else if (runs_++ < kRunsMax) {
+    std::vector<IdRun>& runs = find_or_add(table).runs;
+    if (extend(runs, id)) return;
+    if (runs_++ < kRunsMax) {
       runs.push_back({id, id});
     } else {
       is_complete_ = false;

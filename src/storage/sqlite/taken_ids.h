@@ -57,6 +57,7 @@ class TakenIds {
   };
 
   Table& find_or_add(const char* name);
+  void add_with_allocation(const char* table, std::int64_t id) noexcept;
 
   // clear() keeps a single one, because most requests write the same table as the one before.
   std::vector<Table> tables_;

@@ -522,8 +522,8 @@ static void note_reuse(const BtShared *file, int64_t new_bytes) {
 // At most: a large row takes a page of its own, and splits that of its neighbours.
 #define PAGES_PER_INSERT 2
 
-// Called before a row is written.
-static int charge_row(BtShared *file, int is_table, int64_t payload_bytes) {
+// Called before a row is written. As one function, it finds the file's space and its gaps only once.
+__attribute__((flatten)) static int charge_row(BtShared *file, int is_table, int64_t payload_bytes) {
   sqlite3 *db = file->db;
   if (!counts(db)) return SQLITE_OK;
   SPEND_BYTES(&db->meter.steps_to_check, payload_bytes);

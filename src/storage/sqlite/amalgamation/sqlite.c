@@ -5,6 +5,8 @@
 #include <math.h>  // whose functions sqlite3_patched.c gives other names
 #include <stdlib.h>
 
+#include "fields.h"
+
 // SQLite reports the same error when the system has no memory and when a statement asks for more than
 // it allows in one piece. Only the first depends on the host.
 static _Thread_local int out_of_memory = 0;
@@ -363,6 +365,11 @@ unsigned long long rqlite_schema_stamp(sqlite3 *database) {
     stamp += ((unsigned long long)schema->iGeneration << 32) + (u32)schema->schema_cookie;
   }
   return stamp;
+}
+
+struct RqliteFields rqlite_fields(sqlite3 *database) {
+  return (struct RqliteFields){&database->autoCommit, &database->lastRowid, &database->nChange,
+                               &database->nTotalChange};
 }
 
 // Sets what changes() and sqlite3_changes64() return.
