@@ -132,11 +132,7 @@ bool RequestRunner::can_run_inside(BytesView request, bool beside_others) {
   const std::optional<bool>& foreign_keys = reader.session().foreign_keys;
   if (beside_others && foreign_keys && *foreign_keys != writer_.foreign_keys()) return false;
   const UserScope user(writer_.connection(), writer_.cache(), reader.user());
-  const char* last = nullptr;
-  while (reader.next_sql()) {
-    // A request that repeats a text has it once.
-    if (last != nullptr && reader.sql().data() == last) continue;
-    last = reader.sql().data();
+  while (reader.next_text()) {
     const sqlite::StatementCache::Entry* entry = writer_.cache().find(reader.sql());
     const sql::Shape shape = entry != nullptr ? entry->shape : sql::shape_of(reader.sql());
     // A replayed request cannot end its transaction with a savepoint.
@@ -351,6 +347,7 @@ RequestRunner::Outcome RequestRunner::run_statements(RequestReader& reader, bool
   const sqlite::Meter& meter = connection.meter();
   ErrorBudget errors(meter.budget(), reader.statements().size());
   result.statements.reserve(reader.count_up_to(kResultsReserved));
+  const char* last_run = nullptr;  // a request that repeats a text has it once
   for (; reader.next(); texts++) {
     // A text of whitespace and comments has an empty result.
     if (reader.sql().empty()) continue;
@@ -372,7 +369,8 @@ RequestRunner::Outcome RequestRunner::run_statements(RequestReader& reader, bool
     }
     if (is_interrupted_at(texts)) return in_trouble(Fault::kInterrupt, "interrupted");
     const bool in_own_transaction = !in_group && !atomic && !connection.is_autocommit();
-    const Fault fault = runner.run(reader.sql(), reader.parameters(), flags, each);
+    const bool is_same_text = std::exchange(last_run, reader.sql().data()) == reader.sql().data();
+    const Fault fault = runner.run(reader.sql(), reader.parameters(), flags, each, is_same_text);
     if (fault != Fault::kNone) return in_trouble(fault, each.error);
     if (branch_rows_bytes_max_ && runner.had_too_many_rows()) {
       trouble_ = {Code::kTooLarge, each.error};
@@ -382,15 +380,18 @@ RequestRunner::Outcome RequestRunner::run_statements(RequestReader& reader, bool
       failed = true;
       return in_group ? Outcome::kUngroup : Outcome::kDone;
     }
-    errors.charge(each);
-    runner.count_result(each);
+    if (!each.error.empty() || each.rows) {
+      errors.charge(each);
+      runner.count_result(each);
+    }
     const bool has_failed = !each.error.empty() && !(each.is_local && is_fourth_level);
     if (has_failed && meter.exceeded() != sqlite::Meter::Limit::kNone) {
       // A virtual table does a part of its work at the commit, which a group puts off.
       if (in_group && runner.take_virtual_table_written()) return Outcome::kUngroup;
       each = {};
       each.error = meter.excess().text;
-      if (!expired_ && !is_copy_) tell_of_excess(reader.sql(), each.error);
+      if (!expired_ && !is_copy_ && !writer_.defers_request())
+        tell_of_excess(reader.sql(), each.error);
       excess_ = {reader.statements().data(), number, each.error};
       writer_.abort_request();
     } else if (has_failed && is_fourth_level && !in_group && !atomic &&

@@ -248,8 +248,9 @@ StatementKind kind_of_first(sqlite::Connection& connection, sqlite::StatementCac
 }
 
 Fault StatementRunner::run(BytesView sql, const std::vector<Parameter>& parameters,
-                           const command::RequestFlags& flags, StatementResult& result) {
-  const bool is_repeat = !tiny_sql_.empty() && sql == tiny_sql_;
+                           const command::RequestFlags& flags, StatementResult& result,
+                           bool is_same_text) {
+  const bool is_repeat = !tiny_sql_.empty() && (is_same_text || sql == tiny_sql_);
   if (!is_repeat) time_repeats();
   if (!timed_until_) timed_until_ = clock_.now();
   flags_ = flags;
@@ -258,9 +259,10 @@ Fault StatementRunner::run(BytesView sql, const std::vector<Parameter>& paramete
   had_too_many_rows_ = false;
   was_in_transaction_ = !connection_.is_autocommit();
   cache_.forget_prepared_unless(connection_.compile_stamp());
+  if (!is_same_text && !flags.unified && !flags.spreads_keys) last_cached_ = cache_.find(sql);
   Error error = flags.unified        ? run_unified(sql, parameters, result)
                 : flags.spreads_keys ? run_spread(sql, parameters, result)
-                                     : run_all(sql, parameters, result);
+                                     : run_all(sql, last_cached_, parameters, result);
   Nanos took{};
   const bool times_each = flags.timings || slow_log_.is_on();
   if (++untimed_ == kUntimedMax || !is_repeat || times_each) {
@@ -327,7 +329,7 @@ Error StatementRunner::run_unified(BytesView sql, const std::vector<Parameter>& 
     was_local_ = scope.is_local();
     if (error.ok() && rows.too_many()) error = too_many_rows();
   } else {
-    error = run_all(sql, parameters, result);
+    error = run_all(sql, cache_.find(sql), parameters, result);
     // A write that fails after its first row is not a failed read.
     if (!error.ok()) result.rows = nullptr;
   }
@@ -355,12 +357,11 @@ Error StatementRunner::run_spread(BytesView sql, const std::vector<Parameter>& p
   if (Error error = spreader_->spread(sql, parameters); !error.ok()) return error;
   // Reading the columns may have loaded the schema.
   cache_.forget_prepared_unless(connection_.compile_stamp());
-  return run_all(spreader_->sql(), spreader_->parameters(), result);
+  return run_all(spreader_->sql(), cache_.find(spreader_->sql()), spreader_->parameters(), result);
 }
 
-Error StatementRunner::run_all(BytesView sql, std::span<const Parameter> parameters,
-                               StatementResult& result) {
-  sqlite::StatementCache::Entry* cached = cache_.find(sql);
+Error StatementRunner::run_all(BytesView sql, sqlite::StatementCache::Entry* cached,
+                               std::span<const Parameter> parameters, StatementResult& result) {
   if (cached == nullptr || !cached->shape.single) return run_uncached(sql, parameters, result);
   if (!cached->statement.has_value()) {
     Error error;
@@ -463,45 +464,27 @@ Error StatementRunner::run_one(Statement& statement, sql::Keyword keyword,
   Error error = flags_.native ? bind_exactly(statement, parameters)
                               : bind_parameters(statement, parameters, used, Shortage::kTellsAll);
   if (!error.ok() || (skips_copies_ && keyword == sql::Keyword::kVacuumInto)) return error;
-  const bool copies = keyword == sql::Keyword::kVacuumInto && connection_.is_autocommit();
-  // VACUUM attaches a file, which is forbidden to all other statements.
   const bool vacuums = keyword == sql::Keyword::kVacuum || keyword == sql::Keyword::kVacuumInto;
-  if (vacuums) connection_.authorizer().rules().allows_vacuum = true;
-  const std::int64_t rowid = vacuums ? connection_.last_insert_rowid() : 0;
-  if (copies) {
-    connection_.ignore_failed_reads(true);
-    const Status may = sqlite::check_copy_here(statement.sql(), connection_.path());
-    if (!may.ok()) error = {Fault::kStatement, may.text(), false, sqlite::kGenericError};
-  }
   connection_.meter().begin_statement(keyword == sql::Keyword::kBegin ||
                                       keyword == sql::Keyword::kSavepoint);
   const sqlite::Connection::LocalScope scope(connection_);
   // Step before asking about the result: the first step may prepare the statement again.
   Statement::Step first = Statement::Step::kError;
-  if (keyword == sql::Keyword::kPragma && completes_vacuums_ && is_incremental_vacuum(statement)) {
+  if (vacuums) {
+    first = step_vacuum(statement, keyword, error, result);
+  } else if (keyword == sql::Keyword::kPragma && completes_vacuums_ &&
+             is_incremental_vacuum(statement)) {
     first = run_incremental_vacuum(connection_, statement, error);
-  } else if (error.ok()) {
+  } else {
     first = statement.step(error);
   }
-  if (vacuums) {
-    connection_.authorizer().rules().allows_vacuum = false;
-    connection_.ignore_failed_reads(false);
-    // VACUUM changes it.
-    connection_.set_last_insert_rowid(rowid);
-  }
-  if (copies && !error.ok() && error.fault != Fault::kInterrupt) {
-    // Whether the other file can be written depends on this node only. The rest of the text runs
-    // anyway, as it does on other members, and after a restart that applies it again.
-    log("store", "VACUUM INTO failed on this node: {}", error.text);
-    result.codes = error.codes;
-    result.error = std::exchange(error, {}).text;
-    result.is_local = true;
-  }
   was_local_ = scope.is_local() || result.is_local;
-  const bool changes_rows = keyword == sql::Keyword::kOther && !statement.is_read_only();
+  const auto changes_rows = [&] {
+    return keyword == sql::Keyword::kOther && !statement.is_read_only();
+  };
   const bool is_exact = flags_.native || flags_.script;
   const bool returning = first != Statement::Step::kError && statement.column_count() > 0 &&
-                         (changes_rows || is_exact);
+                         (is_exact || changes_rows());
   if (returning) {
     result.rows = std::make_unique<command::Rows>();
     describe_columns(statement, first == Statement::Step::kRow, {.native = flags_.native},
@@ -521,11 +504,38 @@ Error StatementRunner::run_one(Statement& statement, sql::Keyword keyword,
     if (const auto version = statement.new_schema_version())
       schema_log_->note(statement.sql(), *version);
   }
-  if (error.ok() && (is_exact ? changes_rows : !returning)) {
+  if (error.ok() && (is_exact ? changes_rows() : !returning)) {
     result.last_insert_id = connection_.last_insert_rowid();
     result.rows_affected = connection_.changes();
   }
   return error;
+}
+
+Statement::Step StatementRunner::step_vacuum(Statement& statement, sql::Keyword keyword,
+                                             Error& error, StatementResult& result) {
+  const bool copies = keyword == sql::Keyword::kVacuumInto && connection_.is_autocommit();
+  // VACUUM attaches a file, which is forbidden to all other statements.
+  connection_.authorizer().rules().allows_vacuum = true;
+  const std::int64_t rowid = connection_.last_insert_rowid();
+  if (copies) {
+    connection_.ignore_failed_reads(true);
+    const Status may = sqlite::check_copy_here(statement.sql(), connection_.path());
+    if (!may.ok()) error = {Fault::kStatement, may.text(), false, sqlite::kGenericError};
+  }
+  const Statement::Step step = error.ok() ? statement.step(error) : Statement::Step::kError;
+  connection_.authorizer().rules().allows_vacuum = false;
+  connection_.ignore_failed_reads(false);
+  // VACUUM changes it.
+  connection_.set_last_insert_rowid(rowid);
+  if (copies && !error.ok() && error.fault != Fault::kInterrupt) {
+    // Whether the other file can be written depends on this node only. The rest of the text runs
+    // anyway, as it does on other members, and after a restart that applies it again.
+    log("store", "VACUUM INTO failed on this node: {}", error.text);
+    result.codes = error.codes;
+    result.error = std::exchange(error, {}).text;
+    result.is_local = true;
+  }
+  return step;
 }
 
 Error StatementRunner::collect_rows(Statement& statement, StatementResult& result) {

@@ -43,8 +43,11 @@ class StatementRunner {
 
   // Runs the text. kNone: the statement ran, or failed through its own fault;
   // `result` has the error. Anything else is an error of this node, whose text is in `result`.
+  // `is_same_text`: the caller knows that the last call had this text and these flags, and that
+  // nobody has used the cache since.
   sqlite::Fault run(BytesView sql, const std::vector<command::Parameter>& parameters,
-                    const command::RequestFlags& flags, command::StatementResult& result);
+                    const command::RequestFlags& flags, command::StatementResult& result,
+                    bool is_same_text = false);
 
   // Takes the last text's result from the request's budget. One that is beyond it becomes an error.
   void count_result(command::StatementResult& result);
@@ -102,7 +105,9 @@ class StatementRunner {
   sqlite::Error too_many_rows();
   // For the next statement.
   [[nodiscard]] std::size_t rows_bytes_max() const;
-  sqlite::Error run_all(BytesView sql, std::span<const command::Parameter> parameters,
+  // `cached`: what the cache has for `sql`.
+  sqlite::Error run_all(BytesView sql, sqlite::StatementCache::Entry* cached,
+                        std::span<const command::Parameter> parameters,
                         command::StatementResult& result);
   sqlite::Error run_cached(sqlite::StatementCache::Entry& cached,
                            std::span<const command::Parameter> parameters,
@@ -112,6 +117,8 @@ class StatementRunner {
   sqlite::Error run_one(sqlite::Statement& statement, sql::Keyword keyword,
                         std::span<const command::Parameter> parameters, std::size_t& used,
                         command::StatementResult& result);
+  sqlite::Statement::Step step_vacuum(sqlite::Statement& statement, sql::Keyword keyword,
+                                      sqlite::Error& error, command::StatementResult& result);
   sqlite::Error collect_rows(sqlite::Statement& statement, command::StatementResult& result);
 
   sqlite::Connection& connection_;
@@ -120,8 +127,9 @@ class StatementRunner {
   const Clock& clock_;
   const Between between_;
   SchemaLog* schema_log_ = nullptr;
-  std::unique_ptr<KeySpreader> spreader_;  // null until a text needs it
-  command::RequestFlags flags_;            // of the text that runs
+  std::unique_ptr<KeySpreader> spreader_;                 // null until a text needs it
+  command::RequestFlags flags_;                           // of the text that runs
+  sqlite::StatementCache::Entry* last_cached_ = nullptr;  // valid only with `is_same_text`
   // Every member holds a result in memory while it applies the entry. Queries, whose results go
   // only to the client, have no such limit.
   std::size_t rows_bytes_max_ = 256 << 20;
