@@ -68,8 +68,8 @@ void Connection::move_to(Lane& lane, void (Connection::*then)()) {
   leave_lane();
   timer_.reset();
   lane_ = &lane;
-  const bool has_moved = socket_.rebind(lane.io);
-  asio::post(lane.io, [self = shared_from_this(), then, has_moved] {
+  const bool has_moved = socket_.rebind(lane.loop.io());
+  asio::post(lane.loop.io(), [self = shared_from_this(), then, has_moved] {
     self->enter_lane();
     has_moved ? (*self.*then)() : self->close();
   });
@@ -125,6 +125,7 @@ void Connection::refuse_clear_text() {
 
 void Connection::begin_request() {
   received_ = false;
+  is_alone_ = false;
   sink_ = nullptr;
   state_ = State::kIdle;
   if (move_for_next_request()) return;
@@ -254,7 +255,7 @@ std::optional<Request> Connection::read_head() {
   std::optional<Request> request = reader_.head();
   if (!request) {
     refuse(RequestReader::kBadRequest);
-    return std::nullopt;
+    return request;  // the only object that is returned, so it is not moved
   }
   request->client = client_.substr(0, client_.rfind(':'));
   has_asked_ = true;
@@ -288,6 +289,8 @@ void Connection::handle() {
   // Weak, so that a handler sees its reply expire when the request is answered.
   const std::weak_ptr<ConnectionReply> handed_over = reply;
   const bool is_solo = lane_->kind == Lane::Kind::kSolo;
+  is_alone_ = std::exchange(lane_->last_served, this) == this && !reader_.has_more();
+  if (is_alone_) loop().hold(reply.get());
   InlineCommit work(/*accepts=*/is_solo);
   common_.handler.handle(std::move(*request), std::move(reply));
   was_active_ = true;
@@ -297,6 +300,9 @@ void Connection::handle() {
     offers_ = is_solo ? std::max(offers_ - 1, 0) : 0;
   }
   if (work.has_work()) work_for_answer(work, is_sent(handed_over));
+  work.run();  // so that it accepts no offer of the held tasks
+  // Last: after its response, the connection may belong to another thread.
+  if (is_alone_) loop().run_held();
 }
 
 void Connection::work_for_answer(InlineCommit& work, bool is_answered) {
@@ -380,7 +386,8 @@ void Connection::respond(Response response) {
   if (!begin_answer(response.status)) return;
   writer_.add_response(std::move(response));
   if (writer_.has_large_body()) socket_.keep_little_unsent();
-  write();
+  // With other clients, the next read should wait for a turn: by then it usually finds a request.
+  is_alone_ ? write_now() : write();
 }
 
 void Connection::begin_stream(Response head, std::shared_ptr<Outflow> outflow) {
@@ -463,6 +470,14 @@ void Connection::write() {
   state_ = State::kWriting;
   begin_write_step();
   write_some();
+}
+
+void Connection::write_now() {
+  state_ = State::kWriting;
+  begin_write_step();
+  const std::string_view unsent = writer_.unsent();
+  const Socket::Attempt attempt = socket_.try_write({&unsent, 1});
+  attempt.error ? close() : on_written(attempt.bytes);
 }
 
 void Connection::begin_write_step() {

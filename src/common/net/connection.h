@@ -2,7 +2,6 @@
 
 #include <atomic>
 #include <boost/asio/any_io_executor.hpp>
-#include <boost/asio/io_context.hpp>
 #include <boost/asio/steady_timer.hpp>
 #include <chrono>
 #include <cstddef>
@@ -18,6 +17,7 @@
 #include "common/base/inline_commit.h"
 #include "common/base/memory_budget.h"
 #include "common/net/connection_reply.h"
+#include "common/net/lane_loop.h"
 #include "common/net/message.h"
 #include "common/net/request_reader.h"
 #include "common/net/response_writer.h"
@@ -63,7 +63,8 @@ struct Lane {
   std::atomic<bool> is_working{false};  // its thread does offered work, which may take any time
   std::list<std::weak_ptr<Connection>> connections = {};
   bool stopping = false;
-  boost::asio::io_context io{1};  // last: it destroys the last connections
+  const Connection* last_served = nullptr;  // only compared: it may be destroyed
+  LaneLoop loop = {};                       // last: it destroys the last connections
 };
 
 // One client's connection. Performs the TLS handshake, if any, then reads requests and writes their
@@ -90,10 +91,9 @@ class Connection final : public std::enable_shared_from_this<Connection> {
   [[nodiscard]] std::optional<std::pair<GivesWay, TimePoint>> gives_way();
 
   // The thread of its lane, and one where work may take long.
-  [[nodiscard]] boost::asio::any_io_executor executor() { return lane_->io.get_executor(); }
-  [[nodiscard]] boost::asio::any_io_executor large_executor() {
-    return home_.large->io.get_executor();
-  }
+  [[nodiscard]] boost::asio::any_io_executor executor() { return loop().io().get_executor(); }
+  [[nodiscard]] LaneLoop& loop() { return lane_->loop; }
+  [[nodiscard]] LaneLoop& large_loop() { return home_.large->loop; }
 
   // The remaining public methods are for the reply to the current request.
 
@@ -158,6 +158,8 @@ class Connection final : public std::enable_shared_from_this<Connection> {
   // Sends what writer_ has, then continues with the stream, the upgrade, the next request or the
   // end.
   void write();
+  // The same, but without a turn of the event loop if the socket takes all of it.
+  void write_now();
   void write_some();
   // Restarts the write timeout.
   void begin_write_step();
@@ -190,6 +192,8 @@ class Connection final : public std::enable_shared_from_this<Connection> {
   bool has_login_ = false;    // one with a login was answered, and none was refused since
   bool shows_login_ = false;  // the current one has a login
   bool asks_to_upgrade_ = false;
+  // The lane served this connection last, and no further request of it has arrived.
+  bool is_alone_ = false;
   std::size_t received_in_step_ = 0;  // body bytes since the deadline was last set
   std::shared_ptr<BodySink> sink_;    // receives the body, unless it stays in memory
   // For the current request.

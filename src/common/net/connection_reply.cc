@@ -88,8 +88,8 @@ class OutflowStream final : public BodyStream {
 }  // namespace
 
 ConnectionReply::ConnectionReply(std::shared_ptr<Connection> connection)
-    : executor_(connection->executor()),
-      large_executor_(connection->large_executor()),
+    : loop_(connection->loop()),
+      large_loop_(connection->large_loop()),
       weak_connection_(connection),
       connection_(std::move(connection)) {}
 
@@ -99,18 +99,14 @@ ConnectionReply::~ConnectionReply() {
 
 void ConnectionReply::send(Response response) {
   if (sent_.exchange(true)) return;
-  // Not at once, even if the handler answers on the connection's thread: the responses to requests
-  // that arrived together then leave together, and wake a waiting client once. A wake-up costs more
-  // than a short read.
-  asio::post(executor_,
-             [connection = std::move(connection_), response = std::move(response)]() mutable {
-               connection->respond(std::move(response));
-             });
+  loop_.post(this, [connection = std::move(connection_), response = std::move(response)]() mutable {
+    connection->respond(std::move(response));
+  });
 }
 
 void ConnectionReply::send(std::unique_ptr<ResponseMaker> maker) {
   if (sent_.exchange(true)) return;
-  asio::post(executor_, [connection = std::move(connection_), maker = std::move(maker)] {
+  loop_.post(this, [connection = std::move(connection_), maker = std::move(maker)] {
     connection->respond(maker->make());
   });
 }
@@ -123,12 +119,13 @@ std::unique_ptr<BodyStream> ConnectionReply::begin(Response head) {
     return std::make_unique<OutflowStream>(std::move(closed));
   }
   // Weak: a producer must not keep the connection alive.
-  auto outflow = std::make_shared<Outflow>([executor = executor_, weak = weak_connection_] {
-    if (auto connection = weak.lock()) {
-      asio::post(executor, [connection = std::move(connection)] { connection->send_stream(); });
-    }
-  });
-  asio::dispatch(executor_,
+  auto outflow =
+      std::make_shared<Outflow>([executor = loop_.io().get_executor(), weak = weak_connection_] {
+        if (auto connection = weak.lock()) {
+          asio::post(executor, [connection = std::move(connection)] { connection->send_stream(); });
+        }
+      });
+  asio::dispatch(loop_.io(),
                  [connection = std::move(connection_), outflow, head = std::move(head)]() mutable {
                    connection->begin_stream(std::move(head), std::move(outflow));
                  });
@@ -148,17 +145,17 @@ void ConnectionReply::upgrade(std::string protocol,
                               std::vector<std::pair<std::string_view, std::string>> headers,
                               Takeover then) {
   if (sent_.exchange(true)) return;
-  asio::dispatch(executor_, [connection = std::move(connection_), protocol = std::move(protocol),
-                             head = Response{101, {}, std::move(headers), {}},
-                             then = std::move(then)]() mutable {
+  asio::dispatch(loop_.io(), [connection = std::move(connection_), protocol = std::move(protocol),
+                              head = Response{101, {}, std::move(headers), {}},
+                              then = std::move(then)]() mutable {
     connection->upgrade(protocol, std::move(head), std::move(then));
   });
 }
 
-void ConnectionReply::post(UniqueFunction<void()> work) { asio::post(executor_, std::move(work)); }
+void ConnectionReply::post(UniqueFunction<void()> work) { loop_.post(this, std::move(work)); }
 
 void ConnectionReply::post_long(UniqueFunction<void()> work) {
-  asio::post(large_executor_, std::move(work));
+  asio::post(large_loop_.io(), std::move(work));
 }
 
 void ConnectionReply::send_after(std::chrono::nanoseconds delay, LateResponse make) {

@@ -1,7 +1,6 @@
 #pragma once
 
 #include <atomic>
-#include <boost/asio/any_io_executor.hpp>
 #include <chrono>
 #include <cstddef>
 #include <functional>
@@ -13,6 +12,7 @@
 
 #include "common/base/bytes.h"
 #include "common/base/mutex.h"
+#include "common/net/lane_loop.h"
 #include "common/net/message.h"
 
 namespace rqlite::net {
@@ -86,8 +86,8 @@ class ConnectionReply final : public Reply, public std::enable_shared_from_this<
   [[nodiscard]] bool is_sent() const { return sent_; }
 
  private:
-  const boost::asio::any_io_executor executor_;
-  const boost::asio::any_io_executor large_executor_;
+  LaneLoop& loop_;
+  LaneLoop& large_loop_;
   // For the calls that send nothing: another thread may send, and take connection_, at any time.
   const std::weak_ptr<Connection> weak_connection_;
   std::shared_ptr<Connection> connection_;  // until the response is passed on

@@ -91,8 +91,8 @@ class Server::Impl {
         : name(std::move(thread_name)), lane{common, kind, large, solo} {}
     const std::string name;
     Lane lane;
-    asio::executor_work_guard<asio::io_context::executor_type> work{lane.io.get_executor()};
-    asio::steady_timer sweep{lane.io};
+    asio::executor_work_guard<asio::io_context::executor_type> work{lane.loop.io().get_executor()};
+    asio::steady_timer sweep{lane.loop.io()};
     Thread thread;
   };
 
@@ -146,7 +146,7 @@ Status Server::Impl::listen() {
   const bool on_all_interfaces =
       options_.host.empty() || options_.host == "0.0.0.0" || options_.host == "::";
   add_lanes();
-  asio::io_context& io = shared_.front()->io;
+  asio::io_context& io = shared_.front()->loop.io();
   boost::system::error_code error;
   tcp::resolver resolver(io);
   const auto found = resolver.resolve(
@@ -200,14 +200,14 @@ void Server::Impl::start() {
   accept();
   for (Runner& runner : runners_) {
     sweep(runner);
-    runner.thread = Thread(runner.name, [&runner] { runner.lane.io.run(); });
+    runner.thread = Thread(runner.name, [&runner] { runner.lane.loop.io().run(); });
   }
 }
 
 void Server::Impl::accept() {
   Lane& lane = *shared_[next_lane_++ % shared_.size()];
   acceptor_->async_accept(
-      lane.io, [this, &lane](const boost::system::error_code& error, tcp::socket socket) {
+      lane.loop.io(), [this, &lane](const boost::system::error_code& error, tcp::socket socket) {
         if (error == asio::error::operation_aborted) return;
         if (error) {
           // Most likely out of file descriptors: wait until other connections have closed.
@@ -222,7 +222,7 @@ void Server::Impl::accept() {
         } else {
           turned_away_++;  // either this connection or the one that it replaces
           note_limit();
-          asio::dispatch(lane.io, [this, &lane, socket = std::move(socket)]() mutable {
+          asio::dispatch(lane.loop.io(), [this, &lane, socket = std::move(socket)]() mutable {
             if (make_room(lane)) take(std::move(socket), lane);
           });
         }
@@ -258,7 +258,7 @@ void Server::Impl::take(tcp::socket socket, Lane& lane) {
   connections_++;
   taken_++;
   Socket counted(std::move(socket), std::make_shared<Counted>(sockets_));
-  asio::dispatch(lane.io, [this, &lane, counted = std::move(counted)]() mutable {
+  asio::dispatch(lane.loop.io(), [this, &lane, counted = std::move(counted)]() mutable {
     // Any thread may release the last reference. The connection is destroyed on its lane's thread,
     // because its destructor removes it from the lane's list.
     std::shared_ptr<Connection> connection(
@@ -285,7 +285,7 @@ void Server::Impl::sweep(Runner& runner) {
 
 void Server::Impl::stop(std::chrono::nanoseconds patience) {
   if (!started_ || std::exchange(stopped_, true)) return;
-  asio::post(shared_.front()->io, [this] {
+  asio::post(shared_.front()->loop.io(), [this] {
     accept_again_->cancel();
     boost::system::error_code ignored;
     acceptor_->close(ignored);
@@ -309,11 +309,11 @@ void Server::Impl::on_all_lanes(const std::function<void(Lane&)>& work) {
     Lane& lane = runner.lane;
     const auto done = std::make_shared<std::promise<void>>();
     const std::future<void> visited = done->get_future();
-    asio::post(lane.io, [work, &lane, done] {
+    asio::post(lane.loop.io(), [work, &lane, done] {
       work(lane);
       // Asio queues the handlers of operations that `work` has cancelled only when this handler
       // returns. So report from behind them, or the next visit could overtake them.
-      asio::post(lane.io, [done] { done->set_value(); });
+      asio::post(lane.loop.io(), [done] { done->set_value(); });
     });
     while (visited.wait_for(1ms) != std::future_status::ready && !lane.is_working) continue;
   }
@@ -322,7 +322,7 @@ void Server::Impl::on_all_lanes(const std::function<void(Lane&)>& work) {
 void Server::Impl::join() {
   for (Runner& runner : runners_) {
     runner.work.reset();
-    runner.lane.io.stop();
+    runner.lane.loop.io().stop();
   }
   for (Runner& runner : runners_) runner.thread.join();
 }
