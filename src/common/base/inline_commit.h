@@ -47,6 +47,13 @@ class InlineCommit {
     return true;
   }
 
+  // Says that a later request will commit what this one does, so the lack of an offer does not show
+  // that its client has stopped writing alone.
+  static void postpone() {
+    if (InlineCommit* const own = current()) own->was_postponed_ = true;
+  }
+
+  [[nodiscard]] bool was_postponed() const { return was_postponed_; }
   [[nodiscard]] bool was_offered() const { return was_offered_; }
   [[nodiscard]] bool has_work() const { return work_ != nullptr; }
   // Does the work, if there is any, and accepts no more.
@@ -64,6 +71,7 @@ class InlineCommit {
   const bool accepts_;
   InlineCommit* const outer_;
   bool was_offered_ = false;
+  bool was_postponed_ = false;
   Work work_;
 };
 

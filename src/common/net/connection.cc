@@ -296,7 +296,7 @@ void Connection::handle() {
   was_active_ = true;
   if (work.was_offered()) {
     offers_ = std::min(offers_ + 1, kSoloRequests);
-  } else {
+  } else if (!work.was_postponed()) {
     offers_ = is_solo ? std::max(offers_ - 1, 0) : 0;
   }
   if (work.has_work()) work_for_answer(work, is_sent(handed_over));

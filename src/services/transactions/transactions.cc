@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "cluster/peer/peer_protocol.h"
+#include "common/base/inline_commit.h"
 #include "common/base/memory_limit.h"
 #include "common/net/watch_client.h"
 #include "storage/command/level.h"
@@ -75,6 +76,7 @@ Then Transactions::unless_gone(const Call& call, IsGone is_gone, Then then) {
 }
 
 void Transactions::call(Call call, Then then, const IsGone& is_gone) {
+  if (call.end == Call::End::kNone) InlineCommit::postpone();
   // A user who cannot write must not make writers wait.
   if (call.begin.is_immediate && call.sender.may_only_read()) call.begin.is_immediate = false;
   if (call.name.empty()) {

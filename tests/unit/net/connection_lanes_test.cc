@@ -77,6 +77,7 @@ TEST_P(LanesTest, AChunkedBodyMovesOnceItIsLarge) {
 
 TEST_P(LanesTest, ALargeResponseArrivesWholeAndCountsUntilThen) {
   RawClient client = connect();
+  round_trip(client, post("/thread"));  // the next response begins with a direct write
   client.send(post("/hold"));
   const std::string body(30 * kLarge, 'y');
   handler_.take()->send(Response::json(body));
@@ -122,6 +123,18 @@ TEST_P(LanesTest, OffersMustComeInARow) {
   for (int i = 1; i < 4 * kInARow; i++) {
     ASSERT_EQ(round_trip(client, post(i % kInARow == 0 ? "/thread" : "/thread/offer")), "http-1 0");
   }
+}
+
+TEST_P(LanesTest, StatementsBeforeACommitDoNotInterruptTheOffers) {
+  RawClient client = connect();
+  for (int i = 0; i < kInARow; i++) {
+    ASSERT_EQ(round_trip(client, post("/thread?postpone")), "http-1 0");
+    ASSERT_EQ(round_trip(client, post("/thread/offer")), "http-1 0");
+  }
+  for (int i = 0; i < 2 * kInARow; i++) {
+    ASSERT_EQ(round_trip(client, post("/thread?postpone")), "http-solo 0");
+  }
+  EXPECT_EQ(round_trip(client, post("/thread/offer")), "own work on http-solo 0");
 }
 
 TEST_P(LanesTest, AConnectionWithoutOffersLeavesTheSoloLaneToAnother) {

@@ -127,6 +127,7 @@ class EchoHandler final : public Handler {
       pthread_getname_np(pthread_self(), name.data(), name.size());
       reply->send(Response::text(200, how + (name.data() + (" " + std::to_string(bytes)))));
     };
+    if (request.raw_query == "postpone") InlineCommit::postpone();
     if (request.raw_query == "timer") {
       reply->send_after(std::chrono::hours(1), [] { return std::nullopt; });
     }
