@@ -123,6 +123,12 @@ Branch::Branch(const Options& options, Budget& budget, const Clock& clock)
 
 Branch::~Branch() = default;
 
+bool Branch::must_connect_for(const snapshot::View& view) const {
+  // SQLite would not notice new statistics, or other files with the same header.
+  return !writer_ || writer_->has_failed_read() ||
+         schema_generation_ != view.state().schema_generation;
+}
+
 Status Branch::connect(const execution::SessionState& session) {
   writer_.reset();
   sqlite::ConnectionSettings settings = options_.connection;
@@ -153,8 +159,7 @@ Result<bool> Branch::begin(std::unique_ptr<snapshot::View> view, Record& record,
   const snapshot::View::State& state = view_->state();
   vfs_.show(view_.get());
   is_broken_ = true;
-  // SQLite would not notice new statistics, or other files with the same header.
-  if (!writer_ || writer_->has_failed_read() || schema_generation_ != state.schema_generation) {
+  if (must_connect_for(*view_)) {
     if (Status status = connect(); !status.ok()) return why_ended(Fault::kStorage, status.text());
   }
   writer_->set_up_for(
@@ -207,6 +212,11 @@ Result<bool> Branch::begin(std::unique_ptr<snapshot::View> view, Record& record,
   is_broken_ = false;
   if (!differs) record.set_view(state.index.value(), state.foreign_keys);
   return !differs;
+}
+
+bool Branch::begins_quickly(const snapshot::View& view, const Record& record) const {
+  return !must_connect_for(view) && record.size() == 0 && record.session().setup.empty() &&
+         view.wal_index().size() <= kLightBytesMax;
 }
 
 Result<DryRunReply> Branch::dry_run(std::unique_ptr<snapshot::View> view, BytesView request,

@@ -71,6 +71,8 @@ class Branch {
   // limits of its user hold until end().
   Result<bool> begin(std::unique_ptr<snapshot::View> view, Record& record, bool reads_only,
                      const Watch& watch);
+  // Whether that takes only a moment, because it reads no schema and runs none of a client's SQL.
+  [[nodiscard]] bool begins_quickly(const snapshot::View& view, const Record& record) const;
 
   // Runs the statements of `request`, and adds those to `record` that members must run again. Stops
   // after a statement that ends the transaction.
@@ -100,6 +102,7 @@ class Branch {
   enum class Values { kAny, kOnlySmall };
   enum class Excess : std::uint8_t { kNone, kOwn, kOfNode };
 
+  [[nodiscard]] bool must_connect_for(const snapshot::View& view) const;
   Status connect(const execution::SessionState& session = {});
   // The part of dry_run() that uses the connection.
   Status apply(BytesView request, const Watch& watch, MemoryScope& memory, DryRunReply& reply);

@@ -14,6 +14,15 @@ std::unique_ptr<Branch> BranchPool::take() {
   return make();
 }
 
+std::unique_ptr<Branch> BranchPool::take_if_quick(const snapshot::View& view,
+                                                  const Record& record) {
+  MutexLock lock(mutex_);
+  if (idle_.empty() || !idle_.back().second->begins_quickly(view, record)) return nullptr;
+  std::unique_ptr<Branch> branch = std::move(idle_.back().second);
+  idle_.pop_back();
+  return branch;
+}
+
 void BranchPool::give_back(std::unique_ptr<Branch> branch) {
   if (!branch->end()) return;
   MutexLock lock(mutex_);

@@ -24,6 +24,9 @@ class BranchPool {
       : options_(std::move(options)), budget_(budget), clock_(clock) {}
 
   std::unique_ptr<Branch> take() EXCLUDES(mutex_);
+  // Null unless the next branch begins_quickly().
+  std::unique_ptr<Branch> take_if_quick(const snapshot::View& view, const Record& record)
+      EXCLUDES(mutex_);
   // A branch that is not from the pool.
   std::unique_ptr<Branch> make() { return std::make_unique<Branch>(options_, budget_, clock_); }
   // Ends the branch's transaction, which takes a while unless it is_light().

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <thread>
 #include <utility>
 #include <vector>
 
@@ -298,11 +299,27 @@ void Host::take_view(const Open& transaction) {
   // Any later view is as fresh as the first one had to be.
   const execution::Level level =
       branch == nullptr ? transaction->how.level : execution::Level::kNone;
-  deps_.take_view(level, [this, transaction](Result<std::unique_ptr<snapshot::View>> view) {
+  deps_.take_view(level, [this, transaction, caller = std::this_thread::get_id()](
+                             Result<std::unique_ptr<snapshot::View>> view) {
+    // Any other thread may be the one that applies entries, for which all writes wait.
+    if (view.ok() && !transaction->branch && caller == std::this_thread::get_id()) {
+      return begin_here(transaction, std::move(*view));
+    }
     if (view.ok()) return run(transaction, std::move(*view));
     if (transaction->branch) return run(transaction, nullptr);
     end(transaction, aborted(view.error()), view.error());
   });
+}
+
+void Host::begin_here(const Open& transaction, std::unique_ptr<snapshot::View> view) {
+  Transaction& it = *transaction;
+  it.branch = branches_.take_if_quick(*view, it.record);
+  if (!it.branch) return run(transaction, std::move(view));
+  // A time limit would wake the thread that enforces it.
+  const Branch::Watch unlimited{[] { return false; }};
+  const Status status =
+      it.branch->begin(std::move(view), it.record, it.how.reads_only, unlimited).status();
+  status.ok() ? run(transaction, nullptr) : abort(transaction, status);
 }
 
 std::optional<Status> Host::run_if_short(Transaction& transaction) {

@@ -122,6 +122,8 @@ class Host {
   void take_turns(const Open& transaction) EXCLUDES(mutex_);
   void stop_waiting(const Open& transaction, std::uint64_t wait) EXCLUDES(mutex_);
   void take_view(const Open& transaction);
+  // Like run() with a transaction's first view, but stays on this thread as long as that is quick.
+  void begin_here(const Open& transaction, std::unique_ptr<snapshot::View> view);
   // Runs statements that take less time than waking another thread. Nullopt: they have not run.
   std::optional<Status> run_if_short(Transaction& transaction);
   // With a view, the transaction moves to it first.

@@ -138,7 +138,8 @@ TimePoint Applier::due() {
 bool Applier::claim_machine() {
   MutexLock lock(mutex_);
   expects_work_ = true;
-  return !is_lent_;
+  is_claimed_ = !is_lent_;
+  return is_claimed_;
 }
 
 void Applier::expire_waiting() {
@@ -151,6 +152,13 @@ bool Applier::work() {
     expire_waiting();
     return true;
   }
+  const bool goes_on = work_on_machine();
+  MutexLock lock(mutex_);
+  is_claimed_ = false;
+  return goes_on;
+}
+
+bool Applier::work_on_machine() {
   MutexLock machine(machine_mutex_);
   if (end_if_done()) {
     run_jobs(refusal());
@@ -288,6 +296,19 @@ void Applier::run_between(Job job) {
     }
   }
   job(refusal());
+}
+
+std::unique_ptr<snapshot::View> Applier::view_if_idle() {
+  {
+    MutexLock lock(mutex_);
+    // The caller may be a write's callback, whose thread must not try the lock that it holds.
+    if (is_claimed_ || is_lent_) return nullptr;
+    if (!waiting_.empty() || unfinished_ || installing_ || ended_) return nullptr;
+    if (!machine_mutex_.try_lock()) return nullptr;
+  }
+  MutexLock machine(machine_mutex_, std::adopt_lock);
+  Result<std::unique_ptr<snapshot::View>> view = machine_.take_view();
+  return view.ok() ? std::move(*view) : nullptr;
 }
 
 Status Applier::refusal() {

@@ -2,6 +2,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <vector>
 
@@ -11,6 +12,7 @@
 #include "storage/raft/state_machine.h"
 #include "storage/replica/applied_index.h"
 #include "storage/replica/machine.h"
+#include "storage/snapshot/past.h"
 #include "storage/snapshot/snapshot_record.h"
 
 namespace rqlite::replica {
@@ -85,6 +87,9 @@ class Applier {
   // immediately or later. The error names a full disk.
   using Job = UniqueFunction<void(const Result<Machine*>&)>;
   void run_between(Job job) EXCLUDES(mutex_);
+  // A view of all that is applied, without the wake-up that a job costs. Null if the machine is in
+  // use, has entries to apply, or fails: then use run_between().
+  [[nodiscard]] std::unique_ptr<snapshot::View> view_if_idle() EXCLUDES(mutex_);
 
   // Why entries cannot be applied, for now or for good; ok if they can.
   [[nodiscard]] Status stalled() EXCLUDES(mutex_);
@@ -96,6 +101,8 @@ class Applier {
  private:
   // Keeps apply_inline() from taking the machine. Returns false if it has it already.
   bool claim_machine() EXCLUDES(mutex_);
+  // The rest of work().
+  bool work_on_machine() EXCLUDES(machine_mutex_, mutex_);
   // Applies the entries that wait. A temporary error means that they still do.
   Status apply_waiting() REQUIRES(machine_mutex_) EXCLUDES(mutex_);
   // Notes that the disk is full, and tells those who wait.
@@ -117,7 +124,7 @@ class Applier {
   void leave(const Status& why) REQUIRES(machine_mutex_) EXCLUDES(mutex_);
   void fail(const Status& why) REQUIRES(machine_mutex_) EXCLUDES(mutex_);
 
-  // Held by work(). apply_inline() only tries to take it.
+  // Held by work(). apply_inline() and view_if_idle() only try to take it.
   Mutex machine_mutex_;
   Machine& machine_ GUARDED_BY(machine_mutex_);
   execution::RunningRequest& running_;
@@ -138,6 +145,7 @@ class Applier {
   bool expects_work_ GUARDED_BY(mutex_) = false;
   // apply_inline() has the machine. work() does not wait for it, because the entry may take long.
   bool is_lent_ GUARDED_BY(mutex_) = false;
+  bool is_claimed_ GUARDED_BY(mutex_) = false;  // work() has the machine, or is about to
   // The machine's, as of the last work().
   TimePoint snapshots_due_ GUARDED_BY(mutex_);
   TimePoint writes_resume_at_ GUARDED_BY(mutex_);

@@ -48,7 +48,7 @@ class Database {
   virtual void find_out_if_reads(BytesView batch, std::function<void(bool reads)> then) = 0;
   // Runs a long job on a pool thread, with its connection.
   virtual void on_reader(execution::ReaderPool::Job job) = 0;
-  // Calls `then` with a view of all that is applied, on the apply thread between two batches.
+  // Calls `then` with a view of all that is applied: at once, or on the apply thread after a batch.
   using OnView = std::function<void(Result<std::unique_ptr<snapshot::View>>)>;
   virtual void take_view(OnView then) = 0;
   // The memory for overwritten pages that views still need.

@@ -43,6 +43,7 @@ void Store::dry_run(WriterJob job) {
 std::size_t Store::batch_bytes_wanted() const { return machine_->batch_bytes_wanted(); }
 
 void Store::take_view(OnView then) {
+  if (auto view = applier_->view_if_idle()) return then(std::move(view));
   apply_thread_->run_between([then = std::move(then)](const Result<Machine*>& machine) {
     if (!machine.ok()) return then(machine.error());
     then((*machine)->take_view());

@@ -171,6 +171,28 @@ TEST_F(ApplierTest, EntryOfAnotherThreadIsNotAppliedInline) {
   EXPECT_TRUE(applier_->has_work());
 }
 
+TEST_F(ApplierTest, CallerTakesAViewOnlyBetweenBatches) {
+  on_told_ = [this] { EXPECT_FALSE(applier_->view_if_idle()); };
+  apply(3, kInsertApplied);
+  EXPECT_FALSE(applier_->view_if_idle());
+  applier_->apply_inline();
+  apply(4, kInsertApplied);
+  ASSERT_TRUE(applier_->work());
+  const auto view = applier_->view_if_idle();
+  ASSERT_TRUE(view);
+  EXPECT_EQ(view->state().index, raft::Index(4));
+  applier_->stop();
+  ASSERT_FALSE(applier_->work());
+  EXPECT_FALSE(applier_->view_if_idle());
+}
+
+TEST_F(ApplierTest, CallerTakesNoViewOfAnUnfinishedBatch) {
+  fill_disk();
+  apply(3, kInsertApplied);
+  applier_->apply_inline();
+  EXPECT_FALSE(applier_->view_if_idle());
+}
+
 TEST_F(ApplierTest, InlineEntryThatFindsDiskFullIsAppliedLater) {
   fill_disk();
   apply(3, kInsertApplied);

@@ -209,6 +209,7 @@ void SimDatabase::check_past() {
 }
 
 void SimDatabase::take_view(std::function<void(Result<std::unique_ptr<snapshot::View>>)> then) {
+  if (auto view = applier_->view_if_idle()) return then(std::move(view));
   applier_->run_between([then = std::move(then)](const Result<replica::Machine*>& machine) {
     if (!machine.ok()) return then(machine.error());
     then((*machine)->take_view());

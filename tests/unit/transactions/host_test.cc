@@ -54,6 +54,32 @@ TEST_F(HostTest, ReaderKeepsItsViewAndCommitsWithoutEntry) {
   EXPECT_EQ(node.log.size(), 2);
 }
 
+TEST_F(HostTest, UsedBranchBeginsWithoutAnotherThreadAndSeesNewRows) {
+  node.commit(node.begin({kReadFirst}));
+  node.write({"UPDATE t SET n = 11 WHERE id = 1"});
+  node.held.emplace();
+  EXPECT_EQ(node.run("", {kReadFirst}), "11");
+}
+
+TEST_F(HostTest, BeginThatReadsTheSchemaOrRunsASetupLeavesTheCallersThread) {
+  const auto leaves = [this](Call call) {
+    node.held.emplace();
+    const HostedMachine::Awaited reply = node.start(std::move(call));
+    const bool has_left = !reply->has_value();
+    release_held();
+    EXPECT_EQ(node.commit(reply->value()->name).state, State::kCommitted);
+    return has_left;
+  };
+  EXPECT_TRUE(leaves({}));
+  EXPECT_FALSE(leaves({}));
+  node.write({"CREATE TABLE u(n)"});
+  EXPECT_TRUE(leaves({}));
+  Call with_setup;
+  with_setup.begin.script = true;
+  with_setup.begin.session.setup = "PRAGMA recursive_triggers=1;";
+  EXPECT_TRUE(leaves(with_setup));
+}
+
 TEST_F(HostTest, ChangedReadIsConflictAndStoresNothing) {
   const std::string name = node.begin({"UPDATE t SET n = 0 WHERE id = 2", kReadFirst});
   node.write({"UPDATE t SET n = 99 WHERE id = 1"});

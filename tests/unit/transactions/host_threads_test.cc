@@ -76,11 +76,13 @@ class HostThreadsTest : public ::testing::Test, private Host::Dependencies, publ
   }
   Reply call(const std::string& name, const Texts& texts, Call::End end = Call::End::kNone) {
     const auto reply = std::make_shared<std::promise<Reply>>();
+    InlineCommit work(/*accepts=*/true);
     host_->call({.name = name, .request = request_of(texts), .end = end},
                 [reply](Result<Reply> outcome) {
                   EXPECT_EQ(outcome.status().text(), "");
                   reply->set_value(outcome.ok() ? *std::move(outcome) : Reply());
                 });
+    work.run(InlineCommit::Time::kUnlimited);
     return reply->get_future().get();
   }
 
