@@ -221,6 +221,8 @@ std::optional<WalIndex> copy_wal_index(sqlite3* writer) {
     index.regions.append(static_cast<const char*>(const_cast<void*>(region)), kRegionBytes);
     if (i > 0) continue;
     std::memcpy(&index.frames, &index.regions[kFrameCountAt], sizeof index.frames);
+    const std::size_t last_region = (index.frames + kFramesOfHeader - 1) / kFramesPerRegion;
+    index.regions.reserve((last_region + 1) * kRegionBytes);
     // A checkpoint on another thread may change this number, so read it in one piece.
     const std::uint32_t copied =
         static_cast<const volatile std::uint32_t*>(region)[kCopiedCountAt / sizeof copied];
