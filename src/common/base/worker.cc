@@ -6,7 +6,7 @@
 
 namespace rqlite {
 
-Worker::Worker(std::string name) : thread_(std::move(name), [this] { run(); }) {}
+Worker::Worker(std::string name) : name_(std::move(name)) {}
 
 Worker::~Worker() {
   {
@@ -21,11 +21,16 @@ void Worker::post(UniqueFunction<void()> work) {
   {
     MutexLock lock(mutex_);
     waiting_.push_back(std::move(work));
+    if (!std::exchange(has_started_, true)) thread_ = Thread(name_, [this] { run(); });
   }
   changed_.notify_one();
 }
 
 void Worker::finish() {
+  {
+    MutexLock lock(mutex_);
+    if (!has_started_) return;
+  }
   std::promise<void> done;
   const std::future<void> finished = done.get_future();
   post([done = std::move(done)]() mutable { done.set_value(); });

@@ -23,7 +23,8 @@ class InlineExecutor final : public Executor {
   void post(UniqueFunction<void()> work) override { work(); }
 };
 
-// An Executor with its own thread. The destructor runs all posted work, then joins the thread.
+// An Executor with its own thread. The destructor runs all posted work, then joins the thread. The
+// thread starts with the first work, because a ulimit counts its whole stack.
 class Worker final : public Executor {
  public:
   explicit Worker(std::string name);
@@ -38,9 +39,11 @@ class Worker final : public Executor {
   // Blocks until there is work. Returns an empty function when the thread should stop.
   UniqueFunction<void()> next() EXCLUDES(mutex_);
 
+  const std::string name_;
   Mutex mutex_;
   CondVar changed_;  // work arrived, or stopping_ was set
   std::deque<UniqueFunction<void()>> waiting_ GUARDED_BY(mutex_);
+  bool has_started_ GUARDED_BY(mutex_) = false;
   bool stopping_ GUARDED_BY(mutex_) = false;
 
   Thread thread_;
