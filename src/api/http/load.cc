@@ -177,7 +177,7 @@ void load_text(RequestOptions options, std::shared_ptr<net::Reply> reply, LocalN
   if (const std::string why = node.refusal(parsed); !why.empty()) {
     return reply->send(forbidden_text(options, why, *sql));
   }
-  sql = Bytes();  // the encoded request has a copy
+  Bytes().swap(*sql);  // the encoded request has a copy
   node.database().write(std::move(parsed.encoded),
                         make_write_reply(options, reply, served_by, std::move(kept)));
 }

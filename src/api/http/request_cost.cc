@@ -18,7 +18,6 @@ namespace rqlite::http {
 namespace {
 
 // Bytes of memory, measured as the growth of the server's peak, and rounded up.
-constexpr std::uint64_t kCopiesOfSql = 2;       // more for each byte of the longest SQL text
 constexpr std::uint64_t kPerSeparator = 8;      // in the index of the JSON parser
 constexpr std::uint64_t kPerResultText = 64;    // its JSON, or its error
 constexpr std::uint64_t kPerName = 160;         // of a parameter, while its object is parsed
@@ -68,15 +67,15 @@ std::uint64_t cost_of_preparing(BytesView statement) {
   return bytes;
 }
 
-// What a text takes beyond the copies of its bytes. Its statements are prepared one at a time.
+// What a text takes beyond the copies of the body: one more copy, and its largest statement.
 std::uint64_t cost_of_sql(BytesView sql) {
   std::uint64_t most = 0;
   sql::StatementReader reader(sql);
   while (const std::optional<sql::StatementReader::Statement> next = reader.next()) {
     if (next->text.size() < RequestCost::kSmallBytes) continue;
-    most = std::max(most, cost_of_preparing(next->text));
+    most = std::max(most, next->text.size() + cost_of_preparing(next->text));
   }
-  return kCopiesOfSql * sql.size() + most;
+  return sql.size() + most;
 }
 
 // The same for the content of a JSON string, whose closing quote follows the view.

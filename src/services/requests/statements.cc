@@ -51,8 +51,11 @@ void StatementsWriter::take_session(BytesView text) {
 
 void StatementsWriter::begin_statement(BytesView sql) {
   if (texts_ == Texts::kAfterSession) return take_session(sql);
-  if (written_.count++ == 0 || sql != last_sql_) {
-    last_sql_ = sql;
+  written_.count++;
+  if (sql.empty() || sql != last_sql_) {
+    // The copy of a dump would take much memory, and no request repeats one.
+    constexpr std::size_t kRepeatedBytesMax = 1 << 20;
+    last_sql_ = sql.size() <= kRepeatedBytesMax ? sql : BytesView();
     to_run_.clear();
     sqlite::CheckedText checked = sqlite::check_text(sql);
     std::ranges::move(checked.copies, std::back_inserter(written_.copies));

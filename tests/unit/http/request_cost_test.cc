@@ -56,7 +56,7 @@ TEST(RequestCostTest, TokensOfTheLongestStatementCount) {
   EXPECT_GE(factor(Form::kList, "[\"" + sql + "\"]"), 100u);
   EXPECT_GE(factor(Form::kList, R"([["a",1],[")" + sql + "\",1]]"), 100u);
   EXPECT_GE(factor(Form::kHrana, R"({"s\u0071l" : ")" + sql + "\"}"), 100u);
-  EXPECT_EQ(factor(Form::kSql, times(kMany, "INSERT INTO t VALUES(1);")), 5u);
+  EXPECT_EQ(factor(Form::kSql, times(kMany, "INSERT INTO t VALUES(1);")), 4u);
 }
 
 TEST(RequestCostTest, OnlyRowsOfLiteralsAreCheap) {
