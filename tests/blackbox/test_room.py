@@ -53,8 +53,11 @@ def test_queued_write_larger_than_disk_space_waits_and_is_not_overtaken(node, ba
 
 
 def test_vacuum_without_disk_space_fails(node, ballast):
+    ballast.drop()
+    ballast.fill(3 * MEBI)
+    time.sleep(0.2)  # how often the node looks
     reply = node.client.execute(["/* tidy */ VACUUM"])
-    assert "disk is full: the request exceeds its limit" in reply.text
+    assert "disk is full: the request needs more space" in reply.text
     node.client.must("INSERT INTO t(v) VALUES('small')")
     ballast.drop()
     eventually(lambda: "error" not in node.client.execute(["VACUUM"]).text, every=0.3)

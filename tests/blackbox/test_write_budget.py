@@ -101,7 +101,7 @@ def insert_kilobytes(count):
 def test_writes_that_fill_the_disk_only_together_do_not_stop_the_node(crowded_node, path):
     # With less than 16 MiB free at the end, the queue would wait for space.
     node = crowded_node([TABLE], 100)
-    part = insert_kilobytes(6000)
+    part = insert_kilobytes(20_000)
     with ThreadPoolExecutor(16) as pool:
         replies = list(pool.map(lambda _: node.new_client(60).send("POST", path, [part]).text, range(16)))
     refused = sum("disk is full: the request" in reply for reply in replies)
@@ -109,7 +109,7 @@ def test_writes_that_fill_the_disk_only_together_do_not_stop_the_node(crowded_no
     node.client.must([INSERT, 1])
     node.kill()
     node.start()
-    assert node.client.value("SELECT count(*) FROM t") == (16 - refused) * 6000 + 1
+    assert node.client.value("SELECT count(*) FROM t") == (16 - refused) * 20_000 + 1
 
 
 @pytest.mark.parametrize("query", ["", "?queue&wait"])
@@ -178,11 +178,38 @@ def test_write_that_empties_its_new_rows_does_not_fill_the_disk(crowded_node):
                END"""
     jobs = f"CREATE TABLE jobs AS {NUMBERS} SELECT i AS id FROM n LIMIT 20000"
     node = crowded_node([TABLE, jobs, clear], 40)
-    assert "the worst case for the gaps" in node.client.execute(["DELETE FROM jobs"]).text
+    assert "disk is full" in node.client.execute(["DELETE FROM jobs"]).text
     node.client.must("DELETE FROM jobs WHERE id <= 2000")
     node.kill()
     node.start()
     assert node.client.value("SELECT count(*) FROM t") == 2000
+
+
+@pytest.mark.parametrize("query", ["", "?transaction", "?queue&wait"])
+@pytest.mark.slow
+def test_table_is_rebuilt_if_its_copy_fits_once(crowded_node, query):
+    node = crowded_node([TABLE, insert_kilobytes(30_000)], 54)
+    assert node.client.send("GET", "/status").json["store"]["disk_space_short"]
+    rebuild = ["CREATE TABLE n(v NOT NULL)", "INSERT INTO n SELECT v FROM t", "DROP TABLE t",
+               "ALTER TABLE n RENAME TO t"]
+    reply = node.new_client(60).send("POST", "/db/execute" + query, rebuild)
+    assert reply.status == 200 and "error" not in reply.text, reply.text
+    node.client.must([INSERT, 1])
+    node.await_log("disk space is short")
+    node.kill()
+    node.start()
+    assert node.client.value("SELECT count(*) FROM t") == 30_001
+
+
+@pytest.mark.slow
+def test_queued_rewrites_keep_their_order_while_space_is_short(crowded_node):
+    node = crowded_node([TABLE, insert_kilobytes(20_000), "CREATE TABLE c AS SELECT 0 AS n FROM t",
+                         "CREATE TABLE seen(n)"], 20)
+    for _ in range(10):
+        for sql in ["INSERT INTO seen SELECT min(n) FROM c", "UPDATE c SET n = n + 1"]:
+            assert node.client.send("POST", "/db/execute?queue", [sql]).status == 200
+    node.new_client(60).must([INSERT, 1])
+    assert node.client.rows("SELECT n FROM seen") == [[n] for n in range(10)]
 
 
 def test_db_timeout_ends_a_rewrite_while_space_is_short(crowded_node):

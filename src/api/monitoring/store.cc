@@ -209,6 +209,8 @@ JsonTree store_status(replica::Store& store, const DiskUsage& usage) {
   tree["addr"] = JsonTree::text(options.raft_address);
   tree["dir"] = JsonTree::text(options.directory);
   add_size(tree, "dir_size", disk.directory_bytes);
+  if (usage.free_bytes) add_size(tree, "disk_free", *usage.free_bytes);
+  tree["disk_space_short"] = JsonTree::boolean(store.resources().is_space_low());
   tree["leader"]["node_id"] = JsonTree::text(leader != nullptr ? leader->member.node_id : "");
   tree["leader"]["addr"] = JsonTree::text(leader != nullptr ? leader->member.raft_address : "");
   tree["fsm_index"] = JsonTree::number(report.last_command.value());

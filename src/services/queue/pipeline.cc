@@ -127,7 +127,8 @@ void Pipeline::committed(std::uint64_t first, std::uint64_t attempt) {
 
 void Pipeline::applied_here(std::uint64_t first, BatchOutcome outcome) {
   const auto flight = find(first);
-  if (flight == in_flight_.end()) return;
+  // A leader that is short of disk space may split a batch. Only its answer has all results then.
+  if (flight == in_flight_.end() || outcome.results.size() != flight->requests.size()) return;
   flight->here = std::move(outcome);
   committed_ = std::max(committed_, flight->last());
 }

@@ -40,6 +40,8 @@ struct CommandField {
     kGrowth = 26,
     kRewrittenBytes = 27,
     kDatabaseBytes = 28,
+    kIsTentative = 29,
+    kSpareBytes = 30,
   };
 };
 
@@ -76,6 +78,8 @@ Bytes encode_command(Bytes batch, const Header& header, const std::optional<Stre
   if (budget.database_bytes != 0) {
     writer.add_uint64(CommandField::kDatabaseBytes, budget.database_bytes);
   }
+  if (header.is_tentative) writer.add_bool(CommandField::kIsTentative, true);
+  if (header.spare_bytes) writer.add_uint64(CommandField::kSpareBytes, *header.spare_bytes);
   if (place) {
     writer.add_fixed64(CommandField::kEpoch, place->epoch);
     writer.add_fixed64(CommandField::kFirst, place->first);
@@ -213,6 +217,12 @@ std::optional<Command> decode_command(BytesView bytes) {
           break;
         case varint(CommandField::kDatabaseBytes):
           command.header.budget.database_bytes = reader.get_uint64();
+          break;
+        case varint(CommandField::kIsTentative):
+          command.header.is_tentative = reader.get_uint64() != 0;
+          break;
+        case varint(CommandField::kSpareBytes):
+          command.header.spare_bytes = reader.get_uint64();
           break;
         case varint(CommandField::kGrowth):
           command.header.growth = reader.get_sint64();

@@ -24,6 +24,14 @@ struct Header {
   sqlite::Budget budget = {};  // of each request, from level 4 on
   // The leader's execution::SessionState::growth when it measured the space for that budget.
   std::optional<std::int64_t> growth = std::nullopt;
+  // From level 5 on. The entry ends before its first request that exceeds the disk space of the
+  // budget. That request and all later ones are deferred: they have no effect, and use up neither
+  // their key, their origin nor their place in a stream. All requests of such an entry share the
+  // count of pages that are written again, because no checkpoint can come between them.
+  bool is_tentative = false;
+  // Of a tentative entry whose request the leader has measured: the space that it left. The request
+  // is deferred if other writes have taken more since `growth`.
+  std::optional<std::uint64_t> spare_bytes = std::nullopt;
   std::uint64_t index = 0;  // of the entry, once it is in the log; not encoded
 };
 
@@ -114,6 +122,8 @@ struct ScrubStep {
 //  26 sint64  growth; with field 22
 //  27 uint64  rewritten_bytes of the budget
 //  28 uint64  database_bytes of the budget
+//  29 bool    is_tentative, if true
+//  30 uint64  spare_bytes; with fields 26 and 29
 //
 // Fields 6, 14, 16 and 25 come without requests. A command with neither is a barrier that a read
 // can wait for; it changes nothing. Field numbers are never reused, because old logs contain them.

@@ -53,6 +53,8 @@ inline constexpr std::uint32_t kFourthLevel = 4;
 //   - A new idempotency key belongs to its user.
 //   - Limited users may send harmless settings and definitions that change nothing, and views are
 //     merged into their writes.
+//   - An entry may be tentative (Header::is_tentative). So a queue's batch may be applied in part,
+//     and a repetition of it applies the rest.
 inline constexpr std::uint32_t kFifthLevel = 5;
 
 // The highest level that this release supports. Defined in a file of its own, so that tests can

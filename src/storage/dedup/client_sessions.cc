@@ -26,6 +26,16 @@ void ClientSessions::applied(const command::StreamPlace& place, raft::Index inde
   note_unsaved(std::move(kept));
 }
 
+void ClientSessions::defer_rest(const command::StreamPlace& place) {
+  MutexLock lock(mutex_);
+  streams_.defer_rest(place);
+}
+
+std::uint64_t ClientSessions::admitted_from(const command::StreamPlace& place) {
+  MutexLock lock(mutex_);
+  return streams_.admitted_from(place);
+}
+
 QueueSessions::Position ClientSessions::position(raft::RaftId member, std::uint64_t epoch) {
   MutexLock lock(mutex_);
   return streams_.position(member, epoch);

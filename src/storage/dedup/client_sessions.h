@@ -40,6 +40,8 @@ class ClientSessions {
                                  raft::Index index) EXCLUDES(mutex_);
   void applied(const command::StreamPlace& place, raft::Index index,
                const std::vector<command::RequestResult>& results) EXCLUDES(mutex_);
+  void defer_rest(const command::StreamPlace& place) EXCLUDES(mutex_);
+  [[nodiscard]] std::uint64_t admitted_from(const command::StreamPlace& place) EXCLUDES(mutex_);
   // From any thread.
   [[nodiscard]] QueueSessions::Position position(raft::RaftId member, std::uint64_t epoch)
       EXCLUDES(mutex_);

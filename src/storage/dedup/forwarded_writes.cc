@@ -70,6 +70,11 @@ void ForwardedWrites::applied(const Origin& origin, raft::Index index,
   sender.unsaved_bytes += kept.record->size();
 }
 
+void ForwardedWrites::deferred(const Origin& origin) {
+  repeated(origin);
+  sender_of(origin).kept.erase(origin.number);
+}
+
 void ForwardedWrites::repeated(const Origin& origin) {
   drop_below(sender_of(origin), answered_with(origin));
 }

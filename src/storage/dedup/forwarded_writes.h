@@ -61,12 +61,15 @@ class ForwardedWrites {
   // applied before admit() is called.
   [[nodiscard]] bool begins_epoch(const command::Origin& origin) const;
 
-  // The next entry holds a member's write `origin`. Unless this returns kStale, applied() or
-  // repeated() must follow, in the same order.
+  // The next entry holds a member's write `origin`. Unless this returns kStale, applied(),
+  // deferred() or repeated() must follow, in the same order.
   Admission admit(const command::Origin& origin, raft::Index index);
   // Stores the result of a write that was admitted as kNew.
   void applied(const command::Origin& origin, raft::Index index,
                const command::RequestResult& result);
+  // Takes the place of applied() if that write has not run. Its next copy is kNew again.
+  // Precondition: nothing was admitted after it.
+  void deferred(const command::Origin& origin);
   // Takes the place of applied() for a write that was admitted as kSeen.
   void repeated(const command::Origin& origin);
 

@@ -97,9 +97,10 @@ std::vector<OutcomeRecord> QueueSessions::applied(
   std::vector<OutcomeRecord> kept;
   Stream* stream = find(raft::RaftId(place.member), place.epoch);
   if (stream == nullptr) return kept;  // dropped for streams admitted since
-  CHECK(stream->last + 1 == place.first);
+  const std::uint64_t applied_before = stream->last + 1 - place.first;
+  CHECK(applied_before <= results.size());
   stream->last = place.first + results.size() - 1;
-  for (std::size_t i = 0; i < results.size(); i++) {
+  for (std::size_t i = applied_before; i < results.size(); i++) {
     if (!results[i].failed_everywhere()) continue;
     const Bytes result = kept_result(results[i], kResultBytesMax, is_fourth_level());
     KeptOutcome outcome;
@@ -114,9 +115,20 @@ std::vector<OutcomeRecord> QueueSessions::applied(
   }
   Node& node = nodes_.at(raft::RaftId(place.member));
   // A queue settles its earlier streams before it begins a new one.
-  if (place.first == place.epoch) node.forget_successes();
+  if (place.first + applied_before == place.epoch) node.forget_successes();
   trim(*stream, is_fourth_level() && node.is_member());
   return kept;
+}
+
+void QueueSessions::defer_rest(const command::StreamPlace& place) {
+  if (Stream* stream = find(raft::RaftId(place.member), place.epoch))
+    stream->admitted = stream->last;
+}
+
+std::uint64_t QueueSessions::admitted_from(const command::StreamPlace& place) {
+  const Stream* stream = find(raft::RaftId(place.member), place.epoch);
+  if (stream == nullptr || stream->admitted < place.first) return 0;
+  return stream->admitted + 1 - place.first;
 }
 
 void QueueSessions::keep(Stream& stream, Failure failure) {

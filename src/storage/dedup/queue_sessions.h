@@ -70,8 +70,14 @@ class QueueSessions {
   Admission admit(const command::StreamPlace& place, std::size_t requests, raft::Index index);
 
   // Stores the results of a batch admitted as kNew. Returns the records of the failures kept.
+  // `place` and `results` may begin with requests that were applied before, which it ignores.
   std::vector<OutcomeRecord> applied(const command::StreamPlace& place, raft::Index index,
                                      const std::vector<command::RequestResult>& results);
+  // Call after applied() if that got only the first results of its batch. The other requests are
+  // kNew again. Precondition: nothing was admitted after them.
+  void defer_rest(const command::StreamPlace& place);
+  // How many requests of the stream are admitted, from `place` on.
+  [[nodiscard]] std::uint64_t admitted_from(const command::StreamPlace& place);
 
   // What a queue must know to continue a stream of an earlier start.
   struct Position {

@@ -39,7 +39,7 @@ bool DryRun::has_loop(BytesView request, const command::Header& header, Loops lo
   if (!runner_.runs_in_transaction(request)) return true;
   command::RequestReader reader(request);
   const UserScope user(writer_.connection(), writer_.cache(), reader.user());
-  while (reader.next_sql()) {
+  while (reader.next_text()) {
     sqlite::StatementCache::Entry* cached = writer_.cache().find(reader.sql());
     sqlite::Statement uncached;
     sqlite::Statement& statement = cached != nullptr ? cached->statement : uncached;
@@ -64,9 +64,23 @@ Status DryRun::check_fit(BytesView request, command::Header& header,
   runner_.abandon();
   fit = check_once(request, unestimated, cancelled, spare_bytes);
   if (fit.code() != Code::kDiskFull) {
-    header.budget.rewritten_bytes = std::min(header.budget.rewritten_bytes, rewritten_bytes_);
+    const std::uint64_t budget = header.budget.disk_bytes;
+    header.budget.rewritten_bytes = std::min(
+        header.budget.rewritten_bytes, budget - std::min(budget, counted_bytes_ + spare_bytes_));
     header.budget.database_bytes = 0;
   }
+  return fit;
+}
+
+Status DryRun::measure(BytesView request, command::Header& header,
+                       const std::function<bool()>& cancelled, const SpareBytes& spare_bytes) {
+  header.budget = header.budget.without_estimates();
+  // The meter counts each row twice. This limit only ends an endless request.
+  header.budget.disk_bytes *= 2;
+  if (header.is_tentative) header.spare_bytes = 0;
+  Status fit = check_once(request, header, cancelled, spare_bytes);
+  header.budget.disk_bytes = counted_bytes_ + spare_bytes_ + 1;  // 0 would mean no limit
+  if (header.is_tentative) header.spare_bytes = spare_bytes_;
   return fit;
 }
 
@@ -75,7 +89,7 @@ Status DryRun::check_once(BytesView request, const command::Header& header,
   writer_.set_up_for(header);
   runner_.stay_in_group(false);
   // As on the members: in a group if possible, and otherwise once more, alone.
-  bool must_run_alone = !runner_.is_groupable(request);
+  bool must_run_alone = header.spare_bytes || !runner_.is_groupable(request);
   const auto fit_in = [&](Mode mode) {
     return run(request, header, cancelled, Nanos::max(), mode, [&](const Run& done) {
       must_run_alone = done.must_run_alone;
@@ -106,8 +120,8 @@ Status DryRun::fit_of(const Run& run, const SpareBytes& spare_bytes) {
   const std::optional<std::uint64_t> spare =
       spare_bytes(*bytes - std::min(*bytes, run.bytes_before));
   if (!spare) return {Code::kDiskFull, "disk is full"};
-  const std::uint64_t budget = meter.budget().disk_bytes;
-  rewritten_bytes_ = budget - std::min(budget, meter.disk_bytes_peak() + *spare);
+  counted_bytes_ = meter.disk_bytes_peak();
+  spare_bytes_ = *spare;
   if (!meter.excess().ok()) return {Code::kTooLarge, meter.excess().text};
   const auto& results = run.result.statements;
   const auto too_big =

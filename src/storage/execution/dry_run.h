@@ -45,6 +45,10 @@ class DryRun {
   // what it has measured.
   Status check_fit(BytesView request, command::Header& header,
                    const std::function<bool()>& cancelled, const SpareBytes& spare_bytes);
+  // The same, but only `spare_bytes` judges the disk space. The header gets a budget with which
+  // the request just passes, plus the spare bytes. Only for an entry without other requests.
+  Status measure(BytesView request, command::Header& header, const std::function<bool()>& cancelled,
+                 const SpareBytes& spare_bytes);
 
  private:
   struct Run {
@@ -68,7 +72,9 @@ class DryRun {
   Writer& writer_;
   RequestRunner runner_;
   bool has_failed_by_estimate_ = false;
-  std::uint64_t rewritten_bytes_ = 0;  // of the last request: its budget, less rows and spare bytes
+  // Of the last request that has fit: the meter's count, and the space that it left.
+  std::uint64_t counted_bytes_ = 0;
+  std::uint64_t spare_bytes_ = 0;
 };
 
 }  // namespace rqlite::execution

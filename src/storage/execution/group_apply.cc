@@ -32,22 +32,48 @@ std::uint32_t first_shared_error(const command::RequestResult& result) {
 
 }  // namespace
 
-void GroupApply::start(std::vector<Work> work, bool with_effects) {
+void GroupApply::start(std::vector<Work> work, bool with_effects, More more) {
   CHECK(next_ == items_.size());
   work_ = std::move(work);
+  more_ = std::move(more);
+  with_effects_ = with_effects;
+  written_bytes_before_ = writer_.written_bytes_max();
   items_.clear();
   next_ = 0;
   result_bytes_ = committed_result_bytes_ = 0;
   runner_.abandon();
   writer_.summarize(with_effects);
-  for (std::size_t i = 0; i < work_.size(); i++) {
-    const std::size_t requests = work_[i].command.requests.size();
-    work_[i].results.resize(requests);
-    if (with_effects) work_[i].effects.resize(requests);
-    const bool begins = !work_[i].continues;
-    for (std::size_t j = 0; j < requests; j++) items_.push_back({i, j, begins && j == 0, true});
-    if (requests == 0) items_.push_back({i, 0, begins, false});
+  for (std::size_t i = 0; i < work_.size(); i++) add_items(i);
+}
+
+void GroupApply::add_items(std::size_t work) {
+  Work& entry = work_[work];
+  const std::size_t requests = entry.command.requests.size();
+  entry.results.resize(requests);
+  if (with_effects_) entry.effects.resize(requests);
+  const bool begins = !entry.continues;
+  for (std::size_t i = 0; i < requests; i++) items_.push_back({work, i, begins && i == 0, true});
+  if (requests == 0) items_.push_back({work, 0, begins, false});
+}
+
+bool GroupApply::has_item(std::size_t at) {
+  if (at < items_.size()) return true;
+  std::optional<Work> next = more_ ? more_() : std::nullopt;
+  if (!next) {
+    more_ = nullptr;
+    return false;
   }
+  work_.push_back(*std::move(next));
+  add_items(work_.size() - 1);
+  return true;
+}
+
+void GroupApply::defer_rest() {
+  CHECK(items_[next_].work + 1 == work_.size());
+  work_.back().is_deferred = true;
+  work_.back().results.resize(items_[next_].request);
+  items_.resize(next_);
+  more_ = nullptr;
 }
 
 std::vector<GroupApply::Work> GroupApply::take() {
@@ -63,6 +89,7 @@ void GroupApply::forget_changes() {
 void GroupApply::abandon() {
   forget_changes();
   work_.clear();
+  more_ = nullptr;
   items_.clear();
   next_ = 0;
   runner_.abandon();
@@ -82,14 +109,14 @@ Status GroupApply::in_running_request(const Status& error) {
 }
 
 Status GroupApply::run_items() {
-  while (next_ < items_.size()) {
+  while (has_item(next_)) {
     const Item& first = items_[next_];
     if (first.has_request) {
       writer_.set_up_for(header_of(first));
       // A higher level counts more as a change of the session.
       if (writer_.connection().session_changed()) RETURN_IF_ERROR(writer_.reconnect());
     }
-    RETURN_IF_ERROR(is_groupable(first) ? run_group(items_.size()) : run_alone(next_ + 1));
+    RETURN_IF_ERROR(is_groupable(first) ? run_group(SIZE_MAX) : run_alone(next_ + 1));
   }
   return {};
 }
@@ -111,7 +138,9 @@ command::RequestResult& GroupApply::result_of(const Item& item) {
 
 bool GroupApply::is_groupable(const Item& item) {
   if (options_.group_max == 0) return false;
-  return !item.has_request || runner_.is_groupable(request_of(item));
+  if (!item.has_request) return true;
+  // Only a request that runs alone can be deferred.
+  return !header_of(item).spare_bytes && runner_.is_groupable(request_of(item));
 }
 
 Status GroupApply::run_group(std::size_t end) {
@@ -123,11 +152,17 @@ Status GroupApply::run_group(std::size_t end) {
   if (!begun.ok()) return give_up(mark, next_, sqlite::status_of(begun, "apply"));
   std::size_t at = next_;
   // run() has checked the first.
-  while (at == next_ || (at < end && at - next_ < options_.group_max && fits(items_[at]))) {
+  while (at == next_ ||
+         (at < end && at - next_ < options_.group_max && has_item(at) && fits(items_[at]))) {
     const Item& item = items_[at++];
     enter(item);
     if (!item.has_request || answered_unrun(request_of(item), result_of(item))) continue;
-    switch (runner_.run_in_group(request_of(item), result_of(item))) {
+    RequestRunner::Outcome outcome = runner_.run_in_group(request_of(item), result_of(item));
+    if (outcome != RequestRunner::Outcome::kTrouble && writer_.defers_request()) {
+      runner_.abandon();  // so that the statement runs again, and exceeds the budget alone, too
+      outcome = RequestRunner::Outcome::kUngroup;
+    }
+    switch (outcome) {
       case RequestRunner::Outcome::kDone:
         keep(item);
         limit_results(item);
@@ -263,7 +298,14 @@ Status GroupApply::run_alone(std::size_t end) {
     if (item.has_request && !answered_unrun(request_of(item), result_of(item))) {
       const Result<Writer::Mark> mark = writer_.mark();
       if (!mark.ok()) return mark.error();
-      Status status = runner_.run_alone(request_of(item), result_of(item));
+      const bool is_late = writer_.defers_entry();
+      Status status = is_late ? Status() : runner_.run_alone(request_of(item), result_of(item));
+      if (is_late || (status.ok() && writer_.defers_request())) {
+        runner_.abandon();
+        RETURN_IF_ERROR(give_up(*mark, next_ + 1, {}));
+        defer_rest();
+        return {};
+      }
       if (status.ok()) status = runner_.end_request(request_of(item), *mark, result_of(item));
       if (!status.ok()) return give_up(*mark, next_ + 1, in_running_request(status));
       keep(item);

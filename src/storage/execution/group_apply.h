@@ -2,6 +2,8 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -33,7 +35,12 @@ class GroupApply {
     std::size_t changes_end = 0;
     std::vector<RequestEffect> effects = {};  // one for each request, if start() asks for them
     bool continues = false;  // the work before had the first requests of the same entry
+    // The entry is tentative, and has ended after the requests that have `results`.
+    bool is_deferred = false;
   };
+  // Returns the next entry, or nullopt at the end. It is called once all earlier ones have run,
+  // perhaps before they are committed, and not after one that is deferred.
+  using More = std::function<std::optional<Work>()>;
 
   // Each commit writes all changed pages again, so only the caller's batch ends a group.
   static constexpr std::size_t kGroupMax = SIZE_MAX;
@@ -54,8 +61,13 @@ class GroupApply {
         options_(options),
         runner_(writer, options.is_replay) {}
 
-  // Sets the next entries. Precondition: the previous ones are finished.
-  void start(std::vector<Work> work, bool with_effects = false);
+  // Sets the next entries. Precondition: the previous ones are finished, and only the last of
+  // `work` may be tentative.
+  void start(std::vector<Work> work, bool with_effects = false, More more = {});
+  // The worst case for what they have added to the WAL so far.
+  [[nodiscard]] std::uint64_t written_bytes_max() const {
+    return writer_.written_bytes_max() - written_bytes_before_;
+  }
 
   // Returns ok once all entries are committed. Otherwise this node had an error. If can_retry(),
   // the next call continues with the request that failed, of which nothing is left. If not, only a
@@ -83,6 +95,11 @@ class GroupApply {
     bool has_request;
   };
 
+  void add_items(std::size_t work);
+  // Asks for one more entry if necessary, which moves all items.
+  bool has_item(std::size_t at);
+  // Ends the last entry before the item `next_`.
+  void defer_rest();
   void enter(const Item& item);
   [[nodiscard]] const command::Header& header_of(const Item& item) const {
     return work_[item.work].command.header;
@@ -122,6 +139,9 @@ class GroupApply {
   const Options options_;
   RequestRunner runner_;
   std::vector<Work> work_;
+  More more_;
+  bool with_effects_ = false;
+  std::uint64_t written_bytes_before_ = 0;
   std::vector<Item> items_;
   std::size_t next_ = 0;  // the first item that is not committed
   // Where the captured rows of each entry end; not committed yet.

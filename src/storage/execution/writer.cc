@@ -1,5 +1,6 @@
 #include "storage/execution/writer.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "common/base/log.h"
@@ -129,6 +130,7 @@ void Writer::set_up_for(const command::Header& entry) {
 
 void Writer::begin_entry(const command::Header& entry) {
   entry_ = entry;
+  entry_rewritten_bytes_ = 0;
   vfs_.set_time(entry.unix_milliseconds);
   connection_->seed(entry.seed);
 }
@@ -174,6 +176,8 @@ void Writer::begin_request(const sqlite::Budget& budget, std::int64_t unix_milli
   const bool has_own_time = unix_milliseconds != 0 && level() >= command::kFourthLevel;
   vfs_.set_time(has_own_time ? unix_milliseconds : entry_.unix_milliseconds);
   connection_->meter().start(budget);
+  rewritten_bytes_before_ = entry_.is_tentative ? entry_rewritten_bytes_ : 0;
+  connection_->meter().set_rewritten_bytes(rewritten_bytes_before_);
   counters_before_ = connection_->counters();
   random_before_ = connection_->random();
   summary_.rows = 0;
@@ -183,12 +187,19 @@ void Writer::begin_request(const sqlite::Budget& budget, std::int64_t unix_milli
 }
 
 void Writer::count_growth() {
-  const std::int64_t growth = connection_->meter().growth();
+  const sqlite::Meter& meter = connection_->meter();
+  entry_rewritten_bytes_ = std::max(entry_rewritten_bytes_, meter.rewritten_bytes());
+  written_bytes_max_ +=
+      meter.disk_bytes_peak() +
+      static_cast<std::uint64_t>(meter.rewritten_bytes() - rewritten_bytes_before_);
+  const std::int64_t growth = meter.growth();
   // A row counts for the WAL and for the main file, and its deletion frees only the latter.
   if (entry_.growth) growth_ += growth < 0 ? growth / 2 : growth;
 }
 
 void Writer::abort_request() {
+  // Only some members have counted the pages of that statement, so all assume the worst.
+  entry_rewritten_bytes_ = INT64_MAX / 4;
   connection_->restore_counters(counters_before_);
   // Later requests must not repeat the numbers of statements that are stored.
   connection_->seed(~sqlite::EntryRandom(random_before_).next());
@@ -210,7 +221,8 @@ Status Writer::publish() {
 }
 
 Writer::Mark Writer::now() const {
-  return {state(), connection_->random(), entry_, connection_->meter().state(), captured()};
+  return {state(),    connection_->random(), entry_, connection_->meter().state(),
+          captured(), entry_rewritten_bytes_};
 }
 
 Result<Writer::Mark> Writer::mark() {
@@ -224,6 +236,7 @@ void Writer::restore(const Mark& mark) {
   connection_->set_random(mark.random);
   // A group that fell apart may have gone on to other entries.
   entry_ = mark.entry;
+  entry_rewritten_bytes_ = mark.entry_rewritten_bytes;
   vfs_.set_time(entry_.unix_milliseconds);
   kept_foreign_keys_ = mark.state.foreign_keys;
   growth_ = mark.state.growth;

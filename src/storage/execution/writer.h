@@ -4,6 +4,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "common/base/clock.h"
@@ -118,6 +119,17 @@ class Writer {
   void abort_request();
   // Call once it has stored all that it will.
   void count_growth();
+  // See command::Header::is_tentative. Whether the entry ends before its next request, and whether
+  // it ends before the one that has just run, which put_back() must then undo.
+  [[nodiscard]] bool defers_entry() const {
+    return entry_.spare_bytes &&
+           std::cmp_greater(growth_ - entry_.growth.value_or(growth_), *entry_.spare_bytes);
+  }
+  [[nodiscard]] bool defers_request() const {
+    return entry_.is_tentative && connection_->meter().exceeded() == sqlite::Meter::Limit::kDisk;
+  }
+  // The worst case for all that this writer has added to the WAL or changed in its cache.
+  [[nodiscard]] std::uint64_t written_bytes_max() const { return written_bytes_max_; }
   [[nodiscard]] RunningRequest& running() { return *running_; }
 
   // A number that grows whenever the schema or its statistics may have changed.
@@ -134,6 +146,7 @@ class Writer {
     command::Header entry;
     sqlite::Meter::State meter;
     std::size_t captured;
+    std::int64_t entry_rewritten_bytes;
   };
   // Other connections see the commits from here on only after publish().
   Status hold_commits() { return pending_.begin(*connection_); }
@@ -214,7 +227,11 @@ class Writer {
   Settings settings_{command::kFirstLevel, options_.connection.foreign_keys};
   bool told_of_foreign_keys_ = false;
   command::Header entry_;  // the current one
+  std::int64_t entry_rewritten_bytes_ =
+      0;  // the meter's count for its requests, if it is tentative
+  std::uint64_t written_bytes_max_ = 0;
   // When the current request began.
+  std::int64_t rewritten_bytes_before_ = 0;
   sqlite::ChangeCounters counters_before_;
   sqlite::EntryRandom random_before_;
   std::optional<bool> kept_foreign_keys_;

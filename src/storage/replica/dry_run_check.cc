@@ -1,6 +1,7 @@
 #include "storage/replica/dry_run_check.h"
 
 #include <algorithm>
+#include <chrono>
 #include <iterator>
 #include <utility>
 
@@ -21,17 +22,23 @@ constexpr std::size_t kSmallRequestBytes = 768 << 10;
 // The log keeps a segment of this size in reserve.
 constexpr std::size_t kSpareSegmentBytes = 16 << 20;
 
+// The main file needs no more for its new pages, because a snapshot can move the WAL in pieces.
+constexpr std::uint64_t kBytesToMoveWal = 16 << 20;
+
+constexpr const char* kDoesNotFit = "disk is full: the request needs more space than is free";
+
 bool has_no_budget(const command::Header& header, const Resources& resources) {
   return header.level < command::kFourthLevel && resources.write_timeout > Nanos(0);
 }
 
-// Whether the request fits if each of its statements changes only one row, of any size.
-bool has_few_statements(BytesView request, const command::Header& header,
-                        const Resources& resources) {
-  // The budget bounds a single row.
-  const std::uint64_t few =
-      std::max<std::uint64_t>(1, resources.free_bytes / 2 / header.budget.value_bytes());
-  return command::RequestReader(request).count_up_to(few + 1) <= few;
+// Whether the least budget of a batch, which follows its size, is more than the disk has.
+bool is_large_for(const Resources& resources, std::size_t batch_bytes) {
+  return batch_bytes > kSmallRequestBytes &&
+         resources.budget_for(batch_bytes).disk_bytes + batch_bytes > resources.free_bytes;
+}
+
+std::uint64_t log_growth_for(std::size_t batch_bytes) {
+  return batch_bytes < kSpareSegmentBytes ? 0 : batch_bytes;
 }
 
 void add_pages(std::vector<std::uint32_t>& sorted, std::vector<std::uint32_t> more) {
@@ -45,6 +52,38 @@ void add_pages(std::vector<std::uint32_t>& sorted, std::vector<std::uint32_t> mo
 
 }  // namespace
 
+Status DryRunCheck::measure_request(Machine& machine, command::Header& header,
+                                    const Resources& resources, BytesView request,
+                                    const std::function<Status()>& ended) const {
+  if (machine.has_applied(request)) return {};
+  const Result<execution::Writer*> writer = machine.writer().for_dry_runs();
+  if (!writer.ok()) return writer.error();
+  // For the WAL before the request's batch, and for the earlier entries of that batch.
+  const std::uint64_t reserved = 2 * resources.wal_bytes_max() + log_growth_for(request.size());
+  // Sorters and journals are gone when the request ends, so this looks while it runs.
+  std::uint64_t least_free = UINT64_MAX;
+  TimePoint look_at;
+  const auto look = [&] {
+    least_free = std::min(least_free, measure_().free_bytes);
+    look_at = (*writer)->clock().now() + std::chrono::milliseconds(1);
+  };
+  const Status fit = execution::DryRun(**writer).measure(
+      request, header,
+      [&] {
+        if ((*writer)->clock().now() >= look_at) look();
+        return least_free < reserved || !ended().ok();
+      },
+      [&](std::uint64_t growth) {
+        look();
+        const std::uint64_t needed = reserved + std::min(growth, kBytesToMoveWal);
+        return least_free < needed ? std::nullopt : std::optional(least_free - needed);
+      });
+  RETURN_IF_ERROR(ended());
+  if (fit.code() == Code::kDiskFull || least_free < reserved) return {Code::kDiskFull, kDoesNotFit};
+  // The members will stop the request themselves, and keep its earlier statements.
+  return fit.code() == Code::kTooLarge ? Status() : fit;
+}
+
 Status DryRunCheck::check_request(Machine& machine, command::Header& header,
                                   const Resources& resources, BytesView request,
                                   std::size_t batch_bytes, Pages& earlier,
@@ -55,10 +94,9 @@ Status DryRunCheck::check_request(Machine& machine, command::Header& header,
   const Result<execution::Writer*> writer = machine.writer().for_dry_runs();
   if (!writer.ok()) return writer.error();
   execution::DryRun dry_run(**writer);
-  const bool is_bounded =
-      (request.size() <= kSmallRequestBytes ||
-       resources.budget_for(batch_bytes).disk_bytes + batch_bytes <= resources.free_bytes) &&
-      has_few_statements(request, header, resources);
+  // The budget bounds a single row.
+  const bool is_bounded = !is_large_for(resources, request.size()) &&
+                          command::RequestReader(request).count_up_to(2) < 2;
   if ((is_bounded || !resources.is_short_of_space(batch_bytes)) &&
       !dry_run.has_loop(request, header, enforces_budget ? Loops::kAll : Loops::kOfWrites)) {
     return {};
@@ -66,8 +104,8 @@ Status DryRunCheck::check_request(Machine& machine, command::Header& header,
   const Result<std::uint64_t> page_bytes = (*writer)->connection().page_bytes();
   if (!page_bytes.ok()) return page_bytes.error();
   // No checkpoint comes between the requests of a batch, but its WAL keeps each page only once.
-  const std::uint64_t reserved = measure_().wal_bytes_max() + earlier.size() * *page_bytes +
-                                 (batch_bytes < kSpareSegmentBytes ? 0 : batch_bytes);
+  const std::uint64_t reserved =
+      measure_().wal_bytes_max() + earlier.size() * *page_bytes + log_growth_for(batch_bytes);
   Pages written;
   const auto spare_bytes = [&](std::uint64_t growth) -> std::optional<std::uint64_t> {
     written = (*writer)->written_pages();
@@ -84,6 +122,7 @@ Status DryRunCheck::check_request(Machine& machine, command::Header& header,
 
 bool DryRunCheck::is_needed(const command::Header& header, const Resources& resources,
                             std::size_t batch_bytes) {
+  if (header.is_tentative) return is_large_for(resources, batch_bytes);
   return resources.is_short_of_space(batch_bytes) || has_no_budget(header, resources);
 }
 
@@ -93,6 +132,20 @@ Status DryRunCheck::run(Machine& machine, command::Header& header, const Resourc
   const std::optional<command::Command> decoded = command::decode_command(batch);
   if (!decoded) return {};
   const std::vector<BytesView>& requests = decoded->requests;
+  const auto fails_alone = [&](const Status& fit) {
+    if (fit.code() != Code::kDiskFull || !place) return false;
+    // The WAL's file keeps its size after a large write, and smaller ones can use that space.
+    Resources with_wal = resources;
+    with_wal.free_bytes += machine.extent().wal_bytes + resources.later_wal_bytes;
+    return !with_wal.is_disk_full();
+  };
+  if (requests.size() == 1 && header.level >= command::kFifthLevel) {
+    Status fit = measure_request(machine, header, resources, requests.front(), ended);
+    if (!fails_alone(fit)) return fit;
+    batch.clear();
+    command::append_refused_request(batch, kDoesNotFit);
+    return {};
+  }
   const auto before = std::ranges::find_if(checked_, [&](const Checked& each) {
     return each.place == place && each.refusals.size() == requests.size();
   });
@@ -105,8 +158,8 @@ Status DryRunCheck::run(Machine& machine, command::Header& header, const Resourc
   while (refusals.size() < requests.size()) {
     Status fit = check_request(machine, bounded, resources, requests[refusals.size()], batch.size(),
                                written, ended);
-    if (fit.code() == Code::kDiskFull && place && !resources.is_disk_full()) {
-      refusals.emplace_back("disk is full: the request needs more space than is free");
+    if (fails_alone(fit)) {
+      refusals.emplace_back(kDoesNotFit);
     } else if (fit.ok() || fit.code() == Code::kTooLarge) {
       refusals.push_back(fit.text());
     } else {

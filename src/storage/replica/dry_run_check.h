@@ -18,10 +18,11 @@ namespace rqlite::replica {
 
 class Machine;
 
-// Checks the writes that no budget in their entry can judge. It takes as long as the
-// write, so it is only for two cases:
-// - The leader is_short_of_space(). Only a dry run can tell how many pages a statement changes. The
-//   budget's estimate would refuse writes that fit.
+// The leader's preflight: it runs a write without storing it, to learn whether it fits. That takes
+// as long as the write, so it is only for these cases:
+// - The members have deferred the request, because its worst case exceeds the disk space.
+// - Space is short, and the entry cannot be tentative, or is too large to risk a second copy in the
+//   log.
 // - The cluster's level is below 4, so that entries have no budget.
 //
 // Threads: that which applies entries, between two batches.
@@ -30,14 +31,15 @@ class DryRunCheck {
   // `measure` returns the resources as they are at that moment.
   explicit DryRunCheck(std::function<Resources()> measure) : measure_(std::move(measure)) {}
 
+  // For a write that was not deferred.
   [[nodiscard]] static bool is_needed(const command::Header& header, const Resources& resources,
                                       std::size_t batch_bytes);
 
   // Returns kDiskFull if a request in `batch` does not fit. In the batch of a queue, which has a
   // `place`, such a request is replaced by one that fails, unless the disk is full for all. So is
   // any request that exceeds the budget that its entry cannot have. Returns the error of `ended` as
-  // soon as it is one. It may lower the estimate of the header's budget, as DryRun::check_fit()
-  // does.
+  // soon as it is one. It may replace the worst cases in the header's budget by what it has
+  // measured.
   Status run(Machine& machine, command::Header& header, const Resources& resources,
              const std::optional<command::StreamPlace>& place, Bytes& batch,
              const std::function<Status()>& ended);
@@ -55,6 +57,10 @@ class DryRunCheck {
   // The pages that the earlier requests of a batch have written: sorted, each once.
   using Pages = std::vector<std::uint32_t>;
 
+  // For the only request of an entry, from level 5 on.
+  Status measure_request(Machine& machine, command::Header& header, const Resources& resources,
+                         BytesView request, const std::function<Status()>& ended) const;
+  // For any other request.
   Status check_request(Machine& machine, command::Header& header, const Resources& resources,
                        BytesView request, std::size_t batch_bytes, Pages& earlier,
                        const std::function<Status()>& ended) const;

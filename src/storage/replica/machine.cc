@@ -7,9 +7,10 @@
 #include <utility>
 
 #include "common/base/check.h"
+#include "common/base/file_system.h"
+#include "common/base/log.h"
 #include "storage/command/command.h"
 #include "storage/command/request.h"
-#include "storage/execution/dry_run.h"
 #include "storage/raft/members.h"
 #include "storage/replica/cluster_view.h"
 #include "storage/replica/membership.h"
@@ -25,6 +26,17 @@ constexpr std::size_t kBatchEndsAtBytes = 1 << 20;
 constexpr const char* kForwardedTooLate =
     "a forwarded write came too late: the member that sent it has had an answer, was started "
     "again, or is no member";
+
+// Takes the place of a request that an earlier entry has applied, so that the others keep their
+// numbers.
+BytesView request_that_has_run() {
+  static const Bytes kBatch = [] {
+    Bytes batch;
+    command::append_refused_request(batch, command::kOutcomeNotKept);
+    return batch;
+  }();
+  return command::first_request(kBatch);
+}
 
 std::string name_of_entry(const raft::Committed& entry) {
   return "entry " + entry.index.to_string() + " of the log";
@@ -63,75 +75,101 @@ Status Machine::apply(std::vector<raft::Committed> entries) {
   return resume();
 }
 
-Status Machine::take_batch() {
+Status Machine::begin_batch() {
+  using Work = execution::GroupApply::Work;
   places_.clear();
-  std::vector<execution::GroupApply::Work> work;
-  work.reserve(todo_.size());
   batch_.reserve(todo_.size());  // decoded commands are views into it
-  bool ends = false;
-  for (std::size_t bytes = 0; !todo_.empty() && !ends && bytes < kBatchEndsAtBytes;) {
-    bytes += todo_.front().payload().size();
-    const raft::Committed& entry = batch_.emplace_back(std::move(todo_.front()));
-    todo_.pop_front();
-    execution::GroupApply::Work& next = work.emplace_back();
-    Place& place = places_.emplace_back();
-    ends = entry.kind == raft::EntryKind::kChange;
-    if (ends && !entry.context.empty() && !decode_membership_change(entry.context)) {
-      return {Code::kFailed, name_of_entry(entry) +
-                                 " changes the members in a way that this release does not "
-                                 "know: start the one that wrote it. Nothing is lost"};
-    }
-    // The first entry of a leader's term, and membership changes, carry no command.
-    if (entry.kind == raft::EntryKind::kNormal && !entry.payload().empty()) {
-      std::optional<command::Command> command = command::decode_command(entry.payload());
-      if (!command) {
-        return {Code::kFailed, name_of_entry(entry) +
-                                   " is not a command that this release knows: start the one that "
-                                   "wrote it. Nothing is lost"};
-      }
-      command->header.index = entry.index.value();
-      RETURN_IF_ERROR(options_.skipped.leave_out(entry.index.value(), *command));
-      if (const auto* raise = std::get_if<command::LevelRaise>(&command->task);
-          raise != nullptr && raise->level > options_.level_max && batch_.size() == 1) {
-        return {Code::kFailed,
-                command::needs_later_release(name_of_entry(entry), raise->level, raise->release)};
-      }
-      const bool is_alone = may_fill_disk(*command);
-      if (batch_.size() > 1 && (is_alone || begins_batch(*command))) {
-        todo_.push_front(std::move(batch_.back()));
-        batch_.pop_back();
-        work.pop_back();
-        places_.pop_back();
-        break;
-      }
-      batch_appended_at_ = WallTime(std::chrono::milliseconds(command->header.unix_milliseconds));
-      task_ = command->task;
-      ends = is_alone || command->has_task();
-      if (now_.state.awaits_backup && !command->requests.empty()) {
-        // It uses up neither its place in a queue's stream nor its number, so it can come again.
-        place.is_refused = true;
-        command->requests.clear();
-        command->place.reset();
-        command->origin.reset();
-      }
-      if (command->origin) {
-        place.origin = command->origin;
-        place.forwarded = admit(*command->origin, entry.index);
-        if (place.forwarded != dedup::ForwardedWrites::Admission::kNew) command->requests.clear();
-      }
-      if (command->place) {
-        place.place = command->place;
-        place.requests = command->requests.size();
-        place.admission = admit(*command, entry.index);
-        if (place.admission != dedup::QueueSessions::Admission::kNew) command->requests.clear();
-      }
-      place.is_command = true;
-      place.may_write = traits_of(task_).may_write || !command->requests.empty();
-      next.command = std::move(*command);
-    }
-  }
-  groups_.start(std::move(work), observer_ != nullptr && observer_->wants_effects());
+  batch_bytes_ = 0;
+  std::vector<Work> work;
+  work.reserve(todo_.size());
+  Result<std::optional<Work>> first = take_entry();
+  if (!first.ok()) return first.error();
+  work.push_back(std::move(**first));
+  groups_.start(std::move(work), observer_ != nullptr && observer_->wants_effects(),
+                [this]() -> std::optional<Work> {
+                  if (todo_.empty() || is_batch_full()) return std::nullopt;
+                  return std::move(*take_entry());
+                });
   return {};
+}
+
+bool Machine::is_batch_full() const {
+  return is_batch_closed_ || batch_bytes_ >= kBatchEndsAtBytes ||
+         groups_.written_bytes_max() > wal_bytes_max();
+}
+
+Result<std::optional<execution::GroupApply::Work>> Machine::take_entry() {
+  std::optional<execution::GroupApply::Work> work;
+  const raft::Committed& entry = batch_.emplace_back(std::move(todo_.front()));
+  Result<std::optional<command::Command>> decoded = decode(entry);
+  if (batch_.size() > 1 && (!decoded.ok() || (*decoded && begins_batch(**decoded)))) {
+    todo_.front() = std::move(batch_.back());
+    batch_.pop_back();
+    return work;
+  }
+  todo_.pop_front();
+  if (!decoded.ok()) return decoded.error();
+  batch_bytes_ += entry.payload().size();
+  work.emplace();
+  if (std::optional<command::Command>& command = *decoded) {
+    batch_appended_at_ = WallTime(std::chrono::milliseconds(command->header.unix_milliseconds));
+    task_ = command->task;
+    places_.push_back(admit(*command, entry.index));
+    work->command = std::move(*command);
+  } else {
+    places_.emplace_back();
+  }
+  is_batch_closed_ = entry.kind == raft::EntryKind::kChange || work->command.has_task();
+  return work;
+}
+
+Result<std::optional<command::Command>> Machine::decode(const raft::Committed& entry) const {
+  const auto unknown = [&entry](const char* what) {
+    return Status(Code::kFailed,
+                  name_of_entry(entry) + what + ": start the one that wrote it. Nothing is lost");
+  };
+  if (entry.kind == raft::EntryKind::kChange && !entry.context.empty() &&
+      !decode_membership_change(entry.context)) {
+    return unknown(" changes the members in a way that this release does not know");
+  }
+  std::optional<command::Command> command;
+  if (entry.kind != raft::EntryKind::kNormal || entry.payload().empty()) return command;
+  command = command::decode_command(entry.payload());
+  if (!command) return unknown(" is not a command that this release knows");
+  command->header.index = entry.index.value();
+  RETURN_IF_ERROR(options_.skipped.leave_out(entry.index.value(), *command));
+  if (const auto* raise = std::get_if<command::LevelRaise>(&command->task);
+      raise != nullptr && raise->level > options_.level_max) {
+    return Status(Code::kFailed,
+                  command::needs_later_release(name_of_entry(entry), raise->level, raise->release));
+  }
+  return command;
+}
+
+Machine::Place Machine::admit(command::Command& command, raft::Index index) {
+  Place at;
+  at.is_command = true;
+  if (now_.state.awaits_backup && !command.requests.empty()) {
+    // It uses up neither its place in a queue's stream nor its number, so it can come again.
+    at.is_refused = true;
+    command.requests.clear();
+    command.place.reset();
+    command.origin.reset();
+  }
+  if (command.origin) {
+    at.origin = command.origin;
+    at.forwarded = admit(*command.origin, index);
+    if (at.forwarded != dedup::ForwardedWrites::Admission::kNew) command.requests.clear();
+  }
+  if (command.place) admit_queued(command, index, at);
+  at.may_write = traits_of(command.task).may_write || !command.requests.empty();
+  return at;
+}
+
+std::uint64_t Machine::wal_bytes_max() const {
+  // With more space, each budget has a reserve for all pages of the database.
+  if (!resources_.is_short_of_space()) return UINT64_MAX;
+  return std::max(options_.small_wal_bytes, resources_.wal_bytes_max());
 }
 
 Status Machine::make_space() {
@@ -141,21 +179,14 @@ Status Machine::make_space() {
     measure_at_ = now + Resources::kMeasureEvery;
     unmeasured_bytes_ = 0;
   }
-  if (!resources_.is_short_of_space()) return {};
-  const bool is_large =
-      snapshotter_.wal_bytes_now() > std::max(options_.small_wal_bytes, resources_.wal_bytes_max());
-  return is_large ? snapshotter_.empty_wal(now_) : Status();
-}
-
-bool Machine::may_fill_disk(const command::Command& command) {
-  if (!resources_.is_short_of_space() || command.requests.empty()) return false;
-  if (batch_.size() == 1 && todo_.empty()) return true;  // it is alone anyway
-  const Result<execution::Writer*> writer = writer_.for_dry_runs();
-  if (!writer.ok()) return true;
-  execution::DryRun dry_run(**writer);
-  return std::ranges::any_of(command.requests, [&](BytesView request) {
-    return dry_run.has_loop(request, command.header, execution::DryRun::Loops::kOfWrites);
-  });
+  if (resources_.is_space_low() && now >= warn_at_) {
+    warn_at_ = now + std::chrono::hours(1);
+    warn("store",
+         "disk space is short: {} are free beside a database of {}. Large writes take longer, and "
+         "may not fit",
+         format_bytes(resources_.free_bytes), format_bytes(resources_.database_bytes));
+  }
+  return snapshotter_.wal_bytes_now() > wal_bytes_max() ? snapshotter_.empty_wal(now_) : Status();
 }
 
 bool Machine::begins_batch(const command::Command& command) const {
@@ -170,8 +201,18 @@ dedup::ForwardedWrites::Admission Machine::admit(const command::Origin& origin, 
   return outcomes_.forwarded().admit(origin, index);
 }
 
-dedup::QueueSessions::Admission Machine::admit(const command::Command& command, raft::Index index) {
-  return outcomes_.admit(*command.place, command.requests.size(), index);
+void Machine::admit_queued(command::Command& command, raft::Index index, Place& at) {
+  at.place = command.place;
+  at.requests = command.requests.size();
+  command::StreamPlace rest = *command.place;
+  if (command.header.level >= command::kFifthLevel) {
+    const std::uint64_t admitted = outcomes_.admitted_from(rest);
+    if (admitted < at.requests) at.applied_before = admitted;
+  }
+  rest.first += at.applied_before;
+  std::fill_n(command.requests.begin(), at.applied_before, request_that_has_run());
+  at.admission = outcomes_.admit(rest, at.requests - at.applied_before, index);
+  if (at.admission != dedup::QueueSessions::Admission::kNew) command.requests.clear();
 }
 
 Status Machine::resume() {
@@ -190,7 +231,7 @@ Status Machine::resume() {
     if (now_.state.level > command::kLevelMax) return make_way();
     if (todo_.empty()) return {};
     RETURN_IF_ERROR(make_space());
-    RETURN_IF_ERROR(take_batch());
+    RETURN_IF_ERROR(begin_batch());
   }
 }
 
@@ -270,14 +311,13 @@ Status Machine::pass_changes() {
 void Machine::finish_batch(Nanos took, std::uint64_t wal_bytes) {
   std::vector<execution::GroupApply::Work> work = groups_.take();
   std::vector<raft::Committed> batch = std::exchange(batch_, {});
-  std::size_t bytes = 0;
   std::uint64_t last_command = last_command_;
   std::uint64_t last_write = last_write_;
   for (std::size_t i = 0; i < batch.size(); i++) {
-    bytes += batch[i].payload().size();
     if (batch[i].kind == raft::EntryKind::kChange) apply_change(batch[i]);
     if (places_[i].place && places_[i].admission == dedup::QueueSessions::Admission::kNew) {
       outcomes_.applied(*places_[i].place, batch[i].index, work[i].results);
+      if (work[i].is_deferred) outcomes_.defer_rest(*places_[i].place);
     }
     if (places_[i].origin) keep_forwarded(batch[i], places_[i], work[i]);
     if (places_[i].is_command) last_command = batch[i].index.value();
@@ -295,8 +335,8 @@ void Machine::finish_batch(Nanos took, std::uint64_t wal_bytes) {
     if (options_.on_members) options_.on_members(now_);
   }
   appended_at_ = batch_appended_at_;
-  snapshotter_.note_applied(bytes, took);
-  scale_.note({bytes, wal_bytes, took});
+  snapshotter_.note_applied(batch_bytes_, took);
+  scale_.note({batch_bytes_, wal_bytes, took});
   unmeasured_bytes_ += wal_bytes;
   if (observer_ != nullptr) observer_->on_applied(work, now_.index, now_.state, took);
   if (options_.on_batch) options_.on_batch();
@@ -314,6 +354,7 @@ void Machine::keep_forwarded(const raft::Committed& entry, Place& at,
                              const execution::GroupApply::Work& work) {
   switch (at.forwarded) {
     case dedup::ForwardedWrites::Admission::kNew:
+      if (work.is_deferred) return outcomes_.forwarded().deferred(*at.origin);
       return outcomes_.forwarded().applied(*at.origin, entry.index, work.results.front());
     case dedup::ForwardedWrites::Admission::kSeen:
       outcomes_.forwarded().repeated(*at.origin);
@@ -339,6 +380,15 @@ void Machine::tell(raft::Committed& entry, Place& at, execution::GroupApply::Wor
     work.results.resize(1);
     work.results.front() = std::move(at.answer->result);
     return proposal->applied(at.answer->index, std::move(work.results));
+  }
+  if (at.applied_before > 0 && !work.results.empty()) {
+    std::vector<command::RequestResult> before = results_before(at, entry.payload());
+    before.resize(at.applied_before);
+    std::ranges::move(before, work.results.begin());
+  }
+  if (work.is_deferred) {
+    if (waits) proposal->deferred(work.command, std::move(work.results));
+    return;
   }
   if (!at.place) {
     if (waits) proposal->applied(entry.index, std::move(work.results));

@@ -43,6 +43,9 @@ class WriteProposal final : public raft::Proposal {
   void applied(raft::Index index, std::vector<command::RequestResult> results) {
     if (write_) std::exchange(write_, nullptr)->applied(index, std::move(results));
   }
+  void deferred(const command::Command& entry, std::vector<command::RequestResult> results) {
+    if (write_) std::exchange(write_, nullptr)->deferred(entry, std::move(results));
+  }
   void committed() override {
     if (write_) write_->committed();
   }
@@ -118,8 +121,8 @@ class Machine {
   // See WriteScale::Sizes. From any thread.
   [[nodiscard]] std::size_t batch_bytes_wanted() const { return batch_bytes_wanted_; }
 
-  // While space is short, the leader has only checked that each entry fits by itself. So this
-  // empties a large WAL, which is not possible within a batch. Precondition: as for the next one.
+  // Checkpoints a large WAL if disk space is short. Each entry fits alone, but the WAL frames of
+  // several could still fill the disk. Precondition: the last apply() or resume() returned ok.
   Status make_space();
   // Does the snapshot work that is due. Precondition: the last apply() or resume() returned ok.
   Status poll_snapshots();
@@ -157,6 +160,7 @@ class Machine {
     bool is_refused = false;  // the cluster awaits its backup: the entry has no effect at all
     std::optional<command::StreamPlace> place;
     std::size_t requests = 0;
+    std::size_t applied_before = 0;  // its first requests, by an entry that deferred the others
     dedup::QueueSessions::Admission admission = dedup::QueueSessions::Admission::kNew;
 
     std::optional<command::Origin> origin;
@@ -164,20 +168,30 @@ class Machine {
     std::optional<dedup::ForwardedWrites::Answer> answer;  // what the first copy did
   };
 
-  // Whether space is short, and the command may rewrite many pages. It is then a batch of its own.
-  [[nodiscard]] bool may_fill_disk(const command::Command& command);
   // Whether the command must be the first of its batch.
   [[nodiscard]] bool begins_batch(const command::Command& command) const;
   // Ensures that a write queue's batches are applied once and in order.
-  dedup::QueueSessions::Admission admit(const command::Command& command, raft::Index index);
+  void admit_queued(command::Command& command, raft::Index index, Place& at);
   // Ensures that a forwarded write is applied once.
   dedup::ForwardedWrites::Admission admit(const command::Origin& origin, raft::Index index);
   void keep_forwarded(const raft::Committed& entry, Place& at,
                       const execution::GroupApply::Work& work);
-  // Moves the next batch from todo_ to batch_. A database replacement, a piece of one and a level
-  // raise are batches of their own. Other batches end before an entry that must begin one, and
-  // after a scrub step or a membership change, which affects the admission of later entries.
-  Status take_batch();
+  // Begins a batch with the first entry of todo_. It takes each further entry only when the one
+  // before has run, because that may defer requests, or write too many pages. A database
+  // replacement, a piece of one and a level raise are batches of their own. Other batches end
+  // before an entry that must begin one, and after a scrub step or a membership change, which
+  // affects the admission of later entries.
+  Status begin_batch();
+  // Moves the next entry from todo_ to batch_, and admits it. nullopt: the batch ends here. Only
+  // the first entry of a batch can have an error.
+  Result<std::optional<execution::GroupApply::Work>> take_entry();
+  [[nodiscard]] bool is_batch_full() const;
+  // nullopt: the entry is the Raft core's own, or a membership change.
+  [[nodiscard]] Result<std::optional<command::Command>> decode(const raft::Committed& entry) const;
+  // Takes out the requests that must not run.
+  Place admit(command::Command& command, raft::Index index);
+  // The size from which the WAL is emptied between two batches.
+  [[nodiscard]] std::uint64_t wal_bytes_max() const;
   // The error of a batch that `status` has stopped.
   [[nodiscard]] Status stopped(const Status& status) const;
 
@@ -225,15 +239,18 @@ class Machine {
   WallTime batch_appended_at_{};      // the same of the batch
   std::deque<raft::Committed> todo_;  // after the batch
   std::vector<raft::Committed> batch_;
-  command::Task task_;         // of the batch's last entry
-  std::string refusal_;        // why the batch did not do it
-  bool got_backup_ = false;    // the batch ended the wait for the backup
-  std::vector<Place> places_;  // one for each entry of the batch
+  std::size_t batch_bytes_ = 0;
+  bool is_batch_closed_ = false;  // its last entry must end it
+  command::Task task_;            // of the batch's last entry
+  std::string refusal_;           // why the batch did not do it
+  bool got_backup_ = false;       // the batch ended the wait for the backup
+  std::vector<Place> places_;     // one for each entry of the batch
 
   const raft::RaftId self_;
   const Options options_;
   Resources resources_;
   TimePoint measure_at_;
+  TimePoint warn_at_;                   // of short space
   std::uint64_t unmeasured_bytes_ = 0;  // written to the WAL since `resources_` was measured
   WriteScale scale_{[this] { return std::min(resources_.memory_bytes, resources_.free_bytes); }};
   std::atomic<std::size_t> batch_bytes_wanted_{0};

@@ -4,10 +4,14 @@
 #include <utility>
 
 #include "storage/execution/dry_run.h"
+#include "storage/replica/deferred_write.h"
 #include "storage/replica/machine.h"
 
 namespace rqlite::replica {
 namespace {
+
+// Other writes may keep changing what a measured request needs. Its last entry then decides.
+constexpr int kDeferralsMax = 8;
 
 // Whether `batch`, from another node, is one well-formed request. A malformed entry would stop
 // every member.
@@ -66,12 +70,15 @@ command::Header Proposer::make_header() {
   return header;
 }
 
-command::Header Proposer::make_header(const Resources& resources, BytesView batch) {
+command::Header Proposer::make_header(const Resources& resources, const Write& write) {
   command::Header header = make_header();
-  if (header.level >= command::kFourthLevel && !batch.empty()) {
-    header.budget = resources.budget_for(batch.size());
-    if (header.budget.disk_bytes != 0) header.growth = resources.growth;
-  }
+  if (header.level < command::kFourthLevel || write.batch.empty()) return header;
+  header.budget = resources.budget_for(write.batch.size());
+  if (header.budget.disk_bytes != 0) header.growth = resources.growth;
+  // A hold ends with its entry, so other writes would overtake a second one.
+  header.is_tentative = header.level >= command::kFifthLevel && !write.hold &&
+                        write.deferrals < kDeferralsMax &&
+                        resources.is_short_of_space(write.batch.size());
   return header;
 }
 
@@ -106,18 +113,22 @@ void Proposer::write_first(Bytes request, WriteGate::Hold hold,
 
 void Proposer::submit(Write write) {
   const Resources now = resources();
-  if (const command::Header header = make_header(now, write.batch);
+  if (const command::Header header = make_header(now, write);
       write.batch.empty() || (write.deadline == TimePoint::max() &&
                               !DryRunCheck::is_needed(header, now, write.batch.size()))) {
     return propose(std::move(write), header);
   }
+  submit_later(std::move(write));
+}
+
+void Proposer::submit_later(Write write) {
   // Only the leader proposes, so only it needs the dry run.
   if (Status status = may_write(); !status.ok()) return write.callback->failed(status);
   apply_thread_.run_between(
       [this, write = std::move(write)](const Result<Machine*>& machine) mutable {
         if (!machine.ok()) return write.callback->failed(machine.error());
-        const Resources then = resources();
-        command::Header header = make_header(then, write.batch);
+        const Resources then = write.deferrals > 0 ? measure_() : resources();
+        command::Header header = make_header(then, write);
         const Status status = dry_run(**machine, header, then, write);
         if (!status.ok()) return write.callback->failed(status);
         propose(std::move(write), header);
@@ -131,7 +142,8 @@ Status Proposer::dry_run(Machine& machine, command::Header& header, const Resour
   if (write.deadline != TimePoint::max()) {
     RETURN_IF_ERROR(leave_out_what_is_slow(machine, header, write));
   }
-  if (!DryRunCheck::is_needed(header, resources, write.batch.size())) return {};
+  if (write.deferrals == 0 && !DryRunCheck::is_needed(header, resources, write.batch.size()))
+    return {};
   return dry_run_check_.run(machine, header, resources, write.place, write.batch,
                             [this] { return view_.leads(); });
 }
@@ -152,6 +164,13 @@ Status Proposer::leave_out_what_is_slow(Machine& machine, command::Header header
 }
 
 void Proposer::propose(Write write, const command::Header& header) {
+  if (header.is_tentative) {
+    write.callback = continue_if_deferred(
+        std::move(write.callback), write.deferrals, [this](DeferredWrite rest) {
+          submit_later({std::move(rest.batch), rest.place, rest.origin, TimePoint::max(),
+                        std::move(rest.callback), nullptr, rest.deferrals});
+        });
+  }
   Bytes command = write.origin
                       ? command::encode_command(std::move(write.batch), header, *write.origin)
                       : command::encode_command(std::move(write.batch), header, write.place);

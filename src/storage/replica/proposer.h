@@ -70,13 +70,16 @@ class Proposer {
     TimePoint deadline = TimePoint::max();  // of its statements
     std::unique_ptr<WriteCallback> callback;
     WriteGate::Hold hold = nullptr;  // which lets it pass, and ends with it
+    int deferrals = 0;               // see DeferredWrite
   };
 
   [[nodiscard]] Resources resources() EXCLUDES(mutex_);
   [[nodiscard]] command::Header make_header() EXCLUDES(mutex_);
   // With the budget for a batch of requests.
-  [[nodiscard]] command::Header make_header(const Resources& resources, BytesView batch);
+  [[nodiscard]] command::Header make_header(const Resources& resources, const Write& write);
   void submit(Write write);
+  // Proposes the write after the current batch, and after its dry runs.
+  void submit_later(Write write);
   // The dry runs of a write, between two batches. They may change it and its header. If they fail,
   // so does it.
   Status dry_run(Machine& machine, command::Header& header, const Resources& resources,

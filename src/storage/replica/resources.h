@@ -30,7 +30,10 @@ struct Resources {
 
   // Whether a request that writes all pages again might not fit. Its budget then estimates them.
   [[nodiscard]] bool is_short_of_space(std::size_t batch_bytes = 0) const;
-  // While space is short, a member begins no batch with a larger WAL than this.
+  // Whether the operator should hear of it: a VACUUM or the rebuild of a large table may not fit.
+  [[nodiscard]] bool is_space_low() const { return free_bytes < bytes_for_vacuum(); }
+  // While space is short, a member begins no batch with a larger WAL than this, and adds no entry
+  // to a batch that may have written more.
   [[nodiscard]] std::uint64_t wal_bytes_max() const { return free_bytes / 32; }
   // Whether so little is free that no write is to blame for finding no space.
   [[nodiscard]] bool is_disk_full() const;

@@ -17,6 +17,11 @@ class OutcomeCallback final : public WriteCallback {
 
 }  // namespace
 
+// NOLINTNEXTLINE(performance-unnecessary-value-param): overrides keep the results
+void WriteCallback::deferred(const command::Command&, std::vector<command::RequestResult> results) {
+  failed({results.empty() ? Code::kDiskFull : Code::kUnknown, "disk is full"});
+}
+
 std::unique_ptr<WriteCallback> on_outcome(UniqueFunction<void(Result<Applied>)> then) {
   return std::make_unique<OutcomeCallback>(std::move(then));
 }

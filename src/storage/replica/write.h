@@ -30,6 +30,10 @@ class WriteCallback {
 
   // The batch is committed. May be called before applied(), or before failed() with kUnknown.
   virtual void committed() {}
+
+  // Takes the place of applied() if a tentative entry ends early. `results` are those of the
+  // requests that did run. Only the callbacks of deferred_write.h get this call.
+  virtual void deferred(const command::Command& entry, std::vector<command::RequestResult> results);
 };
 
 // Receives the results of this node's queue batches that no WriteCallback waits for: another node

@@ -64,7 +64,8 @@ class PipelineTest : public ::testing::Test {
     return pipeline_.applied(first_of_[batch], {}, now()).has_value();
   }
   void apply_here(const std::string& batch) {
-    pipeline_.applied_here(first_of_[batch], {kHere, {}});
+    pipeline_.applied_here(first_of_[batch],
+                           {kHere, std::vector<command::RequestResult>(batch.size())});
   }
   // The time until the next send.
   std::chrono::nanoseconds pause() { return *pipeline_.due() - now(); }

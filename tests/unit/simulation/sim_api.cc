@@ -38,9 +38,9 @@ class SimApi::Write final : public forwarding::ClientRequest {
                        std::shared_ptr<forwarding::RelayedRequest> relayed) override {
     CHECK(copy.origin);
     // May arrive after this member has ended.
-    const auto propose = [&world = api_.world_, request = request_, origin = *copy.origin](
+    const auto propose = [request = request_, origin = *copy.origin](
                              SimNode& there, std::unique_ptr<replica::WriteCallback> answer) {
-      there.propose(encode(world, request, origin), std::move(answer));
+      there.propose_write({request, std::nullopt, origin, std::move(answer)});
     };
     const auto ms = std::chrono::duration_cast<std::chrono::milliseconds>(copy.timeout).count();
     SimCalls& calls = api_.node_.calls();
@@ -55,8 +55,8 @@ class SimApi::Write final : public forwarding::ClientRequest {
   void run_here(const std::optional<command::Origin>& origin, OnFailure rejected) override {
     CHECK(origin);
     api_.node_.calls().later(0, [this, origin = *origin, rejected = std::move(rejected)] {
-      api_.node_.propose(encode(api_.world_, request_, origin),
-                         std::make_unique<AnswerHere>(*this, rejected));
+      api_.node_.propose_write(
+          {request_, std::nullopt, origin, std::make_unique<AnswerHere>(*this, rejected)});
     });
   }
   void fail(const Status& why) override {
@@ -78,9 +78,6 @@ class SimApi::Write final : public forwarding::ClientRequest {
     const OnFailure rejected_;
   };
 
-  static Bytes encode(SimWorld& world, const Bytes& request, const command::Origin& origin) {
-    return command::encode_command(Bytes(request), world.header(), origin);
-  }
   void confirm(raft::Index index, std::vector<command::RequestResult> results) {
     if (results.size() != 1) return api_.world_.checker.fail("a write gets not one result");
     end(requests::Requests::Response{index, std::move(results.front())});
@@ -195,10 +192,9 @@ void SimApi::on_leader(SimCalls::Work work, std::unique_ptr<replica::WriteCallba
 void SimApi::write(Bytes batch, const command::StreamPlace& place,
                    std::unique_ptr<replica::WriteCallback> callback) {
   on_leader(
-      [&world = world_, batch = std::move(batch), place](
-          SimNode& there, std::unique_ptr<replica::WriteCallback> answer) {
-        there.propose(command::encode_command(Bytes(batch), world.header(), place),
-                      std::move(answer));
+      [batch = std::move(batch), place](SimNode& there,
+                                        std::unique_ptr<replica::WriteCallback> answer) {
+        there.propose_write({batch, place, std::nullopt, std::move(answer)});
       },
       std::move(callback));
 }

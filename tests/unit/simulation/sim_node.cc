@@ -281,6 +281,23 @@ void SimNode::propose(Bytes command, std::unique_ptr<replica::WriteCallback> the
   driver().propose(std::make_unique<replica::WriteProposal>(std::move(command), std::move(then)));
 }
 
+void SimNode::propose_write(replica::DeferredWrite write) {
+  command::Header header = world_.header();
+  if (write.deferrals == 0 && world_.random.chance(0.1)) {
+    // Rows with longer numbers need more than the least of these.
+    header.budget.disk_bytes = 60 + world_.random.below(80);
+    header.is_tentative = true;
+    write.callback = replica::continue_if_deferred(
+        std::move(write.callback), 0, [this](replica::DeferredWrite rest) {
+          (rest.deferrals == 0 ? world_.figures.split_batches : world_.figures.deferred)++;
+          propose_write(std::move(rest));
+        });
+  }
+  propose(write.origin ? command::encode_command(std::move(write.batch), header, *write.origin)
+                       : command::encode_command(std::move(write.batch), header, write.place),
+          std::move(write.callback));
+}
+
 void SimNode::read(execution::Level level, std::uint64_t seq, std::uint64_t begun_ms) {
   execution::Query query;
   {

@@ -72,6 +72,8 @@ void run_histories(SimCluster::Load load, std::uint64_t count) {
     sum["simulated seconds"] += figures.seconds;
     sum["entries"] += figures.entries;
     sum["pauses"] += figures.pauses;
+    sum["deferred"] += figures.deferred;
+    sum["split batches"] += figures.split_batches;
     sum["stalls"] += figures.stalls;
     sum["snapshots"] += figures.snapshots;
     sum["drains"] += figures.drains;

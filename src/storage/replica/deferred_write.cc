@@ -1,0 +1,94 @@
+#include "storage/replica/deferred_write.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <iterator>
+#include <utility>
+#include <vector>
+
+#include "storage/command/request.h"
+
+namespace rqlite::replica {
+namespace {
+
+using RequestResults = std::vector<command::RequestResult>;
+
+// The callback for the rest of a batch, whose first requests have run with the results `earlier`.
+class RestOfBatch final : public WriteCallback {
+ public:
+  // A batch may take thousands of entries, so their callbacks must not nest.
+  static std::unique_ptr<WriteCallback> after(RequestResults earlier,
+                                              std::unique_ptr<WriteCallback> callback) {
+    if (dynamic_cast<RestOfBatch*>(callback.get()) == nullptr)
+      callback = std::make_unique<RestOfBatch>(std::move(callback));
+    static_cast<RestOfBatch&>(*callback).add(std::move(earlier));
+    return callback;
+  }
+
+  explicit RestOfBatch(std::unique_ptr<WriteCallback> whole) : whole_(std::move(whole)) {}
+  void applied(raft::Index index, RequestResults results) override {
+    add(std::move(results));
+    whole_->applied(index, std::move(results_));
+  }
+  // Any other code would say that nothing of the batch is applied.
+  void failed(const Status& why) override { whole_->failed({Code::kUnknown, why.text()}); }
+
+ private:
+  void add(RequestResults more) { std::ranges::move(more, std::back_inserter(results_)); }
+
+  const std::unique_ptr<WriteCallback> whole_;
+  RequestResults results_;
+};
+
+DeferredWrite part_of(const command::Command& entry, std::size_t begin, std::size_t end) {
+  DeferredWrite part{{}, entry.place, entry.origin, nullptr};
+  for (std::size_t i = begin; i < end; i++) command::append_request(part.batch, entry.requests[i]);
+  if (part.place) part.place->first += begin;
+  return part;
+}
+
+class TentativeEntry final : public WriteCallback {
+ public:
+  TentativeEntry(std::unique_ptr<WriteCallback> callback, int deferrals, ProposeAgain again)
+      : callback_(std::move(callback)), deferrals_(deferrals), again_(std::move(again)) {}
+
+  void applied(raft::Index index, RequestResults results) override {
+    callback_->applied(index, std::move(results));
+  }
+  void failed(const Status& why) override { callback_->failed(why); }
+  void deferred(const command::Command& entry, RequestResults results) override {
+    const std::size_t count = entry.requests.size();
+    if (!results.empty()) {
+      DeferredWrite rest = part_of(entry, results.size(), count);
+      rest.callback = RestOfBatch::after(std::move(results), std::move(callback_));
+      return again_(std::move(rest));
+    }
+    DeferredWrite first = part_of(entry, 0, 1);
+    first.deferrals = deferrals_ + 1;
+    first.callback = count == 1 ? std::move(callback_) : followed_by(part_of(entry, 1, count));
+    again_(std::move(first));
+  }
+
+ private:
+  std::unique_ptr<WriteCallback> followed_by(DeferredWrite rest) {
+    rest.callback = std::move(callback_);
+    return on_outcome([rest = std::move(rest), again = again_](Result<Applied> first) mutable {
+      if (!first.ok()) return rest.callback->failed(first.error());
+      rest.callback = RestOfBatch::after(std::move(first->results), std::move(rest.callback));
+      again(std::move(rest));
+    });
+  }
+
+  std::unique_ptr<WriteCallback> callback_;
+  const int deferrals_;
+  const ProposeAgain again_;
+};
+
+}  // namespace
+
+std::unique_ptr<WriteCallback> continue_if_deferred(std::unique_ptr<WriteCallback> callback,
+                                                    int deferrals, ProposeAgain again) {
+  return std::make_unique<TentativeEntry>(std::move(callback), deferrals, std::move(again));
+}
+
+}  // namespace rqlite::replica

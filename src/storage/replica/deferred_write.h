@@ -1,0 +1,41 @@
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <optional>
+
+#include "common/base/bytes.h"
+#include "storage/command/command.h"
+#include "storage/replica/write.h"
+
+namespace rqlite::replica {
+
+// Requests that the members have deferred (command::Header::is_tentative), for another entry.
+struct DeferredWrite {
+  Bytes batch;
+  std::optional<command::StreamPlace> place;
+  std::optional<command::Origin> origin;
+  std::unique_ptr<WriteCallback> callback;
+  // How many entries have deferred it without running anything. If there was one, it is a single
+  // request, which the leader has to measure.
+  int deferrals = 0;
+};
+
+// Is called on the thread that applies entries. Must not block.
+using ProposeAgain = std::function<void(DeferredWrite)>;
+
+// Returns the callback for a tentative entry. It passes deferred requests to `again`, in their
+// order and one entry at a time, and tells `callback` once all of them have run. For example, if
+// the worst case of B does not fit, the batch ABC takes these entries:
+//
+//   ABC  runs A. B might fit once the WAL no longer has the pages of A
+//   BC   runs nothing
+//   B    with its measured size
+//   C
+//
+// `callback` never hears that the entry is committed, because later entries can overtake its rest.
+// `deferrals` is that of the entry's DeferredWrite, or 0.
+std::unique_ptr<WriteCallback> continue_if_deferred(std::unique_ptr<WriteCallback> callback,
+                                                    int deferrals, ProposeAgain again);
+
+}  // namespace rqlite::replica
