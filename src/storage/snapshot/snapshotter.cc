@@ -210,7 +210,10 @@ std::uint64_t Snapshotter::main_growth_bytes() const {
 Status Snapshotter::checkpoint_or_drain() {
   const std::uint64_t free = free_bytes();
   const bool can_drain = free >= options_.drain_free_bytes_min;
-  if (!can_drain || main_growth_bytes() < free) {
+  // The WAL's file keeps its size after a copy, so a large one must leave space for the next write.
+  constexpr std::uint64_t kLargeBytes = 16 << 20;
+  const std::uint64_t growth = main_growth_bytes();
+  if (!can_drain || growth + (growth < kLargeBytes ? 0 : kLargeBytes) < free) {
     Status copied = checkpoint(*past_);  // no syncs in between, because writes wait
     if (copied.ok()) return sync(main_syncs_, &WriteBehind::sync_data);
     if (!can_drain || copied.code() != Code::kDiskFull) return copied;
