@@ -85,8 +85,7 @@ sqlite::Fault TransactionRunner::run(const command::RequestReader& reader,
                                      command::RequestFlags flags, std::uint64_t number,
                                      sqlite::RowidSource& rowids,
                                      command::StatementResult& result) {
-  writer_.begin_entry(
-      {.unix_milliseconds = moment_.unix_milliseconds, .seed = moment_.seed + number});
+  writer_.set_moment(moment_.unix_milliseconds, moment_.seed + number);
   const sqlite::RowidScope scope(rowids);
   return runner_.run(reader.sql(), reader.parameters(), flags, result);
 }

@@ -135,6 +135,14 @@ void Writer::begin_entry(const command::Header& entry) {
   connection_->seed(entry.seed);
 }
 
+void Writer::set_moment(std::int64_t unix_milliseconds, std::uint64_t seed) {
+  // Below level 5, the entry loses its other fields here, so a transaction counts no growth.
+  command::Header entry = level() >= command::kFifthLevel ? entry_ : command::Header();
+  entry.unix_milliseconds = unix_milliseconds;
+  entry.seed = seed;
+  begin_entry(entry);
+}
+
 void Writer::begin_own_session(const command::Session& session, command::RequestFlags flags) {
   own_ = {connection_->counters(), session.foreign_keys, flags.replayed,
           flags.keeps_session && !flags.is_all_or_nothing, flags.native};
@@ -188,10 +196,10 @@ void Writer::begin_request(const sqlite::Budget& budget, std::int64_t unix_milli
 
 void Writer::count_growth() {
   const sqlite::Meter& meter = connection_->meter();
-  entry_rewritten_bytes_ = std::max(entry_rewritten_bytes_, meter.rewritten_bytes());
-  written_bytes_max_ +=
-      meter.disk_bytes_peak() +
-      static_cast<std::uint64_t>(meter.rewritten_bytes() - rewritten_bytes_before_);
+  const std::int64_t rewritten = meter.rewritten_bytes() - rewritten_bytes_before_;
+  // The other half is for a journal, which ends with its request.
+  entry_rewritten_bytes_ += rewritten / 2;
+  written_bytes_max_ += meter.disk_bytes_peak() + static_cast<std::uint64_t>(rewritten);
   const std::int64_t growth = meter.growth();
   // A row counts for the WAL and for the main file, and its deletion frees only the latter.
   if (entry_.growth) growth_ += growth < 0 ? growth / 2 : growth;

@@ -79,7 +79,9 @@ class Writer {
   // Starts an entry, which sets SQL's current time and the seed of its random numbers.
   // Precondition: is_set_up_for() it.
   void begin_entry(const command::Header& entry);
-  // Its budget.
+  // Replaces both for a statement of a transaction.
+  void set_moment(std::int64_t unix_milliseconds, std::uint64_t seed);
+  // The budget of the entry.
   [[nodiscard]] const sqlite::Budget& budget() const { return entry_.budget; }
   // Its index; 0 if it is not in the log.
   [[nodiscard]] std::uint64_t index() const { return entry_.index; }
