@@ -237,6 +237,7 @@ Bytes encode(const BatchResults& results, bool marks_local_errors) {
     if (const std::vector<double> times = times_of(each); !times.empty()) {
       writer.add_packed_double(4, times.begin(), times.end());
     }
+    if (each.index != 0) writer.add_uint64(6, each.index);
     for (std::size_t i = 0; marks_local_errors && i < each.statements.size(); i++) {
       if (each.statements[i].is_local) writer.add_uint64(5, i);
     }
@@ -276,6 +277,12 @@ std::optional<BatchResults> decode_batch_results(BytesView bytes) {
         whole = whole && !results.results.empty() &&
                 statement < results.results.back().statements.size();
         if (whole) results.results.back().statements[statement].is_local = true;
+        return true;
+      }
+      case varint(6): {
+        const std::uint64_t index = reader.get_uint64();
+        whole = whole && !results.results.empty();
+        if (whole) results.results.back().index = index;
         return true;
       }
       default:

@@ -140,7 +140,7 @@ std::optional<Bytes> decode_part(Bytes part);
 
 // The results of a batch of queued requests. In the encoding, fields 3 and 4 belong to the result
 // before them: how its key was used, if it was not executed, and how long its statements took, if
-// that was requested.
+// that was requested. So does field 6, its own index, which only members at level 5 can read.
 struct BatchResults {
   raft::Index index;
   std::vector<command::RequestResult> results;

@@ -141,7 +141,9 @@ void WriteQueue::finish_answers(CompletedBatch answers) {
   auto& [requests, outcome, took] = answers.completed;
   for (std::size_t i = 0; i < requests.size(); i++) {
     if (!requests[i].waiter) continue;
-    requests[i].waiter->applied(requests[i].number, outcome.index, std::move(outcome.results[i]));
+    const std::uint64_t own = outcome.results[i].index;
+    requests[i].waiter->applied(requests[i].number, own == 0 ? outcome.index : raft::Index(own),
+                                std::move(outcome.results[i]));
   }
   for (const std::function<void()>& each : answers.settled) each();
   MutexLock lock(mutex_);

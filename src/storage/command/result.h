@@ -83,6 +83,9 @@ struct RequestResult {
   bool is_refused = false;
   // From level 4 on: a failed statement may have kept some of its changes.
   bool has_partial_statement = false;
+  // From level 5 on: the entry that has run the request, if that is not the one with which the
+  // result arrives; otherwise 0. encode_result() omits it.
+  std::uint64_t index = 0;
   // Of a branch's large result: its share of the node's memory, which lasts as long as the rows.
   std::shared_ptr<const void> memory = nullptr;
 

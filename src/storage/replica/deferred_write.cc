@@ -13,12 +13,15 @@ namespace {
 
 using RequestResults = std::vector<command::RequestResult>;
 
-// The callback for the rest of a batch, whose first requests have run with the results `earlier`.
+// The callback for the rest of a batch, whose first requests have run at `index`.
 class RestOfBatch final : public WriteCallback {
  public:
   // A batch may take thousands of entries, so their callbacks must not nest.
-  static std::unique_ptr<WriteCallback> after(RequestResults earlier,
+  static std::unique_ptr<WriteCallback> after(std::uint64_t index, RequestResults earlier,
                                               std::unique_ptr<WriteCallback> callback) {
+    for (command::RequestResult& each : earlier) {
+      if (each.index == 0) each.index = index;
+    }
     if (dynamic_cast<RestOfBatch*>(callback.get()) == nullptr)
       callback = std::make_unique<RestOfBatch>(std::move(callback));
     static_cast<RestOfBatch&>(*callback).add(std::move(earlier));
@@ -60,7 +63,8 @@ class TentativeEntry final : public WriteCallback {
     const std::size_t count = entry.requests.size();
     if (!results.empty()) {
       DeferredWrite rest = part_of(entry, results.size(), count);
-      rest.callback = RestOfBatch::after(std::move(results), std::move(callback_));
+      rest.callback =
+          RestOfBatch::after(entry.header.index, std::move(results), std::move(callback_));
       return again_(std::move(rest));
     }
     DeferredWrite first = part_of(entry, 0, 1);
@@ -74,7 +78,8 @@ class TentativeEntry final : public WriteCallback {
     rest.callback = std::move(callback_);
     return on_outcome([rest = std::move(rest), again = again_](Result<Applied> first) mutable {
       if (!first.ok()) return rest.callback->failed(first.error());
-      rest.callback = RestOfBatch::after(std::move(first->results), std::move(rest.callback));
+      rest.callback = RestOfBatch::after(first->index.value(), std::move(first->results),
+                                         std::move(rest.callback));
       again(std::move(rest));
     });
   }

@@ -14,7 +14,7 @@ namespace {
 
 // The worst case of each changed row is 32 KiB, and an entry has about 3 MiB for them.
 constexpr const char* kAddsToAll = "UPDATE t SET n = n + 1";
-constexpr const char* kAddsToSome = "UPDATE t SET n = n + 1 WHERE rowid <= 40";
+constexpr const char* kAddsToSome = "UPDATE t SET n = n + 1 WHERE rowid <= 60";
 constexpr const char* kNotesSum = "INSERT INTO sums SELECT sum(n) FROM t";
 constexpr command::StreamPlace kStreamBegin{.member = 1, .epoch = 5000, .first = 5000};
 
@@ -38,6 +38,7 @@ class DeferredWriteTest : public ::testing::TestWithParam<std::size_t> {
       if (outcome.status().code() == Code::kUnknown) text += "?";
       if (!outcome.ok()) return;
       for (const command::RequestResult& request : outcome->results) {
+        indexes_.push_back(request.index == 0 ? outcome->index.value() : request.index);
         text += "[" + request.error;
         for (const command::StatementResult& each : request.statements)
           text += (each.error.empty() ? std::to_string(each.rows_affected) : each.error) + ";";
@@ -94,6 +95,7 @@ class DeferredWriteTest : public ::testing::TestWithParam<std::size_t> {
   MachineOnDisk machine_{files_, {.group_max = GetParam()}};
   std::deque<DeferredWrite> waiting_;
   Told told_;
+  std::vector<std::uint64_t> indexes_;  // of the entry that has run each request
   int measured_ = 0;
 };
 
@@ -116,6 +118,7 @@ TEST_P(DeferredWriteTest, QueuedRequestsKeepTheirOrder) {
   EXPECT_EQ(told_, (Told{"a batch before it is missing", "[1;][200;][1;]"}));
   EXPECT_EQ(sums(), "0 200 ");
   EXPECT_EQ(measured_, 1);
+  EXPECT_EQ(indexes_, (std::vector<std::uint64_t>{3, 6, 7}));
 }
 
 TEST_P(DeferredWriteTest, RequestsThatFitOnlyApartNeedNoMeasuring) {
@@ -123,7 +126,7 @@ TEST_P(DeferredWriteTest, RequestsThatFitOnlyApartNeedNoMeasuring) {
   apply_waiting();
   EXPECT_EQ(told_, Told());
   apply_all();
-  EXPECT_EQ(sums(), "120 ");
+  EXPECT_EQ(sums(), "180 ");
   EXPECT_EQ(measured_, 0);
 }
 
