@@ -434,3 +434,10 @@ def test_keys_are_never_shown(start_queue):
         assert database.execute("PRAGMA user_version").fetchall() == [(0,)]
         assert database.execute("PRAGMA application_id").fetchall() == [(0,)]
     assert b"visible-key" not in (node.data / "db.sqlite").read_bytes()
+
+
+@pytest.mark.parametrize("parameters", [[], ["queue", "wait"]])
+def test_retry_names_the_original_write(client, parameters):
+    body = ["CREATE TABLE IF NOT EXISTS original(a)"]
+    first, retry = (client.keyed("original", body, "raft_index", *parameters).json for _ in range(2))
+    assert retry["raft_index"] == first["raft_index"] > 0

@@ -215,7 +215,7 @@ def test_queued_rewrites_keep_their_order_while_space_is_short(crowded_node):
 def test_transaction_commits_although_its_worst_case_does_not_fit(crowded_node):
     node = crowded_node([TABLE, insert_kilobytes(20_000), "CREATE TABLE c AS SELECT 0 AS n FROM t"], 20)
     name = node.client.send("POST", "/db/transaction", ["UPDATE c SET n = n + 1"]).json["transaction"]
-    assert "error" not in node.client.send("POST", f"/db/transaction/{name}?commit", []).text
+    assert "error" not in node.client.send("POST", f"/db/transaction/{name}/commit", []).text
     assert node.client.value("SELECT sum(n) FROM c") == 20_000
 
 

@@ -50,7 +50,7 @@ inline constexpr std::uint32_t kFourthLevel = 4;
 //   - Requests may have the flag `spreads_keys` (request.h).
 //   - PRAGMA incremental_vacuum frees more than one page.
 //   - PRAGMA auto_vacuum applies to the VACUUM of a later request.
-//   - A new idempotency key belongs to its user.
+//   - A new idempotency key belongs to its user, and keeps the index of its entry.
 //   - Limited users may send harmless settings and definitions that change nothing, and views are
 //     merged into their writes.
 //   - An entry may be tentative (Header::is_tentative). So a queue's batch may be applied in part,

@@ -75,6 +75,8 @@ OutcomeRecord make_record(const KeptOutcome& outcome) {
     writer.add_bytes(OutcomeField::kKey, outcome.key.data(), outcome.key.size());
     writer.add_fixed64(OutcomeField::kFingerprintLow, outcome.fingerprint.low);
     writer.add_fixed64(OutcomeField::kFingerprintHigh, outcome.fingerprint.high);
+    if (outcome.index != raft::Index())
+      writer.add_uint64(OutcomeField::kIndex, outcome.index.value());
   }
   writer.add_bytes(OutcomeField::kResult, outcome.result.data(), outcome.result.size());
   bytes.shrink_to_fit();

@@ -36,7 +36,7 @@ struct KeptOutcome {
   raft::RaftId member;
   std::uint64_t epoch = 0;
   std::uint64_t number = 0;
-  raft::Index index;  // of the entry
+  raft::Index index;  // of the entry; from level 5 on, a key has it too
   command::RequestResult::Key key_use = command::RequestResult::Key::kFirst;
   // Of a key:
   BytesView key;

@@ -27,10 +27,11 @@ std::optional<RequestResult> RequestKeys::find(const command::RequestReader& req
   return find(by_key_.contains(own) ? BytesView(own) : request.key(), fingerprint_of(request));
 }
 
-void RequestKeys::add(const command::RequestReader& request, std::uint32_t level,
+void RequestKeys::add(const command::RequestReader& request, const command::Header& entry,
                       const RequestResult& result) {
-  add(level >= command::kFifthLevel ? key_with_owner(request) : Bytes(request.key()),
-      fingerprint_of(request), result);
+  if (entry.level < command::kFifthLevel)
+    return add(request.key(), fingerprint_of(request), result);
+  add(key_with_owner(request), fingerprint_of(request), result, raft::Index(entry.index));
 }
 
 std::optional<RequestResult> RequestKeys::find(BytesView key,
@@ -47,13 +48,16 @@ std::optional<RequestResult> RequestKeys::find(BytesView key,
   std::optional<RequestResult> result = command::decode_result(outcome.result);
   CHECK(result.has_value());
   result->key = RequestResult::Key::kReplayed;
+  result->index = outcome.index.value();
   return result;
 }
 
-void RequestKeys::add(BytesView key, const Fingerprint& fingerprint, const RequestResult& result) {
+void RequestKeys::add(BytesView key, const Fingerprint& fingerprint, const RequestResult& result,
+                      raft::Index index) {
   const Bytes encoded = kept_result(result, limits_.result_bytes);
   KeptOutcome outcome;
   outcome.key = key;
+  outcome.index = index;
   outcome.fingerprint = fingerprint;
   outcome.result = encoded;
   OutcomeRecord record = make_record(outcome);

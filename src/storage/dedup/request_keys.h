@@ -6,6 +6,7 @@
 #include <unordered_map>
 #include <vector>
 
+#include "storage/command/command.h"
 #include "storage/command/request.h"
 #include "storage/command/result.h"
 #include "storage/dedup/outcome_journal.h"
@@ -32,15 +33,17 @@ class RequestKeys {
   [[nodiscard]] std::optional<command::RequestResult> find(BytesView key,
                                                            const Fingerprint& fingerprint) const;
 
-  // Adds a request with a new `key` that was executed. Can be undone until commit().
-  void add(BytesView key, const Fingerprint& fingerprint, const command::RequestResult& result);
+  // Adds a request with a new `key` that was executed. Can be undone until commit(). find() then
+  // returns `index` in the result.
+  void add(BytesView key, const Fingerprint& fingerprint, const command::RequestResult& result,
+           raft::Index index = {});
 
   // These two take the key and the fingerprint from a request, which must have a key. From cluster
   // level 5 on, a new key belongs to the request's user. Older keys have no known owner, and hold
   // for all users, so that a retry is also recognized after the level has risen.
   [[nodiscard]] std::optional<command::RequestResult> find(
       const command::RequestReader& request) const;
-  void add(const command::RequestReader& request, std::uint32_t level,
+  void add(const command::RequestReader& request, const command::Header& entry,
            const command::RequestResult& result);
 
   // Keeps what was added since the last commit() and returns its records.

@@ -21,13 +21,18 @@ void add_to(DatabaseCounts& counts, const command::RequestFlags& flags,
   }
 }
 
-std::uint32_t first_shared_error(const command::RequestResult& result) {
-  const int generic = sqlite::kGenericError.extended;
+void note_first_shared_error(const command::RequestResult& result, RequestEffect& effect) {
+  constexpr std::size_t kMessageBytesMax = 256;
+  const auto note = [&effect](int code, BytesView text) {
+    effect.error = static_cast<std::uint32_t>(code == 0 ? sqlite::kGenericError.extended : code);
+    effect.message = one_line(text, kMessageBytesMax);
+  };
   for (const command::StatementResult& each : result.statements) {
-    if (each.error.empty() || each.is_local) continue;
-    return static_cast<std::uint32_t>(each.codes.extended == 0 ? generic : each.codes.extended);
+    if (!each.error.empty() && !each.is_local) return note(each.codes.extended, each.error);
   }
-  return result.error.empty() ? 0 : generic;
+  if (!result.error.empty()) return note(0, result.error);
+  effect.error = 0;
+  effect.message.clear();
 }
 
 }  // namespace
@@ -214,7 +219,9 @@ void GroupApply::keep(const Item& item) {
   if (std::vector<RequestEffect>& effects = work_[item.work].effects; !effects.empty()) {
     RequestEffect& effect = effects[item.request];
     effect.has_run = true;
-    effect.error = first_shared_error(result);
+    note_first_shared_error(result, effect);
+    effect.is_void = effect.error != 0 && !writer_.summary().has_written;
+    effect.dropped_rows = writer_.summary().dropped_rows;
     effect.rows = writer_.summary().rows;
     effect.last_rowid = writer_.summary().last_rowid;
     effect.tables = writer_.summary().tables;
@@ -223,7 +230,7 @@ void GroupApply::keep(const Item& item) {
   if (options_.is_replay) return;
   // The client of a refused transaction tries again with the same key.
   if (reader.key().empty() || (reader.flags().replayed && !result.ok())) return;
-  outcomes_.keys().add(reader, work_[item.work].command.header.level, result);
+  outcomes_.keys().add(reader, header_of(item), result);
 }
 
 void GroupApply::limit_results(const Item& item) {

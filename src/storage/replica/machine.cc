@@ -379,7 +379,8 @@ void Machine::tell(raft::Committed& entry, Place& at, execution::GroupApply::Wor
     if (!at.answer) return proposal->failed({Code::kUnknown, kForwardedTooLate});
     work.results.resize(1);
     work.results.front() = std::move(at.answer->result);
-    return proposal->applied(at.answer->index, std::move(work.results));
+    const raft::Index index = index_of_key(entry.payload()).value_or(at.answer->index);
+    return proposal->applied(index, std::move(work.results));
   }
   if (at.applied_before > 0 && !work.results.empty()) {
     std::vector<command::RequestResult> before = results_before(at, entry.payload());
@@ -391,7 +392,9 @@ void Machine::tell(raft::Committed& entry, Place& at, execution::GroupApply::Wor
     return;
   }
   if (!at.place) {
-    if (waits) proposal->applied(entry.index, std::move(work.results));
+    const bool is_replay = work.results.size() == 1 && work.results.front().index != 0;
+    const raft::Index index = is_replay ? raft::Index(work.results.front().index) : entry.index;
+    if (waits) proposal->applied(index, std::move(work.results));
     return;
   }
   switch (at.admission) {
@@ -420,6 +423,12 @@ void Machine::tell(raft::Committed& entry, Place& at, execution::GroupApply::Wor
 bool Machine::has_applied(BytesView request) const {
   const command::RequestReader reader(request);
   return !reader.key().empty() && outcomes_.keys().find(reader).has_value();
+}
+
+std::optional<raft::Index> Machine::index_of_key(BytesView batch) const {
+  const command::RequestReader reader(command::first_request(batch));
+  const auto known = reader.key().empty() ? std::nullopt : outcomes_.keys().find(reader);
+  return known && known->index != 0 ? std::optional(raft::Index(known->index)) : std::nullopt;
 }
 
 // The results of the first time that `batch` was applied, as far as they are kept: failures, and

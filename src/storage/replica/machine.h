@@ -220,6 +220,8 @@ class Machine {
   void finish_batch(Nanos took, std::uint64_t wal_bytes);
   void tell(raft::Committed& entry, Place& at, execution::GroupApply::Work& work);
   std::vector<command::RequestResult> results_before(const Place& at, BytesView batch);
+  // The entry that has first used the idempotency key of the only request in `batch`, if known.
+  [[nodiscard]] std::optional<raft::Index> index_of_key(BytesView batch) const;
   void apply_change(const raft::Committed& entry);
 
   execution::Writer& writer_;
