@@ -110,6 +110,13 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The database of {{ $labels.instance }} differed from those of the other members"
+      - alert: RqliteHistoryShrinks
+        expr: >-
+          increase(rqlite_history_shrinks_total[1h]) > 0
+          or increase(rqlite_history_discards_total[1h]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has deleted history that had not expired"
       - alert: RqliteQueuedRequestsFail
         expr: increase(rqlite_queue_failed_requests_total[10m]) > 0
         labels: {severity: warning}

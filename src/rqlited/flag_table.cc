@@ -90,7 +90,7 @@ void declare_flags(Flags& flags, Options& options) {
             "without history created");
   flags.add("history-size", &options.history_size,
             "Maximum size in bytes of the history; 0 means twice the database's size, at least "
-            "1 GiB. History never takes more than a quarter of the free disk space");
+            "1 GiB. History usually takes at most a quarter of the free disk space");
   flags.add("write-timeout", &options.write_timeout,
             "Approximate time after which a write fails on all members; 0 means no limit");
   flags.add("transaction-idle", &options.transaction_idle,

@@ -65,6 +65,7 @@ void RecordedHistory::add_to(json::JsonTree& tree) const {
   status["bytes"] = JsonTree::number(report.bytes);
   status["budget_bytes"] = JsonTree::number(report.budget_bytes);
   status["discards"] = JsonTree::number(report.discards);
+  status["shrinks"] = JsonTree::number(report.shrinks);
   status["erased_index"] = JsonTree::number(service_->has_erased(report) ? report.erased_index : 0);
   if (report.intervals == 0) return;
   status["oldest"] = JsonTree::text(history::format_time(report.oldest_unix_milliseconds));
@@ -87,6 +88,9 @@ void RecordedHistory::add_to(monitoring::MetricsText& text) const {
   text.counter("rqlite_history_discards_total",
                "Times that this node has discarded its history after an error.",
                static_cast<double>(report.discards));
+  text.counter("rqlite_history_shrinks_total",
+               "Times that this node has deleted unexpired history for space.",
+               static_cast<double>(report.shrinks));
 }
 
 }  // namespace rqlite::rqlited

@@ -88,6 +88,8 @@ def healthy():
             f"rqlite_cdc_requests_total{{{of}}}": f"0+{int(leads)}{STEADY}",
             f"rqlite_database_differences_total{{{of}}}": "0" + STEADY,
             f"rqlite_queue_failed_requests_total{{{of}}}": "0" + STEADY,
+            f"rqlite_history_shrinks_total{{{of}}}": "0" + STEADY,
+            f"rqlite_history_discards_total{{{of}}}": "0" + STEADY,
             f"rqlite_backup_failing{{{of}}}": "0" + STEADY,
             f"rqlite_backup_overdue_seconds{{{of}}}": "0" + STEADY,
             f"rqlite_backup_history_overdue_seconds{{{of}}}": "0" + STEADY,
@@ -151,6 +153,8 @@ def silent(*nodes):
     (changed(rqlite_cdc_requests_total="7" + STEADY), {"RqliteChangesWait": 1}),
     (changed(rqlite_database_differences_total__n2="0x300 1" + STEADY), {"RqliteDatabaseDiffers": 1}),
     (changed(rqlite_queue_failed_requests_total="0+1" + STEADY), {"RqliteQueuedRequestsFail": 1}),
+    (changed(rqlite_history_shrinks_total="0+1" + STEADY, rqlite_history_discards_total__n2="0+1" + STEADY),
+     {"RqliteHistoryShrinks": 2}),
     (changed(rqlite_backup_failing="1" + STEADY), {"RqliteBackupFails": 1}),
     (changed(rqlite_backup_overdue_seconds="0+60" + STEADY), {"RqliteBackupOverdue": 1}),
     # A node that is restarted every ten minutes, before its upload ends.

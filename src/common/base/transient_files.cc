@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include <map>
+#include <utility>
 
 #include "common/base/mutex.h"
 #include "common/base/spare_space.h"
@@ -16,6 +17,8 @@ namespace {
 constexpr std::uint64_t kGrowthStepBytes = 1 << 20;
 // For the writes that run meanwhile. History keeps twice as much free.
 constexpr std::uint64_t kFreeBesideTransientBytes = 32 << 20;
+
+thread_local const TransientWork* transient_work = nullptr;
 
 struct TransientFiles {
   Mutex mutex;
@@ -38,12 +41,23 @@ bool is_counted(int file, std::uint64_t end) {
 
 }  // namespace
 
+TransientWork::TransientWork(std::function<std::uint64_t()> owed) : owed_bytes_(std::move(owed)) {
+  transient_work = this;
+}
+
+TransientWork::~TransientWork() { transient_work = nullptr; }
+
+const TransientWork* TransientWork::current() { return transient_work; }
+
 FileGrowth note_file_growth(int file, std::uint64_t end) {
   if (is_counted(file, end)) return FileGrowth::kTransient;
   struct stat info{};
-  if (::fstat(file, &info) != 0 || info.st_nlink > 0) return FileGrowth::kLasting;
-  if (struct statvfs disk{}; ::fstatvfs(file, &disk) == 0 &&
-                             disk.f_bavail * disk.f_frsize < kFreeBesideTransientBytes &&
+  if (::fstat(file, &info) != 0 || (info.st_nlink > 0 && transient_work == nullptr)) {
+    return FileGrowth::kLasting;
+  }
+  const std::uint64_t kept =
+      kFreeBesideTransientBytes + (transient_work != nullptr ? transient_work->owed_bytes() : 0);
+  if (struct statvfs disk{}; ::fstatvfs(file, &disk) == 0 && disk.f_bavail * disk.f_frsize < kept &&
                              spare_bytes_on(info.st_dev) > 0) {
     return FileGrowth::kRefused;
   }

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 
 namespace rqlite {
 
@@ -12,6 +13,23 @@ enum class FileGrowth : std::uint8_t {
   kLasting,  // the file has a name
   kTransient,
   kRefused,  // the next write of the process would have to release spare space
+};
+
+// While it exists, all files that its thread grows are transient, also those with a name, and they
+// leave `owed_bytes()` more of the disk free. At most one per thread.
+class TransientWork {
+ public:
+  explicit TransientWork(std::function<std::uint64_t()> owed);
+  ~TransientWork();
+  TransientWork(const TransientWork&) = delete;
+  TransientWork& operator=(const TransientWork&) = delete;
+
+  // That of this thread, or null.
+  static const TransientWork* current();
+  [[nodiscard]] std::uint64_t owed_bytes() const { return owed_bytes_(); }
+
+ private:
+  const std::function<std::uint64_t()> owed_bytes_;
 };
 
 // Call before a write to the descriptor `file` that ends at the offset `end`.

@@ -10,17 +10,33 @@ namespace rqlite::history {
 
 // How much disk space history may take.
 struct Space {
+  static constexpr std::uint64_t kReserveBytes = 64 << 20;
+
   std::uint64_t bytes_max = 0;       // the operator's limit; 0: there is none
   std::uint64_t database_bytes = 0;  // the largest size that history has seen
   std::uint64_t free_bytes = 0;      // if there were no history
+  std::uint64_t largest_bytes = 0;   // of one interval
+  std::uint64_t undo_bytes = 0;      // that recent undos may have taken
 
-  // It is 0 before the disk is full.
-  [[nodiscard]] constexpr std::uint64_t budget() const {
+  // For ordinary writes. It is 0 before the disk is full.
+  [[nodiscard]] constexpr std::uint64_t usual_budget() const {
     constexpr std::uint64_t kUsualBytesMin = 1 << 30;
-    constexpr std::uint64_t kReserveBytes = 64 << 20;
     const std::uint64_t wanted =
         bytes_max != 0 ? bytes_max : std::max(kUsualBytesMin, 2 * database_bytes);
-    return std::min(wanted, (free_bytes - std::min(free_bytes, kReserveBytes)) / 4);
+    return std::min(wanted, usable_bytes() / 4);
+  }
+
+  // The largest interval comes on top, because a large write is the likeliest mistake, and would
+  // push out its own past. So do undos, even beyond the operator's limit: one that fails must leave
+  // the mistake readable.
+  [[nodiscard]] constexpr std::uint64_t budget() const {
+    const std::uint64_t for_writes =
+        std::min(usual_budget() + largest_bytes, bytes_max != 0 ? bytes_max : UINT64_MAX);
+    return std::min(for_writes + undo_bytes, usable_bytes());
+  }
+
+  [[nodiscard]] constexpr std::uint64_t usable_bytes() const {
+    return free_bytes - std::min(free_bytes, kReserveBytes);
   }
 };
 

@@ -54,6 +54,8 @@ class Source {
   virtual void note_copy(std::int64_t /*bytes*/) {}
   // A copy shares its blocks with the database, so deleting it may free nothing.
   virtual void note_shared_blocks() {}
+  // The disk space that the next snapshot may need for old pages, and that copies must leave.
+  [[nodiscard]] virtual std::uint64_t owed_bytes() { return 0; }
 };
 
 }  // namespace rqlite::history

@@ -2,10 +2,11 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <utility>
 
+#include "services/history/budget.h"
 #include "services/history/rewind.h"
-#include "storage/snapshot/main_copy.h"
 
 namespace rqlite::history {
 
@@ -46,7 +47,10 @@ Result<std::unique_ptr<PastState>> PastState::open(Source& source, Point point, 
 Status PastState::claim_space(std::uint64_t more_bytes) {
   const Result<std::uint64_t> free = files_.free_bytes(parent_directory(path_));
   if (!free.ok()) return free.error();
-  if (const std::uint64_t needed = more_bytes + snapshot::kFreeBesideCopies; *free < needed) {
+  // The second reserve is for the writes that run meanwhile.
+  const std::uint64_t beside =
+      Space::kReserveBytes + std::max(Space::kReserveBytes, source_.owed_bytes());
+  if (const std::uint64_t needed = more_bytes + beside; *free < needed) {
     return {Code::kDiskFull,
             fmt::format("a past state needs {} of free disk space, and there are {}",
                         format_bytes(needed), format_bytes(*free))};

@@ -8,8 +8,8 @@
 
 #include "common/base/log.h"
 #include "common/base/transient_files.h"
-#include "services/history/budget.h"
 #include "services/history/folder.h"
+#include "services/history/point.h"
 #include "services/history/scan.h"
 #include "services/history/stored_intervals.h"
 
@@ -167,6 +167,7 @@ std::size_t Recorder::waiting_bytes() const {
 
 void Recorder::before_snapshot(raft::Index index, snapshot::Lineage lineage,
                                const std::optional<sqlite::WalPages>& pages) {
+  make_room_for_pages();
   MutexLock lock(folder_mutex_);
   if (!is_recording_) return;
   attempt([&]() REQUIRES(folder_mutex_) -> Status {
@@ -294,7 +295,7 @@ bool Recorder::release() {
     if (folder_->deleted_bytes() == 0) {
       if (!folder_->intervals().front().end)
         return {Code::kDiskFull, "a write needs its disk space"};
-      RETURN_IF_ERROR(folder_->drop_oldest());
+      RETURN_IF_ERROR(shrink("a write needs its disk space"));
     }
     folder_->free_deleted();
     return {};
@@ -305,6 +306,37 @@ bool Recorder::release() {
 void Recorder::set_idle_copies_deleter(std::function<void()> deleter) {
   MutexLock freeing(freeing_mutex_);
   delete_idle_copies_ = std::move(deleter);
+}
+
+Status Recorder::allow_undo(std::uint64_t bytes) {
+  MutexLock lock(folder_mutex_);
+  const std::uint64_t needed = bytes + owed_bytes() + Space::kReserveBytes;
+  // Some file systems do not report their free space.
+  if (const auto free = files_.free_bytes(paths_.directory); free.ok() && *free < needed) {
+    return {Code::kDiskFull, fmt::format("the undo needs {} of free disk space, and there are {}",
+                                         format_bytes(needed), format_bytes(*free))};
+  }
+  undos_.push_back({bytes, clock_.now() + kUndoSpaceLasts});
+  return {};
+}
+
+std::uint64_t Recorder::owed_bytes() {
+  {
+    MutexLock lock(mutex_);
+    if (report_.last_write <= saved_) return 0;
+  }
+  const Result<FileStamp> wal = files_.stamp(paths_.wal());
+  return wal.ok() ? wal->size : 0;
+}
+
+void Recorder::make_room_for_pages() {
+  if (idle_copy_bytes_ == 0) return;
+  const Result<std::uint64_t> free = files_.free_bytes(paths_.directory);
+  if (!free.ok() || *free >= owed_bytes() + Space::kReserveBytes) return;
+  waiting_for_space_++;
+  MutexLock freeing(freeing_mutex_);
+  waiting_for_space_--;
+  if (delete_idle_copies_) delete_idle_copies_();
 }
 
 Recorder::Report Recorder::report() {
@@ -365,9 +397,10 @@ void Recorder::publish() {
   checks_tail_ = folder_->tail() != nullptr && !is_recovering_;
   const bool lacks_pages = is_recording_ && page_sum_.missing() > 0;
   if (!std::exchange(lacks_pages_, lacks_pages) && lacks_pages) due_.notify_all();
+  saved_ = snapshot_.index.value();
   report_.retention = retention_;
   report_.bytes = bytes;
-  report_.budget_bytes = budget_;
+  report_.budget_bytes = space_.budget();
   report_.intervals = intervals.size();
   report_.oldest_index = intervals.empty() ? 0 : intervals.front().base.index;
   report_.oldest_unix_milliseconds =
@@ -394,7 +427,7 @@ std::string Recorder::obstacle() {
   }
   if (has_diverged_) return "its database differs from that of the other members";
   update_budget();
-  return budget_ == 0 ? "its disk is nearly full" : "";
+  return space_.usual_budget() == 0 ? "its disk is nearly full" : "";
 }
 
 bool Recorder::is_at_snapshot() {
@@ -407,7 +440,7 @@ bool Recorder::is_interval_due() {
   const std::chrono::milliseconds age(unix_milliseconds_of(clock_.wall_now()) -
                                       open.base.unix_milliseconds);
   const IntervalSize size{open.base.file_bytes, folder_->write_bytes(), open.bytes, age};
-  return size.is_enough(budget_, retention_) || level_ != open.base.level ||
+  return size.is_enough(space_.usual_budget(), retention_) || level_ != open.base.level ||
          report().apply_time - apply_time_before_ >= options_.apply_time_max;
 }
 
@@ -433,6 +466,10 @@ Status Recorder::begin_next(Digest last) {
 Status Recorder::begin_interval(Digest digest, std::int64_t unix_milliseconds) {
   if (const std::string why = obstacle(); !why.empty()) {
     log("history", "this node deletes its history: {}", why);
+    if (retention_ != Nanos(0)) {
+      MutexLock lock(mutex_);
+      report_.discards++;
+    }
     return folder_->clear();
   }
   const Result<std::uint64_t> file_bytes = main_.file->size();
@@ -476,6 +513,8 @@ Status Recorder::save_pages(const sqlite::WalPages& pages) {
   const std::vector<std::uint32_t> unsaved = folder_->take_unsaved(pages);
   if (unsaved.empty()) return {};
   RETURN_IF_ERROR(trim(unsaved.size() * main_.page_bytes));
+  // The budget has counted deleted files as free.
+  if (space_.budget() + folder_->deleted_bytes() > space_.usable_bytes()) folder_->free_deleted();
   for (std::span<const std::uint32_t> left = unsaved; !left.empty();) {
     const std::size_t count = std::min(left.size(), kPagesBlockBytes / main_.page_bytes);
     RETURN_IF_ERROR(folder_->save(left.first(count), *main_.file));
@@ -522,7 +561,8 @@ Status Recorder::store_checksum() {
 }
 
 Status Recorder::trim(std::uint64_t more_bytes) {
-  update_budget();
+  update_budget(more_bytes);
+  const std::uint64_t budget = space_.budget();
   const std::int64_t expired = unix_milliseconds_of(clock_.wall_now() - retention_);
   if (const TailCheck* check = folder_->tail();
       check != nullptr && check->tail()->blocks.back().header.block.unix_milliseconds <= expired) {
@@ -531,21 +571,34 @@ Status Recorder::trim(std::uint64_t more_bytes) {
   while (!folder_->intervals().empty()) {
     const std::optional<Seal>& end = folder_->intervals().front().end;
     const std::uint64_t bytes = folder_->bytes() + more_bytes;
-    if (bytes <= budget_ && (!end || end->unix_milliseconds > expired)) break;
+    const bool has_expired = end && end->unix_milliseconds <= expired;
+    if (bytes <= budget && !has_expired) break;
     if (!end && folder_->tail() != nullptr) {
       RETURN_IF_ERROR(folder_->drop_tail());
       continue;
     }
     if (!end) {
       return {Code::kFull, fmt::format("the latest writes need {}, and its budget is {}",
-                                       format_bytes(bytes), format_bytes(budget_))};
+                                       format_bytes(bytes), format_bytes(budget))};
     }
-    RETURN_IF_ERROR(folder_->drop_oldest());
+    RETURN_IF_ERROR(has_expired ? folder_->drop_oldest()
+                                : shrink("its budget is " + format_bytes(budget)));
   }
   return {};
 }
 
-void Recorder::update_budget() {
+Status Recorder::shrink(std::string_view why) {
+  const std::optional<Seal>& end = folder_->intervals().front().end;
+  CHECK(end.has_value());
+  warn("history", "history shrinks, and now begins after write {}, at {}: {}", end->index,
+       format_time(end->unix_milliseconds), why);
+  RETURN_IF_ERROR(folder_->drop_oldest());
+  MutexLock lock(mutex_);
+  report_.shrinks++;
+  return {};
+}
+
+void Recorder::update_budget(std::uint64_t more_bytes) {
   // Counted twice, because such a file may grow or go while the disk is measured.
   const std::uint64_t transient_before = transient_bytes();
   const Result<std::uint64_t> free = files_.free_bytes(paths_.directory);
@@ -558,8 +611,12 @@ void Recorder::update_budget() {
   for (const Interval& each : folder_->intervals()) {
     space.database_bytes =
         std::max({space.database_bytes, each.base.file_bytes, each.old_main_bytes});
+    space.largest_bytes =
+        std::max(space.largest_bytes, each.bytes + (each.end ? each.old_main_bytes : more_bytes));
   }
-  budget_ = space.budget();
+  while (!undos_.empty() && undos_.front().until <= clock_.now()) undos_.pop_front();
+  for (const UndoSpace& each : undos_) space.undo_bytes += each.bytes;
+  space_ = space;
 }
 
 }  // namespace rqlite::history

@@ -8,6 +8,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "common/base/clock.h"
 #include "common/base/file_system.h"
@@ -15,6 +16,7 @@
 #include "common/base/random.h"
 #include "common/base/spare_space.h"
 #include "services/history/base.h"
+#include "services/history/budget.h"
 #include "services/history/catalog.h"
 #include "services/history/entry.h"
 #include "services/history/main_checksum.h"
@@ -34,6 +36,7 @@ struct StoredIntervals;
 class Recorder final : public snapshot::Observer, public Source, public SpareSpace {
  public:
   static constexpr Nanos kDefaultRetention = std::chrono::hours(7 * 24);
+  static constexpr Nanos kUndoSpaceLasts = std::chrono::hours(24);
 
   struct Options {
     std::string directory;  // the data directory
@@ -75,13 +78,19 @@ class Recorder final : public snapshot::Observer, public Source, public SpareSpa
     std::uint64_t revision = 0;
     // Since the start.
     std::uint64_t discards = 0;  // after errors
+    std::uint64_t shrinks = 0;   // deletions for space, of what had not expired
     std::uint64_t last_write = 0;
     Nanos apply_time{0};  // of the recorded writes
   };
   [[nodiscard]] Report report() EXCLUDES(mutex_);
   [[nodiscard]] const Engine& engine() const { return options_.engine; }
 
+  // Call this before an undo writes up to `bytes` to the disk. The budget grows by as much, for
+  // kUndoSpaceLasts. kDiskFull: they only fit in the place of history.
+  Status allow_undo(std::uint64_t bytes) EXCLUDES(folder_mutex_, mutex_);
+
   // Source
+  [[nodiscard]] std::uint64_t owed_bytes() override EXCLUDES(mutex_);
   Result<Catalog> catalog() override EXCLUDES(folder_mutex_, mutex_);
   void note_copy(std::int64_t bytes) override { copy_bytes_ += bytes; }
   void note_shared_blocks() override { copies_share_blocks_ = true; }
@@ -110,6 +119,11 @@ class Recorder final : public snapshot::Observer, public Source, public SpareSpa
   void on_diverged() override;
 
  private:
+  struct UndoSpace {
+    std::uint64_t bytes = 0;
+    TimePoint until;
+  };
+
   // Returns the size of all writes that wait.
   Result<std::size_t> enqueue(std::span<const execution::GroupApply::Work> entries,
                               raft::Index index, Nanos took) EXCLUDES(mutex_);
@@ -137,6 +151,8 @@ class Recorder final : public snapshot::Observer, public Source, public SpareSpa
   Status check_tail(std::span<const execution::GroupApply::Work> entries, raft::Index index)
       REQUIRES(folder_mutex_);
   Status store_writes() REQUIRES(folder_mutex_);
+  // Deletes the idle copies of past states if owed_bytes() need their space.
+  void make_room_for_pages() EXCLUDES(freeing_mutex_, folder_mutex_);
   Status save_pages(const sqlite::WalPages& pages) REQUIRES(folder_mutex_);
   // Adds at most `bytes_max` of the missing pages to the checksum.
   void sum_missing_pages(std::uint64_t bytes_max) EXCLUDES(folder_mutex_);
@@ -145,7 +161,10 @@ class Recorder final : public snapshot::Observer, public Source, public SpareSpa
   Status restart_sum(std::optional<std::uint64_t> sum) REQUIRES(folder_mutex_);
   // Drops the oldest intervals until none has expired, and `more_bytes` fit into the budget.
   Status trim(std::uint64_t more_bytes) REQUIRES(folder_mutex_);
-  void update_budget() REQUIRES(folder_mutex_);
+  // Drops the oldest interval before it has expired, and tells the operator.
+  Status shrink(std::string_view why) REQUIRES(folder_mutex_);
+  // The open interval is about to get `more_bytes`.
+  void update_budget(std::uint64_t more_bytes = 0) REQUIRES(folder_mutex_);
 
   const Options options_;
   const snapshot::DatabaseFiles paths_;
@@ -181,7 +200,8 @@ class Recorder final : public snapshot::Observer, public Source, public SpareSpa
   std::uint64_t contradicted_tails_ GUARDED_BY(folder_mutex_) = 0;
   Nanos retention_ GUARDED_BY(folder_mutex_){0};
   std::uint32_t level_ GUARDED_BY(folder_mutex_) = 0;
-  std::uint64_t budget_ GUARDED_BY(folder_mutex_) = 0;
+  Space space_ GUARDED_BY(folder_mutex_);
+  std::deque<UndoSpace> undos_ GUARDED_BY(folder_mutex_);
   Nanos apply_time_before_ GUARDED_BY(folder_mutex_){0};  // the open interval
   TimePoint next_request_ GUARDED_BY(folder_mutex_);      // for a snapshot
 
@@ -192,6 +212,7 @@ class Recorder final : public snapshot::Observer, public Source, public SpareSpa
   Status lost_writes_ GUARDED_BY(mutex_);        // why `waiting_` lacks some
   bool lacks_pages_ GUARDED_BY(mutex_) = false;  // the checksum does
   std::uint64_t applied_ GUARDED_BY(mutex_) = 0;
+  std::uint64_t saved_ GUARDED_BY(mutex_) = 0;  // the index of the last snapshot
   Report report_ GUARDED_BY(mutex_);
 };
 

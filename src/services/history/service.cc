@@ -1,6 +1,9 @@
 #include "services/history/service.h"
 
+#include <algorithm>
+
 #include "common/base/check.h"
+#include "common/base/transient_files.h"
 
 namespace rqlite::history {
 
@@ -77,6 +80,10 @@ void Service::join() {
 Status Service::submit(std::string description, std::string user,
                        std::shared_ptr<Progress> progress, Job job, Jobs::Lane lane) {
   auto work = [this, progress, lane, job = std::move(job)](std::uint64_t id) {
+    // A replay must not take the space of the history that it reads. It fails with its own error
+    // before a sweep would cancel it.
+    const TransientWork transient(
+        [this] { return std::max(recorder_.owed_bytes(), StateCache::kFreeBytesMin); });
     Context context(*this, id, progress, /*may_open=*/lane == Jobs::Lane::kStates);
     job(context);
   };

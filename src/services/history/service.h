@@ -36,6 +36,7 @@ class Service {
     Context& operator=(const Context&) = delete;
 
     [[nodiscard]] Progress& progress() const { return *progress_; }
+    [[nodiscard]] Recorder& recorder() const { return service_.recorder_; }
     Result<Catalog> catalog();
     // As Catalog::resolve().
     Result<Point> resolve(const Target& target);

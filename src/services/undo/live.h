@@ -24,6 +24,9 @@ class Live {
   // undo.
   virtual sqlite::Connection& reader() = 0;
 
+  // Announces the disk space that the writes will take. kDiskFull: that would shorten history.
+  virtual Status claim_space(std::uint64_t bytes) = 0;
+
   // Makes other writes wait, and returns when all earlier ones are applied. They go on after the
   // next write(), or after release_writes().
   virtual Status hold_writes() = 0;

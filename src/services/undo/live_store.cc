@@ -23,11 +23,12 @@ Status status_of_barrier(const Result<replica::Applied>& applied) {
 
 }  // namespace
 
-LiveStore::LiveStore(replica::Store& store, command::User user, history::Progress& progress,
+LiveStore::LiveStore(replica::Store& store, command::User user, history::Service::Context& job,
                      const Clock& clock)
     : store_(store),
       user_(std::move(user)),
-      progress_(progress),
+      progress_(job.progress()),
+      recorder_(job.recorder()),
       clock_(clock),
       term_start_(store.term_start()) {}
 

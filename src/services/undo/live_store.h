@@ -1,11 +1,12 @@
 #pragma once
 
+#include <cstdint>
 #include <memory>
 #include <optional>
 #include <vector>
 
 #include "common/base/clock.h"
-#include "services/history/progress.h"
+#include "services/history/service.h"
 #include "services/undo/live.h"
 #include "storage/command/user.h"
 #include "storage/execution/reader_pool.h"
@@ -25,7 +26,7 @@ namespace rqlite::undo {
 class LiveStore final : public Live {
  public:
   // The references must outlive it.
-  LiveStore(replica::Store& store, command::User user, history::Progress& progress,
+  LiveStore(replica::Store& store, command::User user, history::Service::Context& job,
             const Clock& clock);
 
   // Call this before write(). Waits until all earlier writes are applied, such as an undo whose
@@ -35,6 +36,7 @@ class LiveStore final : public Live {
   Status open_reader();
 
   sqlite::Connection& reader() override { return reader_->connection(); }
+  Status claim_space(std::uint64_t bytes) override { return recorder_.allow_undo(bytes); }
   Status hold_writes() override;
   void release_writes() override { hold_.reset(); }
   Result<Written> write(const std::vector<Statement>& statements) override;
@@ -49,6 +51,7 @@ class LiveStore final : public Live {
   replica::Store& store_;
   const command::User user_;
   history::Progress& progress_;
+  history::Recorder& recorder_;
   const Clock& clock_;
   const raft::Index term_start_;
   std::optional<execution::ReaderPool::Reader> reader_;

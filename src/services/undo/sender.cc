@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/base/text.h"
 #include "common/sql/scanner.h"
 #include "services/undo/terms.h"
 
@@ -14,6 +15,37 @@ namespace {
 
 // Statements with several rows run faster, and have fewer results.
 constexpr std::size_t kParametersPerInsert = 256;
+
+// The size of the pages that so many rows of a table take in it and in its indexes, if each row is
+// on another leaf. No table of a user can hide `temp.dbstat`.
+std::int64_t bytes_of_pages(State& state, const std::string& table, std::int64_t rows) {
+  std::int64_t bytes = 0;
+  Cursor trees = state.query("SELECT name, tbl_name FROM main.sqlite_schema WHERE rootpage > 0");
+  Cursor pages =
+      state.query("SELECT pagetype = 'leaf', pgsize FROM temp.dbstat('main') WHERE name = ?");
+  while (rows > 0 && trees.next()) {
+    if (to_lower(trees.text(1)) != to_lower(table)) continue;
+    std::int64_t leaves = 0;
+    for (bool has = pages.run(trees.row().first(1)); has && leaves <= rows; has = pages.next()) {
+      leaves += pages.integer(0);
+      bytes += pages.integer(1);
+    }
+  }
+  return bytes;
+}
+
+// An estimate. A staged row is in the log, in history and in the database. A page that the
+// transaction writes is in the WAL, in a journal, and either new or in history.
+std::uint64_t disk_bytes_for(const Plan& plan) {
+  constexpr std::uint64_t kCopies = 3;
+  State& now = plan.states.now;
+  std::int64_t bytes = now.number("PRAGMA temp.page_count") * now.number("PRAGMA temp.page_size");
+  for (const Change& each : plan.changes) {
+    State& larger = each.restores > each.removes ? plan.states.before : plan.states.after;
+    bytes += bytes_of_pages(larger, each.source, each.rows());
+  }
+  return kCopies * static_cast<std::uint64_t>(bytes);
+}
 
 class Sender {
  public:
@@ -115,6 +147,7 @@ std::string terminated(const std::string& statement) {
 Result<Live::Written> send(const Plan& plan, const Script& transaction,
                            const std::function<Script()>& prelude, const std::string& write,
                            std::size_t batch_bytes, Live& live) {
+  RETURN_IF_ERROR(live.claim_space(disk_bytes_for(plan)));
   return Sender(plan, write, batch_bytes, live).run(transaction, prelude);
 }
 

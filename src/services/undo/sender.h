@@ -18,7 +18,7 @@ inline constexpr std::string_view kUndoComment = "/* undo ";
 // `batch_bytes`, that is one request. More rows go ahead in requests of that size, each after the
 // success of the one before. Errors are those of Live::write(), but only the transaction can end
 // with kUnknown. `prelude` is called just before the last request, and returns statements that
-// precede the transaction in it.
+// precede the transaction in it. Nothing is sent unless Live::claim_space() agrees.
 Result<Live::Written> send(const Plan& plan, const Script& transaction,
                            const std::function<Script()>& prelude, const std::string& write,
                            std::size_t batch_bytes, Live& live);

@@ -23,11 +23,11 @@ Result<std::vector<Statement>> find_drops(sqlite::Connection& connection,
   return drops;
 }
 
-Status sweep(replica::Store& store, history::Progress& progress, const Clock& clock) {
-  LiveStore live(store, {}, progress, clock);
+Status sweep(replica::Store& store, history::Service::Context& job, const Clock& clock) {
+  LiveStore live(store, {}, job, clock);
   RETURN_IF_ERROR(live.begin_writing());
   RETURN_IF_ERROR(live.open_reader());
-  const Result<std::vector<Statement>> drops = find_drops(live.reader(), progress);
+  const Result<std::vector<Statement>> drops = find_drops(live.reader(), job.progress());
   if (!drops.ok() || drops->empty()) return drops.status();
   RETURN_IF_ERROR(live.write(*drops).status());
   log("store", "dropped {} staging tables of an undo that did not finish", drops->size());
@@ -61,7 +61,7 @@ bool Sweeper::look() {
   const Result<std::vector<Statement>> drops = find_drops(reader->connection(), *progress);
   if (!drops.ok() || drops->empty()) return drops.ok();
   const auto job = [&store = store_, &clock = clock_](history::Service::Context& context) {
-    const Status status = sweep(store, context.progress(), clock);
+    const Status status = sweep(store, context, clock);
     if (!status.ok())
       log("store", "cannot drop the staging tables of an undo yet: {}", status.text());
   };

@@ -276,7 +276,7 @@ int close_file(int file) {
 }
 
 ssize_t write_file(int file, const void* from, std::size_t size, off_t offset) {
-  const FileGrowth growth = writes_for_entry
+  const FileGrowth growth = writes_for_entry && TransientWork::current() == nullptr
                                 ? FileGrowth::kLasting
                                 : note_file_growth(file, static_cast<std::uint64_t>(offset) + size);
   if (growth == FileGrowth::kTransient) return ::pwrite(file, from, size, offset);

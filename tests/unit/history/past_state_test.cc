@@ -173,7 +173,7 @@ TEST_F(PastStateTest, CorruptFileGivesAnErrorThatNamesIt) {
 TEST_F(PastStateTest, CancelledOrTooLargeCopyLeavesNoFile) {
   progress.cancel();
   EXPECT_EQ(past(index()), "cancelled");
-  files.set_capacity(200 << 20);
+  files.set_capacity(100 << 20);
   EXPECT_THAT(past(index()), HasSubstr("of free disk space"));
   EXPECT_THAT(*files.list("/data/scratch"), testing::IsEmpty());
 }

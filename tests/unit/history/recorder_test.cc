@@ -93,6 +93,7 @@ TEST_F(RecorderTest, IdleNodeDropsWhatHasExpired) {
   EXPECT_THAT(past(at - 1), HasSubstr("does not reach back so far"));
   EXPECT_EQ(past(at), contents[at]);
   EXPECT_LT(recorder->report().bytes, 200U);
+  EXPECT_EQ(recorder->report().shrinks, 0U);
 }
 
 TEST_F(RecorderTest, AsksForASnapshotToEndAnOldInterval) {
@@ -112,6 +113,42 @@ TEST_F(RecorderTest, DropsTheOldestIntervalsToStayInItsBudget) {
   }
   EXPECT_EQ(check_all(), 3U);
   EXPECT_EQ(recorder->report().discards, 0U);
+  EXPECT_GT(recorder->report().shrinks, 0U);
+}
+
+TEST_F(RecorderTest, LargeWriteKeepsItsPastWhileTheDiskHasSpace) {
+  const std::uint64_t at = write(kRewrite);
+  files.set_capacity(files.used_bytes() + Space::kReserveBytes + 200'000);
+  snapshot();
+  write("DELETE FROM t WHERE id = 1");
+  restart();
+  recorder->work();
+  files.set_capacity(std::nullopt);
+  EXPECT_EQ(past(at - 1), contents[at - 1]);
+}
+
+TEST_F(RecorderTest, WritesOfAnUndoPushNothingOutForADay) {
+  options.bytes_max = 200'000;
+  restart();
+  ASSERT_TRUE(recorder->allow_undo(400'000).ok());
+  for (int i = 0; i < 3; i++) {
+    write(kRewrite);
+    next_interval();
+  }
+  EXPECT_EQ(check_all(), contents.size());
+  clock.advance(6h);
+  recorder->work();
+  EXPECT_LE(recorder->report().bytes, options.bytes_max);
+}
+
+TEST_F(RecorderTest, UndoGetsNeitherTheSpaceOfHistoryNorThatOfTheNextSnapshot) {
+  write(kRewrite);
+  files.set_capacity(files.used_bytes() + Space::kReserveBytes + 100'000);
+  EXPECT_EQ(recorder->allow_undo(1).code(), Code::kDiskFull);
+  snapshot();
+  files.set_capacity(files.used_bytes() + Space::kReserveBytes + 100'000);
+  EXPECT_EQ(recorder->allow_undo(110'000).code(), Code::kDiskFull);
+  EXPECT_TRUE(recorder->allow_undo(90'000).ok());
 }
 
 TEST_F(RecorderTest, ShrinksAsTheDiskFillsAndBeginsAgainLater) {
@@ -123,7 +160,7 @@ TEST_F(RecorderTest, ShrinksAsTheDiskFillsAndBeginsAgainLater) {
   files.set_capacity(files.used_bytes() + (64 << 20) + bytes);
   recorder->work();
   EXPECT_THAT(recorder->report().bytes,
-              testing::AllOf(testing::Gt(bytes / 8), testing::Le(bytes / 2)));
+              testing::AllOf(testing::Gt(bytes / 8), testing::Le(bytes * 4 / 5)));
   files.set_capacity(32 << 20);
   recorder->work();
   EXPECT_THAT(*files.list("/data/history"), IsEmpty());

@@ -54,6 +54,7 @@ class Timeline final : public Past, public Live {
   Result<bool> read_earlier(history::Point, const Visit&) override { return true; }
   Result<bool> read_later(const Visit& visit) override;
   sqlite::Connection& reader() override { return *reader_; }
+  Status claim_space(std::uint64_t) override { return {}; }
   Status hold_writes() override;
   void release_writes() override { holds_writes = false; }
   Result<Written> write(const std::vector<Statement>& statements) override;
