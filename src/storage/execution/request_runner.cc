@@ -340,6 +340,7 @@ RequestRunner::Outcome RequestRunner::run_statements(RequestReader& reader, bool
   runner.note_definitions_in(schema_log_);
   if (writer_.level() >= command::kFifthLevel) runner.complete_vacuums();
   if (expired_ || is_copy_) runner.skip_copies();
+  if (is_copy_) runner.hide_times();
   if (branch_rows_bytes_max_) runner.runs_on_branch(*branch_rows_bytes_max_);
   const command::RequestFlags flags = reader.flags();
   const bool is_fourth_level = writer_.level() >= command::kFourthLevel;
@@ -448,6 +449,7 @@ RequestRunner::Outcome RequestRunner::replay(RequestReader& reader, bool in_grou
   StatementRunner runner(writer_.connection(), writer_.cache(), slow_log(), writer_.clock());
   runner.note_definitions_in(schema_log_);
   if (writer_.level() >= command::kFifthLevel) runner.complete_vacuums();
+  if (is_copy_) runner.hide_times();
   TransactionRunner transaction(writer_, runner, reader.moment());
   std::uint64_t number = 0;
   for (; reader.next(); number++) {

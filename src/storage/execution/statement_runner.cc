@@ -268,7 +268,7 @@ Fault StatementRunner::run(BytesView sql, const std::vector<Parameter>& paramete
   if (++untimed_ == kUntimedMax || !is_repeat || times_each) {
     const int runs = untimed_;
     took = note_time(sql, runs);
-    if (slow_log_.is_slow(took)) slow_log_.add(kind(), sql, parameters, took);
+    if (slow_log_.is_slow(took) && !hides_times_) slow_log_.add(kind(), sql, parameters, took);
     const bool is_tiny = took < runs * kTiny && !times_each;
     if (!is_tiny || !is_repeat) tiny_sql_ = is_tiny ? sql : BytesView();
   }
@@ -294,8 +294,8 @@ Nanos StatementRunner::note_time(BytesView sql, int runs) {
   const TimePoint now = clock_.now();
   const Nanos took = now - *std::exchange(timed_until_, now);
   untimed_ = 0;
-  if (took >= kSlow && !is_on_branch_) tell_of_slow(sql, took);
-  SlowestStatements::of_process().note(kind(), sql, took, now);
+  if (took >= kSlow && !is_on_branch_ && !hides_times_) tell_of_slow(sql, took);
+  if (!hides_times_) SlowestStatements::of_process().note(kind(), sql, took, now);
   if (sqlite::StatementCache::Entry* cached = cache_.find(sql)) {
     cached->length.note_run(took / runs);
   }

@@ -78,6 +78,8 @@ class StatementRunner {
 
   // In a dry run, VACUUM INTO does nothing, because no rollback would remove its file.
   void skip_copies() { skips_copies_ = true; }
+  // A replay of history is no run for the log and the list of slow statements.
+  void hide_times() { hides_times_ = true; }
 
   // Below level 5, PRAGMA incremental_vacuum frees only one page.
   void complete_vacuums() { completes_vacuums_ = true; }
@@ -137,6 +139,7 @@ class StatementRunner {
   bool was_in_transaction_ = false;  // when the last SQL statement began
   bool is_on_branch_ = false;
   bool skips_copies_ = false;
+  bool hides_times_ = false;
   bool completes_vacuums_ = false;
   bool ran_as_query_ = false;
   bool was_local_ = false;  // the last statement's result may differ between members
