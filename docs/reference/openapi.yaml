@@ -860,12 +860,16 @@ paths:
           schema: {type: string}
         - name: since
           in: query
-          description: Only writes at this time or later.
-          schema: {type: string, format: date-time}
+          description: Only writes at this time or later. `10m` is ten minutes ago.
+          schema: {type: string}
         - name: until
           in: query
           description: Only writes at this time or earlier.
-          schema: {type: string, format: date-time}
+          schema: {type: string}
+        - name: all
+          in: query
+          description: Also failed requests without effect, and the statements of undos.
+          schema: {$ref: "#/components/schemas/Switch"}
         - name: min_rows
           in: query
           description: Only writes that changed at least this many rows.
@@ -907,10 +911,12 @@ paths:
                         statements: {type: array, items: {type: string}}
                         parameters: {type: array, items: {type: array, items: {type: string}}}
                         error: {type: string}
+                        message: {type: string}
                         truncated: {const: true}
                         load: {const: true}
                   next: {type: string}
                   oldest: {type: string, format: date-time}
+                  complete_after: {type: string, description: Other members may have more writes up to this one.}
         "301": {$ref: "#/components/responses/ToLeader"}
         "400": {$ref: "#/components/responses/BadRequest"}
         "401": {$ref: "#/components/responses/Unauthorized"}
@@ -1024,6 +1030,7 @@ paths:
       parameters:
         - {name: write, in: path, required: true, description: A write or a range., schema: {type: string, example: "4711.37"}}
         - $ref: "#/components/parameters/undo_table"
+        - $ref: "#/components/parameters/undo_user"
         - $ref: "#/components/parameters/copy"
         - $ref: "#/components/parameters/skip"
         - $ref: "#/components/parameters/inexact"
@@ -1060,6 +1067,7 @@ paths:
       parameters:
         - {name: write, in: path, required: true, description: A write or a range., schema: {type: string, example: "4711.37"}}
         - $ref: "#/components/parameters/undo_table"
+        - $ref: "#/components/parameters/undo_user"
         - $ref: "#/components/parameters/copy"
         - $ref: "#/components/parameters/skip"
         - $ref: "#/components/parameters/inexact"
@@ -1068,7 +1076,7 @@ paths:
         - $ref: "#/components/parameters/pretty"
       responses:
         "200":
-          description: The undo is applied.
+          description: The undo is applied. If it has skipped conflicts, the fields of the preview follow.
           content:
             application/json:
               schema:
@@ -1677,6 +1685,11 @@ components:
       in: query
       description: Like `at`, for the state just before the write or time.
       schema: {type: string}
+    undo_user:
+      name: user
+      in: query
+      description: Undo only the writes of this user.
+      schema: {type: string}
     undo_table:
       name: table
       in: query
@@ -2241,6 +2254,20 @@ components:
               action: {enum: [create, drop, replace, copy]}
               type: {enum: [table, view, index, trigger, pragma]}
               name: {type: string}
+        write_count: {type: integer}
+        writes:
+          type: array
+          description: Groups of similar writes, each with one example. At most 20 for one user.
+          maxItems: 100
+          items:
+            type: object
+            required: [user, writes, rows, statement]
+            properties:
+              user: {type: string}
+              writes: {type: integer}
+              rows: {type: integer}
+              statement: {type: string}
+        undone_by: {type: string}
         conflict_count: {type: integer}
         conflicts:
           type: array

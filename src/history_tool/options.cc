@@ -7,6 +7,7 @@
 #include <variant>
 
 #include "common/age/keys.h"
+#include "common/base/clock.h"
 #include "common/base/flags.h"
 
 namespace rqlite::history_tool {
@@ -44,6 +45,8 @@ void declare(Flags& flags, Options& options, Texts& texts) {
   flags.add("until", &texts.until, "list: only writes up to this time");
   flags.add("min-rows", &options.filter.min_rows,
             "list: only writes that changed at least so many rows");
+  flags.add("all", &options.filter.shows_all,
+            "list: also failed requests without effect, and the statements of undos");
   flags.add("from", &texts.from, "list: only this write and older ones");
   flags.add("limit", &texts.limit, "list: maximum number of writes");
   flags.add("version", &texts.version, "Show the version and exit");
@@ -87,8 +90,8 @@ Status read_command(const std::vector<std::string>& words, const Flags& flags, O
   options.command = Command::kList;
   if (options.lists_backups) return allow_only(flags, "-backups", {"backups"});
   return allow_only(flags, name,
-                    {"table", "user", "since", "until", "min-rows", "from", "limit", "identity",
-                     "cluster", "inexact"});
+                    {"table", "user", "since", "until", "min-rows", "from", "limit", "all",
+                     "identity", "cluster", "inexact"});
 }
 
 template <typename Value, typename Parse>
@@ -103,8 +106,10 @@ Status read_value(std::string_view flag, const std::string& text, const Parse& p
 
 Status read_values(const Texts& texts, const Flags& flags, Options& options) {
   if (!texts.at.empty() && !texts.before.empty()) return invalid("give either -at or -before");
+  const WallTime now = system_clock().wall_now();
+  const auto time = [now](std::string_view text) { return history::parse_time(text, now); };
   const auto target = [&](std::string_view text) {
-    return history::parse_target(text, texts.at.empty());
+    return history::parse_target(text, texts.at.empty(), now);
   };
   RETURN_IF_ERROR(read_value("-at", texts.at, target, options.target));
   RETURN_IF_ERROR(read_value("-before", texts.before, target, options.target));
@@ -113,8 +118,8 @@ Status read_values(const Texts& texts, const Flags& flags, Options& options) {
     return invalid("-backup-only needs a time, not a write");
   }
   history::Filter& filter = options.filter;
-  RETURN_IF_ERROR(read_value("-since", texts.since, history::parse_time, filter.since));
-  RETURN_IF_ERROR(read_value("-until", texts.until, history::parse_time, filter.until));
+  RETURN_IF_ERROR(read_value("-since", texts.since, time, filter.since));
+  RETURN_IF_ERROR(read_value("-until", texts.until, time, filter.until));
   RETURN_IF_ERROR(read_value("-from", texts.from, history::parse_write, filter.from));
   if (flags.was_given("table")) filter.table = texts.table;
   if (flags.was_given("user")) filter.user = texts.user;

@@ -51,6 +51,7 @@ std::string line_of(const history::Write& write) {
   }
   if (write.is_truncated) text += " ...";
   if (write.error != 0) text.insert(0, "(failed) ");
+  if (!write.message.empty()) text += " -- " + write.message;
   return fmt::format("{}\t{}\t{}\t{}\t{}\t{}", write.id.to_string(),
                      history::format_time(write.unix_milliseconds), printable(write.user),
                      write.rows, printable(fmt::format("{}", fmt::join(write.tables, ","))),

@@ -150,6 +150,7 @@ def test_keyboard_alone_runs_query_and_drops_table(page, shared, size):
     browser.wait_for("CREATE TABLE orders")
     tab_to(browser, "Drop this table")
     browser.press("Enter")
+    browser.wait_for("you can undo this", "#question")
     tab_to(browser, "Drop")
     browser.press("Enter")
     eventually(lambda: shared.client.value("SELECT count(*) FROM sqlite_master WHERE name = 'orders'") == 0)
@@ -336,6 +337,16 @@ def test_running_read_shows_plan_and_can_be_stopped(page, shared):
 
 
 # Schema.
+
+def test_drop_dialog_names_the_tables_that_cascade(page, shared):
+    browser = page(tab="schema")
+    shared.client.execute(["CREATE TABLE notes(id PRIMARY KEY REFERENCES Customers ON DELETE CASCADE)",
+                           "CREATE TABLE marks(note REFERENCES notes ON DELETE SET NULL)"])
+    browser.click("customers")
+    browser.click("Drop this table")
+    browser.wait_for("rows in “marks”, “notes”", "#question")
+    browser.click("Cancel")
+
 
 def test_schema_page_shows_tables_and_columns(page, shared):
     browser = page(tab="schema")

@@ -54,7 +54,7 @@ def test_list_shows_statements_parameters_and_errors(node):
     first = write(node, [INSERT, "it's <b>"], "INSERT INTO t VALUES(2, 2), (3, 3)")
     node.client.execute(["INSERT INTO t VALUES(2, 'again')"])
     write(node, *[[INSERT, n] for n in range(50)])
-    long, failed, plain = writes(node)
+    long, failed, plain = writes(node, "all")
     assert plain.pop("time") >= get(node, "/db/history").json["oldest"]
     assert plain == {"write": first, "user": "", "rows": 3, "tables": ["t"],
                      "statements": [INSERT, "INSERT INTO t VALUES(2, 2), (3, 3)"],
@@ -395,7 +395,7 @@ def test_status_and_metrics_show_the_flags(start_recording):
     metrics = {name.removeprefix("rqlite_history_"): family.samples[0].value
                for name, family in parse(get(node, "/metrics").text).items() if "history" in name}
     assert abs(metrics.pop("oldest_timestamp_seconds") - time.time()) < 600 and metrics.pop("bytes") > 0
-    assert metrics == {"recording": 1, "budget_bytes": 2000000, "discards_total": 0}
+    assert metrics == {"recording": 1, "budget_bytes": 2000000, "discards_total": 0, "shrinks_total": 0}
 
 
 def assert_history_is_off(node):

@@ -46,6 +46,21 @@ def test_error_of_leader_suggests_another_member(make_member):
     assert values(follower, "noleader", at=name, after=name) == [1]
 
 
+def test_list_of_a_new_member_says_which_writes_it_lacks(make_member):
+    leader = make_member()
+    leader.start()
+    await_recording(leader)
+    name = write(leader, TABLE)
+    write(leader, [INSERT, 1])
+    leader.client.send("POST", "/snapshot?trailing_logs=1")
+    new = make_member(first=leader)
+    new.start()
+    page = eventually(lambda: (reply := get(new, "/db/history", "noleader", after=name)).status == 200
+                      and reply.json)
+    assert int(page["complete_after"]) >= int(name)
+    assert "complete_after" not in get(leader, "/db/history").json
+
+
 def test_erasure_reaches_all_members(trio):
     leader, follower, absent = trio
     marker = "a secret that must go"

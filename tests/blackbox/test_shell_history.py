@@ -91,6 +91,26 @@ def test_undo_with_conflicts_fails_and_names_the_command_that_skips_them(node):
     assert (commands(node, suggested)[0], names(node)) == (0, ["fiona", "later"])
 
 
+def test_undo_last_and_a_second_undo(node):
+    mistake = write(node, "DELETE FROM foo")
+    output = commands(node, "SELECT nme FROM foo", ".undo last")[1]
+    assert "DELETE FROM foo" in output and f".undo {mistake} --confirm" in output
+    assert (commands(node, ".undo last --confirm")[0], names(node)) == (0, ["fiona", None])
+    assert re.fullmatch(r"Nothing was changed. Write \d+ has undone this before.\n",
+                        commands(node, f".undo {mistake}")[1])
+    status, output = commands(node, ".undo last", "DELETE FROM foo", ".undo last --confirm")
+    assert (status, names(node)) == (1, []) and "the last one is now" in output
+
+
+def test_a_relative_time_stays_fixed(node):
+    assert re.match(r"at \d{4}-", commands(node, ".at 0s", ".at")[1])
+
+
+def test_preview_of_a_range_shows_its_statements(node):
+    first, last = (write(node, f"DELETE FROM foo WHERE id = {each}") for each in (1, 2))
+    assert re.search("- +2 +2 +DELETE FROM foo", commands(node, f".undo {first}-{last}")[1])
+
+
 def test_undo_script_can_be_saved_and_run(node, tmp_path):
     mistake = write(node, "DELETE FROM foo")
     assert commands(node, f".once {tmp_path}/undo.sql", f".undo {mistake} --sql") == (0, "")

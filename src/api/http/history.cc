@@ -14,6 +14,7 @@
 #include "common/base/text.h"
 #include "common/json/json_tree.h"
 #include "services/history/listing.h"
+#include "storage/replica/cluster_member.h"
 #include "storage/replica/data_directory.h"
 #include "storage/sqlite/error_name.h"
 
@@ -37,7 +38,7 @@ Result<std::uint64_t> parse_history_count(std::string_view text) {
   return invalid("must be a whole number that is not negative");
 }
 
-Result<history::Filter> history_filter_of(const net::Parameters& parameters) {
+Result<history::Filter> history_filter_of(const net::Parameters& parameters, WallTime now) {
   const auto read_parameter = [&parameters](std::string_view name, auto parse, auto& to) -> Status {
     if (!parameters.has(name)) return {};
     const auto value = parse(parameters.text(name, ""));
@@ -45,11 +46,12 @@ Result<history::Filter> history_filter_of(const net::Parameters& parameters) {
     to = *value;
     return {};
   };
-  history::Filter filter;
+  const auto parse_time = [now](std::string_view text) { return history::parse_time(text, now); };
+  history::Filter filter{.shows_all = parameters.has("all")};
   if (parameters.has("table")) filter.table = parameters.text("table", "");
   if (parameters.has("user")) filter.user = parameters.text("user", "");
-  RETURN_IF_ERROR(read_parameter("since", history::parse_time, filter.since));
-  RETURN_IF_ERROR(read_parameter("until", history::parse_time, filter.until));
+  RETURN_IF_ERROR(read_parameter("since", parse_time, filter.since));
+  RETURN_IF_ERROR(read_parameter("until", parse_time, filter.until));
   RETURN_IF_ERROR(read_parameter("from", history::parse_write, filter.from));
   RETURN_IF_ERROR(read_parameter("min_rows", parse_history_count, filter.min_rows));
   RETURN_IF_ERROR(read_parameter("limit", parse_history_count, filter.limit));
@@ -83,12 +85,14 @@ JsonTree listed_write(const history::Write& write) {
   tree["statements"] = JsonTree::array(std::move(statements));
   if (has_parameters) tree["parameters"] = JsonTree::array(std::move(parameters));
   if (write.error != 0) tree["error"] = JsonTree::text(sqlite::error_name(write.error));
+  if (!write.message.empty()) tree["message"] = JsonTree::text(write.message);
   if (write.is_truncated) tree["truncated"] = JsonTree::boolean(true);
   if (write.is_load) tree["load"] = JsonTree::boolean(true);
   return tree;
 }
 
-Result<JsonTree> listed_page(history::Service::Context& context, const history::Filter& filter) {
+Result<JsonTree> listed_page(history::Service::Context& context, const history::Filter& filter,
+                             bool has_other_members) {
   const Result<history::Catalog> catalog = context.catalog();
   if (!catalog.ok()) return catalog.error();
   const Result<history::Page> page = history::list_writes(*catalog, filter, context.progress());
@@ -99,6 +103,9 @@ Result<JsonTree> listed_page(history::Service::Context& context, const history::
   JsonTree tree = JsonTree::record();
   tree["writes"] = JsonTree::array(std::move(writes));
   if (const auto& next = page->next) tree["next"] = JsonTree::text(next->to_string());
+  if (has_other_members && page->last_missing > 0) {
+    tree["complete_after"] = JsonTree::text(std::to_string(page->last_missing));
+  }
   tree["oldest"] =
       JsonTree::text(history::format_time(catalog->intervals.front().base.unix_milliseconds));
   return tree;
@@ -106,13 +113,14 @@ Result<JsonTree> listed_page(history::Service::Context& context, const history::
 
 void list_history_here(LocalNode& node, net::Request& request,
                        const std::shared_ptr<net::Reply>& reply) {
-  const Result<history::Filter> filter = history_filter_of(request.parameters);
+  const Result<history::Filter> filter =
+      history_filter_of(request.parameters, node.clock().wall_now());
   if (!filter.ok()) return reply->send(history_failure(filter.error()));
   run_history_job(
       node, request, reply, "list",
-      [reply, filter = *filter,
+      [reply, filter = *filter, has_others = node.member().membership().entries().size() > 1,
        pretty = request.parameters.has("pretty")](history::Service::Context& context) {
-        const Result<JsonTree> page = listed_page(context, filter);
+        const Result<JsonTree> page = listed_page(context, filter, has_others);
         if (page.ok()) reply->send(history_json(*page, pretty));
         return page.status();
       },

@@ -75,7 +75,8 @@ void run_past_read(LocalNode& node, const net::Request& request,
   }
   const std::string_view name = is_before ? "before" : "at";
   const std::string_view text = parameters.text(name, "");
-  const Result<history::Target> target = history::parse_target(text, is_before);
+  const Result<history::Target> target =
+      history::parse_target(text, is_before, node.clock().wall_now());
   if (!target.ok()) return reply->send(history_failure(target.error().with_context(name)));
   run_history_job(node, request, reply, fmt::format("{} {} {}", kind, name, text),
                   [&node, target = *target, inexact = parameters.has("inexact"),
@@ -115,7 +116,7 @@ bool asks_for_the_past(const net::Request& request) {
 
 bool names_a_past_state(const net::Request& request) {
   const auto names_one = [&](std::string_view name) {
-    return history::parse_target(request.parameters.text(name, ""), false).ok();
+    return history::parse_target(request.parameters.text(name, ""), false, WallTime()).ok();
   };
   return asks_for_the_past(request) && (names_one("at") || names_one("before"));
 }

@@ -1,8 +1,11 @@
 #include "api/http/undo.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
+#include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -14,6 +17,7 @@
 #include "common/base/random.h"
 #include "common/base/text.h"
 #include "common/sql/scanner.h"
+#include "services/history/range_summary.h"
 #include "services/undo/live_store.h"
 #include "services/undo/recorded_past.h"
 #include "services/undo/undo.h"
@@ -25,6 +29,7 @@ namespace {
 
 struct UndoRequest {
   undo::Undo::Options options;
+  std::optional<std::string> author = std::nullopt;  // only the writes of this user
   bool applies = false;
   bool wants_script = false;
   bool inexact = false;
@@ -48,7 +53,8 @@ Status add_undo_names(std::string_view list, undo::Names& names) {
 }
 
 // Other routes ignore unknown and repeated parameters. Here, `tables=a` would undo all tables.
-Status read_undo_selection(std::string_view query, undo::Selection& selection) {
+Status read_undo_selection(std::string_view query, UndoRequest& asked) {
+  undo::Selection& selection = asked.options.selection;
   static const undo::Names kOthers{"skip",    "fmt",      "inexact", "pretty", "noleader",
                                    "timeout", "redirect", "retries", "errors", ""};
   while (!query.empty()) {
@@ -56,10 +62,16 @@ Status read_undo_selection(std::string_view query, undo::Selection& selection) {
     query.remove_prefix(std::min(pair.size() + 1, query.size()));
     const std::string name(pair.substr(0, pair.find('=')));
     if (kOthers.contains(name)) continue;
-    if (name != "table" && name != "copy") return invalid("unknown parameter: " + name);
+    if (name != "table" && name != "copy" && name != "user")
+      return invalid("unknown parameter: " + name);
     const auto list =
         net::percent_decode(pair.substr(std::min(name.size() + 1, pair.size())), true);
     if (!list.ok()) return list.error();
+    if (name == "user") {
+      if (asked.author) return invalid("an undo can select only one user");
+      asked.author = *list;
+      continue;
+    }
     RETURN_IF_ERROR(add_undo_names(*list, name == "table" ? selection.tables : selection.copies));
   }
   return {};
@@ -89,7 +101,7 @@ Result<UndoRequest> parse_undo(LocalNode& node, const net::Request& request) {
     return invalid(
         "only the leader can undo: make this node the leader, or get its script with fmt=sql");
   }
-  RETURN_IF_ERROR(read_undo_selection(request.raw_query, asked.options.selection));
+  RETURN_IF_ERROR(read_undo_selection(request.raw_query, asked));
   return asked;
 }
 
@@ -104,8 +116,31 @@ Status send_undo_script(undo::Undo& undo, net::Reply& reply) {
   return {};
 }
 
-Status answer_undo(const UndoRequest& asked, undo::Undo& undo, net::Reply& reply) {
-  const Result<undo::Report> report = undo.prepare();
+// Adds whose writes the undo takes back.
+void add_undone_writes(const history::RangeSummary& summary, undo::Report& report,
+                       JsonMembers& json) {
+  std::set<std::string> users;
+  std::string groups;
+  for (const history::RangeSummary::Group& each : summary.groups) {
+    JsonMembers group;
+    group.add("user", each.user);
+    group.add_json("writes", std::to_string(each.writes));
+    group.add_json("rows", std::to_string(each.rows));
+    group.add("statement", each.statement);
+    groups += (groups.empty() ? "" : ",") + group.to_json();
+    users.insert(each.user.empty() ? "(no name)" : each.user);
+  }
+  json.add_json("write_count", std::to_string(summary.writes));
+  json.add_json("writes", "[" + groups + "]");
+  if (users.size() < 2) return;
+  report.warnings.push_back(fmt::format(
+      "The range has writes of several users: {}. Select a user to keep the writes of the others.",
+      fmt::join(users, ", ")));
+}
+
+Status answer_undo(const UndoRequest& asked, const history::RangeSummary& summary, undo::Undo& undo,
+                   net::Reply& reply) {
+  Result<undo::Report> report = undo.prepare();
   if (!report.ok()) return report.error();
   if (asked.wants_script) return send_undo_script(undo, reply);
   const std::string name = undo::name_of(asked.options.range);
@@ -124,6 +159,7 @@ Status answer_undo(const UndoRequest& asked, undo::Undo& undo, net::Reply& reply
       }
       json.add_json("restored", std::to_string(outcome->restored));
       json.add_json("skipped", std::to_string(outcome->skipped));
+      if (outcome->skipped > 0) report->add_to(json);
       return send(200);
     }
     const Status& why = outcome.error();
@@ -135,20 +171,26 @@ Status answer_undo(const UndoRequest& asked, undo::Undo& undo, net::Reply& reply
     json.add("error", refusal.text());
   }
   json.add("write", name);
+  add_undone_writes(summary, *report, json);
   report->add_to(json);
   return send(asked.applies ? 409 : 200);
 }
 
 Status run_undo(LocalNode& node, const UndoRequest& asked, history::Service::Context& job,
                 net::Reply& reply) {
-  undo::LiveStore live(*node.store(), asked.user, job.progress(), node.clock());
+  undo::LiveStore live(*node.store(), asked.user, job, node.clock());
   if (asked.applies) RETURN_IF_ERROR(live.begin_writing());
-  const auto past = undo::RecordedPast::open(job, asked.options.range, asked.inexact,
+  const auto past = undo::RecordedPast::open(job, asked.options.range, asked.author, asked.inexact,
                                              node.database().connection_settings());
   if (!past.ok()) return past.error();
+  const Result<history::Catalog> catalog = job.catalog();
+  if (!catalog.ok()) return catalog.error();
+  const auto summary =
+      history::summarize_range(*catalog, asked.options.range, asked.author, job.progress());
+  if (!summary.ok()) return summary.error();
   RETURN_IF_ERROR(live.open_reader());
   undo::Undo undo(asked.options, **past, live, job.progress());
-  return answer_undo(asked, undo, reply);
+  return answer_undo(asked, *summary, undo, reply);
 }
 
 void undo_here(LocalNode& node, net::Request& request, const std::shared_ptr<net::Reply>& reply) {
@@ -159,7 +201,12 @@ void undo_here(LocalNode& node, net::Request& request, const std::shared_ptr<net
                   fmt::format("{} {}", asked->applies ? "undo" : "preview undo",
                               undo::name_of(asked->options.range)),
                   [&node, asked, reply](history::Service::Context& job) {
-                    return run_undo(node, *asked, job, *reply);
+                    Status status = run_undo(node, *asked, job, *reply);
+                    if (status.code() != Code::kDiskFull) return status;
+                    return Status(
+                        status.code(),
+                        fmt::format("{}. /db/backup?before={} needs less space", status.text(),
+                                    asked->options.range.first.to_string()));
                   });
 }
 

@@ -6,6 +6,8 @@
 #include <array>
 #include <protozero/varint.hpp>
 
+#include "storage/command/level.h"
+
 namespace rqlite::history {
 namespace {
 
@@ -28,6 +30,7 @@ constexpr std::uint64_t kHasForeignKeys = 1;
 constexpr std::uint64_t kHasGrowth = 2;
 constexpr std::uint64_t kCountsRewrites = 4;
 constexpr std::uint64_t kCountsCopies = 8;
+constexpr std::uint64_t kHasDetails = 16;
 
 // Differences wrap around.
 std::uint64_t step_between(std::int64_t from, std::int64_t to) {
@@ -54,7 +57,7 @@ class EntryReader {
     const std::uint64_t rewritten_bytes = (flags & kCountsRewrites) != 0 ? number() : 0;
     const std::uint64_t database_bytes = (flags & kCountsCopies) != 0 ? number() : 0;
     header.budget = {number(), number(), number(), rewritten_bytes, database_bytes};
-    for (std::uint64_t left = number(); left > 0; left--) read_request(entry);
+    for (std::uint64_t left = number(); left > 0; left--) read_request(entry, flags);
     return entry;
   }
 
@@ -69,7 +72,7 @@ class EntryReader {
     at_ += size;
     return {at_ - size, size};
   }
-  void read_request(Entry& entry) {
+  void read_request(Entry& entry, std::uint64_t flags) {
     const std::uint64_t size = number();
     entry.requests.push_back(size == 0 ? BytesView() : bytes(size - 1));
     execution::RequestEffect& effect = entry.effects.emplace_back();
@@ -81,6 +84,10 @@ class EntryReader {
     effect.tables = bytes(number());
     if (!effect.tables.empty() && effect.tables.back() != '\0') throw protozero::exception();
     effect.ids = bytes(number());
+    if ((flags & kHasDetails) == 0) return;
+    effect.dropped_rows = number();
+    effect.is_void = number() != 0;
+    effect.message = bytes(number());
   }
 
   const char* at_;
@@ -106,9 +113,14 @@ void WritesBlock::add(const command::Header& header, std::span<const BytesView> 
   // Growing would copy the block, and the bytes behind a large request would double its memory.
   constexpr std::size_t kNumbersBytes = 32;
   std::size_t bytes = 4 * kNumbersBytes;
+  bool has_details = false;
   for (std::size_t i = 0; i < requests.size(); i++) {
-    bytes += requests[i].size() + effects[i].tables.size() + effects[i].ids.size() + kNumbersBytes;
+    bytes += requests[i].size() + effects[i].tables.size() + effects[i].ids.size() +
+             effects[i].message.size() + kNumbersBytes;
+    has_details = has_details || effects[i].error != 0 || effects[i].dropped_rows != 0;
   }
+  // Until then, the member may return to a release that cannot read them.
+  has_details = has_details && header.level >= command::kFifthLevel;
   if (plain_.size() + bytes > plain_.capacity())
     plain_.reserve(std::max(plain_.size(), kFullBytes) + bytes);
 
@@ -119,7 +131,7 @@ void WritesBlock::add(const command::Header& header, std::span<const BytesView> 
   append_varints(plain_, header.level,
                  (header.foreign_keys ? kHasForeignKeys : 0) | (header.growth ? kHasGrowth : 0) |
                      (rewritten_bytes != 0 ? kCountsRewrites : 0) |
-                     (database_bytes != 0 ? kCountsCopies : 0));
+                     (database_bytes != 0 ? kCountsCopies : 0) | (has_details ? kHasDetails : 0));
   if (header.growth) append_varints(plain_, protozero::encode_zigzag64(*header.growth));
   if (rewritten_bytes != 0) append_varints(plain_, rewritten_bytes);
   if (database_bytes != 0) append_varints(plain_, database_bytes);
@@ -139,6 +151,9 @@ void WritesBlock::add(const command::Header& header, std::span<const BytesView> 
     append_varints(plain_, effect.ids.size());
     plain_ += effect.ids;
     rowid_ = effect.last_rowid;
+    if (!has_details) continue;
+    append_varints(plain_, effect.dropped_rows, effect.is_void ? 1U : 0U, effect.message.size());
+    plain_ += effect.message;
   }
 }
 

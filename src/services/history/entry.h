@@ -36,7 +36,9 @@ std::vector<std::string> tables_of(const execution::RequestEffect& effect);
 //            budget's rewritten bytes; with flag 8, its database bytes; its steps, disk and
 //            memory; the number of requests
 //   request  0 if it has not run. Otherwise 1 + its size; its bytes; error; rows; last_rowid less
-//            that of the request before (zigzag); the size and bytes of `tables`; those of `ids`
+//            that of the request before (zigzag); the size and bytes of `tables`; those of `ids`.
+//            With flag 16, which needs level 5: dropped_rows; is_void; the size and bytes of
+//            `message`
 class WritesBlock {
  public:
   // Only copies bytes.

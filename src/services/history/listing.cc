@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "common/base/text.h"
+#include "common/sql/shape.h"
 #include "services/history/scan.h"
 #include "storage/command/request.h"
 
@@ -79,8 +80,39 @@ bool is_in_range(WriteId id, std::int64_t time, const Filter& filter) {
          (!filter.until || time <= unix_milliseconds_of(*filter.until));
 }
 
-bool has_wanted_effect(const execution::RequestEffect& effect, const Filter& filter) {
-  if (!effect.has_run || effect.rows < filter.min_rows) return false;
+// Whether the request has failed, and is known to have left nothing behind.
+bool has_failed_whole(const execution::RequestEffect& effect, BytesView bytes) {
+  if (effect.error == 0) return false;
+  command::RequestReader request(bytes);
+  // Below level 5, history lacks `is_void`.
+  const bool has_named_no_table = effect.tables.empty() && request.count_up_to(2) == 1;
+  if (effect.is_void || !(request.flags().transaction || has_named_no_table)) return effect.is_void;
+  while (request.next_sql()) {
+    const sql::Shape shape = sql::shape_of(request.sql());
+    if (!shape.single || shape.first == sql::Keyword::kCommit ||
+        shape.first == sql::Keyword::kRollback) {
+      return false;
+    }
+  }
+  return true;
+}
+
+// Returns false if the write has only staged rows for an undo.
+bool hide_workings_of_undo(Write& write) {
+  const std::size_t staged = std::erase_if(
+      write.tables, [](const std::string& each) { return each.starts_with("_rqlite_undo_"); });
+  const std::string_view first =
+      write.statements.empty() ? std::string_view() : write.statements.front().sql;
+  if (const std::size_t end = first.find(" */");
+      first.starts_with("/* undo ") && end < first.size()) {
+    write.statements = {{std::string(first.substr(0, end + 3)), {}}};
+    write.is_truncated = false;
+    return true;
+  }
+  return staged == 0 || !write.tables.empty();
+}
+
+bool has_wanted_table(const execution::RequestEffect& effect, const Filter& filter) {
   if (!filter.table) return true;
   return std::ranges::any_of(tables_of(effect),
                              [&wanted = *filter.table](const std::string& table) {
@@ -111,7 +143,10 @@ bool add_writes(const Entry& entry, const Filter& filter, Page& page) {
     const execution::RequestEffect& effect = entry.effects[number - 1];
     if (!is_in_range(id, time, filter)) continue;
     if (ends_before(id, filter, page)) return false;
-    if (!has_wanted_effect(effect, filter)) continue;
+    if (!effect.has_run || !has_wanted_table(effect, filter)) continue;
+    const bool is_void = has_failed_whole(effect, entry.requests[number - 1]);
+    const std::uint64_t rows = is_void ? 0 : effect.rows + effect.dropped_rows;
+    if ((is_void && !filter.shows_all) || rows < filter.min_rows) continue;
     command::RequestReader request(entry.requests[number - 1]);
     if (!request.ok() || request.statements().empty()) continue;
     if (filter.user && *filter.user != request.user().name) continue;
@@ -119,11 +154,15 @@ bool add_writes(const Entry& entry, const Filter& filter, Page& page) {
                 .unix_milliseconds = time,
                 .user = std::string(request.user().name),
                 .error = effect.error,
-                .rows = effect.rows,
+                .message = effect.message,
+                .rows = rows,
                 .tables = tables_of(effect)};
     std::ranges::sort(write.tables);
     add_statements(request, write);
-    page.writes.push_back(std::move(write));
+    // A user with limited rights cannot undo, and must not hide statements behind that comment.
+    if (filter.shows_all || request.user().is_limited() || hide_workings_of_undo(write)) {
+      page.writes.push_back(std::move(write));
+    }
   }
   return true;
 }
@@ -133,6 +172,10 @@ Result<Page> list_writes(const Catalog& catalog, const Filter& filter, Progress&
   if (filter.from) wanted.through = filter.from->index;
   if (filter.since) wanted.since_unix_milliseconds = unix_milliseconds_of(*filter.since);
   Page page;
+  const auto note_missing = [&](std::uint64_t first, std::uint64_t last, std::int64_t time) {
+    if (first > wanted.through || time < wanted.since_unix_milliseconds) return;
+    page.last_missing = std::max(page.last_missing, last);
+  };
   const auto add = [&](const Entry& entry) -> Result<bool> {
     RETURN_IF_ERROR(progress.update("searching writes", catalog.last() - entry.header.index,
                                     catalog.last() - catalog.intervals.front().base.index));
@@ -142,9 +185,17 @@ Result<Page> list_writes(const Catalog& catalog, const Filter& filter, Progress&
     const Interval& interval = catalog.intervals[left - 1];
     const std::optional<Seal>& end = interval.end;
     if (end && end->lineage == snapshot::Lineage::kLoaded && !add_load(*end, filter, page)) break;
+    if (end && end->lineage == snapshot::Lineage::kInstalled) {
+      note_missing(end->last + 1, end->index, end->unix_milliseconds);
+    }
     const Result<bool> scanned = scan(*catalog.files, interval, wanted, add);
     if (!scanned.ok() && scanned.error().code() == Code::kInvalid) break;  // it has just expired
     RETURN_IF_ERROR(scanned.status());
+  }
+  const Base& oldest = catalog.intervals.front().base;
+  // The history of a first member begins with an empty database.
+  if (!page.next && oldest.file_bytes > oldest.page_bytes) {
+    note_missing(0, oldest.index, oldest.unix_milliseconds);
   }
   return page;
 }

@@ -30,8 +30,9 @@ struct Write {
   std::int64_t unix_milliseconds = 0;
   bool is_load = false;  // a file replaced the database; the fields below are empty
   std::string user = {};
-  std::uint32_t error = 0;  // these three as in execution::RequestEffect
-  std::uint64_t rows = 0;
+  std::uint32_t error = 0;  // these four as in execution::RequestEffect
+  std::string message = {};
+  std::uint64_t rows = 0;                // with the dropped ones
   std::vector<std::string> tables = {};  // sorted
   std::vector<Statement> statements = {};
   std::size_t statement_count = 0;  // with those that are cut
@@ -47,11 +48,15 @@ struct Filter {
   std::uint64_t min_rows = 0;
   std::optional<WriteId> from = std::nullopt;  // this write and older ones
   std::size_t limit = 100;
+  // Also failed requests without effect, and the statements and staging tables of undos.
+  bool shows_all = false;
 };
 
 struct Page {
   std::vector<Write> writes;    // newest first
   std::optional<WriteId> next;  // Filter::from for the next page, which may be empty
+  // The page spans writes that this history lacks. That is the last of them; 0: there are none.
+  std::uint64_t last_missing = 0;
 };
 
 // Adds the entry's matching requests, newest first. Returns false once the page is complete.

@@ -37,6 +37,8 @@ class PastState {
   // Replays up to `point`, which is not before point(). A read transaction that is open meanwhile
   // keeps the earlier state. kInvalid if a load or a gap lies between the two.
   Status advance(Point point, Progress& progress);
+  // As Replayer::watch_rows().
+  void watch_rows(const sqlite::RowWatcher& watcher) { replayer_->watch_rows(watcher); }
 
   // Syncs the file and renames it to `path`, where it stays. Only destroy *this afterwards.
   Status keep_as(const std::string& path);

@@ -5,6 +5,7 @@
 #include <chrono>
 #include <optional>
 
+#include "common/base/duration.h"
 #include "common/base/text.h"
 
 namespace rqlite::history {
@@ -111,15 +112,20 @@ Result<WriteRange> parse_range(std::string_view text) {
   return WriteRange{*first, *last};
 }
 
-Result<WallTime> parse_time(std::string_view text) {
+Result<WallTime> parse_time(std::string_view text, std::optional<WallTime> now) {
   if (const std::optional<WallTime> time = TimeReader(text).read()) return *time;
-  return is_not(text, "a time, such as 2026-12-26T10:31:07Z");
+  // "0" is a duration, but looks like a write.
+  if (const auto ago = parse_long_duration(std::string(text)); ago && now && text != "0") {
+    return WallTime(*now - *ago);
+  }
+  return is_not(text, "a time, such as 10m or 2026-12-26T10:31:07Z");
 }
 
-Result<Target> parse_target(std::string_view text, bool is_before) {
+Result<Target> parse_target(std::string_view text, bool is_before, std::optional<WallTime> now) {
   if (const Result<WriteId> write = parse_write(text); write.ok()) return Target{*write, is_before};
-  if (const Result<WallTime> time = parse_time(text); time.ok()) return Target{*time, is_before};
-  return is_not(text, "a write or a time, such as 4711, 4711.37 or 2026-12-26T10:31:07Z");
+  if (const Result<WallTime> time = parse_time(text, now); time.ok())
+    return Target{*time, is_before};
+  return is_not(text, "a write or a time, such as 4711, 4711.37, 10m or 2026-12-26T10:31:07Z");
 }
 
 std::string format_time(std::int64_t unix_milliseconds) {

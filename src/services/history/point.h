@@ -3,6 +3,7 @@
 #include <compare>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <variant>
@@ -55,10 +56,11 @@ struct Target {
 Result<WriteId> parse_write(std::string_view text);
 Result<WriteRange> parse_range(std::string_view text);
 // RFC 3339, also with a space for the T, or without seconds or the time of day. Without a zone:
-// UTC.
-Result<WallTime> parse_time(std::string_view text);
+// UTC. With `now`, also a duration before it, such as "10m" or "2d".
+Result<WallTime> parse_time(std::string_view text, std::optional<WallTime> now = std::nullopt);
 // A write or a time.
-Result<Target> parse_target(std::string_view text, bool is_before);
+Result<Target> parse_target(std::string_view text, bool is_before,
+                            std::optional<WallTime> now = std::nullopt);
 
 // "2026-12-26T10:31:07.412Z"
 std::string format_time(std::int64_t unix_milliseconds);

@@ -49,6 +49,9 @@ class Replayer {
   // transaction, the main file then has the whole state.
   Status finish(Progress& progress);
 
+  // For the requests that run from now on. An empty one ends that.
+  void watch_rows(const sqlite::RowWatcher& watcher) { writer_->watch_rows(watcher); }
+
   // After the last request that was added.
   [[nodiscard]] Point point() const { return point_; }
   [[nodiscard]] std::uint64_t writes() const { return writes_; }

@@ -24,7 +24,6 @@ class EarlierUndos {
   // Adds the rows of such tables to Plan::notes() as conflicts, with a warning.
   void note_conflicts(Plan& plan, const history::WriteRange& range) const;
 
- private:
   struct Recorded {
     history::WriteId id;
     history::WriteRange of;
@@ -35,6 +34,7 @@ class EarlierUndos {
   [[nodiscard]] const Recorded* in_effect(const std::string& table,
                                           const history::WriteRange& range) const;
 
+ private:
   std::map<std::string, std::vector<Recorded>> undos_;  // by the tables that they write
 };
 

@@ -5,6 +5,7 @@
 
 #include "common/base/result.h"
 #include "services/history/point.h"
+#include "services/history/row_authors.h"
 #include "storage/execution/request_effect.h"
 #include "storage/sqlite/connection.h"
 
@@ -26,6 +27,8 @@ class Past {
   // Each shows the same state as long as *this exists.
   virtual sqlite::Connection& before() = 0;
   virtual sqlite::Connection& after() = 0;
+  // Null unless the range has writes of other users, which must stay.
+  [[nodiscard]] virtual const history::RowAuthors* authors() const { return nullptr; }
 
   using Visit = std::function<void(const PastWrite&)>;
   // Visits the requests between these two states, in order.

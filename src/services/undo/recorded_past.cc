@@ -60,14 +60,15 @@ Result<bool> is_complete(const Status& read) {
 }  // namespace
 
 Result<std::unique_ptr<RecordedPast>> RecordedPast::open(
-    history::Service::Context& job, const WriteRange& range, bool inexact,
-    const sqlite::ConnectionSettings& settings) {
+    history::Service::Context& job, const WriteRange& range, const std::optional<std::string>& user,
+    bool inexact, const sqlite::ConnectionSettings& settings) {
   std::unique_ptr<RecordedPast> past(new RecordedPast(job, range, settings));
   RETURN_IF_ERROR(past->check_range());
   const Result<history::PastState*> state = job.open(range.first.before(), inexact);
   if (!state.ok()) return state.error();
   RETURN_IF_ERROR(past->hold_state((*state)->path(), past->before_));
-  RETURN_IF_ERROR(job.advance(range.last.after()));
+  RETURN_IF_ERROR(user ? past->authors_.replay(job, **state, range, *user)
+                       : job.advance(range.last.after()));
   RETURN_IF_ERROR(past->hold_state((*state)->path(), past->after_));
   return past;
 }

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "services/history/service.h"
@@ -13,11 +14,16 @@ class RecordedPast final : public Past {
  public:
   // `job` and `settings` must outlive it. kInvalid: history lacks the writes, or one is a load.
   static Result<std::unique_ptr<RecordedPast>> open(history::Service::Context& job,
-                                                    const history::WriteRange& range, bool inexact,
+                                                    const history::WriteRange& range,
+                                                    const std::optional<std::string>& user,
+                                                    bool inexact,
                                                     const sqlite::ConnectionSettings& settings);
 
   sqlite::Connection& before() override { return *before_; }
   sqlite::Connection& after() override { return *after_; }
+  [[nodiscard]] const history::RowAuthors* authors() const override {
+    return authors_.has_others() ? &authors_ : nullptr;
+  }
   Status read_undone(const Visit& visit) override;
   Result<bool> read_earlier(history::Point from, const Visit& visit) override;
   Result<bool> read_later(const Visit& visit) override;
@@ -34,6 +40,7 @@ class RecordedPast final : public Past {
   history::Service::Context& job_;
   const history::WriteRange range_;
   const sqlite::ConnectionSettings& settings_;
+  history::RowAuthors authors_;
   history::Point unread_;  // where the next read_later() begins
   std::unique_ptr<sqlite::Connection> before_;
   std::unique_ptr<sqlite::Connection> after_;

@@ -56,6 +56,7 @@ void Report::add_to(JsonMembers& json) const {
   json.add_json("conflict_count", std::to_string(conflict_count));
   json.add_json("conflicts", json_array(conflicts));
   json.add_json("warnings", json_array(warnings));
+  if (!undone_by.empty()) json.add("undone_by", undone_by);
 }
 
 }  // namespace rqlite::undo

@@ -25,7 +25,7 @@ struct Report {
 
   struct Rows {
     std::string table;
-    std::int64_t restore = 0;  // these three without the conflicts
+    std::int64_t restore = 0;  // these three without the skipped rows
     std::int64_t revert = 0;
     std::int64_t remove = 0;
     std::int64_t conflicts = 0;
@@ -39,8 +39,10 @@ struct Report {
   std::vector<Rows> tables;
   std::vector<SchemaAction> schema;
   std::int64_t conflict_count = 0;
+  std::int64_t partial_count = 0;   // the conflicts whose other columns are reverted
   std::vector<Conflict> conflicts;  // the first ones
   std::vector<std::string> warnings;
+  std::string undone_by;  // an earlier undo that explains conflicts; empty: none
 
   void add_to(JsonMembers& json) const;
 };

@@ -9,6 +9,7 @@
 #include "common/base/text.h"
 #include "services/history/entry.h"
 #include "services/undo/adoptions.h"
+#include "services/undo/dropped_columns.h"
 #include "services/undo/earlier_undos.h"
 #include "services/undo/migrated_keys.h"
 #include "services/undo/parents.h"
@@ -50,12 +51,22 @@ Result<Report> Undo::prepare() {
   now_->execute("BEGIN");
   do {
     mark_conflicts();
-  } while (attempt_.ok() && (realign_tables() || give_up_migration()));
+  } while (attempt_.ok() &&
+           (realign_tables() || keep_later_rows(*plan_, *rules_) || give_up_migration()));
   RETURN_IF_ERROR(attempt_.status());
   Report report = preview(*plan_, *rules_);
   now_->execute("COMMIT");
   RETURN_IF_ERROR(attempt_.status());
   conflicts_ = report.conflict_count;
+  if (conflicts_ > 0 && !relies_on_history_) {
+    RETURN_IF_ERROR(past_.read_later([this](const PastWrite& each) { undos_.add(each); }).status());
+  }
+  for (const Conflict& each : report.conflicts) {
+    const auto* earlier = undos_.in_effect(each.table, options_.range);
+    if (earlier != nullptr && name_of(earlier->of) == name_of(options_.range))
+      report.undone_by = earlier->id.to_string();
+  }
+  partial_ = report.partial_count;
   return report;
 }
 
@@ -74,7 +85,49 @@ WrittenTables Undo::read_undone() {
     return ids_->of_id(table, id).is_given_by_write ||
            (ids_->summary(table).is_unknown_in_write && then != nullptr && then->has_only_ids());
   };
+  if (const auto* authors = past_.authors()) spare_other_users(*authors, written);
   return written;
+}
+
+void Undo::spare_other_users(const history::RowAuthors& authors, WrittenTables& written) {
+  using Authors = history::RowAuthors;
+  const auto refuse = [this](const std::string& why) {
+    attempt_.note(invalid("cannot select a user: " + why + ". Select tables, or a shorter range"));
+  };
+  // VACUUM, which renumbers rows, also changes the schema's version.
+  for (const char* each : {"schema_version", "user_version", "application_id"}) {
+    const std::string pragma = fmt::format("PRAGMA {}", each);
+    if (before_.number(pragma) != after_.number(pragma)) refuse("the range changes the schema");
+  }
+  for (const std::string& name : written.all) {
+    if (authors.of_table(name) == Authors::kUser) continue;
+    written.by_others.insert(name);
+    if (written.refilled.contains(name) && !now_->children_of(name).empty())
+      refuse("the range reuses ids of " + name);
+    if (!authors.has_row_of_both(name)) continue;
+    plan_->warnings.push_back("Other users wrote the same rows of " + name +
+                              ". Those are not undone.");
+  }
+  written.selects = [this, &authors](Change& change, Row old_row, Row new_row) {
+    if (change.kind == Change::Kind::kCopy) return true;
+    const Table& table = change.table;
+    const std::string name = to_lower(change.source);
+    unsigned who = 0;
+    for (const Row row : {old_row, new_row}) {
+      if (row.empty()) continue;
+      const std::int64_t rowid = row[table.key_is_rowid ? table.key.columns.front() : 0].integer;
+      who |= authors.of_row(name, table.key_is_rowid || table.has_hidden_rowid ? rowid : 0);
+    }
+    if (who == Authors::kOthers) return false;
+    // REPLACE changes a hidden rowid, so any row may be the one that both have written.
+    if (who == Authors::kUser && (table.key_is_rowid || !authors.has_row_of_both(name)))
+      return true;
+    change.is_realigned = true;  // a keyless table has no row left to match
+    now_->execute(fmt::format("INSERT INTO {} VALUES (0, {}, {})", plan_->notes().name,
+                              change.last_id + 1,
+                              plan_->reason("another user may have written the row")));
+    return true;
+  };
 }
 
 bool Undo::read_later(const Past::Visit& visit) {
@@ -99,13 +152,12 @@ void Undo::follow_later_writes() {
   ids_->follow_only(tables);
   relies_on_history_ = !tables.empty() || !moved_keys_->empty();
   if (!relies_on_history_ && std::ranges::none_of(plan_->changes, EarlierUndos::concerns)) return;
-  EarlierUndos undos;
-  if (!read_later([&undos](const PastWrite& write) { undos.add(write); })) {
+  if (!read_later([this](const PastWrite& write) { undos_.add(write); })) {
     plan_->warnings.emplace_back(
         "History has a load or a gap after this write. So it is unknown whether the write was "
         "undone before, and whether other rows have taken the ids of its rows.");
   }
-  undos.note_conflicts(*plan_, options_.range);
+  undos_.note_conflicts(*plan_, options_.range);
 }
 
 Script Undo::find_late_conflicts() {
@@ -201,7 +253,7 @@ Result<Undo::Outcome> Undo::apply() {
   }
   std::int64_t rows = 0;
   for (const Change& each : plan_->changes) rows += each.rows();
-  if (rows + plan_->skipped_count() == conflicts_ && !changes_more_than_rows(*plan_)) {
+  if (rows + plan_->skipped_count() == conflicts_ - partial_ && !changes_more_than_rows(*plan_)) {
     return Outcome{std::nullopt, 0, conflicts_};
   }
   const Result<Live::Written> written = send(
@@ -210,7 +262,8 @@ Result<Undo::Outcome> Undo::apply() {
       live_);
   live_.release_writes();
   if (!written.ok()) return Status(written.error().code(), explain_failure(written.error().text()));
-  return Outcome{written->index, rows - written->value, written->value + plan_->skipped_count()};
+  return Outcome{written->index, rows - written->value + std::min(partial_, written->value),
+                 written->value + plan_->skipped_count()};
 }
 
 Status Undo::write_script(const sqlite::TextSink& sink) {

@@ -8,6 +8,7 @@
 #include "common/base/result.h"
 #include "services/history/point.h"
 #include "services/history/progress.h"
+#include "services/undo/earlier_undos.h"
 #include "services/undo/id_holders.h"
 #include "services/undo/live.h"
 #include "services/undo/moved_keys.h"
@@ -57,6 +58,7 @@ class Undo {
 
  private:
   WrittenTables read_undone();
+  void spare_other_users(const history::RowAuthors& authors, WrittenTables& written);
   // Passes the writes that it has not seen to `ids_` and `visit`. Returns false if some
   // are missing.
   bool read_later(const Past::Visit& visit);
@@ -82,8 +84,10 @@ class Undo {
   std::optional<Plan> plan_;
   std::optional<IdHolders> ids_;
   std::optional<MovedKeys> moved_keys_;
+  EarlierUndos undos_;
   bool relies_on_history_ = false;  // that of later writes
   std::optional<Rules> rules_;
+  std::int64_t partial_ = 0;
   std::int64_t conflicts_ = 0;
 };
 

@@ -19,6 +19,11 @@ struct RequestEffect {
   // The ids that its rows have taken, as sqlite::TakenIds encodes them with `last_rowid`.
   Bytes ids = {};
 
+  // Only for people who read the list of writes. History keeps these from level 5 on.
+  Bytes message = {};              // the beginning of the text of `error`
+  std::uint64_t dropped_rows = 0;  // as in sqlite::WriteSummary
+  bool is_void = false;            // it has an error, and none of its statements has written
+
   friend bool operator==(const RequestEffect&, const RequestEffect&) = default;
 };
 

@@ -189,6 +189,8 @@ void Writer::begin_request(const sqlite::Budget& budget, std::int64_t unix_milli
   counters_before_ = connection_->counters();
   random_before_ = connection_->random();
   summary_.rows = 0;
+  summary_.dropped_rows = 0;
+  summary_.has_written = false;
   summary_.last_rowid = 0;
   summary_.tables.clear();
   summary_.ids.clear();

@@ -182,6 +182,8 @@ class Writer {
   [[nodiscard]] sqlite::TableWrites& table_writes() { return table_writes_; }
   // Whether summary() has what the last request has written. Precondition: is_open().
   void summarize(bool on);
+  // Takes effect with the next summarize(true).
+  void watch_rows(const sqlite::RowWatcher& watcher) { summary_.watcher = watcher; }
   [[nodiscard]] const sqlite::WriteSummary& summary() const { return summary_; }
 
  private:

@@ -41,6 +41,7 @@ void Connection::summarize_in(WriteSummary* summary) {
         static_cast<TakenIds*>(ids)->add(table, id);
       },
       [](void* ids, const char* table) { static_cast<TakenIds*>(ids)->add_unknown(table); });
+  set_row_hooks();
 }
 
 void Connection::limit_user(std::optional<UserLimits> limits) {
@@ -63,6 +64,11 @@ void Connection::set_row_hooks() {
     if (ChangeCapture* const capture = connection->capture_) {
       capture->add_row(operation, table, old_id, new_id);
     }
+    if (const WriteSummary* summary = connection->summary_;
+        summary != nullptr && summary->watcher) {
+      summary->watcher(table, old_id);
+      if (new_id != old_id) summary->watcher(table, new_id);
+    }
     connection->count_row(operation, table);
   };
   const auto on_virtual_row = +[](void* self, int operation, const char* table) {
@@ -75,7 +81,8 @@ void Connection::set_row_hooks() {
   };
   // With a pre-update hook, DELETE without WHERE has to visit each row.
   const bool counts = limits_rows_ || counts_ != nullptr;
-  sqlite3_preupdate_hook(database_, counts || capture_ != nullptr ? on_row : nullptr, this);
+  const bool watches = capture_ != nullptr || (summary_ != nullptr && summary_->watcher);
+  sqlite3_preupdate_hook(database_, counts || watches ? on_row : nullptr, this);
   rqlite_virtual_row_hook(database_, counts ? on_virtual_row : nullptr);
   sqlite3_rollback_hook(database_, on_rollback, this);
 }

@@ -13,6 +13,7 @@ extern "C" int rqlite_set_journal(sqlite3_stmt* statement, int keeps);
 extern "C" int rqlite_has_loop(sqlite3_stmt* statement);
 extern "C" long long rqlite_new_schema_version(sqlite3_stmt* statement);
 extern "C" int rqlite_ended_with_fail(sqlite3_stmt* statement);
+extern "C" long long rqlite_rows_to_drop(sqlite3_stmt* statement, const char* first_table);
 
 namespace rqlite::sqlite {
 
@@ -105,9 +106,13 @@ Statement::Step Statement::step(Error& error) {
   connection_->meter_->set_counting(!connection_->internal_);
   TableWrites* const writes = table_.empty() ? nullptr : connection_->table_writes_;
   const bool summarizes = connection_->summary_ != nullptr;
+  std::uint64_t dropped_rows = 0;
   if ((writes != nullptr || summarizes) && sqlite3_stmt_busy(statement_) == 0) {
     changes_before_ = *connection_->fields_.total_changes;
     if (writes != nullptr) writes->begin_statement(changes_before_);
+    if (summarizes && table_.empty() && !tables_.empty()) {
+      dropped_rows = static_cast<std::uint64_t>(rqlite_rows_to_drop(statement_, tables_.c_str()));
+    }
   }
   const int code = sqlite3_step(statement_);
   // The step has compiled the statement again, or has called a function that writes.
@@ -116,7 +121,7 @@ Statement::Step Statement::step(Error& error) {
     add_names(tables_, std::exchange(compiled, {}));
     connection_->summarized_ = nullptr;
   }
-  if (summarizes && !tables_.empty()) summarize(code == SQLITE_DONE);
+  if (summarizes) summarize(code, dropped_rows);
   if (writes != nullptr && code == SQLITE_DONE) {
     writes->end_statement(table_, connection_->changes(), *connection_->fields_.total_changes);
   }
@@ -130,13 +135,20 @@ Statement::Step Statement::step(Error& error) {
   return Step::kError;
 }
 
-inline void Statement::summarize(bool is_done) {
+inline void Statement::summarize(int code, std::uint64_t dropped_rows) {
   WriteSummary& summary = *connection_->summary_;
+  const bool is_done = code == SQLITE_DONE;
+  if (!summary.has_written && !connection_->internal_ && !is_read_only()) {
+    summary.has_written = is_done || code == SQLITE_ROW || rqlite_ended_with_fail(statement_) != 0;
+  }
+  if (tables_.empty()) return;
   if (connection_->summarized_ != statement_ || summary.tables.empty()) {
     add_names(summary.tables, tables_);
     connection_->summarized_ = statement_;
   }
   const std::int64_t rows = *connection_->fields_.total_changes - changes_before_;
+  // With foreign keys, DROP TABLE may first delete the rows, which SQLite counts.
+  if (is_done && rows == 0) summary.dropped_rows += dropped_rows;
   if (!is_done || rows <= 0 || sqlite3_stmt_readonly(statement_) != 0) return;
   summary.rows += static_cast<std::uint64_t>(rows);
   summary.last_rowid = connection_->last_insert_rowid();

@@ -99,7 +99,7 @@ class Statement {
   int try_bind(int index, const ValueView& value);
   Error error_of(int code);
   void read_column(int column, ValueView& to) const;
-  void summarize(bool is_done);
+  void summarize(int code, std::uint64_t dropped_rows);
 
   Statement(Connection* connection, sqlite3_stmt* statement)
       : connection_(connection), statement_(statement) {}

@@ -45,7 +45,7 @@ constexpr std::array kCommands{
     Command{".help", ".help [COMMAND|TOPIC|all]", "List the commands, or explain some", show_help},
     Command{".history", ".history [OPTIONS]",
             "List writes, newest first. Options: --table NAME, --user NAME, --since TIME, --until "
-            "TIME, --min-rows N, --limit N, --from WRITE, --full, --noleader",
+            "TIME, --min-rows N, --limit N, --from WRITE, --all, --full, --noleader",
             list_history},
     Command{".import", ".import [OPTIONS] FILE TABLE",
             "Import a CSV file. Options: --dry-run, --separator X, --encoding NAME, --skip N, "
@@ -96,9 +96,9 @@ constexpr std::array kCommands{
             show_tables},
     Command{".timer", ".timer [on|off]", "Show or set output of the time that statements take",
             show_or_set_timer},
-    Command{".undo", ".undo WRITE[-WRITE] [OPTIONS]",
+    Command{".undo", ".undo WRITE[-WRITE]|last [OPTIONS]",
             "Preview the undo of a write, or run it with --confirm. Other options: --skip N, "
-            "--table A,B, --copy A,B, --full, --sql, --inexact, --noleader",
+            "--user NAME, --table A,B, --copy A,B, --full, --sql, --inexact, --noleader",
             undo_write, /*is_relied_on=*/true, /*stops_script=*/true},
     // Habits from other shells.
     Command{".header", "", "", show_or_set_headers},

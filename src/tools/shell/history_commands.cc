@@ -1,8 +1,10 @@
 // The commands .history, .at and .undo.
+#include <fmt/chrono.h>
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <array>
+#include <chrono>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -10,6 +12,8 @@
 #include <utility>
 #include <vector>
 
+#include "common/base/clock.h"
+#include "common/base/duration.h"
 #include "common/base/text.h"
 #include "tools/shell/commands.h"
 #include "tools/shell/history_client.h"
@@ -36,11 +40,13 @@ constexpr auto kListOptions = std::to_array<HistoryOption>({
     {"--min-rows", "N", "min_rows"},
     {"--limit", "N", "limit"},
     {"--from", "WRITE", "from"},
+    {"--all", "", "all"},
     {"--full"},
     {"--noleader"},
 });
 constexpr auto kAtOptions = std::to_array<HistoryOption>({{"--inexact"}, {"--noleader"}});
 constexpr auto kUndoOptions = std::to_array<HistoryOption>({
+    {"--user", "NAME", "user"},
     {"--table", "A,B", "table"},
     {"--copy", "A,B", "copy"},
     {"--inexact", "", "inexact"},
@@ -119,12 +125,19 @@ Result<JsonNode> history_object(Result<curl::Response> response, std::string_vie
 
 // Writes the preview. Returns a sentence that says what the user can do next.
 std::string show_preview(Session& session, const JsonNode& preview, HistoryArguments arguments) {
-  session.console().results().write(preview_text(preview, arguments.has("--full")));
   const std::uint64_t conflicts = preview.count_of("conflict_count");
   const bool has_rows = std::ranges::any_of(preview.items_of("tables"), [](const JsonNode& each) {
     return each.count_of("restore") + each.count_of("revert") + each.count_of("remove") > 0;
   });
-  if (!has_rows && preview.items_of("schema").empty()) {
+  const bool is_empty = !has_rows && preview.items_of("schema").empty();
+  if (preview.find("undone_by") != nullptr) {
+    std::string undone =
+        fmt::format("Write {} has undone this before.", preview.text_of("undone_by"));
+    if (is_empty && !arguments.has("--full")) return undone;
+    session.console().results().write(undone + "\n");
+  }
+  session.console().results().write(preview_text(preview, arguments.has("--full")));
+  if (is_empty) {
     return conflicts == 0 ? "There is nothing to undo." : "The conflicts leave nothing to undo.";
   }
   arguments.options.erase("--full");
@@ -177,12 +190,47 @@ Status confirm_undo(Session& session, HistoryJob job, const HistoryArguments& ar
   }
   const Result<JsonNode> done = history_object(std::move(response), "restored");
   if (!done.ok()) return undo_in_doubt(done.error());
+  session.settings().previewed_last.clear();
   const std::string write = done->text_of("write");
   session.console().write_line(
       fmt::format("{}. Rows changed: {}. Conflicts skipped: {}.",
                   write.empty() ? "There was nothing to undo" : "Undone by write " + write,
                   done->count_of("restored"), done->count_of("skipped")));
   return {};
+}
+
+// A duration becomes the time so long ago, so that all reads show the same state.
+std::string with_fixed_time(const std::string& when) {
+  const std::optional<Nanos> ago = parse_long_duration(when);
+  if (!ago || when == "0") return when;
+  const auto time = std::chrono::floor<std::chrono::milliseconds>(
+      (system_clock().wall_now() - *ago).time_since_epoch());
+  return fmt::format("{:%F %T}.{:03}", fmt::gmtime(time.count() / 1000), time.count() % 1000);
+}
+
+// Shows the newest write in the list, and returns its name.
+Result<std::string> find_last_write(Session& session, const HistoryArguments& arguments) {
+  HistoryArguments filter{kListOptions, {}, arguments.options};
+  filter.options.erase("--table");  // it selects a part of the write
+  const Result<JsonNode> page =
+      history_object(run_job(session.node(), filter.job("db/history?limit=1")), "writes");
+  if (!page.ok()) return page.error();
+  if (page->items_of("writes").empty()) return invalid("history has no such write");
+  std::string write = page->items_of("writes").front().text_of("write");
+  const auto missing = to_number(page->text_of("complete_after"));
+  if (missing > to_number(write.substr(0, write.find('.')))) {
+    return invalid("this history lacks the last writes: ask another member with --noleader");
+  }
+  std::string& previewed = session.settings().previewed_last;
+  if (arguments.has("--confirm") && !previewed.empty() && previewed != write) {
+    return invalid(
+        fmt::format("the preview showed write {}, but the last one is now {}: name the one to undo",
+                    previewed, write));
+  }
+  if (!arguments.has("--confirm")) previewed = write;
+  if (!arguments.has("--sql"))
+    session.console().results().write(writes_text(*page, arguments.has("--full")));
+  return write;
 }
 
 }  // namespace
@@ -199,6 +247,12 @@ Status list_history(Session& session, const std::string& argument) {
         [&](output::TextSink& out) { out.write(writes_text(*page, arguments.has("--full"))); });
   } else {
     session.show(WritesTable(*page).result());
+  }
+  if (page->find("complete_after") != nullptr) {
+    session.console().advise(
+        fmt::format("this history is complete only after write {}. Another member may have more: "
+                    "connect to it, and add --noleader.",
+                    page->text_of("complete_after")));
   }
   if (page->find("next") == nullptr) return {};
   arguments.options["--from"] = page->text_of("next");
@@ -222,7 +276,8 @@ Status show_or_set_at(Session& session, const std::string& argument) {
   }
   const bool is_before = !words.empty() && equal_ignoring_case(words.front(), "before");
   // A time may have a space.
-  const std::string when = fmt::format("{}", fmt::join(words.subspan(is_before ? 1 : 0), " "));
+  const std::string when =
+      with_fixed_time(fmt::format("{}", fmt::join(words.subspan(is_before ? 1 : 0), " ")));
   if (when.empty()) return usage();
   if (session.script().is_in_transaction()) {
     return invalid("a transaction cannot read the past: end it first");
@@ -243,13 +298,18 @@ Status show_or_set_at(Session& session, const std::string& argument) {
 Status undo_write(Session& session, const std::string& argument) {
   HistoryArguments arguments{kUndoOptions};
   if (!arguments.parse(argument) || arguments.words.size() != 1) {
-    return arguments.usage(".undo WRITE[-WRITE]");
+    return arguments.usage(".undo WRITE[-WRITE]|last");
+  }
+  if (equal_ignoring_case(arguments.words.front(), "last")) {
+    const Result<std::string> last = find_last_write(session, arguments);
+    if (!last.ok()) return last.error();
+    arguments.words.front() = *last;
   }
   // It becomes part of a path.
   const std::string& write = arguments.words.front();
   if (write.empty() || !is_digit(write.front()) ||
       write.find_first_not_of("0123456789.-") != std::string::npos) {
-    return invalid("invalid write '" + write + "'. Examples: 4711, 4711.37, 4711-4720");
+    return invalid("invalid write '" + write + "'. Examples: 4711, 4711.37, 4711-4720, last");
   }
   if (arguments.has("--sql") && arguments.has("--confirm")) {
     return invalid("give either --sql or --confirm, not both");

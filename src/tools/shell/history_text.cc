@@ -100,6 +100,22 @@ void add_conflict_lines(const JsonNode& conflict, bool is_full, std::vector<std:
   }
 }
 
+// Empty for a single write, which the user has chosen from the list.
+std::string undone_writes_text(const JsonNode& preview, bool is_full) {
+  std::uint64_t left = preview.count_of("write_count");
+  if (left < 2) return "";
+  std::vector<TextRow> rows{{"user", "writes", "rows", "such as"}};
+  for (const JsonNode& each : preview.items_of("writes")) {
+    const std::string user = each.text_of("user");
+    const std::string sql = each.text_of("statement");
+    rows.push_back({user.empty() ? "-" : user, each.text_of("writes"), each.text_of("rows"),
+                    is_full ? sql : shortened_for_list(sql)});
+    left -= each.count_of("writes");
+  }
+  return aligned_lines(std::move(rows)) +
+         (left > 0 ? fmt::format("Other writes: {}.\n", left) : "");
+}
+
 }  // namespace
 
 std::string writes_text(const JsonNode& page, bool is_full) {
@@ -107,7 +123,10 @@ std::string writes_text(const JsonNode& page, bool is_full) {
   for (const JsonNode& each : page.items_of("writes")) {
     std::string sql = statements_of_write(each);
     if (!is_full) sql = shortened_for_list(sql);
-    if (each.find("error") != nullptr) sql.insert(0, "(error: " + each.text_of("error") + ") ");
+    if (each.find("error") != nullptr) {
+      sql.insert(0, "(error: " +
+                        each.text_of(each.find("message") != nullptr ? "message" : "error") + ") ");
+    }
     const std::string user = each.text_of("user");
     rows.push_back({each.text_of("write"), time_in_seconds(each.text_of("time")),
                     user.empty() ? "-" : user, each.text_of("rows"), std::move(sql)});
@@ -136,7 +155,8 @@ std::string preview_text(const JsonNode& preview, bool is_full) {
   }
   for (const JsonNode& each : preview.items_of("warnings"))
     lines.push_back("warning: " + each.text);
-  std::string text = rows.size() > 1 ? aligned_lines(std::move(rows)) : "";
+  std::string text = undone_writes_text(preview, is_full);
+  if (rows.size() > 1) text += aligned_lines(std::move(rows));
   for (const std::string& line : lines) text += terminal::printable_line(line) + "\n";
   return text;
 }

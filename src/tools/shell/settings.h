@@ -27,6 +27,7 @@ struct Settings {
   int output_lines = 0;           // how many lines it is for, with the current one; 0: for all
   output::TableStyle style;
   std::optional<PastTarget> at;  // what reads show; nullopt: the present
+  std::string previewed_last;    // the write that `.undo last` has shown, until it is undone
 };
 
 }  // namespace rqlite::shell

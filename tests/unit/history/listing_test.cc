@@ -53,15 +53,33 @@ TEST_F(ListingTest, FiltersAndPages) {
              {.sql = {"CREATE TABLE u(x)"}, .user = {"agent"}},
              {.sql = {"INSERT INTO t VALUES(5, 0)"}}})
           .ok());
-  EXPECT_EQ(ids({}), "4.4 4.3 4.1 3 ");
-  EXPECT_NE(list().writes.at(0).error, 0U);
+  EXPECT_EQ(ids({}), "4.3 4.1 3 ");
+  EXPECT_EQ(ids({.shows_all = true}), "4.4 4.3 4.1 3 ");
+  EXPECT_NE(list({.shows_all = true}).writes.at(0).error, 0U);
   EXPECT_EQ(ids({.table = "U"}), "4.3 ");
   EXPECT_EQ(ids({.user = "agent"}), "4.3 ");
   EXPECT_EQ(ids({.min_rows = 4}), "3 ");
-  EXPECT_EQ(ids({.limit = 1}), "4.4 next 4.3");
+  EXPECT_EQ(ids({.limit = 1, .shows_all = true}), "4.4 next 4.3");
   EXPECT_EQ(ids({.from = WriteId{4, 3}, .limit = 2}), "4.3 4.1 next 3");
-  EXPECT_EQ(ids({.since = *parse_time("2023-11-14T22:13:23Z")}), "4.4 4.3 4.1 ");
+  EXPECT_EQ(ids({.since = *parse_time("2023-11-14T22:13:23Z")}), "4.3 4.1 ");
   EXPECT_EQ(ids({.until = *parse_time("2023-11-14T22:13:22Z")}), "3 ");
+}
+
+TEST_F(ListingTest, StoresDetailsOnlyFromTheFifthLevelOn) {
+  const std::vector<execution::RequestEffect> effects{
+      {.has_run = true, .error = 1, .message = "why", .dropped_rows = 7, .is_void = true}};
+  const auto encode = [](std::uint32_t level, const std::vector<execution::RequestEffect>& all) {
+    command::Header header;
+    header.level = level;
+    WritesBlock block;
+    block.add(header, std::vector<BytesView>{"request"}, all);
+    return *block.encode();
+  };
+  EXPECT_EQ(encode(4, effects), encode(4, {{.has_run = true, .error = 1}}));
+  const Bytes stored = encode(5, effects);
+  BytesView rest = stored;
+  Bytes plain;
+  EXPECT_EQ(decode_writes(*take_block(rest), plain)->at(0).effects, effects);
 }
 
 TEST_F(ListingTest, CutsALongStatement) {

@@ -461,6 +461,45 @@ static int report_cleared_rows(Vdbe *program, Db *file, Pgno root_page) {
   return code == SQLITE_DONE ? SQLITE_OK : code;
 }
 
+// The table of the main database that `program` drops, or `first_table` if it drops a column.
+static const char *table_losing_data(const Vdbe *program, const char *first_table) {
+  for (int i = 0; i < program->nOp && !program->explain; i++) {
+    const Op *op = &program->aOp[i];
+    if (op->opcode == OP_DropTable && op->p1 == 0) return op->p4.z;
+    if (op->p4type == P4_FUNCCTX && op->p4.pCtx->pFunc->xSFunc == dropColumnFunc) {
+      return first_table;
+    }
+  }
+  return 0;
+}
+
+// Before the first step of DROP TABLE or DROP COLUMN: the rows of that table. 0 for other
+// statements, for the staging tables of an undo, and after an error. Only members with history ask,
+// so it runs no SQL, which would be metered.
+long long rqlite_rows_to_drop(sqlite3_stmt *statement, const char *first_table) {
+  sqlite3 *db = ((Vdbe *)statement)->db;
+  const char *name = table_losing_data((Vdbe *)statement, first_table);
+  const Table *table = name ? sqlite3FindTable(db, name, "main") : 0;
+  if (!table || !IsOrdinaryTable(table) || sqlite3_strglob("_rqlite_undo_*", name) == 0) return 0;
+  Btree *tree = db->aDb[0].pBt;
+  const int begins = sqlite3BtreeTxnState(tree) == SQLITE_TXN_NONE;
+  i64 count = 0;
+  sqlite3BtreeEnter(tree);
+  if (!begins || sqlite3BtreeBeginTrans(tree, 0, 0) == SQLITE_OK) {
+    KeyInfo no_key = {0};  // counting compares nothing
+    BtCursor rows;
+    sqlite3BtreeCursorZero(&rows);
+    if (sqlite3BtreeCursor(tree, table->tnum, 0, HasRowid(table) ? 0 : &no_key, &rows) ||
+        sqlite3BtreeCount(db, &rows, &count)) {
+      count = 0;
+    }
+    sqlite3BtreeCloseCursor(&rows);
+    if (begins) sqlite3BtreeCommit(tree);
+  }
+  sqlite3BtreeLeave(tree);
+  return count;
+}
+
 // Whether what a statement had changed before it failed stays in the open transaction.
 int rqlite_keeps_changes(sqlite3_stmt *statement) {
   const Vdbe *program = (Vdbe *)statement;

@@ -18,7 +18,7 @@ let suggestion = "";  // the last query that the page put into the editor
 
 const inSeconds = (time) => time.slice(0, 19).replace("T", " ");
 
-function statementsView({statements, parameters = [], error, truncated, load}) {
+function statementsView({statements, parameters = [], error, message, truncated, load}) {
   if (load) return element("em", {}, "A file replaced the database.");
   const text = statements.map((sql, i) =>
     sql.trim() + (parameters[i]?.length ? ` [${parameters[i].join(", ")}]` : "")).join("\n");
@@ -28,7 +28,7 @@ function statementsView({statements, parameters = [], error, truncated, load}) {
                              {class: "more"}));
   }
   if (truncated) view.append(element("div", {}, element("small", {}, "The request was longer.")));
-  if (error) view.append(element("div", {class: "error"}, `Error: ${error}`));
+  if (error) view.append(element("div", {class: "error"}, `Error: ${message ?? error}`));
   return view;
 }
 
@@ -58,7 +58,7 @@ const listWrites = attempt(byId("history-trouble"), async ({filter, starts}) => 
   const path = historyPath("/db/history", {...filter, limit: WRITES_PER_PAGE, from: starts.at(-1)});
   const reply = await lists.run((signal) => ask("GET", path, {signal}))
     .finally(() => place.replaceChildren());
-  const {writes, next, oldest} = JSON.parse(reply);
+  const {writes, next, oldest, complete_after: completeAfter} = JSON.parse(reply);
   const turn = (name, to, disabled) => button(name, () => listWrites({filter, starts: to}), {disabled});
   place.append(
     writes.length ? table(["write", "time (UTC)", "user", "rows", "tables", "statements", "actions"],
@@ -67,6 +67,10 @@ const listWrites = attempt(byId("history-trouble"), async ({filter, starts}) => 
     element("p", {class: "buttons"},
             turn("Newer", starts.slice(0, -1), !starts.length), turn("Older", [...starts, next], !next),
             element("small", {}, `History begins at ${inSeconds(oldest)} UTC.`)));
+  if (completeAfter) {
+    place.append(element("p", {}, `This history is complete only after write ${completeAfter}. ` +
+      "Another member may have more: open its console, and choose “from this node”."));
+  }
 });
 
 function listNewest(event) {

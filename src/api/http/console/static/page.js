@@ -135,7 +135,7 @@ export function table(heads, rows, label) {
                  element("table", {}, element("thead", {}, head), body));
 }
 
-// Asks before something that cannot be undone. `action` is the text of the button that does it.
+// Asks before a dangerous action. `action` is the text of the button that does it.
 export function confirmed(question, action) {
   const dialog = byId("confirm");
   byId("question").textContent = question;

@@ -13,6 +13,14 @@ const OBJECTS = "SELECT type, name, tbl_name FROM sqlite_master " +
   "WHERE name NOT LIKE 'sqlite\\_%' ESCAPE '\\'";
 const COLUMNS = "SELECT name, type, \"notnull\", dflt_value, pk, hidden FROM pragma_table_xinfo(?)";
 const TEXTS = "SELECT type, name, sql FROM sqlite_master WHERE name IN (SELECT value FROM json_each(?))";
+// The tables whose rows a foreign key action can reach from a table.
+const REACHED = `WITH RECURSIVE
+  link AS MATERIALIZED (SELECT m.name, k."table" AS parent, k.on_delete = 'CASCADE' AS deletes
+    FROM sqlite_master m, pragma_foreign_key_list(m.name) k
+    WHERE m.type = 'table' AND k.on_delete NOT IN ('NO ACTION', 'RESTRICT')),
+  reached(name, deletes) AS (SELECT ?1, 1 UNION
+    SELECT l.name, l.deletes FROM reached r, link l WHERE r.deletes AND l.parent = r.name COLLATE NOCASE)
+  SELECT DISTINCT name FROM reached WHERE name <> ?1 ORDER BY name`;
 
 const inOrder = new Intl.Collator("en", {numeric: true}).compare;  // t2 comes before t10
 const isRead = (object) => object.type === "table" || object.type === "view";
@@ -23,9 +31,18 @@ let shownMax = SHOWN_AT_ONCE;
 
 const kind = () => document.querySelector("#kinds input:checked").value;
 
+async function cascadeWarning({type, name}) {
+  if (type !== "table") return "";
+  // A user who may drop the table need not have the right to ask about the others.
+  const tables = await runOne("/db/query", [REACHED, name])
+    .then(({values = []}) => values.map(([each]) => `“${each}”`).join(", "), () => "tables that refer to it");
+  return tables && `If foreign keys are on, this also deletes or changes rows in ${tables}. `;
+}
+
 function dropButton(object) {
   return button(`Drop this ${object.type}`, attempt(byId("schema-trouble"), async () => {
-    const question = `Drop the ${object.type} “${object.name}”? This cannot be undone.`;
+    const question = `Drop the ${object.type} “${object.name}”? ${await cascadeWarning(object)}` +
+      "If history is on, you can undo this on the History page.";
     if (!await confirmed(question, "Drop")) return;
     await runOne("/db/execute", `DROP ${object.type.toUpperCase()} ${quoted(object.name)}`);
     await refresh();

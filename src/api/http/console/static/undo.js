@@ -32,6 +32,13 @@ function conflictsView({conflicts = [], conflict_count: all}) {
           table(["table", "key", "reason", "before the write", "after it", "now"], rows, "Conflicts")];
 }
 
+function writesView({writes = [], write_count: all = 0}) {
+  if (all < 2) return [];
+  const rows = writes.map((each) => [each.user, each.writes, each.rows, each.statement]);
+  return [element("p", {}, `The range has ${count(all, "write")}.`),
+          table(["user", "writes", "rows", "such as"], rows, "Writes in the range")];
+}
+
 async function sendUndo(path, signal) {
   try {
     return JSON.parse(await ask("POST", path, {signal}));
@@ -76,11 +83,13 @@ async function showPreview() {
   // It becomes part of a path.
   if (!/^\d[\d.-]*$/.test(write)) throw new Error("Enter a write, such as 4711, 4711.37 or 4711-4720.");
   const path = historyPath(`/db/undo/${write}`, {
-    table: fields.table.value, copy: fields.copy.value, inexact: fields.inexact.checked});
+    user: fields.user.value, table: fields.table.value, copy: fields.copy.value, inexact: fields.inexact.checked});
   const preview = parseExactly(await jobs.run((signal) => ask("GET", path, {signal})));
   const {tables, schema = [], warnings = []} = preview;
   place.append(
     element("h3", {}, `Preview for write ${write}: nothing was changed`),
+    preview.undone_by ? element("p", {}, `Write ${preview.undone_by} has undone this before.`) : "",
+    ...writesView(preview),
     tables.length ? table(COUNTS, tables.map((each) => COUNTS.map((name) => each[name])), "Rows") : "",
     schema.length ? table(["schema change", "type", "name"],
                           schema.map(({action, type, name}) => [action, type, name]), "Schema changes") : "",
