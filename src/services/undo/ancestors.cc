@@ -18,7 +18,7 @@ constexpr std::size_t kHopsMax = 256;
 const Table* parent_of(const Plan& plan, const ForeignKey& link) {
   const Table* parent = plan.states.now.table(link.parent);
   const bool has_key = parent != nullptr && parent->parent_key(link);
-  return has_key && plan.step("table", link.parent) == nullptr ? parent : nullptr;
+  return has_key && !plan.replaces(link.parent) ? parent : nullptr;
 }
 
 // Builds the recursive query that walks up from the staged rows. Rows decide how far it goes,

@@ -59,6 +59,10 @@ std::string Change::keeps(const Columns& columns) const {
   return identical(staged("o", columns), staged("n", columns), table, columns);
 }
 
+std::string Change::is_unchanged(const Columns& columns) const {
+  return identical(named("t", table, columns), staged("n", columns), table, columns);
+}
+
 std::string Change::brings(const Columns& columns) const {
   if (reverts == 0 || may_replace_rows) return "1";
   return fmt::format("NOT EXISTS (SELECT 1 FROM {} n WHERE n.id = o.id AND {})", new_rows,

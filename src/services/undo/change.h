@@ -31,14 +31,16 @@ struct Change {
 
   Kind kind = Kind::kRows;
   Table table;
-  std::string source;              // its name in the past
-  std::size_t source_columns = 0;  // the others were added later, and are staged as their defaults
+  std::string source;                // its name in the past
+  std::set<std::size_t> added = {};  // later columns, which are staged as their defaults
   std::string old_rows = {};
   std::string new_rows = {};
 
   // The write may have deleted a row and given its id to another one, which looks like an update.
   // So each revert must also satisfy the rules for removing and for restoring a row.
   bool may_replace_rows = false;
+  // For kFill: the table gets its present rows, and `reverted` are the columns that these lack.
+  bool keeps_rows = false;
 
   // It has no primary key, or NULLs in it. A row is then its rowid with all its values.
   bool is_keyless = false;
@@ -49,6 +51,8 @@ struct Change {
   // all.
   std::set<Columns> groups = {};
   std::set<std::size_t> reverted = {};  // the columns that differ in any reverted row
+  // Those in which a later value can stay while the rest of the row is reverted.
+  std::set<std::size_t> separable = {};
 
   std::int64_t first_id = 0;
   std::int64_t last_id = 0;
@@ -84,6 +88,8 @@ struct Change {
   [[nodiscard]] std::string finds_row() const;
   // `o` and `n` are identical in these columns.
   [[nodiscard]] std::string keeps(const Columns& columns) const;
+  // `t` and `n` are.
+  [[nodiscard]] std::string is_unchanged(const Columns& columns) const;
   // The undo gives `o` its values in these columns, or takes those of `n` away.
   [[nodiscard]] std::string brings(const Columns& columns) const;
   [[nodiscard]] std::string takes(const Columns& columns) const;

@@ -1,6 +1,9 @@
 #include "services/undo/database.h"
 
-#include <algorithm>
+#include <bit>
+#include <functional>
+
+#include "common/base/random.h"
 
 namespace rqlite::undo {
 
@@ -10,8 +13,16 @@ bool is_identical(const sqlite::ValueView& a, const sqlite::ValueView& b) {
   return a.type == sqlite::ValueType::kReal ? a.real == b.real : a.bytes == b.bytes;
 }
 
-bool is_identical(Row a, Row b) {
-  return std::ranges::equal(a, b, [](const auto& x, const auto& y) { return is_identical(x, y); });
+std::int64_t hash_of(Row row) {
+  std::uint64_t hash = 0;
+  for (const sqlite::ValueView& each : row) {
+    const std::uint64_t value =
+        each.type == sqlite::ValueType::kInteger ? static_cast<std::uint64_t>(each.integer)
+        : each.type == sqlite::ValueType::kReal  ? std::bit_cast<std::uint64_t>(each.real)
+                                                 : std::hash<std::string_view>()(each.bytes);
+    hash = Random(Random(hash + static_cast<std::uint64_t>(each.type)).next() ^ value).next();
+  }
+  return static_cast<std::int64_t>(hash);
 }
 
 Database::Cursor::Cursor(Database& database, std::string_view sql) : database_(database) {

@@ -16,7 +16,7 @@ using Row = std::span<const sqlite::ValueView>;
 
 // Whether type and content are equal: 1 is not 1.0, and 'a' is not 'A'.
 bool is_identical(const sqlite::ValueView& a, const sqlite::ValueView& b);
-bool is_identical(Row a, Row b);
+std::int64_t hash_of(Row row);
 
 // The progress of one undo and its first error. After an error or a cancellation, no statement of
 // its databases runs, and queries have no rows. So check status() before acting on any result.

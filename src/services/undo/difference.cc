@@ -17,17 +17,24 @@ namespace {
 
 using sqlite::ValueView;
 
-void find_groups(const States& states, Change& change) {
+// Returns the columns that identify a row, or share a group with others.
+std::set<std::size_t> find_groups(const States& states, Change& change) {
   const Table& table = change.table;
+  std::set<std::size_t> bound;
+  const auto add = [&](const Columns& columns, bool identifies) {
+    change.groups.insert(columns);
+    if (identifies || columns.size() > 1) bound.insert(columns.begin(), columns.end());
+  };
   for (const Index& index : table.indexes) {
-    if (index.is_unique && index.is_plain) change.groups.insert(index.key.columns);
+    if (index.is_unique && index.is_plain) add(index.key.columns, index.key == table.key);
   }
-  for (const ForeignKey& link : table.foreign_keys) change.groups.insert(link.columns);
+  for (const ForeignKey& link : table.foreign_keys) add(link.columns, false);
   for (State* state : {&states.before, &states.now}) {
     for (const State::Child& child : state->children_of(table.name)) {
-      if (const auto key = table.parent_key(*child.link)) change.groups.insert(key->columns);
+      if (const auto key = table.parent_key(*child.link)) add(key->columns, true);
     }
   }
+  return bound;
 }
 
 bool has_null_key(State& state, const Change& change) {
@@ -46,7 +53,7 @@ std::string staged_columns(State& past, const Change& change) {
     const Column& column = change.table.columns[i];
     if (column.is_generated && !change.is_grouped(i)) {
       terms.emplace_back("NULL");
-    } else if (i < change.source_columns) {
+    } else if (!change.added.contains(i)) {
       terms.push_back("t." + sql::quoted_name(column.name));
     } else {
       // After DEFAULT, SQLite takes a name for a string.
@@ -104,9 +111,11 @@ class Side {
 
 class Difference {
  public:
-  Difference(State& now, Change& change, std::function<bool(Row)> is_replaced)
+  Difference(State& now, Change& change, const WrittenTables& written,
+             std::function<bool(Row)> is_replaced)
       : attempt_(now.attempt()),
         change_(change),
+        written_(written),
         is_replaced_(std::move(is_replaced)),
         key_(change.key().columns),
         add_old_(now, insert_into(change.old_rows)),
@@ -172,18 +181,20 @@ class Difference {
     constexpr std::uint64_t kRowsPerReport = 4096;
     if (seen_++ % kRowsPerReport == 0) attempt_.report("comparing " + change_.source, seen_);
     const bool is_pair = !old_row.empty() && !new_row.empty();
-    const std::size_t compared = change_.source_columns;
-    if (is_pair && is_identical(old_row.first(compared), new_row.first(compared)) &&
-        !is_replaced_(old_row)) {
-      return;
-    }
+    const auto differs = [&](std::size_t i) {
+      return !is_identical(old_row[i], new_row[i]) && !change_.added.contains(i);
+    };
+    bool is_equal = is_pair;
+    for (std::size_t i = 0; is_equal && i < old_row.size(); i++) is_equal = !differs(i);
+    if (is_equal && !is_replaced_(old_row)) return;
+    if (written_.selects && !written_.selects(change_, old_row, new_row)) return;
     const ValueView id = ValueView::of_integer(++change_.last_id);
     old_.assign(1, id);
     old_.insert(old_.end(), old_row.begin(), old_row.end());
     new_.assign(1, id);
     new_.insert(new_.end(), new_row.begin(), new_row.end());
     for (std::size_t i = 0; is_pair && i < old_row.size(); i++) {
-      if (i < compared && !is_identical(old_row[i], new_row[i])) {
+      if (differs(i)) {
         change_.reverted.insert(i);
       } else {
         old_[i + 1] = new_[i + 1] = is_needed_[i] ? new_row[i] : ValueView::null();
@@ -196,6 +207,7 @@ class Difference {
 
   Attempt& attempt_;
   Change& change_;
+  const WrittenTables& written_;
   const std::function<bool(Row)> is_replaced_;
   const Columns key_;
   Cursor add_old_;
@@ -213,7 +225,7 @@ void stage_difference(const States& states, Change& change, const WrittenTables&
   const bool has_old = change.kind != Change::Kind::kDrop;
   const bool has_new = change.kind == Change::Kind::kDrop || change.kind == Change::Kind::kRows;
   change.last_id = change.first_id - 1;
-  find_groups(states, change);
+  const std::set<std::size_t> bound = find_groups(states, change);
   change.is_keyless = table.key.columns.empty() ||
                       (!table.key_is_rowid && ((has_old && has_null_key(states.before, change)) ||
                                                (has_new && has_null_key(states.after, change))));
@@ -232,20 +244,22 @@ void stage_difference(const States& states, Change& change, const WrittenTables&
     });
   };
   // History has no ids of virtual tables. Any column may decide the value of a generated one.
-  change.compares_whole_rows =
-      change.is_keyless || change.may_replace_rows || table.kind == Table::Kind::kVirtual ||
-      std::ranges::any_of(change.values(),
-                          [&table](std::size_t each) { return table.columns[each].is_generated; });
+  change.compares_whole_rows = change.is_keyless || change.may_replace_rows ||
+                               table.kind == Table::Kind::kVirtual ||
+                               table.is_any_generated(change.values());
   for (const StagingTable& each : change.staging_tables()) states.now.execute(each.create(true));
   // This transaction reads nothing of the live database, so it holds up no snapshot.
   states.now.execute("BEGIN");
-  Difference difference(states.now, change, is_replaced);
+  Difference difference(states.now, change, written, is_replaced);
   if (has_old && has_new) {
     difference.compare({states.before, change}, {states.after, change});
   } else {
     difference.add_all({has_old ? states.before : states.after, change}, has_old);
   }
   states.now.execute("COMMIT");
+  for (const std::size_t each : change.compares_whole_rows ? Columns() : change.values()) {
+    if (change.reverted.contains(each) && !bound.contains(each)) change.separable.insert(each);
+  }
 }
 
 }  // namespace rqlite::undo

@@ -13,6 +13,9 @@ struct WrittenTables {
   Names refilled = {};  // in which it may have given the id of one row to another
   // For these: whether it has done that with this id.
   std::function<bool(const std::string& table, const sqlite::ValueView& id)> has_given = {};
+  Names by_others = {};  // that have changes of users whom the undo spares
+  // If set, is asked before a row that differs gets the next id of the change.
+  std::function<bool(Change&, Row old_row, Row new_row)> selects = {};
 };
 
 // Compares the rows of a table before and after the write, in one pass over both, and stages those

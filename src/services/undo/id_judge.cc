@@ -14,7 +14,7 @@ IdJudge::IdJudge(Plan& plan, IdHolders& holders, const IdColumn& id)
       // History does not see a table that takes a free name.
       is_unknown_later_(summary_.is_unknown_later || !has_ids(plan.states.after, id.table)),
       is_unknown_(summary_.is_unknown_in_write || is_unknown_later_),
-      is_replaced_(plan.step("table", id.table) != nullptr),
+      is_replaced_(plan.replaces(id.table)),
       before_(search_by_id(plan.states.before, id.table)),
       after_(search_by_id(plan.states.after, id.table)),
       now_(search_by_id(plan.states.now, id.table)) {

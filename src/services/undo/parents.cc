@@ -51,6 +51,10 @@ void note_lost_ancestors(Plan& plan, IdHolders& holders, const Ancestor& ancesto
   };
   const Objection other = other_parent_in(parent->name);
   const auto objection_to = [&](Row values) -> Objection {
+    // Without -fk, a key can name several rows, and nothing shows which of them a child means.
+    const bool is_ambiguous = may_move && (was.finds_several(values) || is.finds_several(values));
+    if (is_ambiguous && is.hash_of_all(values) != (is_restored ? then : was).hash_of_all(values))
+      return other;
     if (!was.find(values) || (!is_parent && !is.find(values))) return std::nullopt;
     if (!then.find(values)) {
       if (!may_be_deleted) return std::nullopt;
@@ -60,9 +64,7 @@ void note_lost_ancestors(Plan& plan, IdHolders& holders, const Ancestor& ancesto
     // If the write has moved the key, the plan moves it back.
     if (may_move && is_restored && !then.has_key_of(was)) return std::nullopt;
     if (!may_move || is.has_key_of(was)) return judge_ids();
-    // Without -fk, SQLite accepts a key that names several rows. Then the value is all that it
-    // means.
-    return was.finds_several(values) || is.finds_several(values) ? std::nullopt : other;
+    return is_ambiguous ? std::nullopt : other;
   };
   Cursor rows = now.query(fmt::format("SELECT {}, {} FROM {} WHERE {}", ancestor.id,
                                       listed(ancestor.values), ancestor.from, ancestor.condition));

@@ -30,9 +30,21 @@ const Change* find_change(const Plan& plan, std::string_view table, Change::Kind
 bool lacks_parents(const Table& now, const Table& past) {
   return std::ranges::any_of(now.foreign_keys, [&](const ForeignKey& link) {
     return std::ranges::any_of(link.columns, [&](std::size_t each) {
-      return each >= past.columns.size() && now.columns[each].is_generated;
+      return !past.find(now, {each}) && now.columns[each].is_generated;
     });
   });
+}
+
+// A name at another position may have gone to another column: if the table was not rebuilt, or if a
+// new name of the same type has its place.
+bool has_columns_of(const States& states, const Object& table) {
+  const Table& now = *states.now.table(table.name);
+  const Table& past = *states.after.table(table.name);
+  const auto is_not_renamed = [&past](const Column& was, const Column& is) {
+    return past.find(is.name) || !equal_ignoring_case(is.type, was.type);
+  };
+  return now.extends(past, states.now.find(table)->rowid > states.after.find(table)->rowid) &&
+         std::equal(past.columns.begin(), past.columns.end(), now.columns.begin(), is_not_renamed);
 }
 
 }  // namespace
@@ -85,10 +97,12 @@ Change Plan::stage(Change::Kind kind, Table table, const Table& source) {
   Change change{.kind = kind,
                 .table = std::move(table),
                 .source = source.name,
-                .source_columns = source.columns.size(),
                 .old_rows = fmt::format("{}old{}", prefix, staged_),
                 .new_rows = fmt::format("{}new{}", prefix, staged_),
                 .first_id = last_id_ + 1};
+  for (const std::size_t each : change.table.visible()) {
+    if (!source.find(change.table, {each})) change.added.insert(each);
+  }
   stage_difference(states, change, written);
   last_id_ = change.last_id;
   return change;
@@ -98,7 +112,7 @@ void Plan::compare_rows(const Object& object) {
   const Table& past = *states.after.table(object.name);
   if (!has_rows(past)) return;
   const Table* now = states.now.table(object.name);
-  const bool fits = now != nullptr && now->extends(past) && !lacks_parents(*now, past);
+  const bool fits = now != nullptr && has_columns_of(states, object) && !lacks_parents(*now, past);
   Change change = stage(Change::Kind::kRows, fits ? *now : past, past);
   if (change.rows() == 0) return;
   if (fits) return changes.push_back(std::move(change));
@@ -178,6 +192,7 @@ std::int64_t Plan::skipped_count() const {
 
 bool Plan::leaves_out(const std::string& table) const {
   return (written.all.contains(table) && !selection.has(table)) ||
+         written.by_others.contains(table) ||
          std::ranges::any_of(skipped, [&table](const Skipped& each) {
            return equal_ignoring_case(each.conflict.table, table);
          });

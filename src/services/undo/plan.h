@@ -48,7 +48,7 @@ class Plan {
   // Whether one conflict among its rows ends such a migration.
   [[nodiscard]] bool is_all_or_nothing(const Change& change) const {
     return change.kind == Change::Kind::kDrop ||
-           (change.kind == Change::Kind::kFill && is_migration());
+           (change.kind == Change::Kind::kFill && !change.keeps_rows && is_migration());
   }
   // Gives up the steps that have a conflict, those that need them, and the changes of their tables.
   void drop_conflicting_steps();
@@ -56,6 +56,11 @@ class Plan {
   // Whether the write may have changed this table, and the selection or a conflict of the schema
   // keeps the undo from it. The name is in lower case.
   [[nodiscard]] bool leaves_out(const std::string& table) const;
+  // Whether the undo creates or drops the table, and keeps none of its present rows.
+  [[nodiscard]] bool replaces(std::string_view table) const {
+    const Change* rows = incoming(table);
+    return step("table", table) != nullptr && (rows == nullptr || !rows->keeps_rows);
+  }
 
   // These return null if there is none.
   [[nodiscard]] const Step* step(const std::string& type, std::string_view name) const;

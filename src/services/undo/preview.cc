@@ -63,21 +63,25 @@ void add_rows(const Plan& plan, const Rules& rules, const Change& change, Report
   rows.restore += change.restores;
   rows.revert += change.reverts;
   rows.remove += change.removes;
-  Cursor each = plan.states.now.query(fmt::format(
-      "SELECT id, reason, id IN (SELECT id FROM {}), id IN (SELECT id FROM {}) FROM {} WHERE {}",
-      change.old_rows, change.new_rows, rules.conflicts(), change.has_id("id")));
+  Cursor each = plan.states.now.query(
+      fmt::format("SELECT *, id IN (SELECT id FROM {}), id IN (SELECT id FROM {}) FROM {} WHERE {}",
+                  change.old_rows, change.new_rows, rules.conflicts(), change.has_id("id")));
   while (each.next()) {
-    (each.integer(2) == 0 ? rows.remove : each.integer(3) == 0 ? rows.restore : rows.revert)--;
+    const std::int64_t is_partial = each.integer(2);
+    (each.integer(3) == 0 ? rows.remove : each.integer(4) == 0 ? rows.restore : rows.revert)--;
     rows.conflicts++;
     report.conflict_count++;
+    rows.revert += is_partial;
+    report.partial_count += is_partial;
     if (report.conflicts.size() == Report::kConflictsMax) continue;
     report.conflicts.push_back(describe_conflict(plan, change, each.integer(0), each.integer(1)));
+    if (is_partial != 0) report.conflicts.back().reason += "; skip reverts its other columns";
   }
 }
 
 void warn_of_table(const Change& change, std::vector<std::string>& warnings) {
   const std::string& name = change.table.name;
-  if (change.table.columns.size() > change.source_columns && change.restores > 0) {
+  if (!change.added.empty() && change.restores > 0) {
     warnings.push_back(name + " has new columns. Restored rows get their default values.");
   }
   for (const Index& index : change.table.indexes) {
@@ -89,12 +93,35 @@ void warn_of_table(const Change& change, std::vector<std::string>& warnings) {
   }
 }
 
+// A rebuild indexes all of the content, also what the application keeps out, such as drafts.
+bool may_hide_rows(const Plan& plan, const std::string& index) {
+  const std::string query =
+      fmt::format("SELECT (SELECT count(*) FROM {}) > count(*) FROM {}",
+                  in_main(plan.final_table(index)->content), in_main(index + "_docsize"));
+  const auto lacks_rows = [&](State& in) { return in.compiles(query) && in.number(query) != 0; };
+  const States& states = plan.states;
+  const bool is_complete = states.now.compiles(query) && !lacks_rows(states.now);
+  const auto selects_rows = [&](const Object& each) {
+    const auto has = [&each](std::string_view word) { return mentions(each.sql, word); };
+    // The condition of an UPDATE trigger often only saves work.
+    return each.is_trigger() && has(index) && !(is_complete && has("update")) &&
+           (has("when") || has("iif") || has("if") || (has("select") && has("where")));
+  };
+  return lacks_rows(states.before) || (lacks_rows(states.now) && !lacks_rows(states.after)) ||
+         std::ranges::any_of(states.before.objects(), selects_rows) ||
+         std::ranges::any_of(states.now.objects(), selects_rows);
+}
+
 void add_warnings(const Plan& plan, Report& report) {
   std::vector<std::string>& warnings = report.warnings;
   std::int64_t rows = 0;
   for (const Change& change : plan.changes) {
     rows += change.rows();
     if (change.kind == Change::Kind::kRows) warn_of_table(change, warnings);
+    if (!change.keeps_rows) continue;
+    warnings.push_back("Later rows of " + change.source +
+                       " get the defaults of the restored columns. "
+                       "If NOT NULL forbids that, the undo fails; use copy=.");
   }
   if (rows >= kManyRows) {
     warnings.push_back(
@@ -103,6 +130,11 @@ void add_warnings(const Plan& plan, Report& report) {
                     rows));
   }
   for (const std::string& name : rebuilt_indexes(plan)) {
+    if (may_hide_rows(plan, name)) {
+      plan.states.now.attempt().note(
+          invalid("cannot rebuild the full-text index " + name +
+                  ": it may leave out rows on purpose. Get the old rows with copy="));
+    }
     warnings.push_back(
         fmt::format("The full-text index {} is rebuilt, while other writes wait.", name));
   }

@@ -3,26 +3,11 @@
 #include <fmt/format.h>
 
 #include <array>
-#include <bit>
-#include <functional>
 
-#include "common/base/random.h"
 #include "services/undo/terms.h"
 
 namespace rqlite::undo {
 namespace {
-
-std::int64_t hash_of(Row row) {
-  std::uint64_t hash = 0;
-  for (const sqlite::ValueView& each : row) {
-    const std::uint64_t value =
-        each.type == sqlite::ValueType::kInteger ? static_cast<std::uint64_t>(each.integer)
-        : each.type == sqlite::ValueType::kReal  ? std::bit_cast<std::uint64_t>(each.real)
-                                                 : std::hash<std::string_view>()(each.bytes);
-    hash = Random(Random(hash + static_cast<std::uint64_t>(each.type)).next() ^ value).next();
-  }
-  return static_cast<std::int64_t>(hash);
-}
 
 // A temporary table (a, b) that pairs the rows of two lists: the first with some values with the
 // first that has the same hash, and so on. A collision of hashes is harmless, because all users
@@ -95,7 +80,7 @@ void forget_moved_rows(const Plan& plan, Change& change) {
 
 void follow_rows(const Plan& plan, const Change& change) {
   Columns columns = change.stored();
-  std::erase_if(columns, [&change](std::size_t each) { return each >= change.source_columns; });
+  std::erase_if(columns, [&change](std::size_t each) { return change.added.contains(each); });
   const std::string all = fmt::format(
       "SELECT {} FROM {} t", listed(named("t", change.table, columns)), in_main(change.source));
   Pairs pairs(plan);

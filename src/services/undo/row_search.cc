@@ -59,6 +59,14 @@ bool RowSearch::find(Row values) {
   return search_ && search_->run(values);
 }
 
+std::uint64_t RowSearch::hash_of_all(Row values) {
+  std::uint64_t sum = 0;
+  for (bool has_row = find(values); has_row; has_row = search_->next()) {
+    sum += static_cast<std::uint64_t>(hash_of(search_->row()));
+  }
+  return sum;
+}
+
 void RowSearch::search_in(const Copy& copy) {
   State& now = *copy.to;
   const std::string& table = copy.name;

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <string>
 
@@ -26,6 +27,7 @@ class RowSearch {
   bool find(Row values);
   // Call find() again before reading a row.
   bool finds_several(Row values) { return find(values) && search_->next(); }
+  std::uint64_t hash_of_all(Row values);  // in any order
   // Of the row that it has found. Precondition: the column is no hidden rowid.
   [[nodiscard]] const sqlite::ValueView& value(std::size_t column) const {
     return search_->row()[column - columns_.front()];

@@ -26,6 +26,7 @@ class RowStatements {
         moves_(which_rows_move()) {}
 
   void add_all() {
+    if (change_.keeps_rows) return insert_present_rows();
     if (!moves_.empty()) complete_moved_rows();
     if (change_.removes > 0 || !moves_.empty()) delete_rows();
     if (change_.reverts > 0 && moves_ != "1") update_rows();
@@ -42,12 +43,15 @@ class RowStatements {
   static std::string is_in(const char* alias, const std::string& table) {
     return fmt::format("+{}.id IN (SELECT id FROM {})", alias, table);
   }
+  [[nodiscard]] std::string is_skipped(const char* alias) const {
+    return is_in(alias, rules_.conflicts() + " WHERE NOT is_partial");
+  }
   [[nodiscard]] std::string is_moved(const char* alias) const {
     return moves_.empty() ? "0" : is_in(alias, moved_);
   }
   // The row is no conflict, and is moved or has no counterpart in `other`.
   [[nodiscard]] std::string is_whole(const char* alias, const std::string& other) const {
-    std::string test = "NOT " + is_in(alias, rules_.conflicts());
+    std::string test = "NOT " + is_skipped(alias);
     if (change_.reverts == 0) return test;
     return fmt::format("{} AND ({} OR NOT {})", test, is_moved(alias), is_in(alias, other));
   }
@@ -83,8 +87,9 @@ class RowStatements {
   [[nodiscard]] std::string final_value(std::size_t column) const {
     const std::string present = named("t", table_, {column}).front();
     if (!change_.reverted.contains(column)) return present;
-    return fmt::format("CASE WHEN {} THEN {} ELSE o.c{} END", change_.keeps({column}), present,
-                       column);
+    std::string stays = change_.keeps({column});
+    if (change_.separable.contains(column)) stays += " OR NOT " + change_.is_unchanged({column});
+    return fmt::format("CASE WHEN {} THEN {} ELSE o.c{} END", stays, present, column);
   }
 
   // Stages all final values of the moved rows, with those of later writes.
@@ -93,7 +98,7 @@ class RowStatements {
     add("INSERT INTO {} SELECT n.id, {} FROM {} n CROSS JOIN {} o ON o.id = n.id WHERE NOT {} AND "
         "({})",
         moved_, reverts_rowid() ? "o.c0 IS n.c0" : "1", change_.new_rows, change_.old_rows,
-        is_in("n", rules_.conflicts()), moves_);
+        is_skipped("n"), moves_);
     Terms values(table_.columns.size(), "NULL");
     for (const std::size_t each : change_.stored()) values[each] = final_value(each);
     add("REPLACE INTO {0} SELECT n.id, {1} FROM {2} m CROSS JOIN {3} n ON n.id = m.id "
@@ -124,10 +129,38 @@ class RowStatements {
                                         final_value(each), change_.old_rows));
     }
     if (assignments.empty()) return;
-    add("UPDATE OR ABORT {} AS t SET {} FROM {} n WHERE {} AND {} AND NOT {} AND NOT {}", name_,
-        listed(assignments), change_.new_rows, change_.finds_row(),
-        change_.removes > 0 ? is_in("n", change_.old_rows) : "1", is_moved("n"),
-        is_in("n", rules_.conflicts()));
+    const auto update = [&](const char* on_violation, const std::string& condition) {
+      add("UPDATE OR {} {} AS t SET {} FROM {} n WHERE {} AND {} AND NOT {} AND {}", on_violation,
+          name_, listed(assignments), change_.new_rows, change_.finds_row(),
+          change_.removes > 0 ? is_in("n", change_.old_rows) : "1", is_moved("n"), condition);
+    };
+    update("ABORT", "NOT " + is_in("n", rules_.conflicts()));
+    if (change_.separable.empty()) return;
+    // Old and later values may violate a CHECK together. Only a row's keys matter to other rows.
+    const auto is_key = [this](std::size_t each) { return change_.is_grouped(each); };
+    update(std::ranges::any_of(change_.reverted, is_key) ? "ABORT" : "IGNORE",
+           fmt::format("n.id IN (SELECT id FROM {} WHERE is_partial)", rules_.conflicts()));
+  }
+
+  void insert_present_rows() {
+    Columns columns = change_.stored();
+    std::erase_if(columns, [this](std::size_t each) { return change_.reverted.contains(each); });
+    Terms values = named("t", table_, columns);
+    const Key& key = table_.key;
+    script_.push_back(index_of_staged_rows(change_.old_rows, key));
+    for (const char* old_row : {"NULL", "NOT NULL"}) {
+      add("INSERT OR ABORT INTO {0} ({1}) SELECT {2} FROM {3}_now t LEFT JOIN {3} o ON {4} AND NOT "
+          "{5} WHERE o.id IS {6}",
+          name_, listed(named("", table_, columns)), listed(values), change_.old_rows,
+          lookup(staged("o", key.columns), named("t", table_, key.columns), key), is_skipped("o"),
+          old_row);
+      // Later rows have got the defaults. The others get their old values.
+      for (const std::size_t each : change_.reverted) {
+        columns.push_back(each);
+        values.push_back(staged("o", {each}).front());
+      }
+    }
+    add("DROP TABLE {}_now", change_.old_rows);
   }
 
   void insert(const Columns& columns, const std::string& condition) {

@@ -21,8 +21,9 @@ std::string lost_parent_in(const std::string& table) {
 
 Rules::Rules(Plan& plan)
     : plan_(plan), needs_(plan.prefix + "needs"), conflicts_(plan.prefix + "conflicts") {
-  statements_ = {create_needs(),
-                 fmt::format("CREATE TEMP TABLE {} (id INTEGER PRIMARY KEY, reason)", conflicts_)};
+  statements_ = {
+      create_needs(),
+      fmt::format("CREATE TEMP TABLE {} (id INTEGER PRIMARY KEY, reason, is_partial)", conflicts_)};
   for (const Change& change : plan.changes) {
     if (change.rows() == 0 || change.kind == Change::Kind::kCopy) continue;
     require_unchanged(change);
@@ -43,8 +44,9 @@ Rules::Rules(Plan& plan)
   statements_.push_back(fmt::format(
       "INSERT OR IGNORE INTO {} WITH RECURSIVE found (id, reason) AS (VALUES (0, 0) UNION "
       "SELECT x.id, x.reason FROM found CROSS JOIN {} x ON x.needed = found.id) "
-      "SELECT * FROM found WHERE id > 0 AND typeof(id) = 'integer'",
+      "SELECT *, 0 FROM found WHERE id > 0 AND typeof(id) = 'integer'",
       conflicts_, needs_));
+  for (const Change& change : plan.changes) add_changed_values(change);
 }
 
 // `needed` and `id` are staged rows, or the keys of ancestors.h, which only pass a conflict on.
@@ -97,25 +99,21 @@ std::string Rules::leaving(const Change* change, const Columns& columns) {
   if (change == nullptr || !change->may_take(columns)) return "NULL";
   const Key key = change->key();
   add_index(change->new_rows, key);
-  return fmt::format("(SELECT n.id FROM {} n WHERE {} AND {})", change->new_rows,
+  return fmt::format("(SELECT n.id FROM {} n WHERE {} AND {} AND {})", change->new_rows,
                      lookup(staged("n", key.columns), named("t", change->table, key.columns), key),
-                     change->takes(columns));
+                     change->takes(columns),
+                     change->separable.contains(columns[0]) ? change->is_unchanged(columns) : "1");
 }
 
 void Rules::require_unchanged(const Change& change) {
-  if (change.reverts + change.removes == 0) return;
+  if (change.reverts + change.removes == 0 || change.keeps_rows) return;
   const Table& table = change.table;
-  const auto is_unchanged = [&table](const Columns& columns) {
-    return identical(named("t", table, columns), staged("n", columns), table, columns);
-  };
-  std::string test = is_unchanged(change.values());
+  std::string test = change.is_unchanged(change.values());
   if (change.reverts > 0 && !change.compares_whole_rows) {
-    std::set<Columns> groups = change.groups;
-    for (const std::size_t each : change.values()) groups.insert(Columns{each});
     Terms tests;
-    for (const Columns& each : groups) {
-      if (!change.reverts_any(each)) continue;
-      tests.push_back(fmt::format("({} OR {})", is_unchanged(each), change.keeps(each)));
+    for (const Columns& each : change.groups) {
+      if (!change.reverts_any(each) || change.separable.contains(each[0])) continue;
+      tests.push_back(fmt::format("({} OR {})", change.is_unchanged(each), change.keeps(each)));
     }
     test = fmt::format("coalesce((SELECT {} FROM {} o WHERE o.id = n.id), {})", conjunction(tests),
                        change.old_rows, change.removes > 0 ? test : "0");
@@ -127,6 +125,24 @@ void Rules::require_unchanged(const Change& change) {
                   plan_.reason("a later write has changed the row")),
       fmt::format("{} n LEFT JOIN {} t ON {} WHERE {} OR NOT {}", change.new_rows,
                   in_main(table.name), change.finds_row(), is_gone, test));
+}
+
+void Rules::add_changed_values(const Change& change) {
+  if (change.separable.empty()) return;
+  Terms is_free;
+  Terms stays;
+  for (const std::size_t each : change.values()) {
+    if (!change.reverted.contains(each)) continue;
+    const std::string is_unchanged = change.is_unchanged({each});
+    is_free.push_back(fmt::format("({} OR {})", change.keeps({each}), is_unchanged));
+    stays.push_back(fmt::format("({} OR NOT {})", change.keeps({each}), is_unchanged));
+  }
+  statements_.push_back(fmt::format(
+      "INSERT OR IGNORE INTO {} SELECT n.id, {}, NOT {} FROM {} n CROSS JOIN {} o ON o.id = n.id "
+      "CROSS JOIN {} t ON {} WHERE NOT {}",
+      conflicts_, plan_.reason("a later write has changed the row"), conjunction(stays),
+      change.new_rows, change.old_rows, in_main(change.source), change.finds_row(),
+      conjunction(is_free)));
 }
 
 void Rules::require_free(const Change& change, const Key& key) {
@@ -166,8 +182,7 @@ void Rules::add_reference(Reference reference, const std::string& needed, const 
   references_.push_back(std::move(reference));
 }
 
-// SQLite reuses ids. So if the write has also changed the parent, a row with its key is not enough:
-// that change must be undone, too.
+// A child needs only its parent's key, unless all the values of that parent identify it.
 void Rules::require_parent(const Change& change, const ForeignKey& link) {
   // The revert of a keyless row may be the return of another one with its rowid.
   const bool replaces = change.is_keyless && change.reverts > 0;
@@ -183,13 +198,13 @@ void Rules::require_parent(const Change& change, const ForeignKey& link) {
     add_index(restored->old_rows, *key);
     from += fmt::format(" LEFT JOIN {} p ON {}", restored->old_rows,
                         lookup(staged("p", key->columns), values, *key));
-    own = "p.id";
+    if (restored->compares_whole_rows) own = "p.id";
     cases = restored->reverts == 0
                 ? " WHEN p.id THEN p.id"
                 : fmt::format(" WHEN (SELECT {} FROM {} o WHERE o.id = p.id) THEN p.id",
                               restored->brings(key->columns), restored->old_rows);
   }
-  if (key && plan_.step("table", link.parent) == nullptr) {
+  if (key && !plan_.replaces(link.parent)) {
     const Terms columns = named("t", *parent, key->columns);
     // SQLite demands a unique key only while it enforces foreign keys, so one row must stay.
     from += fmt::format(" LEFT JOIN {} t ON {} AND {} IS NULL", in_main(parent->name),
@@ -260,8 +275,7 @@ bool Rules::require_holder(const Change& holders, const Key& key, const Ancestor
 void Rules::require_no_child(const Change& change, const State::Child& child) {
   const std::optional<Key> key = change.table.parent_key(*child.link);
   if (!key || !change.may_take(key->columns)) return;
-  // All its present rows go.
-  if (plan_.step("table", child.table->name) != nullptr) return;
+  if (plan_.replaces(child.table->name)) return;
   auto [from, index] = join_children(change, child, *key);
   if (!index.empty()) add_once(index);
   const KeptRow kept = kept_row(plan_, change, *child.link);

@@ -19,7 +19,7 @@ namespace rqlite::undo {
 // Each rule adds pairs to the table `needs`: a row can be undone only if another one is, or never,
 // if that other one is 0. The table `conflicts` then gets all rows that a chain of pairs connects
 // to 0. So the undo of the other rows is consistent, also with cycles of foreign keys and swaps of
-// unique values.
+// unique values. A conflict in Change::separable columns is added last, and holds up nothing else.
 class Rules {
  public:
   // A rule for a foreign key. It is broken without any later write if the database had rows without
@@ -41,7 +41,7 @@ class Rules {
   // Statements that make these staged rows conflicts, too, if they run before statements().
   [[nodiscard]] Script add_conflicts(std::span<const std::int64_t> ids, std::int64_t reason) const;
   [[nodiscard]] const std::vector<Reference>& references() const { return references_; }
-  // A temporary table with the columns id and reason.
+  // A temporary table with the columns id, reason, and is_partial: the rest is reverted.
   [[nodiscard]] const std::string& conflicts() const { return conflicts_; }
   // A condition: another row gets a unique value of the row with this id.
   [[nodiscard]] std::string gives_way(std::string_view id) const;
@@ -62,6 +62,7 @@ class Rules {
                      const std::string& reason);
 
   void require_unchanged(const Change& change);
+  void add_changed_values(const Change& change);
   void require_free(const Change& change, const Key& key);
   void require_parent(const Change& change, const ForeignKey& link);
   void require_holders_of_ids(const Change& change);

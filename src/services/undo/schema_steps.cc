@@ -71,6 +71,9 @@ const Table* child_that_needs(const Step& step, const Plan& plan) {
 
 // The undo of a rename gives the old name its old counter, which would give out later ids again.
 bool loses_counter(const Step& step, const Plan& plan) {
+  const Table* was = plan.states.before.table(step.after->name);
+  const Table* is = plan.states.after.table(step.after->name);
+  if (was != nullptr && is != nullptr && was->is_wider_than(*is)) return false;
   const auto counter_in = [&step](const State& state) {
     const auto found = state.sequences().find(step.after->name);
     return found != state.sequences().end() ? found->second : 0;

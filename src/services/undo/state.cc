@@ -17,10 +17,11 @@ bool mentions(std::string_view text, std::string_view word) {
 }
 
 State::State(sqlite::Connection& connection, Attempt& attempt) : Database(connection, attempt) {
-  for (Cursor each = query("SELECT type, name, tbl_name, sql FROM main.sqlite_schema "
+  for (Cursor each = query("SELECT type, name, tbl_name, sql, rowid FROM main.sqlite_schema "
                            "WHERE sql IS NOT NULL ORDER BY rowid");
        each.next();) {
-    objects_.push_back({each.text(0), each.text(1), to_lower(each.text(2)), each.text(3)});
+    objects_.push_back(
+        {each.text(0), each.text(1), to_lower(each.text(2)), each.text(3), each.integer(4)});
   }
   Names shadows;
   for (Cursor each = query("PRAGMA main.table_list"); each.next();) {

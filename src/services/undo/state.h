@@ -23,6 +23,7 @@ struct Object {
   std::string name;
   std::string owner;  // in lower case: its table or view, which own themselves
   std::string sql;
+  std::int64_t rowid = 0;  // grows only if the object is created again
 
   [[nodiscard]] bool is_table() const { return type == "table"; }
   [[nodiscard]] bool is_trigger() const { return type == "trigger"; }

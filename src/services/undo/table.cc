@@ -273,13 +273,16 @@ bool Table::may_pass_on(const ForeignKey& link, const Key& found_by) const {
   return overlap(link.columns, Columns(fixed.begin(), fixed.end()));
 }
 
-bool Table::extends(const Table& earlier) const {
-  const auto is_same = [](const Column& a, const Column& b) {
-    return a.name == b.name && a.affinity == b.affinity && a.is_generated == b.is_generated;
-  };
-  return kind == earlier.kind && module == earlier.module && key == earlier.key &&
-         has_hidden_rowid == earlier.has_hidden_rowid && key_is_rowid == earlier.key_is_rowid &&
-         std::ranges::mismatch(earlier.columns, columns, is_same).in1 == earlier.columns.end();
+bool Table::extends(const Table& earlier, bool in_any_order) const {
+  for (std::size_t i = 0; i < earlier.columns.size(); i++) {
+    const Column& was = earlier.columns[i];
+    const std::optional<std::size_t> at = find(was.name);
+    if (!at || (*at != i && (!in_any_order || (has_hidden_rowid && i == 0)))) return false;
+    const Column& is = columns[*at];
+    if (is.affinity != was.affinity || is.is_generated != was.is_generated) return false;
+  }
+  return kind == earlier.kind && module == earlier.module &&
+         has_hidden_rowid == earlier.has_hidden_rowid && has_same_primary_key(earlier, *this);
 }
 
 bool is_same_key(const Table& was, const Key& old_key, const Table& is, const Key& key) {

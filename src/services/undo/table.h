@@ -113,7 +113,10 @@ struct Table {
     return column >= earlier.columns.size() && extends(earlier);
   }
   // Whether it is `earlier`, at most with more columns at its end and other constraints.
-  [[nodiscard]] bool extends(const Table& earlier) const;
+  [[nodiscard]] bool extends(const Table& earlier, bool in_any_order = false) const;
+  [[nodiscard]] bool is_wider_than(const Table& other) const {
+    return module.empty() && columns.size() > other.columns.size() && extends(other, true);
+  }
 };
 
 // Whether both keys have columns of the same names, which compare alike.

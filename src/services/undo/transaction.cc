@@ -33,6 +33,9 @@ std::map<std::string, Sequence> sequences_of(const Plan& plan) {
   for (const auto& [name, at] : plan.states.before.sequences())
     all[name].before = std::to_string(at);
   for (const auto& [name, at] : plan.states.after.sequences()) all[name].after = std::to_string(at);
+  for (auto& [name, sequence] : all) {
+    if (plan.written.by_others.contains(to_lower(name))) sequence.before = sequence.after;
+  }
   std::erase_if(all, [&plan](const auto& each) {
     const auto& [name, sequence] = each;
     if (plan.incoming(name) != nullptr) return false;
@@ -84,6 +87,12 @@ class Transaction {
     if (!sequences_.empty()) {
       add("CREATE TEMP TABLE {} {}", counters_,
           now_.has_sequences() ? "AS SELECT * FROM main.sqlite_sequence" : "(name, seq)");
+    }
+    for (const Change& each : plan_.changes) {
+      if (!each.keeps_rows) continue;
+      const std::string rowid = fmt::format(", {0} AS {0}", each.table.columns[0].name);
+      add("CREATE TEMP TABLE {}_now AS SELECT *{} FROM {}", each.old_rows,
+          each.table.has_hidden_rowid ? rowid : "", in_main(each.source));
     }
     drop_objects();
     create_tables();

@@ -336,12 +336,12 @@ TEST(AncestorsTest, KeyThatHadNoIndexIsSearchedInACopy) {
             "posts id=999: another row of users has the key of its parent");
 }
 
-TEST(AncestorsTest, KeyThatNamesSeveralRowsIsNoConflict) {
+TEST(AncestorsTest, KeyThatNamesSeveralRowsIsNoConflictWhileTheseStay) {
   const std::string index = "CREATE INDEX i ON products (sku, lang)";
   for (const auto& [earlier, later] : {std::pair{"", ""},
                                        {index.c_str(), ""},
                                        {"", index.c_str()},
-                                       {"", "INSERT INTO products VALUES (-1, 0, 0)"}}) {
+                                       {"", "INSERT INTO products VALUES (-1, -1, 0)"}}) {
     Timeline db(
         fmt::format("CREATE TABLE products (id INTEGER PRIMARY KEY, sku, lang);"
                     "CREATE TABLE orders (sku REFERENCES products (sku));"
@@ -352,6 +352,23 @@ TEST(AncestorsTest, KeyThatNamesSeveralRowsIsNoConflict) {
         {"DELETE FROM orders"}, false);
     db.later(later);
     EXPECT_EQ(db.undo_and_list_conflicts(), "") << earlier << "; " << later;
+  }
+}
+
+TEST(AncestorsTest, AmbiguousKeyDoesNotLeadToAnotherTenant) {
+  for (const char* later :
+       {"INSERT INTO projects VALUES (3, 'web', 'c')", "DELETE FROM projects WHERE id = 1",
+        "DELETE FROM projects WHERE id = 2", "UPDATE projects SET tenant = 'c'"}) {
+    Timeline db(
+        "CREATE TABLE projects (id INTEGER PRIMARY KEY, code, tenant);"
+        "CREATE TABLE tasks (project REFERENCES projects (code));"
+        "INSERT INTO projects VALUES (1, 'web', 'a'), (2, 'web', 'b');"
+        "INSERT INTO tasks VALUES ('web')",
+        {"DELETE FROM tasks"}, false);
+    db.later(later);
+    EXPECT_EQ(db.undo_and_list_conflicts(),
+              "tasks rowid=1: another row of projects has the key of its parent")
+        << later;
   }
 }
 

@@ -141,6 +141,117 @@ TEST(UndoTest, RevertsOnlyChangedColumns) {
   EXPECT_EQ(db.rows("SELECT * FROM customers"), "1,anna,rome 2,bob,bern");
 }
 
+TEST(UndoTest, SkipLeavesOnlyTheValuesThatHaveChangedAgain) {
+  Timeline db(kShop, {"UPDATE customers SET name = id, city = NULL"});
+  db.later(
+      "UPDATE customers SET name = 'anna' WHERE id = 1;"
+      "UPDATE customers SET city = 'bern' WHERE id = 2");
+  EXPECT_THAT(db.undo({.skip = 1}).status().text(), HasSubstr("2 conflicts"));
+  EXPECT_THAT(db.undo_and_list_conflicts(), HasSubstr("skip reverts its other columns"));
+  EXPECT_EQ(db.rows("SELECT * FROM customers"), "1,anna,rome 2,bob,bern");
+}
+
+TEST(UndoTest, RowStaysIfOldAndLaterValuesViolateACheck) {
+  Timeline db(
+      "CREATE TABLE t (id INTEGER PRIMARY KEY, a, b CHECK (a < b));"
+      "INSERT INTO t VALUES (1, 5, 6), (2, 5, 6)",
+      {"UPDATE t SET a = 0, b = 1"});
+  db.later("UPDATE t SET b = 4 * id");
+  EXPECT_EQ(db.undo({.skip = 2}).status().text(), "");
+  EXPECT_EQ(db.rows("SELECT * FROM t"), "1,0,4 2,5,8");
+}
+
+TEST(UndoTest, ReferenceThatHasChangedAgainKeepsItsParent) {
+  Timeline db(kShop,
+              {"INSERT INTO customers (id) VALUES (3), (4); UPDATE orders SET customer = 3"});
+  db.later("UPDATE orders SET customer = 4 WHERE id = 10");
+  EXPECT_THAT(db.undo_and_list_conflicts(), HasSubstr("id=4: rows of orders refer to it"));
+  EXPECT_EQ(db.rows("SELECT id FROM customers ORDER BY id"), "1 2 4");
+}
+
+TEST(UndoTest, MatchesReorderedColumnsButNotRenamedOnes) {
+  Timeline db(kShop, {"DELETE FROM customers WHERE id = 1"}, false);
+  db.later(
+      "CREATE TABLE n (city, more DEFAULT 7, id INTEGER PRIMARY KEY, name TEXT);"
+      "INSERT INTO n SELECT city, 0, id, name FROM customers;"
+      "DROP TABLE orders; DROP TABLE customers; ALTER TABLE n RENAME TO customers");
+  EXPECT_EQ(db.undo_and_list_conflicts(), "");
+  EXPECT_EQ(db.rows("SELECT * FROM customers"), "rome,7,1,ann oslo,0,2,bob");
+
+  Timeline renamed(kShop, {"DELETE FROM customers"});
+  renamed.later(
+      "ALTER TABLE customers RENAME city TO born; ALTER TABLE customers ADD city; VACUUM");
+  EXPECT_THAT(renamed.undo_and_list_conflicts(), HasSubstr("its columns have changed"));
+  renamed.later(
+      "DROP TABLE customers;"
+      "CREATE TABLE customers (id INTEGER PRIMARY KEY, name TEXT, born, city)");
+  EXPECT_THAT(renamed.undo_and_list_conflicts(), HasSubstr("its columns have changed"));
+}
+
+TEST(UndoTest, DroppedColumnReturnsUnderWritesDuringTheUndo) {
+  for (const char* options : {"", "STRICT", "WITHOUT ROWID"}) {
+    Timeline db(fmt::format("CREATE TABLE t (a INT DEFAULT 7, k TEXT PRIMARY KEY, v ANY) {};"
+                            "INSERT INTO t VALUES (1, 'a', 0), (2, 'b', 0), (NULL, 'c', 0)",
+                            options),
+                {"ALTER TABLE t DROP a"});
+    db.later("DELETE FROM t WHERE k = 'a'");
+    std::string present;
+    db.before_request = [&](int) {
+      db.later("REPLACE INTO t VALUES ('d', 0); UPDATE t SET v = '01'");
+      present = db.rows("SELECT k, v FROM t");
+      return Status();
+    };
+    EXPECT_EQ(db.undo({.batch_bytes = 1}).status().text(), "");
+    EXPECT_EQ(db.rows("SELECT a FROM t"), "2 NULL 7");
+    EXPECT_EQ(db.rows("SELECT k, v FROM t"), present);
+  }
+}
+
+TEST(UndoTest, DroppedColumnReturnsNeitherToALaterRowNorUnderALaterParent) {
+  for (const char* later :
+       {"DELETE FROM orders WHERE id = 20; INSERT INTO orders VALUES (20)",
+        "DELETE FROM customers WHERE id = 2",
+        "DELETE FROM customers WHERE id = 2; INSERT INTO customers (name) VALUES ('eve')"}) {
+    Timeline db(kShop, {"ALTER TABLE orders DROP customer"});
+    db.later(later);
+    EXPECT_THAT(db.undo_and_list_conflicts(), HasSubstr("orders id=20: ")) << later;
+    EXPECT_EQ(db.rows("SELECT * FROM orders"), "10,1 20,NULL") << later;
+  }
+}
+
+TEST(UndoTest, DroppedColumnStaysIfTheWriteHasChangedRowsOrALaterRowHasNoValue) {
+  for (const std::string more : {"", "UPDATE t SET b = 4"}) {
+    Timeline db(
+        "CREATE TABLE t (id INTEGER PRIMARY KEY, a NOT NULL, b); INSERT INTO t VALUES (1, 2, 3)",
+        {"ALTER TABLE t DROP a;" + more});
+    db.later("INSERT INTO t VALUES (2, 5)");
+    const std::string content = content_of(db.now());
+    EXPECT_THAT(db.undo_and_list_conflicts(), HasSubstr(more.empty() ? "NOT NULL" : "added rows"));
+    EXPECT_EQ(content_of(db.now()), content);
+  }
+}
+
+TEST(UndoTest, RebuildsNoIndexThatMayLeaveOutRows) {
+  const auto undo_with = [](const std::string& more) {
+    Timeline db(
+        "CREATE TABLE t (a); INSERT INTO t VALUES ('word');"
+        "CREATE VIRTUAL TABLE f USING fts5(a, content = t);"
+        "INSERT INTO f (f) VALUES ('rebuild');" +
+            more,
+        {"DELETE FROM t"});
+    return db.undo_and_list_conflicts();
+  };
+  const std::string body = " BEGIN INSERT INTO f (rowid, a) SELECT new.rowid, new.a";
+  for (const std::string& more :
+       Script{"INSERT INTO t VALUES ('draft')",
+              "CREATE TRIGGER x AFTER INSERT ON t WHEN new.a" + body + "; END",
+              "CREATE TRIGGER x AFTER INSERT ON t" + body + " WHERE new.a; END"}) {
+    EXPECT_THAT(undo_with(more), HasSubstr("cannot rebuild the full-text index f")) << more;
+  }
+  EXPECT_EQ(undo_with("CREATE TRIGGER x AFTER UPDATE ON t WHEN new.a <> old.a" + body + "; END"),
+            "");
+}
+
 TEST(UndoTest, ChildOfParentInConflictIsConflict) {
   const std::string conflicts =
       "customers id=1: a later row has this key\n"
