@@ -2124,7 +2124,7 @@ components:
         text/plain:
           schema: {type: string}
     LevelTooLow:
-      description: Scripts, dry runs and history need cluster level 4.
+      description: The feature needs a higher cluster level. Finish the upgrade.
       content:
         text/plain:
           schema: {type: string}
