@@ -8,6 +8,7 @@
 #include "common/base/text.h"
 #include "common/sql/shape.h"
 #include "services/history/scan.h"
+#include "services/history/undo_claims.h"
 #include "storage/command/request.h"
 
 namespace rqlite::history {
@@ -149,6 +150,7 @@ bool add_writes(const Entry& entry, const Filter& filter, Page& page) {
     if ((is_void && !filter.shows_all) || rows < filter.min_rows) continue;
     command::RequestReader request(entry.requests[number - 1]);
     if (!request.ok() || request.statements().empty()) continue;
+    if (!filter.shows_all && UndoClaims::claimed_by(entry.requests[number - 1])) continue;
     if (filter.user && *filter.user != request.user().name) continue;
     Write write{.id = id,
                 .unix_milliseconds = time,

@@ -107,6 +107,7 @@ void Recorder::on_applied(std::span<const execution::GroupApply::Work> entries, 
     MutexLock lock(folder_mutex_);
     return follow(state);
   }
+  for (const execution::GroupApply::Work& each : entries) note_undo_claim(each);
   if (checks_tail_) {
     MutexLock lock(folder_mutex_);
     attempt([&]() REQUIRES(folder_mutex_) { return check_tail(entries, index); });
@@ -309,15 +310,21 @@ void Recorder::set_idle_copies_deleter(std::function<void()> deleter) {
 }
 
 Status Recorder::allow_undo(std::uint64_t bytes) {
-  MutexLock lock(folder_mutex_);
   const std::uint64_t needed = bytes + owed_bytes() + Space::kReserveBytes;
   // Some file systems do not report their free space.
   if (const auto free = files_.free_bytes(paths_.directory); free.ok() && *free < needed) {
     return {Code::kDiskFull, fmt::format("the undo needs {} of free disk space, and there are {}",
                                          format_bytes(needed), format_bytes(*free))};
   }
-  undos_.push_back({bytes, clock_.now() + kUndoSpaceLasts});
   return {};
+}
+
+void Recorder::note_undo_claim(const execution::GroupApply::Work& entry) {
+  if (entry.effects.size() != 1 || !entry.effects.front().tables.empty()) return;
+  if (const auto bytes = UndoClaims::claimed_by(entry.command.requests.front())) {
+    MutexLock lock(folder_mutex_);
+    undos_.add(entry.command.header.index, *bytes, clock_.wall_now());
+  }
 }
 
 std::uint64_t Recorder::owed_bytes() {
@@ -614,8 +621,7 @@ void Recorder::update_budget(std::uint64_t more_bytes) {
     space.largest_bytes =
         std::max(space.largest_bytes, each.bytes + (each.end ? each.old_main_bytes : more_bytes));
   }
-  while (!undos_.empty() && undos_.front().until <= clock_.now()) undos_.pop_front();
-  for (const UndoSpace& each : undos_) space.undo_bytes += each.bytes;
+  space.undo_bytes = undos_.bytes(clock_.wall_now());
   space_ = space;
 }
 

@@ -20,6 +20,7 @@
 #include "services/history/catalog.h"
 #include "services/history/entry.h"
 #include "services/history/main_checksum.h"
+#include "services/history/undo_claims.h"
 #include "storage/snapshot/database_files.h"
 #include "storage/snapshot/observer.h"
 
@@ -36,7 +37,6 @@ struct StoredIntervals;
 class Recorder final : public snapshot::Observer, public Source, public SpareSpace {
  public:
   static constexpr Nanos kDefaultRetention = std::chrono::hours(7 * 24);
-  static constexpr Nanos kUndoSpaceLasts = std::chrono::hours(24);
 
   struct Options {
     std::string directory;  // the data directory
@@ -85,9 +85,8 @@ class Recorder final : public snapshot::Observer, public Source, public SpareSpa
   [[nodiscard]] Report report() EXCLUDES(mutex_);
   [[nodiscard]] const Engine& engine() const { return options_.engine; }
 
-  // Call this before an undo writes up to `bytes` to the disk. The budget grows by as much, for
-  // kUndoSpaceLasts. kDiskFull: they only fit in the place of history.
-  Status allow_undo(std::uint64_t bytes) EXCLUDES(folder_mutex_, mutex_);
+  // Whether an undo may write `bytes`. kDiskFull: they only fit in the place of history.
+  Status allow_undo(std::uint64_t bytes) EXCLUDES(mutex_);
 
   // Source
   [[nodiscard]] std::uint64_t owed_bytes() override EXCLUDES(mutex_);
@@ -119,11 +118,7 @@ class Recorder final : public snapshot::Observer, public Source, public SpareSpa
   void on_diverged() override;
 
  private:
-  struct UndoSpace {
-    std::uint64_t bytes = 0;
-    TimePoint until;
-  };
-
+  void note_undo_claim(const execution::GroupApply::Work& entry) EXCLUDES(folder_mutex_);
   // Returns the size of all writes that wait.
   Result<std::size_t> enqueue(std::span<const execution::GroupApply::Work> entries,
                               raft::Index index, Nanos took) EXCLUDES(mutex_);
@@ -201,7 +196,7 @@ class Recorder final : public snapshot::Observer, public Source, public SpareSpa
   Nanos retention_ GUARDED_BY(folder_mutex_){0};
   std::uint32_t level_ GUARDED_BY(folder_mutex_) = 0;
   Space space_ GUARDED_BY(folder_mutex_);
-  std::deque<UndoSpace> undos_ GUARDED_BY(folder_mutex_);
+  UndoClaims undos_ GUARDED_BY(folder_mutex_){files_, paths_.directory + "/undo-claims"};
   Nanos apply_time_before_ GUARDED_BY(folder_mutex_){0};  // the open interval
   TimePoint next_request_ GUARDED_BY(folder_mutex_);      // for a snapshot
 

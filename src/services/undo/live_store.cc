@@ -113,6 +113,14 @@ Result<Live::Written> LiveStore::write(const std::vector<Statement>& statements)
   return written;
 }
 
+Status LiveStore::claim_space(std::uint64_t bytes) {
+  constexpr std::uint64_t kOrdinaryWriteBytes = 1 << 20;
+  RETURN_IF_ERROR(recorder_.allow_undo(bytes));
+  if (bytes <= kOrdinaryWriteBytes) return {};
+  const Status sent = write({{history::UndoClaims::statement_for(bytes)}}).status();
+  return sent.code() == Code::kUnknown ? Status(Code::kUnavailable, sent.text()) : sent;
+}
+
 void LiveStore::clean_up(const std::vector<Statement>& statements) {
   // If this fails, the Sweeper does it.
   store_.write_request(encode(statements), {}, replica::on_done([](const Status&) {}));

@@ -36,7 +36,7 @@ class LiveStore final : public Live {
   Status open_reader();
 
   sqlite::Connection& reader() override { return reader_->connection(); }
-  Status claim_space(std::uint64_t bytes) override { return recorder_.allow_undo(bytes); }
+  Status claim_space(std::uint64_t bytes) override;
   Status hold_writes() override;
   void release_writes() override { hold_.reset(); }
   Result<Written> write(const std::vector<Statement>& statements) override;

@@ -130,7 +130,9 @@ TEST_F(RecorderTest, LargeWriteKeepsItsPastWhileTheDiskHasSpace) {
 TEST_F(RecorderTest, WritesOfAnUndoPushNothingOutForADay) {
   options.bytes_max = 200'000;
   restart();
-  ASSERT_TRUE(recorder->allow_undo(400'000).ok());
+  write(UndoClaims::statement_for(400'000));
+  snapshot();
+  restart();
   for (int i = 0; i < 3; i++) {
     write(kRewrite);
     next_interval();
