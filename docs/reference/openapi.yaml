@@ -1033,6 +1033,7 @@ paths:
         - $ref: "#/components/parameters/undo_user"
         - $ref: "#/components/parameters/copy"
         - $ref: "#/components/parameters/skip"
+        - $ref: "#/components/parameters/whole_rows"
         - $ref: "#/components/parameters/inexact"
         - $ref: "#/components/parameters/timeout"
         - $ref: "#/components/parameters/redirect"
@@ -1070,6 +1071,7 @@ paths:
         - $ref: "#/components/parameters/undo_user"
         - $ref: "#/components/parameters/copy"
         - $ref: "#/components/parameters/skip"
+        - $ref: "#/components/parameters/whole_rows"
         - $ref: "#/components/parameters/inexact"
         - $ref: "#/components/parameters/timeout"
         - $ref: "#/components/parameters/redirect"
@@ -1703,8 +1705,13 @@ components:
     skip:
       name: skip
       in: query
-      description: How many conflicts the undo may leave as they are.
+      description: How many conflicts the undo accepts. A value that has changed again stays, and the rest of its row is reverted.
       schema: {type: integer, minimum: 0, default: 0}
+    whole_rows:
+      name: whole_rows
+      in: query
+      description: With `skip`, leave each conflicting row as it is.
+      schema: {$ref: "#/components/schemas/Switch"}
     inexact:
       name: inexact
       in: query

@@ -91,6 +91,15 @@ def test_undo_with_conflicts_fails_and_names_the_command_that_skips_them(node):
     assert (commands(node, suggested)[0], names(node)) == (0, ["fiona", "later"])
 
 
+def test_undo_can_leave_conflicting_rows_whole(node):
+    write(node, "ALTER TABLE foo ADD stamp")
+    mistake = write(node, "UPDATE foo SET name = 'x', stamp = 1")
+    write(node, "UPDATE foo SET name = 'x', stamp = 2 WHERE id = 2")
+    assert "--whole-rows" in commands(node, f".undo {mistake}")[1]
+    commands(node, f".undo {mistake} --confirm --skip 1 --whole-rows")
+    assert names(node) == ["fiona", "x"]
+
+
 def test_undo_last_and_a_second_undo(node):
     mistake = write(node, "DELETE FROM foo")
     output = commands(node, "SELECT nme FROM foo", ".undo last")[1]

@@ -55,8 +55,9 @@ Status add_undo_names(std::string_view list, undo::Names& names) {
 // Other routes ignore unknown and repeated parameters. Here, `tables=a` would undo all tables.
 Status read_undo_selection(std::string_view query, UndoRequest& asked) {
   undo::Selection& selection = asked.options.selection;
-  static const undo::Names kOthers{"skip",    "fmt",      "inexact", "pretty", "noleader",
-                                   "timeout", "redirect", "retries", "errors", ""};
+  static const undo::Names kOthers{"skip",     "fmt",        "inexact",  "pretty",
+                                   "noleader", "timeout",    "redirect", "retries",
+                                   "errors",   "whole_rows", ""};
   while (!query.empty()) {
     const std::string_view pair = query.substr(0, query.find('&'));
     query.remove_prefix(std::min(pair.size() + 1, query.size()));
@@ -101,6 +102,7 @@ Result<UndoRequest> parse_undo(LocalNode& node, const net::Request& request) {
     return invalid(
         "only the leader can undo: make this node the leader, or get its script with fmt=sql");
   }
+  asked.options.selection.whole_rows = parameters.has("whole_rows");
   RETURN_IF_ERROR(read_undo_selection(request.raw_query, asked));
   return asked;
 }

@@ -4,6 +4,8 @@
 
 #include <algorithm>
 
+#include "common/sql/scanner.h"
+
 namespace rqlite::undo {
 namespace {
 
@@ -25,6 +27,20 @@ bool keeps_keys(const States& states, const Change& drop, const Change& fill) {
          std::ranges::all_of(was.foreign_keys, keeps_parent) &&
          std::ranges::all_of(states.before.children_of(was.name), keeps_child) &&
          std::ranges::all_of(states.now.children_of(was.name), keeps_child);
+}
+
+// Whether a later row, under a new key or a reused id, would get NULL in a NOT NULL column.
+bool lacks_default(const Plan& plan, const Change& drop, const Change& fill) {
+  Cursor each =
+      plan.states.before.query("PRAGMA main.table_info(" + sql::quoted_name(fill.source) + ")");
+  while (each.next()) {
+    if (each.integer(3) == 0 || !each.is_null(4) || drop.table.find(each.text(1))) continue;
+    return plan.states.now.number(fmt::format(
+               "SELECT (SELECT count(*) FROM {0}) > count(*) FROM {1} n CROSS JOIN {0} t ON {2} "
+               "WHERE n.id NOT IN (SELECT id FROM {3} WHERE rule = 0)",
+               in_main(drop.source), drop.new_rows, drop.finds_row(), plan.notes().name)) != 0;
+  }
+  return false;
 }
 
 bool merge_changes(Plan& plan, const Change& drop, Change& fill) {
@@ -67,7 +83,7 @@ bool keep_later_rows(Plan& plan, const Rules& rules) {
         fill.table.is_wider_than(drop->table) && keeps_keys(plan.states, *drop, fill) &&
         plan.states.now.number(fmt::format("SELECT {} AND {}", rules.allow_all_of(*drop),
                                            rules.allow_all_of(fill))) == 0 &&
-        merge_changes(plan, *drop, fill)) {
+        !lacks_default(plan, *drop, fill) && merge_changes(plan, *drop, fill)) {
       plan.changes.erase(drop);
       return true;
     }

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "common/base/text.h"
+#include "common/sql/scanner.h"
 #include "services/undo/schema_steps.h"
 
 namespace rqlite::undo {
@@ -45,6 +46,30 @@ bool has_columns_of(const States& states, const Object& table) {
   };
   return now.extends(past, states.now.find(table)->rowid > states.after.find(table)->rowid) &&
          std::equal(past.columns.begin(), past.columns.end(), now.columns.begin(), is_not_renamed);
+}
+
+// Whether a partial revert may violate a constraint that no rule checks.
+bool has_tied_columns(const State& now, const Change& change) {
+  const auto ties = [&change](std::string_view text, std::size_t at_least) {
+    Columns used = change.table.visible();
+    std::erase_if(used, [&](auto i) { return !mentions(text, change.table.columns[i].name); });
+    return change.table.is_any_generated(used) ||
+           (used.size() >= at_least && change.reverts_any(used));
+  };
+  sql::Scanner scanner(now.owner(change.source)->sql);
+  for (auto token = scanner.next(); !token.empty(); token = scanner.next()) {
+    if (!equal_ignoring_case(token, "check")) continue;
+    const std::string_view open = scanner.next();
+    for (int depth = 1; depth > 0 && !token.empty();) {
+      token = scanner.next();
+      depth += token == "(" ? 1 : token == ")" ? -1 : 0;
+    }
+    if (token.empty() || ties({open.begin(), token.end()}, 2)) return true;
+  }
+  return std::ranges::any_of(change.table.indexes, [&](const Index& each) {
+    const Object* index = now.find("index", each.name);
+    return each.is_unique && !each.is_plain && (index == nullptr || ties(index->sql, 1));
+  });
 }
 
 }  // namespace
@@ -115,6 +140,7 @@ void Plan::compare_rows(const Object& object) {
   const bool fits = now != nullptr && has_columns_of(states, object) && !lacks_parents(*now, past);
   Change change = stage(Change::Kind::kRows, fits ? *now : past, past);
   if (change.rows() == 0) return;
+  if (!fits || selection.whole_rows || has_tied_columns(states.now, change)) change.separable = {};
   if (fits) return changes.push_back(std::move(change));
   skip({&object, &object, now == nullptr ? "the table is gone" : "its columns have changed"},
        change.rows());

@@ -14,8 +14,9 @@ namespace rqlite::undo {
 
 // The part of a write that the user wants back. Without any names: all of it.
 struct Selection {
-  Names tables = {};  // or views; with their indexes and triggers
-  Names copies = {};  // tables that are restored under another name
+  Names tables = {};        // or views; with their indexes and triggers
+  Names copies = {};        // tables that are restored under another name
+  bool whole_rows = false;  // no row is reverted in part
 
   [[nodiscard]] bool has(const std::string& owner) const {
     return (tables.empty() && copies.empty()) || tables.contains(owner);

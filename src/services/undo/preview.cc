@@ -6,6 +6,8 @@
 #include <cmath>
 
 #include "common/base/base64.h"
+#include "common/base/text.h"
+#include "common/sql/scanner.h"
 #include "services/undo/transaction.h"
 
 namespace rqlite::undo {
@@ -102,10 +104,14 @@ bool may_hide_rows(const Plan& plan, const std::string& index) {
   const States& states = plan.states;
   const bool is_complete = states.now.compiles(query) && !lacks_rows(states.now);
   const auto selects_rows = [&](const Object& each) {
-    const auto has = [&each](std::string_view word) { return mentions(each.sql, word); };
-    // The condition of an UPDATE trigger often only saves work.
-    return each.is_trigger() && has(index) && !(is_complete && has("update")) &&
-           (has("when") || has("iif") || has("if") || (has("select") && has("where")));
+    if (!each.is_trigger() || !mentions(each.sql, index)) return false;
+    // A trigger's own WHEN precedes any CASE. That of an UPDATE trigger often only saves work.
+    sql::Scanner scanner(each.sql);
+    while (true) {
+      const std::string word = to_lower(scanner.next());
+      if (word == "when") return true;
+      if (word.empty() || word == "case" || (is_complete && word == "update")) return false;
+    }
   };
   return lacks_rows(states.before) || (lacks_rows(states.now) && !lacks_rows(states.after)) ||
          std::ranges::any_of(states.before.objects(), selects_rows) ||
@@ -120,8 +126,13 @@ void add_warnings(const Plan& plan, Report& report) {
     if (change.kind == Change::Kind::kRows) warn_of_table(change, warnings);
     if (!change.keeps_rows) continue;
     warnings.push_back("Later rows of " + change.source +
-                       " get the defaults of the restored columns. "
-                       "If NOT NULL forbids that, the undo fails; use copy=.");
+                       ", and rows whose key has changed, get the defaults of the restored "
+                       "columns. copy= has all old values.");
+  }
+  if (report.partial_count > 0) {
+    warnings.emplace_back(
+        "skip reverts some rows in part, also values that a later write has stored again on "
+        "purpose. whole_rows (--whole-rows) leaves these rows as they are.");
   }
   if (rows >= kManyRows) {
     warnings.push_back(

@@ -129,17 +129,9 @@ class RowStatements {
                                         final_value(each), change_.old_rows));
     }
     if (assignments.empty()) return;
-    const auto update = [&](const char* on_violation, const std::string& condition) {
-      add("UPDATE OR {} {} AS t SET {} FROM {} n WHERE {} AND {} AND NOT {} AND {}", on_violation,
-          name_, listed(assignments), change_.new_rows, change_.finds_row(),
-          change_.removes > 0 ? is_in("n", change_.old_rows) : "1", is_moved("n"), condition);
-    };
-    update("ABORT", "NOT " + is_in("n", rules_.conflicts()));
-    if (change_.separable.empty()) return;
-    // Old and later values may violate a CHECK together. Only a row's keys matter to other rows.
-    const auto is_key = [this](std::size_t each) { return change_.is_grouped(each); };
-    update(std::ranges::any_of(change_.reverted, is_key) ? "ABORT" : "IGNORE",
-           fmt::format("n.id IN (SELECT id FROM {} WHERE is_partial)", rules_.conflicts()));
+    add("UPDATE OR ABORT {} AS t SET {} FROM {} n WHERE {} AND {} AND NOT {} AND NOT {}", name_,
+        listed(assignments), change_.new_rows, change_.finds_row(),
+        change_.removes > 0 ? is_in("n", change_.old_rows) : "1", is_moved("n"), is_skipped("n"));
   }
 
   void insert_present_rows() {

@@ -111,7 +111,9 @@ void Rules::require_unchanged(const Change& change) {
   std::string test = change.is_unchanged(change.values());
   if (change.reverts > 0 && !change.compares_whole_rows) {
     Terms tests;
-    for (const Columns& each : change.groups) {
+    auto units = change.groups;
+    for (const std::size_t each : change.values()) units.insert({each});
+    for (const Columns& each : units) {
       if (!change.reverts_any(each) || change.separable.contains(each[0])) continue;
       tests.push_back(fmt::format("({} OR {})", change.is_unchanged(each), change.keeps(each)));
     }

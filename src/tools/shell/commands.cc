@@ -96,10 +96,11 @@ constexpr std::array kCommands{
             show_tables},
     Command{".timer", ".timer [on|off]", "Show or set output of the time that statements take",
             show_or_set_timer},
-    Command{".undo", ".undo WRITE[-WRITE]|last [OPTIONS]",
-            "Preview the undo of a write, or run it with --confirm. Other options: --skip N, "
-            "--user NAME, --table A,B, --copy A,B, --full, --sql, --inexact, --noleader",
-            undo_write, /*is_relied_on=*/true, /*stops_script=*/true},
+    Command{
+        ".undo", ".undo WRITE[-WRITE]|last [OPTIONS]",
+        "Preview the undo of a write, or run it with --confirm. Other options: --skip N, "
+        "--whole-rows, --user NAME, --table A,B, --copy A,B, --full, --sql, --inexact, --noleader",
+        undo_write, /*is_relied_on=*/true, /*stops_script=*/true},
     // Habits from other shells.
     Command{".header", "", "", show_or_set_headers},
     Command{".index", "", "", show_indexes},

@@ -55,6 +55,7 @@ constexpr auto kUndoOptions = std::to_array<HistoryOption>({
     {"--sql"},
     {"--confirm"},
     {"--skip", "N", "skip"},
+    {"--whole-rows", "", "whole_rows"},
 });
 
 // The argument of a command. The node checks the values of options.

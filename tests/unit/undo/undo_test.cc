@@ -151,14 +151,37 @@ TEST(UndoTest, SkipLeavesOnlyTheValuesThatHaveChangedAgain) {
   EXPECT_EQ(db.rows("SELECT * FROM customers"), "1,anna,rome 2,bob,bern");
 }
 
-TEST(UndoTest, RowStaysIfOldAndLaterValuesViolateACheck) {
-  Timeline db(
-      "CREATE TABLE t (id INTEGER PRIMARY KEY, a, b CHECK (a < b));"
-      "INSERT INTO t VALUES (1, 5, 6), (2, 5, 6)",
-      {"UPDATE t SET a = 0, b = 1"});
-  db.later("UPDATE t SET b = 4 * id");
-  EXPECT_EQ(db.undo({.skip = 2}).status().text(), "");
-  EXPECT_EQ(db.rows("SELECT * FROM t"), "1,0,4 2,5,8");
+TEST(UndoTest, RowStaysWholeIfAPartMayViolateAConstraint) {
+  for (const std::string rest :
+       {"CHECK ((a) < b))", "CHECK (a < b) UNIQUE)", ", g AS (b - a) CHECK (g > 0))",
+        "); CREATE UNIQUE INDEX i ON t (b) WHERE a"}) {
+    Timeline db("CREATE TABLE t (id INTEGER PRIMARY KEY, a, b " + rest +
+                    "; INSERT INTO t VALUES (1, 5, 6), (2, 3, 4)",
+                {"UPDATE t SET a = 0, b = id"});
+    db.later("UPDATE t SET b = 5 WHERE id = 1");
+    EXPECT_EQ(db.undo_and_list_conflicts(), "t id=1: a later write has changed the row") << rest;
+    EXPECT_EQ(db.rows("SELECT a, b FROM t"), "0,5 3,4") << rest;
+  }
+}
+
+TEST(UndoTest, WarnsOfPartialRevertsOrLeavesRowsWhole) {
+  for (const bool whole : {false, true}) {
+    Timeline db(
+        "CREATE TABLE t (id INTEGER PRIMARY KEY, a CHECK (a >= 0), b); INSERT INTO t VALUES (1, 0, "
+        "0)",
+        {"UPDATE t SET a = 1, b = 1"});
+    db.later("UPDATE t SET a = 1, b = 2");
+    EXPECT_THAT(db.undo_and_list_conflicts({.whole_rows = whole}), HasSubstr("t id=1"));
+    EXPECT_EQ(db.rows("SELECT a, b FROM t"), whole ? "1,2" : "0,2");
+    EXPECT_EQ(db.report.warnings.empty(), whole);
+  }
+}
+
+TEST(UndoTest, WarnsThatAChangedKeyLosesItsDroppedValue) {
+  Timeline db(kShop, {"ALTER TABLE orders DROP customer"});
+  db.later("UPDATE orders SET id = 9 WHERE id = 10");
+  EXPECT_EQ(db.undo_and_list_conflicts(), "");
+  EXPECT_THAT(db.report.warnings.at(0), HasSubstr("whose key has changed"));
 }
 
 TEST(UndoTest, ReferenceThatHasChangedAgainKeepsItsParent) {
@@ -226,7 +249,8 @@ TEST(UndoTest, DroppedColumnStaysIfTheWriteHasChangedRowsOrALaterRowHasNoValue) 
         {"ALTER TABLE t DROP a;" + more});
     db.later("INSERT INTO t VALUES (2, 5)");
     const std::string content = content_of(db.now());
-    EXPECT_THAT(db.undo_and_list_conflicts(), HasSubstr(more.empty() ? "NOT NULL" : "added rows"));
+    EXPECT_THAT(db.undo_and_list_conflicts(), HasSubstr("added rows"));
+    EXPECT_THAT(db.report.warnings.at(0), HasSubstr("copy="));
     EXPECT_EQ(content_of(db.now()), content);
   }
 }
@@ -244,10 +268,12 @@ TEST(UndoTest, RebuildsNoIndexThatMayLeaveOutRows) {
   const std::string body = " BEGIN INSERT INTO f (rowid, a) SELECT new.rowid, new.a";
   for (const std::string& more :
        Script{"INSERT INTO t VALUES ('draft')",
-              "CREATE TRIGGER x AFTER INSERT ON t WHEN new.a" + body + "; END",
-              "CREATE TRIGGER x AFTER INSERT ON t" + body + " WHERE new.a; END"}) {
+              "CREATE TRIGGER x AFTER INSERT ON t WHEN new.a" + body + "; END"}) {
     EXPECT_THAT(undo_with(more), HasSubstr("cannot rebuild the full-text index f")) << more;
   }
+  EXPECT_EQ(
+      undo_with("CREATE TRIGGER x AFTER INSERT ON t" + body + " WHERE CASE WHEN 1 THEN 1 END; END"),
+      "");
   EXPECT_EQ(undo_with("CREATE TRIGGER x AFTER UPDATE ON t WHEN new.a <> old.a" + body + "; END"),
             "");
 }
