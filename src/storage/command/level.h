@@ -56,6 +56,7 @@ inline constexpr std::uint32_t kFourthLevel = 4;
 //   - An entry may be tentative (Header::is_tentative). So a queue's batch may be applied in part,
 //     and a repetition of it applies the rest.
 //   - The rows of a replayed request count as growth of the database (Header::growth).
+//   - History records the error text of a request, its dropped rows, and whether it had no effect.
 inline constexpr std::uint32_t kFifthLevel = 5;
 
 // The highest level that this release supports. Defined in a file of its own, so that tests can
