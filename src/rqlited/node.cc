@@ -8,7 +8,7 @@
 #include <thread>
 #include <utility>
 
-#include "api/http/status.h"
+#include "api/http/admin/status.h"
 #include "api/monitoring/subsystems.h"
 #include "cluster/membership/leaver.h"
 #include "cluster/peer/peer_protocol.h"

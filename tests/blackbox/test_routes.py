@@ -164,7 +164,7 @@ def test_documentation_has_all_routes_and_permissions():
 def test_documentation_has_all_parameters():
     described = {name for row in table_of_the_manual("Parameters") for name in re.findall(r"`(\w+)`", row[0])}
     sources = "".join(path.read_text() for folder in ("api/http", "common/net", "cluster/forwarding")
-                      for path in (ROOT / "src" / folder).glob("*.cc"))
+                      for path in (ROOT / "src" / folder).rglob("*.cc"))
     in_code = set(re.findall(r'parameter(?:s\.(?:has|text|duration|number))?\("(\w+)"', sources))
-    in_code |= set(re.findall(r'name != "(\w+)"', (ROOT / "src/api/http/undo.cc").read_text()))
+    in_code |= set(re.findall(r'name != "(\w+)"', (ROOT / "src/api/http/history/undo.cc").read_text()))
     assert described == in_code

@@ -2,7 +2,7 @@
 #include <cstddef>
 #include <cstdint>
 
-#include "api/http/membership.h"
+#include "api/http/admin/membership.h"
 #include "common/base/bytes.h"
 #include "common/base/check.h"
 

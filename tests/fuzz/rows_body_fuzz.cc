@@ -3,7 +3,7 @@
 #include <cstddef>
 #include <cstdint>
 
-#include "api/http/rows_body.h"
+#include "api/http/queue/rows_body.h"
 #include "common/base/check.h"
 #include "common/json/json.h"
 

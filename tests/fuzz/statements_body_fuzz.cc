@@ -2,7 +2,7 @@
 #include <cstddef>
 #include <cstdint>
 
-#include "api/http/statements_body.h"
+#include "api/http/sql/statements_body.h"
 #include "common/base/check.h"
 #include "storage/command/command.h"
 

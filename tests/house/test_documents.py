@@ -60,8 +60,8 @@ def test_unit_test_is_named_after_header_of_its_module():
             continue
         folder, noun = MODULES[match[1]], match[2]
         words = noun.split("_")
-        headers = [f"{folder}/{'_'.join(words[:count])}.h" for count in range(1, len(words) + 1)]
-        if not any(header in FILES for header in headers):
+        headers = [f"/{'_'.join(words[:count])}.h" for count in range(1, len(words) + 1)]
+        if not any(file.startswith(f"{folder}/") and file.endswith(tuple(headers)) for file in FILES):
             assert f"{noun}_test.cc" in text(f"{folder}/README.md"), (
                 f"{name} names no header of its module: rename or move it, or say in {folder}/README.md "
                 "what it shows")

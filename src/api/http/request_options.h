@@ -7,7 +7,7 @@
 #include <string>
 
 #include "api/http/counters.h"
-#include "api/http/statements_body.h"
+#include "api/http/sql/statements_body.h"
 #include "api/results/results_json.h"
 #include "common/base/bytes.h"
 #include "common/base/clock.h"

@@ -4,7 +4,7 @@
 #include <functional>
 #include <utility>
 
-#include "api/http/load.h"
+#include "api/http/admin/load.h"
 #include "fakes/sim_file_system.h"
 
 namespace rqlite::http {

@@ -1,6 +1,6 @@
 #include <gtest/gtest.h>
 
-#include "api/http/membership.h"
+#include "api/http/admin/membership.h"
 
 namespace rqlite::http {
 namespace {

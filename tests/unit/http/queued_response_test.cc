@@ -1,4 +1,4 @@
-#include "api/http/queued_response.h"
+#include "api/http/queue/queued_response.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

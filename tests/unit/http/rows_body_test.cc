@@ -1,4 +1,4 @@
-#include "api/http/rows_body.h"
+#include "api/http/queue/rows_body.h"
 
 #include <fmt/format.h>
 #include <gmock/gmock.h>

@@ -1,4 +1,4 @@
-#include "api/http/statements_body.h"
+#include "api/http/sql/statements_body.h"
 
 #include <gtest/gtest.h>
 

@@ -1,0 +1,302 @@
+#include "api/http/admin/load.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "api/http/request_options.h"
+#include "api/http/routing/proxy_to_leader.h"
+#include "api/http/sql/execute.h"
+#include "api/http/upload.h"
+#include "common/age/signature.h"
+#include "common/base/log.h"
+#include "common/base/text_encoding.h"
+#include "common/sql/statements.h"
+#include "storage/replica/cluster_member.h"
+#include "storage/replica/data_directory.h"
+#include "storage/replica/database.h"
+#include "storage/sqlite/script.h"
+#include "storage/sqlite/shell_dump.h"
+#include "storage/sqlite/sql_text.h"
+
+namespace rqlite::http {
+namespace {
+
+// SQL text becomes one log entry, held in memory.
+constexpr std::size_t kTextBytesMax = 256 << 20;
+
+// Converts a text to SQL that SQLite reads to the end.
+Status make_readable(Bytes& sql, bool any_bytes) {
+  constexpr BytesView kGzip = "\x1f\x8b";
+  if (sql.starts_with(kGzip)) return invalid("the body is compressed: unpack it first");
+  RETURN_IF_ERROR(decode_text(sql));
+  if (!any_bytes) {
+    if (const Status status = check_utf8(sql); !status.ok()) {
+      return invalid(status.text() +
+                     ". Save the text as UTF-8, or add the parameter not_utf8 to store its bytes "
+                     "as they are");
+    }
+  }
+  // SQLite would silently stop at a NUL byte.
+  if (const std::size_t nul = sql.find('\0'); nul != Bytes::npos) {
+    if (sql.find_first_not_of(BytesView(" \t\r\n\0", 5), nul) != Bytes::npos) {
+      return invalid(place_in(sql, nul) + ": a NUL byte, which no SQL text can hold");
+    }
+    sql.resize(nul);
+  }
+  sqlite::end_comments_at_returns(sql);
+  return {};
+}
+
+using PooledReader = Result<execution::ReaderPool::Reader>;
+
+// Runs on the thread of `reader`, and ends early if the node stops.
+Result<Bytes> rewrite_dump(const Bytes& sql, LocalNode& node, const PooledReader& reader) {
+  if (!reader.ok()) return reader.error();
+  const sqlite::DumpLimits limits{.budget = node.database().resources().budget_for(sql.size()),
+                                  .is_ended = [&] { return reader->is_pool_closed(); }};
+  replica::DataDirectory& directory = node.directory();
+  const std::string path = directory.scratch_path();
+  // SQLite would let other users read a file that it creates.
+  RETURN_IF_ERROR(directory.files().open(path, FileSystem::Open::kCreateOrTruncate).status());
+  Result<Bytes> rewritten = sqlite::rewrite_shell_dump(
+      sql, path, node.database().connection_settings().extensions, limits);
+  if (const Status removed = directory.files().remove(path); !removed.ok()) {
+    log("http", "cannot remove a temporary database: {}", removed.text());
+  }
+  return rewritten;
+}
+
+// The response as if the text had run and failed with `error`.
+net::Response failed_text(const RequestOptions& options, const std::string& error,
+                          const std::string& served_by) {
+  results::ResultsJson json(options.format);
+  command::StatementResult result;
+  result.error = error;
+  json.add(result);
+  net::Response response = results_response(std::move(json).finish(options.envelope()), served_by);
+  response.content_type = options.content_type;
+  return response;
+}
+
+// The response to a text that the node refuses to run.
+net::Response forbidden_text(const RequestOptions& options, const std::string& why,
+                             BytesView text) {
+  net::Response response = failed_request(options, why);
+  if (!options.names_error_line) return response;
+  sql::StatementReader reader(text);
+  while (const auto next = reader.next()) {
+    if (sqlite::forbidden(next->text) != why) continue;
+    response.headers.emplace_back(kErrorLineHeader,
+                                  std::to_string(sql::line_of_statement(text, next->begin)));
+    break;
+  }
+  return response;
+}
+
+constexpr std::size_t kSmallestDatabase = 32;
+constexpr const char* kDatabaseUnknown = "it is unknown whether the database was loaded";
+constexpr const char* kTextUnknown = "it is unknown whether the SQL was executed";
+
+// Answers a request to replace the database.
+class ReplacementReply final : public replica::WriteCallback {
+ public:
+  // Make the response to success, and to a failure that the client did not cause.
+  struct Answers {
+    std::function<net::Response()> done;
+    std::function<net::Response(const Status&)> failed;
+  };
+  ReplacementReply(std::shared_ptr<net::Reply> reply, Answers answers)
+      : reply_(std::move(reply)), answers_(std::move(answers)) {}
+
+  void applied(raft::Index, std::vector<command::RequestResult>) override {
+    reply_->send(answers_.done());
+  }
+  void failed(const Status& why) override {
+    reply_->send(why.code() == Code::kInvalid ? net::Response::text(400, why.text())
+                                              : answers_.failed(why));
+  }
+
+ private:
+  const std::shared_ptr<net::Reply> reply_;
+  const Answers answers_;
+};
+
+void load_database(const RequestOptions& options, const std::shared_ptr<net::Reply>& reply,
+                   LocalNode& node, Upload& body, const std::string& served_by) {
+  ReplacementReply::Answers answers;
+  answers.done = [options, &served_by, &node] {
+    node.counters().add(StoreCounter::kLoads);
+    net::Response response = results_response(
+        results::ResultsJson(options.format).finish(options.envelope()), served_by);
+    response.content_type = options.content_type;
+    return response;
+  };
+  answers.failed = [options](const Status& why) {
+    if (why.code() == Code::kNoLeader) return refused(options, why);
+    const bool unknown = why.code() == Code::kUnknown;
+    return net::Response::text(500, (unknown ? why.with_context(kDatabaseUnknown) : why).text());
+  };
+  const Result<std::string> path = body.take_file();
+  if (!path.ok()) return reply->send(answers.failed(path.error()));
+  node.directory().replace_database(*path,
+                                    std::make_unique<ReplacementReply>(reply, std::move(answers)));
+}
+
+// Blocks.
+void load_text(RequestOptions options, std::shared_ptr<net::Reply> reply, LocalNode& node,
+               Upload& body, const std::string& served_by, bool any_bytes,
+               const command::User& sender, std::optional<ForwardedWrite> kept,
+               const PooledReader& reader) {
+  // In two steps: the text must fit before it is read from its file. content() refuses a longer
+  // one.
+  const RequestCost cost = node.cost(RequestCost::Form::kSql, /*may_write=*/true);
+  const std::uint64_t least = body.size() > kTextBytesMax ? 0 : cost.of_size(body.size());
+  Status held = node.memory().admit(least, 0, reply);
+  if (!held.ok()) return reply->send(refused(options, held));
+  Result<Bytes> sql = body.content(kTextBytesMax);
+  if (!sql.ok()) return reply->send(refused(options, sql.error()));
+  if (const Status status = make_readable(*sql, any_bytes); !status.ok()) {
+    return reply->send(net::Response::text(400, status.text()));
+  }
+  const std::uint64_t needed = cost.of(*sql);
+  held = node.memory().admit(needed, least / RequestMemory::kCopies, reply);
+  if (!held.ok()) return reply->send(refused(options, held));
+  sqlite::wrap_in_transaction(*sql);
+  options.names_error_line = true;
+  if (sqlite::writes_schema(*sql)) {
+    options.names_error_line = false;  // the new text has other lines
+    sql = rewrite_dump(*sql, node, reader);
+    if (!sql.ok()) return reply->send(failed_text(options, sql.error().text(), served_by));
+    // A short dump can compute many rows.
+    held = node.memory().admit(cost.of(*sql), needed / RequestMemory::kCopies, reply);
+    if (!held.ok()) return reply->send(refused(options, held));
+  }
+  requests::Statements parsed =
+      StatementsParser::of_text(*sql, options.flags, {}, requests::Texts::kToRun, sender.view());
+  if (const std::string why = node.refusal(parsed); !why.empty()) {
+    return reply->send(forbidden_text(options, why, *sql));
+  }
+  Bytes().swap(*sql);  // the encoded request has a copy
+  node.database().write(std::move(parsed.encoded),
+                        make_write_reply(options, reply, served_by, std::move(kept)));
+}
+
+void load_until(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply,
+                const std::shared_ptr<Upload>& body, TimePoint deadline);
+
+// Answers on this node. SQL that does not reach its log goes to the next leader.
+void load_here(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply,
+               const std::shared_ptr<Upload>& body, TimePoint deadline) {
+  const net::Parameters& parameters = request.parameters;
+  RequestOptions options(parameters, node);
+  options.format = {.pretty = options.format.pretty, .errors = options.format.errors};
+  options.flags = {.timings = parameters.has("timings")};
+  options.raft_index = false;
+  options.content_type = net::kTextType;  // as clients expect
+  const std::string& served_by = node.served_by(request);
+  const bool any_bytes = parameters.has("not_utf8");
+  const command::User sender = node.users().sender_of(request);
+  log("http", "{} asks to load {} of {} bytes", node.users().describe(request),
+      body->is_database() ? "a database" : "SQL", body->size());
+  std::optional<ForwardedWrite> kept;
+  if (!body->is_database() && KeptRequest::is_needed(node, request)) {
+    const auto again = [&node, body](net::Request same, std::shared_ptr<net::Reply> to,
+                                     TimePoint end) {
+      load_until(node, std::move(same), std::move(to), body, end);
+    };
+    kept = std::make_shared<KeptRequest>(node, std::move(request), reply, options, deadline, again)
+               ->as_write();
+  }
+  // The rest blocks on files.
+  node.database().on_reader([=, &node, &served_by](const PooledReader& reader) {
+    if (!body->is_database())
+      return load_text(options, reply, node, *body, served_by, any_bytes, sender, kept, reader);
+    load_database(options, reply, node, *body, served_by);
+  });
+}
+
+// The response if another node should have answered and did not. Says whether `body` may have been
+// loaded.
+net::Response load_unanswered(const RequestOptions& options, const Upload& body,
+                              const Status& why) {
+  const bool unknown = why.code() == Code::kUnknown;
+  if (!body.is_database()) {
+    const char* what = unknown ? kTextUnknown : "the SQL was not executed";
+    return failed_request(options, why.with_context(what).text());
+  }
+  const char* what = unknown ? kDatabaseUnknown : "the database was not loaded";
+  return net::Response::text(500, why.with_context(what).text());
+}
+
+net::Response refusal_of_encrypted() {
+  return net::Response::text(400, std::string(age::kDecryptFirst));
+}
+
+// The body of `request`. Null if the store is not open, or was not when a large body began.
+std::shared_ptr<Upload> upload_of(LocalNode& node, net::Request& request) {
+  if (auto taken = std::dynamic_pointer_cast<Upload>(request.taken)) return taken;
+  // The body came with the head, or before the store was open.
+  std::shared_ptr<Upload> upload = node.new_upload();
+  return upload && upload->keep(request.body) ? upload : nullptr;
+}
+
+void load_until(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply,
+                const std::shared_ptr<Upload>& body, TimePoint deadline) {
+  const RequestOptions options(request.parameters, node.counters());
+  if (is_for_leader(node, request, forwarding::Repeat::kOnce)) {
+    return proxy_to_leader({.node = node,
+                            .request = request,
+                            .reply = reply,
+                            .preset_type = {},
+                            .repeat = forwarding::Repeat::kOnce,
+                            .body = source_of(body),
+                            .on_failure = [options, body](const Status& why) {
+                              return load_unanswered(options, *body, why);
+                            }});
+  }
+  load_here(node, std::move(request), std::move(reply), body, deadline);
+}
+
+}  // namespace
+
+void load(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply) {
+  if (refuses_write(node, *reply)) return;
+  std::shared_ptr<Upload> body = upload_of(node, request);
+  if (!body) return reply->send(not_open_yet());
+  if (age::is_encrypted(body->head())) return reply->send(refusal_of_encrypted());
+  const TimePoint deadline = KeptRequest::deadline_of(node, request);
+  load_until(node, std::move(request), std::move(reply), body, deadline);
+}
+
+void boot(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply) {
+  if (refuses_write(node, *reply)) return;
+  std::shared_ptr<Upload> body = upload_of(node, request);
+  if (!body) return reply->send(not_open_yet());
+  if (age::is_encrypted(body->head())) return reply->send(refusal_of_encrypted());
+  if (body->size() < kSmallestDatabase) return reply->send(net::Response::text(503, "EOF"));
+  if (!body->is_database()) return reply->send(net::Response::text(400, "invalid SQLite data"));
+  if (node.member().membership().entries().size() > 1) {
+    return reply->send(
+        net::Response::text(503, node.member().is_leader() ? "not single-node" : "not leader"));
+  }
+  log("http", "{} asks to boot from a database of {} bytes", node.users().describe(request),
+      body->size());
+  node.database().on_reader([=, &node](const Result<execution::ReaderPool::Reader>&) {
+    ReplacementReply::Answers answers;
+    answers.done = [&node] {
+      node.counters().add(StoreCounter::kBoots);
+      return net::Response::bare(200);
+    };
+    answers.failed = [](const Status& why) {
+      const bool elsewhere = why.code() == Code::kNotLeader || why.code() == Code::kNoLeader;
+      return net::Response::text(503, elsewhere ? "not leader" : why.text());
+    };
+    const Result<std::string> path = body->take_file();
+    if (!path.ok()) return reply->send(answers.failed(path.error()));
+    node.directory().replace_database(
+        *path, std::make_unique<ReplacementReply>(reply, std::move(answers)));
+  });
+}
+
+}  // namespace rqlite::http

@@ -1,0 +1,246 @@
+#include "api/http/admin/status.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <chrono>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "api/monitoring/subsystems.h"
+#include "common/base/duration.h"
+#include "common/base/secrets.h"
+#include "common/json/dates.h"
+#include "services/transactions/transactions.h"
+
+namespace rqlite::http {
+
+using json::JsonTree;
+
+namespace {
+
+net::Response status_response(LocalNode& node, const net::Parameters& parameters) {
+  JsonTree tree;
+  replica::Store* store = node.store();
+  if (store == nullptr) {
+    tree["store"]["open"] = JsonTree::boolean(false);
+  } else {
+    monitoring::add_store_status(tree, *store, node.disk().last());
+    monitoring::add_cluster_status(tree, *node.cluster());
+    tree["store"]["scrub"] = monitoring::scrub_status(store->report().damage, node.scrubber());
+    tree["http"]["queue"]["_default"] = monitoring::queue_status(*node.queue());
+    tree["transactions"] = monitoring::transactions_status(node.transactions().host().report(),
+                                                           node.database().past_bytes());
+  }
+  if (const auto at = node.last_backup())
+    tree["last_backup_time"] = JsonTree::text(json::date_of_time(*at));
+  if (const auto writers = node.activity().writers(); !writers.empty()) {
+    tree["http"]["writers"] = monitoring::counts_of(writers, "client", "requests");
+  }
+  node.options().process_status(tree);
+  const std::string_view key = parameters.text("key", "");
+  if (!key.empty()) {
+    return net::Response::json(without_secrets(tree.at(key).to_json(JsonTree::Records::kSorted)));
+  }
+  Bytes json = without_secrets(tree.to_json());
+  return net::Response::json(parameters.has("pretty") ? indent_json(json) : std::move(json));
+}
+
+Bytes metrics_text(LocalNode& node, const monitoring::Matches& matches) {
+  replica::Store* store = node.store();
+  const Counters& counters = node.counters();
+  monitoring::MetricsText text;
+  node.options().process_metrics(text);
+  if (node.shown_cluster() != nullptr) {
+    monitoring::add_cluster_metrics(text, *node.shown_cluster(), store, matches);
+  }
+  if (store != nullptr) {
+    monitoring::add_store_metrics(text, *store);
+    text.histogram("rqlite_write_seconds",
+                   "Latency of a plain write, from its arrival until this node applied it.",
+                   counters.write_seconds.read());
+    text.histogram("rqlite_read_seconds",
+                   "Latency of a read, from its arrival until this node sent its last row.",
+                   counters.read_seconds.read());
+    monitoring::add_disk_metrics(text, node.disk().last());
+    monitoring::add_queue_metrics(text, *node.queue());
+    monitoring::add_transaction_metrics(text, node.transactions().host().report(),
+                                        node.database().past_bytes());
+  }
+  return std::move(text).take();
+}
+
+net::Response metrics_response(Bytes text) {
+  return {200, "text/plain; version=0.0.4; charset=utf-8", {}, std::move(text)};
+}
+
+using namespace std::chrono_literals;
+
+constexpr const char* kSyncTimedOut = "timeout waiting for commit index";
+
+net::Response lines(int status, std::string text) {
+  return {status, net::kTextType, {}, std::move(text)};
+}
+
+// Answers with the outcome of the node's own `SELECT 1`.
+class ReadinessSink final : public execution::QuerySink {
+ public:
+  ReadinessSink(std::shared_ptr<net::Reply> reply, bool sync)
+      : reply_(std::move(reply)), sync_(sync) {}
+
+  void columns(std::vector<std::string>, std::vector<std::string>) override {}
+  void begin(bool) override { began_ = true; }
+  bool row(std::span<const sqlite::ValueView>) override { return true; }
+  void done(double) override {}
+  void failed(std::string error, sqlite::ErrorCodes /*codes*/) override {
+    error_ = std::move(error);
+  }
+  void finished(const Status& status, raft::Index) override {
+    std::string text = "[+]node ok\n[+]leader ok\n[+]store ok";
+    if (sync_ && !began_ && !status.ok()) {
+      const bool late = status.code() == Code::kDeadline;
+      return reply_->send(
+          lines(503, text + "\n[+]sync " + (late ? std::string(kSyncTimedOut) : status.text())));
+    }
+    if (sync_) text += "\n[+]sync ok";
+    if (!status.ok() || !error_.empty()) {
+      const std::string& why = error_.empty() ? status.text() : error_;
+      return reply_->send(lines(503, text + "\n[+]db not ok: (" + why + ", [])"));
+    }
+    reply_->send(lines(200, text + "\n[+]db ok"));
+  }
+
+ private:
+  const std::shared_ptr<net::Reply> reply_;
+  const bool sync_;
+  bool began_ = false;  // the read has begun: the node has caught up
+  std::string error_;
+};
+
+// Checks the store, once the leader was reached. `behind`: the leader's commit index; nullopt: this
+// node leads.
+void look_at_store(const net::Parameters& parameters, std::shared_ptr<net::Reply> reply,
+                   LocalNode& node, std::optional<raft::Index> behind) {
+  replica::Store& store = *node.store();
+  if (const Status data = store.has_data(); !data.ok()) {
+    return reply->send(lines(503, "[+]node ok\n[+]leader ok\n[+]store not ready: " + data.text()));
+  }
+  const bool sync = parameters.has("sync");
+  // After a crash, a follower lacks rows that it had before, until it has applied its log again.
+  const bool replays = behind && store.applied_index() < std::min(*behind, node.log_end_at_open());
+  if (!store.is_ready() || (replays && !sync)) {
+    return reply->send(lines(503, "[+]node ok\n[+]leader ok\n[+]store not ready"));
+  }
+  execution::Query query;
+  command::RequestBuilder(query.request, {}).begin_statement("SELECT 1");
+  query.level = sync && !behind ? execution::Level::kLinearizable : execution::Level::kNone;
+  query.linearizable_timeout = parameters.duration("timeout", 30s);
+  query.timeout = query.linearizable_timeout;
+  auto sink = std::make_unique<ReadinessSink>(reply, sync);
+  if (!sync || !behind) return store.query(std::move(query), std::move(sink));
+  const Nanos timeout = query.timeout;
+  store.when_applied(
+      *behind, timeout,
+      [&store, reply, query = std::move(query),
+       sink = std::move(sink)](const Status& status) mutable {
+        if (!status.ok()) return sink->finished(status, {});
+        reply->post([&store, query = std::move(query), sink = std::move(sink)]() mutable {
+          store.query(std::move(query), std::move(sink));
+        });
+      });
+}
+
+}  // namespace
+
+void status(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply) {
+  const auto make = [&node, parameters = std::move(request.parameters)] {
+    return status_response(node, parameters);
+  };
+  if (!node.is_open()) return reply->send(make());
+  reply->send_after(monitoring::DiskMeter::kPatience, make);
+  node.disk().refresh(/*with_details=*/true,
+                      [reply, make] { reply->post([reply, make] { reply->send(make()); }); });
+}
+
+Bytes metrics_text(LocalNode& node) { return metrics_text(node, std::nullopt); }
+
+void metrics(LocalNode& node, net::Request, std::shared_ptr<net::Reply> reply) {
+  replica::Store* store = node.store();
+  if (store == nullptr) return reply->send(metrics_response(metrics_text(node)));
+  // Both the disk and the Raft thread, which syncs the log, may hang.
+  reply->send_after(monitoring::DiskMeter::kPatience,
+                    [&node] { return metrics_response(metrics_text(node)); });
+  const auto answer = [&node, reply](const monitoring::Matches& matches) {
+    reply->post(
+        [&node, reply, matches] { reply->send(metrics_response(metrics_text(node, matches))); });
+  };
+  node.disk().refresh(/*with_details=*/false, [store, answer] {
+    if (!store->is_leader()) return answer(std::nullopt);
+    // Only the Raft thread knows how far the other logs match.
+    std::vector<raft::RaftId> members;
+    const replica::Membership membership = store->membership();
+    for (const auto& [id, entry] : membership.entries()) members.push_back(id);
+    store->consensus().matches(std::move(members), answer);
+  });
+}
+
+monitoring::CounterMaps counter_maps(LocalNode& node) {
+  monitoring::CounterMaps maps = monitoring::counters_at_zero();
+  monitoring::put(maps["http"], node.counters().read());
+  monitoring::put(maps["store"], node.counters().read_store());
+  if (node.queue() != nullptr) monitoring::add_queue_counts(maps, node.queue()->report());
+  if (node.store() != nullptr) monitoring::add_store_counts(maps, *node.store());
+  if (node.shown_cluster() != nullptr) monitoring::add_cluster_counts(maps, *node.shown_cluster());
+  node.options().process_counters(maps);
+  return maps;
+}
+
+void debug_vars(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply) {
+  monitoring::DebugVars values;
+  node.options().process_vars(values);
+  const std::string_view key = request.parameters.text("key", "");
+  const Bytes text = monitoring::debug_vars_text(counter_maps(node), std::move(values), key);
+  reply->send(net::Response::json(without_secrets(text)));
+}
+
+void profile(LocalNode&, net::Request, std::shared_ptr<net::Reply> reply) {
+  reply->send(net::Response::text(404, "404 page not found"));
+}
+
+void readiness(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply) {
+  if (request.parameters.has("noleader")) return reply->send(lines(200, "[+]node ok"));
+  replica::Store* store = node.store();
+  if (store == nullptr) return reply->send(lines(503, "[+]node ok\n[+]leader does not exist"));
+  port::Cluster* cluster = node.cluster();
+  const auto leader = store->leader();
+  if (!leader) {
+    const std::string why = cluster->voter_refusal();
+    return reply->send(
+        lines(503, "[+]node ok\n[+]leader does not exist" + (why.empty() ? "" : ": " + why)));
+  }
+  if (const Status takes = cluster->takes_writes(); !takes.ok()) {
+    return reply->send(lines(503, "[+]node ok\n[+]leader ok\n[+]store not ready: " + takes.text()));
+  }
+  if (const replica::Store::Applying stuck = store->stuck_request()) {
+    return reply->send(lines(
+        503, fmt::format("[+]node ok\n[+]leader ok\n[+]store not ready: request {} has run for {}",
+                         stuck->name(),
+                         format_duration(std::chrono::floor<std::chrono::seconds>(stuck->time)))));
+  }
+  if (leader->is_self) {
+    return look_at_store(request.parameters, std::move(reply), node, std::nullopt);
+  }
+  const std::chrono::nanoseconds timeout = request.parameters.duration("timeout", 30s);
+  cluster->ask_meta(leader->member.raft_address, timeout,
+                    [reply = std::move(reply), &node, parameters = std::move(request.parameters)](
+                        const Result<peer::NodeMeta>& meta) {
+                      if (!meta.ok()) {
+                        return reply->send(lines(
+                            503, "[+]node ok\n[+]leader not contactable: " + meta.error().text()));
+                      }
+                      look_at_store(parameters, reply, node, meta->commit);
+                    });
+}
+
+}  // namespace rqlite::http

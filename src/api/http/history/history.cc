@@ -1,0 +1,222 @@
+#include "api/http/history/history.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <chrono>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "api/http/history/history_job.h"
+#include "common/base/log.h"
+#include "common/base/text.h"
+#include "common/json/json_tree.h"
+#include "services/history/listing.h"
+#include "storage/replica/cluster_member.h"
+#include "storage/replica/data_directory.h"
+#include "storage/sqlite/error_name.h"
+
+namespace rqlite::http {
+
+using json::JsonTree;
+
+namespace {
+
+constexpr std::uint64_t kListedWritesMax = 1000;
+// After an erasure, history begins at a snapshot, which long reads can delay.
+constexpr Nanos kRecordingWaitMax = std::chrono::seconds(30);
+constexpr Nanos kRecordingPollInterval = std::chrono::milliseconds(10);
+
+net::Response history_json(const JsonTree& tree, bool pretty) {
+  return net::Response::json(pretty ? indent_json(tree.to_json()) : tree.to_json());
+}
+
+Result<std::uint64_t> parse_history_count(std::string_view text) {
+  if (const std::optional<std::uint64_t> number = to_number(text)) return *number;
+  return invalid("must be a whole number that is not negative");
+}
+
+Result<history::Filter> history_filter_of(const net::Parameters& parameters, WallTime now) {
+  const auto read_parameter = [&parameters](std::string_view name, auto parse, auto& to) -> Status {
+    if (!parameters.has(name)) return {};
+    const auto value = parse(parameters.text(name, ""));
+    if (!value.ok()) return value.error().with_context(name);
+    to = *value;
+    return {};
+  };
+  const auto parse_time = [now](std::string_view text) { return history::parse_time(text, now); };
+  history::Filter filter{.shows_all = parameters.has("all")};
+  if (parameters.has("table")) filter.table = parameters.text("table", "");
+  if (parameters.has("user")) filter.user = parameters.text("user", "");
+  RETURN_IF_ERROR(read_parameter("since", parse_time, filter.since));
+  RETURN_IF_ERROR(read_parameter("until", parse_time, filter.until));
+  RETURN_IF_ERROR(read_parameter("from", history::parse_write, filter.from));
+  RETURN_IF_ERROR(read_parameter("min_rows", parse_history_count, filter.min_rows));
+  RETURN_IF_ERROR(read_parameter("limit", parse_history_count, filter.limit));
+  if (filter.limit == 0) return invalid("limit: must be at least 1");
+  filter.limit = std::min(filter.limit, kListedWritesMax);
+  return filter;
+}
+
+JsonTree history_texts(const std::vector<std::string>& texts) {
+  std::vector<JsonTree> elements;
+  elements.reserve(texts.size());
+  for (const std::string& text : texts) elements.push_back(JsonTree::text(text));
+  return JsonTree::array(std::move(elements));
+}
+
+JsonTree listed_write(const history::Write& write) {
+  JsonTree tree = JsonTree::record();
+  tree["write"] = JsonTree::text(write.id.to_string());
+  tree["time"] = JsonTree::text(history::format_time(write.unix_milliseconds));
+  tree["user"] = JsonTree::text(write.user);
+  tree["rows"] = JsonTree::number(write.rows);
+  tree["tables"] = history_texts(write.tables);
+  std::vector<JsonTree> statements;
+  std::vector<JsonTree> parameters;
+  bool has_parameters = false;
+  for (const history::Write::Statement& statement : write.statements) {
+    statements.push_back(JsonTree::text(statement.sql));
+    parameters.push_back(history_texts(statement.parameters));
+    has_parameters = has_parameters || !statement.parameters.empty();
+  }
+  tree["statements"] = JsonTree::array(std::move(statements));
+  if (has_parameters) tree["parameters"] = JsonTree::array(std::move(parameters));
+  if (write.error != 0) tree["error"] = JsonTree::text(sqlite::error_name(write.error));
+  if (!write.message.empty()) tree["message"] = JsonTree::text(write.message);
+  if (write.is_truncated) tree["truncated"] = JsonTree::boolean(true);
+  if (write.is_load) tree["load"] = JsonTree::boolean(true);
+  return tree;
+}
+
+Result<JsonTree> listed_page(history::Service::Context& context, const history::Filter& filter,
+                             bool has_other_members) {
+  const Result<history::Catalog> catalog = context.catalog();
+  if (!catalog.ok()) return catalog.error();
+  const Result<history::Page> page = history::list_writes(*catalog, filter, context.progress());
+  if (!page.ok()) return page.error();
+  std::vector<JsonTree> writes;
+  writes.reserve(page->writes.size());
+  for (const history::Write& write : page->writes) writes.push_back(listed_write(write));
+  JsonTree tree = JsonTree::record();
+  tree["writes"] = JsonTree::array(std::move(writes));
+  if (const auto& next = page->next) tree["next"] = JsonTree::text(next->to_string());
+  if (has_other_members && page->last_missing > 0) {
+    tree["complete_after"] = JsonTree::text(std::to_string(page->last_missing));
+  }
+  tree["oldest"] =
+      JsonTree::text(history::format_time(catalog->intervals.front().base.unix_milliseconds));
+  return tree;
+}
+
+void list_history_here(LocalNode& node, net::Request& request,
+                       const std::shared_ptr<net::Reply>& reply) {
+  const Result<history::Filter> filter =
+      history_filter_of(request.parameters, node.clock().wall_now());
+  if (!filter.ok()) return reply->send(history_failure(filter.error()));
+  run_history_job(
+      node, request, reply, "list",
+      [reply, filter = *filter, has_others = node.member().membership().entries().size() > 1,
+       pretty = request.parameters.has("pretty")](history::Service::Context& context) {
+        const Result<JsonTree> page = listed_page(context, filter, has_others);
+        if (page.ok()) reply->send(history_json(*page, pretty));
+        return page.status();
+      },
+      history::Jobs::Lane::kLists);
+}
+
+// On the connection's thread.
+void answer_when_recording(LocalNode& node, const std::shared_ptr<net::Reply>& reply,
+                           std::uint64_t index, TimePoint deadline) {
+  const history::Recorder::Report report = node.history().recorder().report();
+  if (!report.deletion.ok()) {
+    return reply->send(
+        net::Response::text(500, "cannot delete history: " + report.deletion.text()));
+  }
+  const bool has_erased = node.history().has_erased(report);
+  const bool is_late = node.clock().now() >= deadline;
+  if (!has_erased && is_late) {
+    return reply->send(net::Response::text(500, "a copy of a past state is not deleted yet"));
+  }
+  if (!has_erased || (!report.is_recording && report.retention > Nanos(0) && !is_late)) {
+    return reply->send_after(kRecordingPollInterval, [&node, reply, index, deadline] {
+      answer_when_recording(node, reply, index, deadline);
+      return std::optional<net::Response>();
+    });
+  }
+  reply->send(net::Response::json(
+      fmt::format(R"({{"raft_index":{},"recording":{}}})", index, report.is_recording)));
+}
+
+void erase_history_here(LocalNode& node, net::Request& request,
+                        const std::shared_ptr<net::Reply>& reply) {
+  log("http", "{} asks to erase the history", node.users().describe(request));
+  node.directory().erase_history(
+      replica::on_outcome([&node, reply](const Result<replica::Applied>& entry) {
+        if (!entry.ok()) return reply->send(history_failure(entry.error()));
+        node.history().sweep([&node, reply, index = entry->index.value()] {
+          reply->post([&node, reply, index] {
+            answer_when_recording(node, reply, index, node.clock().now() + kRecordingWaitMax);
+          });
+        });
+      }));
+}
+
+void list_jobs_here(LocalNode& node, net::Request& request,
+                    const std::shared_ptr<net::Reply>& reply) {
+  std::vector<JsonTree> jobs;
+  for (const history::Jobs::Report& job : node.history().jobs().list()) {
+    JsonTree& tree = jobs.emplace_back(JsonTree::record());
+    tree["id"] = JsonTree::number(job.id);
+    tree["job"] = JsonTree::text(job.description);
+    tree["user"] = JsonTree::text(job.user);
+    tree["phase"] = JsonTree::text(job.progress.phase);
+    tree["done"] = JsonTree::number(job.progress.done);
+    tree["total"] = JsonTree::number(job.progress.total);
+    tree["seconds"] = JsonTree::real(std::chrono::duration<double>(job.age).count());
+  }
+  JsonTree tree;
+  tree["jobs"] = JsonTree::array(std::move(jobs));
+  reply->send(history_json(tree, request.parameters.has("pretty")));
+}
+
+void cancel_job_here(LocalNode& node, net::Request& request,
+                     const std::shared_ptr<net::Reply>& reply) {
+  constexpr std::string_view kPrefix = "/db/history/jobs/";
+  const std::optional<std::uint64_t> id = to_number(request.path.substr(kPrefix.size()));
+  if (!id || !node.history().jobs().cancel(*id)) {
+    return reply->send(net::Response::text(404, "no job with this id runs"));
+  }
+  log("http", "{} has cancelled history job {}", node.users().describe(request), *id);
+  reply->send(net::Response::json("{}"));
+}
+
+}  // namespace
+
+void list_history(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply) {
+  answer_from_history(node, std::move(request), std::move(reply), list_history_here);
+}
+
+void erase_history(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply) {
+  // A client that sends one of these means to keep something.
+  for (const char* name : {"table", "user", "since", "until", "min_rows", "limit", "from", "at",
+                           "before", "noleader"}) {
+    if (!request.parameters.has(name)) continue;
+    return reply->send(net::Response::text(
+        400, fmt::format("an erasure has no parameter '{}': it deletes all history on all members",
+                         name)));
+  }
+  if (!request.body.empty()) {
+    return reply->send(net::Response::text(400, "an erasure has no body: it deletes all history"));
+  }
+  answer_from_history(node, std::move(request), std::move(reply), erase_history_here);
+}
+
+void history_jobs(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply) {
+  const HistoryHere here = request.method == "GET" ? list_jobs_here : cancel_job_here;
+  answer_from_history(node, std::move(request), std::move(reply), here);
+}
+
+}  // namespace rqlite::http

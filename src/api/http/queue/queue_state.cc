@@ -1,0 +1,253 @@
+#include "api/http/queue/queue_state.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "api/http/queue/queue_owner.h"
+#include "api/http/request_options.h"
+#include "api/http/routing/proxy_to_leader.h"
+#include "api/monitoring/subsystems.h"
+#include "common/base/duration.h"
+#include "common/base/text.h"
+#include "common/json/json_tree.h"
+#include "services/queue/write_queue.h"
+#include "storage/replica/cluster_member.h"
+#include "storage/replica/database.h"
+
+namespace rqlite::http {
+
+using json::JsonTree;
+
+namespace {
+
+using namespace std::chrono_literals;
+using queue::Progress;
+using QueueState = dedup::QueueSessions::Verdict::State;
+
+constexpr std::size_t kLastFailures = 10;
+// A member responds from its memory.
+constexpr Nanos kQueueStateTimeout = 2s;
+constexpr BytesView kAskOfNode =
+    ",\"hint\":\"this node's queue knows no such request: if another node took it, add "
+    "node=<id of that node>\"";
+
+// A client's question about one queued request.
+struct Question {
+  RequestOptions options;
+  std::shared_ptr<net::Reply> reply;
+  const LocalNode* node;
+  replica::Database* database;
+  replica::ClusterMember* member;
+  queue::WriteQueue* queue;
+  std::optional<std::string> node_id;  // of the queue's node; nullopt: this node
+  std::uint64_t number = 0;
+  std::uint64_t ticket = 0;  // of the wait; connection's thread only
+};
+
+net::Response state_of(const Question& asked, std::string_view state, Bytes results = {}) {
+  Bytes json = "{\"sequence_number\":" + std::to_string(asked.number) + ",\"state\":\"";
+  json.append(state).append("\"").append(results).append("}");
+  if (asked.options.format.pretty) json = indent_json(json);
+  return with_node(net::Response::json(std::move(json)),
+                   asked.node_id ? percent_encode(*asked.node_id) : asked.node->encoded_id());
+}
+
+// The response for a failed request, with its results.
+net::Response failed(const Question& asked, BytesView kept) {
+  const std::optional<command::RequestResult> result = command::decode_result(kept);
+  if (!result) return net::Response::text(500, "the results of the request cannot be read");
+  results::ResultFormat format = asked.options.format;
+  format.pretty = false;
+  results::ResultsJson json(format);
+  for (const command::StatementResult& each : result->statements) json.add(each);
+  results::ResultsJson::Envelope envelope;
+  envelope.error = result->error;
+  results::ResultsJson::Text text = std::move(json).finish(envelope);
+  if (!text.impossible.empty()) return net::Response::text(500, std::move(text.impossible));
+  // {"results":[...]} becomes ,"results":[...]
+  text.json.front() = ',';
+  text.json.pop_back();
+  return state_of(asked, "failed", std::move(text.json));
+}
+
+// The result that this node's store knows, or else the state `otherwise`.
+net::Response verdict(const Question& asked, std::string_view otherwise = "unknown") {
+  const dedup::QueueSessions::Verdict verdict =
+      asked.node_id ? asked.database->verdict(*asked.node_id, asked.number)
+                    : asked.database->verdict(asked.number);
+  switch (verdict.state) {
+    case QueueState::kApplied:
+      return state_of(asked, "applied");
+    case QueueState::kFailed:
+      return failed(asked, verdict.result);
+    case QueueState::kUnknown:
+      break;
+  }
+  const bool may_be_elsewhere = !asked.node_id && asked.member->membership().entries().size() > 1;
+  const bool is_unknown = otherwise == "unknown";
+  return state_of(asked, otherwise, Bytes(is_unknown && may_be_elsewhere ? kAskOfNode : ""));
+}
+
+Progress progress(const Question& asked) {
+  // The queue knows only requests that this node accepted since its start, or found in its spool.
+  return asked.node_id ? Progress::kUnknown : asked.queue->progress(asked.number);
+}
+
+net::Response answer_question(const Question& asked) {
+  switch (progress(asked)) {
+    case Progress::kQueued:
+      return state_of(asked, "queued");
+    case Progress::kReplaying:
+      return verdict(asked, "queued");
+    case Progress::kPersisted:
+      return state_of(asked, "persisted");
+    case Progress::kSettled:
+      // The leader has applied it, but this node may not have yet.
+      if (asked.database->applied_index() < asked.queue->applied_index()) {
+        return verdict(asked, "persisted");
+      }
+      break;
+    case Progress::kUnknown:
+      break;
+  }
+  return verdict(asked);
+}
+
+// Runs when the queue has settled the request, or shuts down.
+void answer_settled(const std::shared_ptr<Question>& asked, std::chrono::nanoseconds patience) {
+  if (progress(*asked) != Progress::kSettled) return asked->reply->send(answer_question(*asked));
+  asked->database->when_applied(
+      asked->queue->applied_index(), patience, [asked](const Status& here) {
+        asked->reply->send(here.ok() ? verdict(*asked) : state_of(*asked, "persisted"));
+      });
+}
+
+void answer_when_settled(std::shared_ptr<Question> asked, std::chrono::nanoseconds timeout) {
+  net::Reply& reply = *asked->reply;
+  queue::WriteQueue* queue = asked->queue;
+  auto stop_waiting = [queue](const Question& question) {
+    if (question.ticket != 0) queue->stop_waiting(question.ticket);
+  };
+  reply.on_gone([weak = std::weak_ptr(asked), stop_waiting] {
+    if (const auto gone = weak.lock()) stop_waiting(*gone);
+  });
+  reply.send_after(timeout,
+                   [weak = std::weak_ptr(asked), stop_waiting]() -> std::optional<net::Response> {
+                     const auto waiting = weak.lock();
+                     if (!waiting) return std::nullopt;
+                     stop_waiting(*waiting);
+                     return with_node(queue_wait_timeout(waiting->number), *waiting->node);
+                   });
+  // The queue's callback owns the question until it is answered. It may run before when_settled()
+  // returns, so `until_asked` keeps the question until `ticket` is set.
+  Question& question = *asked;
+  const std::shared_ptr<Question> until_asked = asked;
+  question.ticket = queue->when_settled(
+      question.number, [asked = std::move(asked), timeout] { answer_settled(asked, timeout); });
+}
+
+// The newest failures, for users without sequence numbers.
+JsonTree last_failures(const std::vector<dedup::QueueSessions::FailedRequest>& failures) {
+  std::vector<JsonTree> list;
+  for (const auto& each : failures) {
+    const std::optional<command::RequestResult> result = command::decode_result(each.result);
+    JsonTree& failure = list.emplace_back(JsonTree::record());
+    failure["sequence_number"] = JsonTree::number(each.number);
+    failure["error"] = JsonTree::text(result ? result->first_error() : "");
+  }
+  return JsonTree::array(std::move(list));
+}
+
+JsonTree dead_letter_summary(const queue::LetterSummary& summary) {
+  std::vector<JsonTree> list;
+  for (const auto& [cause, count] : summary.groups()) {
+    JsonTree& group = list.emplace_back(JsonTree::record());
+    group["error"] = JsonTree::text(cause.error);
+    group["table"] = JsonTree::text(cause.table);
+    group["rows"] = JsonTree::number(count.rows);
+    group["dead_letters"] = JsonTree::number(count.letters);
+  }
+  return JsonTree::array(std::move(list));
+}
+
+Bytes own_queue_json(LocalNode& node) {
+  queue::WriteQueue& queue = *node.queue();
+  const queue::Report report = queue.report();
+  JsonTree tree = monitoring::queue_statistics(report, queue.limits());
+  tree["capacity"] = JsonTree::number(queue.limits().capacity);
+  tree["waiting_for_room"] = JsonTree::number(report.waiting_for_room);
+  tree["accepted"] = JsonTree::number(report.accepted);
+  tree["persisted"] = JsonTree::number(report.persisted);
+  tree["oldest_age"] = JsonTree::text(format_duration(report.oldest_age));
+  const auto failures = node.database().last_failures(node.member().node_id(), kLastFailures);
+  if (!failures.empty()) tree["last_failures"] = last_failures(failures);
+  tree["node"] = JsonTree::text(node.member().node_id());
+  if (const queue::LetterSummary summary = queue.dead_letters().summary();
+      !summary.groups().empty()) {
+    tree["dead_letter_summary"] = dead_letter_summary(summary);
+    // JavaScript would round a number.
+    tree["last_dead_letter"] = JsonTree::text(std::to_string(summary.last_number()));
+  }
+  return tree.to_json();
+}
+
+Bytes with_other_nodes(Bytes own, const NodeResponses& responses) {
+  JsonMembers others;
+  for (const auto& [id, response] : responses) {
+    JsonMembers failure;
+    failure.add("error", response.status().text());
+    others.add_json(id, response.ok() ? *response : failure.to_json());
+  }
+  return own.insert(own.size() - 1, ",\"other_nodes\":" + others.to_json());
+}
+
+void whole_queue(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply) {
+  const bool asks_all = request.parameters.has("all");
+  if (const auto other = other_node_named(node, request.parameters)) {
+    return forward_to_node(node, *other, std::move(request), 2 * kQueueStateTimeout,
+                           std::move(reply), node_not_reached);
+  }
+  const auto send = [&node, reply,
+                     is_pretty = request.parameters.has("pretty")](const Bytes& json) {
+    reply->send(with_node(net::Response::json(is_pretty ? indent_json(json) : json), node));
+  };
+  if (!asks_all) return send(own_queue_json(node));
+  ask_other_nodes(node, request, "", kQueueStateTimeout,
+                  [send, own = own_queue_json(node)](const NodeResponses& others) {
+                    send(with_other_nodes(own, others));
+                  });
+}
+
+}  // namespace
+
+void queue_state(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply) {
+  if (!node.is_open()) return reply->send(not_open_yet());
+  const net::Parameters& parameters = request.parameters;
+  if (!parameters.has("sequence_number"))
+    return whole_queue(node, std::move(request), std::move(reply));
+  const std::optional<std::uint64_t> number = to_number(parameters.text("sequence_number", ""));
+  if (!number) return reply->send(net::Response::text(400, "sequence_number is not a number"));
+  const bool seeks_owner = !parameters.has("node") && !is_own_number(node, *number);
+  const std::optional<std::string> other =
+      seeks_owner ? other_node_with(node, *number) : other_node_named(node, parameters);
+  auto asked = std::make_shared<Question>(Question{RequestOptions(parameters, node.counters()),
+                                                   reply, &node, &node.database(), &node.member(),
+                                                   node.queue(), other, *number});
+  // Only the accepting node knows a request that is not executed yet.
+  if (other && node.database().verdict(*other, *number).state == QueueState::kUnknown) {
+    const Nanos waits =
+        parameters.has("wait") ? std::min<Nanos>(timeout_of(parameters), 24h) : Nanos(0);
+    return forward_to_node(node, *other, std::move(request), waits + kQueueStateTimeout,
+                           std::move(reply), [asked](const Status&) { return verdict(*asked); });
+  }
+  // After a restart, the store may know the outcome before the queue has looked it up.
+  const bool is_known = progress(*asked) == Progress::kReplaying &&
+                        node.database().verdict(*number).state != QueueState::kUnknown;
+  if (!asked->node_id && !is_known && parameters.has("wait")) {
+    return answer_when_settled(std::move(asked), parameters.duration("timeout", kDefaultTimeout));
+  }
+  asked->reply->send(answer_question(*asked));
+}
+
+}  // namespace rqlite::http

@@ -1,0 +1,111 @@
+#include "api/http/routing/after_queue.h"
+
+#include <algorithm>
+#include <chrono>
+#include <optional>
+#include <utility>
+
+#include "cluster/port/cluster.h"
+#include "services/queue/write_queue.h"
+#include "storage/replica/database.h"
+
+namespace rqlite::http {
+namespace {
+
+constexpr Nanos kBetweenChecks = std::chrono::milliseconds(100);
+
+// A write that waits for the queue. Its state belongs to the connection's thread.
+class HeldWrite : public std::enable_shared_from_this<HeldWrite> {
+ public:
+  HeldWrite(LocalNode& node, net::Request&& request, std::shared_ptr<net::Reply> reply,
+            WriteHere run_here)
+      : node_(node),
+        request_(std::move(request)),
+        headers_(request_.headers->keep()),
+        reply_(std::move(reply)),
+        run_here_(run_here),
+        deadline_(KeptRequest::deadline_of(node, request_)) {
+    request_.headers = headers_.get();
+  }
+
+  void wait() {
+    last_queued_ = node_.queue()->flush();
+    ticket_ = node_.queue()->when_settled(last_queued_, [self = shared_from_this()] {
+      self->reply_->post([self] { self->go_on(); });
+    });
+    check_later();
+  }
+
+ private:
+  void check_later() {
+    const Nanos delay = std::min(kBetweenChecks, deadline_ - node_.clock().now());
+    reply_->send_after(delay, [weak = weak_from_this()] {
+      const auto self = weak.lock();
+      return self ? self->check() : std::nullopt;
+    });
+  }
+
+  std::optional<net::Response> check() {
+    if (!waits_) return std::nullopt;
+    std::optional<net::Response> response = refusal();
+    if (response) {
+      waits_ = false;
+      node_.queue()->stop_waiting(ticket_);
+    } else {
+      check_later();
+    }
+    return response;
+  }
+
+  // If the write would have failed with an empty queue too, its client gets that error.
+  std::optional<net::Response> refusal() {
+    const Code here = node_.database().may_write().code();
+    if (here == Code::kDiskFull || node_.queue()->last_failure() == Code::kDiskFull) {
+      return refused({request_.parameters, node_.counters()}, {Code::kDiskFull, "disk is full"});
+    }
+    const bool is_late = node_.clock().now() >= deadline_;
+    if (here == Code::kNoLeader && (is_late || !node_.cluster()->leader_proxy().expects_leader())) {
+      return leader_not_found(node_.counters());
+    }
+    if (!is_late) return std::nullopt;
+    if (node_.queue()->waits_for_dead_letters()) {
+      return retry_later(
+          "not executed: earlier queued writes wait until this node can write its dead letters. "
+          "Free disk space, or remove them at /db/queue/failed");
+    }
+    return retry_later(
+        "not executed: timeout while waiting for earlier queued writes of this node");
+  }
+
+  void go_on() {
+    if (!std::exchange(waits_, false)) return;
+    if (!node_.queue()->is_settled(last_queued_)) return reply_->send(retry_later("shutting down"));
+    write_on_leader(node_, std::move(request_), reply_, run_here_, deadline_);
+  }
+
+  LocalNode& node_;
+  net::Request request_;
+  const std::shared_ptr<const net::Headers> headers_;
+  const std::shared_ptr<net::Reply> reply_;
+  const WriteHere run_here_;
+  const TimePoint deadline_;
+  std::uint64_t last_queued_ = 0;
+  std::uint64_t ticket_ = 0;
+  bool waits_ = true;
+};
+
+}  // namespace
+
+bool has_queued_writes_ahead(const LocalNode& node, const net::Request& request) {
+  return node.is_open() && !node.queue()->is_idle() && !request.is_forwarded;
+}
+
+void write_after_queue(LocalNode& node, net::Request&& request, std::shared_ptr<net::Reply> reply,
+                       WriteHere run_here) {
+  if (!has_queued_writes_ahead(node, request)) {
+    return write_on_leader(node, std::move(request), std::move(reply), run_here);
+  }
+  std::make_shared<HeldWrite>(node, std::move(request), std::move(reply), run_here)->wait();
+}
+
+}  // namespace rqlite::http

@@ -1,0 +1,111 @@
+#include "api/http/routing/read_waits.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <atomic>
+#include <utility>
+#include <vector>
+
+#include "api/http/routing/proxy_to_leader.h"
+#include "api/http/routing/shared_request.h"
+#include "cluster/forwarding/read_index.h"
+#include "cluster/port/cluster.h"
+#include "common/base/text.h"
+#include "storage/replica/database.h"
+#include "storage/replica/store.h"
+
+namespace rqlite::http {
+namespace {
+
+// Limits `timeout`, because a waiting request stays in memory even if its client has left.
+constexpr Nanos kAfterWaitMax = kDefaultTimeout;
+// A client may wait for one of the next writes. An index beyond these comes from another cluster.
+constexpr std::uint64_t kFutureEntriesMax = 100;
+
+bool is_far_beyond(raft::Index index, raft::Index last) {
+  return index > last && index.value() - last.value() > kFutureEntriesMax;
+}
+
+// Calls `then`, on any thread, with an index that no acknowledged write exceeds. Does not call it
+// if no leader is confirmed.
+void find_last_index(LocalNode& node, std::function<void(raft::Index)> then) {
+  forwarding::Forwarder& forwarder = node.cluster()->forwarder();
+  if (node.member().is_leader()) {
+    std::vector<std::unique_ptr<raft::Read>> reads;
+    reads.push_back(forwarding::index_read(
+        node.clock(), [then = std::move(then)](const Result<raft::Index>& last) {
+          if (last.ok()) then(*last);
+        }));
+    node.store()->consensus().read(std::move(reads));
+  } else if (forwarder.reads_on_follower(execution::Level::kLinearizable, kAfterWaitMax)) {
+    forwarder.catch_up([&database = node.database(), then = std::move(then)](bool is_current) {
+      if (is_current) then(database.applied_index());
+    });
+  }
+}
+
+}  // namespace
+
+bool is_for_follower(LocalNode& node, const net::Request& request, const execution::Query& query) {
+  if (request.parameters.has("redirect")) return false;
+  return node.cluster()->forwarder().reads_on_follower(
+      query.level, std::min(timeout_of(request.parameters), query.linearizable_timeout));
+}
+
+void read_on_follower(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply,
+                      std::function<void(net::Request&, OnRejected)> here,
+                      std::function<void(net::Request&, TimePoint)> forward) {
+  const TimePoint deadline = KeptRequest::deadline_of(node, request);
+  const auto read = share(std::move(request));
+  OnRejected to_leader = [&node, read, reply, deadline,
+                          forward = std::move(forward)](const Status& why) {
+    reply->post([&node, read, reply, deadline, forward, why] {
+      if (why.code() != Code::kDeadline) return forward(*read, deadline);
+      // The read has used up its `db_timeout`.
+      reply->send(refused({read->parameters, node.counters()}, why));
+    });
+  };
+  node.cluster()->forwarder().catch_up([read, reply, here = std::move(here),
+                                        to_leader = std::move(to_leader)](bool is_current) mutable {
+    if (!is_current) return to_leader({});
+    reply->post([read, reply, here = std::move(here), to_leader = std::move(to_leader)] {
+      here(*read, to_leader);
+    });
+  });
+}
+
+void read_after_index(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply,
+                      std::function<void(net::Request&)> then) {
+  const auto number = to_number(request.parameters.text("after", ""));
+  if (!number) return reply->send(net::Response::text(400, "after is not a valid Raft index"));
+  if (!node.is_open()) return reply->send(not_open_yet());
+  const raft::Index index(*number);
+  replica::Database& database = node.database();
+  if (database.applied_index() >= index) return then(request);
+  const Nanos timeout = std::min(timeout_of(request.parameters), kAfterWaitMax);
+  const auto read = share(std::move(request));
+  // A request that was refused must not run later.
+  const auto is_decided = std::make_shared<std::atomic<bool>>(false);
+  if (is_far_beyond(index, database.applied_index())) {
+    find_last_index(node, [index, reply, is_decided](raft::Index last) {
+      if (!is_far_beyond(index, last) || is_decided->exchange(true)) return;
+      reply->send(net::Response::text(
+          400, fmt::format("after={} names no write of this cluster, whose last index is {}. "
+                           "Indexes begin again after a restore",
+                           index.value(), last.value())));
+    });
+  }
+  database.when_applied_or_stopping(
+      index, timeout,
+      [&database, index, read, reply, is_decided, then = std::move(then)](const Status& status) {
+        if (is_decided->exchange(true)) return;
+        if (status.ok()) return reply->post([read, reply, then] { then(*read); });
+        if (status.code() != Code::kDeadline) return reply->send(retry_later(status.text()));
+        reply->send(
+            retry_later(fmt::format("timeout waiting for index {}: this node has applied index {}",
+                                    index.value(), database.applied_index().value())));
+      });
+}
+
+}  // namespace rqlite::http

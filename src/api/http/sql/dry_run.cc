@@ -1,0 +1,143 @@
+#include "api/http/sql/dry_run.h"
+
+#include <algorithm>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "api/http/request_options.h"
+#include "api/http/routing/proxy_to_leader.h"
+#include "api/http/sql/query.h"
+#include "api/http/sql/sql_request.h"
+#include "common/net/watch_client.h"
+#include "services/transactions/transactions.h"
+#include "storage/replica/database.h"
+
+namespace rqlite::http {
+namespace {
+
+using transactions::DryRunReply;
+
+// The statements as the real run would have them, but without an idempotency key.
+Result<requests::Statements> parse_dry_run(const LocalNode& node, net::Request& request,
+                                           command::RequestFlags flags) {
+  const net::Parameters& parameters = request.parameters;
+  flags.unified = true;
+  flags.qualify_columns = parameters.has("qualify_columns");
+  flags.script = parameters.has("script");
+  if (flags.script && flags.transaction) return invalid("a script has no parameter 'transaction'");
+  flags.bails = flags.script && parameters.has("bail");
+  flags.is_all_or_nothing = flags.script && parameters.has("atomic");
+  const bool has_session = flags.script && parameters.has("session");
+  flags.keeps_session = has_session && !parameters.has("last");
+  return parse_statements(
+      node, request, flags,
+      {.may_write = false,
+       .texts = has_session ? requests::Texts::kAfterSession : requests::Texts::kToRun});
+}
+
+net::Response dry_run_response(DryRunReply& outcome, const RequestOptions& options,
+                               const std::string& served_by, const RequestMemory& memory) {
+  results::ResultsJson::Envelope envelope = options.envelope();
+  envelope.error = outcome.result.error;
+  envelope.is_undone = outcome.result.is_undone();
+  envelope.changes = std::move(outcome.changes);
+  envelope.schema_changed = outcome.schema_changed;
+  if (options.raft_index) envelope.raft_index = outcome.index.value();
+  if (auto text =
+          format_if_it_fits(memory.bytes_left(), options.format, outcome.result, envelope)) {
+    return results_response(*std::move(text), served_by);
+  }
+  return refused(options, {Code::kTooLarge,
+                           "the results of the dry run do not fit into the memory that this node "
+                           "has left (-request-memory)"});
+}
+
+void run_on_branch(LocalNode& node, transactions::DryRunCall call, const RequestOptions& options,
+                   const std::string& served_by, const std::shared_ptr<net::Reply>& reply,
+                   OnRejected on_rejected) {
+  reply->stop_switch().connect();
+  call.is_wanted = [reply, is_gone = net::watch_client(*reply)] {
+    return !*is_gone && !reply->stop_switch().is_on();
+  };
+  node.transactions().host().dry_run(std::move(call), [&node, reply, options,
+                                                       on_rejected = std::move(on_rejected),
+                                                       &served_by](Result<DryRunReply> outcome) {
+    if (reply->stop_switch().is_on()) {
+      return reply->send(failed_request(options, "the dry run was stopped by an operator"));
+    }
+    if (!outcome.ok()) {
+      const Code code = outcome.error().code();
+      const bool is_final =
+          code == Code::kTooLarge || code == Code::kDeadline || code == Code::kFull;
+      if (on_rejected && !is_final) return on_rejected(outcome.error());
+      return reply->send(refused(options, outcome.error()));
+    }
+    const bool is_large = outcome->result.is_large();
+    auto respond = [&node, reply, options, &served_by, outcome = *std::move(outcome)]() mutable {
+      reply->send(dry_run_response(outcome, options, served_by, node.memory()));
+    };
+    is_large ? reply->post_long(std::move(respond)) : reply->post(std::move(respond));
+  });
+}
+
+// `on_rejected`, if set, gets a failure in place of the client, as another node may still answer.
+void dry_run_here(LocalNode& node, net::Request& request, std::shared_ptr<net::Reply> reply,
+                  OnRejected on_rejected) {
+  const net::Parameters& parameters = request.parameters;
+  const RequestOptions options(parameters, node.counters());
+  Result<requests::Statements> parsed = parse_dry_run(node, request, options.flags);
+  if (auto refusal = check_statements(node, options, parsed, {})) {
+    return reply->send(*std::move(refusal));
+  }
+  const auto call = std::make_shared<transactions::DryRunCall>(transactions::DryRunCall{
+      .request = std::move(parsed->encoded),
+      .user = node.users().user_of(request),
+      // A write always meets the leader's data, and a strong read would add a log entry.
+      .level = std::clamp(level_of(parameters, node.member()), execution::Level::kWeak,
+                          execution::Level::kLinearizable),
+      .timeout = parameters.duration("db_timeout", {})});
+  const auto run = [&node, &served_by = node.served_by(request), call, options, reply, on_rejected,
+                    qualifies = parameters.has("qualify_columns")](bool only_reads) {
+    if (!only_reads)
+      return run_on_branch(node, std::move(*call), options, served_by, reply, on_rejected);
+    answer_dry_query(node,
+                     {.request = std::move(call->request),
+                      .level = call->level,
+                      .qualify_columns = qualifies,
+                      .timeout = call->timeout},
+                     options, served_by, reply, on_rejected);
+  };
+  // A reading connection could not restore the session of a script.
+  if (parameters.has("script")) return run(false);
+  node.database().find_out_if_reads(call->request, [reply, run](bool only_reads) {
+    reply->post([run, only_reads] { run(only_reads); });
+  });
+}
+
+}  // namespace
+
+void dry_run(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply) {
+  const RequestOptions options(request.parameters, node.counters());
+  if (!node.is_open()) return reply->send(not_open_yet(options));
+  // Below that level, the leader may not have this route.
+  if (auto refusal = without_scripts(node, options)) return reply->send(*std::move(refusal));
+  if (!is_for_leader(node, request, forwarding::Repeat::kRead)) {
+    OnRejected refusal = refusal_of(request, reply);
+    return dry_run_here(node, request, std::move(reply), std::move(refusal));
+  }
+  const auto run_here = [&node](net::Request later, std::shared_ptr<net::Reply> to,
+                                const std::optional<command::Origin>&, OnRejected on_rejected) {
+    dry_run_here(node, later, std::move(to), std::move(on_rejected));
+  };
+  proxy_to_leader({.node = node,
+                   .request = request,
+                   .reply = reply,
+                   .preset_type = net::kJsonType,
+                   .repeat = forwarding::Repeat::kRead,
+                   .ends_with_client = true,
+                   .run_here = run_here,
+                   .on_failure = [options](const Status& why) { return refused(options, why); }});
+}
+
+}  // namespace rqlite::http

@@ -1,0 +1,526 @@
+#include "api/http/sql/query.h"
+
+#include <algorithm>
+#include <atomic>
+#include <chrono>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "api/http/request_options.h"
+#include "api/http/routing/after_queue.h"
+#include "api/http/routing/read_waits.h"
+#include "api/http/routing/shared_request.h"
+#include "api/http/sql/execute.h"
+#include "api/http/sql/sql_request.h"
+#include "common/base/check.h"
+#include "common/base/text.h"
+#include "common/json/json_tree.h"
+#include "common/net/connection_reply.h"
+#include "common/net/watch_client.h"
+#include "common/sql/statements.h"
+#include "services/requests/requests.h"
+#include "services/requests/run_here.h"
+#include "storage/command/command.h"
+#include "storage/command/request.h"
+#include "storage/execution/query_runner.h"
+#include "storage/replica/cluster_member.h"
+#include "storage/replica/database.h"
+#include "storage/sqlite/grammar.h"
+#include "storage/sqlite/sql_text.h"
+#include "storage/sqlite/terminator_line.h"
+
+namespace rqlite::http {
+
+namespace {
+
+// Whether this node is a read-only member that has the cluster's data. A node that was removed,
+// that is joining, or whose database is being replaced may lack any part of it, for any time.
+bool is_read_only_copy(replica::ClusterMember& member) {
+  const replica::Membership membership = member.membership();
+  const replica::Membership::Entry* self = membership.find(member.raft_id());
+  return self != nullptr && !self->votes && !self->member.wants_vote && !member.is_joining() &&
+         !member.is_damaged();
+}
+
+class QueryReply final : public execution::QuerySink {
+ public:
+  QueryReply(RequestOptions options, std::shared_ptr<net::Reply> reply,
+             const std::string& served_by, OnRejected on_rejected)
+      : options_(options),
+        reply_(std::move(reply)),
+        served_by_(served_by),
+        on_rejected_(std::move(on_rejected)),
+        json_(options.format) {}
+
+  void report_no_changes() { reports_changes_ = true; }
+  // The read's time would say nothing about the latency of the database.
+  void leave_out_of_metrics() { is_measured_ = false; }
+
+  void begin(bool may_block) override {
+    json_ = results::ResultsJson(options_.format);
+    may_block_ = may_block;
+  }
+  void columns(std::vector<std::string> names, std::vector<std::string> types) override {
+    json_.begin_rows(std::move(names), std::move(types));
+  }
+  bool row(std::span<const sqlite::ValueView> values) override {
+    json_.add_row(values);
+    return json_.size() < kPieceBytes || !may_block_ || send_piece();
+  }
+  void done(double seconds) override {
+    json_.end_rows(seconds);
+    send_if_huge();
+  }
+  void failed(std::string error, sqlite::ErrorCodes codes) override {
+    const bool stopped = reply_->stop_switch().is_on();
+    json_.fail_rows(stopped ? "the statement was stopped" : error, codes);
+    send_if_huge();
+  }
+  void leave() override {
+    reply_->stop_switch().connect();
+    gone_ = net::watch_client(*reply_);
+  }
+  bool is_wanted() override {
+    return !is_cut_ && (!gone_ || !*gone_) && !reply_->stop_switch().is_on();
+  }
+  bool post(UniqueFunction<void()> work) override {
+    reply_->post(std::move(work));
+    return true;
+  }
+
+  void finished(const Status& status, raft::Index index) override {
+    if (status.ok() && is_measured_) {
+      const std::chrono::duration<double> took =
+          std::chrono::steady_clock::now() - options_.started;
+      options_.counters->read_seconds.add(took.count());
+    }
+    if (stream_) return finish_stream(status, index);
+    if (!status.ok() && on_rejected_) return on_rejected_(status);
+    if (!status.ok()) return reply_->send(refused(options_, status));
+    reply_->send(results_response(std::move(json_).finish(envelope(index)), served_by_));
+  }
+
+ private:
+  [[nodiscard]] results::ResultsJson::Envelope envelope(raft::Index index) const {
+    results::ResultsJson::Envelope envelope = options_.envelope();
+    if (options_.raft_index) envelope.raft_index = index.value();
+    if (reports_changes_) envelope.changes.emplace();
+    return envelope;
+  }
+
+  // Sends the text so far. False: the client needs no more.
+  bool send_piece() {
+    results::ResultsJson::Text text = json_.take();
+    if (stream_) return stream_->write(text.json);
+    if (!text.impossible.empty()) {
+      reply_->send(results_response(std::move(text), served_by_));
+      return false;
+    }
+    stream_ = reply_->begin(results_response({}, served_by_));
+    return stream_->write(text.json);
+  }
+
+  // Errors and the names of columns pile up without any row that would send them.
+  void send_if_huge() {
+    constexpr std::size_t kHugeBytes = 4 << 20;
+    if (!may_block_ || json_.size() < kHugeBytes) return;
+    if (is_cut_) {
+      (void)json_.take();
+    } else {
+      is_cut_ = !send_piece();
+    }
+  }
+
+  void finish_stream(const Status& status, raft::Index index) {
+    results::ResultsJson::Envelope last = envelope(index);
+    if (!status.ok()) last.error = status.text();
+    if (stream_->write(std::move(json_).finish(last).json)) stream_->finish();
+  }
+
+  // Larger results are sent while they are read.
+  static constexpr std::size_t kPieceBytes = net::Outflow::kPieceBytes;
+
+  const RequestOptions options_;
+  const std::shared_ptr<net::Reply> reply_;
+  const std::string& served_by_;
+  const OnRejected on_rejected_;
+  results::ResultsJson json_;
+  bool may_block_ = false;
+  bool reports_changes_ = false;
+  bool is_measured_ = true;
+  bool is_cut_ = false;                            // the client needs no more
+  std::shared_ptr<const std::atomic<bool>> gone_;  // of the client; null until leave()
+  std::unique_ptr<net::BodyStream> stream_;        // once the response has begun
+};
+
+// A query with the options of a request, but without its statements. `is_current`: this follower
+// has caught up for it (read_waits.h).
+execution::Query query_of(const net::Parameters& parameters, replica::ClusterMember& member,
+                          bool is_current = false) {
+  execution::Query query;
+  query.level = is_current ? execution::Level::kNone : level_of(parameters, member);
+  if (!is_current) query.freshness = parameters.duration("freshness", {});
+  query.freshness_is_strict = parameters.has("freshness_strict");
+  query.timeout = parameters.duration("db_timeout", {});
+  query.qualify_columns = parameters.has("qualify_columns");
+  // Zero means one second, as clients expect.
+  query.linearizable_timeout =
+      parameters.duration("linearizable_timeout", query.linearizable_timeout);
+  if (query.linearizable_timeout == std::chrono::nanoseconds(0)) {
+    query.linearizable_timeout = std::chrono::seconds(1);
+  }
+  return query;
+}
+
+// Whether the request's reads need no leader.
+bool reads_here(LocalNode& node, const net::Request& request) {
+  return level_of(request.parameters, node.member()) == execution::Level::kNone;
+}
+
+// Nullopt if the request is invalid; then it is answered.
+std::optional<execution::Query> accept_query(LocalNode& node, net::Request& request,
+                                             const RequestOptions& options, net::Reply& reply,
+                                             bool is_current = false) {
+  std::optional<Bytes> encoded = accept_statements(
+      node, request, options,
+      {.may_write = false, .takes_text = true, .counter = Counter::kQueryStatements}, reply);
+  if (!encoded) return std::nullopt;
+  execution::Query query = query_of(request.parameters, node.member(), is_current);
+  query.request = *std::move(encoded);
+  return query;
+}
+
+// `on_rejected`, if set, gets a failure in place of the client, as another node may still answer.
+void query_here(LocalNode& node, net::Request& request, std::shared_ptr<net::Reply> reply,
+                OnRejected on_rejected, bool is_current = false) {
+  const RequestOptions options(request.parameters, node.counters());
+  std::optional<execution::Query> query = accept_query(node, request, options, *reply, is_current);
+  if (!query) return;
+  node.database().query(*std::move(query), std::make_unique<QueryReply>(options, std::move(reply),
+                                                                        node.served_by(request),
+                                                                        std::move(on_rejected)));
+}
+
+// `within` and `deadline`: as in ProxiedRequest.
+void forward_query(LocalNode& node, net::Request& request, const std::shared_ptr<net::Reply>& reply,
+                   Nanos within, std::optional<TimePoint> deadline) {
+  const auto run_here = [&node](net::Request same, std::shared_ptr<net::Reply> to,
+                                const std::optional<command::Origin>&, OnRejected on_rejected) {
+    query_here(node, same, std::move(to), std::move(on_rejected));
+  };
+  const RequestOptions options(request.parameters, node.counters());
+  proxy_to_leader({.node = node,
+                   .request = request,
+                   .reply = reply,
+                   .preset_type = net::kJsonType,
+                   .repeat = forwarding::Repeat::kRead,
+                   .within = within,
+                   .deadline = deadline,
+                   .run_here = run_here,
+                   .on_failure = [options](const Status& why) { return refused(options, why); }});
+}
+
+// The client of a request that may read or write.
+class UnifiedClient final : public requests::Client {
+ public:
+  UnifiedClient(RequestOptions options, std::shared_ptr<net::Reply> reply,
+                const std::string& served_by, std::optional<ForwardedWrite> forwarded)
+      : options_(options),
+        reply_(std::move(reply)),
+        served_by_(served_by),
+        forwarded_(std::move(forwarded)) {}
+
+  std::unique_ptr<execution::QuerySink> reads() override {
+    return std::make_unique<QueryReply>(options_, reply_, served_by_,
+                                        forwarded_ ? forwarded_->on_rejected : OnRejected());
+  }
+  std::unique_ptr<replica::WriteCallback> writes() override {
+    return make_write_reply(options_, reply_, served_by_, forwarded_);
+  }
+  void post(UniqueFunction<void()> work) override { reply_->post(std::move(work)); }
+
+ private:
+  const RequestOptions options_;
+  const std::shared_ptr<net::Reply> reply_;
+  const std::string& served_by_;
+  const std::optional<ForwardedWrite> forwarded_;
+};
+
+// How /db/request and /db/script read a request. Adds to `flags`.
+SqlRoute unified_route(const net::Request& request, command::RequestFlags& flags) {
+  flags.unified = true;
+  flags.qualify_columns = request.parameters.has("qualify_columns");
+  SqlRoute route{.counter = Counter::kRequestStatements};
+  if (request.path != "/db/script") return route;
+  flags.script = true;
+  flags.bails = request.parameters.has("bail");
+  flags.is_all_or_nothing = request.parameters.has("atomic");
+  if (request.parameters.has("session")) {
+    route.texts = requests::Texts::kAfterSession;
+    flags.keeps_session = !request.parameters.has("last");
+  }
+  return route;
+}
+
+// `elsewhere` is called, on any thread, to have the leader answer a request that writes; null: it
+// goes to this node's store.
+void unified_here(LocalNode& node, net::Request& request, std::shared_ptr<net::Reply> reply,
+                  std::optional<ForwardedWrite> forwarded, std::function<void()> elsewhere,
+                  bool is_current = false) {
+  RequestOptions options(request.parameters, node);
+  const command::RequestFlags& flags = options.flags;
+  const SqlRoute route = unified_route(request, options.flags);
+  if (flags.script && flags.transaction) {
+    return reply->send(net::Response::text(400, "a script has no parameter 'transaction'"));
+  }
+  std::optional<Bytes> encoded = accept_statements(node, request, options, route, *reply);
+  if (!encoded) return;
+  if (flags.script) {
+    if (auto refusal = without_scripts(node, options)) return reply->send(*std::move(refusal));
+  }
+  execution::Query query = query_of(request.parameters, node.member(), is_current);
+  query.request = *std::move(encoded);
+  const std::optional<command::Origin> origin = origin_of(forwarded);
+  requests::run_here(node.database(), std::move(query), origin,
+                     std::make_shared<UnifiedClient>(options, std::move(reply),
+                                                     node.served_by(request), std::move(forwarded)),
+                     std::move(elsewhere));
+}
+
+void unified_on_leader(LocalNode& node, net::Request& request, std::shared_ptr<net::Reply> reply,
+                       std::optional<ForwardedWrite> forwarded) {
+  unified_here(node, request, std::move(reply), std::move(forwarded), nullptr);
+}
+
+bool is_unified_for_follower(LocalNode& node, const net::Request& request) {
+  return is_for_leader(node, request, forwarding::Repeat::kRead) &&
+         is_for_follower(node, request, query_of(request.parameters, node.member()));
+}
+
+// Answers a request that only reads, as far as this node's schema shows.
+void unified_read(LocalNode& node, net::Request request, const std::shared_ptr<net::Reply>& reply) {
+  if (!is_unified_for_follower(node, request)) {
+    return write_on_leader(node, std::move(request), reply, unified_on_leader);
+  }
+  read_on_follower(
+      node, std::move(request), reply,
+      [&node, reply](net::Request& same, const OnRejected& to_leader) {
+        unified_here(
+            node, same, reply, ForwardedWrite{std::nullopt, to_leader},
+            [to_leader] { to_leader({}); }, /*is_current=*/true);
+      },
+      [&node, reply](net::Request& same, TimePoint deadline) {
+        write_on_leader(node, std::move(same), reply, unified_on_leader, deadline);
+      });
+}
+
+// Finds out first whether the request writes. Only a write waits for the queue, because reads must
+// go on while it is blocked. Only a read waits for a follower to catch up.
+void unified_by_kind(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply) {
+  command::RequestFlags flags;
+  const SqlRoute route = unified_route(request, flags);
+  Result<requests::Statements> parsed = parse_statements(node, request, flags, route);
+  // A leader with other flags may run what this node would refuse.
+  if (!parsed.ok() || !node.refusal(*parsed).empty()) {
+    return write_after_queue(node, std::move(request), std::move(reply), unified_on_leader);
+  }
+  if (parsed->count == 0) {
+    return write_on_leader(node, std::move(request), std::move(reply), unified_on_leader);
+  }
+  const auto encoded = std::make_shared<Bytes>(std::move(parsed->encoded));
+  const auto kept = share(std::move(request));
+  node.database().find_out_if_reads(*encoded, [&node, encoded, kept, reply](bool reads) {
+    reply->post([&node, kept, reply, reads] {
+      if (reads) return unified_read(node, std::move(*kept), reply);
+      write_after_queue(node, std::move(*kept), reply, unified_on_leader);
+    });
+  });
+}
+
+}  // namespace
+
+void answer_dry_query(LocalNode& node, execution::Query query, const RequestOptions& options,
+                      const std::string& served_by, std::shared_ptr<net::Reply> reply,
+                      OnRejected on_rejected) {
+  auto sink =
+      std::make_unique<QueryReply>(options, std::move(reply), served_by, std::move(on_rejected));
+  sink->report_no_changes();
+  node.database().query(std::move(query), std::move(sink));
+}
+
+QueryOfCopy accept_query_of_copy(LocalNode& node, net::Request& request,
+                                 const std::shared_ptr<net::Reply>& reply) {
+  const RequestOptions options(request.parameters, node.counters());
+  std::optional<execution::Query> query = accept_query(node, request, options, *reply);
+  if (!query) return {};
+  return [&node, &served_by = node.served_by(request), options, reply,
+          query = *std::move(query)](sqlite::Connection& connection) {
+    Status failure;
+    QueryReply sink(options, reply, served_by, [&failure](const Status& why) { failure = why; });
+    sink.leave_out_of_metrics();
+    reply->stop_switch().connect();
+    sqlite::StatementCache cache;
+    execution::QueryRunner runner(connection, cache, node.clock(),
+                                  execution::QueryRunner::Writes::kFail,
+                                  node.database().slow_log());
+    const TimePoint deadline =
+        query.timeout > Nanos(0) ? later(node.clock().now(), query.timeout) : TimePoint::max();
+    std::optional<MemoryBudget::Share> memory;
+    if (MemoryBudget* budget = node.memory().options().budget) memory.emplace(*budget);
+    const Status status = runner.run(query, deadline, sink, memory ? &*memory : nullptr);
+    memory.reset();
+    sink.finished(status, {});
+    return failure;
+  };
+}
+
+std::optional<net::Response> without_scripts(LocalNode& node, const RequestOptions& options) {
+  const Status status = requests::has_level(node.member(), command::kFourthLevel);
+  if (status.ok()) return std::nullopt;
+  if (status.code() == Code::kNoLeader) return refused(options, status);
+  return net::Response::text(501, status.text());
+}
+
+execution::Level level_of(const net::Parameters& parameters, replica::ClusterMember& member) {
+  return level_named(parameters.text("level", ""), member);
+}
+
+execution::Level level_named(std::string_view name, replica::ClusterMember& member) {
+  const std::string lower = to_lower(name);
+  if (lower == "none") return execution::Level::kNone;
+  if (lower == "linearizable") return execution::Level::kLinearizable;
+  if (lower == "strong") return execution::Level::kStrong;
+  // Read-only members exist to serve reads.
+  if (lower == "auto" && is_read_only_copy(member)) return execution::Level::kNone;
+  return execution::Level::kWeak;
+}
+
+void query(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply) {
+  if (!is_for_leader(node, request, forwarding::Repeat::kRead) || reads_here(node, request)) {
+    OnRejected refusal = refusal_of(request, reply);
+    return query_here(node, request, std::move(reply), std::move(refusal));
+  }
+  const execution::Query query = query_of(request.parameters, node.member());
+  const Nanos within =
+      query.level == execution::Level::kLinearizable ? query.linearizable_timeout : Nanos::max();
+  if (!is_for_follower(node, request, query)) {
+    return forward_query(node, request, reply, within, std::nullopt);
+  }
+  read_on_follower(
+      node, std::move(request), reply,
+      [&node, reply](net::Request& same, OnRejected on_rejected) {
+        query_here(node, same, reply, std::move(on_rejected), /*is_current=*/true);
+      },
+      [&node, reply, within, began = node.clock().now()](net::Request& same, TimePoint deadline) {
+        forward_query(node, same, reply, within - (node.clock().now() - began), deadline);
+      });
+}
+
+void unified(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply) {
+  // Also if it only reads: clients can use /db/query.
+  if (refuses_write(node, *reply)) return;
+  if (!is_for_leader(node, request, forwarding::Repeat::kWrite) || !reads_here(node, request)) {
+    if (has_queued_writes_ahead(node, request) || is_unified_for_follower(node, request)) {
+      return unified_by_kind(node, std::move(request), std::move(reply));
+    }
+    return write_on_leader(node, std::move(request), std::move(reply), unified_on_leader);
+  }
+  // This node answers if the request only reads. Otherwise the leader gets this copy.
+  const auto kept = share(request);
+  unified_here(node, request, reply, std::nullopt, [&node, kept, reply] {
+    reply->post([&node, kept, reply] {
+      write_after_queue(node, std::move(*kept), reply, unified_on_leader);
+    });
+  });
+}
+
+namespace {
+
+void append_member(Bytes& to, std::string_view name, std::string_view text) {
+  to.append("\"").append(name).append("\":");
+  append_json_string(to, text);
+}
+
+// Why a script with this statement may not do what its author means; empty if there is no reason.
+// Unlike sqlite::syntax_error(), this reads on where the present schema has an objection.
+std::string_view script_error(BytesView statement) {
+  if (statement.ends_with(';')) statement.remove_suffix(1);
+  sqlite::Grammar grammar;
+  while (!statement.empty()) {
+    const BytesView line = statement.substr(0, statement.find('\n'));
+    if (sqlite::is_terminator_line(line) && grammar.is_complete()) return "line with only GO or /";
+    grammar.add(line);
+    statement.remove_prefix(std::min(line.size() + 1, statement.size()));
+  }
+  grammar.add("/**/");  // SQLite accepts a last comment without its end
+  return grammar.is_complete() ? "" : "syntax error";
+}
+
+void append_analysis(Bytes& to, sqlite::Connection& connection, BytesView sql, bool is_of_script) {
+  to += '{';
+  append_member(to, "original", sql);
+  to += ',';
+  if (const std::optional<std::string> error = sqlite::syntax_error(connection, sql)) {
+    append_member(to, "error", *error);
+  } else {
+    append_member(to, "rewritten", sql);
+  }
+  if (const std::string_view error = is_of_script ? script_error(sql) : ""; !error.empty()) {
+    to += ',';
+    append_member(to, "script_error", error);
+  }
+  to += '}';
+}
+
+// The statements of `text`, each with its `;`.
+std::vector<BytesView> split(BytesView text) {
+  std::vector<BytesView> statements;
+  sql::StatementReader reader(text);
+  while (const auto next = reader.next()) statements.push_back(next->text);
+  return statements;
+}
+
+net::Response analysis_of(BytesView encoded, const RequestOptions& options, bool splits,
+                          sqlite::Connection& connection) {
+  const std::optional<command::Command> decoded = command::decode_command(encoded);
+  CHECK(decoded && decoded->requests.size() == 1);
+  command::RequestReader texts(decoded->requests.front());
+  Bytes json = "{\"results\":[";
+  while (texts.next()) {
+    for (const BytesView sql : splits ? split(texts.sql()) : std::vector{texts.sql()}) {
+      if (json.back() != '[') json += ',';
+      append_analysis(json, connection, sql, splits);
+    }
+  }
+  json += ']';
+  if (const std::optional<double> seconds = options.envelope().seconds) {
+    json += ",\"time\":";
+    append_json_real(json, *seconds);
+  }
+  json += '}';
+  return net::Response::json(options.format.pretty ? indent_json(json) : std::move(json));
+}
+
+}  // namespace
+
+void analyze_sql(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply) {
+  const net::Parameters& parameters = request.parameters;
+  const RequestOptions options(parameters, node.counters());
+  if (request.method == "GET" && !parameters.has("q")) {
+    return reply->send(net::Response::text(400, "query not specified"));
+  }
+  Result<requests::Statements> parsed = parse_statements(
+      node, request, options.flags, {.may_write = false, .texts = requests::Texts::kAsSent});
+  if (!parsed.ok()) return reply->send(net::Response::text(400, parsed.error().text()));
+  if (parsed->count == 0) return reply->send(net::Response::text(400, "no statements"));
+  if (!node.is_open()) return reply->send(not_open_yet());
+  node.database().on_reader(
+      [options, reply, splits = parameters.has("split"),
+       encoded = std::move(parsed->encoded)](const Result<execution::ReaderPool::Reader>& reader) {
+        if (!reader.ok()) return reply->send(net::Response::text(503, reader.error().text()));
+        reply->send(analysis_of(encoded, options, splits, reader->connection()));
+      });
+}
+
+}  // namespace rqlite::http

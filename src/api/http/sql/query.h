@@ -1,0 +1,50 @@
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "api/http/local_node.h"
+#include "api/http/request_options.h"
+#include "api/http/routing/proxy_to_leader.h"
+#include "common/net/message.h"
+#include "storage/execution/query.h"
+#include "storage/sqlite/connection.h"
+
+namespace rqlite::http {
+
+// GET and POST /db/query: runs statements that read, on the node that their level asks for.
+void query(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply);
+
+// POST /db/request: runs statements that read or write. If all only read, they run as a query;
+// otherwise the leader writes them to the log as one entry. POST /db/script does the same for a
+// part of a script (command::RequestFlags::script).
+void unified(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply);
+
+// GET and POST /db/sql: shows how statements would be rewritten for the log. Nothing is rewritten
+// here, so each stays as it is, or comes with its error if SQLite cannot parse it. With the
+// parameter `split`, takes texts apart into their statements.
+void analyze_sql(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply);
+
+// Answers a dry run that only reads as its real run would, and with no changes.
+void answer_dry_query(LocalNode& node, execution::Query query, const RequestOptions& options,
+                      const std::string& served_by, std::shared_ptr<net::Reply> reply,
+                      OnRejected on_rejected);
+
+// Runs a request for /db/query on a copy of the database, and blocks until the client has the
+// results. If it returns an error, it has sent nothing.
+using QueryOfCopy = UniqueFunction<Status(sqlite::Connection&)>;
+// Empty if the request is invalid; then it is answered.
+QueryOfCopy accept_query_of_copy(LocalNode& node, net::Request& request,
+                                 const std::shared_ptr<net::Reply>& reply);
+
+// The response to a part of a script if the cluster's level is too low for it.
+std::optional<net::Response> without_scripts(LocalNode& node, const RequestOptions& options);
+
+// The consistency level that the parameter `level` asks for.
+execution::Level level_of(const net::Parameters& parameters, replica::ClusterMember& member);
+// The same for the value of that parameter.
+execution::Level level_named(std::string_view name, replica::ClusterMember& member);
+
+}  // namespace rqlite::http
