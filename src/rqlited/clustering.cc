@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <chrono>
-#include <future>
 #include <memory>
 #include <string>
 #include <utility>
@@ -15,6 +14,7 @@
 #include "common/base/advice.h"
 #include "common/base/file_system.h"
 #include "common/base/log.h"
+#include "common/base/pause.h"
 #include "common/base/random.h"
 #include "common/net/client.h"
 #include "common/net/tls_context.h"
@@ -83,9 +83,9 @@ constexpr auto kFoundedAfter = 10s;
 Status check_may_join(const Options& options, replica::Store& store) {
   if (options.join_text.empty() || options.bootstrap_expect > 0 || store.waits()) return {};
   // The log may hold membership changes that are not applied yet.
-  const auto members = std::make_shared<std::promise<raft::Members>>();
-  store.consensus().members([members](const raft::Members& now) { members->set_value(now); });
-  const raft::Members now = members->get_future().get();
+  const Awaited<raft::Members> members;
+  store.consensus().members(members.taker());
+  const raft::Members now = members.get();
   if (now.voters != std::vector{store.raft_id()} || !now.learners.empty()) return {};
   return {Code::kInvalid,
           "node is the only node in a single-node cluster, joining other clusters not supported"};

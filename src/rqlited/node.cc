@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdlib>
-#include <future>
 #include <memory>
 #include <thread>
 #include <utility>
@@ -605,9 +604,9 @@ bool Node::leave() {
 void Node::hand_over() {
   if (!store_->is_leader() || store_->membership().voters() < 2) return;
   log("store", "stepping down as Leader before shutdown");
-  auto done = std::make_shared<std::promise<void>>();
-  cluster_->members().hand_over("", [done](const Status&) { done->set_value(); });
-  (void)done->get_future().wait_for(election_timeout(options_));
+  const Awaited<Status> handed_over;
+  cluster_->members().hand_over("", handed_over.taker());
+  (void)handed_over.wait_for(election_timeout(options_));
 }
 
 bool Node::stop(bool leaves) {

@@ -3,11 +3,11 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <future>
 #include <memory>
 
 #include "common/base/advice.h"
 #include "common/base/log.h"
+#include "common/base/pause.h"
 #include "rqlited/leader_news.h"
 #include "storage/replica/identity.h"
 #include "storage/sqlite/maintenance.h"
@@ -19,19 +19,17 @@ namespace {
 bool is_empty(replica::Store& store, queue::WriteQueue& queue) {
   const queue::Report waiting = queue.report();
   if (waiting.depth + waiting.in_flight + waiting.waiting_for_room > 0) return false;
-  std::promise<std::int64_t> pages;
-  std::future<std::int64_t> counted = pages.get_future();
-  store.on_reader(
-      [pages = std::move(pages)](const Result<execution::ReaderPool::Reader>& reader) mutable {
-        std::int64_t count = INT64_MAX;
-        if (reader.ok()) {
-          for (const auto& [name, value] : sqlite::read_figures(reader->connection()).memory) {
-            if (name == "page_count") count = value;
-          }
-        }
-        pages.set_value(count);
-      });
-  return counted.get() <= 1;
+  const Awaited<std::int64_t> pages;
+  store.on_reader([done = pages.taker()](const Result<execution::ReaderPool::Reader>& reader) {
+    std::int64_t count = INT64_MAX;
+    if (reader.ok()) {
+      for (const auto& [name, value] : sqlite::read_figures(reader->connection()).memory) {
+        if (name == "page_count") count = value;
+      }
+    }
+    done(count);
+  });
+  return pages.get() <= 1;
 }
 
 }  // namespace

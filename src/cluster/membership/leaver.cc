@@ -1,13 +1,13 @@
 #include "cluster/membership/leaver.h"
 
 #include <algorithm>
-#include <future>
 #include <memory>
 #include <utility>
 
 #include "cluster/membership/members_service.h"
 #include "cluster/peer/peer_protocol.h"
 #include "common/base/json_text.h"
+#include "common/base/pause.h"
 #include "common/net/client.h"
 #include "storage/replica/cluster_member.h"
 
@@ -107,10 +107,9 @@ Status Leaver::leave() {
 }
 
 Status Leaver::ask_self(Nanos timeout) {
-  auto done = std::make_shared<std::promise<Status>>();
-  std::future<Status> result = done->get_future();
-  members_.remove(self_.node_id(), [done](const Status& status) { done->set_value(status); });
-  if (result.wait_for(timeout) == std::future_status::ready) return result.get();
+  const Awaited<Status> removed;
+  members_.remove(self_.node_id(), removed.taker());
+  if (const auto status = removed.wait_for(timeout)) return *status;
   return {Code::kDeadline, "the removal takes too long"};
 }
 

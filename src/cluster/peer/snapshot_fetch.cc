@@ -1,6 +1,5 @@
 #include "cluster/peer/snapshot_fetch.h"
 
-#include <future>
 #include <memory>
 #include <optional>
 #include <string>
@@ -8,6 +7,7 @@
 
 #include "cluster/peer/peer_protocol.h"
 #include "common/base/log.h"
+#include "common/base/pause.h"
 #include "storage/dedup/outcome_journal.h"
 #include "storage/raft/members.h"
 #include "storage/raft/message.h"
@@ -119,10 +119,8 @@ Status SnapshotFetch::fetch(Transfer& transfer) {
     }
     return status;
   }
-  const auto begun = std::make_shared<std::promise<bool>>();
-  std::future<bool> begins = begun->get_future();
-  to_.install(std::move(received), transfer.message,
-              [begun](bool does) { begun->set_value(does); });
+  const Awaited<bool> begins;
+  to_.install(std::move(received), transfer.message, begins.taker());
   if (!begins.get()) {
     return {Code::kUnavailable, "this node has come further by itself"};
   }
@@ -255,12 +253,9 @@ Result<net::ClientResponse> SnapshotFetch::ask(const Transfer& transfer, const s
   net::Call call = call_to(transfer.from, target);
   call.timeout = timeout;
   call.connect_timeout = timeout;
-  // Shared, because this thread may return before set_value() has returned on the client's thread.
-  const auto answered = std::make_shared<std::promise<net::CallResult>>();
-  std::future<net::CallResult> answer = answered->get_future();
+  const Awaited<net::CallResult> answer;
   const net::CallHandle handle =
-      client_.fetch(std::move(call), kPartAnswerBytesMax,
-                    [answered](net::CallResult result) { answered->set_value(std::move(result)); });
+      client_.fetch(std::move(call), kPartAnswerBytesMax, answer.taker());
   bool current = false;
   {
     MutexLock lock(mutex_);

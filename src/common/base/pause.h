@@ -4,7 +4,9 @@
 #include <memory>
 #include <optional>
 #include <utility>
+#include <variant>
 
+#include "common/base/check.h"
 #include "common/base/clock.h"
 #include "common/base/mutex.h"
 
@@ -38,6 +40,8 @@ class Pause final : public Sleeper {
   void stop() EXCLUDES(mutex_);
   [[nodiscard]] bool is_stopped() const EXCLUDES(mutex_);
 
+  [[nodiscard]] const Clock& clock() const noexcept { return clock_; }
+
  private:
   const Clock& clock_;
   mutable Mutex mutex_;
@@ -46,10 +50,13 @@ class Pause final : public Sleeper {
   bool woken_ GUARDED_BY(mutex_) = false;
 };
 
-// A result that comes by a callback, maybe after the waiting thread has given up.
-template <typename Value>
+// A result that comes by a callback, maybe after the waiting thread has given up. It can be
+// taken once. `Awaited<>` has no content, and only says that something has happened.
+template <typename Value = std::monostate>
 class Awaited {
  public:
+  // For a wait that nobody stops, on the system's clock.
+  Awaited() : Awaited(std::make_shared<Pause>(system_clock())) {}
   // Stopping `pause` ends the wait.
   explicit Awaited(std::shared_ptr<Pause> pause) : state_(std::make_shared<State>()) {
     state_->pause = std::move(pause);
@@ -65,6 +72,15 @@ class Awaited {
   [[nodiscard]] std::optional<Value> wait_until(TimePoint deadline) const {
     if (!state_->pause->wait([this] { return state_->value.has_value(); }, deadline)) return {};
     return std::move(state_->value);
+  }
+  [[nodiscard]] std::optional<Value> wait_for(Nanos timeout) const {
+    return wait_until(later(state_->pause->clock().now(), timeout));
+  }
+  // Blocks until there is a value, and takes it. Precondition: nobody stops the pause.
+  Value get() const {
+    std::optional<Value> value = wait_until(TimePoint::max());
+    CHECK(value.has_value());
+    return std::move(*value);
   }
 
  private:

@@ -1,8 +1,8 @@
 #include "common/base/worker.h"
 
-#include <future>
-#include <memory>
 #include <utility>
+
+#include "common/base/pause.h"
 
 namespace rqlite {
 
@@ -31,10 +31,9 @@ void Worker::finish() {
     MutexLock lock(mutex_);
     if (!has_started_) return;
   }
-  std::promise<void> done;
-  const std::future<void> finished = done.get_future();
-  post([done = std::move(done)]() mutable { done.set_value(); });
-  finished.wait();
+  const Awaited<> finished;
+  post([done = finished.taker()] { done({}); });
+  finished.get();
 }
 
 void Worker::run() {

@@ -1,12 +1,12 @@
 #include "common/net/client.h"
 
 #include <boost/asio/steady_timer.hpp>
-#include <future>
 #include <list>
 #include <unordered_set>
 #include <utility>
 
 #include "common/base/check.h"
+#include "common/base/pause.h"
 #include "common/base/text.h"
 #include "common/net/client_loop.h"
 #include "common/net/connection_pool.h"
@@ -183,10 +183,9 @@ CallHandle Client::fetch(Call call, std::size_t bytes_max, Done done) {
 
 CallResult Client::fetch(Call call, std::size_t bytes_max) {
   CHECK(!impl_->is_this_thread());
-  std::promise<CallResult> promise;
-  fetch(std::move(call), bytes_max,
-        [&](CallResult result) { promise.set_value(std::move(result)); });
-  return promise.get_future().get();
+  const Awaited<CallResult> result;
+  fetch(std::move(call), bytes_max, result.taker());
+  return result.get();
 }
 
 CallHandle Client::upgrade(Call call, const std::string& protocol, Then then) {

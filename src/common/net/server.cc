@@ -7,13 +7,13 @@
 #include <boost/asio/post.hpp>
 #include <boost/asio/steady_timer.hpp>
 #include <functional>
-#include <future>
 #include <list>
 #include <optional>
 #include <thread>
 #include <vector>
 
 #include "common/base/log.h"
+#include "common/base/pause.h"
 #include "common/base/thread.h"
 #include "common/net/connection.h"
 #include "common/net/socket.h"
@@ -307,15 +307,14 @@ void Server::Impl::stop(std::chrono::nanoseconds patience) {
 void Server::Impl::on_all_lanes(const std::function<void(Lane&)>& work) {
   for (Runner& runner : runners_) {
     Lane& lane = runner.lane;
-    const auto done = std::make_shared<std::promise<void>>();
-    const std::future<void> visited = done->get_future();
-    asio::post(lane.loop.io(), [work, &lane, done] {
+    const Awaited<> visited;
+    asio::post(lane.loop.io(), [work, &lane, done = visited.taker()] {
       work(lane);
       // Asio queues the handlers of operations that `work` has cancelled only when this handler
       // returns. So report from behind them, or the next visit could overtake them.
-      asio::post(lane.loop.io(), [done] { done->set_value(); });
+      asio::post(lane.loop.io(), [done] { done({}); });
     });
-    while (visited.wait_for(1ms) != std::future_status::ready && !lane.is_working) continue;
+    while (!visited.wait_for(1ms) && !lane.is_working) continue;
   }
 }
 

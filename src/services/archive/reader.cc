@@ -23,10 +23,8 @@ void Prefetcher::request_next() {
   if (number == objects_.size()) return;
   const std::size_t lane = number % reader_.storages.size();
   if (lane == workers_.size()) workers_.emplace_back("archive-fetch");
-  std::promise<Result<Bytes>> promise;
-  downloads_.push_back(promise.get_future());
-  workers_[lane].post([this, lane, number, done = std::move(promise)]() mutable {
-    done.set_value(Bucket(*reader_.storages[lane], reader_.name).get(objects_[number]));
+  workers_[lane].post([this, lane, number, done = downloads_.emplace_back().taker()] {
+    done(Bucket(*reader_.storages[lane], reader_.name).get(objects_[number]));
   });
 }
 

@@ -2,12 +2,12 @@
 
 #include <cstddef>
 #include <deque>
-#include <future>
 #include <span>
 #include <string>
 #include <vector>
 
 #include "common/base/bytes.h"
+#include "common/base/pause.h"
 #include "common/base/result.h"
 #include "common/base/worker.h"
 #include "services/archive/bucket.h"
@@ -51,7 +51,7 @@ class Prefetcher {
   const Reader& reader_;
   const std::span<const Object> objects_;
   std::size_t taken_ = 0;
-  std::deque<std::future<Result<Bytes>>> downloads_;
+  std::deque<Awaited<Result<Bytes>>> downloads_;
   std::deque<Worker> workers_;
 };
 

@@ -4,13 +4,13 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
-#include <future>
 #include <utility>
 
 #include "cluster/membership/membership_changer.h"
 #include "cluster/peer/fetch_all.h"
 #include "cluster/peer/peer_protocol.h"
 #include "common/base/log.h"
+#include "common/base/pause.h"
 #include "services/scrub/scrub_verdict.h"
 #include "storage/replica/store.h"
 
@@ -19,7 +19,6 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr auto kLookForStop = 20ms;
 // A node without a free connection may have one soon.
 constexpr int kTries = 20;
 constexpr auto kTryAgainAfter = 100ms;
@@ -27,15 +26,6 @@ constexpr std::size_t kDigestBytesMax = 16 << 20;
 constexpr auto kReplaceTimeout = 10s;
 // The pause after a part is at least this many times as long as the work on it.
 constexpr int kPauseShare = 2;
-
-// Nullopt: `pause` was stopped first.
-template <typename T>
-std::optional<T> await(std::future<T> future, const Pause& pause) {
-  while (future.wait_for(kLookForStop) != std::future_status::ready) {
-    if (pause.is_stopped()) return std::nullopt;
-  }
-  return future.get();
-}
 
 void send_digest(replica::Store& store, net::Request request, std::shared_ptr<net::Reply> reply) {
   const auto index = peer::number_of(request, "index");
@@ -155,23 +145,18 @@ Status Scrubber::read_part(Bytes& from) {
 
 Result<raft::Index> Scrubber::put_step(BytesView from) {
   RETURN_IF_ERROR(store_.may_write());
-  std::promise<Result<raft::Index>> promise;
-  std::future<Result<raft::Index>> future = promise.get_future();
+  const Awaited<Result<raft::Index>> index(pause_);
   store_.scrub({from, options_.part_bytes},
-               replica::on_outcome(
-                   [promise = std::move(promise)](const Result<replica::Applied>& step) mutable {
-                     promise.set_value(step.ok() ? Result<raft::Index>(step->index) : step.error());
-                   }));
-  return await(std::move(future), *pause_).value_or(membership::stopping());
+               replica::on_outcome([done = index.taker()](const Result<replica::Applied>& step) {
+                 done(step.ok() ? Result<raft::Index>(step->index) : step.error());
+               }));
+  return index.wait_until(TimePoint::max()).value_or(membership::stopping());
 }
 
 Result<execution::ContentDigest> Scrubber::read_own(raft::Index at) {
-  auto promise = std::make_shared<std::promise<Result<execution::ContentDigest>>>();
-  std::future<Result<execution::ContentDigest>> future = promise->get_future();
-  store_.when_scrubbed(at, [promise](const Result<execution::ContentDigest>& digest) {
-    promise->set_value(digest);
-  });
-  return await(std::move(future), *pause_).value_or(membership::stopping());
+  const Awaited<Result<execution::ContentDigest>> digest(pause_);
+  store_.when_scrubbed(at, digest.taker());
+  return digest.wait_until(TimePoint::max()).value_or(membership::stopping());
 }
 
 void Scrubber::ask_others(raft::Index at, Digests& digests) {

@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include <memory>
+
 #include "common/base/thread.h"
 #include "fakes/fake_clock.h"
 
@@ -86,6 +88,30 @@ TEST_F(PauseTest, StopEndsWait) {
   waiter.join();
   EXPECT_FALSE(waited);
   EXPECT_TRUE(pause_.wait([] { return true; }));
+}
+
+TEST(AwaitedTest, TakesAValueFromAnotherThread) {
+  const Awaited<std::unique_ptr<int>> value;
+  Thread thread("test-thread", [done = value.taker()] { done(std::make_unique<int>(7)); });
+  EXPECT_EQ(*value.get(), 7);
+  thread.join();
+}
+
+TEST(AwaitedTest, CanWaitAgainAfterATimeout) {
+  const Awaited<int> value;
+  EXPECT_FALSE(value.wait_for(0s));
+  value.taker()(7);
+  EXPECT_EQ(value.wait_for(Nanos::max()), 7);
+}
+
+TEST(AwaitedTest, CallbackMayComeAfterAStoppedWait) {
+  const auto pause = std::make_shared<Pause>(system_clock());
+  auto event = std::make_unique<Awaited<>>(pause);
+  const auto done = event->taker();
+  pause->stop();
+  EXPECT_FALSE(event->wait_for(Nanos::max()));
+  event.reset();
+  done({});
 }
 
 }  // namespace
