@@ -197,37 +197,36 @@ void AutomaticBackups::add_to(json::JsonTree& tree) const {
   if (!running) return;
   const backup::UploadReport report = running->report();
   json::JsonTree& backups = tree["auto_backups"];
-  backups["upload_destination"] = json::JsonTree::text(text_of(running->config().place));
-  backups["upload_interval"] = json::JsonTree::text(format_duration(running->config().interval));
-  backups["last_upload_time"] = json::JsonTree::text(
-      report.uploads == 0 ? "0001-01-01T00:00:00Z" : backup::format_time(report.last_at));
-  backups["last_upload_duration"] = json::JsonTree::text(format_duration(report.last_took));
-  backups["last_index"] = json::JsonTree::text(std::to_string(report.last_index));
+  backups["upload_destination"] = text_of(running->config().place);
+  backups["upload_interval"] = format_duration(running->config().interval);
+  backups["last_upload_time"] =
+      report.uploads == 0 ? "0001-01-01T00:00:00Z" : backup::format_time(report.last_at);
+  backups["last_upload_duration"] = format_duration(report.last_took);
+  backups["last_index"] = std::to_string(report.last_index);
   std::string recipients;
   for (const age::Recipient& each : running->config().encryption.recipients) {
     recipients += (recipients.empty() ? "" : ",") + each.text();
   }
-  if (!recipients.empty()) backups["recipients"] = json::JsonTree::text(recipients);
+  if (!recipients.empty()) backups["recipients"] = recipients;
   if (report.has_looked) {
-    backups["newest_backup_time"] =
-        json::JsonTree::text(report.newest_at ? backup::format_time(*report.newest_at) : "");
+    backups["newest_backup_time"] = report.newest_at ? backup::format_time(*report.newest_at) : "";
   }
   if (const auto last = running->verification()) {
-    backups["last_verification_time"] = json::JsonTree::text(backup::format_time(last->at));
-    backups["last_verification"] = json::JsonTree::text(last->text());
+    backups["last_verification_time"] = backup::format_time(last->at);
+    backups["last_verification"] = last->text();
   }
   if (archive_) add_archive_to(backups["history"]);
 }
 
 void AutomaticBackups::add_archive_to(json::JsonTree& status) const {
   const archive::ArchiveService::Report report = archive_->report();
-  status["upload_interval"] = json::JsonTree::text(format_duration(config_->history));
-  status["objects"] = json::JsonTree::number(report.objects);
-  status["bytes"] = json::JsonTree::number(report.bytes);
-  status["last_index"] = json::JsonTree::number(report.last_index);
-  if (!report.failure.ok()) status["error"] = json::JsonTree::text(report.failure.text());
+  status["upload_interval"] = format_duration(config_->history);
+  status["objects"] = report.objects;
+  status["bytes"] = report.bytes;
+  status["last_index"] = report.last_index;
+  if (!report.failure.ok()) status["error"] = report.failure.text();
   if (!report.backup_reason.empty()) {
-    status["needs_backup"] = json::JsonTree::text(report.backup_reason);
+    status["needs_backup"] = report.backup_reason;
   }
 }
 

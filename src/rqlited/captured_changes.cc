@@ -74,20 +74,20 @@ void CapturedChanges::add_to(json::JsonTree& tree) const {
   if (!service_) return;
   const cdc::Service::Report report = service_->report();
   json::JsonTree& cdc = tree["cdc"];
-  cdc["node_id"] = json::JsonTree::text(report.node_id);
-  cdc["dir"] = json::JsonTree::text(report.directory);
-  cdc["highwater_mark"] = json::JsonTree::number(report.delivered);
-  cdc["is_leader"] = json::JsonTree::boolean(report.leads);
-  cdc["sink"] = json::JsonTree::text(report.endpoint);
-  cdc["fifo"]["has_next"] = json::JsonTree::boolean(report.length > 0);
-  cdc["fifo"]["length"] = json::JsonTree::number(report.length);
+  cdc["node_id"] = report.node_id;
+  cdc["dir"] = report.directory;
+  cdc["highwater_mark"] = report.delivered;
+  cdc["is_leader"] = report.leads;
+  cdc["sink"] = report.endpoint;
+  cdc["fifo"]["has_next"] = report.length > 0;
+  cdc["fifo"]["length"] = report.length;
   if (report.awaited) {
-    cdc["awaits_voter"]["from"] = json::JsonTree::number(report.awaited->after.next().value());
-    cdc["awaits_voter"]["to"] = json::JsonTree::number(report.awaited->to.value());
+    cdc["awaits_voter"]["from"] = report.awaited->after.next().value();
+    cdc["awaits_voter"]["to"] = report.awaited->to.value();
   }
-  if (!report.service_id.empty()) cdc["service_id"] = json::JsonTree::text(report.service_id);
+  if (!report.service_id.empty()) cdc["service_id"] = report.service_id;
   for (const char* name : {"enabled", "registered"}) {
-    tree["store"]["cdc"][name] = json::JsonTree::boolean(true);
+    tree["store"]["cdc"][name] = true;
   }
 }
 

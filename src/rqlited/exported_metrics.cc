@@ -38,11 +38,11 @@ void ExportedMetrics::send_last() {
 void ExportedMetrics::add_to(json::JsonTree& tree) const {
   if (options_.otlp_endpoint.empty()) return;
   json::JsonTree& metrics = tree["otlp_metrics"];
-  metrics["endpoint"] = json::JsonTree::text(options_.otlp_endpoint);
-  metrics["interval"] = json::JsonTree::text(format_duration(options_.otlp_metrics_interval));
-  metrics["insecure"] = json::JsonTree::boolean(options_.otlp_insecure);
-  metrics["no_verify"] = json::JsonTree::boolean(options_.otlp_no_verify);
-  metrics["running"] = json::JsonTree::boolean(is_running_);
+  metrics["endpoint"] = options_.otlp_endpoint;
+  metrics["interval"] = format_duration(options_.otlp_metrics_interval);
+  metrics["insecure"] = options_.otlp_insecure;
+  metrics["no_verify"] = options_.otlp_no_verify;
+  metrics["running"] = is_running_.load();
 }
 
 }  // namespace rqlite::rqlited

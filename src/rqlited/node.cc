@@ -130,13 +130,13 @@ Status Node::start(const std::function<bool()>& stop_is_wanted) {
   api.process_status = [this, process](json::JsonTree& tree) {
     process->add_to(tree);
     tree["network"] = network_status();
-    tree["cluster"]["addr"] = json::JsonTree::text(options_.raft_adv_addr);
-    tree["cluster"]["api_addr"] = json::JsonTree::text(options_.http_adv_addr);
-    tree["cluster"]["https"] = json::JsonTree::text(tls_ ? "true" : "false");
-    tree["http"]["bind_addr"] = json::JsonTree::text(server_->address());
-    tree["http"]["auth"] = json::JsonTree::text(options_.has_auth() ? "enabled" : "disabled");
+    tree["cluster"]["addr"] = options_.raft_adv_addr;
+    tree["cluster"]["api_addr"] = options_.http_adv_addr;
+    tree["cluster"]["https"] = tls_ ? "true" : "false";
+    tree["http"]["bind_addr"] = server_->address();
+    tree["http"]["auth"] = options_.has_auth() ? "enabled" : "disabled";
     if (!options_.http_allow_origin.empty()) {
-      tree["http"]["allow_origin"] = json::JsonTree::text(options_.http_allow_origin);
+      tree["http"]["allow_origin"] = options_.http_allow_origin;
     }
     monitoring::add_tls_status(tree["http"]["tls"], tls_.get());
     if (discovery_) tree["disco"] = monitoring::disco_status(discovery_->report());

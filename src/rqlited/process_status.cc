@@ -189,32 +189,32 @@ ProcessStatus::ProcessStatus(const Clock& clock)
 
 void ProcessStatus::add_to(JsonTree& tree) const {
   JsonTree& build = tree["build"];
-  build["version"] = JsonTree::text(kVersion);
-  build["release"] = JsonTree::text(kRelease);
-  build["commit"] = JsonTree::text(kCommit);
-  build["build_time"] = JsonTree::text("unknown");  // builds are reproducible
-  build["compiler_command"] = JsonTree::text(compiler());
-  build["compiler_toolchain"] = JsonTree::text(compiler());
+  build["version"] = kVersion;
+  build["release"] = kRelease;
+  build["commit"] = kCommit;
+  build["build_time"] = "unknown";  // builds are reproducible
+  build["compiler_command"] = compiler();
+  build["compiler_toolchain"] = compiler();
   JsonTree& node = tree["node"];
-  node["start_time"] = JsonTree::text(json::date_of_time(started_at_));
-  node["current_time"] = JsonTree::text(json::date_of_time(clock_.wall_now()));
-  node["uptime"] = JsonTree::text(format_duration(clock_.now() - started_));
+  node["start_time"] = json::date_of_time(started_at_);
+  node["current_time"] = json::date_of_time(clock_.wall_now());
+  node["uptime"] = format_duration(clock_.now() - started_);
   JsonTree& os = tree["os"];
   char host[256] = "";
   gethostname(host, sizeof host - 1);
-  os["hostname"] = JsonTree::text(host);
-  os["executable"] = JsonTree::text(executable());
-  os["pid"] = JsonTree::integer(getpid());
-  os["ppid"] = JsonTree::integer(getppid());
-  os["page_size"] = JsonTree::integer(sysconf(_SC_PAGESIZE));
+  os["hostname"] = host;
+  os["executable"] = executable();
+  os["pid"] = getpid();
+  os["ppid"] = getppid();
+  os["page_size"] = sysconf(_SC_PAGESIZE);
   JsonTree& runtime = tree["runtime"];
-  runtime["GOOS"] = JsonTree::text("linux");
-  runtime["GOARCH"] = JsonTree::text(architecture());
-  runtime["GOMAXPROCS"] = JsonTree::number(std::thread::hardware_concurrency());
-  runtime["num_cpu"] = JsonTree::number(std::thread::hardware_concurrency());
-  runtime["num_goroutine"] = JsonTree::number(threads());
-  runtime["version"] = JsonTree::text("c++20");
-  runtime["kubernetes_hint"] = JsonTree::boolean(std::getenv("KUBERNETES_SERVICE_HOST") != nullptr);
+  runtime["GOOS"] = "linux";
+  runtime["GOARCH"] = architecture();
+  runtime["GOMAXPROCS"] = std::thread::hardware_concurrency();
+  runtime["num_cpu"] = std::thread::hardware_concurrency();
+  runtime["num_goroutine"] = threads();
+  runtime["version"] = "c++20";
+  runtime["kubernetes_hint"] = std::getenv("KUBERNETES_SERVICE_HOST") != nullptr;
 }
 
 void ProcessStatus::add_to(monitoring::DebugVars& vars) const {
@@ -242,7 +242,7 @@ JsonTree network_status() {
   JsonTree tree;
   ifaddrs* found = nullptr;
   if (getifaddrs(&found) != 0) {
-    tree["error"] = JsonTree::text(std::generic_category().message(errno));
+    tree["error"] = std::generic_category().message(errno);
     return tree;
   }
   const std::unique_ptr<ifaddrs, decltype(&freeifaddrs)> list(found, &freeifaddrs);
@@ -253,11 +253,11 @@ JsonTree network_status() {
   JsonTree& shown = tree["interfaces"];
   for (const auto& [name, interface] : interfaces) {
     JsonTree record = JsonTree::record();
-    record["flags"] = JsonTree::text(names_of(interface.flags));
-    record["hardware_address"] = JsonTree::text(interface.hardware_address);
+    record["flags"] = names_of(interface.flags);
+    record["hardware_address"] = interface.hardware_address;
     std::vector<JsonTree> addresses;
     for (const std::string& address : interface.addresses) {
-      addresses.emplace_back()["address"] = JsonTree::text(address);
+      addresses.emplace_back()["address"] = address;
     }
     record["addresses"] =
         addresses.empty() ? JsonTree::null() : JsonTree::array(std::move(addresses));

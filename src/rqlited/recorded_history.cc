@@ -60,16 +60,16 @@ void RecordedHistory::add_to(json::JsonTree& tree) const {
   using json::JsonTree;
   const history::Recorder::Report report = recorder_->report();
   JsonTree& status = tree["history"];
-  status["retention"] = JsonTree::text(format_duration(report.retention));
-  status["recording"] = JsonTree::boolean(report.is_recording);
-  status["bytes"] = JsonTree::number(report.bytes);
-  status["budget_bytes"] = JsonTree::number(report.budget_bytes);
-  status["discards"] = JsonTree::number(report.discards);
-  status["shrinks"] = JsonTree::number(report.shrinks);
-  status["erased_index"] = JsonTree::number(service_->has_erased(report) ? report.erased_index : 0);
+  status["retention"] = format_duration(report.retention);
+  status["recording"] = report.is_recording;
+  status["bytes"] = report.bytes;
+  status["budget_bytes"] = report.budget_bytes;
+  status["discards"] = report.discards;
+  status["shrinks"] = report.shrinks;
+  status["erased_index"] = service_->has_erased(report) ? report.erased_index : 0;
   if (report.intervals == 0) return;
-  status["oldest"] = JsonTree::text(history::format_time(report.oldest_unix_milliseconds));
-  status["oldest_index"] = JsonTree::number(report.oldest_index);
+  status["oldest"] = history::format_time(report.oldest_unix_milliseconds);
+  status["oldest_index"] = report.oldest_index;
 }
 
 void RecordedHistory::add_to(monitoring::MetricsText& text) const {

@@ -168,25 +168,24 @@ void add_forwarded(MetricsText& text, const port::Counters& counters) {
 void add_cluster_status(JsonTree& tree, Cluster& cluster) {
   const Cluster::Options& options = cluster.options();
   JsonTree& mux = tree["mux"];
-  mux["addr"] = JsonTree::text(cluster.address());
-  mux["handlers"] = JsonTree::text("HTTP/1.1");  // the only protocol
-  mux["timeout"] = JsonTree::text(format_duration(options.port.limits.idle_timeout));
-  mux["tls"] = JsonTree::text(options.port.tls != nullptr ? "enabled" : "disabled");
+  mux["addr"] = cluster.address();
+  mux["handlers"] = "HTTP/1.1";  // the only protocol
+  mux["timeout"] = format_duration(options.port.limits.idle_timeout);
+  mux["tls"] = options.port.tls != nullptr ? "enabled" : "disabled";
 
   JsonTree& client = tree["http"]["cluster"];
-  client["local_node_addr"] = JsonTree::text(options.raft_address);
-  client["timeout"] = JsonTree::text(format_duration(forwarding::RetryPolicy::Terms().timeout));
+  client["local_node_addr"] = options.raft_address;
+  client["timeout"] = format_duration(forwarding::RetryPolicy::Terms().timeout);
   for (const net::ClientReport& each : cluster.client().report()) {
     JsonTree& pool = client["conn_pool_stats"][each.address];
-    pool["idle"] = JsonTree::number(each.idle);
-    pool["max_open_connections"] = JsonTree::number(options.client.idle_connections_max);
-    pool["open_connections"] = JsonTree::number(each.open);
+    pool["idle"] = each.idle;
+    pool["max_open_connections"] = options.client.idle_connections_max;
+    pool["open_connections"] = each.open;
   }
 
   JsonTree& store = tree["store"];
-  store["reap_timeout"] = JsonTree::text(format_duration(options.members.reap_voters_after));
-  store["reap_read_only_timeout"] =
-      JsonTree::text(format_duration(options.members.reap_readers_after));
+  store["reap_timeout"] = format_duration(options.members.reap_voters_after);
+  store["reap_read_only_timeout"] = format_duration(options.members.reap_readers_after);
 }
 
 void add_cluster_counts(CounterMaps& maps, Cluster& cluster) {

@@ -43,27 +43,27 @@ void add_spool_metrics(MetricsText& text, const queue::Report& report) {
 
 JsonTree queue_statistics(const queue::Report& report, const queue::Batcher::Limits& limits) {
   JsonTree tree;
-  tree["batch_size"] = JsonTree::number(limits.batch_size);
-  tree["max_bytes"] = JsonTree::number(limits.bytes_max);
-  tree["timeout"] = JsonTree::text(format_duration(limits.timeout));
-  tree["depth"] = JsonTree::number(report.depth);
-  tree["bytes"] = JsonTree::number(report.bytes);
-  tree["in_flight"] = JsonTree::number(report.in_flight);
-  tree["applied"] = JsonTree::number(report.applied);
-  tree["failed_requests"] = JsonTree::number(report.failed_requests);
-  tree["backlog"] = JsonTree::number(report.backlog);
-  tree["spool_bytes"] = JsonTree::number(report.spool_bytes);
-  tree["spool_max_bytes"] = JsonTree::number(report.spool_bytes_max);
-  tree["dead_letters"] = JsonTree::number(report.dead_letters);
-  tree["dead_letters_full"] = JsonTree::boolean(report.are_dead_letters_full);
+  tree["batch_size"] = limits.batch_size;
+  tree["max_bytes"] = limits.bytes_max;
+  tree["timeout"] = format_duration(limits.timeout);
+  tree["depth"] = report.depth;
+  tree["bytes"] = report.bytes;
+  tree["in_flight"] = report.in_flight;
+  tree["applied"] = report.applied;
+  tree["failed_requests"] = report.failed_requests;
+  tree["backlog"] = report.backlog;
+  tree["spool_bytes"] = report.spool_bytes;
+  tree["spool_max_bytes"] = report.spool_bytes_max;
+  tree["dead_letters"] = report.dead_letters;
+  tree["dead_letters_full"] = report.are_dead_letters_full;
   return tree;
 }
 
 JsonTree queue_status(queue::WriteQueue& queue) {
   const queue::Report report = queue.report();
   JsonTree tree = queue_statistics(report, queue.limits());
-  tree["max_size"] = JsonTree::number(queue.limits().capacity);
-  tree["sequence_number"] = JsonTree::number(report.persisted);
+  tree["max_size"] = queue.limits().capacity;
+  tree["sequence_number"] = report.persisted;
   return tree;
 }
 

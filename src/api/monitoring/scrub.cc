@@ -10,7 +10,7 @@ void add_findings(JsonTree& tree, const scrub::Scrubber::Report& report) {
   tree["disputed"] = list_of(report.disputed);
   tree["damaged"] = JsonTree();
   for (const auto& [table, finding] : report.findings) {
-    tree["damaged"][table] = JsonTree::text(finding);
+    tree["damaged"][table] = finding;
   }
   tree["left_out"] = list_of(report.left_out);
 }
@@ -18,17 +18,17 @@ void add_findings(JsonTree& tree, const scrub::Scrubber::Report& report) {
 JsonTree scrub_status(const replica::Damage::Report& damage, scrub::Scrubber& scrubber) {
   const scrub::Scrubber::Report report = scrubber.report();
   JsonTree tree;
-  tree["running"] = JsonTree::boolean(report.is_running);
-  tree["parts_compared"] = JsonTree::number(report.parts);
-  tree["runs"] = JsonTree::number(report.runs);
-  tree["unfinished_runs"] = JsonTree::number(report.failures);
+  tree["running"] = report.is_running;
+  tree["parts_compared"] = report.parts;
+  tree["runs"] = report.runs;
+  tree["unfinished_runs"] = report.failures;
   if (report.last) {
-    tree["last_ended"] = JsonTree::text(json::date_of_time(*report.last));
-    tree["last_duration"] = JsonTree::text(format_duration(report.last_took));
+    tree["last_ended"] = json::date_of_time(*report.last);
+    tree["last_duration"] = format_duration(report.last_took);
   }
   add_findings(tree, report);
   tree["tables_to_replace"] = list_of(damage.tables);
-  tree["replacements"] = JsonTree::number(damage.repaired);
+  tree["replacements"] = damage.repaired;
   return tree;
 }
 

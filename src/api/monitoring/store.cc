@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "api/monitoring/subsystems.h"
+#include "common/base/clock.h"
 #include "common/base/duration.h"
 #include "common/base/file_system.h"
 #include "common/json/dates.h"
@@ -28,10 +29,9 @@ std::string_view role_name(raft::Role role) {
 
 // The time since this node last heard from the leader; 0 if it leads itself.
 JsonTree last_contact(const replica::Store::Report& report) {
-  if (report.raft.role == raft::Role::kLeader) return JsonTree::number(0);
-  if (!report.cluster.leader_heard_at) return JsonTree::text("never");
-  return JsonTree::text(
-      format_duration(std::chrono::steady_clock::now() - *report.cluster.leader_heard_at));
+  if (report.raft.role == raft::Role::kLeader) return 0;
+  if (!report.cluster.leader_heard_at) return "never";
+  return format_duration(std::chrono::steady_clock::now() - *report.cluster.leader_heard_at);
 }
 
 // The number of other voters; 0 if this node is not a voter.
@@ -54,28 +54,28 @@ std::string configuration(const replica::Store::Report& report) {
 
 JsonTree raft_status(const replica::Store::Report& report, raft::RaftId self) {
   JsonTree raft;
-  raft["state"] = JsonTree::text(report.shut_down ? "Shutdown" : role_name(report.raft.role));
-  raft["term"] = JsonTree::number(report.raft.term.value());
-  raft["commit_index"] = JsonTree::number(report.raft.commit.value());
-  raft["applied_index"] = JsonTree::number(report.applied.value());
-  raft["last_log_index"] = JsonTree::number(report.raft.last.value());
-  raft["last_log_term"] = JsonTree::number(report.raft.last_term.value());
-  raft["last_snapshot_index"] = JsonTree::number(report.snapshot_index.value());
-  raft["last_snapshot_term"] = JsonTree::number(report.snapshot_term.value());
+  raft["state"] = report.shut_down ? "Shutdown" : role_name(report.raft.role);
+  raft["term"] = report.raft.term.value();
+  raft["commit_index"] = report.raft.commit.value();
+  raft["applied_index"] = report.applied.value();
+  raft["last_log_index"] = report.raft.last.value();
+  raft["last_log_term"] = report.raft.last_term.value();
+  raft["last_snapshot_index"] = report.snapshot_index.value();
+  raft["last_snapshot_term"] = report.snapshot_term.value();
   raft["last_contact"] = last_contact(report);
-  raft["latest_configuration"] = JsonTree::text(configuration(report));
-  raft["latest_configuration_index"] = JsonTree::number(report.cluster.members_index.value());
+  raft["latest_configuration"] = configuration(report);
+  raft["latest_configuration_index"] = report.cluster.members_index.value();
   // As clients expect; the nodes use another protocol.
-  raft["protocol_version"] = JsonTree::number(3);
-  raft["protocol_version_min"] = JsonTree::number(0);
-  raft["protocol_version_max"] = JsonTree::number(3);
-  raft["snapshot_version_min"] = JsonTree::number(0);
-  raft["snapshot_version_max"] = JsonTree::number(1);
-  raft["num_peers"] = JsonTree::number(peers_of(report.cluster.membership, self));
+  raft["protocol_version"] = 3;
+  raft["protocol_version_min"] = 0;
+  raft["protocol_version_max"] = 3;
+  raft["snapshot_version_min"] = 0;
+  raft["snapshot_version_max"] = 1;
+  raft["num_peers"] = peers_of(report.cluster.membership, self);
   const replica::Membership::Entry* entry = report.cluster.membership.find(self);
-  raft["voter"] = JsonTree::boolean(entry != nullptr && entry->votes);
-  raft["fsm_pending"] = JsonTree::number(report.raft.commit.value() -
-                                         std::min(report.raft.commit, report.applied).value());
+  raft["voter"] = entry != nullptr && entry->votes;
+  raft["fsm_pending"] =
+      report.raft.commit.value() - std::min(report.raft.commit, report.applied).value();
   return raft;
 }
 
@@ -96,49 +96,48 @@ std::string_view log_level_name(raft::LogLevel level) {
 // The Raft settings in effect.
 JsonTree raft_config(const replica::Store::Options& options) {
   const replica::Consensus::Options& consensus = options.consensus;
-  const auto time = [](std::chrono::nanoseconds value) { return JsonTree::integer(value.count()); };
   JsonTree config;
-  config["LocalID"] = JsonTree::text(options.node_id);
-  config["HeartbeatTimeout"] = time(consensus.heartbeat_timeout);
-  config["ElectionTimeout"] = time(consensus.election_timeout);
-  config["CommitTimeout"] = time(consensus.commit_timeout);
-  config["LeaderLeaseTimeout"] = time(consensus.lease_timeout);
-  config["SnapshotInterval"] = time(options.snapshots.interval);
-  config["SnapshotThreshold"] = JsonTree::number(options.snapshots.entries_max);
-  config["LogLevel"] = JsonTree::text(log_level_name(consensus.log_level));
+  config["LocalID"] = options.node_id;
+  config["HeartbeatTimeout"] = Nanos(consensus.heartbeat_timeout).count();
+  config["ElectionTimeout"] = Nanos(consensus.election_timeout).count();
+  config["CommitTimeout"] = Nanos(consensus.commit_timeout).count();
+  config["LeaderLeaseTimeout"] = Nanos(consensus.lease_timeout).count();
+  config["SnapshotInterval"] = Nanos(options.snapshots.interval).count();
+  config["SnapshotThreshold"] = options.snapshots.entries_max;
+  config["LogLevel"] = log_level_name(consensus.log_level);
   // A start continues with the database as the last snapshot left it.
-  config["NoSnapshotRestoreOnStart"] = JsonTree::boolean(true);
-  config["ShutdownOnRemove"] = JsonTree::boolean(options.shuts_down_on_removal);
+  config["NoSnapshotRestoreOnStart"] = true;
+  config["ShutdownOnRemove"] = options.shuts_down_on_removal;
   return config;
 }
 
 void add_size(JsonTree& tree, const std::string& name, std::uint64_t bytes) {
-  tree[name] = JsonTree::number(bytes);
-  tree[name + "_friendly"] = JsonTree::text(format_bytes(bytes));
+  tree[name] = bytes;
+  tree[name + "_friendly"] = format_bytes(bytes);
 }
 
 // A connection pool. The writer's one connection is always in use by its thread.
 JsonTree connections(std::size_t max, std::size_t open, std::size_t in_use) {
   JsonTree tree = JsonTree::record();
-  tree["max_open_connections"] = JsonTree::number(max);
-  tree["open_connections"] = JsonTree::number(open);
-  tree["in_use"] = JsonTree::number(in_use);
-  tree["idle"] = JsonTree::number(open - in_use);
+  tree["max_open_connections"] = max;
+  tree["open_connections"] = open;
+  tree["in_use"] = in_use;
+  tree["idle"] = open - in_use;
   return tree;
 }
 
 JsonTree sqlite_status(replica::Store& store, const replica::Store::Report& report,
                        std::uint64_t wal_bytes, const DiskUsage::Details& disk) {
   JsonTree tree;
-  tree["version"] = JsonTree::text(sqlite::library_version());
+  tree["version"] = sqlite::library_version();
   tree["compile_options"] = list_of(sqlite::compile_options());
   tree["extensions"] = list_of(sqlite::names_of(store.options().connection.extensions));
-  tree["path"] = JsonTree::text(store.paths().main());
-  tree["size"] = JsonTree::number(disk.main_bytes);
-  tree["wal_size"] = JsonTree::number(wal_bytes);
-  if (disk.modified) tree["last_modified"] = JsonTree::text(json::date_of_time(*disk.modified));
+  tree["path"] = store.paths().main();
+  tree["size"] = disk.main_bytes;
+  tree["wal_size"] = wal_bytes;
+  if (disk.modified) tree["last_modified"] = json::date_of_time(*disk.modified);
   for (const auto& [name, value] : report.writer_settings) {
-    tree["pragmas"]["rw"][name] = JsonTree::text(value);
+    tree["pragmas"]["rw"][name] = value;
   }
   JsonTree& pool = tree["conn_pool_stats"];
   pool["ro"] =
@@ -148,12 +147,12 @@ JsonTree sqlite_status(replica::Store& store, const replica::Store::Report& repo
   const sqlite::Figures& figures = *disk.figures;
   std::int64_t bytes = 1;
   for (const auto& [name, value] : figures.memory) {
-    tree["mem_stats"][name] = JsonTree::integer(value);
+    tree["mem_stats"][name] = value;
     if (name == "page_count" || name == "page_size") bytes *= value;
   }
   add_size(tree, "db_size", static_cast<std::uint64_t>(bytes));
   for (const auto& [name, value] : figures.settings) {
-    tree["pragmas"]["ro"][name] = JsonTree::text(value);
+    tree["pragmas"]["ro"][name] = value;
   }
   return tree;
 }
@@ -163,9 +162,9 @@ JsonTree node_list(const replica::Store::Report& report) {
   for (const auto& [node_id, id] : report.cluster.membership.by_node_id()) {
     const replica::Membership::Entry& entry = *report.cluster.membership.find(id);
     JsonTree& node = nodes.emplace_back(JsonTree::record());
-    node["id"] = JsonTree::text(node_id);
-    node["addr"] = JsonTree::text(entry.member.raft_address);
-    node["suffrage"] = JsonTree::text(entry.votes ? "voter" : "nonvoter");
+    node["id"] = node_id;
+    node["addr"] = entry.member.raft_address;
+    node["suffrage"] = entry.votes ? "voter" : "nonvoter";
   }
   return JsonTree::array(std::move(nodes));
 }
@@ -176,9 +175,9 @@ void add_maintenance(JsonTree& tree, const replica::Maintenance::Report& report)
     if (!report[task].is_on) continue;
     const std::string name = name_of(task);
     JsonTree& times = tree["auto_" + name];
-    times["next_" + name + "_after"] = JsonTree::text(json::date_of_time(report[task].next));
+    times["next_" + name + "_after"] = json::date_of_time(report[task].next);
     if (report[task].last) {
-      times["last_" + name] = JsonTree::text(json::date_of_time(*report[task].last));
+      times["last_" + name] = json::date_of_time(*report[task].last);
     }
   }
 }
@@ -201,57 +200,56 @@ JsonTree store_status(replica::Store& store, const DiskUsage& usage) {
   const replica::Membership::Entry* leader =
       is_ready ? report.cluster.membership.find(report.raft.leader) : nullptr;
   JsonTree tree;
-  tree["open"] = JsonTree::boolean(true);
-  tree["ready"] = JsonTree::boolean(is_ready);
-  tree["node_id"] = JsonTree::text(options.node_id);
-  tree["level"] = JsonTree::number(store.level());
-  tree["level_max"] = JsonTree::number(options.level_max);
-  tree["addr"] = JsonTree::text(options.raft_address);
-  tree["dir"] = JsonTree::text(options.directory);
+  tree["open"] = true;
+  tree["ready"] = is_ready;
+  tree["node_id"] = options.node_id;
+  tree["level"] = store.level();
+  tree["level_max"] = options.level_max;
+  tree["addr"] = options.raft_address;
+  tree["dir"] = options.directory;
   add_size(tree, "dir_size", disk.directory_bytes);
   if (usage.free_bytes) add_size(tree, "disk_free", *usage.free_bytes);
-  tree["disk_space_short"] = JsonTree::boolean(store.resources().is_space_low());
-  tree["leader"]["node_id"] = JsonTree::text(leader != nullptr ? leader->member.node_id : "");
-  tree["leader"]["addr"] = JsonTree::text(leader != nullptr ? leader->member.raft_address : "");
-  tree["fsm_index"] = JsonTree::number(report.last_command.value());
-  tree["fsm_term"] = JsonTree::number(report.applied_term.value());
-  tree["db_applied_index"] = JsonTree::number(report.last_write.value());
+  tree["disk_space_short"] = store.resources().is_space_low();
+  tree["leader"]["node_id"] = leader != nullptr ? leader->member.node_id : "";
+  tree["leader"]["addr"] = leader != nullptr ? leader->member.raft_address : "";
+  tree["fsm_index"] = report.last_command.value();
+  tree["fsm_term"] = report.applied_term.value();
+  tree["db_applied_index"] = report.last_write.value();
   if (report.applied_at != WallTime()) {
-    tree["fsm_update_time"] = JsonTree::text(json::date_of_time(report.applied_at));
+    tree["fsm_update_time"] = json::date_of_time(report.applied_at);
   }
   if (report.appended_at != WallTime()) {
-    tree["leader_appended_at_time"] = JsonTree::text(json::date_of_time(report.appended_at));
+    tree["leader_appended_at_time"] = json::date_of_time(report.appended_at);
   }
-  tree["strong_read_term"] = JsonTree::number(report.reads.strong_term.value());
+  tree["strong_read_term"] = report.reads.strong_term.value();
   // These are the flags; raft.config has the values in effect.
   const replica::Store::Options::Asked& asked = options.asked;
-  tree["heartbeat_timeout"] = JsonTree::text(format_duration(asked.heartbeat_timeout));
-  tree["apply_timeout"] = JsonTree::text(format_duration(options.consensus.apply_timeout));
-  tree["commit_timeout"] = JsonTree::text(format_duration(asked.commit_timeout));
-  tree["election_timeout"] = JsonTree::text(format_duration(asked.election_timeout));
-  tree["snapshot_interval"] = JsonTree::text(format_duration(asked.snapshot_interval));
-  tree["snapshot_threshold"] = JsonTree::number(asked.snapshot_threshold);
+  tree["heartbeat_timeout"] = format_duration(asked.heartbeat_timeout);
+  tree["apply_timeout"] = format_duration(options.consensus.apply_timeout);
+  tree["commit_timeout"] = format_duration(asked.commit_timeout);
+  tree["election_timeout"] = format_duration(asked.election_timeout);
+  tree["snapshot_interval"] = format_duration(asked.snapshot_interval);
+  tree["snapshot_threshold"] = asked.snapshot_threshold;
   // Without other members, a snapshot releases the whole log before it.
   const bool is_alone = report.cluster.membership.entries().size() <= 1;
-  tree["trailing_logs"] = JsonTree::number(
-      is_alone || asked.snapshot_threshold == 0 ? 0 : options.consensus.retention.entries);
-  tree["db_conf"]["fk_constraints"] = JsonTree::boolean(options.connection.foreign_keys);
+  tree["trailing_logs"] =
+      is_alone || asked.snapshot_threshold == 0 ? 0 : options.consensus.retention.entries;
+  tree["db_conf"]["fk_constraints"] = options.connection.foreign_keys;
   if (!options.connection.extensions.empty())
     tree["db_conf"]["extensions"] = list_of(options.connection.extensions);
-  tree["cdc"]["enabled"] = JsonTree::boolean(false);
-  tree["cdc"]["registered"] = JsonTree::boolean(false);
+  tree["cdc"]["enabled"] = false;
+  tree["cdc"]["registered"] = false;
   tree["most_written"] = counts_of(report.most_written, "table", "rows");
-  tree["snapshots"]["taken"] = JsonTree::number(report.snapshots_taken);
-  tree["snapshots"]["blocked_by_readers"] = JsonTree::number(report.snapshots_blocked);
-  tree["snapshots"]["longest_write_pause"] =
-      JsonTree::text(format_duration(report.longest_snapshot_hold));
+  tree["snapshots"]["taken"] = report.snapshots_taken;
+  tree["snapshots"]["blocked_by_readers"] = report.snapshots_blocked;
+  tree["snapshots"]["longest_write_pause"] = format_duration(report.longest_snapshot_hold);
   // The main file is the snapshot.
   JsonTree& snapshot = tree["snapshot_store"];
-  snapshot["dir"] = JsonTree::text(options.directory);
-  snapshot["dir_size"] = JsonTree::number(disk.main_bytes);
+  snapshot["dir"] = options.directory;
+  snapshot["dir_size"] = disk.main_bytes;
   snapshot["snapshots"] = JsonTree::array(report.snapshot_index == raft::Index()
                                               ? std::vector<JsonTree>()
-                                              : std::vector{JsonTree::text(snapshot_name(report))});
+                                              : std::vector<JsonTree>{snapshot_name(report)});
   tree["nodes"] = node_list(report);
   tree["sqlite3"] = sqlite_status(store, report, usage.wal_bytes, disk);
   add_maintenance(tree, report.maintenance);
@@ -350,7 +348,7 @@ Counts counts_of_database(const replica::Store::Report& report) {
 
 void add_store_status(JsonTree& tree, replica::Store& store, const DiskUsage& usage) {
   tree["store"] = store_status(store, usage);
-  tree["extensions"]["dir"] = JsonTree::text(store.paths().extensions());
+  tree["extensions"]["dir"] = store.paths().extensions();
   tree["extensions"]["names"] = list_of(sqlite::names_of(store.options().connection.extensions));
 }
 

@@ -3,15 +3,14 @@
 namespace rqlite::monitoring {
 
 void add_tls_status(JsonTree& tree, const net::TlsContext* tls) {
-  tree["enabled"] = JsonTree::text(tls != nullptr ? "true" : "false");
+  tree["enabled"] = tls != nullptr ? "true" : "false";
   if (tls == nullptr) return;
   const net::TlsContext::Options& options = tls->options();
-  tree["ca_file"] = JsonTree::text(options.ca_file);
-  tree["cert_file"] = JsonTree::text(options.certificate_file);
-  tree["client_auth"] =
-      JsonTree::text(options.verify_client ? "RequireAndVerifyClientCert" : "NoClientCert");
-  tree["key_file"] = JsonTree::text(options.key_file);
-  tree["next_protos"] = JsonTree::array({JsonTree::text("http/1.1")});
+  tree["ca_file"] = options.ca_file;
+  tree["cert_file"] = options.certificate_file;
+  tree["client_auth"] = options.verify_client ? "RequireAndVerifyClientCert" : "NoClientCert";
+  tree["key_file"] = options.key_file;
+  tree["next_protos"] = JsonTree::array({"http/1.1"});
 }
 
 void add_tls_metrics(MetricsText& text, const std::string& prefix, const std::string& who,

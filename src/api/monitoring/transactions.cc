@@ -23,13 +23,12 @@ std::array<std::pair<std::string_view, std::uint64_t>, 5> endings_in(
 
 JsonTree transactions_status(const transactions::Host::Report& report, std::uint64_t kept_bytes) {
   JsonTree tree;
-  tree["open"] = JsonTree::number(report.open);
-  tree["oldest"] = JsonTree::text(format_duration(report.oldest));
-  tree["held_bytes"] = JsonTree::number(report.held_bytes);
-  tree["kept_bytes"] = JsonTree::number(kept_bytes);
-  tree["waits"] = JsonTree::number(report.waits);
-  for (const auto& [name, count] : endings_in(report))
-    tree["ended"][name] = JsonTree::number(count);
+  tree["open"] = report.open;
+  tree["oldest"] = format_duration(report.oldest);
+  tree["held_bytes"] = report.held_bytes;
+  tree["kept_bytes"] = kept_bytes;
+  tree["waits"] = report.waits;
+  for (const auto& [name, count] : endings_in(report)) tree["ended"][name] = count;
   return tree;
 }
 

@@ -160,8 +160,8 @@ JsonTree counts_of(const std::vector<TopList::Entry>& entries, const std::string
   std::vector<JsonTree> list;
   for (const auto& [who, times] : entries) {
     JsonTree& each = list.emplace_back();
-    each[name] = JsonTree::text(who);
-    each[count] = JsonTree::number(times);
+    each[name] = who;
+    each[count] = times;
   }
   return JsonTree::array(std::move(list));
 }

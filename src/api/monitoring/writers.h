@@ -78,9 +78,7 @@ JsonTree counts_of(const std::vector<TopList::Entry>& entries, const std::string
 
 template <typename Strings>
 JsonTree list_of(const Strings& strings) {
-  std::vector<JsonTree> list;
-  for (const std::string& each : strings) list.push_back(JsonTree::text(each));
-  return JsonTree::array(std::move(list));
+  return JsonTree::array(std::vector<JsonTree>(strings.begin(), strings.end()));
 }
 
 }  // namespace rqlite::monitoring

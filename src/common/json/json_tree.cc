@@ -4,36 +4,6 @@
 
 namespace rqlite::json {
 
-JsonTree JsonTree::text(std::string_view value) {
-  JsonTree tree;
-  append_json_string(tree.scalar_, value);
-  return tree;
-}
-
-JsonTree JsonTree::number(std::uint64_t value) {
-  JsonTree tree;
-  tree.scalar_ = std::to_string(value);
-  return tree;
-}
-
-JsonTree JsonTree::integer(std::int64_t value) {
-  JsonTree tree;
-  tree.scalar_ = std::to_string(value);
-  return tree;
-}
-
-JsonTree JsonTree::real(double value) {
-  JsonTree tree;
-  append_json_real(tree.scalar_, value);
-  return tree;
-}
-
-JsonTree JsonTree::boolean(bool value) {
-  JsonTree tree;
-  tree.scalar_ = value ? "true" : "false";
-  return tree;
-}
-
 JsonTree JsonTree::null() {
   JsonTree tree;
   tree.scalar_ = "null";

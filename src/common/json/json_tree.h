@@ -1,5 +1,7 @@
 #pragma once
 
+#include <concepts>
+#include <cstddef>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -16,11 +18,32 @@ namespace rqlite::json {
 class JsonTree {
  public:
   JsonTree() = default;  // an empty object
-  static JsonTree text(std::string_view value);
-  static JsonTree number(std::uint64_t value);
-  static JsonTree integer(std::int64_t value);
-  static JsonTree real(double value);  // finite
-  static JsonTree boolean(bool value);
+
+  // Implicit, so that `tree["open"] = true` works. The C++ type decides the JSON type. They are
+  // templates so that a pointer or an enum does not become a boolean or a number.
+  template <std::convertible_to<std::string_view> Text>
+  JsonTree(const Text& text) {
+    append_json_string(scalar_, text);
+  }
+  template <std::integral Integer>
+  JsonTree(Integer value) {
+    if constexpr (std::same_as<Integer, bool>) {
+      scalar_ = value ? "true" : "false";
+    } else {
+      scalar_ = std::to_string(value);
+    }
+  }
+  template <std::floating_point Real>
+  JsonTree(Real finite) {
+    append_json_real(scalar_, finite);
+  }
+  JsonTree(std::nullptr_t) = delete;  // would be read as text: use null()
+
+  static JsonTree text(std::string_view value) { return value; }
+  static JsonTree number(std::uint64_t value) { return value; }
+  static JsonTree integer(std::int64_t value) { return value; }
+  static JsonTree real(double value) { return value; }
+  static JsonTree boolean(bool value) { return value; }
   static JsonTree null();
   static JsonTree array(std::vector<JsonTree> elements);
   static JsonTree record();

@@ -7,10 +7,10 @@ namespace {
 
 JsonTree sample() {
   JsonTree tree;
-  tree["store"]["open"] = JsonTree::boolean(true);
-  tree["store"]["nodes"] = JsonTree::array({JsonTree::text("a"), JsonTree::null(), JsonTree()});
-  tree["a<b"] = JsonTree::integer(-1);
-  tree["http"]["queue"]["_default"] = JsonTree::number(18446744073709551615u);
+  tree["store"]["open"] = true;
+  tree["store"]["nodes"] = JsonTree::array({"a", JsonTree::null(), JsonTree()});
+  tree["a<b"] = -1;
+  tree["http"]["queue"]["_default"] = 18446744073709551615u;
   return tree;
 }
 
@@ -22,10 +22,10 @@ TEST(JsonTreeTest, ObjectsKeepTheirKeysSorted) {
 
 TEST(JsonTreeTest, RecordsKeepTheirOrderUnlessToldToSort) {
   JsonTree record = JsonTree::record();
-  record["id"] = JsonTree::text("n");
-  record["addr"]["z"] = JsonTree::real(0.5);
+  record["id"] = "n";
+  record["addr"]["z"] = 0.5;
   record["addr"]["a"] = JsonTree();
-  record["id"] = JsonTree::text("m");
+  record["id"] = "m";
   EXPECT_EQ(record.to_json(), R"({"id":"m","addr":{"a":{},"z":0.5}})");
   EXPECT_EQ(record.to_json(JsonTree::Records::kSorted), R"({"addr":{"a":{},"z":0.5},"id":"m"})");
   EXPECT_EQ(record.at("addr.z").to_json(), "0.5");
@@ -36,8 +36,16 @@ TEST(JsonTreeTest, RecordsKeepTheirOrderUnlessToldToSort) {
 TEST(JsonTreeTest, IsAnEmptyObjectToBeginWith) {
   EXPECT_EQ(JsonTree().to_json(), "{}");
   EXPECT_EQ(JsonTree::array({}).to_json(), "[]");
-  EXPECT_EQ(JsonTree::text("").to_json(), "\"\"");
-  EXPECT_EQ(JsonTree::boolean(false).to_json(), "false");
+}
+
+TEST(JsonTreeTest, TypeOfAValueDecidesItsJsonType) {
+  const char* const pointer = "true";
+  EXPECT_EQ(JsonTree::array({"", pointer, std::string("1"), std::string_view("a")}).to_json(),
+            R"(["","true","1","a"])");
+  EXPECT_EQ(JsonTree::array({false, 0, -1, std::uint8_t{65}, 0.5}).to_json(),
+            "[false,0,-1,65,0.5]");
+  static_assert(!std::convertible_to<const int*, JsonTree>);
+  static_assert(!std::convertible_to<std::nullptr_t, JsonTree>);
 }
 
 TEST(JsonTreeTest, FollowsAPathOfNames) {
