@@ -76,6 +76,20 @@ std::string describe_join(const net::Request& request, replica::Store& store) {
                      wish->raft_address);
 }
 
+// Raises the limit on open files, and divides it among their uses.
+OpenFiles plan_open_files(const Options& options) {
+  const std::size_t readers = options.read_connections_max == 0
+                                  ? SIZE_MAX
+                                  : static_cast<std::size_t>(options.read_connections_max);
+  const OpenFiles shares = share_open_files(raise_open_files_limit(), readers);
+  say_if_few(shares, readers);
+  return shares;
+}
+
+std::size_t client_connections_max(const OpenFiles& shares) {
+  return std::min(net::ServerLimits().connections_max, shares.clients);
+}
+
 std::size_t http_threads() {
   // Leave cores for Raft and apply. One HTTP thread handles more writes than both can store.
   return std::max(1u, std::thread::hardware_concurrency() / 2);
@@ -99,80 +113,12 @@ std::size_t Node::request_bytes_max(const Options& options) {
 
 Status Node::start(const std::function<bool()>& stop_is_wanted) {
   sqlite::use_utc_as_localtime();
-  const std::size_t readers = options_.read_connections_max == 0
-                                  ? SIZE_MAX
-                                  : static_cast<std::size_t>(options_.read_connections_max);
-  const OpenFiles shares = share_open_files(raise_open_files_limit(), readers);
-  say_if_few(shares, readers);
-  Result<Profiles> profiles = Profiles::create(
-      posix_file_system(), {options_.cpu_profile, options_.mem_profile, options_.trace_profile},
-      clock_);
-  if (!profiles.ok()) return profiles.error();
-  profiles_.emplace(std::move(*profiles));
+  const OpenFiles shares = plan_open_files(options_);
+  RETURN_IF_ERROR(start_profiles());
   RETURN_IF_ERROR(take_directory());
-  Result<PeersFile> peers =
-      read_peers_file(posix_file_system(), snapshot::DatabaseFiles(options_.data_directory));
-  if (!peers.ok()) return peers.error().with_context("failed to open store");
-  peers_ = std::move(*peers);
-  Result<std::shared_ptr<const auth::Credentials>> credentials = read_credentials();
-  if (!credentials.ok()) return credentials.error().with_context("failed to get credential store");
-  Result<std::shared_ptr<const auth::TokenVerifier>> tokens = read_token_keys();
-  if (!tokens.ok()) return tokens.error().with_context("failed to read -auth-jwt-key-file");
+  RETURN_IF_ERROR(read_peers().with_context("failed to open store"));
+  RETURN_IF_ERROR(open_api(shares));
   RETURN_IF_ERROR(backups_.prepare());
-  http::LocalNode::Options api;
-  api.http_address = options_.http_adv_addr;
-  api.raft_address = options_.raft_adv_addr;
-  api.allowed_origin = options_.http_allow_origin;
-  api.queue_requests_are_atomic = options_.queue_tx;
-  api.queues_without_leader = options_.queue_noleader;
-  api.slow_log = slow_log_of(options_);
-  auto process = std::make_shared<const ProcessStatus>(clock_);
-  api.process_status = [this, process](json::JsonTree& tree) {
-    process->add_to(tree);
-    tree["network"] = network_status();
-    tree["cluster"]["addr"] = options_.raft_adv_addr;
-    tree["cluster"]["api_addr"] = options_.http_adv_addr;
-    tree["cluster"]["https"] = tls_ ? "true" : "false";
-    tree["http"]["bind_addr"] = server_->address();
-    tree["http"]["auth"] = options_.has_auth() ? "enabled" : "disabled";
-    if (!options_.http_allow_origin.empty()) {
-      tree["http"]["allow_origin"] = options_.http_allow_origin;
-    }
-    monitoring::add_tls_status(tree["http"]["tls"], tls_.get());
-    if (discovery_) tree["disco"] = monitoring::disco_status(discovery_->report());
-    backups_.add_to(tree);
-    changes_.add_to(tree);
-    history_.add_to(tree);
-    exported_.add_to(tree);
-  };
-  api.process_metrics = [this, process](monitoring::MetricsText& text) {
-    process->add_to(text);
-    if (tls_) monitoring::add_tls_metrics(text, "rqlite_http_", "clients", *tls_);
-    if (node_tls_.accepting) {
-      monitoring::add_tls_metrics(text, "rqlite_node_", "other nodes", *node_tls_.accepting);
-    }
-    monitoring::add_client_metrics(text, server_->report(), budget_.report());
-    backups_.add_to(text);
-    changes_.add_to(text);
-    history_.add_to(text);
-  };
-  api.copies = options_.vacuum_into_dir;
-  api.data_directory = options_.data_directory;
-  // A request that is alone leaves a quarter to caches, stacks and small requests.
-  api.memory = {&budget_, std::max(options_.request_memory, memory_limit() / 4 * 3),
-                memory_limit_counts_untouched(), allocatable_bytes};
-  const std::size_t connections_max = std::min(net::ServerLimits().connections_max, shares.clients);
-  api.websockets = {.open_max = connections_max / 2, .budget = &budget_};
-  api.identity = {(options_.http_cert.empty() ? "http://" : "https://") + options_.http_adv_addr,
-                  kVersion};
-  api.process_counters = [this](monitoring::CounterMaps& maps) {
-    restore_.add_to(maps);
-    backups_.add_to(maps);
-    changes_.add_to(maps);
-  };
-  api.process_vars = [process](monitoring::DebugVars& vars) { process->add_to(vars); };
-  api_ = std::make_unique<http::Api>(std::move(api), std::move(*credentials), clock_,
-                                     std::move(*tokens));
   RETURN_IF_ERROR(open_cluster(shares));
   RETURN_IF_ERROR(changes_.open(options_, clock_));
   see_what_is_there();
@@ -180,39 +126,11 @@ Status Node::start(const std::function<bool()>& stop_is_wanted) {
       replica::has_data(posix_file_system(), snapshot::DatabaseFiles(options_.data_directory));
   if (!has_cluster && (may_found() || founders() > 0)) RETURN_IF_ERROR(restore_.prepare());
   RETURN_IF_ERROR(open_discovery().with_context("clustering failure"));
+  RETURN_IF_ERROR(serve_http(shares).with_context("failed to start HTTP server"));
 
-  if (const Status status = open_tls(); !status.ok()) {
-    return status.with_context("failed to start HTTP server");
-  }
-  net::Server::Options http;
-  http.tls = tls_.get();
-  split_address(options_.http_addr, http.host, http.port);
-  http.threads = http_threads();
-  http.budget = &budget_;
-  http.limits.connections_max = connections_max;
-  http.headers = http_headers(options_);
-  http.reflected_origins = reflected_origins(options_);
-  Result<std::unique_ptr<net::Server>> server = net::Server::listen(std::move(http), *api_);
-  if (!server.ok()) return server.error().with_context("failed to start HTTP server");
-  server_ = std::move(*server);
-  server_->start();  // only now: /status asks the server for its address
-
-  if (is_new_ && founds()) {
-    RETURN_IF_ERROR(check_claims(options_, *cluster_, clock_, stop_is_wanted)
-                        .with_context("clustering failure"));
-  } else if (is_new_ && waits_after_removal_ && options_.is_alone() && !options_.has_auth()) {
-    // It has ended a second cluster, and joins the first one.
-    const std::string member = wait_for_claim(options_, *cluster_, clock_, stop_is_wanted);
-    if (!member.empty()) peers_.join = {member};
-  }
+  RETURN_IF_ERROR(look_for_old_cluster(stop_is_wanted).with_context("clustering failure"));
   if (!has_cluster && founds()) RETURN_IF_ERROR(restore_.download(stop_is_wanted));
-  RETURN_IF_ERROR(
-      check_recovery(peers_, options_, *cluster_, posix_file_system(), clock_, stop_is_wanted)
-          .with_context("failed to open store"));
-  if (!peers_.recovery) {
-    RETURN_IF_ERROR(check_is_no_copy(options_, *cluster_, posix_file_system(), stop_is_wanted)
-                        .with_context("clustering failure"));
-  }
+  RETURN_IF_ERROR(check_data_with_peers(stop_is_wanted));
   RETURN_IF_ERROR(open_store(shares.readers).with_context("failed to open store"));
   RETURN_IF_ERROR(check_may_join(options_, *store_).with_context("clustering failure"));
   RETURN_IF_ERROR(open_to_all().with_context("failed to open store"));
@@ -224,6 +142,124 @@ Status Node::start(const std::function<bool()>& stop_is_wanted) {
   has_started_ = true;
   backups_.start(*store_, history_.recorder());
   return {};
+}
+
+Status Node::start_profiles() {
+  Result<Profiles> profiles = Profiles::create(
+      posix_file_system(), {options_.cpu_profile, options_.mem_profile, options_.trace_profile},
+      clock_);
+  if (!profiles.ok()) return profiles.error();
+  profiles_.emplace(std::move(*profiles));
+  return {};
+}
+
+Status Node::read_peers() {
+  Result<PeersFile> peers =
+      read_peers_file(posix_file_system(), snapshot::DatabaseFiles(options_.data_directory));
+  if (!peers.ok()) return peers.error();
+  peers_ = std::move(*peers);
+  return {};
+}
+
+Status Node::open_api(const OpenFiles& shares) {
+  Result<std::shared_ptr<const auth::Credentials>> credentials = read_credentials();
+  if (!credentials.ok()) return credentials.error().with_context("failed to get credential store");
+  Result<std::shared_ptr<const auth::TokenVerifier>> tokens = read_token_keys();
+  if (!tokens.ok()) return tokens.error().with_context("failed to read -auth-jwt-key-file");
+  http::LocalNode::Options api;
+  api.http_address = options_.http_adv_addr;
+  api.raft_address = options_.raft_adv_addr;
+  api.allowed_origin = options_.http_allow_origin;
+  api.queue_requests_are_atomic = options_.queue_tx;
+  api.queues_without_leader = options_.queue_noleader;
+  api.slow_log = slow_log_of(options_);
+  api.copies = options_.vacuum_into_dir;
+  api.data_directory = options_.data_directory;
+  // A request that is alone leaves a quarter to caches, stacks and small requests.
+  api.memory = {&budget_, std::max(options_.request_memory, memory_limit() / 4 * 3),
+                memory_limit_counts_untouched(), allocatable_bytes};
+  api.websockets = {.open_max = client_connections_max(shares) / 2, .budget = &budget_};
+  api.identity = {(options_.http_cert.empty() ? "http://" : "https://") + options_.http_adv_addr,
+                  kVersion};
+  const auto report = [all = monitored()](auto& output) { all.add_to(output); };
+  api.process_status = report;
+  api.process_metrics = report;
+  api.process_counters = report;
+  api.process_vars = report;
+  api_ = std::make_unique<http::Api>(std::move(api), std::move(*credentials), clock_,
+                                     std::move(*tokens));
+  return {};
+}
+
+monitoring::Components Node::monitored() const {
+  monitoring::Components components;
+  components.add(&process_);
+  components.add(this);
+  components.add(&restore_);
+  components.add(&backups_);
+  components.add(&changes_);
+  components.add(&history_);
+  components.add(&exported_);
+  return components;
+}
+
+void Node::add_to(json::JsonTree& tree) const {
+  tree["network"] = network_status();
+  tree["cluster"]["addr"] = options_.raft_adv_addr;
+  tree["cluster"]["api_addr"] = options_.http_adv_addr;
+  tree["cluster"]["https"] = tls_ ? "true" : "false";
+  tree["http"]["bind_addr"] = server_->address();
+  tree["http"]["auth"] = options_.has_auth() ? "enabled" : "disabled";
+  if (!options_.http_allow_origin.empty()) {
+    tree["http"]["allow_origin"] = options_.http_allow_origin;
+  }
+  monitoring::add_tls_status(tree["http"]["tls"], tls_.get());
+  if (discovery_) tree["disco"] = monitoring::disco_status(discovery_->report());
+}
+
+void Node::add_to(monitoring::MetricsText& text) const {
+  if (tls_) monitoring::add_tls_metrics(text, "rqlite_http_", "clients", *tls_);
+  if (node_tls_.accepting) {
+    monitoring::add_tls_metrics(text, "rqlite_node_", "other nodes", *node_tls_.accepting);
+  }
+  monitoring::add_client_metrics(text, server_->report(), budget_.report());
+}
+
+Status Node::serve_http(const OpenFiles& shares) {
+  RETURN_IF_ERROR(open_tls());
+  net::Server::Options http;
+  http.tls = tls_.get();
+  split_address(options_.http_addr, http.host, http.port);
+  http.threads = http_threads();
+  http.budget = &budget_;
+  http.limits.connections_max = client_connections_max(shares);
+  http.headers = http_headers(options_);
+  http.reflected_origins = reflected_origins(options_);
+  Result<std::unique_ptr<net::Server>> server = net::Server::listen(std::move(http), *api_);
+  if (!server.ok()) return server.error();
+  server_ = std::move(*server);
+  server_->start();  // only now: /status asks the server for its address
+  return {};
+}
+
+Status Node::look_for_old_cluster(const std::function<bool()>& stop_is_wanted) {
+  if (!is_new_) return {};
+  if (founds()) return check_claims(options_, *cluster_, clock_, stop_is_wanted);
+  if (waits_after_removal_ && options_.is_alone() && !options_.has_auth()) {
+    // It has ended a second cluster, and joins the first one.
+    const std::string member = wait_for_claim(options_, *cluster_, clock_, stop_is_wanted);
+    if (!member.empty()) peers_.join = {member};
+  }
+  return {};
+}
+
+Status Node::check_data_with_peers(const std::function<bool()>& stop_is_wanted) {
+  RETURN_IF_ERROR(
+      check_recovery(peers_, options_, *cluster_, posix_file_system(), clock_, stop_is_wanted)
+          .with_context("failed to open store"));
+  if (peers_.recovery) return {};
+  return check_is_no_copy(options_, *cluster_, posix_file_system(), stop_is_wanted)
+      .with_context("clustering failure");
 }
 
 Result<std::shared_ptr<const auth::Credentials>> Node::read_credentials() {

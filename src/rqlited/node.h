@@ -11,6 +11,7 @@
 
 #include "api/auth/credentials.h"
 #include "api/http/api.h"
+#include "api/monitoring/components.h"
 #include "cluster/port/cluster.h"
 #include "common/base/clock.h"
 #include "common/base/file_system.h"
@@ -26,6 +27,7 @@
 #include "rqlited/node_options.h"
 #include "rqlited/options.h"
 #include "rqlited/peers_file.h"
+#include "rqlited/process_status.h"
 #include "rqlited/profiles.h"
 #include "rqlited/readiness_wait.h"
 #include "rqlited/recorded_history.h"
@@ -42,7 +44,7 @@ class Store;
 
 namespace rqlite::rqlited {
 
-// A running server, built from all components. Only the main thread uses it.
+// A running server, built from all components. Only the main thread uses it, except for add_to().
 class Node {
  public:
   explicit Node(Options options) : options_(std::move(options)) {}
@@ -75,7 +77,22 @@ class Node {
   // archive lacks writes.
   bool stop(bool leaves);
 
+  // Adds the ports, their TLS, and discovery to /status and /metrics. On any thread, while the node
+  // serves HTTP.
+  void add_to(json::JsonTree& tree) const;
+  void add_to(monitoring::MetricsText& text) const;
+
  private:
+  Status start_profiles();
+  Status read_peers();
+  Status open_api(const OpenFiles& shares);
+  // The components that report on themselves, in the order of their lines in /metrics.
+  [[nodiscard]] monitoring::Components monitored() const;
+  Status serve_http(const OpenFiles& shares);
+  // A node without data may be a member that lost its disk. It must not bootstrap a second cluster.
+  Status look_for_old_cluster(const std::function<bool()>& stop_is_wanted);
+  // Refuses a harmful recovery, and a copy of a running member's data directory.
+  Status check_data_with_peers(const std::function<bool()>& stop_is_wanted);
   // Null: there is no file.
   Result<std::shared_ptr<const auth::Credentials>> read_credentials();
   Result<std::shared_ptr<const auth::TokenVerifier>> read_token_keys();
@@ -117,6 +134,7 @@ class Node {
 
   const Options options_;
   const SystemClock clock_;
+  const ProcessStatus process_{clock_};
   MemoryBudget budget_{request_bytes_max(options_)};
 
   std::optional<Profiles> profiles_;
