@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "api/http/local_node.h"
+#include "cluster/port/cluster.h"
 
 namespace rqlite::http {
 namespace {
@@ -41,6 +42,11 @@ results::ResultsJson::Envelope RequestOptions::envelope() const {
         std::chrono::duration<double>(std::chrono::steady_clock::now() - started).count();
   }
   return envelope;
+}
+
+Nanos timeout_of(const net::Parameters& parameters) {
+  const Nanos timeout = parameters.duration("timeout", kDefaultTimeout);
+  return timeout > Nanos(0) ? timeout : kDefaultTimeout;
 }
 
 Result<std::string> idempotency_key(const net::Request& request) {
@@ -140,6 +146,22 @@ net::Response results_response(results::ResultsJson::Text text, const std::strin
                                : net::Response::text(500, std::move(text.impossible));
   response.headers.emplace_back("X-Rqlite-Served-By", served_by);
   return response;
+}
+
+bool refuses_write(const LocalNode& node, net::Reply& reply) {
+  if (!node.is_open()) return false;
+  const Status takes = node.cluster()->takes_writes();
+  if (!takes.ok()) reply.send(net::Response::text(503, takes.text()));
+  return !takes.ok();
+}
+
+Status as_outcome(const Status& why) {
+  return why.code() == Code::kUnknown ? why.with_context("the outcome is unknown") : why;
+}
+
+net::Response failed_command(LocalNode& node, const Status& why) {
+  return why.code() == Code::kNoLeader ? leader_not_found(node.counters())
+                                       : net::Response::text(500, why.text());
 }
 
 }  // namespace rqlite::http

@@ -43,6 +43,9 @@ struct RequestOptions {
   [[nodiscard]] results::ResultsJson::Envelope envelope() const;
 };
 
+// The parameter `timeout`, or its default.
+Nanos timeout_of(const net::Parameters& parameters);
+
 // The request's Idempotency-Key; empty if it has none. The error is the text for the client.
 Result<std::string> idempotency_key(const net::Request& request);
 
@@ -92,5 +95,14 @@ void send_made(const std::shared_ptr<net::Reply>& reply, bool is_large,
 
 // The response with the results, or the reason why there are none.
 net::Response results_response(results::ResultsJson::Text text, const std::string& served_by);
+
+// Whether this node takes no writes any more. If so, it has answered.
+bool refuses_write(const LocalNode& node, net::Reply& reply);
+
+// The response to an operator's request that no leader has answered.
+net::Response failed_command(LocalNode& node, const Status& why);
+
+// Adds a note if the outcome of a forwarded request is unknown.
+Status as_outcome(const Status& why);
 
 }  // namespace rqlite::http

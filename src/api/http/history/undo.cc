@@ -11,7 +11,7 @@
 #include <utility>
 
 #include "api/http/history/history_job.h"
-#include "api/http/routing/proxy_to_leader.h"
+#include "api/http/request_options.h"
 #include "common/base/json_text.h"
 #include "common/base/log.h"
 #include "common/base/random.h"

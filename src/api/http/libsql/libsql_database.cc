@@ -4,8 +4,8 @@
 
 #include "api/http/request_options.h"
 #include "api/http/routing/proxy_to_leader.h"
+#include "api/http/routing/read_level.h"
 #include "api/http/routing/read_waits.h"
-#include "api/http/sql/query.h"
 #include "cluster/port/cluster.h"
 #include "common/base/memory_limit.h"
 #include "common/base/text.h"

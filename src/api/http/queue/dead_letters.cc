@@ -12,7 +12,6 @@
 
 #include "api/http/queue/queue_owner.h"
 #include "api/http/request_options.h"
-#include "api/http/routing/proxy_to_leader.h"
 #include "api/http/routing/shared_request.h"
 #include "api/http/sql/statements_body.h"
 #include "common/base/json_text.h"

@@ -6,7 +6,6 @@
 
 #include "api/http/queue/queue_owner.h"
 #include "api/http/request_options.h"
-#include "api/http/routing/proxy_to_leader.h"
 #include "api/monitoring/subsystems.h"
 #include "common/base/duration.h"
 #include "common/base/text.h"

@@ -7,7 +7,6 @@
 #include "api/http/queue/queued_write.h"
 #include "api/http/queue/rows_body.h"
 #include "api/http/request_options.h"
-#include "api/http/routing/proxy_to_leader.h"
 #include "api/http/routing/shared_request.h"
 #include "common/base/text.h"
 #include "services/queue/write_queue.h"

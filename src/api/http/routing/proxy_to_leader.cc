@@ -48,11 +48,6 @@ void redirect(const ProxiedRequest& proxied) {
 
 }  // namespace
 
-Nanos timeout_of(const net::Parameters& parameters) {
-  const Nanos timeout = parameters.duration("timeout", kDefaultTimeout);
-  return timeout > Nanos(0) ? timeout : kDefaultTimeout;
-}
-
 bool is_for_leader(LocalNode& node, const net::Request& request, Repeat repeat) {
   if (!node.is_open() || request.is_forwarded) return false;
   return node.cluster()->forwarder().forwards(repeat) || wants_redirect(node, request);
@@ -93,15 +88,6 @@ void proxy_to_leader(ProxiedRequest proxied) {
 OnRejected refusal_of(const net::Request& request, const std::shared_ptr<net::Reply>& reply) {
   if (!request.is_forwarded) return nullptr;
   return [reply](const Status& why) { reply->send(peer::failure_as_leader(why)); };
-}
-
-Status as_outcome(const Status& why) {
-  return why.code() == Code::kUnknown ? why.with_context("the outcome is unknown") : why;
-}
-
-net::Response failed_command(LocalNode& node, const Status& why) {
-  return why.code() == Code::kNoLeader ? leader_not_found(node.counters())
-                                       : net::Response::text(500, why.text());
 }
 
 bool KeptRequest::is_needed(LocalNode& node, const net::Request& request) {
@@ -169,13 +155,6 @@ void write_on_leader(LocalNode& node, net::Request&& request, std::shared_ptr<ne
     forwarded = {origin, refusal_of(request, reply)};
   }
   run_here(node, request, std::move(reply), std::move(forwarded));
-}
-
-bool refuses_write(const LocalNode& node, net::Reply& reply) {
-  if (!node.is_open()) return false;
-  const Status takes = node.cluster()->takes_writes();
-  if (!takes.ok()) reply.send(net::Response::text(503, takes.text()));
-  return !takes.ok();
 }
 
 }  // namespace rqlite::http

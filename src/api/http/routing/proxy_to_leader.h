@@ -37,9 +37,6 @@ struct ProxiedRequest {
   std::function<net::Response(const Status&)> on_failure;
 };
 
-// The parameter `timeout`, or its default.
-Nanos timeout_of(const net::Parameters& parameters);
-
 // Whether proxy_to_leader() must take the request. If not, this node answers it.
 bool is_for_leader(LocalNode& node, const net::Request& request, forwarding::Repeat repeat);
 // Has the leader answer the request, or redirects the client to the leader if it asked for that.
@@ -97,14 +94,5 @@ void write_on_leader(LocalNode& node, net::Request&& request, std::shared_ptr<ne
                      WriteHere run_here, std::optional<TimePoint> deadline = std::nullopt);
 // Reports a failure to the node that forwarded the request; null if none did.
 OnRejected refusal_of(const net::Request& request, const std::shared_ptr<net::Reply>& reply);
-
-// Whether this node takes no writes any more. If so, it has answered.
-bool refuses_write(const LocalNode& node, net::Reply& reply);
-
-// The response to an operator's request that no leader has answered.
-net::Response failed_command(LocalNode& node, const Status& why);
-
-// Adds a note if the outcome of a forwarded request is unknown.
-Status as_outcome(const Status& why);
 
 }  // namespace rqlite::http

@@ -7,6 +7,7 @@
 
 #include "api/http/request_options.h"
 #include "api/http/routing/proxy_to_leader.h"
+#include "api/http/routing/read_level.h"
 #include "api/http/sql/query.h"
 #include "api/http/sql/sql_request.h"
 #include "common/net/watch_client.h"

@@ -9,6 +9,7 @@
 
 #include "api/http/request_options.h"
 #include "api/http/routing/after_queue.h"
+#include "api/http/routing/read_level.h"
 #include "api/http/routing/read_waits.h"
 #include "api/http/routing/shared_request.h"
 #include "api/http/sql/execute.h"
@@ -33,15 +34,6 @@
 namespace rqlite::http {
 
 namespace {
-
-// Whether this node is a read-only member that has the cluster's data. A node that was removed,
-// that is joining, or whose database is being replaced may lack any part of it, for any time.
-bool is_read_only_copy(replica::ClusterMember& member) {
-  const replica::Membership membership = member.membership();
-  const replica::Membership::Entry* self = membership.find(member.raft_id());
-  return self != nullptr && !self->votes && !self->member.wants_vote && !member.is_joining() &&
-         !member.is_damaged();
-}
 
 class QueryReply final : public execution::QuerySink {
  public:
@@ -380,20 +372,6 @@ std::optional<net::Response> without_scripts(LocalNode& node, const RequestOptio
   if (status.ok()) return std::nullopt;
   if (status.code() == Code::kNoLeader) return refused(options, status);
   return net::Response::text(501, status.text());
-}
-
-execution::Level level_of(const net::Parameters& parameters, replica::ClusterMember& member) {
-  return level_named(parameters.text("level", ""), member);
-}
-
-execution::Level level_named(std::string_view name, replica::ClusterMember& member) {
-  const std::string lower = to_lower(name);
-  if (lower == "none") return execution::Level::kNone;
-  if (lower == "linearizable") return execution::Level::kLinearizable;
-  if (lower == "strong") return execution::Level::kStrong;
-  // Read-only members exist to serve reads.
-  if (lower == "auto" && is_read_only_copy(member)) return execution::Level::kNone;
-  return execution::Level::kWeak;
 }
 
 void query(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply) {

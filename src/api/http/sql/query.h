@@ -3,7 +3,6 @@
 #include <memory>
 #include <optional>
 #include <string>
-#include <string_view>
 
 #include "api/http/local_node.h"
 #include "api/http/request_options.h"
@@ -41,10 +40,5 @@ QueryOfCopy accept_query_of_copy(LocalNode& node, net::Request& request,
 
 // The response to a part of a script if the cluster's level is too low for it.
 std::optional<net::Response> without_scripts(LocalNode& node, const RequestOptions& options);
-
-// The consistency level that the parameter `level` asks for.
-execution::Level level_of(const net::Parameters& parameters, replica::ClusterMember& member);
-// The same for the value of that parameter.
-execution::Level level_named(std::string_view name, replica::ClusterMember& member);
 
 }  // namespace rqlite::http

@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "api/http/request_options.h"
-#include "api/http/routing/proxy_to_leader.h"
+#include "api/http/routing/read_level.h"
 #include "api/http/sql/query.h"
 #include "api/http/sql/sql_request.h"
 #include "common/base/text.h"

@@ -1,0 +1,35 @@
+#include "api/http/routing/read_level.h"
+
+#include <string>
+
+#include "common/base/text.h"
+
+namespace rqlite::http {
+namespace {
+
+// Whether this node is a read-only member that has the cluster's data. A node that was removed,
+// that is joining, or whose database is being replaced may lack any part of it, for any time.
+bool is_read_only_copy(replica::ClusterMember& member) {
+  const replica::Membership membership = member.membership();
+  const replica::Membership::Entry* self = membership.find(member.raft_id());
+  return self != nullptr && !self->votes && !self->member.wants_vote && !member.is_joining() &&
+         !member.is_damaged();
+}
+
+}  // namespace
+
+execution::Level level_of(const net::Parameters& parameters, replica::ClusterMember& member) {
+  return level_named(parameters.text("level", ""), member);
+}
+
+execution::Level level_named(std::string_view name, replica::ClusterMember& member) {
+  const std::string lower = to_lower(name);
+  if (lower == "none") return execution::Level::kNone;
+  if (lower == "linearizable") return execution::Level::kLinearizable;
+  if (lower == "strong") return execution::Level::kStrong;
+  // Read-only members exist to serve reads.
+  if (lower == "auto" && is_read_only_copy(member)) return execution::Level::kNone;
+  return execution::Level::kWeak;
+}
+
+}  // namespace rqlite::http

@@ -1,0 +1,16 @@
+#pragma once
+
+#include <string_view>
+
+#include "common/net/message.h"
+#include "storage/execution/query.h"
+#include "storage/replica/cluster_member.h"
+
+namespace rqlite::http {
+
+// The consistency level that the parameter `level` asks for.
+execution::Level level_of(const net::Parameters& parameters, replica::ClusterMember& member);
+// The same for the value of that parameter.
+execution::Level level_named(std::string_view name, replica::ClusterMember& member);
+
+}  // namespace rqlite::http
