@@ -58,7 +58,7 @@ Status DryRunCheck::measure_request(Machine& machine, command::Header& header,
   if (machine.has_applied(request)) return {};
   const Result<execution::Writer*> writer = machine.writer().for_dry_runs();
   if (!writer.ok()) return writer.error();
-  // For the WAL before the request's batch, and for the earlier entries of that batch.
+  // For the WAL before the request's apply round, and for the earlier entries of that round.
   const std::uint64_t reserved = 2 * resources.wal_bytes_max() + log_growth_for(request.size());
   // Sorters and journals are gone when the request ends, so this looks while it runs.
   std::uint64_t least_free = UINT64_MAX;

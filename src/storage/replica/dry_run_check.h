@@ -25,7 +25,7 @@ class Machine;
 //   log.
 // - The cluster's level is below 4, so that entries have no budget.
 //
-// Threads: that which applies entries, between two batches.
+// Threads: that which applies entries, between two apply rounds.
 class DryRunCheck {
  public:
   // `measure` returns the resources as they are at that moment.
@@ -50,7 +50,7 @@ class DryRunCheck {
   struct Checked {
     std::optional<command::StreamPlace> place;
     Refusals refusals = {};
-    // The budget's limit for rewritten pages, if a dry run has replaced the worst cases.
+    // The budget's limit for rewritten pages, if a preflight has replaced the worst cases.
     std::optional<std::uint64_t> rewritten_bytes = {};
   };
 

@@ -1,16 +1,10 @@
 #include "storage/replica/machine.h"
 
-#include <malloc.h>
-
-#include <algorithm>
 #include <iterator>
 #include <utility>
 
 #include "common/base/check.h"
-#include "common/base/file_system.h"
-#include "common/base/log.h"
 #include "storage/command/command.h"
-#include "storage/command/request.h"
 #include "storage/raft/members.h"
 #include "storage/replica/cluster_view.h"
 #include "storage/replica/membership.h"
@@ -19,24 +13,9 @@
 namespace rqlite::replica {
 namespace {
 
-// A batch ends with the entry that takes it to this size. Its results are all in memory at once,
+// A round ends with the entry that takes it to this size. Its results are all in memory at once,
 // and may be many times larger.
-constexpr std::size_t kBatchEndsAtBytes = 1 << 20;
-
-constexpr const char* kForwardedTooLate =
-    "a forwarded write came too late: the member that sent it has had an answer, was started "
-    "again, or is no member";
-
-// Takes the place of a request that an earlier entry has applied, so that the others keep their
-// numbers.
-BytesView request_that_has_run() {
-  static const Bytes kBatch = [] {
-    Bytes batch;
-    command::append_refused_request(batch, command::kOutcomeNotKept);
-    return batch;
-  }();
-  return command::first_request(kBatch);
-}
+constexpr std::size_t kRoundEndsAtBytes = 1 << 20;
 
 std::string name_of_entry(const raft::Committed& entry) {
   return "entry " + entry.index.to_string() + " of the log";
@@ -53,33 +32,40 @@ Machine::Machine(execution::Writer& writer, snapshot::Snapshotter& snapshotter,
       applied_(applied),
       set_aside_(set_aside),
       outcomes_(outcomes),
-      groups_(writer, outcomes, options.groups),
+      options_(std::move(options)),
+      groups_(writer, outcomes, options_.groups),
+      deduplicator_(outcomes, self),
+      space_(writer, snapshotter, options_.measure, options_.small_wal_bytes,
+             {.growth = state.state.session.growth}),
       incoming_(set_aside, state.state.incoming),
       now_{state.index, state.term, state.conf_state, state.state},
       last_command_(state.index.value()),
-      last_write_(state.index.value()),
-      self_(self),
-      options_(std::move(options)) {
+      last_write_(state.index.value()) {
   applied_.advance(now_.index);
 }
 
-void Machine::listen(BatchListener* listener) {
-  MutexLock lock(mutex_);
-  listener_ = listener;
-}
-
 Status Machine::apply(std::vector<raft::Committed> entries) {
-  CHECK(batch_.empty() && todo_.empty() && !entries.empty());
+  CHECK(round_.entries.empty() && todo_.empty() && !entries.empty());
   CHECK(entries.front().index == now_.index.next());
   todo_.assign(std::make_move_iterator(entries.begin()), std::make_move_iterator(entries.end()));
   return resume();
 }
 
-Status Machine::begin_batch() {
+Status Machine::resume() {
+  while (true) {
+    if (!round_.entries.empty()) RETURN_IF_ERROR(run_round());
+    if (now_.state.level > command::kLevelMax) return make_way();
+    if (todo_.empty()) return {};
+    RETURN_IF_ERROR(make_space());
+    RETURN_IF_ERROR(begin_round());
+  }
+}
+
+Status Machine::begin_round() {
   using Work = execution::GroupApply::Work;
-  places_.clear();
-  batch_.reserve(todo_.size());  // decoded commands are views into it
-  batch_bytes_ = 0;
+  round_.admissions.clear();
+  round_.entries.reserve(todo_.size());  // decoded commands are views into it
+  round_.bytes = 0;
   std::vector<Work> work;
   work.reserve(todo_.size());
   Result<std::optional<Work>> first = take_entry();
@@ -87,39 +73,39 @@ Status Machine::begin_batch() {
   work.push_back(std::move(**first));
   groups_.start(std::move(work), observer_ != nullptr && observer_->wants_effects(),
                 [this]() -> std::optional<Work> {
-                  if (todo_.empty() || is_batch_full()) return std::nullopt;
+                  if (todo_.empty() || is_round_full()) return std::nullopt;
                   return std::move(*take_entry());
                 });
   return {};
 }
 
-bool Machine::is_batch_full() const {
-  return is_batch_closed_ || batch_bytes_ >= kBatchEndsAtBytes ||
-         groups_.written_bytes_max() > wal_bytes_max();
+bool Machine::is_round_full() const {
+  return round_.is_closed || round_.bytes >= kRoundEndsAtBytes ||
+         groups_.written_bytes_max() > space_.wal_bytes_max();
 }
 
 Result<std::optional<execution::GroupApply::Work>> Machine::take_entry() {
   std::optional<execution::GroupApply::Work> work;
-  const raft::Committed& entry = batch_.emplace_back(std::move(todo_.front()));
+  const raft::Committed& entry = round_.entries.emplace_back(std::move(todo_.front()));
   Result<std::optional<command::Command>> decoded = decode(entry);
-  if (batch_.size() > 1 && (!decoded.ok() || (*decoded && begins_batch(**decoded)))) {
-    todo_.front() = std::move(batch_.back());
-    batch_.pop_back();
+  if (round_.entries.size() > 1 && (!decoded.ok() || (*decoded && begins_round(**decoded)))) {
+    todo_.front() = std::move(round_.entries.back());
+    round_.entries.pop_back();
     return work;
   }
   todo_.pop_front();
   if (!decoded.ok()) return decoded.error();
-  batch_bytes_ += entry.payload().size();
+  round_.bytes += entry.payload().size();
   work.emplace();
   if (std::optional<command::Command>& command = *decoded) {
-    batch_appended_at_ = WallTime(std::chrono::milliseconds(command->header.unix_milliseconds));
-    task_ = command->task;
-    places_.push_back(admit(*command, entry.index));
+    round_.appended_at = WallTime(std::chrono::milliseconds(command->header.unix_milliseconds));
+    round_.task = command->task;
+    round_.admissions.push_back(admit(*command, entry.index));
     work->command = std::move(*command);
   } else {
-    places_.emplace_back();
+    round_.admissions.emplace_back();
   }
-  is_batch_closed_ = entry.kind == raft::EntryKind::kChange || work->command.has_task();
+  round_.is_closed = entry.kind == raft::EntryKind::kChange || work->command.has_task();
   return work;
 }
 
@@ -146,93 +132,37 @@ Result<std::optional<command::Command>> Machine::decode(const raft::Committed& e
   return command;
 }
 
-Machine::Place Machine::admit(command::Command& command, raft::Index index) {
-  Place at;
-  at.is_command = true;
+Machine::Admission Machine::admit(command::Command& command, raft::Index index) {
+  Admission admission;
+  admission.is_command = true;
   if (now_.state.awaits_backup && !command.requests.empty()) {
     // It uses up neither its place in a queue's stream nor its number, so it can come again.
-    at.is_refused = true;
+    admission.is_refused = true;
     command.requests.clear();
     command.place.reset();
     command.origin.reset();
   }
-  if (command.origin) {
-    at.origin = command.origin;
-    at.forwarded = admit(*command.origin, index);
-    if (at.forwarded != dedup::ForwardedWrites::Admission::kNew) command.requests.clear();
-  }
-  if (command.place) admit_queued(command, index, at);
-  at.may_write = traits_of(command.task).may_write || !command.requests.empty();
-  return at;
+  admission.ticket = deduplicator_.admit(command, index, now_.state);
+  admission.may_write = traits_of(command.task).may_write || !command.requests.empty();
+  return admission;
 }
 
-std::uint64_t Machine::wal_bytes_max() const {
-  // With more space, each budget has a reserve for all pages of the database.
-  if (!resources_.is_short_of_space()) return UINT64_MAX;
-  return std::max(options_.small_wal_bytes, resources_.wal_bytes_max());
-}
-
-Status Machine::make_space() {
-  const TimePoint now = writer_.clock().now();
-  if (options_.measure && (now >= measure_at_ || unmeasured_bytes_ > options_.small_wal_bytes)) {
-    resources_ = options_.measure();
-    measure_at_ = now + Resources::kMeasureEvery;
-    unmeasured_bytes_ = 0;
-  }
-  if (resources_.is_space_low() && now >= warn_at_) {
-    warn_at_ = now + std::chrono::hours(1);
-    warn("store",
-         "disk space is short: {} are free beside a database of {}. Large writes take longer, and "
-         "may not fit",
-         format_bytes(resources_.free_bytes), format_bytes(resources_.database_bytes));
-  }
-  return snapshotter_.wal_bytes_now() > wal_bytes_max() ? snapshotter_.empty_wal(now_) : Status();
-}
-
-bool Machine::begins_batch(const command::Command& command) const {
-  if (command.has_task()) return traits_of(command.task).begins_batch;
+bool Machine::begins_round(const command::Command& command) const {
+  if (command.has_task()) return traits_of(command.task).begins_round;
   return command.origin && outcomes_.forwarded().begins_epoch(*command.origin);
 }
 
-dedup::ForwardedWrites::Admission Machine::admit(const command::Origin& origin, raft::Index index) {
-  if (!now_.state.members.contains(raft::RaftId(origin.member))) {
-    return dedup::ForwardedWrites::Admission::kStale;
-  }
-  return outcomes_.forwarded().admit(origin, index);
-}
-
-void Machine::admit_queued(command::Command& command, raft::Index index, Place& at) {
-  at.place = command.place;
-  at.requests = command.requests.size();
-  command::StreamPlace rest = *command.place;
-  if (command.header.level >= command::kFifthLevel) {
-    const std::uint64_t admitted = outcomes_.admitted_from(rest);
-    if (admitted < at.requests) at.applied_before = admitted;
-  }
-  rest.first += at.applied_before;
-  std::fill_n(command.requests.begin(), at.applied_before, request_that_has_run());
-  at.admission = outcomes_.admit(rest, at.requests - at.applied_before, index);
-  if (at.admission != dedup::QueueSessions::Admission::kNew) command.requests.clear();
-}
-
-Status Machine::resume() {
-  while (true) {
-    if (!batch_.empty()) {
-      RETURN_IF_ERROR(change_files());
-      const TimePoint began = writer_.clock().now();
-      const std::uint64_t wal_before = snapshotter_.wal_bytes_now();
-      if (Status status = groups_.run(); !status.ok()) return stopped(status);
-      RETURN_IF_ERROR(pass_changes());
-      const std::uint64_t wal = snapshotter_.wal_bytes_now();
-      // A WAL that is smaller now has restarted.
-      finish_batch(writer_.clock().now() - began, wal < wal_before ? wal : wal - wal_before);
-      rescale();
-    }
-    if (now_.state.level > command::kLevelMax) return make_way();
-    if (todo_.empty()) return {};
-    RETURN_IF_ERROR(make_space());
-    RETURN_IF_ERROR(begin_batch());
-  }
+Status Machine::run_round() {
+  RETURN_IF_ERROR(change_files());
+  const TimePoint began = writer_.clock().now();
+  const std::uint64_t wal_before = snapshotter_.wal_bytes_now();
+  if (Status status = groups_.run(); !status.ok()) return stopped(status);
+  RETURN_IF_ERROR(pass_changes());
+  const std::uint64_t wal = snapshotter_.wal_bytes_now();
+  // A WAL that is smaller now has restarted.
+  finish_round(writer_.clock().now() - began, wal < wal_before ? wal : wal - wal_before);
+  space_.rescale();
+  return {};
 }
 
 Status Machine::stopped(const Status& status) const {
@@ -246,34 +176,8 @@ Status Machine::make_way() {
   return {Code::kSuperseded, "the cluster has level " + std::to_string(now_.state.level)};
 }
 
-void Machine::rescale() {
-  const bool had_grown = scale_.sizes().cache_bytes > 0;
-  scale_.update(writer_.clock().now());
-  const WriteScale::Sizes& sizes = scale_.sizes();
-  if (!had_grown && sizes.cache_bytes == 0) return;
-  // Each time, because a request may have replaced the connection.
-  writer_.connection().enlarge_cache(sizes.cache_bytes);
-  // The allocator would keep the cache's pages, which lie between blocks that are still in use.
-  if (sizes.cache_bytes == 0) malloc_trim(0);
-  snapshotter_.let_wal_grow(sizes.wal_bytes);
-  batch_bytes_wanted_ = sizes.batch_bytes;
-}
-
-void Machine::note_extent() {
-  const Extent now{now_.state.session.growth, snapshotter_.wal_bytes_now(),
-                   writer_.connection().checkpointed_bytes(),
-                   writer_.connection().free_page_bytes()};
-  MutexLock lock(extent_mutex_);
-  extent_ = now;
-}
-
-Machine::Extent Machine::extent() {
-  MutexLock lock(extent_mutex_);
-  return extent_;
-}
-
 Status Machine::poll_snapshots() {
-  rescale();
+  space_.rescale();
   RETURN_IF_ERROR(snapshotter_.poll(now_));
   // A snapshot in progress may still need a file.
   if (snapshotter_.is_idle()) {
@@ -286,7 +190,7 @@ Status Machine::pass_changes() {
   if (options_.changes == nullptr) return {};
   std::vector<EntryChanges> changes;
   std::size_t bytes = 0;
-  for (std::size_t i = 0; i < batch_.size(); i++) {
+  for (std::size_t i = 0; i < round_.entries.size(); i++) {
     const execution::GroupApply::Work& work = groups_.work()[i];
     std::uint64_t rows_before = 0;
     for (std::size_t at = work.changes_begin; at < work.changes_end;) {
@@ -297,162 +201,64 @@ Status Machine::pass_changes() {
       const std::uint64_t first = rows_before;
       if (continues) rows_before += sqlite::count_rows(*rows);
       bytes += rows->size();
-      changes.push_back({batch_[i].index, std::move(*rows), first, continues});
+      changes.push_back({round_.entries[i].index, std::move(*rows), first, continues});
       if (bytes < options_.changes_bytes_max) continue;
-      const raft::Index whole(batch_[i].index.value() - (continues ? 1 : 0));
+      const raft::Index whole(round_.entries[i].index.value() - (continues ? 1 : 0));
       RETURN_IF_ERROR(options_.changes->add(changes, whole));
       changes.clear();
       bytes = 0;
     }
   }
-  return options_.changes->add(changes, batch_.back().index);
+  return options_.changes->add(changes, round_.entries.back().index);
 }
 
-void Machine::finish_batch(Nanos took, std::uint64_t wal_bytes) {
+void Machine::finish_round(Nanos took, std::uint64_t wal_bytes) {
   std::vector<execution::GroupApply::Work> work = groups_.take();
-  std::vector<raft::Committed> batch = std::exchange(batch_, {});
+  std::vector<raft::Committed> entries = std::exchange(round_.entries, {});
   std::uint64_t last_command = last_command_;
   std::uint64_t last_write = last_write_;
-  for (std::size_t i = 0; i < batch.size(); i++) {
-    if (batch[i].kind == raft::EntryKind::kChange) apply_change(batch[i]);
-    if (places_[i].place && places_[i].admission == dedup::QueueSessions::Admission::kNew) {
-      outcomes_.applied(*places_[i].place, batch[i].index, work[i].results);
-      if (work[i].is_deferred) outcomes_.defer_rest(*places_[i].place);
-    }
-    if (places_[i].origin) keep_forwarded(batch[i], places_[i], work[i]);
-    if (places_[i].is_command) last_command = batch[i].index.value();
-    if (places_[i].may_write) last_write = batch[i].index.value();
+  for (std::size_t i = 0; i < entries.size(); i++) {
+    if (entries[i].kind == raft::EntryKind::kChange) apply_change(entries[i]);
+    Admission& admission = round_.admissions[i];
+    deduplicator_.record(entries[i], admission.ticket, work[i]);
+    if (admission.is_command) last_command = entries[i].index.value();
+    if (admission.may_write) last_write = entries[i].index.value();
   }
-  now_.index = batch.back().index;
-  now_.term = batch.back().term;
+  now_.index = entries.back().index;
+  now_.term = entries.back().term;
   now_.state.session = writer_.state();
-  note_extent();
+  space_.note_extent(now_.state.session.growth);
   incoming_.passed(now_.term);
   now_.state.incoming = incoming_.file();
   finish_task();
-  if (std::exchange(got_backup_, false)) {
+  if (std::exchange(round_.got_backup, false)) {
     now_.state.awaits_backup = false;
     if (options_.on_members) options_.on_members(now_);
   }
-  appended_at_ = batch_appended_at_;
-  snapshotter_.note_applied(batch_bytes_, took);
-  scale_.note({batch_bytes_, wal_bytes, took});
-  unmeasured_bytes_ += wal_bytes;
+  appended_at_ = round_.appended_at;
+  snapshotter_.note_applied(round_.bytes, took);
+  space_.note_round({round_.bytes, wal_bytes, took});
   if (observer_ != nullptr) observer_->on_applied(work, now_.index, now_.state, took);
   if (options_.on_batch) options_.on_batch();
   // Release readers first, so that a client that is told of its write can read it.
   applied_.advance(now_.index);
   last_command_ = last_command;
   last_write_ = last_write;
-  if (!refusal_.empty() && batch.front().proposal) {
-    batch.front().proposal->failed({Code::kUnavailable, std::exchange(refusal_, {})});
-  }
-  for (std::size_t i = 0; i < batch.size(); i++) tell(batch[i], places_[i], work[i]);
+  answer_writers(entries, work);
 }
 
-void Machine::keep_forwarded(const raft::Committed& entry, Place& at,
-                             const execution::GroupApply::Work& work) {
-  switch (at.forwarded) {
-    case dedup::ForwardedWrites::Admission::kNew:
-      if (work.is_deferred) return outcomes_.forwarded().deferred(*at.origin);
-      return outcomes_.forwarded().applied(*at.origin, entry.index, work.results.front());
-    case dedup::ForwardedWrites::Admission::kSeen:
-      outcomes_.forwarded().repeated(*at.origin);
-      // Look it up now: a later entry may say that it was answered, and the outcome is dropped.
-      if (entry.proposal) at.answer = outcomes_.forwarded().find(*at.origin);
-      return;
-    case dedup::ForwardedWrites::Admission::kStale:
-      return;
+void Machine::answer_writers(std::vector<raft::Committed>& entries,
+                             std::vector<execution::GroupApply::Work>& work) {
+  if (!round_.refusal.empty() && entries.front().proposal) {
+    entries.front().proposal->failed({Code::kUnavailable, std::exchange(round_.refusal, {})});
   }
-}
-
-// Passes the entry's outcome to its writer.
-void Machine::tell(raft::Committed& entry, Place& at, execution::GroupApply::Work& work) {
-  auto* proposal = static_cast<WriteProposal*>(entry.proposal.get());
-  const bool waits = proposal != nullptr && proposal->waits();
-  if (at.is_refused) {
-    if (waits) proposal->failed({Code::kUnavailable, kAwaitsBackup});
-    return;
-  }
-  if (at.origin && at.forwarded != dedup::ForwardedWrites::Admission::kNew) {
-    if (!waits) return;
-    if (!at.answer) return proposal->failed({Code::kUnknown, kForwardedTooLate});
-    work.results.resize(1);
-    work.results.front() = std::move(at.answer->result);
-    const raft::Index index = index_of_key(entry.payload()).value_or(at.answer->index);
-    return proposal->applied(index, std::move(work.results));
-  }
-  if (at.applied_before > 0 && !work.results.empty()) {
-    std::vector<command::RequestResult> before = results_before(at, entry.payload());
-    before.resize(at.applied_before);
-    std::ranges::move(before, work.results.begin());
-  }
-  if (work.is_deferred) {
-    if (waits) proposal->deferred(work.command, std::move(work.results));
-    return;
-  }
-  if (!at.place) {
-    const bool is_replay = work.results.size() == 1 && work.results.front().index != 0;
-    const raft::Index index = is_replay ? raft::Index(work.results.front().index) : entry.index;
-    if (waits) proposal->applied(index, std::move(work.results));
-    return;
-  }
-  switch (at.admission) {
-    case dedup::QueueSessions::Admission::kNew:
-      if (waits) {
-        proposal->applied(entry.index, std::move(work.results));
-      } else if (raft::RaftId(at.place->member) == self_) {
-        MutexLock lock(mutex_);
-        if (listener_ == nullptr) return;
-        listener_->on_stream_applied(at.place->epoch, at.place->first, entry.index,
-                                     std::move(work.results));
-      }
-      return;
-    case dedup::QueueSessions::Admission::kSeen:
-      if (waits) proposal->applied(entry.index, results_before(at, entry.payload()));
-      return;
-    case dedup::QueueSessions::Admission::kEarly:
-      if (waits) proposal->failed({Code::kUnavailable, "a batch before it is missing"});
-      return;
-    case dedup::QueueSessions::Admission::kLate:
-      if (waits) proposal->failed({Code::kUnavailable, "its queue has been started anew since"});
-      return;
-  }
-}
-
-bool Machine::has_applied(BytesView request) const {
-  const command::RequestReader reader(request);
-  return !reader.key().empty() && outcomes_.keys().find(reader).has_value();
-}
-
-std::optional<raft::Index> Machine::index_of_key(BytesView batch) const {
-  const command::RequestReader reader(command::first_request(batch));
-  const auto known = reader.key().empty() ? std::nullopt : outcomes_.keys().find(reader);
-  return known && known->index != 0 ? std::optional(raft::Index(known->index)) : std::nullopt;
-}
-
-// The results of the first time that `batch` was applied, as far as they are kept: failures, and
-// the results of requests with an idempotency key.
-std::vector<command::RequestResult> Machine::results_before(const Place& at, BytesView batch) {
-  std::vector<command::RequestResult> results(at.requests);
-  const std::optional<command::Command> decoded = command::decode_command(batch);
-  CHECK(decoded && decoded->requests.size() == results.size());
-  const raft::RaftId member(at.place->member);
-  for (std::size_t i = 0; i < results.size(); i++) {
-    const command::RequestReader request(decoded->requests[i]);
-    if (!request.key().empty()) {
-      auto known = outcomes_.keys().find(request);
-      if (known) {
-        results[i] = std::move(*known);
-        // As far as this node knows, this was the request that ran.
-        using Key = command::RequestResult::Key;
-        if (results[i].key == Key::kReplayed) results[i].key = Key::kFirst;
-        continue;
-      }
+  for (std::size_t i = 0; i < entries.size(); i++) {
+    if (!round_.admissions[i].is_refused) {
+      deduplicator_.answer(entries[i], round_.admissions[i].ticket, work[i]);
+    } else if (entries[i].proposal) {
+      entries[i].proposal->failed({Code::kUnavailable, kAwaitsBackup});
     }
-    results[i] = outcomes_.verdict(member, at.place->first + i).to_result();
   }
-  return results;
 }
 
 void Machine::apply_change(const raft::Committed& entry) {
@@ -467,11 +273,11 @@ void Machine::apply_change(const raft::Committed& entry) {
 
 Status Machine::install(const snapshot::ReceivedSnapshot& received) {
   tell_waiting({Code::kUnknown, "leadership lost while committing log"});
-  batch_.clear();
+  round_.entries.clear();
   todo_.clear();
-  task_ = {};
-  refusal_.clear();
-  got_backup_ = false;
+  round_.task = {};
+  round_.refusal.clear();
+  round_.got_backup = false;
   incoming_.drop();
   groups_.abandon();
   if (received.incoming) {
@@ -486,12 +292,12 @@ Status Machine::install(const snapshot::ReceivedSnapshot& received) {
   if (options_.on_members) options_.on_members(now_);
   applied_.advance(now_.index);
   last_command_ = last_write_ = now_.index.value();
-  note_extent();
+  space_.note_extent(now_.state.session.growth);
   return {};
 }
 
 void Machine::tell_waiting(const Status& why) {
-  for (raft::Committed& entry : batch_) {
+  for (raft::Committed& entry : round_.entries) {
     if (entry.proposal) entry.proposal->failed(why);
   }
   for (raft::Committed& entry : todo_) {

@@ -1,6 +1,5 @@
 #pragma once
 
-#include <algorithm>
 #include <atomic>
 #include <cstdint>
 #include <deque>
@@ -8,11 +7,9 @@
 #include <memory>
 #include <optional>
 #include <string>
-#include <utility>
 #include <vector>
 
 #include "common/base/clock.h"
-#include "common/base/mutex.h"
 #include "common/base/result.h"
 #include "storage/dedup/client_sessions.h"
 #include "storage/execution/group_apply.h"
@@ -20,44 +17,22 @@
 #include "storage/raft/state_machine.h"
 #include "storage/replica/applied_index.h"
 #include "storage/replica/change_sink.h"
+#include "storage/replica/deduplicator.h"
 #include "storage/replica/resources.h"
 #include "storage/replica/skipped_requests.h"
+#include "storage/replica/space_policy.h"
 #include "storage/replica/write.h"
-#include "storage/replica/write_scale.h"
+#include "storage/replica/write_proposal.h"
 #include "storage/snapshot/set_aside.h"
 #include "storage/snapshot/snapshotter.h"
 
 namespace rqlite::replica {
 
-// A write in consensus: the command for the log, and the callback that waits for it.
-class WriteProposal final : public raft::Proposal {
- public:
-  WriteProposal(Bytes command, std::unique_ptr<WriteCallback> callback)
-      : command_(std::move(command)), write_(std::move(callback)) {}
-
-  [[nodiscard]] BytesView data() const override { return command_; }
-  // The callback gets only the first outcome.
-  void failed(const Status& why) override {
-    if (write_) std::exchange(write_, nullptr)->failed(why);
-  }
-  void applied(raft::Index index, std::vector<command::RequestResult> results) {
-    if (write_) std::exchange(write_, nullptr)->applied(index, std::move(results));
-  }
-  void deferred(const command::Command& entry, std::vector<command::RequestResult> results) {
-    if (write_) std::exchange(write_, nullptr)->deferred(entry, std::move(results));
-  }
-  void committed() override {
-    if (write_) write_->committed();
-  }
-  // Whether the callback has not been called yet.
-  [[nodiscard]] bool waits() const { return write_ != nullptr; }
-
- private:
-  const Bytes command_;
-  std::unique_ptr<WriteCallback> write_;
-};
-
-// The replicated state machine: applies committed entries in order, and takes snapshots in between.
+// The replicated state machine: applies committed entries in order.
+//
+// It works in apply rounds. A round admits some entries, runs them with as few commits as possible,
+// publishes the new state, and then answers their writers. Deduplicator says which requests run,
+// and execution::GroupApply runs them. SpacePolicy and the Snapshotter work between two rounds.
 //
 // Threads: one at a time, see Applier. Failure: kDiskFull and kUnavailable from apply() are
 // temporary, and resume() continues where it stopped. Other errors are final. kSuperseded:
@@ -76,7 +51,7 @@ class Machine {
     // started afterwards.
     std::uint32_t level_max = command::kLevelMax;
     OnMembers on_members = {};
-    // Called after each batch, before clients hear of it: what they do next must find its effect
+    // Called after each round, before clients hear of it: what they do next must find its effect
     // everywhere.
     std::function<void()> on_batch = {};
     OnScrubStep on_scrub_step = {};
@@ -92,38 +67,38 @@ class Machine {
           snapshot::SetAside& set_aside, AppliedIndex& applied, dedup::ClientSessions& outcomes,
           const snapshot::SnapshotRecord& state, raft::RaftId self, Options options);
 
-  // Sets the listener for this node's own batches whose proposer no longer waits. Once
-  // listen(nullptr) returns, the old listener is not called any more. From any thread.
-  void listen(BatchListener* listener) EXCLUDES(mutex_);
+  // See Deduplicator::listen(). From any thread.
+  void listen(BatchListener* listener) { deduplicator_.listen(listener); }
 
   // Applies `entries`, which must follow the last ones, and notifies their writers. The proposals
-  // of an unfinished batch stay with the machine until resume() completes it.
+  // of an unfinished round stay with the machine until resume() completes it.
   Status apply(std::vector<raft::Committed> entries);
   Status resume();
   // Drops unfinished entries, and replaces the state with another member's snapshot. Any error is
   // final.
   Status install(const snapshot::ReceivedSnapshot& received);
-  // Whether a forwarded write's outcome is known, so that a repetition needs no dry run.
+  // Whether a forwarded write's outcome is known, so that a repetition needs no preflight.
   [[nodiscard]] bool has_applied(const command::Origin& origin) const {
-    return outcomes_.forwarded().find(origin).has_value();
+    return deduplicator_.has_applied(origin);
   }
-  // The same for a request, by its idempotency key.
-  [[nodiscard]] bool has_applied(BytesView request) const;
+  // Whether the outcome of a request is known by its idempotency key.
+  [[nodiscard]] bool has_applied(BytesView request) const {
+    return deduplicator_.has_applied(request);
+  }
   // Fails the writers of unfinished entries. The entries stay for resume() or a restart.
   void tell_waiting(const Status& why);
 
-  // The writing connection, for use between batches.
+  // The writing connection, for use between rounds.
   [[nodiscard]] execution::Writer& writer() { return writer_; }
 
-  // A view of all that is applied, between batches.
+  // A view of all that is applied, between rounds.
   Result<std::unique_ptr<snapshot::View>> take_view() { return snapshotter_.take_view(now_.index); }
 
   // See WriteScale::Sizes. From any thread.
-  [[nodiscard]] std::size_t batch_bytes_wanted() const { return batch_bytes_wanted_; }
+  [[nodiscard]] std::size_t batch_bytes_wanted() const { return space_.batch_bytes_wanted(); }
 
-  // Checkpoints a large WAL if disk space is short. Each entry fits alone, but the WAL frames of
-  // several could still fill the disk. Precondition: the last apply() or resume() returned ok.
-  Status make_space();
+  // See SpacePolicy::make_space(). Precondition: the last apply() or resume() returned ok.
+  Status make_space() { return space_.make_space(now_); }
   // Does the snapshot work that is due. Precondition: the last apply() or resume() returned ok.
   Status poll_snapshots();
   [[nodiscard]] TimePoint snapshots_due() const { return snapshotter_.due(); }
@@ -142,68 +117,61 @@ class Machine {
   // snapshot's index. From any thread.
   [[nodiscard]] raft::Index last_command() const { return raft::Index(last_command_); }
   [[nodiscard]] raft::Index last_write() const { return raft::Index(last_write_); }
-  // The sizes at the end of the last batch. From any thread.
-  struct Extent {
-    std::int64_t growth = 0;  // see execution::SessionState
-    std::uint64_t wal_bytes = 0;
-    std::uint64_t database_bytes = 0;  // may be 0 if the main file has all of it
-    std::uint64_t free_page_bytes = 0;
-  };
-  [[nodiscard]] Extent extent() EXCLUDES(extent_mutex_);
+  // The sizes at the end of the last round. From any thread.
+  using Extent = SpacePolicy::Extent;
+  [[nodiscard]] Extent extent() { return space_.extent(); }
 
  private:
-  // How to treat an entry: its position in a write queue's stream or the origin of a forwarded
-  // write, if it has one of the two, and whether it must run.
-  struct Place {
+  // What admit() has decided about an entry.
+  struct Admission {
     bool is_command = false;  // false: the Raft core's own entry
     bool may_write = false;
     bool is_refused = false;  // the cluster awaits its backup: the entry has no effect at all
-    std::optional<command::StreamPlace> place;
-    std::size_t requests = 0;
-    std::size_t applied_before = 0;  // its first requests, by an entry that deferred the others
-    dedup::QueueSessions::Admission admission = dedup::QueueSessions::Admission::kNew;
-
-    std::optional<command::Origin> origin;
-    dedup::ForwardedWrites::Admission forwarded = dedup::ForwardedWrites::Admission::kNew;
-    std::optional<dedup::ForwardedWrites::Answer> answer;  // what the first copy did
+    Deduplicator::Ticket ticket;
   };
 
-  // Whether the command must be the first of its batch.
-  [[nodiscard]] bool begins_batch(const command::Command& command) const;
-  // Ensures that a write queue's batches are applied once and in order.
-  void admit_queued(command::Command& command, raft::Index index, Place& at);
-  // Ensures that a forwarded write is applied once.
-  dedup::ForwardedWrites::Admission admit(const command::Origin& origin, raft::Index index);
-  void keep_forwarded(const raft::Committed& entry, Place& at,
-                      const execution::GroupApply::Work& work);
-  // Begins a batch with the first entry of todo_. It takes each further entry only when the one
+  // The apply round in progress. After a temporary error it stays for resume().
+  struct Round {
+    std::vector<raft::Committed> entries;  // empty between two rounds
+    std::vector<Admission> admissions;     // one for each entry
+    std::size_t bytes = 0;
+    WallTime appended_at{};   // of the last command, which may be that of an earlier round
+    bool is_closed = false;   // its last entry must end it
+    command::Task task;       // of its last entry
+    std::string refusal;      // why the task was not done
+    bool got_backup = false;  // the task ended the wait for the backup
+  };
+
+  // Whether the command must be the first of its round.
+  [[nodiscard]] bool begins_round(const command::Command& command) const;
+  // Begins a round with the first entry of todo_. It takes each further entry only when the one
   // before has run, because that may defer requests, or write too many pages. A database
-  // replacement, a piece of one and a level raise are batches of their own. Other batches end
+  // replacement, a piece of one and a level raise are rounds of their own. Other rounds end
   // before an entry that must begin one, and after a scrub step or a membership change, which
   // affects the admission of later entries.
-  Status begin_batch();
-  // Moves the next entry from todo_ to batch_, and admits it. nullopt: the batch ends here. Only
-  // the first entry of a batch can have an error.
+  Status begin_round();
+  // Moves the next entry from todo_ to the round, and admits it. nullopt: the round ends here. Only
+  // the first entry of a round can have an error.
   Result<std::optional<execution::GroupApply::Work>> take_entry();
-  [[nodiscard]] bool is_batch_full() const;
+  [[nodiscard]] bool is_round_full() const;
   // nullopt: the entry is the Raft core's own, or a membership change.
   [[nodiscard]] Result<std::optional<command::Command>> decode(const raft::Committed& entry) const;
   // Takes out the requests that must not run.
-  Place admit(command::Command& command, raft::Index index);
-  // The size from which the WAL is emptied between two batches.
-  [[nodiscard]] std::uint64_t wal_bytes_max() const;
-  // The error of a batch that `status` has stopped.
+  Admission admit(command::Command& command, raft::Index index);
+  // Runs and finishes the round that has begun.
+  Status run_round();
+  // The error of a round that `status` has stopped.
   [[nodiscard]] Status stopped(const Status& status) const;
 
   // machine_tasks.cc has the methods from here to replace_database_by().
   struct TaskTraits {
-    bool begins_batch = false;
+    bool begins_round = false;
     bool may_write = false;  // to the database
   };
   [[nodiscard]] static TaskTraits traits_of(const command::Task& task);
-  // Does what the batch's task does to files, if it has such a task.
+  // Does what the round's task does to files, if it has such a task.
   Status change_files();
-  // Does the rest of the task, once the batch's requests are applied.
+  // Does the rest of the task, once the round's requests are applied.
   void finish_task();
   Status take_piece(const command::Piece& piece);
   Status replace_database(const command::Replacement& replacement);
@@ -212,16 +180,12 @@ class Machine {
 
   // Takes a snapshot of exactly the applied state, as this release must not apply more. Never ok.
   Status make_way();
-  // Passes the changed rows of the finished batch on, if somebody wants them.
+  // Passes the changed rows of the finished round on, if somebody wants them.
   Status pass_changes();
-  // Passes on the sizes of `scale_`.
-  void rescale();
-  void note_extent() EXCLUDES(extent_mutex_);
-  void finish_batch(Nanos took, std::uint64_t wal_bytes);
-  void tell(raft::Committed& entry, Place& at, execution::GroupApply::Work& work);
-  std::vector<command::RequestResult> results_before(const Place& at, BytesView batch);
-  // The entry that has first used the idempotency key of the only request in `batch`, if known.
-  [[nodiscard]] std::optional<raft::Index> index_of_key(BytesView batch) const;
+  // Brings now_ to the end of the round, publishes it, and answers the writers.
+  void finish_round(Nanos took, std::uint64_t wal_bytes);
+  void answer_writers(std::vector<raft::Committed>& entries,
+                      std::vector<execution::GroupApply::Work>& work);
   void apply_change(const raft::Committed& entry);
 
   execution::Writer& writer_;
@@ -230,34 +194,22 @@ class Machine {
   AppliedIndex& applied_;
   snapshot::SetAside& set_aside_;
   dedup::ClientSessions& outcomes_;
+  const Options options_;
+
   execution::GroupApply groups_;
+  Deduplicator deduplicator_;
+  SpacePolicy space_;
   snapshot::IncomingDatabase incoming_;
+
+  // What is applied.
   snapshot::Snapshotter::Applied now_;
   std::atomic<std::uint64_t> last_command_;
   std::atomic<std::uint64_t> last_write_;
-  Mutex extent_mutex_;
-  Extent extent_ GUARDED_BY(extent_mutex_){now_.state.session.growth};
   WallTime appended_at_{};
-  WallTime batch_appended_at_{};      // the same of the batch
-  std::deque<raft::Committed> todo_;  // after the batch
-  std::vector<raft::Committed> batch_;
-  std::size_t batch_bytes_ = 0;
-  bool is_batch_closed_ = false;  // its last entry must end it
-  command::Task task_;            // of the batch's last entry
-  std::string refusal_;           // why the batch did not do it
-  bool got_backup_ = false;       // the batch ended the wait for the backup
-  std::vector<Place> places_;     // one for each entry of the batch
 
-  const raft::RaftId self_;
-  const Options options_;
-  Resources resources_;
-  TimePoint measure_at_;
-  TimePoint warn_at_;                   // of short space
-  std::uint64_t unmeasured_bytes_ = 0;  // written to the WAL since `resources_` was measured
-  WriteScale scale_{[this] { return std::min(resources_.memory_bytes, resources_.free_bytes); }};
-  std::atomic<std::size_t> batch_bytes_wanted_{0};
-  Mutex mutex_;
-  BatchListener* listener_ GUARDED_BY(mutex_) = nullptr;
+  // What is committed, but not applied yet.
+  Round round_;
+  std::deque<raft::Committed> todo_;  // after the round
 };
 
 }  // namespace rqlite::replica

@@ -25,10 +25,10 @@ Machine::TaskTraits Machine::traits_of(const command::Task& task) {
   return std::visit(ForEachKind{
                         [](std::monostate) { return TaskTraits(); },
                         [](const command::Replacement&) {
-                          return TaskTraits{.begins_batch = true, .may_write = true};
+                          return TaskTraits{.begins_round = true, .may_write = true};
                         },
-                        [](const command::Piece&) { return TaskTraits{.begins_batch = true}; },
-                        [](const command::LevelRaise&) { return TaskTraits{.begins_batch = true}; },
+                        [](const command::Piece&) { return TaskTraits{.begins_round = true}; },
+                        [](const command::LevelRaise&) { return TaskTraits{.begins_round = true}; },
                         [](const command::ScrubStep&) { return TaskTraits(); },
                         [](command::HistoryErasure) { return TaskTraits(); },
                     },
@@ -37,7 +37,7 @@ Machine::TaskTraits Machine::traits_of(const command::Task& task) {
 
 Status Machine::change_files() {
   const auto only_once = [this](Status status) {
-    if (status.ok()) task_ = {};  // the rest of the batch may be tried again
+    if (status.ok()) round_.task = {};  // the rest of the round may be tried again
     return status;
   };
   return std::visit(
@@ -49,14 +49,14 @@ Status Machine::change_files() {
           [](const command::ScrubStep&) { return Status(); },
           [](command::HistoryErasure) { return Status(); },
       },
-      task_);
+      round_.task);
 }
 
 void Machine::finish_task() {
   std::visit(ForEachKind{
                  [](std::monostate) {},
                  [](const command::Replacement&) {},  // done by change_files()
-                 [](const command::Piece&) {},        // likewise
+                 [](const command::Piece&) {},        // done by change_files()
                  [this](const command::LevelRaise& raise) {
                    now_.state.level = std::max(now_.state.level, raise.level);
                    if (now_.state.secret.empty()) now_.state.secret = raise.secret;
@@ -75,39 +75,39 @@ void Machine::finish_task() {
                    snapshotter_.request([](const snapshot::Snapshotter::Outcome&) {});
                  },
              },
-             std::exchange(task_, {}));
+             std::exchange(round_.task, {}));
 }
 
 Status Machine::take_piece(const command::Piece& piece) {
-  const Result<bool> taken = incoming_.take(piece, batch_.front().term);
+  const Result<bool> taken = incoming_.take(piece, round_.entries.front().term);
   if (!taken.ok()) return taken.error();
-  if (!*taken) refusal_ = "it does not go on with what came before";
+  if (!*taken) round_.refusal = "it does not go on with what came before";
   return {};
 }
 
 Status Machine::replace_database(const command::Replacement& replacement) {
   const bool is_awaited = replacement.is_awaited;
-  const raft::Term term = batch_.front().term;
+  const raft::Term term = round_.entries.front().term;
   if (is_awaited && !now_.state.awaits_backup) {
-    refusal_ = "the cluster has its data already";
+    round_.refusal = "the cluster has its data already";
     if (incoming_.is_whole(replacement, term)) incoming_.drop();
   } else if (is_awaited && replacement.bytes == 0) {
-    got_backup_ = true;
+    round_.got_backup = true;
   } else if (incoming_.is_whole(replacement, term) || now_.state.members.size() <= 1) {
     // Every member has a file that came through the log. Any other file exists only on the
     // proposer.
     RETURN_IF_ERROR(replace_database_by(replacement));
-    got_backup_ = now_.state.awaits_backup;
+    round_.got_backup = now_.state.awaits_backup;
   } else {
-    refusal_ = "the cluster has other members now, which do not have the file";
+    round_.refusal = "the cluster has other members now, which do not have the file";
   }
   return {};
 }
 
 Status Machine::replace_database_by(const command::Replacement& replacement) {
   snapshot::Snapshotter::Applied after = now_;
-  after.index = batch_.front().index;
-  after.term = batch_.front().term;
+  after.index = round_.entries.front().index;
+  after.term = round_.entries.front().term;
   after.state.incoming.reset();
   after.state.awaits_backup = false;
   // The new database lacks what the requests did, so clients may send them again.
@@ -115,7 +115,7 @@ Status Machine::replace_database_by(const command::Replacement& replacement) {
   set_aside_.leaves(replacement.file);
   // It has no changed rows. Without this note, a member that crashes now would miss some.
   if (options_.changes != nullptr) RETURN_IF_ERROR(options_.changes->add({}, after.index));
-  if (observer_ != nullptr) observer_->before_load(batch_appended_at_);
+  if (observer_ != nullptr) observer_->before_load(round_.appended_at);
   RETURN_IF_ERROR(snapshotter_.replace_database(after, replacement));
   incoming_.drop();
   return {};
