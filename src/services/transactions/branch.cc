@@ -166,7 +166,8 @@ Result<bool> Branch::begin(std::unique_ptr<snapshot::View> view, Record& record,
       {.level = options_.level(), .foreign_keys = options_.connection.foreign_keys});
   command::Session session = record.session();
   session.foreign_keys = session.foreign_keys.value_or(state.foreign_keys);
-  const bool adds_checks = *session.foreign_keys && writer_->level() >= command::kFifthLevel;
+  const bool adds_checks =
+      *session.foreign_keys && command::allows_harmless_statements(writer_->level());
   if (record.user().is_limited() && *session.foreign_keys != state.foreign_keys && !adds_checks) {
     return invalid(kForeignKeysRefused);
   }
@@ -442,7 +443,7 @@ Status Branch::run_statement(const RequestReader& reader, Record& record,
 
 Status Branch::check_meter(const StatementResult& result, Record& record) {
   const sqlite::Meter& meter = writer_->connection().meter();
-  if (writer_->level() >= command::kFourthLevel) record.set_steps(meter.steps_used());
+  if (command::has_budgets(writer_->level())) record.set_steps(meter.steps_used());
   // The members may have other limits than this node, so they would not agree with such an error.
   const bool is_too_big = result.codes == sqlite::kTooBigError &&
                           meter.budget().value_bytes() < sqlite::Budget::kValueBytesMax;

@@ -122,7 +122,7 @@ void Transactions::answer(const net::Request& request, std::shared_ptr<net::Repl
   Then then = [reply, level = node_.self.level()](Result<Reply> outcome) {
     if (!outcome.ok()) return reply->send(peer::failure_as_leader(outcome.error()));
     // The other node may run a release that refuses this field.
-    if (level < command::kFourthLevel) outcome->stored = Stored::kUnknown;
+    if (!command::has_detailed_outcomes(level)) outcome->stored = Stored::kUnknown;
     reply->send(peer::content(encode(*std::move(outcome))));
   };
   if (call->begin.needs_write_lock()) {

@@ -11,53 +11,86 @@ namespace rqlite::command {
 // members support the next level.
 //
 // Whatever a release adds to a format, or changes in how an entry is applied, starts with a new
-// level. The code that writes or applies it checks the current level. A new cluster begins with
-// the highest level that all its nodes support, or with the first if one runs 0.4.0 or earlier.
+// level. Give the change a predicate below, and ask that wherever the format is written or the rule
+// is applied. A new cluster begins with the highest level that all its nodes support, or with the
+// first if one runs 0.4.0 or earlier.
 inline constexpr std::uint32_t kFirstLevel = 1;
 
-// From this level on:
-//   - An entry says whether foreign keys are enforced (Header::foreign_keys).
-//   - Statements that write cannot read how the database lies in its file.
-//   - The error of a request says which of its statements are stored.
-//   - Another database that is loaded ends all idempotency keys.
-//   - A cluster can begin with a backup. Until it is there, no request is applied.
-//   - The cluster has a secret, which its members show to each other.
+// Level 2. A cluster that begins with a backup has at least this level, and applies no request
+// until the backup is there.
 inline constexpr std::uint32_t kSecondLevel = 2;
 
-// From this level on, requests may have the flags `native` and `replayed`, and a session of their
-// own (request.h).
+// An entry says whether foreign keys are enforced (Header::foreign_keys).
+constexpr bool entries_set_foreign_keys(std::uint32_t level) { return level >= kSecondLevel; }
+// Statements that write cannot read how the database lies in its file.
+constexpr bool hides_file_layout(std::uint32_t level) { return level >= kSecondLevel; }
+// The error of a request says which of its statements are stored.
+constexpr bool errors_name_stored_part(std::uint32_t level) { return level >= kSecondLevel; }
+// Loading another database ends all idempotency keys.
+constexpr bool load_forgets_keys(std::uint32_t level) { return level >= kSecondLevel; }
+// The cluster has a secret, which its members show to each other.
+constexpr bool has_cluster_secret(std::uint32_t level) { return level >= kSecondLevel; }
+
+// Level 3. Requests may have the flags `native` and `replayed`, and a session of their own
+// (request.h).
 inline constexpr std::uint32_t kThirdLevel = 3;
 
-// From this level on:
-//   - An entry has a budget for each of its requests (Header::budget).
-//   - A replayed request says how many steps it took on its branch, and gets a multiple of them.
-//   - A statement that does not compile ends the transaction of a unified request.
-//   - A new row of a replayed request that does not get its rowid is a conflict.
-//   - What a table is, and not its name, decides whether a write may read it.
-//   - PRAGMA optimize and FTS5's counters ignore what the connection has done before.
-//   - Requests may be parts of a script, whose session has settings and temporary objects.
-//   - The current time of a queued request is that of its acceptance.
-//   - A member may deliver queued requests under its former Raft id. For that, the position of each
-//     former member's newest stream is kept, and a recovery records whom it leaves out.
-//   - libSQL's ALTER TABLE … ALTER COLUMN … TO … is a statement, and no longer a syntax error.
-//   - In a native request, PRAGMA foreign_keys=OFF inside a transaction applies to DROP TABLE.
-//   - DELETE without WHERE is the same program whether or not a member captures changes.
-//   - A request may name its user, and is held to the limits that it carries (user.h).
-//   - Members may keep history, and an entry erases it.
+// Level 4.
 inline constexpr std::uint32_t kFourthLevel = 4;
 
-// From this level on:
-//   - Requests may have the flag `spreads_keys` (request.h).
-//   - PRAGMA incremental_vacuum frees more than one page.
-//   - PRAGMA auto_vacuum applies to the VACUUM of a later request.
-//   - A new idempotency key belongs to its user, and keeps the index of its entry.
-//   - Limited users may send harmless settings and definitions that change nothing, and views are
-//     merged into their writes.
-//   - An entry may be tentative (Header::is_tentative). So a queue's batch may be applied in part,
-//     and a repetition of it applies the rest.
-//   - The rows of a replayed request count as growth of the database (Header::growth).
-//   - History records the error text of a request, its dropped rows, and whether it had no effect.
+// An entry has a budget for each of its requests (Header::budget). A replayed request says how many
+// steps it took on its branch, and gets a multiple of them.
+constexpr bool has_budgets(std::uint32_t level) { return level >= kFourthLevel; }
+// A statement that does not compile ends the transaction of a unified request, and an error of only
+// one member does not. A limit that rolls back a transaction fails the rest of its request.
+constexpr bool has_strict_errors(std::uint32_t level) { return level >= kFourthLevel; }
+// An outcome says what is stored (RequestResult::runs, is_refused and has_partial_statement), and
+// members keep the outcomes of more queued requests.
+constexpr bool has_detailed_outcomes(std::uint32_t level) { return level >= kFourthLevel; }
+// A new row of a replayed request that does not get its rowid is a conflict.
+constexpr bool checks_replayed_rowids(std::uint32_t level) { return level >= kFourthLevel; }
+// What a table is, and not its name, decides whether a write may read it.
+constexpr bool judges_tables_by_kind(std::uint32_t level) { return level >= kFourthLevel; }
+// PRAGMA optimize and FTS5's counters ignore what the connection has done before. DELETE without
+// WHERE is the same program whether or not a member captures changes.
+constexpr bool hides_connection_history(std::uint32_t level) { return level >= kFourthLevel; }
+// Requests may be parts of a script, whose session has settings and temporary objects.
+constexpr bool has_scripts(std::uint32_t level) { return level >= kFourthLevel; }
+// The current time of a queued request is that of its acceptance.
+constexpr bool uses_acceptance_time(std::uint32_t level) { return level >= kFourthLevel; }
+// A member may deliver queued requests under its former Raft id. For that, the position of each
+// former member's newest stream is kept, and a recovery records whom it leaves out.
+constexpr bool accepts_former_members(std::uint32_t level) { return level >= kFourthLevel; }
+// libSQL's ALTER TABLE … ALTER COLUMN … TO … is a statement, and no longer a syntax error.
+constexpr bool has_alter_column(std::uint32_t level) { return level >= kFourthLevel; }
+// In a native request, PRAGMA foreign_keys=OFF inside a transaction applies to DROP TABLE.
+constexpr bool honors_late_foreign_keys_off(std::uint32_t level) { return level >= kFourthLevel; }
+// A request may name its user, and is held to the limits that it carries (user.h).
+constexpr bool requests_name_users(std::uint32_t level) { return level >= kFourthLevel; }
+// Members may keep history, and an entry erases it.
+constexpr bool has_history(std::uint32_t level) { return level >= kFourthLevel; }
+
+// Level 5.
 inline constexpr std::uint32_t kFifthLevel = 5;
+
+// Requests may have the flag `spreads_keys` (request.h).
+constexpr bool can_spread_keys(std::uint32_t level) { return level >= kFifthLevel; }
+// PRAGMA incremental_vacuum frees more than one page.
+constexpr bool completes_vacuums(std::uint32_t level) { return level >= kFifthLevel; }
+// PRAGMA auto_vacuum applies to the VACUUM of a later request.
+constexpr bool keeps_auto_vacuum(std::uint32_t level) { return level >= kFifthLevel; }
+// A new idempotency key belongs to its user, and keeps the index of its entry.
+constexpr bool keys_belong_to_users(std::uint32_t level) { return level >= kFifthLevel; }
+// Limited users may send harmless settings and definitions that change nothing, and views are
+// merged into their writes.
+constexpr bool allows_harmless_statements(std::uint32_t level) { return level >= kFifthLevel; }
+// An entry may be tentative (Header::is_tentative). So a queue's batch may be applied in part, and
+// a repetition of it applies the rest.
+constexpr bool has_tentative_entries(std::uint32_t level) { return level >= kFifthLevel; }
+// The rows of a replayed request count as growth of the database (Header::growth).
+constexpr bool counts_replayed_growth(std::uint32_t level) { return level >= kFifthLevel; }
+// History records the error text of a request, its dropped rows, and whether it had no effect.
+constexpr bool has_detailed_history(std::uint32_t level) { return level >= kFifthLevel; }
 
 // The highest level that this release supports. Defined in a file of its own, so that tests can
 // link the same program with the next level (tests/blackbox/next_level.cc).

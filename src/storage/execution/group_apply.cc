@@ -202,7 +202,7 @@ bool GroupApply::answered_unrun(BytesView request, command::RequestResult& resul
   const command::RequestReader reader(request);
   if (!reader.refusal().empty()) {
     result.error = reader.refusal();
-    result.is_refused = writer_.level() >= command::kFourthLevel;
+    result.is_refused = command::has_detailed_outcomes(writer_.level());
     return true;
   }
   if (reader.key().empty()) return false;

@@ -241,10 +241,10 @@ std::unique_ptr<ReaderPool::Seat> ReaderPool::take_seat() {
 Status ReaderPool::connect(Seat& seat) {
   const auto follow_cluster = [this](sqlite::Connection& connection) {
     sqlite::Authorizer::Rules& rules = connection.authorizer().rules();
-    rules.has_fifth_level_rights = level_ >= command::kFifthLevel;
+    rules.has_fifth_level_rights = command::allows_harmless_statements(level_);
     rules.shared_foreign_keys = foreign_keys_;
     connection.set_foreign_keys(rules.shared_foreign_keys);
-    connection.allow_alter_column(level_ >= command::kFourthLevel);
+    connection.allow_alter_column(command::has_alter_column(level_));
   };
   if (seat.connection) {
     follow_cluster(*seat.connection);

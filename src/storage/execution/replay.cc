@@ -99,7 +99,7 @@ sqlite::Fault TransactionRunner::run_again(const command::RequestReader& reader,
                                    .native = reader.flags().native,
                                    .script = reader.flags().script},
                                   number, rowids, result);
-  has_other_rowid_ = writer_.level() >= command::kFourthLevel && rowids.has_substitute();
+  has_other_rowid_ = command::checks_replayed_rowids(writer_.level()) && rowids.has_substitute();
   return fault;
 }
 

@@ -255,7 +255,7 @@ Error RequestRunner::pass(std::size_t texts, StoredStatements::Text last) {
 
 void RequestRunner::fail_alone(const RequestReader& reader, RequestResult& result,
                                std::string error) {
-  if (writer_.level() >= command::kSecondLevel && !reader.flags().is_all_or_nothing) {
+  if (command::errors_name_stored_part(writer_.level()) && !reader.flags().is_all_or_nothing) {
     error += stored_.to_text();
   }
   fail_request(result, std::move(error));
@@ -275,7 +275,7 @@ bool RequestRunner::begin_request(const RequestReader& reader, RequestResult& re
   }
   writer_.begin_request(budget, reader.moment().unix_milliseconds);
   if (!reader.user().is_limited() || writer_.foreign_keys() == shared_foreign_keys) return true;
-  if (writer_.foreign_keys() && writer_.level() >= command::kFifthLevel) return true;
+  if (writer_.foreign_keys() && command::allows_harmless_statements(writer_.level())) return true;
   result.error = kSettingDenied;
   return false;
 }
@@ -338,7 +338,7 @@ RequestRunner::Outcome RequestRunner::run_statements(RequestReader& reader, bool
   StatementRunner runner(connection, writer_.cache(), slow_log(), writer_.clock(),
                          std::move(between));
   runner.note_definitions_in(schema_log_);
-  if (writer_.level() >= command::kFifthLevel) runner.complete_vacuums();
+  if (command::completes_vacuums(writer_.level())) runner.complete_vacuums();
   if (expired_ || is_copy_) runner.skip_copies();
   if (is_copy_) runner.hide_times();
   if (branch_rows_bytes_max_) runner.runs_on_branch(*branch_rows_bytes_max_);
@@ -448,7 +448,7 @@ RequestRunner::Outcome RequestRunner::replay(RequestReader& reader, bool in_grou
   const bool is_unchanged = writer_.index() == reader.moment().index + 1;
   StatementRunner runner(writer_.connection(), writer_.cache(), slow_log(), writer_.clock());
   runner.note_definitions_in(schema_log_);
-  if (writer_.level() >= command::kFifthLevel) runner.complete_vacuums();
+  if (command::completes_vacuums(writer_.level())) runner.complete_vacuums();
   if (is_copy_) runner.hide_times();
   TransactionRunner transaction(writer_, runner, reader.moment());
   std::uint64_t number = 0;

@@ -95,7 +95,7 @@ void Writer::set_watcher(sqlite::FileWatcher* watcher) {
 }
 
 Writer::Settings Writer::settings_of(const command::Header& entry) const {
-  if (entry.level < command::kSecondLevel)
+  if (!command::entries_set_foreign_keys(entry.level))
     return {command::kFirstLevel, options_.connection.foreign_keys};
   return {entry.level, entry.foreign_keys};
 }
@@ -106,14 +106,14 @@ void Writer::apply_settings() {
   connection_->limit_temporary_data(own_ && own_->limits_commits);
   sqlite::Authorizer::Rules& rules = connection_->authorizer().rules();
   rules.guards_transaction = own_ && own_->is_guarded;
-  rules.hides_layout = settings_.level >= command::kSecondLevel;
-  rules.judges_by_name = settings_.level < command::kFourthLevel;
-  rules.has_fifth_level_rights = settings_.level >= command::kFifthLevel;
+  rules.hides_layout = command::hides_file_layout(settings_.level);
+  rules.judges_by_name = !command::judges_tables_by_kind(settings_.level);
+  rules.has_fifth_level_rights = command::allows_harmless_statements(settings_.level);
   rules.shared_foreign_keys = shared;
-  connection_->hide_history(settings_.level >= command::kFourthLevel);
-  connection_->allow_alter_column(settings_.level >= command::kFourthLevel);
-  connection_->honor_late_foreign_keys_off(settings_.level >= command::kFourthLevel && own_ &&
-                                           own_->is_native);
+  connection_->hide_history(command::hides_connection_history(settings_.level));
+  connection_->allow_alter_column(command::has_alter_column(settings_.level));
+  connection_->honor_late_foreign_keys_off(command::honors_late_foreign_keys_off(settings_.level) &&
+                                           own_ && own_->is_native);
 }
 
 void Writer::set_up_for(const command::Header& entry) {
@@ -137,7 +137,7 @@ void Writer::begin_entry(const command::Header& entry) {
 
 void Writer::set_moment(std::int64_t unix_milliseconds, std::uint64_t seed) {
   // Below level 5, the entry loses its other fields here, so a transaction counts no growth.
-  command::Header entry = level() >= command::kFifthLevel ? entry_ : command::Header();
+  command::Header entry = command::counts_replayed_growth(level()) ? entry_ : command::Header();
   entry.unix_milliseconds = unix_milliseconds;
   entry.seed = seed;
   begin_entry(entry);
@@ -181,7 +181,7 @@ sqlite::Budget Writer::budget_for(std::size_t request_bytes) const {
 }
 
 void Writer::begin_request(const sqlite::Budget& budget, std::int64_t unix_milliseconds) {
-  const bool has_own_time = unix_milliseconds != 0 && level() >= command::kFourthLevel;
+  const bool has_own_time = unix_milliseconds != 0 && command::uses_acceptance_time(level());
   vfs_.set_time(has_own_time ? unix_milliseconds : entry_.unix_milliseconds);
   connection_->meter().start(budget);
   rewritten_bytes_before_ = entry_.is_tentative ? entry_rewritten_bytes_ : 0;
@@ -269,7 +269,7 @@ Status Writer::put_back(const Mark& mark) {
 }
 
 Status Writer::end_request() {
-  if (level() >= command::kFifthLevel) kept_auto_vacuum_ = connection_->next_auto_vacuum();
+  if (command::keeps_auto_vacuum(level())) kept_auto_vacuum_ = connection_->next_auto_vacuum();
   end_own_session();
   return connection_->session_changed() ? reconnect() : plan_afresh();
 }

@@ -47,7 +47,7 @@ class HostThreadsTest : public ::testing::Test, private Host::Dependencies, publ
     options.snapshots.held_bytes_max = 16 * 1024;
     options.on_failure = [](const Status& why) { ADD_FAILURE() << why.text(); };
     store_ = *replica::Store::open(options, files_, clock_);
-    while (!store_->is_ready()) std::this_thread::yield();
+    while (!store_->member().is_ready()) std::this_thread::yield();
     Host::Dependencies& dependencies = *this;
     // The test may be slow, and keeps no time.
     host_.emplace(raft::RaftId(1), dependencies, *this,
@@ -120,16 +120,19 @@ class HostThreadsTest : public ::testing::Test, private Host::Dependencies, publ
   std::optional<Host> host_;
 
  private:
-  void take_view(execution::Level, OnView then) override { store_->take_view(std::move(then)); }
-  raft::Index applied_index() override { return store_->applied_index(); }
+  void take_view(execution::Level, OnView then) override {
+    store_->database().take_view(std::move(then));
+  }
+  raft::Index applied_index() override { return store_->database().applied_index(); }
   void run(UniqueFunction<void(const Status&)> work) override {
-    store_->on_reader(
+    store_->database().on_reader(
         [work = std::move(work)](const Result<execution::ReaderPool::Reader>& reader) {
           work(reader.status());
         });
   }
   void commit(Bytes request, requests::Requests::Then then) override {
-    store_->write_request(std::move(request), {}, std::make_unique<Committed>(std::move(then)));
+    store_->database().write_request(std::move(request), {},
+                                     std::make_unique<Committed>(std::move(then)));
   }
   // Waits for a turn end at once. Nothing expires.
   bool later(Nanos delay, std::function<void()> work) override {
