@@ -109,12 +109,12 @@ class WatchScope {
 
 }  // namespace
 
-Branch::Branch(const Options& options, Budget& budget, const Clock& clock)
+Branch::Branch(const Options& options, MemoryPool& memory_pool, const Clock& clock)
     : options_(options),
       clock_(clock),
-      budget_(budget),
-      memory_(budget),
-      temporary_files_(budget),
+      memory_pool_(memory_pool),
+      memory_(memory_pool),
+      temporary_files_(memory_pool),
       vfs_(options.connection.base_vfs, options.written_bytes_max, [this](std::uint64_t bytes) {
         if (temporary_files_.resize(bytes)) return true;
         excess_ = Excess::kOfNode;
@@ -187,7 +187,7 @@ Result<bool> Branch::begin(std::unique_ptr<snapshot::View> view, Record& record,
   user_ = record.user();
   user_scope_.emplace(connection, writer_->cache(), user_.view());
   const WatchScope watched(connection, with_size_limit(watch));
-  MemoryScope memory(options_.budget, budget_, watch.is_over);
+  MemoryScope memory(options_.budget, memory_pool_, watch.is_over);
   if (!session.setup.empty()) error = connection.run_setup(session.setup);
   (void)connection.authorizer().take_setting_changed();
   if (error.ok()) error = connection.execute_prepared("BEGIN");
@@ -237,7 +237,7 @@ Result<DryRunReply> Branch::dry_run(std::unique_ptr<snapshot::View> view, BytesV
                                 .budget = {.memory_bytes = options_.values_bytes_max}};
     writer_->set_up_for(entry);
     writer_->begin_entry(entry);
-    MemoryScope memory(options_.budget, budget_, watch.is_over);
+    MemoryScope memory(options_.budget, memory_pool_, watch.is_over);
     status = apply(command::first_request(request), watch, memory, reply);
     if (writer_->has_failed_read()) return why_ended(Fault::kStorage, kReadFailed);
     if (!memory.keep(result_bytes_)) return memory.status();
@@ -307,7 +307,7 @@ execution::StatementRunner Branch::new_runner() {
 Status Branch::run(BytesView request, Record& record, sqlite::RowidSource& rowids,
                    const Watch& watch, command::RequestResult& result) {
   const WatchScope watched(writer_->connection(), with_size_limit(watch));
-  MemoryScope memory(options_.budget, budget_, watch.is_over);
+  MemoryScope memory(options_.budget, memory_pool_, watch.is_over);
   RequestReader reader(command::first_request(request));
   std::size_t rows_bytes = 0;
   is_broken_ = true;
@@ -519,7 +519,7 @@ Status Branch::too_large(std::string_view what, std::uint64_t limit) const {
 }
 
 Status Branch::why_ended(Fault fault, const std::string& text) const {
-  if (excess_ == Excess::kOfNode) return {Code::kTooLarge, kOverBudget};
+  if (excess_ == Excess::kOfNode) return {Code::kTooLarge, kMemoryPoolFull};
   if (excess_ == Excess::kOwn) return too_large("temporary tables", options_.written_bytes_max);
   if (const char* why = view_->why_lost()) return {Code::kUnavailable, why};
   if (fault == Fault::kInterrupt) return {Code::kDeadline, kTookTooLong};

@@ -12,9 +12,9 @@
 #include "common/base/clock.h"
 #include "common/base/memory_budget.h"
 #include "common/base/result.h"
-#include "services/transactions/budget.h"
 #include "services/transactions/committed_tables.h"
 #include "services/transactions/dry_run.h"
+#include "services/transactions/memory_pool.h"
 #include "services/transactions/record.h"
 #include "storage/command/level.h"
 #include "storage/command/result.h"
@@ -36,7 +36,7 @@ class MemoryScope;
 //
 // A branch serves one transaction after the other, and keeps its schema and statements in between.
 //
-// Bounds: Options, and a budget that all branches share for their caches, pages and temporary
+// Bounds: Options, and a memory pool that all branches share for their caches, pages and temporary
 // files.
 //
 // Threads: one at a time. Failure: after an error, the transaction cannot go on; call end().
@@ -61,7 +61,7 @@ class Branch {
   static constexpr const char* kTookTooLong = "its statements took too long";
 
   // All must outlive *this.
-  Branch(const Options& options, Budget& budget, const Clock& clock);
+  Branch(const Options& options, MemoryPool& memory_pool, const Clock& clock);
   ~Branch();
   Branch(const Branch&) = delete;
   Branch& operator=(const Branch&) = delete;
@@ -124,7 +124,7 @@ class Branch {
   bool may_be_local(BytesView sql);
   // Whether its result, which is that of its last statement, may therefore differ.
   Result<bool> has_local_result(BytesView sql);
-  // Counts the branch's memory in the budget. Returns false once the branch has exceeded a limit.
+  // Counts the branch's memory in the pool. Returns false once the branch has exceeded a limit.
   bool fits();
   // The same after a text has run.
   Status check_size(BytesView sql);
@@ -136,9 +136,9 @@ class Branch {
 
   const Options& options_;
   const Clock& clock_;
-  Budget& budget_;
-  Budget::Share memory_;
-  Budget::Share temporary_files_;              // only `vfs_` uses it
+  MemoryPool& memory_pool_;
+  MemoryPool::Share memory_;
+  MemoryPool::Share temporary_files_;          // only `vfs_` uses it
   std::atomic<Excess> excess_{Excess::kNone};  // which limit the branch has exceeded
   std::uint64_t compiled_bytes_ = 0;           // when they were last counted
   std::size_t uncounted_sql_bytes_ = 0;        // of the texts since then

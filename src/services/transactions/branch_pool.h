@@ -19,16 +19,18 @@ class BranchPool {
   static constexpr std::size_t kIdleMax = 64;
   static constexpr std::chrono::seconds kIdleFor{30};
 
-  // The budget and the clock must outlive *this, and *this all its branches.
-  BranchPool(Branch::Options options, Budget& budget, const Clock& clock)
-      : options_(std::move(options)), budget_(budget), clock_(clock) {}
+  // The memory pool and the clock must outlive *this, and *this all its branches.
+  BranchPool(Branch::Options options, MemoryPool& memory_pool, const Clock& clock)
+      : options_(std::move(options)), memory_pool_(memory_pool), clock_(clock) {}
 
   std::unique_ptr<Branch> take() EXCLUDES(mutex_);
   // Null unless the next branch begins_quickly().
   std::unique_ptr<Branch> take_if_quick(const snapshot::View& view, const Record& record)
       EXCLUDES(mutex_);
   // A branch that is not from the pool.
-  std::unique_ptr<Branch> make() { return std::make_unique<Branch>(options_, budget_, clock_); }
+  std::unique_ptr<Branch> make() {
+    return std::make_unique<Branch>(options_, memory_pool_, clock_);
+  }
   // Ends the branch's transaction, which takes a while unless it is_light().
   void give_back(std::unique_ptr<Branch> branch) EXCLUDES(mutex_);
   // Closes a branch that was not used for long. Returns whether any is left.
@@ -36,7 +38,7 @@ class BranchPool {
 
  private:
   const Branch::Options options_;
-  Budget& budget_;
+  MemoryPool& memory_pool_;
   const Clock& clock_;
 
   Mutex mutex_;

@@ -62,7 +62,7 @@ struct Host::Transaction {
   using Waiting = std::vector<std::pair<Call::End, Then>>;
 
   Transaction(Turns::Id id_, std::string name_, const Call& first, const Clock& clock,
-              RowidAllocator& allocator, Budget& budget)
+              RowidAllocator& allocator, MemoryPool& memory_pool)
       : id(id_),
         name(std::move(name_)),
         user(first.user),
@@ -74,7 +74,7 @@ struct Host::Transaction {
                     .count(),
                 random_from_system()},
                first.sender),
-        record_bytes(budget),
+        record_bytes(memory_pool),
         rowids(std::in_place, allocator) {}
 
   const Turns::Id id;
@@ -92,7 +92,7 @@ struct Host::Transaction {
 
   // Used by the one thread that serves the call, or with the lock while the transaction is idle.
   Record record;
-  Budget::Share record_bytes;
+  MemoryPool::Share record_bytes;
   std::optional<RowidAllocator::Share> rowids;
   std::unique_ptr<Branch> branch;  // null before the first view, and from the commit on
   TimePoint idle_since = began;
@@ -111,8 +111,8 @@ Host::Host(raft::RaftId self, Dependencies& dependencies, Scheduler& scheduler,
       scheduler_(scheduler),
       limits_(limits),
       clock_(clock),
-      budget_(limits.bytes_max),
-      branches_(std::move(branches), budget_, clock) {}
+      memory_pool_(limits.bytes_max),
+      branches_(std::move(branches), memory_pool_, clock) {}
 
 Host::~Host() = default;
 
@@ -220,7 +220,7 @@ Result<Host::Open> Host::begin(const Call& call, Turns::Id id) {
     }
   }
   auto transaction =
-      std::make_shared<Transaction>(id, make_name(self_), call, clock_, rowids_, budget_);
+      std::make_shared<Transaction>(id, make_name(self_), call, clock_, rowids_, memory_pool_);
   open_.emplace(transaction->name, transaction);
   return transaction;
 }
@@ -432,7 +432,7 @@ Status Host::move_to(Transaction& transaction, std::unique_ptr<snapshot::View> v
 
 void Host::conclude(const Open& transaction) {
   if (!transaction->record_bytes.resize(transaction->record.bytes())) {
-    return abort(transaction, {Code::kTooLarge, kOverBudget});
+    return abort(transaction, {Code::kTooLarge, kMemoryPoolFull});
   }
   const sqlite::Connection& connection = transaction->branch->connection();
   const raft::Index index = transaction->branch->view().state().index;
@@ -645,7 +645,7 @@ Host::Report Host::report() {
   MutexLock lock(mutex_);
   Report report = counts_;
   report.open = open_.size();
-  report.held_bytes = budget_.bytes();
+  report.held_bytes = memory_pool_.bytes();
   const TimePoint now = clock_.now();
   for (const auto& [name, transaction] : open_) {
     report.oldest = std::max(report.oldest, now - transaction->began);

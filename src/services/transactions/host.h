@@ -18,9 +18,9 @@
 #include "common/base/unique_function.h"
 #include "services/requests/requests.h"
 #include "services/transactions/branch_pool.h"
-#include "services/transactions/budget.h"
 #include "services/transactions/call.h"
 #include "services/transactions/dry_run.h"
+#include "services/transactions/memory_pool.h"
 #include "services/transactions/outcomes.h"
 #include "services/transactions/rowid_allocator.h"
 #include "services/transactions/turns.h"
@@ -67,7 +67,7 @@ class Host {
 
     std::size_t open_max = 256;
     bool has_users = false;  // then none of them gets all places, nor do anonymous clients
-    std::uint64_t bytes_max = kBytesMin;          // of all transactions: see Budget
+    std::uint64_t bytes_max = kBytesMin;          // of all transactions: see MemoryPool
     Nanos idle_max{std::chrono::seconds(10)};     // between two calls
     Nanos age_max{std::chrono::seconds(60)};      // the older a view, the more pages are kept
     Nanos running_max{std::chrono::seconds(10)};  // of all statements: other writes wait as long
@@ -94,7 +94,7 @@ class Host {
   struct Report {
     std::size_t open = 0;
     Nanos oldest{0};
-    std::uint64_t held_bytes = 0;  // of the budget
+    std::uint64_t held_bytes = 0;  // of the memory pool
     // Transactions that have ended, by how.
     std::uint64_t committed = 0;
     std::uint64_t rolled_back = 0;
@@ -158,7 +158,7 @@ class Host {
   Scheduler& scheduler_;
   const Limits limits_;
   const Clock& clock_;
-  Budget budget_;
+  MemoryPool memory_pool_;
   BranchPool branches_;
   RowidAllocator rowids_;
   std::atomic<bool> is_closed_{false};

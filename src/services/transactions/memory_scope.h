@@ -9,7 +9,7 @@
 #include "common/base/memory_budget.h"
 #include "common/base/memory_limit.h"
 #include "common/base/status.h"
-#include "services/transactions/budget.h"
+#include "services/transactions/memory_pool.h"
 #include "storage/sqlite/allocation_guard.h"
 
 namespace rqlite::transactions {
@@ -20,8 +20,9 @@ namespace rqlite::transactions {
 class MemoryScope {
  public:
   // `of_values` may be null for no limit. All must outlive *this.
-  MemoryScope(MemoryBudget* of_values, const Budget& budget, const std::function<bool()>& gives_up)
-      : budget_(budget),
+  MemoryScope(MemoryBudget* of_values, const MemoryPool& pool,
+              const std::function<bool()>& gives_up)
+      : pool_(pool),
         gives_up_(gives_up),
         guard_([this](std::size_t bytes) { return hold_value(bytes); },
                [this](std::size_t bytes, std::size_t allocated) {
@@ -59,8 +60,8 @@ class MemoryScope {
   }
   void take_tickets() {
     if (rows_) return;
-    rows_ = std::make_shared<RowsShare>(budget_.of_rows());
-    if (values_) budget_.take_tickets(rows_->share, *values_);
+    rows_ = std::make_shared<RowsShare>(pool_.of_rows());
+    if (values_) pool_.take_tickets(rows_->share, *values_);
   }
   bool hold_value(std::size_t bytes) {
     take_tickets();
@@ -82,7 +83,7 @@ class MemoryScope {
 
   static constexpr std::size_t kBytesLeftForOthers = 64 << 20;
 
-  const Budget& budget_;
+  const MemoryPool& pool_;
   const std::function<bool()>& gives_up_;
   std::optional<MemoryBudget::Share> values_;
   std::shared_ptr<RowsShare> rows_;  // null until they or a value are large

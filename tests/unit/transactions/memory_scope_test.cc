@@ -19,15 +19,15 @@ bool gets_value(int bytes) {
 TEST(MemoryScopeTest, EarliestBranchWaitsForNoLaterOneInEitherBudget) {
   constexpr int kBytes = 3 << 20;
   MemoryBudget values(4 << 20);
-  const Budget budget(8 << 20);
+  const MemoryPool pool(8 << 20);
   const std::function<bool()> gives_up = [] { return true; };
-  MemoryScope first(&values, budget, gives_up);
+  MemoryScope first(&values, pool, gives_up);
   ASSERT_TRUE(first.keep(kBytes));
 
   // A scope guards the thread that has created it.
   std::optional<MemoryScope> second;
   std::thread([&] {
-    second.emplace(&values, budget, gives_up);
+    second.emplace(&values, pool, gives_up);
     EXPECT_TRUE(gets_value(kBytes));
   }).join();
 

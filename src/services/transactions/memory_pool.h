@@ -15,16 +15,16 @@ namespace rqlite::transactions {
 // they cannot stop all other transactions.
 //
 // Thread-safe. Must outlive its shares.
-class Budget {
+class MemoryPool {
  public:
   static constexpr std::uint64_t kSmallBytesMax = 4 << 20;
 
-  explicit Budget(std::uint64_t bytes_max) : bytes_max_(bytes_max) {}
+  explicit MemoryPool(std::uint64_t bytes_max) : bytes_max_(bytes_max) {}
 
   // For one thread at a time.
   class Share {
    public:
-    explicit Share(Budget& budget) : budget_(budget) {}
+    explicit Share(MemoryPool& pool) : pool_(pool) {}
     ~Share() { release(); }
     Share(const Share&) = delete;
     Share& operator=(const Share&) = delete;
@@ -32,19 +32,19 @@ class Budget {
     // Holds `bytes` from now on. Returns false, and changes nothing, if it cannot grow so much.
     [[nodiscard]] bool resize(std::uint64_t bytes) {
       if (bytes == bytes_) return true;
-      const std::uint64_t max = budget_.bytes_max_;
+      const std::uint64_t max = pool_.bytes_max_;
       const std::uint64_t limit = bytes <= kSmallBytesMax ? max : max - max / 4;
-      std::uint64_t all = budget_.bytes_;
+      std::uint64_t all = pool_.bytes_;
       do {
         if (bytes > bytes_ && all - bytes_ + bytes > limit) return false;
-      } while (!budget_.bytes_.compare_exchange_weak(all, all - bytes_ + bytes));
+      } while (!pool_.bytes_.compare_exchange_weak(all, all - bytes_ + bytes));
       bytes_ = bytes;
       return true;
     }
     void release() { (void)resize(0); }
 
    private:
-    Budget& budget_;
+    MemoryPool& pool_;
     std::uint64_t bytes_ = 0;
   };
 
@@ -69,7 +69,7 @@ class Budget {
 };
 
 // Why a transaction ends whose share was refused.
-inline constexpr const char* kOverBudget =
+inline constexpr const char* kMemoryPoolFull =
     "the open transactions of its node need too much memory and temporary space (-request-memory)";
 
 }  // namespace rqlite::transactions
