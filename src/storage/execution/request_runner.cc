@@ -5,6 +5,7 @@
 
 #include "common/base/log.h"
 #include "common/sql/shape.h"
+#include "storage/execution/error_budget.h"
 #include "storage/execution/replay.h"
 #include "storage/execution/user_scope.h"
 #include "storage/sqlite/missing_extension.h"
@@ -64,34 +65,6 @@ command::StatementResult& add_result(RequestResult& result) {
   }
   return all.emplace_back();
 }
-
-// Bounds the error texts of a request by its size. The schema decides how long an error is, and
-// each statement of a few bytes may have one. About 1 MiB of requests is applied at a time.
-class ErrorBudget {
- public:
-  ErrorBudget(const sqlite::Budget& budget, std::size_t request_bytes)
-      : left_(kFloorBytes + budget.result_bytes() / 8 / kAppliedTogetherBytes *
-                                std::min(request_bytes, kAppliedTogetherBytes)) {}
-
-  // Shortens the error if it is not the first, and exceeds what is left.
-  void charge(command::StatementResult& result) {
-    if (result.error.size() <= kShortBytes || result.is_local || std::exchange(is_first_, false))
-      return;
-    if (result.error.size() <= left_) {
-      left_ -= result.error.size();
-    } else {
-      result.error = one_line(result.error, kShortBytes);
-      result.error.shrink_to_fit();
-    }
-  }
-
- private:
-  static constexpr std::size_t kAppliedTogetherBytes = 1 << 20;
-  static constexpr std::size_t kFloorBytes = 4096;
-  static constexpr std::size_t kShortBytes = 64;
-  std::uint64_t left_;
-  bool is_first_ = true;
-};
 
 void tell_of_excess(BytesView sql, const std::string& error) {
   constexpr std::size_t kBytesMax = 300;
