@@ -249,8 +249,10 @@ void Machine::finish_round(Nanos took, std::uint64_t wal_bytes) {
 
 void Machine::answer_writers(std::vector<raft::Committed>& entries,
                              std::vector<execution::GroupApply::Work>& work) {
-  if (!round_.refusal.empty() && entries.front().proposal) {
-    entries.front().proposal->failed({Code::kUnavailable, std::exchange(round_.refusal, {})});
+  // Members without the proposal must forget the refusal, too, or a later write would get it.
+  const std::string refusal = std::exchange(round_.refusal, {});
+  if (!refusal.empty() && entries.front().proposal) {
+    entries.front().proposal->failed({Code::kUnavailable, refusal});
   }
   for (std::size_t i = 0; i < entries.size(); i++) {
     if (!round_.admissions[i].is_refused) {

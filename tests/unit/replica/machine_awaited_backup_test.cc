@@ -103,6 +103,18 @@ TEST_F(MachineAwaitedBackupTest, ASecondCopyOfTheBackupIsRefused) {
   EXPECT_NE(machine_.dump().find("from a client"), std::string::npos);
 }
 
+TEST_F(MachineAwaitedBackupTest, RefusalOfAnotherMembersEntryDoesNotFailTheNextWrite) {
+  EXPECT_TRUE(restore(kBackupSql).ok());
+  std::vector<raft::Committed> entries(1);
+  entries[0].index = machine_.machine().now().index.next();
+  entries[0].term = machine_.machine().now().term;
+  entries[0].kind = raft::EntryKind::kNormal;
+  entries[0].data =
+      command::encode_command(command::Replacement{.file = 0, .bytes = 0, .is_awaited = true}, {});
+  ASSERT_TRUE(machine_.machine().apply(std::move(entries)).ok());
+  EXPECT_TRUE(runs(kClientInsert));
+}
+
 TEST_F(MachineAwaitedBackupTest, AnyOtherDatabaseAlsoEndsTheWait) {
   ASSERT_TRUE(machine_.apply(replacement_by(kBackupSql)).ok());
   EXPECT_FALSE(awaits_backup());
