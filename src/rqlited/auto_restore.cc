@@ -103,9 +103,9 @@ Status AutoRestore::download(const std::function<bool()>& stop_is_wanted) {
 void AutoRestore::run(replica::Store& store, port::Cluster& cluster,
                       const std::function<bool()>& stop_is_wanted) {
   // A node that was just admitted may not know the state of its cluster yet.
-  while (store.waits() && !stop_is_wanted() && pause_->sleep(kRestoreLookEvery)) continue;
-  if (!store.awaits_backup()) {
-    if (is_wanted() && !store.waits()) {
+  while (store.member().waits() && !stop_is_wanted() && pause_->sleep(kRestoreLookEvery)) continue;
+  if (!store.view().awaits_backup()) {
+    if (is_wanted() && !store.member().waits()) {
       log("rqlited", "auto-restore requested, but data already exists in {}, skipping",
           paths_.directory);
       if (config_) skipped_restores_++;  // another founder was faster
@@ -117,15 +117,15 @@ void AutoRestore::run(replica::Store& store, port::Cluster& cluster,
   if (is_wanted() && !config_) {
     if (const Status status = read_config(); !status.ok()) explain(store, status.text());
   }
-  while (store.awaits_backup() && store.membership().contains(store.raft_id()) &&
-         !stop_is_wanted()) {
+  while (store.view().awaits_backup() &&
+         store.member().membership().contains(store.member().raft_id()) && !stop_is_wanted()) {
     look_after_download(store);
     look_after_load(store);
     cluster.set_has_backup(has_backup_ || load_);
     if (!pause_->sleep(kRestoreLookEvery)) break;
   }
   download_.reset();
-  if (store.awaits_backup()) return;  // the next start continues
+  if (store.view().awaits_backup()) return;  // the next start continues
   if (load_) {
     // The cluster has its data shortly before the leader is told of it.
     const std::optional<Status> status = load_->wait_until(clock_.now() + kOutcomeComesWithin);
@@ -154,7 +154,7 @@ void AutoRestore::remember_origin() {
 
 void AutoRestore::explain(replica::Store& store, const std::string& why) {
   log("store", "{}: {}", replica::kAwaitsBackup, why);
-  store.explain_wait(why);
+  store.view().explain_wait(why);
 }
 
 void AutoRestore::look_after_download(replica::Store& store) {
@@ -162,13 +162,13 @@ void AutoRestore::look_after_download(replica::Store& store) {
   if (options_.raft_non_voter) return;  // it will never lead
   if (!download_) {
     if (clock_.now() < next_download_) return;
-    store.explain_wait("this node is downloading it from " + text_of(config_->place));
+    store.view().explain_wait("this node is downloading it from " + text_of(config_->place));
     return begin_download();
   }
   const std::optional<Status> outcome = download_->outcome();
   if (!outcome) {
     if (const std::string text = log_progress(); !text.empty())
-      store.explain_wait("this node is " + text);
+      store.view().explain_wait("this node is " + text);
     return;
   }
   const bool needs_operator = download_->has_found_data() && outcome->code() == Code::kInvalid;
@@ -177,7 +177,7 @@ void AutoRestore::look_after_download(replica::Store& store) {
   download_.reset();
   if (outcome->ok()) {
     has_backup_ = true;
-    return store.explain_wait("this node has it, and the leader loads it");
+    return store.view().explain_wait("this node has it, and the leader loads it");
   }
   if (may_begin_empty) {
     gave_up_ = true;
@@ -195,9 +195,9 @@ void AutoRestore::look_after_load(replica::Store& store) {
     load_.reset();
     return loaded(store, *status);
   }
-  if (!store.is_leader()) {
+  if (!store.member().is_leader()) {
     leads_since_.reset();
-    if (is_wanted() && store.has_leader() && !std::exchange(told_of_leader_, true)) {
+    if (is_wanted() && store.member().has_leader() && !std::exchange(told_of_leader_, true)) {
       log("store", "different node became leader, not performing auto-restore for now");
     }
     return;
@@ -212,20 +212,20 @@ void AutoRestore::look_after_load(replica::Store& store) {
   }
   if (clock_.now() < next_load_) return;
   if (has_backup_) {
-    const Status status = store.may_replace_database();
-    return status.ok() ? begin_load(store) : store.explain_wait(status.text());
+    const Status status = store.directory().may_replace_database();
+    return status.ok() ? begin_load(store) : store.view().explain_wait(status.text());
   }
   if (gave_up_ && clock_.now() >= *leads_since_ + kOthersMayHaveIt) {
     begins_empty_ = true;
     load_.emplace(pause_);
-    store.begin_empty(replica::on_done(load_->taker()));
+    store.directory().begin_empty(replica::on_done(load_->taker()));
   }
 }
 
 void AutoRestore::begin_load(replica::Store& store) {
   remember_origin();
   FileSystem& files = posix_file_system();
-  const std::string path = store.scratch_path();
+  const std::string path = store.directory().scratch_path();
   // The load takes away its file, even if it fails. Where a file cannot have two names, this node
   // must then download the backup again.
   Status status = files.link(file(), path);
@@ -234,13 +234,13 @@ void AutoRestore::begin_load(replica::Store& store) {
     status = files.rename(file(), path);
   }
   if (!status.ok()) return loaded(store, status);
-  store.explain_wait("this node is loading it");
+  store.view().explain_wait("this node is loading it");
   load_.emplace(pause_);
   // The check of a large file takes a while.
-  store.on_reader(
+  store.database().on_reader(
       [&store, path, tell = load_->taker()](const Result<execution::ReaderPool::Reader>& reader) {
         if (!reader.ok()) return tell(reader.error());
-        store.restore(path, replica::on_done(tell));
+        store.directory().restore(path, replica::on_done(tell));
       });
 }
 
@@ -255,7 +255,7 @@ void AutoRestore::loaded(replica::Store& store, const Status& status) {
     }
     return;
   }
-  if (!store.awaits_backup()) return;  // a client has loaded another database
+  if (!store.view().awaits_backup()) return;  // a client has loaded another database
   failed_restores_++;
   explain(store, "failed to auto-restore from " + file() + ": " + status.text());
   if (status.code() == Code::kInvalid) {

@@ -26,9 +26,9 @@ constexpr Nanos kRetryAtStop = std::chrono::milliseconds(500);
 // commit later than the client does.
 raft::Index last_acknowledged_by_others(replica::Store& store) {
   const raft::Core::Status status = store.consensus().status();
-  const std::uint64_t own_start = store.term_start().value();
-  const bool led_last =
-      own_start > 0 && status.vote == store.raft_id() && (store.is_leader() || !store.has_leader());
+  const std::uint64_t own_start = store.view().term_start().value();
+  const bool led_last = own_start > 0 && status.vote == store.member().raft_id() &&
+                        (store.member().is_leader() || !store.member().has_leader());
   return led_last ? raft::Index(own_start - 1) : status.last;
 }
 
@@ -76,9 +76,9 @@ void AutomaticBackups::start(replica::Store& store, history::Recorder& recorder)
       clock_,
       process_environment(),
       backup::read_versions(posix_file_system(), store.paths().backup_origins()),
-      [&store] { return store.scratch_path(); },
+      [&store] { return store.directory().scratch_path(); },
       snapshot::kFreeBesideCopies,
-      peer::to_text(store.raft_id()),
+      peer::to_text(store.member().raft_id()),
       store.paths().backup_forks(),
       archive_.get()};
   if (config_->prune_predecessors) {
@@ -107,9 +107,9 @@ void AutomaticBackups::start_archive(replica::Store& store, history::Recorder& r
                     *archived_,
                     recorder,
                     [&recorder] { return recorder.report().apply_time; },
-                    {store.connection_settings(), recorder.engine()},
+                    {store.database().connection_settings(), recorder.engine()},
                     {posix_file_system(), clock_, process_environment(),
-                     peer::to_text(store.raft_id()), snapshot::kFreeBesideCopies}});
+                     peer::to_text(store.member().raft_id()), snapshot::kFreeBesideCopies}});
 }
 
 void AutomaticBackups::begin_stop(bool hands_over) {
@@ -139,8 +139,8 @@ bool AutomaticBackups::finish_archive(const std::function<bool()>& is_responsibl
   };
   // Every member tries, because the leader may have just failed.
   const auto attempt = [&]() -> Status {
-    const bool has_all =
-        store_->applied_index() >= std::min(last_acknowledged_, store_->consensus().status().last);
+    const bool has_all = store_->database().applied_index() >=
+                         std::min(last_acknowledged_, store_->consensus().status().last);
     RETURN_IF_ERROR(complete_archive(
         is_responsible() ? deadline : std::min(deadline, clock_.now() + kShortUpload)));
     if (has_all) return {};

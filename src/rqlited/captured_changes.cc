@@ -29,7 +29,7 @@ void CapturedChanges::start(replica::Store& store, port::Cluster& cluster, peer:
   cdc::add_routes(routes, service_.get());
   if (!service_) return;
   members_ = std::make_unique<cdc::ChangesOfMembers>(
-      store.raft_id(), cluster.client(), [&store] { return store.membership(); },
+      store.member().raft_id(), cluster.client(), [&store] { return store.member().membership(); },
       [&cluster] { return cluster.headers(); });
   service_->start(*members_);
 }

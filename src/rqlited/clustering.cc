@@ -81,12 +81,13 @@ constexpr auto kFoundedAfter = 10s;
 }  // namespace
 
 Status check_may_join(const Options& options, replica::Store& store) {
-  if (options.join_text.empty() || options.bootstrap_expect > 0 || store.waits()) return {};
+  if (options.join_text.empty() || options.bootstrap_expect > 0 || store.member().waits())
+    return {};
   // The log may hold membership changes that are not applied yet.
   const Awaited<raft::Members> members;
   store.consensus().members(members.taker());
   const raft::Members now = members.get();
-  if (now.voters != std::vector{store.raft_id()} || !now.learners.empty()) return {};
+  if (now.voters != std::vector{store.member().raft_id()} || !now.learners.empty()) return {};
   return {Code::kInvalid,
           "node is the only node in a single-node cluster, joining other clusters not supported"};
 }
@@ -98,7 +99,8 @@ Status Clustering::run() {
   });
   const Status status = run_now();
   // Clients were told that this node is ready, so it stops normally even if it was still waiting.
-  if (!status.ok() && !was_removed_ && deps_.stop_is_wanted() && deps_.store.is_ready()) return {};
+  if (!status.ok() && !was_removed_ && deps_.stop_is_wanted() && deps_.store.member().is_ready())
+    return {};
   return status;
 }
 
@@ -107,7 +109,7 @@ Status Clustering::run_now() {
   Result<net::HeaderFields> login = join_login(options);
   if (login.ok()) {
     login_ = std::move(*login);
-  } else if (deps_.store.waits()) {
+  } else if (deps_.store.member().waits()) {
     return login.error();
   } else {
     // A node that is already a member may not need to log in.
@@ -124,7 +126,7 @@ Status Clustering::run_now() {
     if (options.bootstrap_expect == 0) return join();
     return boot([this]() -> Result<std::vector<std::string>> { return deps_.options.join(); });
   }
-  if (!deps_.store.waits()) return {};
+  if (!deps_.store.member().waits()) return {};
   if (deps_.begins_with_backup) return found_alone();
   if (!deps_.peers.empty()) {
     return boot([this]() -> Result<std::vector<std::string>> { return deps_.peers; });
@@ -178,7 +180,7 @@ membership::Joiner Clustering::joiner(membership::Joiner::Options joining) {
   };
   return membership::Joiner(deps_.cluster.client(), pause_, std::move(joining), [this] {
     return peer::JoinRequest{deps_.cluster.identity(), deps_.options.raft_adv_addr,
-                             !deps_.options.raft_non_voter, deps_.store.cluster_id()};
+                             !deps_.options.raft_non_voter, deps_.store.member().cluster_id()};
   });
 }
 
@@ -190,7 +192,7 @@ void Clustering::note(Joined outcome) {
     const auto self = own_entry();
     return self && (self->votes || !self->member.wants_vote);
   });
-  deps_.store.joined();
+  deps_.store.view().joined();
 }
 
 void Clustering::await_news(const std::function<bool()>& has_come) {
@@ -200,8 +202,8 @@ void Clustering::await_news(const std::function<bool()>& has_come) {
 
 // Members that dial an outdated address would not reach this node.
 std::optional<replica::Membership::Entry> Clustering::own_entry() {
-  const replica::Membership membership = deps_.store.membership();
-  const replica::Membership::Entry* self = membership.find(deps_.store.raft_id());
+  const replica::Membership membership = deps_.store.member().membership();
+  const replica::Membership::Entry* self = membership.find(deps_.store.member().raft_id());
   if (self == nullptr || self->member.node_id != deps_.options.node_id ||
       self->member.raft_address != deps_.options.raft_adv_addr) {
     return std::nullopt;
@@ -210,7 +212,7 @@ std::optional<replica::Membership::Entry> Clustering::own_entry() {
 }
 
 bool Clustering::takes_part() {
-  return own_entry() && !deps_.store.is_joining() && deps_.store.has_leader();
+  return own_entry() && !deps_.store.member().is_joining() && deps_.store.member().has_leader();
 }
 
 // The log may hold this member's current entry, but not applied yet, and the node may not have
@@ -218,18 +220,18 @@ bool Clustering::takes_part() {
 // interrupted.
 bool Clustering::takes_part_after_all() {
   const raft::Index known = deps_.store.report().raft.commit;
-  while (deps_.store.applied_index() < known && pause_.sleep(kWatchEvery)) continue;
-  await_news([this] { return deps_.store.has_leader(); });
+  while (deps_.store.database().applied_index() < known && pause_.sleep(kWatchEvery)) continue;
+  await_news([this] { return deps_.store.member().has_leader(); });
   return !deps_.stop_is_wanted() && takes_part();
 }
 
 Status Clustering::join() {
-  const bool is_new = deps_.store.is_joining();
+  const bool is_new = deps_.store.member().is_joining();
   membership::Joiner::Options joining;
   joining.takes_part = [this] { return takes_part(); };
   const membership::Joiner::Result result = joiner(std::move(joining)).join(deps_.options.join());
   // This node may become a member before the response arrives. It then stops like any member.
-  if (is_new && !deps_.store.is_joining()) return {};
+  if (is_new && !deps_.store.member().is_joining()) return {};
   note(result.outcome);
   if (result.outcome == Joined::kJoined) return {};
   if (!is_new && !was_removed_ && takes_part_after_all()) return {};
@@ -245,7 +247,7 @@ Status Clustering::boot(std::function<Result<std::vector<std::string>>()> find_a
   joining.patience = std::min(kBootPatience, options.cluster_connect_timeout);
   membership::Joiner joins = joiner(std::move(joining));
   membership::BootLoop::Dependencies means{
-      [this] { return deps_.store.has_leader() && !deps_.store.is_joining(); },
+      [this] { return deps_.store.member().has_leader() && !deps_.store.member().is_joining(); },
       std::move(find_addresses),
       [this, &joins](const std::vector<std::string>& addresses) {
         membership::Joiner::Result result = joins.join_once(addresses);
@@ -257,7 +259,7 @@ Status Clustering::boot(std::function<Result<std::vector<std::string>>()> find_a
       deps_.clock};
   if (options.bootstrap_expect > 0 || !deps_.peers.empty()) {
     means.found = [this](const std::vector<std::string>& addresses) {
-      if (!deps_.store.waits()) return;
+      if (!deps_.store.member().waits()) return;
       (void)deps_.cluster.founder().round(addresses, {login_, deps_.stop_is_wanted});
     };
   }
@@ -266,7 +268,7 @@ Status Clustering::boot(std::function<Result<std::vector<std::string>>()> find_a
 
 Status Clustering::register_with_store() {
   discovery::KvDiscovery& store = *deps_.discovery->store();
-  if (!deps_.store.waits()) {
+  if (!deps_.store.member().waits()) {
     log("rqlited",
         "preexisting node configuration detected, not registering with discovery service");
     store.start_reporting();
@@ -275,7 +277,7 @@ Status Clustering::register_with_store() {
   store.start_reporting();
   const Status registered = store.register_node();
   // A node that has become a member stops like any member.
-  if (!registered.ok() && !deps_.store.waits() && !was_removed_) return {};
+  if (!registered.ok() && !deps_.store.member().waits() && !was_removed_) return {};
   return registered;
 }
 
@@ -295,12 +297,12 @@ Status Clustering::found_alone() {
   }
   log("rqlited", "bootstrapping single new node");
   const Options& options = deps_.options;
-  deps_.store.found(
+  deps_.store.member().found(
       replica::make_cluster_id(),
-      {{deps_.store.raft_id(), snapshot::Member{options.node_id, options.raft_adv_addr}}}, true,
-      !options.auto_restore.empty(), command::kLevelMax);
+      {{deps_.store.member().raft_id(), snapshot::Member{options.node_id, options.raft_adv_addr}}},
+      true, !options.auto_restore.empty(), command::kLevelMax);
   const TimePoint deadline = later(deps_.clock.now(), kFoundedAfter);
-  while (deps_.store.waits()) {
+  while (deps_.store.member().waits()) {
     if (deps_.clock.now() >= deadline) {
       return {Code::kFailed, "the cluster could not be bootstrapped: see the log"};
     }

@@ -69,7 +69,7 @@ std::uint32_t level_max() {
 
 // What a request of another node asks for, if it is a new request to join and this node decides it.
 std::string describe_join(const net::Request& request, replica::Store& store) {
-  if (request.path != peer::kJoinPath || !store.is_leader()) return "";
+  if (request.path != peer::kJoinPath || !store.member().is_leader()) return "";
   const std::optional<peer::JoinRequest> wish = peer::decode_join_request(request.body);
   if (!wish || wish->asks_again) return "";
   return fmt::format(R"(at {} asks to add node "{}" at {})", request.client, wish->identity.node_id,
@@ -138,7 +138,7 @@ Status Node::start(const std::function<bool()>& stop_is_wanted) {
   RETURN_IF_ERROR(get_into_cluster(stop_is_wanted).with_context("clustering failure"));
   forget_put_away();
   restore_.run(*store_, *cluster_, stop_is_wanted);
-  say_ready(options_, tls_ != nullptr, *store_);
+  say_ready(options_, tls_ != nullptr, store_->member());
   has_started_ = true;
   backups_.start(*store_, history_.recorder());
   return {};
@@ -181,11 +181,7 @@ Status Node::open_api(const OpenFiles& shares) {
   api.websockets = {.open_max = client_connections_max(shares) / 2, .budget = &budget_};
   api.identity = {(options_.http_cert.empty() ? "http://" : "https://") + options_.http_adv_addr,
                   kVersion};
-  const auto report = [all = monitored()](auto& output) { all.add_to(output); };
-  api.process_status = report;
-  api.process_metrics = report;
-  api.process_counters = report;
-  api.process_vars = report;
+  api.components = monitored();
   api_ = std::make_unique<http::Api>(std::move(api), std::move(*credentials), clock_,
                                      std::move(*tokens));
   return {};
@@ -346,9 +342,9 @@ Status Node::put_away_if_removed() {
 }
 
 void Node::forget_put_away() {
-  if (!waits_after_removal_ || store_->waits()) return;
+  if (!waits_after_removal_ || store_->member().waits()) return;
   const Result<std::string> kept =
-      replica::forget_put_away(posix_file_system(), store_->paths(), store_->cluster_id());
+      replica::forget_put_away(posix_file_system(), store_->paths(), store_->member().cluster_id());
   if (!kept.ok()) {
     log("store", "cannot remove the data from before this node was removed from its cluster: {}",
         kept.error().text());
@@ -436,7 +432,7 @@ Status Node::open_discovery() {
   discovery::KvDiscovery::Node node;
   node.join = [this](const std::string& address) { return clustering_->join_through(address); };
   node.found = [this] { return clustering_->found_alone(); };
-  node.leads = [this] { return store_->is_leader(); };
+  node.leads = [this] { return store_->member().is_leader(); };
   Result<std::unique_ptr<Discovery>> opened =
       Discovery::open(options_, cluster_->options().raft_id, may_found(), std::move(node), clock_);
   if (!opened.ok()) return opened.error();
@@ -451,8 +447,8 @@ Status Node::get_into_cluster(const std::function<bool()>& stop_is_wanted) {
   Status status = clustering.run();
   clustering_ = nullptr;
   if (clustering.was_removed()) {
-    const Result<std::string> kept =
-        replica::decide_fresh_start(posix_file_system(), store_->paths(), store_->cluster_id());
+    const Result<std::string> kept = replica::decide_fresh_start(
+        posix_file_system(), store_->paths(), store_->member().cluster_id());
     if (!kept.ok()) return kept.error();
     say_what_is_kept(*kept);
     was_removed_ = true;
@@ -526,7 +522,7 @@ Status Node::open_to_all() {
       (*spooler)->highest_old_number());
   if (!numbers.ok()) return numbers.error();
   const Status begun = cluster_->starts().begin(
-      posix_file_system(), store_->paths().raft() + "/starts", store_->cluster_id(),
+      posix_file_system(), store_->paths().raft() + "/starts", store_->member().cluster_id(),
       {static_cast<std::uint32_t>(random_from_system()), store_->consensus().log_end_at_start()});
   if (!begun.ok()) warn("store", "cannot record this start of the node: {}", begun.text());
   cluster_->open(*store_, numbers->first());
@@ -581,7 +577,7 @@ void Node::open_queue(queue::SequenceNumbers numbers, std::unique_ptr<queue::Spo
 
 ReadinessWait::State Node::readiness() {
   const replica::Store::Report report = store_->report();
-  return {.is_ready = store_->leader() && store_->is_ready(),
+  return {.is_ready = store_->member().leader() && store_->member().is_ready(),
           .last = report.raft.last,
           .applied = report.applied,
           .is_applying = store_->applying() && !report.stalled && !store_->stuck_request()};
@@ -612,7 +608,7 @@ void Node::close_cluster() {
 }
 
 bool Node::leave() {
-  if (!store_->membership().contains(store_->raft_id())) {
+  if (!store_->member().membership().contains(store_->member().raft_id())) {
     log("rqlited", "this node is not a member of a cluster, so there is none to leave");
     return true;
   }
@@ -624,8 +620,8 @@ bool Node::leave() {
     membership::Leaver::Options leaving;
     leaving.headers = cluster_->headers();
     for (auto& field : *login) leaving.headers.push_back(std::move(field));
-    status = membership::Leaver(*store_, cluster_->members(), cluster_->client(), clock_, sleeper,
-                                std::move(leaving))
+    status = membership::Leaver(store_->member(), cluster_->members(), cluster_->client(), clock_,
+                                sleeper, std::move(leaving))
                  .leave();
   }
   if (!status.ok()) {
@@ -638,7 +634,7 @@ bool Node::leave() {
 }
 
 void Node::hand_over() {
-  if (!store_->is_leader() || store_->membership().voters() < 2) return;
+  if (!store_->member().is_leader() || store_->member().membership().voters() < 2) return;
   log("store", "stepping down as Leader before shutdown");
   const Awaited<Status> handed_over;
   cluster_->members().hand_over("", handed_over.taker());
@@ -646,7 +642,8 @@ void Node::hand_over() {
 }
 
 bool Node::stop(bool leaves) {
-  backups_.begin_stop(store_ && store_->is_leader() && store_->membership().voters() > 1);
+  backups_.begin_stop(store_ && store_->member().is_leader() &&
+                      store_->member().membership().voters() > 1);
   if (!queue_) return true;  // no request was accepted
   history_.cancel_jobs();
   store_->begin_stop();
@@ -663,9 +660,10 @@ bool Node::stop(bool leaves) {
   api_->node().websockets().await_closed(deadline - clock_.now());
   api_->node().finish_disk_work();  // it refers to the server
   profiles_->write([this] { return http::metrics_text(api_->node()); });
-  const auto must_archive = [this, has_led = store_->is_leader()] {
-    if (has_led || store_->is_leader()) return true;
-    return !store_->has_leader() && store_->membership().contains(store_->raft_id());
+  const auto must_archive = [this, has_led = store_->member().is_leader()] {
+    if (has_led || store_->member().is_leader()) return true;
+    return !store_->member().has_leader() &&
+           store_->member().membership().contains(store_->member().raft_id());
   };
   const bool cannot_leave =
       leaves && options_.raft_cluster_remove_shutdown && !leave() && has_started_;

@@ -30,10 +30,11 @@ Status RecordedHistory::observe(replica::Store::Options& store) {
 history::Service& RecordedHistory::start(replica::Store& store) {
   history::Service::Options options;
   options.directory = options_.data_directory;
-  options.states = {store.connection_settings(), [&store] { return store.scratch_path(); }};
+  options.states = {store.database().connection_settings(),
+                    [&store] { return store.directory().scratch_path(); }};
   // If the snapshot fails, the recorder asks again.
   options.request_snapshot = [&store] {
-    store.snapshot(std::nullopt, [](const snapshot::Snapshotter::Outcome&) {});
+    store.directory().snapshot(std::nullopt, [](const snapshot::Snapshotter::Outcome&) {});
   };
   service_ = std::make_unique<history::Service>(std::move(options), *recorder_,
                                                 posix_file_system_without_spare_space(), clock_);

@@ -20,15 +20,16 @@ bool is_empty(replica::Store& store, queue::WriteQueue& queue) {
   const queue::Report waiting = queue.report();
   if (waiting.depth + waiting.in_flight + waiting.waiting_for_room > 0) return false;
   const Awaited<std::int64_t> pages;
-  store.on_reader([done = pages.taker()](const Result<execution::ReaderPool::Reader>& reader) {
-    std::int64_t count = INT64_MAX;
-    if (reader.ok()) {
-      for (const auto& [name, value] : sqlite::read_figures(reader->connection()).memory) {
-        if (name == "page_count") count = value;
-      }
-    }
-    done(count);
-  });
+  store.database().on_reader(
+      [done = pages.taker()](const Result<execution::ReaderPool::Reader>& reader) {
+        std::int64_t count = INT64_MAX;
+        if (reader.ok()) {
+          for (const auto& [name, value] : sqlite::read_figures(reader->connection()).memory) {
+            if (name == "page_count") count = value;
+          }
+        }
+        done(count);
+      });
   return pages.get() <= 1;
 }
 
@@ -49,7 +50,8 @@ void SecondCluster::begin_to_end(const Options& options, port::Cluster& cluster,
                                  replica::Store& store, queue::WriteQueue& queue,
                                  const std::function<bool()>& stop_is_wanted) {
   const auto claim = cluster.take_claim();
-  if (!claim || !store.is_leader() || store.membership().entries().size() != 1) return;
+  if (!claim || !store.member().is_leader() || store.member().membership().entries().size() != 1)
+    return;
   const LeaderNews news =
       ask_for_leader(cluster.client(), {claim->address}, claim->cluster_id, stop_is_wanted).front();
   if (news == LeaderNews::kNothing) return;
@@ -76,8 +78,8 @@ void SecondCluster::finish(const Options& options, replica::Store& store,
     state_ = State::kKept;
     return;
   }
-  const Result<std::string> kept =
-      replica::decide_fresh_start(store.files(), store.paths(), store.cluster_id());
+  const Result<std::string> kept = replica::decide_fresh_start(
+      store.directory().files(), store.paths(), store.member().cluster_id());
   if (!kept.ok()) {
     state_ = State::kKept;
     warn("store", "cannot archive the data of the new cluster: {}", kept.error().text());

@@ -6,9 +6,9 @@ namespace rqlite::rqlited {
 
 Services::Services(replica::Store& store, port::Cluster& cluster,
                    const transactions::Host::Limits& limits, const Clock& clock)
-    : requests(store, store, cluster.forwarder(), clock),
-      transactions({store, store, requests, cluster.forwarder(), cluster.client(), clock,
-                    cluster.options().port.budget},
+    : requests(store.database(), store.member(), cluster.forwarder(), clock),
+      transactions({store.database(), store.member(), requests, cluster.forwarder(),
+                    cluster.client(), clock, cluster.options().port.budget},
                    limits),
       scrubber(store, cluster.client(), clock, [&cluster] { return cluster.headers(); }, {}) {}
 

@@ -26,21 +26,21 @@ Status stopping() { return {Code::kUnavailable, "the node stops"}; }
 
 }  // namespace
 
-bool StoreCopy::leads() { return store_.is_leader() && store_.is_ready(); }
+bool StoreCopy::leads() { return store_.member().is_leader() && store_.member().is_ready(); }
 
 backup::Version StoreCopy::version() {
   // The founding members are entry 1.
   const std::uint64_t index = store_.report().last_write.value();
-  return {index <= 1 ? 0 : index, store_.cluster_id()};
+  return {index <= 1 ? 0 : index, store_.member().cluster_id()};
 }
 
-std::uint64_t StoreCopy::seen() { return store_.applied_index().value(); }
+std::uint64_t StoreCopy::seen() { return store_.database().applied_index().value(); }
 
-std::uint64_t StoreCopy::term_start() { return store_.term_start().value(); }
+std::uint64_t StoreCopy::term_start() { return store_.view().term_start().value(); }
 
 Status StoreCopy::confirm_leadership() {
   const Awaited<Status> confirmed(pause_);
-  store_.write({}, replica::on_done(confirmed.taker()));
+  store_.database().write({}, replica::on_done(confirmed.taker()));
   return confirmed.wait_until(TimePoint::max()).value_or(stopping());
 }
 
@@ -49,7 +49,7 @@ Status StoreCopy::copy(bool vacuum, const backup::OnPiece& take) {
 }
 
 Status StoreCopy::check_copy(const std::string& path) {
-  FileSystem& files = store_.files();
+  FileSystem& files = store_.directory().files();
   const Awaited<Status> checked(pause_);
   Thread thread("backup-check", [&, done = checked.taker()] {
     lower_priority_of_this_thread();
@@ -69,7 +69,7 @@ Status StoreCopy::check_copy(const std::string& path) {
 
 Status StoreCopy::copy_main_file(const backup::OnPiece& take) {
   const Awaited<Result<std::unique_ptr<snapshot::FrozenMain>>> frozen(pause_);
-  store_.freeze(kFreezePatience, snapshot::MainFileReader::kBackup, frozen.taker());
+  store_.directory().freeze(kFreezePatience, snapshot::MainFileReader::kBackup, frozen.taker());
   const Result<std::unique_ptr<snapshot::FrozenMain>> main =
       frozen.wait_until(TimePoint::max()).value_or(stopping());
   if (main.ok() && on_copy_) on_copy_((*main)->record());
@@ -78,10 +78,11 @@ Status StoreCopy::copy_main_file(const backup::OnPiece& take) {
 
 Status StoreCopy::copy_vacuumed(const backup::OnPiece& take) {
   const Awaited<Result<std::unique_ptr<File>>> vacuumed(pause_);
-  store_.on_reader([done = vacuumed.taker(),
-                    &store = store_](const Result<execution::ReaderPool::Reader>& reader) {
+  store_.database().on_reader([done = vacuumed.taker(), &store = store_](
+                                  const Result<execution::ReaderPool::Reader>& reader) {
     if (!reader.ok()) return done(reader.error());
-    done(sqlite::vacuumed_copy(reader->connection(), store.files(), store.scratch_path()));
+    done(sqlite::vacuumed_copy(reader->connection(), store.directory().files(),
+                               store.directory().scratch_path()));
   });
   const Result<std::unique_ptr<File>> copy =
       vacuumed.wait_until(TimePoint::max()).value_or(stopping());

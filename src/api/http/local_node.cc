@@ -16,14 +16,14 @@ LocalNode::LocalNode(Options options, Users& users, const Clock& clock)
 
 void LocalNode::open(const Parts& parts) {
   parts_.emplace(parts);
-  encoded_id_ = percent_encode(parts.store.node_id());
+  encoded_id_ = percent_encode(parts.store.member().node_id());
   log_end_at_open_ = parts.store.consensus().status().last;
   is_open_ = true;
 }
 
-replica::Database& LocalNode::database() const { return parts_->store; }
-replica::ClusterMember& LocalNode::member() const { return parts_->store; }
-replica::DataDirectory& LocalNode::directory() const { return parts_->store; }
+replica::Database& LocalNode::database() const { return parts_->store.database(); }
+replica::ClusterMember& LocalNode::member() const { return parts_->store.member(); }
+replica::DataDirectory& LocalNode::directory() const { return parts_->store.directory(); }
 
 RequestCost LocalNode::cost(RequestCost::Form form, bool may_write) const {
   const std::size_t members = may_write && is_open() ? member().membership().entries().size() : 0;

@@ -256,7 +256,7 @@ void add_cluster_metrics(MetricsText& text, Cluster& cluster, replica::Store* st
   if (store == nullptr) return;
   const raft::Index last = store->report().raft.last;
   add_transfers(text, report);
-  add_peer_metrics(text, report.peers, store->membership(), last, matches);
+  add_peer_metrics(text, report.peers, store->member().membership(), last, matches);
 }
 
 }  // namespace rqlite::monitoring

@@ -25,7 +25,7 @@ DiskUsage read_disk_usage(replica::Store& store, bool with_details) {
   details.directory_bytes = bytes_in(paths.directory);
   // Writes are in the WAL until a snapshot moves them.
   details.modified = std::max(modified_at(paths.main()), modified_at(paths.wal()));
-  if (const std::optional<execution::ReaderPool::Reader> reader = store.try_reader()) {
+  if (const std::optional<execution::ReaderPool::Reader> reader = store.database().try_reader()) {
     details.figures = sqlite::read_figures(reader->connection());
   }
   usage.details = std::move(details);

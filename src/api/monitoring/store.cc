@@ -196,20 +196,20 @@ JsonTree store_status(replica::Store& store, const DiskUsage& usage) {
   const replica::Store::Options& options = store.options();
   // Clients wait for a leader here and then rely on /readyz, so show it only when this node is
   // ready.
-  const bool is_ready = store.is_ready();
+  const bool is_ready = store.member().is_ready();
   const replica::Membership::Entry* leader =
       is_ready ? report.cluster.membership.find(report.raft.leader) : nullptr;
   JsonTree tree;
   tree["open"] = true;
   tree["ready"] = is_ready;
   tree["node_id"] = options.node_id;
-  tree["level"] = store.level();
+  tree["level"] = store.member().level();
   tree["level_max"] = options.level_max;
   tree["addr"] = options.raft_address;
   tree["dir"] = options.directory;
   add_size(tree, "dir_size", disk.directory_bytes);
   if (usage.free_bytes) add_size(tree, "disk_free", *usage.free_bytes);
-  tree["disk_space_short"] = store.resources().is_space_low();
+  tree["disk_space_short"] = store.database().resources().is_space_low();
   tree["leader"]["node_id"] = leader != nullptr ? leader->member.node_id : "";
   tree["leader"]["addr"] = leader != nullptr ? leader->member.raft_address : "";
   tree["fsm_index"] = report.last_command.value();
@@ -253,7 +253,7 @@ JsonTree store_status(replica::Store& store, const DiskUsage& usage) {
   tree["nodes"] = node_list(report);
   tree["sqlite3"] = sqlite_status(store, report, usage.wal_bytes, disk);
   add_maintenance(tree, report.maintenance);
-  tree["raft"] = raft_status(report, store.raft_id());
+  tree["raft"] = raft_status(report, store.member().raft_id());
   tree["raft"]["config"] = raft_config(options);
   add_size(tree["raft"], "log_size", disk.log_bytes);
   return tree;
@@ -355,7 +355,7 @@ void add_store_status(JsonTree& tree, replica::Store& store, const DiskUsage& us
 void add_store_metrics(MetricsText& text, replica::Store& store) {
   const replica::Store::Report report = store.report();
   text.gauge("rqlite_store_ready", "1 if this node is ready to serve requests.",
-             store.is_ready() ? 1 : 0);
+             store.member().is_ready() ? 1 : 0);
   text.gauge("rqlite_store_stalled",
              "1 while entries cannot be stored or applied here, as when the disk is full.",
              report.stalled ? 1 : 0);

@@ -26,10 +26,12 @@ void write_batch(replica::Store& store, CountByKind& received, net::Request requ
   const auto first = peer::number_of(request, "first");
   const auto from = peer::sender_of(request);
   // A removed node may still have accepted writes.
-  const bool is_known = from && (store.membership().contains(*from) || store.has_just_left(*from));
-  if (!is_known && !(store.is_leader() && store.is_ready())) {
+  const bool is_known =
+      from && (store.member().membership().contains(*from) || store.view().has_just_left(*from));
+  if (!is_known && !(store.member().is_leader() && store.member().is_ready())) {
     // The entry that made it a member may not be applied here yet.
-    if (!store.is_leader()) return reply->send(peer::failure({Code::kNotLeader, "not leader"}));
+    if (!store.member().is_leader())
+      return reply->send(peer::failure({Code::kNotLeader, "not leader"}));
     return reply->send(
         peer::failure({Code::kUnavailable, "this node does not know its members yet"}));
   }
@@ -38,22 +40,23 @@ void write_batch(replica::Store& store, CountByKind& received, net::Request requ
   if (!command::is_batch(request.body))
     return reply->send(peer::bad_request("the batch cannot be read"));
   const auto former = peer::number_of(request, "former");
-  if (former &&
-      (store.level() < command::kFourthLevel || !store.was_member(raft::RaftId(*former)))) {
+  if (former && (store.member().level() < command::kFourthLevel ||
+                 !store.view().was_member(raft::RaftId(*former)))) {
     return reply->send(
         peer::failure({Code::kUnavailable, "the leader knows no such former member"}));
   }
   received[RequestKind::kExecute]++;
-  store.write(std::move(request.body),
-              {.member = former.value_or(from->value()), .epoch = *epoch, .first = *first},
-              results_to(std::move(reply), peer::number_of(request, "local_errors") == 1u));
+  store.database().write(
+      std::move(request.body),
+      {.member = former.value_or(from->value()), .epoch = *epoch, .first = *first},
+      results_to(std::move(reply), peer::number_of(request, "local_errors") == 1u));
 }
 
 void confirm_applied(replica::Store& store, net::Request request,
                      std::shared_ptr<net::Reply> reply) {
   const auto index = peer::number_of(request, "index");
   if (!index) return reply->send(peer::bad_request("there is no such index"));
-  store.confirm(raft::Index(*index), results_to(std::move(reply)));
+  store.database().confirm(raft::Index(*index), results_to(std::move(reply)));
 }
 
 }  // namespace

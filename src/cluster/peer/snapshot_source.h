@@ -37,7 +37,7 @@ class SnapshotSource {
   class Content {
    public:
     virtual ~Content() = default;
-    // Like Store::freeze().
+    // Like replica::DataDirectory::freeze().
     virtual void freeze(std::chrono::nanoseconds patience, snapshot::FreezeCallback done) = 0;
     // Opens a snapshot's journal of request outcomes. Later snapshots may remove the file.
     virtual Result<std::unique_ptr<File>> open_journal(

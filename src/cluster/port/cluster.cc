@@ -110,7 +110,7 @@ void Cluster::open(replica::Store& store, std::uint64_t epoch) {
   members.on_look = [this, &store] {
     source_->expire();
     // If that fails, as on a full disk, the next look tries again.
-    (void)starts_.save(store.cluster_id());
+    (void)starts_.save(store.member().cluster_id());
     look_for_leader();
     hand_over_if_damaged();
     look_for_backup();
@@ -119,13 +119,14 @@ void Cluster::open(replica::Store& store, std::uint64_t epoch) {
   members_ = std::make_unique<membership::MembersService>(
       *own_, client_, clock_, counters_.membership, std::move(members),
       [this](raft::RaftId id) { return transport_.heard_at(id); });
-  origin_numbers_ = std::make_unique<dedup::OriginNumbers>(store.raft_id(), epoch);
+  origin_numbers_ = std::make_unique<dedup::OriginNumbers>(store.member().raft_id(), epoch);
   forwarding::LeaderProxy::Dependencies& dependencies = *this;
   leader_proxy_ = std::make_unique<forwarding::LeaderProxy>(
       dependencies, client_, *origin_numbers_, counters_.proxy, clock_, options_.proxy);
   forwarder_ = std::make_unique<forwarding::Forwarder>(
-      store, *leader_proxy_, follower_reads_, client_, [this] { return headers(); }, clock_);
-  founder_->start(store);
+      store.member(), *leader_proxy_, follower_reads_, client_, [this] { return headers(); },
+      clock_);
+  founder_->start(store.member());
   store_ = &store;
   leader_proxy_->leader_changed();  // there may be a leader already
 }
@@ -191,8 +192,9 @@ Status Cluster::takes_writes() {
 Status Cluster::check_member(const net::Request& request) {
   Status status = check_cluster(request);
   replica::Store* store = store_;
-  if (!status.ok() && request.path == peer::kStreamPath && store != nullptr && !store->waits()) {
-    claims_.note(request, store->raft_id(), options_.node_id);
+  if (!status.ok() && request.path == peer::kStreamPath && store != nullptr &&
+      !store->member().waits()) {
+    claims_.note(request, store->member().raft_id(), options_.node_id);
   }
   return status;
 }
@@ -207,7 +209,7 @@ Status Cluster::check_cluster(const net::Request& request) {
     }
     return {Code::kUnavailable, "store not open"};
   }
-  const std::string own = store->cluster_id();
+  const std::string own = store->member().cluster_id();
   const std::string_view pass = peer::header_of(request, peer::kClusterHeader).value_or("");
   const std::string_view named = peer::cluster_in(pass);
   if (own.empty()) {
@@ -293,9 +295,9 @@ Status Cluster::meet(raft::RaftId member, std::string_view starts) {
 
 Status Cluster::save_meeting(raft::RaftId member) {
   replica::Store& store = *store_.load();
-  const Status status = starts_.save(store.cluster_id());
+  const Status status = starts_.save(store.member().cluster_id());
   // The starts of other members are not checked, so the next look may save them.
-  const replica::Membership members = store.membership();
+  const replica::Membership members = store.member().membership();
   return only_voter(members, member) == nullptr ? Status() : status;
 }
 
@@ -305,7 +307,7 @@ std::string Cluster::voter_refusal() {
 }
 
 void Cluster::on_message(raft::RaftId from, Bytes message) {
-  if (replica::Store* store = store_) store->deliver(from, std::move(message));
+  if (replica::Store* store = store_) store->inbox().deliver(from, std::move(message));
 }
 
 void Cluster::on_snapshot(raft::RaftId from, Bytes message) {
@@ -318,7 +320,7 @@ void Cluster::on_snapshot(raft::RaftId from, Bytes message) {
   }
   replica::Store* store = store_;
   if (store == nullptr) return;
-  store->hear(from, message);
+  store->inbox().hear(from, message);
   fetch_->begin(std::move(contact), std::move(message));
 }
 
@@ -329,7 +331,7 @@ void Cluster::on_snapshot_sent(raft::RaftId to, bool sent) {
 void Cluster::on_unreachable(raft::RaftId to) {
   replica::Store* store = store_;
   if (store == nullptr) return;
-  if (store->is_leader()) counters_.failed_heartbeats++;
+  if (store->member().is_leader()) counters_.failed_heartbeats++;
   store->consensus().report_unreachable(to);
 }
 
@@ -353,7 +355,7 @@ peer::NodeMeta Cluster::meta() {
   peer::NodeMeta meta{options_.api_url, options_.version, {}, options_.release.level_max};
   if (replica::Store* store = store_) {
     meta.commit = store->report().raft.commit;
-    meta.has_backup = has_backup_ && store->awaits_backup();
+    meta.has_backup = has_backup_ && store->view().awaits_backup();
   }
   return meta;
 }
@@ -388,10 +390,11 @@ void Cluster::ask_meta(const std::string& address, std::chrono::nanoseconds time
 void Cluster::look_for_leader() {
   replica::Store* store = store_;
   if (store == nullptr) return;
-  const replica::Membership membership = store->membership();
+  const replica::Membership membership = store->member().membership();
   // A node without a cluster reports on its search itself. A removed node knows the reason.
   const bool expects_one = membership.contains(options_.raft_id);
-  if (!leader_watch_.look(!expects_one || store->leader().has_value(), clock_.now())) return;
+  if (!leader_watch_.look(!expects_one || store->member().leader().has_value(), clock_.now()))
+    return;
   std::set<raft::RaftId> reached;
   for (const peer::RaftTransport::PeerReport& peer : transport_.report()) {
     if (peer.connected) reached.insert(peer.id);
@@ -403,7 +406,7 @@ void Cluster::look_for_leader() {
 
 void Cluster::hand_over_if_damaged() {
   replica::Store* store = store_;
-  if (store == nullptr || !store->is_damaged() || !store->is_leader()) return;
+  if (store == nullptr || !store->member().is_damaged() || !store->member().is_leader()) return;
   if (clock_.now() < next_hand_over_) return;
   next_hand_over_ = clock_.now() + kHandOverEvery;
   members_->hand_over("", [](const Status& status) {
@@ -413,10 +416,12 @@ void Cluster::hand_over_if_damaged() {
 
 void Cluster::look_for_backup() {
   replica::Store* store = store_;
-  if (store == nullptr || !store->awaits_backup() || !store->is_leader() || has_backup_) return;
+  if (store == nullptr || !store->view().awaits_backup() || !store->member().is_leader() ||
+      has_backup_)
+    return;
   if (clock_.now() < backup_sought_at_ + kSeekBackupEvery) return;
   backup_sought_at_ = clock_.now();
-  const replica::Membership membership = store->membership();
+  const replica::Membership membership = store->member().membership();
   for (const auto& [id, entry] : membership.entries()) {
     if (id == options_.raft_id || !entry.votes) continue;
     ask_meta(entry.member.raft_address, kPatience,
@@ -432,8 +437,9 @@ void Cluster::look_for_backup() {
 
 void Cluster::compare_clocks() {
   replica::Store* store = store_;
-  if (store == nullptr || !store->is_leader() || !clock_check_.is_due(clock_.now())) return;
-  const replica::Membership membership = store->membership();
+  if (store == nullptr || !store->member().is_leader() || !clock_check_.is_due(clock_.now()))
+    return;
+  const replica::Membership membership = store->member().membership();
   for (const auto& [id, entry] : membership.entries()) {
     if (id == options_.raft_id) continue;
     const WallTime asked = clock_.wall_now();
@@ -461,12 +467,12 @@ void Cluster::say_clock_differs(const snapshot::Member& member, std::chrono::sec
       ahead > 0s ? "ahead of" : "behind");
 }
 
-std::optional<replica::Leader> Cluster::leader() { return store_.load()->leader(); }
+std::optional<replica::Leader> Cluster::leader() { return store_.load()->member().leader(); }
 
 bool Cluster::is_healthy_follower() {
   replica::Store& store = *store_.load();
   // A voter whose messages this node refuses may have other entries at the same indexes.
-  return !store.is_leader() && store.is_ready() && !store.is_damaged() &&
+  return !store.member().is_leader() && store.member().is_ready() && !store.member().is_damaged() &&
          store.consensus().can_write() && voter_refusal().empty();
 }
 
@@ -477,9 +483,10 @@ void Cluster::ask_read_index(forwarding::FollowerReads::OnIndex then) {
 }
 
 void Cluster::when_applied(raft::Index index, UniqueFunction<void(const Status&)> then) {
-  store_.load()->when_applied(index, forwarding::FollowerReads::kWaitMax, std::move(then));
+  store_.load()->database().when_applied(index, forwarding::FollowerReads::kWaitMax,
+                                         std::move(then));
 }
 
-raft::Index Cluster::applied_index() { return store_.load()->applied_index(); }
+raft::Index Cluster::applied_index() { return store_.load()->database().applied_index(); }
 
 }  // namespace rqlite::port

@@ -31,7 +31,7 @@ void join(Cluster& cluster, net::Request request, std::shared_ptr<net::Reply> re
     return reply->send(net::Response::text(503, "store not open"));
   }
   // A node that has belonged to a cluster can only join that cluster.
-  const std::string own = cluster.store()->cluster_id();
+  const std::string own = cluster.store()->member().cluster_id();
   if (!wish->cluster_id.empty() && wish->cluster_id != own) {
     return reply->send(net::Response{403, net::kTextType, {}, kOtherCluster});
   }

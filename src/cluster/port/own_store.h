@@ -29,21 +29,21 @@ class OwnStore final : public membership::MembershipLog,
   OwnStore(replica::Store& store, OwnPass& pass, std::string version, command::Release release)
       : store_(store), pass_(pass), version_(std::move(version)), release_(std::move(release)) {}
 
-  raft::RaftId raft_id() override { return store_.raft_id(); }
-  std::uint32_t cluster_level() override { return store_.level(); }
+  raft::RaftId raft_id() override { return store_.member().raft_id(); }
+  std::uint32_t cluster_level() override { return store_.member().level(); }
   std::size_t batch_bytes_wanted() override { return store_.batch_bytes_wanted(); }
   std::string pass() override { return pass_.text(); }
-  std::optional<replica::Leader> leader() override { return store_.leader(); }
-  std::optional<replica::Leader> heir() override { return store_.heir(); }
-  void pass_over(raft::RaftId heir) override { store_.pass_over(heir); }
-  FileSystem& files() override { return store_.files(); }
+  std::optional<replica::Leader> leader() override { return store_.member().leader(); }
+  std::optional<replica::Leader> heir() override { return store_.member().heir(); }
+  void pass_over(raft::RaftId heir) override { store_.member().pass_over(heir); }
+  FileSystem& files() override { return store_.directory().files(); }
 
-  replica::Membership membership() override { return store_.membership(); }
-  bool was_member(raft::RaftId id) override { return store_.was_member(id); }
+  replica::Membership membership() override { return store_.member().membership(); }
+  bool was_member(raft::RaftId id) override { return store_.view().was_member(id); }
   raft::Core::Status raft_status() override { return store_.report().raft; }
   void change_members(raft::ChangeKind kind, const replica::MembershipChange& change,
                       Done done) override {
-    store_.change_members(kind, change, std::move(done));
+    store_.member().change_members(kind, change, std::move(done));
   }
   void matches(std::vector<raft::RaftId> members,
                std::function<void(const replica::Consensus::Matches&)> then) override {
@@ -55,33 +55,35 @@ class OwnStore final : public membership::MembershipLog,
     store_.consensus().read(std::move(reads));
   }
   void when_applied(raft::Index index, Nanos timeout, Done then) override {
-    store_.when_applied(index, timeout, std::move(then));
+    store_.database().when_applied(index, timeout, std::move(then));
   }
   void transfer(raft::RaftId to) override { store_.consensus().transfer(to); }
-  void leaves_as_leader() override { store_.leaves_as_leader(); }
+  void leaves_as_leader() override { store_.view().leaves_as_leader(); }
   command::Release release() override {
     command::Release release = release_;
-    release.level = store_.level();
+    release.level = store_.member().level();
     return release;
   }
-  bool has_secret() override { return store_.has_secret(); }
+  bool has_secret() override { return store_.view().has_secret(); }
   void raise_level(std::uint32_t level) override {
     // If the entry is lost, the leader tries again later.
-    store_.raise_level(level, version_, replica::on_done([](const Status&) {}));
+    store_.member().raise_level(level, version_, replica::on_done([](const Status&) {}));
   }
 
-  void put_barrier(Done done) override { store_.write({}, replica::on_done(std::move(done))); }
+  void put_barrier(Done done) override {
+    store_.database().write({}, replica::on_done(std::move(done)));
+  }
 
   void freeze(Nanos patience, snapshot::FreezeCallback done) override {
-    store_.freeze(patience, snapshot::MainFileReader::kMember, std::move(done));
+    store_.directory().freeze(patience, snapshot::MainFileReader::kMember, std::move(done));
   }
   Result<std::unique_ptr<File>> open_journal(const dedup::OutcomeJournal::Extent& extent) override {
-    return store_.files().open(dedup::OutcomeJournal::file_of(store_.paths().raft(), extent),
-                               FileSystem::Open::kReadOnly);
+    return store_.directory().files().open(
+        dedup::OutcomeJournal::file_of(store_.paths().raft(), extent), FileSystem::Open::kReadOnly);
   }
   Result<std::size_t> read_incoming(std::uint64_t file, std::uint64_t offset, char* to,
                                     std::size_t size) override {
-    return store_.read_aside(file, offset, to, size);
+    return store_.set_aside().read(file, offset, to, size);
   }
   void keep_log_after(raft::RaftId to, raft::Index index) override {
     store_.consensus().keep_log_after(to, index);
@@ -90,28 +92,32 @@ class OwnStore final : public membership::MembershipLog,
     store_.consensus().report_snapshot(to, arrived);
   }
 
-  bool is_member(raft::RaftId id) override { return store_.membership().contains(id); }
-  bool is_damaged() override { return store_.is_damaged(); }
+  bool is_member(raft::RaftId id) override { return store_.member().membership().contains(id); }
+  bool is_damaged() override { return store_.member().is_damaged(); }
   std::string name_of(raft::RaftId id) override {
-    const replica::Membership membership = store_.membership();
+    const replica::Membership membership = store_.member().membership();
     const replica::Membership::Entry* entry = membership.find(id);
     if (entry == nullptr) return "a node that is no member";
     return "node " + entry->member.node_id + " at " + entry->member.raft_address;
   }
 
-  std::string new_aside(command::Replacement& file) override { return store_.new_aside(file); }
-  void discard_aside(const command::Replacement& file) override { store_.discard_aside(file); }
+  std::string new_aside(command::Replacement& file) override {
+    return store_.set_aside().reserve(file);
+  }
+  void discard_aside(const command::Replacement& file) override {
+    store_.set_aside().settled(file.file);
+  }
   void install(snapshot::ReceivedSnapshot received, BytesView message,
                std::function<void(bool)> done) override {
-    store_.install(std::move(received), message, std::move(done));
+    store_.inbox().install(std::move(received), message, std::move(done));
   }
 
   void write(Bytes batch, const command::StreamPlace& place,
              std::unique_ptr<replica::WriteCallback> callback) override {
-    store_.write(std::move(batch), place, std::move(callback));
+    store_.database().write(std::move(batch), place, std::move(callback));
   }
   void confirm(raft::Index index, std::unique_ptr<replica::WriteCallback> callback) override {
-    store_.confirm(index, std::move(callback));
+    store_.database().confirm(index, std::move(callback));
   }
   void listen(replica::BatchListener* listener) override { store_.listen(listener); }
 

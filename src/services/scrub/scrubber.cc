@@ -30,16 +30,17 @@ constexpr int kPauseShare = 2;
 void send_digest(replica::Store& store, net::Request request, std::shared_ptr<net::Reply> reply) {
   const auto index = peer::number_of(request, "index");
   if (!index) return reply->send(peer::bad_request("there is no such index"));
-  store.when_scrubbed(raft::Index(*index), [reply](const Result<execution::ContentDigest>& digest) {
-    reply->send(digest.ok() ? peer::content(encode(*digest)) : peer::failure(digest.error()));
-  });
+  store.integrity().when_scrubbed(
+      raft::Index(*index), [reply](const Result<execution::ContentDigest>& digest) {
+        reply->send(digest.ok() ? peer::content(encode(*digest)) : peer::failure(digest.error()));
+      });
 }
 
 void replace_database(replica::Store& store, net::Request request,
                       std::shared_ptr<net::Reply> reply) {
   std::optional<std::vector<std::string>> tables = decode_tables(request.body);
   if (!tables) return reply->send(peer::bad_request("the names of the tables cannot be read"));
-  store.replace_damaged(std::move(*tables));
+  store.integrity().replace_damaged(std::move(*tables));
   reply->send(net::Response::bare(200));
 }
 
@@ -81,13 +82,13 @@ Scrubber::Report Scrubber::report() {
 }
 
 Status Scrubber::run() {
-  RETURN_IF_ERROR(store_.may_write());
+  RETURN_IF_ERROR(store_.database().may_write());
   const TimePoint began = clock_.now();
-  members_ = store_.membership();
+  members_ = store_.member().membership();
   asked_.clear();
   damaged_.clear();
   for (const auto& [id, entry] : members_.entries()) {
-    if (id != store_.raft_id()) asked_.insert(id);
+    if (id != store_.member().raft_id()) asked_.insert(id);
   }
   {
     MutexLock lock(mutex_);
@@ -128,9 +129,9 @@ Status Scrubber::read_part(Bytes& from) {
     Result<execution::ContentDigest> own = read_own(*at);
     if (own.ok()) {
       Digests digests;
-      digests.emplace(store_.raft_id(), std::move(*own));
+      digests.emplace(store_.member().raft_id(), std::move(*own));
       ask_others(*at, digests);
-      const ScrubVerdict verdict = compare(digests, store_.raft_id());
+      const ScrubVerdict verdict = compare(digests, store_.member().raft_id());
       note(verdict);
       from = verdict.next;
       MutexLock lock(mutex_);
@@ -144,18 +145,19 @@ Status Scrubber::read_part(Bytes& from) {
 }
 
 Result<raft::Index> Scrubber::put_step(BytesView from) {
-  RETURN_IF_ERROR(store_.may_write());
+  RETURN_IF_ERROR(store_.database().may_write());
   const Awaited<Result<raft::Index>> index(pause_);
-  store_.scrub({from, options_.part_bytes},
-               replica::on_outcome([done = index.taker()](const Result<replica::Applied>& step) {
-                 done(step.ok() ? Result<raft::Index>(step->index) : step.error());
-               }));
+  store_.integrity().scrub(
+      {from, options_.part_bytes},
+      replica::on_outcome([done = index.taker()](const Result<replica::Applied>& step) {
+        done(step.ok() ? Result<raft::Index>(step->index) : step.error());
+      }));
   return index.wait_until(TimePoint::max()).value_or(membership::stopping());
 }
 
 Result<execution::ContentDigest> Scrubber::read_own(raft::Index at) {
   const Awaited<Result<execution::ContentDigest>> digest(pause_);
-  store_.when_scrubbed(at, digest.taker());
+  store_.integrity().when_scrubbed(at, digest.taker());
   return digest.wait_until(TimePoint::max()).value_or(membership::stopping());
 }
 
@@ -196,7 +198,7 @@ void Scrubber::note(const ScrubVerdict& verdict) {
 }
 
 Status Scrubber::conclude() {
-  const raft::RaftId self = store_.raft_id();
+  const raft::RaftId self = store_.member().raft_id();
   std::size_t sound_voters = 0;
   for (const auto& [id, entry] : members_.entries()) {
     const bool answered = id == self || asked_.contains(id);
@@ -240,8 +242,8 @@ Status Scrubber::conclude() {
 
 Status Scrubber::replace(raft::RaftId member, const std::set<std::string>& tables) {
   std::vector<std::string> names(tables.begin(), tables.end());
-  if (member == store_.raft_id()) {
-    store_.replace_damaged(std::move(names));
+  if (member == store_.member().raft_id()) {
+    store_.integrity().replace_damaged(std::move(names));
     return {};
   }
   std::vector<net::Call> calls;

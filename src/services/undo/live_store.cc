@@ -30,7 +30,7 @@ LiveStore::LiveStore(replica::Store& store, command::User user, history::Service
       progress_(job.progress()),
       recorder_(job.recorder()),
       clock_(clock),
-      term_start_(store.term_start()) {}
+      term_start_(store.view().term_start()) {}
 
 template <typename Value, typename Begin>
 std::optional<Result<Value>> LiveStore::await(Begin begin, TimePoint deadline) {
@@ -39,14 +39,14 @@ std::optional<Result<Value>> LiveStore::await(Begin begin, TimePoint deadline) {
 
 Status LiveStore::begin_writing() {
   RETURN_IF_ERROR(progress_.update("waiting for earlier writes", 0, 0));
-  const auto applied =
-      await<replica::Applied>([this](auto then) { store_.write({}, replica::on_outcome(then)); });
+  const auto applied = await<replica::Applied>(
+      [this](auto then) { store_.database().write({}, replica::on_outcome(then)); });
   return applied ? status_of_barrier(*applied) : progress_.check();
 }
 
 Status LiveStore::hold_writes() {
   const auto applied = await<replica::Applied>(
-      [this](auto then) { hold_ = store_.hold_writes(replica::on_outcome(then)); },
+      [this](auto then) { hold_ = store_.database().hold_writes(replica::on_outcome(then)); },
       clock_.now() + kHoldTimeout);
   if (applied) return status_of_barrier(*applied);
   RETURN_IF_ERROR(progress_.check());
@@ -54,7 +54,8 @@ Status LiveStore::hold_writes() {
 }
 
 Status LiveStore::open_reader() {
-  auto taken = await<execution::ReaderPool::Reader>([this](auto then) { store_.on_reader(then); });
+  auto taken = await<execution::ReaderPool::Reader>(
+      [this](auto then) { store_.database().on_reader(then); });
   RETURN_IF_ERROR(taken ? taken->status() : progress_.check());
   reader_.emplace(**std::move(taken));
   // After a setting that is prepared like a client's, the pool closes the connection, which deletes
@@ -87,10 +88,10 @@ Bytes LiveStore::encode(const std::vector<Statement>& statements) const {
 
 Result<Live::Written> LiveStore::write(const std::vector<Statement>& statements) {
   RETURN_IF_ERROR(progress_.check());
-  if (store_.term_start() != term_start_)
+  if (store_.view().term_start() != term_start_)
     return Status(Code::kUnavailable, "the leader has changed");
   const auto applied = await<replica::Applied>([&](auto then) {
-    store_.write_first(encode(statements), std::move(hold_), replica::on_outcome(then));
+    store_.database().write_first(encode(statements), std::move(hold_), replica::on_outcome(then));
   });
   if (!applied) return Status(Code::kUnknown, "cancelled while a write was under way");
   if (!applied->ok()) {
@@ -123,7 +124,7 @@ Status LiveStore::claim_space(std::uint64_t bytes) {
 
 void LiveStore::clean_up(const std::vector<Statement>& statements) {
   // If this fails, the Sweeper does it.
-  store_.write_request(encode(statements), {}, replica::on_done([](const Status&) {}));
+  store_.database().write_request(encode(statements), {}, replica::on_done([](const Status&) {}));
 }
 
 }  // namespace rqlite::undo

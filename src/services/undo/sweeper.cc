@@ -45,9 +45,10 @@ void Sweeper::run() {
   raft::Index term_start;
   TimePoint due = clock_.now();
   while (pause_.sleep(std::chrono::seconds(1))) {
-    if (!store_.leads_on() || !store_.is_ready() || store_.level() < command::kFourthLevel)
+    if (!store_.member().leads_on() || !store_.member().is_ready() ||
+        store_.member().level() < command::kFourthLevel)
       continue;
-    const raft::Index start = store_.term_start();
+    const raft::Index start = store_.view().term_start();
     if ((start == term_start && clock_.now() < due) || !look()) continue;
     term_start = start;
     due = clock_.now() + std::chrono::minutes(10);
@@ -55,7 +56,7 @@ void Sweeper::run() {
 }
 
 bool Sweeper::look() {
-  const auto reader = store_.try_reader();
+  const auto reader = store_.database().try_reader();
   if (!reader) return false;
   const auto progress = std::make_shared<history::Progress>();
   const Result<std::vector<Statement>> drops = find_drops(reader->connection(), *progress);

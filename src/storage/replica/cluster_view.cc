@@ -27,6 +27,9 @@ void ClusterView::core_started(const raft::Core::Status& status) {
 }
 
 void ClusterView::core_changed(const raft::Core::Status& status) {
+  if (status.role == raft::Role::kLeader && !status.transferring) {
+    leaves_as_leader_ = false;  // the removal did not happen
+  }
   const bool leads = status.role == raft::Role::kLeader;
   const Lead as_leader = status.transferring ? Lead::kHandsOver : Lead::kLeadsOn;
   lead_ = leads ? as_leader : Lead::kNone;

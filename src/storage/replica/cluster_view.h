@@ -46,7 +46,14 @@ class ClusterView {
   void members_changed(std::string cluster_id, Membership membership, raft::Index index,
                        std::vector<snapshot::FormerMember> former = {}) EXCLUDES(mutex_);
   void heard_from(raft::RaftId member) EXCLUDES(mutex_);
+  // Reports that this node is a member and up to date; before, a store that waited is not ready.
+  // Voters notice this by themselves.
   void joined() { joining_ = false; }
+  // Reports that this leader transfers leadership because it is to be removed.
+  void leaves_as_leader() { leaves_as_leader_ = true; }
+  // Whether leaves_as_leader() was called, and this node has not continued to lead since.
+  [[nodiscard]] bool is_leaving_as_leader() const { return leaves_as_leader_; }
+
   void set_level(std::uint32_t level) { level_ = level; }
   // The cluster's level as of the last applied entry. Does not lock.
   [[nodiscard]] std::uint32_t level() const { return level_; }
@@ -128,6 +135,7 @@ class ClusterView {
   const Clock& clock_;
   std::atomic<Lead> lead_{Lead::kNone};
   std::atomic<bool> joining_{false};
+  std::atomic<bool> leaves_as_leader_{false};
   std::atomic<bool> awaits_backup_{false};
   std::atomic<std::uint32_t> level_{command::kFirstLevel};
   std::atomic<bool> has_secret_{false};

@@ -5,78 +5,164 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "common/base/bytes.h"
+#include "common/base/clock.h"
 #include "common/base/result.h"
 #include "common/base/status.h"
 #include "common/base/unique_function.h"
+#include "storage/dedup/client_sessions.h"
 #include "storage/dedup/queue_sessions.h"
 #include "storage/execution/query.h"
 #include "storage/execution/reader_pool.h"
 #include "storage/execution/slow_log.h"
+#include "storage/execution/writer.h"
 #include "storage/raft/types.h"
+#include "storage/replica/applied_index.h"
+#include "storage/replica/cluster_view.h"
+#include "storage/replica/reads.h"
 #include "storage/replica/resources.h"
 #include "storage/replica/write.h"
+#include "storage/replica/write_gate.h"
 #include "storage/snapshot/past.h"
+#include "storage/snapshot/snapshotter.h"
 #include "storage/sqlite/connection.h"
 
 namespace rqlite::replica {
 
-// The store, for code that runs clients' SQL on this node: writes, reads, and the outcomes of
-// queued writes. It does not forward anything to the leader.
+class Applier;
+class ApplyThread;
+class ClusterMember;
+class Consensus;
+class Machine;
+class Proposer;
+class ResourceGauge;
+class Staleness;
+
+// Runs clients' SQL on this node: writes, reads, and the outcomes of queued writes. It refuses
+// requests while the cluster awaits its backup, and does not forward anything to the leader.
 //
 // Threads: any. Callbacks run on the store's threads and must not block.
-class Database {
+class Database final : private Reads::Log {
  public:
-  virtual ~Database() = default;
+  // Borrowed from the store, which says what remains usable after it has closed.
+  struct Parts {
+    ClusterMember& member;
+    ClusterView& view;
+    Proposer& proposer;
+    Consensus& consensus;
+    ApplyThread& apply_thread;
+    Applier& applier;
+    Machine& machine;
+    snapshot::Snapshotter& snapshotter;
+    AppliedIndex& applied;
+    dedup::ClientSessions& outcomes;
+    execution::ReaderPool& readers;
+    Staleness& staleness;
+    const ResourceGauge& gauge;
+    const sqlite::ConnectionSettings& connection;
+    const execution::SlowLog& slow_log;
+    const Clock& clock;
+  };
+  explicit Database(const Parts& parts)
+      : parts_(parts), reads_(*this, parts.view, parts.readers, parts.applied, parts.clock) {}
 
   // Why this node cannot take writes now: ok, kNotLeader, kNoLeader, kUnavailable or kDiskFull.
-  [[nodiscard]] virtual Status may_write() = 0;
+  [[nodiscard]] Status may_write();
   // Proposes encoded requests (command/request.h) as one log entry, and applies it. An empty batch
   // changes nothing, but has its place in the order.
-  virtual void write(Bytes batch, std::unique_ptr<WriteCallback> callback) = 0;
+  void write(Bytes batch, std::unique_ptr<WriteCallback> callback);
   // The same for one request. kInvalid: `request` is not exactly one.
-  virtual void write_request(Bytes request, const WriteOptions& options,
-                             std::unique_ptr<WriteCallback> callback) = 0;
+  void write_request(Bytes request, const WriteOptions& options,
+                     std::unique_ptr<WriteCallback> callback);
+
+  // For the batches of any member's write queue. BatchSink documents both.
+  void write(Bytes batch, const command::StreamPlace& place,
+             std::unique_ptr<WriteCallback> callback);
+  void confirm(raft::Index index, std::unique_ptr<WriteCallback> callback);
+
+  // For a write that depends on all writes before it. Later ones wait on this leader, until the
+  // result is destroyed or goes to write_first(). `callback` hears when the earlier ones are
+  // applied; if it fails, the result may be null. Release it soon, before the store closes.
+  WriteGate::Hold hold_writes(std::unique_ptr<WriteCallback> callback);
+  // As write_request(), but ahead of the writes that wait, which then go on. `hold` may be null.
+  void write_first(Bytes request, WriteGate::Hold hold, std::unique_ptr<WriteCallback> callback);
 
   // Runs a query; a short one of level none or weak runs on the calling thread.
-  virtual void query(execution::Query query, std::unique_ptr<execution::QuerySink> sink) = 0;
+  void query(execution::Query query, std::unique_ptr<execution::QuerySink> sink);
   // Calls `then`, on this thread or one of the store's, with whether the request's statements only
   // read. If one does not compile, the answer is false.
-  virtual void find_out_if_reads(BytesView batch, std::function<void(bool reads)> then) = 0;
+  void find_out_if_reads(BytesView batch, std::function<void(bool reads)> then) {
+    execution::find_out_if_reads(parts_.readers, batch, std::move(then));
+  }
   // Runs a long job on a pool thread, with its connection.
-  virtual void on_reader(execution::ReaderPool::Job job) = 0;
+  void on_reader(execution::ReaderPool::Job job) { parts_.readers.submit(std::move(job)); }
+  // A reader for a short job on the calling thread, if one is free.
+  std::optional<execution::ReaderPool::Reader> try_reader() { return parts_.readers.try_take(); }
+  // Runs a short job on the apply thread between two apply rounds, with Writer::for_dry_runs().
+  using WriterJob = std::function<void(Result<execution::Writer*>)>;
+  void on_writer(WriterJob job);
   // Calls `then` with a view of all that is applied: at once, or on the apply thread after a batch.
   using OnView = std::function<void(Result<std::unique_ptr<snapshot::View>>)>;
-  virtual void take_view(OnView then) = 0;
+  void take_view(OnView then);
   // The memory for overwritten pages that views still need.
-  [[nodiscard]] virtual std::uint64_t past_bytes() const = 0;
+  [[nodiscard]] std::uint64_t past_bytes() const { return parts_.snapshotter.past_bytes(); }
 
   // The last index that is applied here.
-  [[nodiscard]] virtual raft::Index applied_index() = 0;
+  [[nodiscard]] raft::Index applied_index() { return parts_.applied.value(); }
   // Calls `then` once everything up to `index` is applied here, or with kDeadline after `timeout`.
-  virtual void when_applied(raft::Index index, std::chrono::nanoseconds timeout,
-                            UniqueFunction<void(const Status&)> then) = 0;
+  void when_applied(raft::Index index, std::chrono::nanoseconds timeout,
+                    UniqueFunction<void(const Status&)> then) {
+    parts_.applied.when(index, later(parts_.clock.now(), timeout), std::move(then));
+  }
   // The same for an index that a client has named, and that may never come: also calls `then`, with
   // kUnavailable, once the node begins to stop.
-  virtual void when_applied_or_stopping(raft::Index index, std::chrono::nanoseconds timeout,
-                                        UniqueFunction<void(const Status&)> then) = 0;
+  void when_applied_or_stopping(raft::Index index, std::chrono::nanoseconds timeout,
+                                UniqueFunction<void(const Status&)> then) {
+    parts_.applied.when_or_stopping(index, later(parts_.clock.now(), timeout), std::move(then));
+  }
 
   // The outcome of request `number` of this node's queue.
-  [[nodiscard]] virtual dedup::QueueSessions::Verdict verdict(std::uint64_t number) = 0;
+  [[nodiscard]] dedup::QueueSessions::Verdict verdict(std::uint64_t number);
   // The same for the queue of the node that is, or was, known to the cluster as `node_id`.
-  [[nodiscard]] virtual dedup::QueueSessions::Verdict verdict(std::string_view node_id,
-                                                              std::uint64_t number) = 0;
+  [[nodiscard]] dedup::QueueSessions::Verdict verdict(std::string_view node_id,
+                                                      std::uint64_t number) {
+    return parts_.outcomes.verdict(node_id, number);
+  }
   // The latest failed requests of that node's queue.
-  [[nodiscard]] virtual std::vector<dedup::QueueSessions::FailedRequest> last_failures(
-      std::string_view node_id, std::size_t count) = 0;
+  [[nodiscard]] std::vector<dedup::QueueSessions::FailedRequest> last_failures(
+      std::string_view node_id, std::size_t count) {
+    return parts_.outcomes.last_failures(node_id, count);
+  }
 
   // For callers that open connections of their own.
-  [[nodiscard]] virtual Resources resources() = 0;
-  [[nodiscard]] virtual const sqlite::ConnectionSettings& connection_settings() const = 0;
-  [[nodiscard]] virtual const execution::SlowLog& slow_log() const = 0;
+  [[nodiscard]] Resources resources();
+  [[nodiscard]] const sqlite::ConnectionSettings& connection_settings() const {
+    return parts_.connection;
+  }
+  [[nodiscard]] const execution::SlowLog& slow_log() const { return parts_.slow_log; }
+
+  // For the store, which reports on the reads and ends them. See Reads.
+  [[nodiscard]] Reads::Report reads_report() const { return reads_.report(); }
+  void stop_reads() { reads_.stop(); }
+
+ private:
+  // Whether this leader takes no requests, because the cluster awaits its backup. If so, `callback`
+  // has failed.
+  bool refuses(const Bytes& batch, WriteCallback& callback);
+
+  // Reads::Log
+  void confirm(std::vector<std::unique_ptr<raft::Read>> reads) override;
+  void put_barrier(std::unique_ptr<WriteCallback> callback) override;
+  bool lags_by_more_than(std::chrono::nanoseconds age) override;
+  raft::Term applied_term() override;
+
+  const Parts parts_;
+  Reads reads_;
 };
 
 }  // namespace rqlite::replica

@@ -318,8 +318,8 @@ Result<std::vector<std::string>> plan_analyses(sqlite::Connection& connection) {
 }  // namespace
 
 Status MaintenanceWork::may_maintain() {
-  if (Status may = store_.may_write(); !may.ok()) return may;
-  if (!store_.is_ready()) return {Code::kUnavailable, "store not ready"};
+  if (Status may = store_.database().may_write(); !may.ok()) return may;
+  if (!store_.member().is_ready()) return {Code::kUnavailable, "store not ready"};
   return {};
 }
 
@@ -331,7 +331,7 @@ void MaintenanceWork::plan(MaintenanceTask task, std::function<void(Result<Work>
       return then(run({"VACUUM"}));
     }
     case MaintenanceTask::kOptimize:
-      return store_.dry_run(
+      return store_.database().on_writer(
           [this, then = std::move(then)](const Result<execution::Writer*>& writer) {
             if (!writer.ok()) return then(writer.error());
             Result<std::vector<std::string>> statements = plan_analyses((*writer)->connection());
@@ -350,16 +350,16 @@ MaintenanceWork::Work MaintenanceWork::run(std::vector<std::string> statements) 
       command::RequestBuilder request(batch, {});
       for (const std::string& statement : statements) request.begin_statement(statement);
     }
-    store_.write(std::move(batch),
-                 on_outcome([then = std::move(then)](const Result<Applied>& outcome) {
-                   then(status_of(outcome));
-                 }));
+    store_.database().write(std::move(batch),
+                            on_outcome([then = std::move(then)](const Result<Applied>& outcome) {
+                              then(status_of(outcome));
+                            }));
   };
 }
 
 // A member whose disk fills up during VACUUM would stall there, and all writes with it.
 Status MaintenanceWork::check_room_for_vacuum() {
-  const Resources now = store_.resources();
+  const Resources now = store_.database().resources();
   if (now.free_bytes >= now.bytes_for_vacuum()) return {};
   return {Code::kDiskFull,
           fmt::format("it takes {} bytes of room in {}, where {} are free", now.bytes_for_vacuum(),

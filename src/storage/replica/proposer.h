@@ -18,6 +18,7 @@
 #include "storage/replica/cluster_view.h"
 #include "storage/replica/consensus.h"
 #include "storage/replica/dry_run_check.h"
+#include "storage/replica/replacer.h"
 #include "storage/replica/resources.h"
 #include "storage/replica/write.h"
 #include "storage/replica/write_gate.h"
@@ -30,7 +31,7 @@ class Machine;
 // replicas use to execute them. Database documents the methods' guarantees.
 //
 // Thread-safe; nothing blocks.
-class Proposer {
+class Proposer final : public Replacer::Log {
  public:
   // All must outlive *this. `foreign_keys`: whether this node enforces foreign keys as the leader.
   // `measure` is called from any thread: ten times a second, and when the database has grown much.
@@ -42,12 +43,12 @@ class Proposer {
   // With a timeout, makes a dry run first, to find the statements that are too slow.
   void write_request(Bytes request, const WriteOptions& options,
                      std::unique_ptr<WriteCallback> callback);
-  // Store documents these two.
   WriteGate::Hold hold_writes(std::unique_ptr<WriteCallback> callback);
   void write_first(Bytes request, WriteGate::Hold hold, std::unique_ptr<WriteCallback> callback);
   // The pieces of a new database, and finally the entry that installs it.
-  void put(const command::Piece& piece, std::unique_ptr<WriteCallback> callback);
-  void put(const command::Replacement& replacement, std::unique_ptr<WriteCallback> callback);
+  void put(const command::Piece& piece, std::unique_ptr<WriteCallback> callback) override;
+  void put(const command::Replacement& replacement,
+           std::unique_ptr<WriteCallback> callback) override;
   // Raises the cluster's level.
   void put(const command::LevelRaise& raise, std::unique_ptr<WriteCallback> callback);
   // A step of a scrub.

@@ -4,11 +4,9 @@
 #include <chrono>
 #include <cstdint>
 #include <functional>
-#include <map>
 #include <memory>
 #include <optional>
 #include <string>
-#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -36,6 +34,8 @@
 #include "storage/replica/damage.h"
 #include "storage/replica/data_directory.h"
 #include "storage/replica/database.h"
+#include "storage/replica/inbox.h"
+#include "storage/replica/integrity.h"
 #include "storage/replica/machine.h"
 #include "storage/replica/maintenance.h"
 #include "storage/replica/membership.h"
@@ -43,6 +43,7 @@
 #include "storage/replica/proposer.h"
 #include "storage/replica/reads.h"
 #include "storage/replica/replacer.h"
+#include "storage/replica/resource_gauge.h"
 #include "storage/replica/resources.h"
 #include "storage/replica/staleness.h"
 #include "storage/replica/write.h"
@@ -54,21 +55,17 @@
 
 namespace rqlite::replica {
 
-// The replicated database of one node. Writes go through consensus into the log and then into
-// SQLite. Reads see as much as their level requires.
+// Opens the parts of one node's replicated database, connects them, and closes them.
 //
-// Code that serves requests sees it through its public bases, which document their methods. The
-// other methods are for the code that opens the store, connects it to other members, or reports on
-// all of it.
-//
+// Opening: the log is replayed while open() still runs, so the callbacks of Options must not use
+// the store until it has returned.
+// Closing: the parts exist until the store is destroyed. But close() frees the state machine, so
+// callers must first stop writing, reading and reporting. They may still use listen(), inbox(),
+// view(), consensus(), sessions(), the getters of member(), and the applied index and the outcomes
+// of database().
 // Threads: any, except for close(). Callbacks run on the store's threads and must not block.
 // Failure: a storage error ends the store, and Options::on_failure is called once.
-class Store final : public Database,
-                    public ClusterMember,
-                    public DataDirectory,
-                    private Applier::Listener,
-                    private Reads::Log,
-                    private Replacer::Log {
+class Store final : private Applier::Listener {
  public:
   struct Options {
     std::string directory;  // absolute; created if missing
@@ -108,9 +105,10 @@ class Store final : public Database,
     // Compares the members' databases; null: no scrubs.
     MaintenanceTarget::Work scrub;
     // Whether a node with an empty directory founds a cluster of its own. If not, it waits for
-    // found(), or for a member that adds it to a cluster.
+    // ClusterMember::found(), or for a member that adds it to a cluster.
     bool founds = true;
-    bool shuts_down_on_removal = false;            // of a leader, see leaves_as_leader()
+    // Whether Raft counts as stopped once this node was removed as the leader.
+    bool shuts_down_on_removal = false;
     raft::Transport* transport = nullptr;          // null: there are no other members
     std::uint32_t level_max = command::kLevelMax;  // as in Machine
     std::function<void(const Status&)> on_failure;
@@ -134,208 +132,28 @@ class Store final : public Database,
   Store(const Store&) = delete;
   Store& operator=(const Store&) = delete;
 
-  // Database
-  [[nodiscard]] Status may_write() override {
-    Status status = proposer_->may_write();
-    return status.ok() ? has_data() : status;
-  }
-  void write(Bytes batch, std::unique_ptr<WriteCallback> callback) override {
-    if (refuses(batch, *callback)) return;
-    proposer_->write(std::move(batch), std::nullopt, std::move(callback));
-  }
-  void write_request(Bytes request, const WriteOptions& options,
-                     std::unique_ptr<WriteCallback> callback) override {
-    if (refuses(request, *callback)) return;
-    proposer_->write_request(std::move(request), options, std::move(callback));
-  }
-  void query(execution::Query query, std::unique_ptr<execution::QuerySink> sink) override;
-  void find_out_if_reads(BytesView batch, std::function<void(bool reads)> then) override {
-    execution::find_out_if_reads(*readers_, batch, std::move(then));
-  }
-  void on_reader(execution::ReaderPool::Job job) override { readers_->submit(std::move(job)); }
-  void take_view(OnView then) override;
-  // See Machine. From any thread, under any lock.
-  [[nodiscard]] std::size_t batch_bytes_wanted() const;
-  [[nodiscard]] std::uint64_t past_bytes() const override { return snapshotter_->past_bytes(); }
-  [[nodiscard]] raft::Index applied_index() override { return applied_.value(); }
-  void when_applied(raft::Index index, std::chrono::nanoseconds timeout,
-                    UniqueFunction<void(const Status&)> then) override {
-    applied_.when(index, later(clock_.now(), timeout), std::move(then));
-  }
-  void when_applied_or_stopping(raft::Index index, std::chrono::nanoseconds timeout,
-                                UniqueFunction<void(const Status&)> then) override {
-    applied_.when_or_stopping(index, later(clock_.now(), timeout), std::move(then));
-  }
-  [[nodiscard]] dedup::QueueSessions::Verdict verdict(std::uint64_t number) override;
-  [[nodiscard]] dedup::QueueSessions::Verdict verdict(std::string_view node_id,
-                                                      std::uint64_t number) override {
-    return outcomes_.verdict(node_id, number);
-  }
-  [[nodiscard]] std::vector<dedup::QueueSessions::FailedRequest> last_failures(
-      std::string_view node_id, std::size_t count) override {
-    return outcomes_.last_failures(node_id, count);
-  }
-  [[nodiscard]] Resources resources() override;
-  [[nodiscard]] const sqlite::ConnectionSettings& connection_settings() const override {
-    return options_.connection;
-  }
-  [[nodiscard]] const execution::SlowLog& slow_log() const override { return options_.slow_log; }
-
-  // ClusterMember
-  [[nodiscard]] raft::RaftId raft_id() const override { return raft_id_; }
-  [[nodiscard]] std::string node_id() override;
-  [[nodiscard]] const std::string& configured_node_id() const override { return options_.node_id; }
-  [[nodiscard]] std::string cluster_id() override { return view_.cluster_id(); }
-  void found(const std::string& cluster_id, const std::map<raft::RaftId, snapshot::Member>& members,
-             bool begins, bool awaits_backup, std::uint32_t level) override;
-  [[nodiscard]] Membership membership() override { return view_.membership(); }
-  [[nodiscard]] std::uint32_t level() const override { return view_.level(); }
-  [[nodiscard]] bool is_leader() const override { return view_.is_leader(); }
-  [[nodiscard]] bool leads_on() const override { return view_.leads_on() && !is_damaged(); }
-  [[nodiscard]] bool has_leader() override { return view_.has_leader(); }
-  [[nodiscard]] std::optional<Leader> leader() override { return view_.leader(); }
-  [[nodiscard]] raft::RaftId leader_id() override { return consensus_->status().leader; }
-  [[nodiscard]] std::optional<Leader> heir() override { return view_.heir(); }
-  void pass_over(raft::RaftId heir) override { view_.pass_over(heir); }
-  [[nodiscard]] bool is_ready() override {
-    return !awaits_backup() && view_.is_ready(applied_.value());
-  }
-  [[nodiscard]] raft::Index term_start() { return view_.term_start(); }
-  [[nodiscard]] Status has_data() override { return view_.has_data(); }
-  [[nodiscard]] bool is_joining() const override { return view_.is_joining(); }
-  [[nodiscard]] bool is_damaged() const override { return damage_.is_known(); }
-
-  // DataDirectory
-  [[nodiscard]] FileSystem& files() override { return files_; }
-  [[nodiscard]] std::string scratch_path() override {
-    return paths_.scratch() + "/" + std::to_string(++scratch_files_);
-  }
-  void snapshot(std::optional<std::uint64_t> trailing,
-                snapshot::Snapshotter::Callback done) override EXCLUDES(mutex_);
-  void freeze(std::chrono::nanoseconds patience, snapshot::MainFileReader reader,
-              snapshot::FreezeCallback done) override;
-  void replace_database(const std::string& path, std::unique_ptr<WriteCallback> callback) override {
-    replace(path, Replacer::Target::kAnyDatabase, std::move(callback));
-  }
-  void erase_history(std::unique_ptr<WriteCallback> callback) override {
-    proposer_->put(command::HistoryErasure(), std::move(callback));
-  }
-
-  // For write queues, as in BatchSink.
-  void confirm(raft::Index index, std::unique_ptr<WriteCallback> callback);
-  void listen(BatchListener* listener) {
-    if (machine_) machine_->listen(listener);  // a closed store has no results
-  }
+  // The parts. Each documents its methods.
+  [[nodiscard]] Database& database() { return *database_; }
+  [[nodiscard]] ClusterMember& member() { return *member_; }
+  [[nodiscard]] DataDirectory& directory() { return *directory_; }
+  [[nodiscard]] Inbox& inbox() { return *inbox_; }
+  [[nodiscard]] Integrity& integrity() { return *integrity_; }
+  [[nodiscard]] ClusterView& view() { return view_; }
+  [[nodiscard]] Consensus& consensus() { return *consensus_; }
+  [[nodiscard]] snapshot::SetAside& set_aside() { return set_aside_; }
   // Only for the methods that any thread may call.
   [[nodiscard]] dedup::ClientSessions& sessions() { return outcomes_; }
 
-  // Whether the cluster has a secret. raise_level() proposes a higher level, on behalf of
-  // `release`, and a secret if there is none.
-  [[nodiscard]] bool has_secret() const { return view_.has_secret(); }
-  void raise_level(std::uint32_t level, const std::string& release,
-                   std::unique_ptr<WriteCallback> callback);
-
-  // Makes each member compute a digest of some rows as of the same entry. when_scrubbed() returns
-  // this node's digest.
-  void scrub(const command::ScrubStep& step, std::unique_ptr<WriteCallback> callback) {
-    proposer_->put(step, std::move(callback));
+  // These connect this node's write queue to the state machine. BatchSink documents both.
+  void listen(BatchListener* listener) {
+    if (machine_) machine_->listen(listener);  // a closed store has no results
   }
-  void when_scrubbed(raft::Index at, execution::ScrubReader::Then then) {
-    scrub_reader_->when_read(at, std::move(then));
-  }
-  // Reports that these tables differ from those of the other members, which have a majority without
-  // this node. As a follower it requests a snapshot that replaces all its data, and serves only
-  // reads of level none until then.
-  void replace_damaged(std::vector<std::string> tables);
-
-  // As Database::write(), for a batch of any member's write queue, at `place` in its stream.
-  void write(Bytes batch, const command::StreamPlace& place,
-             std::unique_ptr<WriteCallback> callback) {
-    if (refuses(batch, *callback)) return;
-    proposer_->write(std::move(batch), place, std::move(callback));
-  }
-
-  // For a write that depends on all writes before it. Later ones wait on this leader, until the
-  // result is destroyed or goes to write_first(). `callback` hears when the earlier ones are
-  // applied; if it fails, the result may be null. Keep a hold brief, and never beyond close().
-  WriteGate::Hold hold_writes(std::unique_ptr<WriteCallback> callback) {
-    return proposer_->hold_writes(std::move(callback));
-  }
-  // As write_request(), but ahead of the writes that wait, which then go on. `hold` may be null.
-  void write_first(Bytes request, WriteGate::Hold hold, std::unique_ptr<WriteCallback> callback) {
-    if (refuses(request, *callback)) return;
-    proposer_->write_first(std::move(request), std::move(hold), std::move(callback));
-  }
-
-  // Why replace_database() would fail now; ok: this node can begin.
-  [[nodiscard]] Status may_replace_database();
-
-  // A cluster can be founded to begin with a backup. Until a database has replaced the empty one,
-  // it takes no requests, whoever leads. Any leader may bring the backup with restore(), which is
-  // as replace_database(), but has no effect once the cluster has data; or begin_empty() instead.
-  [[nodiscard]] bool awaits_backup() const { return view_.awaits_backup(); }
-  void restore(const std::string& path, std::unique_ptr<WriteCallback> callback) {
-    replace(path, Replacer::Target::kAwaitedBackup, std::move(callback));
-  }
-  void begin_empty(std::unique_ptr<WriteCallback> callback) {
-    proposer_->put(command::Replacement{.file = 0, .bytes = 0, .is_awaited = true},
-                   std::move(callback));
-  }
-  // Adds to the error of has_data() what this node does about it.
-  void explain_wait(std::string text) { view_.explain_wait(std::move(text)); }
-
-  // Runs a short job on the apply thread between two batches, with Writer::for_dry_runs().
-  using WriterJob = std::function<void(Result<execution::Writer*>)>;
-  void dry_run(WriterJob job);
-  // A reader for a short job on the calling thread, if one is free.
-  std::optional<execution::ReaderPool::Reader> try_reader() { return readers_->try_take(); }
-
-  // Reports that this node is a member and up to date; before, a store that waited is not ready.
-  // Voters notice this by themselves.
-  void joined() { view_.joined(); }
-
-  // On the leader, changes the members, one change at a time. `done` is called on a store thread:
-  // ok once the change is applied here; kUnknown if it may still happen.
-  using Done = std::function<void(const Status&)>;
-  void change_members(raft::ChangeKind kind, const MembershipChange& change, Done done);
-  // Whether `id` belongs to a removed member; see ClusterView.
-  [[nodiscard]] bool was_member(raft::RaftId id) { return view_.was_member(id); }
-  [[nodiscard]] bool has_just_left(raft::RaftId id) { return view_.has_just_left(id); }
-
-  // This leader transfers leadership because it is to be removed. With
-  // Options::shuts_down_on_removal, its Raft counts as stopped after the removal.
-  void leaves_as_leader() { leaves_as_leader_ = true; }
-
-  // For the transport between members.
-  [[nodiscard]] Consensus& consensus() EXCLUDES(mutex_);
-  // Processes a message from another member.
-  void deliver(raft::RaftId from, Bytes message);
-  // Notes what the message says of the leader, also if it is not delivered yet.
-  void hear(raft::RaftId from, BytesView message);
-  // Installs a received snapshot. `message` announced it. `done` is called on the Raft thread, with
-  // whether the node continues from the snapshot; if not, the file is deleted. One at a time.
-  void install(snapshot::ReceivedSnapshot received, BytesView message,
-               std::function<void(bool)> done);
-  // The path for the file of a snapshot that is being received, with a new number.
-  [[nodiscard]] std::string new_aside(command::Replacement& file) {
-    return set_aside_.reserve(file);
-  }
-  void discard_aside(const command::Replacement& file) { set_aside_.settled(file.file); }
-  // See snapshot::SetAside::read().
-  Result<std::size_t> read_aside(std::uint64_t file, std::uint64_t offset, char* to,
-                                 std::size_t size) {
-    return set_aside_.read(file, offset, to, size);
-  }
+  [[nodiscard]] std::size_t batch_bytes_wanted() const { return machine_->batch_bytes_wanted(); }
 
   // The request that is being applied, and the same if it has run for too long.
   using Applying = std::optional<execution::RunningRequest::Report>;
   [[nodiscard]] Applying applying() { return writer_->running().report(); }
   [[nodiscard]] Applying stuck_request() { return apply_watch_->stuck(); }
-  // The node stops: from now on, long requests are interrupted. The next start applies them.
-  void begin_stop() {
-    apply_watch_->begin_stop();
-    applied_.begin_stop();
-  }
 
   struct Report {
     raft::Core::Status raft;
@@ -372,13 +190,18 @@ class Store final : public Database,
     Damage::Report damage;
     bool shut_down = false;  // removed as the leader, and configured to stop then
   };
-  [[nodiscard]] Report report() EXCLUDES(mutex_);
+  [[nodiscard]] Report report();
   [[nodiscard]] const Options& options() const { return options_; }
   [[nodiscard]] const snapshot::DatabaseFiles& paths() const { return paths_; }
 
+  // The node stops: from now on, long requests are interrupted. The next start applies them.
+  void begin_stop() {
+    apply_watch_->begin_stop();
+    applied_.begin_stop();
+  }
   // Refuses new requests, finishes accepted ones, takes a last snapshot if anything has changed,
-  // and stops. Waits at most `patience` for the snapshot.
-  void close(std::chrono::nanoseconds patience);
+  // and stops. Waits at most `timeout` for the snapshot.
+  void close(std::chrono::nanoseconds timeout);
 
  private:
   // For a store without other members.
@@ -401,46 +224,31 @@ class Store final : public Database,
   Status found_if_new();
   // Returns the snapshot that the store starts from.
   Result<snapshot::SnapshotRecord> recover();
+  // The steps of start() after the recovery, in their order.
+  Status open_outcomes(const snapshot::SnapshotRecord& record);
+  Status open_writer(const snapshot::SnapshotRecord& record);
+  Status open_snapshotter(const snapshot::SnapshotRecord& record);
+  void start_applying(const snapshot::SnapshotRecord& record);
+  void open_readers();
   Status start_consensus(const snapshot::SnapshotRecord& record) EXCLUDES(mutex_);
-  [[nodiscard]] snapshot::SnapshotRecord founding_record(
-      const std::string& cluster_id, std::map<raft::RaftId, snapshot::Member> members) const;
-  void replace(const std::string& path, Replacer::Target target,
-               std::unique_ptr<WriteCallback> callback);
-  // Whether this leader takes no requests, because the cluster awaits its backup. If so, `callback`
-  // has failed.
-  bool refuses(const Bytes& batch, WriteCallback& callback);
-  // Makes the Raft core start from the received snapshot, with the message that `make` returns.
-  void begin_with(snapshot::ReceivedSnapshot received, Consensus::MakeMessage make,
-                  std::function<void(bool)> done);
-  void on_members(const snapshot::Snapshotter::Applied& applied) EXCLUDES(mutex_);
-  // Logs a change of leader, and this node's removal.
-  void tell_news();
-  void on_snapshot(const snapshot::SnapshotRecord& record, bool replaced) EXCLUDES(mutex_);
-  // When the last snapshot was taken: its record file's modification time.
-  [[nodiscard]] WallTime snapshot_written_at() const;
+  // Makes the parts that need consensus.
+  void make_parts(const snapshot::SnapshotRecord& record) REQUIRES(mutex_);
+  // Whether start_consensus() has succeeded; waits while it runs. The store's own threads start
+  // earlier, so they ask this before they use consensus or any part that needs it.
+  [[nodiscard]] bool has_parts() EXCLUDES(mutex_);
+
+  // What one part reports, and others must hear.
+  void on_members(const snapshot::Snapshotter::Applied& applied);
+  void on_snapshot(const snapshot::SnapshotRecord& record, bool replaced);
+  void on_handover(raft::RaftId to);
   void on_applied(raft::Index index) override;
-  void on_status(const raft::Core::Status& status) override EXCLUDES(mutex_);
+  void on_status(const raft::Core::Status& status) override;
   void on_look() override;
   void expire_waiting() override;
-  // Null while the store is opening.
-  Consensus* consensus_if_open() EXCLUDES(mutex_);
-  // Requests a snapshot to replace a damaged database.
-  void repair(Consensus& consensus);
   void on_snapshot_wanted() override;
   void on_failure(const Status& why) override;
-
-  void confirm(std::vector<std::unique_ptr<raft::Read>> reads) override;
-  void put_barrier(std::unique_ptr<WriteCallback> callback) override;
-  void put(const command::Piece& piece, std::unique_ptr<WriteCallback> callback) override {
-    proposer_->put(piece, std::move(callback));
-  }
-  void put(const command::Replacement& replacement,
-           std::unique_ptr<WriteCallback> callback) override {
-    proposer_->put(replacement, std::move(callback));
-  }
-  bool lags_by_more_than(std::chrono::nanoseconds age) override;
-  raft::Term applied_term() override;
-  void on_handover(raft::RaftId to) EXCLUDES(mutex_);
+  // Logs a change of leader, and this node's removal.
+  void tell_news();
 
   // Constant after construction.
   const Options options_;
@@ -450,10 +258,12 @@ class Store final : public Database,
   raft::RaftId raft_id_;
   snapshot::SetAside set_aside_;
   ClusterView view_;
-  Replacer replacer_;
+
+  Mutex mutex_;  // held by start_consensus(), see has_parts()
 
   // In order of dependency.
   std::optional<snapshot::DirectoryLock> lock_;
+  std::optional<ResourceGauge> gauge_;
   std::optional<SlotFile> snapshot_slot_;
   Worker helper_{"store-helper"};
   Worker copier_{"store-copier"};
@@ -469,7 +279,6 @@ class Store final : public Database,
   std::unique_ptr<Applier> applier_;
   std::unique_ptr<ApplyThread> apply_thread_;
   std::unique_ptr<ApplyWatch> apply_watch_;
-  std::atomic<bool> leaves_as_leader_{false};
   std::unique_ptr<Consensus> consensus_;
   std::unique_ptr<Proposer> proposer_;
   std::unique_ptr<execution::ReaderPool> readers_;
@@ -478,7 +287,12 @@ class Store final : public Database,
   Staleness staleness_;
   // Used by the apply thread.
   snapshot::WalWatch wal_watch_{files_, paths_, options_.snapshots.wal_bytes_for_reads};
-  std::unique_ptr<Reads> reads_;
+  std::optional<Replacer> replacer_;
+  std::optional<Inbox> inbox_;
+  std::optional<Integrity> integrity_;
+  std::optional<ClusterMember> member_;
+  std::optional<DataDirectory> directory_;
+  std::optional<Database> database_;
   MaintenanceWork maintenance_work_{*this};
   std::unique_ptr<Maintenance> maintenance_;
 
@@ -489,19 +303,12 @@ class Store final : public Database,
   std::atomic<bool> takes_wanted_snapshot_{false};
   std::atomic<bool> failed_{false};
   std::atomic<bool> is_closing_{false};
-  std::uint64_t file_bytes_max_ = UINT64_MAX;  // constant once it is open
   std::atomic<WallTime> applied_at_{};
   std::atomic<std::uint64_t> applied_term_{0};
   std::atomic<WallTime> appended_at_{};
   bool resumed_ = false;                      // constant once it is open
-  std::chrono::nanoseconds opening_took_{0};  // likewise
+  std::chrono::nanoseconds opening_took_{0};  // constant once it is open
   std::atomic<bool> writer_foreign_keys_{false};
-  std::atomic<std::uint64_t> scratch_files_{0};
-
-  Mutex mutex_;
-  snapshot::SnapshotRecord last_snapshot_ GUARDED_BY(mutex_);
-  std::optional<std::uint64_t> trailing_ GUARDED_BY(mutex_);  // of the requested snapshot
-  WallTime last_snapshot_at_ GUARDED_BY(mutex_);
 
   Pause watch_pause_{clock_};
   Thread watch_thread_;

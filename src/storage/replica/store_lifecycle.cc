@@ -2,12 +2,11 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <future>
 #include <utility>
 
-#include "common/base/file_size_limit.h"
 #include "common/base/file_system.h"
 #include "common/base/log.h"
+#include "common/base/pause.h"
 #include "storage/command/command.h"
 #include "storage/raft/members.h"
 #include "storage/replica/identity.h"
@@ -69,8 +68,7 @@ Store::Store(Options options, FileSystem& files, const Clock& clock)
       clock_(clock),
       paths_(options_.directory),
       set_aside_(files, paths_, options_.connection.base_vfs, options_.connection.extensions),
-      view_(clock),
-      replacer_(*this, set_aside_, files_, paths_, clock_) {}
+      view_(clock) {}
 
 Store::~Store() { close(0s); }
 
@@ -90,9 +88,7 @@ Status Store::start() {
     lock_.emplace(std::move(*lock));
   }
   RETURN_IF_ERROR(clear_scratch());
-  if (const Result<std::uint64_t> free = files_.free_bytes(paths_.directory); free.ok()) {
-    file_bytes_max_ = file_size_limit(paths_.scratch(), *free);
-  }
+  gauge_.emplace(files_, paths_, options_.write_timeout, options_.memory_bytes);
   RETURN_IF_ERROR(found_if_new());
   if (options_.changes != nullptr) {
     sqlite::ChangeCapture::Options capture = options_.capture;
@@ -104,21 +100,37 @@ Status Store::start() {
   view_.begin(raft_id_, record->index == raft::Index());
   on_members({record->index, record->term, record->conf_state, record->state});
 
-  outcomes_.restore(record->state.positions, known_nodes(record->state));
+  RETURN_IF_ERROR(open_outcomes(*record));
+  RETURN_IF_ERROR(open_writer(*record));
+  RETURN_IF_ERROR(open_snapshotter(*record));
+  start_applying(*record);
+  open_readers();
+  RETURN_IF_ERROR(start_consensus(*record));
+  maintenance_ = std::make_unique<Maintenance>(options_.maintenance, files_, paths_.maintenance(),
+                                               clock_, maintenance_work_);
+  watch_thread_ = Thread("apply-watch", [this] { watch_applying(); });
+  return {};
+}
+
+Status Store::open_outcomes(const snapshot::SnapshotRecord& record) {
+  outcomes_.restore(record.state.positions, known_nodes(record.state));
   bool known = true;
   Result<std::unique_ptr<dedup::OutcomeJournal>> journal = dedup::OutcomeJournal::open(
-      files_, paths_.raft(), record->state.journal, [this, &known](dedup::OutcomeRecord each) {
+      files_, paths_.raft(), record.state.journal, [this, &known](dedup::OutcomeRecord each) {
         known = outcomes_.restore(std::move(each)) && known;
       });
   if (!journal.ok()) return journal.error();
   if (!known) return dedup::unknown_outcomes();
   journal_ = std::move(*journal);
+  return {};
+}
 
+Status Store::open_writer(const snapshot::SnapshotRecord& record) {
   for (const std::string& extension : options_.connection.extensions) {
     RETURN_IF_ERROR(sqlite::check_shared_library(files_, extension)
                         .with_context("failed to create on-disk database"));
   }
-  if (options_.changes != nullptr) RETURN_IF_ERROR(options_.changes->skip(record->index));
+  if (options_.changes != nullptr) RETURN_IF_ERROR(options_.changes->skip(record.index));
   // SQLite would let other users read a file that it creates. It gives the WAL the same
   // permissions.
   const Result<bool> has_main = files_.exists(paths_.main());
@@ -129,13 +141,17 @@ Status Store::start() {
   const TimePoint began = clock_.now();
   Result<std::unique_ptr<execution::Writer>> writer = execution::Writer::open(
       {paths_.main(), options_.connection, options_.slow_log, capture_ ? &*capture_ : nullptr},
-      record->state.session);
+      record.state.session);
   if (!writer.ok()) return writer.error().with_context("failed to create on-disk database");
   writer_ = std::move(*writer);
   opening_took_ = clock_.now() - began;
   writer_settings_ = sqlite::read_figures(writer_->connection()).settings;
   writer_foreign_keys_ = writer_->foreign_keys();
-  applied_term_ = record->term.value();
+  applied_term_ = record.term.value();
+  return {};
+}
+
+Status Store::open_snapshotter(const snapshot::SnapshotRecord& record) {
   Result<std::unique_ptr<snapshot::Snapshotter>> snapshotter = snapshot::Snapshotter::open(
       {files_, helper_, copier_, *writer_, *snapshot_slot_, outcomes_, *journal_, clock_,
        [this] { apply_thread_->wake(); },
@@ -146,11 +162,15 @@ Status Store::start() {
        [this] { readers_->end_reads(clock_.now() - kReadMayHoldWal, kReadEnded); },
        [this] { return options_.changes == nullptr ? Status() : options_.changes->sync(); },
        options_.observer},
-      paths_, options_.snapshots, *record, options_.connection.base_vfs);
+      paths_, options_.snapshots, record, options_.connection.base_vfs);
   if (!snapshotter.ok()) return snapshotter.error();
   snapshotter_ = std::move(*snapshotter);
+  return {};
+}
+
+void Store::start_applying(const snapshot::SnapshotRecord& record) {
   machine_ = std::make_unique<Machine>(
-      *writer_, *snapshotter_, set_aside_, applied_, outcomes_, *record, raft_id_,
+      *writer_, *snapshotter_, set_aside_, applied_, outcomes_, record, raft_id_,
       Machine::Options{
           .level_max = options_.level_max,
           .on_members = [this](const snapshot::Snapshotter::Applied& now) { on_members(now); },
@@ -163,12 +183,15 @@ Status Store::start() {
                                raft::Index at,
                                const command::ScrubStep& step) { scrub_reader_->begin(at, step); },
           .changes = options_.changes,
-          .measure = [this] { return resources(); }});
+          .measure = [this] { return gauge_->measure(*machine_); }});
   Applier::Listener& listener = *this;
   applier_ = std::make_unique<Applier>(*machine_, applied_, clock_, listener,
                                        look_every(options_.consensus.apply_timeout));
   apply_thread_ = std::make_unique<ApplyThread>(*applier_, clock_, listener);
   apply_watch_ = std::make_unique<ApplyWatch>(writer_->running(), clock_, options_.write_timeout);
+}
+
+void Store::open_readers() {
   readers_ = std::make_unique<execution::ReaderPool>(
       execution::ReaderPool::Options{.path = paths_.main(),
                                      .connection = options_.connection,
@@ -179,13 +202,6 @@ Status Store::start() {
   readers_->set_foreign_keys(writer_foreign_keys_);
   readers_->set_level(view_.level());
   scrub_reader_ = std::make_unique<execution::ScrubReader>(*readers_);
-  Reads::Log& log = *this;
-  reads_ = std::make_unique<Reads>(log, view_, *readers_, applied_, clock_);
-  RETURN_IF_ERROR(start_consensus(*record));
-  maintenance_ = std::make_unique<Maintenance>(options_.maintenance, files_, paths_.maintenance(),
-                                               clock_, maintenance_work_);
-  watch_thread_ = Thread("apply-watch", [this] { watch_applying(); });
-  return {};
 }
 
 void Store::watch_applying() {
@@ -254,26 +270,12 @@ Status Store::found_if_new() {
       files_, helper_,
       {.directory = paths_.log(), .segment_bytes = options_.consensus.log_segment_bytes})));
   RETURN_IF_ERROR(files_.sync_directory(paths_.raft()));
-  record = founding_record(make_cluster_id(),
-                           {{raft_id_, snapshot::Member{options_.node_id, options_.raft_address}}});
+  record = bootstrap_record(
+      make_cluster_id(), {{raft_id_, snapshot::Member{options_.node_id, options_.raft_address}}});
   record.state.level = command::kLevelMax;
   record.state.secret = make_secret();
   record.state.has_history_by_default = true;
   return snapshot_slot_->replace(encode_snapshot_record(record));
-}
-
-snapshot::SnapshotRecord Store::founding_record(
-    const std::string& cluster_id, std::map<raft::RaftId, snapshot::Member> members) const {
-  // The founding members take the log's first index, as if a snapshot had brought them.
-  snapshot::SnapshotRecord record;
-  record.index = raft::Index(1);
-  record.term = raft::Term(1);
-  raft::Members parts;
-  for (const auto& [id, member] : members) parts.voters.push_back(id);
-  record.conf_state = raft::encode_members(parts);
-  record.state.cluster_id = cluster_id;
-  record.state.members = std::move(members);
-  return record;
 }
 
 Status Store::start_consensus(const snapshot::SnapshotRecord& record) {
@@ -284,21 +286,17 @@ Status Store::start_consensus(const snapshot::SnapshotRecord& record) {
   options.on_handover = [this](raft::RaftId to) { on_handover(to); };
   options.on_stuck = on_stuck;
   raft::Transport& transport = options_.transport == nullptr ? no_transport_ : *options_.transport;
-  // Its threads may call back before consensus_ is set below. Then consensus() waits for this lock.
+  // Its threads may call back before consensus_ is set below. Then has_parts() waits for this lock.
   MutexLock lock(mutex_);
   Result<std::unique_ptr<Consensus>> consensus =
       Consensus::start(std::move(options), files_, transport, *apply_thread_, record);
   if (!consensus.ok()) return blame_snapshot_slot(consensus.error());
   consensus_ = std::move(*consensus);
   machine_->started_after_write(record.index, consensus_->last_write_before_start());
-  proposer_ = std::make_unique<Proposer>(
-      *consensus_, *apply_thread_, *machine_, view_, [this] { return resources(); }, clock_,
-      options_.connection.foreign_keys);
+  make_parts(record);
   const raft::Core::Status status = consensus_->status();
   view_.core_started(status);
   log_end_at_start_ = status.last.value();
-  last_snapshot_ = record;
-  last_snapshot_at_ = snapshot_written_at();
   // The only voter need not wait for an election timeout.
   if (raft::decode_members(record.conf_state).voters == std::vector{raft_id_}) {
     consensus_->campaign();
@@ -306,26 +304,47 @@ Status Store::start_consensus(const snapshot::SnapshotRecord& record) {
   return {};
 }
 
+void Store::make_parts(const snapshot::SnapshotRecord& record) {
+  proposer_ = std::make_unique<Proposer>(
+      *consensus_, *apply_thread_, *machine_, view_, [this] { return gauge_->measure(*machine_); },
+      clock_, options_.connection.foreign_keys);
+  replacer_.emplace(*proposer_, set_aside_, files_, paths_, clock_);
+  inbox_.emplace(
+      Inbox::Parts{*consensus_, *applier_, view_, applied_, staleness_, set_aside_, clock_});
+  integrity_.emplace(Integrity::Parts{*proposer_, *consensus_, view_, *scrub_reader_, *snapshotter_,
+                                      damage_, options_.observer});
+  member_.emplace(raft_id_, options_.node_id,
+                  ClusterMember::Parts{view_, applied_, damage_, *consensus_, *proposer_, *inbox_,
+                                       files_, paths_});
+  directory_.emplace(
+      DataDirectory::Parts{files_, paths_, set_aside_, *snapshotter_, *apply_thread_, *consensus_,
+                           *proposer_, *replacer_, view_, applied_, clock_},
+      record, options_.consensus.retention.entries);
+  database_.emplace(Database::Parts{*member_, view_, *proposer_, *consensus_, *apply_thread_,
+                                    *applier_, *machine_, *snapshotter_, applied_, outcomes_,
+                                    *readers_, staleness_, *gauge_, options_.connection,
+                                    options_.slow_log, clock_});
+}
+
 void Store::take_last_snapshot(std::chrono::nanoseconds timeout) {
   if (!apply_thread_->stalled().ok()) return;
-  auto done = std::make_shared<std::promise<void>>();
-  const std::future<void> taken = done->get_future();
-  snapshotter_->request([done](const snapshot::Snapshotter::Outcome&) { done->set_value(); });
+  const Awaited<snapshot::Snapshotter::Outcome> taken;
+  snapshotter_->request(taken.taker());
   for (Nanos waited{0}; waited < timeout && apply_thread_->stalled().ok();
        waited += ApplyWatch::kInterval) {
-    if (taken.wait_for(ApplyWatch::kInterval) == std::future_status::ready) return;
+    if (taken.wait_for(ApplyWatch::kInterval)) return;
   }
 }
 
-void Store::close(std::chrono::nanoseconds patience) {
+void Store::close(std::chrono::nanoseconds timeout) {
   if (!apply_thread_ || !consensus_) return;
   if (maintenance_) maintenance_->stop();
   is_closing_ = true;
   begin_stop();
   consensus_->stop();  // it remains, to refuse requests from threads that still run
-  reads_->stop();
+  database_->stop_reads();
   // Optional: saves the next start from replaying the log.
-  if (patience > 0s && !failed_) take_last_snapshot(patience);
+  if (timeout > 0s && !failed_) take_last_snapshot(timeout);
   apply_thread_->stop();
   watch_pause_.stop();
   watch_thread_.join();
@@ -341,7 +360,7 @@ void Store::close(std::chrono::nanoseconds patience) {
   journal_.reset();
   writer_.reset();
   maintenance_.reset();  // nothing can call it back any more
-  if (patience > 0s && !failed_ && options_.connection.base_vfs == nullptr) {
+  if (timeout > 0s && !failed_ && options_.connection.base_vfs == nullptr) {
     leave_database(paths_, *snapshot_slot_, last_write);
   }
   lock_.reset();

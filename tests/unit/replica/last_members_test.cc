@@ -46,13 +46,14 @@ class StoppedNode {
     options.on_failure = [](const Status&) {};
     auto store = Store::open(std::move(options), files_, clock_);
     CHECK(store.ok());
-    while (!(*store)->is_ready()) std::this_thread::yield();
+    while (!(*store)->member().is_ready()) std::this_thread::yield();
     std::promise<Status> changed;
-    (*store)->change_members(raft::ChangeKind::kAddLearner, {raft::RaftId(2), {"n2", "b:1", false}},
-                             [&](const Status& status) { changed.set_value(status); });
+    (*store)->member().change_members(raft::ChangeKind::kAddLearner,
+                                      {raft::RaftId(2), {"n2", "b:1", false}},
+                                      [&](const Status& status) { changed.set_value(status); });
     EXPECT_TRUE(changed.get_future().get().ok());
-    cluster_id = (*store)->cluster_id();
-    self = (*store)->raft_id();
+    cluster_id = (*store)->member().cluster_id();
+    self = (*store)->member().raft_id();
     (*store)->close(patience);
   }
 

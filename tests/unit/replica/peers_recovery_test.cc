@@ -56,11 +56,11 @@ class PeersRecoveryTest : public ::testing::Test {
   void fill(Disk& disk, bool snapshot) {
     auto store = Store::open(options(disk), disk.files, clock_);
     ASSERT_TRUE(store.ok()) << store.error().text();
-    while (!(*store)->is_ready()) std::this_thread::yield();
+    while (!(*store)->member().is_ready()) std::this_thread::yield();
     for (const char* sql : {"CREATE TABLE t(n)", "INSERT INTO t VALUES (1), (2), (3)"}) {
       std::promise<Status> done;
       std::future<Status> result = done.get_future();
-      (*store)->write(request(sql), std::make_unique<PromisedStatus>(std::move(done)));
+      (*store)->database().write(request(sql), std::make_unique<PromisedStatus>(std::move(done)));
       ASSERT_TRUE(result.get().ok());
     }
     (*store)->close(snapshot ? 10s : 0s);
@@ -82,9 +82,9 @@ TEST_F(PeersRecoveryTest, ClusterIdDependsOnEndOfLog) {
     fill(disk, snapshot);
     auto store = Store::open(recovering(disk, alone_), disk.files, clock_);
     ASSERT_TRUE(store.ok()) << store.error().text();
-    while (!(*store)->is_ready()) std::this_thread::yield();
-    ids[snapshot ? 1 : 0] = (*store)->cluster_id();
-    const Membership membership = (*store)->membership();
+    while (!(*store)->member().is_ready()) std::this_thread::yield();
+    ids[snapshot ? 1 : 0] = (*store)->member().cluster_id();
+    const Membership membership = (*store)->member().membership();
     ASSERT_EQ(membership.entries().size(), 1u);
     EXPECT_EQ(membership.entries().begin()->second.member.raft_address, "localhost:5002");
     EXPECT_FALSE(*disk.files.exists(file()));
@@ -137,7 +137,8 @@ TEST_F(PeersRecoveryTest, RecoveryWithOnlyUnknownVotersFails) {
   EXPECT_TRUE(*disk.files.exists(file()));
   auto store = Store::open(options(disk), disk.files, clock_);
   ASSERT_TRUE(store.ok()) << store.error().text();
-  EXPECT_EQ((*store)->membership().entries().begin()->second.member.raft_address, "localhost:4002");
+  EXPECT_EQ((*store)->member().membership().entries().begin()->second.member.raft_address,
+            "localhost:4002");
 }
 
 // The recovered cluster has the same id, wherever the process died.

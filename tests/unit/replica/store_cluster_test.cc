@@ -45,7 +45,7 @@ class StoreClusterTest : public ::testing::Test {
   void TearDown() override {
     for (Peer& peer : peers_) {
       if (!peer.store) continue;
-      wire_.disconnect(peer.store->raft_id());
+      wire_.disconnect(peer.store->member().raft_id());
       peer.store->close(0s);
     }
   }
@@ -68,7 +68,7 @@ class StoreClusterTest : public ::testing::Test {
     auto store = Store::open(std::move(options), peer.files, peer.clock);
     ASSERT_TRUE(store.ok()) << store.error().text();
     peer.store = std::move(*store);
-    wire_.connect(peer.store->raft_id(), &peer);
+    wire_.connect(peer.store->member().raft_id(), &peer);
   }
   Peer& make(const std::string& name, bool founds = false) {
     open(peers_.emplace_back(), name, founds);
@@ -80,13 +80,14 @@ class StoreClusterTest : public ::testing::Test {
     Status status(Code::kUnavailable, "");
     while (status.code() == Code::kUnavailable) {
       auto done = std::make_shared<std::promise<Status>>();
-      leader.change_members(kind, change, [done](const Status& each) { done->set_value(each); });
+      leader.member().change_members(kind, change,
+                                     [done](const Status& each) { done->set_value(each); });
       status = done->get_future().get();
     }
     return status;
   }
   static MembershipChange entry_of(const Peer& peer) {
-    return {peer.store->raft_id(),
+    return {peer.store->member().raft_id(),
             {peer.store->options().node_id, peer.store->options().raft_address}};
   }
   // Adds a learner, and makes it a voter once it has caught up.
@@ -107,7 +108,7 @@ class StoreClusterTest : public ::testing::Test {
     command::RequestBuilder(batch, {}).begin_statement(sql);
     std::promise<Status> promise;
     std::future<Status> status = promise.get_future();
-    store.write(std::move(batch), std::make_unique<PromisedStatus>(std::move(promise)));
+    store.database().write(std::move(batch), std::make_unique<PromisedStatus>(std::move(promise)));
     return answer_of(status);
   }
   // Retries with the next leader if needed: a slow machine may have elections in between.
@@ -117,7 +118,7 @@ class StoreClusterTest : public ::testing::Test {
   }
   // Makes a database with this many rows of 1 KB in t.
   static std::string make_database(Peer& peer, int rows) {
-    std::string path = peer.store->scratch_path();
+    std::string path = peer.store->directory().scratch_path();
     {
       sqlite::EntryVfs entry_vfs(peer.vfs.name());
       auto made = sqlite::Connection::open_writer(path, entry_vfs, false);
@@ -130,18 +131,22 @@ class StoreClusterTest : public ::testing::Test {
     }
     return path;
   }
-  Status load(Peer& peer, int rows) { return send_database(peer, rows, &Store::replace_database); }
+  Status load(Peer& peer, int rows) {
+    return send_database(peer, rows, &DataDirectory::replace_database);
+  }
   // The same as the backup with which the cluster begins.
-  Status restore(Peer& peer, int rows) { return send_database(peer, rows, &Store::restore); }
-  Status send_database(Peer& peer, int rows, decltype(&Store::restore) send) {
+  Status restore(Peer& peer, int rows) {
+    return send_database(peer, rows, &DataDirectory::restore);
+  }
+  Status send_database(Peer& peer, int rows, decltype(&DataDirectory::restore) send) {
     std::promise<Status> promise;
     std::future<Status> status = promise.get_future();
     const auto sent =
-        std::async(std::launch::async, send, peer.store.get(), make_database(peer, rows),
+        std::async(std::launch::async, send, &peer.store->directory(), make_database(peer, rows),
                    std::make_unique<PromisedStatus>(std::move(promise)));
     Status answer = answer_of(status);
     // An isolated leader that still sends gives up when it hears of the next one.
-    if (HasFailure()) wire_.connect(peer.store->raft_id(), &peer);
+    if (HasFailure()) wire_.connect(peer.store->member().raft_id(), &peer);
     return answer;
   }
   // Three members found a cluster that awaits a backup.
@@ -149,18 +154,19 @@ class StoreClusterTest : public ::testing::Test {
     std::map<raft::RaftId, snapshot::Member> founders;
     for (const char* name : {"n1", "n2", "n3"}) {
       Peer& peer = make(name);
-      founders.emplace(peer.store->raft_id(), entry_of(peer).member);
+      founders.emplace(peer.store->member().raft_id(), entry_of(peer).member);
     }
     for (Peer& peer : peers_) {
-      peer.store->found("a cluster", founders, &peer == &peers_.back(), true, command::kFirstLevel);
+      peer.store->member().found("a cluster", founders, &peer == &peers_.back(), true,
+                                 command::kFirstLevel);
     }
   }
   // A connected leader, whether or not the cluster has its data.
   Peer& leading() {
     while (true) {
       for (Peer& peer : peers_) {
-        const auto leader = peer.store->leader();
-        if (leader && leader->is_self && peer.store->leads_on()) return peer;
+        const auto leader = peer.store->member().leader();
+        if (leader && leader->is_self && peer.store->member().leads_on()) return peer;
       }
       std::this_thread::yield();
     }
@@ -171,7 +177,7 @@ class StoreClusterTest : public ::testing::Test {
     query.level = level;
     std::promise<std::string> promise;
     std::future<std::string> text = promise.get_future();
-    store.query(std::move(query), std::make_unique<PromisedCount>(std::move(promise)));
+    store.database().query(std::move(query), std::make_unique<PromisedCount>(std::move(promise)));
     return text.get();
   }
   static void wait_until(const std::function<bool()>& what) {
@@ -184,7 +190,8 @@ class StoreClusterTest : public ::testing::Test {
   Store& leader() {
     while (true) {
       for (Peer& peer : peers_) {
-        if (peer.store && peer.store->may_write().ok() && peer.store->is_ready())
+        if (peer.store && peer.store->database().may_write().ok() &&
+            peer.store->member().is_ready())
           return *peer.store;
       }
       std::this_thread::yield();
@@ -210,10 +217,10 @@ TEST_F(StoreClusterTest, MembersJoinAndHoldTheSame) {
   for (int i = 0; i < 50; i++) ASSERT_TRUE(write(leader(), "INSERT INTO t VALUES(1)").ok());
   for (const char* name : {"n2", "n3"}) {
     Peer& peer = make(name);
-    EXPECT_TRUE(peer.store->waits());
+    EXPECT_TRUE(peer.store->member().waits());
     ASSERT_EQ(add(*first.store, peer).text(), "");
-    EXPECT_FALSE(peer.store->waits());
-    EXPECT_EQ(peer.store->cluster_id(), first.store->cluster_id());
+    EXPECT_FALSE(peer.store->member().waits());
+    EXPECT_EQ(peer.store->member().cluster_id(), first.store->member().cluster_id());
   }
   wait_until([&] { return wire_.snapshots() >= 2; });  // it is counted after it arrives
   EXPECT_EQ(wire_.snapshots(), 2);
@@ -223,8 +230,8 @@ TEST_F(StoreClusterTest, MembersJoinAndHoldTheSame) {
   for (Peer& peer : peers_) {
     wait_for_applied(*peer.store, *first.store);
     EXPECT_EQ(count(*peer.store, execution::Level::kNone), "51");
-    EXPECT_EQ(peer.store->membership().voters(), 3u);
-    EXPECT_EQ(peer.store->leader()->member.node_id, "n1");
+    EXPECT_EQ(peer.store->member().membership().voters(), 3u);
+    EXPECT_EQ(peer.store->member().leader()->member.node_id, "n1");
   }
   EXPECT_EQ(write(*peers_.back().store, "INSERT INTO t VALUES(1)").code(), Code::kNotLeader);
 }
@@ -233,15 +240,16 @@ TEST_F(StoreClusterTest, FoundersBeginTogether) {
   std::map<raft::RaftId, snapshot::Member> founders;
   for (const char* name : {"n1", "n2", "n3"}) {
     Peer& peer = make(name);
-    founders.emplace(peer.store->raft_id(), entry_of(peer).member);
+    founders.emplace(peer.store->member().raft_id(), entry_of(peer).member);
   }
   for (Peer& peer : peers_)
-    peer.store->found("a cluster", founders, &peer == &peers_.back(), false, command::kFirstLevel);
+    peer.store->member().found("a cluster", founders, &peer == &peers_.back(), false,
+                               command::kFirstLevel);
   create_table();
   for (Peer& peer : peers_) {
-    wait_until([&] { return peer.store->leader().has_value(); });
-    EXPECT_EQ(peer.store->cluster_id(), "a cluster");
-    EXPECT_EQ(peer.store->membership().voters(), 3u);
+    wait_until([&] { return peer.store->member().leader().has_value(); });
+    EXPECT_EQ(peer.store->member().cluster_id(), "a cluster");
+    EXPECT_EQ(peer.store->member().membership().voters(), 3u);
   }
 }
 
@@ -250,30 +258,30 @@ TEST_F(StoreClusterTest, AFounderMayHaveVotedForAnotherOneBefore) {
   std::map<raft::RaftId, snapshot::Member> founders;
   for (const char* name : {"n1", "n2", "n3"}) {
     Peer& peer = make(name);
-    founders.emplace(peer.store->raft_id(), entry_of(peer).member);
+    founders.emplace(peer.store->member().raft_id(), entry_of(peer).member);
   }
   Store& first = *peers_.front().store;
-  first.found("a cluster", founders, true, false, command::kFirstLevel);
+  first.member().found("a cluster", founders, true, false, command::kFirstLevel);
   for (Peer& peer : peers_) {
     wait_until([&] { return peer.store->report().raft.term > raft::Term(1); });
   }
-  wire_.disconnect(first.raft_id());
+  wire_.disconnect(first.member().raft_id());
   for (Peer& peer : peers_) {
     if (peer.store.get() != &first) {
-      peer.store->found("a cluster", founders, &peer == &peers_.back(), false,
-                        command::kFirstLevel);
+      peer.store->member().found("a cluster", founders, &peer == &peers_.back(), false,
+                                 command::kFirstLevel);
     }
   }
   Store& last = *peers_.back().store;
   wait_until([&] {
-    const auto leader = last.leader();
-    return leader && leader->id != first.raft_id();
+    const auto leader = last.member().leader();
+    return leader && leader->id != first.member().raft_id();
   });
-  wire_.connect(first.raft_id(), &peers_.front());
+  wire_.connect(first.member().raft_id(), &peers_.front());
   create_table();
   for (Peer& peer : peers_) {
-    wait_until([&] { return peer.store->leader().has_value(); });
-    EXPECT_EQ(peer.store->membership().voters(), 3u);
+    wait_until([&] { return peer.store->member().leader().has_value(); });
+    EXPECT_EQ(peer.store->member().membership().voters(), 3u);
   }
 }
 
@@ -284,7 +292,7 @@ TEST_F(StoreClusterTest, AMemberThatWasGoneForLongTakesASnapshotAndGoesOn) {
   Peer& third = make("n3");
   ASSERT_TRUE(add(*first.store, second).ok());
   ASSERT_TRUE(add(*first.store, third).ok());
-  wire_.disconnect(third.store->raft_id());
+  wire_.disconnect(third.store->member().raft_id());
   third.store->close(0s);
   third.store.reset();
   // More than the log keeps.
@@ -298,9 +306,9 @@ TEST_F(StoreClusterTest, AMemberThatWasGoneForLongTakesASnapshotAndGoesOn) {
   // Then leadership moves to it. A member that has just learnt of its admission does not campaign.
   wait_until([&] {
     if (!first.store->report().raft.transferring) {
-      first.store->consensus().transfer(third.store->raft_id());
+      first.store->consensus().transfer(third.store->member().raft_id());
     }
-    return third.store->may_write().ok();
+    return third.store->database().may_write().ok();
   });
   ASSERT_TRUE(write(*third.store, "INSERT INTO t VALUES(1)").ok());
   wait_for_applied(*first.store, *third.store);
@@ -315,7 +323,7 @@ TEST_F(StoreClusterTest, ADatabaseThatIsLoadedComesToAllMembers) {
   Peer& third = make("n3");
   ASSERT_TRUE(add(*first.store, second).ok());
   ASSERT_TRUE(add(*first.store, third).ok());
-  wire_.disconnect(third.store->raft_id());
+  wire_.disconnect(third.store->member().raft_id());
   ASSERT_EQ(load(first, 2000).text(), "");
   EXPECT_EQ(count(*first.store, execution::Level::kLinearizable), "2000");
   ASSERT_TRUE(write(*first.store, "INSERT INTO t VALUES(1)").ok());
@@ -323,12 +331,12 @@ TEST_F(StoreClusterTest, ADatabaseThatIsLoadedComesToAllMembers) {
   EXPECT_EQ(count(*second.store, execution::Level::kNone), "2001");
 
   // A member that was disconnected gets it too, by log or snapshot.
-  wire_.connect(third.store->raft_id(), &third);
+  wire_.connect(third.store->member().raft_id(), &third);
   wait_for_applied(*third.store, *first.store);
   EXPECT_EQ(count(*third.store, execution::Level::kNone), "2001");
 
   // It also survives a restart.
-  wire_.disconnect(second.store->raft_id());
+  wire_.disconnect(second.store->member().raft_id());
   second.store->close(0s);
   second.store.reset();
   ASSERT_NO_FATAL_FAILURE(open(second, "n2", false));
@@ -345,12 +353,12 @@ TEST_F(StoreClusterTest, ADatabaseThatALeaderCannotPassOnChangesNothing) {
   ASSERT_TRUE(add(*first.store, make("n2")).ok());
   ASSERT_TRUE(add(*first.store, make("n3")).ok());
   // By then all members have some pieces.
-  wire_.disconnect_at(first.store->raft_id(), FileSender::kPieceBytes, 5);
+  wire_.disconnect_at(first.store->member().raft_id(), FileSender::kPieceBytes, 5);
   const Status status = load(first, 4000);
   EXPECT_EQ(status.code(), Code::kUnavailable) << status.text();
   EXPECT_NE(status.text().find("the database was not loaded"), std::string::npos) << status.text();
   Store& next = leader();
-  wire_.connect(first.store->raft_id(), &first);
+  wire_.connect(first.store->member().raft_id(), &first);
   ASSERT_TRUE(write(next, "INSERT INTO t VALUES(1)").ok());
   wait_for_applied(*first.store, next);
   EXPECT_EQ(count(*first.store, execution::Level::kNone), "1");
@@ -383,13 +391,13 @@ TEST_F(StoreClusterTest, ALeaderThatCouldNotGiveALoadUpDoesSoLater) {
 
 TEST_F(StoreClusterTest, AClusterThatAwaitsItsBackupTakesNoRequests) {
   found_awaiting_backup();
-  for (Peer& peer : peers_) peer.store->explain_wait("it is coming");
+  for (Peer& peer : peers_) peer.store->view().explain_wait("it is coming");
   const Status why(Code::kUnavailable,
                    "the cluster awaits the backup that it begins with: it is coming");
   EXPECT_EQ(refused_write(), why);
   Store& first = *leading().store;
   EXPECT_EQ(count(first, execution::Level::kNone), why.text());
-  EXPECT_FALSE(first.is_ready());
+  EXPECT_FALSE(first.member().is_ready());
   while (!restore(leading(), 10).ok()) {
   }
   const std::string once = "INSERT INTO t SELECT 'later' WHERE (SELECT count(*) FROM t) = 10";
@@ -397,7 +405,7 @@ TEST_F(StoreClusterTest, AClusterThatAwaitsItsBackupTakesNoRequests) {
   }
   for (Peer& peer : peers_) {
     wait_for_applied(*peer.store, leader());
-    EXPECT_FALSE(peer.store->awaits_backup());
+    EXPECT_FALSE(peer.store->view().awaits_backup());
     EXPECT_EQ(count(*peer.store, execution::Level::kNone), "11");
   }
   // A second load of the backup would remove that write.
@@ -413,13 +421,13 @@ TEST_F(StoreClusterTest, AClusterThatAwaitsItsBackupTakesNoRequests) {
 TEST_F(StoreClusterTest, TheNextLeaderAlsoAwaitsTheBackup) {
   found_awaiting_backup();
   Peer& first = leading();
-  wire_.disconnect_at(first.store->raft_id(), FileSender::kPieceBytes, 5);
+  wire_.disconnect_at(first.store->member().raft_id(), FileSender::kPieceBytes, 5);
   EXPECT_FALSE(restore(first, 4000).ok());
-  wait_until([&] { return !first.store->is_leader(); });
+  wait_until([&] { return !first.store->member().is_leader(); });
   EXPECT_EQ(refused_write().code(), Code::kUnavailable);
   while (!restore(leading(), 10).ok()) {
   }
-  wire_.connect(first.store->raft_id(), &first);
+  wire_.connect(first.store->member().raft_id(), &first);
   wait_for_applied(*first.store, leader());
   EXPECT_EQ(count(*first.store, execution::Level::kNone), "10");
 }
@@ -441,9 +449,9 @@ TEST_F(StoreClusterTest, ARemovedMemberHasNoLeader) {
   Peer& second = make("n2");
   ASSERT_TRUE(add(*first.store, second).ok());
   ASSERT_TRUE(change(*first.store, raft::ChangeKind::kRemove, entry_of(second)).ok());
-  EXPECT_EQ(first.store->membership().entries().size(), 1u);
+  EXPECT_EQ(first.store->member().membership().entries().size(), 1u);
   ASSERT_TRUE(write(*first.store, "INSERT INTO t VALUES(1)").ok());
-  wait_until([&] { return !second.store->leader().has_value(); });
+  wait_until([&] { return !second.store->member().leader().has_value(); });
   EXPECT_EQ(write(*second.store, "INSERT INTO t VALUES(1)").code(), Code::kNoLeader);
   EXPECT_EQ(count(*second.store, execution::Level::kNone), "0");
 }
@@ -453,7 +461,7 @@ TEST_F(StoreClusterTest, IsolatedLeaderStepsDown) {
   create_table();
   ASSERT_TRUE(add(*first.store, make("n2")).ok());
   ASSERT_TRUE(add(*first.store, make("n3")).ok());
-  wire_.disconnect(first.store->raft_id());
+  wire_.disconnect(first.store->member().raft_id());
   const std::uint64_t confirmed = first.store->report().reads.confirmations;
   EXPECT_EQ(count(*first.store, execution::Level::kLinearizable), "leader not found");
   EXPECT_EQ(first.store->report().reads.confirmations, confirmed + 1);
@@ -465,15 +473,15 @@ TEST_F(StoreClusterTest, WriteOfIsolatedLeaderIsUnknown) {
   create_table();
   ASSERT_TRUE(add(*first.store, make("n2")).ok());
   ASSERT_TRUE(add(*first.store, make("n3")).ok());
-  wire_.disconnect(first.store->raft_id());
+  wire_.disconnect(first.store->member().raft_id());
   const Status status = write(*first.store, "INSERT INTO t VALUES(1)");
   EXPECT_EQ(status.code(), Code::kUnknown);
   EXPECT_EQ(status.text(), "leadership lost while committing log");
-  wait_until([&] { return !first.store->leader().has_value(); });
+  wait_until([&] { return !first.store->member().leader().has_value(); });
   Store& next = leader();
   ASSERT_NE(&next, first.store.get());
   ASSERT_TRUE(write(next, "INSERT INTO t VALUES(1)").ok());
-  wire_.connect(first.store->raft_id(), &first);
+  wire_.connect(first.store->member().raft_id(), &first);
   wait_for_applied(*first.store, next);
   EXPECT_EQ(count(*first.store, execution::Level::kNone), "1");
 }

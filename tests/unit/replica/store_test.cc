@@ -122,7 +122,7 @@ class StoreTest : public ::testing::Test {
     ASSERT_TRUE(store.ok()) << store.error().text();
     store_ = std::move(*store);
     // Strong and linearizable reads need a ready leader.
-    while (!store_->is_ready()) std::this_thread::yield();
+    while (!store_->member().is_ready()) std::this_thread::yield();
   }
   void restart(std::chrono::nanoseconds patience) {
     store_->close(patience);
@@ -139,7 +139,7 @@ class StoreTest : public ::testing::Test {
     Bytes batch = batch_of(sql);
     std::promise<WriteOutcome> promise;
     std::future<WriteOutcome> outcome = promise.get_future();
-    store_->write(std::move(batch), std::make_unique<PromisedWrite>(std::move(promise)));
+    store_->database().write(std::move(batch), std::make_unique<PromisedWrite>(std::move(promise)));
     return outcome;
   }
   WriteOutcome write(const std::string& sql) { return start_write(sql).get(); }
@@ -148,8 +148,8 @@ class StoreTest : public ::testing::Test {
                        std::chrono::nanoseconds timeout) {
     std::promise<WriteOutcome> promise;
     std::future<WriteOutcome> outcome = promise.get_future();
-    store_->write_request(std::move(batch), {.origin = origin, .timeout = timeout},
-                          std::make_unique<PromisedWrite>(std::move(promise)));
+    store_->database().write_request(std::move(batch), {.origin = origin, .timeout = timeout},
+                                     std::make_unique<PromisedWrite>(std::move(promise)));
     return outcome.get();
   }
 
@@ -162,13 +162,15 @@ class StoreTest : public ::testing::Test {
   std::string read(const std::string& sql, execution::Level level) {
     std::promise<std::string> promise;
     std::future<std::string> text = promise.get_future();
-    store_->query(query_of(sql, level), std::make_unique<PromisedNumber>(std::move(promise)));
+    store_->database().query(query_of(sql, level),
+                             std::make_unique<PromisedNumber>(std::move(promise)));
     return text.get();
   }
   std::future<std::string> start_read(Desk& desk, const std::string& sql, execution::Level level) {
     std::promise<std::string> promise;
     std::future<std::string> text = promise.get_future();
-    store_->query(query_of(sql, level), std::make_unique<NumberAtDesk>(desk, std::move(promise)));
+    store_->database().query(query_of(sql, level),
+                             std::make_unique<NumberAtDesk>(desk, std::move(promise)));
     return text;
   }
 
@@ -194,10 +196,10 @@ TEST_F(StoreTest, EveryLevelSeesWhatWasAcknowledged) {
 
 TEST_F(StoreTest, ADamagedDatabaseServesOnlyReadsOfLevelNone) {
   ASSERT_TRUE(write("CREATE TABLE t(v)").status.ok());
-  ASSERT_TRUE(store_->leads_on());
-  store_->replace_damaged({"t"});
+  ASSERT_TRUE(store_->member().leads_on());
+  store_->integrity().replace_damaged({"t"});
   EXPECT_EQ(store_->report().damage.tables, std::vector<std::string>{"t"});
-  EXPECT_FALSE(store_->leads_on());
+  EXPECT_FALSE(store_->member().leads_on());
   EXPECT_EQ(read("SELECT count(*) FROM t", execution::Level::kNone), "0");
   for (const execution::Level level :
        {execution::Level::kWeak, execution::Level::kLinearizable, execution::Level::kStrong}) {
@@ -236,6 +238,22 @@ TEST_F(StoreTest, ReadsThatAreStillGatheredFailWithTheStore) {
   for (int i = 0; i < 2; i++) desk.run_next();
 }
 
+TEST_F(StoreTest, PartsStillAnswerAfterTheStoreHasClosed) {
+  ASSERT_TRUE(write("CREATE TABLE t(v)").status.ok());
+  Database& database = store_->database();
+  ClusterMember& member = store_->member();
+  const raft::Index applied = database.applied_index();
+  store_->close(0s);
+
+  store_->listen(nullptr);
+  EXPECT_EQ(member.node_id(), "n1");
+  EXPECT_GE(database.applied_index(), applied);
+  Status waited;
+  database.when_applied(database.applied_index().next(), 1h,
+                        [&waited](const Status& status) { waited = status; });
+  EXPECT_EQ(waited.code(), Code::kUnavailable);
+}
+
 TEST_F(StoreTest, RestartsFromTheLogAloneAndFromASnapshot) {
   ASSERT_TRUE(write("CREATE TABLE t(v)").status.ok());
   ASSERT_TRUE(write("INSERT INTO t VALUES(1)").status.ok());
@@ -249,7 +267,7 @@ TEST_F(StoreTest, RestartsFromTheLogAloneAndFromASnapshot) {
 
 TEST_F(StoreTest, AForwardedWriteIsAppliedOnceHoweverItComesAgain) {
   ASSERT_TRUE(write("CREATE TABLE t(id INTEGER PRIMARY KEY, v)").status.ok());
-  const command::Origin origin{store_->raft_id().value(), 100, 1, 1};
+  const command::Origin origin{store_->member().raft_id().value(), 100, 1, 1};
   const Bytes batch = batch_of("INSERT INTO t(v) VALUES(1)");
   const WriteOutcome first = forward(batch, origin, 0s);
   ASSERT_TRUE(first.status.ok()) << first.status.text();
@@ -284,8 +302,8 @@ TEST_F(StoreTest, ACopyOfABatchHearsWhatItsKeysAndItsFailuresWere) {
     command::RequestBuilder(batch, {}, key).begin_statement(sql);
     std::promise<WriteOutcome> promise;
     std::future<WriteOutcome> outcome = promise.get_future();
-    store_->write(std::move(batch), {store_->raft_id().value(), 1, number},
-                  std::make_unique<PromisedWrite>(std::move(promise)));
+    store_->database().write(std::move(batch), {store_->member().raft_id().value(), 1, number},
+                             std::make_unique<PromisedWrite>(std::move(promise)));
     return outcome.get();
   };
   for (int copy = 0; copy < 3; copy++) {
@@ -311,8 +329,8 @@ TEST_F(StoreTest, ForgottenResultIsNotReportedAsSuccess) {
     for (int i = 0; i < requests; i++) batch += batch_of("INSERT INTO nowhere VALUES(1)");
     std::promise<WriteOutcome> promise;
     std::future<WriteOutcome> outcome = promise.get_future();
-    store_->write(std::move(batch), {store_->raft_id().value(), 1, 1},
-                  std::make_unique<PromisedWrite>(std::move(promise)));
+    store_->database().write(std::move(batch), {store_->member().raft_id().value(), 1, 1},
+                             std::make_unique<PromisedWrite>(std::move(promise)));
     return outcome.get().result;
   };
   EXPECT_EQ(queued(10'001).statements.at(0).error, "no such table: nowhere");
@@ -324,8 +342,9 @@ TEST_F(StoreTest, ABatchOfAnEarlierStartIsNotAppliedAfterOneOfALater) {
   const auto queued = [this](std::uint64_t epoch, std::uint64_t number) {
     std::promise<WriteOutcome> promise;
     std::future<WriteOutcome> outcome = promise.get_future();
-    store_->write(batch_of("INSERT INTO t VALUES(1)"), {store_->raft_id().value(), epoch, number},
-                  std::make_unique<PromisedWrite>(std::move(promise)));
+    store_->database().write(batch_of("INSERT INTO t VALUES(1)"),
+                             {store_->member().raft_id().value(), epoch, number},
+                             std::make_unique<PromisedWrite>(std::move(promise)));
     return outcome.get().status.code();
   };
   EXPECT_EQ(queued(1, 1), Code::kOk);
@@ -339,7 +358,7 @@ TEST_F(StoreTest, ABatchOfAnEarlierStartIsNotAppliedAfterOneOfALater) {
 
 // A malformed entry would stop every member.
 TEST_F(StoreTest, MalformedForwardedWriteIsRefused) {
-  const std::uint64_t id = store_->raft_id().value();
+  const std::uint64_t id = store_->member().raft_id().value();
   const command::Origin origin{id, 100, 1, 1};
   const Bytes one = batch_of("SELECT 1");
   Bytes malformed;
@@ -421,7 +440,7 @@ TEST_F(StoreTest, ClosesInTheMidstOfASnapshot) {
     for (int i = 0; i < 3; i++) {
       ASSERT_TRUE(write("INSERT INTO t VALUES(hex(randomblob(600000)))").status.ok());
     }
-    store_->snapshot(std::nullopt, [](const snapshot::Snapshotter::Outcome&) {});
+    store_->directory().snapshot(std::nullopt, [](const snapshot::Snapshotter::Outcome&) {});
     (void)read("SELECT count(*) FROM t", execution::Level::kStrong);
     restart(0s);
   }
@@ -437,7 +456,7 @@ TEST_F(StoreTest, SnapshotsGoOnBesideWritesAndReaders) {
     }
     std::promise<Status> promise;
     std::future<Status> taken = promise.get_future();
-    store_->snapshot(std::nullopt, [&](const snapshot::Snapshotter::Outcome& outcome) {
+    store_->directory().snapshot(std::nullopt, [&](const snapshot::Snapshotter::Outcome& outcome) {
       promise.set_value(outcome.status);
     });
     read("SELECT count(*) FROM t", execution::Level::kNone);

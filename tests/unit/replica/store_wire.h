@@ -64,7 +64,7 @@ class Wire {
       if (is_snapshot) sender->store->consensus().report_snapshot(to, false);
       return;
     }
-    if (!is_snapshot) return receiver->store->deliver(from, Bytes(message));
+    if (!is_snapshot) return receiver->store->inbox().deliver(from, Bytes(message));
     carrying_++;
     worker_.post([this, sender, receiver, to, bytes = Bytes(message)] {
       const bool arrived = carry(*sender, *receiver, to, bytes);
@@ -91,10 +91,10 @@ class Wire {
 
   static bool carry(Peer& from, Peer& to, raft::RaftId to_id, const Bytes& message) {
     auto freezing = std::make_shared<std::promise<Result<std::unique_ptr<snapshot::FrozenMain>>>>();
-    from.store->freeze(std::chrono::seconds(5), snapshot::MainFileReader::kMember,
-                       [freezing](Result<std::unique_ptr<snapshot::FrozenMain>> done) {
-                         freezing->set_value(std::move(done));
-                       });
+    from.store->directory().freeze(std::chrono::seconds(5), snapshot::MainFileReader::kMember,
+                                   [freezing](Result<std::unique_ptr<snapshot::FrozenMain>> done) {
+                                     freezing->set_value(std::move(done));
+                                   });
     Result<std::unique_ptr<snapshot::FrozenMain>> frozen = freezing->get_future().get();
     if (!frozen.ok()) return false;
     from.store->consensus().keep_log_after(to_id, (*frozen)->record().index);
@@ -110,14 +110,14 @@ class Wire {
     Bytes content(*(*frozen)->size(), '\0');
     EXPECT_EQ(*(*frozen)->read(0, content.data(), content.size()), content.size());
     received.file->bytes = content.size();
-    auto file =
-        to.files.open(to.store->new_aside(*received.file), FileSystem::Open::kCreateOrTruncate);
+    auto file = to.files.open(to.store->set_aside().reserve(*received.file),
+                              FileSystem::Open::kCreateOrTruncate);
     EXPECT_TRUE((*file)->write(0, content).ok());
     EXPECT_TRUE((*file)->sync_data().ok());
     EXPECT_TRUE(to.files.sync_directory(to.store->paths().set_aside()).ok());
     auto installed = std::make_shared<std::promise<bool>>();
-    to.store->install(std::move(received), message,
-                      [installed](bool done) { installed->set_value(done); });
+    to.store->inbox().install(std::move(received), message,
+                              [installed](bool done) { installed->set_value(done); });
     return installed->get_future().get();
   }
 

@@ -90,10 +90,12 @@ class Member {
     CHECK(opened.ok());
     store_ = std::move(*opened);
     CHECK(cluster_->starts()
-              .begin(posix_file_system(), paths.raft() + "/starts", store_->cluster_id(), {1, {}})
+              .begin(posix_file_system(), paths.raft() + "/starts", store_->member().cluster_id(),
+                     {1, {}})
               .ok());
     cluster_->open(*store_, 1);
-    requests_ = std::make_unique<Requests>(*store_, *store_, cluster_->forwarder(), clock_);
+    requests_ = std::make_unique<Requests>(store_->database(), store_->member(),
+                                           cluster_->forwarder(), clock_);
     peer::Routes routes;
     requests_->add_routes(routes);
     cluster_->serve(std::move(routes));
@@ -109,7 +111,7 @@ class Member {
   Member& operator=(const Member&) = delete;
 
   void let_in(Member& other) {
-    other.cluster_->expect_cluster(store_->cluster_id(), false);
+    other.cluster_->expect_cluster(store_->member().cluster_id(), false);
     const peer::JoinRequest request{.identity = other.cluster_->identity(),
                                     .raft_address = other.cluster_->options().raft_address,
                                     .cluster_id = {}};
@@ -121,7 +123,8 @@ class Member {
   }
   // A new leader takes writes before it has applied its log, but no reads.
   void wait_until_it_leads() {
-    while (!store_->may_write().ok() || !store_->is_ready()) std::this_thread::yield();
+    while (!store_->database().may_write().ok() || !store_->member().is_ready())
+      std::this_thread::yield();
   }
   [[nodiscard]] replica::Store& store() { return *store_; }
   [[nodiscard]] Requests& requests() { return *requests_; }
@@ -132,7 +135,7 @@ class Member {
 
   // The response of the port for other members to a write that this member forwarded, with `pass`.
   net::ClientResponse forward(const std::string& sql, const std::string& pass) {
-    const command::Origin origin{store_->raft_id().value(), 100, 1, 1};
+    const command::Origin origin{store_->member().raft_id().value(), 100, 1, 1};
     net::Call call{.address = cluster_->options().raft_address,
                    .method = "POST",
                    .target = std::string(peer::kRequestPath) + "?level=1",
@@ -184,7 +187,7 @@ TEST(LineProtocolTest, AnyNodeAnswersReadsAndWrites) {
 
   Member follower("b", false);
   leader.let_in(follower);
-  while (!follower.store().is_ready()) std::this_thread::yield();
+  while (!follower.store().member().is_ready()) std::this_thread::yield();
   EXPECT_EQ(follower.ask("INSERT INTO t VALUES(3, 'three')"), "changed 1\n\n");
   EXPECT_EQ(follower.ask("SELECT count(*) FROM t"), "3\n\n");
   EXPECT_EQ(leader.ask("SELECT b FROM t WHERE a = 3"), "three\n\n");
@@ -226,7 +229,7 @@ TEST(LineProtocolTest, LeaderAppliesARepeatedWriteOnce) {
 TEST(LineProtocolTest, LeaderRefusesAWriteWithoutTheSecret) {
   Member leader("a", true);
   leader.wait_until_it_leads();
-  EXPECT_THAT(leader.forward("CREATE TABLE t(a)", leader.store().cluster_id()).body,
+  EXPECT_THAT(leader.forward("CREATE TABLE t(a)", leader.store().member().cluster_id()).body,
               HasSubstr("does not show the secret"));
   EXPECT_EQ(leader.ask("SELECT count(*) FROM sqlite_schema"), "0\n\n");
 }

@@ -24,7 +24,7 @@ net::Response status_response(LocalNode& node, const net::Parameters& parameters
   JsonTree tree;
   replica::Store* store = node.store();
   if (store == nullptr) {
-    tree["store"]["open"] = JsonTree::boolean(false);
+    tree["store"]["open"] = false;
   } else {
     monitoring::add_store_status(tree, *store, node.disk().last());
     monitoring::add_cluster_status(tree, *node.cluster());
@@ -33,12 +33,11 @@ net::Response status_response(LocalNode& node, const net::Parameters& parameters
     tree["transactions"] = monitoring::transactions_status(node.transactions().host().report(),
                                                            node.database().past_bytes());
   }
-  if (const auto at = node.last_backup())
-    tree["last_backup_time"] = JsonTree::text(json::date_of_time(*at));
+  if (const auto at = node.last_backup()) tree["last_backup_time"] = json::date_of_time(*at);
   if (const auto writers = node.activity().writers(); !writers.empty()) {
     tree["http"]["writers"] = monitoring::counts_of(writers, "client", "requests");
   }
-  node.options().process_status(tree);
+  node.options().components.add_to(tree);
   const std::string_view key = parameters.text("key", "");
   if (!key.empty()) {
     return net::Response::json(without_secrets(tree.at(key).to_json(JsonTree::Records::kSorted)));
@@ -51,7 +50,7 @@ Bytes metrics_text(LocalNode& node, const monitoring::Matches& matches) {
   replica::Store* store = node.store();
   const Counters& counters = node.counters();
   monitoring::MetricsText text;
-  node.options().process_metrics(text);
+  node.options().components.add_to(text);
   if (node.shown_cluster() != nullptr) {
     monitoring::add_cluster_metrics(text, *node.shown_cluster(), store, matches);
   }
@@ -123,13 +122,14 @@ class ReadinessSink final : public execution::QuerySink {
 void look_at_store(const net::Parameters& parameters, std::shared_ptr<net::Reply> reply,
                    LocalNode& node, std::optional<raft::Index> behind) {
   replica::Store& store = *node.store();
-  if (const Status data = store.has_data(); !data.ok()) {
+  if (const Status data = store.member().has_data(); !data.ok()) {
     return reply->send(lines(503, "[+]node ok\n[+]leader ok\n[+]store not ready: " + data.text()));
   }
   const bool sync = parameters.has("sync");
   // After a crash, a follower lacks rows that it had before, until it has applied its log again.
-  const bool replays = behind && store.applied_index() < std::min(*behind, node.log_end_at_open());
-  if (!store.is_ready() || (replays && !sync)) {
+  const bool replays =
+      behind && store.database().applied_index() < std::min(*behind, node.log_end_at_open());
+  if (!store.member().is_ready() || (replays && !sync)) {
     return reply->send(lines(503, "[+]node ok\n[+]leader ok\n[+]store not ready"));
   }
   execution::Query query;
@@ -138,15 +138,15 @@ void look_at_store(const net::Parameters& parameters, std::shared_ptr<net::Reply
   query.linearizable_timeout = parameters.duration("timeout", 30s);
   query.timeout = query.linearizable_timeout;
   auto sink = std::make_unique<ReadinessSink>(reply, sync);
-  if (!sync || !behind) return store.query(std::move(query), std::move(sink));
+  if (!sync || !behind) return store.database().query(std::move(query), std::move(sink));
   const Nanos timeout = query.timeout;
-  store.when_applied(
+  store.database().when_applied(
       *behind, timeout,
       [&store, reply, query = std::move(query),
        sink = std::move(sink)](const Status& status) mutable {
         if (!status.ok()) return sink->finished(status, {});
         reply->post([&store, query = std::move(query), sink = std::move(sink)]() mutable {
-          store.query(std::move(query), std::move(sink));
+          store.database().query(std::move(query), std::move(sink));
         });
       });
 }
@@ -176,10 +176,10 @@ void metrics(LocalNode& node, net::Request, std::shared_ptr<net::Reply> reply) {
         [&node, reply, matches] { reply->send(metrics_response(metrics_text(node, matches))); });
   };
   node.disk().refresh(/*with_details=*/false, [store, answer] {
-    if (!store->is_leader()) return answer(std::nullopt);
+    if (!store->member().is_leader()) return answer(std::nullopt);
     // Only the Raft thread knows how far the other logs match.
     std::vector<raft::RaftId> members;
-    const replica::Membership membership = store->membership();
+    const replica::Membership membership = store->member().membership();
     for (const auto& [id, entry] : membership.entries()) members.push_back(id);
     store->consensus().matches(std::move(members), answer);
   });
@@ -192,13 +192,13 @@ monitoring::CounterMaps counter_maps(LocalNode& node) {
   if (node.queue() != nullptr) monitoring::add_queue_counts(maps, node.queue()->report());
   if (node.store() != nullptr) monitoring::add_store_counts(maps, *node.store());
   if (node.shown_cluster() != nullptr) monitoring::add_cluster_counts(maps, *node.shown_cluster());
-  node.options().process_counters(maps);
+  node.options().components.add_to(maps);
   return maps;
 }
 
 void debug_vars(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply) {
   monitoring::DebugVars values;
-  node.options().process_vars(values);
+  node.options().components.add_to(values);
   const std::string_view key = request.parameters.text("key", "");
   const Bytes text = monitoring::debug_vars_text(counter_maps(node), std::move(values), key);
   reply->send(net::Response::json(without_secrets(text)));
@@ -213,7 +213,7 @@ void readiness(LocalNode& node, net::Request request, std::shared_ptr<net::Reply
   replica::Store* store = node.store();
   if (store == nullptr) return reply->send(lines(503, "[+]node ok\n[+]leader does not exist"));
   port::Cluster* cluster = node.cluster();
-  const auto leader = store->leader();
+  const auto leader = store->member().leader();
   if (!leader) {
     const std::string why = cluster->voter_refusal();
     return reply->send(

@@ -1,0 +1,118 @@
+#include "storage/replica/database.h"
+
+#include "storage/replica/applier.h"
+#include "storage/replica/apply_thread.h"
+#include "storage/replica/cluster_member.h"
+#include "storage/replica/consensus.h"
+#include "storage/replica/machine.h"
+#include "storage/replica/proposer.h"
+#include "storage/replica/resource_gauge.h"
+#include "storage/replica/staleness.h"
+
+namespace rqlite::replica {
+
+namespace {
+
+// Shorter than the timeout of a node that forwards the question.
+constexpr std::chrono::seconds kConfirmTimeout{3};
+
+}  // namespace
+
+Status Database::may_write() {
+  RETURN_IF_ERROR(parts_.proposer.may_write());
+  return parts_.view.has_data();
+}
+
+void Database::write(Bytes batch, std::unique_ptr<WriteCallback> callback) {
+  if (refuses(batch, *callback)) return;
+  parts_.proposer.write(std::move(batch), std::nullopt, std::move(callback));
+}
+
+void Database::write_request(Bytes request, const WriteOptions& options,
+                             std::unique_ptr<WriteCallback> callback) {
+  if (refuses(request, *callback)) return;
+  parts_.proposer.write_request(std::move(request), options, std::move(callback));
+}
+
+void Database::write(Bytes batch, const command::StreamPlace& place,
+                     std::unique_ptr<WriteCallback> callback) {
+  if (refuses(batch, *callback)) return;
+  parts_.proposer.write(std::move(batch), place, std::move(callback));
+}
+
+WriteGate::Hold Database::hold_writes(std::unique_ptr<WriteCallback> callback) {
+  return parts_.proposer.hold_writes(std::move(callback));
+}
+
+void Database::write_first(Bytes request, WriteGate::Hold hold,
+                           std::unique_ptr<WriteCallback> callback) {
+  if (refuses(request, *callback)) return;
+  parts_.proposer.write_first(std::move(request), std::move(hold), std::move(callback));
+}
+
+bool Database::refuses(const Bytes& batch, WriteCallback& callback) {
+  // Other nodes do not take writes anyway, and their callers look for the leader.
+  if (batch.empty() || !parts_.view.awaits_backup() || !parts_.view.leads().ok()) return false;
+  const Status why = parts_.view.has_data();
+  if (why.ok()) return false;
+  callback.failed(why);
+  return true;
+}
+
+void Database::confirm(raft::Index index, std::unique_ptr<WriteCallback> callback) {
+  if (Status status = parts_.view.leads(); !status.ok()) return callback->failed(status);
+  when_applied(index, kConfirmTimeout,
+               [callback = std::move(callback), index](const Status& status) {
+                 if (status.ok()) return callback->applied(index, {});
+                 callback->failed({Code::kUnavailable, "the leader has not applied it yet"});
+               });
+}
+
+void Database::query(execution::Query query, std::unique_ptr<execution::QuerySink> sink) {
+  // The empty database would look like a new one.
+  if (const Status status = parts_.view.has_data(); !status.ok()) return sink->finished(status, {});
+  if (query.level != execution::Level::kNone && parts_.member.is_damaged()) {
+    return sink->finished({Code::kUnavailable, "the database of this node is being replaced"}, {});
+  }
+  reads_.query(std::move(query), std::move(sink));
+}
+
+void Database::on_writer(WriterJob job) {
+  parts_.apply_thread.run_between([job = std::move(job)](const Result<Machine*>& machine) {
+    if (!machine.ok()) return job(machine.error());
+    job((*machine)->writer().for_dry_runs());
+  });
+}
+
+void Database::take_view(OnView then) {
+  if (auto view = parts_.applier.view_if_idle()) return then(std::move(view));
+  parts_.apply_thread.run_between([then = std::move(then)](const Result<Machine*>& machine) {
+    if (!machine.ok()) return then(machine.error());
+    then((*machine)->take_view());
+  });
+}
+
+dedup::QueueSessions::Verdict Database::verdict(std::uint64_t number) {
+  dedup::QueueSessions::Verdict known = parts_.outcomes.verdict(parts_.member.raft_id(), number);
+  if (known.state != dedup::QueueSessions::Verdict::State::kUnknown) return known;
+  // The number may be from before this node's data directory was emptied.
+  return parts_.outcomes.verdict(parts_.member.node_id(), number);
+}
+
+Resources Database::resources() { return parts_.gauge.measure(parts_.machine); }
+
+void Database::confirm(std::vector<std::unique_ptr<raft::Read>> reads) {
+  parts_.consensus.read(std::move(reads));
+}
+
+void Database::put_barrier(std::unique_ptr<WriteCallback> callback) {
+  write({}, std::move(callback));
+}
+
+bool Database::lags_by_more_than(std::chrono::nanoseconds age) {
+  return parts_.staleness.exceeds(age, parts_.applied.value(), parts_.clock.now());
+}
+
+raft::Term Database::applied_term() { return parts_.machine.now().term; }
+
+}  // namespace rqlite::replica
