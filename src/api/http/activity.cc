@@ -81,13 +81,13 @@ Bytes first_sql(Bytes start) {
   return sql;
 }
 
-JsonTree seconds(Nanos time) { return JsonTree::real(std::chrono::duration<double>(time).count()); }
+JsonTree seconds(Nanos time) { return std::chrono::duration<double>(time).count(); }
 
 void add_applying(JsonTree& report, const replica::Store::Applying& request) {
   if (!request) return;
   JsonTree& tree = report["applying"];
-  tree["request"] = JsonTree::text(request->name());
-  tree["sql"] = JsonTree::text(request->sql);
+  tree["request"] = request->name();
+  tree["sql"] = request->sql;
   tree["seconds"] = seconds(request->time);
 }
 
@@ -139,21 +139,21 @@ JsonTree Activity::report() {
     forget_answered();
     for (const Running& each : running_) {
       JsonTree& tree = running.emplace_back();
-      tree["id"] = JsonTree::number(each.id);
-      tree["sql"] = JsonTree::text(first_sql(each.start));
-      tree["user"] = JsonTree::text(each.user);
-      tree["client"] = JsonTree::text(each.client);
-      tree["forwarded"] = JsonTree::boolean(each.is_forwarded);
+      tree["id"] = each.id;
+      tree["sql"] = first_sql(each.start);
+      tree["user"] = each.user;
+      tree["client"] = each.client;
+      tree["forwarded"] = each.is_forwarded;
       tree["seconds"] = seconds(now - each.began);
     }
   }
   std::vector<JsonTree> slowest;
   for (const auto& each : execution::SlowestStatements::of_process().entries(now)) {
     JsonTree& tree = slowest.emplace_back();
-    tree["sql"] = JsonTree::text(each.sql);
-    tree["kind"] = JsonTree::text(each.kind);
+    tree["sql"] = each.sql;
+    tree["kind"] = each.kind;
     tree["seconds"] = seconds(each.took);
-    tree["runs"] = JsonTree::number(each.runs);
+    tree["runs"] = each.runs;
     tree["ended_seconds_ago"] = seconds(now - each.last);
   }
   JsonTree tree;
@@ -214,7 +214,7 @@ void slow_query(LocalNode& node, net::Request request, std::shared_ptr<net::Repl
     log("http", "-slow-query is now {}", format_duration(threshold));
   }
   JsonTree tree;
-  tree["threshold"] = JsonTree::text(format_duration(node.activity().slow_log().threshold()));
+  tree["threshold"] = format_duration(node.activity().slow_log().threshold());
   reply->send(net::Response::json(tree.to_json()));
 }
 

@@ -21,10 +21,12 @@
 #include "api/http/libsql/libsql_socket.h"
 #include "api/http/queue/dead_letters.h"
 #include "api/http/queue/queue_state.h"
+#include "api/http/queue/queued_write.h"
 #include "api/http/queue/rows.h"
 #include "api/http/request_options.h"
-#include "api/http/routing/read_waits.h"
-#include "api/http/routing/shared_request.h"
+#include "api/http/routing/after_index.h"
+#include "api/http/routing/pending_request.h"
+#include "api/http/routing/router.h"
 #include "api/http/sql/dry_run.h"
 #include "api/http/sql/execute.h"
 #include "api/http/sql/query.h"
@@ -57,23 +59,25 @@ struct Traits {
 };
 using Body = Traits::Body;
 
+bool is_post(const net::Request& request) { return request.method == "POST"; }
+bool asks_for_the_queue(const net::Request& request) { return request.parameters.has("queue"); }
+bool asks_for_this_node(const net::Request& request) { return request.parameters.has("noleader"); }
+
 constexpr Traits kOfExecute{Body::kListOrText, true, true, "Execute"};
+constexpr Traits kOfQueued{Body::kListOrText, true, true, "Execute", false, asks_for_the_queue};
 constexpr Traits kOfQuery{.body = Body::kListOrText, .name = "query", .reads = true};
 constexpr Traits kOfPastQuery{
     .body = Body::kListOrText, .name = "query", .reads = true, .takes = asks_for_the_past};
 constexpr Traits kOfPastBackup{.name = "backup", .reads = true, .takes = asks_for_the_past};
+constexpr Traits kOfLocalBackup{.name = "backup", .reads = true, .takes = asks_for_this_node};
 constexpr Traits kOfErasure{
     .takes = [](const net::Request& request) { return request.method == "DELETE"; }};
-constexpr Traits kOfUndo{
-    .takes = [](const net::Request& request) { return request.method == "POST"; }};
+constexpr Traits kOfUndo{.takes = is_post};
 constexpr Traits kOfRequest{Body::kList, true, true, "Request", true};
 constexpr Traits kOfTransaction{.body = Body::kList, .may_write = true, .reads = true};
 constexpr Traits kOfLibsql{.body = Body::kHrana, .may_write = true, .reads = true};
 constexpr Traits kOfFirstLibsqlApi{
-    .body = Body::kHrana,
-    .may_write = true,
-    .reads = true,
-    .takes = [](const net::Request& request) { return request.method == "POST"; }};
+    .body = Body::kHrana, .may_write = true, .reads = true, .takes = is_post};
 constexpr Traits kOfWebSocket{.reads = true, .takes = net::WebSockets::is_handshake};
 constexpr Traits kOfRows{Body::kRows, true, true};
 constexpr Traits kOfLoad{Body::kFile, true, true, "load"};
@@ -88,11 +92,11 @@ struct Api::Route {
   auth::Needs needed;        // empty: no login is checked or counted
   std::string_view preset_type;
   std::optional<Counter> counter;
-  void (*answer)(LocalNode&, net::Request, std::shared_ptr<net::Reply>);
+  Routing routing;  // here or at the leader?
   Traits traits = {};
 
   [[nodiscard]] bool allows(std::string_view method) const;
-  // Calls `answer`, and lists a request for the database in /activity while it runs.
+  // Calls `routing`, and lists a request for the database in /activity while it runs.
   void run(LocalNode& node, const std::string& user, net::Request&& request,
            std::shared_ptr<net::Reply> reply) const;
 };
@@ -100,10 +104,10 @@ struct Api::Route {
 void Api::Route::run(LocalNode& node, const std::string& user, net::Request&& request,
                      std::shared_ptr<net::Reply> reply) const {
   if (!path.starts_with("/db/") && traits.body != Body::kHrana) {
-    return answer(node, std::move(request), std::move(reply));
+    return routing(node, std::move(request), std::move(reply));
   }
   const Activity::Head head(request, user, reply);
-  answer(node, std::move(request), std::move(reply));
+  routing(node, std::move(request), std::move(reply));
   node.activity().list_if_running(head);
 }
 
@@ -119,73 +123,122 @@ bool Api::Route::allows(std::string_view method) const {
 
 std::optional<net::Response> Api::find_route(net::Request& request, const Route*& route) const {
   using enum auth::Permission;
+  using enum Policy;
   using auth::or_limited;
   // clang-format off
-  static const std::array<Route, 52> kRoutes{{
-      {"/db/execute", true, "POST", or_limited({kExecute}), net::kJsonType,
-       Counter::kExecutions, execute, kOfExecute},
+  static const std::array<Route, 55> kRoutes{{
+      {"/db/execute", true, "POST", or_limited({kExecute}), net::kJsonType, Counter::kExecutions,
+       delegated(execute_queued), kOfQueued},
+      {"/db/execute", true, "POST", or_limited({kExecute}), net::kJsonType, Counter::kExecutions,
+       routed(kWrite, execute_operation()), kOfExecute},
       {"/db/query", true, "GET POST", {kQuery, kHistory}, net::kJsonType, Counter::kQueries,
-       past_query, kOfPastQuery},
-      {"/db/query", true, "GET POST", or_limited({kQuery}), net::kJsonType, Counter::kQueries, query, kOfQuery},
+       routed(kReadyLeader, past_query_operation()), kOfPastQuery},
+      {"/db/query", true, "GET POST", or_limited({kQuery}), net::kJsonType, Counter::kQueries,
+       routed(kByLevel, query_operation()), kOfQuery},
       {"/db/request", true, "POST", or_limited({kQuery, kExecute}), net::kJsonType,
-       Counter::kRequests, unified, kOfRequest},
+       Counter::kRequests,
+       routed(kByStatements, unified_operation()), kOfRequest},
       {"/db/script", false, "POST", or_limited({kQuery, kExecute}), net::kJsonType,
-       Counter::kRequests, unified, kOfRequest},
-      {"/db/dry-run", false, "POST", or_limited({kQuery, kExecute}), net::kJsonType, {}, dry_run,
-       {.body = Body::kList, .may_write = true, .reads = true}},
-      {"/db/rows/", true, "POST", or_limited({kExecute}), net::kJsonType,
-       Counter::kExecutions, insert_rows, kOfRows},
-      {"/db/transaction", false, "POST", or_limited({kQuery, kExecute}), net::kJsonType, {}, transaction,
-       kOfTransaction},
+       Counter::kRequests,
+       routed(kByStatements, unified_operation()), kOfRequest},
+      {"/db/dry-run", false, "POST", or_limited({kQuery, kExecute}), net::kJsonType, {},
+       routed(kRead, dry_run_operation()), {.body = Body::kList, .may_write = true, .reads = true}},
+      {"/db/rows/", true, "POST", or_limited({kExecute}), net::kJsonType, Counter::kExecutions,
+       delegated(insert_rows), kOfRows},
+      {"/db/transaction", false, "POST", or_limited({kQuery, kExecute}), net::kJsonType, {},
+       delegated(transaction), kOfTransaction},
       {"/db/transaction/", true, "POST DELETE", or_limited({kQuery, kExecute}), net::kJsonType, {},
-       transaction, kOfTransaction},
-      {"/db/queue", false, "GET", {kExecute}, net::kJsonType, {}, queue_state},
-      {"/db/queue/failed", false, "GET POST DELETE", {kQuery, kExecute}, {}, {}, dead_letters},
-      {"/db/history", false, "DELETE", {kHistory, kLoad}, {}, {}, erase_history, kOfErasure},
-      {"/db/history", false, "GET", {kHistory}, {}, {}, list_history, {.reads = true}},
-      {"/db/history/jobs", false, "GET", {kHistory}, {}, {}, history_jobs},
-      {"/db/history/jobs/", true, "DELETE", {kHistory}, {}, {}, history_jobs},
-      {"/db/undo/", true, "POST", {kHistory, kExecute}, {}, {}, undo_write, kOfUndo},
-      {"/db/undo/", true, "GET", {kHistory}, {}, {}, undo_write},
-      {"/db/backup", true, "GET", {kBackup, kHistory}, {}, Counter::kBackups, past_backup,
-       kOfPastBackup},
-      {"/db/backup", true, "GET", {kBackup}, {}, Counter::kBackups, backup,
-       {.name = "backup", .reads = true}},
-      {"/db/load", true, "POST", {kLoad}, {}, Counter::kLoads, load, kOfLoad},
-      {"/db/sql", true, "GET POST", or_limited({kQuery}), net::kJsonType,
-       Counter::kSqlAnalyze, analyze_sql, {Body::kList}},
-      {"/boot", false, "POST", {kLoad}, {}, Counter::kBoot, boot, {Body::kFile}},
-      {"/snapshot", false, "POST", {kSnapshot}, {}, Counter::kUserSnapshots, snapshot},
-      {"/reap", false, "POST", {kSnapshot}, {}, Counter::kUserReaps, reap},
-      {"/remove", true, "DELETE", {kRemove}, {}, {}, remove, {.name = "remove node"}},
-      {"/status", true, "GET", {kStatus}, net::kJsonType, Counter::kStatus, status},
-      {"/metrics", false, "GET", {kStatus}, {}, {}, metrics},
-      {"/nodes", true, "GET", {kStatus}, net::kJsonType, {}, nodes},
-      {"/leader", false, "GET POST", {kLeaderOps}, net::kJsonType, {}, leader,
-       {.name = "stepdown"}},
-      {"/scrub", false, "POST", {kLeaderOps}, net::kJsonType, {}, start_scrub},
-      {"/slow-query", false, "GET POST", {kLeaderOps}, net::kJsonType, {}, slow_query},
-      {"/activity", false, "GET POST", {kLeaderOps}, net::kJsonType, {}, activity},
-      {"/readyz", true, "GET", {kReady}, {}, Counter::kReadyz, readiness},
-      {"/licenses", false, "GET", {kStatus}, net::kTextType, {}, licenses},
-      {"/debug/vars", false, {}, {kStatus}, net::kJsonType, {}, debug_vars},
-      {"/debug/pprof", true, {}, {kStatus}, {}, {}, profile},
-      {"/v1/execute", false, "POST", or_limited({kQuery}), {}, {}, libsql, kOfLibsql},
-      {"/v1/batch", false, "POST", or_limited({kQuery}), {}, {}, libsql, kOfLibsql},
-      {"/v2/pipeline", false, "POST", or_limited({kQuery}), {}, {}, libsql, kOfLibsql},
-      {"/v3/pipeline", false, "POST", or_limited({kQuery}), {}, {}, libsql, kOfLibsql},
-      {"/v3/cursor", false, "POST", or_limited({kQuery}), {}, {}, libsql, kOfLibsql},
-      {"/v2", false, "GET", {}, {}, {}, libsql_probe},
-      {"/v3", false, "GET", {}, {}, {}, libsql_probe},
-      {"/health", false, "GET", {}, {}, {}, libsql_probe},
-      {"/version", false, "GET", {}, {}, {}, libsql_version},
-      {"/dump", false, "GET", {kBackup}, {}, Counter::kBackups, libsql_dump, {.reads = true}},
-      {"/", false, "POST", or_limited({kQuery}), {}, {}, libsql, kOfFirstLibsqlApi},
-      {"/", false, "GET", {}, {}, {}, libsql_socket, kOfWebSocket},
-      {"/", false, {}, {}, {}, {}, root},
-      {"", false, {}, {}, {}, {}, root},
-      {"/console", false, {}, {}, {}, {}, console_root},
-      {"/console", true, "GET", {kUi}, {}, Counter::kUi, console},
+       delegated(transaction), kOfTransaction},
+      {"/db/queue", false, "GET", {kExecute}, net::kJsonType, {},
+       delegated(queue_state)},
+      {"/db/queue/failed", false, "GET POST DELETE", {kQuery, kExecute}, {}, {},
+       delegated(dead_letters)},
+      {"/db/history", false, "DELETE", {kHistory, kLoad}, {}, {},
+       routed(kReadyLeader, erase_history_operation()), kOfErasure},
+      {"/db/history", false, "GET", {kHistory}, {}, {},
+       routed(kReadyLeader, list_history_operation()), {.reads = true}},
+      {"/db/history/jobs", false, "GET", {kHistory}, {}, {},
+       routed(kReadyLeader, list_jobs_operation())},
+      {"/db/history/jobs/", true, "DELETE", {kHistory}, {}, {},
+       routed(kReadyLeader, cancel_job_operation())},
+      {"/db/undo/", true, "POST", {kHistory, kExecute}, {}, {},
+       routed(kReadyLeader, undo_operation()), kOfUndo},
+      {"/db/undo/", true, "GET", {kHistory}, {}, {},
+       routed(kReadyLeader, undo_operation())},
+      {"/db/backup", true, "GET", {kBackup, kHistory}, {}, Counter::kBackups,
+       routed(kReadyLeader, past_backup_operation()), kOfPastBackup},
+      {"/db/backup", true, "GET", {kBackup}, {}, Counter::kBackups,
+       local(local_backup), kOfLocalBackup},
+      {"/db/backup", true, "GET", {kBackup}, {}, Counter::kBackups,
+       routed(kRead, backup_operation()), {.name = "backup", .reads = true}},
+      {"/db/load", true, "POST", {kLoad}, {}, Counter::kLoads,
+       routed(kOnce, load_operation()), kOfLoad},
+      {"/db/sql", true, "GET POST", or_limited({kQuery}), net::kJsonType, Counter::kSqlAnalyze,
+       local(analyze_sql), {Body::kList}},
+      {"/boot", false, "POST", {kLoad}, {}, Counter::kBoot,
+       local(boot), {Body::kFile}},
+      {"/snapshot", false, "POST", {kSnapshot}, {}, Counter::kUserSnapshots,
+       local(snapshot)},
+      {"/reap", false, "POST", {kSnapshot}, {}, Counter::kUserReaps,
+       local(reap)},
+      {"/remove", true, "DELETE", {kRemove}, {}, {},
+       routed(kCommand, remove_operation()), {.name = "remove node"}},
+      {"/status", true, "GET", {kStatus}, net::kJsonType, Counter::kStatus,
+       local(status)},
+      {"/metrics", false, "GET", {kStatus}, {}, {},
+       local(metrics)},
+      {"/nodes", true, "GET", {kStatus}, net::kJsonType, {},
+       local(nodes)},
+      {"/leader", false, "POST", {kLeaderOps}, net::kJsonType, {},
+       routed(kOnce, step_down_operation()), {.name = "stepdown", .takes = is_post}},
+      {"/leader", false, "GET", {kLeaderOps}, net::kJsonType, {},
+       local(show_leader)},
+      {"/scrub", false, "POST", {kLeaderOps}, net::kJsonType, {},
+       routed(kOnce, scrub_operation())},
+      {"/slow-query", false, "GET POST", {kLeaderOps}, net::kJsonType, {},
+       local(slow_query)},
+      {"/activity", false, "GET POST", {kLeaderOps}, net::kJsonType, {},
+       local(activity)},
+      {"/readyz", true, "GET", {kReady}, {}, Counter::kReadyz,
+       local(readiness)},
+      {"/licenses", false, "GET", {kStatus}, net::kTextType, {},
+       local(licenses)},
+      {"/debug/vars", false, {}, {kStatus}, net::kJsonType, {},
+       local(debug_vars)},
+      {"/debug/pprof", true, {}, {kStatus}, {}, {},
+       local(profile)},
+      {"/v1/execute", false, "POST", or_limited({kQuery}), {}, {},
+       delegated(libsql), kOfLibsql},
+      {"/v1/batch", false, "POST", or_limited({kQuery}), {}, {},
+       delegated(libsql), kOfLibsql},
+      {"/v2/pipeline", false, "POST", or_limited({kQuery}), {}, {},
+       delegated(libsql), kOfLibsql},
+      {"/v3/pipeline", false, "POST", or_limited({kQuery}), {}, {},
+       delegated(libsql), kOfLibsql},
+      {"/v3/cursor", false, "POST", or_limited({kQuery}), {}, {},
+       delegated(libsql), kOfLibsql},
+      {"/v2", false, "GET", {}, {}, {},
+       local(libsql_probe)},
+      {"/v3", false, "GET", {}, {}, {},
+       local(libsql_probe)},
+      {"/health", false, "GET", {}, {}, {},
+       local(libsql_probe)},
+      {"/version", false, "GET", {}, {}, {},
+       local(libsql_version)},
+      {"/dump", false, "GET", {kBackup}, {}, Counter::kBackups,
+       delegated(libsql_dump), {.reads = true}},
+      {"/", false, "POST", or_limited({kQuery}), {}, {},
+       delegated(libsql), kOfFirstLibsqlApi},
+      {"/", false, "GET", {}, {}, {},
+       delegated(libsql_socket), kOfWebSocket},
+      {"/", false, {}, {}, {}, {},
+       local(root)},
+      {"", false, {}, {}, {}, {},
+       local(root)},
+      {"/console", false, {}, {}, {}, {},
+       local(console_root)},
+      {"/console", true, "GET", {kUi}, {}, Counter::kUi,
+       local(console)},
   }};
   // clang-format on
   if (request.method == "OPTIONS") return net::Response::bare(200);
@@ -357,12 +410,12 @@ std::optional<net::Response> too_many(auth::Gate::Queueing outcome) {
 
 void Api::handle_when_hashed(const Route& route, const auth::Login& login, net::Request request,
                              std::shared_ptr<net::Reply> reply) {
-  const auto waiting = share(std::move(request));
+  const auto waiting = make_pending(node_, std::move(request), reply);
   const auth::Gate::Queueing outcome =
-      gate_.verify(waiting->client, login, route.needed,
+      gate_.verify(waiting->request().client, login, route.needed,
                    [this, &route, waiting, reply](const auth::Decision& decision) {
                      reply->post([this, &route, waiting, reply, decision] {
-                       decided(route, decision, std::move(*waiting), reply);
+                       decided(route, decision, std::move(waiting->request()), reply);
                      });
                    });
   if (std::optional<net::Response> answer = too_many(outcome)) reply->send(std::move(*answer));

@@ -12,6 +12,7 @@
 #include "api/http/request_cost.h"
 #include "api/http/request_memory.h"
 #include "api/http/upload.h"
+#include "api/monitoring/components.h"
 #include "api/monitoring/disk_usage.h"
 #include "api/monitoring/writers.h"
 #include "common/base/clock.h"
@@ -73,12 +74,8 @@ class LocalNode {
     net::WebSockets::Options websockets = {};
     execution::SlowLog slow_log = {};
     Identity identity;
-    // Adds to `/status` what neither the store nor the queue knows.
-    std::function<void(json::JsonTree&)> process_status;
-    // The same for `/metrics` and `/debug/vars`.
-    std::function<void(monitoring::MetricsText&)> process_metrics;
-    std::function<void(monitoring::CounterMaps&)> process_counters;
-    std::function<void(monitoring::DebugVars&)> process_vars;
+    // They add to `/status`, `/metrics` and `/debug/vars` what this layer does not know.
+    monitoring::Components components;
   };
 
   // Who sends a request, for the routes that need more than the check of their permissions.

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "api/http/request_options.h"
-#include "api/http/routing/proxy_to_leader.h"
 #include "common/base/bytes.h"
 #include "common/base/file_system.h"
 #include "common/base/gzip.h"
@@ -178,10 +177,10 @@ bool refuses_format(const Options& options, net::Reply& reply) {
   return refuses;
 }
 
-// Answers on this node. `on_rejected` is set if only the leader may answer, and gets a failure in
-// place of the client.
 void backup_here(LocalNode& node, const net::Request& request, std::shared_ptr<net::Reply> reply,
-                 OnRejected on_rejected) {
+                 Attempt attempt) {
+  // If it is set, only the leader may answer.
+  OnRejected& on_rejected = attempt.on_rejected;
   Options options = options_of(request.parameters);
   if (refuses_format(options, *reply)) return;
   if (!node.is_open()) return reply->send(not_open_yet());
@@ -226,26 +225,17 @@ void backup_here(LocalNode& node, const net::Request& request, std::shared_ptr<n
   node.directory().freeze(kPatience, snapshot::MainFileReader::kBackup, send);
 }
 
+ProxyOptions backup_proxy_options(LocalNode& node, const net::Request& request) {
+  return {.on_failure = [&node](const Status& why) { return failed_command(node, why); },
+          .redirect_type = media_type(options_of(request.parameters).format)};
+}
+
 }  // namespace
 
-void backup(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply) {
-  const auto run_here = [&node](const net::Request& request_, std::shared_ptr<net::Reply> reply_,
-                                const std::optional<command::Origin>&, OnRejected on_rejected) {
-    backup_here(node, request_, std::move(reply_), std::move(on_rejected));
-  };
-  const auto on_failure = [&node](const Status& why) { return failed_command(node, why); };
-  if (!request.parameters.has("noleader") &&
-      is_for_leader(node, request, forwarding::Repeat::kRead)) {
-    return proxy_to_leader({.node = node,
-                            .request = request,
-                            .reply = reply,
-                            .preset_type = media_type(options_of(request.parameters).format),
-                            .repeat = forwarding::Repeat::kRead,
-                            .run_here = run_here,
-                            .on_failure = on_failure});
-  }
-  OnRejected refusal = refusal_of(request, reply);
-  backup_here(node, request, std::move(reply), std::move(refusal));
+Operation backup_operation() { return {.run = backup_here, .proxy_options = backup_proxy_options}; }
+
+void local_backup(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply) {
+  backup_here(node, request, std::move(reply), {});
 }
 
 BackupOfCopy accept_backup_of_copy(LocalNode& node, const net::Request& request,

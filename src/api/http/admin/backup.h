@@ -5,6 +5,7 @@
 #include <memory>
 
 #include "api/http/local_node.h"
+#include "api/http/routing/operation.h"
 #include "common/base/file_system.h"
 #include "common/net/message.h"
 #include "storage/sqlite/connection.h"
@@ -12,8 +13,10 @@
 namespace rqlite::http {
 
 // GET /db/backup: sends a consistent copy of the leader's database, as a file or as SQL text, at
-// the client's pace, while writes continue. With `noleader`, that of this node.
-void backup(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply);
+// the client's pace, while writes continue.
+Operation backup_operation();
+// GET /db/backup?noleader: sends a copy of this node's database.
+void local_backup(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply);
 
 // Gets the bytes so far, before compression, and their total or 0. An error ends the backup.
 using OnBackupProgress = std::function<Status(std::uint64_t done, std::uint64_t total)>;

@@ -5,7 +5,6 @@
 #include <vector>
 
 #include "api/http/request_options.h"
-#include "api/http/routing/proxy_to_leader.h"
 #include "api/http/sql/execute.h"
 #include "api/http/upload.h"
 #include "common/age/signature.h"
@@ -146,8 +145,7 @@ void load_database(const RequestOptions& options, const std::shared_ptr<net::Rep
 // Blocks.
 void load_text(RequestOptions options, std::shared_ptr<net::Reply> reply, LocalNode& node,
                Upload& body, const std::string& served_by, bool any_bytes,
-               const command::User& sender, std::optional<ForwardedWrite> kept,
-               const PooledReader& reader) {
+               const command::User& sender, OnRejected on_rejected, const PooledReader& reader) {
   // In two steps: the text must fit before it is read from its file. content() refuses a longer
   // one.
   const RequestCost cost = node.cost(RequestCost::Form::kSql, /*may_write=*/true);
@@ -179,15 +177,19 @@ void load_text(RequestOptions options, std::shared_ptr<net::Reply> reply, LocalN
   }
   Bytes().swap(*sql);  // the encoded request has a copy
   node.database().write(std::move(parsed.encoded),
-                        make_write_reply(options, reply, served_by, std::move(kept)));
+                        make_write_reply(options, reply, served_by, std::move(on_rejected)));
 }
 
-void load_until(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply,
-                const std::shared_ptr<Upload>& body, TimePoint deadline);
+// The body of a request that has passed refuses_upload().
+std::shared_ptr<Upload> upload_of(const net::Request& request) {
+  return std::static_pointer_cast<Upload>(request.taken);
+}
 
-// Answers on this node. SQL that does not reach its log goes to the next leader.
-void load_here(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply,
-               const std::shared_ptr<Upload>& body, TimePoint deadline) {
+// SQL that does not reach this node's log goes to the next leader. A database does not, because its
+// file has been handed over.
+void load_here(LocalNode& node, const net::Request& request, std::shared_ptr<net::Reply> reply,
+               Attempt attempt) {
+  const std::shared_ptr<Upload> body = upload_of(request);
   const net::Parameters& parameters = request.parameters;
   RequestOptions options(parameters, node);
   options.format = {.pretty = options.format.pretty, .errors = options.format.errors};
@@ -199,20 +201,11 @@ void load_here(LocalNode& node, net::Request request, std::shared_ptr<net::Reply
   const command::User sender = node.users().sender_of(request);
   log("http", "{} asks to load {} of {} bytes", node.users().describe(request),
       body->is_database() ? "a database" : "SQL", body->size());
-  std::optional<ForwardedWrite> kept;
-  if (!body->is_database() && KeptRequest::is_needed(node, request)) {
-    const auto again = [&node, body](net::Request same, std::shared_ptr<net::Reply> to,
-                                     TimePoint end) {
-      load_until(node, std::move(same), std::move(to), body, end);
-    };
-    kept = std::make_shared<KeptRequest>(node, std::move(request), reply, options, deadline, again)
-               ->as_write();
-  }
   // The rest blocks on files.
   node.database().on_reader([=, &node, &served_by](const PooledReader& reader) {
-    if (!body->is_database())
-      return load_text(options, reply, node, *body, served_by, any_bytes, sender, kept, reader);
-    load_database(options, reply, node, *body, served_by);
+    if (body->is_database()) return load_database(options, reply, node, *body, served_by);
+    load_text(options, reply, node, *body, served_by, any_bytes, sender, attempt.on_rejected,
+              reader);
   });
 }
 
@@ -229,51 +222,36 @@ net::Response load_unanswered(const RequestOptions& options, const Upload& body,
   return net::Response::text(500, why.with_context(what).text());
 }
 
-net::Response refusal_of_encrypted() {
-  return net::Response::text(400, std::string(age::kDecryptFirst));
-}
-
-// The body of `request`. Null if the store is not open, or was not when a large body began.
-std::shared_ptr<Upload> upload_of(LocalNode& node, net::Request& request) {
-  if (auto taken = std::dynamic_pointer_cast<Upload>(request.taken)) return taken;
-  // The body came with the head, or before the store was open.
-  std::shared_ptr<Upload> upload = node.new_upload();
-  return upload && upload->keep(request.body) ? upload : nullptr;
-}
-
-void load_until(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply,
-                const std::shared_ptr<Upload>& body, TimePoint deadline) {
+ProxyOptions load_proxy_options(LocalNode& node, const net::Request& request) {
   const RequestOptions options(request.parameters, node.counters());
-  if (is_for_leader(node, request, forwarding::Repeat::kOnce)) {
-    return proxy_to_leader({.node = node,
-                            .request = request,
-                            .reply = reply,
-                            .preset_type = {},
-                            .repeat = forwarding::Repeat::kOnce,
-                            .body = source_of(body),
-                            .on_failure = [options, body](const Status& why) {
-                              return load_unanswered(options, *body, why);
-                            }});
+  const std::shared_ptr<Upload> body = upload_of(request);
+  return {.on_failure = [=](const Status& why) { return load_unanswered(options, *body, why); },
+          .body = source_of(body)};
+}
+
+// If it returns false, the request's body is in an Upload.
+bool refuses_upload(LocalNode& node, net::Request& request, net::Reply& reply) {
+  if (refuses_write(node, reply)) return true;
+  auto upload = std::dynamic_pointer_cast<Upload>(request.taken);
+  if (!upload) {
+    // The body came with the head, or before the store was open.
+    upload = node.new_upload();
+    if (!upload || !upload->keep(request.body)) return refuse_with(not_open_yet(), reply);
+    request.taken = upload;
   }
-  load_here(node, std::move(request), std::move(reply), body, deadline);
+  if (!age::is_encrypted(upload->head())) return false;
+  return refuse_with(net::Response::text(400, std::string(age::kDecryptFirst)), reply);
 }
 
 }  // namespace
 
-void load(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply) {
-  if (refuses_write(node, *reply)) return;
-  std::shared_ptr<Upload> body = upload_of(node, request);
-  if (!body) return reply->send(not_open_yet());
-  if (age::is_encrypted(body->head())) return reply->send(refusal_of_encrypted());
-  const TimePoint deadline = KeptRequest::deadline_of(node, request);
-  load_until(node, std::move(request), std::move(reply), body, deadline);
+Operation load_operation() {
+  return {.refuses = refuses_upload, .run = load_here, .proxy_options = load_proxy_options};
 }
 
 void boot(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply) {
-  if (refuses_write(node, *reply)) return;
-  std::shared_ptr<Upload> body = upload_of(node, request);
-  if (!body) return reply->send(not_open_yet());
-  if (age::is_encrypted(body->head())) return reply->send(refusal_of_encrypted());
+  if (refuses_upload(node, request, *reply)) return;
+  const std::shared_ptr<Upload> body = upload_of(request);
   if (body->size() < kSmallestDatabase) return reply->send(net::Response::text(503, "EOF"));
   if (!body->is_database()) return reply->send(net::Response::text(400, "invalid SQLite data"));
   if (node.member().membership().entries().size() > 1) {

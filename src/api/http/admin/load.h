@@ -3,6 +3,7 @@
 #include <memory>
 
 #include "api/http/local_node.h"
+#include "api/http/routing/operation.h"
 #include "common/net/message.h"
 
 namespace rqlite::http {
@@ -12,7 +13,7 @@ namespace rqlite::http {
 // of base/text_encoding.h and any line ends. Dumps of the sqlite3 shell are rewritten where they
 // need permissions that no client has. The parameter `not_utf8` stores bytes that are not UTF-8
 // instead of refusing them.
-void load(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply);
+Operation load_operation();
 
 // POST /boot: replaces the database of a single-node cluster by the one in the body.
 void boot(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply);

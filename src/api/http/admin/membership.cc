@@ -11,7 +11,6 @@
 #include <vector>
 
 #include "api/http/request_options.h"
-#include "api/http/routing/proxy_to_leader.h"
 #include "api/monitoring/subsystems.h"
 #include "cluster/port/cluster.h"
 #include "common/base/duration.h"
@@ -83,20 +82,20 @@ using Nodes = std::map<std::string, JsonTree>;  // by node id
 JsonTree describe(const replica::Membership::Entry& entry, bool leads,
                   const Result<peer::NodeMeta>& meta, std::chrono::nanoseconds took) {
   JsonTree node = JsonTree::record();
-  node["id"] = JsonTree::text(entry.member.node_id);
-  if (meta.ok()) node["api_addr"] = JsonTree::text(meta->api_url);
-  node["addr"] = JsonTree::text(entry.member.raft_address);
-  node["version"] = JsonTree::text(meta.ok() ? meta->version : "");
-  node["voter"] = JsonTree::boolean(entry.votes);
-  node["reachable"] = JsonTree::boolean(meta.ok());
-  node["leader"] = JsonTree::boolean(meta.ok() && leads);
+  node["id"] = entry.member.node_id;
+  if (meta.ok()) node["api_addr"] = meta->api_url;
+  node["addr"] = entry.member.raft_address;
+  node["version"] = meta.ok() ? meta->version : "";
+  node["voter"] = entry.votes;
+  node["reachable"] = meta.ok();
+  node["leader"] = meta.ok() && leads;
   if (!meta.ok()) {
-    node["error"] = JsonTree::text(meta.error().text());
+    node["error"] = meta.error().text();
     return node;
   }
-  node["level"] = JsonTree::number(meta->level);
-  node["time"] = JsonTree::real(std::chrono::duration<double>(took).count());
-  node["time_s"] = JsonTree::text(format_duration(took));
+  node["level"] = meta->level;
+  node["time"] = std::chrono::duration<double>(took).count();
+  node["time_s"] = format_duration(took);
   return node;
 }
 
@@ -233,25 +232,23 @@ Result<std::string> read_successor(Bytes body) {
 
 namespace {
 
-// Only to the present leader, because it may be carried out before the response is lost. `context`
-// introduces the reason of a failure.
-bool command_leader(LocalNode& node, net::Request& request,
-                    const std::shared_ptr<net::Reply>& reply, const std::string& context) {
-  if (!is_for_leader(node, request, forwarding::Repeat::kOnce)) return false;
-  proxy_to_leader({.node = node,
-                   .request = request,
-                   .reply = reply,
-                   .preset_type = net::kJsonType,
-                   .repeat = forwarding::Repeat::kOnce,
-                   .on_failure = [context](const Status& why) {
-                     return net::Response::text(500, context + as_outcome(why).text());
-                   }});
-  return true;
+// `context` introduces the reason of a failure.
+ProxyOptions command_proxy_options(const char* context, LocalNode&, const net::Request&) {
+  const auto on_failure = [context](const Status& why) {
+    return net::Response::text(500, context + as_outcome(why).text());
+  };
+  return {.on_failure = on_failure, .redirect_type = net::kJsonType};
+}
+
+bool refuses_step_down(LocalNode&, net::Request& request, net::Reply& reply) {
+  const Result<std::string> id = successor_of(request);
+  return !id.ok() && refuse_with(net::Response::text(400, id.error().text()), reply);
 }
 
 // Precondition: this node leads, or there is no leader.
-void step_down(LocalNode& node, const net::Request& request, const Result<std::string>& id,
-               std::shared_ptr<net::Reply> reply) {
+void step_down(LocalNode& node, const net::Request& request, std::shared_ptr<net::Reply> reply,
+               const Attempt&) {
+  const Result<std::string> id = successor_of(request);
   if (!node.is_open()) return reply->send(net::Response::text(503, "stepdown: store not open"));
   const Roster roster = roster_of(node);
   if (!id->empty()) {
@@ -287,12 +284,18 @@ void step_down(LocalNode& node, const net::Request& request, const Result<std::s
   reply->send(net::Response::text(500, "stepdown: cannot find peer"));
 }
 
-// `on_rejected` gets a failure in place of the client; kNotLeader, too, if the leader hands over
-// because it is to be removed itself.
+bool refuses_removal(LocalNode&, net::Request& request, net::Reply& reply) {
+  return !read_node_to_remove(request.body).ok() && refuse_with(net::Response::bare(400), reply);
+}
+
+ProxyOptions removal_proxy_options(LocalNode& node, const net::Request&) {
+  return {[&node](const Status& why) { return failed_command(node, as_outcome(why)); }};
+}
+
+// The attempt fails with kNotLeader if the leader hands over because it is to be removed itself.
 void remove_here(LocalNode& node, const net::Request& request, std::shared_ptr<net::Reply> reply,
-                 OnRejected on_rejected) {
+                 Attempt attempt) {
   const Result<std::string> id = read_node_to_remove(request.body);
-  if (!id.ok()) return reply->send(net::Response::bare(400));
   if (!node.is_open()) return reply->send(not_open_yet());
   const bool is_known = is_member(roster_of(node), *id);
   if (is_known) log("http", "{} asks to remove node \"{}\"", node.users().describe(request), *id);
@@ -304,24 +307,34 @@ void remove_here(LocalNode& node, const net::Request& request, std::shared_ptr<n
     response.headers.emplace_back("X-Rqlite-Warning", "there is no member with this id");
     return response;
   };
-  node.cluster()->members().remove(
-      *id, [reply, removed, on_rejected = std::move(on_rejected)](const Status& status) {
-        if (status.ok()) return reply->send(removed());
-        on_rejected(status);
-      });
+  node.cluster()->members().remove(*id, [&node, reply, removed, attempt](const Status& status) {
+    if (status.ok()) return reply->send(removed());
+    if (attempt.on_rejected) return attempt.on_rejected(status);
+    reply->send(failed_command(node, as_outcome(status)));
+  });
 }
 
-void show_leader(LocalNode& node, const net::Request& request, std::shared_ptr<net::Reply> reply) {
-  const auto none = [&reply] { reply->send(net::Response::text(503, "leader not found")); };
-  if (!node.is_open()) return none();
-  const Roster roster = roster_of(node);
-  if (!roster.members.contains(roster.leader)) return none();
-  const net::Parameters& parameters = request.parameters;
-  auto then = [reply, pretty = parameters.has("pretty")](const Nodes& nodes) {
-    reply->send(answer(pretty, nodes.begin()->second));
+void start_scrub(LocalNode& node, const net::Request& request, std::shared_ptr<net::Reply> reply,
+                 const Attempt&) {
+  if (!node.is_open()) return reply->send(not_open_yet());
+  if (!node.member().has_leader()) return reply->send(leader_not_found(node.counters()));
+  const auto answer = [reply, served_by = node.served_by(request)](const JsonTree& found) {
+    net::Response response = net::Response::json(found.to_json());
+    response.headers.emplace_back("X-Rqlite-Served-By", served_by);
+    reply->send(std::move(response));
   };
-  std::make_shared<Roll>(roster.members.only(roster.leader), roster.leader, std::move(then))
-      ->call(node, parameters.duration("timeout", kDefaultTimeout));
+  const bool waits = request.parameters.has("wait");
+  node.scrubber().begin([reply, waits, &node, answer](const Status& status) {
+    if (!waits) return;
+    // kFailed means that the scrub found something.
+    if (!status.ok() && status.code() != Code::kFailed) {
+      return reply->send(net::Response::text(500, status.text()));
+    }
+    JsonTree found;
+    monitoring::add_findings(found, node.scrubber().report());
+    answer(found);
+  });
+  if (!waits) answer(JsonTree());
 }
 
 }  // namespace
@@ -350,59 +363,31 @@ void nodes(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> re
       ->call(node, parameters.duration("timeout", kDefaultTimeout));
 }
 
-void leader(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply) {
-  if (request.method == "GET") return show_leader(node, request, std::move(reply));
-  // Read before the request is forwarded, because an invalid one is this client's fault.
-  const Result<std::string> successor = successor_of(request);
-  if (!successor.ok()) return reply->send(net::Response::text(400, successor.error().text()));
-  if (command_leader(node, request, reply, "stepdown: ")) return;
-  step_down(node, request, successor, std::move(reply));
+void show_leader(LocalNode& node, const net::Request& request, std::shared_ptr<net::Reply> reply) {
+  const auto none = [&reply] { reply->send(net::Response::text(503, "leader not found")); };
+  if (!node.is_open()) return none();
+  const Roster roster = roster_of(node);
+  if (!roster.members.contains(roster.leader)) return none();
+  const net::Parameters& parameters = request.parameters;
+  auto then = [reply, pretty = parameters.has("pretty")](const Nodes& nodes) {
+    reply->send(answer(pretty, nodes.begin()->second));
+  };
+  std::make_shared<Roll>(roster.members.only(roster.leader), roster.leader, std::move(then))
+      ->call(node, parameters.duration("timeout", kDefaultTimeout));
 }
 
-void remove(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply) {
-  if (!read_node_to_remove(request.body).ok()) return reply->send(net::Response::bare(400));
-  const auto on_failure = [&node](const Status& why) {
-    return failed_command(node, as_outcome(why));
-  };
-  const auto run_here = [&node](const net::Request& request_, std::shared_ptr<net::Reply> reply_,
-                                const std::optional<command::Origin>&, OnRejected on_rejected) {
-    remove_here(node, request_, std::move(reply_), std::move(on_rejected));
-  };
-  if (is_for_leader(node, request, forwarding::Repeat::kCommand)) {
-    return proxy_to_leader({.node = node,
-                            .request = request,
-                            .reply = reply,
-                            .preset_type = {},
-                            .repeat = forwarding::Repeat::kCommand,
-                            .run_here = run_here,
-                            .on_failure = on_failure});
-  }
-  OnRejected refusal = refusal_of(request, reply);
-  if (!refusal) refusal = [reply, on_failure](const Status& why) { reply->send(on_failure(why)); };
-  remove_here(node, request, reply, std::move(refusal));
+Operation step_down_operation() {
+  return {.refuses = refuses_step_down,
+          .run = step_down,
+          .proxy_options = std::bind_front(command_proxy_options, "stepdown: ")};
 }
 
-void start_scrub(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply) {
-  if (command_leader(node, request, reply, "")) return;
-  if (!node.is_open()) return reply->send(not_open_yet());
-  if (!node.member().has_leader()) return reply->send(leader_not_found(node.counters()));
-  const auto answer = [reply, served_by = node.served_by(request)](const JsonTree& found) {
-    net::Response response = net::Response::json(found.to_json());
-    response.headers.emplace_back("X-Rqlite-Served-By", served_by);
-    reply->send(std::move(response));
-  };
-  const bool waits = request.parameters.has("wait");
-  node.scrubber().begin([reply, waits, &node, answer](const Status& status) {
-    if (!waits) return;
-    // kFailed means that the scrub found something.
-    if (!status.ok() && status.code() != Code::kFailed) {
-      return reply->send(net::Response::text(500, status.text()));
-    }
-    JsonTree found;
-    monitoring::add_findings(found, node.scrubber().report());
-    answer(found);
-  });
-  if (!waits) answer(JsonTree());
+Operation remove_operation() {
+  return {.refuses = refuses_removal, .run = remove_here, .proxy_options = removal_proxy_options};
+}
+
+Operation scrub_operation() {
+  return {.run = start_scrub, .proxy_options = std::bind_front(command_proxy_options, "")};
 }
 
 }  // namespace rqlite::http

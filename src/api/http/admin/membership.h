@@ -4,6 +4,7 @@
 #include <string>
 
 #include "api/http/local_node.h"
+#include "api/http/routing/operation.h"
 #include "common/base/bytes.h"
 #include "common/base/result.h"
 #include "common/net/message.h"
@@ -22,15 +23,17 @@ Result<std::string> read_successor(Bytes body);
 // GET /nodes: lists the members of the cluster, and whether each can be reached.
 void nodes(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply);
 
-// GET /leader: the same for the leader alone. POST /leader: makes the leader hand over to the
-// member that the body names, or to any other.
-void leader(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply);
+// GET /leader: describes the leader as /nodes does.
+void show_leader(LocalNode& node, const net::Request& request, std::shared_ptr<net::Reply> reply);
+
+// POST /leader: makes the leader hand over to the member that the body names, or to any other.
+Operation step_down_operation();
 
 // DELETE /remove: has the leader remove the node that the body names from the cluster.
-void remove(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply);
+Operation remove_operation();
 
 // POST /scrub: makes the leader compare the databases of the members. With the parameter `wait`,
 // answers with what was found.
-void start_scrub(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply);
+Operation scrub_operation();
 
 }  // namespace rqlite::http

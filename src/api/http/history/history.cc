@@ -63,31 +63,31 @@ Result<history::Filter> history_filter_of(const net::Parameters& parameters, Wal
 JsonTree history_texts(const std::vector<std::string>& texts) {
   std::vector<JsonTree> elements;
   elements.reserve(texts.size());
-  for (const std::string& text : texts) elements.push_back(JsonTree::text(text));
+  for (const std::string& text : texts) elements.push_back(text);
   return JsonTree::array(std::move(elements));
 }
 
 JsonTree listed_write(const history::Write& write) {
   JsonTree tree = JsonTree::record();
-  tree["write"] = JsonTree::text(write.id.to_string());
-  tree["time"] = JsonTree::text(history::format_time(write.unix_milliseconds));
-  tree["user"] = JsonTree::text(write.user);
-  tree["rows"] = JsonTree::number(write.rows);
+  tree["write"] = write.id.to_string();
+  tree["time"] = history::format_time(write.unix_milliseconds);
+  tree["user"] = write.user;
+  tree["rows"] = write.rows;
   tree["tables"] = history_texts(write.tables);
   std::vector<JsonTree> statements;
   std::vector<JsonTree> parameters;
   bool has_parameters = false;
   for (const history::Write::Statement& statement : write.statements) {
-    statements.push_back(JsonTree::text(statement.sql));
+    statements.push_back(statement.sql);
     parameters.push_back(history_texts(statement.parameters));
     has_parameters = has_parameters || !statement.parameters.empty();
   }
   tree["statements"] = JsonTree::array(std::move(statements));
   if (has_parameters) tree["parameters"] = JsonTree::array(std::move(parameters));
-  if (write.error != 0) tree["error"] = JsonTree::text(sqlite::error_name(write.error));
-  if (!write.message.empty()) tree["message"] = JsonTree::text(write.message);
-  if (write.is_truncated) tree["truncated"] = JsonTree::boolean(true);
-  if (write.is_load) tree["load"] = JsonTree::boolean(true);
+  if (write.error != 0) tree["error"] = sqlite::error_name(write.error);
+  if (!write.message.empty()) tree["message"] = write.message;
+  if (write.is_truncated) tree["truncated"] = true;
+  if (write.is_load) tree["load"] = true;
   return tree;
 }
 
@@ -102,17 +102,16 @@ Result<JsonTree> listed_page(history::Service::Context& context, const history::
   for (const history::Write& write : page->writes) writes.push_back(listed_write(write));
   JsonTree tree = JsonTree::record();
   tree["writes"] = JsonTree::array(std::move(writes));
-  if (const auto& next = page->next) tree["next"] = JsonTree::text(next->to_string());
+  if (const auto& next = page->next) tree["next"] = next->to_string();
   if (has_other_members && page->last_missing > 0) {
-    tree["complete_after"] = JsonTree::text(std::to_string(page->last_missing));
+    tree["complete_after"] = std::to_string(page->last_missing);
   }
-  tree["oldest"] =
-      JsonTree::text(history::format_time(catalog->intervals.front().base.unix_milliseconds));
+  tree["oldest"] = history::format_time(catalog->intervals.front().base.unix_milliseconds);
   return tree;
 }
 
 void list_history_here(LocalNode& node, net::Request& request,
-                       const std::shared_ptr<net::Reply>& reply) {
+                       const std::shared_ptr<net::Reply>& reply, const Attempt&) {
   const Result<history::Filter> filter =
       history_filter_of(request.parameters, node.clock().wall_now());
   if (!filter.ok()) return reply->send(history_failure(filter.error()));
@@ -151,7 +150,7 @@ void answer_when_recording(LocalNode& node, const std::shared_ptr<net::Reply>& r
 }
 
 void erase_history_here(LocalNode& node, net::Request& request,
-                        const std::shared_ptr<net::Reply>& reply) {
+                        const std::shared_ptr<net::Reply>& reply, const Attempt&) {
   log("http", "{} asks to erase the history", node.users().describe(request));
   node.directory().erase_history(
       replica::on_outcome([&node, reply](const Result<replica::Applied>& entry) {
@@ -165,17 +164,17 @@ void erase_history_here(LocalNode& node, net::Request& request,
 }
 
 void list_jobs_here(LocalNode& node, net::Request& request,
-                    const std::shared_ptr<net::Reply>& reply) {
+                    const std::shared_ptr<net::Reply>& reply, const Attempt&) {
   std::vector<JsonTree> jobs;
   for (const history::Jobs::Report& job : node.history().jobs().list()) {
     JsonTree& tree = jobs.emplace_back(JsonTree::record());
-    tree["id"] = JsonTree::number(job.id);
-    tree["job"] = JsonTree::text(job.description);
-    tree["user"] = JsonTree::text(job.user);
-    tree["phase"] = JsonTree::text(job.progress.phase);
-    tree["done"] = JsonTree::number(job.progress.done);
-    tree["total"] = JsonTree::number(job.progress.total);
-    tree["seconds"] = JsonTree::real(std::chrono::duration<double>(job.age).count());
+    tree["id"] = job.id;
+    tree["job"] = job.description;
+    tree["user"] = job.user;
+    tree["phase"] = job.progress.phase;
+    tree["done"] = job.progress.done;
+    tree["total"] = job.progress.total;
+    tree["seconds"] = std::chrono::duration<double>(job.age).count();
   }
   JsonTree tree;
   tree["jobs"] = JsonTree::array(std::move(jobs));
@@ -183,7 +182,7 @@ void list_jobs_here(LocalNode& node, net::Request& request,
 }
 
 void cancel_job_here(LocalNode& node, net::Request& request,
-                     const std::shared_ptr<net::Reply>& reply) {
+                     const std::shared_ptr<net::Reply>& reply, const Attempt&) {
   constexpr std::string_view kPrefix = "/db/history/jobs/";
   const std::optional<std::uint64_t> id = to_number(request.path.substr(kPrefix.size()));
   if (!id || !node.history().jobs().cancel(*id)) {
@@ -193,30 +192,43 @@ void cancel_job_here(LocalNode& node, net::Request& request,
   reply->send(net::Response::json("{}"));
 }
 
-}  // namespace
-
-void list_history(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply) {
-  answer_from_history(node, std::move(request), std::move(reply), list_history_here);
-}
-
-void erase_history(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply) {
+bool refuses_erasure(LocalNode&, net::Request& request, net::Reply& reply) {
   // A client that sends one of these means to keep something.
   for (const char* name : {"table", "user", "since", "until", "min_rows", "limit", "from", "at",
                            "before", "noleader"}) {
     if (!request.parameters.has(name)) continue;
-    return reply->send(net::Response::text(
-        400, fmt::format("an erasure has no parameter '{}': it deletes all history on all members",
-                         name)));
+    return refuse_with(
+        net::Response::text(
+            400,
+            fmt::format("an erasure has no parameter '{}': it deletes all history on all members",
+                        name)),
+        reply);
   }
   if (!request.body.empty()) {
-    return reply->send(net::Response::text(400, "an erasure has no body: it deletes all history"));
+    return refuse_with(net::Response::text(400, "an erasure has no body: it deletes all history"),
+                       reply);
   }
-  answer_from_history(node, std::move(request), std::move(reply), erase_history_here);
+  return false;
 }
 
-void history_jobs(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply) {
-  const HistoryHere here = request.method == "GET" ? list_jobs_here : cancel_job_here;
-  answer_from_history(node, std::move(request), std::move(reply), here);
+}  // namespace
+
+Operation list_history_operation() {
+  return {.run = list_history_here, .proxy_options = history_proxy_options};
+}
+
+Operation erase_history_operation() {
+  return {.refuses = refuses_erasure,
+          .run = erase_history_here,
+          .proxy_options = history_proxy_options};
+}
+
+Operation list_jobs_operation() {
+  return {.run = list_jobs_here, .proxy_options = history_proxy_options};
+}
+
+Operation cancel_job_operation() {
+  return {.run = cancel_job_here, .proxy_options = history_proxy_options};
 }
 
 }  // namespace rqlite::http

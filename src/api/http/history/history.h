@@ -1,20 +1,19 @@
 #pragma once
 
-#include <memory>
-
-#include "api/http/local_node.h"
-#include "common/net/message.h"
+#include "api/http/routing/operation.h"
 
 namespace rqlite::http {
 
 // GET /db/history: lists the recorded writes, newest first.
-void list_history(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply);
+Operation list_history_operation();
 
 // DELETE /db/history: erases the history of all members. Answers once the leader records again.
-void erase_history(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply);
+Operation erase_history_operation();
 
-// GET /db/history/jobs lists the jobs with their progress. DELETE /db/history/jobs/<id> cancels
-// one.
-void history_jobs(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply);
+// GET /db/history/jobs: lists the jobs with their progress.
+Operation list_jobs_operation();
+
+// DELETE /db/history/jobs/<id>: cancels a job.
+Operation cancel_job_operation();
 
 }  // namespace rqlite::http

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "api/http/local_node.h"
+#include "api/http/routing/operation.h"
 #include "common/base/status.h"
 #include "common/base/unique_function.h"
 #include "common/net/message.h"
@@ -13,15 +14,9 @@ namespace rqlite::http {
 
 // What the routes of history and undo share. Call these on the connection's thread.
 
-// Has the leader answer a request or, with the parameter `noleader`, this node. `here` is called on
-// the connection's thread of that node, which is then open and has cluster level 4.
-//
-// A follower forwards the request only once, so it may write. It waits for as long as its client
-// does, unless that has set `timeout`.
-using HistoryHere = void (*)(LocalNode& node, net::Request& request,
-                             const std::shared_ptr<net::Reply>& reply);
-void answer_from_history(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply,
-                         HistoryHere here);
+// Operation::proxy_options of these routes. A follower waits for as long as its client does, unless
+// that has set `timeout`.
+ProxyOptions history_proxy_options(LocalNode& node, const net::Request& request);
 
 // Submits `job`, and cancels it if the client disconnects. The job sends the response itself, or
 // returns an error, which is sent unless a response has begun. It is not called if it is cancelled

@@ -86,7 +86,7 @@ void run_past_read(LocalNode& node, const net::Request& request,
 }
 
 void past_query_here(LocalNode& node, net::Request& request,
-                     const std::shared_ptr<net::Reply>& reply) {
+                     const std::shared_ptr<net::Reply>& reply, const Attempt&) {
   QueryOfCopy query = accept_query_of_copy(node, request, reply);
   if (!query) return;
   run_past_read(node, request, reply, "query",
@@ -95,7 +95,7 @@ void past_query_here(LocalNode& node, net::Request& request,
 }
 
 void past_backup_here(LocalNode& node, net::Request& request,
-                      const std::shared_ptr<net::Reply>& reply) {
+                      const std::shared_ptr<net::Reply>& reply, const Attempt&) {
   BackupOfCopy send = accept_backup_of_copy(node, request, reply);
   if (!send) return;
   run_past_read(node, request, reply, "backup",
@@ -121,12 +121,12 @@ bool names_a_past_state(const net::Request& request) {
   return asks_for_the_past(request) && (names_one("at") || names_one("before"));
 }
 
-void past_query(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply) {
-  answer_from_history(node, std::move(request), std::move(reply), past_query_here);
+Operation past_query_operation() {
+  return {.run = past_query_here, .proxy_options = history_proxy_options};
 }
 
-void past_backup(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply) {
-  answer_from_history(node, std::move(request), std::move(reply), past_backup_here);
+Operation past_backup_operation() {
+  return {.run = past_backup_here, .proxy_options = history_proxy_options};
 }
 
 }  // namespace rqlite::http

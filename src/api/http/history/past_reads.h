@@ -1,8 +1,6 @@
 #pragma once
 
-#include <memory>
-
-#include "api/http/local_node.h"
+#include "api/http/routing/operation.h"
 #include "common/net/message.h"
 
 namespace rqlite::http {
@@ -13,7 +11,7 @@ bool asks_for_the_past(const net::Request& request);
 bool names_a_past_state(const net::Request& request);
 
 // /db/query and /db/backup for a request that asks_for_the_past().
-void past_query(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply);
-void past_backup(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply);
+Operation past_query_operation();
+Operation past_backup_operation();
 
 }  // namespace rqlite::http

@@ -195,7 +195,8 @@ Status run_undo(LocalNode& node, const UndoRequest& asked, history::Service::Con
   return answer_undo(asked, *summary, undo, reply);
 }
 
-void undo_here(LocalNode& node, net::Request& request, const std::shared_ptr<net::Reply>& reply) {
+void undo_here(LocalNode& node, net::Request& request, const std::shared_ptr<net::Reply>& reply,
+               const Attempt&) {
   const Result<UndoRequest> asked = parse_undo(node, request);
   if (!asked.ok()) return reply->send(history_failure(asked.error()));
   if (asked->applies && refuses_write(node, *reply)) return;
@@ -212,14 +213,17 @@ void undo_here(LocalNode& node, net::Request& request, const std::shared_ptr<net
                   });
 }
 
+// A selection in the body would be ignored, and everything undone.
+bool refuses_undo(LocalNode&, net::Request& request, net::Reply& reply) {
+  if (request.body.empty()) return false;
+  return refuse_with(net::Response::text(400, "an undo has no body: put its options in the URL"),
+                     reply);
+}
+
 }  // namespace
 
-void undo_write(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply) {
-  // A selection in the body would be ignored, and everything undone.
-  if (!request.body.empty()) {
-    return reply->send(net::Response::text(400, "an undo has no body: put its options in the URL"));
-  }
-  answer_from_history(node, std::move(request), std::move(reply), undo_here);
+Operation undo_operation() {
+  return {.refuses = refuses_undo, .run = undo_here, .proxy_options = history_proxy_options};
 }
 
 }  // namespace rqlite::http

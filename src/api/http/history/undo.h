@@ -1,13 +1,10 @@
 #pragma once
 
-#include <memory>
-
-#include "api/http/local_node.h"
-#include "common/net/message.h"
+#include "api/http/routing/operation.h"
 
 namespace rqlite::http {
 
 // /db/undo/<write or range>: GET returns the preview or the script, and POST undoes the write.
-void undo_write(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply);
+Operation undo_operation();
 
 }  // namespace rqlite::http

@@ -12,6 +12,7 @@
 #include "api/http/admin/backup.h"
 #include "api/http/libsql/libsql_database.h"
 #include "api/http/request_options.h"
+#include "api/http/routing/router.h"
 #include "common/base/base64.h"
 #include "common/base/text.h"
 #include "common/net/watch_client.h"
@@ -120,7 +121,8 @@ void libsql_dump(LocalNode& node, net::Request request, std::shared_ptr<net::Rep
   request.path = "/db/backup";
   request.raw_query = "fmt=sql";
   request.parameters = *net::Parameters::parse(request.raw_query);
-  backup(node, std::move(request), std::move(reply));
+  static const Routing kAsBackup = routed(Policy::kRead, backup_operation());
+  kAsBackup(node, std::move(request), std::move(reply));
 }
 
 void libsql_version(LocalNode& node, net::Request /*request*/, std::shared_ptr<net::Reply> reply) {

@@ -3,9 +3,8 @@
 #include <algorithm>
 
 #include "api/http/request_options.h"
-#include "api/http/routing/proxy_to_leader.h"
 #include "api/http/routing/read_level.h"
-#include "api/http/routing/read_waits.h"
+#include "api/http/routing/router.h"
 #include "cluster/port/cluster.h"
 #include "common/base/memory_limit.h"
 #include "common/base/text.h"
@@ -64,54 +63,34 @@ std::uint64_t ClusterDatabase::text_bytes_max(std::uint64_t results_bytes) const
 void ClusterDatabase::let_stream(const net::Request& request, execution::Level level) {
   // A leader of an earlier release would not know all paths.
   if (!request.is_forwarded && !has_fourth_level()) return;
-  level_ = level;
-  is_for_leader_ =
-      level != execution::Level::kNone && is_for_leader(node_, request, forwarding::Repeat::kRead);
-  request_ = is_for_leader_ ? request : net::Request();
-  request_->is_forwarded = request.is_forwarded;
-  headers_ = request.headers->keep();
-  request_->headers = headers_.get();
+  stream_level_ = level;
+  if (reads_here(node_, request, level)) {
+    on_rejected_ = rejection_to_sender(request, reply_);
+  } else {
+    to_route_ = make_pending(node_, net::Request(request), reply_);
+  }
 }
 
 bool ClusterDatabase::stream(hrana::CursorRead read) {
-  if (!request_) return false;
-  const auto kept = std::make_shared<const hrana::CursorRead>(std::move(read));
-  const auto read_at = [&node = node_, kept, is_gone = is_gone_](execution::Level level,
-                                                                 std::shared_ptr<net::Reply> reply,
-                                                                 OnRejected on_rejected) {
+  if (!stream_level_) return false;
+  const auto cursor = std::make_shared<const hrana::CursorRead>(std::move(read));
+  const auto run = [cursor, level = *stream_level_, is_gone = is_gone_](
+                       LocalNode& node, const net::Request&, std::shared_ptr<net::Reply> reply,
+                       Attempt attempt) {
     node.database().query(
-        {.request = kept->request, .level = level},
-        hrana::make_cursor_sink(*kept, {std::move(reply), is_gone, std::move(on_rejected)},
-                                node.clock()));
+        {.request = cursor->request, .level = attempt.is_current ? execution::Level::kNone : level},
+        hrana::make_cursor_sink(
+            *cursor, {std::move(reply), is_gone, std::move(attempt.on_rejected)}, node.clock()));
   };
-  if (!is_for_leader_) {
-    read_at(level_, reply_, refusal_of(*request_, reply_));
+  if (!to_route_) {
+    run(node_, {}, reply_, {.on_rejected = on_rejected_});
     return true;
   }
-  const auto as_leader = [read_at, level = level_](
-                             const net::Request&, std::shared_ptr<net::Reply> reply,
-                             const std::optional<command::Origin>&, OnRejected on_rejected) {
-    read_at(level, std::move(reply), std::move(on_rejected));
+  const auto proxy_options = [cursor](LocalNode&, const net::Request&) {
+    return ProxyOptions{[cursor](const Status& why) { return cursor->refused(why); }};
   };
-  const auto forward = [&node = node_, reply = reply_, kept, as_leader](
-                           net::Request& request, std::optional<TimePoint> deadline) {
-    proxy_to_leader({.node = node,
-                     .request = request,
-                     .reply = reply,
-                     .preset_type = {},
-                     .repeat = forwarding::Repeat::kRead,
-                     .deadline = deadline,
-                     .run_here = as_leader,
-                     .on_failure = [kept](const Status& why) { return kept->refused(why); }});
-  };
-  if (!is_for_follower(node_, *request_, {.request = {}, .level = level_})) {
-    forward(*request_, std::nullopt);
-    return true;
-  }
-  const auto here = [read_at, reply = reply_](const net::Request&, OnRejected on_rejected) {
-    read_at(execution::Level::kNone, reply, std::move(on_rejected));
-  };
-  read_on_follower(node_, std::move(*request_), reply_, here, forward);
+  route_read(std::make_shared<Operation>(Operation{.run = run, .proxy_options = proxy_options}),
+             to_route_, *stream_level_);
   return true;
 }
 

@@ -12,6 +12,8 @@
 #include "api/hrana/endpoint.h"
 #include "api/hrana/stream.h"
 #include "api/http/local_node.h"
+#include "api/http/request_options.h"
+#include "api/http/routing/pending_request.h"
 #include "common/net/message.h"
 
 namespace rqlite::http {
@@ -47,11 +49,10 @@ class ClusterDatabase final : public hrana::Database {
   const std::shared_ptr<const std::atomic<bool>> is_gone_;
   std::atomic<bool> is_large_;  // the request or a result, so the rest is long work
 
-  // For stream().
-  std::optional<net::Request> request_;
-  std::shared_ptr<const net::Headers> headers_;
-  execution::Level level_ = execution::Level::kWeak;
-  bool is_for_leader_ = false;
+  // Set by let_stream().
+  std::optional<execution::Level> stream_level_;
+  OnRejected on_rejected_;  // of a cursor that this node reads at once
+  Pending to_route_;        // a copy of the request of any other cursor
 };
 
 // Why this node runs no statements of libSQL's clients now; ok if it does.

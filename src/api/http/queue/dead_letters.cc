@@ -12,7 +12,7 @@
 
 #include "api/http/queue/queue_owner.h"
 #include "api/http/request_options.h"
-#include "api/http/routing/shared_request.h"
+#include "api/http/routing/pending_request.h"
 #include "api/http/sql/statements_body.h"
 #include "common/base/json_text.h"
 #include "common/base/log.h"
@@ -262,9 +262,10 @@ void dead_letters(LocalNode& node, net::Request request, std::shared_ptr<net::Re
       reply->send(with_node(remove_letters(node.queue()->dead_letters(), selected.range), node));
     });
   } else if (!refuses_write(node, *reply)) {
-    node.letter_changer().post([&node, kept = share(std::move(request)), selected, reply] {
-      resend_letters(node, *kept, selected.range, reply);
-    });
+    node.letter_changer().post(
+        [&node, kept = make_pending(node, std::move(request), reply), selected, reply] {
+          resend_letters(node, kept->request(), selected.range, reply);
+        });
   }
 }
 

@@ -152,8 +152,8 @@ JsonTree last_failures(const std::vector<dedup::QueueSessions::FailedRequest>& f
   for (const auto& each : failures) {
     const std::optional<command::RequestResult> result = command::decode_result(each.result);
     JsonTree& failure = list.emplace_back(JsonTree::record());
-    failure["sequence_number"] = JsonTree::number(each.number);
-    failure["error"] = JsonTree::text(result ? result->first_error() : "");
+    failure["sequence_number"] = each.number;
+    failure["error"] = result ? result->first_error() : "";
   }
   return JsonTree::array(std::move(list));
 }
@@ -162,10 +162,10 @@ JsonTree dead_letter_summary(const queue::LetterSummary& summary) {
   std::vector<JsonTree> list;
   for (const auto& [cause, count] : summary.groups()) {
     JsonTree& group = list.emplace_back(JsonTree::record());
-    group["error"] = JsonTree::text(cause.error);
-    group["table"] = JsonTree::text(cause.table);
-    group["rows"] = JsonTree::number(count.rows);
-    group["dead_letters"] = JsonTree::number(count.letters);
+    group["error"] = cause.error;
+    group["table"] = cause.table;
+    group["rows"] = count.rows;
+    group["dead_letters"] = count.letters;
   }
   return JsonTree::array(std::move(list));
 }
@@ -174,19 +174,19 @@ Bytes own_queue_json(LocalNode& node) {
   queue::WriteQueue& queue = *node.queue();
   const queue::Report report = queue.report();
   JsonTree tree = monitoring::queue_statistics(report, queue.limits());
-  tree["capacity"] = JsonTree::number(queue.limits().capacity);
-  tree["waiting_for_room"] = JsonTree::number(report.waiting_for_room);
-  tree["accepted"] = JsonTree::number(report.accepted);
-  tree["persisted"] = JsonTree::number(report.persisted);
-  tree["oldest_age"] = JsonTree::text(format_duration(report.oldest_age));
+  tree["capacity"] = queue.limits().capacity;
+  tree["waiting_for_room"] = report.waiting_for_room;
+  tree["accepted"] = report.accepted;
+  tree["persisted"] = report.persisted;
+  tree["oldest_age"] = format_duration(report.oldest_age);
   const auto failures = node.database().last_failures(node.member().node_id(), kLastFailures);
   if (!failures.empty()) tree["last_failures"] = last_failures(failures);
-  tree["node"] = JsonTree::text(node.member().node_id());
+  tree["node"] = node.member().node_id();
   if (const queue::LetterSummary summary = queue.dead_letters().summary();
       !summary.groups().empty()) {
     tree["dead_letter_summary"] = dead_letter_summary(summary);
     // JavaScript would round a number.
-    tree["last_dead_letter"] = JsonTree::text(std::to_string(summary.last_number()));
+    tree["last_dead_letter"] = std::to_string(summary.last_number());
   }
   return tree.to_json();
 }

@@ -275,7 +275,8 @@ bool refuses_reader(LocalNode& node, const net::Request& request, net::Reply& re
   return true;
 }
 
-void execute_queued(LocalNode& node, net::Request& request, std::shared_ptr<net::Reply> reply) {
+void execute_queued(LocalNode& node, net::Request&& request, std::shared_ptr<net::Reply> reply) {
+  if (refuses_write(node, *reply)) return;
   const net::Parameters& parameters = request.parameters;
   RequestOptions options(parameters, node);
   options.flags.transaction = options.flags.transaction || node.options().queue_requests_are_atomic;

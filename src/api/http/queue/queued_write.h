@@ -22,6 +22,6 @@ void queue_request(LocalNode& node, const net::Parameters& parameters,
 
 // POST /db/execute?queue: puts the statements into this node's write queue, which shares log
 // entries between requests.
-void execute_queued(LocalNode& node, net::Request& request, std::shared_ptr<net::Reply> reply);
+void execute_queued(LocalNode& node, net::Request&& request, std::shared_ptr<net::Reply> reply);
 
 }  // namespace rqlite::http

@@ -7,7 +7,7 @@
 #include "api/http/queue/queued_write.h"
 #include "api/http/queue/rows_body.h"
 #include "api/http/request_options.h"
-#include "api/http/routing/shared_request.h"
+#include "api/http/routing/pending_request.h"
 #include "common/base/text.h"
 #include "services/queue/write_queue.h"
 #include "services/requests/requests.h"
@@ -65,13 +65,13 @@ void queue_rows(LocalNode& node, net::Request& request, std::shared_ptr<net::Rep
 
 void queue_if_table_exists(LocalNode& node, net::Request request,
                            std::shared_ptr<net::Reply> reply) {
-  node.database().on_reader([&node, kept = share(std::move(request)), reply = std::move(reply)](
-                                const Result<execution::ReaderPool::Reader>& reader) {
+  node.database().on_reader([&node, kept = make_pending(node, std::move(request), reply),
+                             reply](const Result<execution::ReaderPool::Reader>& reader) {
     if (!reader.ok()) return reply->send(retry_later(reader.error().text()));
-    const std::string table(table_in_path(*kept));
+    const std::string table(table_in_path(kept->request()));
     sqlite::Error error = reader->connection().refresh_schema();
     if (error.ok() && !reader->connection().ordinary_columns(table, error).empty()) {
-      return reply->post([&node, kept, reply] { queue_rows(node, *kept, reply); });
+      return reply->post([&node, kept, reply] { queue_rows(node, kept->request(), reply); });
     }
     if (!error.ok()) return reply->send(retry_later(error.text));
     reply->send(net::Response::text(

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <memory>
 #include <optional>
 #include <utility>
 
@@ -14,24 +15,16 @@ namespace {
 
 constexpr Nanos kBetweenChecks = std::chrono::milliseconds(100);
 
-// A write that waits for the queue. Its state belongs to the connection's thread.
-class HeldWrite : public std::enable_shared_from_this<HeldWrite> {
+// One write's wait for the queue. Its state belongs to the connection's thread.
+class QueueWait : public std::enable_shared_from_this<QueueWait> {
  public:
-  HeldWrite(LocalNode& node, net::Request&& request, std::shared_ptr<net::Reply> reply,
-            WriteHere run_here)
-      : node_(node),
-        request_(std::move(request)),
-        headers_(request_.headers->keep()),
-        reply_(std::move(reply)),
-        run_here_(run_here),
-        deadline_(KeptRequest::deadline_of(node, request_)) {
-    request_.headers = headers_.get();
-  }
+  QueueWait(Pending pending, std::function<void()> then)
+      : pending_(std::move(pending)), then_(std::move(then)) {}
 
   void wait() {
     last_queued_ = node_.queue()->flush();
     ticket_ = node_.queue()->when_settled(last_queued_, [self = shared_from_this()] {
-      self->reply_->post([self] { self->go_on(); });
+      self->pending_->reply()->post([self] { self->go_on(); });
     });
     check_later();
   }
@@ -39,7 +32,7 @@ class HeldWrite : public std::enable_shared_from_this<HeldWrite> {
  private:
   void check_later() {
     const Nanos delay = std::min(kBetweenChecks, deadline_ - node_.clock().now());
-    reply_->send_after(delay, [weak = weak_from_this()] {
+    pending_->reply()->send_after(delay, [weak = weak_from_this()] {
       const auto self = weak.lock();
       return self ? self->check() : std::nullopt;
     });
@@ -61,7 +54,8 @@ class HeldWrite : public std::enable_shared_from_this<HeldWrite> {
   std::optional<net::Response> refusal() {
     const Code here = node_.database().may_write().code();
     if (here == Code::kDiskFull || node_.queue()->last_failure() == Code::kDiskFull) {
-      return refused({request_.parameters, node_.counters()}, {Code::kDiskFull, "disk is full"});
+      return refused({pending_->request().parameters, node_.counters()},
+                     {Code::kDiskFull, "disk is full"});
     }
     const bool is_late = node_.clock().now() >= deadline_;
     if (here == Code::kNoLeader && (is_late || !node_.cluster()->leader_proxy().expects_leader())) {
@@ -79,16 +73,16 @@ class HeldWrite : public std::enable_shared_from_this<HeldWrite> {
 
   void go_on() {
     if (!std::exchange(waits_, false)) return;
-    if (!node_.queue()->is_settled(last_queued_)) return reply_->send(retry_later("shutting down"));
-    write_on_leader(node_, std::move(request_), reply_, run_here_, deadline_);
+    if (!node_.queue()->is_settled(last_queued_)) {
+      return pending_->reply()->send(retry_later("shutting down"));
+    }
+    then_();
   }
 
-  LocalNode& node_;
-  net::Request request_;
-  const std::shared_ptr<const net::Headers> headers_;
-  const std::shared_ptr<net::Reply> reply_;
-  const WriteHere run_here_;
-  const TimePoint deadline_;
+  const Pending pending_;
+  const std::function<void()> then_;
+  LocalNode& node_ = pending_->node();
+  const TimePoint deadline_ = pending_->start_timeout();
   std::uint64_t last_queued_ = 0;
   std::uint64_t ticket_ = 0;
   bool waits_ = true;
@@ -100,12 +94,8 @@ bool has_queued_writes_ahead(const LocalNode& node, const net::Request& request)
   return node.is_open() && !node.queue()->is_idle() && !request.is_forwarded;
 }
 
-void write_after_queue(LocalNode& node, net::Request&& request, std::shared_ptr<net::Reply> reply,
-                       WriteHere run_here) {
-  if (!has_queued_writes_ahead(node, request)) {
-    return write_on_leader(node, std::move(request), std::move(reply), run_here);
-  }
-  std::make_shared<HeldWrite>(node, std::move(request), std::move(reply), run_here)->wait();
+void await_queued_writes(Pending pending, std::function<void()> then) {
+  std::make_shared<QueueWait>(std::move(pending), std::move(then))->wait();
 }
 
 }  // namespace rqlite::http

@@ -1,5 +1,6 @@
 #include "api/http/routing/read_level.h"
 
+#include <chrono>
 #include <string>
 
 #include "common/base/text.h"
@@ -30,6 +31,13 @@ execution::Level level_named(std::string_view name, replica::ClusterMember& memb
   // Read-only members exist to serve reads.
   if (lower == "auto" && is_read_only_copy(member)) return execution::Level::kNone;
   return execution::Level::kWeak;
+}
+
+Nanos linearizable_timeout_of(const net::Parameters& parameters) {
+  const Nanos timeout =
+      parameters.duration("linearizable_timeout", execution::Query().linearizable_timeout);
+  // Zero means one second, as clients expect.
+  return timeout == Nanos(0) ? std::chrono::seconds(1) : timeout;
 }
 
 }  // namespace rqlite::http

@@ -2,6 +2,7 @@
 
 #include <string_view>
 
+#include "common/base/clock.h"
 #include "common/net/message.h"
 #include "storage/execution/query.h"
 #include "storage/replica/cluster_member.h"
@@ -12,5 +13,8 @@ namespace rqlite::http {
 execution::Level level_of(const net::Parameters& parameters, replica::ClusterMember& member);
 // The same for the value of that parameter.
 execution::Level level_named(std::string_view name, replica::ClusterMember& member);
+
+// How long a linearizable read waits for the leader to be confirmed.
+Nanos linearizable_timeout_of(const net::Parameters& parameters);
 
 }  // namespace rqlite::http

@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "api/http/request_options.h"
-#include "api/http/routing/proxy_to_leader.h"
 #include "api/http/routing/read_level.h"
 #include "api/http/sql/query.h"
 #include "api/http/sql/sql_request.h"
@@ -82,9 +81,8 @@ void run_on_branch(LocalNode& node, transactions::DryRunCall call, const Request
   });
 }
 
-// `on_rejected`, if set, gets a failure in place of the client, as another node may still answer.
 void dry_run_here(LocalNode& node, net::Request& request, std::shared_ptr<net::Reply> reply,
-                  OnRejected on_rejected) {
+                  Attempt attempt) {
   const net::Parameters& parameters = request.parameters;
   const RequestOptions options(parameters, node.counters());
   Result<requests::Statements> parsed = parse_dry_run(node, request, options.flags);
@@ -98,7 +96,8 @@ void dry_run_here(LocalNode& node, net::Request& request, std::shared_ptr<net::R
       .level = std::clamp(level_of(parameters, node.member()), execution::Level::kWeak,
                           execution::Level::kLinearizable),
       .timeout = parameters.duration("db_timeout", {})});
-  const auto run = [&node, &served_by = node.served_by(request), call, options, reply, on_rejected,
+  const auto run = [&node, &served_by = node.served_by(request), call, options, reply,
+                    on_rejected = std::move(attempt.on_rejected),
                     qualifies = parameters.has("qualify_columns")](bool only_reads) {
     if (!only_reads)
       return run_on_branch(node, std::move(*call), options, served_by, reply, on_rejected);
@@ -116,29 +115,24 @@ void dry_run_here(LocalNode& node, net::Request& request, std::shared_ptr<net::R
   });
 }
 
+bool refuses_dry_run(LocalNode& node, net::Request& request, net::Reply& reply) {
+  const RequestOptions options(request.parameters, node.counters());
+  // Below the cluster level of scripts, the leader may not have this route.
+  std::optional<net::Response> refusal =
+      node.is_open() ? without_scripts(node, options) : not_open_yet(options);
+  return refusal && refuse_with(*std::move(refusal), reply);
+}
+
+ProxyOptions dry_run_proxy_options(LocalNode& node, const net::Request& request) {
+  ProxyOptions options = read_proxy_options(node, request);
+  options.ends_with_client = true;
+  return options;
+}
+
 }  // namespace
 
-void dry_run(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply) {
-  const RequestOptions options(request.parameters, node.counters());
-  if (!node.is_open()) return reply->send(not_open_yet(options));
-  // Below that level, the leader may not have this route.
-  if (auto refusal = without_scripts(node, options)) return reply->send(*std::move(refusal));
-  if (!is_for_leader(node, request, forwarding::Repeat::kRead)) {
-    OnRejected refusal = refusal_of(request, reply);
-    return dry_run_here(node, request, std::move(reply), std::move(refusal));
-  }
-  const auto run_here = [&node](net::Request later, std::shared_ptr<net::Reply> to,
-                                const std::optional<command::Origin>&, OnRejected on_rejected) {
-    dry_run_here(node, later, std::move(to), std::move(on_rejected));
-  };
-  proxy_to_leader({.node = node,
-                   .request = request,
-                   .reply = reply,
-                   .preset_type = net::kJsonType,
-                   .repeat = forwarding::Repeat::kRead,
-                   .ends_with_client = true,
-                   .run_here = run_here,
-                   .on_failure = [options](const Status& why) { return refused(options, why); }});
+Operation dry_run_operation() {
+  return {.refuses = refuses_dry_run, .run = dry_run_here, .proxy_options = dry_run_proxy_options};
 }
 
 }  // namespace rqlite::http

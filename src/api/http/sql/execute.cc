@@ -2,12 +2,11 @@
 
 #include <chrono>
 #include <cstdint>
+#include <optional>
 #include <utility>
 #include <vector>
 
-#include "api/http/queue/queued_write.h"
 #include "api/http/request_memory.h"
-#include "api/http/routing/after_queue.h"
 #include "api/http/sql/sql_request.h"
 #include "storage/replica/database.h"
 
@@ -18,16 +17,16 @@ namespace {
 class ResultsReply final : public net::ResponseMaker {
  public:
   ResultsReply(RequestOptions options, const std::string& served_by, raft::Index index,
-               command::RequestResult result, std::optional<ForwardedWrite> forwarded)
+               command::RequestResult result, OnRejected on_rejected)
       : options_(options),
         served_by_(served_by),
         index_(index),
         result_(std::move(result)),
-        forwarded_(std::move(forwarded)) {}
+        on_rejected_(std::move(on_rejected)) {}
 
   net::Response make() override {
     // It keeps the whole request, which this thread has allocated and so frees most quickly.
-    forwarded_.reset();
+    on_rejected_ = nullptr;
     net::Response response = answer();
     if (response.status == 200) response.content_type = options_.content_type;
     if (options_.names_error_line && !result_.statements.empty()) {
@@ -55,17 +54,17 @@ class ResultsReply final : public net::ResponseMaker {
   const std::string& served_by_;
   const raft::Index index_;
   const command::RequestResult result_;
-  std::optional<ForwardedWrite> forwarded_;
+  OnRejected on_rejected_;
 };
 
 class WriteReply final : public replica::WriteCallback {
  public:
   WriteReply(RequestOptions options, std::shared_ptr<net::Reply> reply,
-             const std::string& served_by, std::optional<ForwardedWrite> forwarded)
+             const std::string& served_by, OnRejected on_rejected)
       : options_(options),
         reply_(std::move(reply)),
         served_by_(served_by),
-        forwarded_(std::move(forwarded)) {}
+        on_rejected_(std::move(on_rejected)) {}
 
   void applied(raft::Index index, std::vector<command::RequestResult> results) override {
     const std::chrono::duration<double> took = std::chrono::steady_clock::now() - options_.started;
@@ -73,10 +72,10 @@ class WriteReply final : public replica::WriteCallback {
     const bool is_large = results.front().is_large();
     send_made(reply_, is_large,
               std::make_unique<ResultsReply>(options_, served_by_, index,
-                                             std::move(results.front()), std::move(forwarded_)));
+                                             std::move(results.front()), std::move(on_rejected_)));
   }
   void failed(const Status& why) override {
-    if (forwarded_) return forwarded_->on_rejected(why);
+    if (on_rejected_) return on_rejected_(why);
     reply_->send(refused(options_, why));
   }
 
@@ -84,20 +83,24 @@ class WriteReply final : public replica::WriteCallback {
   const RequestOptions options_;
   const std::shared_ptr<net::Reply> reply_;
   const std::string& served_by_;
-  std::optional<ForwardedWrite> forwarded_;
+  OnRejected on_rejected_;
 };
 
 void execute_here(LocalNode& node, net::Request& request, std::shared_ptr<net::Reply> reply,
-                  std::optional<ForwardedWrite> forwarded) {
+                  Attempt attempt) {
   const RequestOptions options(request.parameters, node);
   std::optional<Bytes> encoded = accept_statements(
       node, request, options, {.takes_text = true, .counter = Counter::kExecuteStatements}, *reply);
   if (!encoded) return;
-  const std::optional<command::Origin> origin = origin_of(forwarded);
   node.database().write_request(
       *std::move(encoded),
-      {.origin = origin, .timeout = request.parameters.duration("db_timeout", {})},
-      make_write_reply(options, std::move(reply), node.served_by(request), std::move(forwarded)));
+      {.origin = attempt.origin, .timeout = request.parameters.duration("db_timeout", {})},
+      make_write_reply(options, std::move(reply), node.served_by(request),
+                       std::move(attempt.on_rejected)));
+}
+
+bool refuses_execute(LocalNode& node, net::Request&, net::Reply& reply) {
+  return refuses_write(node, reply);
 }
 
 }  // namespace
@@ -105,14 +108,12 @@ void execute_here(LocalNode& node, net::Request& request, std::shared_ptr<net::R
 std::unique_ptr<replica::WriteCallback> make_write_reply(RequestOptions options,
                                                          std::shared_ptr<net::Reply> reply,
                                                          const std::string& served_by,
-                                                         std::optional<ForwardedWrite> forwarded) {
-  return std::make_unique<WriteReply>(options, std::move(reply), served_by, std::move(forwarded));
+                                                         OnRejected on_rejected) {
+  return std::make_unique<WriteReply>(options, std::move(reply), served_by, std::move(on_rejected));
 }
 
-void execute(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply) {
-  if (refuses_write(node, *reply)) return;
-  if (request.parameters.has("queue")) return execute_queued(node, request, std::move(reply));
-  write_after_queue(node, std::move(request), std::move(reply), execute_here);
+Operation execute_operation() {
+  return {.refuses = refuses_execute, .run = execute_here, .proxy_options = write_proxy_options};
 }
 
 }  // namespace rqlite::http

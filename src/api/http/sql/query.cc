@@ -8,10 +8,7 @@
 #include <utility>
 
 #include "api/http/request_options.h"
-#include "api/http/routing/after_queue.h"
 #include "api/http/routing/read_level.h"
-#include "api/http/routing/read_waits.h"
-#include "api/http/routing/shared_request.h"
 #include "api/http/sql/execute.h"
 #include "api/http/sql/sql_request.h"
 #include "common/base/check.h"
@@ -147,7 +144,7 @@ class QueryReply final : public execution::QuerySink {
 };
 
 // A query with the options of a request, but without its statements. `is_current`: this follower
-// has caught up for it (read_waits.h).
+// has caught up for it.
 execution::Query query_of(const net::Parameters& parameters, replica::ClusterMember& member,
                           bool is_current = false) {
   execution::Query query;
@@ -156,18 +153,8 @@ execution::Query query_of(const net::Parameters& parameters, replica::ClusterMem
   query.freshness_is_strict = parameters.has("freshness_strict");
   query.timeout = parameters.duration("db_timeout", {});
   query.qualify_columns = parameters.has("qualify_columns");
-  // Zero means one second, as clients expect.
-  query.linearizable_timeout =
-      parameters.duration("linearizable_timeout", query.linearizable_timeout);
-  if (query.linearizable_timeout == std::chrono::nanoseconds(0)) {
-    query.linearizable_timeout = std::chrono::seconds(1);
-  }
+  query.linearizable_timeout = linearizable_timeout_of(parameters);
   return query;
-}
-
-// Whether the request's reads need no leader.
-bool reads_here(LocalNode& node, const net::Request& request) {
-  return level_of(request.parameters, node.member()) == execution::Level::kNone;
 }
 
 // Nullopt if the request is invalid; then it is answered.
@@ -183,52 +170,32 @@ std::optional<execution::Query> accept_query(LocalNode& node, net::Request& requ
   return query;
 }
 
-// `on_rejected`, if set, gets a failure in place of the client, as another node may still answer.
 void query_here(LocalNode& node, net::Request& request, std::shared_ptr<net::Reply> reply,
-                OnRejected on_rejected, bool is_current = false) {
+                Attempt attempt) {
   const RequestOptions options(request.parameters, node.counters());
-  std::optional<execution::Query> query = accept_query(node, request, options, *reply, is_current);
+  std::optional<execution::Query> query =
+      accept_query(node, request, options, *reply, attempt.is_current);
   if (!query) return;
-  node.database().query(*std::move(query), std::make_unique<QueryReply>(options, std::move(reply),
-                                                                        node.served_by(request),
-                                                                        std::move(on_rejected)));
-}
-
-// `within` and `deadline`: as in ProxiedRequest.
-void forward_query(LocalNode& node, net::Request& request, const std::shared_ptr<net::Reply>& reply,
-                   Nanos within, std::optional<TimePoint> deadline) {
-  const auto run_here = [&node](net::Request same, std::shared_ptr<net::Reply> to,
-                                const std::optional<command::Origin>&, OnRejected on_rejected) {
-    query_here(node, same, std::move(to), std::move(on_rejected));
-  };
-  const RequestOptions options(request.parameters, node.counters());
-  proxy_to_leader({.node = node,
-                   .request = request,
-                   .reply = reply,
-                   .preset_type = net::kJsonType,
-                   .repeat = forwarding::Repeat::kRead,
-                   .within = within,
-                   .deadline = deadline,
-                   .run_here = run_here,
-                   .on_failure = [options](const Status& why) { return refused(options, why); }});
+  node.database().query(*std::move(query), std::make_unique<QueryReply>(
+                                               options, std::move(reply), node.served_by(request),
+                                               std::move(attempt.on_rejected)));
 }
 
 // The client of a request that may read or write.
 class UnifiedClient final : public requests::Client {
  public:
   UnifiedClient(RequestOptions options, std::shared_ptr<net::Reply> reply,
-                const std::string& served_by, std::optional<ForwardedWrite> forwarded)
+                const std::string& served_by, OnRejected on_rejected)
       : options_(options),
         reply_(std::move(reply)),
         served_by_(served_by),
-        forwarded_(std::move(forwarded)) {}
+        on_rejected_(std::move(on_rejected)) {}
 
   std::unique_ptr<execution::QuerySink> reads() override {
-    return std::make_unique<QueryReply>(options_, reply_, served_by_,
-                                        forwarded_ ? forwarded_->on_rejected : OnRejected());
+    return std::make_unique<QueryReply>(options_, reply_, served_by_, on_rejected_);
   }
   std::unique_ptr<replica::WriteCallback> writes() override {
-    return make_write_reply(options_, reply_, served_by_, forwarded_);
+    return make_write_reply(options_, reply_, served_by_, on_rejected_);
   }
   void post(UniqueFunction<void()> work) override { reply_->post(std::move(work)); }
 
@@ -236,7 +203,7 @@ class UnifiedClient final : public requests::Client {
   const RequestOptions options_;
   const std::shared_ptr<net::Reply> reply_;
   const std::string& served_by_;
-  const std::optional<ForwardedWrite> forwarded_;
+  const OnRejected on_rejected_;
 };
 
 // How /db/request and /db/script read a request. Adds to `flags`.
@@ -255,11 +222,8 @@ SqlRoute unified_route(const net::Request& request, command::RequestFlags& flags
   return route;
 }
 
-// `elsewhere` is called, on any thread, to have the leader answer a request that writes; null: it
-// goes to this node's store.
 void unified_here(LocalNode& node, net::Request& request, std::shared_ptr<net::Reply> reply,
-                  std::optional<ForwardedWrite> forwarded, std::function<void()> elsewhere,
-                  bool is_current = false) {
+                  Attempt attempt) {
   RequestOptions options(request.parameters, node);
   const command::RequestFlags& flags = options.flags;
   const SqlRoute route = unified_route(request, options.flags);
@@ -271,63 +235,25 @@ void unified_here(LocalNode& node, net::Request& request, std::shared_ptr<net::R
   if (flags.script) {
     if (auto refusal = without_scripts(node, options)) return reply->send(*std::move(refusal));
   }
-  execution::Query query = query_of(request.parameters, node.member(), is_current);
+  execution::Query query = query_of(request.parameters, node.member(), attempt.is_current);
   query.request = *std::move(encoded);
-  const std::optional<command::Origin> origin = origin_of(forwarded);
-  requests::run_here(node.database(), std::move(query), origin,
-                     std::make_shared<UnifiedClient>(options, std::move(reply),
-                                                     node.served_by(request), std::move(forwarded)),
-                     std::move(elsewhere));
+  auto client = std::make_shared<UnifiedClient>(options, std::move(reply), node.served_by(request),
+                                                std::move(attempt.on_rejected));
+  requests::run_here(node.database(), std::move(query), attempt.origin, std::move(client),
+                     std::move(attempt.on_write));
 }
 
-void unified_on_leader(LocalNode& node, net::Request& request, std::shared_ptr<net::Reply> reply,
-                       std::optional<ForwardedWrite> forwarded) {
-  unified_here(node, request, std::move(reply), std::move(forwarded), nullptr);
+// Even if the request only reads: clients can use /db/query.
+bool refuses_unified(LocalNode& node, net::Request&, net::Reply& reply) {
+  return refuses_write(node, reply);
 }
 
-bool is_unified_for_follower(LocalNode& node, const net::Request& request) {
-  return is_for_leader(node, request, forwarding::Repeat::kRead) &&
-         is_for_follower(node, request, query_of(request.parameters, node.member()));
-}
-
-// Answers a request that only reads, as far as this node's schema shows.
-void unified_read(LocalNode& node, net::Request request, const std::shared_ptr<net::Reply>& reply) {
-  if (!is_unified_for_follower(node, request)) {
-    return write_on_leader(node, std::move(request), reply, unified_on_leader);
-  }
-  read_on_follower(
-      node, std::move(request), reply,
-      [&node, reply](net::Request& same, const OnRejected& to_leader) {
-        unified_here(
-            node, same, reply, ForwardedWrite{std::nullopt, to_leader},
-            [to_leader] { to_leader({}); }, /*is_current=*/true);
-      },
-      [&node, reply](net::Request& same, TimePoint deadline) {
-        write_on_leader(node, std::move(same), reply, unified_on_leader, deadline);
-      });
-}
-
-// Finds out first whether the request writes. Only a write waits for the queue, because reads must
-// go on while it is blocked. Only a read waits for a follower to catch up.
-void unified_by_kind(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply) {
+std::optional<Bytes> unified_statements(LocalNode& node, net::Request& request) {
   command::RequestFlags flags;
   const SqlRoute route = unified_route(request, flags);
   Result<requests::Statements> parsed = parse_statements(node, request, flags, route);
-  // A leader with other flags may run what this node would refuse.
-  if (!parsed.ok() || !node.refusal(*parsed).empty()) {
-    return write_after_queue(node, std::move(request), std::move(reply), unified_on_leader);
-  }
-  if (parsed->count == 0) {
-    return write_on_leader(node, std::move(request), std::move(reply), unified_on_leader);
-  }
-  const auto encoded = std::make_shared<Bytes>(std::move(parsed->encoded));
-  const auto kept = share(std::move(request));
-  node.database().find_out_if_reads(*encoded, [&node, encoded, kept, reply](bool reads) {
-    reply->post([&node, kept, reply, reads] {
-      if (reads) return unified_read(node, std::move(*kept), reply);
-      write_after_queue(node, std::move(*kept), reply, unified_on_leader);
-    });
-  });
+  if (!parsed.ok() || !node.refusal(*parsed).empty()) return std::nullopt;
+  return parsed->count == 0 ? Bytes() : std::move(parsed->encoded);
 }
 
 }  // namespace
@@ -374,43 +300,13 @@ std::optional<net::Response> without_scripts(LocalNode& node, const RequestOptio
   return net::Response::text(501, status.text());
 }
 
-void query(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply) {
-  if (!is_for_leader(node, request, forwarding::Repeat::kRead) || reads_here(node, request)) {
-    OnRejected refusal = refusal_of(request, reply);
-    return query_here(node, request, std::move(reply), std::move(refusal));
-  }
-  const execution::Query query = query_of(request.parameters, node.member());
-  const Nanos within =
-      query.level == execution::Level::kLinearizable ? query.linearizable_timeout : Nanos::max();
-  if (!is_for_follower(node, request, query)) {
-    return forward_query(node, request, reply, within, std::nullopt);
-  }
-  read_on_follower(
-      node, std::move(request), reply,
-      [&node, reply](net::Request& same, OnRejected on_rejected) {
-        query_here(node, same, reply, std::move(on_rejected), /*is_current=*/true);
-      },
-      [&node, reply, within, began = node.clock().now()](net::Request& same, TimePoint deadline) {
-        forward_query(node, same, reply, within - (node.clock().now() - began), deadline);
-      });
-}
+Operation query_operation() { return {.run = query_here, .proxy_options = read_proxy_options}; }
 
-void unified(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply) {
-  // Also if it only reads: clients can use /db/query.
-  if (refuses_write(node, *reply)) return;
-  if (!is_for_leader(node, request, forwarding::Repeat::kWrite) || !reads_here(node, request)) {
-    if (has_queued_writes_ahead(node, request) || is_unified_for_follower(node, request)) {
-      return unified_by_kind(node, std::move(request), std::move(reply));
-    }
-    return write_on_leader(node, std::move(request), std::move(reply), unified_on_leader);
-  }
-  // This node answers if the request only reads. Otherwise the leader gets this copy.
-  const auto kept = share(request);
-  unified_here(node, request, reply, std::nullopt, [&node, kept, reply] {
-    reply->post([&node, kept, reply] {
-      write_after_queue(node, std::move(*kept), reply, unified_on_leader);
-    });
-  });
+Operation unified_operation() {
+  return {.refuses = refuses_unified,
+          .run = unified_here,
+          .proxy_options = write_proxy_options,
+          .statements = unified_statements};
 }
 
 namespace {

@@ -6,7 +6,7 @@
 
 #include "api/http/local_node.h"
 #include "api/http/request_options.h"
-#include "api/http/routing/proxy_to_leader.h"
+#include "api/http/routing/operation.h"
 #include "common/net/message.h"
 #include "storage/execution/query.h"
 #include "storage/sqlite/connection.h"
@@ -14,12 +14,12 @@
 namespace rqlite::http {
 
 // GET and POST /db/query: runs statements that read, on the node that their level asks for.
-void query(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply);
+Operation query_operation();
 
 // POST /db/request: runs statements that read or write. If all only read, they run as a query;
 // otherwise the leader writes them to the log as one entry. POST /db/script does the same for a
 // part of a script (command::RequestFlags::script).
-void unified(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply);
+Operation unified_operation();
 
 // GET and POST /db/sql: shows how statements would be rewritten for the log. Nothing is rewritten
 // here, so each stays as it is, or comes with its error if SQLite cannot parse it. With the

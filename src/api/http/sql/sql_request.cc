@@ -52,4 +52,16 @@ std::optional<Bytes> accept_statements(LocalNode& node, net::Request& request,
   return std::nullopt;
 }
 
+ProxyOptions read_proxy_options(LocalNode& node, const net::Request& request) {
+  const RequestOptions options(request.parameters, node.counters());
+  return {.on_failure = [options](const Status& why) { return refused(options, why); },
+          .redirect_type = net::kJsonType};
+}
+
+ProxyOptions write_proxy_options(LocalNode& node, const net::Request& request) {
+  const RequestOptions options(request.parameters, node.counters());
+  return {.on_failure = [options](const Status& why) { return refused(options, as_outcome(why)); },
+          .redirect_type = net::kJsonType};
+}
+
 }  // namespace rqlite::http

@@ -5,6 +5,7 @@
 #include "api/http/counters.h"
 #include "api/http/local_node.h"
 #include "api/http/request_options.h"
+#include "api/http/routing/operation.h"
 #include "common/base/result.h"
 #include "common/net/message.h"
 #include "services/requests/statements.h"
@@ -36,5 +37,10 @@ std::optional<net::Response> check_statements(LocalNode& node, const RequestOpti
 std::optional<Bytes> accept_statements(LocalNode& node, net::Request& request,
                                        const RequestOptions& options, const SqlRoute& route,
                                        net::Reply& reply);
+
+// Operation::proxy_options for SQL that only reads.
+ProxyOptions read_proxy_options(LocalNode& node, const net::Request& request);
+// Operation::proxy_options for SQL that may write. A failure says if the outcome is unknown.
+ProxyOptions write_proxy_options(LocalNode& node, const net::Request& request);
 
 }  // namespace rqlite::http

@@ -1,4 +1,4 @@
-#include "api/http/routing/read_waits.h"
+#include "api/http/routing/after_index.h"
 
 #include <fmt/format.h>
 
@@ -7,8 +7,8 @@
 #include <utility>
 #include <vector>
 
-#include "api/http/routing/proxy_to_leader.h"
-#include "api/http/routing/shared_request.h"
+#include "api/http/request_options.h"
+#include "api/http/routing/pending_request.h"
 #include "cluster/forwarding/read_index.h"
 #include "cluster/port/cluster.h"
 #include "common/base/text.h"
@@ -47,34 +47,6 @@ void find_last_index(LocalNode& node, std::function<void(raft::Index)> then) {
 
 }  // namespace
 
-bool is_for_follower(LocalNode& node, const net::Request& request, const execution::Query& query) {
-  if (request.parameters.has("redirect")) return false;
-  return node.cluster()->forwarder().reads_on_follower(
-      query.level, std::min(timeout_of(request.parameters), query.linearizable_timeout));
-}
-
-void read_on_follower(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply,
-                      std::function<void(net::Request&, OnRejected)> here,
-                      std::function<void(net::Request&, TimePoint)> forward) {
-  const TimePoint deadline = KeptRequest::deadline_of(node, request);
-  const auto read = share(std::move(request));
-  OnRejected to_leader = [&node, read, reply, deadline,
-                          forward = std::move(forward)](const Status& why) {
-    reply->post([&node, read, reply, deadline, forward, why] {
-      if (why.code() != Code::kDeadline) return forward(*read, deadline);
-      // The read has used up its `db_timeout`.
-      reply->send(refused({read->parameters, node.counters()}, why));
-    });
-  };
-  node.cluster()->forwarder().catch_up([read, reply, here = std::move(here),
-                                        to_leader = std::move(to_leader)](bool is_current) mutable {
-    if (!is_current) return to_leader({});
-    reply->post([read, reply, here = std::move(here), to_leader = std::move(to_leader)] {
-      here(*read, to_leader);
-    });
-  });
-}
-
 void read_after_index(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply,
                       std::function<void(net::Request&)> then) {
   const auto number = to_number(request.parameters.text("after", ""));
@@ -84,7 +56,7 @@ void read_after_index(LocalNode& node, net::Request request, std::shared_ptr<net
   replica::Database& database = node.database();
   if (database.applied_index() >= index) return then(request);
   const Nanos timeout = std::min(timeout_of(request.parameters), kAfterWaitMax);
-  const auto read = share(std::move(request));
+  const auto read = make_pending(node, std::move(request), reply);
   // A request that was refused must not run later.
   const auto is_decided = std::make_shared<std::atomic<bool>>(false);
   if (is_far_beyond(index, database.applied_index())) {
@@ -100,7 +72,7 @@ void read_after_index(LocalNode& node, net::Request request, std::shared_ptr<net
       index, timeout,
       [&database, index, read, reply, is_decided, then = std::move(then)](const Status& status) {
         if (is_decided->exchange(true)) return;
-        if (status.ok()) return reply->post([read, reply, then] { then(*read); });
+        if (status.ok()) return reply->post([read, reply, then] { then(read->request()); });
         if (status.code() != Code::kDeadline) return reply->send(retry_later(status.text()));
         reply->send(
             retry_later(fmt::format("timeout waiting for index {}: this node has applied index {}",

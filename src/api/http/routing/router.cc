@@ -1,0 +1,265 @@
+#include "api/http/routing/router.h"
+
+#include <algorithm>
+#include <chrono>
+#include <optional>
+#include <utility>
+
+#include "api/http/routing/after_queue.h"
+#include "api/http/routing/proxy_to_leader.h"
+#include "api/http/routing/read_level.h"
+#include "cluster/forwarding/forwarder.h"
+#include "cluster/peer/peer_protocol.h"
+#include "cluster/port/cluster.h"
+#include "services/requests/requests.h"
+#include "storage/command/level.h"
+#include "storage/replica/cluster_member.h"
+#include "storage/replica/database.h"
+
+namespace rqlite::http {
+namespace {
+
+using forwarding::Repeat;
+
+// How long Policy::kReadyLeader waits for an election, and for the new leader to catch up.
+constexpr Nanos kReadyLeaderWaitMax = std::chrono::seconds(5);
+
+// A step of routing. Runs on the connection's thread.
+using RoutingStep = void (*)(const SharedOperation&, const Pending&);
+
+bool may_forward(const LocalNode& node, const net::Request& request) {
+  return node.is_open() && !request.is_forwarded;
+}
+
+// If not, this node answers: it leads, or it can only report that there is no leader.
+bool is_for_leader(LocalNode& node, const net::Request& request, Repeat repeat) {
+  return may_forward(node, request) &&
+         (node.cluster()->forwarder().forwards(repeat) || wants_redirect(node, request));
+}
+
+// Whether a read that is for the leader should try read_on_follower() first.
+bool is_for_follower(LocalNode& node, const net::Request& request, execution::Level level,
+                     Nanos within) {
+  return !request.parameters.has("redirect") &&
+         node.cluster()->forwarder().reads_on_follower(
+             level, std::min(timeout_of(request.parameters), within));
+}
+
+void attempt_here(const SharedOperation& operation, const Pending& pending, Attempt attempt) {
+  operation->run(pending->node(), pending->request(), pending->reply(), std::move(attempt));
+}
+
+// Runs the request here. If this node stops leading before the request is in its log, continues
+// with `again` once the next leader is known.
+void attempt_as_leader(const SharedOperation& operation, const Pending& pending,
+                       RoutingStep again) {
+  const TimePoint deadline = pending->start_timeout();
+  OnRejected to_next_leader = [operation, pending, again, deadline](const Status& why) {
+    forwarding::Forwarder& forwarder = pending->node().cluster()->forwarder();
+    if (!forwarder.may_move_on(why)) return pending->refuse(why);
+    forwarder.await_next_leader(deadline, [=](bool has_leader) {
+      if (!has_leader) return pending->refuse(why);
+      pending->reply()->post([=] { again(operation, pending); });
+    });
+  };
+  attempt_here(operation, pending, {.on_rejected = std::move(to_next_leader)});
+}
+
+// Runs a linearizable read here once this follower has caught up. Calls `to_leader`, on the
+// connection's thread, if it does not catch up, or if the request fails or turns out to write.
+void read_on_follower(const SharedOperation& operation, const Pending& pending,
+                      std::function<void()> to_leader) {
+  pending->start_timeout();
+  const auto give_up = [pending, to_leader = std::move(to_leader)] {
+    pending->reply()->post(to_leader);
+  };
+  const auto on_rejected = [pending, give_up](const Status& why) {
+    // kDeadline: the read has used up its `db_timeout`.
+    why.code() == Code::kDeadline ? pending->refuse(why) : give_up();
+  };
+  Attempt attempt{.on_rejected = on_rejected, .on_write = give_up, .is_current = true};
+  pending->node().cluster()->forwarder().catch_up(
+      [operation, pending, attempt = std::move(attempt)](bool is_current) mutable {
+        if (!is_current) return attempt.on_rejected({Code::kUnavailable, "not caught up"});
+        pending->reply()->post([operation, pending, attempt = std::move(attempt)]() mutable {
+          attempt_here(operation, pending, std::move(attempt));
+        });
+      });
+}
+
+void route_to_leader(const SharedOperation& operation, const Pending& pending, Repeat repeat) {
+  const net::Request& request = pending->request();
+  if (is_for_leader(pending->node(), request, repeat)) {
+    return proxy_to_leader(operation, *pending, repeat);
+  }
+  attempt_here(operation, pending, {.on_rejected = rejection_to_sender(request, pending->reply())});
+}
+
+// Takes no PendingRequest, so that a read on this node allocates none.
+void route_by_level(const SharedOperation& operation, LocalNode& node, net::Request&& request,
+                    std::shared_ptr<net::Reply> reply) {
+  if (is_for_leader(node, request, Repeat::kRead)) {
+    const execution::Level level = level_of(request.parameters, node.member());
+    if (level != execution::Level::kNone) {
+      const Nanos within = level == execution::Level::kLinearizable
+                               ? linearizable_timeout_of(request.parameters)
+                               : Nanos::max();
+      return route_read(operation, make_pending(node, std::move(request), std::move(reply)), level,
+                        within);
+    }
+  }
+  Attempt attempt{.on_rejected = rejection_to_sender(request, reply)};
+  operation->run(node, request, std::move(reply), std::move(attempt));
+}
+
+// Does not wait for the queue.
+void write_on_leader(const SharedOperation& operation, const Pending& pending) {
+  LocalNode& node = pending->node();
+  const net::Request& request = pending->request();
+  if (is_for_leader(node, request, Repeat::kWrite)) {
+    return proxy_to_leader(operation, *pending, Repeat::kWrite);
+  }
+  if (may_forward(node, request)) return attempt_as_leader(operation, pending, write_on_leader);
+  Attempt attempt;
+  if (request.is_forwarded) attempt.origin = peer::origin_of(request);
+  if (attempt.origin) attempt.on_rejected = rejection_to_sender(request, pending->reply());
+  attempt_here(operation, pending, std::move(attempt));
+}
+
+void route_write(const SharedOperation& operation, const Pending& pending) {
+  if (!has_queued_writes_ahead(pending->node(), pending->request())) {
+    return write_on_leader(operation, pending);
+  }
+  await_queued_writes(pending, [=] { write_on_leader(operation, pending); });
+}
+
+bool would_read_on_follower(LocalNode& node, const net::Request& request) {
+  return is_for_leader(node, request, Repeat::kRead) &&
+         is_for_follower(node, request, level_of(request.parameters, node.member()),
+                         linearizable_timeout_of(request.parameters));
+}
+
+// For statements that only read as far as this node's schema shows. The leader's schema may differ,
+// so they are sent there as a write.
+void route_likely_read(const SharedOperation& operation, const Pending& pending) {
+  if (!would_read_on_follower(pending->node(), pending->request())) {
+    return write_on_leader(operation, pending);
+  }
+  read_on_follower(operation, pending, [=] { write_on_leader(operation, pending); });
+}
+
+void route_by_statements(const SharedOperation& operation, const Pending& pending) {
+  LocalNode& node = pending->node();
+  net::Request& request = pending->request();
+  if (is_for_leader(node, request, Repeat::kWrite) &&
+      level_of(request.parameters, node.member()) == execution::Level::kNone) {
+    const auto as_write = [=] { pending->reply()->post([=] { route_write(operation, pending); }); };
+    return attempt_here(operation, pending, {.on_write = as_write});
+  }
+  // The statements matter in two cases. Only a write waits for the queue, because reads must go on
+  // while it is blocked. Only a read waits for a follower to catch up.
+  if (!has_queued_writes_ahead(node, request) && !would_read_on_follower(node, request)) {
+    return write_on_leader(operation, pending);
+  }
+  std::optional<Bytes> statements = operation->statements(node, request);
+  // A leader with other flags may run what this node would refuse.
+  if (!statements) return route_write(operation, pending);
+  if (statements->empty()) return write_on_leader(operation, pending);
+  const auto encoded = std::make_shared<Bytes>(*std::move(statements));
+  node.database().find_out_if_reads(*encoded, [operation, pending, encoded](bool reads) {
+    const RoutingStep next = reads ? route_likely_read : route_write;
+    pending->reply()->post([=] { next(operation, pending); });
+  });
+}
+
+void route_once(const SharedOperation& operation, const Pending& pending) {
+  LocalNode& node = pending->node();
+  const net::Request& request = pending->request();
+  if (is_for_leader(node, request, Repeat::kOnce)) {
+    return proxy_to_leader(operation, *pending, Repeat::kOnce);
+  }
+  if (may_forward(node, request)) return attempt_as_leader(operation, pending, route_once);
+  attempt_here(operation, pending, {});
+}
+
+void route_to_ready_leader(const SharedOperation& operation, const Pending& pending,
+                           TimePoint wait_until) {
+  using Place = forwarding::Forwarder::Place;
+  LocalNode& node = pending->node();
+  const net::Request& request = pending->request();
+  const std::shared_ptr<net::Reply>& reply = pending->reply();
+  if (!node.is_open()) return reply->send(not_open_yet());
+  forwarding::Forwarder& forwarder = node.cluster()->forwarder();
+  const Place place =
+      request.parameters.has("noleader") ? Place::kHere : forwarder.place_of_ready_leader();
+  if (place == Place::kNotYet) {
+    return forwarder.await_next_leader(wait_until, [=, &node](bool has_leader) {
+      if (!has_leader) {
+        return reply->send(node.member().is_leader() ? retry_later("store not ready")
+                                                     : leader_not_found(node.counters()));
+      }
+      reply->post([=] { route_to_ready_leader(operation, pending, wait_until); });
+    });
+  }
+  // Below that level, the leader may run a release that ignores `at` and returns the present.
+  if (const Status level = requests::has_level(node.member(), command::kFourthLevel); !level.ok()) {
+    return reply->send(
+        net::Response::text(level.code() == Code::kNoLeader ? 503 : 501, level.text()));
+  }
+  if (place == Place::kHere) return attempt_here(operation, pending, {});
+  if (request.is_forwarded) return reply->send(retry_later("the leader has changed"));
+  proxy_to_leader(operation, *pending, Repeat::kOnce);
+}
+
+void route_by_policy(Policy policy, const SharedOperation& operation, LocalNode& node,
+                     net::Request&& request, std::shared_ptr<net::Reply> reply) {
+  if (operation->refuses != nullptr && operation->refuses(node, request, *reply)) return;
+  const auto pending = [&] { return make_pending(node, std::move(request), std::move(reply)); };
+  switch (policy) {
+    case Policy::kRead:
+      return route_to_leader(operation, pending(), Repeat::kRead);
+    case Policy::kByLevel:
+      return route_by_level(operation, node, std::move(request), std::move(reply));
+    case Policy::kWrite:
+      return route_write(operation, pending());
+    case Policy::kByStatements:
+      return route_by_statements(operation, pending());
+    case Policy::kCommand:
+      return route_to_leader(operation, pending(), Repeat::kCommand);
+    case Policy::kOnce:
+      return route_once(operation, pending());
+    case Policy::kReadyLeader:
+      return route_to_ready_leader(operation, pending(), node.clock().now() + kReadyLeaderWaitMax);
+  }
+}
+
+}  // namespace
+
+Routing routed(Policy policy, Operation operation) {
+  return std::bind_front(route_by_policy, policy,
+                         std::make_shared<const Operation>(std::move(operation)));
+}
+
+bool reads_here(LocalNode& node, const net::Request& request, execution::Level level) {
+  return level == execution::Level::kNone || !is_for_leader(node, request, Repeat::kRead);
+}
+
+OnRejected rejection_to_sender(const net::Request& request,
+                               const std::shared_ptr<net::Reply>& reply) {
+  if (!request.is_forwarded) return nullptr;
+  return [reply](const Status& why) { reply->send(peer::failure_as_leader(why)); };
+}
+
+void route_read(const SharedOperation& operation, const Pending& pending, execution::Level level,
+                Nanos within) {
+  if (!is_for_follower(pending->node(), pending->request(), level, within)) {
+    return proxy_to_leader(operation, *pending, Repeat::kRead, within);
+  }
+  const Clock& clock = pending->node().clock();
+  read_on_follower(operation, pending, [=, &clock, began = clock.now()] {
+    const Nanos left = within == Nanos::max() ? within : within - (clock.now() - began);
+    proxy_to_leader(operation, *pending, Repeat::kRead, left);
+  });
+}
+
+}  // namespace rqlite::http
