@@ -269,8 +269,7 @@ Status Branch::apply(BytesView request, const Watch& watch, MemoryScope& memory,
   const auto count_results = [&] {
     result_bytes_ = meter.budget().result_bytes() - meter.result_bytes_left();
   };
-  execution::RequestRunner runner(*writer_);
-  runner.runs_on_branch(options_.rows_bytes_max);
+  execution::RequestRunner runner(*writer_, execution::Purpose::kTrial, options_.rows_bytes_max);
   connection.count_changes(&changes_);
   runner.watch(
       [&] {
@@ -298,10 +297,10 @@ Status Branch::apply(BytesView request, const Watch& watch, MemoryScope& memory,
 }
 
 execution::StatementRunner Branch::new_runner() {
-  execution::StatementRunner runner(writer_->connection(), writer_->cache(), options_.slow_log,
-                                    clock_);
-  runner.runs_on_branch(options_.rows_bytes_max);
-  return runner;
+  return {writer_->connection(),
+          writer_->cache(),
+          clock_,
+          {.slow_log = options_.slow_log, .branch_rows_bytes_max = options_.rows_bytes_max}};
 }
 
 Status Branch::run(BytesView request, Record& record, sqlite::RowidSource& rowids,

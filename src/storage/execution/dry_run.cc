@@ -20,7 +20,7 @@ Result<std::optional<std::uint64_t>> DryRun::count_in_time(BytesView request,
                   "db_timeout needs statements that run in a transaction, each on its own");
   }
   std::optional<std::uint64_t> count;
-  runner_.stay_in_group(true);
+  runner_.set_purpose(Purpose::kTiming);
   const Status status =
       run(request, header, expired, at_most, Mode::kInTransaction, [&](const Run& done) {
         if (!done.timed_out) return done.trouble;
@@ -87,7 +87,7 @@ Status DryRun::measure(BytesView request, command::Header& header,
 Status DryRun::check_once(BytesView request, const command::Header& header,
                           const std::function<bool()>& cancelled, const SpareBytes& spare_bytes) {
   writer_.set_up_for(header);
-  runner_.stay_in_group(false);
+  runner_.set_purpose(Purpose::kTrial);
   // As on the members: in a group if possible, and otherwise once more, alone.
   bool must_run_alone = header.spare_bytes || !runner_.is_groupable(request);
   const auto fit_in = [&](Mode mode) {

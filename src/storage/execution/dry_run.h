@@ -20,7 +20,7 @@ namespace rqlite::execution {
 class DryRun {
  public:
   // `writer` is one from Writer::for_dry_runs(), and must outlive *this.
-  explicit DryRun(Writer& writer) : writer_(writer), runner_(writer) {}
+  explicit DryRun(Writer& writer) : writer_(writer), runner_(writer, Purpose::kTrial) {}
 
   // Returns how many statements ran before `expired` returned true or `at_most` was over; nullopt:
   // all. `expired` is called before each statement and periodically while it runs. kInvalid: no dry

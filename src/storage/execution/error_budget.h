@@ -5,8 +5,8 @@
 #include <cstdint>
 #include <utility>
 
-#include "common/base/log.h"
 #include "storage/command/result.h"
+#include "storage/execution/slow_log.h"
 #include "storage/sqlite/meter.h"
 
 namespace rqlite::execution {

@@ -59,7 +59,7 @@ class GroupApply {
       : writer_(writer),
         outcomes_(outcomes),
         options_(options),
-        runner_(writer, options.is_replay) {}
+        runner_(writer, options.is_replay ? Purpose::kHistory : Purpose::kApply) {}
 
   // Sets the next entries. Precondition: the previous ones are finished, and only the last of
   // `work` may be tentative.

@@ -91,7 +91,47 @@ void add_failed_commit(RequestResult& result, std::string error, sqlite::ErrorCo
   commit.codes = codes;
 }
 
+// Sets the result of a statement that timed out before this entry was proposed.
+void set_timeout_error(sqlite::Connection& connection, const RequestReader& reader,
+                       command::StatementResult& result) {
+  Error ignored;
+  // Without the cache, which differs between members.
+  const StatementKind kind = kind_of_first(connection, nullptr, reader.sql(), ignored);
+  const bool read = reader.flags().unified && kind == StatementKind::kRead;
+  const bool queries = read || kind == StatementKind::kReturningWrite;
+  result.error = queries ? "query timeout" : "execute timeout";
+  if (read) result.rows = std::make_unique<command::Rows>();
+}
+
+bool ends_script(const RequestRules& rules, const command::StatementResult& failed,
+                 bool in_own_transaction) {
+  return rules.every_error_ends_script || in_own_transaction ||
+         sqlite::is_server_error(failed.codes.extended) || sqlite::lacks_extension(failed.error);
+}
+
+// Whether the last statement would have had another effect outside of its group: there, it would
+// have changed nothing when it failed, or its commit would have failed.
+bool needs_own_commit(sqlite::Connection& connection, StatementRunner& runner) {
+  return runner.take_half_done() ||
+         (connection.has_deferred_violations() && connection.foreign_keys());
+}
+
 }  // namespace
+
+struct RequestRunner::Run {
+  // Precondition: begin_request() has set the budget.
+  Run(const RequestRunner& runner, Placement placement, RequestReader& from, RequestResult& to)
+      : reader(from),
+        result(to),
+        rules(rules_for(from.flags(), runner.writer_.level(), runner.purpose_, placement)),
+        errors(runner.writer_.connection().meter().budget(), from.statements().size()) {}
+
+  RequestReader& reader;
+  RequestResult& result;
+  const RequestRules rules;
+  ErrorBudget errors;
+  bool has_failed = false;  // an atomic request must then be rolled back
+};
 
 bool RequestRunner::runs_in_transaction(BytesView request) {
   return can_run_inside(request, false);
@@ -132,13 +172,18 @@ RequestRunner::Outcome RequestRunner::control(const char* sql) {
   return in_trouble(error.fault == Fault::kStatement ? Fault::kStorage : error.fault, error.text);
 }
 
+RequestRunner::Outcome RequestRunner::roll_back_if_open() {
+  return writer_.connection().is_autocommit() ? Outcome::kDone : control("ROLLBACK");
+}
+
 Status RequestRunner::run_alone(BytesView request, RequestResult& result) {
   CHECK(writer_.connection().is_autocommit());
   RequestReader reader(request);
   if (!begin_request(reader, result)) return {};
   const UserScope user(writer_.connection(), writer_.cache(), reader.user());
   stored_ = StoredStatements(writer_.connection().commits());
-  Outcome outcome = run_setup_and_statements(reader, result);
+  Run run(*this, Placement::kAlone, reader, result);
+  Outcome outcome = run_setup_and_statements(run);
   if (outcome == Outcome::kDone) outcome = close_alone(reader, result);
   CHECK(outcome != Outcome::kUngroup);
   writer_.count_growth();
@@ -167,8 +212,9 @@ Status RequestRunner::end_request(BytesView request, const Writer::Mark& mark,
   return writer_.put_back(mark);
 }
 
-RequestRunner::Outcome RequestRunner::run_setup_and_statements(RequestReader& reader,
-                                                               RequestResult& result) {
+RequestRunner::Outcome RequestRunner::run_setup_and_statements(Run& run) {
+  const RequestReader& reader = run.reader;
+  RequestResult& result = run.result;
   sqlite::Connection& connection = writer_.connection();
   // Read the schema now. If SQLite did it later, between two of the client's statements and on this
   // node only, that would reset PRAGMA defer_foreign_keys.
@@ -181,14 +227,13 @@ RequestRunner::Outcome RequestRunner::run_setup_and_statements(RequestReader& re
     result.error = error.text;
     if (!error.ok()) return Outcome::kDone;
   }
-  bool failed = false;
-  if (!reader.flags().transaction) return run_statements(reader, false, false, result, failed);
+  if (!run.rules.is_atomic) return run_statements(run);
 
   Outcome outcome = control("BEGIN");
-  if (outcome == Outcome::kDone) outcome = run_statements(reader, true, false, result, failed);
+  if (outcome == Outcome::kDone) outcome = run_statements(run);
   if (outcome != Outcome::kDone) return outcome;
   // If the request has ended its transaction itself, it has gone on without one.
-  if (failed) return connection.is_autocommit() ? outcome : control("ROLLBACK");
+  if (run.has_failed) return roll_back_if_open();
   const Error committed = connection.commit();
   if (committed.fault == Fault::kStatement) {
     // A foreign key violation, or the request ended the transaction itself.
@@ -197,7 +242,7 @@ RequestRunner::Outcome RequestRunner::run_setup_and_statements(RequestReader& re
     } else {
       fail_alone(reader, result, committed.text);
     }
-    if (!connection.is_autocommit()) outcome = control("ROLLBACK");
+    outcome = roll_back_if_open();
   } else if (!committed.ok()) {
     outcome = in_trouble(committed.fault, committed.text);
   }
@@ -220,7 +265,7 @@ RequestRunner::Outcome RequestRunner::close_alone(const RequestReader& reader,
   return Outcome::kDone;
 }
 
-Error RequestRunner::pass(std::size_t texts, StoredStatements::Text last) {
+Error RequestRunner::note_commits(std::size_t texts, StoredStatements::Text last) {
   if (!writer_.connection().is_autocommit()) return {};
   stored_.reach(texts, last, writer_.connection().commits());
   return writer_.compact_wal();
@@ -257,8 +302,9 @@ bool RequestRunner::has_changed_too_many_rows() const {
   return writer_.connection().meter().exceeded() == sqlite::Meter::Limit::kRows;
 }
 
-bool RequestRunner::is_beyond_budget(const RequestReader& reader, std::size_t result) const {
-  return excess_ && excess_->request == reader.statements().data() && result >= excess_->result;
+bool RequestRunner::must_skip(const RequestReader& reader, std::size_t result) const {
+  return result >= reader.runs_max() ||
+         (excess_ && excess_->request == reader.statements().data() && result >= excess_->result);
 }
 
 bool RequestRunner::is_interrupted_at(std::size_t statement) {
@@ -271,9 +317,8 @@ RequestRunner::Outcome RequestRunner::run_in_group(BytesView request, RequestRes
   Outcome outcome = Outcome::kDone;
   if (begin_request(reader, result)) {
     const UserScope user(writer_.connection(), writer_.cache(), reader.user());
-    bool failed = false;
-    outcome = reader.flags().transaction ? run_atomic_in_group(reader, result)
-                                         : run_statements(reader, false, true, result, failed);
+    Run run(*this, Placement::kInGroup, reader, result);
+    outcome = run.rules.is_atomic ? run_atomic_in_group(run) : run_statements(run);
   }
   writer_.end_own_session();
   writer_.count_growth();
@@ -281,68 +326,62 @@ RequestRunner::Outcome RequestRunner::run_in_group(BytesView request, RequestRes
   return outcome == Outcome::kDone && has_changed_too_many_rows() ? Outcome::kUngroup : outcome;
 }
 
-RequestRunner::Outcome RequestRunner::run_atomic_in_group(RequestReader& reader,
-                                                          RequestResult& result) {
+RequestRunner::Outcome RequestRunner::run_atomic_in_group(Run& run) {
   if (Outcome outcome = control("SAVEPOINT request"); outcome != Outcome::kDone) return outcome;
-  bool failed = false;
-  Outcome outcome = run_statements(reader, true, true, result, failed);
+  Outcome outcome = run_statements(run);
   if (outcome != Outcome::kDone) return outcome;
-  if (!failed && writer_.connection().has_deferred_violations()) {
-    if (reader.flags().native) {
-      add_failed_commit(result, kForeignKeyFailed, sqlite::kForeignKeyError);
+  if (!run.has_failed && writer_.connection().has_deferred_violations()) {
+    if (run.reader.flags().native) {
+      add_failed_commit(run.result, kForeignKeyFailed, sqlite::kForeignKeyError);
     } else {
-      fail_request(result, kForeignKeyFailed);
+      fail_request(run.result, kForeignKeyFailed);
     }
-    failed = true;
+    run.has_failed = true;
   }
-  if (failed) outcome = control("ROLLBACK TO request");
+  if (run.has_failed) outcome = control("ROLLBACK TO request");
   if (outcome == Outcome::kDone) outcome = control("RELEASE request");
   return outcome;
 }
 
-RequestRunner::Outcome RequestRunner::run_statements(RequestReader& reader, bool atomic,
-                                                     bool in_group, RequestResult& result,
-                                                     bool& failed) {
-  if (reader.flags().replayed) return replay(reader, in_group, result, failed);
+StatementRunner RequestRunner::new_runner(const Run& run, StatementRunner::Between between) {
+  const StatementRunner::Options options{
+      .slow_log = run.rules.logs_slow_statements ? writer_.slow_log() : SlowLog(),
+      .schema_log = &schema_log_,
+      .branch_rows_bytes_max = branch_rows_bytes_max_,
+      .skips_copies = run.rules.skips_copies,
+      .hides_times = purpose_ == Purpose::kHistory,
+      .completes_vacuums = command::completes_vacuums(writer_.level())};
+  return {writer_.connection(), writer_.cache(), writer_.clock(), options, std::move(between)};
+}
+
+// The loop runs once for each row of a bulk write, so only its rare cases are calls.
+RequestRunner::Outcome RequestRunner::run_statements(Run& run) {
+  using enum StoredStatements::Text;
+  RequestReader& reader = run.reader;
+  const RequestRules& rules = run.rules;
+  const command::RequestFlags flags = reader.flags();
+  if (flags.replayed) return replay_statements(run);
   sqlite::Connection& connection = writer_.connection();
   std::size_t texts = 0;  // before the current one; an empty text has no result
   StatementRunner::Between between;
-  if (!in_group) between = [&] { return pass(texts, StoredStatements::Text::kGoesOn); };
-  StatementRunner runner(connection, writer_.cache(), slow_log(), writer_.clock(),
-                         std::move(between));
-  runner.note_definitions_in(schema_log_);
-  if (command::completes_vacuums(writer_.level())) runner.complete_vacuums();
-  if (expired_ || is_copy_) runner.skip_copies();
-  if (is_copy_) runner.hide_times();
-  if (branch_rows_bytes_max_) runner.runs_on_branch(*branch_rows_bytes_max_);
-  const command::RequestFlags flags = reader.flags();
-  const bool is_fourth_level = writer_.level() >= command::kFourthLevel;
-  const bool every_error_ends = flags.native || is_fourth_level;
-  const sqlite::Meter& meter = connection.meter();
-  ErrorBudget errors(meter.budget(), reader.statements().size());
-  result.statements.reserve(reader.count_up_to(kResultsReserved));
+  if (!rules.in_group) between = [&] { return note_commits(texts, kGoesOn); };
+  StatementRunner runner = new_runner(run, std::move(between));
+  run.result.statements.reserve(reader.count_up_to(kResultsReserved));
   const char* last_run = nullptr;  // a request that repeats a text has it once
   for (; reader.next(); texts++) {
     // A text of whitespace and comments has an empty result.
     if (reader.sql().empty()) continue;
-    const std::size_t number = result.statements.size();
-    command::StatementResult& each = add_result(result);
-    const bool foreign_keys = !in_group && writer_.foreign_keys();
-    const bool is_too_late = number >= reader.runs_max();
-    if (is_too_late || is_beyond_budget(reader, number)) {
-      if (is_too_late) {
-        leave_out(reader, each);
-      } else {
-        each.error = excess_->error;
-        errors.charge(each);
-        writer_.abort_request();
-      }
-      failed = true;
-      if (atomic || flags.script) break;
+    const std::size_t number = run.result.statements.size();
+    command::StatementResult& each = add_result(run.result);
+    if (must_skip(reader, number)) {
+      skip_statement(run);
+      if (rules.skip_ends_request) break;
       continue;
     }
     if (is_interrupted_at(texts)) return in_trouble(Fault::kInterrupt, "interrupted");
-    const bool in_own_transaction = !in_group && !atomic && !connection.is_autocommit();
+
+    const bool had_foreign_keys = !rules.in_group && writer_.foreign_keys();
+    const bool in_own_transaction = flags.script && !rules.is_atomic && !connection.is_autocommit();
     const bool is_same_text = std::exchange(last_run, reader.sql().data()) == reader.sql().data();
     const Fault fault = runner.run(reader.sql(), reader.parameters(), flags, each, is_same_text);
     if (fault != Fault::kNone) return in_trouble(fault, each.error);
@@ -351,78 +390,81 @@ RequestRunner::Outcome RequestRunner::run_statements(RequestReader& reader, bool
       return Outcome::kTrouble;
     }
     if (has_changed_too_many_rows()) {
-      failed = true;
-      return in_group ? Outcome::kUngroup : Outcome::kDone;
+      run.has_failed = true;
+      return rules.in_group ? Outcome::kUngroup : Outcome::kDone;
     }
     if (!each.error.empty() || each.rows) {
-      errors.charge(each);
+      run.errors.charge(each);
       runner.count_result(each);
     }
-    const bool has_failed = !each.error.empty() && !(each.is_local && is_fourth_level);
-    if (has_failed && meter.exceeded() != sqlite::Meter::Limit::kNone) {
-      // A virtual table does a part of its work at the commit, which a group puts off.
-      if (in_group && runner.take_virtual_table_written()) return Outcome::kUngroup;
-      each = {};
-      each.error = meter.excess().text;
-      if (!expired_ && !is_copy_ && !writer_.defers_request())
-        tell_of_excess(reader.sql(), each.error);
-      excess_ = {reader.statements().data(), number, each.error};
-      writer_.abort_request();
-    } else if (has_failed && is_fourth_level && !in_group && !atomic &&
-               runner.limit_ended_transaction(each)) {
-      // The rest of the transaction must not be stored alone.
-      excess_ = {reader.statements().data(), number + 1, each.error};
-    }
-    const bool ends = has_failed && (every_error_ends || !runner.failed_to_compile());
-    failed = failed || ends;
-    if (in_group) {
-      if (must_ungroup(runner)) return Outcome::kUngroup;
-      // Alone, the failed statement would have changed nothing.
-      if (!stays_in_group_ && !atomic && runner.take_half_done()) return Outcome::kUngroup;
-      // Alone, its commit would have failed here.
-      if (!stays_in_group_ && !atomic && connection.has_deferred_violations() &&
-          writer_.foreign_keys()) {
+    const bool is_error = !each.error.empty() && !(each.is_local && rules.ignores_local_errors);
+    if (is_error && handle_error(run, runner) == Outcome::kUngroup) return Outcome::kUngroup;
+
+    if (rules.in_group) {
+      if (must_ungroup(rules, runner)) return Outcome::kUngroup;
+      if (rules.imitates_autocommit && needs_own_commit(connection, runner))
         return Outcome::kUngroup;
-      }
-    } else if (flags.script && has_failed &&
-               (flags.bails || flags.is_all_or_nothing || in_own_transaction ||
-                sqlite::is_server_error(each.codes.extended) ||
-                sqlite::lacks_extension(each.error))) {
-      if (!connection.is_autocommit() && control("ROLLBACK") != Outcome::kDone) {
-        return Outcome::kTrouble;
-      }
+    } else if (is_error && flags.script && ends_script(rules, each, in_own_transaction)) {
+      if (roll_back_if_open() != Outcome::kDone) return Outcome::kTrouble;
       break;
     } else {
-      if (writer_.foreign_keys() != foreign_keys && is_lone_pragma(reader.sql())) {
+      if (writer_.foreign_keys() != had_foreign_keys && is_lone_pragma(reader.sql())) {
         writer_.keep_foreign_keys();
       }
-      using enum StoredStatements::Text;
-      const Error error = pass(texts, each.error.empty() ? kEnded : kFailed);
+      const Error error = note_commits(texts, each.error.empty() ? kEnded : kFailed);
       if (!error.ok()) return in_trouble(error.fault, error.text);
     }
-    if (atomic && failed) break;
+    if (rules.is_atomic && run.has_failed) break;
   }
-  result.has_partial_statement = is_fourth_level && !atomic && runner.has_failed_midway();
+  run.result.has_partial_statement = rules.reports_partial_statement && runner.has_failed_midway();
   runner.time_repeats();
-  if (!reader.ok()) return in_trouble(Fault::kStorage, kMalformed);
+  return reader.ok() ? Outcome::kDone : in_trouble(Fault::kStorage, kMalformed);
+}
+
+void RequestRunner::skip_statement(Run& run) {
+  run.has_failed = true;
+  command::StatementResult& result = run.result.statements.back();
+  if (run.result.statements.size() > run.reader.runs_max()) {
+    return set_timeout_error(writer_.connection(), run.reader, result);
+  }
+  result.error = excess_->error;
+  run.errors.charge(result);
+  writer_.abort_request();
+}
+
+RequestRunner::Outcome RequestRunner::handle_error(Run& run, StatementRunner& runner) {
+  const RequestRules& rules = run.rules;
+  const std::size_t number = run.result.statements.size() - 1;
+  command::StatementResult& result = run.result.statements.back();
+  const sqlite::Meter& meter = writer_.connection().meter();
+  if (meter.exceeded() != sqlite::Meter::Limit::kNone) {
+    // A virtual table does a part of its work at the commit, which a group puts off.
+    if (rules.in_group && runner.take_virtual_table_written()) return Outcome::kUngroup;
+    result = {.error = meter.excess().text};
+    if (rules.logs_exceeded_budget && !writer_.defers_request()) {
+      tell_of_excess(run.reader.sql(), result.error);
+    }
+    excess_ = {run.reader.statements().data(), number, result.error};
+    writer_.abort_request();
+  } else if (rules.skips_after_forced_rollback && runner.limit_ended_transaction(result)) {
+    excess_ = {run.reader.statements().data(), number + 1, result.error};
+  }
+  if (rules.compile_error_ends_transaction || !runner.failed_to_compile()) run.has_failed = true;
   return Outcome::kDone;
 }
 
-RequestRunner::Outcome RequestRunner::replay(RequestReader& reader, bool in_group,
-                                             RequestResult& result, bool& failed) {
+RequestRunner::Outcome RequestRunner::replay_statements(Run& run) {
+  RequestReader& reader = run.reader;
   const auto refuse = [&](std::string error, std::optional<std::uint64_t> conflict) {
-    result.error = std::move(error);
-    result.conflict = conflict;
-    failed = true;
+    run.result.error = std::move(error);
+    run.result.conflict = conflict;
+    run.has_failed = true;
     return Outcome::kDone;
   };
   if (reader.runs_max() != UINT64_MAX) return refuse("execute timeout", std::nullopt);
   // No entry came between the branch's view and this one, so reads would see the same again.
   const bool is_unchanged = writer_.index() == reader.moment().index + 1;
-  StatementRunner runner(writer_.connection(), writer_.cache(), slow_log(), writer_.clock());
-  runner.note_definitions_in(schema_log_);
-  if (command::completes_vacuums(writer_.level())) runner.complete_vacuums();
-  if (is_copy_) runner.hide_times();
+  StatementRunner runner = new_runner(run);
   TransactionRunner transaction(writer_, runner, reader.moment());
   std::uint64_t number = 0;
   for (; reader.next(); number++) {
@@ -431,7 +473,7 @@ RequestRunner::Outcome RequestRunner::replay(RequestReader& reader, bool in_grou
     command::StatementResult each;
     const Fault fault = transaction.run_again(reader, number, each);
     if (fault != Fault::kNone) return in_trouble(fault, each.error);
-    if (in_group && must_ungroup(runner)) return Outcome::kUngroup;
+    if (run.rules.in_group && must_ungroup(run.rules, runner)) return Outcome::kUngroup;
     if (const sqlite::Meter& meter = writer_.connection().meter();
         meter.exceeded() != sqlite::Meter::Limit::kNone) {
       const bool has_become_slow =
@@ -448,21 +490,10 @@ RequestRunner::Outcome RequestRunner::replay(RequestReader& reader, bool in_grou
   return Outcome::kDone;
 }
 
-// Sets the result of a statement that timed out before this entry was proposed.
-void RequestRunner::leave_out(const RequestReader& reader, command::StatementResult& result) {
-  Error ignored;
-  // Without the cache, which differs between members.
-  const StatementKind kind = kind_of_first(writer_.connection(), nullptr, reader.sql(), ignored);
-  const bool read = reader.flags().unified && kind == StatementKind::kRead;
-  const bool queries = read || kind == StatementKind::kReturningWrite;
-  result.error = queries ? "query timeout" : "execute timeout";
-  if (read) result.rows = std::make_unique<command::Rows>();
-}
-
-bool RequestRunner::must_ungroup(StatementRunner& runner) {
+bool RequestRunner::must_ungroup(const RequestRules& rules, StatementRunner& runner) {
   // OR ROLLBACK and RAISE(ROLLBACK) end the transaction. A temporary table changes the session, and
   // new statistics change other requests' plans. A virtual table can see where transactions end.
-  if (stays_in_group_) return writer_.connection().is_autocommit();
+  if (rules.stays_in_group) return writer_.connection().is_autocommit();
   const sqlite::Connection& connection = writer_.connection();
   return connection.is_autocommit() || connection.session_changed() ||
          connection.authorizer().schema_changed() || runner.take_virtual_table_written();

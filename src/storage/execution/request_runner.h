@@ -9,6 +9,7 @@
 #include "storage/command/command.h"
 #include "storage/command/request.h"
 #include "storage/command/result.h"
+#include "storage/execution/request_rules.h"
 #include "storage/execution/statement_runner.h"
 #include "storage/execution/stored_statements.h"
 #include "storage/execution/writer.h"
@@ -24,9 +25,14 @@ namespace rqlite::execution {
 // rows than its user may is undone as a whole.
 class RequestRunner {
  public:
-  // `is_copy`: the database is a copy, so requests write no other files and no log lines.
-  explicit RequestRunner(Writer& writer, bool is_copy = false)
-      : writer_(writer), is_copy_(is_copy) {}
+  // `branch_rows_bytes_max` is set if the writer is that of a branch. A statement whose rows exceed
+  // it is trouble, with kTooLarge.
+  RequestRunner(Writer& writer, Purpose purpose,
+                std::optional<std::size_t> branch_rows_bytes_max = std::nullopt)
+      : writer_(writer), branch_rows_bytes_max_(branch_rows_bytes_max), purpose_(purpose) {}
+
+  // Applies to the requests that follow.
+  void set_purpose(Purpose purpose) { purpose_ = purpose; }
 
   // Whether the request can run inside a transaction of the server's.
   bool runs_in_transaction(BytesView request);
@@ -57,7 +63,7 @@ class RequestRunner {
   Outcome run_in_group(BytesView request, command::RequestResult& result);
 
   // Calls `expired` before and while statements run; true stops them with kTrouble. Null ends the
-  // watch. A watched request is only a dry run.
+  // watch. Only for trials: members would not stop at the same statement.
   void watch(const std::function<bool()>& expired, Nanos at_most = Nanos::max()) {
     expired_ = expired;
     if (expired) {
@@ -66,14 +72,6 @@ class RequestRunner {
       writer_.connection().end_watch();
     }
   }
-
-  // For a dry run that only takes the time: in a group, a request continues as long as the
-  // transaction is open, even if it could not share one.
-  void stay_in_group(bool stays) { stays_in_group_ = stays; }
-
-  // The writer is that of a branch: no other write waits for it. A statement whose rows exceed
-  // `rows_bytes_max` is trouble, with kTooLarge.
-  void runs_on_branch(std::size_t rows_bytes_max) { branch_rows_bytes_max_ = rows_bytes_max; }
 
   // The definitions of the last request.
   [[nodiscard]] const SchemaLog& schema_log() const { return schema_log_; }
@@ -90,41 +88,49 @@ class RequestRunner {
     std::string error;
   };
 
-  Outcome run_statements(command::RequestReader& reader, bool atomic, bool in_group,
-                         command::RequestResult& result, bool& failed);
-  // The same for a replayed request.
-  Outcome replay(command::RequestReader& reader, bool in_group, command::RequestResult& result,
-                 bool& failed);
-  // A dry run logs nothing.
-  [[nodiscard]] SlowLog slow_log() const { return expired_ ? SlowLog() : writer_.slow_log(); }
+  // One request while it runs.
+  struct Run;
+
+  bool can_run_inside(BytesView request, bool beside_others);
   // Returns false, with an error in `result`, if the request must not run.
   bool begin_request(const command::RequestReader& reader, command::RequestResult& result);
-  [[nodiscard]] bool has_changed_too_many_rows() const;
-  // Whether the statement with this result, or an earlier one, has exceeded the budget.
-  [[nodiscard]] bool is_beyond_budget(const command::RequestReader& reader,
-                                      std::size_t result) const;
-  // Call before each statement. Whether this node wants the request to stop.
-  [[nodiscard]] bool is_interrupted_at(std::size_t statement);
-  void leave_out(const command::RequestReader& reader, command::StatementResult& result);
-  Outcome run_atomic_in_group(command::RequestReader& reader, command::RequestResult& result);
-  Outcome run_setup_and_statements(command::RequestReader& reader, command::RequestResult& result);
-  // Call after a statement of a request that runs alone.
-  sqlite::Error pass(std::size_t texts, StoredStatements::Text last);
-  // Fails the whole request that runs alone.
+
+  // A request that runs alone.
+  Outcome run_setup_and_statements(Run& run);
+  // Notes what is committed so far. Call after each statement.
+  sqlite::Error note_commits(std::size_t texts, StoredStatements::Text last);
+  // Fails the whole request.
   void fail_alone(const command::RequestReader& reader, command::RequestResult& result,
                   std::string error);
   // Rolls back a transaction that the request has left open, and saves its session.
   Outcome close_alone(const command::RequestReader& reader, command::RequestResult& result);
-  Outcome in_trouble(sqlite::Fault fault, const std::string& text);
+
+  // A request in a group.
+  Outcome run_atomic_in_group(Run& run);
+  [[nodiscard]] bool must_ungroup(const RequestRules& rules, StatementRunner& runner);
+
+  // The statements, alone or in a group.
+  Outcome run_statements(Run& run);
+  Outcome replay_statements(Run& run);
+  StatementRunner new_runner(const Run& run, StatementRunner::Between between = nullptr);
+  // Call before each statement. Whether this node wants the request to stop.
+  [[nodiscard]] bool is_interrupted_at(std::size_t statement);
+  // Whether the time or the budget was used up before the statement with this result, from 0.
+  [[nodiscard]] bool must_skip(const command::RequestReader& reader, std::size_t result) const;
+  // Gives the newest result the error of such a statement.
+  void skip_statement(Run& run);
+  // Decides what the error in the newest result means for the rest of the request. Never kTrouble.
+  Outcome handle_error(Run& run, StatementRunner& runner);
+  [[nodiscard]] bool has_changed_too_many_rows() const;
+
   Outcome control(const char* sql);
-  [[nodiscard]] bool must_ungroup(StatementRunner& runner);
-  bool can_run_inside(BytesView request, bool beside_others);
+  Outcome roll_back_if_open();
+  Outcome in_trouble(sqlite::Fault fault, const std::string& text);
 
   Writer& writer_;
-  const bool is_copy_;
+  const std::optional<std::size_t> branch_rows_bytes_max_;
+  Purpose purpose_;
   std::function<bool()> expired_;
-  bool stays_in_group_ = false;
-  std::optional<std::size_t> branch_rows_bytes_max_;  // nullopt: it is no branch
   Status trouble_;
   StoredStatements stored_;  // of the request that runs alone
   std::optional<Excess> excess_;

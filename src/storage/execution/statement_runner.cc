@@ -264,11 +264,12 @@ Fault StatementRunner::run(BytesView sql, const std::vector<Parameter>& paramete
                 : flags.spreads_keys ? run_spread(sql, parameters, result)
                                      : run_all(sql, last_cached_, parameters, result);
   Nanos took{};
-  const bool times_each = flags.timings || slow_log_.is_on();
+  const bool times_each = flags.timings || options_.slow_log.is_on();
   if (++untimed_ == kUntimedMax || !is_repeat || times_each) {
     const int runs = untimed_;
     took = note_time(sql, runs);
-    if (slow_log_.is_slow(took) && !hides_times_) slow_log_.add(kind(), sql, parameters, took);
+    if (options_.slow_log.is_slow(took) && !options_.hides_times)
+      options_.slow_log.add(kind(), sql, parameters, took);
     const bool is_tiny = took < runs * kTiny && !times_each;
     if (!is_tiny || !is_repeat) tiny_sql_ = is_tiny ? sql : BytesView();
   }
@@ -294,8 +295,8 @@ Nanos StatementRunner::note_time(BytesView sql, int runs) {
   const TimePoint now = clock_.now();
   const Nanos took = now - *std::exchange(timed_until_, now);
   untimed_ = 0;
-  if (took >= kSlow && !is_on_branch_ && !hides_times_) tell_of_slow(sql, took);
-  if (!hides_times_) SlowestStatements::of_process().note(kind(), sql, took, now);
+  if (took >= kSlow && !is_on_branch() && !options_.hides_times) tell_of_slow(sql, took);
+  if (!options_.hides_times) SlowestStatements::of_process().note(kind(), sql, took, now);
   if (sqlite::StatementCache::Entry* cached = cache_.find(sql)) {
     cached->length.note_run(took / runs);
   }
@@ -463,7 +464,7 @@ Error StatementRunner::run_one(Statement& statement, sql::Keyword keyword,
                                StatementResult& result) {
   Error error = flags_.native ? bind_exactly(statement, parameters)
                               : bind_parameters(statement, parameters, used, Shortage::kTellsAll);
-  if (!error.ok() || (skips_copies_ && keyword == sql::Keyword::kVacuumInto)) return error;
+  if (!error.ok() || (options_.skips_copies && keyword == sql::Keyword::kVacuumInto)) return error;
   const bool vacuums = keyword == sql::Keyword::kVacuum || keyword == sql::Keyword::kVacuumInto;
   connection_.meter().begin_statement(keyword == sql::Keyword::kBegin ||
                                       keyword == sql::Keyword::kSavepoint);
@@ -472,7 +473,7 @@ Error StatementRunner::run_one(Statement& statement, sql::Keyword keyword,
   Statement::Step first = Statement::Step::kError;
   if (vacuums) {
     first = step_vacuum(statement, keyword, error, result);
-  } else if (keyword == sql::Keyword::kPragma && completes_vacuums_ &&
+  } else if (keyword == sql::Keyword::kPragma && options_.completes_vacuums &&
              is_incremental_vacuum(statement)) {
     first = run_incremental_vacuum(connection_, statement, error);
   } else {
@@ -500,9 +501,9 @@ Error StatementRunner::run_one(Statement& statement, sql::Keyword keyword,
   }
   half_done_ = half_done_ || (error.fault == Fault::kStatement && !error.is_constraint &&
                               !statement.is_read_only());
-  if (error.ok() && keyword == sql::Keyword::kDefinition && schema_log_ != nullptr) {
+  if (error.ok() && keyword == sql::Keyword::kDefinition && options_.schema_log != nullptr) {
     if (const auto version = statement.new_schema_version())
-      schema_log_->note(statement.sql(), *version);
+      options_.schema_log->note(statement.sql(), *version);
   }
   if (error.ok() && (is_exact ? changes_rows() : !returning)) {
     result.last_insert_id = connection_.last_insert_rowid();

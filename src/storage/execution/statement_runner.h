@@ -3,6 +3,7 @@
 #include <cstddef>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <span>
 #include <utility>
 #include <vector>
@@ -33,12 +34,22 @@ class StatementRunner {
   // Called between two SQL statements of a text. An error ends the text.
   using Between = std::function<sqlite::Error()>;
 
-  StatementRunner(sqlite::Connection& connection, sqlite::StatementCache& cache, SlowLog slow_log,
-                  const Clock& clock, Between between = nullptr)
+  struct Options {
+    SlowLog slow_log = {};
+    SchemaLog* schema_log = nullptr;  // gets the definitions, and must outlive the runner
+    // Set on a branch, for which no other write waits. A statement fails if its rows exceed it.
+    std::optional<std::size_t> branch_rows_bytes_max = std::nullopt;
+    bool skips_copies = false;       // VACUUM INTO does nothing
+    bool hides_times = false;        // from the log and the list of slow statements
+    bool completes_vacuums = false;  // otherwise PRAGMA incremental_vacuum frees only one page
+  };
+
+  StatementRunner(sqlite::Connection& connection, sqlite::StatementCache& cache, const Clock& clock,
+                  const Options& options, Between between = nullptr)
       : connection_(connection),
         cache_(cache),
-        slow_log_(slow_log),
         clock_(clock),
+        options_(options),
         between_(std::move(between)) {}
 
   // Runs the text. kNone: the statement ran, or failed through its own fault;
@@ -61,28 +72,11 @@ class StatementRunner {
   // Whether the last text of a unified request ran as a query.
   [[nodiscard]] bool ran_as_query() const { return ran_as_query_; }
 
-  // The connection is that of a branch, for which no other write waits. A statement fails if its
-  // rows exceed `rows_bytes_max`.
-  void runs_on_branch(std::size_t rows_bytes_max) {
-    is_on_branch_ = true;
-    rows_bytes_max_ = rows_bytes_max;
-  }
-  // Whether the last text failed for that reason, or for its budget.
+  // Whether the last text failed because its rows exceed the branch's limit or the budget.
   [[nodiscard]] bool had_too_many_rows() const { return had_too_many_rows_; }
 
   // Whether `result`, of the last text, is the error of a limit that has rolled back a transaction.
   [[nodiscard]] bool limit_ended_transaction(const command::StatementResult& result) const;
-
-  // `log` must outlive *this.
-  void note_definitions_in(SchemaLog& log) { schema_log_ = &log; }
-
-  // In a dry run, VACUUM INTO does nothing, because no rollback would remove its file.
-  void skip_copies() { skips_copies_ = true; }
-  // A replay of history is no run for the log and the list of slow statements.
-  void hide_times() { hides_times_ = true; }
-
-  // Below level 5, PRAGMA incremental_vacuum frees only one page.
-  void complete_vacuums() { completes_vacuums_ = true; }
 
   // Whether a statement since the last call wrote to a virtual table.
   bool take_virtual_table_written();
@@ -96,8 +90,9 @@ class StatementRunner {
  private:
   // Notes how long the `runs` of `sql` since the last call took together, and returns that.
   Nanos note_time(BytesView sql, int runs);
+  [[nodiscard]] bool is_on_branch() const { return options_.branch_rows_bytes_max.has_value(); }
   [[nodiscard]] const char* kind() const {
-    return is_on_branch_ && ran_as_query_ ? "read" : "write";
+    return is_on_branch() && ran_as_query_ ? "read" : "write";
   }
   sqlite::Error run_unified(BytesView sql, const std::vector<command::Parameter>& parameters,
                             command::StatementResult& result);
@@ -125,22 +120,17 @@ class StatementRunner {
 
   sqlite::Connection& connection_;
   sqlite::StatementCache& cache_;
-  const SlowLog slow_log_;
   const Clock& clock_;
+  const Options options_;
   const Between between_;
-  SchemaLog* schema_log_ = nullptr;
   std::unique_ptr<KeySpreader> spreader_;                 // null until a text needs it
   command::RequestFlags flags_;                           // of the text that runs
   sqlite::StatementCache::Entry* last_cached_ = nullptr;  // valid only with `is_same_text`
   // Every member holds a result in memory while it applies the entry. Queries, whose results go
   // only to the client, have no such limit.
-  std::size_t rows_bytes_max_ = 256 << 20;
+  const std::size_t rows_bytes_max_ = options_.branch_rows_bytes_max.value_or(256 << 20);
   bool had_too_many_rows_ = false;
   bool was_in_transaction_ = false;  // when the last SQL statement began
-  bool is_on_branch_ = false;
-  bool skips_copies_ = false;
-  bool hides_times_ = false;
-  bool completes_vacuums_ = false;
   bool ran_as_query_ = false;
   bool was_local_ = false;  // the last statement's result may differ between members
   bool virtual_table_written_ = false;
