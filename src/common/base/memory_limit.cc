@@ -70,4 +70,8 @@ std::uint64_t allocatable_bytes() {
   return std::min(left(limit_on(RLIMIT_DATA), data_pages), left(limit_on(RLIMIT_AS), all_pages));
 }
 
+std::uint64_t spare_memory_bytes() {
+  return std::max(allocatable_bytes(), kMemoryReserveBytes) - kMemoryReserveBytes;
+}
+
 }  // namespace rqlite

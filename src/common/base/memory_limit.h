@@ -16,4 +16,10 @@ bool memory_limit_counts_untouched();
 // Memory that one thread has freed may stay reserved for it, and is not among them.
 std::uint64_t allocatable_bytes();
 
+// Work that can be refused leaves this much to the allocations that must not fail.
+inline constexpr std::uint64_t kMemoryReserveBytes = 64 << 20;
+
+// allocatable_bytes() without that reserve; 0 if no more than the reserve is left.
+std::uint64_t spare_memory_bytes();
+
 }  // namespace rqlite

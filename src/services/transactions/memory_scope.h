@@ -75,13 +75,11 @@ class MemoryScope {
     rows_bytes_ = bytes | (sqlite::AllocationGuard::kLargeBytes - 1);
     if (!hold(rows_->share, rows_bytes_)) return false;
     // A ulimit also counts the stacks of threads and spare capacity, which no budget knows.
-    if (allocatable_bytes() < allocated + kBytesLeftForOthers) {
+    if (spare_memory_bytes() <= allocated) {
       status_ = {Code::kTooLarge, "ulimit leaves this node too little memory for its results"};
     }
     return status_.ok();
   }
-
-  static constexpr std::size_t kBytesLeftForOthers = 64 << 20;
 
   const MemoryPool& pool_;
   const std::function<bool()>& gives_up_;

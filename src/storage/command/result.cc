@@ -1,6 +1,7 @@
 #include "storage/command/result.h"
 
 #include <algorithm>
+#include <new>
 #include <protozero/pbf_reader.hpp>
 #include <protozero/pbf_writer.hpp>
 
@@ -120,7 +121,12 @@ StatementResult decode_statement(protozero::pbf_reader reader) {
 using sqlite::ValueType;
 using sqlite::ValueView;
 
-void Rows::add(const ValueView& value) {
+bool Rows::add(const ValueView& value) {
+  try {
+    if (const std::size_t capacity = allocation_for(value); capacity > 0) values.reserve(capacity);
+  } catch (const std::bad_alloc&) {
+    return false;
+  }
   values.push_back(static_cast<char>(value.type));
   switch (value.type) {
     case ValueType::kNull:
@@ -137,6 +143,7 @@ void Rows::add(const ValueView& value) {
       values.append(value.bytes);
       break;
   }
+  return true;
 }
 
 ValueView ValuesReader::next() {

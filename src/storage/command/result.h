@@ -1,5 +1,7 @@
 #pragma once
 
+#include <algorithm>
+#include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -22,7 +24,18 @@ struct Rows {
   Bytes values;
   std::uint64_t count = 0;
 
-  void add(const sqlite::ValueView& value);
+  // Returns false, and changes nothing, if there is no memory for the value.
+  [[nodiscard]] bool add(const sqlite::ValueView& value);
+  // An upper bound for the size of `values` after add().
+  [[nodiscard]] std::size_t size_with(const sqlite::ValueView& value) const {
+    constexpr std::size_t kHeaderBytesMax = 9;
+    return values.size() + kHeaderBytesMax + value.bytes.size();
+  }
+  // The size of the buffer that add() would allocate; 0 if it needs none.
+  [[nodiscard]] std::size_t allocation_for(const sqlite::ValueView& value) const {
+    const std::size_t size = size_with(value);
+    return size > values.capacity() ? std::max(size, 2 * values.capacity()) : 0;
+  }
   // Their memory, with names and types. All members count it alike.
   [[nodiscard]] std::uint64_t bytes() const;
 };

@@ -141,9 +141,9 @@ void ReaderPool::enqueue(Job job, bool is_large) {
 
 bool ReaderPool::start_thread() {
   // A ulimit counts the whole stack, which must not take the memory of the running jobs.
-  constexpr std::uint64_t kBytesLeftMin = 128 << 20;
+  constexpr std::uint64_t kBytesForJobs = 64 << 20;
   constexpr std::size_t kThreadsInAnyCase = 4;
-  if (threads_.size() >= kThreadsInAnyCase && allocatable_bytes() < kBytesLeftMin) return false;
+  if (threads_.size() >= kThreadsInAnyCase && spare_memory_bytes() < kBytesForJobs) return false;
   const auto self = threads_.emplace(threads_.end());
   std::optional<Thread> started = Thread::try_start("reader", [this, self] { run(self); });
   if (started) {

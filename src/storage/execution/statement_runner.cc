@@ -70,20 +70,13 @@ std::string type_of(const sqlite::ValueView& value) {
 // Returns false if a branch gets no memory for the value. Many branches run at the same time, and
 // only they have a guard: a member that applies an entry never fails here.
 bool add_if_permitted(command::Rows& rows, const sqlite::ValueView& value) {
-  constexpr std::size_t kHeaderBytesMax = 9;
-  const std::size_t bytes = rows.values.size() + kHeaderBytesMax + value.bytes.size();
-  const std::size_t capacity = rows.values.capacity();
-  const std::size_t allocated = bytes > capacity ? std::max(bytes, 2 * capacity) : 0;
-  if (!sqlite::AllocationGuard::permits_rows(bytes, allocated)) return false;
-  try {
-    if (allocated > 0) rows.values.reserve(allocated);
-  } catch (const std::bad_alloc&) {
-    // Another thread has taken the memory since. A guard refuses this size, and so ends its branch.
-    if (sqlite::AllocationGuard::permits_rows(bytes, PTRDIFF_MAX)) throw;
-    return false;
-  }
-  rows.add(value);
-  return true;
+  const std::size_t bytes = rows.size_with(value);
+  if (!sqlite::AllocationGuard::permits_rows(bytes, rows.allocation_for(value))) return false;
+  if (rows.add(value)) return true;
+  // Another thread has taken the memory since. A guard refuses this size, and so ends its branch.
+  if (!sqlite::AllocationGuard::permits_rows(bytes, PTRDIFF_MAX)) return false;
+  // The statement must not fail on this member alone.
+  throw std::bad_alloc();
 }
 
 // Collects the rows of a read in a unified request.

@@ -22,6 +22,7 @@ TEST(MemoryLimitTest, IsAtMostEachResourceLimit) {
     const std::uint64_t limited = memory_limit();
     EXPECT_TRUE(memory_limit_counts_untouched());
     EXPECT_LT(allocatable_bytes(), limited);
+    EXPECT_LT(spare_memory_bytes(), limited - kMemoryReserveBytes);
     ASSERT_EQ(setrlimit(resource, &original), 0);
     EXPECT_EQ(limited, before - 4096);
   }

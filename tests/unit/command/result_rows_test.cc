@@ -13,12 +13,12 @@ using sqlite::ValueView;
 TEST(RowsTest, ValuesAreReadInTheOrderTheyCame) {
   const Bytes blob("\0\xff", 2);
   Rows rows;
-  rows.add(ValueView::null());
-  rows.add(ValueView::of_integer(INT64_MIN));
-  rows.add(ValueView::of_real(-0.0));
-  rows.add(ValueView::of_text(""));
-  rows.add(ValueView::of_blob(blob));
-  rows.add(ValueView::of_text("last"));
+  EXPECT_TRUE(rows.add(ValueView::null()));
+  EXPECT_TRUE(rows.add(ValueView::of_integer(INT64_MIN)));
+  EXPECT_TRUE(rows.add(ValueView::of_real(-0.0)));
+  EXPECT_TRUE(rows.add(ValueView::of_text("")));
+  EXPECT_TRUE(rows.add(ValueView::of_blob(blob)));
+  EXPECT_TRUE(rows.add(ValueView::of_text("last")));
 
   ValuesReader reader(rows.values);
   EXPECT_EQ(reader.next().type, ValueType::kNull);
@@ -35,9 +35,9 @@ TEST(RowsTest, ValuesAreReadInTheOrderTheyCame) {
 
 TEST(RowsTest, IntegersAndNullsArePackedTightly) {
   Rows rows;
-  rows.add(ValueView::null());
-  rows.add(ValueView::of_integer(1));
-  rows.add(ValueView::of_text("abc"));
+  EXPECT_TRUE(rows.add(ValueView::null()));
+  EXPECT_TRUE(rows.add(ValueView::of_integer(1)));
+  EXPECT_TRUE(rows.add(ValueView::of_text("abc")));
   EXPECT_EQ(rows.values.size(), 1u + 9u + 8u);
 }
 

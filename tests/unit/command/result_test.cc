@@ -17,8 +17,8 @@ TEST(ResultTest, SurvivesBeingKept) {
   Rows& rows = *result.statements[2].rows;
   rows.columns = {"id", ""};
   rows.types = {"integer", "text"};
-  rows.add(sqlite::ValueView::of_integer(5));
-  rows.add(sqlite::ValueView::of_text("mira"));
+  EXPECT_TRUE(rows.add(sqlite::ValueView::of_integer(5)));
+  EXPECT_TRUE(rows.add(sqlite::ValueView::of_text("mira")));
   rows.count = 1;
 
   const std::optional<RequestResult> kept = decode_result(encode_result(result));

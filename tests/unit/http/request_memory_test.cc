@@ -61,7 +61,7 @@ command::RequestResult result_with_nulls(const std::string& column, std::uint64_
   statement.rows->columns = {column};
   statement.rows->types = {""};
   for (; statement.rows->count < rows; statement.rows->count++) {
-    statement.rows->add(sqlite::ValueView::null());
+    EXPECT_TRUE(statement.rows->add(sqlite::ValueView::null()));
   }
   return result;
 }

@@ -32,7 +32,7 @@ StatementResult rows_of(std::vector<std::string> columns, std::vector<std::strin
                         const std::vector<ValueView>& values, double seconds = 0) {
   StatementResult result;
   result.rows = std::make_unique<Rows>();
-  for (const ValueView& each : values) result.rows->add(each);
+  for (const ValueView& each : values) EXPECT_TRUE(result.rows->add(each));
   result.rows->count = columns.empty() ? 0 : values.size() / columns.size();
   result.rows->columns = std::move(columns);
   result.rows->types = std::move(types);
