@@ -321,7 +321,7 @@ std::string Api::name_of(const net::Request& request) {
 
 command::User Api::sender_of(const net::Request& request) {
   if (!gate_.asks_for_credentials()) return {};
-  const bool has_level = node_.is_open() && node_.member().level() >= command::kFourthLevel;
+  const bool has_level = node_.is_open() && command::requests_name_users(node_.member().level());
   const auth::Identity* identity = CheckedHeaders::identity_of(request);
   if (identity == nullptr) return {"", sqlite::UserLimits::encode({}, 0)};
   // takes_limits() has refused a limited user below that level, and the level never falls.

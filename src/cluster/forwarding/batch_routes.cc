@@ -40,7 +40,7 @@ void write_batch(replica::Store& store, CountByKind& received, net::Request requ
   if (!command::is_batch(request.body))
     return reply->send(peer::bad_request("the batch cannot be read"));
   const auto former = peer::number_of(request, "former");
-  if (former && (store.member().level() < command::kFourthLevel ||
+  if (former && (!command::accepts_former_members(store.member().level()) ||
                  !store.view().was_member(raft::RaftId(*former)))) {
     return reply->send(
         peer::failure({Code::kUnavailable, "the leader knows no such former member"}));

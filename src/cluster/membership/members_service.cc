@@ -87,7 +87,7 @@ void MembersService::raise_level() {
   const command::Release own = membership_log_.release();
   const std::uint32_t next = own.level + 1;
   // Nodes that bootstrap together agree on a level, but not on a secret.
-  const bool lacks_secret = own.level >= command::kSecondLevel && !membership_log_.has_secret();
+  const bool lacks_secret = command::has_cluster_secret(own.level) && !membership_log_.has_secret();
   if ((next > own.level_max && !lacks_secret) || asks_for_levels_) return;
   if (clock_.now() < levels_asked_at_ + kAskForLevelsEvery) return;
   levels_asked_at_ = clock_.now();

@@ -120,7 +120,7 @@ void WritesBlock::add(const command::Header& header, std::span<const BytesView> 
     has_details = has_details || effects[i].error != 0 || effects[i].dropped_rows != 0;
   }
   // Until then, the member may return to a release that cannot read them.
-  has_details = has_details && header.level >= command::kFifthLevel;
+  has_details = has_details && command::has_detailed_history(header.level);
   if (plain_.size() + bytes > plain_.capacity())
     plain_.reserve(std::max(plain_.size(), kFullBytes) + bytes);
 

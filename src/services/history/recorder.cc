@@ -428,7 +428,7 @@ void Recorder::follow(const snapshot::ReplicatedState& state) {
 
 std::string Recorder::obstacle() {
   if (options_.retention == Nanos(0)) return "the flag -history is 0";
-  if (level_ < command::kFourthLevel) return "the cluster does not have level 4 yet";
+  if (!command::has_history(level_)) return "the cluster does not have level 4 yet";
   if (retention_ == Nanos(0)) {
     return "an earlier release has created the cluster, so history needs the flag -history";
   }

@@ -74,7 +74,7 @@ bool is_repeatable(BytesView encoded, const command::RequestResult& result);
 // repeat it. Its dead letter is no transaction, or one bad row would hold back the others for good.
 // The mark is `bails`, which survives in the spool and has no effect outside scripts.
 inline void impose_transaction(command::RequestFlags& flags, std::uint32_t cluster_level) {
-  flags.bails = !flags.transaction && cluster_level >= command::kFourthLevel;
+  flags.bails = !flags.transaction && command::has_scripts(cluster_level);
   flags.transaction = true;
 }
 

@@ -32,7 +32,8 @@ std::size_t hash_of_texts(const Request& request) {
 
 void MergePolicy::update(const Conditions& conditions, TimePoint now) {
   // A backlog is to stay on disk. And earlier levels do not keep the outcomes of so many requests.
-  const bool may_merge = !conditions.has_backlog && conditions.level >= command::kFourthLevel;
+  const bool may_merge =
+      !conditions.has_backlog && command::has_detailed_outcomes(conditions.level);
   bytes_wanted_ = may_merge ? std::min(conditions.bytes_wanted, bytes_max_) : 0;
   if (now < awaited_until_) bytes_wanted_ /= kAwaitedParts;
 }

@@ -88,7 +88,7 @@ std::string Replay::obstacle(const OldStream& stream, const Position& position) 
     case Position::Standing::kFormer:
       break;
   }
-  return position.level < command::kFourthLevel
+  return !command::accepts_former_members(position.level)
              ? "a former member accepted it, and the cluster has members of an earlier release"
              : "";
 }

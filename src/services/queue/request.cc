@@ -19,7 +19,7 @@ Bytes encode_batch(const std::vector<Request>& requests, std::uint32_t level, By
   for (const Request& each : requests) bytes += each.encoded.size() + kTimeBytes;
   batch.reserve(bytes);
   for (const Request& each : requests) {
-    if (level >= command::kFourthLevel && each.accepted_ms != 0) {
+    if (command::uses_acceptance_time(level) && each.accepted_ms != 0) {
       command::append_with_time(batch, each.encoded, each.accepted_ms);
     } else {
       batch += each.encoded;

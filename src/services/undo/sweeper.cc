@@ -46,7 +46,7 @@ void Sweeper::run() {
   TimePoint due = clock_.now();
   while (pause_.sleep(std::chrono::seconds(1))) {
     if (!store_.member().leads_on() || !store_.member().is_ready() ||
-        store_.member().level() < command::kFourthLevel)
+        !command::has_history(store_.member().level()))
       continue;
     const raft::Index start = store_.view().term_start();
     if ((start == term_start && clock_.now() < due) || !look()) continue;

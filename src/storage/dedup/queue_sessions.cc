@@ -80,7 +80,8 @@ bool QueueSessions::may_write(const Node& node, std::uint64_t epoch) const {
          std::none_of(nodes_.begin(), nodes_.end(), [&](const auto& each) {
            const Node& other = each.second;
            if (other.node_id != node.node_id || other.streams.empty()) return false;
-           return other.is_member() || (is_fourth_level() && other.streams.rbegin()->first > epoch);
+           return other.is_member() || (command::accepts_former_members(level_) &&
+                                        other.streams.rbegin()->first > epoch);
          });
 }
 
@@ -102,7 +103,8 @@ std::vector<OutcomeRecord> QueueSessions::applied(
   stream->last = place.first + results.size() - 1;
   for (std::size_t i = applied_before; i < results.size(); i++) {
     if (!results[i].failed_everywhere()) continue;
-    const Bytes result = kept_result(results[i], kResultBytesMax, is_fourth_level());
+    const Bytes result =
+        kept_result(results[i], kResultBytesMax, command::has_detailed_outcomes(level_));
     KeptOutcome outcome;
     outcome.kind = KeptOutcome::Kind::kQueued;
     outcome.member = raft::RaftId(place.member);
@@ -116,7 +118,7 @@ std::vector<OutcomeRecord> QueueSessions::applied(
   Node& node = nodes_.at(raft::RaftId(place.member));
   // A queue settles its earlier streams before it begins a new one.
   if (place.first + applied_before == place.epoch) node.forget_successes();
-  trim(*stream, is_fourth_level() && node.is_member());
+  trim(*stream, command::has_detailed_outcomes(level_) && node.is_member());
   return kept;
 }
 
@@ -158,7 +160,8 @@ void QueueSessions::forget_strangers() {
     if (node.is_member()) continue;
     for (const auto& [epoch, stream] : node.streams) streams.push_back({stream.used, {id, epoch}});
     const bool is_former = node.standing == Node::Standing::kFormer;
-    if (is_fourth_level() && is_former && !node.streams.empty()) streams.pop_back();
+    if (command::accepts_former_members(level_) && is_former && !node.streams.empty())
+      streams.pop_back();
   }
   if (streams.size() <= kStreamsOfStrangers) return;
   std::sort(streams.begin(), streams.end());

@@ -159,7 +159,6 @@ class QueueSessions {
   static void trim(Stream& stream, bool keeps_successes);
   static Verdict verdict(const Stream& stream, std::uint64_t number);
   void forget_strangers();
-  [[nodiscard]] bool is_fourth_level() const { return level_ >= command::kFourthLevel; }
 
   std::map<raft::RaftId, Node> nodes_;
   std::uint32_t level_ = command::kFirstLevel;

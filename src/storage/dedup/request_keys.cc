@@ -29,7 +29,7 @@ std::optional<RequestResult> RequestKeys::find(const command::RequestReader& req
 
 void RequestKeys::add(const command::RequestReader& request, const command::Header& entry,
                       const RequestResult& result) {
-  if (entry.level < command::kFifthLevel)
+  if (!command::keys_belong_to_users(entry.level))
     return add(request.key(), fingerprint_of(request), result);
   add(key_with_owner(request), fingerprint_of(request), result, raft::Index(entry.index));
 }

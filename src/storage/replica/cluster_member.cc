@@ -34,7 +34,7 @@ void ClusterMember::found(const std::string& cluster_id,
   record.state.awaits_backup = awaits_backup;
   // Nodes with earlier releases must bootstrap with the same record. With them, raise_level() adds
   // later that the cluster is new.
-  if (level >= command::kFourthLevel) {
+  if (command::has_history(level)) {
     record.state.has_history_by_default = true;
   } else if (const Status noted =
                  parts_.files.replace_file(parts_.paths.bootstrapped(), cluster_id);
@@ -66,7 +66,7 @@ void ClusterMember::change_members(raft::ChangeKind kind, const MembershipChange
 void ClusterMember::raise_level(std::uint32_t level, const std::string& release,
                                 std::unique_ptr<WriteCallback> callback) {
   // Members of the first level do not know that field.
-  const bool needs_secret = level >= command::kSecondLevel && !parts_.view.has_secret();
+  const bool needs_secret = command::has_cluster_secret(level) && !parts_.view.has_secret();
   command::LevelRaise raise{level, release, needs_secret ? make_secret() : ""};
   if (level == command::kFourthLevel) {
     const Result<Bytes> bootstrapped = parts_.files.read_file(parts_.paths.bootstrapped());

@@ -60,7 +60,7 @@ void Deduplicator::admit_queued(command::Command& command, raft::Index index, Ti
   ticket.place = command.place;
   ticket.requests = command.requests.size();
   command::StreamPlace rest = *command.place;
-  if (command.header.level >= command::kFifthLevel) {
+  if (command::has_tentative_entries(command.header.level)) {
     const std::uint64_t admitted = outcomes_.admitted_from(rest);
     if (admitted < ticket.requests) ticket.applied_before = admitted;
   }

@@ -28,7 +28,7 @@ constexpr std::uint64_t kBytesToMoveWal = 16 << 20;
 constexpr const char* kDoesNotFit = "disk is full: the request needs more space than is free";
 
 bool has_no_budget(const command::Header& header, const Resources& resources) {
-  return header.level < command::kFourthLevel && resources.write_timeout > Nanos(0);
+  return !command::has_budgets(header.level) && resources.write_timeout > Nanos(0);
 }
 
 // Whether the least budget of a batch, which follows its size, is more than the disk has.
@@ -139,7 +139,7 @@ Status DryRunCheck::run(Machine& machine, command::Header& header, const Resourc
     with_wal.free_bytes += machine.extent().wal_bytes + resources.later_wal_bytes;
     return !with_wal.is_disk_full();
   };
-  if (requests.size() == 1 && header.level >= command::kFifthLevel) {
+  if (requests.size() == 1 && command::has_tentative_entries(header.level)) {
     Status fit = measure_request(machine, header, resources, requests.front(), ended);
     if (!fails_alone(fit)) return fit;
     batch.clear();

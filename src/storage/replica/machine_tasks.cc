@@ -111,7 +111,7 @@ Status Machine::replace_database_by(const command::Replacement& replacement) {
   after.state.incoming.reset();
   after.state.awaits_backup = false;
   // The new database lacks what the requests did, so clients may send them again.
-  if (now_.state.level >= command::kSecondLevel) outcomes_.forget_keys();
+  if (command::load_forgets_keys(now_.state.level)) outcomes_.forget_keys();
   set_aside_.leaves(replacement.file);
   // It has no changed rows. Without this note, a member that crashes now would miss some.
   if (options_.changes != nullptr) RETURN_IF_ERROR(options_.changes->add({}, after.index));

@@ -64,7 +64,7 @@ Result<snapshot::Snapshotter::Applied> PeersRecovery::with_peers(
   state.state.cluster_id = recovered_cluster_id(state.state.cluster_id + options_.skipped.to_text(),
                                                 state.index, state.term, members, parts);
   // So that they can deliver their spools when they join again.
-  if (state.state.level >= command::kFourthLevel) retire_members(state.state, parts);
+  if (command::accepts_former_members(state.state.level)) retire_members(state.state, parts);
   state.state.members = std::move(members);
   state.state.incoming.reset();  // its sender no longer leads
   return state;

@@ -59,7 +59,7 @@ Resources Proposer::resources() {
 command::Header Proposer::make_header() {
   command::Header header;
   header.level = view_.level();
-  header.foreign_keys = foreign_keys_ && header.level >= command::kSecondLevel;
+  header.foreign_keys = foreign_keys_ && command::entries_set_foreign_keys(header.level);
   header.unix_milliseconds =
       std::chrono::duration_cast<std::chrono::milliseconds>(clock_.wall_now().time_since_epoch())
           .count();
@@ -72,11 +72,11 @@ command::Header Proposer::make_header() {
 
 command::Header Proposer::make_header(const Resources& resources, const Write& write) {
   command::Header header = make_header();
-  if (header.level < command::kFourthLevel || write.batch.empty()) return header;
+  if (!command::has_budgets(header.level) || write.batch.empty()) return header;
   header.budget = resources.budget_for(write.batch.size());
   if (header.budget.disk_bytes != 0) header.growth = resources.growth;
   // A hold ends with its entry, so other writes would overtake a second one.
-  header.is_tentative = header.level >= command::kFifthLevel && !write.hold &&
+  header.is_tentative = command::has_tentative_entries(header.level) && !write.hold &&
                         write.deferrals < kDeferralsMax &&
                         resources.is_short_of_space(write.batch.size());
   return header;
@@ -196,7 +196,7 @@ void Proposer::put(const command::ScrubStep& step, std::unique_ptr<WriteCallback
 }
 
 void Proposer::put(command::HistoryErasure erasure, std::unique_ptr<WriteCallback> callback) {
-  if (view_.level() < command::kFourthLevel) {
+  if (!command::has_history(view_.level())) {
     return callback->failed({Code::kUnavailable, "history needs cluster level 4"});
   }
   propose(command::encode_command(erasure, make_header()), std::move(callback));
