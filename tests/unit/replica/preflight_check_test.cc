@@ -1,4 +1,4 @@
-#include "storage/replica/dry_run_check.h"
+#include "storage/replica/preflight_check.h"
 
 #include <gtest/gtest.h>
 
@@ -12,7 +12,7 @@ namespace {
 constexpr const char* kScattered = "UPDATE t SET n = 1";
 constexpr command::StreamPlace kQueued{.member = 1, .epoch = 5, .first = 5};
 
-class DryRunCheckTest : public ::testing::Test {
+class PreflightCheckTest : public ::testing::Test {
  protected:
   void SetUp() override {
     ASSERT_TRUE(machine_.open().ok());
@@ -50,11 +50,11 @@ class DryRunCheckTest : public ::testing::Test {
   MachineOnDisk machine_{files_, {}};
   command::Header header_;
   Resources resources_{.free_bytes = 1 << 30};
-  DryRunCheck check_{[this] { return Resources{.free_bytes = *files_.free_bytes("/data")}; }};
+  PreflightCheck check_{[this] { return Resources{.free_bytes = *files_.free_bytes("/data")}; }};
   int asked_ = 0;  // grows with each dry run
 };
 
-TEST_F(DryRunCheckTest, WriteThatChangesTooManyPagesIsRefused) {
+TEST_F(PreflightCheckTest, WriteThatChangesTooManyPagesIsRefused) {
   const std::string before = machine_.dump();
   EXPECT_EQ(check({kScattered}), "apply: disk is full");
   EXPECT_EQ(check({"INSERT INTO fires VALUES(1)"}), "apply: disk is full");
@@ -62,19 +62,19 @@ TEST_F(DryRunCheckTest, WriteThatChangesTooManyPagesIsRefused) {
   EXPECT_EQ(machine_.dump(), before);
 }
 
-TEST_F(DryRunCheckTest, LeaderEnforcesTheBudgetThatAnEntryBelowLevel4CannotHave) {
+TEST_F(PreflightCheckTest, LeaderEnforcesTheBudgetThatAnEntryBelowLevel4CannotHave) {
   constexpr const char* kEndless =
       "WITH c(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM c) SELECT count(*) FROM c";
   resources_.write_timeout = std::chrono::seconds(1);
   resources_.steps_per_second = 100'000;
-  EXPECT_TRUE(DryRunCheck::is_needed({.level = command::kThirdLevel}, resources_, 0));
-  EXPECT_FALSE(DryRunCheck::is_needed({.level = command::kFourthLevel}, resources_, 0));
+  EXPECT_TRUE(PreflightCheck::is_needed({.level = command::kThirdLevel}, resources_, 0));
+  EXPECT_FALSE(PreflightCheck::is_needed({.level = command::kFourthLevel}, resources_, 0));
   EXPECT_EQ(check({kEndless}), "refused ");
   EXPECT_EQ(check({"SELECT count(*) FROM t", kEndless, "INSERT INTO t(n) VALUES(1)"}, kQueued),
             "ok refused ok ");
 }
 
-TEST_F(DryRunCheckTest, LeaderEnforcesTheLimitOfAValueBelowLevel4) {
+TEST_F(PreflightCheckTest, LeaderEnforcesTheLimitOfAValueBelowLevel4) {
   resources_.write_timeout = std::chrono::seconds(1);
   resources_.steps_per_second = 100'000'000;
   resources_.memory_bytes = 6'000'000;
@@ -82,14 +82,14 @@ TEST_F(DryRunCheckTest, LeaderEnforcesTheLimitOfAValueBelowLevel4) {
   EXPECT_EQ(check({"SELECT max(length(hex(zeroblob(id)))) FROM t"}), "ok ");
 }
 
-TEST_F(DryRunCheckTest, StatementsWithoutLoopsDoNotRunTwice) {
+TEST_F(PreflightCheckTest, StatementsWithoutLoopsDoNotRunTwice) {
   EXPECT_EQ(check({"INSERT INTO t(n) VALUES(1)", "UPDATE t SET n = 1 WHERE id = 7",
                    "INSERT INTO t(id) VALUES(7) ON CONFLICT DO UPDATE SET n = n + 1"}),
             "ok ok ok ");
   EXPECT_EQ(asked_, 0);
 }
 
-TEST_F(DryRunCheckTest, LargeWriteMustFitInLogWalAndMainFile) {
+TEST_F(PreflightCheckTest, LargeWriteMustFitInLogWalAndMainFile) {
   const auto check_value = [this](std::size_t bytes, std::uint64_t free_bytes) {
     files_.set_capacity(files_.used_bytes() + free_bytes);
     resources_.free_bytes = free_bytes;
@@ -101,7 +101,7 @@ TEST_F(DryRunCheckTest, LargeWriteMustFitInLogWalAndMainFile) {
   EXPECT_EQ(check_value(17'000'000, 55'000'000), "ok ");
 }
 
-TEST_F(DryRunCheckTest, QueuedWriteFailsAloneAndOnce) {
+TEST_F(PreflightCheckTest, QueuedWriteFailsAloneAndOnce) {
   const std::vector<std::string> batch = {"INSERT INTO t(n) VALUES(1)", kScattered};
   EXPECT_EQ(check(batch, kQueued), "ok refused ");
   asked_ = 0;
@@ -109,7 +109,7 @@ TEST_F(DryRunCheckTest, QueuedWriteFailsAloneAndOnce) {
   EXPECT_EQ(asked_, 0);
 }
 
-TEST_F(DryRunCheckTest, EstimateIsLoweredOnlyForAWriteThatNeedsThat) {
+TEST_F(PreflightCheckTest, EstimateIsLoweredOnlyForAWriteThatNeedsThat) {
   const auto estimate_after = [this](const std::string& sql, command::StreamPlace place) {
     header_ = {.level = command::kFourthLevel,
                .budget = {.disk_bytes = 1'800'000, .rewritten_bytes = 5'000'000}};
@@ -124,7 +124,7 @@ TEST_F(DryRunCheckTest, EstimateIsLoweredOnlyForAWriteThatNeedsThat) {
   EXPECT_EQ(estimate_after("UPDATE t SET n = 1 WHERE id < 50", {1, 5, 6}), 5'000'000U);
 }
 
-TEST_F(DryRunCheckTest, PagesOfABatchMustFitTogether) {
+TEST_F(PreflightCheckTest, PagesOfABatchMustFitTogether) {
   files_.set_capacity(files_.used_bytes() + 700'000);
   const auto part = [](int number) {
     return "UPDATE t SET n = 1 WHERE id % 4 = " + std::to_string(number);
@@ -133,7 +133,7 @@ TEST_F(DryRunCheckTest, PagesOfABatchMustFitTogether) {
   EXPECT_EQ(check({part(0), part(1), part(0), part(1), part(0)}, kQueued), "ok ok ok ok ok ");
 }
 
-TEST_F(DryRunCheckTest, QueuedWriteWaitsIfTheDiskIsFullForAll) {
+TEST_F(PreflightCheckTest, QueuedWriteWaitsIfTheDiskIsFullForAll) {
   resources_.free_bytes = 200'000;
   EXPECT_EQ(check({kScattered}, kQueued), "apply: disk is full");
   files_.set_capacity(std::nullopt);

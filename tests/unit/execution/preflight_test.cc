@@ -1,4 +1,4 @@
-#include "storage/execution/dry_run.h"
+#include "storage/execution/preflight.h"
 
 #include <gtest/gtest.h>
 
@@ -25,7 +25,7 @@ Bytes request_of(const std::vector<std::string>& sql, command::RequestFlags flag
   return batch;
 }
 
-class DryRunTest : public ::testing::Test {
+class PreflightTest : public ::testing::Test {
  protected:
   void SetUp() override {
     ASSERT_TRUE(machine_.open().ok());
@@ -41,11 +41,11 @@ class DryRunTest : public ::testing::Test {
   std::string dry_run(const std::vector<std::string>& sql, int asked,
                       command::RequestFlags flags = {}) {
     const Bytes batch = command::encode_command(request_of(sql, flags), {});
-    const auto ran = DryRun(**machine_.writer().for_dry_runs())
+    const auto ran = Preflight(**machine_.writer().for_preflights())
                          .count_in_time(command::decode_command(batch)->requests.front(),
                                         {.unix_milliseconds = 1'700'000'000'000, .seed = 7},
                                         [&] { return --asked <= 0; });
-    EXPECT_TRUE((*machine_.writer().for_dry_runs())->connection().is_autocommit());
+    EXPECT_TRUE((*machine_.writer().for_preflights())->connection().is_autocommit());
     if (!ran.ok()) return ran.error().text();
     return *ran ? std::to_string(**ran) : "all";
   }
@@ -55,14 +55,14 @@ class DryRunTest : public ::testing::Test {
   MachineOnDisk machine_{files_, {}};
 };
 
-TEST_F(DryRunTest, CountsStatementsThatRanBeforeDeadline) {
+TEST_F(PreflightTest, CountsStatementsThatRanBeforeDeadline) {
   const std::vector<std::string> inserts(4, "INSERT INTO t(b) VALUES(1)");
   EXPECT_EQ(dry_run(inserts, 1), "context deadline exceeded");
   for (int ran = 0; ran < 4; ran++) EXPECT_EQ(dry_run(inserts, 2 + ran), std::to_string(ran));
   EXPECT_EQ(dry_run(inserts, kNever), "all");
 }
 
-TEST_F(DryRunTest, FailedReadDoesNotAffectTheNextOne) {
+TEST_F(PreflightTest, FailedReadDoesNotAffectTheNextOne) {
   const std::vector<std::string> insert = {"INSERT INTO t(b) VALUES(1)"};
   for (std::uint64_t reads = 0;; reads++) {
     // After this write, the connection for dry runs has to read its pages again.
@@ -78,7 +78,7 @@ TEST_F(DryRunTest, FailedReadDoesNotAffectTheNextOne) {
   }
 }
 
-TEST_F(DryRunTest, AStatementIsInterrupted) {
+TEST_F(PreflightTest, AStatementIsInterrupted) {
   EXPECT_EQ(
       dry_run({"INSERT INTO t(b) VALUES(1)", kEndlessStatement, "INSERT INTO t(b) VALUES(2)"}, 100),
       "1");
@@ -86,17 +86,17 @@ TEST_F(DryRunTest, AStatementIsInterrupted) {
             "1");
 }
 
-TEST_F(DryRunTest, AReadOfAUnifiedRequestIsInterrupted) {
+TEST_F(PreflightTest, AReadOfAUnifiedRequestIsInterrupted) {
   const std::string read =
       "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) SELECT max(i) FROM n";
   EXPECT_EQ(dry_run({"INSERT INTO t(b) VALUES(1)", read, "SELECT 1"}, 100, {.unified = true}), "1");
 }
 
-TEST_F(DryRunTest, EmptyStatementsDoNotCount) {
+TEST_F(PreflightTest, EmptyStatementsDoNotCount) {
   EXPECT_EQ(dry_run({"", "INSERT INTO t(b) VALUES(1)", "", kEndlessStatement}, 100), "1");
 }
 
-TEST_F(DryRunTest, StatementsThatFailHaveRun) {
+TEST_F(PreflightTest, StatementsThatFailHaveRun) {
   EXPECT_EQ(
       dry_run({"INSERT INTO nowhere VALUES(1)", "INSERT INTO t VALUES(1, 1)", kEndlessStatement},
               100),
@@ -106,14 +106,14 @@ TEST_F(DryRunTest, StatementsThatFailHaveRun) {
             "all");
 }
 
-TEST_F(DryRunTest, ContinuesAfterStatementThatNeedsOwnTransaction) {
+TEST_F(PreflightTest, ContinuesAfterStatementThatNeedsOwnTransaction) {
   EXPECT_EQ(dry_run({"INSERT INTO words VALUES('a')", kEndlessStatement}, 100), "1");
   EXPECT_EQ(dry_run({"CREATE TEMP TABLE x(a)", kEndlessStatement}, 100), "1");
   EXPECT_EQ(dry_run({"INSERT INTO words VALUES('a')", "INSERT INTO t(b) VALUES(1)"}, kNever),
             "all");
 }
 
-TEST_F(DryRunTest, EndsWhereItsTransactionDoes) {
+TEST_F(PreflightTest, EndsWhereItsTransactionDoes) {
   EXPECT_EQ(
       dry_run({"INSERT OR ROLLBACK INTO t VALUES(1, 1)", "INSERT INTO t(b) VALUES(1)"}, kNever),
       "all");
@@ -121,7 +121,7 @@ TEST_F(DryRunTest, EndsWhereItsTransactionDoes) {
             "all");
 }
 
-TEST_F(DryRunTest, TransactionControlIsRefused) {
+TEST_F(PreflightTest, TransactionControlIsRefused) {
   for (const char* sql : {"BEGIN", "COMMIT", "SAVEPOINT s", "VACUUM", "PRAGMA foreign_keys=1",
                           "VACUUM INTO '/f'", "INSERT INTO t(b) VALUES(1); SELECT 1"}) {
     EXPECT_EQ(dry_run({sql}, kNever),
@@ -153,9 +153,8 @@ TEST(DryRunOfAnything, LeavesEverythingAsItWas) {
       for (const BytesView request : command->requests) {
         std::uint64_t asked = random.below(8);
         const execution::SessionState before = tried.writer().state();
-        (void)DryRun(**tried.writer().for_dry_runs()).count_in_time(request, command->header, [&] {
-          return asked-- == 0;
-        });
+        (void)Preflight(**tried.writer().for_preflights())
+            .count_in_time(request, command->header, [&] { return asked-- == 0; });
         ASSERT_EQ(tried.writer().state(), before) << sql_of(entry);
       }
       ASSERT_TRUE(tried.apply(entry).ok());

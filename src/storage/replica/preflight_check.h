@@ -26,10 +26,10 @@ class Machine;
 // - The cluster's level is below 4, so that entries have no budget.
 //
 // Threads: that which applies entries, between two apply rounds.
-class DryRunCheck {
+class PreflightCheck {
  public:
   // `measure` returns the resources as they are at that moment.
-  explicit DryRunCheck(std::function<Resources()> measure) : measure_(std::move(measure)) {}
+  explicit PreflightCheck(std::function<Resources()> measure) : measure_(std::move(measure)) {}
 
   // For a write that was not deferred.
   [[nodiscard]] static bool is_needed(const command::Header& header, const Resources& resources,

@@ -14,13 +14,13 @@
 namespace rqlite::execution {
 
 // Runs a request before it is proposed, and undoes it. So the leader can decide, once, what
-// only its own clock or disk can tell. Other writes may come between the dry run and the entry.
+// only its own clock or disk can tell. Other writes may come between the preflight and the entry.
 //
 // Threads: that which applies entries, between two batches.
-class DryRun {
+class Preflight {
  public:
-  // `writer` is one from Writer::for_dry_runs(), and must outlive *this.
-  explicit DryRun(Writer& writer) : writer_(writer), runner_(writer, Purpose::kTrial) {}
+  // `writer` is one from Writer::for_preflights(), and must outlive *this.
+  explicit Preflight(Writer& writer) : writer_(writer), runner_(writer, Purpose::kTrial) {}
 
   // Returns how many statements ran before `expired` returned true or `at_most` was over; nullopt:
   // all. `expired` is called before each statement and periodically while it runs. kInvalid: no dry

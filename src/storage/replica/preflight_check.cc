@@ -1,4 +1,4 @@
-#include "storage/replica/dry_run_check.h"
+#include "storage/replica/preflight_check.h"
 
 #include <algorithm>
 #include <chrono>
@@ -7,7 +7,7 @@
 
 #include "storage/command/level.h"
 #include "storage/command/request.h"
-#include "storage/execution/dry_run.h"
+#include "storage/execution/preflight.h"
 #include "storage/replica/machine.h"
 
 namespace rqlite::replica {
@@ -52,11 +52,11 @@ void add_pages(std::vector<std::uint32_t>& sorted, std::vector<std::uint32_t> mo
 
 }  // namespace
 
-Status DryRunCheck::measure_request(Machine& machine, command::Header& header,
-                                    const Resources& resources, BytesView request,
-                                    const std::function<Status()>& ended) const {
+Status PreflightCheck::measure_request(Machine& machine, command::Header& header,
+                                       const Resources& resources, BytesView request,
+                                       const std::function<Status()>& ended) const {
   if (machine.has_applied(request)) return {};
-  const Result<execution::Writer*> writer = machine.writer().for_dry_runs();
+  const Result<execution::Writer*> writer = machine.writer().for_preflights();
   if (!writer.ok()) return writer.error();
   // For the WAL before the request's apply round, and for the earlier entries of that round.
   const std::uint64_t reserved = 2 * resources.wal_bytes_max() + log_growth_for(request.size());
@@ -67,7 +67,7 @@ Status DryRunCheck::measure_request(Machine& machine, command::Header& header,
     least_free = std::min(least_free, measure_().free_bytes);
     look_at = (*writer)->clock().now() + std::chrono::milliseconds(1);
   };
-  const Status fit = execution::DryRun(**writer).measure(
+  const Status fit = execution::Preflight(**writer).measure(
       request, header,
       [&] {
         if ((*writer)->clock().now() >= look_at) look();
@@ -84,21 +84,21 @@ Status DryRunCheck::measure_request(Machine& machine, command::Header& header,
   return fit.code() == Code::kTooLarge ? Status() : fit;
 }
 
-Status DryRunCheck::check_request(Machine& machine, command::Header& header,
-                                  const Resources& resources, BytesView request,
-                                  std::size_t batch_bytes, Pages& earlier,
-                                  const std::function<Status()>& ended) const {
+Status PreflightCheck::check_request(Machine& machine, command::Header& header,
+                                     const Resources& resources, BytesView request,
+                                     std::size_t batch_bytes, Pages& earlier,
+                                     const std::function<Status()>& ended) const {
   const bool enforces_budget = has_no_budget(header, resources);
-  using Loops = execution::DryRun::Loops;
+  using Loops = execution::Preflight::Loops;
   if (machine.has_applied(request)) return {};
-  const Result<execution::Writer*> writer = machine.writer().for_dry_runs();
+  const Result<execution::Writer*> writer = machine.writer().for_preflights();
   if (!writer.ok()) return writer.error();
-  execution::DryRun dry_run(**writer);
+  execution::Preflight preflight(**writer);
   // The budget bounds a single row.
   const bool is_bounded = !is_large_for(resources, request.size()) &&
                           command::RequestReader(request).count_up_to(2) < 2;
   if ((is_bounded || !resources.is_short_of_space(batch_bytes)) &&
-      !dry_run.has_loop(request, header, enforces_budget ? Loops::kAll : Loops::kOfWrites)) {
+      !preflight.has_loop(request, header, enforces_budget ? Loops::kAll : Loops::kOfWrites)) {
     return {};
   }
   const Result<std::uint64_t> page_bytes = (*writer)->connection().page_bytes();
@@ -112,7 +112,7 @@ Status DryRunCheck::check_request(Machine& machine, command::Header& header,
     const std::uint64_t free = measure_().free_bytes;
     return free < growth + reserved ? std::nullopt : std::optional(free - growth - reserved);
   };
-  Status fit = dry_run.check_fit(request, header, [&] { return !ended().ok(); }, spare_bytes);
+  Status fit = preflight.check_fit(request, header, [&] { return !ended().ok(); }, spare_bytes);
   RETURN_IF_ERROR(ended());
   if (fit.code() != Code::kDiskFull) add_pages(earlier, std::move(written));
   // The members will stop the request themselves, and keep its earlier statements.
@@ -120,15 +120,15 @@ Status DryRunCheck::check_request(Machine& machine, command::Header& header,
   return fit;
 }
 
-bool DryRunCheck::is_needed(const command::Header& header, const Resources& resources,
-                            std::size_t batch_bytes) {
+bool PreflightCheck::is_needed(const command::Header& header, const Resources& resources,
+                               std::size_t batch_bytes) {
   if (header.is_tentative) return is_large_for(resources, batch_bytes);
   return resources.is_short_of_space(batch_bytes) || has_no_budget(header, resources);
 }
 
-Status DryRunCheck::run(Machine& machine, command::Header& header, const Resources& resources,
-                        const std::optional<command::StreamPlace>& place, Bytes& batch,
-                        const std::function<Status()>& ended) {
+Status PreflightCheck::run(Machine& machine, command::Header& header, const Resources& resources,
+                           const std::optional<command::StreamPlace>& place, Bytes& batch,
+                           const std::function<Status()>& ended) {
   const std::optional<command::Command> decoded = command::decode_command(batch);
   if (!decoded) return {};
   const std::vector<BytesView>& requests = decoded->requests;

@@ -1,4 +1,4 @@
-#include "storage/execution/dry_run.h"
+#include "storage/execution/preflight.h"
 
 #include <algorithm>
 #include <string_view>
@@ -9,10 +9,10 @@
 
 namespace rqlite::execution {
 
-Result<std::optional<std::uint64_t>> DryRun::count_in_time(BytesView request,
-                                                           const command::Header& header,
-                                                           const std::function<bool()>& expired,
-                                                           Nanos at_most) {
+Result<std::optional<std::uint64_t>> Preflight::count_in_time(BytesView request,
+                                                              const command::Header& header,
+                                                              const std::function<bool()>& expired,
+                                                              Nanos at_most) {
   if (expired()) return Status(Code::kDeadline, "context deadline exceeded");
   writer_.set_up_for(header);
   if (!runner_.runs_in_transaction(request)) {
@@ -32,7 +32,7 @@ Result<std::optional<std::uint64_t>> DryRun::count_in_time(BytesView request,
   return count;
 }
 
-bool DryRun::has_loop(BytesView request, const command::Header& header, Loops loops) {
+bool Preflight::has_loop(BytesView request, const command::Header& header, Loops loops) {
   writer_.set_up_for(header);
   writer_.connection().meter().start(header.budget);  // which limits preparing
   // To prepare a PRAGMA would run it.
@@ -55,8 +55,8 @@ bool DryRun::has_loop(BytesView request, const command::Header& header, Loops lo
   return false;
 }
 
-Status DryRun::check_fit(BytesView request, command::Header& header,
-                         const std::function<bool()>& cancelled, const SpareBytes& spare_bytes) {
+Status Preflight::check_fit(BytesView request, command::Header& header,
+                            const std::function<bool()>& cancelled, const SpareBytes& spare_bytes) {
   Status fit = check_once(request, header, cancelled, spare_bytes);
   if (!std::exchange(has_failed_by_estimate_, false) || !writer_.is_open()) return fit;
   command::Header unestimated = header;
@@ -72,8 +72,8 @@ Status DryRun::check_fit(BytesView request, command::Header& header,
   return fit;
 }
 
-Status DryRun::measure(BytesView request, command::Header& header,
-                       const std::function<bool()>& cancelled, const SpareBytes& spare_bytes) {
+Status Preflight::measure(BytesView request, command::Header& header,
+                          const std::function<bool()>& cancelled, const SpareBytes& spare_bytes) {
   header.budget = header.budget.without_estimates();
   // The meter counts each row twice. This limit only ends an endless request.
   header.budget.disk_bytes *= 2;
@@ -84,8 +84,9 @@ Status DryRun::measure(BytesView request, command::Header& header,
   return fit;
 }
 
-Status DryRun::check_once(BytesView request, const command::Header& header,
-                          const std::function<bool()>& cancelled, const SpareBytes& spare_bytes) {
+Status Preflight::check_once(BytesView request, const command::Header& header,
+                             const std::function<bool()>& cancelled,
+                             const SpareBytes& spare_bytes) {
   writer_.set_up_for(header);
   runner_.set_purpose(Purpose::kTrial);
   // As on the members: in a group if possible, and otherwise once more, alone.
@@ -103,7 +104,7 @@ Status DryRun::check_once(BytesView request, const command::Header& header,
   return alone.ok() ? in_group : alone;
 }
 
-Status DryRun::fit_of(const Run& run, const SpareBytes& spare_bytes) {
+Status Preflight::fit_of(const Run& run, const SpareBytes& spare_bytes) {
   sqlite::Connection& connection = writer_.connection();
   const sqlite::Meter& meter = connection.meter();
   // The disk comes first, because the members store a part of a request that exceeds another limit.
@@ -129,9 +130,9 @@ Status DryRun::fit_of(const Run& run, const SpareBytes& spare_bytes) {
   return too_big == results.end() ? Status() : Status(Code::kTooLarge, too_big->error);
 }
 
-Status DryRun::run(BytesView request, const command::Header& header,
-                   const std::function<bool()>& expired, Nanos at_most, Mode mode,
-                   const std::function<Status(const Run&)>& inspect) {
+Status Preflight::run(BytesView request, const command::Header& header,
+                      const std::function<bool()>& expired, Nanos at_most, Mode mode,
+                      const std::function<Status(const Run&)>& inspect) {
   // Reading the schema is not a part of any statement.
   RETURN_IF_ERROR(sqlite::status_of(writer_.connection().refresh_schema(), "apply"));
   const Result<std::uint64_t> bytes = writer_.connection().database_bytes();
