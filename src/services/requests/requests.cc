@@ -2,7 +2,6 @@
 
 #include <fmt/format.h>
 
-#include <new>
 #include <string>
 #include <utility>
 #include <vector>
@@ -37,9 +36,8 @@ class QueryResult final : public execution::QuerySink {
   }
   bool row(std::span<const sqlite::ValueView> values) override {
     const std::size_t before = rows_->values.size();
-    try {
-      for (const sqlite::ValueView& value : values) rows_->add(value);
-    } catch (const std::bad_alloc&) {
+    for (const sqlite::ValueView& value : values) {
+      if (rows_->add(value)) continue;
       // Only this read fails.
       bytes_ = kRowsBytesMax + 1;
       return false;

@@ -52,12 +52,8 @@ Status ClusterDatabase::check_size(std::size_t bytes, bool reads_only) const {
 }
 
 std::uint64_t ClusterDatabase::text_bytes_max(std::uint64_t results_bytes) const {
-  constexpr std::uint64_t kBytesLeftForOthers = 64 << 20;
-  const auto less = [](std::uint64_t bytes, std::uint64_t taken) {
-    return bytes - std::min(bytes, taken);
-  };
-  return std::min(less(node_.memory().bytes_left(), results_bytes),
-                  less(allocatable_bytes(), kBytesLeftForOthers));
+  const std::uint64_t left = node_.memory().bytes_left();
+  return std::min(left - std::min(left, results_bytes), spare_memory_bytes());
 }
 
 void ClusterDatabase::let_stream(const net::Request& request, execution::Level level) {
