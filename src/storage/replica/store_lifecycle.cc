@@ -7,7 +7,6 @@
 #include "common/base/file_system.h"
 #include "common/base/log.h"
 #include "common/base/pause.h"
-#include "common/base/pause.h"
 #include "storage/command/command.h"
 #include "storage/raft/members.h"
 #include "storage/replica/identity.h"
