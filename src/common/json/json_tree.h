@@ -2,7 +2,6 @@
 
 #include <concepts>
 #include <cstddef>
-#include <cstdint>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -39,11 +38,6 @@ class JsonTree {
   }
   JsonTree(std::nullptr_t) = delete;  // would be read as text: use null()
 
-  static JsonTree text(std::string_view value) { return value; }
-  static JsonTree number(std::uint64_t value) { return value; }
-  static JsonTree integer(std::int64_t value) { return value; }
-  static JsonTree real(double value) { return value; }
-  static JsonTree boolean(bool value) { return value; }
   static JsonTree null();
   static JsonTree array(std::vector<JsonTree> elements);
   static JsonTree record();

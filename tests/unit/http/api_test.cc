@@ -14,6 +14,18 @@ namespace {
 using ::testing::Contains;
 using ::testing::Pair;
 
+monitoring::Components fake_process() {
+  struct Process {
+    void add_to(json::JsonTree& tree) const { tree["build"]["version"] = "v1"; }
+    void add_to(monitoring::MetricsText& text) const { text.gauge("up", "Whether it runs.", 1); }
+    void add_to(monitoring::DebugVars& vars) const { vars["cmdline"] = "[]"; }
+  };
+  static const Process kProcess;
+  monitoring::Components components;
+  components.add(&kProcess);
+  return components;
+}
+
 // An API whose store is not open yet, as it is while a node starts.
 class ApiTest : public ::testing::Test {
  protected:
@@ -47,12 +59,7 @@ class ApiTest : public ::testing::Test {
             .queue_requests_are_atomic = false,
             .copies = "",
             .identity = {.api_url = "http://localhost:4001", .version = "v1"},
-            .process_status =
-                [](json::JsonTree& tree) { tree["build"]["version"] = json::JsonTree::text("v1"); },
-            .process_metrics =
-                [](monitoring::MetricsText& text) { text.gauge("up", "Whether it runs.", 1); },
-            .process_counters = [](monitoring::CounterMaps&) {},
-            .process_vars = [](monitoring::DebugVars& vars) { vars["cmdline"] = "[]"; }},
+            .components = fake_process()},
            nullptr,
            clock_};
   net::Response response_;
