@@ -2,6 +2,8 @@
 
 #include <xxhash.h>
 
+#include <new>
+
 #include "common/base/bytes.h"
 #include "storage/command/result.h"
 
@@ -9,7 +11,9 @@ namespace rqlite::transactions {
 
 Turns::Key Turns::key_of(const command::RequestReader& reader) {
   command::Rows values;
-  for (const command::Parameter& parameter : reader.parameters()) values.add(parameter.value);
+  for (const command::Parameter& parameter : reader.parameters()) {
+    if (!values.add(parameter.value)) throw std::bad_alloc();
+  }
   const BytesView sql = reader.sql();
   return XXH3_64bits_withSeed(values.values.data(), values.values.size(),
                               XXH3_64bits(sql.data(), sql.size()));

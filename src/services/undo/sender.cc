@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <new>
 #include <utility>
 #include <vector>
 
@@ -90,7 +91,7 @@ class Sender {
         batch_.back().sql.append(", ").append(tuple);
       }
       for (const sqlite::ValueView& value : each.row()) {
-        batch_.back().parameters.add(value);
+        if (!batch_.back().parameters.add(value)) throw std::bad_alloc();
         bytes_ += sizeof value.integer + value.bytes.size();
         parameters++;
       }

@@ -7,6 +7,7 @@
 #include <iterator>
 #include <map>
 #include <memory>
+#include <new>
 #include <optional>
 #include <string_view>
 #include <utility>
@@ -23,6 +24,11 @@ namespace {
 using sqlite::Error;
 using sqlite::Statement;
 using sqlite::ValueView;
+
+// A digest or a position that lacks a value would report a difference between equal members.
+void pack_into(command::Rows& rows, const sqlite::ValueView& value) {
+  if (!rows.add(value)) throw std::bad_alloc();
+}
 
 // A position between two rows, packed as command::Rows packs values: a table's name and the key of
 // the previous row. Without a key: after all rows of that table.
@@ -95,7 +101,7 @@ class Digester {
 
   void add_row(const Statement& row) {
     row_.values.clear();
-    for (int i = 0, count = row.column_count(); i < count; i++) row_.add(row.column(i));
+    for (int i = 0, count = row.column_count(); i < count; i++) pack_into(row_, row.column(i));
     TableDigest& table = digest_.tables.back();
     table.rows++;
     table.hash += XXH3_64bits(row_.values.data(), row_.values.size());
@@ -137,9 +143,9 @@ class Digester {
                              goes_on ? key : std::vector<ValueView>(), [&](const Statement& row) {
                                add_row(row);
                                if (bytes_ < bytes_max_ || order.key.empty()) return true;
-                               last.add(ValueView::of_text(table));
+                               pack_into(last, ValueView::of_text(table));
                                for (std::size_t i = 0; i < order.key.size(); i++) {
-                                 last.add(row.column(static_cast<int>(i)));
+                                 pack_into(last, row.column(static_cast<int>(i)));
                                }
                                return false;
                              });
@@ -237,7 +243,7 @@ Status hold_view(sqlite::Connection& connection) {
 
 Bytes position_behind(std::string_view table) {
   command::Rows packed;
-  packed.add(ValueView::of_text(table));
+  pack_into(packed, ValueView::of_text(table));
   return std::move(packed.values);
 }
 
