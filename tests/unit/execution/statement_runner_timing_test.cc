@@ -17,8 +17,8 @@ class StatementTimingTest : public ::testing::Test {
  protected:
   void SetUp() override {
     ASSERT_TRUE(machine_.open().ok());
-    runner_.emplace(machine_.writer().connection(), machine_.writer().cache(), SlowLog(), clock_,
-                    nullptr);
+    runner_.emplace(machine_.writer().connection(), machine_.writer().cache(), clock_,
+                    StatementRunner::Options());
   }
 
   // Returns the seconds in its result.
