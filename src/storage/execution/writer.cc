@@ -18,7 +18,7 @@ Status Writer::connect(const SessionState& state) {
   sqlite::Connection::WalPosition position;
   if (connection_) position = connection_->wal_position();
   if (cache_) cache_->clear();
-  dry_runs_.reset();
+  preflights_.reset();
   // The WAL's index must outlive the old connection for as long as commits are pending.
   std::unique_ptr<sqlite::Connection> old = std::move(connection_);
   if (!pending_.is_active()) old.reset();
@@ -59,7 +59,7 @@ void Writer::summarize(bool on) {
 
 void Writer::close() {
   pending_.abandon();
-  dry_runs_.reset();
+  preflights_.reset();
   cache_->clear();
   connection_.reset();
 }
@@ -71,27 +71,27 @@ Status Writer::reconnect() {
   return {};
 }
 
-Result<Writer*> Writer::for_dry_runs() {
-  if (!dry_runs_ || !dry_runs_->is_open() || dry_runs_->has_failed_read()) {
-    dry_runs_.reset(new Writer(
+Result<Writer*> Writer::for_preflights() {
+  if (!preflights_ || !preflights_->is_open() || preflights_->has_failed_read()) {
+    preflights_.reset(new Writer(
         {.path = options_.path, .connection = options_.connection, .clock = options_.clock},
         running_));
-    dry_runs_->told_of_foreign_keys_ = true;
-    dry_runs_->set_watcher(watcher_);
-    RETURN_IF_ERROR(dry_runs_->connect(state()));
+    preflights_->told_of_foreign_keys_ = true;
+    preflights_->set_watcher(watcher_);
+    RETURN_IF_ERROR(preflights_->connect(state()));
   }
-  dry_runs_->kept_foreign_keys_ = kept_foreign_keys_;
-  dry_runs_->growth_ = growth_;
-  dry_runs_->keep_auto_vacuum(kept_auto_vacuum_);
-  dry_runs_->connection_->restore_counters(connection_->counters());
-  dry_runs_->apply_settings();
-  return dry_runs_.get();
+  preflights_->kept_foreign_keys_ = kept_foreign_keys_;
+  preflights_->growth_ = growth_;
+  preflights_->keep_auto_vacuum(kept_auto_vacuum_);
+  preflights_->connection_->restore_counters(connection_->counters());
+  preflights_->apply_settings();
+  return preflights_.get();
 }
 
 void Writer::set_watcher(sqlite::FileWatcher* watcher) {
   watcher_ = watcher;
   vfs_.set_watcher(watcher);
-  if (dry_runs_) dry_runs_->set_watcher(watcher);
+  if (preflights_) preflights_->set_watcher(watcher);
 }
 
 Writer::Settings Writer::settings_of(const command::Header& entry) const {
@@ -277,7 +277,7 @@ Status Writer::end_request() {
 Status Writer::plan_afresh() {
   if (!connection_->authorizer().take_schema_changed()) return {};
   schema_generation_++;
-  dry_runs_.reset();
+  preflights_.reset();
   return sqlite::status_of(connection_->forget_schema(), "read the schema");
 }
 

@@ -38,7 +38,7 @@ struct SessionState {
 // The only writing connection, with its clock, its statements and its session. Settings and
 // temporary tables last only for the request that made them. So a statement's effect depends only
 // on the database, the session state and the entry, on every replica. Work that only one member
-// does must use for_dry_runs().
+// does must use for_preflights().
 //
 // Threads: one at a time, except for counts(), table_writes() and running().
 class Writer {
@@ -68,7 +68,7 @@ class Writer {
 
   // A writer with a connection of its own to the same database, and with the same session state.
   // Its caller must roll back all changes, and must not keep it while this one writes.
-  Result<Writer*> for_dry_runs();
+  Result<Writer*> for_preflights();
 
   // Makes the settings of the connection those of an entry. Precondition: no transaction is open.
   void set_up_for(const command::Header& entry);
@@ -219,7 +219,7 @@ class Writer {
   Status plan_afresh();
 
   const Options options_;
-  const std::shared_ptr<RunningRequest> running_;  // shared with `dry_runs_`
+  const std::shared_ptr<RunningRequest> running_;  // shared with `preflights_`
   sqlite::EntryVfs vfs_;
   const std::function<bool()> must_stop_ = [this] {
     return running_->is_interrupted() || vfs_.has_failed_read();
@@ -247,7 +247,7 @@ class Writer {
   sqlite::TableWrites table_writes_;
   sqlite::WriteSummary summary_;
   bool summarizes_ = false;
-  std::unique_ptr<Writer> dry_runs_;  // null until the next one after a change of the schema
+  std::unique_ptr<Writer> preflights_;  // null until the next one after a change of the schema
 };
 
 }  // namespace rqlite::execution

@@ -80,7 +80,7 @@ void Database::query(execution::Query query, std::unique_ptr<execution::QuerySin
 void Database::on_writer(WriterJob job) {
   parts_.apply_thread.run_between([job = std::move(job)](const Result<Machine*>& machine) {
     if (!machine.ok()) return job(machine.error());
-    job((*machine)->writer().for_dry_runs());
+    job((*machine)->writer().for_preflights());
   });
 }
 

@@ -103,7 +103,7 @@ class Database final : private Reads::Log {
   void on_reader(execution::ReaderPool::Job job) { parts_.readers.submit(std::move(job)); }
   // A reader for a short job on the calling thread, if one is free.
   std::optional<execution::ReaderPool::Reader> try_reader() { return parts_.readers.try_take(); }
-  // Runs a short job on the apply thread between two apply rounds, with Writer::for_dry_runs().
+  // Runs a short job on the apply thread between two apply rounds, with Writer::for_preflights().
   using WriterJob = std::function<void(Result<execution::Writer*>)>;
   void on_writer(WriterJob job);
   // Calls `then` with a view of all that is applied: at once, or on the apply thread after a batch.

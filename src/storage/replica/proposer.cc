@@ -3,7 +3,7 @@
 #include <chrono>
 #include <utility>
 
-#include "storage/execution/dry_run.h"
+#include "storage/execution/preflight.h"
 #include "storage/replica/deferred_write.h"
 #include "storage/replica/machine.h"
 
@@ -115,37 +115,37 @@ void Proposer::submit(Write write) {
   const Resources now = resources();
   if (const command::Header header = make_header(now, write);
       write.batch.empty() || (write.deadline == TimePoint::max() &&
-                              !DryRunCheck::is_needed(header, now, write.batch.size()))) {
+                              !PreflightCheck::is_needed(header, now, write.batch.size()))) {
     return propose(std::move(write), header);
   }
   submit_later(std::move(write));
 }
 
 void Proposer::submit_later(Write write) {
-  // Only the leader proposes, so only it needs the dry run.
+  // Only the leader proposes, so only it needs the preflight.
   if (Status status = may_write(); !status.ok()) return write.callback->failed(status);
   apply_thread_.run_between(
       [this, write = std::move(write)](const Result<Machine*>& machine) mutable {
         if (!machine.ok()) return write.callback->failed(machine.error());
         const Resources then = write.deferrals > 0 ? measure_() : resources();
         command::Header header = make_header(then, write);
-        const Status status = dry_run(**machine, header, then, write);
+        const Status status = preflight(**machine, header, then, write);
         if (!status.ok()) return write.callback->failed(status);
         propose(std::move(write), header);
       });
 }
 
-Status Proposer::dry_run(Machine& machine, command::Header& header, const Resources& resources,
-                         Write& write) {
+Status Proposer::preflight(Machine& machine, command::Header& header, const Resources& resources,
+                           Write& write) {
   // Do not run a repetition: its outcome would say nothing about the first copy.
   if (write.origin && machine.has_applied(*write.origin)) return {};
   if (write.deadline != TimePoint::max()) {
     RETURN_IF_ERROR(leave_out_what_is_slow(machine, header, write));
   }
-  if (write.deferrals == 0 && !DryRunCheck::is_needed(header, resources, write.batch.size()))
+  if (write.deferrals == 0 && !PreflightCheck::is_needed(header, resources, write.batch.size()))
     return {};
-  return dry_run_check_.run(machine, header, resources, write.place, write.batch,
-                            [this] { return view_.leads(); });
+  return preflight_check_.run(machine, header, resources, write.place, write.batch,
+                              [this] { return view_.leads(); });
 }
 
 Status Proposer::leave_out_what_is_slow(Machine& machine, command::Header header, Write& write) {
@@ -153,9 +153,9 @@ Status Proposer::leave_out_what_is_slow(Machine& machine, command::Header header
   header.budget = header.budget.without_estimates();
   const BytesView request = command::first_request(write.batch);
   if (machine.has_applied(request)) return {};
-  const Result<execution::Writer*> writer = machine.writer().for_dry_runs();
+  const Result<execution::Writer*> writer = machine.writer().for_preflights();
   if (!writer.ok()) return writer.error();
-  const Result<std::optional<std::uint64_t>> ran = execution::DryRun(**writer).count_in_time(
+  const Result<std::optional<std::uint64_t>> ran = execution::Preflight(**writer).count_in_time(
       request, header, [&] { return clock_.now() >= write.deadline; },
       write.deadline - clock_.now());
   if (!ran.ok()) return ran.error();

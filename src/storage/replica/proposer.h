@@ -17,7 +17,7 @@
 #include "storage/replica/apply_thread.h"
 #include "storage/replica/cluster_view.h"
 #include "storage/replica/consensus.h"
-#include "storage/replica/dry_run_check.h"
+#include "storage/replica/preflight_check.h"
 #include "storage/replica/replacer.h"
 #include "storage/replica/resources.h"
 #include "storage/replica/write.h"
@@ -40,7 +40,7 @@ class Proposer final : public Replacer::Log {
 
   void write(Bytes batch, const std::optional<command::StreamPlace>& place,
              std::unique_ptr<WriteCallback> callback);
-  // With a timeout, makes a dry run first, to find the statements that are too slow.
+  // With a timeout, makes a preflight first, to find the statements that are too slow.
   void write_request(Bytes request, const WriteOptions& options,
                      std::unique_ptr<WriteCallback> callback);
   WriteGate::Hold hold_writes(std::unique_ptr<WriteCallback> callback);
@@ -79,12 +79,12 @@ class Proposer final : public Replacer::Log {
   // With the budget for a batch of requests.
   [[nodiscard]] command::Header make_header(const Resources& resources, const Write& write);
   void submit(Write write);
-  // Proposes the write after the current batch, and after its dry runs.
+  // Proposes the write after the current batch, and after its preflights.
   void submit_later(Write write);
-  // The dry runs of a write, between two batches. They may change it and its header. If they fail,
-  // so does it.
-  Status dry_run(Machine& machine, command::Header& header, const Resources& resources,
-                 Write& write);
+  // The preflights of a write, between two batches. They may change it and its header. If they
+  // fail, so does it.
+  Status preflight(Machine& machine, command::Header& header, const Resources& resources,
+                   Write& write);
   Status leave_out_what_is_slow(Machine& machine, command::Header header, Write& write);
   void propose(Write write, const command::Header& header);
   void propose(Bytes command, std::unique_ptr<WriteCallback> callback);
@@ -101,7 +101,7 @@ class Proposer final : public Replacer::Log {
   std::atomic<std::uint64_t> proposed_{0};
   std::atomic<std::uint64_t> proposed_bytes_{0};
 
-  DryRunCheck dry_run_check_{measure_};  // used between two batches
+  PreflightCheck preflight_check_{measure_};  // used between two batches
   WriteGate gate_{[this](Bytes command, std::unique_ptr<WriteCallback> callback) {
     propose_now(std::move(command), std::move(callback));
   }};

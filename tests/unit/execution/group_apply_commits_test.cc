@@ -8,7 +8,7 @@
 
 #include "fakes/machine_fixture.h"
 #include "fakes/seeds.h"
-#include "storage/execution/dry_run.h"
+#include "storage/execution/preflight.h"
 
 namespace rqlite::execution {
 namespace {
@@ -68,7 +68,7 @@ class GroupApplyCommitsTest : public ::testing::Test {
     const Bytes bytes = replica::command_of({request}, 9);
     std::optional<command::Command> command = command::decode_command(bytes);
     if (!command) return invalid("not a command");
-    return DryRun(**machine_.writer().for_dry_runs())
+    return Preflight(**machine_.writer().for_preflights())
         .check_fit(
             command->requests.front(), command->header, [] { return false; },
             [](std::uint64_t) { return std::optional<std::uint64_t>(0); });
