@@ -95,6 +95,20 @@ TEST(MessageTest, PeekReturnsLeadershipTransfer) {
 }
 
 TEST(MessageTest, InvalidBytesAreRefused) {
+  const Bytes whole = encode_message(append_of({log_entry(1, Bytes(30, 'a'))}));
+  ASSERT_TRUE(peek_message(whole));
+  ASSERT_EQ(entries_of(whole).size(), 1u);
+  const Bytes cut_in_a_field = whole.substr(0, whole.size() - 1);
+  const Bytes unfinished_tag = whole + "\x80";
+  const Bytes unknown_wire_type = whole + "\x0f";
+  for (const Bytes& invalid : {cut_in_a_field, unfinished_tag, unknown_wire_type}) {
+    EXPECT_FALSE(peek_message(invalid));
+    EXPECT_TRUE(entries_of(invalid).empty());
+  }
+}
+
+// Some of these are valid: a message has no checksum, and may end after any field.
+TEST(MessageTest, CutOrChangedBytesCauseNoCrash) {
   PeerMessage message = append_of({log_entry(1, Bytes(30, 'a'))});
   message.snapshot = {Index(300), Term(7), encode_members({{RaftId(1)}, {}}), "manifest"};
   const Bytes whole = encode_message(message);
