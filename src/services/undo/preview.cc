@@ -98,13 +98,16 @@ void warn_of_table(const Change& change, std::vector<std::string>& warnings) {
 // A rebuild indexes all of the content, also what the application keeps out, such as drafts.
 bool may_hide_rows(const Plan& plan, const std::string& index) {
   const std::string query =
-      fmt::format("SELECT (SELECT count(*) FROM {}) > count(*) FROM {}",
+      fmt::format("SELECT (SELECT count(*) FROM {}) - count(*) FROM {}",
                   in_main(plan.final_table(index)->content), in_main(index + "_docsize"));
-  const auto lacks_rows = [&](State& in) { return in.compiles(query) && in.number(query) != 0; };
+  const auto missing_rows = [&](State& in) {
+    return in.compiles(query) ? std::max<std::int64_t>(in.number(query), 0) : 0;
+  };
   const States& states = plan.states;
-  const bool is_complete = states.now.compiles(query) && !lacks_rows(states.now);
+  const bool is_complete = states.now.compiles(query) && missing_rows(states.now) == 0;
   const auto selects_rows = [&](const Object& each) {
     if (!each.is_trigger() || !mentions(each.sql, index)) return false;
+    if (!is_complete && mentions(each.sql, "select") && mentions(each.sql, "where")) return true;
     // A trigger's own WHEN precedes any CASE. That of an UPDATE trigger often only saves work.
     sql::Scanner scanner(each.sql);
     while (true) {
@@ -113,7 +116,7 @@ bool may_hide_rows(const Plan& plan, const std::string& index) {
       if (word.empty() || word == "case" || (is_complete && word == "update")) return false;
     }
   };
-  return lacks_rows(states.before) || (lacks_rows(states.now) && !lacks_rows(states.after)) ||
+  return missing_rows(states.before) > 0 || missing_rows(states.now) > missing_rows(states.after) ||
          std::ranges::any_of(states.before.objects(), selects_rows) ||
          std::ranges::any_of(states.now.objects(), selects_rows);
 }

@@ -278,6 +278,15 @@ TEST(UndoTest, RebuildsNoIndexThatMayLeaveOutRows) {
             "");
 }
 
+TEST(UndoTest, LaterDraftStaysHiddenIfTheMistakeHasHiddenRowsToo) {
+  Timeline db(
+      "CREATE TABLE t (a, is_public); INSERT INTO t VALUES ('word', 1);"
+      "CREATE VIRTUAL TABLE f USING fts5(a, content = t); INSERT INTO f (f) VALUES ('rebuild')",
+      {"UPDATE t SET is_public = 0; INSERT INTO f (f) VALUES ('delete-all')"});
+  db.later("INSERT INTO t VALUES ('draft', 0)");
+  EXPECT_THAT(db.undo_and_list_conflicts(), HasSubstr("cannot rebuild the full-text index f"));
+}
+
 TEST(UndoTest, ChildOfParentInConflictIsConflict) {
   const std::string conflicts =
       "customers id=1: a later row has this key\n"
