@@ -97,7 +97,6 @@ Result<UndoRequest> parse_undo(LocalNode& node, const net::Request& request) {
                     .user = node.users().sender_of(request),
                     .sender = node.users().describe(request)};
   if (asked.applies && asked.wants_script) return invalid("fmt=sql needs GET");
-  if (!request.body.empty()) return invalid("an undo has no body: put its parameters in the URL");
   if (asked.applies && parameters.has("noleader") && !node.member().is_leader()) {
     return invalid(
         "only the leader can undo: make this node the leader, or get its script with fmt=sql");
