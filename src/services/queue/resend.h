@@ -14,7 +14,7 @@ struct ResendOptions {
   DeadLetters::Range range;
   bool forces = false;  // also letters that may have been stored, or depend on stored statements
   Nanos timeout{0};     // for each group of letters
-  bool has_fifth_level = true;  // the cluster; otherwise letters that need that level are skipped
+  bool can_spread_keys = true;  // the cluster; otherwise letters that need it are skipped
   // The limits that a limited user has now; empty: the letter keeps its own. May be null.
   std::function<Bytes(BytesView user)> present_limits = nullptr;
 };

@@ -202,7 +202,7 @@ void resend_letters(LocalNode& node, const net::Request& request, queue::DeadLet
       .range = range,
       .forces = request.parameters.has("force"),
       .timeout = request.parameters.duration("timeout", kDefaultTimeout),
-      .has_fifth_level = command::can_spread_keys(node.member().level()),
+      .can_spread_keys = command::can_spread_keys(node.member().level()),
       .present_limits = [&node](BytesView user) { return node.users().write_limits_of(user); }};
   const auto respond = [&node, reply, own = queue::resend(*node.queue(), options, node.clock())](
                            const NodeResponses& others) {
