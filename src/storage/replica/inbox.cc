@@ -43,7 +43,8 @@ void Inbox::begin_with(snapshot::ReceivedSnapshot received, Consensus::MakeMessa
                        std::function<void(bool)> done) {
   const std::array files{received.file, received.incoming};
   // Both callbacks run on the Raft thread without other work in between, so concurrent snapshots
-  // cannot replace each other in expect().
+  // cannot replace each other in expect(). After the store has closed, the applier is gone: only
+  // the second one runs, and must not use it.
   auto taken = std::make_shared<bool>(false);
   parts_.consensus.step_now(
       [this, taken, received = std::move(received), make = std::move(make)](raft::Term now) {

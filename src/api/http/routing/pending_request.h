@@ -15,7 +15,8 @@ namespace rqlite::http {
 // A request that outlives the call of its handler, with its reply and its deadline. Its headers
 // stay valid for as long as this object exists.
 //
-// One thread uses it at a time. Return to the connection's thread with reply()->post().
+// One thread uses it at a time, except for refuse(). Return to the connection's thread with
+// reply()->post().
 class PendingRequest {
  public:
   PendingRequest(LocalNode& node, net::Request&& request, std::shared_ptr<net::Reply> reply)
