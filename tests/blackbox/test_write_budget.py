@@ -219,6 +219,13 @@ def test_transaction_commits_although_its_worst_case_does_not_fit(crowded_node):
     assert node.client.value("SELECT sum(n) FROM c") == 20_000
 
 
+def test_copy_before_a_large_write_is_made_once(crowded_node, home):
+    node = crowded_node([TABLE, insert_kilobytes(10_000), "CREATE TABLE c AS SELECT 0 AS n FROM t"], 30)
+    node.client.must(f"VACUUM INTO '{home}/copy.db'", "UPDATE c SET n = n + 1")
+    with closing(sqlite3.connect(home / "copy.db")) as copy:
+        assert copy.execute("SELECT count(*), sum(n) FROM c").fetchone() == (10_000, 0)
+
+
 def test_db_timeout_ends_a_rewrite_while_space_is_short(crowded_node):
     node = crowded_node([TABLE, insert_kilobytes(12_000)], 30)
     slow_at_the_end = f"iif(rowid < 11000, v, ({NUMBERS} SELECT max(i) FROM n WHERE t.rowid))"

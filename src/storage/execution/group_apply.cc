@@ -4,6 +4,8 @@
 
 #include "common/base/check.h"
 #include "common/base/log.h"
+#include "common/sql/shape.h"
+#include "storage/sqlite/sql_text.h"
 
 namespace rqlite::execution {
 namespace {
@@ -33,6 +35,17 @@ void note_first_shared_error(const command::RequestResult& result, RequestEffect
   if (!result.error.empty()) return note(0, result.error);
   effect.error = 0;
   effect.message.clear();
+}
+
+// No rollback removes the file of a VACUUM INTO, and a second run would find it there.
+bool must_be_measured_first(const command::Header& entry, BytesView request) {
+  if (!entry.is_tentative || entry.spare_bytes) return false;
+  for (command::RequestReader reader(request); reader.next_text();) {
+    // Only some members run such a text alone, and ask.
+    if (sqlite::is_groupable(sql::shape_of(reader.sql()))) continue;
+    if (!sqlite::check_text(reader.sql()).copies.empty()) return true;
+  }
+  return false;
 }
 
 }  // namespace
@@ -305,9 +318,10 @@ Status GroupApply::run_alone(std::size_t end) {
     if (item.has_request && !answered_unrun(request_of(item), result_of(item))) {
       const Result<Writer::Mark> mark = writer_.mark();
       if (!mark.ok()) return mark.error();
-      const bool is_late = writer_.defers_entry();
-      Status status = is_late ? Status() : runner_.run_alone(request_of(item), result_of(item));
-      if (is_late || (status.ok() && writer_.defers_request())) {
+      const bool must_wait =
+          writer_.defers_entry() || must_be_measured_first(header_of(item), request_of(item));
+      Status status = must_wait ? Status() : runner_.run_alone(request_of(item), result_of(item));
+      if (must_wait || (status.ok() && writer_.defers_request())) {
         runner_.abandon();
         RETURN_IF_ERROR(give_up(*mark, next_ + 1, {}));
         defer_rest();
