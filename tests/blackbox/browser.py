@@ -16,7 +16,7 @@ from node import HOST, eventually, free_ports
 
 ELEMENT = "element-6066-11e4-a52e-4f735466cecf"  # the name that the protocol gives a reference
 KEYS = {"Control": "\ue009", "Shift": "\ue008", "Enter": "\ue007", "Escape": "\ue00c", "Tab": "\ue004",
-        "ArrowDown": "\ue015"}
+        "ArrowRight": "\ue014", "ArrowDown": "\ue015", "Delete": "\ue017"}
 
 # The visible button or the like that a user would click to have `text`. What it counts may follow.
 CLICKABLE = """
@@ -101,6 +101,12 @@ class Browser:
 
         eventually(has_clicked, every=0.02)
 
+    def double_click(self, selector):
+        move = {"type": "pointerMove", "origin": self.find(selector), "x": 0, "y": 0}
+        clicks = [{"type": kind, "button": 0} for kind in ("pointerDown", "pointerUp")] * 2
+        self._call("POST", "/actions", actions=[{"type": "pointer", "id": "mouse",
+                                                 "actions": [move, *clicks]}])
+
     def type(self, selector, text):
         """Appends the text to a field, or chooses a file for one."""
         self._call("POST", f"/element/{self.find(selector)[ELEMENT]}/value", text=text)
@@ -110,6 +116,11 @@ class Browser:
         codes = [KEYS.get(key, key) for key in keys]
         actions = [{"type": "keyDown", "value": code} for code in codes]
         actions += [{"type": "keyUp", "value": code} for code in reversed(codes)]
+        self._call("POST", "/actions", actions=[{"type": "key", "id": "keys", "actions": actions}])
+
+    def write(self, text):
+        """Types into the element that has the focus, in place of what is selected there."""
+        actions = [{"type": kind, "value": key} for key in text for kind in ("keyDown", "keyUp")]
         self._call("POST", "/actions", actions=[{"type": "key", "id": "keys", "actions": actions}])
 
     def text(self, selector="body"):

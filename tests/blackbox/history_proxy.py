@@ -10,7 +10,7 @@ JOB = {"id": 1000, "job": "undo 7", "user": "", "phase": "replaying writes", "do
 
 
 class HistoryProxy(HttpService):
-    """`faults` maps the start of "METHOD target" to "hang", "drop" or "unknown"."""
+    """`faults` maps the start of "METHOD target" to "hang", "drop", "unknown" or "lose" (the response)."""
 
     def __init__(self, node):
         self.faults = {}
@@ -38,8 +38,13 @@ class HistoryProxy(HttpService):
                     self.answer(200, "application/json", json.dumps({"jobs": [JOB]}).encode())
                 else:
                     client = node.new_client()
-                    reply = client.send(self.command, self.path, body or None)
+                    key = self.headers["Idempotency-Key"]
+                    reply = client.send(self.command, self.path, body or None,
+                                        key and {"Idempotency-Key": key})
                     client.close()
+                    if fault == "lose":
+                        self.close_connection = True
+                        return
                     self.answer(reply.status, reply.headers["Content-Type"], reply.body)
 
             do_POST = do_GET

@@ -8,7 +8,7 @@ const PERMISSIONS = {
   "/db/query": "query", "/db/sql": "query", "/db/request": "query and execute",
   "/db/script": "query and execute", "/db/queue": "execute", "/db/queue/failed": "query and execute",
   "/db/dry-run": "query and execute", "/db/history": "history", "/db/history/jobs": "history",
-  "/db/undo": "history, and execute to undo",
+  "/db/undo": "history, and execute to undo", "/db/watch": "query",
   "/db/execute": "execute", "/db/backup": "backup", "/db/load": "load", "/boot": "load",
 };
 
@@ -54,11 +54,17 @@ export function inPlainEnglish(error) {
   return IN_PLAIN_ENGLISH.find(([pattern]) => pattern.test(error))?.[1] ?? error;
 }
 
-// The text of the response. `wait` limits the time for it, in milliseconds. If `signal` ends the
-// request, its reason is thrown.
-export async function ask(method, path, {body, wait, signal} = {}) {
+/**
+ * The text of the response. `wait` limits the time for it, in milliseconds. If `signal` ends the
+ * request, its reason is thrown. Requests with the same `key` take effect only once.
+ * @param {string} method
+ * @param {string} path
+ * @param {{body?: string, wait?: number, signal?: AbortSignal, key?: string}} [options]
+ */
+export async function ask(method, path, {body, wait, signal, key} = {}) {
   // A body has to say that it is JSON: for a browser it is text, which the server would take for SQL.
   const headers = body === undefined ? {} : {"Content-Type": "application/json"};
+  if (key) headers["Idempotency-Key"] = key;
   const limit = wait && AbortSignal.timeout(wait);
   let reply;
   let text;
@@ -99,19 +105,24 @@ export function parseExactly(text) {
   return reply;
 }
 
-// Runs statements, each a text or a list of a text and its parameters. Throws if the request failed
-// as a whole; a statement that failed has an `error` in its result. With `mayFail`, the caller looks
-// at the `error` of the whole.
-export async function run(path, statements, {signal, mayFail = false} = {}) {
+/**
+ * Runs statements, each a text or a list of a text and its parameters. Throws if the request failed
+ * as a whole; a statement that failed has an `error` in its result. With `mayFail`, the caller looks
+ * at the `error` of the whole.
+ * @param {string} path
+ * @param {unknown[]} statements
+ * @param {{signal?: AbortSignal, mayFail?: boolean, key?: string}} [options]
+ */
+export async function run(path, statements, {signal, mayFail = false, key} = {}) {
   const target = `${path}${path.includes("?") ? "&" : "?"}verbatim`;  // values as they are stored
-  const reply = parseExactly(await ask("POST", target, {body: JSON.stringify(statements), signal}));
+  const reply = parseExactly(await ask("POST", target, {body: JSON.stringify(statements), signal, key}));
   if (reply.error && !mayFail) throw new Error(inPlainEnglish(reply.error));
   return reply;
 }
 
 // Runs one statement, and throws if it failed.
-export async function runOne(path, statement) {
-  const [result] = (await run(path, [statement])).results;
+export async function runOne(path, statement, options = {}) {
+  const [result] = (await run(path, [statement], options)).results;
   if (result.error) throw new Error(result.error);
   return result;
 }

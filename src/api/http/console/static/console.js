@@ -2,6 +2,8 @@
 
 import {startActivity} from "./activity.js";
 import {startBackup} from "./backup.js";
+import {startData} from "./data.js";
+import {hasTables} from "./data_catalog.js";
 import {startHistory} from "./history.js";
 import {byId} from "./page.js";
 import {openLink, startQuery} from "./query.js";
@@ -26,17 +28,21 @@ function startTheme() {
 
 // `open` has what to do when a page is opened, by its name.
 function startPages(open) {
-  const show = () => {
-    const [wanted, parameters] = location.hash.slice(1).split("?");
+  const show = async () => {
+    const {hash} = location;
+    const [wanted, parameters] = hash.slice(1).split(/\?(.*)/);
     const sections = [...document.querySelectorAll("main > section")];
-    const page = sections.some((section) => section.id === wanted) ? wanted : "status";
+    const page = sections.some((section) => section.id === wanted) ? wanted
+      : await hasTables() ? "data" : "status";
+    if (location.hash !== hash) return;  // the user has chosen a page meanwhile
+    const wasHidden = byId(page).hidden;
     for (const section of sections) section.hidden = section.id !== page;
     for (const link of document.querySelectorAll("nav a")) {
-      if (link.hash === `#${page}`) link.setAttribute("aria-current", "page");
+      if (link.hash.split("?")[0] === `#${page}`) link.setAttribute("aria-current", "page");
       else link.removeAttribute("aria-current");
     }
-    scrollTo(0, 0);  // the browser does not go to a section that was hidden
-    open[page]?.();
+    if (wasHidden) scrollTo(0, 0);  // the browser does not go to a section that was hidden
+    open[page]?.(page === "data" ? parameters : undefined);
     if (page === "query" && parameters) {
       openLink(parameters);
       history.replaceState(null, "", "#query");  // or a reload would undo what was typed since
@@ -51,4 +57,5 @@ startStatus();
 startQuery();
 startBackup();
 startRestore();
-startPages({schema: startSchema(), activity: startActivity(), queue: startQueue(), history: startHistory()});
+startPages({data: startData(), schema: startSchema(), activity: startActivity(), queue: startQueue(),
+            history: startHistory()});

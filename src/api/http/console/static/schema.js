@@ -2,6 +2,7 @@
 // names alone, shows some of them, and looks into those that are opened.
 
 import {quoted, run, runOne} from "./api.js";
+import {linkTo} from "./data_place.js";
 import {attempt, button, byId, confirmed, copyButton, count, element, recall, remember,
   table} from "./page.js";
 
@@ -80,8 +81,9 @@ function fill(item, columns, sql) {
   if (object.type === "table") body.append(element("ul", {class: "relatives"}, ...relatives(object)));
   if (sql) body.append(element("pre", {tabindex: "0"}, sql));
   const [rows, place] = isRead(object) ? rowsButton(object) : ["", ""];
-  body.append(element("p", {class: "buttons"}, rows, sql ? copyButton("Copy the SQL", () => sql) : "",
-                      dropButton(object)), place);
+  const link = element("a", {href: linkTo({table: object.name, filters: []})}, "Open in Data");
+  body.append(element("p", {class: "buttons"}, isRead(object) ? link : "", rows,
+                      sql ? copyButton("Copy the SQL", () => sql) : "", dropButton(object)), place);
   item.details.replaceChildren(item.summary, body);
 }
 

@@ -39,7 +39,7 @@ function writesView({writes = [], write_count: all = 0}) {
           table(["user", "writes", "rows", "such as"], rows, "Writes in the range")];
 }
 
-async function sendUndo(path, signal) {
+export async function sendUndo(path, signal = undefined) {
   try {
     return JSON.parse(await ask("POST", path, {signal}));
   } catch (failure) {

@@ -1,0 +1,186 @@
+// @ts-check
+// What the Data page knows about tables: their columns, keys and the user's rights.
+
+import {quoted, run, runOne} from "./api.js";
+
+/**
+ * @typedef {object} Column
+ * @property {string} name
+ * @property {string} declared
+ * @property {import("./data_value.js").Affinity} affinity
+ * @property {string | null} preset the default, as SQL
+ * @property {boolean} notNull
+ * @property {boolean} isKey
+ * @property {boolean} isGenerated
+ *
+ * @typedef {{name: string, down: boolean, notNull: boolean, collation?: string}} Term
+ * @typedef {{parent: string, from: string[], to: string[]}} Reference
+ * @typedef {{name: string, type: string}} Entry
+ *
+ * @typedef {object} Table
+ * @property {string} name
+ * @property {string} encoding
+ * @property {Column[]} columns
+ * @property {Term[]} key identifies a row; empty if nothing does
+ * @property {Reference[]} references
+ * @property {{read?: string, insert?: string, update?: string, delete?: string}} whyNot
+ */
+
+const NOT_INTERNAL = "name NOT LIKE 'sqlite!_%' ESCAPE '!'";
+// A name is sent after a dot, or the API would take x'00' for a blob.
+const DESCRIPTIONS = [
+  "SELECT name, type, wr, strict, encoding FROM pragma_table_list(substr(?, 2)), pragma_encoding",
+  'SELECT name, type, "notnull", dflt_value, pk, hidden FROM pragma_table_xinfo(substr(?, 2))',
+  `SELECT x.name, x."desc", x.coll FROM pragma_index_list(substr(?, 2)) i, pragma_index_xinfo(i.name) x
+    WHERE i.origin = 'pk' AND x.key ORDER BY x.seqno`,
+  `SELECT k.id, k."table", k."from",
+      coalesce(k."to", (SELECT name FROM pragma_table_info(k."table") WHERE pk = k.seq + 1))
+    FROM pragma_foreign_key_list(substr(?, 2)) k ORDER BY k.id, k.seq`,
+];
+const FIRST_PAGE_WAIT_MS = 15000;
+
+/**
+ * Compiles a statement, which checks the rights, and runs nothing.
+ * @param {string} statement
+ */
+const probe = (statement) => `EXPLAIN QUERY PLAN ${statement}`;
+
+/** @param {{error?: string}} result */
+const isRefused = ({error}) => Boolean(error?.startsWith("not authorized"));
+
+/** @param {string} name */
+const accessProbes = (name) => [
+  probe(`SELECT * FROM ${quoted(name)}`),
+  probe(`INSERT INTO ${quoted(name)} DEFAULT VALUES`),
+];
+
+/** False, too, if the node cannot tell. */
+export const hasTables = () =>
+  runOne(
+    "/db/query?level=none",
+    `SELECT 1 FROM sqlite_master WHERE type = 'table' AND ${NOT_INTERNAL} LIMIT 1`,
+    {signal: AbortSignal.timeout(FIRST_PAGE_WAIT_MS)},
+  ).then(
+    ({values}) => Boolean(values),
+    () => false,
+  );
+
+/**
+ * The tables and views that the user can use.
+ * @returns {Promise<{entries: Entry[], isLimited: boolean}>}
+ */
+export async function readCatalog() {
+  const {
+    results: [list, creation],
+  } = await run("/db/query", [
+    `SELECT name, type FROM pragma_table_list WHERE schema = 'main' AND type <> 'shadow' AND ${NOT_INTERNAL}`,
+    probe("CREATE TABLE _rqlite_console_probe(a)"),
+  ]);
+  if (list.error) throw new Error(list.error);
+  const {compare} = new Intl.Collator("en", {numeric: true});
+  const entries = /** @type {string[][]} */ (list.values ?? [])
+    .map(([name, type]) => ({name, type}))
+    .sort((a, b) => Number(a.type === "view") - Number(b.type === "view") || compare(a.name, b.name));
+  const isLimited = isRefused(creation);
+  if (!isLimited || !entries.length) return {entries, isLimited};
+  const {results} = await run(
+    "/db/query",
+    entries.flatMap(({name}) => accessProbes(name)),
+  );
+  return {
+    entries: entries.filter((_, i) => !isRefused(results[2 * i]) || !results[2 * i + 1].error),
+    isLimited,
+  };
+}
+
+/**
+ * SQLite's rules.
+ * @param {string} declared @param {boolean} isStrict @returns {Column["affinity"]}
+ */
+function affinityOf(declared, isStrict) {
+  if (/INT/i.test(declared)) return "integer";
+  if (/CHAR|CLOB|TEXT/i.test(declared)) return "text";
+  if (/BLOB|^$/i.test(declared) || (isStrict && /ANY/i.test(declared))) return "none";
+  return /REAL|FLOA|DOUB/i.test(declared) ? "real" : "numeric";
+}
+
+/**
+ * The rowid, under a name that no column hides. Any other primary key of such a table may be NULL twice.
+ * @param {Column[]} columns @param {boolean} isKeyRowid @returns {Term[]}
+ */
+function rowidKey(columns, isKeyRowid) {
+  const name =
+    columns.find(({isKey}) => isKey && isKeyRowid)?.name ??
+    ["rowid", "_rowid_", "oid"].find((alias) => columns.every((each) => each.name.toLowerCase() !== alias));
+  return name === undefined ? [] : [{name, down: false, notNull: true}];
+}
+
+/** @param {string[][]} rows @returns {Reference[]} */
+function referencesOf(rows) {
+  return [...new Set(rows.map(([id]) => id))]
+    .map((id) => rows.filter((row) => row[0] === id))
+    .map((pairs) => ({parent: pairs[0][1], from: pairs.map((row) => row[2]), to: pairs.map((row) => row[3])}))
+    .filter(({to}) => to.every((name) => name !== null));
+}
+
+/**
+ * @param {string} name @param {Column[]} columns @param {AbortSignal} signal
+ * @returns {Promise<Table["whyNot"]>}
+ */
+async function readRefusals(name, columns, signal) {
+  const column = quoted(columns.find((each) => !each.isGenerated)?.name);
+  const {results} = await run(
+    "/db/query",
+    [
+      ...accessProbes(name),
+      probe(`UPDATE ${quoted(name)} SET ${column} = NULL`),
+      probe(`DELETE FROM ${quoted(name)}`),
+    ],
+    {signal},
+  );
+  return Object.fromEntries(
+    ["read", "insert", "update", "delete"].flatMap((right, i) =>
+      isRefused(results[i]) ? [[right, `Your user may not ${right} rows here.`]] : [],
+    ),
+  );
+}
+
+/** @param {string} wanted @param {AbortSignal} signal @returns {Promise<Table>} */
+export async function readTable(wanted, signal) {
+  /** @type {{results: {error?: string, values?: any[][]}[]}} */
+  const {results} = await run(
+    "/db/query",
+    DESCRIPTIONS.map((text) => [text, `.${wanted}`]),
+    {signal},
+  );
+  const [[found], fields, primary, foreign] = results.map(({error, values = []}) => {
+    if (error) throw new Error(error);
+    return values;
+  });
+  if (!found) throw new Error(`There is no table or view “${wanted}”.`);
+  const [name, type, isWithoutRowid, isStrict, encoding] = found;
+  const columns = fields
+    .filter((field) => field[5] !== 1)
+    .map(([name, declared, notNull, preset, key, hidden]) => ({
+      name,
+      declared,
+      affinity: affinityOf(declared, isStrict),
+      preset,
+      notNull: notNull > 0,
+      isKey: key > 0,
+      isGenerated: hidden > 1,
+    }));
+  const key =
+    type === "view"
+      ? []
+      : isWithoutRowid
+        ? primary.map(([name, down, collation]) => ({name, down: down > 0, notNull: true, collation}))
+        : rowidKey(columns, type === "table" && !primary.length);
+  const whyNot = await readRefusals(name, columns, signal);
+  if (!key.length) {
+    const what = type === "view" ? "a view" : "this table";
+    const reason = `Read-only: ${what} has no key that identifies a row.`;
+    Object.assign(whyNot, {insert: reason, update: reason, delete: reason});
+  }
+  return {name, encoding, columns, key, references: referencesOf(foreign), whyNot};
+}

@@ -1,0 +1,70 @@
+// @ts-check
+// How the Data page shows one value.
+
+import {linkTo} from "./data_place.js";
+import {isNumeric, literal} from "./data_value.js";
+import {bytes, element} from "./page.js";
+
+/** @import {Table} from "./data_catalog.js" */
+/** @import {Value} from "./data_value.js" */
+
+const CHARACTERS_MAX = 120;
+const HEX_DIGITS_MAX = 16;
+
+/** @param {Value | undefined} value none for the default of a new row @returns {HTMLElement} */
+export function valueView(value) {
+  /** @param {string} kind @param {string} text */
+  const span = (kind, text) =>
+    element("bdi", {class: `value ${kind}`, title: value?.type.toUpperCase() ?? ""}, text);
+  if (!value) return span("absent", "default");
+  const {type, text, size} = value;
+  if (type === "null") return span("absent", "NULL");
+  if (isNumeric(value)) return span("numeric", text);
+  if (type === "text") {
+    const more = size || text.length > CHARACTERS_MAX ? "…" : "";
+    return text
+      ? span(
+          "",
+          text
+            .slice(0, CHARACTERS_MAX)
+            .replace(/\r\n?|\n/g, "↵")
+            .replaceAll("\0", "␀") + more,
+        )
+      : span("absent", "empty");
+  }
+  const start = `x'${text.slice(0, HEX_DIGITS_MAX)}${text.length > HEX_DIGITS_MAX ? "…" : ""}'`;
+  return span(
+    "binary",
+    `${start} ${bytes(size ?? text.length / 2)}${type === "bytes" ? " of invalid text" : ""}`,
+  );
+}
+
+/**
+ * A column's value, as a link to its parent row if it is part of a foreign key.
+ * @param {Table} table @param {(Value | undefined)[]} values @param {number} column @returns {HTMLElement}
+ */
+export function linkedView({columns, references}, values, column) {
+  const view = valueView(values[column]);
+  const reference = references.find(({from}) => from.includes(columns[column].name));
+  if (!reference) return view;
+  const filters = [];
+  for (const [i, name] of reference.to.entries()) {
+    const value = values[columns.findIndex((each) => each.name === reference.from[i])];
+    if (!value || value.type === "null") return view;
+    filters.push({name, operator: value.size ? "starts with" : "=", value});
+  }
+  view.title = `Show this row of ${reference.parent}`;
+  return element("a", {href: linkTo({table: reference.parent, filters}), tabindex: "-1"}, view);
+}
+
+/**
+ * Names a row by its primary key, or else by its rowid.
+ * @param {Table} table @param {{key: Value[], values: Value[]}} row
+ */
+export function rowName(table, {key, values}) {
+  const primary = values.flatMap((value, i) =>
+    table.columns[i].isKey ? [{...table.columns[i], value}] : [],
+  );
+  const parts = primary.length ? primary : key.map((value, i) => ({...table.key[i], value}));
+  return parts.map(({name, value}) => `${name} = ${literal(value).slice(0, CHARACTERS_MAX)}`).join(", ");
+}

@@ -1,0 +1,76 @@
+// @ts-check
+// What the Data page shows, and its form in the URL. Anyone can write a link, so all of it is checked.
+
+import {OPERATORS} from "./data_select.js";
+import {parse} from "./data_value.js";
+
+/** @import {Value} from "./data_value.js" */
+/**
+ * @typedef {{name: string, operator: string, value: Value}} Filter
+ *
+ * @typedef {object} Place
+ * @property {string} [table]
+ * @property {Filter[]} filters
+ * @property {string} [sort]
+ * @property {boolean} [down]
+ * @property {Value[]} [cursor] the position after which the page begins
+ * @property {boolean} [backward] the page ends before the cursor, or is the last one
+ * @property {number} [offset] in place of a cursor, where rows have no key
+ * @property {boolean} [live]
+ * @property {boolean} [chart]
+ */
+
+const SWITCHES = /** @type {const} */ (["down", "backward", "live", "chart"]);
+
+/** @param {Value} value */
+const tokenOf = ({type, size, text}) => `${type}${size ?? ""}.${text}`;
+
+/** @param {string} token @returns {Value} */
+function valueOf(token) {
+  const parts = /^([a-z]+)(\d*)\.(.*)$/s.exec(token);
+  if (!parts) throw new Error("This link has an invalid value.");
+  return {...parse(parts[1], parts[3]), size: Number(parts[2]) || undefined};
+}
+
+/** @param {Place} place */
+export function linkTo(place) {
+  const query = new URLSearchParams();
+  if (place.table !== undefined) query.set("table", place.table);
+  for (const {name, operator, value} of place.filters) {
+    query.append("where", name);
+    query.append("op", operator);
+    query.append("value", tokenOf(value));
+  }
+  if (place.sort !== undefined) query.set("sort", place.sort);
+  for (const value of place.cursor ?? []) query.append("from", tokenOf(value));
+  if (place.offset) query.set("offset", String(place.offset));
+  return `#data?${[query, ...SWITCHES.filter((name) => place[name])].join("&")}`;
+}
+
+/** @param {string} parameters @returns {Place} */
+export function placeOf(parameters) {
+  const query = new URLSearchParams(parameters);
+  const filters = query.getAll("where").map((name, i) => {
+    const operator = query.getAll("op")[i];
+    if (!OPERATORS.includes(operator)) throw new Error("This link has an invalid filter.");
+    return {name, operator, value: valueOf(query.getAll("value")[i] ?? "")};
+  });
+  const offset = Number(query.get("offset"));
+  if (!Number.isSafeInteger(offset) || offset < 0) throw new Error("This link has an invalid offset.");
+  return {
+    table: query.get("table") ?? undefined,
+    filters,
+    sort: query.get("sort") ?? undefined,
+    cursor: query.getAll("from").map(valueOf),
+    offset,
+    ...Object.fromEntries(SWITCHES.map((name) => [name, query.has(name)])),
+  };
+}
+
+/** @param {Place} place @returns {Place} */
+export const firstPage = (place) => ({...place, cursor: [], backward: false, offset: 0});
+
+/** @param {Place} place */
+export function goTo(place) {
+  location.hash = linkTo(place);
+}

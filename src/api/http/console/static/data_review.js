@@ -1,0 +1,180 @@
+// @ts-check
+// The dialog that shows the staged changes with their dry run. Only it has the button that saves.
+
+import {rowName, valueView} from "./data_cell.js";
+import {showDialog, troubleLine} from "./data_dialog.js";
+import {readAgain} from "./data_rows.js";
+import {dryRun, Rejection, saveChanges} from "./data_save.js";
+import {stage} from "./data_stage.js";
+import {isSame} from "./data_value.js";
+import {attempt, button, count, element, table as tableView} from "./page.js";
+
+/** @import {Counts} from "./data_save.js" */
+/** @import {Change, Edit} from "./data_stage.js" */
+
+const ACTIONS = /** @type {const} */ (["insert", "update", "delete"]);
+const DELETED_VALUES_SHOWN = 4;
+const UNKNOWN =
+  "It is unknown whether the changes were stored. “Save again” finds out, and never stores them twice.";
+
+/** @param {Change} change @param {Edit[]} edits */
+const editsView = ({table, row}, edits) =>
+  element(
+    "dl",
+    {},
+    ...edits.flatMap(([name, value]) => {
+      const old = row.values[table.columns.findIndex((column) => column.name === name)];
+      return [
+        element("dt", {}, name),
+        element("dd", {}, ...(old ? [element("del", {}, valueView(old)), " → "] : []), valueView(value)),
+      ];
+    }),
+  );
+
+/** @param {Change} change @param {() => void} discard @returns {HTMLElement} */
+function changeView(change, discard) {
+  const {action, table, row, edits} = change;
+  const deleted = row.values
+    .slice(0, DELETED_VALUES_SHOWN)
+    .flatMap((value) => [" · ", valueView(value)])
+    .slice(1);
+  return element(
+    "li",
+    {class: action},
+    element(
+      "div",
+      {},
+      element("span", {class: "badge"}, action),
+      element("b", {}, table.name),
+      element("small", {}, rowName(table, row)),
+      button("Discard", discard, {class: "quiet"}),
+    ),
+    action === "delete" ? element("del", {}, ...deleted) : editsView(change, edits),
+  );
+}
+
+/**
+ * What the other client has done.
+ * @param {Change} change
+ */
+async function conflictView(change) {
+  const {table, row} = change;
+  const now = await readAgain(table, row);
+  if (!now) return element("p", {}, "The row no longer exists.");
+  /** @type {Edit[]} */
+  const theirs = now.values.map((value, i) => [table.columns[i].name, value]);
+  return element(
+    "section",
+    {},
+    editsView(
+      change,
+      theirs.filter(([, value], i) => !isSame(value, row.values[i])),
+    ),
+    element("small", {}, "Discard your change, and make it again if it still applies."),
+  );
+}
+
+/** @param {Counts} counts */
+function dryRunView(counts) {
+  const rows = Object.entries(counts).map(([name, each]) => ({
+    name,
+    numbers: ACTIONS.map((action) => each[action] ?? 0),
+  }));
+  const further = rows.flatMap(({numbers}) => numbers).reduce((a, b) => a + b, 0) - stage.changes.length;
+  return [
+    element("h3", {}, "Dry run: nothing is stored yet"),
+    tableView(
+      ["table", "inserted", "updated", "deleted"],
+      rows.map(({name, numbers}) => [name, ...numbers]),
+      "Rows that would change",
+    ),
+    further > 0
+      ? element(
+          "p",
+          {class: "cascade"},
+          `Cascades, triggers or constraints change ${count(further, "more row")}.`,
+        )
+      : "",
+  ];
+}
+
+/** Resolves to what was saved, when the dialog has closed. */
+export async function review() {
+  const list = element("ul");
+  const effects = element("div", {role: "status"});
+  const body = element("fieldset", {}, effects, list);
+  const trouble = troubleLine();
+  /** @type {{write: string, changes: number} | undefined} */
+  let saved;
+  let saving = Promise.resolve();
+
+  /** @param {Rejection} rejection */
+  async function showRejection({change, message, isConflict}) {
+    const item = change && list.children[stage.changes.indexOf(change)];
+    if (!item) return;
+    item.append(element("p", {class: "error"}, message));
+    if (isConflict) item.append(await conflictView(change).catch(() => "")); // the conflict is what matters
+    item.scrollIntoView({block: "nearest"});
+  }
+
+  /**
+   * The changes cannot be discarded meanwhile.
+   * @param {string} text @param {() => Promise<void>} work
+   */
+  const step = (text, work) =>
+    attempt(trouble, async () => {
+      body.disabled = save.disabled = true;
+      effects.replaceChildren(element("p", {}, text));
+      try {
+        await work();
+      } catch (error) {
+        effects.replaceChildren();
+        if (error instanceof Rejection) await showRejection(error);
+        throw new Error(
+          `${/** @type {Error} */ (error).message}\n${stage.isSent ? UNKNOWN : "Nothing was stored."}`,
+        );
+      } finally {
+        body.disabled = stage.isSent;
+        save.textContent = stage.isSent ? "Save again" : "Save";
+        if (stage.isSent) save.disabled = false;
+        if (!dialog.contains(document.activeElement)) close.focus();
+      }
+    })(null);
+
+  const preview = () =>
+    step("Making a dry run…", async () => {
+      list.replaceChildren(
+        ...stage.changes.map((change) =>
+          changeView(change, () => {
+            stage.revert([change.row]);
+            if (stage.changes.length) preview();
+            else dialog.close();
+          }),
+        ),
+      );
+      if (stage.isSent) throw new Error("The last save has no response.");
+      effects.replaceChildren(...dryRunView(await dryRun()));
+      save.disabled = false;
+    });
+
+  const save = button(
+    "Save",
+    () => {
+      saving = step("Saving…", async () => {
+        saved = {changes: stage.changes.length, write: await saveChanges()};
+        dialog.close();
+      });
+    },
+    {class: "main"},
+  );
+  const close = button("Close", () => dialog.close());
+  const dialog = showDialog("data-review", "Review the changes", {
+    body,
+    trouble,
+    buttons: [element("small", {}, "One write stores all changes, or none."), close, save],
+  });
+  preview();
+  await new Promise((resolve) => dialog.addEventListener("close", resolve));
+  await saving;
+  return saved;
+}

@@ -1,0 +1,139 @@
+// @ts-check
+// The statements that read a page of rows.
+//
+// A page begins after the sort value and key of a row, so it costs the same anywhere in a table. Views
+// have no key: they use an offset, and therefore have no last page to jump to.
+
+import {all, bound, columnOf, encoded, hasKey, holds, join, source, sql} from "./data_sql.js";
+import {isNumeric} from "./data_value.js";
+
+/** @import {Table, Term} from "./data_catalog.js" */
+/** @import {Filter, Place} from "./data_place.js" */
+/** @import {Row} from "./data_rows.js" */
+/** @import {Sql} from "./data_sql.js" */
+/** @import {Value} from "./data_value.js" */
+
+export const PAGE_ROWS = 50;
+export const COUNTED_MAX = 10000;
+
+/** @type {Record<string, string>} */
+const COMPARISONS = {"=": "=", "≠": "IS NOT", "<": "<", "≤": "<=", ">": ">", "≥": ">="};
+export const PATTERNS = ["contains", "starts with"];
+export const NULL_TESTS = ["is NULL", "is not NULL"];
+export const OPERATORS = [...Object.keys(COMPARISONS), ...PATTERNS, ...NULL_TESTS];
+
+/** @param {Table} table @param {Filter} filter */
+function condition(table, {name, operator, value}) {
+  const column = columnOf({name});
+  if (NULL_TESTS.includes(operator)) return sql`${column} ${operator}`;
+  if (PATTERNS.includes(operator)) {
+    const pattern = `${operator === "contains" ? "%" : ""}${value.text.replace(/[%_!]/g, "!$&")}%`;
+    return sql`${column} LIKE ${["?", pattern]} ESCAPE '!'`;
+  }
+  // In a column without a type, 7 and '7' differ, but look the same to whoever searches.
+  const isUntyped = table.columns.find((each) => each.name === name)?.affinity === "none";
+  if (isUntyped && isNumeric(value) && ["=", "≠"].includes(operator)) {
+    const either = sql`${column} IN (${bound(value)}, ${["?", value.text]})`;
+    return operator === "=" ? either : sql`(${either}) IS NOT 1`;
+  }
+  return sql`${column} ${COMPARISONS[operator]} ${bound(value)}`;
+}
+
+/**
+ * The order in which rows are read. It ends with the key.
+ * @param {Table} table @param {Place} place @returns {Term[]}
+ */
+function orderOf({key, columns}, {sort, down = false, backward = false}) {
+  const isByKey = sort !== undefined && sort === key[0]?.name;
+  const isReversed = (isByKey ? down !== key[0].down : down) !== backward;
+  const notNull = columns.some((each) => each.name === sort && each.notNull);
+  const terms = sort === undefined || isByKey ? key : [{name: sort, down: false, notNull}, ...key];
+  return terms.map((term) => ({...term, down: term.down !== isReversed}));
+}
+
+/**
+ * The position of a row in that order.
+ * @param {Table} table @param {Place} place @param {Row} row
+ */
+export function cursorOf(table, place, {key, values}) {
+  if (orderOf(table, place).length === key.length) return key;
+  return [values[table.columns.findIndex(({name}) => name === place.sort)], ...key];
+}
+
+/**
+ * Looks up a sort value of which the cursor has only a prefix. If its row has changed, the page begins
+ * with all rows of that prefix, so that none is skipped.
+ * @param {Table} table @param {Term} term @param {Value[]} cursor
+ */
+function longSortValue(table, term, [value, ...key]) {
+  const end = !term.down ? "" : value.type === "text" ? "\u{10ffff}" : "ffffffff";
+  return sql`coalesce((SELECT ${columnOf(term)} FROM ${source(table)}
+    WHERE ${hasKey(table, key)} AND ${holds(term.name, value)}),
+    ${bound({...value, text: value.text + end})})`;
+}
+
+/**
+ * Splits the rows after the cursor into consecutive ranges, each of which is one seek in an index. One
+ * condition with OR would scan, and a comparison of row values knows neither NULL nor mixed directions.
+ * @param {Table} table @param {Term[]} order @param {Value[]} cursor
+ * @returns {{where: Sql[], order: Term[]}[]}
+ */
+function rangesAfter(table, order, cursor) {
+  if (!cursor.length) return [{where: [], order}];
+  if (cursor.length !== order.length) throw new Error("This link does not fit the table's key.");
+  const values = cursor.map((value, i) =>
+    value.size ? longSortValue(table, order[i], cursor) : bound(value),
+  );
+  const ties = order.map((term, i) => sql`${columnOf(term)} IS ${values[i]}`);
+  return order
+    .map((term, i) => {
+      /** @param {Sql} test */
+      const range = (test, firstTerm = i) => ({
+        where: [...ties.slice(0, i), sql`${columnOf(term)} ${test}`],
+        order: order.slice(firstTerm),
+      });
+      if (cursor[i].type === "null") return term.down ? [] : [range(sql`IS NOT NULL`)];
+      if (!term.down) return [range(sql`> ${values[i]}`)];
+      return [range(sql`< ${values[i]}`), ...(term.notNull ? [] : [range(sql`IS NULL`, i + 1)])];
+    })
+    .reverse()
+    .flat();
+}
+
+/**
+ * Selects the key and the columns of a page, and of one more row if there is one.
+ * @param {Table} table @param {Place} place
+ * @param {{rows?: number, whole?: number[]}} [options] `whole` has the columns that are not cut.
+ */
+export function selectPage(table, place, {rows = PAGE_ROWS + 1, whole = []} = {}) {
+  const fields = [...table.key, ...table.columns];
+  const plain = fields.map(({name}, i) => `+${columnOf({name})} AS c${i}`).join(", ");
+  const filters = place.filters.map((filter) => condition(table, filter));
+  const offset = table.key.length ? 0 : (place.offset ?? 0);
+  const ranges = rangesAfter(table, orderOf(table, place), place.cursor ?? []).map(({where, order}) => {
+    const terms = order.map((term) => columnOf(term) + (term.down ? " DESC" : "")).join(", ");
+    // Of two bounds on a column, SQLite seeks to the first, which must be the cursor's.
+    return sql`SELECT * FROM (SELECT ${plain} FROM ${source(table)} WHERE ${all([...where, ...filters])}
+      ${terms && `ORDER BY ${terms}`} LIMIT ${rows} OFFSET ${offset})`;
+  });
+  const cells = fields.map((_, i) =>
+    encoded(`c${i}`, i < table.key.length || whole.includes(i - table.key.length)),
+  );
+  return sql`SELECT ${cells.join(", ")} FROM (${join(ranges, " UNION ALL ")} LIMIT ${rows})`;
+}
+
+/** @param {Table} table @param {Place} place */
+export const selectCount = (table, {filters}) => sql`SELECT count(*) FROM (SELECT 1 FROM ${source(table)}
+  WHERE ${all(filters.map((filter) => condition(table, filter)))} LIMIT ${COUNTED_MAX + 1})`;
+
+/**
+ * Selects one row in the form of a page.
+ * @param {Table} table @param {Sql} where @param {number[]} whole
+ */
+export function selectRow(table, where, whole) {
+  const cells = [
+    ...table.key.map((term) => encoded(columnOf(term), true)),
+    ...table.columns.map((column, i) => encoded(columnOf(column), whole.includes(i))),
+  ];
+  return sql`SELECT ${cells.join(", ")} FROM ${source(table)} WHERE ${where}`;
+}

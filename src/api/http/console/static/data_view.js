@@ -1,0 +1,140 @@
+// @ts-check
+// One table at one place: its tools, filters, chart, grid and the buttons to other pages.
+
+import {filtersView} from "./data_filters.js";
+import {openForm} from "./data_form.js";
+import {Grid} from "./data_grid.js";
+import {goTo} from "./data_place.js";
+import {readCount} from "./data_rows.js";
+import {COUNTED_MAX} from "./data_select.js";
+import {newRow} from "./data_stage.js";
+import {isNumeric} from "./data_value.js";
+import {button, count, element} from "./page.js";
+import {canChart, ResultChart} from "./result_chart.js";
+
+/** @import {Table} from "./data_catalog.js" */
+/** @import {Place} from "./data_place.js" */
+/** @import {Page} from "./data_rows.js" */
+
+const TURNS = /** @type {const} */ (["First", "Previous", "Next", "Last"]);
+const COUNT_REST_MS = 2000;
+const COUNT_REST_FACTOR = 10; // times as long as the last count took
+const KEYS = "Double-click or Enter edits · Shift+Enter opens the row · Space selects";
+
+const chart = new ResultChart(); // one for all pages, so that the choice of its columns stays
+
+/** @param {Table} table @param {Page} page */
+const chartInput = ({columns}, {rows}) => ({
+  columns: columns.map(({name}) => name),
+  values: rows.map(({values}) =>
+    values.map((value) =>
+      isNumeric(value) ? Number(value.text) : value.type === "text" ? value.text : null,
+    ),
+  ),
+});
+
+export class TableView {
+  /** @type {Page} */
+  #page = {rows: []};
+  #chartButton;
+  /** @type {AbortSignal | undefined} That of the last count. */
+  #counting;
+  /** @type {number | undefined} */
+  #total;
+  #number = element("span", {id: "data-count"});
+  #nothing = element("p", {class: "nothing", hidden: true}, "");
+  #turns = TURNS.map((name) =>
+    button(name, () => goTo(this.#page[name] ?? this.place), {"data-focus": name, disabled: true}),
+  );
+
+  /** @param {Table} table @param {Place} place @param {HTMLElement} trouble */
+  constructor(table, place, trouble) {
+    const {whyNot} = table;
+    this.table = table;
+    this.place = place;
+    this.grid = new Grid(table, place, trouble);
+    this.#chartButton = button("Chart", () => goTo({...place, chart: !place.chart}), {
+      title: "Chart the rows of this page",
+      "aria-pressed": String(place.chart),
+      "data-focus": "chart",
+      hidden: true,
+    });
+    this.scroller = element("div", {id: "data-grid"}, this.grid.element, this.#nothing);
+    const add = () => openForm(table, newRow()).then(() => this.scroller.scrollTo({top: 0}));
+    this.tools = [
+      this.#chartButton,
+      this.grid.deleteButton,
+      whyNot.insert ? "" : button("Add row", add, {class: "main", "data-focus": "add"}),
+    ];
+    const reasons = [...new Set(Object.values(whyNot))].join(" ");
+    this.parts = [
+      filtersView(table, place, trouble),
+      place.chart ? chart.element : "",
+      this.scroller,
+      element(
+        "div",
+        {id: "data-pager", class: "buttons"},
+        this.#number,
+        element("small", {class: !reasons && "keys"}, reasons || KEYS),
+        element("span", {class: "segments"}, ...this.#turns),
+      ),
+    ];
+  }
+
+  /** @param {Page} page @param {AbortSignal} signal ends the counting */
+  show(page, signal) {
+    const input = chartInput(this.table, page);
+    this.#page = page;
+    this.grid.show(page.rows);
+    TURNS.forEach((name, i) => {
+      this.#turns[i].disabled = !page[name];
+    });
+    this.#nothing.hidden = page.rows.length > 0;
+    this.#nothing.textContent =
+      this.table.whyNot.read ??
+      (this.#isPart
+        ? "There are no more rows."
+        : this.place.filters.length
+          ? "No row matches."
+          : "There are no rows yet.");
+    this.#chartButton.hidden = !this.place.chart && !canChart(input);
+    if (this.place.chart) chart.show(input);
+    this.#showNumber();
+    this.#count(signal);
+  }
+
+  get #isPart() {
+    return Boolean(this.#page.Previous ?? this.#page.Next);
+  }
+
+  /**
+   * With Live, it goes on counting: rows on other pages cause no event.
+   * @param {AbortSignal} signal
+   */
+  async #count(signal) {
+    if (this.#counting === signal || !this.#isPart) return;
+    this.#counting = signal;
+    this.#total = undefined;
+    while (!signal.aborted) {
+      const began = Date.now();
+      const isSeen = !document.hidden && this.scroller.offsetParent;
+      if (this.#total === undefined || (isSeen && this.#isPart)) {
+        this.#total = await readCount(this.table, this.place, signal);
+        this.#showNumber();
+      }
+      if (!this.place.live || this.#total === undefined) return;
+      const rest = Math.max(COUNT_REST_MS, COUNT_REST_FACTOR * (Date.now() - began));
+      await new Promise((resolve) => setTimeout(resolve, rest));
+    }
+  }
+
+  #showNumber() {
+    const {length} = this.#page.rows;
+    const total = this.#isPart ? this.#total : length;
+    let text = count(length, "row");
+    if (total === undefined) text += " on this page";
+    else if (total > COUNTED_MAX) text = `${length} of more than ${count(COUNTED_MAX, "row")}`;
+    else if (total > length) text = `${length} of ${count(total, "row")}`;
+    this.#number.textContent = text;
+  }
+}
