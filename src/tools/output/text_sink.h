@@ -9,6 +9,8 @@ class TextSink {
  public:
   virtual ~TextSink() = default;
   virtual void write(std::string_view text) = 0;
+  // Passes buffered text on to its reader.
+  virtual void flush() {}
   // False once more text would not be read.
   [[nodiscard]] virtual bool wants_more() const { return true; }
 };

@@ -5,6 +5,7 @@
 
 #include "common/base/edit_distance.h"
 #include "common/base/text.h"
+#include "common/base/text_encoding.h"
 #include "common/sql/statements.h"
 
 namespace rqlite::shell {
@@ -101,6 +102,8 @@ constexpr std::array kCommands{
         "Preview the undo of a write, or run it with --confirm. Other options: --skip N, "
         "--whole-rows, --user NAME, --table A,B, --copy A,B, --full, --sql, --inexact, --noleader",
         undo_write, /*is_relied_on=*/true, /*stops_script=*/true},
+    Command{".watch", ".watch SQL", "Show the result of a query whenever it changes, until Ctrl-C",
+            watch_query},
     // Habits from other shells.
     Command{".header", "", "", show_or_set_headers},
     Command{".index", "", "", show_indexes},
@@ -160,6 +163,15 @@ Status check_argument(const Command& command, std::string_view argument) {
     return invalid(name + " has no options. Usage: " + std::string(listed.syntax));
   }
   return {};
+}
+
+Result<std::vector<std::string_view>> statements_in_argument(std::string_view text) {
+  if (text.find('\0') != std::string_view::npos) return invalid("the statement has a NUL byte");
+  RETURN_IF_ERROR(check_utf8(text).with_context("the statement is not UTF-8"));
+  std::vector<std::string_view> statements;
+  sql::StatementReader reader(text);
+  while (const auto next = reader.next()) statements.push_back(trimmed(next->text));
+  return statements;
 }
 
 bool is_command(std::string_view line) {

@@ -3,7 +3,9 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
+#include "common/base/result.h"
 #include "common/base/status.h"
 
 namespace rqlite::shell {
@@ -31,6 +33,8 @@ const Command* find_command(std::string_view line);
 const Command& listed_as(const Command& command);
 // Refuses an argument that the command would ignore, and an option that it would take for a name.
 Status check_argument(const Command& command, std::string_view argument);
+// Splits an argument that is SQL. The statements refer to `text`.
+Result<std::vector<std::string_view>> statements_in_argument(std::string_view text);
 // Whether the line is a command, perhaps an unknown one, and not SQL.
 bool is_command(std::string_view line);
 // Whether sqlite3 would skip this line between two statements.
@@ -91,6 +95,9 @@ Status restore_from(Session& session, const std::string& argument);
 
 // In dry_run_command.cc.
 Status dry_run(Session& session, const std::string& argument);
+
+// In watch_command.cc.
+Status watch_query(Session& session, const std::string& argument);
 
 // In history_commands.cc.
 Status list_history(Session& session, const std::string& argument);

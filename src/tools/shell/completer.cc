@@ -85,7 +85,7 @@ terminal::Completions Completer::complete(std::string_view line) const {
       if (!each.syntax.empty() && starts_ignoring_case(each.name, line))
         found.words.emplace_back(each.name);
     }
-  } else if (command != nullptr) {
+  } else if (command != nullptr && !command->syntax.ends_with(" SQL")) {
     found.begin = line.rfind(' ') + 1;
     const std::string word(line.substr(found.begin));
     if (std::ranges::find(kWithFile, command->name) != kWithFile.end()) {

@@ -22,7 +22,7 @@ class StreamSink final : public output::TextSink {
 
   void write(std::string_view text) override;
   [[nodiscard]] bool wants_more() const override { return error_ == 0; }
-  void flush();
+  void flush() override;
 
   // The first failure, as an errno value; 0: none.
   [[nodiscard]] int error() const { return error_; }
@@ -65,6 +65,8 @@ class Console {
   void turn_results_back() { file_.reset(); }
   // Writes everything that is buffered for the file.
   Status flush_file();
+  // The same for standard output.
+  void flush() { out_.flush(); }
 
  private:
   class Escaping final : public output::TextSink {

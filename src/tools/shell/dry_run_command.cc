@@ -5,8 +5,6 @@
 #include <utility>
 
 #include "common/base/text.h"
-#include "common/base/text_encoding.h"
-#include "common/sql/statements.h"
 #include "tools/shell/commands.h"
 #include "tools/shell/json_node.h"
 #include "tools/shell/session.h"
@@ -15,13 +13,10 @@ namespace rqlite::shell {
 namespace {
 
 Result<ScriptClient::Texts> statements_to_try(std::string_view text) {
-  if (text.find('\0') != std::string_view::npos) return invalid("the statement has a NUL byte");
-  RETURN_IF_ERROR(check_utf8(text).with_context("the statement is not UTF-8"));
-  ScriptClient::Texts statements;
-  sql::StatementReader reader(text);
-  while (const auto next = reader.next()) statements.push_back(trimmed(next->text));
+  Result<ScriptClient::Texts> statements = statements_in_argument(text);
+  if (!statements.ok()) return statements;
   const std::string word = to_lower(trimmed(text, " \t\r\n;"));
-  if (statements.empty() || word == "on" || word == "off") {
+  if (statements->empty() || word == "on" || word == "off") {
     return invalid(
         "usage: .dry-run SQL. It is not a mode: statements on other lines are executed for real");
   }

@@ -22,7 +22,7 @@ struct HelpTopic {
 
 constexpr std::array kHelpTopics{
     HelpTopic{"Schema", ".tables .describe .schema .indexes .extensions", ".describe orders"},
-    HelpTopic{"Results", ".mode .headers .nullvalue .separator .blobarray .changes .timer",
+    HelpTopic{"Results", ".mode .headers .nullvalue .separator .blobarray .changes .timer .watch",
               ".mode box"},
     HelpTopic{"Files", ".import .read .output .once", ".import --infer-types orders.csv orders"},
     HelpTopic{"Backups", ".backup .dump .restore .boot", ".backup shop.sqlite"},
@@ -47,6 +47,7 @@ constexpr auto kMoreExamples = std::to_array<std::string_view>({
     ".status store",
     ".tables order%",
     ".undo 4711 --confirm",
+    ".watch SELECT count(*) FROM orders",
 });
 
 // Fits a screen of 24 lines and 80 columns.

@@ -58,6 +58,9 @@ class NodeClient {
 
   [[nodiscard]] const std::string& host() const { return options_.hosts[current_]; }
   [[nodiscard]] std::string url() const { return options_.scheme + "://" + host(); }
+  [[nodiscard]] std::size_t host_count() const { return options_.hosts.size(); }
+  // Makes the next host the current one.
+  void skip_host() { current_ = (current_ + 1) % host_count(); }
 
   // Ends the current request, and those that follow until resume(). Any thread.
   void cancel();

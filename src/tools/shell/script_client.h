@@ -59,6 +59,9 @@ class ScriptClient {
   // as it is.
   [[nodiscard]] curl::Request request_for(Bytes statements) const;
   [[nodiscard]] curl::Request dry_run_of(Texts statements) const;
+  [[nodiscard]] curl::Request watch_of(const Texts& queries) const {
+    return request_to("db/watch", queries);
+  }
 
   // Runs a statement on a past state, without the session. A write is an error.
   Response run_at(const PastTarget& target, std::string_view statement);

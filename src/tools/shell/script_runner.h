@@ -103,6 +103,10 @@ class ScriptRunner {
   [[nodiscard]] curl::Request dry_run_of(const ScriptClient::Texts& statements) const {
     return client_.dry_run_of(statements);
   }
+  // A request for a live query, which has no session.
+  [[nodiscard]] curl::Request watch_of(const ScriptClient::Texts& queries) const {
+    return client_.watch_of(queries);
+  }
   // The SQL that makes the script's temporary tables again, if a failure has kept it from ending as
   // written; otherwise empty. They may have the only copy of rows.
   [[nodiscard]] std::string_view abandoned_tables() const;

@@ -46,6 +46,7 @@ TEST_F(CompleterTest, WordsOfSql) {
   EXPECT_THAT(words("SELECT * from "), ElementsAre("orders", "people"));
   EXPECT_THAT(words("SELECT id FROM OR"), ElementsAre("orders"));
   EXPECT_THAT(words("sel"), ElementsAre("select"));
+  EXPECT_THAT(words(".watch SELECT * FROM p"), ElementsAre("people"));
   EXPECT_THAT(words("SELECT 1 WHE"), ElementsAre("WHEN", "WHERE"));
   EXPECT_THAT(words("SELECT orders."), ElementsAre("\"order date\"", "id"));
   EXPECT_EQ(completer_.complete("SELECT or").begin, 7u);

@@ -52,6 +52,9 @@ class FakeHttpSender final : public HttpSender {
     if (responses_.empty()) return response;
     response = responses_.front();
     responses_.pop_front();
+    if (request.on_piece && response.status == 200) {
+      RETURN_IF_ERROR(request.on_piece(std::exchange(response.body, {})));
+    }
     return response;
   }
   Result<curl::Response> send_meanwhile(const curl::Request& request) override {
