@@ -4,17 +4,21 @@ import os
 import sqlite3
 import time
 from contextlib import closing
+from pathlib import Path
 
 import pytest
 
+from events import Events
 from fault_run import SECONDS
-from members import FAST, Member, Nodes
+from members import CALM, FAST, Member, Nodes
 from node import RQLITED, eventually
 from writers import TABLE, Ledger, Writers, numbered, plain, queued
 
 EARLIER = os.environ.get("EARLIER_RQLITED")
 # Without it, members of release 3d5fd2f may store a short write twice if the machine is busy.
 FOR_EARLIER = ("-cdc-config", "stdout")
+
+pytestmark = pytest.mark.skipif(not EARLIER, reason="EARLIER_RQLITED names no program of an earlier release")
 
 
 def rows(node, path):
@@ -40,7 +44,6 @@ def write_to(node, ledger, name):
                    numbered(ledger, "wait"))
 
 
-@pytest.mark.skipif(not EARLIER, reason="EARLIER_RQLITED names no program of an earlier release")
 def test_mixed_releases_store_equal_data_during_rolling_upgrade(home):
     nodes = Nodes()
     try:
@@ -80,5 +83,27 @@ def test_mixed_releases_store_equal_data_during_rolling_upgrade(home):
         assert nodes[0].client.send("POST", "/scrub?wait").status == 200
     finally:
         for node in nodes:
+            node.kill()
+            print(node.whole_log()[-3000:])
+
+
+def test_follower_serves_live_queries_under_a_leader_of_the_earlier_release(home: Path) -> None:
+    leader = Member(home / "leader", *CALM, *FOR_EARLIER)
+    leader.program = EARLIER
+    follower = Member(home / "follower", "-join", leader.raft_address, *CALM)
+    try:
+        leader.start()
+        follower.start()
+        leader.client.must("CREATE TABLE t(n)", "INSERT INTO t VALUES(1)")
+        with Events(follower.address, "SELECT max(n) FROM t") as stream:
+            assert stream.value() == 1
+            leader.client.must("INSERT INTO t VALUES(2)")
+            assert stream.value() == 2
+            time.sleep(12)  # the leader's heartbeats alone must keep the follower fresh
+            assert follower.client.queue(["INSERT INTO t VALUES(3)"]).status == 200
+            assert stream.value() == 3
+        assert follower.leader_address() == leader.raft_address
+    finally:
+        for node in leader, follower:
             node.kill()
             print(node.whole_log()[-3000:])
