@@ -49,12 +49,14 @@ def site_below_a_path():
 
 
 class Proxy:
-    """One of them on a port of its own, until stop()."""
+    """One of them on a port of its own, until stop(). `node` may be a list of three."""
 
-    def __init__(self, home, command, config, node, path="/"):
+    def __init__(self, home, command, config, node, path="/", name=NAME):
         self.port = free_ports(1)[0]
         self.path = path  # of what is / to the node
-        config = re.sub(r"10\.0\.0\.[123]:4001", node.address, config)
+        nodes = node if isinstance(node, list) else [node] * 3
+        config = config.replace(NAME, name)
+        config = re.sub(r"10\.0\.0\.([123]):4001", lambda m: nodes[int(m[1]) - 1].address, config)
         config = re.sub(r"(listen |bind :)80\b", lambda m: f"{m[1]}{self.port}", config)
         file = home / "proxy.conf"
         file.write_text(config)
@@ -86,8 +88,8 @@ def nginx_below_a_path(home, node, **options):
     return nginx(home, node, site_below_a_path(), path="/rqlite/", **options)
 
 
-def haproxy(home, node, rate=None):  # it takes no more than its client does
-    return Proxy(home, ["/usr/sbin/haproxy", "-db", "-f"], HAPROXY, node)
+def haproxy(home, node, rate=None, **options):  # it takes no more than its client does
+    return Proxy(home, ["/usr/sbin/haproxy", "-db", "-f"], HAPROXY, node, **options)
 
 
 def retrying_haproxy(home, node, failing):

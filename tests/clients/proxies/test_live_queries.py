@@ -1,0 +1,154 @@
+"""The examples of docs/guides/live-queries.md in real clients, through the proxies, while nodes die."""
+
+import contextlib
+import json
+import re
+import subprocess
+import sys
+from collections.abc import Callable, Iterator
+from pathlib import Path
+
+import httpx
+import pytest
+
+from nodes import HOST, ROOT, Node, a_node, credentials, eventually, run
+from browser import Chromium  # nodes has put its folder on the path
+from proxies import Proxy, haproxy, nginx
+
+GUIDE = (ROOT / "docs/guides/live-queries.md").read_text()
+GUIDE_ORIGIN = "http://localhost:4001"
+[(CURL, CURL_OUTPUT)] = re.findall(r"^\$ (curl .*?)\n(.*?)^```", GUIDE, re.M | re.S)
+REOPENING, WITH_TOKEN = re.findall(r"^```js\n(.*?)^```", GUIDE, re.M | re.S)
+[PYTHON] = re.findall(r"^```python\n(.*?)^```", GUIDE, re.M | re.S)
+WATCH = "/db/watch?q=SELECT+count(*)+FROM+orders"
+TABLE = "CREATE TABLE orders(id INTEGER PRIMARY KEY)"
+NODE_JS = ("node", "--input-type=module", "--eval")
+
+Output = Callable[[], str]  # returns all that a client has printed
+
+
+@pytest.fixture
+def stack() -> Iterator[contextlib.ExitStack]:
+    with contextlib.ExitStack() as running:
+        yield running
+
+
+def launch(stack: contextlib.ExitStack, output: Path, *command: str) -> Output:
+    with output.open("wb") as file:
+        # Node.js finds its packages from there.
+        process = subprocess.Popen(command, stdout=file, cwd=ROOT / "build/clients/js")
+    stack.callback(process.wait)
+    stack.callback(process.kill)
+    return output.read_text
+
+
+def launch_curl(stack: contextlib.ExitStack, home: Path, origin: str, options: str = "") -> Output:
+    command = f"exec {CURL.replace(GUIDE_ORIGIN, origin)} --silent {options}"
+    return launch(stack, home / "curl", "sh", "-c", command)
+
+
+@pytest.fixture(autouse=True)
+def ignore_proxies_of_the_environment(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("no_proxy", HOST)
+
+
+def counts(output: Output) -> list[int]:
+    return [int(count) for count in re.findall(r'"values":\[\[(\d+)\]\]', output())]
+
+
+def add_order(node: Node, count: int, clients: dict[str, Output]) -> None:
+    """Waits until every client shows the new count."""
+    insert = [["INSERT OR IGNORE INTO orders VALUES(?)", count]]
+    eventually(lambda: (reply := node.client.execute(insert)).status == 200 and "error" not in reply.text, 60)
+    for name, output in clients.items():
+        print(f"waiting for {count} in {name}")
+        eventually(lambda: count in counts(output), 60)
+        assert counts(output) == sorted(counts(output))
+
+
+@pytest.mark.parametrize("make", [nginx, haproxy])
+def test_clients_follow_a_query_while_nodes_are_killed(
+        stack: contextlib.ExitStack, tmp_path: Path, make: Callable[..., Proxy]) -> None:
+    nodes = [stack.enter_context(a_node())]
+    nodes[0].client.must(TABLE)
+    nodes += [stack.enter_context(a_node("-join", nodes[0].raft_address)) for _ in range(2)]
+    eventually(lambda: [each["suffrage"] for each in nodes[0].client.status("store.nodes")] == ["voter"] * 3)
+    proxy = make(tmp_path, nodes, name=HOST)
+    stack.callback(proxy.stop)
+    origin = f"http://{HOST}:{proxy.port}"
+    example = REOPENING.replace(GUIDE_ORIGIN, origin)
+
+    browser = Chromium(tmp_path)
+    stack.callback(browser.stop)
+    browser.open(f"{origin}/readyz")
+    browser.run("""
+        window.printed = "";
+        window.sources = [];
+        const console = { log: (value) => (printed += JSON.stringify(value) + "\\n") };
+        class EventSource extends window.EventSource {
+          constructor(url) { super(url); sources.push(this); }
+        }""" + example)
+    clients: dict[str, Output] = {
+        "Chromium": lambda: str(browser.run("return printed")),
+        "eventsource": launch(stack, tmp_path / "js", *NODE_JS, """
+            import { EventSource } from "eventsource";
+            const console = { log: (value) => globalThis.console.log(JSON.stringify(value)) };
+            """ + example),
+        "httpx-sse": launch(stack, tmp_path / "python", sys.executable, "-uc",
+                            PYTHON.replace(GUIDE_ORIGIN, origin)),
+        # curl does not reconnect, so it gets the same request many times.
+        "curl": launch_curl(stack, tmp_path, origin, "--rate 1/s" + f" {origin}/db/watch" * 300),
+    }
+    add_order(nodes[0], 1, clients)
+
+    nodes[0].kill()  # the leader, which has its share of the streams
+    add_order(nodes[1], 2, clients)
+
+    # Without any node, the proxy responds with an error, after which an EventSource stays closed.
+    opened = browser.run("return sources.length")
+    for node in nodes:
+        node.kill()
+    eventually(lambda: browser.run("return sources.length") > opened, 60)
+    for node in nodes:
+        node.launch()
+    eventually(nodes[0].is_ready, 60)
+    add_order(nodes[0], 3, clients)
+
+
+@pytest.mark.parametrize("make", [nginx, haproxy])
+def test_proxy_hides_a_node_that_has_just_died(
+        stack: contextlib.ExitStack, tmp_path: Path, make: Callable[..., Proxy]) -> None:
+    """One error from the proxy would close an EventSource for good."""
+    dying, living = (stack.enter_context(a_node()) for _ in range(2))
+    proxy = make(tmp_path, [dying, living, living], name=HOST)
+    stack.callback(proxy.stop)
+
+    def status() -> int:
+        with httpx.stream("GET", f"http://{HOST}:{proxy.port}{WATCH}", timeout=60) as response:
+            return int(response.status_code)
+
+    assert [status() for _ in range(3)] == [200] * 3
+    dying.kill()
+    assert [status() for _ in range(3)] == [200] * 3
+
+
+def test_curl_prints_what_the_guide_shows(stack: contextlib.ExitStack, tmp_path: Path) -> None:
+    node = stack.enter_context(a_node())
+    node.client.must(TABLE, *["INSERT INTO orders DEFAULT VALUES"] * 41)
+    output = launch_curl(stack, tmp_path, f"http://{node.address}")
+    eventually(lambda: counts(output))
+    add_order(node, 42, {"curl": output})
+    assert output().startswith(CURL_OUTPUT)
+
+
+def test_eventsource_sends_a_token(stack: contextlib.ExitStack, tmp_path: Path) -> None:
+    private, public = tmp_path / "private.pem", tmp_path / "public.pem"
+    public.write_text(run("token", "keygen", "-key", private).stdout)
+    token = run("token", "issue", "-key", private, "-user", "eve").stdout.strip()
+    users = stack.enter_context(credentials())
+    node = stack.enter_context(a_node("-auth", users, "-auth-jwt-key-file", public))
+    url = f"http://{node.address}/db/watch?q=SELECT+7"
+    output = launch(stack, tmp_path / "js", *NODE_JS,
+                    f"const [url, token] = {json.dumps([url, token])};\n{WITH_TOKEN}"
+                    "source.onmessage = (event) => console.log(event.data);")
+    assert eventually(lambda: counts(output), 60) == [7]
