@@ -1,4 +1,4 @@
-// Line charts of the last minutes, drawn as SVG.
+// Line charts of the last minutes, drawn as SVG, and the parts that plots.js shares.
 
 import {element} from "./page.js";
 
@@ -6,14 +6,42 @@ const HEIGHT = 132;
 const LEFT = 46;  // room for the values of the axis
 const TOP = 8;
 const BOTTOM = 20;
-const STYLES = 6;  // in console.css
+export const STYLES = 6;  // in console.css
 const SPANS = [1, 2, 5].map((minutes) => minutes * 60 * 1000);  // of the time axis
 
-function svg(tag, attributes, text = "") {
+export function svg(tag, attributes, text = "") {
   const made = document.createElementNS("http://www.w3.org/2000/svg", tag);
   for (const [name, value] of Object.entries(attributes)) made.setAttribute(name, value);
   made.textContent = text;
   return made;
+}
+
+/**
+ * A line has gaps where there is no point.
+ * @param {(number[] | null)[]} points x and y of each
+ * @returns {string[][]} the stretches between the gaps
+ */
+export function runsOf(points) {
+  const runs = [[]];
+  for (const point of points) {
+    if (point) runs.at(-1).push(point.map((each) => each.toFixed(1)).join(" "));
+    else runs.push([]);
+  }
+  return runs.filter((run) => run.length);
+}
+
+/**
+ * A point between two gaps is a dot.
+ * @type {(runs: string[][]) => string}
+ */
+export const pathOf = (runs) =>
+  runs.map((run) => `M${run.join("L")}${run.length === 1 ? "h0" : ""}`).join("");
+
+/** @type {(name: string, value: string, style: number) => HTMLElement} */
+export function legendItem(name, value, style) {
+  const sample = svg("svg", {width: 18, height: 8, "aria-hidden": "true"});
+  sample.append(svg("path", {class: `line style${style % STYLES}`, d: "M1 4H17"}));
+  return element("li", {}, sample, element("span", {}, name), element("b", {}, value));
 }
 
 export const number = (value) =>
@@ -127,16 +155,10 @@ export class Chart {
     this.#describe(index, shown.length ? "" : empty);
   }
 
-  // A line has gaps where there is no value. A value between two gaps is a dot.
   #drawLine(line, style, y) {
-    const runs = [[]];
-    line.values.forEach((value, i) => {
-      if (value === null) return runs.at(-1).length && runs.push([]);
-      return runs.at(-1).push(`${this.#x(this.#times[i]).toFixed(1)} ${y(value).toFixed(1)}`);
-    });
-    const drawn = runs.filter((run) => run.length);
-    const path = drawn.map((run) => `M${run.join("L")}${run.length === 1 ? "h0" : ""}`).join("");
-    const parts = [svg("path", {class: `line style${style % STYLES}`, d: path})];
+    const drawn = runsOf(line.values.map((value, i) =>
+      (value === null ? null : [this.#x(this.#times[i]), y(value)])));
+    const parts = [svg("path", {class: `line style${style % STYLES}`, d: pathOf(drawn)})];
     if (this.#lines.length === 1) {
       const area = drawn.map((run) =>
         `M${run[0].split(" ")[0]} ${y(0)}L${run.join("L")}V${y(0)}Z`).join("");
@@ -153,11 +175,7 @@ export class Chart {
       const value = line.values[index] ?? null;
       return [line.name, value === null ? "–" : this.#format(value)];
     });
-    this.#legend.replaceChildren(...values.map(([name, value], i) => {
-      const sample = svg("svg", {width: 18, height: 8, "aria-hidden": "true"});
-      sample.append(svg("path", {class: `line style${i % STYLES}`, d: "M1 4H17"}));
-      return element("li", {}, sample, element("span", {}, name), element("b", {}, value));
-    }));
+    this.#legend.replaceChildren(...values.map(([name, value], i) => legendItem(name, value, i)));
     this.#plot.setAttribute("aria-label", `${this.#title}: ${
       empty || values.map((each) => each.join(" ")).join(", ")}`);
   }

@@ -2,13 +2,22 @@
 
 import {startCompletion} from "./completion.js";
 import {attempt, button, byId, copyButton, element, recall, remember} from "./page.js";
-import {isPlan, outcomesView, previewView, resultView} from "./result.js";
+import {LiveQuery} from "./query_live.js";
+import {isPlan, outcomesView, previewView, resultView, RowsView} from "./result.js";
 import {explain, runScript} from "./script.js";
 
 const HISTORY_MAX = 20;
 const HISTORY_CHARACTERS_MAX = 20000;  // of one text: browsers keep a few megabytes for a page
 
 const editor = byId("sql");
+const live = new LiveQuery(attempt(byId("query-trouble"), followQuery));
+let last = {sql: null, rows: null};
+
+// The same text keeps its sorting and its chart, also when it goes live.
+function rowsViewFor(sql) {
+  if (sql !== last.sql) last = {sql, rows: new RowsView()};
+  return last.rows;
+}
 
 // Keeps the text in this tab, so that it survives a reload.
 const keepDraft = () => remember("draft", editor.value, "sessionStorage");
@@ -31,6 +40,10 @@ function keep(texts) {
 
 const past = () => recall("history", []).filter((each) => typeof each === "string");
 
+function addToPast(sql) {
+  if (sql.length <= HISTORY_CHARACTERS_MAX) keep([sql, ...past().filter((each) => each !== sql)]);
+}
+
 const selected = () => editor.value.slice(editor.selectionStart, editor.selectionEnd).trim();
 const wanted = () => selected() || editor.value.trim();
 
@@ -40,8 +53,9 @@ async function whileBusy(work, stopped =
   "Stopped. The node ends a read, but completes a write that it has received.") {
   const began = Date.now();
   const stopper = new AbortController();
-  const buttons = [byId("run"), byId("preview"), byId("plan")];
+  const buttons = [byId("run"), byId("preview"), byId("plan"), live.element.querySelector("input")];
   const stop = byId("stop");
+  live.turnOff();
   byId("took").textContent = "Running";
   byId("result").replaceChildren();
   for (const each of buttons) each.disabled = true;
@@ -77,15 +91,22 @@ async function runQuery() {
   await whileBusy(async (signal) => {
     const atomic = byId("atomic").checked;
     const {outcomes, seconds} = await runScript(sql, {atomic, options: options(), signal});
-    if (sql.length <= HISTORY_CHARACTERS_MAX) keep([sql, ...past().filter((each) => each !== sql)]);
+    addToPast(sql);
     const [{sql: first, result}] = outcomes;
     if (outcomes.length === 1 && result.error) throw new Error(result.error);
     byId("took").textContent = `${Number((seconds * 1000).toPrecision(3))} ms`;
     byId("result").replaceChildren(
-      ...(outcomes.length === 1 ? resultView(result, first) : outcomesView(outcomes)));
+      ...(outcomes.length === 1 ? resultView(result, first, rowsViewFor(sql)) : outcomesView(outcomes)));
     const failed = outcomes.filter((each) => each.result?.error).length;
     if (failed) throw new Error(`${failed} of ${outcomes.length} statements failed.`);
   });
+}
+
+async function followQuery() {
+  const sql = wanted();
+  if (!sql) return;
+  await live.follow(sql, options(), rowsViewFor(sql));
+  addToPast(sql);
 }
 
 async function showPreview() {
@@ -144,12 +165,13 @@ export function openLink(parameters) {
 
 export function startQuery() {
   const trouble = byId("query-trouble");
-  const submit = attempt(trouble, runQuery);
+  const submit = attempt(trouble, () => (live.isOn ? followQuery() : runQuery()));
   startOptions();
   startCompletion();
   byId("ask").addEventListener("submit", submit);
   byId("preview").addEventListener("click", attempt(trouble, showPreview));
   byId("plan").addEventListener("click", attempt(trouble, showPlan));
+  byId("plan").after(live.element);
   byId("took").before(copyButton("Copy a link", link));
   editor.value = recall("draft", "", "sessionStorage");
   editor.addEventListener("input", keepDraft);

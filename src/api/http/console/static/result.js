@@ -1,6 +1,7 @@
-// Shows what statements returned: rows, which can be sorted, copied and saved, plans, and errors.
+// Shows what statements returned: rows, which can be sorted, drawn, copied and saved, plans, and errors.
 
 import {button, copyButton, count, element, save, sortHeads, table} from "./page.js";
+import {canChart, ResultChart} from "./result_chart.js";
 import {compare, csv, json} from "./values.js";
 
 const ROWS_SHOWN_MAX = 2000;
@@ -26,22 +27,6 @@ export function planTree(rows) {
 
 export const isPlan = (result) => result.columns?.join() === "id,parent,notused,detail";
 
-// The first rows in a table that a click on a heading sorts by all rows.
-function sortableTable({columns, values: rows = []}, {label, rowsMax}) {
-  const place = element("div");
-  const show = (sorted, sorting) => {
-    const heads = sortHeads(columns, sorting, (chosen) => {
-      const sign = chosen.down ? -1 : 1;
-      const {column} = chosen;
-      show([...rows].sort((one, other) => sign * compare(one[column], other[column])), chosen);
-      place.querySelectorAll("th button")[column].focus();
-    });
-    place.replaceChildren(table(heads, sorted.slice(0, rowsMax), label));
-  };
-  show(rows, {});
-  return place;
-}
-
 // Pauses now and then, so that the page goes on working.
 async function fileOf(lines, type) {
   const parts = [];
@@ -56,42 +41,125 @@ async function fileOf(lines, type) {
   return new Blob([...parts, part.join("")], {type});
 }
 
-function rowsView(result, shown) {
-  const rows = result.values?.length ?? 0;
-  const hint = rows > shown.rowsMax
-    ? `, of which the first ${shown.rowsMax} are shown. Copies and files have all of them.` : "";
-  const saveButton = (name, write, file, type) =>
-    button(name, async () => save(await fileOf(write(result), type), file));
-  return [element("p", {class: "buttons"}, element("span", {}, count(rows, "row") + hint),
-                  copyButton("Copy as CSV", () => [...csv(result)].join("")),
-                  copyButton("Copy as JSON", () => [...json(result)].join("")),
-                  saveButton("Save as CSV", csv, "result.csv", "text/csv"),
-                  saveButton("Save as JSON", json, "result.json", "application/json")),
-          sortableTable(result, shown)];
+/**
+ * Replaces only the rows that differ, so that the rest keeps its focus, selection and scrolling.
+ * @param {HTMLTableElement} shown
+ * @param {HTMLTableElement} fresh
+ */
+function renewRows(shown, fresh) {
+  const [old, rows] = [[...shown.rows], [...fresh.rows]];
+  const focused = [...shown.querySelectorAll("th button")].indexOf(document.activeElement);
+  rows.forEach((row, i) => {
+    if (!old[i]) shown.tBodies[0].append(row);
+    // A long value may differ in the part that only its button shows.
+    else if (!old[i].isEqualNode(row) || row.querySelector(".more")) old[i].replaceWith(row);
+  });
+  for (const row of old.slice(rows.length)) row.remove();
+  shown.querySelectorAll("th button")[focused]?.focus({preventScroll: true});
+}
+
+/** A table that a click on a heading sorts by all rows, or a chart. Both choices outlast a result. */
+export class RowsView {
+  #shown;
+  #result;
+  #sorting = {};
+  #chart = null;  // until somebody wants it
+  #wantsChart = false;
+  #summary = element("span");
+  #table = element("div");
+  #modes = element("span", {class: "segments", role: "group", "aria-label": "Show as"},
+                   button("Table", () => this.#choose(false)), button("Chart", () => this.#choose(true)));
+
+  /** @param {{label: string, rowsMax: number}} [shown] the name for screen readers, and the length */
+  constructor(shown = {label: "Result", rowsMax: ROWS_SHOWN_MAX}) {
+    this.#shown = shown;
+    const saveButton = (name, write, file, type) =>
+      button(name, async () => save(await fileOf(write(this.#result), type), file));
+    this.element = element("div", {class: "rows", hidden: true},
+      element("p", {class: "buttons"}, this.#modes, this.#summary, element("span", {class: "exports"},
+        copyButton("Copy as CSV", () => [...csv(this.#result)].join("")),
+        copyButton("Copy as JSON", () => [...json(this.#result)].join("")),
+        saveButton("Save as CSV", csv, "result.csv", "text/csv"),
+        saveButton("Save as JSON", json, "result.json", "application/json"))),
+      this.#table);
+  }
+
+  /**
+   * @param {{columns?: string[], types?: string[], values?: any[][]}} result
+   * @returns {RowsView}
+   */
+  show({columns = [], types = [], values = []}) {
+    if (JSON.stringify(columns) !== JSON.stringify(this.#result?.columns)) this.#sorting = {};
+    this.#result = {columns, types, values};
+    this.element.hidden = false;
+    this.#draw();
+    return this;
+  }
+
+  #choose(wantsChart) {
+    this.#wantsChart = wantsChart;
+    this.#draw();
+  }
+
+  #draw() {
+    const {columns, values} = this.#result;
+    const {column, down} = this.#sorting;
+    const {rowsMax} = this.#shown;
+    const sorted = column === undefined ? values
+      : [...values].sort((one, other) => (down ? -1 : 1) * compare(one[column], other[column]));
+    const isChart = this.#wantsChart;
+    this.#summary.textContent = count(values.length, "row") + (values.length > rowsMax && !isChart
+      ? `, of which the first ${rowsMax} are shown. Copies and files have all of them.` : "");
+    this.#modes.hidden = !isChart && !canChart(this.#result);
+    this.#modes.firstChild.setAttribute("aria-pressed", !isChart);
+    this.#modes.lastChild.setAttribute("aria-pressed", isChart);
+    const view = isChart ? (this.#chart ??= new ResultChart()).element : this.#table;
+    if (!view.parentNode) this.element.lastChild.replaceWith(view);
+    if (isChart) this.#chart.show({columns, values: sorted});
+    else this.#drawTable(sorted.slice(0, rowsMax));
+  }
+
+  #drawTable(rows) {
+    const heads = sortHeads(this.#result.columns, this.#sorting, (chosen) => {
+      this.#sorting = chosen;
+      this.#draw();
+      this.#table.firstChild.scrollTop = 0;
+      this.#table.querySelectorAll("th button")[chosen.column].focus();
+    });
+    const fresh = table(heads, rows, this.#shown.label);
+    const shown = this.#table.querySelector("table");
+    if (shown) renewRows(shown, fresh.querySelector("table"));
+    else this.#table.append(fresh);
+  }
 }
 
 // The numbers of other statements are those of an earlier one.
 const CHANGES_ROWS = /^(insert|replace|update|delete|with)\b/i;
 const READS = /^(select|values)\b/i;
 
-// `sql` is the statement, without a comment before it. `shown`: the table's name for screen readers,
-// and its length.
-export function resultView(result, sql, shown = {label: "Result", rowsMax: ROWS_SHOWN_MAX}) {
+// `sql` is the statement, without a comment before it. `rows` shows the result if that has rows.
+export function resultView(result, sql, rows = new RowsView()) {
   if (isPlan(result)) return [planTree(result.values ?? [])];
-  if (result.columns) return rowsView(result, shown);
+  if (result.columns) return [rows.show(result).element];
   const id = result.last_insert_id ? `, last insert ID ${result.last_insert_id}` : "";
   return [element("p", {},
     CHANGES_ROWS.test(sql) ? `${count(result.rows_affected ?? 0, "row")} affected${id}`
       : READS.test(sql) ? "The node returns no rows of a transaction that also writes." : "Done")];
 }
 
-function outcomeView({sql, result}, number) {
-  const shown = {label: `Result ${number + 1}`, rowsMax: ROWS_OF_EACH_SHOWN_MAX};
+export const shownAmongSeveral = (number) =>
+  ({label: `Result ${number + 1}`, rowsMax: ROWS_OF_EACH_SHOWN_MAX});
+
+export function outcomeSection(sql, ...children) {
   const text = sql.slice(0, HEADING_CHARACTERS_MAX);
   return element("section", {class: "outcome"},
-    element("h2", {}, text + (text.length < sql.length ? "…" : "")),
+                 element("h2", {}, text + (text.length < sql.length ? "…" : "")), ...children);
+}
+
+function outcomeView({sql, result}, number) {
+  return outcomeSection(sql,
     ...(result?.error ? [element("p", {class: "error"}, result.error)]
-      : result ? resultView(result, sql, shown)
+      : result ? resultView(result, sql, new RowsView(shownAmongSeveral(number)))
         : [element("p", {}, "Not executed, or rolled back.")]));
 }
 
