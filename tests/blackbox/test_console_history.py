@@ -77,6 +77,20 @@ def test_statements_and_values_stay_text(page, shared):
     assert browser.run("return document.documentElement.scrollWidth") <= 390
 
 
+def test_phone_shows_a_write_and_its_buttons_without_scrolling_sideways(page, shared):
+    browser = page()
+    browser.resize(390, 844)
+    mistake = write(shared, f"DELETE FROM customers WHERE name != '{'x' * 100}'")
+    browser.click("History")
+    wait_for_writes(browser, [mistake])
+    assert browser.run("return [...document.querySelectorAll('#history :is(td, code, button, input)')]"
+                       ".every((each) => each.getBoundingClientRect().right <= 390)")
+    browser.click("Undo…")
+    browser.click(f"Undo write {mistake}")
+    browser.click("Undo")
+    browser.wait_for("3 rows changed")
+
+
 def test_undo_needs_a_preview_with_the_same_options(page, shared):
     browser = page()
     mistake = write(shared, "DELETE FROM customers", "INSERT INTO orders VALUES(1, 1)")

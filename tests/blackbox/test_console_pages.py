@@ -13,7 +13,7 @@ from storages import directory, wait_until_stored
 
 pytestmark = NEEDS_BROWSER
 
-PAGES = ("Status", "Query", "Activity", "Queue", "Schema", "History", "Backup", "Restore")
+PAGES = ("Data", "Status", "Query", "Activity", "Queue", "Schema", "History", "Backup", "Restore")
 
 # Would run as a script wherever it became markup.
 MARKUP = "<img src=x onerror=\"hacked=1\"><script>hacked=1</script>'`${1}`&lt;"
@@ -29,8 +29,9 @@ def quoted(name):
 
 
 def requests(browser):
-    """How many the page has sent."""
-    return browser.run("return performance.getEntriesByType('resource').length")
+    """How many the page has sent to the API."""
+    return browser.run("return performance.getEntriesByType('resource')"
+                       ".filter((each) => !each.name.includes('/console/')).length")
 
 
 def soon(browser, condition):
@@ -184,7 +185,7 @@ def test_status_page_of_each_member_shows_age_of_last_backup(browser, make_membe
     flags = backups.backup(directory(home / "place"), interval="24h")
     leader = make_member(*flags)
     leader.start()
-    browser.open(f"http://{leader.address}/console/")
+    browser.open(f"http://{leader.address}/console/#status")
     browser.wait_for("none known", "#figures")
     leader.client.must(TABLE)
     wait_until_stored(leader)
@@ -195,13 +196,13 @@ def test_status_page_of_each_member_shows_age_of_last_backup(browser, make_membe
     (home / "place/METADATA.json").write_text(json.dumps(about))
     follower = make_member(*flags, first=leader)
     follower.start()
-    browser.open(f"http://{follower.address}/console/")
+    browser.open(f"http://{follower.address}/console/#status")
     soon(browser, lambda: "3 h 0 min ago" in browser.text("#figures"))
 
 
 def test_status_page_shows_node_and_activity(page, shared):
     browser = page()
-    browser.wait_for("Leader", "#state")
+    browser.wait_for("Leader", "#nodes")
     shown = browser.text("#figures")
     for figure in (shared.raft_address, shared.address, "Uptime", "MB", "not configured"):
         assert figure in shown
@@ -218,6 +219,19 @@ def test_status_page_shows_node_and_activity(page, shared):
     soon(browser, is_drawn)
     label = browser.run("return document.querySelector('.chart svg').getAttribute('aria-label')")
     assert label.startswith("Reads, requests per second: reads ")
+
+
+def test_status_page_has_members_first_then_size_and_dead_letters(browser, start_node):
+    node = start_node()
+    node.client.must("CREATE TABLE t AS SELECT zeroblob(1000000)")
+    browser.open(f"http://{node.address}/console/#status")
+    browser.wait_for("Leader", "#nodes tbody")
+    assert browser.text("#status").startswith("Members")
+    assert browser.text("#figures").startswith("Database size\n1.01 MB\nDead letters\nnone on this node")
+    node.client.queue(["INSERT INTO ghosts VALUES(1)"])
+    soon(browser, lambda: "1 on this node" in browser.text("#figures"))
+    browser.click("1 on this node")
+    browser.wait_for("no such table: ghosts", "#letters")
 
 
 def test_queue_page_resends_and_discards_dead_letters(page, shared):
@@ -251,7 +265,7 @@ def test_status_page_shows_lag_and_lost_majority(browser, make_member):
     second = make_member(first=first)
     second.start()
     first.client.must(TABLE)
-    browser.open(f"http://{second.address}/console/")
+    browser.open(f"http://{second.address}/console/#status")
     soon(browser, lambda: "Only the leader knows" in browser.text("#charts"))
     browser.click("the console of 1")
     browser.wait_for("Leader", "#state")
@@ -271,7 +285,7 @@ def test_status_page_shows_lag_and_lost_majority(browser, make_member):
 def test_state_is_no_answer_as_soon_as_any_request_fails(browser, start_node):
     """The page asks for the metrics more often than for the status, so they fail first."""
     node = start_node()
-    browser.open(f"http://{node.address}/console/")
+    browser.open(f"http://{node.address}/console/#status")
     browser.wait_for("Leader", "#state")
     browser.wait_for("1, all reachable", "#figures")
     node.kill()
@@ -283,7 +297,7 @@ def test_state_is_no_answer_as_soon_as_any_request_fails(browser, start_node):
 def test_unreachable_node_is_shown_without_scrolling(browser, trio, size):
     first, _, third = trio
     browser.resize(*size)
-    browser.open(f"http://{first.address}/console/")
+    browser.open(f"http://{first.address}/console/#status")
     browser.wait_for("3, all reachable", "#figures")
     third.kill()
     soon(browser, lambda: "1 of 3 nodes cannot be reached from here: 3" in browser.text("#trouble"))
@@ -298,7 +312,7 @@ def test_a_missing_permission_is_named(browser, start_guarded):
     node = start_guarded(user("ann", "ui", "query"))
     browser.send_headers(basic("ann", "pw"))
     try:
-        browser.open(f"http://{node.address}/console/")
+        browser.open(f"http://{node.address}/console/#status")
         browser.wait_for("it needs the permission status", "#trouble")
         browser.click("Backup")
         browser.click("Save a backup")

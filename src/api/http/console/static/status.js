@@ -1,9 +1,9 @@
-// The first page: how the node and its cluster are.
+// The page about how the node and its cluster are.
 
 import {ask} from "./api.js";
 import {Chart, seconds} from "./chart.js";
 import {History, parseMetrics} from "./metrics.js";
-import {byId, copyButton, count, duration, element, recall, remember, sortHeads,
+import {byId, bytes, copyButton, count, duration, element, recall, remember, sortHeads,
   table} from "./page.js";
 
 const STATUS_MS = 5000;
@@ -116,19 +116,29 @@ function lastBackup({auto_backups: backups, node}) {
   return verified === "a restore works" ? text : error(`${text}, failed its verification`);
 }
 
+// Only this node's: to ask the others needs the permission execute, which the Queue page has.
+function deadLetters({http}) {
+  const {dead_letters: letters, dead_letters_full: isFull} = http?.queue?._default ?? {};
+  if (!letters) return letters === 0 ? "none on this node" : "";
+  return element("a", {href: "#queue", class: "error"},
+                 `${letters.toLocaleString("en")} on this node${isFull ? ", full" : ""}`);
+}
+
 function showFigures() {
   const {store = {}, node = {}, build = {}, cluster = {}} = nodeStatus;
   const state = store.raft?.state ?? "Starting";
   byId("node-id").textContent = store.node_id ?? "";
   document.title = `${store.node_id ?? "rqlite"} – rqlite console`;
   showState({text: state, kind: {Leader: "good", Follower: "plain"}[state] ?? "bad"});
+  const size = store.sqlite3?.db_size;
   const figures = {
+    "Database size": size === undefined ? "" : bytes(size), "Dead letters": deadLetters(nodeStatus),
+    "Nodes": health(), "Last backup": lastBackup(nodeStatus),
     "Raft state": state, "Leader": store.leader?.addr || "none",
-    "Version": build.version,
-    "Release": build.release,
+    "API address": cluster.api_addr, "Raft address": store.addr,
+    "Data directory": store.dir_size_friendly,
     "Uptime": duration(Date.parse(node.current_time) - Date.parse(node.start_time)),
-    "Data directory": store.dir_size_friendly, "API address": cluster.api_addr,
-    "Raft address": store.addr, "Nodes": health(), "Last backup": lastBackup(nodeStatus),
+    "Version": build.version, "Release": build.release,
   };
   renew(byId("figures"), ...Object.entries(figures).map(([name, value]) =>
     element("div", {}, element("dt", {}, name), element("dd", {}, value || "–"))));
@@ -166,16 +176,16 @@ function makeSections() {
 
 // A link to the node's console, if its address is known.
 const consoleLink = (node, text) => (/^https?:\/\//.test(node.api_addr)
-  ? element("a", {href: `${node.api_addr}/console/`}, text) : text);
+  ? element("a", {href: `${node.api_addr}/console/#status`}, text) : text);
 
 const COLUMNS = [
   ["ID", (node) => node.id],
-  ["API address", (node) => consoleLink(node, node.api_addr ?? "unknown")],
-  ["Raft address", (node) => node.addr],
-  ["Voter", (node) => (node.voter ? "yes" : "no")],
-  ["Leader", (node) => (node.leader ? "yes" : "no")],
+  ["Role", (node) => element("span", {class: node.leader ? "badge good" : "badge"},
+                             node.leader ? "Leader" : node.voter ? "Voter" : "Non-voter")],
   ["Reachable", (node) => (node.reachable ? "yes"
     : element("span", {class: "error"}, `no: ${node.error ?? "unknown reason"}`))],
+  ["API address", (node) => consoleLink(node, node.api_addr ?? "unknown")],
+  ["Raft address", (node) => node.addr],
 ];
 
 function showNodes() {
@@ -192,7 +202,7 @@ function showNodes() {
     byId("nodes").querySelectorAll("th button")[chosen.column].focus();
   });
   renew(byId("nodes"),
-        table(heads, sorted.map((node) => COLUMNS.map(([, value]) => value(node))), "Nodes"));
+        table(heads, sorted.map((node) => COLUMNS.map(([, value]) => value(node))), "Members"));
 }
 
 async function refreshNodes() {
