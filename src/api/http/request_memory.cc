@@ -11,6 +11,7 @@
 #include "common/base/file_system.h"
 #include "common/base/json_text.h"
 #include "common/base/log.h"
+#include "common/net/wrapped_reply.h"
 
 namespace rqlite::http {
 namespace {
@@ -51,40 +52,28 @@ class HoldingMaker final : public net::ResponseMaker {
 
 // Releases a share before the client sees the response, so that it is not in the way of the
 // client's next request. A client that disconnects releases nothing, because its request runs on.
-class HoldingReply final : public net::Reply {
+class HoldingReply final : public net::WrappedReply {
  public:
   HoldingReply(std::shared_ptr<net::Reply> reply, std::unique_ptr<MemoryBudget::Share> share)
-      : reply_(std::move(reply)), share_(std::move(share)) {}
+      : WrappedReply(std::move(reply)), share_(std::move(share)) {}
 
   void send(net::Response response) override {
     take_share().reset();
-    reply_->send(std::move(response));
+    WrappedReply::send(std::move(response));
   }
   void send(std::unique_ptr<net::ResponseMaker> maker) override {
-    reply_->send(std::make_unique<HoldingMaker>(std::move(maker), take_share()));
+    WrappedReply::send(std::make_unique<HoldingMaker>(std::move(maker), take_share()));
   }
   std::unique_ptr<net::BodyStream> begin(net::Response head) override {
     take_share().reset();
-    return reply_->begin(std::move(head));
+    return WrappedReply::begin(std::move(head));
   }
-  void cut_body() override { reply_->cut_body(); }
-  void upgrade(std::string protocol, std::vector<std::pair<std::string_view, std::string>> headers,
-               Takeover then) override {
-    reply_->upgrade(std::move(protocol), std::move(headers), std::move(then));
-  }
-  void post(UniqueFunction<void()> work) override { reply_->post(std::move(work)); }
-  void post_long(UniqueFunction<void()> work) override { reply_->post_long(std::move(work)); }
-  void send_after(std::chrono::nanoseconds delay, LateResponse make) override {
-    reply_->send_after(delay, std::move(make));
-  }
-  void on_gone(std::function<void()> gone) override { reply_->on_gone(std::move(gone)); }
 
  private:
   std::unique_ptr<MemoryBudget::Share> take_share() {
     return is_taken_.exchange(true) ? nullptr : std::move(share_);
   }
 
-  const std::shared_ptr<net::Reply> reply_;
   std::atomic<bool> is_taken_{false};
   std::unique_ptr<MemoryBudget::Share> share_;  // belongs to the thread that sets is_taken_
 };

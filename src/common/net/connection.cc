@@ -10,6 +10,7 @@
 #include "common/base/text.h"
 #include "common/net/beast_message.h"
 #include "common/net/connection_reply.h"
+#include "common/net/event_stream.h"
 
 namespace rqlite::net {
 
@@ -327,13 +328,15 @@ void Connection::check(TimePoint now) {
     offers_ = 0;
     socket_.cancel();  // so that it can move
   }
+  const bool awaits_event = events_ && outflow_ && writer_.unsent().empty();
+  if (awaits_event && socket_.client_is_gone()) return close();
   if (state_ != State::kHandling || !gone_ || !socket_.client_is_gone()) return;
   std::exchange(gone_, nullptr)();
   close();
 }
 
 void Connection::finish() {
-  if (state_ == State::kIdle || state_ == State::kHandshake) close();
+  if (state_ == State::kIdle || state_ == State::kHandshake || events_) close();
 }
 
 std::optional<std::pair<Connection::GivesWay, TimePoint>> Connection::gives_way() {
@@ -406,23 +409,52 @@ void Connection::begin_stream(Response head, std::shared_ptr<Outflow> outflow) {
   write();
 }
 
+void Connection::begin_events(const Response& head, const std::shared_ptr<EventStream>& events) {
+  if (!begin_answer(head.status)) return events->close();
+  writer_.close_afterwards();
+  if (!writer_.add_stream_head(head)) {
+    events->close();
+    return write();
+  }
+  // What the system has accepted can no longer be replaced by a newer event.
+  socket_.keep_little_unsent(4 * EventStream::kSliceBytes);
+  is_patient_ = false;
+  outflow_ = events_ = events;
+  self_ = shared_from_this();
+  // A stream must not occupy the solo lane.
+  if (lane_ != &home_ && !lane_->stopping) return move_to(home_, &Connection::write_events);
+  write_events();
+}
+
+void Connection::write_events() {
+  // `this` stays valid: end_stream() closes the events before it releases self_.
+  const auto posting = [this](void (Connection::*call)()) {
+    return [this, call, lane = executor()] {
+      asio::post(lane, [self = shared_from_this(), call] { (*self.*call)(); });
+    };
+  };
+  events_->connect(
+      {.wake = posting(&Connection::send_stream), .disconnect = posting(&Connection::close)});
+  write();
+}
+
 void Connection::send_stream() {
   if (closing_ || !outflow_) return;
-  const Outflow::Taken taken = outflow_->take();
+  const OutgoingBody::Taken taken = outflow_->take();
   writer_.add_piece(taken.bytes);
   switch (taken.end) {
-    case Outflow::End::kNotYet:
+    case OutgoingBody::End::kNotYet:
       // Nothing to send yet. That is not the client's fault, so there is no deadline.
       if (taken.bytes.empty()) {
         deadline_ = TimePoint::max();
         return;
       }
       break;
-    case Outflow::End::kFinished:
+    case OutgoingBody::End::kFinished:
       writer_.end_stream();
       end_stream();
       break;
-    case Outflow::End::kAbandoned:
+    case OutgoingBody::End::kAbandoned:
       // The missing end tells the client that the body is incomplete.
       return close();
   }

@@ -19,6 +19,7 @@
 #include "common/net/connection_reply.h"
 #include "common/net/lane_loop.h"
 #include "common/net/message.h"
+#include "common/net/outgoing_body.h"
 #include "common/net/request_reader.h"
 #include "common/net/response_writer.h"
 #include "common/net/server.h"
@@ -79,9 +80,9 @@ class Connection final : public std::enable_shared_from_this<Connection> {
 
   void start();
   // Closes the connection if its deadline has passed, or if the client has disconnected while a
-  // request with a call_if_gone() callback is being handled.
+  // request with a call_if_gone() callback is being handled, or while it awaits an event.
   void check(TimePoint now);
-  // Closes the connection if it is idle. Otherwise it closes after the response.
+  // Closes the connection if it is idle or sends events. Otherwise it closes after the response.
   void finish();
   // Closes the connection immediately.
   void close();
@@ -97,10 +98,12 @@ class Connection final : public std::enable_shared_from_this<Connection> {
 
   // The remaining public methods are for the reply to the current request.
 
-  // One of these three answers the request.
+  // One of these four answers the request.
   void respond(Response response);
   // Sends a response whose body is still being produced.
   void begin_stream(Response head, std::shared_ptr<Outflow> outflow);
+  // The same for a body of events, which may last for days.
+  void begin_events(const Response& head, const std::shared_ptr<EventStream>& events);
   // Switches to another protocol and hands over the socket.
   void upgrade(std::string_view protocol, Response head, Reply::Takeover then);
   // Sends the available part of the body. If there is none, waits for the next call.
@@ -160,6 +163,8 @@ class Connection final : public std::enable_shared_from_this<Connection> {
   void write();
   // The same, but without a turn of the event loop if the socket takes all of it.
   void write_now();
+  // Connects events_ to the present lane, and begins to write.
+  void write_events();
   void write_some();
   // Restarts the write timeout.
   void begin_write_step();
@@ -202,11 +207,12 @@ class Connection final : public std::enable_shared_from_this<Connection> {
   bool has_timer_ = false;                          // timer_ is set
 
   ResponseWriter writer_;
-  std::size_t written_in_step_ = 0;   // response bytes since the deadline was last set
-  std::shared_ptr<Outflow> outflow_;  // of a body that is still being produced
-  std::shared_ptr<Connection> self_;  // set with outflow_: nothing else may hold the connection
-  bool is_patient_ = false;           // as Response::is_patient
-  Reply::Takeover takeover_;          // set while the 101 response is being written
+  std::size_t written_in_step_ = 0;        // response bytes since the deadline was last set
+  std::shared_ptr<OutgoingBody> outflow_;  // of a body that is still being produced
+  std::shared_ptr<Connection> self_;     // set with outflow_: nothing else may hold the connection
+  bool is_patient_ = false;              // as Response::is_patient
+  std::shared_ptr<EventStream> events_;  // if outflow_ is or was one; no request follows
+  Reply::Takeover takeover_;             // set while the 101 response is being written
 };
 
 }  // namespace rqlite::net

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "common/net/connection.h"
+#include "common/net/event_stream.h"
 
 namespace rqlite::net {
 
@@ -139,6 +140,12 @@ void ConnectionReply::cut_body() {
   MutexLock lock(mutex_);
   is_cut_ = true;
   if (const std::shared_ptr<Outflow> body = body_.lock()) body->cut();
+}
+
+void ConnectionReply::send_events(Response head, std::shared_ptr<EventStream> events) {
+  if (sent_.exchange(true)) return events->close();
+  loop_.post(this, [connection = std::move(connection_), head = std::move(head),
+                    events = std::move(events)] { connection->begin_events(head, events); });
 }
 
 void ConnectionReply::upgrade(std::string protocol,

@@ -14,6 +14,7 @@
 #include "common/base/mutex.h"
 #include "common/net/lane_loop.h"
 #include "common/net/message.h"
+#include "common/net/outgoing_body.h"
 
 namespace rqlite::net {
 
@@ -22,7 +23,7 @@ namespace rqlite::net {
 //
 // Threads: one producer calls write(), finish() and abandon(), and may block. The connection's
 // thread calls take() and close().
-class Outflow {
+class Outflow final : public OutgoingBody {
  public:
   // The connection sends once this many bytes are buffered, or at the end. write() blocks until
   // fewer are buffered.
@@ -40,15 +41,9 @@ class Outflow {
   // From any thread: abandon() and close(), unless the body has ended.
   void cut() EXCLUDES(mutex_);
 
-  enum class End { kNotYet, kFinished, kAbandoned };
-  // What to send next. No bytes and kNotYet: wait for `wake`.
-  struct Taken {
-    Bytes bytes;
-    End end;
-  };
-  Taken take() EXCLUDES(mutex_);
+  Taken take() override EXCLUDES(mutex_);
   // Unblocks the producer, because nothing more will be sent.
-  void close() EXCLUDES(mutex_);
+  void close() override EXCLUDES(mutex_);
 
  private:
   // Returns false if it has ended before.
@@ -76,6 +71,7 @@ class ConnectionReply final : public Reply, public std::enable_shared_from_this<
   void send(std::unique_ptr<ResponseMaker> maker) override;
   std::unique_ptr<BodyStream> begin(Response head) override;
   void cut_body() override EXCLUDES(mutex_);
+  void send_events(Response head, std::shared_ptr<EventStream> events) override;
   void upgrade(std::string protocol, std::vector<std::pair<std::string_view, std::string>> headers,
                Takeover then) override;
   void post(UniqueFunction<void()> work) override;

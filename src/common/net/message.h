@@ -18,6 +18,7 @@
 
 namespace rqlite::net {
 
+class EventStream;
 class Socket;
 
 // The header fields of a request.
@@ -130,6 +131,9 @@ class Reply {
   // Ends that stream, now or when it begins, unless it is finished. Its write() returns false, and
   // the client sees an incomplete body.
   virtual void cut_body() {}
+  // Sends the head and its first piece, then the events, and closes the connection after them. If
+  // there was a response already, or this reply has no connection, it closes `events`.
+  virtual void send_events(Response head, std::shared_ptr<EventStream> events);
   // Answers 101 (Switching Protocols) and ends HTTP on this connection. On the connection's thread,
   // `then` gets the socket, with its TLS session if any, and the bytes after the request, which
   // already belong to `protocol`. Only for requests with Request::upgrade. If the client

@@ -112,6 +112,14 @@ std::string_view Parameters::text(std::string_view name, std::string_view fallba
   return value == nullptr ? fallback : *value;
 }
 
+std::vector<std::string_view> Parameters::all(std::string_view name) const {
+  std::vector<std::string_view> found;
+  for (const auto& [key, value] : values_) {
+    if (key == name) found.emplace_back(value);
+  }
+  return found;
+}
+
 std::chrono::nanoseconds Parameters::duration(std::string_view name,
                                               std::chrono::nanoseconds fallback) const {
   const std::string* value = find(name);

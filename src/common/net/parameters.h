@@ -35,6 +35,8 @@ class Parameters {
   [[nodiscard]] bool has(std::string_view name) const { return find(name) != nullptr; }
   // The value of `name`, or `fallback` if it is absent.
   [[nodiscard]] std::string_view text(std::string_view name, std::string_view fallback) const;
+  // The values of all parameters called `name`, in order.
+  [[nodiscard]] std::vector<std::string_view> all(std::string_view name) const;
   // `name` must be one that parse() checks as a duration.
   [[nodiscard]] std::chrono::nanoseconds duration(std::string_view name,
                                                   std::chrono::nanoseconds fallback) const;

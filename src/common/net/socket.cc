@@ -57,10 +57,7 @@ void Socket::send_without_delay() {
   tcp_.set_option(asio::ip::tcp::no_delay(true), ignored);
 }
 
-void Socket::keep_little_unsent() {
-  constexpr int kUnsentBytes = 128 * 1024;
-  set_option(IPPROTO_TCP, TCP_NOTSENT_LOWAT, kUnsentBytes);
-}
+void Socket::keep_little_unsent(int bytes) { set_option(IPPROTO_TCP, TCP_NOTSENT_LOWAT, bytes); }
 
 void Socket::keep_alive() {
   constexpr int kEverySeconds = 60;

@@ -49,7 +49,7 @@ class Socket {
   void send_without_delay();
   // Makes the system accept little more than it can send at once. Otherwise it takes megabytes for
   // a client that does not read.
-  void keep_little_unsent();
+  void keep_little_unsent(int bytes = 128 * 1024);
   // Breaks the connection if nothing was heard from the other side for this long, give or take a
   // second or two, even if nothing was sent to it.
   void notice_silence(std::chrono::seconds longest);
