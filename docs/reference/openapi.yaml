@@ -329,6 +329,51 @@ paths:
         "501": {$ref: "#/components/responses/LevelTooLow"}
         "503": {$ref: "#/components/responses/StatementsUnavailable"}
         "507": {$ref: "#/components/responses/DiskFull"}
+  /db/watch:
+    get:
+      operationId: watchByUrl
+      tags: [SQL]
+      summary: Get the results of the statements in the URL whenever they change
+      x-permissions: [query]
+      parameters:
+        - name: q
+          in: query
+          required: true
+          description: A statement that only reads. Repeat the parameter for several.
+          schema: {type: array, minItems: 1, items: {type: string, minLength: 1}}
+        - $ref: "#/components/parameters/level"
+        - $ref: "#/components/parameters/db_timeout"
+        - $ref: "#/components/parameters/associative"
+        - $ref: "#/components/parameters/blob_array"
+        - $ref: "#/components/parameters/verbatim"
+        - $ref: "#/components/parameters/errors"
+        - $ref: "#/components/parameters/qualify_columns"
+        - $ref: "#/components/parameters/after"
+      responses:
+        "200": {$ref: "#/components/responses/Events"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+    post:
+      operationId: watch
+      tags: [SQL]
+      summary: Get the results of statements whenever they change
+      x-permissions: [query]
+      parameters:
+        - $ref: "#/components/parameters/level"
+        - $ref: "#/components/parameters/db_timeout"
+        - $ref: "#/components/parameters/associative"
+        - $ref: "#/components/parameters/blob_array"
+        - $ref: "#/components/parameters/verbatim"
+        - $ref: "#/components/parameters/errors"
+        - $ref: "#/components/parameters/qualify_columns"
+        - $ref: "#/components/parameters/after"
+      requestBody: {$ref: "#/components/requestBodies/StatementsOrText"}
+      responses:
+        "200": {$ref: "#/components/responses/Events"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
   /db/request:
     post:
       operationId: request
@@ -2018,6 +2063,13 @@ components:
           schema: {type: string, description: One statement., examples: ["SELECT 1"]}
 
   responses:
+    Events:
+      description: >-
+        Server-sent events, each with a whole response of /db/query. After the event `unavailable`, whose data
+        has an `error`, the stream ends and the client should reconnect.
+      content:
+        text/event-stream:
+          schema: {type: string}
     Done: {description: Success. No body.}
     Results:
       description: The request ran or was queued, or it failed as a whole with `error`.

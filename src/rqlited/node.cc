@@ -90,6 +90,12 @@ std::size_t client_connections_max(const OpenFiles& shares) {
   return std::min(net::ServerLimits().connections_max, shares.clients);
 }
 
+watch::Groups::Limits watch_limits(const OpenFiles& shares) {
+  // A stream never gives way to a new connection.
+  return {.streams_max =
+              std::min(watch::Groups::Limits().streams_max, client_connections_max(shares) / 2)};
+}
+
 std::size_t http_threads() {
   // Leave cores for Raft and apply. One HTTP thread handles more writes than both can store.
   return std::max(1u, std::thread::hardware_concurrency() / 2);
@@ -133,7 +139,7 @@ Status Node::start(const std::function<bool()>& stop_is_wanted) {
   RETURN_IF_ERROR(check_data_with_peers(stop_is_wanted));
   RETURN_IF_ERROR(open_store(shares.readers).with_context("failed to open store"));
   RETURN_IF_ERROR(check_may_join(options_, *store_).with_context("clustering failure"));
-  RETURN_IF_ERROR(open_to_all().with_context("failed to open store"));
+  RETURN_IF_ERROR(open_to_all(shares).with_context("failed to open store"));
   exported_.start([this] { return http::counter_maps(api_->node()); });
   RETURN_IF_ERROR(get_into_cluster(stop_is_wanted).with_context("clustering failure"));
   forget_put_away();
@@ -513,7 +519,7 @@ Status Node::open_store(std::size_t readers) {
   return {};
 }
 
-Status Node::open_to_all() {
+Status Node::open_to_all(const OpenFiles& shares) {
   Result<std::unique_ptr<queue::Spooler>> spooler =
       queue::Spooler::open(spooler_options(), posix_file_system(), store_->sessions(), clock_);
   if (!spooler.ok()) return spooler.error();
@@ -526,14 +532,15 @@ Status Node::open_to_all() {
       {static_cast<std::uint32_t>(random_from_system()), store_->consensus().log_end_at_start()});
   if (!begun.ok()) warn("store", "cannot record this start of the node: {}", begun.text());
   cluster_->open(*store_, numbers->first());
-  services_ = std::make_unique<Services>(*store_, *cluster_, transaction_limits(), clock_);
+  services_ = std::make_unique<Services>(*store_, *cluster_, transaction_limits(),
+                                         watch_limits(shares), clock_);
   scrubber_ = &services_->scrubber;
   peer::Routes routes = services_->routes();
   changes_.start(*store_, *cluster_, routes);
   cluster_->serve(std::move(routes));
   open_queue(std::move(*numbers), std::move(*spooler));
   api_->node().open({*store_, *queue_, *cluster_, services_->requests, services_->transactions,
-                     services_->scrubber, history_.start(*store_)});
+                     services_->scrubber, history_.start(*store_), services_->live_queries});
   return {};
 }
 

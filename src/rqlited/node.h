@@ -111,7 +111,7 @@ class Node {
   [[nodiscard]] bool founds() const;
   Status open_store(std::size_t readers);
   // Gives clients and other nodes access to the store.
-  Status open_to_all();
+  Status open_to_all(const OpenFiles& shares);
   [[nodiscard]] transactions::Host::Limits transaction_limits() const;
   // Compares the databases of all members as soon as there is a scrubber. On any thread.
   void start_scrub(const scrub::Scrubber::Done& done);

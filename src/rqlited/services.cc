@@ -5,12 +5,15 @@
 namespace rqlite::rqlited {
 
 Services::Services(replica::Store& store, port::Cluster& cluster,
-                   const transactions::Host::Limits& limits, const Clock& clock)
+                   const transactions::Host::Limits& limits,
+                   const watch::Groups::Limits& watch_limits, const Clock& clock)
     : requests(store.database(), store.member(), cluster.forwarder(), clock),
       transactions({store.database(), store.member(), requests, cluster.forwarder(),
                     cluster.client(), clock, cluster.options().port.budget},
                    limits),
-      scrubber(store, cluster.client(), clock, [&cluster] { return cluster.headers(); }, {}) {}
+      scrubber(store, cluster.client(), clock, [&cluster] { return cluster.headers(); }, {}),
+      watched_replica(store.database(), store.member(), clock),
+      live_queries(watched_replica, watch_limits, clock) {}
 
 peer::Routes Services::routes() {
   peer::Routes routes;

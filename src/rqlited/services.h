@@ -6,6 +6,8 @@
 #include "services/requests/requests.h"
 #include "services/scrub/scrubber.h"
 #include "services/transactions/transactions.h"
+#include "services/watch/service.h"
+#include "services/watch/store_replica.h"
 
 namespace rqlite::replica {
 class Store;
@@ -19,7 +21,7 @@ namespace rqlite::rqlited {
 struct Services {
   // `cluster` must be open. The references must outlive *this.
   Services(replica::Store& store, port::Cluster& cluster, const transactions::Host::Limits& limits,
-           const Clock& clock);
+           const watch::Groups::Limits& watch_limits, const Clock& clock);
 
   // Their routes on the inter-node port, which must end its threads before *this is destroyed.
   [[nodiscard]] peer::Routes routes();
@@ -29,6 +31,8 @@ struct Services {
   requests::Requests requests;
   transactions::Transactions transactions;
   scrub::Scrubber scrubber;
+  watch::StoreReplica watched_replica;
+  watch::Service live_queries;  // the API stops it, because the streams use the API
 };
 
 }  // namespace rqlite::rqlited

@@ -25,6 +25,7 @@ SECTIONS = [
     ("Requests", r"rqlite_(write_|read_|large_|http_(?!tls))", ""),
     ("Queued writes", r"rqlite_queue_", ""),
     ("Transactions", r"rqlite_transactions_", ""),
+    ("Live queries", r"rqlite_watch_", ""),
     ("Raft", r"rqlite_raft_", ""),
     ("Forwarding and snapshot transfers", r"rqlite_(forwarded|received|snapshot_transfer|peer_port)", ""),
     ("Other members", r"rqlite_peer_",

@@ -29,6 +29,11 @@ max-examples = 30
 # A random index would make each request wait for 30 s.
 [parameters]
 "query.after" = 1
+
+# Its response never ends.
+[[operations]]
+include-path = "/db/watch"
+enabled = false
 """
 
 

@@ -22,6 +22,7 @@ ROUTES = [
     # path, allowed methods, preset type, further paths that are the same route, and that are not
     ("/db/execute", "POST", JSON, ["/db/executeX", "/db/execute/x"], ["/DB/execute"]),
     ("/db/query", "GET POST", JSON, ["/db/queryX"], []),
+    ("/db/watch", "GET POST", JSON, [], ["/db/watch/", "/db/watchX"]),
     ("/db/request", "POST", JSON, ["/db/request/x"], []),
     ("/db/rows/", "POST", JSON, ["/db/rows/t"], ["/db/rows", "/db/rowsX"]),
     ("/db/script", "POST", JSON, [], []),

@@ -13,8 +13,9 @@ def test_index_lists_every_page():
 
 def test_manual_stays_short():
     words = {name: len(text(name).split()) for name in FILES if re.fullmatch(r"docs/.*\.md", name)}
-    assert sum(words.values()) <= 57_000
+    assert sum(words.values()) <= 58_500
     assert words["docs/guides/queued-writes.md"] <= 1_500
+    assert words["docs/guides/live-queries.md"] <= 700
 
 
 def test_headline_comes_from_the_table_for_one_node():

@@ -19,6 +19,7 @@
 #include "api/http/history/undo.h"
 #include "api/http/libsql/libsql.h"
 #include "api/http/libsql/libsql_socket.h"
+#include "api/http/made_headers.h"
 #include "api/http/queue/dead_letters.h"
 #include "api/http/queue/queue_state.h"
 #include "api/http/queue/queued_write.h"
@@ -31,11 +32,13 @@
 #include "api/http/sql/execute.h"
 #include "api/http/sql/query.h"
 #include "api/http/sql/transaction.h"
+#include "api/http/sql/watch.h"
 #include "cluster/peer/peer_protocol.h"
 #include "common/base/json_text.h"
 #include "common/base/text.h"
 #include "common/net/server.h"
 #include "services/requests/requests.h"
+#include "services/watch/service.h"
 #include "storage/command/level.h"
 #include "storage/replica/cluster_member.h"
 #include "storage/sqlite/user_limits.h"
@@ -56,6 +59,7 @@ struct Traits {
   bool reads = false;                 // returns data of the database, so `after` applies
   // If set, other requests for its path go to a later route.
   bool (*takes)(const net::Request&) = nullptr;
+  bool sends_events = false;
 };
 using Body = Traits::Body;
 
@@ -126,7 +130,7 @@ std::optional<net::Response> Api::find_route(net::Request& request, const Route*
   using enum Policy;
   using auth::or_limited;
   // clang-format off
-  static const std::array<Route, 55> kRoutes{{
+  static const std::array<Route, 56> kRoutes{{
       {"/db/execute", true, "POST", or_limited({kExecute}), net::kJsonType, Counter::kExecutions,
        delegated(execute_queued), kOfQueued},
       {"/db/execute", true, "POST", or_limited({kExecute}), net::kJsonType, Counter::kExecutions,
@@ -135,6 +139,8 @@ std::optional<net::Response> Api::find_route(net::Request& request, const Route*
        routed(kReadyLeader, past_query_operation()), kOfPastQuery},
       {"/db/query", true, "GET POST", or_limited({kQuery}), net::kJsonType, Counter::kQueries,
        routed(kByLevel, query_operation()), kOfQuery},
+      {"/db/watch", false, "GET POST", or_limited({kQuery}), net::kJsonType, {},
+       local(watch_query), {.body = Body::kListOrText, .reads = true, .sends_events = true}},
       {"/db/request", true, "POST", or_limited({kQuery, kExecute}), net::kJsonType,
        Counter::kRequests,
        routed(kByStatements, unified_operation()), kOfRequest},
@@ -270,14 +276,12 @@ std::optional<net::Response> Api::find_route(net::Request& request, const Route*
 
 namespace {
 
-// The login of a request. With several Authorization fields it has none: a proxy may have checked
-// another one.
 std::optional<auth::Login> login_of(const net::Request& request) {
-  const std::vector<std::string_view> values = request.headers->values("Authorization");
-  if (values.size() != 1) return std::nullopt;
-  std::optional<auth::Login> login = auth::parse_basic_auth(values.front());
-  if (!login) login = auth::parse_web_token(values.front());
-  if (!login && hrana::endpoint_at(request.path)) login = auth::parse_bearer_token(values.front());
+  const std::string_view field = authorization_of(request);
+  if (field.empty()) return std::nullopt;
+  std::optional<auth::Login> login = auth::parse_basic_auth(field);
+  if (!login) login = auth::parse_web_token(field);
+  if (!login && hrana::endpoint_at(request.path)) login = auth::parse_bearer_token(field);
   return login;
 }
 
@@ -288,6 +292,12 @@ Api::Api(LocalNode::Options options, std::shared_ptr<const auth::Credentials> cr
     : origins_(options.allowed_origin),
       gate_(std::move(credentials), std::move(tokens), clock),
       node_(std::move(options), *this, clock) {}
+
+void Api::close() {
+  node_.websockets().stop_receiving();
+  if (node_.is_open()) node_.live_queries().stop();
+  gate_.close();
+}
 
 void Api::may(const net::Request& request, auth::Needs needs,
               std::function<void(auth::Decision)> then, auth::Gate::Need need) {
@@ -387,6 +397,7 @@ void Api::handle(net::Request request, std::shared_ptr<net::Reply> reply) {
   if (std::optional<net::Response> answer = find_route(request, route)) {
     return reply->send(std::move(*answer));
   }
+  if (route->traits.sends_events) reply = reply_for_event_source(std::move(reply));
   const std::optional<auth::Login> login =
       gate_.asks_for_credentials() ? login_of(request) : std::nullopt;
   const auth::Decision decision = gate_.check(request.client, login, route->needed);

@@ -28,12 +28,9 @@ class Api final : public net::Handler, private LocalNode::Users {
 
   [[nodiscard]] LocalNode& node() { return node_; }
 
-  // Drops the requests whose password waits to be hashed, and takes no more messages of WebSockets.
-  // The API holds no reply afterwards.
-  void close() {
-    node_.websockets().stop_receiving();
-    gate_.close();
-  }
+  // Drops the requests whose password waits to be hashed, ends the live queries, and takes no more
+  // messages of WebSockets. The API holds no reply afterwards.
+  void close();
 
   // Puts a new credentials file into effect. Precondition: the API was created with one.
   void replace_credentials(std::shared_ptr<const auth::Credentials> credentials) {

@@ -43,6 +43,9 @@ class Scrubber;
 namespace rqlite::transactions {
 class Transactions;
 }
+namespace rqlite::watch {
+class Service;
+}
 namespace rqlite::replica {
 class ClusterMember;
 class Database;
@@ -120,6 +123,7 @@ class LocalNode {
     transactions::Transactions& transactions;
     scrub::Scrubber& scrubber;
     history::Service& history;
+    watch::Service& live_queries;
   };
   void open(const Parts& parts);
   [[nodiscard]] bool is_open() const { return is_open_; }
@@ -136,6 +140,7 @@ class LocalNode {
   [[nodiscard]] transactions::Transactions& transactions() const { return parts_->transactions; }
   [[nodiscard]] scrub::Scrubber& scrubber() const { return parts_->scrubber; }
   [[nodiscard]] history::Service& history() const { return parts_->history; }
+  [[nodiscard]] watch::Service& live_queries() const { return parts_->live_queries; }
   // The whole store, for the routes that report on all of it. These three are null until open().
   [[nodiscard]] replica::Store* store() const { return is_open() ? &parts_->store : nullptr; }
   [[nodiscard]] queue::WriteQueue* queue() const { return is_open() ? &parts_->queue : nullptr; }

@@ -14,6 +14,7 @@
 #include "services/queue/write_queue.h"
 #include "services/scrub/scrubber.h"
 #include "services/transactions/host.h"
+#include "services/watch/groups.h"
 #include "storage/replica/store.h"
 
 // What each subsystem shows in /status (`*_status`), /metrics (`*_metrics`) and /debug/vars
@@ -42,6 +43,9 @@ JsonTree queue_statistics(const queue::Report& report, const queue::Batcher::Lim
 JsonTree queue_status(queue::WriteQueue& queue);
 void add_queue_metrics(MetricsText& text, queue::WriteQueue& queue);
 void add_queue_counts(CounterMaps& maps, const queue::Report& report);
+
+// watch.cc
+void add_watch_metrics(MetricsText& text, const watch::Groups::Report& report);
 
 // transactions.cc: those that run on this node. `kept_bytes` is the size of their saved pages.
 JsonTree transactions_status(const transactions::Host::Report& report, std::uint64_t kept_bytes);

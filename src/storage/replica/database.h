@@ -94,6 +94,8 @@ class Database final : private Reads::Log {
 
   // Runs a query; a short one of level none or weak runs on the calling thread.
   void query(execution::Query query, std::unique_ptr<execution::QuerySink> sink);
+  // Whether this node leads, or has applied all that was committed more than `age` ago.
+  [[nodiscard]] bool is_fresh(Nanos age) { return reads_.is_fresh(age, /*is_strict=*/true); }
   // Calls `then`, on this thread or one of the store's, with whether the request's statements only
   // read. If one does not compile, the answer is false.
   void find_out_if_reads(BytesView batch, std::function<void(bool reads)> then) {

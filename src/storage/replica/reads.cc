@@ -33,7 +33,7 @@ class ConfirmedRead final : public raft::Read {
 void Reads::query(execution::Query query, std::unique_ptr<execution::QuerySink> sink) {
   switch (query.level) {
     case execution::Level::kNone:
-      if (query.freshness != 0s && !is_fresh(query)) {
+      if (query.freshness != 0s && !is_fresh(query.freshness, query.freshness_is_strict)) {
         return sink->finished({Code::kUnavailable, "stale read"}, {});
       }
       return run_inline(std::move(query), std::move(sink), {});
@@ -165,10 +165,10 @@ Reads::Report Reads::report() const {
           std::chrono::nanoseconds(last_confirmation_ns_), tally_.read()};
 }
 
-bool Reads::is_fresh(const execution::Query& query) {
+bool Reads::is_fresh(Nanos freshness, bool is_strict) {
   if (view_.is_leader()) return true;
-  if (!view_.in_contact_within(query.freshness)) return false;
-  return !query.freshness_is_strict || !log_.lags_by_more_than(query.freshness);
+  if (!view_.in_contact_within(freshness)) return false;
+  return !is_strict || !log_.lags_by_more_than(freshness);
 }
 
 TimePoint Reads::deadline_in(std::chrono::nanoseconds timeout) const {

@@ -47,6 +47,8 @@ class Reads {
 
   // A short read of level none or weak runs on the calling thread.
   void query(execution::Query query, std::unique_ptr<execution::QuerySink> sink);
+  // Whether this node leads, or is as fresh as Query::freshness and freshness_is_strict ask.
+  [[nodiscard]] bool is_fresh(Nanos freshness, bool is_strict);
   // Call when no more reads come: passes on the gathered reads, to be refused.
   void stop() {
     confirm_gathered();
@@ -88,8 +90,6 @@ class Reads {
     std::vector<Read> reads_ GUARDED_BY(mutex_);
   };
 
-  // Whether this node leads, or is as fresh as the query of level none requires.
-  [[nodiscard]] bool is_fresh(const execution::Query& query);
   [[nodiscard]] Status why_not_confirmed(const Status& why);
   void linearizable(execution::Query query, std::unique_ptr<execution::QuerySink> sink);
   void confirm_gathered();

@@ -13,6 +13,7 @@
 #include "common/base/secrets.h"
 #include "common/json/dates.h"
 #include "services/transactions/transactions.h"
+#include "services/watch/service.h"
 
 namespace rqlite::http {
 
@@ -66,6 +67,7 @@ Bytes metrics_text(LocalNode& node, const monitoring::Matches& matches) {
     monitoring::add_queue_metrics(text, *node.queue());
     monitoring::add_transaction_metrics(text, node.transactions().host().report(),
                                         node.database().past_bytes());
+    monitoring::add_watch_metrics(text, node.live_queries().report());
   }
   return std::move(text).take();
 }

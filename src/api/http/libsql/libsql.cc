@@ -11,6 +11,7 @@
 #include "api/hrana/exchange.h"
 #include "api/http/admin/backup.h"
 #include "api/http/libsql/libsql_database.h"
+#include "api/http/made_headers.h"
 #include "api/http/request_options.h"
 #include "api/http/routing/router.h"
 #include "common/base/base64.h"
@@ -110,13 +111,12 @@ void libsql_dump(LocalNode& node, net::Request request, std::shared_ptr<net::Rep
     return reply->send(net::Response::text(
         400, "a dump keeps only the rowids that are an INTEGER PRIMARY KEY: /db/backup keeps all"));
   }
-  const std::vector<std::string_view> values = request.headers->values("Authorization");
-  std::string authorization(values.size() == 1 ? values.front() : "");
+  std::string authorization(authorization_of(request));
   if (const std::optional<auth::Login> login = auth::parse_bearer_token(authorization);
       login && !auth::parse_web_token(authorization)) {
     append_base64(authorization = "Basic ", login->user + ":" + login->password);
   }
-  const auto headers = std::make_shared<AuthorizationHeader>(std::move(authorization));
+  const auto headers = std::make_shared<MadeHeaders>(authorization);
   request.headers = headers.get();
   request.path = "/db/backup";
   request.raw_query = "fmt=sql";

@@ -116,9 +116,4 @@ hrana::Client libsql_client(LocalNode& node, const net::Request& request,
           .level = level_named(endpoint.level, node.member())};
 }
 
-std::vector<std::string_view> AuthorizationHeader::values(std::string_view name) const {
-  if (value_.empty() || !equal_ignoring_case(name, "Authorization")) return {};
-  return {value_};
-}
-
 }  // namespace rqlite::http

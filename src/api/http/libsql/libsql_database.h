@@ -63,18 +63,4 @@ Status check_libsql_headers(const net::Headers& headers);
 hrana::Client libsql_client(LocalNode& node, const net::Request& request,
                             const hrana::Endpoint& endpoint);
 
-// The header fields of a request that this node makes up for a client.
-class AuthorizationHeader final : public net::Headers {
- public:
-  // Empty: the client has none.
-  explicit AuthorizationHeader(std::string value) : value_(std::move(value)) {}
-  [[nodiscard]] std::vector<std::string_view> values(std::string_view name) const override;
-  [[nodiscard]] std::shared_ptr<const net::Headers> keep() const override {
-    return std::make_shared<AuthorizationHeader>(value_);
-  }
-
- private:
-  const std::string value_;
-};
-
 }  // namespace rqlite::http

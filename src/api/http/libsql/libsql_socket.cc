@@ -11,6 +11,7 @@
 
 #include "api/hrana/socket_session.h"
 #include "api/http/libsql/libsql_database.h"
+#include "api/http/made_headers.h"
 #include "api/http/request_options.h"
 #include "common/base/check.h"
 #include "common/net/server.h"
@@ -99,7 +100,7 @@ class SocketServer final : public hrana::SocketSession::Server,
   }
 
   void set_token(const std::optional<std::string>& token) override {
-    headers_ = std::make_shared<AuthorizationHeader>(token ? "Bearer " + *token : authorization_);
+    headers_ = std::make_shared<MadeHeaders>(token ? "Bearer " + *token : authorization_);
     head_.headers = headers_.get();
   }
   void authorize(std::function<void(std::optional<hrana::Client>)> then) override {
@@ -204,7 +205,6 @@ void libsql_socket(LocalNode& node, net::Request request, std::shared_ptr<net::R
   }
   if (const Status serves = serves_libsql(node); !serves.ok())
     return reply->send(retry_later(serves.text()));
-  const std::vector<std::string_view> values = request.headers->values("Authorization");
   const bool has_default =
       hrana::endpoint_at(request.path)->foreign_keys == hrana::Endpoint::ForeignKeys::kDefault;
   net::Request head;
@@ -213,8 +213,7 @@ void libsql_socket(LocalNode& node, net::Request request, std::shared_ptr<net::R
   head.client = request.client;
   node.websockets().accept(
       request, *reply, kHranaSubprotocols,
-      [&node, reply, has_default, head,
-       authorization = std::string(values.size() == 1 ? values.front() : "")](
+      [&node, reply, has_default, head, authorization = std::string(authorization_of(request))](
           std::shared_ptr<net::WebSocket> socket) {
         auto server =
             std::make_shared<SocketServer>(node, std::move(socket), reply, head, authorization);

@@ -5,15 +5,12 @@
 #include <algorithm>
 #include <atomic>
 #include <utility>
-#include <vector>
 
 #include "api/http/request_options.h"
+#include "api/http/routing/last_index.h"
 #include "api/http/routing/pending_request.h"
-#include "cluster/forwarding/read_index.h"
-#include "cluster/port/cluster.h"
 #include "common/base/text.h"
 #include "storage/replica/database.h"
-#include "storage/replica/store.h"
 
 namespace rqlite::http {
 namespace {
@@ -25,24 +22,6 @@ constexpr std::uint64_t kFutureEntriesMax = 100;
 
 bool is_far_beyond(raft::Index index, raft::Index last) {
   return index > last && index.value() - last.value() > kFutureEntriesMax;
-}
-
-// Calls `then`, on any thread, with an index that no acknowledged write exceeds. Does not call it
-// if no leader is confirmed.
-void find_last_index(LocalNode& node, std::function<void(raft::Index)> then) {
-  forwarding::Forwarder& forwarder = node.cluster()->forwarder();
-  if (node.member().is_leader()) {
-    std::vector<std::unique_ptr<raft::Read>> reads;
-    reads.push_back(forwarding::index_read(
-        node.clock(), [then = std::move(then)](const Result<raft::Index>& last) {
-          if (last.ok()) then(*last);
-        }));
-    node.store()->consensus().read(std::move(reads));
-  } else if (forwarder.reads_on_follower(execution::Level::kLinearizable, kAfterWaitMax)) {
-    forwarder.catch_up([&database = node.database(), then = std::move(then)](bool is_current) {
-      if (is_current) then(database.applied_index());
-    });
-  }
 }
 
 }  // namespace
@@ -60,12 +39,12 @@ void read_after_index(LocalNode& node, net::Request request, std::shared_ptr<net
   // A request that was refused must not run later.
   const auto is_decided = std::make_shared<std::atomic<bool>>(false);
   if (is_far_beyond(index, database.applied_index())) {
-    find_last_index(node, [index, reply, is_decided](raft::Index last) {
-      if (!is_far_beyond(index, last) || is_decided->exchange(true)) return;
+    find_last_index(node, [index, reply, is_decided](const Result<raft::Index>& last) {
+      if (!last.ok() || !is_far_beyond(index, *last) || is_decided->exchange(true)) return;
       reply->send(net::Response::text(
           400, fmt::format("after={} names no write of this cluster, whose last index is {}. "
                            "Indexes begin again after a restore",
-                           index.value(), last.value())));
+                           index.value(), last->value())));
     });
   }
   database.when_applied_or_stopping(
