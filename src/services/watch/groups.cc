@@ -64,6 +64,7 @@ const Query* Groups::begin_run(raft::Index applied) {
     }
     schedule_.erase(group.turn);
     group.index = applied;
+    group.tries = std::exchange(group.tried_at, applied) == applied ? group.tries + 1 : 1;
     running_ = &group;
     run_began_ = now;
     runs_++;
@@ -78,7 +79,11 @@ void Groups::end_run(const Outcome& outcome) {
   const TimePoint ended = clock_.now();
   // Beyond its limit, a run has only waited for a reader.
   const Nanos took = std::min<Nanos>(ended - run_began_, kRunTimeMax);
-  if (!outcome.is_final) group.index.reset();
+  if (outcome.is_final) {
+    group.tries = 0;
+  } else if (outcome.json.empty() || group.tries < kTriesMax) {
+    group.index.reset();
+  }
   if (!outcome.json.empty()) deliver(group, outcome.json);
   group.due = ended + std::max(kRestMin, kRestFactor * took);
   group.turn = schedule_.emplace(group.due, &group);

@@ -37,6 +37,8 @@ class Groups {
   // After a run, its group rests for kRestMin, or kRestFactor times as long as the run took.
   static constexpr Nanos kRestMin = std::chrono::milliseconds(100);
   static constexpr int kRestFactor = 10;
+  // A query that keeps timing out must not occupy an idle node.
+  static constexpr int kTriesMax = 3;
   static constexpr Nanos kCommentInterval = std::chrono::seconds(15);
 
   // `clock` must outlive *this.
@@ -87,6 +89,8 @@ class Groups {
     std::vector<Stream> streams = {};
     // The applied index before its last run; nullopt: it must run even without a write.
     std::optional<raft::Index> index = std::nullopt;
+    raft::Index tried_at = {};
+    int tries = 0;  // runs at that index since the last final outcome
     TimePoint due = {};
     Schedule::iterator turn = {};
   };

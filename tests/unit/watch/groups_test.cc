@@ -101,6 +101,19 @@ TEST_F(GroupsTest, InterruptedRunIsRepeatedWithoutAWrite) {
   EXPECT_EQ(run(), "q");
 }
 
+TEST_F(GroupsTest, RunThatTimesOutHasAFewTriesAfterEachWrite) {
+  add("q");
+  for (int writes = 0; writes < 2; writes++) {
+    for (int tries = 0; tries < Groups::kTriesMax; tries++) {
+      ASSERT_NE(groups_.begin_run(applied_), nullptr);
+      groups_.end_run({.json = "timeout", .is_final = false});
+      rest();
+    }
+    EXPECT_EQ(run(), "");
+    write();
+  }
+}
+
 TEST_F(GroupsTest, AllPauseAsLongAsARunTookAndItsGroupTenTimesAsLong) {
   add("slow");
   add("quick");
