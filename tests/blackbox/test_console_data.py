@@ -265,7 +265,7 @@ def test_keyboard_alone_edits_and_saves(data, browser, shared):
         browser.press(key)
     browser.wait_for("2 staged changes")
     browser.press("Control", "s")
-    browser.wait_for("change 60 more rows")
+    browser.wait_for("make 60 more changes")
     assert browser.texts("#data-review td") == ["customers", "0", "1", "1", "orders", "0", "0", "60"]
     assert names(shared) == ["Ada", "Bo_b", "Cy"]
     browser.press("Tab")
@@ -315,6 +315,20 @@ def test_staged_changes_survive_paging_other_pages_and_a_reload(data, browser, s
     assert grid.column(2)[0] == "Eve"
     grid.save()
     assert (names(shared)[0], shared.client.value("SELECT total FROM orders WHERE id = 1")) == ("Eve", 7)
+
+
+def test_save_stops_if_a_cascade_has_grown_since_its_dry_run(data, browser, shared):
+    grid = data()
+    grid.delete(1)
+    grid.review()
+    shared.client.must("CREATE TABLE notes(customer REFERENCES customers ON DELETE CASCADE)",
+                       "INSERT INTO notes VALUES(1)")
+    browser.click("Save")
+    browser.wait_for("These numbers have changed")
+    assert "Ada" in names(shared)
+    browser.click("Save")
+    browser.wait_for("Saved 1 change")
+    assert "Ada" not in names(shared)
 
 
 def test_own_cascade_is_no_conflict(data, shared):

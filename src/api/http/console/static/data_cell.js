@@ -53,8 +53,11 @@ export function linkedView({columns, references}, values, column) {
     if (!value || value.type === "null") return view;
     filters.push({name, operator: value.size ? "starts with" : "=", value});
   }
-  view.title = `Show this row of ${reference.parent}`;
-  return element("a", {href: linkTo({table: reference.parent, filters}), tabindex: "-1"}, view);
+  // The value itself is no link, so that a double-click edits it.
+  const href = linkTo({table: reference.parent, filters});
+  const label = `Show this row of ${reference.parent}`;
+  const link = element("a", {href, class: "parent", title: label, "aria-label": label, tabindex: "-1"});
+  return element("span", {}, link, view);
 }
 
 /**

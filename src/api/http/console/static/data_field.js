@@ -18,6 +18,7 @@ const LINES_MAX = 10;
 function typeFor({affinity, declared}, old, text) {
   if (!old || old.type === "null") {
     if (/BLOB/i.test(declared)) return "blob";
+    if (/^BOOL/i.test(declared)) return "integer"; // SQLite takes the text 'true' for false
     return affinity === "integer" || affinity === "real" ? affinity : guessType(text, affinity);
   }
   // A column such as DECIMAL stores 10 as an integer and 9.5 as a real.
@@ -157,7 +158,7 @@ export function makeField(column, old, {isReadOnly, hasDefault}) {
   }
 
   input.addEventListener("input", () => {
-    if (!isTypeChosen) type.value = typeFor(column, old, input.value);
+    if (!isTypeChosen) type.value = input.value ? typeFor(column, old, input.value) : oldType;
     show();
   });
   type.addEventListener("change", () => {

@@ -10,9 +10,12 @@ import {attempt, button, element} from "./page.js";
 /** @import {Filter, Place} from "./data_place.js" */
 
 /** @param {Column} column @param {string} operator @param {string} text */
-function valueFor({affinity}, operator, text) {
+function valueFor({affinity, declared}, operator, text) {
   if (NULL_TESTS.includes(operator)) return NULL;
   if (PATTERNS.includes(operator) || affinity === "text") return parse("text", text);
+  // SQLite would take a year for a number, and every date in text is greater than any number.
+  if (/DATE|TIMESTAMP/i.test(declared) && /^'?\d{4}'?$/.test(text.trim()))
+    throw new Error("Enter a date such as 2025-01-01, or use “starts with”.");
   const [, x, content] = /^(x?)'(.*)'$/i.exec(text) ?? [];
   if (content === undefined) return parse(guessType(text, affinity), text);
   return parse(x ? "blob" : "text", content.replaceAll("''", "'"));

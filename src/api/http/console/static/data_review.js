@@ -11,11 +11,28 @@ import {attempt, button, count, element, table as tableView} from "./page.js";
 
 /** @import {Counts} from "./data_save.js" */
 /** @import {Change, Edit} from "./data_stage.js" */
+/** @import {Value} from "./data_value.js" */
 
 const ACTIONS = /** @type {const} */ (["insert", "update", "delete"]);
 const DELETED_VALUES_SHOWN = 4;
+const CONTEXT = 40;
 const UNKNOWN =
   "It is unknown whether the changes were stored. “Save again” finds out, and never stores them twice.";
+
+/**
+ * A cell shows only the start of a text, so long texts begin shortly before their first difference.
+ * @param {Value} old @param {Value} value
+ */
+function differenceView(old, value) {
+  let same = 0;
+  if (old.type === "text" && value.type === "text" && !old.size && !value.size) {
+    while (same < old.text.length && old.text[same] === value.text[same]) same++;
+  }
+  const [before, after] = [old, value].map((each) =>
+    valueView(same > 2 * CONTEXT ? {...each, text: `…${each.text.slice(same - CONTEXT)}`} : each),
+  );
+  return [element("del", {}, before), " → ", after];
+}
 
 /** @param {Change} change @param {Edit[]} edits */
 const editsView = ({table, row}, edits) =>
@@ -26,7 +43,7 @@ const editsView = ({table, row}, edits) =>
       const old = row.values[table.columns.findIndex((column) => column.name === name)];
       return [
         element("dt", {}, name),
-        element("dd", {}, ...(old ? [element("del", {}, valueView(old)), " → "] : []), valueView(value)),
+        element("dd", {}, ...(old && value ? differenceView(old, value) : [valueView(value)])),
       ];
     }),
   );
@@ -92,7 +109,7 @@ function dryRunView(counts) {
       ? element(
           "p",
           {class: "cascade"},
-          `Cascades, triggers or constraints change ${count(further, "more row")}.`,
+          `Cascades, triggers or constraints make ${count(further, "more change")}.`,
         )
       : "",
   ];
@@ -107,6 +124,14 @@ export async function review() {
   /** @type {{write: string, changes: number} | undefined} */
   let saved;
   let saving = Promise.resolve();
+  let shownCounts = "";
+
+  /** @param {Counts} counts */
+  function showCounts(counts) {
+    shownCounts = JSON.stringify(counts);
+    effects.replaceChildren(...dryRunView(counts));
+    save.disabled = false;
+  }
 
   /** @param {Rejection} rejection */
   async function showRejection({change, message, isConflict}) {
@@ -153,14 +178,20 @@ export async function review() {
         ),
       );
       if (stage.isSent) throw new Error("The last save has no response.");
-      effects.replaceChildren(...dryRunView(await dryRun()));
-      save.disabled = false;
+      showCounts(await dryRun());
     });
 
   const save = button(
     "Save",
     () => {
       saving = step("Saving…", async () => {
+        // While the dialog was open, another client may have added rows that a cascade would reach.
+        const counts = stage.isSent ? undefined : await dryRun();
+        if (counts && JSON.stringify(counts) !== shownCounts) {
+          showCounts(counts);
+          effects.append(element("p", {class: "error"}, "These numbers have changed. Check them again."));
+          return;
+        }
         saved = {changes: stage.changes.length, write: await saveChanges()};
         dialog.close();
       });

@@ -88,7 +88,13 @@ class Stage extends EventTarget {
   /** @param {Change} change */
   #put(change) {
     const index = this.changes.findIndex(({row}) => row.id === change.row.id);
-    this.#replace(index < 0 ? [...this.changes, change] : this.changes.with(index, change));
+    // An update may now refer to a parent row that was added after it.
+    const parents = change.action === "update" ? change.table.references.map(({parent}) => parent) : [];
+    const lastParent = this.changes.findLastIndex(
+      ({action, table}) => action === "insert" && parents.includes(table.name),
+    );
+    if (index < 0) this.#replace([...this.changes, change]);
+    else this.#replace(this.changes.toSpliced(index, 1).toSpliced(Math.max(index, lastParent), 0, change));
   }
 
   /** @param {Change[]} changes */
