@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/base/result.h"
+
 namespace rqlite::output {
 
 Status EventReader::read(std::string_view piece,
