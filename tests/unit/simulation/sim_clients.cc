@@ -39,8 +39,9 @@ Bytes insert(std::uint64_t client, std::uint64_t seq, bool fails_in_part) {
   return request;
 }
 
-// The rows' seq, by id.
-std::vector<std::uint64_t> rows_of(const std::string& content) {
+}  // namespace
+
+std::vector<std::uint64_t> SimClients::rows_of(const std::string& content) {
   std::vector<std::uint64_t> rows;
   constexpr std::string_view kTable = "\nw:\n";
   std::size_t at = content.find(kTable);
@@ -53,8 +54,6 @@ std::vector<std::uint64_t> rows_of(const std::string& content) {
   }
   return rows;
 }
-
-}  // namespace
 
 std::vector<std::string> SimClients::schema(bool has_transactions) {
   std::vector<std::string> sql = {

@@ -25,6 +25,8 @@ class SimClients {
  public:
   // Creates the table, and with transactions those of the bank.
   static std::vector<std::string> schema(bool has_transactions);
+  // The seq of each row in the content of a database, by id.
+  static std::vector<std::uint64_t> rows_of(const std::string& content);
 
   // All must outlive it.
   SimClients(SimWorld& world, const std::vector<std::unique_ptr<SimNode>>& members);

@@ -115,6 +115,7 @@ void SimCluster::create_tables() {
 void SimCluster::storm() {
   clients_.set_active(true);
   tellers_.set_active(world_.has_transactions);
+  watchers_.set_restless(true);
   storm_.begin();
   for (int step = 0; step < SimStorm::kSteps && ok(); step++) {
     storm_.run(step);
@@ -122,6 +123,7 @@ void SimCluster::storm() {
   }
   clients_.set_active(false);
   tellers_.set_active(false);
+  watchers_.set_restless(false);
 }
 
 void SimCluster::calm() {
@@ -163,6 +165,7 @@ void SimCluster::advance(std::uint64_t ms) {
     write_anything();
     clients_.work();
     tellers_.work();
+    watchers_.work();
     for (const auto& node : nodes_) {
       if (node->runs()) node->settle();
     }
@@ -220,6 +223,7 @@ void SimCluster::judge() {
   std::vector<std::string> contents;
   for (const bank::Database& each : databases) contents.push_back(each.content);
   clients_.judge(contents);
+  watchers_.judge(contents);
   if (world_.has_transactions) tellers_.judge(databases);
 }
 

@@ -12,6 +12,7 @@
 #include "simulation/sim_operator.h"
 #include "simulation/sim_storm.h"
 #include "simulation/sim_tellers.h"
+#include "simulation/sim_watchers.h"
 #include "simulation/sim_world.h"
 
 namespace rqlite::simulation {
@@ -21,8 +22,8 @@ namespace rqlite::simulation {
 // cluster, and then a calm in which it must recover. One thread, simulated time,
 // disks and network; everything follows from the seed.
 //
-// Promises: those of SimClients and SimTellers; a linearizable read finds what was acknowledged
-// before it; members with the same entries have the same content.
+// Promises: those of SimClients, SimTellers and SimWatchers; a linearizable read finds what was
+// acknowledged before it; members with the same entries have the same content.
 class SimCluster {
  public:
   // kAnything: clients also send random statements, with long results that are kept for repeated
@@ -61,6 +62,7 @@ class SimCluster {
   std::vector<std::unique_ptr<SimNode>> nodes_;
   SimClients clients_{world_, nodes_};
   SimTellers tellers_{world_, nodes_};
+  SimWatchers watchers_{world_, nodes_};
   SimOperator operator_{world_, nodes_, clients_};
   SimStorm storm_;
 };

@@ -92,6 +92,15 @@ struct SimWorld {
       std::uint64_t unknown = 0;  // outcomes of commits
     };
     Transactions transactions;
+
+    struct Live {
+      std::uint64_t runs = 0;
+      std::uint64_t events = 0;       // with a result
+      std::uint64_t moves = 0;        // events from another member than the one before
+      std::uint64_t unavailable = 0;  // streams that their member refused or ended
+      std::uint64_t broken = 0;       // streams whose member crashed
+    };
+    Live live;
   };
 
   // Notes what has gone wrong, to explain a history that fails.

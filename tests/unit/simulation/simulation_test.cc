@@ -100,6 +100,11 @@ void run_histories(SimCluster::Load load, std::uint64_t count) {
     sum["opened elsewhere"] += figures.opened_elsewhere;
     sum["deliveries"] += figures.deliveries;
     sum["past states"] += figures.past_states;
+    sum["live runs"] += figures.live.runs;
+    sum["live events"] += figures.live.events;
+    sum["live moves"] += figures.live.moves;
+    sum["live streams unavailable"] += figures.live.unavailable;
+    sum["live streams broken"] += figures.live.broken;
     if (load == SimCluster::Load::kTransactions) add_transactions(figures.transactions, sum);
   }
   // A simulation in which nothing happens proves nothing. A few histories, as with sanitizers, may
