@@ -331,6 +331,19 @@ def test_save_stops_if_a_cascade_has_grown_since_its_dry_run(data, browser, shar
     assert "Ada" not in names(shared)
 
 
+def test_update_follows_the_new_parent_that_it_refers_to(data, shared):
+    grid = data("CREATE TABLE p(id INTEGER PRIMARY KEY); CREATE TABLE c(n INTEGER, p INTEGER REFERENCES p);"
+                "INSERT INTO p VALUES(1); INSERT INTO c VALUES(0, 1)", "c")
+    grid.edit(1, 1, "5")
+    grid.show("p")
+    grid.click("Add row")
+    grid.click("Stage")
+    grid.show("c")
+    grid.edit(1, 2, "2")
+    grid.save()
+    assert shared.client.rows("SELECT * FROM c") == [[5, 2]]
+
+
 def test_own_cascade_is_no_conflict(data, shared):
     grid = data()
     grid.delete(2)

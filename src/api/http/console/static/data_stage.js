@@ -89,7 +89,11 @@ class Stage extends EventTarget {
   #put(change) {
     const index = this.changes.findIndex(({row}) => row.id === change.row.id);
     // An update may now refer to a parent row that was added after it.
-    const parents = change.action === "update" ? change.table.references.map(({parent}) => parent) : [];
+    /** @param {Change | undefined} each @param {string[]} names */
+    const editsOf = (each, names) => JSON.stringify(each?.edits.filter(([name]) => names.includes(name)));
+    const parents = (change.action === "update" ? change.table.references : [])
+      .filter(({from}) => editsOf(change, from) !== editsOf(this.changes[index], from))
+      .map(({parent}) => parent);
     const lastParent = this.changes.findLastIndex(
       ({action, table}) => action === "insert" && parents.includes(table.name),
     );
