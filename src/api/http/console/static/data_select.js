@@ -30,7 +30,7 @@ function condition(table, {name, operator, value}) {
     const pattern = `${operator === "contains" ? "%" : ""}${value.text.replace(/[%_!]/g, "!$&")}%`;
     return sql`${column} LIKE ${["?", pattern]} ESCAPE '!'`;
   }
-  // In a column without a type, 7 and '7' differ, but look the same to whoever searches.
+  // In a column without a type, 7 and '7' differ, but look the same to the user.
   const isUntyped = table.columns.find((each) => each.name === name)?.affinity === "none";
   if (isUntyped && isNumeric(value) && ["=", "≠"].includes(operator)) {
     const either = sql`${column} IN (${bound(value)}, ${["?", value.text]})`;

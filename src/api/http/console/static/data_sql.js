@@ -83,7 +83,7 @@ export const hasKey = (table, key) =>
   all(table.key.map((term, i) => sql`${columnOf(term)} = ${bound(key[i])}`));
 
 /**
- * Whether a column has this value and type, whatever its collation. Of a prefix, the size counts, too.
+ * Whether a column has this value and type, ignoring its collation. Of a prefix, the size counts, too.
  * @param {string} name @param {Value} value
  */
 export function holds(name, value) {

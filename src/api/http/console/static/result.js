@@ -63,7 +63,7 @@ export class RowsView {
   #shown;
   #result;
   #sorting = {};
-  #chart = null;  // until somebody wants it
+  #chart = null;  // until the user opens it
   #wantsChart = false;
   #summary = element("span");
   #table = element("div");
