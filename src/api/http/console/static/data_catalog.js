@@ -33,7 +33,8 @@ const DESCRIPTIONS = [
   'SELECT name, type, "notnull", dflt_value, pk, hidden FROM pragma_table_xinfo(substr(?, 2))',
   `SELECT x.name, x."desc", x.coll FROM pragma_index_list(substr(?, 2)) i, pragma_index_xinfo(i.name) x
     WHERE i.origin = 'pk' AND x.key ORDER BY x.seqno`,
-  `SELECT k.id, k."table", k."from",
+  // A foreign key may spell its parent in another case than the table does.
+  `SELECT k.id, coalesce((SELECT name FROM pragma_table_list(k."table")), k."table"), k."from",
       coalesce(k."to", (SELECT name FROM pragma_table_info(k."table") WHERE pk = k.seq + 1))
     FROM pragma_foreign_key_list(substr(?, 2)) k ORDER BY k.id, k.seq`,
 ];
@@ -94,7 +95,7 @@ export async function readCatalog() {
 }
 
 /**
- * SQLite's rules.
+ * SQLite's rules for the affinity of a declared type.
  * @param {string} declared @param {boolean} isStrict @returns {Column["affinity"]}
  */
 function affinityOf(declared, isStrict) {
@@ -160,7 +161,7 @@ export async function readTable(wanted, signal) {
   if (!found) throw new Error(`There is no table or view “${wanted}”.`);
   const [name, type, isWithoutRowid, isStrict, encoding] = found;
   const columns = fields
-    .filter((field) => field[5] !== 1)
+    .filter((field) => field[5] !== 1) // 1 marks a hidden column of a virtual table
     .map(([name, declared, notNull, preset, key, hidden]) => ({
       name,
       declared,
