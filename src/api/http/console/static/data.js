@@ -88,9 +88,9 @@ async function readPlace(signal) {
     const catalog = await readCatalog();
     signal.throwIfAborted();
     entries = catalog.entries;
-    // Asking about anyone else's permission would make the browser prompt for a login.
+    // Other users may lack the permission, too, but a check would make the browser prompt for a login.
     bar.mayUndo = !catalog.isLimited;
-    list.show(entries, view?.table.name);
+    list.show(entries, view?.table.name); // even if the link is invalid
   }
   const place = placeOf(parameters);
   place.table ??= entries[0]?.name;

@@ -2,7 +2,7 @@
 // How the Data page shows one value.
 
 import {linkTo} from "./data_place.js";
-import {isNumeric, literal} from "./data_value.js";
+import {isNumeric, literal, valueIn} from "./data_value.js";
 import {bytes, element} from "./page.js";
 
 /** @import {Table} from "./data_catalog.js" */
@@ -40,7 +40,7 @@ export function valueView(value) {
 }
 
 /**
- * A column's value, as a link to its parent row if it is part of a foreign key.
+ * A column's value, with a link to its parent row if it is part of a foreign key.
  * @param {Table} table @param {(Value | undefined)[]} values @param {number} column @returns {HTMLElement}
  */
 export function linkedView({columns, references}, values, column) {
@@ -49,7 +49,7 @@ export function linkedView({columns, references}, values, column) {
   if (!reference) return view;
   const filters = [];
   for (const [i, name] of reference.to.entries()) {
-    const value = values[columns.findIndex((each) => each.name === reference.from[i])];
+    const value = valueIn(columns, values, reference.from[i]);
     if (!value || value.type === "null") return view;
     filters.push({name, operator: value.size ? "starts with" : "=", value});
   }

@@ -6,7 +6,7 @@ import {showDialog, troubleLine} from "./data_dialog.js";
 import {readAgain} from "./data_rows.js";
 import {dryRun, Rejection, saveChanges} from "./data_save.js";
 import {stage} from "./data_stage.js";
-import {isSame} from "./data_value.js";
+import {isSame, valueIn} from "./data_value.js";
 import {attempt, button, count, element, table as tableView} from "./page.js";
 
 /** @import {Counts} from "./data_save.js" */
@@ -15,7 +15,7 @@ import {attempt, button, count, element, table as tableView} from "./page.js";
 
 const ACTIONS = /** @type {const} */ (["insert", "update", "delete"]);
 const DELETED_VALUES_SHOWN = 4;
-const CONTEXT = 40;
+const CONTEXT = 40; // characters before a difference
 const UNKNOWN =
   "It is unknown whether the changes were stored. “Save again” finds out, and never stores them twice.";
 
@@ -40,10 +40,10 @@ const editsView = ({table, row}, edits) =>
     "dl",
     {},
     ...edits.flatMap(([name, value]) => {
-      const old = row.values[table.columns.findIndex((column) => column.name === name)];
+      const old = valueIn(table.columns, row.values, name);
       return [
         element("dt", {}, name),
-        element("dd", {}, ...(old && value ? differenceView(old, value) : [valueView(value)])),
+        element("dd", {}, ...(old ? differenceView(old, value) : [valueView(value)])),
       ];
     }),
   );

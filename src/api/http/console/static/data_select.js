@@ -5,7 +5,7 @@
 // have no key: they use an offset, and therefore have no last page to jump to.
 
 import {all, bound, columnOf, encoded, hasKey, holds, join, source, sql} from "./data_sql.js";
-import {isNumeric} from "./data_value.js";
+import {isNumeric, valueIn} from "./data_value.js";
 
 /** @import {Table, Term} from "./data_catalog.js" */
 /** @import {Filter, Place} from "./data_place.js" */
@@ -57,7 +57,7 @@ function orderOf({key, columns}, {sort, down = false, backward = false}) {
  */
 export function cursorOf(table, place, {key, values}) {
   if (orderOf(table, place).length === key.length) return key;
-  return [values[table.columns.findIndex(({name}) => name === place.sort)], ...key];
+  return [valueIn(table.columns, values, place.sort), ...key];
 }
 
 /**

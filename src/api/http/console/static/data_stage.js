@@ -1,7 +1,7 @@
 // @ts-check
 // The changes that are not saved yet, of all tables. They last as long as the browser's tab.
 
-import {isSame} from "./data_value.js";
+import {isSame, valueIn} from "./data_value.js";
 import {recall, remember} from "./page.js";
 
 /** @import {Table} from "./data_catalog.js" */
@@ -46,10 +46,7 @@ class Stage extends EventTarget {
    */
   edit(table, row, wanted) {
     if (isNew(row)) return this.#put({action: "insert", table, row, edits: wanted});
-    const edits = wanted.filter(
-      ([name, value]) =>
-        !isSame(value, row.values[table.columns.findIndex((column) => column.name === name)]),
-    );
+    const edits = wanted.filter(([name, value]) => !isSame(value, valueIn(table.columns, row.values, name)));
     return edits.length ? this.#put({action: "update", table, row, edits}) : this.revert([row]);
   }
 
@@ -85,10 +82,13 @@ class Stage extends EventTarget {
     return this.changes.filter(({row}) => rows.every(({id}) => id !== row.id));
   }
 
-  /** @param {Change} change */
+  /**
+   * A row's change keeps its position, which may be before the delete of its old parent. Only an update
+   * with a new foreign key value moves behind the inserts into the parent table, since it may need one.
+   * @param {Change} change
+   */
   #put(change) {
     const index = this.changes.findIndex(({row}) => row.id === change.row.id);
-    // An update may now refer to a parent row that was added after it.
     /** @param {Change | undefined} each @param {string[]} names */
     const editsOf = (each, names) => JSON.stringify(each?.edits.filter(([name]) => names.includes(name)));
     const parents = (change.action === "update" ? change.table.references : [])

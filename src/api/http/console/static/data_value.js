@@ -3,7 +3,7 @@
 
 /**
  * `text` has the digits of a number, a text itself, or the bytes of a blob in hex. The type "bytes" is
- * TEXT that is not valid Unicode, also in hex. `size` is set if only a prefix of so many bytes is here.
+ * TEXT that is not valid Unicode, also in hex. If `text` is only a prefix, `size` counts all bytes.
  * @typedef {"null" | "integer" | "real" | "text" | "blob" | "bytes"} Type
  * @typedef {{type: Type, text: string, size?: number}} Value
  * @typedef {"integer" | "real" | "numeric" | "text" | "none"} Affinity
@@ -21,6 +21,12 @@ export const isNumeric = ({type}) => type === "integer" || type === "real";
 
 /** @param {Value} a @param {Value} b */
 export const isSame = (a, b) => a.type === b.type && a.text === b.text && a.size === b.size;
+
+/**
+ * A row's value in the column of this name.
+ * @template T @param {{name: string}[]} columns @param {T[]} values @param {string | undefined} name
+ */
+export const valueIn = (columns, values, name) => values[columns.findIndex((each) => each.name === name)];
 
 /** @param {string} text */
 const isInteger = (text) => INTEGER.test(text) && BigInt.asIntN(64, BigInt(text)) === BigInt(text);

@@ -37,12 +37,12 @@ export class TableView {
   /** @type {Page} */
   #page = {rows: []};
   #chartButton;
-  /** @type {AbortSignal | undefined} That of the last count. */
+  /** @type {AbortSignal | undefined} The signal of the last count. */
   #counting;
   /** @type {number | undefined} */
   #total;
   #number = element("span", {id: "data-count"});
-  #nothing = element("p", {class: "nothing", hidden: true}, "");
+  #nothing = element("p", {class: "nothing", hidden: true});
   #turns = TURNS.map((name) =>
     button(name, () => goTo(this.#page[name] ?? this.place), {"data-focus": name, disabled: true}),
   );

@@ -58,11 +58,16 @@ const columnsOf = (kinds, ...wanted) =>
   wanted.flatMap((kind) => kinds.flatMap((each, column) => (each === kind ? [column] : [])));
 
 /**
+ * The columns that can be the axis, best first.
+ * @type {(kinds: Kind[]) => number[]}
+ */
+const axesOf = (kinds) => columnsOf(kinds, "time", "label", "number");
+
+/**
  * A number may be the label of others, as a year is.
  * @type {(kinds: Kind[]) => boolean}
  */
-const fitsChart = (kinds) =>
-  kinds.includes("number") && kinds.filter((kind) => kind !== "other").length > 1;
+const fitsChart = (kinds) => kinds.includes("number") && axesOf(kinds).length > 1;
 
 /**
  * Whether the result has numbers, and a time or a label for them.
@@ -87,7 +92,7 @@ export class ResultChart {
 
   // The user's choice, as numbers of columns.
   #axis = 0;
-  #split = -1;  // each of its values has its own lines
+  #split = -1;  // the column whose values each get their own lines, or -1
   /** @type {Set<number>} */
   #drawn = new Set();
 
@@ -107,7 +112,7 @@ export class ResultChart {
     if (JSON.stringify([columns, kinds]) !== JSON.stringify([this.#columns, this.#kinds])) {
       this.#columns = columns;
       this.#kinds = kinds;
-      this.#chooseAxis(columnsOf(kinds, "time", "label", "number")[0]);
+      this.#chooseAxis(axesOf(kinds)[0]);
     }
     this.#draw();
   }
@@ -118,7 +123,10 @@ export class ResultChart {
     this.#note.textContent = reason;
   }
 
-  /** @param {number} axis the column for which to suggest the rest, and to offer the choices */
+  /**
+   * Also suggests the split and the drawn columns, and rebuilds the controls.
+   * @param {number} axis
+   */
   #chooseAxis(axis) {
     const numbers = columnsOf(this.#kinds, "number").filter((column) => column !== axis);
     const measures = numbers.filter((column) => !NAME_OF_KEY.test(this.#columns[column]));
@@ -131,7 +139,7 @@ export class ResultChart {
     }) ?? -1;
     this.#drawn = new Set((measures.length ? measures : numbers).slice(0, this.#split < 0 ? STYLES : 1));
     this.#controls.replaceChildren(
-      this.#select("Axis", columnsOf(this.#kinds, "time", "label", "number"), axis, (column) => {
+      this.#select("Axis", axesOf(this.#kinds), axis, (column) => {
         this.#chooseAxis(column);
         this.#controls.querySelector("select")?.focus();
       }),
