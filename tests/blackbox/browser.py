@@ -16,7 +16,8 @@ from node import HOST, eventually, free_ports
 
 ELEMENT = "element-6066-11e4-a52e-4f735466cecf"  # the name that the protocol gives a reference
 KEYS = {"Control": "\ue009", "Shift": "\ue008", "Enter": "\ue007", "Escape": "\ue00c", "Tab": "\ue004",
-        "ArrowRight": "\ue014", "ArrowDown": "\ue015", "Delete": "\ue017"}
+        "ArrowRight": "\ue014", "ArrowDown": "\ue015", "Delete": "\ue017", "Backspace": "\ue003",
+        "End": "\ue010"}
 
 # The visible button or the like that a user would click to have `text`. What it counts may follow.
 CLICKABLE = """

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import json
+from collections.abc import Iterator
+from contextlib import contextmanager
 from urllib.parse import urlencode
 
 from browser import Browser
@@ -88,6 +90,24 @@ class DataPage:
         self.browser.click("Save")
         self.browser.wait_for("Saved", "#data-bar")
         self.settle()
+
+    @contextmanager
+    def saving(self) -> Iterator[None]:
+        """Reviews and saves. The block runs after the last dry run, and before the write is sent."""
+        self.review()
+        self.browser.run("""
+            const send = window.fetch;
+            window.fetch = async (url, options) => {
+              if (url.includes("/db/request")) {
+                window.fetch = send;
+                await new Promise((resolve) => { window.releaseWrite = resolve; });
+              }
+              return send(url, options);
+            };""")
+        self.browser.click("Save")
+        eventually(lambda: self.browser.run("return 'releaseWrite' in window"), every=0.02)
+        yield
+        self.browser.run("releaseWrite(); delete window.releaseWrite")
 
     def undo(self) -> None:
         self.browser.click("Undo")

@@ -80,6 +80,14 @@ def test_filters_take_their_text_literally(data):
         grid.click("×")
 
 
+def test_year_is_not_compared_with_dates_as_a_number(data, browser):
+    grid = data("CREATE TABLE t(at DATETIME); INSERT INTO t VALUES('2023-05-06'), ('2025-05-06')", "t")
+    grid.filter("at", "≥", "2025")
+    browser.wait_for("Enter a date such as", "#data-trouble")
+    grid.filter("at", "starts with")  # the year is still in its field
+    assert grid.column(1) == ["2025-05-06"]
+
+
 # Walks all pages with the page's own modules, through their URLs.
 WALK = """return (async ([sort, down, backward]) => {
     const [{readTable}, {linkTo, placeOf}, {readPage}] = await Promise.all(
@@ -257,6 +265,49 @@ def test_form_sets_types_and_leaves_other_values_alone(data, browser, shared):
     assert shared.client.rows(others) == before
 
 
+def test_erased_field_of_a_new_row_keeps_its_default(data, browser, shared):
+    grid = data()
+    grid.click("Add row")
+    grid.fill("name", "x")
+    browser.press("Backspace")
+    grid.click("Stage")
+    grid.save()
+    assert names(shared)[3] == "nobody"
+
+
+def test_boolean_column_refuses_the_text_true(data, browser, shared):
+    grid = data("CREATE TABLE t(ok BOOLEAN)", "t")
+    grid.click("Add row")
+    grid.fill("ok", "true")
+    grid.click("Stage")
+    browser.wait_for("ok: This is not an integer", "#data-form")
+    grid.fill("ok", "1")
+    grid.click("Stage")
+    grid.save()
+    assert shared.client.column("SELECT quote(ok) FROM t") == ["1"]
+
+
+def test_review_shows_an_edit_at_the_end_of_a_long_text(data, browser):
+    grid = data()
+    grid.press(3, 3, "Enter")
+    eventually(lambda: browser.run("return document.activeElement.value") == "x" * 5000)
+    browser.press("Control", "End")
+    browser.write("END")
+    grid.click("Stage")
+    grid.review()
+    assert browser.text("#data-review dd").endswith("xEND")
+
+
+def test_double_click_on_a_foreign_key_edits_it(data, browser, shared):
+    grid = data(table="orders")
+    browser.double_click("#data-grid td:has(a) .value")
+    assert browser.run("return location.hash") == "#" + link("orders")
+    browser.write("3")
+    browser.press("Enter")
+    grid.save()
+    assert shared.client.value("SELECT customer FROM orders WHERE id = 1") == 3
+
+
 def test_keyboard_alone_edits_and_saves(data, browser, shared):
     grid = data()
     grid.edit(1, 1, "one")
@@ -332,7 +383,7 @@ def test_save_stops_if_a_cascade_has_grown_since_its_dry_run(data, browser, shar
 
 
 def test_update_follows_the_new_parent_that_it_refers_to(data, shared):
-    grid = data("CREATE TABLE p(id INTEGER PRIMARY KEY); CREATE TABLE c(n INTEGER, p INTEGER REFERENCES p);"
+    grid = data("CREATE TABLE p(id INTEGER PRIMARY KEY); CREATE TABLE c(n INTEGER, p INTEGER REFERENCES P);"
                 "INSERT INTO p VALUES(1); INSERT INTO c VALUES(0, 1)", "c")
     grid.edit(1, 1, "5")
     grid.show("p")
@@ -342,6 +393,19 @@ def test_update_follows_the_new_parent_that_it_refers_to(data, shared):
     grid.edit(1, 2, "2")
     grid.save()
     assert shared.client.rows("SELECT * FROM c") == [[5, 2]]
+
+
+def test_update_stays_before_the_delete_of_its_old_parent(data, shared):
+    grid = data(table="orders")
+    grid.edit(1, 2, "3")
+    grid.show("customers")
+    grid.delete(2)
+    grid.click("Add row")
+    grid.click("Stage")
+    grid.show("orders")
+    grid.edit(1, 3, "8")
+    grid.save()
+    assert shared.client.rows("SELECT customer, total FROM orders WHERE id = 1") == [[3, 8]]
 
 
 def test_own_cascade_is_no_conflict(data, shared):
@@ -375,9 +439,8 @@ def test_change_that_a_trigger_ignores_is_reported(data, browser):
 def test_failed_commit_leaves_the_changes_editable(data, browser, shared):
     grid = data(table="orders")
     grid.edit(1, 2, "3")
-    grid.review()
-    shared.client.must("DELETE FROM customers WHERE id = 3")
-    browser.click("Save")
+    with grid.saving():
+        shared.client.must("DELETE FROM customers WHERE id = 3")
     browser.wait_for("FOREIGN KEY constraint failed\nNothing was stored.")
 
 
@@ -387,17 +450,16 @@ def test_failed_commit_leaves_the_changes_editable(data, browser, shared):
     (False, 1, "UPDATE customers SET name = 'ADA'"), (False, 1, "DELETE FROM customers"),
     (True, 1, "UPDATE customers SET note = 1.0"),
     (True, 3, "UPDATE customers SET note = substr(note, 2) || 'y'")])
-def test_change_after_the_dry_run_is_a_conflict(data, browser, shared, deletes, row, other):
+def test_change_after_the_last_dry_run_is_a_conflict(data, browser, shared, deletes, row, other):
     grid = data()
     grid.edit(2, 2, "Bob")
     if deletes:
         grid.delete(row)
     else:
         grid.edit(row, 2, "Eve")
-    grid.review()
-    shared.client.must(f"{other} WHERE id = {row}")
-    before = names(shared)
-    browser.click("Save")
+    with grid.saving():
+        shared.client.must(f"{other} WHERE id = {row}")
+        before = names(shared)
     browser.wait_for("Nothing was stored.")
     assert "Conflict" in browser.text("#data-review li:last-child")
     assert names(shared) == before
@@ -412,9 +474,8 @@ def test_all_members_reject_a_conflict(browser, trio):
     browser.open(f"http://{trio[1].address}/console/#data")
     grid = DataPage(browser)
     grid.edit(1, 2, "Eve")
-    grid.review()
-    trio[0].client.must("UPDATE customers SET note = 2")
-    browser.click("Save")
+    with grid.saving():
+        trio[0].client.must("UPDATE customers SET note = 2")
     browser.wait_for("Nothing was stored.")
     browser.click("Discard")
     eventually(lambda: grid.column(3)[0] == "2")
