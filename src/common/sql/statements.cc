@@ -48,6 +48,13 @@ void StatementReader::skip_trigger() {
   }
 }
 
+std::vector<std::string_view> split_statements(std::string_view sql) {
+  std::vector<std::string_view> statements;
+  StatementReader reader(sql);
+  while (const auto next = reader.next()) statements.push_back(next->text);
+  return statements;
+}
+
 std::uint32_t line_of_statement(std::string_view sql, std::size_t offset) {
   if (const auto next = StatementReader(sql.substr(offset)).next()) offset += next->begin;
   return static_cast<std::uint32_t>(std::ranges::count(sql.substr(0, offset), '\n')) + 1;

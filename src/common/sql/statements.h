@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "common/sql/scanner.h"
 
@@ -30,6 +31,9 @@ class StatementReader {
   const std::string_view sql_;
   Scanner scanner_;
 };
+
+// The text of each statement, as StatementReader finds it.
+std::vector<std::string_view> split_statements(std::string_view sql);
 
 // The line of `sql`, from 1, on which the first statement at or after `offset` begins.
 std::uint32_t line_of_statement(std::string_view sql, std::size_t offset);

@@ -168,10 +168,7 @@ Status check_argument(const Command& command, std::string_view argument) {
 Result<std::vector<std::string_view>> statements_in_argument(std::string_view text) {
   if (text.find('\0') != std::string_view::npos) return invalid("the statement has a NUL byte");
   RETURN_IF_ERROR(check_utf8(text).with_context("the statement is not UTF-8"));
-  std::vector<std::string_view> statements;
-  sql::StatementReader reader(text);
-  while (const auto next = reader.next()) statements.push_back(trimmed(next->text));
-  return statements;
+  return sql::split_statements(trimmed(text));
 }
 
 bool is_command(std::string_view line) {
