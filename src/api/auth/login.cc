@@ -46,6 +46,14 @@ std::optional<Login> parse_web_token(std::string_view header) {
   return Login{"", "", std::string(*token)};
 }
 
+std::string bearer_as_basic(std::string_view header) {
+  const std::optional<Login> login = parse_bearer_token(header);
+  if (!login || parse_web_token(header)) return std::string(header);
+  std::string basic = "Basic ";
+  append_base64(basic, login->user + ":" + login->password);
+  return basic;
+}
+
 std::string fingerprint_of(const Login& login) {
   const std::string pair = login.user + ":" + login.password;
   std::string digest(SHA256_DIGEST_LENGTH, '\0');

@@ -14,7 +14,6 @@
 #include "api/http/made_headers.h"
 #include "api/http/request_options.h"
 #include "api/http/routing/router.h"
-#include "common/base/base64.h"
 #include "common/base/text.h"
 #include "common/net/watch_client.h"
 #include "storage/command/level.h"
@@ -111,13 +110,8 @@ void libsql_dump(LocalNode& node, net::Request request, std::shared_ptr<net::Rep
     return reply->send(net::Response::text(
         400, "a dump keeps only the rowids that are an INTEGER PRIMARY KEY: /db/backup keeps all"));
   }
-  std::string authorization(authorization_of(request));
-  if (const std::optional<auth::Login> login = auth::parse_bearer_token(authorization);
-      login && !auth::parse_web_token(authorization)) {
-    append_base64(authorization = "Basic ", login->user + ":" + login->password);
-  }
-  const auto headers = std::make_shared<MadeHeaders>(authorization);
-  request.headers = headers.get();
+  const MadeHeaders headers(auth::bearer_as_basic(authorization_of(request)));
+  request.headers = &headers;
   request.path = "/db/backup";
   request.raw_query = "fmt=sql";
   request.parameters = *net::Parameters::parse(request.raw_query);
