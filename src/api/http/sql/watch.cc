@@ -40,12 +40,7 @@ class EventSourceReply final : public net::WrappedReply {
   using WrappedReply::WrappedReply;
 
   void send(net::Response response) override {
-    if (response.status != 503 && response.status != 429) {
-      return WrappedReply::send(std::move(response));
-    }
-    net::Response stream = event_stream_head();
-    stream.body += *watch::unavailable_event(trimmed(response.body, "\n"));
-    WrappedReply::send(std::move(stream));
+    WrappedReply::send(for_event_source(std::move(response)));
   }
 };
 
@@ -150,6 +145,13 @@ void watch_query(LocalNode& node, net::Request request, std::shared_ptr<net::Rep
   reply->send_events(std::move(head), subscription.client.events);
   if (needs_fresh_data) return subscribe_when_current(node, std::move(subscription));
   node.live_queries().add(std::move(subscription));
+}
+
+net::Response for_event_source(net::Response response) {
+  if (response.status != 503 && response.status != 429) return response;
+  net::Response stream = event_stream_head();
+  stream.body += *watch::unavailable_event(trimmed(response.body, "\n"));
+  return stream;
 }
 
 std::shared_ptr<net::Reply> reply_for_event_source(std::shared_ptr<net::Reply> reply) {
