@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "api/http/local_node.h"
+#include "api/mcp/protocol.h"
 #include "common/base/duration.h"
 #include "common/base/log.h"
 #include "common/json/json.h"
@@ -114,6 +115,9 @@ Activity::Head::Head(const net::Request& request, std::string_view user,
   const BytesView text =
       request.body.empty() ? request.parameters.text("q", "") : BytesView(request.body);
   bytes_ = text.copy(start_.data(), start_.size());
+  for (const std::string_view name : request.headers->values(mcp::kToolHeader)) {
+    tool_ = mcp::find_tool(name);
+  }
 }
 
 void Activity::list_if_running(const Head& head) {
@@ -122,7 +126,7 @@ void Activity::list_if_running(const Head& head) {
   MutexLock lock(mutex_);
   if (running_.size() >= sweep_at_) forget_answered();
   running_.push_back({++last_id_, head.reply_, now, head.user_, head.client_, head.is_forwarded_,
-                      Bytes(head.start_.data(), head.bytes_)});
+                      head.tool_, Bytes(head.start_.data(), head.bytes_)});
 }
 
 // Called when the list has doubled, so that a request costs little on average.
@@ -144,6 +148,7 @@ JsonTree Activity::report() {
       tree["user"] = each.user;
       tree["client"] = each.client;
       tree["forwarded"] = each.is_forwarded;
+      if (each.tool != nullptr) tree["mcp_tool"] = each.tool->name;
       tree["seconds"] = seconds(now - each.began);
     }
   }

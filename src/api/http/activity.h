@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "api/mcp/tools.h"
 #include "common/base/clock.h"
 #include "common/base/mutex.h"
 #include "common/base/top_list.h"
@@ -49,7 +50,8 @@ class Activity {
     std::string user_;
     std::string client_;
     bool is_forwarded_;
-    std::array<char, 4096> start_;  // of the body, or of the parameter `q`
+    const mcp::Tool* tool_ = nullptr;  // that has made the request
+    std::array<char, 4096> start_;     // of the body, or of the parameter `q`
     std::size_t bytes_;
   };
   // Lists the request until it is answered.
@@ -72,6 +74,7 @@ class Activity {
     std::string user;
     std::string client;
     bool is_forwarded;
+    const mcp::Tool* tool;
     Bytes start;
   };
   void forget_answered() REQUIRES(mutex_);

@@ -20,6 +20,7 @@
 #include "api/http/libsql/libsql.h"
 #include "api/http/libsql/libsql_socket.h"
 #include "api/http/made_headers.h"
+#include "api/http/mcp/mcp.h"
 #include "api/http/queue/dead_letters.h"
 #include "api/http/queue/queue_state.h"
 #include "api/http/queue/queued_write.h"
@@ -33,6 +34,7 @@
 #include "api/http/sql/query.h"
 #include "api/http/sql/transaction.h"
 #include "api/http/sql/watch.h"
+#include "api/mcp/protocol.h"
 #include "cluster/peer/peer_protocol.h"
 #include "common/base/json_text.h"
 #include "common/base/text.h"
@@ -130,7 +132,7 @@ std::optional<net::Response> Api::find_route(net::Request& request, const Route*
   using enum Policy;
   using auth::or_limited;
   // clang-format off
-  static const std::array<Route, 56> kRoutes{{
+  static const std::array<Route, 57> kRoutes{{
       {"/db/execute", true, "POST", or_limited({kExecute}), net::kJsonType, Counter::kExecutions,
        delegated(execute_queued), kOfQueued},
       {"/db/execute", true, "POST", or_limited({kExecute}), net::kJsonType, Counter::kExecutions,
@@ -213,6 +215,8 @@ std::optional<net::Response> Api::find_route(net::Request& request, const Route*
        local(debug_vars)},
       {"/debug/pprof", true, {}, {kStatus}, {}, {},
        local(profile)},
+      {kMcpPath, false, "POST", or_limited({kQuery}), {}, {},
+       delegated(serve_mcp)},
       {"/v1/execute", false, "POST", or_limited({kQuery}), {}, {},
        delegated(libsql), kOfLibsql},
       {"/v1/batch", false, "POST", or_limited({kQuery}), {}, {},
@@ -247,10 +251,17 @@ std::optional<net::Response> Api::find_route(net::Request& request, const Route*
        local(console)},
   }};
   // clang-format on
-  if (request.method == "OPTIONS") return net::Response::bare(200);
+  const bool is_mcp = request.path == kMcpPath;
+  if (request.method == "OPTIONS") {
+    net::Response preflight = net::Response::bare(200);
+    if (is_mcp)
+      preflight.headers.emplace_back("Access-Control-Allow-Headers", mcp::kProtocolHeaders);
+    return preflight;
+  }
   // The node that forwards a request has already checked its origin.
   if (!request.is_forwarded) {
-    if (std::optional<std::string> why = origins_.refusal(request)) {
+    if (std::optional<std::string> why =
+            is_mcp ? origins_.refusal_unless_listed(request) : origins_.refusal(request)) {
       return net::Response::text(403, std::move(*why));
     }
   }
@@ -281,7 +292,9 @@ std::optional<auth::Login> login_of(const net::Request& request) {
   if (field.empty()) return std::nullopt;
   std::optional<auth::Login> login = auth::parse_basic_auth(field);
   if (!login) login = auth::parse_web_token(field);
-  if (!login && hrana::endpoint_at(request.path)) login = auth::parse_bearer_token(field);
+  if (!login && (request.path == kMcpPath || hrana::endpoint_at(request.path))) {
+    login = auth::parse_bearer_token(field);
+  }
   return login;
 }
 
@@ -291,7 +304,7 @@ Api::Api(LocalNode::Options options, std::shared_ptr<const auth::Credentials> cr
          const Clock& clock, std::shared_ptr<const auth::TokenVerifier> tokens)
     : origins_(options.allowed_origin),
       gate_(std::move(credentials), std::move(tokens), clock),
-      node_(std::move(options), *this, clock) {}
+      node_(std::move(options), *this, *this, clock) {}
 
 void Api::close() {
   node_.websockets().stop_receiving();
@@ -383,6 +396,12 @@ void Api::may_write(const net::Request& request, std::function<void(bool)> then)
       auth::Gate::Need::kOptional);
 }
 
+void Api::would_allow(net::Request head, std::function<void(auth::Decision)> then) {
+  const Route* route = nullptr;
+  if (find_route(head, route)) return then({});
+  may(head, route->needed, std::move(then), auth::Gate::Need::kOptional);
+}
+
 namespace {
 
 // An earlier copy may have been executed, by this node before a restart or by another leader. The
@@ -444,9 +463,10 @@ void Api::decided(const Route& route, const auth::Decision& decision, net::Reque
   const CheckedHeaders headers(*request.headers, decision.identity);
   if (decision.identity) request.headers = &headers;
   const std::string user = route.needed.empty() ? "" : name_of(request);
-  // Routes that need no permission ignore their bodies, as every GET does.
+  // Routes that need no permission ignore their bodies, as every GET does. MCP's limit must
+  // hold before any work, and its clients do not compress.
   if (!route.needed.empty() && request.method != "GET" && route.traits.body != Body::kFile &&
-      !request.headers->values("Content-Encoding").empty()) {
+      route.path != kMcpPath && !request.headers->values("Content-Encoding").empty()) {
     if (auto refusal = decode_body(request, node_.memory(), cost_of(route, request), reply)) {
       return reply->send(*std::move(refusal));
     }
@@ -494,6 +514,7 @@ std::optional<net::Response> Api::refuse_by_size(const Route& route,
                                                  const net::Request& head) const {
   const std::vector<std::string_view> lengths = head.headers->values("Content-Length");
   const std::uint64_t bytes = lengths.empty() ? 0 : to_number(lengths.front()).value_or(0);
+  if (route.path == kMcpPath && bytes > mcp::kMessageBytesMax) return mcp::too_large();
   // The server refuses a larger body itself.
   if (bytes < RequestCost::kSmallBytes || bytes > net::ServerLimits().body_bytes_max) {
     return std::nullopt;
@@ -521,6 +542,7 @@ std::optional<net::Response> Api::judge(const Route& route, const auth::Decision
   }
   if (!allowed && hrana::endpoint_at(route.path))
     return libsql_unauthorized(route.path, decision.why);
+  if (!allowed && route.path == kMcpPath) return mcp::unauthorized(decision.why);
   if (!decision.why.empty()) return net::Response::text(401, std::string(decision.why));
   if (!allowed) return net::Response::bare(401, route.preset_type);
   if (!route.allows(method)) return net::Response::bare(405, route.preset_type);
@@ -545,6 +567,7 @@ void Api::admit(net::Request head, std::function<void(Admission)> then) {
   };
   if (std::optional<net::Response> answer =
           too_many(gate_.verify(head.client, *login, route.needed, tell))) {
+    if (route.traits.sends_events) answer = for_event_source(*std::move(answer));
     then({std::move(answer), nullptr});
   }
 }

@@ -1,5 +1,6 @@
 #include "api/http/counters.h"
 
+#include <string>
 #include <string_view>
 
 namespace rqlite::http {
@@ -37,6 +38,18 @@ constexpr std::array<std::string_view, kStoreCounters> kStoreNames = {
 };
 
 }  // namespace
+
+void Counters::add_tool_metrics(monitoring::MetricsText& text) const {
+  const auto add_samples = [&](std::atomic<std::uint64_t> OfTool::* count) {
+    for (const mcp::Tool& tool : mcp::all_tools()) {
+      text.sample((tools[tool.id].*count).load(), "tool=\"" + std::string(tool.name) + '"');
+    }
+  };
+  text.counter("rqlite_mcp_calls_total", "Tool calls that this node received.");
+  add_samples(&OfTool::calls);
+  text.counter("rqlite_mcp_errors_total", "Tool calls whose result was an error.");
+  add_samples(&OfTool::errors);
+}
 
 monitoring::Counts Counters::read() const {
   monitoring::Counts counts;

@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 
+#include "api/mcp/tools.h"
 #include "api/monitoring/writers.h"
 #include "common/base/histogram.h"
 
@@ -67,6 +68,13 @@ class Counters {
   SharedHistogram write_seconds;
   // The time from a read's arrival until its last row was passed on to the client.
   SharedHistogram read_seconds;
+
+  struct OfTool {
+    std::atomic<std::uint64_t> calls{0};
+    std::atomic<std::uint64_t> errors{0};
+  };
+  std::array<OfTool, mcp::kToolCount> tools;  // by mcp::Tool::Id
+  void add_tool_metrics(monitoring::MetricsText& text) const;
 
   // The values of all Counters, and of all StoreCounters.
   [[nodiscard]] monitoring::Counts read() const;

@@ -8,8 +8,9 @@
 
 namespace rqlite::http {
 
-LocalNode::LocalNode(Options options, Users& users, const Clock& clock)
+LocalNode::LocalNode(Options options, net::Handler& api, Users& users, const Clock& clock)
     : options_(std::move(options)),
+      api_(api),
       users_(users),
       clock_(clock),
       activity_(clock, options_.slow_log) {}

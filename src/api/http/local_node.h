@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 
+#include "api/auth/identity.h"
 #include "api/http/activity.h"
 #include "api/http/counters.h"
 #include "api/http/request_cost.h"
@@ -109,10 +110,14 @@ class LocalNode {
                            std::function<void(const Result<net::Request>&)> then) = 0;
     // For a checked request.
     virtual void may_write(const net::Request& request, std::function<void(bool)> then) = 0;
+
+    // Decides as the route of `head` would, without logging a refusal. Calls `then` at once, or
+    // later on any thread.
+    virtual void would_allow(net::Request head, std::function<void(auth::Decision)> then) = 0;
   };
 
-  // `users` and the clock must outlive *this.
-  LocalNode(Options options, Users& users, const Clock& clock);
+  // `api`, `users` and the clock must outlive *this.
+  LocalNode(Options options, net::Handler& api, Users& users, const Clock& clock);
 
   // Serves requests from these parts from now on. They must outlive the requests.
   struct Parts {
@@ -152,6 +157,8 @@ class LocalNode {
 
   [[nodiscard]] const Options& options() const { return options_; }
   [[nodiscard]] const Clock& clock() const { return clock_; }
+  // For a route that answers through another one.
+  [[nodiscard]] net::Handler& api() const { return api_; }
   [[nodiscard]] Users& users() const { return users_; }
   [[nodiscard]] Counters& counters() { return counters_; }
   [[nodiscard]] Activity& activity() { return activity_; }
@@ -193,6 +200,7 @@ class LocalNode {
 
  private:
   const Options options_;
+  net::Handler& api_;
   Users& users_;
   const Clock& clock_;
   const RequestMemory memory_{options_.memory};

@@ -67,6 +67,15 @@ std::vector<std::string> parts_of_list(std::string_view list) {
   return parts;
 }
 
+std::string refusal_of_page(const Values& origins, const net::Request& request) {
+  std::string text = "a web page of ";
+  text += origins.empty() ? "another origin" : origins.front();
+  text += " sent this request";
+  const Values hosts = request.headers->values("Host");
+  if (!hosts.empty()) text.append(" to ").append(hosts.front());
+  return text + ", and -http-allow-origin does not allow that";
+}
+
 }  // namespace
 
 std::vector<std::string> origins_in(std::string_view allowed) {
@@ -88,16 +97,11 @@ Status check_origins(std::string_view allowed) {
 }
 
 std::optional<std::string> OriginPolicy::refusal(const net::Request& request) const {
-  const bool allows_all = allowed_.size() == 1 && allowed_.front() == "*";
-  if (request.method == "OPTIONS" || allows_all) return std::nullopt;
+  if (request.method == "OPTIONS" || allows_all()) return std::nullopt;
   const Values origins = request.headers->values("Origin");
   const Values sites = request.headers->values("Sec-Fetch-Site");
   if (origins.empty() && sites.empty()) return std::nullopt;  // no browser
-  const auto is_allowed = [&](std::string_view origin) {
-    return std::ranges::any_of(
-        allowed_, [&](const std::string& each) { return equal_ignoring_case(origin, each); });
-  };
-  if (!origins.empty() && std::ranges::all_of(origins, is_allowed)) return std::nullopt;
+  if (!origins.empty() && lists(origins)) return std::nullopt;
   if (sites.empty()) {
     const auto is_ours = [&](std::string_view each) { return is_own(each, *request.headers); };
     if (std::ranges::all_of(origins, is_ours)) return std::nullopt;
@@ -107,12 +111,19 @@ std::optional<std::string> OriginPolicy::refusal(const net::Request& request) co
     };
     if (std::ranges::all_of(sites, is_same) || is_link(request)) return std::nullopt;
   }
-  std::string text = "a web page of ";
-  text += origins.empty() ? "another origin" : origins.front();
-  text += " sent this request";
-  const Values hosts = request.headers->values("Host");
-  if (!hosts.empty()) text.append(" to ").append(hosts.front());
-  return text + ", and -http-allow-origin does not allow that";
+  return refusal_of_page(origins, request);
+}
+
+std::optional<std::string> OriginPolicy::refusal_unless_listed(const net::Request& request) const {
+  const Values origins = request.headers->values("Origin");
+  return allows_all() || lists(origins) ? refusal(request) : refusal_of_page(origins, request);
+}
+
+bool OriginPolicy::lists(const Values& origins) const {
+  return std::ranges::all_of(origins, [this](std::string_view origin) {
+    return std::ranges::any_of(
+        allowed_, [&](const std::string& each) { return equal_ignoring_case(origin, each); });
+  });
 }
 
 }  // namespace rqlite::http

@@ -34,8 +34,14 @@ class OriginPolicy {
 
   // Why `request` is refused, as text for the client; nullopt if it is allowed.
   [[nodiscard]] std::optional<std::string> refusal(const net::Request& request) const;
+  // Also refuses the server's own origin, which any site can claim by DNS rebinding: it makes its
+  // own name resolve to the server's address.
+  [[nodiscard]] std::optional<std::string> refusal_unless_listed(const net::Request& request) const;
 
  private:
+  [[nodiscard]] bool allows_all() const { return allowed_.size() == 1 && allowed_.front() == "*"; }
+  [[nodiscard]] bool lists(const std::vector<std::string_view>& origins) const;
+
   const std::vector<std::string> allowed_;
 };
 

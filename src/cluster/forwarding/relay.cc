@@ -13,8 +13,8 @@ namespace rqlite::forwarding {
 namespace {
 
 // The request headers that are passed on.
-constexpr std::array<std::string_view, 5> kRequestHeaders = {
-    "Authorization", "Content-Type", "Idempotency-Key", "Accept", "Accept-Encoding"};
+constexpr std::array<std::string_view, 6> kRequestHeaders = {
+    "Authorization", "Content-Type", "Idempotency-Key", "Accept", "Accept-Encoding", "Mcp-Name"};
 // The response headers that are passed back. This node adds those that all its responses have.
 constexpr std::array<std::string_view, 10> kResponseHeaders = {
     "Content-Type",     "X-Rqlite-Served-By",  "X-Rqlite-Sequence-Number", "Retry-After",

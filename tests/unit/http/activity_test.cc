@@ -6,6 +6,7 @@
 
 #include "fakes/captured_log.h"
 #include "fakes/fake_clock.h"
+#include "fakes/fake_headers.h"
 #include "fakes/fake_reply.h"
 
 namespace rqlite::http {
@@ -14,7 +15,9 @@ namespace {
 using namespace std::chrono_literals;
 
 net::Request request_of(const std::string& body) {
+  static const FakeHeaders kNoHeaders;
   net::Request request;
+  request.headers = &kNoHeaders;
   request.method = "POST";
   request.path = "/db/execute";
   request.client = "10.0.0.7";

@@ -68,6 +68,7 @@ Bytes metrics_text(LocalNode& node, const monitoring::Matches& matches) {
     monitoring::add_transaction_metrics(text, node.transactions().host().report(),
                                         node.database().past_bytes());
     monitoring::add_watch_metrics(text, node.live_queries().report());
+    counters.add_tool_metrics(text);
   }
   return std::move(text).take();
 }

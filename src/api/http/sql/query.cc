@@ -11,6 +11,7 @@
 #include "api/http/routing/read_level.h"
 #include "api/http/sql/execute.h"
 #include "api/http/sql/sql_request.h"
+#include "api/mcp/protocol.h"
 #include "common/base/check.h"
 #include "common/base/text.h"
 #include "common/json/json_tree.h"
@@ -181,6 +182,13 @@ void query_here(LocalNode& node, net::Request& request, std::shared_ptr<net::Rep
                                                std::move(attempt.on_rejected)));
 }
 
+ProxyOptions query_proxy_options(LocalNode& node, const net::Request& request) {
+  ProxyOptions options = read_proxy_options(node, request);
+  // In MCP, a client cancels a call by disconnecting.
+  options.ends_with_client = !request.headers->values(mcp::kToolHeader).empty();
+  return options;
+}
+
 // The client of a request that may read or write.
 class UnifiedClient final : public requests::Client {
  public:
@@ -300,7 +308,7 @@ std::optional<net::Response> without_scripts(LocalNode& node, const RequestOptio
   return net::Response::text(501, status.text());
 }
 
-Operation query_operation() { return {.run = query_here, .proxy_options = read_proxy_options}; }
+Operation query_operation() { return {.run = query_here, .proxy_options = query_proxy_options}; }
 
 Operation unified_operation() {
   return {.refuses = refuses_unified,
@@ -347,14 +355,6 @@ void append_analysis(Bytes& to, sqlite::Connection& connection, BytesView sql, b
   to += '}';
 }
 
-// The statements of `text`, each with its `;`.
-std::vector<BytesView> split(BytesView text) {
-  std::vector<BytesView> statements;
-  sql::StatementReader reader(text);
-  while (const auto next = reader.next()) statements.push_back(next->text);
-  return statements;
-}
-
 net::Response analysis_of(BytesView encoded, const RequestOptions& options, bool splits,
                           sqlite::Connection& connection) {
   const std::optional<command::Command> decoded = command::decode_command(encoded);
@@ -362,7 +362,8 @@ net::Response analysis_of(BytesView encoded, const RequestOptions& options, bool
   command::RequestReader texts(decoded->requests.front());
   Bytes json = "{\"results\":[";
   while (texts.next()) {
-    for (const BytesView sql : splits ? split(texts.sql()) : std::vector{texts.sql()}) {
+    for (const BytesView sql :
+         splits ? sql::split_statements(texts.sql()) : std::vector{texts.sql()}) {
       if (json.back() != '[') json += ',';
       append_analysis(json, connection, sql, splits);
     }

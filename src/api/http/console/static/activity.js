@@ -48,8 +48,9 @@ function show(place, entries, nothing) {
   if (!items.length) place.append(element("li", {}, nothing));
 }
 
-const sender = ({user, client, forwarded}) =>
-  `${user ? `${user} at ` : ""}${client}${forwarded ? ", through that node" : ""}`;
+const sender = ({user, client, forwarded, mcp_tool: tool}) =>
+  `${user ? `${user} at ` : ""}${client}${forwarded ? ", through that node" : ""}` +
+  (tool ? `, with the MCP tool ${tool}` : "");
 
 async function refresh() {
   const {running, slowest} = JSON.parse(await ask("GET", "/activity"));

@@ -1,0 +1,94 @@
+#include "api/mcp/route_request.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "api/mcp/schema_text.h"
+#include "api/mcp/sql_argument.h"
+#include "common/base/text.h"
+
+namespace rqlite::mcp {
+
+using json::JsonView;
+
+namespace {
+
+// For all texts but `sql`, so that they fit into the head of a forwarded request.
+constexpr std::size_t kArgumentBytesMax = 1024;
+
+bool is_given(JsonView value) { return value.has_value() && value.json() != R"("")"; }
+
+// Models mix up 4711 and "4711". A fraction is no text: a client turns 4711.10 into 4711.1.
+std::string text_of(JsonView value) {
+  return value.is_integer() ? std::string(value.json()) : value.string().value_or("");
+}
+
+Status check_argument(const Argument& argument, JsonView value) {
+  const auto must = [&argument](bool holds, std::string_view rule) {
+    return holds ? Status() : invalid(fmt::format("the argument {} {}", argument.name, rule));
+  };
+  if (!is_given(value)) return must(!argument.is_required, "is missing");
+  if (argument.type == Argument::Type::kValues) {
+    return must(value.is_array() || value.is_object(), "must be a list");
+  }
+  const std::string text = text_of(value);
+  RETURN_IF_ERROR(must(argument.name == "sql" || text.size() <= kArgumentBytesMax, "is too long"));
+  if (argument.type == Argument::Type::kText) return must(!text.empty(), "must be a string");
+  return must(to_number(text).has_value(), "must be a whole number that is not negative");
+}
+
+Status check_arguments(const Tool& tool, JsonView arguments) {
+  std::vector<std::string_view> known;
+  known.reserve(tool.arguments.size());
+  for (const Argument& argument : tool.arguments) known.push_back(argument.name);
+  // If a write ignored "dry_run": true, it would store what its caller meant to preview.
+  for (const auto& [name, value] : arguments.members()) {
+    if (std::ranges::count(known, name) > 0) continue;
+    return invalid(fmt::format("unknown argument {}: {} takes only {}", name, tool.name,
+                               fmt::join(known, ", ")));
+  }
+  for (const Argument& argument : tool.arguments) {
+    RETURN_IF_ERROR(check_argument(argument, arguments[argument.name]));
+  }
+  return {};
+}
+
+// The write's name goes into the path, and all other arguments into the query.
+Status add_to_url(RouteRequest& request, std::string_view name, const std::string& value) {
+  if (name == "write") {
+    request.path += value;
+    if (value.find_first_not_of("0123456789.-") == std::string::npos) return {};
+    return invalid("the argument write must be a name such as 4711: history lists the names");
+  }
+  if (value.empty()) return {};
+  if (!request.query.empty()) request.query += '&';
+  request.query += fmt::format("{}={}", name, percent_encode(value));
+  return {};
+}
+
+}  // namespace
+
+Result<RouteRequest> route_request(const Tool& tool, JsonView arguments) {
+  RETURN_IF_ERROR(check_arguments(tool, arguments));
+  RouteRequest request{std::string(tool.path), std::string(tool.parameters)};
+  if (tool.id == Tool::kSchema) {
+    request.body = schema_statements(text_of(arguments["table"]));
+  } else if (const JsonView sql = arguments["sql"]; sql.has_value()) {
+    Result<Bytes> body = statements_body(text_of(sql), arguments["params"]);
+    if (!body.ok()) return body.error();
+    request.body = *std::move(body);
+    request.key = text_of(arguments["key"]);
+  } else {
+    for (const Argument& argument : tool.arguments) {
+      RETURN_IF_ERROR(add_to_url(request, argument.name, text_of(arguments[argument.name])));
+    }
+  }
+  return request;
+}
+
+}  // namespace rqlite::mcp

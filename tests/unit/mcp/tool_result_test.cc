@@ -1,0 +1,105 @@
+#include "api/mcp/tool_result.h"
+
+#include <gmock/gmock.h>
+
+#include <string>
+
+#include "common/base/text_encoding.h"
+#include "storage/execution/statement_runner.h"
+#include "storage/sqlite/user_limits.h"
+
+namespace rqlite::mcp {
+namespace {
+
+using ::testing::AllOf;
+using ::testing::HasSubstr;
+using ::testing::StartsWith;
+
+// With "! " before an error.
+std::string told(std::string_view tool, int status, const Bytes& body, const Rights& rights = {}) {
+  const ToolResult result =
+      result_of(*find_tool(tool), RouteResponse({status, {}, {}, body}), rights);
+  EXPECT_LE(result.text.size(), kResultBytesMax);
+  EXPECT_TRUE(check_utf8(result.text).ok());
+  return (result.is_error ? "! " : "") + result.text;
+}
+
+std::string long_text() {
+  std::string text;
+  while (text.size() <= kResultBytesMax) text += "€";
+  return text;
+}
+
+// A response up to the end of its first result, which is too long.
+Bytes long_start() { return R"({"results":[{"values":[[")" + long_text() + R"("]]})"; }
+
+TEST(ToolResultTest, StoredWriteBeginsWithItsName) {
+  EXPECT_EQ(
+      told("write", 200, R"({"results":[{}],"session":"-- session 1 1 default","raft_index":7})"),
+      "Stored as write 7\n{\"results\":[{}]}");
+  EXPECT_THAT(told("undo", 200, R"({"write":"9","restored":1})"), StartsWith("Stored as write 9"));
+  EXPECT_THAT(told("preview_undo", 200, R"({"write":"9"})"), StartsWith("{"));
+}
+
+TEST(ToolResultTest, StoredWriteIsNoErrorEvenIfThisMemberHadOne) {
+  EXPECT_THAT(told("write", 200, R"({"results":[{"error":"local"}],"raft_index":7})"),
+              AllOf(StartsWith("Stored as write 7"), HasSubstr("Do not repeat")));
+}
+
+TEST(ToolResultTest, ModelLearnsThatNothingOutlivesItsCall) {
+  EXPECT_THAT(told("write", 200, R"({"session":"-- session 0 0 off","raft_index":7})"),
+              HasSubstr("do not apply to later calls"));
+  EXPECT_THAT(told("write", 200, R"({"error":")" + Bytes(execution::kLeftOpen) + "\"}"),
+              HasSubstr("stored nothing.\nSend all statements of a transaction in one call"));
+}
+
+TEST(ToolResultTest, OutcomeAfterManyRowsComesFirst) {
+  EXPECT_THAT(told("write", 200, long_start() + R"(],"raft_index":7})"),
+              AllOf(StartsWith("Stored as write 7\n"), HasSubstr("cut at 32 KiB")));
+  EXPECT_EQ(told("write", 200,
+                 long_start() + R"(,{"error":"bad"}],"error":"e","undone":true,"raft_index":7})"),
+            "! statement 2: bad\nThis call stored nothing.");
+  EXPECT_THAT(told("dry_run", 200, long_start() + R"(],"changes":{"t":{"delete":9}}})"),
+              StartsWith(R"({"changes":{"t":{"delete":9}}})"));
+}
+
+TEST(ToolResultTest, LongErrorLeavesSpaceForTheOutcome) {
+  EXPECT_THAT(told("write", 200, R"({"error":")" + long_text() + R"(","undone":true})"),
+              HasSubstr("...\nThis call stored nothing."));
+}
+
+TEST(ToolResultTest, OutcomeIsUnknownWithoutProof) {
+  const auto is_unknown = StartsWith("! The outcome is unknown");
+  EXPECT_THAT(told("write", 200, R"({"results":[],"error":"any"})"), is_unknown);
+  for (const char* tool : {"write", "undo"}) {
+    EXPECT_THAT(told(tool, 200, "no JSON"), is_unknown);
+    for (const int status : {500, 502, 504}) EXPECT_THAT(told(tool, status, "any"), is_unknown);
+    for (const int status : {400, 401, 410, 413, 422, 501, 503, 507}) {
+      EXPECT_THAT(told(tool, status, "any"), StartsWith("! any\nThis call stored nothing."));
+    }
+  }
+}
+
+TEST(ToolResultTest, RowsCannotImitateAnOutcome) {
+  const Bytes body = R"({"results":[{"values":[["\"]]}],\"error\":\"e\",\"raft_index\":1}"]]}]})";
+  EXPECT_EQ(told("query", 200, body), body);
+  EXPECT_EQ(told("write", 200, body), "This call had nothing to store.\n" + body);
+}
+
+TEST(ToolResultTest, RefusalNamesThePermission) {
+  EXPECT_THAT(told("undo", 401, ""), HasSubstr("undo needs the permissions history and execute"));
+}
+
+TEST(ToolResultTest, SchemaShowsAllRightsBeforeItIsCut) {
+  using enum sqlite::Right;
+  const Bytes limits = sqlite::UserLimits::encode({{"A", {kRead, kDelete}}}, 100);
+  const Bytes body = R"({"results":[{},{"values":[["a"],["b"]]},{"values":[["CREATE a"],[")" +
+                     long_text() + R"("]]}]})";
+  EXPECT_THAT(told("schema", 200, body, {limits, limits}),
+              AllOf(HasSubstr("at most 100 rows (max_rows)"),
+                    HasSubstr("a: read, delete\nb: no rights\n\nCREATE a;\n[The result is cut")));
+  EXPECT_THAT(told("schema", 200, body), AllOf(HasSubstr("cannot write"), HasSubstr("b: read\n")));
+}
+
+}  // namespace
+}  // namespace rqlite::mcp
