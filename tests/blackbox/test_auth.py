@@ -171,6 +171,25 @@ def test_request_keeps_its_headers_while_password_is_hashed(start_guarded):
 
 
 @pytest.mark.slow
+def test_live_query_that_waits_for_its_body_is_refused_by_an_event(start_guarded):
+    node = start_guarded(user("slow", "query", password=SLOW_BCRYPT))
+    head = b"POST /db/watch HTTP/1.1\r\nHost: a\r\nContent-Length: 9\r\nAuthorization: %s\r\n\r\n"
+    peers = [node.connect() for _ in range(120)]
+    try:
+        for n, peer in enumerate(peers):
+            peer.sendall(head % basic("eve", str(n))["Authorization"].encode())
+        refusal = b""
+        while b"too many passwords" not in refusal:
+            with select.select(peers, [], [], 60)[0][0] as answered:
+                peers.remove(answered)
+                refusal = answered.recv(4096)
+        assert refusal.startswith(b"HTTP/1.1 200 ") and b"event: unavailable" in refusal
+    finally:
+        for peer in peers:
+            peer.close()
+
+
+@pytest.mark.slow
 def test_slow_password_checks_delay_no_other_user(start_guarded):
     node = start_guarded(user("bob", "query"), user("slow", "query", password=SLOW_BCRYPT),
                          user("mary", "query", password=BCRYPT_OF_SECRET))
