@@ -13,7 +13,7 @@ info:
     - **Methods.** `HEAD` works wherever `GET` does. `OPTIONS` returns 200 on any path. Other
       methods return 405, except on `/`, `/console` and `/debug/...`, which accept any.
     - **Limits.** Any request can get status 413 or 431 if its body or its headers are too large.
-    - **Compression.** A body may have `Content-Encoding: gzip`, except for `/db/load` and `/boot`.
+    - **Compression.** A body may have `Content-Encoding: gzip`, except for `/db/load`, `/boot` and `/mcp`.
       Other compressions get status 415.
     - Every response has the header `X-Rqlite-Version`.
 servers:
@@ -33,6 +33,7 @@ tags:
       - `/no-fk`: each request begins with foreign keys off.
       - `/level-none`, `/level-weak`, `/level-linearizable`, `/level-strong`, `/level-auto`: the read level.
       - `/fk-off`: the node sends a client there after `PRAGMA foreign_keys=OFF`.
+  - {name: MCP, description: "The Model Context Protocol, for coding agents."}
   - {name: Backups, description: "Backups, loads and snapshots."}
   - {name: History, description: Recorded writes and past states.}
   - {name: Cluster, description: Members and leadership.}
@@ -888,6 +889,48 @@ paths:
         "500": {$ref: "#/components/responses/Failed"}
         "503": {$ref: "#/components/responses/Unavailable"}
 
+  /mcp:
+    post:
+      operationId: mcp
+      tags: [MCP]
+      summary: List or call the tools for coding agents
+      x-permissions: [query]
+      description: >-
+        Streamable HTTP without sessions. Each tool also needs the permissions of its route. In revision
+        2026-07-28, the headers are required, and must match the body. Every `Origin` that
+        `-http-allow-origin` does not allow gets status 403.
+      parameters:
+        - name: MCP-Protocol-Version
+          in: header
+          schema: {type: string, enum: ["2025-06-18", "2025-11-25", "2026-07-28"]}
+        - name: Mcp-Method
+          in: header
+          schema: {type: string}
+        - name: Mcp-Name
+          in: header
+          description: Only for `tools/call`.
+          schema: {$ref: "#/components/schemas/McpTool"}
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: "#/components/schemas/McpRequest"}
+            example: {jsonrpc: "2.0", id: 1, method: tools/call, params: {name: query, arguments: {sql: SELECT 1}}}
+      responses:
+        "200":
+          description: A result or a JSON-RPC error. The result of a failed tool has `isError`.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/McpResponse"}
+        "202": {description: The message was a notification. No body.}
+        "400": {$ref: "#/components/responses/McpRefusal"}
+        "401": {$ref: "#/components/responses/McpRefusal"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "404": {$ref: "#/components/responses/McpRefusal"}
+        "413": {$ref: "#/components/responses/McpRefusal"}
+        "429": {$ref: "#/components/responses/TooManyPasswords"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+
   /db/history:
     get:
       operationId: listHistory
@@ -1712,7 +1755,7 @@ components:
     token:
       type: http
       scheme: bearer
-      description: "A JSON Web Token, if the node runs with `-auth-jwt-key-file`. The libSQL operations also accept `user:password`."
+      description: "A JSON Web Token, if the node runs with `-auth-jwt-key-file`. The libSQL and MCP operations also accept `user:password`."
 
   parameters:
     after:
@@ -2070,6 +2113,15 @@ components:
       content:
         text/event-stream:
           schema: {type: string}
+    McpRefusal:
+      description: >-
+        The request is invalid (400), lacks the permission (401), has an unknown method (404), or exceeds
+        1 MiB (413). An error in HTTP itself is plain text.
+      content:
+        application/json:
+          schema: {$ref: "#/components/schemas/McpResponse"}
+        text/plain:
+          schema: {type: string}
     Done: {description: Success. No body.}
     Results:
       description: The request ran or was queued, or it failed as a whole with `error`.
@@ -2287,6 +2339,54 @@ components:
           schema: {$ref: "#/components/schemas/HranaFailure"}
 
   schemas:
+    McpTool:
+      type: string
+      description: The tool of an MCP call.
+      enum: [schema, query, dry_run, write, history, preview_undo, undo]
+    McpRequest:
+      type: object
+      required: [jsonrpc, method]
+      properties:
+        jsonrpc: {const: "2.0"}
+        id: {type: [string, integer], description: A notification has none.}
+        method:
+          anyOf:
+            - enum: [tools/call, tools/list, server/discover, initialize, ping]
+            - {type: string, pattern: ^notifications/}
+        params:
+          type: object
+          properties:
+            name: {$ref: "#/components/schemas/McpTool"}
+            arguments: {type: object, description: "`tools/list` returns their schemas."}
+            _meta: {type: object, description: Required in revision 2026-07-28.}
+    McpResponse:
+      type: object
+      required: [jsonrpc]
+      oneOf: [{required: [id, result]}, {required: [error]}]
+      additionalProperties: false
+      properties:
+        jsonrpc: {const: "2.0"}
+        id: {type: [string, integer]}
+        result:
+          type: object
+          description: These fields are those of `tools/call`. The protocol's specification has the others.
+          properties:
+            isError: {type: boolean}
+            content:
+              type: array
+              items:
+                type: object
+                required: [type, text]
+                properties:
+                  type: {const: text}
+                  text: {type: string, maxLength: 32768}
+        error:
+          type: object
+          required: [code, message]
+          properties:
+            code: {type: integer}
+            message: {type: string}
+            data: {type: object}
     UndoPreview:
       type: object
       required: [write, tables, schema, conflict_count, conflicts, warnings]
@@ -2564,6 +2664,7 @@ components:
               user: {type: string}
               client: {type: string}
               forwarded: {type: boolean}
+              mcp_tool: {$ref: "#/components/schemas/McpTool"}
               seconds: {type: number}
         slowest:
           type: array

@@ -26,6 +26,7 @@ SECTIONS = [
     ("Queued writes", r"rqlite_queue_", ""),
     ("Transactions", r"rqlite_transactions_", ""),
     ("Live queries", r"rqlite_watch_", ""),
+    ("MCP", r"rqlite_mcp_", ""),
     ("Raft", r"rqlite_raft_", ""),
     ("Forwarding and snapshot transfers", r"rqlite_(forwarded|received|snapshot_transfer|peer_port)", ""),
     ("Other members", r"rqlite_peer_",

@@ -16,6 +16,7 @@ def test_manual_stays_short():
     assert sum(words.values()) <= 58_500
     assert words["docs/guides/queued-writes.md"] <= 1_500
     assert words["docs/guides/live-queries.md"] <= 700
+    assert words["docs/guides/mcp.md"] <= 600
 
 
 def test_headline_comes_from_the_table_for_one_node():
