@@ -23,6 +23,8 @@ class Route(NamedTuple):
 LIBSQL_PATHS = ["/v1/execute", "/v1/batch", "/v2/pipeline", "/v3/pipeline", "/v3/cursor"]
 LIBSQL_REFUSAL = (b'{"message":"the token must be user:password of a user who may query",'
                   b'"code":"UNAUTHORIZED","error":true}')
+MCP_REFUSAL = (b'{"jsonrpc":"2.0","error":{"code":-32600,"message":"unauthorized: send the header '
+               b"'Authorization: Bearer user:password' for a user with the permission query or limited\"}}")
 
 # For each method of a route at least one request, which somebody who may do it would be answered.
 ROUTES = [
@@ -43,6 +45,7 @@ ROUTES = [
     Route("POST", "/", ["query"], "application/json", LIBSQL_REFUSAL.replace(
         b"true", b'"the token must be user:password of a user who may query"')),
     Route("GET", "/dump", ["backup"], "application/json", LIBSQL_REFUSAL.replace(b"query", b"back up")),
+    Route("POST", "/mcp", ["query"], "application/json", MCP_REFUSAL),
     Route("GET", "/db/backup", ["backup"], None),
     Route("GET", "/db/history", ["history"], None),
     Route("DELETE", "/db/history", ["history", "load"], None),
@@ -107,7 +110,7 @@ def routes_of_the_program():
     """As src/api/http/api.cc has them."""
     source = (ROOT / "src/api/http/api.cc").read_text()
     count = int(re.search(r"std::array<Route, (\d+)> kRoutes", source)[1])
-    table = source.split("kRoutes{{", 1)[1].split("}};", 1)[0]
+    table = source.split("kRoutes{{", 1)[1].split("}};", 1)[0].replace("kMcpPath", '"/mcp"')
     found = re.findall(r'\{"([^"]*)",\s*(true|false),\s*(?:"([^"]*)"|\{\}),\s*'
                        r'(?:or_limited\()?\{([^}]*)\}\)?,', table)
     assert len(found) == count, "the table has another form than this pattern"

@@ -31,6 +31,7 @@ ROUTES = [
     ("/db/transaction/", "POST DELETE", JSON, ["/db/transaction/x", "/db/transaction/x/commit"],
      ["/db/transaction/x/", "/db/transaction/x/commitX", "/db/transaction//commit"]),
     *[(path, "POST", None, [], [path + "/", path + "X"]) for path in LIBSQL_PATHS],
+    ("/mcp", "POST", None, [], ["/mcp/", "/mcpX", "/no-fk/mcp"]),
     ("/v2", "GET", None, [], ["/v2/", "/v1", "/v1/jobs"]),
     ("/v3", "GET", None, [], ["/v3-protobuf"]),
     ("/health", "GET", None, [], ["/healthX"]),

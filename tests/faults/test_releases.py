@@ -8,10 +8,12 @@ from pathlib import Path
 
 import pytest
 
+from coding_agent import Agent
 from events import Events
 from fault_run import SECONDS
 from members import CALM, FAST, Member, Nodes
 from node import RQLITED, eventually
+from past import await_recording
 from writers import TABLE, Ledger, Writers, numbered, plain, queued
 
 EARLIER = os.environ.get("EARLIER_RQLITED")
@@ -87,23 +89,47 @@ def test_mixed_releases_store_equal_data_during_rolling_upgrade(home):
             print(node.whole_log()[-3000:])
 
 
-def test_follower_serves_live_queries_under_a_leader_of_the_earlier_release(home: Path) -> None:
+@pytest.fixture
+def mixed_pair(home: Path):
+    """A leader of the earlier release, and a follower of this one."""
     leader = Member(home / "leader", *CALM, *FOR_EARLIER)
     leader.program = EARLIER
     follower = Member(home / "follower", "-join", leader.raft_address, *CALM)
     try:
         leader.start()
         follower.start()
-        leader.client.must("CREATE TABLE t(n)", "INSERT INTO t VALUES(1)")
-        with Events(follower.address, "SELECT max(n) FROM t") as stream:
-            assert stream.value() == 1
-            leader.client.must("INSERT INTO t VALUES(2)")
-            assert stream.value() == 2
-            time.sleep(12)  # the leader's heartbeats alone must keep the follower fresh
-            assert follower.client.queue(["INSERT INTO t VALUES(3)"]).status == 200
-            assert stream.value() == 3
-        assert follower.leader_address() == leader.raft_address
+        yield leader, follower
     finally:
         for node in leader, follower:
             node.kill()
             print(node.whole_log()[-3000:])
+
+
+def test_follower_serves_live_queries_under_a_leader_of_the_earlier_release(mixed_pair) -> None:
+    leader, follower = mixed_pair
+    leader.client.must("CREATE TABLE t(n)", "INSERT INTO t VALUES(1)")
+    with Events(follower.address, "SELECT max(n) FROM t") as stream:
+        assert stream.value() == 1
+        leader.client.must("INSERT INTO t VALUES(2)")
+        assert stream.value() == 2
+        time.sleep(12)  # the leader's heartbeats alone must keep the follower fresh
+        assert follower.client.queue(["INSERT INTO t VALUES(3)"]).status == 200
+        assert stream.value() == 3
+    assert follower.leader_address() == leader.raft_address
+
+
+def test_follower_serves_mcp_tools_under_a_leader_of_the_earlier_release(mixed_pair) -> None:
+    leader, follower = mixed_pair
+    if leader.client.send("GET", "/db/dry-run").status == 404:
+        pytest.skip("the earlier release lacks the routes of the tools")
+    await_recording(leader)
+    agent = Agent(follower)
+    agent.write("CREATE TABLE t(n); INSERT INTO t VALUES(1)")
+    assert "CREATE TABLE t(n)" in agent.must("schema")
+    assert agent.json("dry_run", sql="DELETE FROM t")["changes"] == {"t": {"delete": 1}}
+    assert "stored nothing" in agent.error("write", sql="DELETE FROM t; SELECT * FROM missing")
+    name = agent.write("DELETE FROM t")
+    assert agent.json("history", limit=1)["writes"][0]["write"] == name
+    agent.must("preview_undo", write=name)
+    agent.must("undo", write=name)
+    assert agent.rows("SELECT n FROM t") == [[1]]
