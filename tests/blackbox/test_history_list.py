@@ -28,6 +28,14 @@ def test_a_failed_request_is_listed_only_if_it_may_have_changed_something(node):
         assert is_listed or last["rows"] == 0
 
 
+def test_a_failed_atomic_script_is_not_listed_despite_its_commit(node):
+    statements = ["BEGIN", "INSERT INTO t(v) VALUES (0)", "COMMIT", "SELEC"]
+    for flag, rows in ("atomic", 0), ("bail", 1):
+        node.client.send("POST", f"/db/script?{flag}", statements)
+        last = writes(node, "all")[0]
+        assert (last["rows"], last["write"] in names(node)) == (rows, rows > 0)
+
+
 def test_dropped_rows_count_once_and_an_undo_is_one_line(node):
     write(node, "CREATE TABLE c(k PRIMARY KEY REFERENCES t ON DELETE CASCADE, v) WITHOUT ROWID",
           "INSERT INTO c VALUES (1, 1)")

@@ -85,6 +85,7 @@ bool is_in_range(WriteId id, std::int64_t time, const Filter& filter) {
 bool has_failed_whole(const execution::RequestEffect& effect, BytesView bytes) {
   if (effect.error == 0) return false;
   command::RequestReader request(bytes);
+  if (request.flags().is_all_or_nothing) return true;
   // Below level 5, history lacks `is_void`.
   const bool has_named_no_table = effect.tables.empty() && request.count_up_to(2) == 1;
   if (effect.is_void || !(request.flags().transaction || has_named_no_table)) return effect.is_void;
