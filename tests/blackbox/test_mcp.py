@@ -314,7 +314,7 @@ def test_megabytes_of_returned_rows_do_not_hide_the_outcome(start_pair):
         text = agent.must("write", sql=sql, key=key)
         assert text.startswith(f"Stored as write {names(leader)[0]}\n") and CUT in text
         # The cluster does not keep such results for a retry.
-        assert "stored nothing" not in agent.call("write", sql=sql, key=key)[1]
+        assert "Do not repeat it" in agent.error("write", sql=sql, key=key)
         assert leader.rows() == before + 3000
 
 
@@ -325,14 +325,34 @@ def test_endless_reads_end_at_the_time_limit(start_pair):
     run_threads(*[partial(check, node, tool) for node in start_pair() for tool in ("query", "dry_run")])
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("tool", ["query", *WRITING])
-def test_read_ends_when_its_client_disconnects(node, agent, tool):
-    thread, _ = in_background(lambda: agent.call(tool, sql=ENDLESS))
-    eventually(lambda: running(node))
-    agent.client.socket.shutdown(socket.SHUT_RDWR)
-    thread.join()
-    eventually(lambda: not running(node) and node.client.status(READERS) == 0)
+def test_endless_write_of_a_limited_user_never_reaches_the_log(start_pair):
+    def check(node):
+        text = Agent(node, bearer("agent:pw")).error("write", sql=f"DELETE FROM t WHERE id < ({ENDLESS})")
+        assert "stored nothing" in text and "would block all other writes" in text
+        Agent(node, ROOT).write(ADD)
+
+    run_threads(*[partial(check, node) for node in start_pair(*USERS)])
+
+
+def test_retry_of_a_limited_user_may_fail_as_a_dry_run(start_pair):
+    first, retry = (Agent(node, bearer("agent:pw")).write("INSERT INTO t(id) VALUES(77)", key="k")
+                    for node in start_pair(*USERS))
+    assert first == retry
+
+
+def test_read_ends_when_its_client_disconnects(start_pair):
+    leader, follower = start_pair()
+    for node in leader, follower:
+        agent = Agent(node)
+        # Neither has the time limit of `query`, which would end the read anyway.
+        as_write = partial(agent.call, "write", sql=ENDLESS)
+        as_query = partial(agent.client.send, "POST", "/db/query?timeout=1h", [ENDLESS],
+                           {"Mcp-Name": "query"})
+        thread, _ = in_background(as_write if node is leader else as_query)
+        eventually(lambda: running(leader))
+        agent.client.socket.shutdown(socket.SHUT_RDWR)
+        thread.join()
+        eventually(lambda: not running(leader) and leader.client.status(READERS) == 0)
 
 
 def test_node_stops_cleanly_during_calls(start_pair):

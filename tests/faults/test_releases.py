@@ -128,7 +128,9 @@ def test_follower_serves_mcp_tools_under_a_leader_of_the_earlier_release(mixed_p
     assert "CREATE TABLE t(n)" in agent.must("schema")
     assert agent.json("dry_run", sql="DELETE FROM t")["changes"] == {"t": {"delete": 1}}
     assert "stored nothing" in agent.error("write", sql="DELETE FROM t; SELECT * FROM missing")
-    name = agent.write("DELETE FROM t")
+    name = agent.write("DELETE FROM t", key="k")
+    retry = agent.must("write", sql="DELETE FROM t", key="k")
+    assert retry.startswith(("Stored by an earlier call", f"Stored as write {name} by"))
     assert agent.json("history", limit=1)["writes"][0]["write"] == name
     agent.must("preview_undo", write=name)
     agent.must("undo", write=name)

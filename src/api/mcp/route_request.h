@@ -11,8 +11,8 @@ namespace rqlite::mcp {
 
 // The request for the route of a tool.
 struct RouteRequest {
-  std::string path;
-  std::string query;  // percent-encoded
+  std::string path = {};
+  std::string query = {};  // percent-encoded
   Bytes body = {};
   std::string key = {};  // the Idempotency-Key, not checked yet; empty: none
 };

@@ -41,15 +41,18 @@ void add_line(std::string& text, std::string_view line) {
 std::string_view next_step_after(std::string_view error) {
   constexpr auto kAdvice = std::to_array<std::pair<std::string_view, std::string_view>>({
       {"(max_rows)",
-       "Check the WHERE. If so many rows must change, ask the user: the limit is there on "
-       "purpose."},
+       "Rows of triggers and cascades count too. Check the WHERE. If so many rows must change, ask "
+       "the user: the limit is there on purpose."},
       {"not authorized", "schema shows your rights. Only an operator can grant more."},
       {"no such table", "schema lists the tables."},
       {"no such column", "schema shows the columns."},
       {"via query operation", "query only reads. Use write, if you have that tool."},
       {"query timeout", "The limit is 10 s. Read fewer rows, or check EXPLAIN QUERY PLAN."},
-      {"the dry run was stopped", "Try fewer rows. The real write may still succeed."},
-      {execution::kLeftOpen, "Send all statements of a transaction in one call, without BEGIN."},
+      {"took too long",
+       "As a write, this would block all other writes. Change fewer rows, or make the SQL faster: "
+       "check EXPLAIN QUERY PLAN."},
+      {"too large", "Change or return fewer rows in one call."},
+      {execution::kLeftOpen, "Send all statements of a transaction in one call, with the COMMIT."},
       {"not enough args", "Give params one value for each placeholder."},
   });
   for (const auto& [part, advice] : kAdvice) {
@@ -152,13 +155,41 @@ bool has_lost_session(JsonView outline) {
   return !session || session->foreign_keys.has_value() || !session->setup.empty();
 }
 
-ToolResult unknown_outcome(const Tool& tool, std::string_view error) {
+ToolResult unknown_outcome(const Tool& tool, const RouteResponse& response,
+                           std::string_view error) {
+  // The cluster keeps only a summary of a large result, so another retry would learn no more.
+  if (response.is_replayed()) {
+    return {fmt::format("An earlier call with this key has ended with: {}\n"
+                        "Do not repeat it. Check with query whether it is stored.",
+                        shortened(error)),
+            true};
+  }
+  constexpr std::string_view kOfFollower = "the outcome is unknown: ";
+  if (error.starts_with(kOfFollower)) error.remove_prefix(kOfFollower.size());
   const std::string_view next_step =
       tool.id == Tool::kUndo
           ? "Look for the undo with history before you repeat the call."
           : "Repeat the call with the same key, which stores it at most once. If you gave no key, "
             "or the error stays, check with query whether the write is stored.";
   return {fmt::format("The outcome is unknown: {}\n{}", shortened(error), next_step), true};
+}
+
+ToolResult failed_call(const Tool& tool, const RouteResponse& response, std::string_view error,
+                       bool has_unchecked_key) {
+  ToolResult result = refused_call(tool, error);
+  add_line(result.text, next_step_after(tool, response));
+  if (has_unchecked_key) {
+    add_line(result.text, "If this was a retry, the earlier call may be stored: keep its key.");
+  }
+  return result;
+}
+
+std::string stored_text(std::string_view name, const RouteResponse& response,
+                        const CallContext& context) {
+  if (!response.is_replayed()) return fmt::format("Stored as write {}", name);
+  return context.retry_names_original
+             ? fmt::format("Stored as write {} by an earlier call with this key", name)
+             : "Stored by an earlier call with this key. History has its name.";
 }
 
 ToolResult schema_result(const Tool& tool, const RouteResponse& response, const Rights& rights) {
@@ -178,14 +209,21 @@ ToolResult refused_call(const Tool& tool, std::string_view why) {
   return result;
 }
 
-ToolResult result_of(const Tool& tool, const RouteResponse& response, const Rights& rights) {
+std::optional<ToolResult> refusal_after(const RouteResponse& dry_run, const CallContext& context) {
+  const Bytes outline_json = dry_run.outline();
+  const JsonView outline = view_of(outline_json);
+  if (outline["changes"].has_value()) return std::nullopt;
+  return failed_call(all_tools()[Tool::kWrite], dry_run, first_error(dry_run, outline),
+                     context.has_key);
+}
+
+ToolResult result_of(const Tool& tool, const RouteResponse& response, const CallContext& context) {
   const Bytes outline_json = response.outline();
   const JsonView outline = view_of(outline_json);
   const std::string error = first_error(response, outline);
   ToolResult result;
   if (const std::string name = stored_name(tool, response, outline); !name.empty()) {
-    result.text = fmt::format("Stored as write {}{}", name,
-                              response.is_replayed() ? " by an earlier call with this key" : "");
+    result.text = stored_text(name, response, context);
     // An error that only some members may have, as in a read of `dbstat`, undoes nothing.
     if (!error.empty()) add_line(result.text, "Do not repeat it, despite: " + shortened(error));
     if (has_lost_session(outline)) {
@@ -194,15 +232,15 @@ ToolResult result_of(const Tool& tool, const RouteResponse& response, const Righ
     }
   } else if (!error.empty()) {
     if (tool.changes_data() && is_outcome_unknown(response, outline)) {
-      return unknown_outcome(tool, error);
+      return unknown_outcome(tool, response, error);
     }
-    result = refused_call(tool, error);
-    add_line(result.text, next_step_after(tool, response));
+    const bool has_reached_log = response.status() == 200 || response.status() == 422;
+    result = failed_call(tool, response, error, context.has_key && !has_reached_log);
     // The counts of a write that was rolled back would mislead.
     const bool has_other_rows = tool.id == Tool::kQuery && outline["results"].elements().size() > 1;
     if (!has_other_rows && !outline["conflicts"].has_value()) return result;
   } else if (tool.id == Tool::kSchema) {
-    return schema_result(tool, response, rights);
+    return schema_result(tool, response, context.rights);
   } else if (tool.changes_data()) {
     result.text = "This call had nothing to store.";
   }

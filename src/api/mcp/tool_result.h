@@ -1,5 +1,6 @@
 #pragma once
 
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -15,8 +16,19 @@ struct ToolResult {
   bool is_error = false;
 };
 
-// Only the tool `schema` needs `rights`.
-ToolResult result_of(const Tool& tool, const RouteResponse& response, const Rights& rights);
+// What a result depends on, besides the response.
+struct CallContext {
+  Rights rights = {};
+  bool has_key = false;
+  // Below cluster level 5, a retry gets the index of its own entry, which has changed nothing.
+  bool retry_names_original = true;
+};
+
+ToolResult result_of(const Tool& tool, const RouteResponse& response, const CallContext& context);
+
+// The result of a write whose dry run has not reached its end; nullopt if it has. A failed
+// statement is an end too: a retry can conflict with the rows that its original has stored.
+std::optional<ToolResult> refusal_after(const RouteResponse& dry_run, const CallContext& context);
 
 // For a call that has certainly changed nothing.
 ToolResult refused_call(const Tool& tool, std::string_view why);

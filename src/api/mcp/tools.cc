@@ -64,7 +64,8 @@ constexpr std::array<Tool, kToolCount> kTools{{
     {Tool::kWrite, "write",
      "Runs SQL that changes data or the schema, and returns the name of the write. If a statement "
      "fails, nothing is stored. No transaction, temporary table or PRAGMA setting outlives the "
-     "call. Use dry_run before an UPDATE, DELETE, ALTER or DROP.",
+     "call. All other writes wait while it runs. Use dry_run before an UPDATE, DELETE, ALTER or "
+     "DROP.",
      kOfWrite, "POST", "/db/script", "atomic&raft_index&verbatim&errors=v1", kToWrite,
      "Do not repeat the write: read the rows with query and a LIMIT."},
     {Tool::kHistory, "history",

@@ -11,25 +11,18 @@ namespace {
 
 class ToolReplyTest : public ::testing::Test {
  protected:
-  [[nodiscard]] std::string sent() const {
-    return client_->response_.value_or(net::Response()).body;
-  }
-
   net::Response head_ = net::Response::json(R"({"results":[{"values":[)");
   const Bytes rows_ = Bytes(mcp::kResultBytesMax, '1');
-  int translations_ = 0;
-  const std::shared_ptr<FakeReply> client_ = std::make_shared<FakeReply>();
+  std::string collected_;
   const std::shared_ptr<net::Reply> reply_ =
-      make_tool_reply(client_, [this](const mcp::RouteResponse& response) {
-        translations_++;
-        return net::Response::json(std::to_string(response.status()) + response.outline());
+      make_tool_reply(std::make_shared<FakeReply>(), [this](const mcp::RouteResponse& response) {
+        collected_ += std::to_string(response.status()) + response.outline();
       });
 };
 
 TEST_F(ToolReplyTest, RunningReadEndsAtTheLimit) {
   EXPECT_FALSE(reply_->begin(head_)->write(rows_));
-  EXPECT_EQ(sent(), "200");
-  EXPECT_EQ(translations_, 1);
+  EXPECT_EQ(collected_, "200");
 }
 
 TEST_F(ToolReplyTest, BodyOfKnownLengthIsReadToItsEnd) {
@@ -39,12 +32,12 @@ TEST_F(ToolReplyTest, BodyOfKnownLengthIsReadToItsEnd) {
   EXPECT_TRUE(body->write(rows_));
   EXPECT_TRUE(body->write(end));
   body->finish();
-  EXPECT_EQ(sent(), R"(200{"results":[{"values":[]}],"raft_index":7})");
+  EXPECT_EQ(collected_, R"(200{"results":[{"values":[]}],"raft_index":7})");
 }
 
 TEST_F(ToolReplyTest, UnfinishedBodyIsAnError) {
   reply_->begin(head_).reset();
-  EXPECT_EQ(sent(), "502");
+  EXPECT_EQ(collected_, "502");
 }
 
 }  // namespace

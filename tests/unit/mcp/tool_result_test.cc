@@ -16,9 +16,10 @@ using ::testing::HasSubstr;
 using ::testing::StartsWith;
 
 // With "! " before an error.
-std::string told(std::string_view tool, int status, const Bytes& body, const Rights& rights = {}) {
+std::string told(std::string_view tool, int status, const Bytes& body,
+                 const CallContext& context = {}) {
   const ToolResult result =
-      result_of(*find_tool(tool), RouteResponse({status, {}, {}, body}), rights);
+      result_of(*find_tool(tool), RouteResponse({status, {}, {}, body}), context);
   EXPECT_LE(result.text.size(), kResultBytesMax);
   EXPECT_TRUE(check_utf8(result.text).ok());
   return (result.is_error ? "! " : "") + result.text;
@@ -80,6 +81,31 @@ TEST(ToolResultTest, OutcomeIsUnknownWithoutProof) {
   }
 }
 
+TEST(ToolResultTest, RefusedRetrySaysNothingAboutItsOriginal) {
+  const auto warns = HasSubstr("the earlier call may be stored");
+  EXPECT_THAT(told("write", 503, "leader not found", {.has_key = true}), warns);
+  EXPECT_THAT(told("write", 200, R"({"error":"e","undone":true})", {.has_key = true}),
+              ::testing::Not(warns));
+}
+
+TEST(ToolResultTest, RetryGetsOnlyTheNameOfItsOriginal) {
+  const RouteResponse replayed(
+      {200, {}, {{"Idempotency-Replayed", "true"}}, R"({"raft_index":7})"});
+  const Tool& write = *find_tool("write");
+  EXPECT_THAT(result_of(write, replayed, {}).text, StartsWith("Stored as write 7 by an earlier"));
+  EXPECT_THAT(result_of(write, replayed, {.retry_names_original = false}).text,
+              StartsWith("Stored by an earlier"));
+}
+
+TEST(ToolResultTest, OnlyADryRunThatHasEndedAdmitsItsWrite) {
+  const auto admits = [](int status, const Bytes& body) {
+    return !refusal_after(RouteResponse({status, {}, {}, body}), {});
+  };
+  EXPECT_TRUE(admits(200, R"({"results":[{"error":"e"}],"error":"e","changes":{},"undone":true})"));
+  EXPECT_FALSE(admits(200, R"({"results":[],"error":"stopped"})"));
+  EXPECT_FALSE(admits(503, "busy"));
+}
+
 TEST(ToolResultTest, RowsCannotImitateAnOutcome) {
   const Bytes body = R"({"results":[{"values":[["\"]]}],\"error\":\"e\",\"raft_index\":1}"]]}]})";
   EXPECT_EQ(told("query", 200, body), body);
@@ -95,7 +121,7 @@ TEST(ToolResultTest, SchemaShowsAllRightsBeforeItIsCut) {
   const Bytes limits = sqlite::UserLimits::encode({{"A", {kRead, kDelete}}}, 100);
   const Bytes body = R"({"results":[{},{"values":[["a"],["b"]]},{"values":[["CREATE a"],[")" +
                      long_text() + R"("]]}]})";
-  EXPECT_THAT(told("schema", 200, body, {limits, limits}),
+  EXPECT_THAT(told("schema", 200, body, {.rights = {limits, limits}}),
               AllOf(HasSubstr("at most 100 rows (max_rows)"),
                     HasSubstr("a: read, delete\nb: no rights\n\nCREATE a;\n[The result is cut")));
   EXPECT_THAT(told("schema", 200, body), AllOf(HasSubstr("cannot write"), HasSubstr("b: read\n")));

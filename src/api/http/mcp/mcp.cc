@@ -1,5 +1,6 @@
 #include "api/http/mcp/mcp.h"
 
+#include <functional>
 #include <optional>
 #include <utility>
 #include <variant>
@@ -13,6 +14,8 @@
 #include "api/http/routing/pending_request.h"
 #include "api/mcp/protocol.h"
 #include "api/mcp/route_request.h"
+#include "storage/command/level.h"
+#include "storage/replica/cluster_member.h"
 #include "storage/sqlite/user_limits.h"
 
 namespace rqlite::http {
@@ -46,7 +49,7 @@ class ToolRequest {
 // tool: empty if there are none, and nullopt if it may not use the tool.
 void find_limits(const Pending& call, const mcp::Tool& tool,
                  std::function<void(std::optional<Bytes>)> then) {
-  ToolRequest probe(call->request(), tool, {std::string(tool.path), ""});
+  ToolRequest probe(call->request(), tool, {.path = std::string(tool.path)});
   call->node().users().would_allow(std::move(probe.get()), [call, &tool, then = std::move(then)](
                                                                const auth::Decision& decision) {
     const Bytes limits = decision.identity ? decision.identity->limits : Bytes();
@@ -69,30 +72,79 @@ void list_tools(const Pending& call, const mcp::Envelope& envelope, std::size_t 
               });
 }
 
-void call_tool(PendingRequest& call, const mcp::CallTool& message, const mcp::Rights& rights) {
-  const mcp::Tool& tool = *message.tool;
-  Counters::OfTool& counts = call.node().counters().tools[tool.id];
-  counts.calls++;
-  const auto respond = [&counts, envelope = message.envelope](const mcp::ToolResult& result) {
-    if (result.is_error) counts.errors++;
-    return mcp::call_response(envelope, result);
-  };
-  const auto refuse = [&](const Status& why) {
-    call.reply()->send(respond(mcp::refused_call(tool, why.text())));
-  };
-  Result<mcp::RouteRequest> route = mcp::route_request(tool, message.arguments);
-  if (!route.ok()) return refuse(route.error());
-  ToolRequest request(call.request(), tool, *std::move(route));
-  // A follower would forward a line break in the key unchecked.
-  if (const auto key = idempotency_key(request.get()); !key.ok()) {
-    return refuse(key.error().with_context("the argument key"));
+// One call of a tool. Runs on the connection's thread, except for finish().
+class ToolCall : public std::enable_shared_from_this<ToolCall> {
+ public:
+  ToolCall(Pending call, mcp::CallTool message)
+      : call_(std::move(call)), message_(std::move(message)), tool_(*message_.tool) {}
+
+  void start() {
+    counts().calls++;
+    if (const Status status = prepare(); !status.ok()) {
+      return finish(mcp::refused_call(tool_, status.text()));
+    }
+    if (tool_.id != mcp::Tool::kSchema && tool_.id != mcp::Tool::kWrite) return run();
+    find_limits(call_, mcp::all_tools()[mcp::Tool::kWrite],
+                std::bind_front(&ToolCall::run_with_limits, shared_from_this()));
   }
-  call.node().api().handle(
-      std::move(request.get()),
-      make_tool_reply(call.reply(), [&tool, rights, respond](const mcp::RouteResponse& response) {
-        return respond(mcp::result_of(tool, response, rights));
-      }));
-}
+
+ private:
+  Status prepare() {
+    Result<mcp::RouteRequest> route = mcp::route_request(tool_, message_.arguments);
+    if (!route.ok()) return route.error();
+    route_ = *std::move(route);
+    const LocalNode& node = call_->node();
+    context_.has_key = !route_.key.empty();
+    context_.retry_names_original =
+        node.is_open() && command::keys_belong_to_users(node.member().level());
+    // A follower would forward a line break in the key unchecked.
+    const auto key =
+        idempotency_key(ToolRequest(call_->request(), tool_, {.key = route_.key}).get());
+    return key.ok() ? Status() : key.error().with_context("the argument key");
+  }
+
+  void run_with_limits(const std::optional<Bytes>& limits) {
+    context_.rights = {.to_read = call_->node().users().sender_of(call_->request()).limits,
+                       .to_write = limits};
+    if (tool_.id != mcp::Tool::kWrite || (limits && limits->empty())) return run();
+    // Nothing can stop a write that is in the log, and all other writes wait for it. So that of a
+    // limited user must first end within the time limit of a dry run, which delays no write.
+    const mcp::Tool& dry_run = mcp::all_tools()[mcp::Tool::kDryRun];
+    send(dry_run, {std::string(dry_run.path), std::string(dry_run.parameters), route_.body},
+         [self = shared_from_this()](const mcp::RouteResponse& response) {
+           const auto refusal = mcp::refusal_after(response, self->context_);
+           if (refusal) return self->finish(*refusal);
+           self->call_->reply()->post([self] { self->run(); });
+         });
+  }
+
+  void run() {
+    send(tool_, std::move(route_), [self = shared_from_this()](const mcp::RouteResponse& response) {
+      self->finish(mcp::result_of(self->tool_, response, self->context_));
+    });
+  }
+
+  void send(const mcp::Tool& tool, mcp::RouteRequest route, OnRouteResponse then) const {
+    ToolRequest request(call_->request(), tool, std::move(route));
+    call_->node().api().handle(std::move(request.get()),
+                               make_tool_reply(call_->reply(), std::move(then)));
+  }
+
+  void finish(const mcp::ToolResult& result) const {
+    if (result.is_error) counts().errors++;
+    call_->reply()->send(mcp::call_response(message_.envelope, result));
+  }
+
+  [[nodiscard]] Counters::OfTool& counts() const {
+    return call_->node().counters().tools[tool_.id];
+  }
+
+  const Pending call_;
+  const mcp::CallTool message_;  // views the body of `call_`
+  const mcp::Tool& tool_;
+  mcp::RouteRequest route_;
+  mcp::CallContext context_;
+};
 
 }  // namespace
 
@@ -106,14 +158,7 @@ void serve_mcp(LocalNode& node, net::Request request, std::shared_ptr<net::Reply
   if (const auto* list = std::get_if<mcp::ListTools>(&message)) {
     return list_tools(call, list->envelope);
   }
-  const mcp::CallTool& asked = std::get<mcp::CallTool>(message);
-  if (asked.tool->id != mcp::Tool::kSchema) return call_tool(*call, asked, {});
-  find_limits(call, mcp::all_tools()[mcp::Tool::kWrite],
-              [call, asked](std::optional<Bytes> limits) {
-                call_tool(*call, asked,
-                          {.to_read = call->node().users().sender_of(call->request()).limits,
-                           .to_write = std::move(limits)});
-              });
+  std::make_shared<ToolCall>(call, std::get<mcp::CallTool>(message))->start();
 }
 
 }  // namespace rqlite::http

@@ -12,12 +12,12 @@ namespace {
 
 class ToolReply final : public net::WrappedReply, public std::enable_shared_from_this<ToolReply> {
  public:
-  ToolReply(std::shared_ptr<net::Reply> reply, TranslateResponse translate)
-      : WrappedReply(std::move(reply)), translate_(std::move(translate)) {}
+  ToolReply(std::shared_ptr<net::Reply> reply, OnRouteResponse then)
+      : WrappedReply(std::move(reply)), then_(std::move(then)) {}
 
   // Only the first call counts.
   void answer(const mcp::RouteResponse& response) {
-    if (!is_answered_.exchange(true)) WrappedReply::send(translate_(response));
+    if (!is_answered_.exchange(true)) then_(response);
   }
 
   void send(net::Response response) override { answer(mcp::RouteResponse(response)); }
@@ -35,7 +35,7 @@ class ToolReply final : public net::WrappedReply, public std::enable_shared_from
   std::unique_ptr<net::BodyStream> begin(net::Response head) override;
 
  private:
-  const TranslateResponse translate_;
+  const OnRouteResponse then_;
   std::atomic<bool> is_answered_{false};
 };
 
@@ -67,8 +67,8 @@ std::unique_ptr<net::BodyStream> ToolReply::begin(net::Response head) {
 }  // namespace
 
 std::shared_ptr<net::Reply> make_tool_reply(std::shared_ptr<net::Reply> reply,
-                                            TranslateResponse translate) {
-  return std::make_shared<ToolReply>(std::move(reply), std::move(translate));
+                                            OnRouteResponse then) {
+  return std::make_shared<ToolReply>(std::move(reply), std::move(then));
 }
 
 }  // namespace rqlite::http

@@ -8,11 +8,12 @@
 
 namespace rqlite::http {
 
-using TranslateResponse = std::function<net::Response(const mcp::RouteResponse&)>;
+using OnRouteResponse = std::function<void(const mcp::RouteResponse&)>;
 
-// Returns the reply for a tool's route. It collects the route's response, and sends its translation
-// through `reply`, from any thread. It ends a read that has more rows than a result can show.
+// Returns the reply for a tool's route, which shares the connection of `reply`. It collects the
+// route's response for `then`, which runs at most once, on any thread. It ends a read that has more
+// rows than a result can show.
 std::shared_ptr<net::Reply> make_tool_reply(std::shared_ptr<net::Reply> reply,
-                                            TranslateResponse translate);
+                                            OnRouteResponse then);
 
 }  // namespace rqlite::http
