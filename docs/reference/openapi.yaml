@@ -2366,7 +2366,7 @@ components:
       additionalProperties: false
       properties:
         jsonrpc: {const: "2.0"}
-        id: {type: [string, integer]}
+        id: {type: [string, integer, "null"]}
         result:
           type: object
           description: These fields are those of `tools/call`. The protocol's specification has the others.

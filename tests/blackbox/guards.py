@@ -23,7 +23,7 @@ class Route(NamedTuple):
 LIBSQL_PATHS = ["/v1/execute", "/v1/batch", "/v2/pipeline", "/v3/pipeline", "/v3/cursor"]
 LIBSQL_REFUSAL = (b'{"message":"the token must be user:password of a user who may query",'
                   b'"code":"UNAUTHORIZED","error":true}')
-MCP_REFUSAL = (b'{"jsonrpc":"2.0","error":{"code":-32600,"message":"unauthorized: send the header '
+MCP_REFUSAL = (b'{"jsonrpc":"2.0","id":null,"error":{"code":-32600,"message":"unauthorized: send the header '
                b"'Authorization: Bearer user:password' for a user with the permission query or limited\"}}")
 
 # For each method of a route at least one request, which somebody who may do it would be answered.

@@ -71,6 +71,12 @@ net::Response rpc_error(int status, const Envelope& envelope, RpcError code,
   return rpc_response(status, envelope, "error", error);
 }
 
+// The id is null, as in JSON-RPC. MCP's schema would omit it, but Python's client then hides the
+// message, and its user never learns of a wrong password.
+net::Response refuse_unread(int status, std::string_view message) {
+  return rpc_error(status, {.id = "null"}, RpcError::kInvalidRequest, message);
+}
+
 bool is_supported(std::string_view revision) {
   return std::ranges::count(kRevisions, revision) > 0;
 }
@@ -220,16 +226,14 @@ net::Response call_response(const Envelope& envelope, const ToolResult& result) 
 }
 
 net::Response too_large() {
-  return rpc_error(413, {}, RpcError::kInvalidRequest,
-                   "a message may have at most 1 MiB: split the work into several calls");
+  return refuse_unread(413, "a message may have at most 1 MiB: split the work into several calls");
 }
 
 net::Response unauthorized(std::string_view why) {
   constexpr std::string_view kHow =
       "send the header 'Authorization: Bearer user:password' for a user with the permission "
       "query or limited";
-  return rpc_error(401, {}, RpcError::kInvalidRequest,
-                   fmt::format("unauthorized: {}", why.empty() ? kHow : why));
+  return refuse_unread(401, fmt::format("unauthorized: {}", why.empty() ? kHow : why));
 }
 
 }  // namespace rqlite::mcp

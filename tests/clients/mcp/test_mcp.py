@@ -100,13 +100,11 @@ def test_client_lists_and_calls_all_tools_through_a_follower(cluster, connect, n
 def test_client_reports_a_refused_request_and_continues(cluster, connect, name):
     address = cluster.followers()[0].address
     stranger, client = connect(name, address, "root:wrong"), connect(name, address, "root:pw")
-    # Python's client drops the message of an error that has no id.
-    or_no_reason = "|Server returned an error response" if name.startswith("python") else ""
-    with pytest.raises(ClientError, match="unauthorized|requires authorization" + or_no_reason):
+    with pytest.raises(ClientError, match="unauthorized|requires authorization"):
         stranger.tools()
     with pytest.raises(ClientError, match="unknown tool"):
         client.text("nothing")
-    with pytest.raises(ClientError, match="at most 1 MiB" + or_no_reason):
+    with pytest.raises(ClientError, match="at most 1 MiB"):
         client.rows("SELECT ?", "x" * (1 << 20))
     assert client.rows("SELECT 1") == [[1]]
 
