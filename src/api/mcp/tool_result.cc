@@ -20,6 +20,7 @@ namespace {
 
 // For each text that precedes the rows. An error can quote a whole value.
 constexpr std::size_t kOutcomeBytesMax = 8 << 10;
+constexpr const char* kRepeatLater = "Repeat the call in a few seconds.";
 
 // Cuts between two characters of UTF-8.
 std::string_view first_bytes(std::string_view text, std::size_t bytes) {
@@ -73,7 +74,7 @@ std::string next_step_after(const Tool& tool, const RouteResponse& response) {
     case 429:
     case 502:
     case 503:
-      return "Repeat the call in a few seconds.";
+      return kRepeatLater;
     default:
       return response.is_replayed()
                  ? "This is the outcome of an earlier call. Use a new key to try again."
@@ -212,9 +213,15 @@ ToolResult refused_call(const Tool& tool, std::string_view why) {
 std::optional<ToolResult> refusal_after(const RouteResponse& dry_run, const CallContext& context) {
   const Bytes outline_json = dry_run.outline();
   const JsonView outline = view_of(outline_json);
-  if (outline["changes"].has_value()) return std::nullopt;
-  return failed_call(all_tools()[Tool::kWrite], dry_run, first_error(dry_run, outline),
-                     context.has_key);
+  const std::string error = first_error(dry_run, outline);
+  const bool has_ended = outline["changes"].has_value();
+  if (has_ended && (error.empty() || context.has_key)) return std::nullopt;
+  ToolResult result = failed_call(all_tools()[Tool::kWrite], dry_run, error, context.has_key);
+  // The leader has changed, or was busy with a long write.
+  if (!has_ended && dry_run.status() == 200 && next_step_after(error).empty()) {
+    add_line(result.text, kRepeatLater);
+  }
+  return result;
 }
 
 ToolResult result_of(const Tool& tool, const RouteResponse& response, const CallContext& context) {

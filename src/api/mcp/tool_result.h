@@ -26,8 +26,8 @@ struct CallContext {
 
 ToolResult result_of(const Tool& tool, const RouteResponse& response, const CallContext& context);
 
-// The result of a write whose dry run has not reached its end; nullopt if it has. A failed
-// statement is an end too: a retry can conflict with the rows that its original has stored.
+// The result of a write whose dry run has failed; nullopt if the write may run. With a key, it may
+// also run after a failed statement: a retry can conflict with the rows of its original.
 std::optional<ToolResult> refusal_after(const RouteResponse& dry_run, const CallContext& context);
 
 // For a call that has certainly changed nothing.

@@ -98,12 +98,16 @@ TEST(ToolResultTest, RetryGetsOnlyTheNameOfItsOriginal) {
 }
 
 TEST(ToolResultTest, OnlyADryRunThatHasEndedAdmitsItsWrite) {
-  const auto admits = [](int status, const Bytes& body) {
-    return !refusal_after(RouteResponse({status, {}, {}, body}), {});
+  const auto after = [](int status, const Bytes& body, bool has_key) {
+    const auto refusal = refusal_after(RouteResponse({status, {}, {}, body}), {.has_key = has_key});
+    return refusal ? refusal->text : "admitted";
   };
-  EXPECT_TRUE(admits(200, R"({"results":[{"error":"e"}],"error":"e","changes":{},"undone":true})"));
-  EXPECT_FALSE(admits(200, R"({"results":[],"error":"stopped"})"));
-  EXPECT_FALSE(admits(503, "busy"));
+  const Bytes failed = R"({"results":[],"error":"e","changes":{},"undone":true})";
+  EXPECT_EQ(after(200, R"({"results":[{}],"changes":{}})", false), "admitted");
+  EXPECT_EQ(after(200, failed, true), "admitted");
+  EXPECT_EQ(after(200, failed, false), "e\nThis call stored nothing.");
+  EXPECT_THAT(after(200, R"({"results":[],"error":"lost"})", true), HasSubstr("Repeat the call"));
+  EXPECT_THAT(after(503, "busy", true), HasSubstr("Repeat the call"));
 }
 
 TEST(ToolResultTest, RowsCannotImitateAnOutcome) {
