@@ -254,8 +254,9 @@ std::optional<net::Response> Api::find_route(net::Request& request, const Route*
   const bool is_mcp = request.path == kMcpPath;
   if (request.method == "OPTIONS") {
     net::Response preflight = net::Response::bare(200);
-    if (is_mcp)
+    if (is_mcp) {
       preflight.headers.emplace_back("Access-Control-Allow-Headers", mcp::kProtocolHeaders);
+    }
     return preflight;
   }
   // The node that forwards a request has already checked its origin.
