@@ -597,6 +597,7 @@ bool Node::has_old_cluster(const std::function<bool()>& stop_is_wanted) {
 
 Node::~Node() {
   // Replies pending in the API refer to the server, which is destroyed first.
+  if (services_) services_->live_queries.stop();
   if (api_) api_->close();
   // Requests from other nodes use the store.
   close_cluster();
@@ -658,6 +659,7 @@ bool Node::stop(bool leaves) {
   const queue::WriteQueue::Left left = queue_->drain(options_.queue_drain_timeout);
   say_what_is_left(left);
   const bool all_stored = left.nothing() && left.spooled.count() == 0;
+  services_->live_queries.stop();
   api_->close();
   services_->transactions.host().close();  // commits that are under way go on
   const std::chrono::nanoseconds patience = all_stored ? kAnswerPatience : kLastAnswerPatience;

@@ -32,7 +32,7 @@ struct Services {
   transactions::Transactions transactions;
   scrub::Scrubber scrubber;
   watch::StoreReplica watched_replica;
-  watch::Service live_queries;  // the API stops it, because the streams use the API
+  watch::Service live_queries;  // stop it before the API closes, which its streams use
 };
 
 }  // namespace rqlite::rqlited

@@ -209,3 +209,12 @@ def test_clients_that_never_read_take_bounded_memory_and_do_not_delay_a_stop(nod
         began = time.monotonic()
         assert node.stop() == 0
         print(f"{clients} clients, {before} MiB before; the stop took {time.monotonic() - began:.1f} s")
+
+
+def test_stop_uses_no_freed_memory(start_node, monkeypatch):
+    # glibc then overwrites all memory that is freed.
+    monkeypatch.setenv("GLIBC_TUNABLES", "glibc.malloc.perturb=165:glibc.malloc.tcache_count=0")
+    node = start_node()
+    with Events(node.address, "SELECT 1") as stream:
+        assert stream.value() == 1
+        assert node.stop() == 0

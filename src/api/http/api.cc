@@ -40,7 +40,6 @@
 #include "common/base/text.h"
 #include "common/net/server.h"
 #include "services/requests/requests.h"
-#include "services/watch/service.h"
 #include "storage/command/level.h"
 #include "storage/replica/cluster_member.h"
 #include "storage/sqlite/user_limits.h"
@@ -309,7 +308,6 @@ Api::Api(LocalNode::Options options, std::shared_ptr<const auth::Credentials> cr
 
 void Api::close() {
   node_.websockets().stop_receiving();
-  if (node_.is_open()) node_.live_queries().stop();
   gate_.close();
 }
 

@@ -28,8 +28,8 @@ class Api final : public net::Handler, private LocalNode::Users {
 
   [[nodiscard]] LocalNode& node() { return node_; }
 
-  // Drops the requests whose password waits to be hashed, ends the live queries, and takes no more
-  // messages of WebSockets. The API holds no reply afterwards.
+  // Drops the requests whose password waits to be hashed, and takes no more messages of
+  // WebSockets. The API holds no reply afterwards. The store and the services may be gone already.
   void close();
 
   // Puts a new credentials file into effect. Precondition: the API was created with one.
