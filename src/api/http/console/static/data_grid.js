@@ -192,7 +192,10 @@ export class Grid {
       close: (step) => {
         this.#isEditing = false;
         if (step === undefined) {
-          setTimeout(() => this.show()); // after the focus has arrived where the user clicked
+          // Draw when the focus has arrived where the user clicked, if it arrives anywhere. The timer
+          // alone can be late, and replace the cell within the second click of a double click.
+          this.#body.addEventListener("focusin", () => this.show(), {once: true});
+          setTimeout(() => this.show());
         } else {
           this.show();
           this.#focus.move(0, step);
