@@ -99,9 +99,9 @@ def test_client_lists_and_calls_all_tools_through_a_follower(cluster, connect, n
 @each_client
 def test_client_reports_a_refused_request_and_continues(cluster, connect, name):
     address = cluster.followers()[0].address
-    stranger, client = connect(name, address, "root:wrong"), connect(name, address, "root:pw")
+    refused, client = connect(name, address, "root:wrong"), connect(name, address, "root:pw")
     with pytest.raises(ClientError, match="unauthorized|requires authorization"):
-        stranger.tools()
+        refused.tools()
     with pytest.raises(ClientError, match="unknown tool"):
         client.text("nothing")
     with pytest.raises(ClientError, match="at most 1 MiB"):
