@@ -11,7 +11,7 @@ permissions:
   contents: read
 
 env:
-  EARLIER_RELEASE: dcae21c52667d79a38feb1ec5ffd40a515479de7  # 0.4.0
+  EARLIER_RELEASE: e29cb7f7bbe5336fe4e5f61e777807a6b60a2129  # 0.5.0
 
 jobs:
   test:
