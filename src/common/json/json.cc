@@ -315,6 +315,30 @@ std::size_t end_of_list(std::string_view text) { return end_of(text, '[').value_
 
 std::optional<std::size_t> end_of_object(std::string_view text) { return end_of(text, '{'); }
 
+Bytes respell_non_finite(BytesView text) {
+  Bytes respelled;
+  respelled.reserve(text.size());
+  for (std::size_t at = 0, end = 0; at < text.size(); at = end) {
+    if (text[at] == '"') {
+      for (end = at + 1; end < text.size() && text[end] != '"';) end += text[end] == '\\' ? 2U : 1U;
+      end++;
+    } else {
+      end = std::max(at + 1, text.find_first_of(" \t\r\n,:[]{}\"", at));
+    }
+    const BytesView token = text.substr(at, end - at);
+    const bool is_negative = token.starts_with('-');
+    const BytesView word = token.substr(is_negative ? 1 : 0);
+    if (equal_ignoring_case(word, "nan")) {
+      respelled += "NaN";
+    } else if (equal_ignoring_case(word, "inf")) {
+      respelled += is_negative ? "-Infinity" : "Infinity";
+    } else {
+      respelled += token;
+    }
+  }
+  return respelled;
+}
+
 bool decode_json_string(const char* from, Bytes& to) {
   to.clear();
   while (true) {

@@ -45,6 +45,10 @@ std::optional<std::size_t> end_of_object(std::string_view text);
 // or object is open. Adds `last` at the end of the innermost list or object.
 std::string missing_end(std::string_view text, std::string_view last);
 
+// Spells `nan`, `-nan`, `inf` and `-inf`, as C prints them in either case, as JsonRules::any_number
+// expects them. Strings stay as they are. `text` need not be valid.
+Bytes respell_non_finite(BytesView text);
+
 // Decodes the escapes of a JSON string into `to`. `from` points behind the opening quote; the
 // string must have a closing one. A lone surrogate becomes U+FFFD. False: an escape is invalid.
 bool decode_json_string(const char* from, Bytes& to);

@@ -110,6 +110,16 @@ TEST_F(RowsBodyTest, NumbersOutOfRangeKeepTheirDigits) {
   EXPECT_EQ(value("NaN"), "null");
 }
 
+TEST_F(RowsBodyTest, TakesNumbersAsCPrintsThem) {
+  for (const char* json : {"nan", "-nan", "NAN"}) EXPECT_EQ(value(json), "null") << json;
+  EXPECT_EQ(value("inf"), "<Infinity>");
+  EXPECT_EQ(value("-INF"), "<-Infinity>");
+  EXPECT_EQ(value(R"([nan,"\" nan ",{"inf":inf}])"), R"(<[NaN,"\" nan ",{"inf":Infinity}]>)");
+  for (const char* json : {"nano", "info", "--inf", "[nan,\"\\"}) {
+    EXPECT_THAT(value(json), testing::StartsWith("line 1, column ")) << json;
+  }
+}
+
 TEST_F(RowsBodyTest, InvalidTextIsReplaced) {
   EXPECT_EQ(value(R"("a\ud83d")"), "<a\uFFFD>");
   EXPECT_EQ(value("\"caf\xe9\""), "<caf\uFFFD>");

@@ -170,12 +170,19 @@ Result<requests::Statements> parse_rows(Bytes body, const RowsTarget& target,
   if (target.column) RETURN_IF_ERROR(check_target_name("column", *target.column));
   RETURN_IF_ERROR(decode_text(body));
   if (!check_utf8(body).ok()) body = replace_invalid_utf8(body);
-  requests::StatementsWriter writer(flags, key);
-  writer.set_user(user);
   const bool may_read = !user.is_limited() ||
                         sqlite::UserLimits(user.limits).allows(sqlite::Right::kRead, target.table);
-  RETURN_IF_ERROR(RowsEncoder(body, target, may_read, writer).run());
-  return writer.finish();
+  const auto encode = [&](BytesView rows) -> Result<requests::Statements> {
+    requests::StatementsWriter writer(flags, key);
+    writer.set_user(user);
+    RETURN_IF_ERROR(RowsEncoder(rows, target, may_read, writer).run());
+    return writer.finish();
+  };
+  Result<requests::Statements> encoded = encode(body);
+  if (encoded.status().code() != Code::kInvalid) return encoded;
+  // With `extra`, the members parse each row again. Those of release 0.5.0 know only one spelling.
+  const Bytes respelled = respell_non_finite(body);
+  return respelled == body ? std::move(encoded) : encode(respelled);
 }
 
 }  // namespace rqlite::http
