@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdlib>
+#include <ctime>
 #include <memory>
 #include <thread>
 #include <utility>
@@ -109,6 +110,16 @@ constexpr std::size_t kPeerConnectionsMax =
 
 constexpr std::uint64_t kRequestMemoryMax = std::uint64_t{4} << 30;  // unless a flag says more
 
+void ignore_time_zone() {
+  sqlite::use_utc_as_localtime();
+  tzset();
+  if (timezone == 0 && daylight == 0) return;
+  warn("rqlited",
+       "SQL ignores TZ and this machine's time zone, {}: 'localtime' is UTC, so that all members "
+       "compute the same. Use an offset such as '-05:00' instead",
+       tzname[0]);
+}
+
 }  // namespace
 
 std::size_t Node::request_bytes_max(const Options& options) {
@@ -118,7 +129,7 @@ std::size_t Node::request_bytes_max(const Options& options) {
 }
 
 Status Node::start(const std::function<bool()>& stop_is_wanted) {
-  sqlite::use_utc_as_localtime();
+  ignore_time_zone();
   const OpenFiles shares = plan_open_files(options_);
   RETURN_IF_ERROR(start_profiles());
   RETURN_IF_ERROR(take_directory());

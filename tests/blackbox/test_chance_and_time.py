@@ -179,3 +179,9 @@ def test_localtime_is_utc_in_any_time_zone(make_node, monkeypatch):
     for ask in (node.client.query, node.client.request):
         for more in ([], ["PRAGMA user_version=0"]):
             assert ask([sql, *more]).results[0]["values"] == [[1, "00:00:00"]]
+
+
+@pytest.mark.parametrize("zone, warns", [("EST5", True), ("GMT0BST", True), ("UTC", False)])
+def test_log_says_that_sql_ignores_the_time_zone(start_node, monkeypatch, zone, warns):
+    monkeypatch.setenv("TZ", zone)
+    assert ("SQL ignores TZ" in start_node().log()) == warns
