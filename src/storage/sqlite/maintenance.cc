@@ -3,7 +3,9 @@
 #include <sqlite3.h>
 
 #include <algorithm>
+#include <set>
 
+#include "common/sql/scanner.h"
 #include "storage/sqlite/sql_writer.h"
 
 namespace rqlite::sqlite {
@@ -41,18 +43,58 @@ void keep_temporary_files_in(const std::string& directory) {
   sqlite3_temp_directory = sqlite3_mprintf("%s", directory.c_str());
 }
 
-Result<std::vector<std::string>> wanted_analyses(Connection& connection) {
-  std::vector<std::string> statements;
+namespace {
+
+// The table and the name of each index that lacks statistics, although its table has some. The
+// primary key of a WITHOUT ROWID table has them under the table's name.
+constexpr std::string_view kNewIndexes =
+    "SELECT t.name, i.name FROM main.sqlite_schema t, pragma_index_list(t.name, 'main') i "
+    "WHERE t.type = 'table' AND t.name COLLATE NOCASE IN (SELECT tbl FROM main.sqlite_stat1) "
+    "AND NOT EXISTS(SELECT 1 FROM main.sqlite_stat1 WHERE t.name COLLATE NOCASE = tbl "
+    "AND idx COLLATE NOCASE IN (i.name, iif(i.origin = 'pk', t.name, '')))";
+
+// The tables whose statistics disagree tenfold about the number of rows. SQLite compares a table's
+// size with only one of them, so a new index would hide that the others are outdated.
+constexpr std::string_view kOutdatedTables =
+    "SELECT t.name FROM main.sqlite_schema t, main.sqlite_stat1 "
+    "WHERE t.type = 'table' AND t.name COLLATE NOCASE = tbl AND NOT EXISTS("
+    "SELECT 1 FROM pragma_index_list(t.name, 'main') i WHERE i.name = idx AND i.partial) "
+    "GROUP BY 1 HAVING max(CAST(stat AS INTEGER)) > 10 * min(CAST(stat AS INTEGER))";
+
+template <typename Use>
+Status for_each_row(Connection& connection, std::string_view sql, Use use) {
   Error error;
-  // Check everything (all bits set), but report instead of running it (bit 0).
-  std::string_view sql = "PRAGMA main.optimize(-1)";
   Statement asked = connection.prepare(sql, false, error);
-  while (error.ok() && asked.step(error) == Statement::Step::kRow) {
-    const BytesView statement = asked.column(0).bytes;
-    if (statement.starts_with("ANALYZE \"main\".")) statements.emplace_back(statement);
+  while (error.ok() && asked.step(error) == Statement::Step::kRow) use(asked);
+  return status_of(error, "optimize");
+}
+
+// As PRAGMA optimize spells it.
+std::string analysis_of(BytesView name) { return "ANALYZE \"main\"." + sql::quoted_name(name); }
+
+}  // namespace
+
+Result<std::vector<std::string>> wanted_analyses(Connection& connection) {
+  std::set<std::string> wanted;
+  // Check everything (all bits set), but report instead of running it (bit 0).
+  RETURN_IF_ERROR(for_each_row(connection, "PRAGMA main.optimize(-1)", [&](Statement& row) {
+    const BytesView statement = row.column(0).bytes;
+    if (statement.starts_with("ANALYZE \"main\".")) wanted.emplace(statement);
+  }));
+  bool has_statistics = false;
+  RETURN_IF_ERROR(for_each_row(connection,
+                               "SELECT 1 FROM main.sqlite_schema WHERE name = 'sqlite_stat1'",
+                               [&](Statement&) { has_statistics = true; }));
+  if (has_statistics) {
+    RETURN_IF_ERROR(for_each_row(connection, kNewIndexes, [&](Statement& row) {
+      wanted.erase(analysis_of(row.column(0).bytes));
+      wanted.insert(analysis_of(row.column(1).bytes));
+    }));
+    RETURN_IF_ERROR(for_each_row(connection, kOutdatedTables, [&](Statement& row) {
+      wanted.insert(analysis_of(row.column(0).bytes));
+    }));
   }
-  if (!error.ok()) return status_of(error, "optimize");
-  return statements;
+  return std::vector<std::string>(wanted.begin(), wanted.end());
 }
 
 namespace {

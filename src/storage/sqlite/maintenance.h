@@ -24,9 +24,10 @@ Result<std::unique_ptr<File>> vacuumed_copy(Connection& connection, FileSystem& 
 // create files there, it uses the system's usual directories.
 void keep_temporary_files_in(const std::string& directory);
 
-// Returns the ANALYZE statements that would update the planner's statistics, as chosen by SQLite:
-// for tables with an index that was never analysed, or whose size has changed much. Changes nothing
-// and reads little. `connection` must be a writer, because SQLite starts a write transaction first.
+// Returns the ANALYZE statements that would update the planner's statistics: for what has none, and
+// for tables whose size has changed tenfold. A new index leaves those of its table's other indexes
+// alone, because they may be exact, and the caller only takes a sample. Changes nothing and reads
+// little. `connection` must be a writer, because SQLite starts a write transaction first.
 //
 // Do not use `PRAGMA optimize` itself: what it does depends on the connection, so members would get
 // different statistics and different query plans.

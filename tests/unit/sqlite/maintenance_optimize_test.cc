@@ -94,10 +94,24 @@ TEST_F(OptimizeTest, TableThatHasGrownMuchNeedsAnalyzeAgain) {
   EXPECT_EQ(wanted(), Statements{"ANALYZE \"main\".\"t\""});
 }
 
-TEST_F(OptimizeTest, NewIndexNeedsAnalyze) {
+TEST_F(OptimizeTest, NewIndexLeavesOtherStatisticsAlone) {
   make_table("t", 1000);
-  run("ANALYZE; CREATE INDEX second ON t(b)");
+  run("CREATE TABLE u(a PRIMARY KEY, b) WITHOUT ROWID");
+  grow("u", 1000);
+  run("ANALYZE; CREATE INDEX few ON t(b) WHERE b < 5; CREATE INDEX of_u ON u(b)");
+  EXPECT_EQ(wanted(), (Statements{"ANALYZE \"main\".\"few\"", "ANALYZE \"main\".\"of_u\""}));
+  for (const std::string& statement : wanted()) run(statement);
+  EXPECT_EQ(wanted(), Statements());
+}
+
+TEST_F(OptimizeTest, NewIndexDoesNotHideThatItsTableHasGrown) {
+  make_table("t", 100);
+  run("ANALYZE");
+  grow("t", 20'000);
+  run("CREATE INDEX second ON t(b); ANALYZE second");
   EXPECT_EQ(wanted(), Statements{"ANALYZE \"main\".\"t\""});
+  run(wanted().front());
+  EXPECT_EQ(wanted(), Statements());
 }
 
 TEST_F(OptimizeTest, VirtualTablesAndViewsDoNotDisturb) {
