@@ -111,6 +111,15 @@ def test_optimize_writes_log_entries_only_when_needed(start_node):
     assert count(client, "failures", "optimize") == 0
 
 
+def test_busy_readers_plan_with_the_last_analyze(client):
+    plan = "EXPLAIN QUERY PLAN SELECT * FROM t WHERE a = 1 AND b = 1"
+    numbers = "WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 500)"
+    client.must("CREATE TABLE t(a, b)", "CREATE INDEX by_a ON t(a)", "CREATE INDEX by_b ON t(b)")
+    for values, index in (("i, 1", "by_a"), ("1, i", "by_b"), ("i, 1", "by_a")):
+        client.must("DELETE FROM t", f"INSERT INTO t {numbers} SELECT {values} FROM n", "ANALYZE")
+        assert index in client.rows(plan)[0][3]
+
+
 # The interval.
 
 def test_restart_keeps_schedule(start_node):

@@ -246,9 +246,14 @@ Status ReaderPool::connect(Seat& seat) {
     connection.set_foreign_keys(rules.shared_foreign_keys);
     connection.allow_alter_column(command::has_alter_column(level_));
   };
+  const std::uint64_t generation = schema_generation_;
+  const bool is_current = std::exchange(seat.schema_generation, generation) == generation;
   if (seat.connection) {
     follow_cluster(*seat.connection);
-    return {};
+    if (is_current) return {};
+    seat.cache.forget_prepared();
+    seat.schema_version = -1;
+    return sqlite::status_of(seat.connection->forget_schema(), "read the schema");
   }
   auto opened =
       sqlite::Connection::open_reader(options_.path, foreign_keys_, options_.connection.base_vfs,

@@ -56,6 +56,7 @@ class ReaderPool {
     bool connected = false;        // in use, and `connection` may be ended
     bool is_large = false;         // in use by a large read
     std::uint64_t generation = 0;  // of the database file
+    std::uint64_t schema_generation = 0;
   };
 
  public:
@@ -111,6 +112,10 @@ class ReaderPool {
   // Sets the cluster level, which decides what later reads accept as a statement.
   void set_level(std::uint32_t level) { level_ = level; }
 
+  // See Writer::schema_generation(). SQLite itself does not notice new statistics in an existing
+  // sqlite_stat1, because they leave the schema's version as it is.
+  void set_schema_generation(std::uint64_t generation) { schema_generation_ = generation; }
+
   // keep_out(true) stops opening and lending connections until keep_out(false), while another file
   // replaces the main file. Running reads continue on the old file. Waits for connections that are
   // being opened: one file's pages with the other's WAL would give garbage.
@@ -161,6 +166,7 @@ class ReaderPool {
   const Options options_;
   std::atomic<bool> foreign_keys_;
   std::atomic<std::uint32_t> level_{0};
+  std::atomic<std::uint64_t> schema_generation_{0};
   MemoryBudget no_limit_;
 
   Mutex mutex_;

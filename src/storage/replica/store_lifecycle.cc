@@ -178,6 +178,7 @@ void Store::start_applying(const snapshot::SnapshotRecord& record) {
               [this] {
                 writer_foreign_keys_ = writer_->foreign_keys();
                 readers_->set_foreign_keys(writer_foreign_keys_);
+                readers_->set_schema_generation(writer_->schema_generation());
               },
           .on_scrub_step = [this](
                                raft::Index at,
