@@ -87,6 +87,7 @@ Status AutoRestore::download(const std::function<bool()>& stop_is_wanted) {
     outcome = download_->outcome();
   }
   const bool is_first_start = download_->is_first_start();
+  is_verified_ = download_->is_verified();
   download_.reset();
   if (!outcome) return {Code::kUnavailable, "the download of the backup was interrupted"};
   has_backup_ = outcome->ok();
@@ -174,6 +175,7 @@ void AutoRestore::look_after_download(replica::Store& store) {
   const bool needs_operator = download_->has_found_data() && outcome->code() == Code::kInvalid;
   const bool may_begin_empty =
       download_->is_first_start() || (config_->continue_on_failure && !needs_operator);
+  is_verified_ = download_->is_verified();
   download_.reset();
   if (outcome->ok()) {
     has_backup_ = true;
@@ -236,12 +238,14 @@ void AutoRestore::begin_load(replica::Store& store) {
   if (!status.ok()) return loaded(store, status);
   store.view().explain_wait("this node is loading it");
   load_.emplace(pause_);
-  // The check of a large file takes a while.
-  store.database().on_reader(
-      [&store, path, tell = load_->taker()](const Result<execution::ReaderPool::Reader>& reader) {
-        if (!reader.ok()) return tell(reader.error());
-        store.directory().restore(path, replica::on_done(tell));
-      });
+  // The check of a large file takes a while, most of it for the indexes. A verified backup is
+  // exactly what a member had, and scrubs check those there.
+  const auto depth = is_verified_ ? sqlite::CheckDepth::kPages : sqlite::CheckDepth::kIndexes;
+  store.database().on_reader([&store, path, depth, tell = load_->taker()](
+                                 const Result<execution::ReaderPool::Reader>& reader) {
+    if (!reader.ok()) return tell(reader.error());
+    store.directory().restore(path, depth, replica::on_done(tell));
+  });
 }
 
 void AutoRestore::loaded(replica::Store& store, const Status& status) {

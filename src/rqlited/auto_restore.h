@@ -86,6 +86,7 @@ class AutoRestore {
   std::optional<backup::RestoreConfig> config_;
 
   bool has_backup_ = false;
+  bool is_verified_ = false;  // see BackupDownload
   bool gave_up_ = false;  // the download failed, and the configuration allows to go on without it
   std::unique_ptr<BackupDownload> download_;
   std::optional<Awaited<Status>> load_;  // in progress

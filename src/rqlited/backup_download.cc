@@ -111,6 +111,7 @@ Status BackupDownload::replay(const archive::Reader& reader, const archive::Plan
   const Result<archive::Replayed> done =
       archive::replay(reader, plan, {path, {connection, *engine}});
   if (!done.ok()) return done.error();
+  is_verified_ = true;
   log("downloader", "{}", done->text(plan));
   // A restart takes the file as it finds it.
   const Result<std::unique_ptr<File>> file =

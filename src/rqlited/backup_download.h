@@ -49,6 +49,8 @@ class BackupDownload {
   // Whether the download has failed only because the storage is empty, and `continue_if_missing` is
   // set.
   [[nodiscard]] bool is_first_start() const { return is_first_start_; }
+  // Whether the backup has the checksum that its node stored beside it.
+  [[nodiscard]] bool is_verified() const { return is_verified_; }
   // Of the replay, for operators; empty before it.
   [[nodiscard]] std::string progress();
 
@@ -66,6 +68,7 @@ class BackupDownload {
   history::Progress progress_;
   std::atomic<bool> has_found_data_{false};
   std::atomic<bool> is_first_start_{false};
+  std::atomic<bool> is_verified_{false};
 
   Mutex mutex_;
   std::optional<Status> outcome_ GUARDED_BY(mutex_);

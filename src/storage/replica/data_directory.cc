@@ -74,22 +74,23 @@ Status DataDirectory::may_replace_database() {
 }
 
 void DataDirectory::replace(const std::string& path, Replacer::Target target,
-                            std::unique_ptr<WriteCallback> callback) {
+                            sqlite::CheckDepth depth, std::unique_ptr<WriteCallback> callback) {
   if (const Status status = may_replace_database(); !status.ok()) {
     parts_.set_aside.discard(path);
     return callback->failed(status);
   }
   parts_.replacer.replace(path, parts_.view.membership().entries().size() > 1, std::move(callback),
-                          target);
+                          target, depth);
 }
 
 void DataDirectory::replace_database(const std::string& path,
                                      std::unique_ptr<WriteCallback> callback) {
-  replace(path, Replacer::Target::kAnyDatabase, std::move(callback));
+  replace(path, Replacer::Target::kAnyDatabase, sqlite::CheckDepth::kIndexes, std::move(callback));
 }
 
-void DataDirectory::restore(const std::string& path, std::unique_ptr<WriteCallback> callback) {
-  replace(path, Replacer::Target::kAwaitedBackup, std::move(callback));
+void DataDirectory::restore(const std::string& path, sqlite::CheckDepth depth,
+                            std::unique_ptr<WriteCallback> callback) {
+  replace(path, Replacer::Target::kAwaitedBackup, depth, std::move(callback));
 }
 
 void DataDirectory::begin_empty(std::unique_ptr<WriteCallback> callback) {

@@ -85,14 +85,15 @@ class DataDirectory {
   // A cluster can be set up to begin with a backup. Until a database has replaced the empty one,
   // it takes no requests, whoever leads. Any leader may bring the backup with restore(), which is
   // as replace_database(), but has no effect once the cluster has data; or begin_empty() instead.
-  void restore(const std::string& path, std::unique_ptr<WriteCallback> callback);
+  void restore(const std::string& path, sqlite::CheckDepth depth,
+               std::unique_ptr<WriteCallback> callback);
   void begin_empty(std::unique_ptr<WriteCallback> callback);
 
   // Makes all members delete their history. It begins again at the snapshot that each takes next.
   void erase_history(std::unique_ptr<WriteCallback> callback);
 
  private:
-  void replace(const std::string& path, Replacer::Target target,
+  void replace(const std::string& path, Replacer::Target target, sqlite::CheckDepth depth,
                std::unique_ptr<WriteCallback> callback);
   // When the last snapshot was taken: its record file's modification time.
   [[nodiscard]] WallTime snapshot_written_at() const;

@@ -131,7 +131,8 @@ class Replacer {
   // Takes ownership of the file at `path`, even on failure. From any thread, and blocks. Failure:
   // as DataDirectory::replace_database().
   void replace(const std::string& path, bool has_other_members,
-               std::unique_ptr<WriteCallback> callback, Target target = Target::kAnyDatabase);
+               std::unique_ptr<WriteCallback> callback, Target target = Target::kAnyDatabase,
+               sqlite::CheckDepth depth = sqlite::CheckDepth::kIndexes);
 
   // On the leader, cancels a file that this or an earlier leader began to send and did not finish
   // or cancel. Otherwise members would keep its pieces, and could not be sent snapshots. Runs on

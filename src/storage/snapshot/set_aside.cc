@@ -6,12 +6,12 @@
 
 #include "common/base/log.h"
 #include "common/base/random.h"
-#include "storage/sqlite/file_check.h"
 
 namespace rqlite::snapshot {
 
-Status SetAside::take(const std::string& path, command::Replacement& replacement) {
-  Status status = prepare(path, replacement);
+Status SetAside::take(const std::string& path, command::Replacement& replacement,
+                      sqlite::CheckDepth depth) {
+  Status status = prepare(path, replacement, depth);
   if (status.ok()) {
     MutexLock lock(mutex_);
     pending_.insert(replacement.file);
@@ -90,9 +90,9 @@ std::string SetAside::reserve(command::Replacement& replacement) {
   return paths_.set_aside(replacement.file);
 }
 
-Status SetAside::prepare(const std::string& path, command::Replacement& replacement) {
-  RETURN_IF_ERROR(
-      sqlite::check_file(files_, path, sqlite::CheckDepth::kIndexes, base_vfs_, extensions_));
+Status SetAside::prepare(const std::string& path, command::Replacement& replacement,
+                         sqlite::CheckDepth depth) {
+  RETURN_IF_ERROR(sqlite::check_file(files_, path, depth, base_vfs_, extensions_));
   Result<std::unique_ptr<File>> file = files_.open(path, FileSystem::Open::kExisting);
   if (!file.ok()) return file.error();
   // Set WAL mode, so that the first connection does not have to write to the file.

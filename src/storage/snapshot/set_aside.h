@@ -12,6 +12,7 @@
 #include "storage/snapshot/database_files.h"
 #include "storage/snapshot/snapshot_record.h"
 #include "storage/sqlite/extensions.h"
+#include "storage/sqlite/file_check.h"
 
 namespace rqlite::snapshot {
 
@@ -28,7 +29,8 @@ class SetAside {
 
   // Takes over the file at `path`, which is gone from there even on failure. Returns kInvalid, with
   // a text for the client, if it is not a sound database.
-  Status take(const std::string& path, command::Replacement& replacement) EXCLUDES(mutex_);
+  Status take(const std::string& path, command::Replacement& replacement,
+              sqlite::CheckDepth depth = sqlite::CheckDepth::kIndexes) EXCLUDES(mutex_);
 
   // Returns a path for a file that another member sends, and sets its number.
   std::string reserve(command::Replacement& replacement) EXCLUDES(mutex_);
@@ -60,7 +62,8 @@ class SetAside {
   void settled(std::uint64_t file) EXCLUDES(mutex_);
 
  private:
-  Status prepare(const std::string& path, command::Replacement& replacement);
+  Status prepare(const std::string& path, command::Replacement& replacement,
+                 sqlite::CheckDepth depth);
   void forget(std::uint64_t file) REQUIRES(mutex_);
 
   FileSystem& files_;

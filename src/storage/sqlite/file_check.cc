@@ -239,8 +239,8 @@ Status check_content(const std::string& path, CheckDepth depth, const char* base
   if (code != SQLITE_OK) return status_of_check(opened, code, path);
   if (!fault.empty()) return invalid_data(fault);
 
-  if (depth == CheckDepth::kPages) return run_check(opened, "quick_check(1)", path);
-  const Status checked = run_check(opened, "integrity_check(1)", path);
+  const Status checked = run_check(
+      opened, depth == CheckDepth::kPages ? "quick_check(1)" : "integrity_check(1)", path);
   return lacks_extension(checked.text()) ? check_beside_unknown_indexes(opened, path, checked)
                                          : checked;
 }

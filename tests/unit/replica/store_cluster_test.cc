@@ -136,9 +136,12 @@ class StoreClusterTest : public ::testing::Test {
   }
   // The same as the backup with which the cluster begins.
   Status restore(Peer& peer, int rows) {
-    return send_database(peer, rows, &DataDirectory::restore);
+    return send_database(peer, rows, [](DataDirectory* to, const std::string& path, auto done) {
+      to->restore(path, sqlite::CheckDepth::kIndexes, std::move(done));
+    });
   }
-  Status send_database(Peer& peer, int rows, decltype(&DataDirectory::restore) send) {
+  template <typename Send>
+  Status send_database(Peer& peer, int rows, Send send) {
     std::promise<Status> promise;
     std::future<Status> status = promise.get_future();
     const auto sent =
