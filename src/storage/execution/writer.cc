@@ -36,6 +36,7 @@ Status Writer::connect(const SessionState& state) {
   connection_ = std::move(*opened);
   connection_->set_wal_position(position);
   connection_->ask_every(options_.watch_steps);
+  connection_->enlarge_cache(cache_bytes_);
   connection_->meter().interrupt_while(must_stop_);
   apply_settings();
   cache_ = std::make_unique<sqlite::StatementCache>();
@@ -77,6 +78,7 @@ Result<Writer*> Writer::for_preflights() {
         {.path = options_.path, .connection = options_.connection, .clock = options_.clock},
         running_));
     preflights_->told_of_foreign_keys_ = true;
+    preflights_->cache_bytes_ = cache_bytes_;
     preflights_->set_watcher(watcher_);
     RETURN_IF_ERROR(preflights_->connect(state()));
   }
@@ -86,6 +88,12 @@ Result<Writer*> Writer::for_preflights() {
   preflights_->connection_->restore_counters(connection_->counters());
   preflights_->apply_settings();
   return preflights_.get();
+}
+
+void Writer::set_cache_bytes(std::uint64_t bytes) {
+  cache_bytes_ = bytes;
+  if (connection_) connection_->enlarge_cache(bytes);
+  if (preflights_) preflights_->set_cache_bytes(bytes);
 }
 
 void Writer::set_watcher(sqlite::FileWatcher* watcher) {

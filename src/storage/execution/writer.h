@@ -134,6 +134,10 @@ class Writer {
   [[nodiscard]] std::uint64_t written_bytes_max() const { return written_bytes_max_; }
   [[nodiscard]] RunningRequest& running() { return *running_; }
 
+  // Lets the page cache grow to `bytes`, on all later connections too, and frees what is beyond.
+  // See sqlite::Connection::enlarge_cache().
+  void set_cache_bytes(std::uint64_t bytes);
+
   // A number that grows whenever the schema or its statistics may have changed.
   [[nodiscard]] std::uint64_t schema_generation() const { return schema_generation_; }
   // See sqlite::EntryVfs.
@@ -243,6 +247,7 @@ class Writer {
   std::int64_t growth_ = 0;
   std::optional<OwnSession> own_;
   std::uint64_t schema_generation_ = 0;
+  std::uint64_t cache_bytes_ = 0;
   DatabaseTally tally_;
   sqlite::TableWrites table_writes_;
   sqlite::WriteSummary summary_;

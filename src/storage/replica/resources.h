@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -37,6 +38,13 @@ struct Resources {
   [[nodiscard]] std::uint64_t wal_bytes_max() const { return free_bytes / 32; }
   // Whether so little is free that no write is to blame for finding no space.
   [[nodiscard]] bool is_disk_full() const;
+
+  // For the writer's page cache. A statement that changes more pages writes some of them again and
+  // again: a large DELETE does so with those of an index.
+  [[nodiscard]] std::uint64_t cache_bytes() const {
+    constexpr std::uint64_t kBytesMax = 512 << 20;
+    return std::min(memory_bytes / 16, kBytesMax);
+  }
 
   // VACUUM writes a copy of the database to a temporary file, and then to the WAL.
   [[nodiscard]] std::uint64_t bytes_for_vacuum() const { return 2 * database_bytes; }

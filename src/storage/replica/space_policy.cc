@@ -22,6 +22,7 @@ Status SpacePolicy::make_space(const snapshot::AppliedState& applied) {
     resources_ = measure_();
     measure_at_ = now + Resources::kMeasureEvery;
     unmeasured_bytes_ = 0;
+    writer_.set_cache_bytes(resources_.cache_bytes());
   }
   if (resources_.is_space_low() && now >= warn_at_) {
     warn_at_ = now + std::chrono::hours(1);
@@ -35,16 +36,30 @@ Status SpacePolicy::make_space(const snapshot::AppliedState& applied) {
 }
 
 void SpacePolicy::rescale() {
-  const bool had_grown = scale_.sizes().cache_bytes > 0;
-  scale_.update(writer_.clock().now());
+  const TimePoint now = writer_.clock().now();
+  if (now >= period_ends_) release_idle_cache(now);
+  const bool had_grown = scale_.sizes().wal_bytes > 0;
+  scale_.update(now);
   const WriteScale::Sizes& sizes = scale_.sizes();
-  if (!had_grown && sizes.cache_bytes == 0) return;
-  // Each time, because a request may have replaced the connection.
-  writer_.connection().enlarge_cache(sizes.cache_bytes);
-  // The allocator would keep the cache's pages, which lie between blocks that are still in use.
-  if (sizes.cache_bytes == 0) malloc_trim(0);
+  if (!had_grown && sizes.wal_bytes == 0) return;
   snapshotter_.let_wal_grow(sizes.wal_bytes);
   batch_bytes_wanted_ = sizes.batch_bytes;
+}
+
+void SpacePolicy::release_idle_cache(TimePoint now) {
+  constexpr std::chrono::seconds kPeriod{10};
+  constexpr std::chrono::seconds kIdleBelow{1};
+  // Less work cannot have filled much of the cache.
+  constexpr std::chrono::milliseconds kWorthReleasing{20};
+  period_ends_ = now + kPeriod;
+  busy_time_since_release_ += busy_time_;
+  const bool is_idle = std::exchange(busy_time_, {}) < kIdleBelow;
+  if (!is_idle || busy_time_since_release_ < kWorthReleasing) return;
+  busy_time_since_release_ = {};
+  writer_.set_cache_bytes(0);
+  writer_.set_cache_bytes(resources_.cache_bytes());
+  // The allocator would keep the cache's pages, which lie between blocks that are still in use.
+  malloc_trim(0);
 }
 
 void SpacePolicy::note_extent(std::int64_t growth) {

@@ -18,8 +18,9 @@ namespace rqlite::replica {
 
 // Fits the WAL, the writer's cache and the queue's batches to this node's free space and load.
 //
-// On a nearly full disk it keeps the WAL small. Under a heavy load it lets all three grow, as
-// WriteScale says. No result of a write depends on it, so members may decide differently.
+// On a nearly full disk it keeps the WAL small. Under a heavy load it lets the WAL and the
+// batches grow, as WriteScale says. The cache keeps its memory only while the writer is busy. No
+// result of a write depends on it, so members may decide differently.
 //
 // Threads: that of the Machine, unless a method says otherwise.
 class SpacePolicy {
@@ -50,6 +51,7 @@ class SpacePolicy {
   void note_round(const WriteScale::Batch& round) {
     scale_.note(round);
     unmeasured_bytes_ += round.wal_bytes;
+    busy_time_ += round.took;
   }
   // Adapts the sizes to the load, and passes them to the writer and the snapshotter.
   void rescale();
@@ -61,6 +63,8 @@ class SpacePolicy {
   [[nodiscard]] Extent extent() EXCLUDES(mutex_);
 
  private:
+  void release_idle_cache(TimePoint now);
+
   execution::Writer& writer_;
   snapshot::Snapshotter& snapshotter_;
   const std::function<Resources()> measure_;
@@ -72,6 +76,9 @@ class SpacePolicy {
   std::uint64_t unmeasured_bytes_ = 0;  // written to the WAL since `resources_` was measured
   WriteScale scale_{[this] { return std::min(resources_.memory_bytes, resources_.free_bytes); }};
   std::atomic<std::size_t> batch_bytes_wanted_{0};
+  TimePoint period_ends_;
+  Nanos busy_time_{0};  // of the apply rounds in this period
+  Nanos busy_time_since_release_{0};
 
   Mutex mutex_;
   Extent extent_ GUARDED_BY(mutex_);

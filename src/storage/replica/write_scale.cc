@@ -16,7 +16,7 @@ constexpr std::size_t kCountedEntryBytesMin = 4096;
 // The sums are those of about this time.
 constexpr double kFadingSeconds = 2;
 constexpr double kHeavyScatteredBytes = 32 << 20;
-// The sizes reach their limits with this much headroom: 8 MiB, 256 MiB and 512 MiB.
+// The sizes reach their limits with this much headroom: 8 MiB and 512 MiB.
 constexpr std::uint64_t kHeadroomMax = std::uint64_t{8} << 30;
 
 double in_seconds(Nanos time) { return std::chrono::duration<double>(time).count(); }
@@ -45,7 +45,6 @@ void WriteScale::update(TimePoint now) {
     const std::uint64_t headroom = std::min(headroom_(), kHeadroomMax);
     const double in_time = entry_bytes_ / seconds_ * in_seconds(kBatchTakesAtMost);
     sizes_ = {.batch_bytes = at_most(std::min(scattered_bytes_ / 16, in_time), headroom / 1024),
-              .cache_bytes = at_most(8 * scattered_bytes_max_, headroom / 32),
               .wal_bytes = at_most(16 * scattered_bytes_max_, headroom / 16)};
   }
   const double left =

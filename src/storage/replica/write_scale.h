@@ -10,7 +10,7 @@
 
 namespace rqlite::replica {
 
-// Sizes the queue's batches, the writer's cache and the WAL for a heavy load of scattered writes.
+// Sizes the queue's batches and the WAL for a heavy load of scattered writes.
 //
 // A row with a random key changes a page of its own in each index. A commit writes that page to the
 // WAL, and a snapshot to the main file, so both get cheaper with every row that shares the page.
@@ -23,7 +23,6 @@ class WriteScale {
   // Each counts only where it exceeds the usual size.
   struct Sizes {
     std::size_t batch_bytes = 0;  // of one entry
-    std::uint64_t cache_bytes = 0;
     std::uint64_t wal_bytes = 0;  // that start a snapshot
 
     friend bool operator==(const Sizes&, const Sizes&) = default;

@@ -27,7 +27,7 @@ class WriteScaleTest : public ::testing::Test {
 };
 
 TEST_F(WriteScaleTest, GrowsWithScatteredWritesAndShrinksAfterwards) {
-  EXPECT_EQ(after(kScattered), (Sizes{8 << 20, 256 << 20, 512 << 20}));
+  EXPECT_EQ(after(kScattered), (Sizes{8 << 20, 512 << 20}));
   EXPECT_EQ(after({}), Sizes());
 }
 
@@ -39,7 +39,7 @@ TEST_F(WriteScaleTest, IgnoresAppendsLargeStatementsAndLightLoad) {
 
 TEST_F(WriteScaleTest, StaysWithinTheHeadroom) {
   headroom_ = 1 << 30;
-  EXPECT_EQ(after(kScattered), (Sizes{1 << 20, 32 << 20, 64 << 20}));
+  EXPECT_EQ(after(kScattered), (Sizes{1 << 20, 64 << 20}));
 }
 
 TEST_F(WriteScaleTest, SlowStatementsGetSmallBatches) {

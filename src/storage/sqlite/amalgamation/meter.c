@@ -283,7 +283,9 @@ static void limit_caches(sqlite3 *db) {
     if (db->aDb[i].pBt == 0) continue;
     Pager *pager = sqlite3BtreePager(db->aDb[i].pBt);
     const int pages_max = (int)MIN(cache_bytes_max(db) / pager->pageSize, 1 << 30);
-    if (numberOfCachePages(pager->pPCache) > pages_max) sqlite3PagerSetCachesize(pager, pages_max);
+    // What a PRAGMA has asked for; a negative size is in KiB. rqlite_enlarge_cache() may give more.
+    const int64_t asked = db->aDb[i].pSchema->cache_size;
+    if ((asked < 0 ? -asked * 1024 / pager->pageSize : asked) > pages_max) sqlite3PagerSetCachesize(pager, pages_max);
     if (pager->pPCache->szSpill > pages_max) sqlite3PagerSetSpillsize(pager, pages_max);
     pager->doNotSpill &= ~SPILLFLAG_OFF;
   }
