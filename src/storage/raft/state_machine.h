@@ -1,6 +1,7 @@
 #pragma once
 
 #include <memory>
+#include <string>
 #include <thread>
 #include <vector>
 
@@ -28,6 +29,9 @@ class Proposal {
   // The proposal will not reach the state machine. kUnknown: its entry may still be committed and
   // applied, without the proposal. Any other code: it never will be.
   virtual void failed(const Status& why) = 0;
+
+  // The entry is committed, but this node cannot apply it for now.
+  virtual void not_applied_yet(const std::string& why) { failed({Code::kUnknown, why}); }
 
   // Whether the calling thread created it.
   [[nodiscard]] bool is_of_this_thread() const { return creator_ == std::this_thread::get_id(); }

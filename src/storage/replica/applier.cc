@@ -21,17 +21,9 @@ bool is_held_up(const Status& status) {
   return status.code() == Code::kDiskFull || status.code() == Code::kUnavailable;
 }
 
-// For the client of a committed entry, which a retry or a restart will apply.
-Status not_applied_yet(const std::string& why) {
-  return {Code::kUnknown,
-          why +
-              ": the write is stored in the log and is applied when this is over. Do not send it "
-              "again, unless it had an Idempotency-Key"};
-}
-
-void fail_proposals(std::vector<raft::Committed>& entries, const Status& why) {
+void tell_not_applied_yet(std::vector<raft::Committed>& entries, const std::string& why) {
   for (raft::Committed& entry : entries) {
-    if (entry.proposal) entry.proposal->failed(why);
+    if (entry.proposal) entry.proposal->not_applied_yet(why);
   }
 }
 
@@ -74,7 +66,7 @@ bool Applier::apply(std::vector<raft::Committed> entries) {
       return true;
     }
   }
-  fail_proposals(entries, not_applied_yet("the node is stopping"));
+  tell_not_applied_yet(entries, "the node is stopping");
   return false;
 }
 
@@ -225,11 +217,10 @@ void Applier::stall(const Status& why) {
     retry_at_ = clock_.now() + kPause;
   }
   // The stall may last, so tell the waiting clients now that the outcome is unknown.
-  const Status unknown = not_applied_yet(why.text());
-  machine_.tell_waiting(unknown);
+  machine_.tell_not_applied_yet(why.text());
   run_jobs(refusal());
   MutexLock lock(mutex_);
-  fail_proposals(waiting_, unknown);
+  tell_not_applied_yet(waiting_, why.text());
 }
 
 std::optional<snapshot::ReceivedSnapshot> Applier::expect(
@@ -252,7 +243,10 @@ Status Applier::begin_install(const raft::Snapshot& snapshot) {
     // The Raft thread waits for the installation, and must not wait for a long request.
     running_.interrupt();
   }
-  fail_proposals(passed_over, {Code::kUnknown, "leadership lost while committing log"});
+  for (raft::Committed& entry : passed_over) {
+    if (entry.proposal)
+      entry.proposal->failed({Code::kUnknown, "leadership lost while committing log"});
+  }
   return {};
 }
 
@@ -347,8 +341,7 @@ bool Applier::end_if_done() {
 }
 
 void Applier::leave(const Status& why) {
-  const Status unknown = not_applied_yet(why.text());
-  machine_.tell_waiting(unknown);
+  machine_.tell_not_applied_yet(why.text());
   std::vector<raft::Committed> left;
   {
     MutexLock lock(mutex_);
@@ -356,7 +349,7 @@ void Applier::leave(const Status& why) {
     ended_ = true;
     left = std::exchange(waiting_, {});
   }
-  fail_proposals(left, unknown);
+  tell_not_applied_yet(left, why.text());
   applied_.close(why);
 }
 

@@ -59,6 +59,7 @@ class TentativeEntry final : public WriteCallback {
     callback_->applied(index, std::move(results));
   }
   void failed(const Status& why) override { callback_->failed(why); }
+  [[nodiscard]] bool is_tentative() const override { return true; }
   void deferred(const command::Command& entry, RequestResults results) override {
     const std::size_t count = entry.requests.size();
     if (!results.empty()) {

@@ -274,7 +274,9 @@ void Machine::apply_change(const raft::Committed& entry) {
 }
 
 Status Machine::install(const snapshot::ReceivedSnapshot& received) {
-  tell_waiting({Code::kUnknown, "leadership lost while committing log"});
+  for_each_waiting([](raft::Proposal& each) {
+    each.failed({Code::kUnknown, "leadership lost while committing log"});
+  });
   round_.entries.clear();
   todo_.clear();
   round_.task = {};
@@ -298,12 +300,16 @@ Status Machine::install(const snapshot::ReceivedSnapshot& received) {
   return {};
 }
 
-void Machine::tell_waiting(const Status& why) {
+void Machine::tell_not_applied_yet(const std::string& why) {
+  for_each_waiting([&why](raft::Proposal& each) { each.not_applied_yet(why); });
+}
+
+void Machine::for_each_waiting(const std::function<void(raft::Proposal&)>& tell) {
   for (raft::Committed& entry : round_.entries) {
-    if (entry.proposal) entry.proposal->failed(why);
+    if (entry.proposal) tell(*entry.proposal);
   }
   for (raft::Committed& entry : todo_) {
-    if (entry.proposal) entry.proposal->failed(why);
+    if (entry.proposal) tell(*entry.proposal);
   }
 }
 

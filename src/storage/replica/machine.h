@@ -85,8 +85,8 @@ class Machine {
   [[nodiscard]] bool has_applied(BytesView request) const {
     return deduplicator_.has_applied(request);
   }
-  // Fails the writers of unfinished entries. The entries stay for resume() or a restart.
-  void tell_waiting(const Status& why);
+  // Tells the writers of unfinished entries. The entries stay for resume() or a restart.
+  void tell_not_applied_yet(const std::string& why);
 
   // The writing connection, for use between rounds.
   [[nodiscard]] execution::Writer& writer() { return writer_; }
@@ -186,6 +186,8 @@ class Machine {
   void finish_round(Nanos took, std::uint64_t wal_bytes);
   void answer_writers(std::vector<raft::Committed>& entries,
                       std::vector<execution::GroupApply::Work>& work);
+  // Calls `tell` for the proposal of each unfinished entry.
+  void for_each_waiting(const std::function<void(raft::Proposal&)>& tell);
   void apply_change(const raft::Committed& entry);
 
   execution::Writer& writer_;

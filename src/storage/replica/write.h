@@ -31,6 +31,8 @@ class WriteCallback {
   // The batch is committed. May be called before applied(), or before failed() with kUnknown.
   virtual void committed() {}
 
+  // Whether the members may defer the batch, so that its entry proves nothing about its outcome.
+  [[nodiscard]] virtual bool is_tentative() const { return false; }
   // Takes the place of applied() if a tentative entry ends early. `results` are those of the
   // requests that did run. Only the callbacks of deferred_write.h get this call.
   virtual void deferred(const command::Command& entry, std::vector<command::RequestResult> results);

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <memory>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -20,6 +21,15 @@ class WriteProposal final : public raft::Proposal {
   // The callback gets only the first outcome.
   void failed(const Status& why) override {
     if (write_) std::exchange(write_, nullptr)->failed(why);
+  }
+  void not_applied_yet(const std::string& why) override {
+    if (!write_) return;
+    // Only this node would propose a deferred write again, and it forgets the write now.
+    const char* const fate =
+        write_->is_tentative() ? "the outcome is unknown, because the write may not fit"
+                               : "the write is stored in the log and is applied when this is over";
+    failed({Code::kUnknown,
+            why + ": " + fate + ". Do not send it again, unless it had an Idempotency-Key"});
   }
   void applied(raft::Index index, std::vector<command::RequestResult> results) {
     if (write_) std::exchange(write_, nullptr)->applied(index, std::move(results));

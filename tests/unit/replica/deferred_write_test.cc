@@ -155,6 +155,15 @@ TEST_P(DeferredWriteTest, RequestIsMeasuredAgainIfOthersTookItsSpace) {
   EXPECT_EQ(measured_, 2);
 }
 
+TEST(TentativeEntryTest, IsNeverPromisedToBeApplied) {
+  Status told;
+  WriteProposal proposal(
+      {}, continue_if_deferred(on_done([&told](const Status& why) { told = why; }), 0, nullptr));
+  proposal.not_applied_yet("disk is full");
+  EXPECT_EQ(told.code(), Code::kUnknown);
+  EXPECT_TRUE(told.text().starts_with("disk is full: the outcome is unknown")) << told.text();
+}
+
 INSTANTIATE_TEST_SUITE_P(Groups, DeferredWriteTest, ::testing::Values(0, 2, SIZE_MAX));
 
 }  // namespace
