@@ -8,7 +8,7 @@
 namespace rqlite::queue {
 namespace {
 
-// A healthy cluster refuses a batch now and then, for example if it overtakes another one.
+// A healthy cluster refuses a batch now and then, for example while its leader changes.
 constexpr std::chrono::seconds kStalledAfter{1};
 // The time constant with which stored bytes fade. A shorter one would leave merged batches too
 // small.

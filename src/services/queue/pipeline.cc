@@ -23,7 +23,8 @@ constexpr std::size_t kMergedSentMax = 2;
 }  // namespace
 
 std::optional<Pipeline::Slot> Pipeline::next_slot(std::size_t merged_bytes) const {
-  if (in_flight_.empty()) return Slot();
+  if (in_flight_.empty()) return Slot{.bytes_max = bytes_after_deferral_.value_or(SIZE_MAX)};
+  if (bytes_after_deferral_) return std::nullopt;
   std::size_t statements = 0;
   for (const InFlightBatch& each : in_flight_) {
     // After a lost batch, no later one could be applied.
@@ -78,7 +79,7 @@ void Pipeline::add(std::vector<Request> requests, TimePoint arrived, TimePoint n
   InFlightBatch& last = in_flight_.back();
   last.bytes += bytes;
   last.statements += statements;
-  last.is_open = last.bytes < merged_bytes && !is_awaited;
+  last.is_open = last.bytes < merged_bytes && !is_awaited && !bytes_after_deferral_;
 }
 
 void Pipeline::close_through(std::uint64_t number) {
@@ -88,7 +89,9 @@ void Pipeline::close_through(std::uint64_t number) {
 std::optional<std::size_t> Pipeline::first_unsent() const {
   for (std::size_t i = 0; i < std::min(in_flight_.size(), limits_.batches); i++) {
     if (in_flight_[i].is_merged && i >= kMergedSentMax) break;
-    if (in_flight_[i].attempt == 0) return i;
+    if (in_flight_[i].attempt != 0) continue;
+    if (i > 0 && (in_flight_[i].was_sent || bytes_after_deferral_)) break;
+    return i;
   }
   return std::nullopt;
 }
@@ -105,6 +108,7 @@ std::optional<Pipeline::Send> Pipeline::next_to_send(TimePoint now, std::uint32_
   if (const std::optional<TimePoint> at = due(); !at || now < *at) return std::nullopt;
   InFlightBatch& next = in_flight_[*first_unsent()];
   const bool is_repeated = std::exchange(next.was_sent, true);
+  next.was_first = &next == &in_flight_.front();
   next.attempt = ++attempts_;
   next.in_vain = next.is_open = false;
   next.asks = next.here.has_value();
@@ -150,6 +154,7 @@ Pipeline::CompletedBatch Pipeline::complete(std::deque<InFlightBatch>::iterator 
   // All earlier batches are applied too, even if their answers come later.
   applied_ = std::max(applied_, flight->last());
   committed_ = std::max(committed_, applied_);
+  adapt_to_deferrals(flight->bytes, outcome);
   CompletedBatch completed{std::move(flight->requests), std::move(outcome), now - flight->taken};
   requests_ -= completed.requests.size();
   bytes_ -= flight->bytes;
@@ -160,10 +165,24 @@ Pipeline::CompletedBatch Pipeline::complete(std::deque<InFlightBatch>::iterator 
   return completed;
 }
 
-bool Pipeline::failed(std::uint64_t first, const Status& why, TimePoint now) {
+void Pipeline::adapt_to_deferrals(std::size_t bytes, const BatchOutcome& outcome) {
+  constexpr std::size_t kGrowthBytesMin = 1024;
+  // A replayed result names the entry of the original request.
+  const bool was_deferred =
+      std::ranges::any_of(outcome.results, [](const command::RequestResult& each) {
+        return each.index != 0 && each.key == command::RequestResult::Key::kFirst;
+      });
+  if (was_deferred) {
+    bytes_after_deferral_ = bytes / 2;
+  } else if (bytes_after_deferral_) {
+    *bytes_after_deferral_ += std::max(*bytes_after_deferral_ / 8, kGrowthBytesMin);
+    if (*bytes_after_deferral_ >= limits_.bytes / limits_.batches) bytes_after_deferral_.reset();
+  }
+}
+
+Pipeline::Failure Pipeline::failed(std::uint64_t first, const Status& why, TimePoint now) {
   const auto flight = find(first);
-  if (flight == in_flight_.end()) return false;
-  const bool for_anothers_sake = flight->in_vain;
+  if (flight == in_flight_.end()) return Failure::kNoOutage;
   flight->attempt = 0;
   if (why.code() == Code::kUnknown) flight->in_doubt = true;
   // If a write fails, its successors may come before it in the log, even if another copy of it is
@@ -175,14 +194,12 @@ bool Pipeline::failed(std::uint64_t first, const Status& why, TimePoint now) {
   }
   if (can_never_be_stored(why) && flight->refusal.empty() && !flight->here) {
     flight->refusal = why.text();
-    return true;
+    return Failure::kReplaced;
   }
-  // A batch that failed only because of an earlier one does not extend the delay.
-  if (!for_anothers_sake) {
-    backoff_ = std::clamp(2 * backoff_, kBackoffMin, kBackoffMax);
-    not_before_ = now + backoff_;
-  }
-  return false;
+  if (!flight->was_first) return Failure::kNoOutage;
+  backoff_ = std::clamp(2 * backoff_, kBackoffMin, kBackoffMax);
+  not_before_ = now + backoff_;
+  return Failure::kOutage;
 }
 
 std::uint64_t Pipeline::possible_to() const {

@@ -20,8 +20,13 @@ namespace rqlite::queue {
 // The batches in flight, in order, until the leader is known to have applied them.
 //
 // Several may be in flight. The target applies a batch only once, and only after its predecessors
-// (replica::BatchSink). So after a failure the batch and its successors are sent again, in order,
-// until all are applied. A batch that can never be stored is replaced by requests that only fail.
+// (replica::BatchSink). So a batch may fail only because it has followed one that is late. Each
+// failed batch is sent again once it is the first, and only a failure of the first shows an outage.
+// A batch that can never be stored is replaced by requests that only fail.
+//
+// Deferrals: the leader may need several entries for a batch, and the batches behind it then fail.
+// Each attempt is a copy in the log. So after a deferral, one batch is in flight at a time, of half
+// the size. That size grows with each batch that needs only one entry, until it is no limit.
 //
 // Merging: for a target that wants large batches, the last batch stays open, and takes in the next
 // ones until it has `merged_bytes`. Large batches complete seldom, so additions are paced when they
@@ -98,9 +103,13 @@ class Pipeline {
   // batch may get less complete ones.
   [[nodiscard]] std::optional<CompletedBatch> applied(std::uint64_t first, BatchOutcome told,
                                                       TimePoint now);
-  // The attempt failed, or its outcome is unknown. Returns true if the batch can never be stored,
-  // and was now replaced by requests that only fail.
-  bool failed(std::uint64_t first, const Status& why, TimePoint now);
+  enum class Failure : std::uint8_t {
+    kNoOutage,  // the batch has followed another one, or is completed already
+    kOutage,
+    kReplaced,  // the batch can never be stored, and now has requests that only fail
+  };
+  // The attempt failed, or its outcome is unknown.
+  Failure failed(std::uint64_t first, const Status& why, TimePoint now);
 
   // For shutdown, when the leader is not asked any more. The first removes the first batch if this
   // node has applied it, the second removes all requests.
@@ -145,6 +154,7 @@ class Pipeline {
     std::string refusal;               // if not empty, its requests only fail with it
     std::size_t statements = 0;
     bool was_sent = false;
+    bool was_first = false;  // at the last attempt
     bool is_merged = false;
     bool is_open = false;  // it was never sent, and takes in later requests
 
@@ -159,12 +169,14 @@ class Pipeline {
   CompletedBatch complete(std::deque<InFlightBatch>::iterator flight, BatchOutcome outcome,
                           TimePoint now);
   void note_progress();
+  void adapt_to_deferrals(std::size_t bytes, const BatchOutcome& outcome);
 
   const Limits limits_;
   std::deque<InFlightBatch> in_flight_;
   std::size_t requests_ = 0;
-  std::size_t bytes_ = 0;       // of the batches
-  std::uint64_t attempts_ = 0;  // so far
+  std::size_t bytes_ = 0;                            // of the batches
+  std::uint64_t attempts_ = 0;                       // so far
+  std::optional<std::size_t> bytes_after_deferral_;  // the limit for a batch
   std::chrono::nanoseconds backoff_{};
   TimePoint not_before_{};
   TimePoint added_at_;  // of the last addition

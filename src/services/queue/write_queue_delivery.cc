@@ -162,14 +162,14 @@ void WriteQueue::on_stream_applied(std::uint64_t epoch, std::uint64_t first, raf
 }
 
 void WriteQueue::on_failed(std::uint64_t first, const Status& why) {
-  bool never = false;
+  Pipeline::Failure failure{};
   {
     MutexLock lock(mutex_);
     counts_.count_failure(why.code());
-    backlog_.failed(why.code(), clock_.now());
-    never = pipeline_.failed(first, why, clock_.now());
+    failure = pipeline_.failed(first, why, clock_.now());
+    if (failure == Pipeline::Failure::kOutage) backlog_.failed(why.code(), clock_.now());
   }
-  if (never)
+  if (failure == Pipeline::Failure::kReplaced)
     log("queue", "cannot store the batch that starts at sequence number {}: {}", first, why.text());
   changed_.notify_one();
 }

@@ -50,6 +50,20 @@ DeferredWrite part_of(const command::Command& entry, std::size_t begin, std::siz
   return part;
 }
 
+// The callback for the first part of a batch. `rest` may be empty.
+std::unique_ptr<WriteCallback> followed_by(DeferredWrite rest, std::unique_ptr<WriteCallback> whole,
+                                           ProposeAgain again) {
+  rest.callback = std::move(whole);
+  return on_outcome(
+      [rest = std::move(rest), again = std::move(again)](Result<Applied> first) mutable {
+        if (!first.ok()) return rest.callback->failed(first.error());
+        rest.callback = RestOfBatch::after(first->index.value(), std::move(first->results),
+                                           std::move(rest.callback));
+        if (rest.batch.empty()) return rest.callback->applied(first->index, {});
+        again(std::move(rest));
+      });
+}
+
 class TentativeEntry final : public WriteCallback {
  public:
   TentativeEntry(std::unique_ptr<WriteCallback> callback, int deferrals, ProposeAgain again)
@@ -70,21 +84,14 @@ class TentativeEntry final : public WriteCallback {
     }
     DeferredWrite first = part_of(entry, 0, 1);
     first.deferrals = deferrals_ + 1;
-    first.callback = count == 1 ? std::move(callback_) : followed_by(part_of(entry, 1, count));
+    // A queue also hears of the deferral of a batch's only request.
+    first.callback = count == 1 && !entry.place
+                         ? std::move(callback_)
+                         : followed_by(part_of(entry, 1, count), std::move(callback_), again_);
     again_(std::move(first));
   }
 
  private:
-  std::unique_ptr<WriteCallback> followed_by(DeferredWrite rest) {
-    rest.callback = std::move(callback_);
-    return on_outcome([rest = std::move(rest), again = again_](Result<Applied> first) mutable {
-      if (!first.ok()) return rest.callback->failed(first.error());
-      rest.callback = RestOfBatch::after(first->index.value(), std::move(first->results),
-                                         std::move(rest.callback));
-      again(std::move(rest));
-    });
-  }
-
   std::unique_ptr<WriteCallback> callback_;
   const int deferrals_;
   const ProposeAgain again_;

@@ -70,8 +70,9 @@ class BatchSink {
   [[nodiscard]] virtual std::size_t batch_bytes_wanted() { return 0; }
   // Proposes encoded requests (command/request.h), at least one, as one log entry. Each batch is
   // applied once and in order. A repeated batch gets the results of its first execution. A batch
-  // whose predecessor is missing fails with kUnavailable. The stream is this node's or, from level
-  // 4 on, a former member's. From any thread.
+  // whose predecessor is missing fails with kUnavailable. If a batch takes several entries, its
+  // results name them (RequestResult::index). The stream is this node's or, from level 4 on, a
+  // former member's. From any thread.
   virtual void write(Bytes batch, const command::StreamPlace& place,
                      std::unique_ptr<WriteCallback> callback) = 0;
   // Calls applied(), without results, once the leader has applied everything up to `index`, which

@@ -52,7 +52,7 @@ class PipelineTest : public ::testing::Test {
     return all;
   }
 
-  bool fail(const std::string& batch, Code code = Code::kUnavailable) {
+  Pipeline::Failure fail(const std::string& batch, Code code = Code::kUnavailable) {
     return pipeline_.failed(first_of_[batch], {code, "because"}, now());
   }
   // Commits the batch's last attempt.

@@ -61,6 +61,7 @@ TEST_F(PipelineTest, BatchAfterLostOneIsNotCommitted) {
   commit("a");
   EXPECT_EQ(pipeline_.committed_to(), 10u);
   (void)fail("b");
+  (void)apply("a");
   EXPECT_THAT(send(), ElementsAre("b"));
   commit("b");
   EXPECT_EQ(pipeline_.committed_to(), 11u);
@@ -163,12 +164,12 @@ TEST_F(PipelineTest, CommitAfterLostWriteDoesNotCountThoughAnotherCopyIsApplied)
 }
 
 TEST_F(PipelineTest, CommitCountsAfterQuestionAboutEarlierBatchHasFailed) {
-  add_and_send({"a", "b"});
+  add_and_send({"a"});
   apply_here("a");
   (void)fail("a", Code::kUnknown);
-  (void)fail("b", Code::kUnknown);
   time_ += 1s;
   EXPECT_EQ(pipeline_.next_to_send(now())->stored_at, kHere);
+  add("b");
   EXPECT_THAT(send(), ElementsAre("b"));
   (void)fail("a", Code::kNoLeader);
   commit("b");
@@ -182,7 +183,7 @@ TEST_F(PipelineTest, LocallyAppliedBatchCannotBeRefused) {
   add_and_send({"a"});
   (void)fail("a", Code::kUnknown);
   apply_here("a");
-  EXPECT_FALSE(fail("a", Code::kTooLarge));
+  EXPECT_EQ(fail("a", Code::kTooLarge), Pipeline::Failure::kOutage);
   time_ += 1s;
   const std::optional<Pipeline::Send> sent = pipeline_.next_to_send(now());
   ASSERT_TRUE(sent.has_value());

@@ -11,6 +11,7 @@ namespace {
 using namespace std::chrono_literals;
 using ::testing::ElementsAre;
 using ::testing::IsEmpty;
+using enum Pipeline::Failure;
 
 // Room.
 
@@ -78,6 +79,7 @@ TEST_F(PipelineTest, NoBatchIsSentAfterLostOne) {
   // The first attempt to send b is not answered yet.
   EXPECT_FALSE(pipeline_.next_slot().has_value());
   (void)fail("b");
+  EXPECT_TRUE(apply("a"));
   EXPECT_THAT(send(), ElementsAre("b"));
   EXPECT_TRUE(pipeline_.next_slot().has_value());
 }
@@ -88,7 +90,7 @@ TEST_F(PipelineTest, FailedBatchIsResentUnchanged) {
   for (const Code code : {Code::kNotLeader, Code::kNoLeader, Code::kUnavailable, Code::kFull,
                           Code::kDiskFull, Code::kDeadline, Code::kUnknown, Code::kFailed}) {
     add_and_send({"abc"});
-    EXPECT_FALSE(fail("abc", code));
+    EXPECT_EQ(fail("abc", code), kOutage);
     EXPECT_THAT(send(), IsEmpty());
     EXPECT_EQ(pause(), 20ms);
     time_ += 20ms;
@@ -112,11 +114,14 @@ TEST_F(PipelineTest, PauseBetweenRetriesGrowsUntilSuccess) {
   EXPECT_EQ(pause(), 20ms);
 }
 
-TEST_F(PipelineTest, BatchesAfterLostOneAreResentInOrder) {
+TEST_F(PipelineTest, BatchesAfterLostOneAreResentOneAtATime) {
   add_and_send({"a", "b", "c"});
   for (const char* batch : {"c", "a", "b"}) (void)fail(batch);
   time_ += 1s;
-  EXPECT_THAT(send(), ElementsAre("a", "b", "c"));
+  for (const char* batch : {"a", "b", "c"}) {
+    EXPECT_THAT(send(), ElementsAre(batch));
+    EXPECT_TRUE(apply(batch));
+  }
 }
 
 TEST_F(PipelineTest, FailuresOfLaterBatchesDoNotExtendPause) {
@@ -125,32 +130,37 @@ TEST_F(PipelineTest, FailuresOfLaterBatchesDoNotExtendPause) {
   EXPECT_EQ(pause(), 20ms);
 }
 
-TEST_F(PipelineTest, BatchAfterLostOneIsResentWithoutPause) {
-  add_and_send({"a", "b"});
-  (void)fail("a");
-  time_ += 20ms;
-  EXPECT_THAT(send(), ElementsAre("a"));
-  (void)fail("b");
-  EXPECT_THAT(send(), ElementsAre("b"));
-}
+// Deferrals.
 
-// Otherwise it would be sent and refused in a busy loop, until the first batch is done.
-TEST_F(PipelineTest, RefusedBatchPausesWhileOtherIsInFlight) {
-  add_and_send({"a", "b"});
-  for (const auto expected : {20ms, 40ms}) {
-    (void)fail("b");
-    EXPECT_THAT(send(), IsEmpty());
-    EXPECT_EQ(pause(), expected);
-    time_ += expected;
-    EXPECT_THAT(send(), ElementsAre("b"));
-  }
-}
-
-TEST_F(PipelineTest, AppliedBatchEndsPause) {
-  add_and_send({"a", "b"});
-  (void)fail("b");
+TEST_F(PipelineTest, BatchBehindADeferredOneWaitsForItAndShowsNoOutage) {
+  add_and_send({"a", "b", "c"});
+  EXPECT_EQ(fail("b"), kNoOutage);
+  EXPECT_EQ(pipeline_.due(), std::nullopt);
   EXPECT_TRUE(apply("a"));
   EXPECT_THAT(send(), ElementsAre("b"));
+  EXPECT_TRUE(apply("b"));
+  EXPECT_EQ(fail("c"), kNoOutage);
+  EXPECT_THAT(send(), ElementsAre("c"));
+  EXPECT_EQ(fail("c"), kOutage);
+}
+
+TEST_F(PipelineTest, DeferralLeavesOneBatchOfHalfTheSizeInFlight) {
+  const auto apply_in_parts = [this](const std::string& batch, command::RequestResult::Key key) {
+    add_and_send({batch});
+    Pipeline::BatchOutcome outcome{raft::Index(8),
+                                   std::vector<command::RequestResult>(batch.size())};
+    outcome.results.front().index = 7;
+    outcome.results.front().key = key;
+    ASSERT_TRUE(pipeline_.applied(first_of_[batch], std::move(outcome), now()).has_value());
+  };
+  apply_in_parts("aaaaaa", command::RequestResult::Key::kReplayed);
+  EXPECT_EQ(pipeline_.next_slot().value().bytes_max, SIZE_MAX);
+  apply_in_parts("bbbbbb", command::RequestResult::Key::kFirst);
+  EXPECT_EQ(pipeline_.next_slot().value().bytes_max, 3U);
+  add_and_send({"c"});
+  EXPECT_FALSE(pipeline_.next_slot().has_value());
+  EXPECT_TRUE(apply("c"));
+  add_and_send({"d", "e"});
 }
 
 // Outcomes.
@@ -160,7 +170,7 @@ TEST_F(PipelineTest, ABatchIsAppliedOnce) {
   (void)fail("a", Code::kUnknown);
   EXPECT_TRUE(apply("a"));
   EXPECT_FALSE(apply("a"));
-  EXPECT_FALSE(fail("a", Code::kTooLarge));
+  EXPECT_EQ(fail("a", Code::kTooLarge), kNoOutage);
   commit("a");
   EXPECT_EQ(pipeline_.due(), std::nullopt);
   EXPECT_EQ(pipeline_.batches(), 0u);
@@ -214,7 +224,7 @@ TEST_F(PipelineTest, TakesRemainingRequests) {
 TEST_F(PipelineTest, UnstorableBatchIsReplacedByFailingRequests) {
   for (const Code code : {Code::kInvalid, Code::kTooLarge}) {
     add_and_send({"abc"});
-    EXPECT_TRUE(fail("abc", code));
+    EXPECT_EQ(fail("abc", code), kReplaced);
     EXPECT_THAT(send(), ElementsAre("(because)(because)(because)"));
     EXPECT_TRUE(apply("abc"));
     EXPECT_EQ(pipeline_.bytes(), 0u);
@@ -224,16 +234,18 @@ TEST_F(PipelineTest, UnstorableBatchIsReplacedByFailingRequests) {
 
 TEST_F(PipelineTest, BatchesAfterUnstorableOneAreResent) {
   add_and_send({"a", "b"});
-  EXPECT_TRUE(fail("a", Code::kTooLarge));
-  EXPECT_FALSE(fail("b"));
-  EXPECT_THAT(send(), ElementsAre("(because)", "b"));
+  EXPECT_EQ(fail("a", Code::kTooLarge), kReplaced);
+  EXPECT_EQ(fail("b"), kNoOutage);
+  EXPECT_THAT(send(), ElementsAre("(because)"));
+  EXPECT_TRUE(apply("a"));
+  EXPECT_THAT(send(), ElementsAre("b"));
 }
 
 TEST_F(PipelineTest, RefusedReplacementIsResentAfterPause) {
   add_and_send({"a"});
-  EXPECT_TRUE(fail("a", Code::kTooLarge));
+  EXPECT_EQ(fail("a", Code::kTooLarge), kReplaced);
   EXPECT_THAT(send(), ElementsAre("(because)"));
-  EXPECT_FALSE(fail("a", Code::kTooLarge));
+  EXPECT_EQ(fail("a", Code::kTooLarge), kOutage);
   EXPECT_THAT(send(), IsEmpty());
   EXPECT_EQ(pause(), 20ms);
 }

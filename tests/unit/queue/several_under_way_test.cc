@@ -170,9 +170,10 @@ TEST_F(SeveralUnderWayTest, NoNewBatchIsSentAfterLostOne) {
   clock_.advance(20ms);
   Sent again = take("a");
   sent[1].fail(Code::kUnavailable);
+  EXPECT_FALSE(target_.try_take().has_value());
+  again.apply();
   Sent behind = take("b");
   take("c").apply();
-  again.apply();
   behind.apply();
 }
 
@@ -347,11 +348,11 @@ TEST_F(SeveralUnderWayTest, ABatchBehindALostOneIsNotPersistedThoughItsEntryIsCo
   EXPECT_EQ(progress(0), Progress::kPersisted);
   EXPECT_EQ(progress(1), Progress::kQueued);
   sent[1].fail(Code::kUnavailable);
+  again.apply();
   Sent behind = take("b");
   behind.callback->committed();
   EXPECT_EQ(progress(1), Progress::kPersisted);
   EXPECT_EQ(queue_->report().persisted, first_ + 1);
-  again.apply();
   behind.apply();
 }
 

@@ -121,6 +121,16 @@ TEST_P(DeferredWriteTest, QueuedRequestsKeepTheirOrder) {
   EXPECT_EQ(indexes_, (std::vector<std::uint64_t>{3, 6, 7}));
 }
 
+TEST_P(DeferredWriteTest, QueueHearsThatItsOnlyRequestWasDeferred) {
+  std::uint64_t index = 0;
+  waiting_.push_back({batch_of({{{kAddsToAll}}}), kStreamBegin, std::nullopt,
+                      on_outcome([&index](const Result<Applied>& outcome) {
+                        index = outcome->results.at(0).index;
+                      })});
+  apply_all();
+  EXPECT_EQ(index, 4U);
+}
+
 TEST_P(DeferredWriteTest, RequestsThatFitOnlyApartNeedNoMeasuring) {
   write({{{kAddsToSome}}, {{kAddsToSome}}, {{kAddsToSome}}, {{kNotesSum}}}, kStreamBegin);
   apply_waiting();

@@ -92,6 +92,31 @@ class SimApi::Write final : public forwarding::ClientRequest {
   requests::Requests::Then then_;
 };
 
+class SimApi::Batch final : public replica::WriteCallback {
+ public:
+  Batch(SimApi& api, std::uint64_t first, std::unique_ptr<replica::WriteCallback> queue)
+      : api_(api), first_(first), queue_(std::move(queue)) {}
+
+  void committed() override { queue_->committed(); }
+  void applied(raft::Index index, std::vector<command::RequestResult> results) override {
+    queue_->applied(index, std::move(results));
+  }
+  void failed(const Status& why) override {
+    if (why.text() != "a batch before it is missing") return queue_->failed(why);
+    api_.world_.figures.early_batches++;
+    const Code before = api_.queue().last_failure();
+    queue_->failed(why);
+    if (api_.queue().last_failure() != before || !api_.early_batches_.insert(first_).second) {
+      api_.world_.checker.fail("a batch that came early counts as an outage, or came early again");
+    }
+  }
+
+ private:
+  SimApi& api_;
+  const std::uint64_t first_;
+  const std::unique_ptr<replica::WriteCallback> queue_;
+};
+
 SimApi::SimApi(SimNode& node, SimWorld& world, queue::SequenceNumbers numbers,
                std::unique_ptr<queue::Spooler> spooler)
     : node_(node),
@@ -196,7 +221,7 @@ void SimApi::write(Bytes batch, const command::StreamPlace& place,
                                         std::unique_ptr<replica::WriteCallback> answer) {
         there.propose_write({batch, place, std::nullopt, std::move(answer)});
       },
-      std::move(callback));
+      std::make_unique<Batch>(*this, place.first, std::move(callback)));
 }
 
 void SimApi::confirm(raft::Index index, std::unique_ptr<replica::WriteCallback> callback) {

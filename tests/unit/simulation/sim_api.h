@@ -4,6 +4,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 
 #include "cluster/forwarding/follower_reads.h"
 #include "cluster/forwarding/leader_proxy.h"
@@ -63,6 +64,8 @@ class SimApi final : private forwarding::LeaderProxy::Dependencies,
              std::unique_ptr<replica::WriteCallback> callback) override;
   void confirm(raft::Index index, std::unique_ptr<replica::WriteCallback> callback) override;
   void listen(replica::BatchListener* listener) override;
+  // A deferral makes the batches behind it fail. That is no outage, and happens to each only once.
+  class Batch;
   // Runs `work` on the leader, which may be this member.
   void on_leader(SimCalls::Work work, std::unique_ptr<replica::WriteCallback> callback);
 
@@ -72,6 +75,7 @@ class SimApi final : private forwarding::LeaderProxy::Dependencies,
   forwarding::Counters counters_;
   forwarding::LeaderProxy proxy_;
   forwarding::FollowerReads follower_reads_{*this, *this, world_.clock};
+  std::set<std::uint64_t> early_batches_;  // by their first number
   std::unique_ptr<queue::WriteQueue> queue_;
 };
 

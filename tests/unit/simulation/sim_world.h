@@ -66,6 +66,7 @@ struct SimWorld {
     std::uint64_t repeated = 0;  // writes and batches that were sent again
     std::uint64_t deferred = 0;  // requests whose worst case did not fit
     std::uint64_t split_batches = 0;
+    std::uint64_t early_batches = 0;  // before the end of the one before
     std::uint64_t spool_syncs = 0;
     std::uint64_t replayed = 0;  // queued writes that a start found in its spool
     std::uint64_t dead_letters = 0;

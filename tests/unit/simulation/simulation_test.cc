@@ -74,6 +74,7 @@ void run_histories(SimCluster::Load load, std::uint64_t count) {
     sum["pauses"] += figures.pauses;
     sum["deferred"] += figures.deferred;
     sum["split batches"] += figures.split_batches;
+    sum["early batches"] += figures.early_batches;
     sum["stalls"] += figures.stalls;
     sum["snapshots"] += figures.snapshots;
     sum["drains"] += figures.drains;
