@@ -260,7 +260,7 @@ def start_pausable(start_queue, pause_library):
 def full(start_pausable):
     """A node whose queue of four is full until its `pause` ends. `accepted` is what it holds,
     the first four of which are on their way."""
-    node = start_pausable("-write-queue-capacity", "4", "-write-queue-batch-size", "1")
+    node = start_pausable("-write-queue-capacity", "4", "-write-queue-batch-size", "1", *MEMORY_ONLY)
     node.pause = Pause(node)
     node.accepted = [str(n) for n in range(BATCHES + 4)]
     for line in node.accepted:

@@ -15,7 +15,8 @@ from disk import MEBI
 from exposition import parse
 from load import OpenLoad
 from node import eventually
-from queues import ACCEPTED, BATCHES, HOLD, INSERT, MEMORY_ONLY, in_background, lines, run_threads
+from pause import STATEMENT, paused
+from queues import ACCEPTED, BATCHES, HOLD, INSERT, LOG, MEMORY_ONLY, in_background, lines, run_threads
 from waiting import overtaking_queued_write
 
 # Longer, to see that nothing grows: QUEUE_OVERLOAD_SECONDS=60 pytest test_queue_pressure.py
@@ -73,6 +74,32 @@ def test_refused_request_gets_no_sequence_number(full):
     assert full.client.queue([[INSERT, "late"]], timeout="10ms").status == 503
     full.pause.close()
     assert full.client.queue("[]", "wait").number == last + 1
+
+
+@pytest.mark.parametrize("through", ["leader", "follower"])
+def test_queue_accepts_beyond_its_capacity_while_another_write_runs(make_member, pause_library, through):
+    leader = make_member("-extensions-path", str(pause_library))
+    leader.start()
+    follower = make_member("-extensions-path", str(pause_library), first=leader)
+    follower.start()
+    leader.client.must(LOG)
+    client = (leader if through == "leader" else follower).client
+    sent = [f"{n}/" + "x" * 1000 for n in range(2000)]
+    with paused(leader):
+        for line in sent:
+            assert client.queue([[INSERT, line]], timeout="10s").status == 200
+    client.queue("[]", "wait")
+    assert lines(client)[1:] == sent
+
+
+def test_slow_queued_write_holds_back_its_senders(start_pausable):
+    node = start_pausable("-write-queue-capacity", "4", "-write-queue-batch-size", "1")
+    running = node.data.with_suffix(".paused")
+    running.touch()
+    assert node.client.queue([[STATEMENT, str(running)]]).status == 200
+    statuses = [node.client.queue([[INSERT, n]], timeout="1s").status for n in range(BATCHES + 4)]
+    running.unlink()
+    assert statuses == [200] * (BATCHES + 3) + [503]
 
 
 # Full by bytes.

@@ -42,6 +42,7 @@ class LeaderBatchSink final : public replica::BatchSink {
   std::uint32_t cluster_level() override { return log_.cluster_level(); }
   // This node applies the same entries as the leader.
   std::size_t batch_bytes_wanted() override { return log_.batch_bytes_wanted(); }
+  bool is_busy_with_other_writes() override { return log_.is_busy_with_other_writes(); }
   void write(Bytes batch, const command::StreamPlace& place,
              std::unique_ptr<replica::WriteCallback> callback) override EXCLUDES(mutex_);
   void confirm(raft::Index index, std::unique_ptr<replica::WriteCallback> callback) override

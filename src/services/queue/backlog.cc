@@ -10,6 +10,11 @@ namespace {
 
 // A healthy cluster refuses a batch now and then, for example while its leader changes.
 constexpr std::chrono::seconds kStalledAfter{1};
+// Batches that are delivered more often do not wait for other writes, however many there are.
+constexpr std::chrono::milliseconds kHeldUpAfter{100};
+// How much unused time the pace makes up for.
+constexpr auto kBurstMax = 4 * Backlog::kAdmitEvery;
+constexpr std::chrono::hours kNever{24 * 365 * 100};
 // The time constant with which stored bytes fade. A shorter one would leave merged batches too
 // small.
 constexpr std::chrono::duration<double> kWindow{0.25};
@@ -27,27 +32,53 @@ std::size_t Backlog::window_bytes() const {
   return std::max(kWindowBytesMin, static_cast<std::size_t>(stored_bytes_));
 }
 
-bool Backlog::is_window_full() const {
-  return pipeline_.bytes() + batcher_.bytes() + bytes_ >= window_bytes();
+double Backlog::fill() const {
+  return static_cast<double>(pipeline_.bytes() + batcher_.bytes() + bytes_) /
+         static_cast<double>(window_bytes());
+}
+
+// With the sixth power, half a window costs nearly no time. If nothing is stored for a second, the
+// queue reaches 1.6 windows, and still admits at a twentieth of its rate.
+Nanos Backlog::time_for(std::size_t bytes) const {
+  if (last_failure_ != Code::kOk) return {};
+  const double cube = fill() * fill() * fill();
+  const double windows = static_cast<double>(bytes) / static_cast<double>(window_bytes());
+  const std::chrono::duration<double> time = window_ * windows * cube * cube;
+  return time < kNever ? std::chrono::duration_cast<Nanos>(time) : kNever;
 }
 
 void Backlog::measure(std::size_t bytes, TimePoint now) {
   const bool has_plain_writes = now - kPlainWritesExpectedFor < plain_write_at_;
-  const auto window = has_plain_writes ? kWindowBesidePlainWrites : kWindow;
-  stored_bytes_ *= std::exp(-(now - std::exchange(measured_at_, now)) / window);
+  window_ = has_plain_writes ? kWindowBesidePlainWrites : kWindow;
+  stored_bytes_ *= std::exp(-(now - std::exchange(measured_at_, now)) / window_);
   stored_bytes_ += static_cast<double>(bytes);
 }
 
 bool Backlog::has_capacity(std::size_t bytes) const {
-  if (last_failure_ == Code::kOk && is_window_full()) return false;
   return batcher_.requests() + requests_ < limits_.capacity &&
          batcher_.bytes() + bytes_ + bytes <= limits_.bytes_max;
 }
 
-bool Backlog::may_grow() const { return is_stalled_ || credit_ >= kStoredPerAdmitted; }
+bool Backlog::admits(std::size_t bytes, TimePoint now) const {
+  return has_capacity(bytes) && paced_to_ + time_for(bytes) <= now;
+}
+
+bool Backlog::may_grow(bool is_target_busy_with_other_writes, TimePoint now) const {
+  return is_stalled_ || credit_ >= kStoredPerAdmitted ||
+         (is_target_busy_with_other_writes && now - measured_at_ >= kHeldUpAfter);
+}
+
+void Backlog::note_accepted(std::size_t bytes, TimePoint now) {
+  const TimePoint paced_to = paced_to_ + time_for(bytes);
+  if (has_capacity(bytes) && paced_to <= now) {
+    paced_to_ = std::max(paced_to, now - kBurstMax);
+  } else {
+    is_catching_up_ = true;
+    credit_ -= std::min(credit_, kStoredPerAdmitted);
+  }
+}
 
 void Backlog::push(std::size_t bytes) {
-  if (!has_capacity(bytes)) credit_ -= std::min(credit_, kStoredPerAdmitted);
   requests_++;
   bytes_ += bytes;
 }
@@ -58,8 +89,7 @@ void Backlog::pop(std::size_t bytes) {
 }
 
 void Backlog::delivered(std::uint64_t requests, bool is_replay) {
-  is_catching_up_ =
-      (is_catching_up_ || is_replay || last_failure_ != Code::kOk) && is_window_full();
+  is_catching_up_ = (is_catching_up_ || is_replay || last_failure_ != Code::kOk) && fill() >= 1;
   last_failure_ = Code::kOk;
   is_stalled_ = false;
   const bool has_excess = is_replay || is_catching_up_ ||

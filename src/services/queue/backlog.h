@@ -1,5 +1,6 @@
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 
@@ -13,10 +14,13 @@ namespace rqlite::queue {
 // Counts the accepted requests that wait only in the spool, behind those in the batcher, and
 // decides whether another one may wait.
 //
-// Plain writes wait for the whole queue. So while batches can be delivered, the queue holds only
-// its window: the bytes that it has lately stored in a short time. It exceeds that, and then its
-// capacity, only while they cannot. Afterwards it admits one request for every two that are stored,
-// until the excess is gone. So overload slows clients down, instead of building up lag.
+// Plain writes wait for the whole queue. So while batches can be delivered, the queue holds about
+// its window: the bytes that it has lately stored in a short time. It admits requests at a pace
+// that falls as the window fills, and equals the rate of storing when the window is full. So
+// overload slows clients down evenly, and a large batch or a snapshot does not shut them out.
+//
+// The queue exceeds its capacity only during a stall: while batches fail, or wait for other writes.
+// Afterwards it admits one request for every two that are stored, until the excess is gone.
 //
 // Has no thread, lock or clock. Not thread-safe.
 class Backlog {
@@ -24,15 +28,21 @@ class Backlog {
   // Even if each commit takes long, small requests must still share one.
   static constexpr std::size_t kWindowBytesMin = 256 << 10;
 
+  // How often to ask again for a request that waits.
+  static constexpr std::chrono::milliseconds kAdmitEvery{5};
+
   // `batcher` has `limits`. It and `pipeline` must outlive *this.
   Backlog(const Batcher& batcher, const Pipeline& pipeline, const Batcher::Limits& limits)
       : batcher_(batcher), pipeline_(pipeline), limits_(limits) {}
 
-  // Whether a request of this size is within the window and the capacity.
+  // Whether a request of this size is within the capacity, and whether it is also within the pace.
   [[nodiscard]] bool has_capacity(std::size_t bytes) const;
-  // Whether a request may wait beyond the capacity.
-  [[nodiscard]] bool may_grow() const;
+  [[nodiscard]] bool admits(std::size_t bytes, TimePoint now) const;
+  // Whether a request may wait beyond both.
+  [[nodiscard]] bool may_grow(bool is_target_busy_with_other_writes, TimePoint now) const;
 
+  // Call it for each accepted request, before it is added here or to the batcher.
+  void note_accepted(std::size_t bytes, TimePoint now);
   // Appends a request.
   void push(std::size_t bytes);
   // Removes the first request, which goes to the batcher.
@@ -53,7 +63,10 @@ class Backlog {
   [[nodiscard]] std::size_t window_bytes() const;
 
  private:
-  [[nodiscard]] bool is_window_full() const;
+  // How many windows the queue holds.
+  [[nodiscard]] double fill() const;
+  // The time that the pace sets aside for a request of this size.
+  [[nodiscard]] Nanos time_for(std::size_t bytes) const;
 
   const Batcher& batcher_;
   const Pipeline& pipeline_;
@@ -63,9 +76,11 @@ class Backlog {
   Code last_failure_ = Code::kOk;  // since the last delivery
   TimePoint failing_since_;
   bool is_stalled_ = false;
-  bool is_catching_up_ = false;  // the queue has exceeded its window ever since a failure
+  bool is_catching_up_ = false;  // the queue has exceeded its window ever since a stall
   double stored_bytes_ = 0;      // each batch's part fades with time
   TimePoint measured_at_;
+  std::chrono::duration<double> window_{0};  // its time constant then
+  TimePoint paced_to_;                       // the end of the time that admitted requests have used
   TimePoint plain_write_at_ = TimePoint::min();
   std::uint64_t credit_ = 0;  // stored requests for which none was admitted yet
 };

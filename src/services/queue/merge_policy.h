@@ -15,8 +15,8 @@ namespace rqlite::queue {
 //
 // Merging puts tens of thousands of requests in flight, which is harmless only if they are quick
 // and succeed. So each SQL text earns credit with the requests that complete, and can have a few
-// seconds' worth of them in flight, at the rate that it has shown. A client that waits for the
-// queue waits for all of them, so batches are smaller while there are such clients.
+// seconds' worth of them in flight, at the rate that it has shown. A client that waits for its
+// outcome waits for all of them, so batches are smaller while there are such clients.
 //
 // Has no thread, lock or clock: the caller passes the time. Not thread-safe.
 class MergePolicy {
@@ -34,7 +34,7 @@ class MergePolicy {
     bool has_backlog = false;
   };
   void update(const Conditions& conditions, TimePoint now);
-  // A client waits for all requests in the queue.
+  // A request's client waits for its outcome. Plain writes make Backlog's window smaller instead.
   void note_waiter(TimePoint now);
   // A batch joins those in flight. If more than a sixteenth of its requests have no credit, merging
   // stops until a batch completes.

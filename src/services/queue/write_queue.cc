@@ -74,20 +74,20 @@ WriteQueue::~WriteQueue() {
   (void)tell_rest(false);
 }
 
-Status WriteQueue::has_space(std::size_t bytes) const {
+Status WriteQueue::has_space(std::size_t bytes, TimePoint now) const {
   Status in_memory = batcher_.has_room(bytes);
   if (in_memory.code() == Code::kTooLarge) return in_memory;
   // A spool that cannot write would keep the backlog in memory.
-  const bool may_wait = backlog_.has_capacity(bytes) ||
-                        (backlog_.may_grow() && spool_.is_enabled() && !spool_.has_unwritten());
+  const bool may_wait =
+      backlog_.admits(bytes, now) || (spool_.is_enabled() && !spool_.has_unwritten() &&
+                                      backlog_.may_grow(target_.is_busy_with_other_writes(), now));
   // A request that is neither spooled nor delivered times out, and each retry would add a copy.
   const bool may_bypass = backlog_.last_failure() == Code::kOk;
   return may_wait && spool_.has_space(bytes, may_bypass) ? Status()
                                                          : Status(Code::kFull, "queue is full");
 }
 
-void WriteQueue::enqueue(Request request) {
-  const TimePoint now = clock_.now();
+void WriteQueue::enqueue(Request request, TimePoint now) {
   if (request.accepted_ms == 0) request.accepted_ms = unix_milliseconds(clock_);
   // After a pause, the rate of an earlier load says nothing about this one.
   if (is_idle()) backlog_.measure(0, now);
@@ -102,6 +102,7 @@ void WriteQueue::enqueue(Request request) {
                     now))
     spooler_->wake();
   const std::size_t bytes = request.encoded.size();
+  backlog_.note_accepted(bytes, now);
   const bool fits_in_memory = backlog_.requests() == 0 && backlog_.has_capacity(bytes) &&
                               batcher_.bytes() < limits_.memory_bytes;
   if (fits_in_memory || !spool_.is_enabled()) return batcher_.push(std::move(request), now);
@@ -159,7 +160,8 @@ Result<std::uint64_t> WriteQueue::push(Bytes& encoded, std::unique_ptr<Waiter>& 
       counts_.refused_stopping++;
       return shutting_down();
     }
-    if (Status status = has_space(encoded.size()); !status.ok()) {
+    const TimePoint now = clock_.now();
+    if (Status status = has_space(encoded.size(), now); !status.ok()) {
       if (status.code() == Code::kTooLarge) counts_.refused_large++;
       return status;
     }
@@ -169,9 +171,9 @@ Result<std::uint64_t> WriteQueue::push(Bytes& encoded, std::unique_ptr<Waiter>& 
     number = *next;
     const std::optional<Pipeline::Slot> slot = next_slot();
     const std::optional<TimePoint> before = batch_due(slot);
-    enqueue({number, std::move(encoded), std::move(waiter), statements});
+    enqueue({number, std::move(encoded), std::move(waiter), statements}, now);
     const std::optional<TimePoint> due = batch_due(slot);
-    send = due && *due <= clock_.now() && !sending_;
+    send = due && *due <= now && !sending_;
     // Wake the thread only if this request changes when it must act.
     wake = !send && due != before;
   }
@@ -228,9 +230,7 @@ std::uint64_t WriteQueue::flush() {
   {
     MutexLock lock(mutex_);
     last = flush_to_ = std::max(accepted_, epoch_ - 1);
-    const TimePoint now = clock_.now();
-    merging_.note_waiter(now);
-    backlog_.note_plain_write(now);
+    backlog_.note_plain_write(clock_.now());
   }
   send_due();
   return last;
@@ -349,9 +349,9 @@ std::optional<Pipeline::Slot> WriteQueue::next_slot() const {
   return pipeline_.next_slot(merging_.bytes());
 }
 
-bool WriteQueue::admits_somebody() const {
+bool WriteQueue::admits_somebody(TimePoint now) const {
   return !admissions_.empty() && !numbers_.exhausted() &&
-         has_space(admissions_.first().encoded.size()).ok();
+         has_space(admissions_.first().encoded.size(), now).ok();
 }
 
 std::optional<TimePoint> WriteQueue::next_event() const {
@@ -363,7 +363,12 @@ std::optional<TimePoint> WriteQueue::next_event() const {
     consider(batch_due(next_slot()));
   }
   consider(admissions_.next_deadline());
-  if (admits_somebody()) consider(TimePoint::min());
+  if (admissions_.empty() || numbers_.exhausted()) return next;
+  if (admits_somebody(clock_.now())) return TimePoint::min();
+  // Nothing tells the queue when the pace permits a request, or another write has become long.
+  if (spool_.is_enabled() || backlog_.has_capacity(admissions_.first().encoded.size())) {
+    consider(admitted_at_ + Backlog::kAdmitEvery);
+  }
   return next;
 }
 
@@ -417,13 +422,15 @@ void WriteQueue::admit_and_expire() {
   std::vector<AdmissionQueue::Entry> late;
   {
     MutexLock lock(mutex_);
-    late = admissions_.take_late(clock_.now());
+    const TimePoint now = admitted_at_ = clock_.now();
+    late = admissions_.take_late(now);
     counts_.refused_full += late.size();
-    while (admits_somebody()) {
+    while (admits_somebody(now)) {
       AdmissionQueue::Entry first = admissions_.take_first();
       const std::uint64_t number = *numbers_.next();
       enqueue({number, std::move(first.encoded), nullptr, first.statements,
-               first.original.accepted_ms, first.original.number, first.waiter->awaits_outcome()});
+               first.original.accepted_ms, first.original.number, first.waiter->awaits_outcome()},
+              now);
       // The waiter may acknowledge the request, so the spool must have it. The lock keeps the
       // request from being sent meanwhile.
       if (auto waiter = first.waiter->accepted(number)) set_waiter(number, std::move(waiter));

@@ -166,10 +166,10 @@ class WriteQueue final : private replica::BatchListener, private Spooler::Queue 
   // Whether a new batch may follow those in flight.
   [[nodiscard]] std::optional<Pipeline::Slot> next_slot() const REQUIRES(mutex_);
   // Whether a request of this size can be accepted: ok, kFull (for now) or kTooLarge (never).
-  [[nodiscard]] Status has_space(std::size_t bytes) const REQUIRES(mutex_);
+  [[nodiscard]] Status has_space(std::size_t bytes, TimePoint now) const REQUIRES(mutex_);
   // All requests up to this number are settled.
   [[nodiscard]] std::uint64_t settled_to() const REQUIRES(mutex_);
-  [[nodiscard]] bool admits_somebody() const REQUIRES(mutex_);
+  [[nodiscard]] bool admits_somebody(TimePoint now) const REQUIRES(mutex_);
   void extend_numbers() EXCLUDES(mutex_);
   void admit_and_expire() EXCLUDES(mutex_);
   // Sends all batches that are due.
@@ -178,7 +178,7 @@ class WriteQueue final : private replica::BatchListener, private Spooler::Queue 
   // What new requests get.
   static Status shutting_down();
   void stop_listening() EXCLUDES(mutex_);
-  void enqueue(Request request) REQUIRES(mutex_);
+  void enqueue(Request request, TimePoint now) REQUIRES(mutex_);
   void set_waiter(std::uint64_t number, std::unique_ptr<Waiter> waiter) REQUIRES(mutex_);
   Wanted wanted_from_spool() override EXCLUDES(mutex_);
   void on_spooler_progress(std::vector<Request> requests, const Replay::Progress& replay) override
@@ -237,6 +237,7 @@ class WriteQueue final : private replica::BatchListener, private Spooler::Queue 
   bool sending_ GUARDED_BY(mutex_) = false;       // a thread is in send_due()
   std::size_t answering_ GUARDED_BY(mutex_) = 0;  // batches whose waiters are being called
   TimePoint extend_at_ GUARDED_BY(mutex_);
+  TimePoint admitted_at_ GUARDED_BY(mutex_);  // the last attempt
   bool draining_ GUARDED_BY(mutex_) = false;
   bool gave_up_ GUARDED_BY(mutex_) = false;
   bool drained_ GUARDED_BY(mutex_) = false;

@@ -316,7 +316,11 @@ void Applier::run_jobs(const Result<Machine*>& machine) {
     MutexLock lock(mutex_);
     jobs.swap(jobs_);
   }
+  if (jobs.empty()) return;
+  // A preflight takes as long as its write.
+  machine_.writer_time().turn_to(WriterTime::Work::kOther, clock_.now());
   for (const Job& job : jobs) job(machine);
+  machine_.writer_time().turn_to(WriterTime::Work::kNone, clock_.now());
 }
 
 Status Applier::stalled() {

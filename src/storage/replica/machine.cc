@@ -100,6 +100,8 @@ Result<std::optional<execution::GroupApply::Work>> Machine::take_entry() {
   if (std::optional<command::Command>& command = *decoded) {
     round_.appended_at = WallTime(std::chrono::milliseconds(command->header.unix_milliseconds));
     round_.task = command->task;
+    const auto kind = command->place ? WriterTime::Work::kBatch : WriterTime::Work::kOther;
+    if (std::exchange(round_.work, kind) != kind) writer_time_.turn_to(kind, writer_.clock().now());
     round_.admissions.push_back(admit(*command, entry.index));
     work->command = std::move(*command);
   } else {
@@ -156,7 +158,9 @@ Status Machine::run_round() {
   RETURN_IF_ERROR(change_files());
   const TimePoint began = writer_.clock().now();
   const std::uint64_t wal_before = snapshotter_.wal_bytes_now();
-  if (Status status = groups_.run(); !status.ok()) return stopped(status);
+  const Status status = groups_.run();
+  writer_time_.turn_to(round_.work = WriterTime::Work::kNone, writer_.clock().now());
+  if (!status.ok()) return stopped(status);
   RETURN_IF_ERROR(pass_changes());
   const std::uint64_t wal = snapshotter_.wal_bytes_now();
   // A WAL that is smaller now has restarted.

@@ -23,6 +23,7 @@
 #include "storage/replica/space_policy.h"
 #include "storage/replica/write.h"
 #include "storage/replica/write_proposal.h"
+#include "storage/replica/writer_time.h"
 #include "storage/snapshot/set_aside.h"
 #include "storage/snapshot/snapshotter.h"
 
@@ -97,6 +98,9 @@ class Machine {
   // See WriteScale::Sizes. From any thread.
   [[nodiscard]] std::size_t batch_bytes_wanted() const { return space_.batch_bytes_wanted(); }
 
+  // For work between two rounds, which its caller reports, and for questions from any thread.
+  [[nodiscard]] WriterTime& writer_time() { return writer_time_; }
+
   // See SpacePolicy::make_space(). Precondition: the last apply() or resume() returned ok.
   Status make_space() { return space_.make_space(now_); }
   // Does the snapshot work that is due. Precondition: the last apply() or resume() returned ok.
@@ -135,11 +139,12 @@ class Machine {
     std::vector<raft::Committed> entries;  // empty between two rounds
     std::vector<Admission> admissions;     // one for each entry
     std::size_t bytes = 0;
-    WallTime appended_at{};   // of the last command, which may be that of an earlier round
-    bool is_closed = false;   // its last entry must end it
-    command::Task task;       // of its last entry
-    std::string refusal;      // why the task was not done
-    bool got_backup = false;  // the task ended the wait for the backup
+    WallTime appended_at{};  // of the last command, which may be that of an earlier round
+    bool is_closed = false;  // its last entry must end it
+    WriterTime::Work work = WriterTime::Work::kNone;  // of its last entry
+    command::Task task;                               // of its last entry
+    std::string refusal;                              // why the task was not done
+    bool got_backup = false;                          // the task ended the wait for the backup
   };
 
   // Whether the command must be the first of its round.
@@ -201,6 +206,7 @@ class Machine {
   execution::GroupApply groups_;
   Deduplicator deduplicator_;
   SpacePolicy space_;
+  WriterTime writer_time_;
   snapshot::IncomingDatabase incoming_;
 
   // What is applied.

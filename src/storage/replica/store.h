@@ -144,11 +144,14 @@ class Store final : private Applier::Listener {
   // Only for the methods that any thread may call.
   [[nodiscard]] dedup::ClientSessions& sessions() { return outcomes_; }
 
-  // These connect this node's write queue to the state machine. BatchSink documents both.
+  // These connect this node's write queue to the state machine. BatchSink documents them.
   void listen(BatchListener* listener) {
     if (machine_) machine_->listen(listener);  // a closed store has no results
   }
   [[nodiscard]] std::size_t batch_bytes_wanted() const { return machine_->batch_bytes_wanted(); }
+  [[nodiscard]] bool is_busy_with_other_writes() const {
+    return machine_->writer_time().is_busy_with_other_writes(clock_.now());
+  }
 
   // The request that is being applied, and the same if it has run for too long.
   using Applying = std::optional<execution::RunningRequest::Report>;

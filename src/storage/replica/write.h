@@ -68,6 +68,9 @@ class BatchSink {
   // Up to this size, larger batches take much less work for each request; 0: they do not. From any
   // thread, under any lock.
   [[nodiscard]] virtual std::size_t batch_bytes_wanted() { return 0; }
+  // Whether batches that take long wait for writes that are not queued. From any thread, under any
+  // lock.
+  [[nodiscard]] virtual bool is_busy_with_other_writes() { return false; }
   // Proposes encoded requests (command/request.h), at least one, as one log entry. Each batch is
   // applied once and in order. A repeated batch gets the results of its first execution. A batch
   // whose predecessor is missing fails with kUnavailable. If a batch takes several entries, its

@@ -25,6 +25,7 @@ class ModelCluster final : public replica::BatchSink {
   raft::RaftId raft_id() override { return self; }
   std::uint32_t cluster_level() override { return announced_level.value_or(nodes.level); }
   std::size_t batch_bytes_wanted() override { return merged_bytes; }
+  bool is_busy_with_other_writes() override { return runs_long_write; }
   void write(Bytes batch, const command::StreamPlace& place,
              std::unique_ptr<replica::WriteCallback> callback) override;
   void confirm(raft::Index, std::unique_ptr<replica::WriteCallback>) override { ADD_FAILURE(); }
@@ -49,6 +50,7 @@ class ModelCluster final : public replica::BatchSink {
   dedup::KnownNodes nodes{{{self, "node"}}, {}, command::kFourthLevel};
   std::optional<std::uint32_t> announced_level;  // if the node's view lags behind its state
   bool has_leader = true;
+  bool runs_long_write = false;
   bool has_fault = true;
   std::size_t batch_bytes_max = SIZE_MAX;
   std::size_t merged_bytes = 0;

@@ -131,6 +131,43 @@ TEST_F(SpoolerTest, HoldsLessThanASecondOfWorkAndKeepsTheLeaderBusy) {
   }
 }
 
+TEST_F(SpoolerTest, AcceptsBeyondItsCapacityOnlyWhileAnotherWriteRuns) {
+  Names names = push_many(100);
+  cluster.runs_long_write = true;
+  EXPECT_FALSE(push("too soon"));
+  wait(100ms);
+  for (const std::string& each : push_many(30)) names.push_back(each);
+  EXPECT_EQ(names.size(), 40u);
+  cluster.runs_long_write = false;
+  EXPECT_FALSE(push("too late"));
+  cluster.deliver();
+  EXPECT_EQ(push_many(100).size(), 1u);
+  settle();
+  names.push_back(cluster.executed.back());
+  EXPECT_EQ(cluster.executed, names);
+}
+
+TEST_F(SpoolerTest, AdmitsAtAnEvenPaceWhileASnapshotHoldsTheLeader) {
+  const std::string request(2000, 'x');
+  limits = {};
+  limits.waiting.batch_bytes_max = 50'000;
+  options.spool.segment_bytes = 4 << 20;
+  restart();
+  // The leader stores 2 MB a second, in steps of 0.1 s, and then nothing for a second.
+  std::size_t stored = 0;
+  for (int ms = 0, silent_ms = 0; ms < 4000; ms += 10) {
+    silent_ms += 10;
+    while (push(request)) silent_ms = 0;
+    ASSERT_LT(silent_ms, 100) << ms;
+    wait(10ms);
+    if (ms >= 3000 || ms % 100 != 0) continue;
+    for (stored += 100; cluster.executed.size() < stored && !cluster.packets.empty();)
+      cluster.deliver();
+  }
+  EXPECT_GE(cluster.executed.size(), 2900u);
+  EXPECT_LT(queue->report().depth + queue->report().in_flight, 600u);
+}
+
 TEST_F(SpoolerTest, WindowDoesNotLimitAnOutageNorShutClientsOutAfterIt) {
   const std::string request(50'000, 'x');
   limits.waiting.capacity = 1000;
@@ -140,7 +177,9 @@ TEST_F(SpoolerTest, WindowDoesNotLimitAnOutageNorShutClientsOutAfterIt) {
   cluster.has_leader = true;
   wait(1000ms);
   cluster.deliver();
-  EXPECT_EQ(push_many(100).size(), 1u);
+  const std::size_t admitted = push_many(100).size();
+  EXPECT_GE(admitted, 1u);
+  EXPECT_LT(admitted, 10u);
 }
 
 TEST_F(SpoolerTest, BacklogGrowsWithoutALeaderUpToTheLimit) {

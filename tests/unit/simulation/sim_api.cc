@@ -136,6 +136,9 @@ std::size_t SimApi::batch_bytes_wanted() {
   return static_cast<std::size_t>(seconds % 3) * 400;
 }
 
+// No write takes simulated time, so the queue is told so in one second of four.
+bool SimApi::is_busy_with_other_writes() { return world_.now_ms / 1000 % 4 == 0; }
+
 void SimApi::close() {
   world_.figures.repeated += counters_.retries.sum() + queue_->report().resends;
   world_.figures.spool_syncs += queue_->report().spool_syncs;
