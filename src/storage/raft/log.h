@@ -52,7 +52,8 @@ class Log {
   // Entries up to `index` are no longer needed.
   virtual void release(Index index) = 0;
 
-  // The first entry such that the log from there on takes at most `bytes` of disk space.
+  // The first entry such that the log from there on takes at most `bytes` of disk space, or as
+  // little as it can without losing its latest entries.
   [[nodiscard]] virtual Index first_within(std::uint64_t bytes) const = 0;
 
   // Empties the log durably. Its next entry follows `index`, which had `term`. Called when a

@@ -27,13 +27,17 @@ constexpr std::size_t kBorrowedBytesMin = 1024;
 // disk is full.
 constexpr std::size_t kStateReserveBytes = 64 * record_bytes(kStatePayloadBytes);
 
+// The last segment may be empty, and a member that lacks a few entries must not need a snapshot.
+constexpr int kSegmentsKeptMin = 2;
+
 }  // namespace
 
 SegmentLog::SegmentLog(FileSystem& files, Executor& executor, Options options)
     : files_(files),
       options_(std::move(options)),
-      spare_(files, executor, {options_.directory, options_.segment_bytes, options_.recycled_max}) {
-}
+      spare_(files, executor,
+             {options_.directory, options_.segment_bytes, options_.recycled_max,
+              options_.first_segment_bytes}) {}
 
 SegmentLog::~SegmentLog() = default;
 
@@ -82,9 +86,8 @@ Status SegmentLog::recover(const Snapshot& snapshot, Replay& to, Recovered& reco
 }
 
 Status SegmentLog::keep_spare(std::deque<Segment> empty) {
-  // A larger one was reserved for a huge entry. It is kept too: on a full disk, removing it might
-  // leave no room for another.
-  if (!empty.empty() && empty.front().bytes >= next_segment_bytes()) {
+  // Whatever its size: on a full disk, removing it might leave no room for another.
+  if (!empty.empty() && empty.front().bytes >= options_.first_segment_bytes) {
     spare_.adopt(std::move(empty.front()));
     empty.pop_front();
   }
@@ -106,11 +109,8 @@ Status SegmentLog::reserve(std::size_t entries, std::size_t bytes) {
   const Segment& last = segments_.back();
   if (last.end + need <= last.bytes) return {};
   prepare_spare();
-  if (kSegmentHeaderBytes + need <= next_segment_bytes()) {
-    if (spare_.wait()) return {};
-  } else if (enlarge_spare(kSegmentHeaderBytes + need).ok()) {
-    return {};
-  }
+  if (kSegmentHeaderBytes + need <= spare_.wait()) return {};
+  if (enlarge_spare(kSegmentHeaderBytes + need).ok()) return {};
   return {Code::kDiskFull, "disk is full: there is no room for the log"};
 }
 
@@ -124,10 +124,8 @@ bool SegmentLog::has_room() {
 // new one exists.
 Status SegmentLog::enlarge_spare(std::uint64_t bytes) {
   Result<Segment> spare = spare_.take();
-  if (spare.ok() && bytes <= spare->bytes) {
-    spare_.adopt(std::move(*spare));
-    return {};
-  }
+  // Not even the least segment has fit.
+  if (!spare.ok() && bytes <= options_.first_segment_bytes) return spare.error();
   // A round reserves more for each of its entries. Rounding up avoids a new file for each.
   const std::uint64_t rounded = std::min(std::bit_ceil(bytes), options_.segment_bytes);
   // Without zeros, because writing them would delay heartbeats.
@@ -313,8 +311,10 @@ void SegmentLog::release(Index index) {
 
 Index SegmentLog::first_within(std::uint64_t bytes) const {
   Index first = last_.next();
-  for (auto each = segments_.rbegin(); each != segments_.rend() && each->bytes <= bytes; ++each) {
-    bytes -= each->bytes;
+  std::uint64_t sum = 0;
+  for (auto each = segments_.rbegin(); each != segments_.rend(); ++each) {
+    sum += each->bytes;
+    if (sum > bytes && each - segments_.rbegin() >= kSegmentsKeptMin) break;
     if (each->has_entries()) first = each->first;
   }
   return first;

@@ -27,7 +27,7 @@ class SegmentLog final : public Log {
   struct Options {
     std::string directory;
     // Each segment is twice as large as the one before, up to `segment_bytes`. A new node thus
-    // starts without writing megabytes of zeros.
+    // starts without writing megabytes of zeros. On a nearly full disk, they become small again.
     std::uint64_t first_segment_bytes = 256 << 10;
     std::uint64_t segment_bytes = 16 << 20;
     std::size_t recycled_max = 2;
@@ -66,9 +66,9 @@ class SegmentLog final : public Log {
   SegmentLog(FileSystem& files, Executor& executor, Options options);
 
   Status recover(const Snapshot& snapshot, Replay& to, Recovered& recovered);
-  // Keeps the first empty segment as the spare if it is large enough, and removes the rest.
+  // Keeps the first empty segment as the spare, and removes the rest.
   Status keep_spare(std::deque<Segment> empty);
-  // The size of the segment after the last one, unless an append needs more.
+  // The size of the segment after the last one, unless an append needs more, or the disk has less.
   [[nodiscard]] std::uint64_t next_segment_bytes() const;
   void prepare_spare();
   // Ensures that the spare has at least `bytes`.

@@ -1,5 +1,7 @@
 #include "storage/raft/spare_segment.h"
 
+#include <algorithm>
+#include <bit>
 #include <utility>
 
 #include "common/base/log.h"
@@ -21,15 +23,26 @@ void SpareSegment::prepare(std::uint64_t sequence, std::uint64_t bytes) {
   executor_.post([this, sequence, bytes] { make(sequence, bytes); });
 }
 
+// The log must leave the last free space to the WAL, or no DELETE could run.
+std::uint64_t SpareSegment::affordable_bytes() const {
+  const Result<std::uint64_t> free = files_.free_bytes(options_.directory);
+  return free.ok() ? std::max(std::bit_floor(*free / 8), options_.bytes_min) : UINT64_MAX;
+}
+
 void SpareSegment::make(std::uint64_t sequence, std::uint64_t bytes) {
+  const std::uint64_t affordable = affordable_bytes();
+  bytes = std::min(bytes, affordable);
   std::string recycled;
+  std::deque<std::string> too_large;
   {
     MutexLock lock(mutex_);
+    if (affordable < options_.bytes) too_large.swap(recycled_);
     if (bytes == options_.bytes && !recycled_.empty()) {
       recycled = std::move(recycled_.front());
       recycled_.pop_front();
     }
   }
+  for (const std::string& path : too_large) remove(path);
   // Without the lock: while making_ is set, no other thread touches the spare.
   Result<Segment> made =
       make_segment(files_, options_.directory, sequence, random_from_system(), bytes, recycled);
@@ -56,14 +69,14 @@ bool SpareSegment::is_refused() {
   return !spare_ && !failure_.ok();
 }
 
-bool SpareSegment::wait() {
+std::uint64_t SpareSegment::wait() {
   MutexLock lock(mutex_);
   while (making_) changed_.wait(mutex_);
-  return spare_.has_value();
+  return spare_ ? spare_->bytes : 0;
 }
 
 Result<Segment> SpareSegment::take() {
-  if (!wait()) {
+  if (wait() == 0) {
     MutexLock lock(mutex_);
     return failure_.ok() ? Status(Code::kFailed, "no spare log segment was prepared") : failure_;
   }
@@ -87,8 +100,12 @@ void SpareSegment::recycle(Segment segment) {
       recycled_.pop_front();
     }
   }
+  remove(surplus);
+}
+
+void SpareSegment::remove(const std::string& path) {
   // A file that cannot be removed only takes up space. The next start removes it.
-  if (Status removed = files_.remove(surplus); !removed.ok()) {
+  if (Status removed = files_.remove(path); !removed.ok()) {
     log("raft", "cannot remove a released log segment: {}", removed.text());
   }
 }

@@ -22,6 +22,7 @@ class SpareSegment {
     std::string directory;
     std::uint64_t bytes;       // of a full-size segment; only those are reused
     std::size_t recycled_max;  // released files kept for reuse
+    std::uint64_t bytes_min;   // to which a lack of disk space reduces a segment
   };
 
   // `files` and `executor` must outlive *this.
@@ -30,7 +31,8 @@ class SpareSegment {
   SpareSegment(const SpareSegment&) = delete;
   SpareSegment& operator=(const SpareSegment&) = delete;
 
-  // Starts making the segment with this sequence number, unless a spare exists or is being made.
+  // Starts making the segment with this sequence number, unless a spare exists or is being made. It
+  // is smaller than `bytes` if it would take much of the free space.
   void prepare(std::uint64_t sequence, std::uint64_t bytes) EXCLUDES(mutex_);
 
   // Uses a segment found on disk, or made by the caller, as the spare.
@@ -39,8 +41,8 @@ class SpareSegment {
   // Whether there is no spare and the last attempt to make one failed.
   [[nodiscard]] bool is_refused() EXCLUDES(mutex_);
 
-  // Waits until no segment is being made. Returns whether there is a spare.
-  bool wait() EXCLUDES(mutex_);
+  // Waits until no segment is being made. Returns the size of the spare; 0: there is none.
+  std::uint64_t wait() EXCLUDES(mutex_);
 
   // Takes the spare, after waiting for it if it is being made. Returns an error if there is none.
   Result<Segment> take() EXCLUDES(mutex_);
@@ -50,6 +52,8 @@ class SpareSegment {
 
  private:
   void make(std::uint64_t sequence, std::uint64_t bytes) EXCLUDES(mutex_);
+  [[nodiscard]] std::uint64_t affordable_bytes() const;
+  void remove(const std::string& path);
 
   FileSystem& files_;
   Executor& executor_;

@@ -102,6 +102,8 @@ void Consensus::snapshot_taken(const snapshot::SnapshotRecord& record, std::uint
   raft::Driver::Retention retention = options_.retention;
   retention.entries = trailing;
   const Result<std::uint64_t> free = files_.free_bytes(options_.log_directory);
+  // So the log never takes more than half of the space that the other files leave.
+  if (free.ok()) retention.bytes = std::min(retention.bytes, *free);
   retention.catch_up_bytes = retention.bytes;
   if (free.ok() && *free > kFreeBesideLog) retention.catch_up_bytes += *free - kFreeBesideLog;
   thread_->call([record, retention](raft::Driver& driver) {

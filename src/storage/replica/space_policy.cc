@@ -31,8 +31,7 @@ Status SpacePolicy::make_space(const snapshot::AppliedState& applied) {
          "may not fit",
          format_bytes(resources_.free_bytes), format_bytes(resources_.database_bytes));
   }
-  return snapshotter_.wal_bytes_now() > wal_bytes_max() ? snapshotter_.empty_wal(applied)
-                                                        : Status();
+  return snapshotter_.keep_within(wal_bytes_max(), applied);
 }
 
 void SpacePolicy::rescale() {

@@ -44,6 +44,7 @@ class Schedule {
     log_bytes_ += bytes;
     replay_takes_ += took;
   }
+  [[nodiscard]] std::uint64_t log_bytes() const { return log_bytes_; }
   void note_begun() {
     log_bytes_ = 0;
     replay_takes_ = {};

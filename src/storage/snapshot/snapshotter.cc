@@ -70,8 +70,9 @@ Status Snapshotter::take_now(const Applied& applied) {
   return status;
 }
 
-Status Snapshotter::empty_wal(const Applied& applied) {
-  if (!checkpointer_.wal_has_news() || phase_ == Phase::kRelocating) return {};
+Status Snapshotter::keep_within(std::uint64_t bytes, const Applied& applied) {
+  const bool exceeds = backlog(applied).wal_bytes > bytes || schedule_.log_bytes() > bytes;
+  if (!exceeds || phase_ == Phase::kRelocating) return {};
   job_.wait();
   empties_wal_ = true;
   Status status = poll(applied);

@@ -122,9 +122,10 @@ class Snapshotter {
   // Takes a snapshot of exactly `applied` now, while writes wait. kUnavailable and kDiskFull: may
   // be retried. Any other error is final.
   Status take_now(const Applied& applied);
-  // Like poll(), but takes a snapshot now, while writes wait, so that the WAL can restart. Does
-  // nothing if that is not possible at the moment. Errors are final.
-  Status empty_wal(const Applied& applied);
+  // If the WAL or the entries since the last snapshot exceed `bytes`, takes a snapshot now, while
+  // writes wait, so that their space is used again. Does nothing if that is not possible at the
+  // moment. Errors are final.
+  Status keep_within(std::uint64_t bytes, const Applied& applied);
 
   // Replaces the database with the file that was set aside, which is at once a snapshot. `applied`
   // is the state including the entry that asks for this. Readers keep their views of the old
@@ -229,7 +230,7 @@ class Snapshotter {
   Phase phase_ = Phase::kIdle;
   Attempt attempt_;
   bool disk_full_ = false;    // at the last attempt
-  bool empties_wal_ = false;  // within empty_wal()
+  bool empties_wal_ = false;  // within keep_within()
   TimePoint writes_resume_at_;
   TimePoint paused_since_;           // if that is in the future
   std::vector<Callback> answering_;  // waiting for the snapshot in progress

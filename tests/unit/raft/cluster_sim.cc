@@ -67,8 +67,8 @@ void ClusterSim::hand_over_for_room() {
   SimMember* full = leader();
   // With two voters, both are needed.
   if (full == nullptr || full->driver().members().voters.size() < 3) return;
-  full->fill_disk();
   for (int i = 0; i < 300 && full->leads() && checker_.breach().empty(); i++) {
+    full->fill_disk(1);  // again, or the log would get by with the segments that it removes
     (void)full->propose(1000);
     advance(30);
   }

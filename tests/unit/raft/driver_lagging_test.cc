@@ -164,7 +164,7 @@ TEST_F(LaggingFollowerTest, MembersThatAreTooFarBehindHaveToTakeASnapshot) {
   const Index of_two = driver->releasable(last, {.entries = 0, .bytes = segment * 2});
   EXPECT_GT(of_two, Index(30));
   EXPECT_LT(of_two, last);
-  EXPECT_EQ(driver->releasable(last, {.entries = 0, .bytes = 0}), last);
+  EXPECT_EQ(driver->releasable(last, {.entries = 0, .bytes = 0}), of_two);
 }
 
 }  // namespace

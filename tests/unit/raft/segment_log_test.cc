@@ -55,6 +55,13 @@ TEST_F(SegmentLogTest, ARestartThatWritesNothingLeavesNoTrace) {
   EXPECT_EQ(content(names().front()), before);
 }
 
+TEST_F(SegmentLogTest, KeepsTwoSegmentsForOthersHoweverLittleSpaceThereIs) {
+  ASSERT_TRUE(append_each(1, 40, 1, 1000).ok());
+  EXPECT_EQ(log->first_within(0), log->first_within(2 * options.segment_bytes));
+  EXPECT_GT(log->first_within(0), log->first_within(3 * options.segment_bytes));
+  EXPECT_LT(log->first_within(0), Index(30));
+}
+
 TEST_F(SegmentLogTest, OneAppendIsOneSync) {
   ASSERT_TRUE(append(1, 1, 1).ok());
   const std::uint64_t before = log->syncs();

@@ -153,9 +153,9 @@ void SimMember::fail_soon() {
   dies_at_ms_ = parts_.now_ms + 1 + parts_.random.below(300);
 }
 
-void SimMember::fill_disk() {
+void SimMember::fill_disk(std::uint64_t free_below) {
   full_ = true;
-  files_.set_capacity(files_.used_bytes() + parts_.random.below(20'000));
+  files_.set_capacity(files_.used_bytes() + parts_.random.below(free_below));
 }
 
 void SimMember::mend_disk() {

@@ -61,7 +61,7 @@ class SimMember final : public Transport {
 
   // Causes disk failures, until the member crashes or its disk is mended.
   void fail_soon();
-  void fill_disk();
+  void fill_disk(std::uint64_t free_below = 20'000);
   void mend_disk();
   [[nodiscard]] bool has_full_disk() const { return full_; }
 

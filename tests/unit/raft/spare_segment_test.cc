@@ -14,7 +14,7 @@ class SpareSegmentTest : public ::testing::Test {
   SpareSegmentTest() { EXPECT_TRUE(files_.make_directories("/log").ok()); }
 
   Segment make(std::uint64_t sequence) {
-    spare_.prepare(sequence, 4096);
+    spare_.prepare(sequence, 64 << 10);
     Result<Segment> made = spare_.take();
     EXPECT_TRUE(made.ok());
     return std::move(*made);
@@ -23,7 +23,10 @@ class SpareSegmentTest : public ::testing::Test {
 
   SimFileSystem files_;
   InlineExecutor executor_;
-  SpareSegment spare_{files_, executor_, {.directory = "/log", .bytes = 4096, .recycled_max = 2}};
+  SpareSegment spare_{
+      files_,
+      executor_,
+      {.directory = "/log", .bytes = 64 << 10, .recycled_max = 2, .bytes_min = 4096}};
 };
 
 TEST_F(SpareSegmentTest, ReleasedFileBecomesTheNextSpare) {
@@ -31,6 +34,15 @@ TEST_F(SpareSegmentTest, ReleasedFileBecomesTheNextSpare) {
   EXPECT_EQ(file_count(), 1u);
   const Segment next = make(2);
   EXPECT_EQ(file_count(), 1u);
+}
+
+TEST_F(SpareSegmentTest, LeavesMostOfANearlyFullDiskFree) {
+  spare_.recycle(make(1));
+  files_.set_capacity(files_.used_bytes() + (128 << 10));
+  EXPECT_EQ(make(2).bytes, 16U << 10);
+  EXPECT_EQ(file_count(), 1u);
+  files_.set_capacity(files_.used_bytes() + (8 << 10));
+  EXPECT_EQ(make(3).bytes, 4096U);
 }
 
 TEST_F(SpareSegmentTest, FileThatIsBeingReadKeepsItsContent) {

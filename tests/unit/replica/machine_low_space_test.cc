@@ -49,5 +49,12 @@ TEST_F(LowSpaceTest, EntriesThatRewriteTheDatabaseDoNotFillTheDiskTogether) {
   EXPECT_EQ(machine_.results[0][0].statements[0].rows_affected, 1001);
 }
 
+TEST_F(LowSpaceTest, EntriesThatWriteNothingDoNotFillTheLog) {
+  files_.set_capacity(files_.used_bytes() + kDatabaseBytes);
+  const TestEntry large = {{{"SELECT 1 -- " + std::string(600'000, 'x')}}};
+  for (int i = 0; i < 3; i++) ASSERT_TRUE(machine_.apply(large).ok());
+  EXPECT_GE(machine_.snapshot_index(), 3U);
+}
+
 }  // namespace
 }  // namespace rqlite::replica
