@@ -32,11 +32,11 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot serve requests"
       - alert: RqliteDiskFull
-        expr: rqlite_store_stalled == 1
+        expr: rqlite_store_stalled == 1 or rqlite_store_disk_full == 1
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} cannot store entries: its disk is probably full"
+          summary: "{{ $labels.instance }} cannot store new rows: its disk is probably full"
       - alert: RqliteCommitStalled
         expr: rqlite_raft_commit_stalled == 1
         labels: {severity: critical}

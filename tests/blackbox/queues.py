@@ -83,7 +83,7 @@ class Stuck:
     def _is_stuck(self):
         assert len(self.lines) < 1000, "the disk is never full"
         # It changes nothing if it turns out to have been in time.
-        return "disk is full" in self.client.execute(["DELETE FROM log WHERE 0"]).text
+        return "disk is full" in self.client.execute(["UPDATE log SET line = 0 WHERE 0"]).text
 
     def accept(self, line):
         """Whether the queue had room for it."""

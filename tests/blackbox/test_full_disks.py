@@ -86,6 +86,7 @@ def test_leader_with_full_disk_transfers_leadership(make_member, small_disk, lea
         for each in clients:
             each.stop()
     ballast.drop()
+    full.await_log("there is disk space for new rows again")
     nodes.wait_until_equal()
     for node in nodes:
         ledger.check(node.client)
@@ -136,7 +137,10 @@ def test_failed_reaping_is_reported(make_member, small_disk):
     copy.start()
     ballast = Ballast(small_disk)
     ballast.fill(0)
-    assert "disk is full" in write_until_refused(leader.client, Ledger(), "full")
+    # These add no rows, so they take the last room in the log.
+    for key in (ROW, "x"):
+        while "disk is full" not in leader.client.execute([["DELETE FROM written WHERE key = ?", key]]).text:
+            pass
     copy.kill()
     eventually(lambda: "failed to reap non-voting node 2: " in leader.log())
     ballast.drop()
@@ -222,8 +226,7 @@ def test_leader_reports_that_no_majority_can_store(make_member, small_disk):
         assert "no majority" in strong.result().text
     assert value(leader, "rqlite_raft_commit_stalled") == 1
     leader.await_log("no majority of the members stores this leader's entries")
-    assert "no majority stores what this node sends" in leader.client.execute(
-        [[INSERT, "refused"]]).text
+    assert "no majority stores what this node sends" in leader.client.execute(["DELETE FROM written"]).text
     ballast.drop()
     eventually(lambda: plain(leader.client, "after"))
     eventually(lambda: value(leader, "rqlite_raft_commit_stalled") == 0)
@@ -243,8 +246,8 @@ def test_leader_serves_reads_while_followers_have_full_disks(make_member, small_
         Ballast(disk).fill(0)
     impatient = leader.new_client(timeout=3)
     with pytest.raises(TimeoutError):
-        for n in range(2000):
-            impatient.execute([[INSERT, f"full/{n}/{ROW}"]])
+        for _ in range(2000):
+            impatient.execute([["DELETE FROM written WHERE key = ?", ROW]])
     with concurrent.futures.ThreadPoolExecutor() as pool:
         strong = pool.submit(leader.new_client().query, ["SELECT 1"], level="strong", timeout="2s")
         for node in (leader, *followers):

@@ -191,7 +191,7 @@ def test_vacuum_is_not_started_without_disk_space(start_node, small_disk):
     Ballast(small_disk).fill(leave=6 * MEBI)
     eventually(lambda: count(node.client, "failures", "vacuum") > 0)
     node.await_log("auto-vacuum failed: it takes ")
-    node.client.must("INSERT INTO t(a) VALUES(1)")
+    node.client.must("DELETE FROM t WHERE id = 1")
     assert node.client.send("GET", "/readyz").status == 200
 
 

@@ -153,7 +153,7 @@ def test_queue_full_by_bytes_refuses_request(stuck):
     with overtaking_queued_write(stuck.node, stuck.numbers[-1]):
         reply = stuck.client.queue([[INSERT, LARGE]], timeout="200ms")
     assert time.monotonic() - began >= 0.2
-    assert (reply.status, reply.text) == (503, FULL)
+    assert reply.status == 503 and reply.text.startswith("queue is full: disk is full")
     assert reply.headers["Retry-After"] == "1"
     assert stuck.accept("small")  # for which there is room
     assert stuck.client.queue_report()["bytes"] <= 250_000
@@ -215,7 +215,7 @@ def test_many_requests_waiting_for_full_queue_are_refused_at_their_timeout(stuck
         client = stuck.node.new_client()
         began = time.monotonic()
         reply = client.queue([[INSERT, LARGE]], timeout="500ms")
-        assert (reply.status, reply.text) == (503, FULL)
+        assert reply.status == 503 and reply.text.startswith("queue is full: disk is full")
         assert time.monotonic() - began >= 0.5
 
     with overtaking_queued_write(stuck.node, stuck.numbers[-1]):

@@ -23,7 +23,8 @@ def node(start_node, small_disk, ballast):
     node = start_node(directory=small_disk / "node")
     node.client.must("CREATE TABLE t(id INTEGER PRIMARY KEY, v)",
                      f"WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT {ROWS}) "
-                     "INSERT INTO t SELECT i, hex(zeroblob(500)) FROM n")
+                     "INSERT INTO t SELECT i, hex(zeroblob(500)) FROM n",
+                     "INSERT INTO t(v) VALUES('not so small')")
     node.client.send("POST", "/snapshot")
     ballast.fill(6 * MEBI)
     time.sleep(0.2)  # how often the node looks
@@ -32,8 +33,7 @@ def node(start_node, small_disk, ballast):
 
 def test_write_larger_than_disk_space_fails_and_node_continues(node, ballast):
     assert "disk is full" in node.client.execute([CHANGE]).text
-    node.client.must("INSERT INTO t(v) VALUES('small')",
-                     f"UPDATE t SET v = 'smaller' WHERE id = {ROWS + 1}")
+    node.client.must(f"UPDATE t SET v = 'smaller' WHERE id = {ROWS + 1}")
     node.kill()
     node.start()
     assert node.client.rows(f"SELECT v FROM t WHERE id = {ROWS + 1}") == [["smaller"]]
@@ -58,6 +58,6 @@ def test_vacuum_without_disk_space_fails(node, ballast):
     time.sleep(0.2)  # how often the node looks
     reply = node.client.execute(["/* tidy */ VACUUM"])
     assert "disk is full: the request needs more space" in reply.text
-    node.client.must("INSERT INTO t(v) VALUES('small')")
+    node.client.must("DELETE FROM t WHERE id = 1")
     ballast.drop()
     eventually(lambda: "error" not in node.client.execute(["VACUUM"]).text, every=0.3)

@@ -243,12 +243,12 @@ def test_rewrites_that_fit_only_one_at_a_time_are_all_stored(crowded_node):
 
 
 @pytest.mark.parametrize("statements", [
-    [f"UPDATE t SET v = 1 WHERE rowid = {2 * i}" for i in range(1, 4000)],
-    ["INSERT INTO t(rowid) VALUES" + ", ".join(f"({2 * i + 1})" for i in range(4000))],
+    [f"UPDATE t SET v = 1 WHERE rowid = {2 * i}" for i in range(1, 8000)],
+    ["INSERT INTO t(rowid) VALUES" + ", ".join(f"({2 * i + 1})" for i in range(8000))],
 ], ids=["by key", "values"])
 def test_small_changes_to_more_pages_than_fit_are_refused(crowded_node, statements):
-    fill = f"INSERT INTO t(rowid, v, b) {NUMBERS} SELECT 2 * i, 0, zeroblob(3000) FROM n LIMIT 4000"
-    node = crowded_node(["CREATE TABLE t(v, b)", fill], 12)
+    fill = f"INSERT INTO t(rowid, v, b) {NUMBERS} SELECT 2 * i, 0, zeroblob(3000) FROM n LIMIT 8000"
+    node = crowded_node(["CREATE TABLE t(v, b)", fill], 24)
     assert "disk is full" in node.client.execute(statements).text
     node.client.must("INSERT INTO t(v) VALUES(1)")
 

@@ -420,11 +420,13 @@ void WriteQueue::extend_numbers() {
 // Refuses requests whose deadline has passed, and queues others in order while there is space.
 void WriteQueue::admit_and_expire() {
   std::vector<AdmissionQueue::Entry> late;
+  bool is_disk_full = false;
   {
     MutexLock lock(mutex_);
     const TimePoint now = admitted_at_ = clock_.now();
     late = admissions_.take_late(now);
     counts_.refused_full += late.size();
+    is_disk_full = backlog_.last_failure() == Code::kDiskFull;
     while (admits_somebody(now)) {
       AdmissionQueue::Entry first = admissions_.take_first();
       const std::uint64_t number = *numbers_.next();
@@ -437,7 +439,8 @@ void WriteQueue::admit_and_expire() {
     }
   }
   for (const AdmissionQueue::Entry& each : late) {
-    each.waiter->refused({Code::kFull, "queue is full"});
+    const std::string cause = is_disk_full ? std::string(": ") + replica::kOnlyReserveLeft : "";
+    each.waiter->refused({Code::kFull, "queue is full" + cause});
   }
 }
 

@@ -60,7 +60,8 @@ Status Driver::may_propose() const {
 Status Driver::reserve(std::size_t bytes) {
   Status status = log_.reserve(round_entries_ + 1, round_bytes_ + bytes);
   // An entry that is too large by itself does not mean that the disk is full for others.
-  if (status.code() == Code::kDiskFull && !log_.has_room()) no_room_ = true;
+  const bool is_large = bytes > options_.message_bytes_max;
+  if (status.code() == Code::kDiskFull && !(is_large && log_.has_room())) no_room_ = true;
   if (!status.ok()) return status;
   round_entries_++;
   round_bytes_ += bytes;
@@ -142,6 +143,8 @@ void Driver::step(BytesView message) {
   handover_.heard(content->from, content->has_room);
   // Without room, ignore a request to take over. The leader goes on and may ask another member.
   if (content->hands_over && !(machine_.stalled().ok() && log_.has_room())) return;
+  // If no member has space for more data, any of them can lead.
+  if (content->hands_over && content->has_room && machine_.is_disk_full()) return;
   // A member without room drops entries, and the leader sends them again. Messages without entries,
   // such as votes and heartbeats, are always accepted: otherwise the cluster would lose its leader.
   if (content->entries > 0) {
@@ -160,7 +163,12 @@ void Driver::tick() {
   reads_.ask_again(core_);
   if (core_.take_snapshot_wanted()) machine_.snapshot_wanted();
   can_write_ = machine_.stalled().ok() && log_.has_room();
+  has_room_ = can_write_ && !machine_.is_disk_full();
   handover_.tick();
+  // A new leader has not heard from all members yet.
+  const bool leads = status().role == Role::kLeader;
+  is_majority_full_ = std::exchange(has_led_at_tick_, leads) && leads &&
+                      handover_.is_majority_full(options_.id, members_);
   hand_over_if_full();
 }
 
@@ -183,12 +191,13 @@ void Driver::hand_over_if_full() {
   const bool no_room = std::exchange(no_room_, false);
   const Core::Status status = this->status();
   if (status.role != Role::kLeader || status.transferring) return;
-  if (!no_room && machine_.stalled().code() != Code::kDiskFull) return;
+  const bool is_stuck = no_room || machine_.stalled().code() == Code::kDiskFull;
+  if (!is_stuck && !machine_.is_disk_full()) return;
   const std::optional<RaftId> to = handover_.next(
       options_.id, members_, [&](RaftId voter) { return core_.matched(voter) >= status.commit; });
   if (!to) return;
   if (options_.on_handover) options_.on_handover(*to);
-  is_giving_up_ = true;
+  is_giving_up_ = is_stuck;  // otherwise a DELETE must not be refused, but wait for the next leader
   transfer_to_ = *to;
 }
 
@@ -360,7 +369,7 @@ void Driver::send(const std::vector<Core::Outgoing>& messages) {
     BytesView bytes = message.bytes;
     Bytes extended;
     if (is_heartbeat(message)) bytes = extended = with_leader_commit(bytes, core_.status().commit);
-    if (!can_write_ && message.kind != MessageKind::kSnapshot)
+    if (!has_room_ && message.kind != MessageKind::kSnapshot)
       bytes = extended = without_room(bytes);
     transport_.send(message.to, message.kind, bytes);
   }

@@ -121,8 +121,10 @@ class Driver {
   [[nodiscard]] bool holding_back() const { return handed_ < committed_; }
 
   // Whether, as of the last tick, this member can apply entries and its log has room for more. If
-  // not, its messages say so.
+  // not, or if StateMachine::is_disk_full(), its messages say that it has no room.
   [[nodiscard]] bool can_write() const { return can_write_; }
+  // Whether, as of the last tick, this member leads and its majority needs one that has no room.
+  [[nodiscard]] bool is_majority_full() const { return is_majority_full_; }
 
   // Whether, as of the last tick, this member leads but no majority stores its entries.
   [[nodiscard]] bool is_stuck() const { return is_stuck_; }
@@ -193,6 +195,9 @@ class Driver {
   Status failed_;
   Handover handover_;
   bool can_write_ = true;
+  bool has_room_ = true;
+  bool is_majority_full_ = false;
+  bool has_led_at_tick_ = false;
   bool no_room_ = false;               // for a proposal since the last tick
   std::optional<RaftId> transfer_to_;  // starts in the next round
   bool is_giving_up_ = false;          // the last transfer began because the disk was full

@@ -269,6 +269,7 @@ void DriverThread::run_round() {
     MutexLock lock(mutex_);
     status_ = driver_.status();
     can_write_ = driver_.can_write();
+    is_majority_full_ = driver_.is_majority_full();
     is_stuck_ = driver_.is_stuck();
     holding_back_ = driver_.holding_back();
   }

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <functional>
 #include <memory>
@@ -64,6 +65,7 @@ class DriverThread {
   // As of the last round.
   [[nodiscard]] Core::Status status() EXCLUDES(mutex_);
   [[nodiscard]] bool can_write() EXCLUDES(mutex_);
+  [[nodiscard]] bool is_majority_full() const { return is_majority_full_; }
   [[nodiscard]] bool is_stuck() EXCLUDES(mutex_);
 
  private:
@@ -101,6 +103,8 @@ class DriverThread {
   const Options options_;
   const std::function<void(const Status&)> on_failure_;
   StateMachine& machine_;
+
+  std::atomic<bool> is_majority_full_{false};  // each write asks
 
   Mutex turn_mutex_;  // held during a turn; taken before mutex_
   Driver& driver_ GUARDED_BY(turn_mutex_);

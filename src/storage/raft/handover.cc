@@ -8,9 +8,21 @@ constexpr std::uint64_t kNearTicks = 5;
 
 }  // namespace
 
-bool Handover::could_write(RaftId member) const {
+std::optional<bool> Handover::has_room(RaftId member) const {
   const auto found = heard_.find(member);
-  return found != heard_.end() && found->second.has_room && now_ - found->second.at <= kNearTicks;
+  if (found == heard_.end() || now_ - found->second.at > kNearTicks) return std::nullopt;
+  return found->second.has_room;
+}
+
+bool Handover::is_majority_full(RaftId self, const Members& members) const {
+  std::size_t able = 0;
+  bool is_any_full = false;
+  for (const RaftId voter : members.voters) {
+    const std::optional<bool> room = voter == self ? true : has_room(voter);
+    if (room == true) able++;
+    if (room == false) is_any_full = true;
+  }
+  return is_any_full && able <= members.voters.size() / 2;
 }
 
 std::uint64_t Handover::last_asked(RaftId member) const {
@@ -30,7 +42,7 @@ std::optional<RaftId> Handover::next(RaftId self, const Members& members,
   std::size_t able = 0;
   std::optional<RaftId> chosen;
   for (const RaftId voter : members.voters) {
-    if (voter == self || !could_write(voter)) continue;
+    if (voter == self || has_room(voter) != true) continue;
     able++;
     if (!has_all(voter) || asked_lately(voter)) continue;
     // Prefer the member that was asked longest ago, or never.

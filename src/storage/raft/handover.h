@@ -33,13 +33,17 @@ class Handover {
   std::optional<RaftId> next(RaftId self, const Members& members,
                              const std::function<bool(RaftId)>& has_all);
 
+  // Whether a leader that has room would need a voter without room to commit.
+  [[nodiscard]] bool is_majority_full(RaftId self, const Members& members) const;
+
  private:
   struct Heard {
     std::uint64_t at;
     bool has_room;
   };
 
-  [[nodiscard]] bool could_write(RaftId member) const;
+  // Whether the member has room; nullopt if it has not said so lately.
+  [[nodiscard]] std::optional<bool> has_room(RaftId member) const;
   [[nodiscard]] std::uint64_t last_asked(RaftId member) const;  // 0: never
   [[nodiscard]] bool asked_lately(RaftId member) const;
 

@@ -83,6 +83,9 @@ class StateMachine {
   // Why entries cannot be applied for now, such as a full disk; ok if they can.
   [[nodiscard]] virtual Status stalled() = 0;
 
+  // Whether it still applies entries, but has no disk space for more data.
+  [[nodiscard]] virtual bool is_disk_full() { return false; }
+
   // The role, term, leader or transfer state changed.
   virtual void status_changed(const Core::Status& status) = 0;
 };

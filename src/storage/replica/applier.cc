@@ -45,6 +45,7 @@ Applier::Applier(Machine& machine, AppliedIndex& applied, const Clock& clock, Li
                  Nanos look_every)
     : machine_(machine),
       running_(machine.writer().running()),
+      space_(machine.space()),
       applied_(applied),
       clock_(clock),
       listener_(listener),

@@ -93,6 +93,7 @@ class Applier {
 
   // Why entries cannot be applied, for now or for good; ok if they can.
   [[nodiscard]] Status stalled() EXCLUDES(mutex_);
+  [[nodiscard]] bool is_disk_full() const { return space_.is_disk_full(); }
   // How long the last batch took to apply.
   [[nodiscard]] Nanos last_took() const { return Nanos(last_took_ns_); }
   // Makes work() end once it has applied the remaining entries, or at once if it is stalled.
@@ -128,6 +129,7 @@ class Applier {
   Mutex machine_mutex_;
   Machine& machine_ GUARDED_BY(machine_mutex_);
   execution::RunningRequest& running_;
+  const SpacePolicy& space_;
   AppliedIndex& applied_;
   const Clock& clock_;
   Listener& listener_;

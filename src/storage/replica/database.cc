@@ -101,6 +101,8 @@ dedup::QueueSessions::Verdict Database::verdict(std::uint64_t number) {
 
 Resources Database::resources() { return parts_.gauge.measure(parts_.machine); }
 
+bool Database::is_disk_full() { return parts_.proposer.is_disk_full(resources()); }
+
 void Database::confirm(std::vector<std::unique_ptr<raft::Read>> reads) {
   parts_.consensus.read(std::move(reads));
 }

@@ -143,6 +143,8 @@ class Database final : private Reads::Log {
 
   // For callers that open connections of their own.
   [[nodiscard]] Resources resources();
+  // See Proposer::is_disk_full().
+  [[nodiscard]] bool is_disk_full();
   [[nodiscard]] const sqlite::ConnectionSettings& connection_settings() const {
     return parts_.connection;
   }

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/base/check.h"
 #include "storage/command/request.h"
 
 namespace rqlite::replica {
@@ -102,6 +103,24 @@ class TentativeEntry final : public WriteCallback {
 std::unique_ptr<WriteCallback> continue_if_deferred(std::unique_ptr<WriteCallback> callback,
                                                     int deferrals, ProposeAgain again) {
   return std::make_unique<TentativeEntry>(std::move(callback), deferrals, std::move(again));
+}
+
+void defer_beyond(std::uint64_t bytes_max, DeferredWrite& write, ProposeAgain again) {
+  if (!write.place || write.batch.size() <= bytes_max) return;
+  std::optional<command::Command> whole = command::decode_command(write.batch);
+  CHECK(whole.has_value());
+  whole->place = write.place;
+  const std::size_t count = whole->requests.size();
+  std::size_t end = 1;
+  for (std::uint64_t bytes = whole->requests.front().size(); end < count; end++) {
+    bytes += whole->requests[end].size();
+    if (bytes > bytes_max) break;
+  }
+  if (end == count) return;
+  DeferredWrite first = part_of(*whole, 0, end);
+  first.callback =
+      followed_by(part_of(*whole, end, count), std::move(write.callback), std::move(again));
+  write = std::move(first);
 }
 
 }  // namespace rqlite::replica

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -37,5 +38,9 @@ using ProposeAgain = std::function<void(DeferredWrite)>;
 // `deferrals` is that of the entry's DeferredWrite, or 0.
 std::unique_ptr<WriteCallback> continue_if_deferred(std::unique_ptr<WriteCallback> callback,
                                                     int deferrals, ProposeAgain again);
+
+// If the batch of a queue has more than `bytes_max`, leaves only its first requests in `write`, at
+// least one. Once they have run, the rest goes to `again`, as if the members had deferred it.
+void defer_beyond(std::uint64_t bytes_max, DeferredWrite& write, ProposeAgain again);
 
 }  // namespace rqlite::replica

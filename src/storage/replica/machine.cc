@@ -35,12 +35,12 @@ Machine::Machine(execution::Writer& writer, snapshot::Snapshotter& snapshotter,
       options_(std::move(options)),
       groups_(writer, outcomes, options_.groups),
       deduplicator_(outcomes, self),
-      space_(writer, snapshotter, options_.measure, options_.small_wal_bytes,
-             {.growth = state.state.session.growth}),
+      space_(writer, snapshotter, options_.measure, options_.small_wal_bytes),
       incoming_(set_aside, state.state.incoming),
       now_{state.index, state.term, state.conf_state, state.state},
       last_command_(state.index.value()),
       last_write_(state.index.value()) {
+  space_.note_extent(now_.state.session.growth);
   applied_.advance(now_.index);
 }
 

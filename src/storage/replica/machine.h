@@ -121,6 +121,8 @@ class Machine {
   // snapshot's index. From any thread.
   [[nodiscard]] raft::Index last_command() const { return raft::Index(last_command_); }
   [[nodiscard]] raft::Index last_write() const { return raft::Index(last_write_); }
+  // Only for its methods that any thread may call.
+  [[nodiscard]] const SpacePolicy& space() const { return space_; }
   // The sizes at the end of the last round. From any thread.
   using Extent = SpacePolicy::Extent;
   [[nodiscard]] Extent extent() { return space_.extent(); }

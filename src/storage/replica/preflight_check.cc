@@ -54,7 +54,7 @@ void add_pages(std::vector<std::uint32_t>& sorted, std::vector<std::uint32_t> mo
 
 Status PreflightCheck::measure_request(Machine& machine, command::Header& header,
                                        const Resources& resources, BytesView request,
-                                       const std::function<Status()>& ended) const {
+                                       const std::function<Status()>& ended, Rows rows) const {
   if (machine.has_applied(request)) return {};
   const Result<execution::Writer*> writer = machine.writer().for_preflights();
   if (!writer.ok()) return writer.error();
@@ -63,6 +63,7 @@ Status PreflightCheck::measure_request(Machine& machine, command::Header& header
   // Sorters and journals are gone when the request ends, so this looks while it runs.
   std::uint64_t least_free = UINT64_MAX;
   TimePoint look_at;
+  bool adds_rows = false;
   const auto look = [&] {
     least_free = std::min(least_free, measure_().free_bytes);
     look_at = (*writer)->clock().now() + std::chrono::milliseconds(1);
@@ -75,11 +76,17 @@ Status PreflightCheck::measure_request(Machine& machine, command::Header& header
       },
       [&](std::uint64_t growth) {
         look();
+        adds_rows = (*writer)->connection().meter().growth() > 0;
         const std::uint64_t needed = reserved + std::min(growth, kBytesToMoveWal);
         return least_free < needed ? std::nullopt : std::optional(least_free - needed);
       });
   RETURN_IF_ERROR(ended());
-  if (fit.code() == Code::kDiskFull || least_free < reserved) return {Code::kDiskFull, kDoesNotFit};
+  if (fit.code() == Code::kDiskFull || least_free < reserved) {
+    const char* const advice =
+        rows == Rows::kMayGrow ? "" : ". Enlarge the disk, or delete old rows in small parts";
+    return {Code::kDiskFull, std::string(kDoesNotFit) + advice};
+  }
+  if (adds_rows && rows == Rows::kMustNotGrow) return {Code::kDiskFull, kOnlyReserveLeft};
   // The members will stop the request themselves, and keep its earlier statements.
   return fit.code() == Code::kTooLarge ? Status() : fit;
 }
@@ -128,19 +135,15 @@ bool PreflightCheck::is_needed(const command::Header& header, const Resources& r
 
 Status PreflightCheck::run(Machine& machine, command::Header& header, const Resources& resources,
                            const std::optional<command::StreamPlace>& place, Bytes& batch,
-                           const std::function<Status()>& ended) {
+                           const std::function<Status()>& ended, Rows rows) {
   const std::optional<command::Command> decoded = command::decode_command(batch);
   if (!decoded) return {};
   const std::vector<BytesView>& requests = decoded->requests;
   const auto fails_alone = [&](const Status& fit) {
-    if (fit.code() != Code::kDiskFull || !place) return false;
-    // The WAL's file keeps its size after a large write, and smaller ones can use that space.
-    Resources with_wal = resources;
-    with_wal.free_bytes += machine.extent().wal_bytes + resources.later_wal_bytes;
-    return !with_wal.is_disk_full();
+    return fit.code() == Code::kDiskFull && place && !resources.is_disk_full();
   };
   if (requests.size() == 1 && command::has_tentative_entries(header.level)) {
-    Status fit = measure_request(machine, header, resources, requests.front(), ended);
+    Status fit = measure_request(machine, header, resources, requests.front(), ended, rows);
     if (!fails_alone(fit)) return fit;
     batch.clear();
     command::append_refused_request(batch, kDoesNotFit);

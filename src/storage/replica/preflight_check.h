@@ -23,6 +23,7 @@ class Machine;
 // - The members have deferred the request, because its worst case exceeds the disk space.
 // - Space is short, and the entry cannot be tentative, or is too large to risk a second copy in the
 //   log.
+// - Only the disk's reserve is left, which is for writes that add no rows.
 // - The cluster's level is below 4, so that entries have no budget.
 //
 // Threads: that which applies entries, between two apply rounds.
@@ -35,6 +36,9 @@ class PreflightCheck {
   [[nodiscard]] static bool is_needed(const command::Header& header, const Resources& resources,
                                       std::size_t batch_bytes);
 
+  // Whether a request may add more bytes of rows than it removes. Only from level 5 on.
+  enum class Rows : std::uint8_t { kMayGrow, kMustNotGrow };
+
   // Returns kDiskFull if a request in `batch` does not fit. In the batch of a queue, which has a
   // `place`, such a request is replaced by one that fails, unless the disk is full for all. So is
   // any request that exceeds the budget that its entry cannot have. Returns the error of `ended` as
@@ -42,7 +46,7 @@ class PreflightCheck {
   // measured.
   Status run(Machine& machine, command::Header& header, const Resources& resources,
              const std::optional<command::StreamPlace>& place, Bytes& batch,
-             const std::function<Status()>& ended);
+             const std::function<Status()>& ended, Rows rows = Rows::kMayGrow);
 
  private:
   // For each request, why it does not fit; empty if it does.
@@ -59,7 +63,7 @@ class PreflightCheck {
 
   // For the only request of an entry, from level 5 on.
   Status measure_request(Machine& machine, command::Header& header, const Resources& resources,
-                         BytesView request, const std::function<Status()>& ended) const;
+                         BytesView request, const std::function<Status()>& ended, Rows rows) const;
   // For any other request.
   Status check_request(Machine& machine, command::Header& header, const Resources& resources,
                        BytesView request, std::size_t batch_bytes, Pages& earlier,

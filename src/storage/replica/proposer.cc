@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "storage/execution/preflight.h"
-#include "storage/replica/deferred_write.h"
 #include "storage/replica/machine.h"
 
 namespace rqlite::replica {
@@ -84,7 +83,7 @@ command::Header Proposer::make_header(const Resources& resources, const Write& w
 
 void Proposer::write(Bytes batch, const std::optional<command::StreamPlace>& place,
                      std::unique_ptr<WriteCallback> callback) {
-  submit({std::move(batch), place, std::nullopt, TimePoint::max(), std::move(callback)});
+  submit({{std::move(batch), place, std::nullopt, std::move(callback)}});
 }
 
 void Proposer::write_request(Bytes request, const WriteOptions& options,
@@ -92,7 +91,7 @@ void Proposer::write_request(Bytes request, const WriteOptions& options,
   const auto& [origin, timeout] = options;
   if (origin && !is_forwardable(request, *origin)) return callback->failed(not_forwardable());
   const TimePoint deadline = timeout > Nanos(0) ? later(clock_.now(), timeout) : TimePoint::max();
-  submit({std::move(request), std::nullopt, origin, deadline, std::move(callback)});
+  submit({{std::move(request), std::nullopt, origin, std::move(callback)}, deadline});
 }
 
 WriteGate::Hold Proposer::hold_writes(std::unique_ptr<WriteCallback> callback) {
@@ -107,18 +106,29 @@ WriteGate::Hold Proposer::hold_writes(std::unique_ptr<WriteCallback> callback) {
 
 void Proposer::write_first(Bytes request, WriteGate::Hold hold,
                            std::unique_ptr<WriteCallback> callback) {
-  submit({std::move(request), std::nullopt, std::nullopt, TimePoint::max(), std::move(callback),
+  submit({{std::move(request), std::nullopt, std::nullopt, std::move(callback)},
+          TimePoint::max(),
           std::move(hold)});
 }
 
 void Proposer::submit(Write write) {
   const Resources now = resources();
+  limit_batch(write, now);
   if (const command::Header header = make_header(now, write);
-      write.batch.empty() || (write.deadline == TimePoint::max() &&
+      write.batch.empty() || (write.deadline == TimePoint::max() && !is_disk_full(now) &&
                               !PreflightCheck::is_needed(header, now, write.batch.size()))) {
     return propose(std::move(write), header);
   }
   submit_later(std::move(write));
+}
+
+void Proposer::limit_batch(Write& write, const Resources& resources) {
+  if (!write.place || !command::has_tentative_entries(view_.level())) return;
+  defer_beyond(resources.batch_bytes_max(), write, propose_again());
+}
+
+ProposeAgain Proposer::propose_again() {
+  return [this](DeferredWrite rest) { submit_later({std::move(rest)}); };
 }
 
 void Proposer::submit_later(Write write) {
@@ -127,7 +137,8 @@ void Proposer::submit_later(Write write) {
   apply_thread_.run_between(
       [this, write = std::move(write)](const Result<Machine*>& machine) mutable {
         if (!machine.ok()) return write.callback->failed(machine.error());
-        const Resources then = write.deferrals > 0 ? measure_() : resources();
+        const Resources then = measure_();
+        limit_batch(write, then);
         command::Header header = make_header(then, write);
         const Status status = preflight(**machine, header, then, write);
         if (!status.ok()) return write.callback->failed(status);
@@ -142,10 +153,15 @@ Status Proposer::preflight(Machine& machine, command::Header& header, const Reso
   if (write.deadline != TimePoint::max()) {
     RETURN_IF_ERROR(leave_out_what_is_slow(machine, header, write));
   }
-  if (write.deferrals == 0 && !PreflightCheck::is_needed(header, resources, write.batch.size()))
+  const bool is_full = is_disk_full(resources);
+  if (is_full && write.place) return {Code::kDiskFull, kOnlyReserveLeft};
+  if (!is_full && write.deferrals == 0 &&
+      !PreflightCheck::is_needed(header, resources, write.batch.size())) {
     return {};
-  return preflight_check_.run(machine, header, resources, write.place, write.batch,
-                              [this] { return view_.leads(); });
+  }
+  const auto rows = is_full ? PreflightCheck::Rows::kMustNotGrow : PreflightCheck::Rows::kMayGrow;
+  return preflight_check_.run(
+      machine, header, resources, write.place, write.batch, [this] { return view_.leads(); }, rows);
 }
 
 Status Proposer::leave_out_what_is_slow(Machine& machine, command::Header header, Write& write) {
@@ -165,11 +181,8 @@ Status Proposer::leave_out_what_is_slow(Machine& machine, command::Header header
 
 void Proposer::propose(Write write, const command::Header& header) {
   if (header.is_tentative) {
-    write.callback = continue_if_deferred(
-        std::move(write.callback), write.deferrals, [this](DeferredWrite rest) {
-          submit_later({std::move(rest.batch), rest.place, rest.origin, TimePoint::max(),
-                        std::move(rest.callback), nullptr, rest.deferrals});
-        });
+    write.callback =
+        continue_if_deferred(std::move(write.callback), write.deferrals, propose_again());
   }
   Bytes command = write.origin
                       ? command::encode_command(std::move(write.batch), header, *write.origin)

@@ -17,6 +17,7 @@
 #include "storage/replica/apply_thread.h"
 #include "storage/replica/cluster_view.h"
 #include "storage/replica/consensus.h"
+#include "storage/replica/deferred_write.h"
 #include "storage/replica/preflight_check.h"
 #include "storage/replica/replacer.h"
 #include "storage/replica/resources.h"
@@ -58,20 +59,21 @@ class Proposer final : public Replacer::Log {
   // Why nothing can be written now: ok, kNotLeader, kNoLeader, kUnavailable or kDiskFull.
   [[nodiscard]] Status may_write();
 
+  // Whether this node, or the majority that it leads, has only its reserve left; see Resources.
+  // Batches of queues are then refused, and so is any other write whose preflight adds rows.
+  [[nodiscard]] bool is_disk_full(const Resources& resources) const {
+    return resources.is_disk_full() || consensus_.is_majority_full();
+  }
+
   // Commands handed to consensus, and their bytes.
   [[nodiscard]] std::uint64_t proposed() const { return proposed_; }
   [[nodiscard]] std::uint64_t proposed_bytes() const { return proposed_bytes_; }
 
  private:
   // Requests on their way into one entry.
-  struct Write {
-    Bytes batch;
-    std::optional<command::StreamPlace> place;
-    std::optional<command::Origin> origin;
+  struct Write : DeferredWrite {
     TimePoint deadline = TimePoint::max();  // of its statements
-    std::unique_ptr<WriteCallback> callback;
-    WriteGate::Hold hold = nullptr;  // which lets it pass, and ends with it
-    int deferrals = 0;               // see DeferredWrite
+    WriteGate::Hold hold = nullptr;         // which lets it pass, and ends with it
   };
 
   [[nodiscard]] Resources resources() EXCLUDES(mutex_);
@@ -79,6 +81,9 @@ class Proposer final : public Replacer::Log {
   // With the budget for a batch of requests.
   [[nodiscard]] command::Header make_header(const Resources& resources, const Write& write);
   void submit(Write write);
+  // Leaves as much of a queue's batch in `write` as the disk can take at once.
+  void limit_batch(Write& write, const Resources& resources);
+  [[nodiscard]] ProposeAgain propose_again();
   // Proposes the write after the current batch, and after its preflights.
   void submit_later(Write write);
   // The preflights of a write, between two batches. They may change it and its header. If they

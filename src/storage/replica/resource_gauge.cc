@@ -35,7 +35,8 @@ Resources ResourceGauge::measure(Machine& machine) const {
   now.database_bytes = main_bytes + wal_bytes;
   now.growth = applied.growth;
   now.free_page_bytes = applied.free_page_bytes;
-  now.later_wal_bytes = wal_bytes - std::min(wal_bytes, applied.wal_bytes);
+  now.wal_bytes = std::min(wal_bytes, applied.wal_bytes);
+  now.later_wal_bytes = wal_bytes - now.wal_bytes;
   now.unsaved_bytes = applied.database_bytes - std::min(applied.database_bytes, main_bytes);
   if (const auto free = files_.free_bytes(paths_.directory); free.ok()) now.free_bytes = *free;
   if (file_bytes_max_ != UINT64_MAX) {

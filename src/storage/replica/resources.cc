@@ -21,7 +21,10 @@ constexpr std::uint64_t kMemoryPerRequestByte = 3;
 // the WAL, and to a journal), and also copy all rows (which count twice), with one to spare.
 constexpr std::uint64_t kAmpleCopies = 6;
 
-constexpr std::uint64_t kFullBelowBytes = 16 << 20;
+// A DELETE changes about one page of each index for each row, so this is enough for thousands.
+constexpr std::uint64_t kReserveBytesMin = 16 << 20;
+constexpr std::uint64_t kReserveBytesMax = 1 << 30;
+constexpr std::uint64_t kDatabaseBytesPerReserveByte = 64;
 
 }  // namespace
 
@@ -58,10 +61,30 @@ sqlite::Budget Resources::budget_for(std::size_t batch_bytes) const {
 
 bool Resources::is_short_of_space(std::size_t batch_bytes) const {
   // The batch takes space in the log, and has a budget in any case.
-  return free_bytes < kAmpleCopies * database_bytes + kFullBelowBytes +
+  return free_bytes < kAmpleCopies * database_bytes + kReserveBytesMin +
                           (1 + kDiskBytesPerRequestByte) * batch_bytes;
 }
 
-bool Resources::is_disk_full() const { return free_bytes < kFullBelowBytes; }
+std::uint64_t Resources::reserve_bytes() const {
+  return std::clamp(database_bytes / kDatabaseBytesPerReserveByte, kReserveBytesMin,
+                    kReserveBytesMax);
+}
+
+std::uint64_t Resources::usable_bytes() const {
+  const std::uint64_t bytes = std::min(free_bytes, UINT64_MAX / 2) + wal_bytes + later_wal_bytes;
+  return bytes - std::min(bytes, unsaved_bytes);
+}
+
+std::uint64_t Resources::bytes_for_rows() const {
+  const std::uint64_t bytes = usable_bytes() + free_page_bytes;
+  return bytes - std::min(bytes, reserve_bytes());
+}
+
+std::uint64_t Resources::batch_bytes_max() const {
+  // Several batches are in flight, and their rows go to the log, the WAL, a table and its indexes.
+  constexpr std::uint64_t kParts = 32;
+  constexpr std::uint64_t kBytesMin = 64 << 10;
+  return std::max(std::min(bytes_for_rows(), free_bytes) / kParts, kBytesMin);
+}
 
 }  // namespace rqlite::replica

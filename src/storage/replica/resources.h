@@ -22,6 +22,7 @@ struct Resources {
   // A budget starts from the end of the last batch: from its execution::SessionState::growth, and
   // from the space that was free then, less what the next checkpoint takes.
   std::int64_t growth = 0;
+  std::uint64_t wal_bytes = 0;
   std::uint64_t later_wal_bytes = 0;  // of the WAL's file, beyond that batch
   std::uint64_t unsaved_bytes = 0;    // by which the database exceeds its main file
   std::uint64_t free_page_bytes = 0;
@@ -36,8 +37,14 @@ struct Resources {
   // While space is short, a member begins no batch with a larger WAL than this, and adds no entry
   // to a batch that may have written more.
   [[nodiscard]] std::uint64_t wal_bytes_max() const { return free_bytes / 32; }
-  // Whether so little is free that no write is to blame for finding no space.
-  [[nodiscard]] bool is_disk_full() const;
+
+  // The reserve is the disk space that new rows leave for the log and the WAL of a DELETE. Free
+  // pages count as space for rows, so the node continues after a DELETE although no file shrinks.
+  [[nodiscard]] std::uint64_t reserve_bytes() const;
+  [[nodiscard]] bool is_disk_full() const { return bytes_for_rows() == 0; }
+  // The most of a queue's batch that one entry may have. Members let each request store what it
+  // carries, whatever its budget, so this keeps the batches in flight out of the reserve.
+  [[nodiscard]] std::uint64_t batch_bytes_max() const;
 
   // For the writer's page cache. A statement that changes more pages writes some of them again and
   // again: a large DELETE does so with those of an index.
@@ -48,6 +55,10 @@ struct Resources {
 
   // VACUUM writes a copy of the database to a temporary file, and then to the WAL.
   [[nodiscard]] std::uint64_t bytes_for_vacuum() const { return 2 * database_bytes; }
+
+  // The free space after a checkpoint, with the WAL's file, which later writes use again.
+  [[nodiscard]] std::uint64_t usable_bytes() const;
+  [[nodiscard]] std::uint64_t bytes_for_rows() const;
 };
 
 }  // namespace rqlite::replica

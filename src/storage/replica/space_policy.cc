@@ -7,6 +7,7 @@
 
 #include "common/base/file_system.h"
 #include "common/base/log.h"
+#include "storage/replica/write.h"
 
 namespace rqlite::replica {
 
@@ -18,12 +19,21 @@ std::uint64_t SpacePolicy::wal_bytes_max() const {
 
 Status SpacePolicy::make_space(const snapshot::AppliedState& applied) {
   const TimePoint now = writer_.clock().now();
-  if (measure_ && (now >= measure_at_ || unmeasured_bytes_ > small_wal_bytes_)) {
-    resources_ = measure_();
-    measure_at_ = now + Resources::kMeasureEvery;
-    unmeasured_bytes_ = 0;
-    writer_.set_cache_bytes(resources_.cache_bytes());
+  if (measure_ && (now >= measure_at_ || unmeasured_bytes_ > small_wal_bytes_)) measure(now);
+  return snapshotter_.keep_within(wal_bytes_max(), applied);
+}
+
+void SpacePolicy::measure(TimePoint now) {
+  resources_ = measure_();
+  measure_at_ = now + Resources::kMeasureEvery;
+  unmeasured_bytes_ = 0;
+  writer_.set_cache_bytes(resources_.cache_bytes());
+  const bool was_full = is_disk_full_.exchange(resources_.is_disk_full());
+  if (is_disk_full_ && !was_full) {
+    warn("store", "{}. The last {} are kept for that", kOnlyReserveLeft,
+         format_bytes(resources_.reserve_bytes()));
   }
+  if (was_full && !is_disk_full_) log("store", "there is disk space for new rows again");
   if (resources_.is_space_low() && now >= warn_at_) {
     warn_at_ = now + std::chrono::hours(1);
     warn("store",
@@ -31,7 +41,6 @@ Status SpacePolicy::make_space(const snapshot::AppliedState& applied) {
          "may not fit",
          format_bytes(resources_.free_bytes), format_bytes(resources_.database_bytes));
   }
-  return snapshotter_.keep_within(wal_bytes_max(), applied);
 }
 
 void SpacePolicy::rescale() {

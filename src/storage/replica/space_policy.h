@@ -35,18 +35,20 @@ class SpacePolicy {
 
   // The references must outlive *this. Machine::Options explains `measure` and `small_wal_bytes`.
   SpacePolicy(execution::Writer& writer, snapshot::Snapshotter& snapshotter,
-              std::function<Resources()> measure, std::uint64_t small_wal_bytes, Extent extent)
+              std::function<Resources()> measure, std::uint64_t small_wal_bytes)
       : writer_(writer),
         snapshotter_(snapshotter),
         measure_(std::move(measure)),
-        small_wal_bytes_(small_wal_bytes),
-        extent_(extent) {}
+        small_wal_bytes_(small_wal_bytes) {}
 
   // The size from which the WAL is emptied between two apply rounds.
   [[nodiscard]] std::uint64_t wal_bytes_max() const;
   // Checkpoints a large WAL if disk space is short. Each entry fits alone, but the WAL frames of
   // several could still fill the disk. Call it between two apply rounds.
   Status make_space(const snapshot::AppliedState& applied);
+
+  // Resources::is_disk_full(), as make_space() has last found it. From any thread.
+  [[nodiscard]] bool is_disk_full() const { return is_disk_full_; }
 
   void note_round(const WriteScale::Batch& round) {
     scale_.note(round);
@@ -63,6 +65,7 @@ class SpacePolicy {
   [[nodiscard]] Extent extent() EXCLUDES(mutex_);
 
  private:
+  void measure(TimePoint now);
   void release_idle_cache(TimePoint now);
 
   execution::Writer& writer_;
@@ -72,6 +75,7 @@ class SpacePolicy {
 
   Resources resources_;
   TimePoint measure_at_;
+  std::atomic<bool> is_disk_full_{false};
   TimePoint warn_at_;                   // of short space
   std::uint64_t unmeasured_bytes_ = 0;  // written to the WAL since `resources_` was measured
   WriteScale scale_{[this] { return std::min(resources_.memory_bytes, resources_.free_bytes); }};

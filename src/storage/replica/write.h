@@ -15,6 +15,11 @@
 
 namespace rqlite::replica {
 
+// Why a write is refused while only the disk's reserve is left; see Resources.
+inline constexpr const char* kOnlyReserveLeft =
+    "disk is full: no rows can be added. Enlarge the disk, or send a DELETE or DROP without "
+    "'queue'";
+
 // Receives the outcome of a batch of requests. The store calls either applied() or failed(), once,
 // on one of its threads. Must not block.
 class WriteCallback {

@@ -242,7 +242,7 @@ class Connection {
   void set_wal_position(WalPosition position) { wal_position_ = position; }
   // The size that a checkpoint would give the main file; 0 if the WAL has had no commit.
   [[nodiscard]] std::uint64_t checkpointed_bytes() const;
-  // Of the pages that new rows can use without extending it; 0 if the cache does not show that.
+  // Of the pages that new rows can use without extending it.
   [[nodiscard]] std::uint64_t free_page_bytes() const;
 
   [[nodiscard]] std::optional<WalIndex> wal_index() const { return copy_wal_index(database_); }

@@ -153,7 +153,7 @@ TEST_F(FullLeaderTest, OversizedEntryDoesNotTransferLeadership) {
   begin_recording_handovers();
   (void)log->has_room();  // prepares the next segment
   fill_disk();
-  EXPECT_EQ(propose(Bytes(100'000, 'x'))->codes, Codes{Code::kDiskFull});
+  EXPECT_EQ(propose(Bytes(2'000'000, 'x'))->codes, Codes{Code::kDiskFull});
   driver->tick();
   ASSERT_TRUE(round().ok());
   EXPECT_TRUE(asked_.empty());

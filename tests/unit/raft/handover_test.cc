@@ -40,6 +40,18 @@ TEST_F(HandoverTest, AllVotersAreAskedInTurn) {
   EXPECT_EQ(next(), std::nullopt);
 }
 
+TEST_F(HandoverTest, MajorityIsFullIfItNeedsAVoterWithoutRoom) {
+  handover_.heard(kLearner, false);
+  handover_.heard(kSecond, false);
+  EXPECT_FALSE(handover_.is_majority_full(kSelf, members_));
+  handover_.heard(kThird, false);
+  EXPECT_TRUE(handover_.is_majority_full(kSelf, members_));
+  pass(10);
+  EXPECT_FALSE(handover_.is_majority_full(kSelf, members_));
+  handover_.heard(kSecond, false);
+  EXPECT_TRUE(handover_.is_majority_full(kSelf, members_));
+}
+
 TEST_F(HandoverTest, AskedMemberIsNotAskedAgainForAWhile) {
   EXPECT_EQ(next(), kSecond);
   pass(3);

@@ -131,6 +131,15 @@ TEST_P(DeferredWriteTest, QueueHearsThatItsOnlyRequestWasDeferred) {
   EXPECT_EQ(index, 4U);
 }
 
+TEST_P(DeferredWriteTest, LeaderProposesABatchInParts) {
+  write({{{kAddsToSome}}, {{kNotesSum}}, {{kNotesSum}}}, kStreamBegin);
+  defer_beyond(1, waiting_.front(),
+               [this](DeferredWrite rest) { waiting_.push_back(std::move(rest)); });
+  apply_all();
+  EXPECT_EQ(told_, (Told{"[60;][1;][1;]"}));
+  EXPECT_EQ(indexes_, (std::vector<std::uint64_t>{3, 4, 4}));
+}
+
 TEST_P(DeferredWriteTest, RequestsThatFitOnlyApartNeedNoMeasuring) {
   write({{{kAddsToSome}}, {{kAddsToSome}}, {{kAddsToSome}}, {{kNotesSum}}}, kStreamBegin);
   apply_waiting();

@@ -56,5 +56,14 @@ TEST_F(LowSpaceTest, EntriesThatWriteNothingDoNotFillTheLog) {
   EXPECT_GE(machine_.snapshot_index(), 3U);
 }
 
+TEST_F(LowSpaceTest, FreePagesAreKnownAfterADropAndAfterAStart) {
+  ASSERT_TRUE(machine_.apply({{{"PRAGMA cache_size = 10", "DROP TABLE t"}}}).ok());
+  EXPECT_GT(machine_.machine().extent().free_page_bytes, 4'000'000U);
+  ASSERT_TRUE(machine_.snapshot().ok());
+  machine_.close();
+  ASSERT_TRUE(machine_.open().ok());
+  EXPECT_GT(machine_.machine().extent().free_page_bytes, 4'000'000U);
+}
+
 }  // namespace
 }  // namespace rqlite::replica

@@ -80,5 +80,22 @@ TEST(ResourcesTest, SpaceIsShortUnlessAllPagesFitBesideTheBudget) {
   EXPECT_FALSE(node.is_disk_full());
 }
 
+TEST(ResourcesTest, DiskIsFullWhenRowsWouldTakeTheReserve) {
+  constexpr std::uint64_t kMebi = 1 << 20;
+  EXPECT_FALSE(Resources().is_disk_full());
+  EXPECT_FALSE((Resources{.free_bytes = 17 * kMebi}).is_disk_full());
+  EXPECT_TRUE((Resources{.free_bytes = 15 * kMebi}).is_disk_full());
+  EXPECT_TRUE((Resources{.free_bytes = 17 * kMebi, .unsaved_bytes = 2 * kMebi}).is_disk_full());
+  EXPECT_FALSE((Resources{.free_bytes = 15 * kMebi, .free_page_bytes = 2 * kMebi}).is_disk_full());
+  EXPECT_FALSE((Resources{.free_bytes = kMebi, .later_wal_bytes = 20 * kMebi}).is_disk_full());
+  EXPECT_TRUE((Resources{.free_bytes = kGiga / 10, .database_bytes = 10 * kGiga}).is_disk_full());
+}
+
+TEST(ResourcesTest, EntriesOfAQueueShrinkAsTheReserveComesNear) {
+  EXPECT_GT(kUsualNode.batch_bytes_max(), kGiga);
+  EXPECT_EQ((Resources{.free_bytes = 48 << 20}).batch_bytes_max(), 1U << 20);
+  EXPECT_EQ((Resources{.free_bytes = 16 << 20}).batch_bytes_max(), 64U << 10);
+}
+
 }  // namespace
 }  // namespace rqlite::replica

@@ -282,16 +282,19 @@ void SimNode::propose(Bytes command, std::unique_ptr<replica::WriteCallback> the
 }
 
 void SimNode::propose_write(replica::DeferredWrite write) {
+  const auto again = [this](replica::DeferredWrite rest) {
+    (rest.deferrals == 0 ? world_.figures.split_batches : world_.figures.deferred)++;
+    propose_write(std::move(rest));
+  };
+  if (write.place && full_)
+    return write.callback->failed({Code::kDiskFull, replica::kOnlyReserveLeft});
+  if (world_.random.chance(0.1)) replica::defer_beyond(world_.random.below(300), write, again);
   command::Header header = world_.header();
   if (write.deferrals == 0 && world_.random.chance(0.1)) {
     // Rows with longer numbers need more than the least of these.
     header.budget.disk_bytes = 60 + world_.random.below(80);
     header.is_tentative = true;
-    write.callback = replica::continue_if_deferred(
-        std::move(write.callback), 0, [this](replica::DeferredWrite rest) {
-          (rest.deferrals == 0 ? world_.figures.split_batches : world_.figures.deferred)++;
-          propose_write(std::move(rest));
-        });
+    write.callback = replica::continue_if_deferred(std::move(write.callback), 0, again);
   }
   propose(write.origin ? command::encode_command(std::move(write.batch), header, *write.origin)
                        : command::encode_command(std::move(write.batch), header, write.place),

@@ -67,7 +67,8 @@ class SimNode final : public raft::Transport, private replica::Reads::Log {
   void deliver(const raft::Parcel& parcel) { inbox_.push_back(parcel); }
   void report(const raft::SnapshotReport& report);
   void propose(Bytes command, std::unique_ptr<replica::WriteCallback> then);
-  // Some entries are tentative, as on a leader that is short of disk space.
+  // Some entries are tentative, and some batches are split or refused, as on a leader that is short
+  // of disk space.
   void propose_write(replica::DeferredWrite write);
   // Reads whether the write `seq` is there, which began at `begun_ms` and was acknowledged.
   void read(execution::Level level, std::uint64_t seq, std::uint64_t begun_ms);

@@ -7,7 +7,9 @@
 #include <utility>
 
 #include "cluster/port/cluster.h"
+#include "common/sql/statements.h"
 #include "services/queue/write_queue.h"
+#include "storage/command/request.h"
 #include "storage/replica/database.h"
 
 namespace rqlite::http {
@@ -18,8 +20,8 @@ constexpr Nanos kBetweenChecks = std::chrono::milliseconds(100);
 // One write's wait for the queue. Its state belongs to the connection's thread.
 class QueueWait : public std::enable_shared_from_this<QueueWait> {
  public:
-  QueueWait(Pending pending, std::function<void()> then)
-      : pending_(std::move(pending)), then_(std::move(then)) {}
+  QueueWait(SharedOperation operation, Pending pending, std::function<void()> then)
+      : operation_(std::move(operation)), pending_(std::move(pending)), then_(std::move(then)) {}
 
   void wait() {
     last_queued_ = node_.queue()->flush();
@@ -40,23 +42,36 @@ class QueueWait : public std::enable_shared_from_this<QueueWait> {
 
   std::optional<net::Response> check() {
     if (!waits_) return std::nullopt;
-    std::optional<net::Response> response = refusal();
-    if (response) {
-      waits_ = false;
-      node_.queue()->stop_waiting(ticket_);
-    } else {
+    const bool is_disk_full = node_.database().may_write().code() == Code::kDiskFull ||
+                              node_.queue()->last_failure() == Code::kDiskFull;
+    std::optional<net::Response> response = refusal(is_disk_full);
+    if (!response) {
       check_later();
+      return std::nullopt;
     }
-    return response;
+    waits_ = false;
+    node_.queue()->stop_waiting(ticket_);
+    if (!is_disk_full || !only_deletes()) return response;
+    pending_->reply()->post(then_);
+    return std::nullopt;
+  }
+
+  bool only_deletes() {
+    const std::optional<Bytes> encoded = operation_->statements(node_, pending_->request());
+    if (!encoded || encoded->empty()) return false;
+    for (command::RequestReader reader(command::first_request(*encoded)); reader.next_text();) {
+      if (!sql::only_deletes(reader.sql())) return false;
+    }
+    return true;
   }
 
   // If the write would have failed with an empty queue too, its client gets that error.
-  std::optional<net::Response> refusal() {
-    const Code here = node_.database().may_write().code();
-    if (here == Code::kDiskFull || node_.queue()->last_failure() == Code::kDiskFull) {
+  std::optional<net::Response> refusal(bool is_disk_full) {
+    if (is_disk_full) {
       return refused({pending_->request().parameters, node_.counters()},
-                     {Code::kDiskFull, "disk is full"});
+                     {Code::kDiskFull, replica::kOnlyReserveLeft});
     }
+    const Code here = node_.database().may_write().code();
     const bool is_late = node_.clock().now() >= deadline_;
     if (here == Code::kNoLeader && (is_late || !node_.cluster()->leader_proxy().expects_leader())) {
       return leader_not_found(node_.counters());
@@ -79,6 +94,7 @@ class QueueWait : public std::enable_shared_from_this<QueueWait> {
     then_();
   }
 
+  const SharedOperation operation_;
   const Pending pending_;
   const std::function<void()> then_;
   LocalNode& node_ = pending_->node();
@@ -94,8 +110,8 @@ bool has_queued_writes_ahead(const LocalNode& node, const net::Request& request)
   return node.is_open() && !node.queue()->is_idle() && !request.is_forwarded;
 }
 
-void await_queued_writes(Pending pending, std::function<void()> then) {
-  std::make_shared<QueueWait>(std::move(pending), std::move(then))->wait();
+void await_queued_writes(SharedOperation operation, Pending pending, std::function<void()> then) {
+  std::make_shared<QueueWait>(std::move(operation), std::move(pending), std::move(then))->wait();
 }
 
 }  // namespace rqlite::http

@@ -47,7 +47,7 @@ struct Operation {
   // for another attempt.
   std::function<void(LocalNode&, net::Request&, std::shared_ptr<net::Reply>, Attempt)> run;
   std::function<ProxyOptions(LocalNode&, const net::Request&)> proxy_options;
-  // Only for Policy::kByStatements. Returns the encoded statements: empty if there are none,
+  // For Policy::kWrite and kByStatements. Returns the encoded statements: empty if there are none,
   // nullopt if this node would refuse them.
   std::optional<Bytes> (*statements)(LocalNode&, net::Request&) = nullptr;
 };

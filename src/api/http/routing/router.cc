@@ -130,7 +130,7 @@ void route_write(const SharedOperation& operation, const Pending& pending) {
   if (!has_queued_writes_ahead(pending->node(), pending->request())) {
     return write_on_leader(operation, pending);
   }
-  await_queued_writes(pending, [=] { write_on_leader(operation, pending); });
+  await_queued_writes(operation, pending, [=] { write_on_leader(operation, pending); });
 }
 
 bool would_read_on_follower(LocalNode& node, const net::Request& request) {

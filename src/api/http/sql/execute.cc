@@ -99,6 +99,10 @@ void execute_here(LocalNode& node, net::Request& request, std::shared_ptr<net::R
                        std::move(attempt.on_rejected)));
 }
 
+std::optional<Bytes> execute_statements(LocalNode& node, net::Request& request) {
+  return peek_at_statements(node, request, {}, {.takes_text = true});
+}
+
 bool refuses_execute(LocalNode& node, net::Request&, net::Reply& reply) {
   return refuses_write(node, reply);
 }
@@ -113,7 +117,10 @@ std::unique_ptr<replica::WriteCallback> make_write_reply(RequestOptions options,
 }
 
 Operation execute_operation() {
-  return {.refuses = refuses_execute, .run = execute_here, .proxy_options = write_proxy_options};
+  return {.refuses = refuses_execute,
+          .run = execute_here,
+          .proxy_options = write_proxy_options,
+          .statements = execute_statements};
 }
 
 }  // namespace rqlite::http

@@ -259,9 +259,7 @@ bool refuses_unified(LocalNode& node, net::Request&, net::Reply& reply) {
 std::optional<Bytes> unified_statements(LocalNode& node, net::Request& request) {
   command::RequestFlags flags;
   const SqlRoute route = unified_route(request, flags);
-  Result<requests::Statements> parsed = parse_statements(node, request, flags, route);
-  if (!parsed.ok() || !node.refusal(*parsed).empty()) return std::nullopt;
-  return parsed->count == 0 ? Bytes() : std::move(parsed->encoded);
+  return peek_at_statements(node, request, flags, route);
 }
 
 }  // namespace

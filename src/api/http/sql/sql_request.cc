@@ -52,6 +52,13 @@ std::optional<Bytes> accept_statements(LocalNode& node, net::Request& request,
   return std::nullopt;
 }
 
+std::optional<Bytes> peek_at_statements(LocalNode& node, net::Request& request,
+                                        command::RequestFlags flags, const SqlRoute& route) {
+  Result<requests::Statements> parsed = parse_statements(node, request, flags, route);
+  if (!parsed.ok() || !node.refusal(*parsed).empty()) return std::nullopt;
+  return parsed->count == 0 ? Bytes() : std::move(parsed->encoded);
+}
+
 ProxyOptions read_proxy_options(LocalNode& node, const net::Request& request) {
   const RequestOptions options(request.parameters, node.counters());
   return {.on_failure = [options](const Status& why) { return refused(options, why); },

@@ -38,6 +38,10 @@ std::optional<Bytes> accept_statements(LocalNode& node, net::Request& request,
                                        const RequestOptions& options, const SqlRoute& route,
                                        net::Reply& reply);
 
+// Operation::statements.
+std::optional<Bytes> peek_at_statements(LocalNode& node, net::Request& request,
+                                        command::RequestFlags flags, const SqlRoute& route);
+
 // Operation::proxy_options for SQL that only reads.
 ProxyOptions read_proxy_options(LocalNode& node, const net::Request& request);
 // Operation::proxy_options for SQL that may write. A failure says if the outcome is unknown.

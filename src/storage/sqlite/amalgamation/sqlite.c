@@ -161,14 +161,20 @@ long long rqlite_wal_database_bytes(sqlite3 *database) {
   return wal != 0 ? (long long)walIndexHdr(wal)->nPage * sqlite3BtreeGetPageSize(database->aDb[0].pBt) : 0;
 }
 
-// The size of the main database's free pages; 0 if its header is not in the cache.
+// The size of the main database's free pages; 0 if its header cannot be read. Runs no statement, so it changes
+// nothing that a later one can see.
 long long rqlite_free_page_bytes(sqlite3 *database) {
   Btree *tree = database->aDb[0].pBt;
+  u32 pages = 0;
   DbPage *first = sqlite3PagerLookup(sqlite3BtreePager(tree), 1);
-  if (first == 0) return 0;
-  const long long pages = sqlite3Get4byte((const u8 *)sqlite3PagerGetData(first) + 36);
-  sqlite3PcacheRelease(first);
-  return pages * sqlite3BtreeGetPageSize(tree);
+  if (first != 0) {
+    pages = sqlite3Get4byte((const u8 *)sqlite3PagerGetData(first) + 36);
+    sqlite3PcacheRelease(first);
+  } else if (tree->inTrans == TRANS_NONE && sqlite3BtreeBeginTrans(tree, 0, 0) == SQLITE_OK) {
+    sqlite3BtreeGetMeta(tree, BTREE_FREE_PAGE_COUNT, &pages);
+    sqlite3BtreeCommit(tree);
+  }
+  return (long long)pages * sqlite3BtreeGetPageSize(tree);
 }
 
 // Lets the main database's cache hold `kib`, if PRAGMA cache_size allows less. Unlike that PRAGMA, this changes

@@ -269,7 +269,9 @@ async function refreshCharts() {
                     {empty: "No queued writes in the last 5 minutes"});
   charts.lag.show(times, history.lagLines(), whoKnowsTheLag());
   report("disk", history.value("rqlite_store_stalled")
-    ? "This node cannot store or apply entries. Its disk is probably full." : null);
+    ? "This node cannot store or apply entries. Its disk is probably full."
+    : history.value("rqlite_store_disk_full")
+      ? "The disk is full: no rows can be added. Delete old rows, or enlarge the disk." : null);
   report("majority", history.value("rqlite_raft_commit_stalled")
     ? "No majority of the voters stores what this leader sends: writes do not succeed." : null);
 }
