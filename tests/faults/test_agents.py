@@ -12,6 +12,8 @@ from threading import Event
 
 import pytest
 
+from disk import mount_small, unmount
+from members import Member, Nodes
 from node import ROOT, eventually
 
 GUIDE = (ROOT / "docs/guides/agents.md").read_text()
@@ -133,3 +135,45 @@ def test_no_row_is_missing_after_a_kill(agent, start_agent, make_cluster, victim
             stop.set()
     wait_for_rows(len(written.result()))
     assert sorted(stored()) == sorted(written.result())
+
+
+@pytest.mark.parametrize("count", [1, 3])
+def test_lines_fill_the_disk_again_after_each_delete(agent, start_agent, home, request, count):
+    if agent is not SyslogNg:
+        pytest.skip("only syslog-ng stops reading while the node refuses rows")
+    nodes = Nodes()
+    for number in range(count):
+        disk = home / f"disk{number}"
+        mount_small(disk, 250)
+        request.addfinalizer(lambda disk=disk: unmount(disk))
+        nodes.append(Member(disk / "node", "-node-id", str(number),
+                            *(("-join", nodes[0].raft_address) if number else ())))
+        request.addfinalizer(nodes[-1].kill)
+        nodes[-1].start()
+    client = nodes[-1].client
+    with open(start_agent(nodes[-1]), "a") as file:
+        file.writelines(f"{number:0400}\n" for number in range(800_000))
+
+    def last_line():
+        return client.value("SELECT ifnull(max(rowid), 0) FROM logs")
+
+    def is_full():
+        before = last_line()
+        time.sleep(1.5)
+        return nodes.leader().client.status("store.disk_full") and last_line() == before
+
+    deleted = 0
+    for _ in range(5):
+        eventually(is_full, within=300)
+        last = last_line()
+        for _ in range((last - deleted) // 10 // 1000):
+            reply = client.execute([f"DELETE FROM logs WHERE rowid <= {deleted + 1000} RETURNING message"])
+            assert "error" not in reply.text, reply.text
+            assert sorted(int(line) for line, in reply.results[0]["values"]) == list(
+                range(deleted, deleted + 1000))
+            deleted += 1000
+        eventually(lambda: last_line() > last, within=60)
+    eventually(is_full, within=300)
+    assert client.value("SELECT count(*) FROM logs WHERE CAST(message AS INTEGER) != rowid - 1") == 0
+    assert client.queue_report()["dead_letters"] == 0
+    nodes.wait_until_equal()
