@@ -87,9 +87,21 @@ void SnapshotFetch::run(Transfer transfer) {
   const Status status = fetch(transfer);
   running_ = false;
   (status.ok() ? arrived_ : failed_)++;
+  if (status.code() == Code::kDiskFull) {
+    say(transfer, status);
+    // Before the pause: the sender makes no checkpoint until it hears, and may be short of space
+    // too.
+    tell_sender(transfer, status);
+    const auto is_closed = [this] {
+      MutexLock lock(mutex_);
+      return closed_;
+    };
+    (void)pause_.wait(is_closed, later(clock_.now(), options_.pause_after_failure));
+    return;
+  }
   if (!status.ok()) {
     say(transfer, status);
-    // The cause may last: a full disk, for instance.
+    // The cause may last.
     (void)rest(transfer, options_.pause_after_failure);
     MutexLock lock(mutex_);
     if (closed_ || (transfer.number != newest_ && newest_from_ == transfer.from.id)) return;
