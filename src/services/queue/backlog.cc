@@ -22,6 +22,10 @@ constexpr std::chrono::duration<double> kWindow{0.25};
 // snapshot.
 constexpr std::chrono::duration<double> kWindowBesidePlainWrites{0.08};
 constexpr std::chrono::seconds kPlainWritesExpectedFor{10};
+// A snapshot can hold the leader for seconds. Unless plain writes would wait behind them, requests
+// still get a part of the usual rate, which fades with this time constant.
+constexpr std::chrono::duration<double> kUsualFor{4};
+constexpr double kSlowdownMax = 5;
 constexpr std::uint64_t kStoredPerAdmitted = 2;
 // Clients cannot save up for a burst while a large backlog drains.
 constexpr std::uint64_t kCreditMax = 8192;
@@ -37,21 +41,25 @@ double Backlog::fill() const {
          static_cast<double>(window_bytes());
 }
 
-// With the sixth power, half a window costs nearly no time. If nothing is stored for a second, the
-// queue reaches 1.6 windows, and still admits at a twentieth of its rate.
+// With the sixth power, half a window costs nearly no time, and the queue reaches only 1.6 windows
+// if nothing is stored for a second.
 Nanos Backlog::time_for(std::size_t bytes) const {
   if (last_failure_ != Code::kOk) return {};
   const double cube = fill() * fill() * fill();
   const double windows = static_cast<double>(bytes) / static_cast<double>(window_bytes());
-  const std::chrono::duration<double> time = window_ * windows * cube * cube;
+  std::chrono::duration<double> time = window_ * windows * cube * cube;
+  if (window_ == kWindow && usual_bytes_ > 0) {
+    time = std::min(time, kUsualFor * kSlowdownMax * (static_cast<double>(bytes) / usual_bytes_));
+  }
   return time < kNever ? std::chrono::duration_cast<Nanos>(time) : kNever;
 }
 
 void Backlog::measure(std::size_t bytes, TimePoint now) {
   const bool has_plain_writes = now - kPlainWritesExpectedFor < plain_write_at_;
   window_ = has_plain_writes ? kWindowBesidePlainWrites : kWindow;
-  stored_bytes_ *= std::exp(-(now - std::exchange(measured_at_, now)) / window_);
-  stored_bytes_ += static_cast<double>(bytes);
+  const Nanos passed = now - std::exchange(measured_at_, now);
+  stored_bytes_ = stored_bytes_ * std::exp(-passed / window_) + static_cast<double>(bytes);
+  usual_bytes_ = usual_bytes_ * std::exp(-passed / kUsualFor) + static_cast<double>(bytes);
 }
 
 bool Backlog::has_capacity(std::size_t bytes) const {

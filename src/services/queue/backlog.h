@@ -78,6 +78,7 @@ class Backlog {
   bool is_stalled_ = false;
   bool is_catching_up_ = false;  // the queue has exceeded its window ever since a stall
   double stored_bytes_ = 0;      // each batch's part fades with time
+  double usual_bytes_ = 0;       // the same over a longer time
   TimePoint measured_at_;
   std::chrono::duration<double> window_{0};  // its time constant then
   TimePoint paced_to_;                       // the end of the time that admitted requests have used
