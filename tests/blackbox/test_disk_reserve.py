@@ -1,5 +1,7 @@
 """Rows fill a disk only up to its reserve, and the operator can then delete them."""
 
+import shutil
+
 import pytest
 
 from disk import MEBI, Ballast, mount_small, unmount
@@ -100,6 +102,20 @@ def test_reserve_is_only_for_writes_that_add_no_data(start_node, small_disk):
         assert NO_ROWS in node.client.execute([sql]).json["error"]
     node.client.must("UPDATE logs SET line = upper(line)", "DELETE FROM logs WHERE id = 1")
     assert node.client.column("SELECT line FROM logs") == ["TWO"]
+
+
+def test_large_wal_does_not_take_the_reserve(start_node, home, request):
+    mount_small(home / "disk", 200)
+    request.addfinalizer(lambda: unmount(home / "disk"))
+    node = start_node(directory=home / "disk" / "node")
+    node.client.must(*TABLE, "WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 30000) "
+                     "INSERT INTO logs(line) SELECT zeroblob(1000) FROM n", "DELETE FROM logs")
+    sender = Sender(node)
+    for _ in range(2):
+        sender.fill()
+        assert shutil.disk_usage(home / "disk").free > 4 << 20
+        delete(node, 15_000)
+    sender.check(30_000)
 
 
 @pytest.mark.parametrize("sizes", [(80, 80, 80), (300, 80, 80), (80, 100, 300)])

@@ -76,6 +76,9 @@ std::uint64_t Resources::usable_bytes() const {
 }
 
 std::uint64_t Resources::bytes_for_rows() const {
+  // The log can use neither free pages nor the WAL's file.
+  constexpr std::uint64_t kBytesForLog = 2 << 20;
+  if (free_bytes < kBytesForLog) return 0;
   const std::uint64_t bytes = usable_bytes() + free_page_bytes;
   return bytes - std::min(bytes, reserve_bytes());
 }

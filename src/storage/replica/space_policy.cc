@@ -28,7 +28,9 @@ void SpacePolicy::measure(TimePoint now) {
   measure_at_ = now + Resources::kMeasureEvery;
   unmeasured_bytes_ = 0;
   writer_.set_cache_bytes(resources_.cache_bytes());
-  const bool was_full = is_disk_full_.exchange(resources_.is_disk_full());
+  // With a margin, because the WAL and the log grow and shrink all the time.
+  const bool was_full = is_disk_full_;
+  is_disk_full_ = resources_.bytes_for_rows() <= (was_full ? resources_.reserve_bytes() / 16 : 0);
   if (is_disk_full_ && !was_full) {
     warn("store", "{}. The last {} are kept for that", kOnlyReserveLeft,
          format_bytes(resources_.reserve_bytes()));

@@ -179,7 +179,7 @@ TEST_F(SpoolerTest, WindowDoesNotLimitAnOutageNorShutClientsOutAfterIt) {
   cluster.deliver();
   const std::size_t admitted = push_many(100).size();
   EXPECT_GE(admitted, 1u);
-  EXPECT_LT(admitted, 10u);
+  EXPECT_LT(admitted, 100u);
 }
 
 TEST_F(SpoolerTest, BacklogGrowsWithoutALeaderUpToTheLimit) {

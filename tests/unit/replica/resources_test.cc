@@ -87,7 +87,9 @@ TEST(ResourcesTest, DiskIsFullWhenRowsWouldTakeTheReserve) {
   EXPECT_TRUE((Resources{.free_bytes = 15 * kMebi}).is_disk_full());
   EXPECT_TRUE((Resources{.free_bytes = 17 * kMebi, .unsaved_bytes = 2 * kMebi}).is_disk_full());
   EXPECT_FALSE((Resources{.free_bytes = 15 * kMebi, .free_page_bytes = 2 * kMebi}).is_disk_full());
-  EXPECT_FALSE((Resources{.free_bytes = kMebi, .later_wal_bytes = 20 * kMebi}).is_disk_full());
+  EXPECT_FALSE((Resources{.free_bytes = 9 * kMebi, .later_wal_bytes = 20 * kMebi}).is_disk_full());
+  EXPECT_TRUE((Resources{.free_bytes = kMebi, .later_wal_bytes = 20 * kMebi}).is_disk_full());
+  EXPECT_TRUE((Resources{.free_bytes = kMebi, .free_page_bytes = kGiga}).is_disk_full());
   EXPECT_TRUE((Resources{.free_bytes = kGiga / 10, .database_bytes = 10 * kGiga}).is_disk_full());
 }
 

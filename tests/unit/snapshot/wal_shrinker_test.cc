@@ -52,5 +52,13 @@ TEST_F(WalShrinkerTest, PiecesStayLargeIfTheDiskNeedsTheSpace) {
   EXPECT_EQ(cut_after(0ms), 6800u);
 }
 
+TEST_F(WalShrinkerTest, NearlyFullDiskKeepsLess) {
+  constexpr std::uint64_t kMebi = 1 << 20;
+  WalShrinker shrinker({.bytes_kept = 24 * kMebi, .piece_bytes = 100 * kMebi});
+  shrinker.set_file_bytes(20 * kMebi);
+  EXPECT_EQ(shrinker.cut(now_, wal_, [] { return 1000 * kMebi; }), std::nullopt);
+  EXPECT_EQ(shrinker.cut(now_ + 1s, wal_, [] { return 16 * kMebi; }), 2 * kMebi);
+}
+
 }  // namespace
 }  // namespace rqlite::snapshot
