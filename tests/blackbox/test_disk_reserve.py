@@ -83,6 +83,16 @@ def test_node_says_that_its_disk_is_full_and_what_to_do(filled):
     assert client.status("store.disk_full") is False
 
 
+def test_restarts_leave_the_reserve_alone(filled, small_disk):
+    for _ in range(2):
+        filled.kill()
+        filled.start()
+        assert filled.client.queue([[INSERT, "late"]], timeout="1s").status == 503
+    assert shutil.disk_usage(small_disk).free > 10 * MEBI
+    delete(filled, 15_000)
+    filled.sender.check(15_000)
+
+
 @pytest.mark.parametrize("path", ["/db/execute", "/db/request", "/db/script"])
 def test_drop_works_after_a_crash_on_a_full_disk(filled, path):
     filled.kill()

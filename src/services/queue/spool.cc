@@ -12,6 +12,8 @@ namespace {
 
 // With two segments, one can be released while the other is filled.
 constexpr std::size_t kSegmentsMin = 2;
+// With segments of the usual size, this is more than the store's least reserve.
+constexpr std::uint64_t kFreeSegmentsBesideOld = 6;
 constexpr std::size_t kSparesMax = 2;
 constexpr std::chrono::seconds kPrepareAgain{1};
 // A sync comes early by at most this fraction of its delay.
@@ -269,11 +271,18 @@ void Spool::prepare_spares(TimePoint now) {
   while (is_enabled()) {
     bool is_essential = false;
     bool is_within_limit = false;
+    bool has_old_segments = false;
     {
       MutexLock lock(mutex_);
       is_essential = segments_.size() + spares_.size() < kSegmentsMin;
       if ((!is_essential && !spares_.empty()) || now < prepare_at_.value_or(now)) return;
       is_within_limit = reserved_bytes() + options_.segment_bytes <= options_.bytes_max;
+      has_old_segments = old_bytes_ > 0;
+    }
+    if (is_essential && has_old_segments) {
+      // Otherwise each start on a full disk would take more of the space that a DELETE needs.
+      const Result<std::uint64_t> free = files_.free_bytes(options_.directory);
+      if (free.ok() && *free < kFreeSegmentsBesideOld * options_.segment_bytes) break;
     }
     if (!is_within_limit || (!is_essential && !leaves_free_space(options_.segment_bytes))) break;
     const std::string path = segment_path(options_.directory, next_segment_id_);
