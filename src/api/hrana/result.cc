@@ -50,6 +50,7 @@ Error error_of(const Status& why) {
     case Code::kUnavailable:
     case Code::kFailed:
     case Code::kSuperseded:
+    case Code::kDenied:
       break;
   }
   return {why.text(), kUnavailable};

@@ -114,6 +114,7 @@ net::Response refused(const RequestOptions& options, const Status& why) {
     case Code::kUnknown:
     case Code::kFailed:
     case Code::kSuperseded:
+    case Code::kDenied:
       break;
   }
   return failed_request(options, why.text());

@@ -21,6 +21,7 @@ bool may_pass(Code code) {
     case Code::kDiskFull:
     case Code::kFailed:
     case Code::kSuperseded:
+    case Code::kDenied:
       return false;
   }
   return false;

@@ -34,6 +34,7 @@ bool passes(Code code) {
     case Code::kTooLarge:
     case Code::kFailed:
     case Code::kSuperseded:
+    case Code::kDenied:
       return false;
   }
   return false;

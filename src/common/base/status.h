@@ -20,6 +20,7 @@ enum class Code {
   kUnknown,      // the outcome is unknown: it may still happen
   kFailed,       // give up: storage failed or is corrupt
   kSuperseded,   // start the newer release: this one does not support the cluster's level
+  kDenied,       // grant the permission: another service has refused this node
 };
 
 // The outcome of an operation that can fail for external reasons: a code to act on and a text to

@@ -106,8 +106,8 @@ class Storage {
 
 // The error of list() for a key without that permission. Unlike all other errors, it is a setting:
 // a key that can only write is a common protection for backups.
-inline Status listing_denied(const Status& error) { return {Code::kUnknown, error.text()}; }
-inline bool is_listing_denied(const Status& error) { return error.code() == Code::kUnknown; }
+inline Status listing_denied(const Status& error) { return {Code::kDenied, error.text()}; }
+inline bool is_listing_denied(const Status& error) { return error.code() == Code::kDenied; }
 
 // Reads the object and returns whether it is the same as `content`: for storages whose checksums
 // cannot be compared.

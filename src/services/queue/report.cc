@@ -30,6 +30,7 @@ AttemptFailure failure_of(Code code) {
     case Code::kDeadline:
     case Code::kFailed:
     case Code::kSuperseded:
+    case Code::kDenied:
       break;
   }
   return AttemptFailure::kOther;

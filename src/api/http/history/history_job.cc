@@ -74,6 +74,7 @@ net::Response history_failure(const Status& why) {
     case Code::kUnknown:
     case Code::kFailed:
     case Code::kSuperseded:
+    case Code::kDenied:
       break;
   }
   return net::Response::text(500, as_outcome(why).text());
