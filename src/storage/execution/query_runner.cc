@@ -33,6 +33,8 @@ constexpr std::size_t kShortBytes = 32 * 1024;
 constexpr std::chrono::microseconds kShortTimeMax{2000};
 // A result up to this size can be kept in memory until its client takes it.
 constexpr std::size_t kSmallBytes = 256 * 1024;
+// A slower read must not keep one of the last readers.
+constexpr std::chrono::milliseconds kSmallTimeMax{100};
 
 // Shows a request its own session while this object exists.
 class SessionScope {
@@ -66,9 +68,9 @@ Error bind_for_query(Statement& statement, const std::vector<command::Parameter>
 class QueryRunner::Watch {
  public:
   explicit Watch(QueryRunner& runner) : runner_(runner) {
-    Nanos at_most = Nanos::max();
-    if (runner.deadline_ != TimePoint::max()) at_most = runner.deadline_ - start_;
-    if (runner.must_be_short_) at_most = std::min<Nanos>(at_most, kShortTimeMax);
+    Nanos at_most = runner.time_max_;
+    if (runner.deadline_ != TimePoint::max())
+      at_most = std::min(at_most, runner.deadline_ - start_);
     runner.connection_.watch([this] { return expired(); }, at_most);
     runner.watch_ = this;
   }
@@ -84,11 +86,12 @@ class QueryRunner::Watch {
     runner_.stopped_ = runner_.connection_.ended();
     if (runner_.stopped_ != nullptr) return true;
     if (!runner_.sink_->is_wanted()) return runner_.unwanted_ = true;
-    if (!runner_.must_be_short_ && runner_.deadline_ == TimePoint::max()) return false;
+    if (!runner_.bytes_max_ && runner_.deadline_ == TimePoint::max()) return false;
     const TimePoint now = runner_.clock_.now();
     if (now >= runner_.deadline_) return runner_.timed_out_ = true;
-    if (!runner_.must_be_short_) return false;
-    return runner_.too_long_ = ++count_ > kShortWatches || now - start_ > kShortTimeMax;
+    if (!runner_.bytes_max_) return false;
+    return runner_.too_long_ = (runner_.must_be_short_ && ++count_ > kShortWatches) ||
+                               now - start_ > runner_.time_max_;
   }
 
  private:
@@ -103,6 +106,7 @@ Status QueryRunner::run(const Query& query, TimePoint deadline, QuerySink& sink,
                         MemoryBudget::Share* memory) {
   must_be_short_ = false;
   bytes_max_.reset();
+  time_max_ = Nanos::max();
   memory_ = memory;
   return run_request(query, deadline, sink);
 }
@@ -111,6 +115,7 @@ bool QueryRunner::run_if_small(const Query& query, TimePoint deadline, QuerySink
                                Status& status) {
   must_be_short_ = false;
   bytes_max_ = kSmallBytes;
+  time_max_ = kSmallTimeMax;
   status = run_request(query, deadline, sink);
   return !too_long_;
 }
@@ -119,6 +124,7 @@ bool QueryRunner::run_if_short(const Query& query, TimePoint deadline, QuerySink
                                Status& status) {
   must_be_short_ = true;
   bytes_max_ = kShortBytes;
+  time_max_ = kShortTimeMax;
   status = run_request(query, deadline, sink);
   return !too_long_;
 }
@@ -182,7 +188,7 @@ Status QueryRunner::run_request(const Query& query, TimePoint deadline, QuerySin
     if (lacks_memory_) error = {Fault::kInterrupt, kTimedOut};  // it has given up waiting
     // The alarm interrupts without calling expired(), and uses its own clock.
     if (error.fault == Fault::kInterrupt && !watch.expired()) {
-      (must_be_short_ ? too_long_ : timed_out_) = true;
+      (bytes_max_ ? too_long_ : timed_out_) = true;
     }
     if (stopped_ != nullptr) {
       sink.failed(stopped_, {});

@@ -41,8 +41,8 @@ class QueryRunner {
   Status run(const Query& query, TimePoint deadline, QuerySink& sink,
              MemoryBudget::Share* memory = nullptr);
 
-  // The same for a read that waits neither for memory nor for its client. Returns false if it would
-  // have to: `sink` must discard what it got.
+  // The same for a read that is quick, and waits neither for memory nor for its client. Returns
+  // false if it is not: `sink` must discard what it got.
   bool run_if_small(const Query& query, TimePoint deadline, QuerySink& sink, Status& status);
 
   // The same for a very short read with a very small result. Returns false, too, if the read turned
@@ -75,6 +75,7 @@ class QueryRunner {
   std::vector<sqlite::ValueView> row_;
 
   bool must_be_short_ = false;
+  Nanos time_max_ = Nanos::max();         // if the read must be small
   std::optional<std::size_t> bytes_max_;  // of the values, if the read must be small
   std::size_t bytes_ = 0;                 // of the values that such a read has read
   bool too_long_ = false;                 // or too large

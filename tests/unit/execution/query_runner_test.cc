@@ -352,15 +352,16 @@ TEST_F(QueryRunnerTest, AShortReadDoesNotLoadALargeValue) {
   EXPECT_EQ(run_short({"SELECT 1 AS one"}), "short one/integer: 1");
 }
 
-TEST_F(QueryRunnerTest, ASmallReadMayTakeLongButNotMuchMemory) {
-  const auto is_small = [this](const std::string& sql) {
-    TextSink sink(UINT64_MAX, clock_, 1s);
+TEST_F(QueryRunnerTest, ASmallReadTakesNeitherMuchTimeNorMuchMemory) {
+  const auto is_small = [this](const std::string& sql, Nanos time_of_row = 0s) {
+    TextSink sink(UINT64_MAX, clock_, time_of_row);
     Status status;
     return QueryRunner(*reader_, cache_, clock_)
         .run_if_small(query_of({sql}), deadline_, sink, status);
   };
   const std::string rows = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT ";
-  EXPECT_TRUE(is_small(rows + "10000) SELECT i FROM n"));
+  EXPECT_TRUE(is_small(rows + "500) SELECT i FROM n"));
+  EXPECT_FALSE(is_small(rows + "500) SELECT i FROM n", 1ms));
   EXPECT_FALSE(is_small(rows + "100000) SELECT i FROM n"));
   EXPECT_FALSE(is_small("SELECT length(randomblob(2000000))"));
 }
