@@ -4,6 +4,6 @@
 
 namespace rqlite::command {
 
-const std::uint32_t kLevelMax = kFifthLevel + 1;
+const std::uint32_t kLevelMax = kSixthLevel + 1;
 
 }  // namespace rqlite::command

@@ -114,10 +114,15 @@ def test_request_within_timeout_has_usual_results(bays):
     assert count(bays) == 4
 
 
-@pytest.mark.parametrize("sql", ["BEGIN", "VACUUM", "PRAGMA user_version=1", f"{INSERT}; {INSERT}"])
-def test_db_timeout_is_refused_for_unsupported_statements(bays, sql):
-    reply = bays.execute([INSERT, sql], db_timeout="1h").json
-    assert reply["results"] == [] and reply["error"].startswith("db_timeout needs statements")
+@pytest.mark.parametrize("sql", ["BEGIN; COMMIT", "VACUUM", "PRAGMA user_version=0", "SELECT 1; SELECT 2"])
+def test_any_statement_can_have_a_timeout(bays, sql):
+    assert "error" not in bays.execute([INSERT, sql], db_timeout="1h").text
+    assert count(bays) == 1
+
+
+def test_timeout_rolls_back_the_transaction_of_a_request(bays):
+    reply = bays.execute(["BEGIN", INSERT, SLOW_WRITE, "COMMIT"], db_timeout=SOON)
+    assert [each.get("error") for each in reply.results] == [None, None, "execute timeout", "execute timeout"]
     assert count(bays) == 0
 
 

@@ -237,12 +237,14 @@ def test_client_waiting_at_drain_timeout_gets_number_without_success(stuck):
     assert answers[0].json == {"sequence_number": stuck.numbers[-1], "state": "queued"}
 
 
-def test_client_waiting_for_persisted_write_is_not_told_of_loss(start_pausable):
+def test_client_waiting_for_committed_write_is_not_told_of_loss(start_pausable):
     node = start_pausable("-write-queue-drain-timeout", "50ms")
     with paused(node):
+        before = node.client.status("store.raft.commit_index")
         waiting, replies = in_background(
             lambda: node.new_client().queue([[INSERT, "persisted"]], "wait"))
-        number = eventually(lambda: node.client.queue_report()["persisted"])
+        eventually(lambda: node.client.status("store.raft.commit_index") > before)
+        number = node.client.queue_report()["accepted"]
         node.signal(signal.SIGTERM)
         waiting.join()
     assert node.wait() == 0
@@ -372,7 +374,7 @@ def test_unconfirmed_writes_of_follower_may_be_stored_after_its_stop(hasty_trio)
 @pytest.fixture
 def cut_short(start_pausable):
     """A node that was stopped in the middle of its work. `numbers` are those of twenty requests,
-    the first four of which were persisted before."""
+    the first four of which were sent before."""
     node = start_pausable(*MEMORY_ONLY, "-write-queue-drain-timeout", "50ms",
                           "-write-queue-batch-size", "1")
     with paused(node):
@@ -380,7 +382,7 @@ def cut_short(start_pausable):
         last, _ = in_background(lambda: node.new_client().queue([[INSERT, 19]], "wait"))
         node.numbers.append(node.numbers[-1] + 1)
         eventually(lambda: node.client.queue_report()["accepted"] == node.numbers[-1])
-        eventually(lambda: node.client.state(node.numbers[BATCHES - 1]) == "persisted")
+        eventually(lambda: node.client.queue_report()["in_flight"] == BATCHES)
         node.signal(signal.SIGTERM)
         last.join()  # the drain has timed out
     node.code = node.wait()
@@ -406,7 +408,7 @@ def test_interrupted_drain_loses_only_reported_writes(cut_short):
     assert open_from <= numbers[0] + stored <= not_stored
 
 
-def test_persisted_writes_are_not_reported_as_unstored(cut_short):
+def test_writes_in_flight_are_not_reported_as_unstored(cut_short):
     _, first, _ = left_behind(cut_short)
     assert first > cut_short.numbers[BATCHES - 1]
 

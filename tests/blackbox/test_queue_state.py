@@ -64,8 +64,7 @@ def test_queue_shows_batches_in_flight(start_pausable):
         report = node.client.queue_report()
         assert (report["in_flight"], report["depth"]) == (BATCHES, 2)
         assert (report["accepted"], report["applied"]) == (numbers[-1], 0)
-        on_its_way = numbers[BATCHES - 1]
-        eventually(lambda: node.client.queue_report()["persisted"] == on_its_way)
+        assert report["persisted"] == 0
     node.client.queue("[]", "wait")
     assert node.client.queue_report()["applied"] == numbers[-1] + 1
 
@@ -114,22 +113,23 @@ def test_a_request_is_queued_until_its_batch_leaves(start_queue):
     assert client.ask(number).text == f'{{"sequence_number":{number},"state":"applied"}}'
 
 
-def test_a_request_is_persisted_before_it_is_applied(start_pausable):
+def test_a_request_in_the_log_is_not_persisted_while_it_may_be_deferred(start_pausable):
     node = start_pausable()
     with paused(node):
+        before = node.client.status("store.raft.commit_index")
         number = node.client.queue([[INSERT, "a"]]).number
-        eventually(lambda: node.client.state(number) != "queued")
-        assert node.client.ask(number).text == f'{{"sequence_number":{number},"state":"persisted"}}'
-    eventually(lambda: node.client.state(number) != "persisted")
-    assert node.client.state(number) == "applied"
+        eventually(lambda: node.client.status("store.raft.commit_index") > before)
+        assert node.client.state(number) == "queued"
+    eventually(lambda: node.client.state(number) == "applied")
     assert "a" in lines(node.client)
 
 
-def test_persisted_write_survives_kill(start_pausable):
+def test_write_in_the_log_survives_kill(start_pausable):
     node = start_pausable()
     with paused(node):
+        before = node.client.status("store.raft.commit_index")
         number = node.client.queue([[INSERT, "a"]]).number
-        eventually(lambda: node.client.state(number) == "persisted")
+        eventually(lambda: node.client.status("store.raft.commit_index") > before)
         node.kill()
     node.start()
     assert lines(node.client)[-1] == "a"

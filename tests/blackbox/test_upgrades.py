@@ -19,7 +19,7 @@ from writers import Ledger, Writers, numbered, plain, queued
 RELEASED = sorted(path for path in (ROOT / "tests/released").iterdir() if path.is_dir())
 BEFORE_HISTORY = [path for path in RELEASED if not (path / "spooled.tar.xz").exists()]
 NEXT = RQLITED + "_next"  # supports one cluster level more
-LEVEL, NEXT_LEVEL = 5, 6
+LEVEL, NEXT_LEVEL = 6, 7
 
 
 def unpack(archive, directory):

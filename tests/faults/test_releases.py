@@ -41,8 +41,15 @@ def check_equal(nodes, home):
         assert reply.results[0]["values"][0][0] >= len(expected)
 
 
+def slow(client, key):
+    """A write that becomes an open entry once the cluster's level allows it."""
+    count = "WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 2000000) SELECT max(i) FROM n"
+    reply = client.execute([[f"INSERT INTO written(key) SELECT ? WHERE ({count})", key]])
+    return "rows_affected" in reply.text
+
+
 def write_to(node, ledger, name):
-    return Writers(node, ledger, f"{name}/{node.home.name}", plain, queued, plain,
+    return Writers(node, ledger, f"{name}/{node.home.name}", plain, queued, slow,
                    numbered(ledger, "wait"))
 
 
@@ -70,7 +77,7 @@ def test_mixed_releases_store_equal_data_during_rolling_upgrade(home):
             for each in writers:
                 each.stop()
             check_equal(nodes, home)
-        eventually(lambda: all(node.client.status("store.level") == 5 for node in nodes))
+        eventually(lambda: all(node.client.status("store.level") == 6 for node in nodes))
         # With the level came a secret. Members need time to learn it, and must show it after 10 s.
         writers = [write_to(each, ledger, "with a secret") for each in nodes]
         time.sleep(12)

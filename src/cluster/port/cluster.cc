@@ -483,8 +483,8 @@ void Cluster::ask_read_index(forwarding::FollowerReads::OnIndex then) {
 }
 
 void Cluster::when_applied(raft::Index index, UniqueFunction<void(const Status&)> then) {
-  store_.load()->database().when_applied(index, forwarding::FollowerReads::kWaitMax,
-                                         std::move(then));
+  store_.load()->database().when_readable(index, forwarding::FollowerReads::kWaitMax,
+                                          std::move(then));
 }
 
 raft::Index Cluster::applied_index() { return store_.load()->database().applied_index(); }

@@ -56,7 +56,7 @@ class OwnStore final : public membership::MembershipLog,
     store_.consensus().read(std::move(reads));
   }
   void when_applied(raft::Index index, Nanos timeout, Done then) override {
-    store_.database().when_applied(index, timeout, std::move(then));
+    store_.database().when_readable(index, timeout, std::move(then));
   }
   void transfer(raft::RaftId to) override { store_.consensus().transfer(to); }
   void leaves_as_leader() override { store_.view().leaves_as_leader(); }

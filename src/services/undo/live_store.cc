@@ -16,8 +16,7 @@ namespace {
 constexpr std::chrono::seconds kHoldTimeout(10);
 
 // The outcome of an entry without requests, which changes nothing even if it is unknown.
-Status status_of_barrier(const Result<replica::Applied>& applied) {
-  const Status status = applied.status();
+Status status_of_barrier(const Status& status) {
   return status.code() == Code::kUnknown ? Status(Code::kUnavailable, status.text()) : status;
 }
 
@@ -41,16 +40,18 @@ Status LiveStore::begin_writing() {
   RETURN_IF_ERROR(progress_.update("waiting for earlier writes", 0, 0));
   const auto applied = await<replica::Applied>(
       [this](auto then) { store_.database().write({}, replica::on_outcome(then)); });
-  return applied ? status_of_barrier(*applied) : progress_.check();
+  return applied ? status_of_barrier(applied->status()) : progress_.check();
 }
 
 Status LiveStore::hold_writes() {
-  const auto applied = await<replica::Applied>(
-      [this](auto then) { hold_ = store_.database().hold_writes(replica::on_outcome(then)); },
-      clock_.now() + kHoldTimeout);
-  if (applied) return status_of_barrier(*applied);
-  RETURN_IF_ERROR(progress_.check());
-  return {Code::kUnavailable, "earlier writes take too long"};
+  auto hold = await<replica::WriteGate::Hold>(
+      [this](auto then) { store_.database().hold_writes(then); }, clock_.now() + kHoldTimeout);
+  if (!hold) {
+    RETURN_IF_ERROR(progress_.check());
+    return {Code::kUnavailable, "earlier writes take too long"};
+  }
+  if (hold->ok()) hold_ = **std::move(hold);
+  return status_of_barrier(hold->status());
 }
 
 Status LiveStore::open_reader() {

@@ -42,6 +42,9 @@ struct CommandField {
     kDatabaseBytes = 28,
     kIsTentative = 29,
     kSpareBytes = 30,
+    kFirstSteps = 31,
+    kIsOpen = 32,
+    kKeep = 33,
   };
 };
 
@@ -80,6 +83,8 @@ Bytes encode_command(Bytes batch, const Header& header, const std::optional<Stre
   }
   if (header.is_tentative) writer.add_bool(CommandField::kIsTentative, true);
   if (header.spare_bytes) writer.add_uint64(CommandField::kSpareBytes, *header.spare_bytes);
+  if (header.first_steps != 0) writer.add_uint64(CommandField::kFirstSteps, header.first_steps);
+  if (header.is_open) writer.add_bool(CommandField::kIsOpen, true);
   if (place) {
     writer.add_fixed64(CommandField::kEpoch, place->epoch);
     writer.add_fixed64(CommandField::kFirst, place->first);
@@ -131,6 +136,12 @@ Bytes encode_command(HistoryErasure /*erasure*/, const Header& header) {
   return bytes;
 }
 
+Bytes encode_command(Keep keep, const Header& header) {
+  Bytes bytes = encode_command(Bytes(), header);
+  protozero::pbf_writer(bytes).add_uint64(CommandField::kKeep, keep.index);
+  return bytes;
+}
+
 Bytes encode_command(const ScrubStep& step, const Header& header) {
   Bytes bytes = encode_command(Bytes(), header);
   protozero::pbf_writer writer(bytes);
@@ -150,6 +161,7 @@ std::optional<Command> decode_command(BytesView bytes) {
   std::optional<LevelRaise> raise;
   std::optional<ScrubStep> scrub;
   bool erases = false;
+  std::optional<Keep> keep;
   try {
     protozero::pbf_reader reader(bytes.data(), bytes.size());
     while (reader.next()) {
@@ -224,6 +236,15 @@ std::optional<Command> decode_command(BytesView bytes) {
         case varint(CommandField::kSpareBytes):
           command.header.spare_bytes = reader.get_uint64();
           break;
+        case varint(CommandField::kFirstSteps):
+          command.header.first_steps = reader.get_uint64();
+          break;
+        case varint(CommandField::kIsOpen):
+          command.header.is_open = reader.get_uint64() != 0;
+          break;
+        case varint(CommandField::kKeep):
+          keep = Keep{reader.get_uint64()};
+          break;
         case varint(CommandField::kGrowth):
           command.header.growth = reader.get_sint64();
           break;
@@ -268,8 +289,9 @@ std::optional<Command> decode_command(BytesView bytes) {
     return std::nullopt;  // the member of the queue is missing
   if (is_awaited && !replacement) return std::nullopt;
   if (command.origin && (command.place || command.requests.size() != 1)) return std::nullopt;
+  if (command.header.is_open && command.requests.size() != 1) return std::nullopt;
   const int tasks = int{replacement.has_value()} + int{is_piece} + int{raise.has_value()} +
-                    int{scrub.has_value()} + int{erases};
+                    int{scrub.has_value()} + int{erases} + int{keep.has_value()};
   if (tasks == 0) return command;
   if (tasks > 1 || command.place || command.origin || !command.requests.empty()) {
     return std::nullopt;
@@ -279,7 +301,14 @@ std::optional<Command> decode_command(BytesView bytes) {
   if (raise) command.task = *std::move(raise);
   if (scrub) command.task = *scrub;
   if (erases) command.task = HistoryErasure();
+  if (keep) command.task = *keep;
   return command;
+}
+
+bool keeps(BytesView bytes, std::uint64_t index) {
+  const std::optional<Command> command = decode_command(bytes);
+  const Keep* const keep = command ? std::get_if<Keep>(&command->task) : nullptr;
+  return keep != nullptr && keep->index == index;
 }
 
 }  // namespace rqlite::command

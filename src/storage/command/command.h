@@ -32,6 +32,12 @@ struct Header {
   // Of a tentative entry whose request the leader has measured: the space that it left. The request
   // is deferred if other writes have taken more since `growth`.
   std::optional<std::uint64_t> spare_bytes = std::nullopt;
+  // From level 6 on. A request that needs more steps is deferred too, with all later ones. 0: none
+  // is.
+  std::uint64_t first_steps = 0;
+  // From level 6 on. The entry has one request, and takes effect only if the next entry of the log
+  // is its Keep. Members may run it before they know, so the leader can cancel a running write.
+  bool is_open = false;
   std::uint64_t index = 0;  // of the entry, once it is in the log; not encoded
 };
 
@@ -87,6 +93,12 @@ struct LevelRaise {
 // Makes each member delete its history of all earlier entries. From level 4 on.
 struct HistoryErasure {};
 
+// Lets the open entry at `index` take effect, if that is the entry before this one. From level 6
+// on.
+struct Keep {
+  std::uint64_t index = 0;
+};
+
 // Makes each member read the same rows as of this entry and compute their digest, for comparison.
 struct ScrubStep {
   BytesView from;               // where the rows begin, as in execution/scrub_reader.h
@@ -124,10 +136,14 @@ struct ScrubStep {
 //  28 uint64  database_bytes of the budget
 //  29 bool    is_tentative, if true
 //  30 uint64  spare_bytes; with fields 26 and 29
+//  31 uint64  first_steps
+//  32 bool    is_open, if true; with one request
+//  33 uint64  index of the open entry that this one keeps
 //
-// Fields 6, 14, 16 and 25 come without requests. A command with neither is a barrier that a read
-// can wait for; it changes nothing. Field numbers are never reused, because old logs contain them.
-// An unknown field makes the command unreadable, because it must not be applied without that field.
+// Fields 6, 14, 16, 25 and 33 come without requests. A command with neither is a barrier that a
+// read can wait for; it changes nothing. Field numbers are never reused, because old logs contain
+// them. An unknown field makes the command unreadable, because it must not be applied without that
+// field.
 
 // Encodes a batch of requests, which may be empty. Consumes the batch.
 Bytes encode_command(Bytes batch, const Header& header,
@@ -151,9 +167,12 @@ Bytes encode_command(const ScrubStep& step, const Header& header);
 // The command that erases history.
 Bytes encode_command(HistoryErasure erasure, const Header& header);
 
+// The command that keeps an open entry.
+Bytes encode_command(Keep keep, const Header& header);
+
 // What an entry does instead of running requests.
 using Task =
-    std::variant<std::monostate, Replacement, Piece, LevelRaise, ScrubStep, HistoryErasure>;
+    std::variant<std::monostate, Replacement, Piece, LevelRaise, ScrubStep, HistoryErasure, Keep>;
 
 struct Command {
   Header header;
@@ -168,5 +187,8 @@ struct Command {
 
 // Returns nullopt if `bytes` is not a command.
 std::optional<Command> decode_command(BytesView bytes);
+
+// Whether `bytes` is the command that keeps the open entry at `index`.
+bool keeps(BytesView bytes, std::uint64_t index);
 
 }  // namespace rqlite::command

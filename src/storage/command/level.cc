@@ -2,6 +2,6 @@
 
 namespace rqlite::command {
 
-const std::uint32_t kLevelMax = kFifthLevel;
+const std::uint32_t kLevelMax = kSixthLevel;
 
 }  // namespace rqlite::command

@@ -92,6 +92,15 @@ constexpr bool counts_replayed_growth(std::uint32_t level) { return level >= kFi
 // History records the error text of a request, its dropped rows, and whether it had no effect.
 constexpr bool has_detailed_history(std::uint32_t level) { return level >= kFifthLevel; }
 
+// Level 6.
+inline constexpr std::uint32_t kSixthLevel = 6;
+
+// Members defer a request that takes long (Header::first_steps), and run it as an open entry
+// (Header::is_open).
+constexpr bool has_open_entries(std::uint32_t level) { return level >= kSixthLevel; }
+// An outcome says whether a failed request was rolled back (RequestResult::is_rolled_back).
+constexpr bool reports_rollbacks(std::uint32_t level) { return level >= kSixthLevel; }
+
 // The highest level that this release supports. Defined in a file of its own, so that tests can
 // link the same program with the next level (tests/blackbox/next_level.cc).
 extern const std::uint32_t kLevelMax;

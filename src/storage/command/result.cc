@@ -25,6 +25,7 @@ struct ResultField {
     kRuns = 5,
     kRefused = 6,
     kPartialStatement = 7,
+    kRolledBack = 8,
   };
 };
 struct ResultStatementField {
@@ -218,6 +219,7 @@ Bytes encode_result(const RequestResult& result, bool local_errors) {
   if (!result.session.empty()) writer.add_string(ResultField::kSession, result.session);
   writer.add_packed_uint64(ResultField::kRuns, result.runs.begin(), result.runs.end());
   if (result.is_refused) writer.add_bool(ResultField::kRefused, true);
+  if (result.is_rolled_back) writer.add_bool(ResultField::kRolledBack, true);
   if (result.has_partial_statement) writer.add_bool(ResultField::kPartialStatement, true);
   for (const StatementResult& each : result.statements) {
     protozero::pbf_writer statement(writer, ResultField::kStatement);
@@ -244,6 +246,9 @@ std::optional<RequestResult> decode_result(BytesView encoded) {
         return true;
       case varint(ResultField::kRefused):
         result.is_refused = reader.get_uint64() != 0;
+        return true;
+      case varint(ResultField::kRolledBack):
+        result.is_rolled_back = reader.get_uint64() != 0;
         return true;
       case varint(ResultField::kPartialStatement):
         result.has_partial_statement = reader.get_uint64() != 0;

@@ -96,6 +96,8 @@ struct RequestResult {
   bool is_refused = false;
   // From level 4 on: a failed statement may have kept some of its changes.
   bool has_partial_statement = false;
+  // From level 6 on, with `error`: the request has run, but nothing of it is stored.
+  bool is_rolled_back = false;
   // From level 5 on: the entry that has run the request, if that is not the one with which the
   // result arrives; otherwise 0. encode_result() omits it.
   std::uint64_t index = 0;
@@ -108,6 +110,10 @@ struct RequestResult {
   [[nodiscard]] BytesView first_error() const;
   // Whether it is a part of a script that has run, and was undone with its commits.
   [[nodiscard]] bool is_undone() const { return !error.empty() && !session.empty(); }
+  // Whether it has failed as a whole, and is known to have left nothing.
+  [[nodiscard]] bool has_stored_nothing() const {
+    return is_refused || is_rolled_back || is_undone();
+  }
   // Whether it takes so long to format that other clients must not wait for it.
   [[nodiscard]] bool is_large() const;
   // Whether it failed on all members.

@@ -14,6 +14,10 @@ struct UserView {
   BytesView limits;  // an encoded sqlite::UserLimits; empty: none
 
   [[nodiscard]] bool is_limited() const { return !limits.empty(); }
+  // Whether the limits allow no write at all.
+  [[nodiscard]] bool may_only_read() const {
+    return is_limited() && !sqlite::UserLimits(limits).allows_writes();
+  }
 
   friend bool operator==(const UserView&, const UserView&) = default;
 };
@@ -26,10 +30,7 @@ struct User {
   static User copy_of(UserView user) { return {std::string(user.name), Bytes(user.limits)}; }
   [[nodiscard]] UserView view() const { return {name, limits}; }
   [[nodiscard]] bool is_limited() const { return !limits.empty(); }
-  // Whether the limits allow no write at all.
-  [[nodiscard]] bool may_only_read() const {
-    return is_limited() && !sqlite::UserLimits(limits).allows_writes();
-  }
+  [[nodiscard]] bool may_only_read() const { return view().may_only_read(); }
 
   friend bool operator==(const User&, const User&) = default;
 };

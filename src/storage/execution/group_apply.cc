@@ -38,8 +38,8 @@ void note_first_shared_error(const command::RequestResult& result, RequestEffect
 }
 
 // No rollback removes the file of a VACUUM INTO, and a second run would find it there.
-bool must_be_measured_first(const command::Header& entry, BytesView request) {
-  if (!entry.is_tentative || entry.spare_bytes) return false;
+bool must_not_be_tried(const command::Header& entry, BytesView request) {
+  if (entry.first_steps == 0 && (!entry.is_tentative || entry.spare_bytes)) return false;
   for (command::RequestReader reader(request); reader.next_text();) {
     // Only some members run such a text alone, and ask.
     if (sqlite::is_groupable(sql::shape_of(reader.sql()))) continue;
@@ -58,6 +58,7 @@ void GroupApply::start(std::vector<Work> work, bool with_effects, More more) {
   written_bytes_before_ = writer_.written_bytes_max();
   items_.clear();
   next_ = 0;
+  long_item_ = SIZE_MAX;
   result_bytes_ = committed_result_bytes_ = 0;
   runner_.abandon();
   writer_.summarize(with_effects);
@@ -114,11 +115,93 @@ void GroupApply::abandon() {
 }
 
 Status GroupApply::run() {
-  RETURN_IF_ERROR(writer_.hold_commits());
-  Status status = run_items();
+  if (!ahead_) RETURN_IF_ERROR(writer_.hold_commits());
+  Status status = ahead_ ? take_over_run_ahead() : Status();
+  if (status.ok()) status = run_items();
   if (Status published = writer_.publish(); !published.ok()) status = std::move(published);
   writer_.running().end();
   return status;
+}
+
+Result<RunAhead> GroupApply::run_ahead(const command::Command& entry, bool with_effects,
+                                       const std::function<bool()>& must_stop) {
+  CHECK(!ahead_ && next_ == items_.size());
+  const BytesView request = entry.requests.front();
+  RunAhead run;
+  if (command::RequestResult known; answered_unrun(request, known)) return run;
+  runner_.abandon();
+  writer_.summarize(with_effects);
+  RETURN_IF_ERROR(writer_.hold_commits());
+  writer_.set_up_for(entry.header);
+  if (writer_.connection().session_changed()) RETURN_IF_ERROR(writer_.reconnect());
+  const Result<std::uint64_t> bytes = writer_.connection().database_bytes();
+  if (!bytes.ok()) return bytes.error();
+  writer_.begin_entry(entry.header);
+  const Result<Writer::Mark> mark = writer_.mark();
+  if (!mark.ok()) return mark.error();
+  ahead_ = {*mark, {}, with_effects};
+
+  // A statement may swallow the interrupt, so only this says whether the run is whole.
+  bool was_stopped = false;
+  const auto stops = [&] {
+    return was_stopped = was_stopped || must_stop() || writer_.running().is_interrupted();
+  };
+  writer_.running().begin(entry.header.index, 1, request, /*is_open=*/true);
+  runner_.watch(stops);  // also for steps that the meter does not count
+  writer_.stop_while(stops);
+  const Status status = runner_.run_alone(request, ahead_->result);
+  writer_.stop_while(nullptr);
+  runner_.watch(nullptr);
+
+  if (was_stopped || (!status.ok() && stops())) {
+    run.end = RunAhead::End::kStopped;
+    run.statements = std::max<std::size_t>(ahead_->result.statements.size(), 1) - 1;
+  } else {
+    describe(status, *bytes, run);
+  }
+  if (run.end != RunAhead::End::kFinished) RETURN_IF_ERROR(undo_run_ahead());
+  return run;
+}
+
+void GroupApply::describe(const Status& status, std::uint64_t bytes_before, RunAhead& run) {
+  using Limit = sqlite::Meter::Limit;
+  sqlite::Connection& connection = writer_.connection();
+  const sqlite::Meter& meter = connection.meter();
+  const Result<std::uint64_t> bytes = status.ok() ? connection.database_bytes() : status;
+  if (!bytes.ok()) {
+    const bool is_full = bytes.error().code() == Code::kDiskFull;
+    run = {is_full ? RunAhead::End::kDiskFull : RunAhead::End::kFailed, bytes.error().text()};
+  } else if (meter.exceeded() == Limit::kSteps && !ahead_->result.conflict) {
+    run = {RunAhead::End::kFailed, meter.excess().text};
+  } else {
+    run.exceeds_disk_budget = meter.exceeded() == Limit::kDisk;
+    run.adds_rows = meter.growth() > 0;
+    run.file_growth = *bytes - std::min(*bytes, bytes_before);
+  }
+}
+
+Status GroupApply::undo_run_ahead() {
+  if (!ahead_) return {};
+  const Status status = writer_.put_back(std::exchange(ahead_, std::nullopt)->mark);
+  writer_.running().end();
+  if (status.ok()) return writer_.publish();  // nothing is pending any more
+  if (writer_.is_open()) writer_.close();
+  return {Code::kFailed, status.text()};
+}
+
+Status GroupApply::take_over_run_ahead() {
+  const Item& item = items_[next_];
+  command::RequestResult known;
+  if (!item.has_request || answered_unrun(request_of(item), known) ||
+      ahead_->with_effects != with_effects_) {
+    RETURN_IF_ERROR(undo_run_ahead());
+    return writer_.hold_commits();
+  }
+  Ahead ahead = *std::exchange(ahead_, std::nullopt);
+  result_of(item) = std::move(ahead.result);
+  RETURN_IF_ERROR(end_alone(ahead.mark));
+  next_++;
+  return {};
 }
 
 Status GroupApply::in_running_request(const Status& error) {
@@ -157,8 +240,9 @@ command::RequestResult& GroupApply::result_of(const Item& item) {
 bool GroupApply::is_groupable(const Item& item) {
   if (options_.group_max == 0) return false;
   if (!item.has_request) return true;
-  // Only a request that runs alone can be deferred.
-  return !header_of(item).spare_bytes && runner_.is_groupable(request_of(item));
+  // Only a request that runs alone can be deferred. An open entry runs as it does on other members.
+  const command::Header& header = header_of(item);
+  return !header.spare_bytes && !header.is_open && runner_.is_groupable(request_of(item));
 }
 
 Status GroupApply::run_group(std::size_t end) {
@@ -177,6 +261,9 @@ Status GroupApply::run_group(std::size_t end) {
     if (!item.has_request || answered_unrun(request_of(item), result_of(item))) continue;
     RequestRunner::Outcome outcome = runner_.run_in_group(request_of(item), result_of(item));
     if (outcome != RequestRunner::Outcome::kTrouble && writer_.defers_request()) {
+      if (writer_.is_long_request() && runner_.would_exceed_alone(request_of(item))) {
+        long_item_ = at - 1;
+      }
       runner_.abandon();  // so that the statement runs again, and exceeds the budget alone, too
       outcome = RequestRunner::Outcome::kUngroup;
     }
@@ -318,25 +405,33 @@ Status GroupApply::run_alone(std::size_t end) {
     if (item.has_request && !answered_unrun(request_of(item), result_of(item))) {
       const Result<Writer::Mark> mark = writer_.mark();
       if (!mark.ok()) return mark.error();
-      const bool must_wait =
-          writer_.defers_entry() || must_be_measured_first(header_of(item), request_of(item));
-      Status status = must_wait ? Status() : runner_.run_alone(request_of(item), result_of(item));
+      const bool must_wait = next_ == long_item_ || writer_.defers_entry() ||
+                             must_not_be_tried(header_of(item), request_of(item));
+      const Status status =
+          must_wait ? Status() : runner_.run_alone(request_of(item), result_of(item));
       if (must_wait || (status.ok() && writer_.defers_request())) {
         runner_.abandon();
         RETURN_IF_ERROR(give_up(*mark, next_ + 1, {}));
         defer_rest();
         return {};
       }
-      if (status.ok()) status = runner_.end_request(request_of(item), *mark, result_of(item));
       if (!status.ok()) return give_up(*mark, next_ + 1, in_running_request(status));
-      keep(item);
-      limit_results(item);
-      note_changes(item);
-      commit_kept();
-      log_schema_changes(item);
+      RETURN_IF_ERROR(end_alone(*mark));
     }
     next_++;
   }
+  return {};
+}
+
+Status GroupApply::end_alone(const Writer::Mark& mark) {
+  const Item& item = items_[next_];
+  const Status status = runner_.end_request(request_of(item), mark, result_of(item));
+  if (!status.ok()) return give_up(mark, next_ + 1, in_running_request(status));
+  keep(item);
+  limit_results(item);
+  note_changes(item);
+  commit_kept();
+  log_schema_changes(item);
   return {};
 }
 

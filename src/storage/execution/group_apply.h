@@ -12,6 +12,7 @@
 #include "storage/dedup/client_sessions.h"
 #include "storage/execution/request_effect.h"
 #include "storage/execution/request_runner.h"
+#include "storage/execution/run_ahead.h"
 #include "storage/execution/writer.h"
 
 namespace rqlite::execution {
@@ -35,7 +36,7 @@ class GroupApply {
     std::size_t changes_end = 0;
     std::vector<RequestEffect> effects = {};  // one for each request, if start() asks for them
     bool continues = false;  // the work before had the first requests of the same entry
-    // The entry is tentative, and has ended after the requests that have `results`.
+    // The entry has deferred a request, and has ended after the requests that have `results`.
     bool is_deferred = false;
   };
   // Returns the next entry, or nullopt at the end. It is called once all earlier ones have run,
@@ -62,7 +63,7 @@ class GroupApply {
         runner_(writer, options.is_replay ? Purpose::kHistory : Purpose::kApply) {}
 
   // Sets the next entries. Precondition: the previous ones are finished, and only the last of
-  // `work` may be tentative.
+  // `work` may defer a request.
   void start(std::vector<Work> work, bool with_effects = false, More more = {});
   // The worst case for what they have added to the WAL so far.
   [[nodiscard]] std::uint64_t written_bytes_max() const {
@@ -74,6 +75,17 @@ class GroupApply {
   // restart, which replays the log, can go on. Readers see the changes when the call returns.
   Status run();
   [[nodiscard]] bool can_retry() const { return writer_.is_open(); }
+
+  // Runs the request of an open entry, between two rounds, until it ends or `must_stop` returns
+  // true. If it finishes, its commits stay pending, and nothing else of it is recorded. The next
+  // round must then begin with that entry: it takes the run over if the entry still has its
+  // request, and undoes it if not. An error is final.
+  Result<RunAhead> run_ahead(const command::Command& entry, bool with_effects,
+                             const std::function<bool()>& must_stop);
+  // If so, nobody else may use the writer.
+  [[nodiscard]] bool has_run_ahead() const { return ahead_.has_value(); }
+  // Undoes that run, if there is one. An error is final.
+  Status undo_run_ahead();
 
   // Drops unfinished entries. Only committed changes stay in the database.
   void abandon();
@@ -95,6 +107,13 @@ class GroupApply {
     bool has_request;
   };
 
+  // A request that has run ahead, and awaits end_request().
+  struct Ahead {
+    Writer::Mark mark;
+    command::RequestResult result;
+    bool with_effects;
+  };
+
   void add_items(std::size_t work);
   // Asks for one more entry if necessary, which moves all items.
   bool has_item(std::size_t at);
@@ -114,6 +133,11 @@ class GroupApply {
   Status run_items();
   Status run_group(std::size_t end);
   Status run_alone(std::size_t end);
+  // Ends the item `next_`, which has run alone since `mark`.
+  Status end_alone(const Writer::Mark& mark);
+  // Sets `run` to what the request that has run ahead did. `bytes_before`: of the database.
+  void describe(const Status& status, std::uint64_t bytes_before, RunAhead& run);
+  Status take_over_run_ahead();
   Status give_up(const Writer::Mark& mark, std::size_t end, const Status& why);
   // Adds the request's name. An operator may then skip it, so no other can have caused the error.
   Status in_running_request(const Status& error);
@@ -143,7 +167,9 @@ class GroupApply {
   bool with_effects_ = false;
   std::uint64_t written_bytes_before_ = 0;
   std::vector<Item> items_;
-  std::size_t next_ = 0;  // the first item that is not committed
+  std::size_t next_ = 0;              // the first item that is not committed
+  std::size_t long_item_ = SIZE_MAX;  // it has exceeded its first steps in a group
+  std::optional<Ahead> ahead_;
   // Where the captured rows of each entry end; not committed yet.
   std::vector<std::pair<std::size_t, std::size_t>> captured_;  // an index in work_, and the place
   std::size_t committed_changes_ = 0;                          // the size of the committed ones

@@ -74,9 +74,7 @@ Status Preflight::check_fit(BytesView request, command::Header& header,
 
 Status Preflight::measure(BytesView request, command::Header& header,
                           const std::function<bool()>& cancelled, const SpareBytes& spare_bytes) {
-  header.budget = header.budget.without_estimates();
-  // The meter counts each row twice. This limit only ends an endless request.
-  header.budget.disk_bytes *= 2;
+  header.budget = header.budget.for_measuring();
   if (header.is_tentative) header.spare_bytes = 0;
   Status fit = check_once(request, header, cancelled, spare_bytes);
   header.budget.disk_bytes = counted_bytes_ + spare_bytes_ + 1;  // 0 would mean no limit
@@ -107,6 +105,8 @@ Status Preflight::check_once(BytesView request, const command::Header& header,
 Status Preflight::fit_of(const Run& run, const SpareBytes& spare_bytes) {
   sqlite::Connection& connection = writer_.connection();
   const sqlite::Meter& meter = connection.meter();
+  if (writer_.is_long_request())
+    return {Code::kDeadline, "the request is too long for a preflight"};
   // The disk comes first, because the members store a part of a request that exceeds another limit.
   if (meter.exceeded() == sqlite::Meter::Limit::kDisk) {
     has_failed_by_estimate_ = meter.exceeded_by_estimate();

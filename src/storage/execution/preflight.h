@@ -40,9 +40,9 @@ class Preflight {
   // free.
   using SpareBytes = std::function<std::optional<std::uint64_t>(std::uint64_t growth)>;
   // Returns kDiskFull if the disk has no space for the request's changes, and kTooLarge if it
-  // exceeds another limit of the header's budget. Returns ok if it fits, and as soon as `cancelled`
-  // returns true. If only the budget's worst cases for pages are too large, it replaces them with
-  // what it has measured.
+  // exceeds another limit of the header's budget; kDeadline if it exceeds its first steps. Returns
+  // ok if it fits, and as soon as `cancelled` returns true. If only the budget's worst cases for
+  // pages are too large, it replaces them with what it has measured.
   Status check_fit(BytesView request, command::Header& header,
                    const std::function<bool()>& cancelled, const SpareBytes& spare_bytes);
   // The same, but only `spare_bytes` judges the disk space. The header gets a budget with which

@@ -211,13 +211,14 @@ Status QueryRunner::run_request(const Query& query, TimePoint deadline, QuerySin
     } else {
       counts_.query_errors++;
       sink.failed(std::move(error.text), error.codes);
+      if (query.ends_at_error) break;
     }
   }
   (void)connection_.roll_back();  // the request's transaction, or one that a statement began
   if (stopped_ != nullptr) return {Code::kUnavailable, stopped_};
   // The client would expect its next request to be part of that transaction.
   if (begins_last && !too_long_) return {Code::kInvalid, kLeftOpen};
-  if (timed_out_ && reader.flags().transaction) {
+  if (timed_out_ && reader.flags().transaction && !query.ends_at_error) {
     return {Code::kDeadline, "sql: transaction has already been committed or rolled back"};
   }
   return reader.ok() ? Status() : Status(Code::kInvalid, "the request is malformed");

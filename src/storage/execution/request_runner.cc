@@ -71,11 +71,6 @@ void tell_of_excess(BytesView sql, const std::string& error) {
   log("store", "a write is not stored: {}: {}", error, one_line(sql, kBytesMax));
 }
 
-void fail_request(RequestResult& result, std::string error) {
-  result.statements.clear();
-  result.error = std::move(error);
-}
-
 // Whether the request has an error that all members have.
 bool has_shared_error(const RequestResult& result) {
   return !result.error.empty() ||
@@ -195,7 +190,8 @@ Status RequestRunner::end_request(BytesView request, const Writer::Mark& mark,
   const RequestReader reader(request);
   const command::RequestFlags flags = reader.flags();
   if (has_changed_too_many_rows()) {
-    result = {.statements = {}, .error = writer_.connection().meter().excess().text};
+    result = {};
+    fail_request(result, writer_.connection().meter().excess().text);
     if (!flags.script) return writer_.put_back(mark);
   } else if (flags.is_all_or_nothing && has_shared_error(result)) {
     if (result.error.empty()) result.error = kUndone;
@@ -255,6 +251,7 @@ RequestRunner::Outcome RequestRunner::close_alone(const RequestReader& reader,
     if (Outcome outcome = control("ROLLBACK"); outcome != Outcome::kDone) return outcome;
     // If a text failed inside its own transaction, its error is the better message.
     const bool told = (result.statements.size() == 1 && !result.statements.front().error.empty()) ||
+                      result.statements.size() > reader.runs_max() ||
                       writer_.connection().meter().exceeded() != sqlite::Meter::Limit::kNone;
     if (!told) fail_alone(reader, result, kLeftOpen);
   }
@@ -277,6 +274,13 @@ void RequestRunner::fail_alone(const RequestReader& reader, RequestResult& resul
     error += stored_.to_text();
   }
   fail_request(result, std::move(error));
+  if (!stored_.empty()) result.is_rolled_back = false;
+}
+
+void RequestRunner::fail_request(RequestResult& result, std::string error) const {
+  result.statements.clear();
+  result.error = std::move(error);
+  result.is_rolled_back = command::reports_rollbacks(writer_.level());
 }
 
 bool RequestRunner::begin_request(const RequestReader& reader, RequestResult& result) {

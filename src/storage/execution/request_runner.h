@@ -55,6 +55,10 @@ class RequestRunner {
   // Keeps what the request has done, or goes back to `mark`: if it is all or nothing and has
   // failed, if it has to keep a session that is too large, or if it has changed too many rows.
   Status end_request(BytesView request, const Writer::Mark& mark, command::RequestResult& result);
+  // Whether the request has exceeded its budget in a group, at a statement that does so alone too.
+  [[nodiscard]] bool would_exceed_alone(BytesView request) const {
+    return excess_ && excess_->request == command::RequestReader(request).statements().data();
+  }
   // Forgets all about earlier requests.
   void abandon() { excess_.reset(); }
 
@@ -63,7 +67,7 @@ class RequestRunner {
   Outcome run_in_group(BytesView request, command::RequestResult& result);
 
   // Calls `expired` before and while statements run; true stops them with kTrouble. Null ends the
-  // watch. Only for trials: members would not stop at the same statement.
+  // watch. Only for a run that is undone then: members would not stop at the same statement.
   void watch(const std::function<bool()>& expired, Nanos at_most = Nanos::max()) {
     expired_ = expired;
     if (expired) {
@@ -99,7 +103,9 @@ class RequestRunner {
   Outcome run_setup_and_statements(Run& run);
   // Notes what is committed so far. Call after each statement.
   sqlite::Error note_commits(std::size_t texts, StoredStatements::Text last);
-  // Fails the whole request.
+  // Fails the whole request, of which nothing is stored.
+  void fail_request(command::RequestResult& result, std::string error) const;
+  // The same for one that may have committed a part.
   void fail_alone(const command::RequestReader& reader, command::RequestResult& result,
                   std::string error);
   // Rolls back a transaction that the request has left open, and saves its session.

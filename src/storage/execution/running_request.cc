@@ -11,9 +11,10 @@ std::string RunningRequest::Report::name() const {
   return entry == 0 ? "in a dry run" : fmt::format("{}.{}", entry, request);
 }
 
-void RunningRequest::begin(std::uint64_t entry, std::size_t request, BytesView encoded) {
+void RunningRequest::begin(std::uint64_t entry, std::size_t request, BytesView encoded,
+                           bool is_open) {
   MutexLock lock(mutex_);
-  current_ = {entry, request, encoded, clock_.now()};
+  current_ = {entry, request, encoded, clock_.now(), is_open};
   reach(0);
 }
 
@@ -30,7 +31,7 @@ std::optional<RunningRequest::Report> RunningRequest::report() {
   const std::size_t statement = statement_.load(std::memory_order_relaxed);
   for (std::size_t i = 0; i <= statement && reader.next_sql(); i++) continue;
   return Report{current_->entry, current_->request, one_line(reader.sql(), kSqlBytesMax),
-                clock_.now() - current_->began};
+                clock_.now() - current_->began, current_->is_open};
 }
 
 }  // namespace rqlite::execution

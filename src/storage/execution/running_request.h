@@ -22,6 +22,7 @@ class RunningRequest {
     std::size_t request = 0;  // in that entry, from 1
     std::string sql;          // the beginning of the current statement, on one line
     Nanos time{0};            // since the request began
+    bool is_open = false;     // it runs ahead of the decision about its entry
 
     // Such as "4711.3".
     [[nodiscard]] std::string name() const;
@@ -31,7 +32,8 @@ class RunningRequest {
   explicit RunningRequest(const Clock& clock) : clock_(clock) {}
 
   // `encoded` must stay valid until the next begin() or end().
-  void begin(std::uint64_t entry, std::size_t request, BytesView encoded) EXCLUDES(mutex_);
+  void begin(std::uint64_t entry, std::size_t request, BytesView encoded, bool is_open = false)
+      EXCLUDES(mutex_);
   // The request has come to its statement `number`, from 0.
   void reach(std::size_t number) { statement_.store(number, std::memory_order_relaxed); }
   void end() EXCLUDES(mutex_);
@@ -51,6 +53,7 @@ class RunningRequest {
     std::size_t request;
     BytesView encoded;
     TimePoint began;
+    bool is_open;
   };
 
   const Clock& clock_;

@@ -18,6 +18,7 @@ class StoredStatements {
   // Call when an SQL statement has left no transaction open. `texts`: how many precede its own.
   void reach(std::size_t texts, Text text, std::uint32_t commits);
 
+  [[nodiscard]] bool empty() const { return stored_.empty(); }
   // The numbers of the texts that changed something, as in ". Stored: statements 1, 3 to 5"; empty
   // if none did.
   [[nodiscard]] std::string to_text() const;

@@ -128,7 +128,12 @@ class Writer {
            std::cmp_greater(growth_ - entry_.growth.value_or(growth_), *entry_.spare_bytes);
   }
   [[nodiscard]] bool defers_request() const {
-    return entry_.is_tentative && connection_->meter().exceeded() == sqlite::Meter::Limit::kDisk;
+    return is_long_request() ||
+           (entry_.is_tentative && connection_->meter().exceeded() == sqlite::Meter::Limit::kDisk);
+  }
+  // Whether that request has exceeded the entry's first steps.
+  [[nodiscard]] bool is_long_request() const {
+    return connection_->meter().exceeded() == sqlite::Meter::Limit::kSteps && has_first_steps();
   }
   // The worst case for all that this writer has added to the WAL or changed in its cache.
   [[nodiscard]] std::uint64_t written_bytes_max() const { return written_bytes_max_; }
@@ -142,6 +147,11 @@ class Writer {
   [[nodiscard]] std::uint64_t schema_generation() const { return schema_generation_; }
   // See sqlite::EntryVfs.
   void set_watcher(sqlite::FileWatcher* watcher);
+  // Statements fail while `condition` holds, also within a step that takes long. Null ends that.
+  void stop_while(const std::function<bool()>& condition) {
+    stops_ = condition;
+    vfs_.refuse_writes_while(condition);
+  }
   // If so, long statements are interrupted, publish() fails, and this writer is of no more use.
   [[nodiscard]] bool has_failed_read() const { return vfs_.has_failed_read(); }
 
@@ -214,6 +224,11 @@ class Writer {
     vfs_.leave_read_marks();
   }
   [[nodiscard]] Settings settings_of(const command::Header& entry) const;
+  // Whether the entry's first steps are fewer than those of the request's budget.
+  [[nodiscard]] bool has_first_steps() const {
+    const std::uint64_t steps = connection_->meter().budget().steps;
+    return entry_.first_steps != 0 && (steps == 0 || entry_.first_steps < steps);
+  }
   void apply_settings();
   Status connect(const SessionState& state);
   void keep_auto_vacuum(std::optional<std::uint8_t> mode);
@@ -225,8 +240,9 @@ class Writer {
   const Options options_;
   const std::shared_ptr<RunningRequest> running_;  // shared with `preflights_`
   sqlite::EntryVfs vfs_;
+  std::function<bool()> stops_;
   const std::function<bool()> must_stop_ = [this] {
-    return running_->is_interrupted() || vfs_.has_failed_read();
+    return running_->is_interrupted() || vfs_.has_failed_read() || (stops_ && stops_());
   };
   sqlite::FileWatcher* watcher_ = nullptr;
   sqlite::PendingCommits pending_;

@@ -180,8 +180,8 @@ class Driver {
   void take_committed(const std::vector<EntryView>& entries, Index data_from);
   // Passes committed entries to the state machine, up to the limit on unapplied bytes.
   void hand_out(const std::vector<EntryView>& at_hand);
-  // Whether `entry` is the next for the state machine, and the limit leaves room for it.
-  [[nodiscard]] bool may_hand(const EntryView& entry) const;
+  // Whether the limit leaves room for another entry.
+  [[nodiscard]] bool may_hand_more() const;
   // Counts the next entry as passed on, and returns it with its proposal.
   Committed hand(const EntryView& entry);
 

@@ -37,15 +37,15 @@ void Driver::take_committed(const std::vector<EntryView>& entries, Index data_fr
 void Driver::hand_out(const std::vector<EntryView>& at_hand) {
   std::vector<Committed> batch;
   for (const EntryView& entry : at_hand) {
-    if (!may_hand(entry)) break;
+    if (entry.index != handed_.next() || !may_hand_more()) break;
     batch.push_back(hand(entry));
   }
   // Entries that did not fit earlier are read from memory or from disk.
   const std::size_t limit = unapplied_limit(options_, noticed_.role);
-  while (handed_ < committed_ && unapplied_bytes_ < limit) {
+  while (handed_ < committed_ && may_hand_more()) {
     const Index next = handed_.next();
     const Index tail = core_.tail_first();
-    const std::size_t room = limit - unapplied_bytes_;
+    const std::size_t room = limit - std::min(limit - 1, unapplied_bytes_);
     if (next < tail) {
       if (std::exchange(is_reading_committed_, true)) break;
       const Core::Fetch fetch{next, std::min(tail, committed_.next()),
@@ -63,9 +63,9 @@ void Driver::hand_out(const std::vector<EntryView>& at_hand) {
   if (!batch.empty()) machine_.apply(std::move(batch));
 }
 
-bool Driver::may_hand(const EntryView& entry) const {
-  return entry.index == handed_.next() &&
-         unapplied_bytes_ < unapplied_limit(options_, noticed_.role);
+bool Driver::may_hand_more() const {
+  // The state machine may need the next entry to finish one.
+  return unapplied_.size() < 2 || unapplied_bytes_ < unapplied_limit(options_, noticed_.role);
 }
 
 Committed Driver::hand(const EntryView& entry) {

@@ -62,7 +62,7 @@ class StateMachine {
 
   // Takes the next entries, in order, to apply them in the background. Each step must be reported
   // with Driver::applied(). The driver limits the bytes of entries that are passed on but not
-  // reported to Options::unapplied_bytes_max, which one entry may exceed.
+  // reported to Options::unapplied_bytes_max, which two entries may exceed.
   virtual void apply(std::vector<Committed> entries) = 0;
 
   // Inline commit: the calling thread is about to run the round for its own proposal, and offers to

@@ -1,5 +1,6 @@
 #include "storage/replica/applied_index.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace rqlite::replica {
@@ -17,11 +18,20 @@ void AppliedIndex::when_or_stopping(raft::Index index, TimePoint deadline, Callb
   add(index, {deadline, std::move(done), /*ends_at_stop=*/true});
 }
 
+void AppliedIndex::when_readable(raft::Index index, TimePoint deadline, Callback done) {
+  add(index, {.deadline = deadline, .done = std::move(done), .is_read = true});
+}
+
+void AppliedIndex::when_readable_or_stopping(raft::Index index, TimePoint deadline, Callback done) {
+  add(index,
+      {.deadline = deadline, .done = std::move(done), .ends_at_stop = true, .is_read = true});
+}
+
 void AppliedIndex::add(raft::Index index, Waiter waiter) {
   Status status;
   {
     MutexLock lock(mutex_);
-    if (index > value_) {
+    if (index > value_ && !(waiter.is_read && index == open_)) {
       status = is_stopping_ && waiter.ends_at_stop ? node_stops() : closed_;
       if (status.ok()) {
         waiters_.emplace(index, std::move(waiter));
@@ -30,6 +40,17 @@ void AppliedIndex::add(raft::Index index, Waiter waiter) {
     }
   }
   waiter.done(status);
+}
+
+void AppliedIndex::note_open(raft::Index index) {
+  {
+    MutexLock lock(mutex_);
+    open_ = index;
+  }
+  const auto reads_there = [index](raft::Index at, const Waiter& each) {
+    return each.is_read && at == index;
+  };
+  for (const auto& [at, done] : take(reads_there)) done({});
 }
 
 void AppliedIndex::advance(raft::Index index) {
@@ -47,11 +68,11 @@ void AppliedIndex::advance(raft::Index index) {
 }
 
 std::vector<std::pair<raft::Index, AppliedIndex::Callback>> AppliedIndex::take(
-    const std::function<bool(const Waiter&)>& ends) {
+    const std::function<bool(raft::Index, const Waiter&)>& ends) {
   std::vector<std::pair<raft::Index, Callback>> taken;
   MutexLock lock(mutex_);
   for (auto each = waiters_.begin(); each != waiters_.end();) {
-    if (!ends(each->second)) {
+    if (!ends(each->first, each->second)) {
       ++each;
       continue;
     }
@@ -63,7 +84,7 @@ std::vector<std::pair<raft::Index, AppliedIndex::Callback>> AppliedIndex::take(
 
 void AppliedIndex::expire(TimePoint now) {
   for (const auto& [index, done] :
-       take([now](const Waiter& each) { return each.deadline <= now; })) {
+       take([now](raft::Index, const Waiter& each) { return each.deadline <= now; })) {
     done({Code::kDeadline, "index " + index.to_string() + ": timeout waiting for fsm"});
   }
 }
@@ -73,7 +94,8 @@ void AppliedIndex::begin_stop() {
     MutexLock lock(mutex_);
     is_stopping_ = true;
   }
-  for (const auto& [index, done] : take(&Waiter::ends_at_stop)) done(node_stops());
+  const auto ends = [](raft::Index, const Waiter& each) { return each.ends_at_stop; };
+  for (const auto& [index, done] : take(ends)) done(node_stops());
 }
 
 void AppliedIndex::close(const Status& why) {
@@ -89,6 +111,11 @@ void AppliedIndex::close(const Status& why) {
 raft::Index AppliedIndex::value() {
   MutexLock lock(mutex_);
   return value_;
+}
+
+raft::Index AppliedIndex::readable() {
+  MutexLock lock(mutex_);
+  return std::max(value_, open_);
 }
 
 bool AppliedIndex::anybody_waits() {

@@ -26,6 +26,14 @@ class AppliedIndex {
   // The same for a caller that only waits: it also fails once begin_stop() is called.
   void when_or_stopping(raft::Index index, TimePoint deadline, Callback done) EXCLUDES(mutex_);
 
+  // The same for a read that needs all that had taken effect when `index` was the last committed
+  // entry. An open entry there had not, so the read does not wait for it.
+  void when_readable(raft::Index index, TimePoint deadline, Callback done) EXCLUDES(mutex_);
+  void when_readable_or_stopping(raft::Index index, TimePoint deadline, Callback done)
+      EXCLUDES(mutex_);
+
+  // The entry after the applied ones is open.
+  void note_open(raft::Index index) EXCLUDES(mutex_);
   void advance(raft::Index index) EXCLUDES(mutex_);
   // Fails the waiters whose deadline is `now` or earlier.
   void expire(TimePoint now) EXCLUDES(mutex_);
@@ -34,6 +42,8 @@ class AppliedIndex {
   void close(const Status& why) EXCLUDES(mutex_);
 
   [[nodiscard]] raft::Index value() EXCLUDES(mutex_);
+  // The highest index for which when_readable() does not wait.
+  [[nodiscard]] raft::Index readable() EXCLUDES(mutex_);
   [[nodiscard]] bool anybody_waits() EXCLUDES(mutex_);
 
  private:
@@ -41,15 +51,17 @@ class AppliedIndex {
     TimePoint deadline;
     Callback done;
     bool ends_at_stop = false;
+    bool is_read = false;
   };
 
   void add(raft::Index index, Waiter waiter) EXCLUDES(mutex_);
   // Removes the waiters for which `ends` holds.
-  std::vector<std::pair<raft::Index, Callback>> take(const std::function<bool(const Waiter&)>& ends)
-      EXCLUDES(mutex_);
+  std::vector<std::pair<raft::Index, Callback>> take(
+      const std::function<bool(raft::Index, const Waiter&)>& ends) EXCLUDES(mutex_);
 
   Mutex mutex_;
   raft::Index value_ GUARDED_BY(mutex_);
+  raft::Index open_ GUARDED_BY(mutex_);  // the last one
   Status closed_ GUARDED_BY(mutex_);
   bool is_stopping_ GUARDED_BY(mutex_) = false;
   std::multimap<raft::Index, Waiter> waiters_ GUARDED_BY(mutex_);

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "common/base/log.h"
+#include "storage/command/command.h"
 
 namespace rqlite::replica {
 namespace {
@@ -59,6 +60,9 @@ bool Applier::apply(std::vector<raft::Committed> entries) {
   {
     MutexLock lock(mutex_);
     if (failed_.ok() && !ended_) {
+      if (const std::optional<raft::Index> open = std::exchange(open_entry_, std::nullopt)) {
+        is_open_entry_lost_ = !command::keeps(entries.front().payload(), open->value());
+      }
       if (waiting_.empty()) {
         waiting_ = std::move(entries);
       } else {
@@ -74,6 +78,7 @@ bool Applier::apply(std::vector<raft::Committed> entries) {
 void Applier::apply_inline() {
   if (!machine_mutex_.try_lock()) return;
   MutexLock machine(machine_mutex_, std::adopt_lock);
+  if (machine_.open_entry()) return;  // jobs may wait for its end
   std::vector<raft::Committed> entry;
   {
     MutexLock lock(mutex_);
@@ -91,9 +96,9 @@ void Applier::apply_inline() {
   const bool needs_snapshot = machine_.snapshots_due() < due;
   MutexLock lock(mutex_);
   is_lent_ = false;
-  // work() retries or reports what has failed, and takes snapshots.
+  // work() retries or reports what has failed, takes snapshots, and runs open entries.
   if (!status.ok()) unfinished_ = status;
-  if (needs_snapshot) expects_work_ = true;
+  if (needs_snapshot || machine_.open_entry()) expects_work_ = true;
 }
 
 void Applier::note_applied(TimePoint began) {
@@ -154,6 +159,8 @@ bool Applier::work() {
 bool Applier::work_on_machine() {
   MutexLock machine(machine_mutex_);
   if (end_if_done()) {
+    (void)machine_.undo_run_ahead();  // nobody uses the writer afterwards
+    machine_.tell_not_applied_yet("the node is stopping");
     run_jobs(refusal());
     return false;
   }
@@ -164,12 +171,12 @@ bool Applier::work_on_machine() {
   if (is_held_up(status) && !installs && !is_stopping()) return true;
   // The snapshot also replaces entries that could not be applied.
   if (installs && (status.ok() || is_held_up(status))) status = install();
-  if (status.ok()) status = machine_.make_space();  // for dry runs
-  if (status.ok()) run_jobs(&machine_);
-  if (status.ok()) status = machine_.poll_snapshots();
+  if (status.ok() && has_log_ended()) status = machine_.undo_run_ahead();
+  if (status.ok() && !machine_.has_run_ahead()) status = keep_house();
+  if (status.ok() && machine_.open_entry()) status = run_open_entry();
   if (status.ok()) {
     MutexLock lock(mutex_);
-    snapshots_due_ = machine_.snapshots_due();
+    snapshots_due_ = machine_.has_run_ahead() ? TimePoint::max() : machine_.snapshots_due();
     writes_resume_at_ = machine_.writes_resume_at();
     return true;
   }
@@ -177,6 +184,38 @@ bool Applier::work_on_machine() {
   is_held_up(status) && is_stopping() ? leave(status) : fail(status);
   run_jobs(refusal());
   return false;
+}
+
+Status Applier::keep_house() {
+  RETURN_IF_ERROR(machine_.make_space());  // for dry runs
+  run_jobs(&machine_);
+  return machine_.poll_snapshots();
+}
+
+Status Applier::run_open_entry() {
+  {
+    MutexLock lock(mutex_);
+    if (!waiting_.empty() || installing_ || !expects_entries_) return {};
+    open_entry_ = machine_.open_entry();
+    is_open_entry_lost_ = false;
+  }
+  if (machine_.has_run_ahead()) return {};
+  const TimePoint began = clock_.now();
+  const Status status = machine_.run_ahead([this] { return is_open_entry_lost_.load(); });
+  if (machine_.has_run_ahead()) last_took_ns_ = (clock_.now() - began).count();
+  return status;
+}
+
+bool Applier::has_log_ended() {
+  MutexLock lock(mutex_);
+  return !expects_entries_ && waiting_.empty();
+}
+
+void Applier::expect_no_entries() {
+  MutexLock lock(mutex_);
+  expects_entries_ = false;
+  expects_work_ = true;
+  if (open_entry_) is_open_entry_lost_ = true;
 }
 
 Status Applier::apply_waiting() {
@@ -194,7 +233,7 @@ Status Applier::apply_waiting() {
   }
   if (!unfinished && entries.empty()) return {};
   if (unfinished && !is_held_up(*unfinished)) return *unfinished;
-  const TimePoint began = clock_.now();
+  const TimePoint began = clock_.now() - (machine_.has_run_ahead() ? last_took() : Nanos(0));
   const Status status = unfinished ? machine_.resume() : machine_.apply(std::move(entries));
   if (is_held_up(status)) stall(status);
   RETURN_IF_ERROR(status);
@@ -240,6 +279,7 @@ Status Applier::begin_install(const raft::Snapshot& snapshot) {
               "the content of a snapshot at " + snapshot.index.to_string() + " is not here"};
     }
     passed_over = std::exchange(waiting_, {});
+    open_entry_.reset();
     installing_ = std::exchange(expected_, std::nullopt);
     // The Raft thread waits for the installation, and must not wait for a long request.
     running_.interrupt();
@@ -302,6 +342,7 @@ std::unique_ptr<snapshot::View> Applier::view_if_idle() {
     if (!machine_mutex_.try_lock()) return nullptr;
   }
   MutexLock machine(machine_mutex_, std::adopt_lock);
+  if (machine_.has_run_ahead()) return nullptr;
   Result<std::unique_ptr<snapshot::View>> view = machine_.take_view();
   return view.ok() ? std::move(*view) : nullptr;
 }
@@ -330,6 +371,7 @@ Status Applier::stalled() {
 }
 
 void Applier::stop() {
+  expect_no_entries();
   MutexLock lock(mutex_);
   stopping_ = true;
 }

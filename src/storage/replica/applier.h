@@ -28,6 +28,9 @@ namespace rqlite::replica {
 // retries until there is space, and the node stays up. Waiting writers fail with kUnknown, and
 // stalled() returns the reason.
 //
+// Open entries: work() runs one ahead while it is the last entry, and stops that run when any entry
+// but its Keep arrives. Jobs and snapshots wait until the run is kept or undone.
+//
 // Threads: work() is called by one thread, apply() and begin_install() by the Raft thread, and the
 // others by any. "The Raft thread" is the one that runs the current round, which may be a
 // connection's (raft/driver_thread.h). It never runs SQL.
@@ -96,6 +99,8 @@ class Applier {
   [[nodiscard]] bool is_disk_full() const { return space_.is_disk_full(); }
   // How long the last batch took to apply.
   [[nodiscard]] Nanos last_took() const { return Nanos(last_took_ns_); }
+  // No more entries will come, so an open entry at the end need not run.
+  void expect_no_entries() EXCLUDES(mutex_);
   // Makes work() end once it has applied the remaining entries, or at once if it is stalled.
   void stop() EXCLUDES(mutex_);
 
@@ -106,6 +111,11 @@ class Applier {
   bool work_on_machine() EXCLUDES(machine_mutex_, mutex_);
   // Applies the entries that wait. A temporary error means that they still do.
   Status apply_waiting() REQUIRES(machine_mutex_) EXCLUDES(mutex_);
+  // What the machine does between two batches.
+  Status keep_house() REQUIRES(machine_mutex_) EXCLUDES(mutex_);
+  Status run_open_entry() REQUIRES(machine_mutex_) EXCLUDES(mutex_);
+  // Whether no entry will ever follow those that the machine has.
+  [[nodiscard]] bool has_log_ended() EXCLUDES(mutex_);
   // Notes that the disk is full, and tells those who wait.
   void stall(const Status& why) REQUIRES(machine_mutex_) EXCLUDES(mutex_);
   void note_applied(TimePoint began) REQUIRES(machine_mutex_);
@@ -136,6 +146,7 @@ class Applier {
   const Nanos look_every_;
 
   std::atomic<std::int64_t> last_took_ns_{0};
+  std::atomic<bool> is_open_entry_lost_{false};  // written under mutex_
 
   Mutex mutex_;
   std::optional<snapshot::ReceivedSnapshot> expected_ GUARDED_BY(mutex_);
@@ -144,6 +155,9 @@ class Applier {
   // Why the machine did not finish its entries, which come before those.
   std::optional<Status> unfinished_ GUARDED_BY(mutex_);
   std::vector<Job> jobs_ GUARDED_BY(mutex_);
+  // The machine's open entry, from when it may run until the next entry is here.
+  std::optional<raft::Index> open_entry_ GUARDED_BY(mutex_);
+  bool expects_entries_ GUARDED_BY(mutex_) = true;
   bool expects_work_ GUARDED_BY(mutex_) = false;
   // apply_inline() has the machine. work() does not wait for it, because the entry may take long.
   bool is_lent_ GUARDED_BY(mutex_) = false;

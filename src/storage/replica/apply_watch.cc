@@ -33,8 +33,10 @@ ApplyWatch::Finding ApplyWatch::look() {
   if (!request) return Finding::kNothing;
   if (request->time >= std::max(kLoggedAfter, 2 * logged_at_)) {
     logged_at_ = request->time;
-    log("store", "other writes wait for request {}, which has run for {}: {}", request->name(),
-        format_duration(std::chrono::floor<std::chrono::seconds>(request->time)), request->sql);
+    log("store", "other writes wait for request {}, which has run for {}{}: {}", request->name(),
+        format_duration(std::chrono::floor<std::chrono::seconds>(request->time)),
+        request->is_open ? " (POST /activity?stop=" + request->name() + " cancels it)" : "",
+        request->sql);
   }
   const TimePoint now = clock_.now();
   if (interrupted_at_) {

@@ -57,6 +57,9 @@ void ClusterMember::found(const std::string& cluster_id,
 
 void ClusterMember::change_members(raft::ChangeKind kind, const MembershipChange& change,
                                    Done done) {
+  if (parts_.proposer.long_writes().has_open_write()) {
+    return done({Code::kUnavailable, "a long write runs: try again when it has ended"});
+  }
   Bytes context = kind == raft::ChangeKind::kRemove ? Bytes() : encode_membership_change(change);
   parts_.consensus.propose_change(
       kind, change.raft_id, std::move(context),

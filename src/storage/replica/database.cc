@@ -40,8 +40,19 @@ void Database::write(Bytes batch, const command::StreamPlace& place,
   parts_.proposer.write(std::move(batch), place, std::move(callback));
 }
 
-WriteGate::Hold Database::hold_writes(std::unique_ptr<WriteCallback> callback) {
-  return parts_.proposer.hold_writes(std::move(callback));
+void Database::hold_writes(UniqueFunction<void(Result<WriteGate::Hold>)> then) {
+  parts_.proposer.hold_writes(std::move(then));
+}
+
+Nanos Database::time_limit_of(command::UserView user, Nanos timeout) const {
+  return parts_.proposer.time_limit_of(user, timeout);
+}
+
+void Database::cancel(const LongWrites::Match& match, std::function<void(Result<bool>)> then) {
+  if (Status status = parts_.view.leads(); !status.ok()) return then(status);
+  const bool is_found = parts_.proposer.long_writes().cancel(
+      match, [then](const Status& status) { status.ok() ? then(true) : then(status); });
+  if (!is_found) then(false);
 }
 
 void Database::write_first(Bytes request, WriteGate::Hold hold,
@@ -112,7 +123,7 @@ void Database::put_barrier(std::unique_ptr<WriteCallback> callback) {
 }
 
 bool Database::lags_by_more_than(std::chrono::nanoseconds age) {
-  return parts_.staleness.exceeds(age, parts_.applied.value(), parts_.clock.now());
+  return parts_.staleness.exceeds(age, parts_.applied.readable(), parts_.clock.now());
 }
 
 raft::Term Database::applied_term() { return parts_.machine.now().term; }

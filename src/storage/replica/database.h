@@ -24,6 +24,7 @@
 #include "storage/raft/types.h"
 #include "storage/replica/applied_index.h"
 #include "storage/replica/cluster_view.h"
+#include "storage/replica/long_writes.h"
 #include "storage/replica/reads.h"
 #include "storage/replica/resources.h"
 #include "storage/replica/write.h"
@@ -85,12 +86,19 @@ class Database final : private Reads::Log {
              std::unique_ptr<WriteCallback> callback);
   void confirm(raft::Index index, std::unique_ptr<WriteCallback> callback);
 
-  // For a write that depends on all writes before it. Later ones wait on this leader, until the
-  // result is destroyed or goes to write_first(). `callback` hears when the earlier ones are
-  // applied; if it fails, the result may be null. Release it soon, before the store closes.
-  WriteGate::Hold hold_writes(std::unique_ptr<WriteCallback> callback);
+  // For a write that depends on all writes before it. `then` gets a hold once the earlier ones
+  // are applied. Later ones wait on this leader, until the hold is destroyed or goes to
+  // write_first(). Release it soon, before the store closes.
+  void hold_writes(UniqueFunction<void(Result<WriteGate::Hold>)> then);
   // As write_request(), but ahead of the writes that wait, which then go on. `hold` may be null.
   void write_first(Bytes request, WriteGate::Hold hold, std::unique_ptr<WriteCallback> callback);
+
+  // Cancels the long write that runs on this leader, if it matches, and calls `then` once its
+  // client is told. False: none matches.
+  void cancel(const LongWrites::Match& match, std::function<void(Result<bool>)> then);
+
+  // The lower of `timeout` and the limit for the writes of `user`. Zero or less: there is none.
+  [[nodiscard]] Nanos time_limit_of(command::UserView user, Nanos timeout) const;
 
   // Runs a query; a short one of level none or weak runs on the calling thread.
   void query(execution::Query query, std::unique_ptr<execution::QuerySink> sink);
@@ -121,11 +129,22 @@ class Database final : private Reads::Log {
                     UniqueFunction<void(const Status&)> then) {
     parts_.applied.when(index, later(parts_.clock.now(), timeout), std::move(then));
   }
-  // The same for an index that a client has named, and that may never come: also calls `then`, with
-  // kUnavailable, once the node begins to stop.
+  // The same for a read at a committed index. See AppliedIndex::when_readable().
+  void when_readable(raft::Index index, std::chrono::nanoseconds timeout,
+                     UniqueFunction<void(const Status&)> then) {
+    parts_.applied.when_readable(index, later(parts_.clock.now(), timeout), std::move(then));
+  }
+  // The same as when_applied() for an index that a client has named, and that may never come: also
+  // calls `then`, with kUnavailable, once the node begins to stop.
   void when_applied_or_stopping(raft::Index index, std::chrono::nanoseconds timeout,
                                 UniqueFunction<void(const Status&)> then) {
     parts_.applied.when_or_stopping(index, later(parts_.clock.now(), timeout), std::move(then));
+  }
+
+  void when_readable_or_stopping(raft::Index index, std::chrono::nanoseconds timeout,
+                                 UniqueFunction<void(const Status&)> then) {
+    parts_.applied.when_readable_or_stopping(index, later(parts_.clock.now(), timeout),
+                                             std::move(then));
   }
 
   // The outcome of request `number` of this node's queue.

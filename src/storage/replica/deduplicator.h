@@ -59,6 +59,11 @@ class Deduplicator {
   [[nodiscard]] bool has_applied(const command::Origin& origin) const {
     return outcomes_.forwarded().find(origin).has_value();
   }
+  // Whether a command with one request is known to repeat a forwarded or queued one.
+  [[nodiscard]] bool has_applied(const command::Command& command) const {
+    if (command.origin) return has_applied(*command.origin);
+    return command.place && outcomes_.admitted_from(*command.place) > 0;
+  }
   // Whether the outcome of a request is known by its idempotency key.
   [[nodiscard]] bool has_applied(BytesView request) const;
 

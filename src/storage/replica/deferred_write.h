@@ -11,27 +11,28 @@
 
 namespace rqlite::replica {
 
-// Requests that the members have deferred (command::Header::is_tentative), for another entry.
+// Requests that the members have deferred (command::Header::is_tentative and first_steps), for
+// another entry.
 struct DeferredWrite {
   Bytes batch;
   std::optional<command::StreamPlace> place;
   std::optional<command::Origin> origin;
   std::unique_ptr<WriteCallback> callback;
   // How many entries have deferred it without running anything. If there was one, it is a single
-  // request, which the leader has to measure.
+  // request, which needs an open entry, or below level 6 a preflight.
   int deferrals = 0;
 };
 
 // Is called on the thread that applies entries. Must not block.
 using ProposeAgain = std::function<void(DeferredWrite)>;
 
-// Returns the callback for a tentative entry. It passes deferred requests to `again`, in their
-// order and one entry at a time, and tells `callback` once all of them have run. For example, if
-// the worst case of B does not fit, the batch ABC takes these entries:
+// Returns the callback for an entry that may defer. It passes deferred requests to `again`, in
+// their order and one entry at a time, and tells `callback` once all of them have run. For example,
+// if the worst case of B does not fit, the batch ABC takes these entries:
 //
 //   ABC  runs A. B might fit once the WAL no longer has the pages of A
 //   BC   runs nothing
-//   B    with its measured size
+//   B    as an open entry, or with its measured size
 //   C
 //
 // `callback` never hears that the entry is committed, because later entries can overtake its rest.

@@ -1,5 +1,6 @@
 #include "storage/replica/machine.h"
 
+#include <algorithm>
 #include <iterator>
 #include <utility>
 
@@ -16,6 +17,11 @@ namespace {
 // A round ends with the entry that takes it to this size. Its results are all in memory at once,
 // and may be many times larger.
 constexpr std::size_t kRoundEndsAtBytes = 1 << 20;
+
+// A member keeps a run ahead only if its log still has room for the entry that decides about it.
+constexpr std::uint64_t kBytesForNextEntry = 1 << 20;
+
+constexpr const char* kNotKept = "another entry has interrupted the write: nothing is stored";
 
 std::string name_of_entry(const raft::Committed& entry) {
   return "entry " + entry.index.to_string() + " of the log";
@@ -45,9 +51,9 @@ Machine::Machine(execution::Writer& writer, snapshot::Snapshotter& snapshotter,
 }
 
 Status Machine::apply(std::vector<raft::Committed> entries) {
-  CHECK(round_.entries.empty() && todo_.empty() && !entries.empty());
-  CHECK(entries.front().index == now_.index.next());
-  todo_.assign(std::make_move_iterator(entries.begin()), std::make_move_iterator(entries.end()));
+  CHECK(round_.entries.empty() && (todo_.empty() || open_entry()) && !entries.empty());
+  CHECK(entries.front().index == open_entry().value_or(now_.index).next());
+  std::ranges::move(entries, std::back_inserter(todo_));
   return resume();
 }
 
@@ -55,10 +61,39 @@ Status Machine::resume() {
   while (true) {
     if (!round_.entries.empty()) RETURN_IF_ERROR(run_round());
     if (now_.state.level > command::kLevelMax) return make_way();
-    if (todo_.empty()) return {};
-    RETURN_IF_ERROR(make_space());
+    if (todo_.empty() || (open_entry() && !has_log_ended_)) return {};
+    if (!has_run_ahead()) RETURN_IF_ERROR(make_space());
     RETURN_IF_ERROR(begin_round());
   }
+}
+
+Status Machine::run_ahead(const std::function<bool()>& must_stop) {
+  if (!open_entry() || std::exchange(open_->has_begun, true)) return {};
+  const raft::Committed& entry = todo_.front();
+  const Result<std::optional<command::Command>> command = decode(entry);
+  if (!command.ok()) return command.error();
+  auto* const proposal = static_cast<WriteProposal*>(entry.proposal.get());
+  OpenWrite* const leader = proposal == nullptr ? nullptr : proposal->as_open();
+  if (leader != nullptr) leader->began(entry.index);
+  Result<execution::RunAhead> run = execution::RunAhead();
+  if (!deduplicator_.has_applied(**command)) {
+    const TimePoint began = writer_.clock().now();
+    writer_time_.turn_to(WriterTime::Work::kOther, began);
+    open_->wal_bytes_before = snapshotter_.wal_bytes_now();
+    run = groups_.run_ahead(**command, wants_effects(), [&] {
+      return must_stop() || (leader != nullptr && !leader->goes_on());
+    });
+    open_->took = writer_.clock().now() - began;
+  }
+  if (!run.ok()) return {Code::kFailed, name_of_entry(entry) + ": " + run.error().text()};
+  if (leader != nullptr) leader->ran(*run);
+  const bool has_room = !options_.measure || options_.measure().free_bytes >= kBytesForNextEntry;
+  return has_room ? Status() : undo_run_ahead();
+}
+
+Status Machine::end_log() {
+  has_log_ended_ = true;
+  return resume();
 }
 
 Status Machine::begin_round() {
@@ -70,12 +105,16 @@ Status Machine::begin_round() {
   work.reserve(todo_.size());
   Result<std::optional<Work>> first = take_entry();
   if (!first.ok()) return first.error();
+  if (!*first) {
+    open_ = {todo_.front().index};
+    applied_.note_open(open_->index);
+    return {};
+  }
   work.push_back(std::move(**first));
-  groups_.start(std::move(work), observer_ != nullptr && observer_->wants_effects(),
-                [this]() -> std::optional<Work> {
-                  if (todo_.empty() || is_round_full()) return std::nullopt;
-                  return std::move(*take_entry());
-                });
+  groups_.start(std::move(work), wants_effects(), [this]() -> std::optional<Work> {
+    if (todo_.empty() || is_round_full()) return std::nullopt;
+    return std::move(*take_entry());
+  });
   return {};
 }
 
@@ -88,7 +127,11 @@ Result<std::optional<execution::GroupApply::Work>> Machine::take_entry() {
   std::optional<execution::GroupApply::Work> work;
   const raft::Committed& entry = round_.entries.emplace_back(std::move(todo_.front()));
   Result<std::optional<command::Command>> decoded = decode(entry);
-  if (round_.entries.size() > 1 && (!decoded.ok() || (*decoded && begins_round(**decoded)))) {
+  const bool is_open = decoded.ok() && *decoded && (*decoded)->header.is_open;
+  const bool must_wait = round_.entries.size() > 1
+                             ? !decoded.ok() || is_open || (*decoded && begins_round(**decoded))
+                             : is_open && todo_.size() == 1 && !has_log_ended_;
+  if (must_wait) {
     todo_.front() = std::move(round_.entries.back());
     round_.entries.pop_back();
     return work;
@@ -107,7 +150,7 @@ Result<std::optional<execution::GroupApply::Work>> Machine::take_entry() {
   } else {
     round_.admissions.emplace_back();
   }
-  round_.is_closed = entry.kind == raft::EntryKind::kChange || work->command.has_task();
+  round_.is_closed = is_open || entry.kind == raft::EntryKind::kChange || work->command.has_task();
   return work;
 }
 
@@ -134,12 +177,20 @@ Result<std::optional<command::Command>> Machine::decode(const raft::Committed& e
   return command;
 }
 
+const char* Machine::refusal_of(const command::Command& command) const {
+  if (now_.state.awaits_backup && !command.requests.empty()) return kAwaitsBackup;
+  if (!command.header.is_open) return nullptr;
+  const bool is_kept = !todo_.empty() && todo_.front().kind == raft::EntryKind::kNormal &&
+                       command::keeps(todo_.front().payload(), command.header.index);
+  return is_kept ? nullptr : kNotKept;
+}
+
 Machine::Admission Machine::admit(command::Command& command, raft::Index index) {
   Admission admission;
   admission.is_command = true;
-  if (now_.state.awaits_backup && !command.requests.empty()) {
+  admission.refusal = refusal_of(command);
+  if (admission.refusal != nullptr) {
     // It uses up neither its place in a queue's stream nor its number, so it can come again.
-    admission.is_refused = true;
     command.requests.clear();
     command.place.reset();
     command.origin.reset();
@@ -156,8 +207,12 @@ bool Machine::begins_round(const command::Command& command) const {
 
 Status Machine::run_round() {
   RETURN_IF_ERROR(change_files());
-  const TimePoint began = writer_.clock().now();
-  const std::uint64_t wal_before = snapshotter_.wal_bytes_now();
+  TimePoint began = writer_.clock().now();
+  std::uint64_t wal_before = snapshotter_.wal_bytes_now();
+  if (const std::optional<OpenEntry> open = std::exchange(open_, std::nullopt); has_run_ahead()) {
+    began -= open->took;
+    wal_before = open->wal_bytes_before;
+  }
   const Status status = groups_.run();
   writer_time_.turn_to(round_.work = WriterTime::Work::kNone, writer_.clock().now());
   if (!status.ok()) return stopped(status);
@@ -259,10 +314,10 @@ void Machine::answer_writers(std::vector<raft::Committed>& entries,
     entries.front().proposal->failed({Code::kUnavailable, refusal});
   }
   for (std::size_t i = 0; i < entries.size(); i++) {
-    if (!round_.admissions[i].is_refused) {
+    if (round_.admissions[i].refusal == nullptr) {
       deduplicator_.answer(entries[i], round_.admissions[i].ticket, work[i]);
     } else if (entries[i].proposal) {
-      entries[i].proposal->failed({Code::kUnavailable, kAwaitsBackup});
+      entries[i].proposal->failed({Code::kUnavailable, round_.admissions[i].refusal});
     }
   }
 }
@@ -281,8 +336,10 @@ Status Machine::install(const snapshot::ReceivedSnapshot& received) {
   for_each_waiting([](raft::Proposal& each) {
     each.failed({Code::kUnknown, "leadership lost while committing log"});
   });
+  RETURN_IF_ERROR(undo_run_ahead());
   round_.entries.clear();
   todo_.clear();
+  open_.reset();
   round_.task = {};
   round_.refusal.clear();
   round_.got_backup = false;

@@ -35,6 +35,9 @@ namespace rqlite::replica {
 // publishes the new state, and then answers their writers. Deduplicator says which requests run,
 // and execution::GroupApply runs them. SpacePolicy and the Snapshotter work between two rounds.
 //
+// An open entry (command::Header::is_open) begins its round only when the next entry is here, which
+// says whether it takes effect. Until then its request may run ahead, and is undone if it does not.
+//
 // Threads: one at a time, see Applier. Failure: kDiskFull and kUnavailable from apply() are
 // temporary, and resume() continues where it stopped. Other errors are final. kSuperseded:
 // everything is durable, and a later release must take over.
@@ -75,6 +78,21 @@ class Machine {
   // of an unfinished round stay with the machine until resume() completes it.
   Status apply(std::vector<raft::Committed> entries);
   Status resume();
+
+  // The open entry that is the last one here, if all before it are applied.
+  [[nodiscard]] std::optional<raft::Index> open_entry() const {
+    return open_ && todo_.size() == 1 ? std::optional(open_->index) : std::nullopt;
+  }
+  // Runs its request until it ends or `must_stop` returns true, unless that was done before. Tells
+  // the entry's proposal how it went. Any error is final.
+  Status run_ahead(const std::function<bool()>& must_stop);
+  // Whether that has left changes which are neither kept nor undone. If so, only apply(), install()
+  // and undo_run_ahead() may use the writer.
+  [[nodiscard]] bool has_run_ahead() const { return groups_.has_run_ahead(); }
+  Status undo_run_ahead() { return groups_.undo_run_ahead(); }
+  // For a recovery, after the last entry: drops an open entry there.
+  Status end_log();
+
   // Drops unfinished entries, and replaces the state with another member's snapshot. Any error is
   // final.
   Status install(const snapshot::ReceivedSnapshot& received);
@@ -132,7 +150,7 @@ class Machine {
   struct Admission {
     bool is_command = false;  // false: the Raft core's own entry
     bool may_write = false;
-    bool is_refused = false;  // the cluster awaits its backup: the entry has no effect at all
+    const char* refusal = nullptr;  // if set, why the entry has no effect at all
     Deduplicator::Ticket ticket;
   };
 
@@ -149,20 +167,34 @@ class Machine {
     bool got_backup = false;                          // the task ended the wait for the backup
   };
 
+  // An open entry at the front of todo_, or in the round.
+  struct OpenEntry {
+    raft::Index index;
+    bool has_begun = false;
+    // Of its run ahead.
+    Nanos took{0};
+    std::uint64_t wal_bytes_before = 0;
+  };
+
   // Whether the command must be the first of its round.
   [[nodiscard]] bool begins_round(const command::Command& command) const;
   // Begins a round with the first entry of todo_. It takes each further entry only when the one
   // before has run, because that may defer requests, or write too many pages. A database
-  // replacement, a piece of one and a level raise are rounds of their own. Other rounds end
-  // before an entry that must begin one, and after a scrub step or a membership change, which
-  // affects the admission of later entries.
+  // replacement, a piece of one, a level raise and an open entry are rounds of their own. Other
+  // rounds end before an entry that must begin one, and after a scrub step or a membership change,
+  // which affects the admission of later entries.
   Status begin_round();
   // Moves the next entry from todo_ to the round, and admits it. nullopt: the round ends here. Only
-  // the first entry of a round can have an error.
+  // the first entry of a round can have an error. If it is open and the last one, no round begins.
   Result<std::optional<execution::GroupApply::Work>> take_entry();
   [[nodiscard]] bool is_round_full() const;
+  [[nodiscard]] bool wants_effects() const {
+    return observer_ != nullptr && observer_->wants_effects();
+  }
   // nullopt: the entry is the Raft core's own, or a membership change.
   [[nodiscard]] Result<std::optional<command::Command>> decode(const raft::Committed& entry) const;
+  // Why the entry must have no effect; null if it may. todo_ begins with the next one.
+  [[nodiscard]] const char* refusal_of(const command::Command& command) const;
   // Takes out the requests that must not run.
   Admission admit(command::Command& command, raft::Index index);
   // Runs and finishes the round that has begun.
@@ -220,6 +252,8 @@ class Machine {
   // What is committed, but not applied yet.
   Round round_;
   std::deque<raft::Committed> todo_;  // after the round
+  std::optional<OpenEntry> open_;
+  bool has_log_ended_ = false;
 };
 
 }  // namespace rqlite::replica

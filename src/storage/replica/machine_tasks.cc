@@ -31,6 +31,7 @@ Machine::TaskTraits Machine::traits_of(const command::Task& task) {
                         [](const command::LevelRaise&) { return TaskTraits{.begins_round = true}; },
                         [](const command::ScrubStep&) { return TaskTraits(); },
                         [](command::HistoryErasure) { return TaskTraits(); },
+                        [](command::Keep) { return TaskTraits(); },
                     },
                     task);
 }
@@ -48,6 +49,7 @@ Status Machine::change_files() {
           [](const command::LevelRaise&) { return Status(); },
           [](const command::ScrubStep&) { return Status(); },
           [](command::HistoryErasure) { return Status(); },
+          [](command::Keep) { return Status(); },
       },
       round_.task);
 }
@@ -57,6 +59,7 @@ void Machine::finish_task() {
                  [](std::monostate) {},
                  [](const command::Replacement&) {},  // done by change_files()
                  [](const command::Piece&) {},        // done by change_files()
+                 [](command::Keep) {},                // done by refusal_of()
                  [this](const command::LevelRaise& raise) {
                    now_.state.level = std::max(now_.state.level, raise.level);
                    if (now_.state.secret.empty()) now_.state.secret = raise.secret;

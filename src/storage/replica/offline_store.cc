@@ -85,14 +85,15 @@ raft::Committed OfflineStore::to_committed(const raft::EntryView& entry) {
 
 Status OfflineStore::apply_all() {
   const raft::Index end = last().next();
-  for (raft::Index at = applied().index.next(); at < end; at = applied().index.next()) {
+  for (raft::Index at = applied().index.next(); at < end;) {
     std::vector<raft::Committed> batch;
     const raft::Log::Reader read = log_->reader(at, end, kBatchBytes);
     RETURN_IF_ERROR(
         read([&](const raft::EntryView& entry) { batch.push_back(to_committed(entry)); }));
+    at = batch.back().index.next();
     RETURN_IF_ERROR(machine_->apply(std::move(batch)));
   }
-  return {};
+  return machine_->end_log();
 }
 
 Status OfflineStore::take_snapshot(const snapshot::Snapshotter::Applied& as) {

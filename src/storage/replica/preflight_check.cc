@@ -1,7 +1,6 @@
 #include "storage/replica/preflight_check.h"
 
 #include <algorithm>
-#include <chrono>
 #include <iterator>
 #include <utility>
 
@@ -21,11 +20,6 @@ constexpr std::size_t kCheckedBatchesMax = 256;
 constexpr std::size_t kSmallRequestBytes = 768 << 10;
 // The log keeps a segment of this size in reserve.
 constexpr std::size_t kSpareSegmentBytes = 16 << 20;
-
-// The main file needs no more for its new pages, because a snapshot can move the WAL in pieces.
-constexpr std::uint64_t kBytesToMoveWal = 16 << 20;
-
-constexpr const char* kDoesNotFit = "disk is full: the request needs more space than is free";
 
 bool has_no_budget(const command::Header& header, const Resources& resources) {
   return !command::has_budgets(header.level) && resources.write_timeout > Nanos(0);
@@ -60,33 +54,16 @@ Status PreflightCheck::measure_request(Machine& machine, command::Header& header
   if (!writer.ok()) return writer.error();
   // For the WAL before the request's apply round, and for the earlier entries of that round.
   const std::uint64_t reserved = 2 * resources.wal_bytes_max() + log_growth_for(request.size());
-  // Sorters and journals are gone when the request ends, so this looks while it runs.
-  std::uint64_t least_free = UINT64_MAX;
-  TimePoint look_at;
+  DiskWatch disk(measure_, (*writer)->clock(), reserved, rows);
   bool adds_rows = false;
-  const auto look = [&] {
-    least_free = std::min(least_free, measure_().free_bytes);
-    look_at = (*writer)->clock().now() + std::chrono::milliseconds(1);
-  };
   const Status fit = execution::Preflight(**writer).measure(
-      request, header,
-      [&] {
-        if ((*writer)->clock().now() >= look_at) look();
-        return least_free < reserved || !ended().ok();
-      },
+      request, header, [&] { return !disk.has_room() || !ended().ok(); },
       [&](std::uint64_t growth) {
-        look();
         adds_rows = (*writer)->connection().meter().growth() > 0;
-        const std::uint64_t needed = reserved + std::min(growth, kBytesToMoveWal);
-        return least_free < needed ? std::nullopt : std::optional(least_free - needed);
+        return disk.spare_bytes(growth);
       });
   RETURN_IF_ERROR(ended());
-  if (fit.code() == Code::kDiskFull || least_free < reserved) {
-    const char* const advice =
-        rows == Rows::kMayGrow ? "" : ". Enlarge the disk, or delete old rows in small parts";
-    return {Code::kDiskFull, std::string(kDoesNotFit) + advice};
-  }
-  if (adds_rows && rows == Rows::kMustNotGrow) return {Code::kDiskFull, kOnlyReserveLeft};
+  RETURN_IF_ERROR(disk.verdict(fit.code() != Code::kDiskFull, adds_rows));
   // The members will stop the request themselves, and keep its earlier statements.
   return fit.code() == Code::kTooLarge ? Status() : fit;
 }

@@ -12,6 +12,7 @@
 #include "common/base/bytes.h"
 #include "common/base/status.h"
 #include "storage/command/command.h"
+#include "storage/replica/disk_watch.h"
 #include "storage/replica/resources.h"
 
 namespace rqlite::replica {
@@ -20,7 +21,8 @@ class Machine;
 
 // The leader's preflight: it runs a write without storing it, to learn whether it fits. That takes
 // as long as the write, so it is only for these cases:
-// - The members have deferred the request, because its worst case exceeds the disk space.
+// - At level 5, the members have deferred the request, because its worst case exceeds the disk
+// space.
 // - Space is short, and the entry cannot be tentative, or is too large to risk a second copy in the
 //   log.
 // - Only the disk's reserve is left, which is for writes that add no rows.
@@ -36,14 +38,13 @@ class PreflightCheck {
   [[nodiscard]] static bool is_needed(const command::Header& header, const Resources& resources,
                                       std::size_t batch_bytes);
 
-  // Whether a request may add more bytes of rows than it removes. Only from level 5 on.
-  enum class Rows : std::uint8_t { kMayGrow, kMustNotGrow };
+  using Rows = DiskWatch::Rows;  // only from level 5 on
 
   // Returns kDiskFull if a request in `batch` does not fit. In the batch of a queue, which has a
   // `place`, such a request is replaced by one that fails, unless the disk is full for all. So is
   // any request that exceeds the budget that its entry cannot have. Returns the error of `ended` as
   // soon as it is one. It may replace the worst cases in the header's budget by what it has
-  // measured.
+  // measured. Returns kDeadline for a request that exceeds the header's first steps.
   Status run(Machine& machine, command::Header& header, const Resources& resources,
              const std::optional<command::StreamPlace>& place, Bytes& batch,
              const std::function<Status()>& ended, Rows rows = Rows::kMayGrow);

@@ -1,5 +1,6 @@
 #include "storage/replica/proposer.h"
 
+#include <algorithm>
 #include <chrono>
 #include <utility>
 
@@ -11,6 +12,8 @@ namespace {
 
 // Other writes may keep changing what a measured request needs. Its last entry then decides.
 constexpr int kDeferralsMax = 8;
+// A shorter one is over before any request can begin, which the preflight reports.
+constexpr std::chrono::microseconds kTimeoutMin{1};
 
 // Whether `batch`, from another node, is one well-formed request. A malformed entry would stop
 // every member.
@@ -28,13 +31,14 @@ Status not_forwardable() { return {Code::kInvalid, "what was forwarded is not on
 }  // namespace
 
 Proposer::Proposer(Consensus& consensus, ApplyThread& apply_thread, Machine& machine,
-                   ClusterView& view, std::function<Resources()> measure, const Clock& clock,
-                   bool foreign_keys)
+                   ClusterView& view, std::function<Resources()> measure, TimeLimitOf time_limit_of,
+                   const Clock& clock, bool foreign_keys)
     : consensus_(consensus),
       apply_thread_(apply_thread),
       machine_(machine),
       view_(view),
       measure_(std::move(measure)),
+      time_limit_of_(std::move(time_limit_of)),
       clock_(clock),
       foreign_keys_(foreign_keys),
       resources_(measure_()),
@@ -78,7 +82,25 @@ command::Header Proposer::make_header(const Resources& resources, const Write& w
   header.is_tentative = command::has_tentative_entries(header.level) && !write.hold &&
                         write.deferrals < kDeferralsMax &&
                         resources.is_short_of_space(write.batch.size());
+  if (command::has_open_entries(header.level)) {
+    header.first_steps =
+        resources.first_steps(time_limit_of(write, write.timeout), write.batch.size());
+  } else if (const Nanos limit = time_limit_of(write, {}); limit > Nanos(0)) {
+    const std::uint64_t steps = resources.steps_for(limit, write.batch.size());
+    if (header.budget.steps == 0 || steps < header.budget.steps) header.budget.steps = steps;
+  }
   return header;
+}
+
+Nanos Proposer::time_limit_of(command::UserView user, Nanos timeout) const {
+  const Nanos of_user = time_limit_of_ && user.is_limited() ? time_limit_of_(user.name) : Nanos(0);
+  if (of_user <= Nanos(0)) return timeout;
+  return timeout > Nanos(0) ? std::min(of_user, timeout) : of_user;
+}
+
+Nanos Proposer::time_limit_of(const Write& write, Nanos timeout) const {
+  if (!time_limit_of_ || (write.place && write.deferrals == 0)) return timeout;
+  return time_limit_of(command::RequestReader(command::first_request(write.batch)).user(), timeout);
 }
 
 void Proposer::write(Bytes batch, const std::optional<command::StreamPlace>& place,
@@ -90,25 +112,31 @@ void Proposer::write_request(Bytes request, const WriteOptions& options,
                              std::unique_ptr<WriteCallback> callback) {
   const auto& [origin, timeout] = options;
   if (origin && !is_forwardable(request, *origin)) return callback->failed(not_forwardable());
-  const TimePoint deadline = timeout > Nanos(0) ? later(clock_.now(), timeout) : TimePoint::max();
-  submit({{std::move(request), std::nullopt, origin, std::move(callback)}, deadline});
+  Write write{{std::move(request), std::nullopt, origin, std::move(callback)}, timeout};
+  if (timeout > Nanos(0) && (timeout < kTimeoutMin || !command::has_open_entries(view_.level()))) {
+    write.deadline = later(clock_.now(), timeout);
+  }
+  submit(std::move(write));
 }
 
-WriteGate::Hold Proposer::hold_writes(std::unique_ptr<WriteCallback> callback) {
-  WriteGate::Hold hold = gate_.close();
-  if (!hold) {
-    callback->failed({Code::kUnavailable, "an earlier undo still holds the other writes"});
-  } else {
-    propose_now(command::encode_command(Bytes(), make_header(), std::nullopt), std::move(callback));
-  }
-  return hold;
+void Proposer::hold_writes(UniqueFunction<void(Result<WriteGate::Hold>)> then) {
+  gate_.take_turn([this, then = std::move(then)](WriteGate::Hold hold) mutable {
+    auto applied = [then = std::move(then), hold = std::move(hold)](const Status& status) mutable {
+      status.ok() ? then(std::move(hold)) : then(status);
+    };
+    propose_now(command::encode_command(Bytes(), make_header()), on_done(std::move(applied)));
+  });
 }
 
 void Proposer::write_first(Bytes request, WriteGate::Hold hold,
                            std::unique_ptr<WriteCallback> callback) {
-  submit({{std::move(request), std::nullopt, std::nullopt, std::move(callback)},
-          TimePoint::max(),
-          std::move(hold)});
+  Write write{{std::move(request), std::nullopt, std::nullopt, std::move(callback)}};
+  write.hold = std::move(hold);
+  // A deferral would end the hold.
+  if (write.hold && command::has_open_entries(view_.level())) {
+    return open(std::move(write), resources());
+  }
+  submit(std::move(write));
 }
 
 void Proposer::submit(Write write) {
@@ -124,11 +152,11 @@ void Proposer::submit(Write write) {
 
 void Proposer::limit_batch(Write& write, const Resources& resources) {
   if (!write.place || !command::has_tentative_entries(view_.level())) return;
-  defer_beyond(resources.batch_bytes_max(), write, propose_again());
+  defer_beyond(resources.batch_bytes_max(), write, propose_again({}));
 }
 
-ProposeAgain Proposer::propose_again() {
-  return [this](DeferredWrite rest) { submit_later({std::move(rest)}); };
+ProposeAgain Proposer::propose_again(Nanos timeout) {
+  return [this, timeout](DeferredWrite rest) { submit_later({std::move(rest), timeout}); };
 }
 
 void Proposer::submit_later(Write write) {
@@ -137,13 +165,41 @@ void Proposer::submit_later(Write write) {
   apply_thread_.run_between(
       [this, write = std::move(write)](const Result<Machine*>& machine) mutable {
         if (!machine.ok()) return write.callback->failed(machine.error());
-        const Resources then = measure_();
-        limit_batch(write, then);
-        command::Header header = make_header(then, write);
-        const Status status = preflight(**machine, header, then, write);
-        if (!status.ok()) return write.callback->failed(status);
-        propose(std::move(write), header);
+        submit_between_batches(**machine, std::move(write));
       });
+}
+
+void Proposer::submit_between_batches(Machine& machine, Write write) {
+  const Resources now = measure_();
+  if (write.deferrals > 0 && command::has_open_entries(view_.level())) {
+    return open(std::move(write), now);
+  }
+  limit_batch(write, now);
+  command::Header header = make_header(now, write);
+  const Status status = preflight(machine, header, now, write);
+  if (status.ok()) return propose(std::move(write), header);
+  if (status.code() != Code::kDeadline || write.deadline != TimePoint::max()) {
+    return write.callback->failed(status);
+  }
+  // The members will defer it, too.
+  header = make_header(now, write);
+  propose(std::move(write), header);
+}
+
+void Proposer::open(Write write, const Resources& resources) {
+  const bool is_full = is_disk_full(resources);
+  if (is_full && write.place) return write.callback->failed({Code::kDiskFull, kOnlyReserveLeft});
+  LongWrites::Terms terms{make_header(resources, write), time_limit_of(write, write.timeout)};
+  terms.header.is_tentative = false;
+  terms.header.first_steps = 0;
+  if (is_full || resources.is_short_of_space(write.batch.size())) {
+    terms.header.budget = terms.header.budget.for_measuring();
+    // A member may begin it with a WAL of this size.
+    terms.disk.emplace(measure_, clock_, resources.wal_bytes_max(),
+                       is_full ? DiskWatch::Rows::kMustNotGrow : DiskWatch::Rows::kMayGrow);
+  }
+  WriteGate::Hold hold = std::move(write.hold);
+  long_writes_.open(std::move(write), std::move(terms), std::move(hold));
 }
 
 Status Proposer::preflight(Machine& machine, command::Header& header, const Resources& resources,
@@ -180,15 +236,15 @@ Status Proposer::leave_out_what_is_slow(Machine& machine, command::Header header
 }
 
 void Proposer::propose(Write write, const command::Header& header) {
-  if (header.is_tentative) {
-    write.callback =
-        continue_if_deferred(std::move(write.callback), write.deferrals, propose_again());
+  if (header.is_tentative || header.first_steps != 0) {
+    write.callback = continue_if_deferred(std::move(write.callback), write.deferrals,
+                                          propose_again(write.timeout));
   }
   Bytes command = write.origin
                       ? command::encode_command(std::move(write.batch), header, *write.origin)
                       : command::encode_command(std::move(write.batch), header, write.place);
   if (write.hold) return propose_now(std::move(command), std::move(write.callback));
-  propose(std::move(command), std::move(write.callback));
+  gate_.pass(std::move(command), std::move(write.callback), write.place);
 }
 
 void Proposer::put(const command::Piece& piece, std::unique_ptr<WriteCallback> callback) {

@@ -62,7 +62,7 @@ void Reads::linearizable(execution::Query query, std::unique_ptr<execution::Quer
         if (leads) confirmations_++;
         if (leads && !confirmed.ok()) failed_confirmations_++;
         if (!confirmed.ok()) return read->second->finished(confirmed, {});
-        applied_.when(index, deadline, [this, read](const Status& status) {
+        applied_.when_readable(index, deadline, [this, read](const Status& status) {
           if (!status.ok()) return read->second->finished(status, {});
           run_on_caller(read, {});
         });

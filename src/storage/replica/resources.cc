@@ -28,13 +28,25 @@ constexpr std::uint64_t kDatabaseBytesPerReserveByte = 64;
 
 }  // namespace
 
+std::uint64_t Resources::steps_for(Nanos time, std::size_t batch_bytes) const {
+  const double in_time =
+      std::chrono::duration<double>(time).count() * static_cast<double>(steps_per_second);
+  return static_cast<std::uint64_t>(std::min(in_time, 1e18)) + kStepsPerRequestByte * batch_bytes;
+}
+
+std::uint64_t Resources::first_steps(Nanos timeout, std::size_t batch_bytes) const {
+  // Typically 0.1 to 0.5 s.
+  constexpr std::uint64_t kSteps = 25'000'000;
+  // Steps that read from the disk are so much slower than quick ones.
+  constexpr int kSlowness = 16;
+  const std::uint64_t steps = kSteps + kStepsPerRequestByte * batch_bytes;
+  return timeout > Nanos(0) ? std::min(steps, steps_for(timeout / kSlowness, batch_bytes)) : steps;
+}
+
 sqlite::Budget Resources::budget_for(std::size_t batch_bytes) const {
   sqlite::Budget budget;
   if (write_timeout > Nanos(0)) {
-    const double in_time = std::chrono::duration<double>(write_timeout).count() *
-                           static_cast<double>(steps_per_second);
-    budget.steps = static_cast<std::uint64_t>(std::min(in_time, 1e18)) +
-                   kStepsPerDatabaseByte * database_bytes + kStepsPerRequestByte * batch_bytes;
+    budget.steps = steps_for(write_timeout, batch_bytes) + kStepsPerDatabaseByte * database_bytes;
   }
   if (free_bytes != UINT64_MAX) {
     // A budget counts each row for the WAL and for the main file. Both may have unused space.

@@ -29,6 +29,10 @@ struct Resources {
 
   // The budget of each request in a batch of `batch_bytes`.
   [[nodiscard]] sqlite::Budget budget_for(std::size_t batch_bytes) const;
+  // The steps that a request of such a batch can make in `time`, if they are quick.
+  [[nodiscard]] std::uint64_t steps_for(Nanos time, std::size_t batch_bytes) const;
+  // See command::Header::first_steps. They end well before `timeout`; 0: there is none.
+  [[nodiscard]] std::uint64_t first_steps(Nanos timeout, std::size_t batch_bytes) const;
 
   // Whether a request that writes all pages again might not fit. Its budget then estimates them.
   [[nodiscard]] bool is_short_of_space(std::size_t batch_bytes = 0) const;

@@ -73,6 +73,8 @@ class Store final : private Applier::Listener {
     std::string raft_address;  // where other members reach this node
     sqlite::ConnectionSettings connection = {};
     Nanos write_timeout{0};  // as in Resources
+    // How long the writes of a limited user may run; 0: no limit. Called from any thread.
+    std::function<Nanos(std::string_view user)> time_limit_of;
     // Its memory; null: no limit. Called from any thread, at most ten times a second.
     std::function<std::uint64_t()> memory_bytes;
     std::size_t read_connections_max = 256;

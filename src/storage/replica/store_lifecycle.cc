@@ -208,6 +208,7 @@ void Store::open_readers() {
 void Store::watch_applying() {
   while (watch_pause_.sleep(ApplyWatch::kInterval)) {
     applier_->expire_waiting();
+    proposer_->long_writes().look();
     const bool is_unstoppable = apply_watch_->look() == ApplyWatch::Finding::kIgnoresInterrupt;
     if (is_unstoppable && is_closing_ && options_.on_unstoppable) options_.on_unstoppable();
   }
@@ -308,7 +309,7 @@ Status Store::start_consensus(const snapshot::SnapshotRecord& record) {
 void Store::make_parts(const snapshot::SnapshotRecord& record) {
   proposer_ = std::make_unique<Proposer>(
       *consensus_, *apply_thread_, *machine_, view_, [this] { return gauge_->measure(*machine_); },
-      clock_, options_.connection.foreign_keys);
+      options_.time_limit_of, clock_, options_.connection.foreign_keys);
   replacer_.emplace(*proposer_, set_aside_, files_, paths_, clock_);
   inbox_.emplace(
       Inbox::Parts{*consensus_, *applier_, view_, applied_, staleness_, set_aside_, clock_});
@@ -343,6 +344,8 @@ void Store::close(std::chrono::nanoseconds timeout) {
   is_closing_ = true;
   begin_stop();
   consensus_->stop();  // it remains, to refuse requests from threads that still run
+  applier_->expect_no_entries();
+  apply_thread_->wake();
   database_->stop_reads();
   // Optional: saves the next start from replaying the log.
   if (timeout > 0s && !failed_) take_last_snapshot(timeout);

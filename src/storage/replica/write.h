@@ -11,6 +11,7 @@
 #include "common/base/unique_function.h"
 #include "storage/command/command.h"
 #include "storage/command/result.h"
+#include "storage/execution/run_ahead.h"
 #include "storage/raft/types.h"
 
 namespace rqlite::replica {
@@ -19,6 +20,17 @@ namespace rqlite::replica {
 inline constexpr const char* kOnlyReserveLeft =
     "disk is full: no rows can be added. Enlarge the disk, or send a DELETE or DROP without "
     "'queue'";
+
+// The leader's side of an open entry (command::Header::is_open) while its request runs. Called on
+// the thread that applies entries; must not block.
+class OpenWrite {
+ public:
+  virtual ~OpenWrite() = default;
+  virtual void began(raft::Index index) = 0;
+  // Is asked very often. False stops the request.
+  virtual bool goes_on() = 0;
+  virtual void ran(const execution::RunAhead& run) = 0;
+};
 
 // Receives the outcome of a batch of requests. The store calls either applied() or failed(), once,
 // on one of its threads. Must not block.
@@ -41,6 +53,8 @@ class WriteCallback {
   // Takes the place of applied() if a tentative entry ends early. `results` are those of the
   // requests that did run. Only the callbacks of deferred_write.h get this call.
   virtual void deferred(const command::Command& entry, std::vector<command::RequestResult> results);
+  // Null unless the entry is open.
+  [[nodiscard]] virtual OpenWrite* as_open() { return nullptr; }
 };
 
 // Receives the results of this node's queue batches that no WriteCallback waits for: another node

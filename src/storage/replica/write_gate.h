@@ -4,17 +4,20 @@
 #include <deque>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <utility>
 
 #include "common/base/bytes.h"
 #include "common/base/mutex.h"
+#include "common/base/unique_function.h"
+#include "storage/command/command.h"
 #include "storage/replica/write.h"
 
 namespace rqlite::replica {
 
-// Passes commands on, or keeps them while it is closed. They keep their order, and none is dropped.
+// Passes commands on, or keeps them while somebody holds it. Commands and holders keep their order.
 //
-// Thread-safe. Only close() blocks, for as long as other threads are passing a command on.
+// Thread-safe; nothing blocks.
 class WriteGate {
   struct Opener {
     void operator()(WriteGate* gate) const { gate->open(); }
@@ -22,33 +25,46 @@ class WriteGate {
 
  public:
   using Destination = std::function<void(Bytes command, std::unique_ptr<WriteCallback> callback)>;
-  // Keeps the gate closed. Its destructor passes the waiting commands on. The gate must outlive it.
+  // Keeps the gate closed. Its destructor lets those go on that wait. The gate must outlive it.
   using Hold = std::unique_ptr<WriteGate, Opener>;
+  using Turn = UniqueFunction<void(Hold)>;
 
   // `destination` must not block.
   explicit WriteGate(Destination destination) : destination_(std::move(destination)) {}
 
-  void pass(Bytes command, std::unique_ptr<WriteCallback> callback) EXCLUDES(mutex_);
-  // When it returns, each command has reached the destination or waits. Null: it is closed already.
-  [[nodiscard]] Hold close() EXCLUDES(mutex_);
+  // A queue repeats a batch that gets no answer. So a command with a `place` takes the position of
+  // a waiting one with the same place, which fails.
+  void pass(Bytes command, std::unique_ptr<WriteCallback> callback,
+            const std::optional<command::StreamPlace>& place = std::nullopt) EXCLUDES(mutex_);
+  // Calls `turn`, on any thread, once all earlier commands have reached the destination and all
+  // earlier holds have ended. It must not block.
+  void take_turn(Turn turn) EXCLUDES(mutex_);
 
  private:
+  // A command, or a turn.
   struct Waiting {
-    Bytes command;
-    std::unique_ptr<WriteCallback> callback;
+    Bytes command = {};
+    std::unique_ptr<WriteCallback> callback = nullptr;
+    std::optional<command::StreamPlace> place = std::nullopt;
+    Turn turn = {};
   };
 
+  // Returns whether the caller may call the destination. If not, `command` waits, and is replaced
+  // by the one that it has displaced, if any.
+  bool enter(Waiting& command) EXCLUDES(mutex_);
+  void leave() EXCLUDES(mutex_);
+  // Whether the caller has closed the gate for those who wait, and must call open().
+  bool closes() REQUIRES(mutex_);
   void open() EXCLUDES(mutex_);
-  // Opens the gate if no command waits.
-  std::deque<Waiting> take_waiting() EXCLUDES(mutex_);
+  // Opens the gate if nobody waits.
+  std::optional<Waiting> take_next() EXCLUDES(mutex_);
 
   const Destination destination_;
 
   Mutex mutex_;
-  CondVar passed_;
   bool is_closed_ GUARDED_BY(mutex_) = false;
-  std::size_t passing_ GUARDED_BY(mutex_) =
-      0;  // calls of the destination, which run without the lock
+  // Calls of the destination, which run without the lock.
+  std::size_t passing_ GUARDED_BY(mutex_) = 0;
   std::deque<Waiting> waiting_ GUARDED_BY(mutex_);
 };
 

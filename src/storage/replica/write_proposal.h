@@ -26,7 +26,7 @@ class WriteProposal final : public raft::Proposal {
     if (!write_) return;
     // Only this node would propose a deferred write again, and it forgets the write now.
     const char* const fate =
-        write_->is_tentative() ? "the outcome is unknown, because the write may not fit"
+        write_->is_tentative() ? "the outcome is unknown"
                                : "the write is stored in the log and is applied when this is over";
     failed({Code::kUnknown,
             why + ": " + fate + ". Do not send it again, unless it had an Idempotency-Key"});
@@ -40,6 +40,7 @@ class WriteProposal final : public raft::Proposal {
   void committed() override {
     if (write_) write_->committed();
   }
+  [[nodiscard]] OpenWrite* as_open() { return write_ ? write_->as_open() : nullptr; }
   // Whether the callback has not been called yet.
   [[nodiscard]] bool waits() const { return write_ != nullptr; }
 

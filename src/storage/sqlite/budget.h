@@ -45,6 +45,9 @@ struct Budget {
 
   // For a dry run, which measures the space for pages in place of their worst case.
   [[nodiscard]] Budget without_estimates() const { return {steps, disk_bytes, memory_bytes}; }
+  // For a request whose disk space is measured while it runs. The meter counts each row twice, so
+  // this limit only ends an endless one.
+  [[nodiscard]] Budget for_measuring() const { return {steps, 2 * disk_bytes, memory_bytes}; }
 
   // The most for all rows that a request returns, and for its largest value.
   [[nodiscard]] std::uint64_t result_bytes() const {

@@ -62,6 +62,7 @@ struct EntryVfs::State {
   bool ignores_failed_reads = false;
 
   FileWatcher* watcher = nullptr;
+  std::function<bool()> refuses_writes;
   std::int64_t wal_end = 0;
   bool leaves_read_marks = false;
   int refused_marks = 0;  // since the connection last got a read lock
@@ -113,6 +114,7 @@ struct EntryVfs::State {
     added = {*original, original, this, role};
     added.table.xWrite = [](sqlite3_file* file, const void* from, int size, sqlite3_int64 offset) {
       const Methods& ours = Methods::of(file);
+      if (ours.owner->refuses_writes && ours.owner->refuses_writes()) return SQLITE_FULL;
       if (ours.role == FileRole::kWal) {
         std::int64_t& end = ours.owner->wal_end;
         end = std::max<std::int64_t>(offset == 0 ? 0 : end, offset + size);
@@ -192,6 +194,10 @@ void EntryVfs::set_time(std::int64_t unix_milliseconds) {
 }
 
 void EntryVfs::set_watcher(FileWatcher* watcher) { state_->watcher = watcher; }
+
+void EntryVfs::refuse_writes_while(std::function<bool()> condition) {
+  state_->refuses_writes = std::move(condition);
+}
 
 std::int64_t EntryVfs::wal_end() const { return state_->wal_end; }
 

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 
 namespace rqlite::sqlite {
@@ -36,6 +37,10 @@ class EntryVfs {
   void set_time(std::int64_t unix_milliseconds);
   // Null: there is none. It must exist until it is replaced.
   void set_watcher(FileWatcher* watcher);
+
+  // Writes fail while `condition` holds. That ends a step that no interrupt can, such as the one in
+  // which VACUUM copies the database back. Null: they do not.
+  void refuse_writes_while(std::function<bool()> condition);
 
   // How far writes to the WAL have reached, or tried to, since it last restarted.
   [[nodiscard]] std::int64_t wal_end() const;

@@ -90,10 +90,7 @@ void Meter::start(const Budget& budget) {
   set_budget(budget);
   result_bytes_left_ = budget.result_bytes();
   counters_.stop = kRqliteMeterRuns;
-  // Most requests end before their first check.
-  constexpr std::int64_t kStepsToFirstCheck = 4096;
-  counters_.steps_to_check = std::min(limit_of(budget.steps), kStepsToFirstCheck);
-  counters_.steps_after_check = limit_of(budget.steps) - counters_.steps_to_check;
+  lower_steps(budget.steps);
   counters_.disk_bytes_max = limit_of(budget.disk_bytes);
   counters_.disk_bytes = 0;
   counters_.main = {};
@@ -111,6 +108,13 @@ void Meter::start(const Budget& budget) {
   counters_.allows_any_depth = budget.memory_bytes == 0 ? 1 : 0;
   other_ = {counters_, result_bytes_left_};
   is_local_ = false;
+}
+
+void Meter::lower_steps(std::uint64_t steps) {
+  // Most requests end before their first check.
+  constexpr std::int64_t kStepsToFirstCheck = 4096;
+  counters_.steps_to_check = std::min(limit_of(steps), kStepsToFirstCheck);
+  counters_.steps_after_check = limit_of(steps) - counters_.steps_to_check;
 }
 
 void Meter::start_alone(const Budget& budget, const std::function<bool()>& is_ended) {

@@ -27,8 +27,10 @@ class Meter {
 
   // Begins to count from zero.
   void start(const Budget& budget);
-  // The same for work that no other member repeats, so that what modules do while a statement
-  // is prepared can count too. `is_ended` is for interrupt_while().
+  // Call right after start(): the shared account gets only these steps, fewer than the budget's.
+  void lower_steps(std::uint64_t steps);
+  // The same as start() for work that no other member repeats, so that what modules do while a
+  // statement is prepared can count too. `is_ended` is for interrupt_while().
   void start_alone(const Budget& budget, const std::function<bool()>& is_ended);
   // Call it before each statement of the request that may write.
   void begin_statement(bool may_begin_transaction);
@@ -50,6 +52,7 @@ class Meter {
   // the disk space that the shared one has left. Each call changes to the other account.
   void change_account();
 
+  // Precondition: lower_steps() was not called.
   [[nodiscard]] std::uint64_t steps_used() const;
   // The disk space of the rows that the main database has gained since start(), less those lost,
   // and of the gaps between them.

@@ -86,16 +86,17 @@ TEST_F(DriverMembersTest, ARemovalThatIsFarBehindWhatIsAppliedIsAppliedToo) {
   before.index = Index(2);
   before.term = Term(2);
   before.data = "before";
-  message.entries[0].index = message.commit = Index(3);
-  message.entries.insert(message.entries.begin(), before);
+  message.entries[0].index = message.commit = Index(4);
+  message.entries.insert(message.entries.begin(), 2, before);
+  message.entries[1].index = Index(3);
   deliver(message);
   ASSERT_TRUE(round().ok());
   EXPECT_TRUE(driver->removed());
-  ASSERT_EQ(machine.handed.size(), 1u);
+  ASSERT_EQ(machine.handed.size(), 2u);  // whatever the limit
   driver->applied(Index(2));
   ASSERT_TRUE(round().ok());
-  ASSERT_EQ(machine.handed.size(), 2u);
-  EXPECT_EQ(machine.handed[1].index, Index(3));
+  ASSERT_EQ(machine.handed.size(), 3u);
+  EXPECT_EQ(machine.handed[2].index, Index(4));
 }
 
 // Otherwise its leader would accept no writes until the transfer times out.

@@ -153,6 +153,7 @@ void SimApi::write(Bytes request, Done done) {
   forward(std::move(request), [&world = world_, done = std::move(done)](
                                   const Result<requests::Requests::Response>& response) {
     if (!response.ok()) return done(response.error());
+    if (response->result.is_refused) return done({Code::kUnavailable, response->result.error});
     const std::vector<command::StatementResult>& results = response->result.statements;
     const bool is_of_insert = results.size() == 1 && results[0].rows_affected == 1;
     if (!is_of_insert) world.checker.fail("a client gets the answer of another write");
@@ -199,8 +200,8 @@ void SimApi::ask_read_index(forwarding::FollowerReads::OnIndex then) {
 }
 
 void SimApi::when_applied(raft::Index index, UniqueFunction<void(const Status&)> then) {
-  node_.database().applied().when(index, world_.clock.now() + forwarding::FollowerReads::kWaitMax,
-                                  std::move(then));
+  node_.database().applied().when_readable(
+      index, world_.clock.now() + forwarding::FollowerReads::kWaitMax, std::move(then));
 }
 
 raft::Index SimApi::applied_index() { return node_.database().applied().value(); }

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <set>
 #include <utility>
 
 #include "simulation/bank.h"
@@ -15,6 +16,11 @@ namespace {
 
 constexpr std::uint64_t kClientsPerMember = 3;
 constexpr BytesView kFailingStatement = "INSERT INTO no_such_table VALUES(1)";
+
+// Whether the leader has replaced a long write by this error.
+bool is_refusal(BytesView error) {
+  return error == replica::kCancelled || error == replica::kDoesNotFit;
+}
 
 Bytes insert(std::uint64_t client, std::uint64_t seq, bool fails_in_part) {
   Bytes request;
@@ -68,6 +74,7 @@ class SimClients::QueueWaiter final : public queue::Waiter {
  public:
   QueueWaiter(SimClients& clients, Shared write) : clients_(clients), write_(std::move(write)) {}
   void applied(std::uint64_t, raft::Index, command::RequestResult result) override {
+    if (is_refusal(result.error)) return clients_.end(*write_, {Code::kUnavailable, result.error});
     // Of a batch that was sent again, only failures are kept.
     const bool is_kept = !result.statements.empty();
     if (!result.error.empty() || (is_kept && result.statements[0].rows_affected != 1)) {
@@ -206,6 +213,9 @@ void SimClients::judge(const std::vector<std::string>& contents) {
   for (const std::string& content : contents) {
     for (const std::uint64_t seq : rows_of(content)) rows.push_back(seq);
   }
+  for (const auto& node : members_) {
+    if (node->runs()) check_dead_letters(*node);
+  }
   std::map<std::uint64_t, int> times;
   for (const std::uint64_t seq : rows) times[seq]++;
   for (const Shared& write : all_) {
@@ -216,9 +226,6 @@ void SimClients::judge(const std::vector<std::string>& contents) {
                                     write->seq, times[write->seq], captured));
   }
   judge_order(rows);
-  for (const auto& node : members_) {
-    if (node->runs()) check_dead_letters(*node);
-  }
 }
 
 bool SimClients::is_promised(const Write& write) {
@@ -229,11 +236,14 @@ bool SimClients::is_promised(const Write& write) {
 
 void SimClients::check_dead_letters(SimNode& node) {
   std::map<std::uint64_t, int> letters;
+  std::set<std::uint64_t> refused;
   const auto take = [&](const std::vector<queue::DeadLetter>& some) {
     for (const queue::DeadLetter& each : some) {
       command::RequestReader reader(command::first_request(each.encoded));
-      const bool is_exact = reader.next() && reader.sql() == kFailingStatement && !reader.next();
-      if (!is_exact || each.may_have_been_stored || ++letters[each.number] > 1) {
+      if (is_refusal(each.error)) refused.insert(each.number);
+      const bool is_exact = reader.next() && reader.sql() == kFailingStatement && !reader.next() &&
+                            !each.may_have_been_stored;
+      if (!(is_exact || is_refusal(each.error)) || ++letters[each.number] > 1) {
         world_.checker.fail("a dead letter is wrong or repeated: " + each.error);
       }
     }
@@ -242,6 +252,11 @@ void SimClients::check_dead_letters(SimNode& node) {
   CHECK(node.api().queue().dead_letters().read({}, take).ok());
   world_.figures.dead_letters += letters.size();
   for (const Shared& write : all_) {
+    if (write->home == &node && refused.contains(write->number)) {
+      if (write->outcome == Outcome::kStored)
+        world_.checker.fail("a stored write is a dead letter");
+      write->outcome = Outcome::kNotStored;
+    }
     if (write->home == &node && write->fails_in_part && is_promised(*write) &&
         !letters.contains(write->number)) {
       world_.checker.fail(fmt::format("write {} has no dead letter", write->seq));

@@ -90,6 +90,13 @@ void SimCluster::propose(SimNode& to, const replica::TestEntry& entry,
                          std::unique_ptr<replica::WriteCallback> then) {
   command::Header header = world_.header();
   if (entry.front().budget != sqlite::Budget()) header.budget = entry.front().budget;
+  if (!then && entry.size() == 1 && world_.random.chance(0.3)) {
+    return to.propose_open({replica::batch_of(entry), std::nullopt, std::nullopt,
+                            replica::on_done([](const Status&) {})},
+                           header);
+  }
+  // Nobody proposes again what the members defer, but they must agree on that.
+  if (!then && world_.random.chance(0.2)) header.first_steps = 1 + world_.random.below(2000);
   to.propose(command::encode_command(replica::batch_of(entry), header), std::move(then));
 }
 
@@ -107,7 +114,7 @@ void SimCluster::create_tables() {
   }
   if (world_.tables_index == 0) return world_.checker.fail("the table cannot be created");
   if (SimNode* node = leader_of(nodes_); node != nullptr && writes_anything_) {
-    propose(*node, replica::RandomStatements::schema(), nullptr);
+    propose(*node, replica::RandomStatements::schema(), replica::on_done([](const Status&) {}));
   }
   advance(100);
 }

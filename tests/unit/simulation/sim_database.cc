@@ -240,7 +240,7 @@ void SimDatabase::pass_on() {
 std::vector<raft::Committed> SimDatabase::next_batch() {
   Random& random = world_.random;
   std::vector<raft::Committed> batch;
-  if (must_arrive_ && index() != passed_on_) return batch;
+  if (must_arrive_ && !has_arrived()) return batch;
   must_arrive_ = false;
   for (std::uint64_t left = 1 + random.below(random.chance(0.5) ? 1 : 20);
        left > 0 && !waiting_.empty() && !must_arrive_; left--) {
@@ -251,7 +251,7 @@ std::vector<raft::Committed> SimDatabase::next_batch() {
     }
     const bool is_load = command && std::holds_alternative<command::Replacement>(command->task);
     must_arrive_ = is_load;
-    if (is_load && index() != passed_on_) return batch;
+    if (is_load && !has_arrived()) return batch;
     if (is_load) {
       world_.loads.try_emplace(waiting_.front().index.value(), SimWorld::Load{text()});
       world_.load_ms = world_.now_ms;
@@ -278,7 +278,9 @@ Status SimDatabase::work() {
   if (random.chance(0.5) && (applier_->has_work() || world_.clock.now() >= work_due_)) {
     if (must_arrive_) finish_helper();  // which a load would wait for
     const bool was_stalled = !applier_->stalled().ok();
+    const bool had_run_ahead = machine_->has_run_ahead();
     (void)applier_->work();
+    if (!had_run_ahead && machine_->has_run_ahead()) world_.figures.runs_ahead++;
     work_due_ = applier_->due();
     if (!was_stalled && !applier_->stalled().ok()) world_.figures.stalls++;
     if (snapshotter_->writes_resume_at() > world_.clock.now()) world_.figures.pauses++;

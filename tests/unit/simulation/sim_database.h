@@ -105,6 +105,10 @@ class SimDatabase final : public raft::StateMachine, private replica::Applier::L
   // Takes the next ones that wait. A batch ends at each index at which members compare their
   // content, and around a load.
   std::vector<raft::Committed> next_batch();
+  // Whether the machine has done all it can with the entries that were passed on.
+  [[nodiscard]] bool has_arrived() const {
+    return machine_->open_entry().value_or(index()) == passed_on_;
+  }
   void note(const raft::Committed& entry, const std::optional<command::Command>& command);
   void on_batch();
   void on_members(const snapshot::Snapshotter::Applied& now);

@@ -23,7 +23,9 @@
 #include "storage/raft/driver.h"
 #include "storage/raft/members.h"
 #include "storage/replica/deferred_write.h"
+#include "storage/replica/long_writes.h"
 #include "storage/replica/reads.h"
+#include "storage/replica/write_gate.h"
 
 namespace rqlite::simulation {
 
@@ -68,8 +70,10 @@ class SimNode final : public raft::Transport, private replica::Reads::Log {
   void report(const raft::SnapshotReport& report);
   void propose(Bytes command, std::unique_ptr<replica::WriteCallback> then);
   // Some entries are tentative, and some batches are split or refused, as on a leader that is short
-  // of disk space.
+  // of disk space. Some requests count as long.
   void propose_write(replica::DeferredWrite write);
+  // As an open entry, which may be cancelled, or find that the disk is full.
+  void propose_open(replica::DeferredWrite write, const command::Header& header);
   // Reads whether the write `seq` is there, which began at `begun_ms` and was acknowledged.
   void read(execution::Level level, std::uint64_t seq, std::uint64_t begun_ms);
   void confirm_read(std::unique_ptr<raft::Read> read) { driver().read(std::move(read)); }
@@ -102,6 +106,8 @@ class SimNode final : public raft::Transport, private replica::Reads::Log {
   Status open_api();
   void close();
   raft::Driver& driver();
+  void propose_now(Bytes command, std::unique_ptr<replica::WriteCallback> then);
+  void cancel_open_write();
   void take_in(const raft::Parcel& parcel);
   void round();
   // Tells the API if there is another leader.
@@ -146,6 +152,8 @@ class SimNode final : public raft::Transport, private replica::Reads::Log {
   std::unique_ptr<replica::Reads> reads_;
   raft::SimLog log_;
   std::unique_ptr<raft::Driver> driver_;
+  std::optional<replica::WriteGate> gate_;
+  std::optional<replica::LongWrites> long_writes_;
   std::unique_ptr<SimCalls> calls_;
   std::unique_ptr<SimApi> api_;
   std::unique_ptr<SimHost> host_;

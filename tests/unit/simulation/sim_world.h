@@ -64,7 +64,10 @@ struct SimWorld {
     std::uint64_t unknown = 0;   // writes of which no client knows the outcome
     std::uint64_t queued = 0;    // writes that went through a queue
     std::uint64_t repeated = 0;  // writes and batches that were sent again
-    std::uint64_t deferred = 0;  // requests whose worst case did not fit
+    std::uint64_t deferred = 0;  // requests that were long, or whose worst case did not fit
+    std::uint64_t open_entries = 0;
+    std::uint64_t runs_ahead = 0;  // that a member has kept while it waited for the next entry
+    std::uint64_t cancelled = 0;
     std::uint64_t split_batches = 0;
     std::uint64_t early_batches = 0;  // before the end of the one before
     std::uint64_t spool_syncs = 0;

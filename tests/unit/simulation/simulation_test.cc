@@ -73,6 +73,9 @@ void run_histories(SimCluster::Load load, std::uint64_t count) {
     sum["entries"] += figures.entries;
     sum["pauses"] += figures.pauses;
     sum["deferred"] += figures.deferred;
+    sum["open entries"] += figures.open_entries;
+    sum["runs ahead"] += figures.runs_ahead;
+    sum["cancelled"] += figures.cancelled;
     sum["split batches"] += figures.split_batches;
     sum["early batches"] += figures.early_batches;
     sum["stalls"] += figures.stalls;

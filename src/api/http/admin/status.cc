@@ -143,7 +143,7 @@ void look_at_store(const net::Parameters& parameters, std::shared_ptr<net::Reply
   auto sink = std::make_unique<ReadinessSink>(reply, sync);
   if (!sync || !behind) return store.database().query(std::move(query), std::move(sink));
   const Nanos timeout = query.timeout;
-  store.database().when_applied(
+  store.database().when_readable(
       *behind, timeout,
       [&store, reply, query = std::move(query),
        sink = std::move(sink)](const Status& status) mutable {

@@ -112,7 +112,7 @@ void subscribe_when_current(LocalNode& node, watch::Subscription subscription) {
   };
   find_last_index(node, [&node, then = std::move(then)](const Result<raft::Index>& last) {
     if (!last.ok()) return then(last.error());
-    node.database().when_applied_or_stopping(*last, kCatchUpTimeout, then);
+    node.database().when_readable_or_stopping(*last, kCatchUpTimeout, then);
   });
 }
 
