@@ -39,6 +39,22 @@ def test_writers_on_all_nodes_need_no_retries(make_member):
     assert cluster[0].client.value(READ) == 120
 
 
+def test_single_statements_of_libsql_clients_make_no_commit_fail(make_member):
+    nodes = start_trio(make_member)
+    nodes[0].client.must(*COUNTER)
+
+    def add_alone(node):
+        socket = HranaSocket(node).start()
+        socket.rows("UPDATE counter SET n = n + 1")
+        socket.disconnect()
+
+    with ThreadPoolExecutor(6) as pool:
+        adds = (add_by_socket, add_alone) * 20
+        for each in [pool.submit(add, node) for add in adds for node in nodes]:
+            each.result()
+    assert nodes[0].client.value(READ) == 120
+
+
 def test_waiters_of_a_killed_follower_do_not_take_the_lock_in_turn(make_member):
     leader, follower, _ = start_trio(make_member, "-transaction-idle", "1m")
     leader.client.must(*COUNTER)

@@ -76,13 +76,23 @@ class QueryResult final : public execution::QuerySink {
 // Gets the whole result at once. Serves one call of reads() or writes().
 class WholeResult final : public Client {
  public:
-  WholeResult(Requests::Then then, std::function<bool()> is_wanted)
-      : then_(std::move(then)), is_wanted_(std::move(is_wanted)) {}
+  WholeResult(Requests::Then then, std::function<bool()> is_wanted, const Requests::Lock& lock)
+      : then_(std::move(then)), is_wanted_(std::move(is_wanted)), lock_(lock) {}
+  void before_write(UniqueFunction<void()> write) override {
+    if (!lock_) return write();
+    // `write` keeps this object alive.
+    lock_([this, write = std::move(write)](std::shared_ptr<const void> held) {
+      held_ = std::move(held);
+      write();
+    });
+  }
   std::unique_ptr<execution::QuerySink> reads() override {
     return whole_result(std::move(then_), std::move(is_wanted_));
   }
   std::unique_ptr<replica::WriteCallback> writes() override {
-    return replica::on_outcome([then = std::move(then_)](Result<replica::Applied> outcome) {
+    return replica::on_outcome([then = std::move(then_),
+                                held = std::move(held_)](Result<replica::Applied> outcome) mutable {
+      held.reset();
       if (!outcome.ok()) return then(outcome.error());
       then(Requests::Response{outcome->index, std::move(outcome->results.front())});
     });
@@ -92,6 +102,8 @@ class WholeResult final : public Client {
  private:
   Requests::Then then_;
   std::function<bool()> is_wanted_;
+  const Requests::Lock& lock_;
+  std::shared_ptr<const void> held_;
 };
 
 command::RequestFlags flags_of(BytesView request) {
@@ -190,7 +202,8 @@ void Requests::run_here(Call call, const std::optional<command::Origin>& origin,
       std::move(then),
       [this, deadline = later(clock_.now(), terms.timeout), is_wanted = terms.is_wanted] {
         return clock_.now() < deadline && (!is_wanted || is_wanted());
-      });
+      },
+      write_lock_);
   if (flags.replayed) {
     return database_.write_request(std::move(request), {.origin = origin}, client->writes());
   }

@@ -51,6 +51,13 @@ class Requests {
   // sent again until its outcome is known, even if this node loses its leadership meanwhile.
   void run(Bytes request, const Terms& terms, Then then);
 
+  // Calls its argument, on any thread, once a write may begin. The write keeps what that is given
+  // until it has ended.
+  using Lock = std::function<void(UniqueFunction<void(std::shared_ptr<const void>)>)>;
+  // Makes the writes of run() take `lock` on the leader, except for replayed ones. Call it before
+  // any other method.
+  void set_write_lock(Lock lock) { write_lock_ = std::move(lock); }
+
   // Lets other nodes' run() reach this one.
   void add_routes(peer::Routes& routes);
 
@@ -73,6 +80,7 @@ class Requests {
   forwarding::Forwarder& forwarder_;
   const forwarding::LeaderRoute<Call, Response> route_;
   const Clock& clock_;
+  Lock write_lock_;
 };
 
 // Collects the results of a query. `is_wanted`: as in Terms.

@@ -38,24 +38,37 @@ bool needs_writer(BytesView batch) {
 
 }  // namespace
 
+bool is_of_reader(BytesView batch) {
+  return command::RequestReader(command::first_request(batch)).user().may_only_read();
+}
+
+void run_for_reader(replica::Database& database, execution::Query query,
+                    std::unique_ptr<execution::QuerySink> sink) {
+  const command::RequestFlags flags =
+      command::RequestReader(command::first_request(query.request)).flags();
+  query.ends_at_error = flags.transaction || flags.bails || flags.is_all_or_nothing;
+  database.query(std::move(query), std::move(sink));
+}
+
 void run_here(replica::Database& database, execution::Query query,
               const std::optional<command::Origin>& origin, std::shared_ptr<Client> client,
               std::function<void()> elsewhere) {
-  const replica::WriteOptions options{.origin = origin, .timeout = query.timeout};
-  // In a transaction, a failed strong read ends the transaction. A query would go on.
-  if (query.level == execution::Level::kStrong && is_transaction(query.request)) {
-    return database.write_request(std::move(query.request), options, client->writes());
-  }
-  if (needs_writer(query.request)) {
-    if (elsewhere) return elsewhere();
-    return database.write_request(std::move(query.request), options, client->writes());
+  if (is_of_reader(query.request)) {
+    return run_for_reader(database, std::move(query), client->reads());
   }
   const auto waiting = std::make_shared<execution::Query>(std::move(query));
+  const auto write = [&database, waiting, origin, client] {
+    client->before_write([&database, waiting, origin, client] {
+      database.write_request(std::move(waiting->request),
+                             {.origin = origin, .timeout = waiting->timeout}, client->writes());
+    });
+  };
+  // In a transaction, a failed strong read ends the transaction. A query would go on.
+  if (waiting->level == execution::Level::kStrong && is_transaction(waiting->request))
+    return write();
+  if (needs_writer(waiting->request)) return elsewhere ? elsewhere() : write();
   database.find_out_if_reads(waiting->request, [=, &database](bool reads) {
-    if (!reads && elsewhere) return elsewhere();
-    if (!reads) {
-      return database.write_request(std::move(waiting->request), options, client->writes());
-    }
+    if (!reads) return elsewhere ? elsewhere() : write();
     client->post([=, &database] { database.query(std::move(*waiting), client->reads()); });
   });
 }

@@ -22,13 +22,21 @@ class Client {
   // One of the two is called, once: all statements only read, or the request is a write.
   virtual std::unique_ptr<execution::QuerySink> reads() = 0;
   virtual std::unique_ptr<replica::WriteCallback> writes() = 0;
+  // Calls `write`, on any thread, once the request may be written.
+  virtual void before_write(UniqueFunction<void()> write) { write(); }
   // Runs `work` on the client's thread, where a short read runs, too.
   virtual void post(UniqueFunction<void()> work) = 0;
 };
 
-// Runs a request on this node: as a query if all its statements only read, otherwise as a write.
-// `origin`: as in replica::WriteOptions. If `elsewhere` is set, it is called, on any thread, in
-// place of a write here.
+// Whether the user of the request in `batch` may only read. It must never occupy the writer.
+bool is_of_reader(BytesView batch);
+// Runs such a request as a query, which ends at an error where a write would.
+void run_for_reader(replica::Database& database, execution::Query query,
+                    std::unique_ptr<execution::QuerySink> sink);
+
+// Runs a request on this node: as a query if its user or all its statements only read, otherwise as
+// a write. `origin`: as in replica::WriteOptions. If `elsewhere` is set, it is called, on any
+// thread, in place of a write here.
 void run_here(replica::Database& database, execution::Query query,
               const std::optional<command::Origin>& origin, std::shared_ptr<Client> client,
               std::function<void()> elsewhere = nullptr);

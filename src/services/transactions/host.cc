@@ -120,16 +120,26 @@ void Host::call(Call call, Then then) {
   if (!call.name.empty() || !call.begin.needs_write_lock()) {
     return serve(std::move(call), std::move(then), std::nullopt);
   }
-  Turns::Id id = 0;
-  {
-    MutexLock lock(mutex_);
-    id = next_id_++;
-  }
+  const Turns::Id id = new_id();
   // It begins only with the lock, so waiting uses up neither its time nor a place.
   take_lock(
-      id, [this, id, call = std::move(call), then = std::move(then)](const Status& status) mutable {
+      id, WriteLock::Mode::kExclusive,
+      [this, id, call = std::move(call), then = std::move(then)](const Status& status) mutable {
         status.ok() ? serve(std::move(call), std::move(then), id) : then(status);
       });
+}
+
+Turns::Id Host::new_id() {
+  MutexLock lock(mutex_);
+  return next_id_++;
+}
+
+void Host::share_lock(UniqueFunction<void(std::shared_ptr<const void>)> then) {
+  const Turns::Id id = new_id();
+  const auto waiter = std::make_shared<decltype(then)>(std::move(then));
+  take_lock(id, WriteLock::Mode::kShared, [this, id, waiter](const Status&) {
+    (*waiter)({static_cast<const void*>(this), [this, id](const void*) { release_lock(id); }});
+  });
 }
 
 void Host::close() {
@@ -170,41 +180,52 @@ void Host::serve(Call call, Then then, std::optional<Turns::Id> id) {
   if (!may_store || !how.needs_write_lock()) return take_turns(transaction);
   // One that has lost the lock queues again, or its commit would cause a conflict for the holder.
   // If it waits in vain, it may still commit.
-  take_lock(transaction->id, [this, transaction](const Status&) { take_turns(transaction); });
+  take_lock(transaction->id, WriteLock::Mode::kExclusive,
+            [this, transaction](const Status&) { take_turns(transaction); });
 }
 
-void Host::take_lock(Turns::Id id, WriteLock::Waiter then) {
-  // The holder is an open transaction, or about to be, so sweep() looks after the waiters.
-  Status status;
+void Host::take_lock(Turns::Id id, WriteLock::Mode mode, WriteLock::Waiter then) {
+  std::optional<Status> status;
   {
     MutexLock lock(mutex_);
     if (is_closed_) {
       status = node_has_stopped();
-    } else if (!write_lock_.try_take(id)) {
-      if (write_lock_.waiters() < WriteLock::kWaitersMax) {
-        counts_.waits++;
-        return write_lock_.wait(id, std::move(then), clock_.now());
-      }
+    } else if (write_lock_.try_take(id, mode)) {
+      status = Status();
+    } else if (write_lock_.waiters() >= WriteLock::kWaitersMax) {
       status = {Code::kFull, fmt::format("{} transactions wait for the write lock already",
                                          write_lock_.waiters())};
+    } else {
+      counts_.waits++;
+      write_lock_.wait(id, mode, std::exchange(then, nullptr), clock_.now());
     }
   }
-  then(status);
+  status ? then(*status) : keep_sweeping();
 }
 
 void Host::release_lock(Turns::Id id) {
+  {
+    MutexLock lock(mutex_);
+    write_lock_.release(id);
+    if (write_lock_.waiters() == 0) return;
+  }
+  pass_lock_on();
+}
+
+void Host::pass_lock_on() {
   while (true) {
     std::optional<WriteLock::Handover> next;
     {
       MutexLock lock(mutex_);
-      next = write_lock_.release(id);
+      next = write_lock_.hand_over();
     }
     if (!next) return;
     // Not on this stack: thousands of waiters may end one after the other.
     const auto waiter = std::make_shared<WriteLock::Waiter>(std::move(next->waiter));
-    if (scheduler_.later(Nanos(0), [waiter] { (*waiter)({}); })) return;
+    if (scheduler_.later(Nanos(0), [waiter] { (*waiter)({}); })) continue;
     (*waiter)(node_has_stopped());
-    id = next->to;
+    MutexLock lock(mutex_);
+    write_lock_.release(next->to);
   }
 }
 
@@ -474,8 +495,12 @@ void Host::conclude(const Open& transaction) {
   const bool has_changes =
       transaction->how.script ? !transaction->record.only_reads() : connection.has_written();
   // If it has only read, its view is one moment.
-  if (!has_changes) return end(transaction, {State::kCommitted, {}, index});
-  commit(transaction);
+  if (!has_changes || transaction->record.user().may_only_read()) {
+    return end(transaction, {State::kCommitted, {}, index});
+  }
+  if (!transaction->how.native || transaction->how.needs_write_lock()) return commit(transaction);
+  take_lock(transaction->id, WriteLock::Mode::kShared,
+            [this, transaction](const Status&) { commit(transaction); });
 }
 
 void Host::commit(const Open& transaction) {
@@ -558,7 +583,7 @@ void Host::end(const Open& transaction, const Ending& ending, const Status& refu
     }
     behind_commit.swap(transaction->behind_commit);
   }
-  if (transaction->how.needs_write_lock()) release_lock(transaction->id);
+  if (transaction->how.needs_write_lock() || transaction->how.native) release_lock(transaction->id);
   for (const Open& each : next) take_turns(each);
   for (const auto& [wanted, then] : behind_commit) then(ending.reply_to_later(wanted));
   const Then then = std::exchange(transaction->then, nullptr);
@@ -632,6 +657,7 @@ void Host::sweep() {
   }
   for (const auto& [transaction, why] : expired) abort(transaction, why);
   if (sleeper) release_lock(*sleeper);
+  if (!late.empty()) pass_lock_on();
   for (const WriteLock::Waiter& each : late) {
     each({Code::kFull, fmt::format("other transactions had the write lock for {}",
                                    format_duration(WriteLock::kWaitMax))});

@@ -41,7 +41,7 @@ namespace rqlite::transactions {
 // A call that meets a commit waits for its outcome, so no reply denies a commit that is stored
 // later. Only a rollback does not wait while the commit's statements run: it prevents the commit.
 //
-// No snapshot or thread waits for a client, and no write but an immediate transaction. Bounds:
+// No snapshot or thread waits for a client, and no write but those that take the WriteLock. Bounds:
 // Limits, and those of WriteLock.
 //
 // Thread-safe. Each call gets one reply, on any thread; its callback must not block.
@@ -88,6 +88,10 @@ class Host {
   // transaction. Errors: kFull as above; those of a read; kTooLarge and kDeadline at a limit.
   void dry_run(DryRunCall call, OnDryRun then) EXCLUDES(mutex_);
 
+  // For a single write of a libSQL client: see requests::Requests::Lock. If it waits in vain, it
+  // goes on without the lock.
+  void share_lock(UniqueFunction<void(std::shared_ptr<const void>)> then) EXCLUDES(mutex_);
+
   // Stops running statements, and refuses later ones.
   void close() EXCLUDES(mutex_);
 
@@ -117,8 +121,10 @@ class Host {
   std::variant<Open, Result<Reply>> admit(Call& call, Then& then, std::optional<Turns::Id> id)
       EXCLUDES(mutex_);
 
-  void take_lock(Turns::Id id, WriteLock::Waiter then) EXCLUDES(mutex_);
+  void take_lock(Turns::Id id, WriteLock::Mode mode, WriteLock::Waiter then) EXCLUDES(mutex_);
   void release_lock(Turns::Id id) EXCLUDES(mutex_);
+  void pass_lock_on() EXCLUDES(mutex_);
+  [[nodiscard]] Turns::Id new_id() EXCLUDES(mutex_);
   void take_turns(const Open& transaction) EXCLUDES(mutex_);
   void stop_waiting(const Open& transaction, std::uint64_t wait) EXCLUDES(mutex_);
   void take_view(const Open& transaction);

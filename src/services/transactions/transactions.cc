@@ -54,9 +54,16 @@ Transactions::Transactions(const Node& node, const Host::Limits& limits)
     : node_(node),
       route_{request_for, reply_in, kReplyBytesMax,
              [this](Call call, const std::optional<command::Origin>&, Then then) {
-               host_.call(std::move(call), std::move(then));
+               call_here(std::move(call), std::move(then));
              }},
       host_(node_.self.raft_id(), *this, node_.client, limits, branch_options(node_), node_.clock) {
+  node_.requests.set_write_lock(std::bind_front(&Host::share_lock, &host_));
+}
+
+void Transactions::call_here(Call call, Then then) {
+  // Other writers may wait for its lock or its turn.
+  call.timeout = node_.database.time_limit_of(call.sender.view(), call.timeout);
+  host_.call(std::move(call), std::move(then));
 }
 
 void Transactions::add_routes(peer::Routes& routes) {
@@ -88,7 +95,7 @@ void Transactions::call(Call call, Then then, const IsGone& is_gone) {
       call.begin.level = execution::Level::kWeak;
     }
     if (call.begin.level == execution::Level::kNone) {
-      return host_.call(std::move(call), std::move(then));
+      return call_here(std::move(call), std::move(then));
     }
     // It can be repeated like a read: the transaction of a copy whose response is lost expires.
     return node_.forwarder.run(route_, std::move(call),
@@ -100,7 +107,7 @@ void Transactions::call(Call call, Then then, const IsGone& is_gone) {
                                });
   }
   const std::optional<raft::RaftId> host = host_in(call.name);
-  if (!host || *host == node_.self.raft_id()) return host_.call(std::move(call), std::move(then));
+  if (!host || *host == node_.self.raft_id()) return call_here(std::move(call), std::move(then));
   if (node_.self.waits()) return then(Status(Code::kNoLeader, "leader not found"));
   const replica::Membership members = node_.self.membership();
   const replica::Membership::Entry* entry = members.find(*host);
@@ -128,7 +135,7 @@ void Transactions::answer(const net::Request& request, std::shared_ptr<net::Repl
   if (call->begin.needs_write_lock()) {
     then = unless_gone(*call, net::watch_client(*reply), std::move(then));
   }
-  host_.call(*std::move(call), std::move(then));
+  call_here(*std::move(call), std::move(then));
 }
 
 void Transactions::take_view(execution::Level level, OnView then) {

@@ -48,6 +48,7 @@ class Transactions final : private Host::Dependencies {
   [[nodiscard]] Host& host() { return host_; }
 
  private:
+  void call_here(Call call, Then then);
   void answer(const net::Request& request, std::shared_ptr<net::Reply> reply);
   // Makes `then` roll back what `call` begins for a client that is gone.
   Then unless_gone(const Call& call, IsGone is_gone, Then then);

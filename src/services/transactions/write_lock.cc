@@ -4,22 +4,34 @@
 
 namespace rqlite::transactions {
 
-bool WriteLock::try_take(Id id) {
-  if (!holder_) holder_ = id;
-  return holder_ == id;
+bool WriteLock::take_if_free(Id id, Mode mode) {
+  if (holder_ || (mode == Mode::kExclusive && !sharers_.empty())) return false;
+  if (mode == Mode::kExclusive) {
+    holder_ = id;
+  } else {
+    sharers_.insert(id);
+  }
+  return true;
 }
 
-void WriteLock::wait(Id id, Waiter waiter, TimePoint now) {
-  waiting_.push_back({{id, std::move(waiter)}, now + kWaitMax});
+bool WriteLock::try_take(Id id, Mode mode) {
+  return holder_ == id || (waiting_.empty() && take_if_free(id, mode));
 }
 
-std::optional<WriteLock::Handover> WriteLock::release(Id id) {
-  if (holder_ != id) return std::nullopt;
-  holder_.reset();
-  if (waiting_.empty()) return std::nullopt;
+void WriteLock::wait(Id id, Mode mode, Waiter waiter, TimePoint now) {
+  waiting_.push_back({{id, std::move(waiter)}, mode, now + kWaitMax});
+}
+
+void WriteLock::release(Id id) {
+  if (holder_ == id) holder_.reset();
+  sharers_.erase(id);
+}
+
+std::optional<WriteLock::Handover> WriteLock::hand_over() {
+  if (waiting_.empty() || !take_if_free(waiting_.front().handover.to, waiting_.front().mode))
+    return std::nullopt;
   Handover next = std::move(waiting_.front().handover);
   waiting_.pop_front();
-  holder_ = next.to;
   return next;
 }
 

@@ -421,6 +421,43 @@ TEST_F(HostTest, OnlyImmediateTransactionsThatMayWriteWaitForTheLock) {
   EXPECT_EQ(node.call({.begin = {.reads_only = true, .is_immediate = true}}).state, State::kOpen);
 }
 
+TEST_F(HostTest, SingleWritesShareTheLockInTheirTurn) {
+  std::vector<std::shared_ptr<const void>> writes;
+  const auto write = [&] {
+    node.host->share_lock(
+        [&](std::shared_ptr<const void> held) { writes.push_back(std::move(held)); });
+  };
+  write();
+  write();
+  const auto transaction = node.start(immediate());
+  write();
+  write();
+  ASSERT_EQ(writes.size(), 2u);
+  writes.pop_back();
+  node.pass(0s);
+  EXPECT_FALSE(transaction->has_value());
+  writes.clear();
+  node.pass(0s);
+  ASSERT_TRUE(transaction->has_value());
+  EXPECT_TRUE(writes.empty());
+  node.commit((**transaction)->name);
+  node.pass(0s);
+  EXPECT_EQ(writes.size(), 2u);
+}
+
+TEST_F(HostTest, CommitOfALibsqlClientWaitsForTheLock) {
+  const std::string deferred =
+      node.call({.begin = {.native = true}, .request = request_of({"DELETE FROM t"})}).name;
+  const std::string holder = node.call(immediate()).name;
+  const auto commit = node.start({.name = deferred, .end = Call::End::kCommit});
+  EXPECT_FALSE(commit->has_value());
+  node.commit(holder);
+  node.pass(0s);
+  ASSERT_TRUE(commit->has_value());
+  EXPECT_EQ((**commit)->state, State::kCommitted);
+  EXPECT_EQ(node.call(immediate()).state, State::kOpen);
+}
+
 TEST_F(HostTest, SleeperLosesTheLockAndCommitsOnlyAfterTheNextHolder) {
   const std::string sleeper = node.call(immediate()).name;
   const auto next = node.start(immediate());
