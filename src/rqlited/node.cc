@@ -509,6 +509,9 @@ Status Node::open_store(std::size_t readers) {
   store->scrub = [this](const std::function<void(Status)>& then) { start_scrub(then); };
   store->recovery = peers_.recovery;
   store->memory_bytes = memory_limit;
+  if (users_file_) {
+    store->time_limit_of = [this](std::string_view user) { return api_->time_limit_of(user); };
+  }
   store->on_unstoppable = [] {
     log("rqlited", "exiting while a statement runs: the next start applies it again from the log");
     std::_Exit(1);

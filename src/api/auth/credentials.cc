@@ -40,6 +40,8 @@ Credentials::Credentials(const std::vector<UserEntry>& entries) : nobody_(digest
       }
     }
     users_.insert_or_assign(entry.user, std::move(user));
+    time_limits_.erase(entry.user);
+    if (!entry.limits.empty()) time_limits_.emplace(entry.user, entry.time_limit);
   }
 
   int cost = 0;
@@ -122,6 +124,12 @@ Bytes Credentials::write_limits_of(std::string_view name) const {
   using enum sqlite::Right;
   return sqlite::UserLimits::encode(
       {{std::string(sqlite::UserLimits::kAllTables), {kRead, kInsert, kUpdate, kDelete}}});
+}
+
+Nanos Credentials::time_limit_of(std::string_view name) const {
+  auto found = time_limits_.find(name);
+  if (found == time_limits_.end()) found = time_limits_.find("*");
+  return found == time_limits_.end() ? Nanos(0) : found->second;
 }
 
 const Credentials::User* Credentials::find(std::string_view name) const {

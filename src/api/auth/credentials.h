@@ -64,6 +64,8 @@ class Credentials {
   // The empty name stands for clients without credentials. Empty if the user is unknown or may not
   // write.
   [[nodiscard]] Bytes write_limits_of(std::string_view name) const;
+  // How long a write may run that this user has sent with limits; 0: no limit.
+  [[nodiscard]] Nanos time_limit_of(std::string_view name) const;
 
  private:
   using Digest = KeyedDigest::Digest;
@@ -95,8 +97,9 @@ class Credentials {
   std::map<std::string, User, std::less<>> users_;
   Permissions everybody_;  // what the user * holds
   Bytes limits_of_everybody_;
-  User anonymous_;              // a client without a right password
-  User without_subject_;        // a client whose token names no user
+  std::map<std::string, Nanos, std::less<>> time_limits_;  // of the users with limits of their own
+  User anonymous_;                                         // a client without a right password
+  User without_subject_;                                   // a client whose token names no user
   std::string stand_in_;        // hashed in place of a missing hash; empty: no user has one
   std::size_t hashes_max_ = 0;  // of one user
 

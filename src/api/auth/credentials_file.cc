@@ -36,6 +36,7 @@ struct LimitKeys {
   bool is_limited = false;
   std::optional<dom::element> tables;
   std::optional<dom::element> max_rows;
+  std::optional<dom::element> max_seconds;
   std::string unknown;   // a key without a meaning
   std::string repeated;  // a key that the entry has twice
 };
@@ -128,6 +129,10 @@ Status read_limits(const LimitKeys& keys, UserEntry& entry) {
       entry.warnings.emplace_back(
           "tables and max_rows do not limit this user, who lacks the permission \"limited\"");
     }
+    if (keys.max_seconds) {
+      entry.warnings.emplace_back(
+          "max_seconds does not limit this user, who lacks the permission \"limited\"");
+    }
     return {};
   }
   if (runs_any_sql(entry)) {
@@ -136,14 +141,18 @@ Status read_limits(const LimitKeys& keys, UserEntry& entry) {
   if (sees_history(entry)) return invalid("the permission limited cannot be combined with history");
   if (!keys.unknown.empty()) {
     return invalid("unknown key \"" + keys.unknown +
-                   "\": the keys are username, password, second_password, perms, tables and "
-                   "max_rows");
+                   "\": the keys are username, password, second_password, perms, tables, "
+                   "max_rows and max_seconds");
   }
   if (!keys.repeated.empty()) return invalid("the key \"" + keys.repeated + "\" is repeated");
   if (!keys.tables) return invalid("the key \"tables\" is missing");
   Result<Bytes> limits = encode_limits(*keys.tables, keys.max_rows);
   if (!limits.ok()) return limits.error();
   entry.limits = *std::move(limits);
+  if (!keys.max_seconds) return {};
+  const Result<Nanos> time = read_time_limit(*keys.max_seconds);
+  if (!time.ok()) return time.error();
+  entry.time_limit = *time;
   return {};
 }
 
@@ -169,10 +178,13 @@ Result<UserEntry> read_entry(dom::element element) {
       limits.tables = value;
     } else if (name == "max_rows") {
       limits.max_rows = value;
+    } else if (name == "max_seconds") {
+      limits.max_seconds = value;
     } else {
       limits.unknown = key;
-      entry.warnings.push_back(describe_unknown_key(
-          key, {"username", "password", "second_password", "perms", "tables", "max_rows"}));
+      entry.warnings.push_back(
+          describe_unknown_key(key, {"username", "password", "second_password", "perms", "tables",
+                                     "max_rows", "max_seconds"}));
     }
   }
   // Such an entry grants nothing, so it is a mistake that must not go unnoticed.

@@ -7,6 +7,7 @@
 
 #include "api/auth/permissions.h"
 #include "common/base/bytes.h"
+#include "common/base/clock.h"
 #include "common/base/result.h"
 
 namespace rqlite::auth {
@@ -21,6 +22,9 @@ struct UserEntry {
   std::vector<std::string> warnings = {};             // about keys that have no meaning
   std::optional<std::string> second_password = {};    // also valid, for rotation
   Bytes limits = {};  // of a limited user: an encoded sqlite::UserLimits. Otherwise empty
+  // How long its writes may run; 0: no limit. Only the leader enforces it, so no request carries
+  // it.
+  Nanos time_limit{0};
 };
 
 // Parses a credentials file. Keeps the order of the entries, including those with the same name:

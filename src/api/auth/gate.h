@@ -57,6 +57,10 @@ class Gate {
     const MutexLock lock(mutex_);
     return credentials_->write_limits_of(name);
   }
+  [[nodiscard]] Nanos time_limit_of(std::string_view name) const EXCLUDES(mutex_) {
+    const MutexLock lock(mutex_);
+    return credentials_->time_limit_of(name);
+  }
 
   // Returns what the log should say now about refused requests with a login.
   std::vector<std::string> take_refusals(TimePoint now) { return refused_.take(now); }

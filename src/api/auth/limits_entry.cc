@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <chrono>
 #include <cstdint>
 #include <set>
 #include <string>
@@ -73,6 +74,14 @@ Result<Bytes> encode_limits(simdjson::dom::element tables,
   if (encoded.size() <= kLimitsBytesMax) return encoded;
   return invalid(fmt::format("the limits take {} bytes in each request, and at most {} are allowed",
                              encoded.size(), kLimitsBytesMax));
+}
+
+Result<Nanos> read_time_limit(simdjson::dom::element max_seconds) {
+  double seconds = 0;
+  if (max_seconds.get(seconds) != simdjson::SUCCESS || seconds < 0.001 || seconds > 1e6) {
+    return invalid("max_seconds is not a number from 0.001 to 1000000");
+  }
+  return std::chrono::duration_cast<Nanos>(std::chrono::duration<double>(seconds));
 }
 
 }  // namespace rqlite::auth

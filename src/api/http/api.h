@@ -40,6 +40,10 @@ class Api final : public net::Handler, private LocalNode::Users {
   void replace_token_keys(std::shared_ptr<const auth::TokenVerifier> tokens) {
     gate_.replace(std::move(tokens));
   }
+  // See auth::Credentials. Precondition: the API was created with a credentials file.
+  [[nodiscard]] Nanos time_limit_of(std::string_view user) const {
+    return gate_.time_limit_of(user);
+  }
   // Returns what the log should say now about refused requests with a login. Call it every second.
   std::vector<std::string> take_refusals(TimePoint now) { return gate_.take_refusals(now); }
   // Calls `then` with whether the request's login has what it needs, at once or later on a thread
