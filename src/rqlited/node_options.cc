@@ -148,7 +148,7 @@ std::vector<std::pair<std::string, std::string>> http_headers(const Options& opt
     // Browsers hide all other headers from the page.
     headers.emplace_back("Access-Control-Expose-Headers",
                          "Idempotency-Replayed, Retry-After, X-Rqlite-Sequence-Number, "
-                         "X-Rqlite-Node, X-Rqlite-Served-By, X-Rqlite-Version");
+                         "X-Rqlite-Node, X-Rqlite-Outcome, X-Rqlite-Served-By, X-Rqlite-Version");
   }
   return headers;
 }

@@ -120,6 +120,19 @@ net::Response refused(const RequestOptions& options, const Status& why) {
   return failed_request(options, why.text());
 }
 
+net::Response with_outcome(net::Response response, Outcome outcome) {
+  response.headers.emplace_back("X-Rqlite-Outcome",
+                                outcome == Outcome::kUnknown ? "unknown" : "not-stored");
+  return response;
+}
+
+net::Response refused_write(const RequestOptions& options, const Status& why) {
+  const Code code = why.code();
+  const bool is_unknown =
+      code == Code::kUnknown || code == Code::kDeadline || code == Code::kFailed;
+  return with_outcome(refused(options, why), is_unknown ? Outcome::kUnknown : Outcome::kNotStored);
+}
+
 net::Response with_number(net::Response response, std::uint64_t number) {
   response.headers.reserve(2);  // the node's id follows
   response.headers.emplace_back("X-Rqlite-Sequence-Number", std::to_string(number));
@@ -152,7 +165,8 @@ net::Response results_response(results::ResultsJson::Text text, const std::strin
 bool refuses_write(const LocalNode& node, net::Reply& reply) {
   if (!node.is_open()) return false;
   const Status takes = node.cluster()->takes_writes();
-  if (!takes.ok()) reply.send(net::Response::text(503, takes.text()));
+  if (!takes.ok())
+    reply.send(with_outcome(net::Response::text(503, takes.text()), Outcome::kNotStored));
   return !takes.ok();
 }
 

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <chrono>
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -82,6 +83,12 @@ net::Response leader_not_found(Counters& counters);
 // The response to a request that the store refused or could not finish. Maps our
 // error codes to HTTP statuses; loads and backups have a few exceptions.
 net::Response refused(const RequestOptions& options, const Status& why);
+
+// Tells the client of a failed write, in the header X-Rqlite-Outcome, whether it may be stored.
+enum class Outcome : std::uint8_t { kNotStored, kUnknown };
+net::Response with_outcome(net::Response response, Outcome outcome);
+// As refused(), with the outcome that `why` implies.
+net::Response refused_write(const RequestOptions& options, const Status& why);
 
 // Adds the sequence number of the queued request to `response`.
 net::Response with_number(net::Response response, std::uint64_t number);

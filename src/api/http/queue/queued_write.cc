@@ -194,7 +194,9 @@ void QueuedWrite::on_timeout() {
 
 void QueuedWrite::refuse(const Status& why) const {
   // If the node is stopping, the client may retry.
-  reply_->send(why.code() == Code::kUnavailable ? retry_later(why.text()) : refused(options_, why));
+  reply_->send(why.code() == Code::kUnavailable
+                   ? with_outcome(retry_later(why.text()), Outcome::kNotStored)
+                   : refused_write(options_, why));
 }
 
 void QueuedWrite::respond(QueuedOutcome outcome) {
@@ -228,7 +230,9 @@ net::Response QueuedWrite::response_to(const QueuedOutcome& outcome) const {
 
 net::Response QueuedWrite::results_of(const QueuedOutcome& outcome, int status) const {
   const command::RequestResult& result = outcome.result;
-  if (outcome.state == QueuedState::kInDoubt) return failed_request(options_, result.error);
+  if (outcome.state == QueuedState::kInDoubt) {
+    return with_outcome(failed_request(options_, result.error), Outcome::kUnknown);
+  }
   if (status == 503 && result.key != command::RequestResult::Key::kReused) {
     const bool has_run = outcome.state == QueuedState::kReturned && !result.is_refused;
     return as_retry_later(failed_request(

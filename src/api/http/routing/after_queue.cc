@@ -68,8 +68,8 @@ class QueueWait : public std::enable_shared_from_this<QueueWait> {
   // If the write would have failed with an empty queue too, its client gets that error.
   std::optional<net::Response> refusal(bool is_disk_full) {
     if (is_disk_full) {
-      return refused({pending_->request().parameters, node_.counters()},
-                     {Code::kDiskFull, replica::kOnlyReserveLeft});
+      return refused_write({pending_->request().parameters, node_.counters()},
+                           {Code::kDiskFull, replica::kOnlyReserveLeft});
     }
     const Code here = node_.database().may_write().code();
     const bool is_late = node_.clock().now() >= deadline_;

@@ -15,7 +15,7 @@ namespace rqlite::http {
 // A request that outlives the call of its handler, with its reply and its deadline. Its headers
 // stay valid for as long as this object exists.
 //
-// One thread uses it at a time, except for refuse(). Return to the connection's thread with
+// One thread uses it at a time, except for the refusals. Return to the connection's thread with
 // reply()->post().
 class PendingRequest {
  public:
@@ -42,13 +42,16 @@ class PendingRequest {
 
   // Responds with the error, in the form of the routes that run SQL. Any thread may call it while
   // the request runs.
-  void refuse(const Status& why) const {
-    RequestOptions options(request_.parameters, node_.counters());
-    options.started = started_;
-    reply_->send(refused(options, why));
-  }
+  void refuse(const Status& why) const { reply_->send(refused(options(), why)); }
+  void refuse_write(const Status& why) const { reply_->send(refused_write(options(), why)); }
 
  private:
+  [[nodiscard]] RequestOptions options() const {
+    RequestOptions options(request_.parameters, node_.counters());
+    options.started = started_;
+    return options;
+  }
+
   LocalNode& node_;
   net::Request request_;
   const std::shared_ptr<const net::Headers> headers_;

@@ -49,16 +49,16 @@ void attempt_here(const SharedOperation& operation, const Pending& pending, Atte
   operation->run(pending->node(), pending->request(), pending->reply(), std::move(attempt));
 }
 
-// Runs the request here. If this node stops leading before the request is in its log, continues
-// with `again` once the next leader is known.
+// Runs the request, which may change something, here. If this node stops leading before the request
+// is in its log, continues with `again` once the next leader is known.
 void attempt_as_leader(const SharedOperation& operation, const Pending& pending,
                        RoutingStep again) {
   const TimePoint deadline = pending->start_timeout();
   OnRejected to_next_leader = [operation, pending, again, deadline](const Status& why) {
     forwarding::Forwarder& forwarder = pending->node().cluster()->forwarder();
-    if (!forwarder.may_move_on(why)) return pending->refuse(why);
+    if (!forwarder.may_move_on(why)) return pending->refuse_write(why);
     forwarder.await_next_leader(deadline, [=](bool has_leader) {
-      if (!has_leader) return pending->refuse(why);
+      if (!has_leader) return pending->refuse_write(why);
       pending->reply()->post([=] { again(operation, pending); });
     });
   };

@@ -8,6 +8,9 @@
 
 #include "api/http/request_memory.h"
 #include "api/http/sql/sql_request.h"
+#include "common/net/watch_client.h"
+#include "services/requests/requests.h"
+#include "services/requests/run_here.h"
 #include "storage/replica/database.h"
 
 namespace rqlite::http {
@@ -34,7 +37,8 @@ class ResultsReply final : public net::ResponseMaker {
       if (line != 0) response.headers.emplace_back(kErrorLineHeader, std::to_string(line));
     }
     note_key(response, result_);
-    return response;
+    if (!result_.has_stored_nothing()) return response;
+    return with_outcome(std::move(response), Outcome::kNotStored);
   }
 
  private:
@@ -76,7 +80,7 @@ class WriteReply final : public replica::WriteCallback {
   }
   void failed(const Status& why) override {
     if (on_rejected_) return on_rejected_(why);
-    reply_->send(refused(options_, why));
+    reply_->send(refused_write(options_, why));
   }
 
  private:
@@ -86,17 +90,39 @@ class WriteReply final : public replica::WriteCallback {
   OnRejected on_rejected_;
 };
 
+// Runs the statements of a user who may only read as a query, so that no write waits for them.
+void execute_as_query(LocalNode& node, execution::Query query, net::Reply& reply,
+                      std::shared_ptr<replica::WriteCallback> callback) {
+  auto then = [callback = std::move(callback)](Result<requests::Requests::Response> response) {
+    if (!response.ok()) return callback->failed(response.error());
+    for (command::StatementResult& each : response->result.statements) each.rows = nullptr;
+    std::vector<command::RequestResult> results;
+    results.push_back(std::move(response->result));
+    callback->applied(response->index, std::move(results));
+  };
+  requests::run_for_reader(
+      node.database(), std::move(query),
+      requests::whole_result(std::move(then),
+                             [gone = net::watch_client(reply)] { return !*gone; }));
+}
+
 void execute_here(LocalNode& node, net::Request& request, std::shared_ptr<net::Reply> reply,
                   Attempt attempt) {
   const RequestOptions options(request.parameters, node);
   std::optional<Bytes> encoded = accept_statements(
       node, request, options, {.takes_text = true, .counter = Counter::kExecuteStatements}, *reply);
   if (!encoded) return;
-  node.database().write_request(
-      *std::move(encoded),
-      {.origin = attempt.origin, .timeout = request.parameters.duration("db_timeout", {})},
-      make_write_reply(options, std::move(reply), node.served_by(request),
-                       std::move(attempt.on_rejected)));
+  const Nanos timeout = request.parameters.duration("db_timeout", {});
+  net::Reply& client = *reply;
+  auto callback = make_write_reply(options, std::move(reply), node.served_by(request),
+                                   std::move(attempt.on_rejected));
+  if (requests::is_of_reader(*encoded)) {
+    execution::Query query{.request = *std::move(encoded), .level = execution::Level::kWeak};
+    query.timeout = timeout;
+    return execute_as_query(node, std::move(query), client, std::move(callback));
+  }
+  node.database().write_request(*std::move(encoded), {.origin = attempt.origin, .timeout = timeout},
+                                std::move(callback));
 }
 
 std::optional<Bytes> execute_statements(LocalNode& node, net::Request& request) {

@@ -38,7 +38,9 @@ std::optional<net::Response> check_statements(LocalNode& node, const RequestOpti
   if (route.counter) node.counters().add(*route.counter, parsed->count);
   if (parsed->count == 0) return net::Response::text(400, "no statements");
   const std::string why = route.may_write ? node.refusal(*parsed) : parsed->forbidden;
-  return why.empty() ? std::nullopt : std::optional(failed_request(options, why));
+  if (why.empty()) return std::nullopt;
+  net::Response response = failed_request(options, why);
+  return route.may_write ? with_outcome(std::move(response), Outcome::kNotStored) : response;
 }
 
 std::optional<Bytes> accept_statements(LocalNode& node, net::Request& request,
@@ -67,7 +69,8 @@ ProxyOptions read_proxy_options(LocalNode& node, const net::Request& request) {
 
 ProxyOptions write_proxy_options(LocalNode& node, const net::Request& request) {
   const RequestOptions options(request.parameters, node.counters());
-  return {.on_failure = [options](const Status& why) { return refused(options, as_outcome(why)); },
+  return {.on_failure =
+              [options](const Status& why) { return refused_write(options, as_outcome(why)); },
           .redirect_type = net::kJsonType};
 }
 
