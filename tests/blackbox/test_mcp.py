@@ -325,16 +325,16 @@ def test_endless_reads_end_at_the_time_limit(start_pair):
     run_threads(*[partial(check, node, tool) for node in start_pair() for tool in ("query", "dry_run")])
 
 
-def test_endless_write_of_a_limited_user_never_reaches_the_log(start_pair):
+def test_endless_write_of_a_limited_user_ends(start_pair):
     def check(node):
         text = Agent(node, bearer("agent:pw")).error("write", sql=f"DELETE FROM t WHERE id < ({ENDLESS})")
-        assert "stored nothing" in text and "would block all other writes" in text
+        assert "stored nothing" in text and "its time is limited" in text
         Agent(node, ROOT).write(ADD)
 
     run_threads(*[partial(check, node) for node in start_pair(*USERS)])
 
 
-def test_retry_of_a_limited_user_may_fail_as_a_dry_run(start_pair):
+def test_retry_of_a_limited_user_gets_the_result_of_its_original(start_pair):
     first, retry = (Agent(node, bearer("agent:pw")).write("INSERT INTO t(id) VALUES(77)", key="k")
                     for node in start_pair(*USERS))
     assert first == retry

@@ -1,7 +1,5 @@
 #include "api/mcp/route_response.h"
 
-#include <algorithm>
-
 #include "common/json/json.h"
 
 namespace rqlite::mcp {
@@ -14,10 +12,11 @@ Bytes closed(const Bytes& json) { return json + missing_end(json, ""); }
 
 }  // namespace
 
-RouteResponse::RouteResponse(const net::Response& head)
-    : status_(head.status), is_replayed_(std::ranges::any_of(head.headers, [](const auto& field) {
-        return field.first == "Idempotency-Replayed";
-      })) {
+RouteResponse::RouteResponse(const net::Response& head) : status_(head.status) {
+  for (const auto& [name, value] : head.headers) {
+    if (name == "Idempotency-Replayed") is_replayed_ = true;
+    if (name == "X-Rqlite-Outcome") is_not_stored_ = value == "not-stored";
+  }
   append(head.body);
 }
 

@@ -20,6 +20,8 @@ class RouteResponse {
   [[nodiscard]] int status() const { return status_; }
   // Whether it is the stored response to an earlier request with the same idempotency key.
   [[nodiscard]] bool is_replayed() const { return is_replayed_; }
+  // Whether it says that nothing of a failed write is stored.
+  [[nodiscard]] bool is_not_stored() const { return is_not_stored_; }
 
   // The first kResultBytesMax bytes of the body, and whether more followed.
   [[nodiscard]] BytesView start() const { return start_; }
@@ -37,7 +39,8 @@ class RouteResponse {
   bool step(char c);
 
   int status_;
-  bool is_replayed_;
+  bool is_replayed_ = false;
+  bool is_not_stored_ = false;
   bool is_cut_ = false;
   Bytes start_;
   Bytes outline_;

@@ -52,6 +52,9 @@ std::string_view next_step_after(std::string_view error) {
       {"took too long",
        "As a write, this would block all other writes. Change fewer rows, or make the SQL faster: "
        "check EXPLAIN QUERY PLAN."},
+      {"execute timeout",
+       "All other writes wait for a write, so its time is limited. Change fewer rows, or make the "
+       "SQL faster: check EXPLAIN QUERY PLAN."},
       {"too large", "Change or return fewer rows in one call."},
       {execution::kLeftOpen, "Send all statements of a transaction in one call, with the COMMIT."},
       {"not enough args", "Give params one value for each placeholder."},
@@ -140,13 +143,10 @@ std::string stored_name(const Tool& tool, const RouteResponse& response, JsonVie
 
 // For a failed call without a stored_name().
 bool is_outcome_unknown(const RouteResponse& response, JsonView outline) {
+  if (response.is_not_stored() || outline["undone"].has_value()) return false;
   const int status = response.status();
   if (status != 200) return status >= 500 && status != 501 && status != 503 && status != 507;
-  if (outline["undone"].has_value() || outline["error"].string() == execution::kLeftOpen) {
-    return false;
-  }
-  // Other errors of the request look alike, whether the leader was lost or its disk is full. If
-  // only statements have errors, the request has run as a read.
+  // If only statements have errors, the request has run as a read.
   return !outline.is_object() || outline["error"].has_value();
 }
 
@@ -207,20 +207,6 @@ ToolResult refused_call(const Tool& tool, std::string_view why) {
   ToolResult result{shortened(why), true};
   if (tool.changes_data()) add_line(result.text, "This call stored nothing.");
   add_line(result.text, next_step_after(why));
-  return result;
-}
-
-std::optional<ToolResult> refusal_after(const RouteResponse& dry_run, const CallContext& context) {
-  const Bytes outline_json = dry_run.outline();
-  const JsonView outline = view_of(outline_json);
-  const std::string error = first_error(dry_run, outline);
-  const bool has_ended = outline["changes"].has_value();
-  if (has_ended && (error.empty() || context.has_key)) return std::nullopt;
-  ToolResult result = failed_call(all_tools()[Tool::kWrite], dry_run, error, context.has_key);
-  // The leader has changed, or was busy with a long write.
-  if (!has_ended && dry_run.status() == 200 && next_step_after(error).empty()) {
-    add_line(result.text, kRepeatLater);
-  }
   return result;
 }
 

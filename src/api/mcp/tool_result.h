@@ -26,10 +26,6 @@ struct CallContext {
 
 ToolResult result_of(const Tool& tool, const RouteResponse& response, const CallContext& context);
 
-// The result of a write whose dry run has failed; nullopt if the write may run. With a key, it may
-// also run after a failed statement: a retry can conflict with the rows of its original.
-std::optional<ToolResult> refusal_after(const RouteResponse& dry_run, const CallContext& context);
-
 // For a call that has certainly changed nothing.
 ToolResult refused_call(const Tool& tool, std::string_view why);
 

@@ -37,6 +37,9 @@ struct Tool {
   [[nodiscard]] bool changes_data() const { return id == kWrite || id == kUndo; }
 };
 
+// What a limited user's write adds to the parameters of its route.
+inline constexpr std::string_view kLimitedWriteParameters = "&db_timeout=10s";
+
 inline constexpr std::size_t kToolCount = Tool::kUndo + 1;
 const std::array<Tool, kToolCount>& all_tools();
 // Null if there is none.

@@ -50,8 +50,9 @@ TEST(ToolResultTest, StoredWriteIsNoErrorEvenIfThisMemberHadOne) {
 TEST(ToolResultTest, ModelLearnsThatNothingOutlivesItsCall) {
   EXPECT_THAT(told("write", 200, R"({"session":"-- session 0 0 off","raft_index":7})"),
               HasSubstr("do not apply to later calls"));
-  EXPECT_THAT(told("write", 200, R"({"error":")" + Bytes(execution::kLeftOpen) + "\"}"),
-              HasSubstr("stored nothing.\nSend all statements of a transaction in one call"));
+  EXPECT_THAT(
+      told("write", 200, R"({"undone":true,"error":")" + Bytes(execution::kLeftOpen) + "\"}"),
+      HasSubstr("stored nothing.\nSend all statements of a transaction in one call"));
 }
 
 TEST(ToolResultTest, OutcomeAfterManyRowsComesFirst) {
@@ -97,17 +98,13 @@ TEST(ToolResultTest, RetryGetsOnlyTheNameOfItsOriginal) {
               StartsWith("Stored by an earlier"));
 }
 
-TEST(ToolResultTest, OnlyADryRunThatHasEndedAdmitsItsWrite) {
-  const auto after = [](int status, const Bytes& body, bool has_key) {
-    const auto refusal = refusal_after(RouteResponse({status, {}, {}, body}), {.has_key = has_key});
-    return refusal ? refusal->text : "admitted";
+TEST(ToolResultTest, TheHeaderProvesThatNothingIsStored) {
+  const auto with = [](const char* outcome) {
+    const RouteResponse response({200, {}, {{"X-Rqlite-Outcome", outcome}}, R"({"error":"e"})"});
+    return result_of(*find_tool("write"), response, {}).text;
   };
-  const Bytes failed = R"({"results":[],"error":"e","changes":{},"undone":true})";
-  EXPECT_EQ(after(200, R"({"results":[{}],"changes":{}})", false), "admitted");
-  EXPECT_EQ(after(200, failed, true), "admitted");
-  EXPECT_EQ(after(200, failed, false), "e\nThis call stored nothing.");
-  EXPECT_THAT(after(200, R"({"results":[],"error":"lost"})", true), HasSubstr("Repeat the call"));
-  EXPECT_THAT(after(503, "busy", true), HasSubstr("Repeat the call"));
+  EXPECT_EQ(with("not-stored"), "e\nThis call stored nothing.");
+  EXPECT_THAT(with("unknown"), StartsWith("The outcome is unknown"));
 }
 
 TEST(ToolResultTest, RowsCannotImitateAnOutcome) {

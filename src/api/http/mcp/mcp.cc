@@ -106,26 +106,20 @@ class ToolCall : public std::enable_shared_from_this<ToolCall> {
   void run_with_limits(const std::optional<Bytes>& limits) {
     context_.rights = {.to_read = call_->node().users().sender_of(call_->request()).limits,
                        .to_write = limits};
-    if (tool_.id != mcp::Tool::kWrite || (limits && limits->empty())) return run();
-    // Nothing can stop a write that is in the log, and all other writes wait for it. So that of a
-    // limited user must first end within the time limit of a dry run, which delays no write.
-    const mcp::Tool& dry_run = mcp::all_tools()[mcp::Tool::kDryRun];
-    send(dry_run, {std::string(dry_run.path), std::string(dry_run.parameters), route_.body},
-         [self = shared_from_this()](const mcp::RouteResponse& response) {
-           const auto refusal = mcp::refusal_after(response, self->context_);
-           if (refusal) return self->finish(*refusal);
-           self->call_->reply()->post([self] { self->run(); });
-         });
+    const LocalNode& node = call_->node();
+    // All other writes wait for it. Below that level, db_timeout would refuse a script.
+    if (tool_.id == mcp::Tool::kWrite && limits && !limits->empty() && node.is_open() &&
+        command::has_open_entries(node.member().level())) {
+      route_.query += mcp::kLimitedWriteParameters;
+    }
+    run();
   }
 
   void run() {
-    send(tool_, std::move(route_), [self = shared_from_this()](const mcp::RouteResponse& response) {
+    ToolRequest request(call_->request(), tool_, std::move(route_));
+    auto then = [self = shared_from_this()](const mcp::RouteResponse& response) {
       self->finish(mcp::result_of(self->tool_, response, self->context_));
-    });
-  }
-
-  void send(const mcp::Tool& tool, mcp::RouteRequest route, OnRouteResponse then) const {
-    ToolRequest request(call_->request(), tool, std::move(route));
+    };
     call_->node().api().handle(std::move(request.get()),
                                make_tool_reply(call_->reply(), std::move(then)));
   }
