@@ -455,6 +455,39 @@ paths:
         "500": {$ref: "#/components/responses/NotRepresentable"}
         "501": {$ref: "#/components/responses/LevelTooLow"}
         "503": {$ref: "#/components/responses/StatementsUnavailable"}
+  /db/cancel:
+    post:
+      operationId: cancel
+      tags: [SQL]
+      summary: Cancel the caller's long write or read
+      x-permissions: [execute]
+      parameters:
+        - name: key
+          in: query
+          required: true
+          description: The `Idempotency-Key` of the request.
+          schema: {type: string}
+      responses:
+        "200":
+          description: The request was cancelled. Nothing of a write is stored.
+          content:
+            application/json:
+              schema: {type: object, maxProperties: 0}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "404":
+          description: No such request runs, or it has not become a long write yet.
+          content:
+            text/plain:
+              schema: {type: string}
+        "409":
+          description: The cluster's level is below 6.
+          content:
+            text/plain:
+              schema: {type: string}
+        "429": {$ref: "#/components/responses/TooManyPasswords"}
+        "503": {$ref: "#/components/responses/Unavailable"}
   /db/dry-run:
     post:
       operationId: dryRun
@@ -1544,13 +1577,13 @@ paths:
     post:
       operationId: stopRead
       tags: [Monitoring]
-      summary: Stop a running read
+      summary: Stop a running read, or cancel a long write
       x-permissions: [leader-ops]
       parameters:
         - $ref: "#/components/parameters/stop"
       responses:
         "200":
-          description: The read was stopped.
+          description: The read was stopped, or the write cancelled.
           content:
             application/json:
               schema: {type: object, maxProperties: 0}
@@ -1558,12 +1591,12 @@ paths:
         "401": {$ref: "#/components/responses/Unauthorized"}
         "403": {$ref: "#/components/responses/Forbidden"}
         "404":
-          description: No request with this ID is running.
+          description: No read with this ID, or long write with this name, is running.
           content:
             text/plain:
               schema: {type: string}
         "409":
-          description: The request is a write, or runs on another node.
+          description: The ID is that of a write or of a forwarded read, or the cluster's level is below 6.
           content:
             text/plain:
               schema: {type: string}
@@ -2000,8 +2033,8 @@ components:
       name: stop
       in: query
       required: true
-      description: The `id` of a running request.
-      schema: {type: integer, format: int64, minimum: 1}
+      description: The `id` of a running read, or the name in `applying`, such as `4711.1`.
+      schema: {type: string}
     sync:
       name: sync
       in: query
@@ -2080,6 +2113,9 @@ components:
     SequenceNumber:
       description: Number of the queued write.
       schema: {type: integer, format: int64}
+    Outcome:
+      description: Whether a write that has failed as a whole may be stored. Absent, it may.
+      schema: {type: string, enum: [not-stored, unknown]}
     Replayed:
       description: The response is that of an earlier request with the same `Idempotency-Key`.
       schema: {type: string, enum: ["true"]}
@@ -2129,6 +2165,7 @@ components:
         X-Rqlite-Served-By: {$ref: "#/components/headers/ServedBy"}
         X-Rqlite-Node: {$ref: "#/components/headers/QueueNode"}
         X-Rqlite-Sequence-Number: {$ref: "#/components/headers/SequenceNumber"}
+        X-Rqlite-Outcome: {$ref: "#/components/headers/Outcome"}
         Idempotency-Replayed: {$ref: "#/components/headers/Replayed"}
       content:
         application/json:
@@ -2685,6 +2722,7 @@ components:
             request: {type: string}
             sql: {type: string}
             seconds: {type: number}
+            long: {type: boolean, description: Whether it is a long write. Only those can be cancelled.}
 
     HranaExecuteRequest:
       type: object

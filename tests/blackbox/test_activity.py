@@ -72,7 +72,7 @@ def test_a_running_read_is_listed_and_can_be_stopped(node):
     assert node.client.send("POST", f"/activity?stop={read['id']}").status == 404
 
 
-def test_a_running_write_cannot_be_stopped(start_pausable):
+def test_an_id_does_not_stop_a_write(start_pausable):
     node = start_pausable()
     with paused(node):
         [write] = eventually(lambda: running(node, STATEMENT))

@@ -26,6 +26,7 @@ ROUTES = [
     ("/db/request", "POST", JSON, ["/db/request/x"], []),
     ("/db/rows/", "POST", JSON, ["/db/rows/t"], ["/db/rows", "/db/rowsX"]),
     ("/db/script", "POST", JSON, [], []),
+    ("/db/cancel", "POST", JSON, [], ["/db/cancelX"]),
     ("/db/dry-run", "POST", JSON, [], ["/db/dry-runX"]),
     ("/db/transaction", "POST", JSON, [], ["/db/transactionX", "/db/transaction/"]),
     ("/db/transaction/", "POST DELETE", JSON, ["/db/transaction/x", "/db/transaction/x/commit"],

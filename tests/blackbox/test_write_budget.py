@@ -40,12 +40,12 @@ def name_of_endless(node):
             found = node.client.send("GET", "/activity").json.get("applying", {})
         except OSError:
             return None
-        return found.get("sql") == ENDLESS and found["request"]
+        return found.get("sql") == ENDLESS and found["long"] and found["request"]
     return eventually(applying)
 
 
 def test_writes_over_write_timeout_fail_on_any_node_and_in_queue(make_member):
-    trio = start_trio(make_member, "-write-timeout", "100ms")
+    trio = start_trio(make_member, "-write-timeout", "10ms")
     for node in trio[:2]:
         reply = node.client.execute([[INSERT, 1], [ENDLESS], [INSERT, 2]])
         assert errors(reply) == ["", "execute timeout", "execute timeout"]

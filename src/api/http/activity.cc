@@ -90,6 +90,7 @@ void add_applying(JsonTree& report, const replica::Store::Applying& request) {
   tree["request"] = request->name();
   tree["sql"] = request->sql;
   tree["seconds"] = seconds(request->time);
+  tree["long"] = request->is_open;
 }
 
 }  // namespace
@@ -118,6 +119,7 @@ Activity::Head::Head(const net::Request& request, std::string_view user,
   for (const std::string_view name : request.headers->values(mcp::kToolHeader)) {
     tool_ = mcp::find_tool(name);
   }
+  for (const std::string_view key : request.headers->values("Idempotency-Key")) key_ = key;
 }
 
 void Activity::list_if_running(const Head& head) {
@@ -125,8 +127,8 @@ void Activity::list_if_running(const Head& head) {
   const TimePoint now = clock_.now();
   MutexLock lock(mutex_);
   if (running_.size() >= sweep_at_) forget_answered();
-  running_.push_back({++last_id_, head.reply_, now, head.user_, head.client_, head.is_forwarded_,
-                      head.tool_, Bytes(head.start_.data(), head.bytes_)});
+  running_.push_back({++last_id_, head.reply_, now, head.user_, head.client_, head.key_,
+                      head.is_forwarded_, head.tool_, Bytes(head.start_.data(), head.bytes_)});
 }
 
 // Called when the list has doubled, so that a request costs little on average.
@@ -178,6 +180,18 @@ Activity::Stop Activity::stop(std::uint64_t id) {
   return reply->stop_switch().turn_on() ? Stop::kDone : Stop::kImpossible;
 }
 
+bool Activity::stop_read(std::string_view user, std::string_view key) {
+  std::vector<std::shared_ptr<net::Reply>> replies;
+  {
+    MutexLock lock(mutex_);
+    for (const Running& each : running_) {
+      if (each.key == key && each.user == user) replies.push_back(each.reply.lock());
+    }
+  }
+  return std::ranges::any_of(
+      replies, [](const auto& reply) { return reply && reply->stop_switch().turn_on(); });
+}
+
 std::vector<TopList::Entry> Activity::writers() {
   MutexLock lock(mutex_);
   return writes_.highest(kShown);
@@ -199,8 +213,8 @@ void activity(LocalNode& node, net::Request request, std::shared_ptr<net::Reply>
     case Activity::Stop::kImpossible:
       return reply->send(net::Response::text(
           409,
-          "only a read that this node executes can be stopped: all members have to execute "
-          "a write, and a forwarded request runs on the leader"));
+          "an id stops only a read that this node executes. A forwarded one runs on the leader, "
+          "and a long write is cancelled by its name in 'applying'"));
     case Activity::Stop::kUnknown:
       return reply->send(net::Response::text(404, "no request with this id runs"));
   }

@@ -49,6 +49,7 @@ class Activity {
     std::weak_ptr<net::Reply> reply_;
     std::string user_;
     std::string client_;
+    std::string key_;  // for idempotency
     bool is_forwarded_;
     const mcp::Tool* tool_ = nullptr;  // that has made the request
     std::array<char, 4096> start_;     // of the body, or of the parameter `q`
@@ -61,6 +62,8 @@ class Activity {
   // Ends a running read.
   enum class Stop { kDone, kImpossible, kUnknown };
   Stop stop(std::uint64_t id) EXCLUDES(mutex_);
+  // Ends the read that `user` has sent with this idempotency key. Returns whether there was one.
+  bool stop_read(std::string_view user, std::string_view key) EXCLUDES(mutex_);
 
   // The users and addresses with most writes.
   [[nodiscard]] std::vector<TopList::Entry> writers() EXCLUDES(mutex_);
@@ -73,6 +76,7 @@ class Activity {
     TimePoint began;
     std::string user;
     std::string client;
+    std::string key;
     bool is_forwarded;
     const mcp::Tool* tool;
     Bytes start;

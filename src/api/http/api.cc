@@ -29,6 +29,7 @@
 #include "api/http/routing/after_index.h"
 #include "api/http/routing/pending_request.h"
 #include "api/http/routing/router.h"
+#include "api/http/sql/cancel.h"
 #include "api/http/sql/dry_run.h"
 #include "api/http/sql/execute.h"
 #include "api/http/sql/query.h"
@@ -131,7 +132,7 @@ std::optional<net::Response> Api::find_route(net::Request& request, const Route*
   using enum Policy;
   using auth::or_limited;
   // clang-format off
-  static const std::array<Route, 57> kRoutes{{
+  static const std::array<Route, 59> kRoutes{{
       {"/db/execute", true, "POST", or_limited({kExecute}), net::kJsonType, Counter::kExecutions,
        delegated(execute_queued), kOfQueued},
       {"/db/execute", true, "POST", or_limited({kExecute}), net::kJsonType, Counter::kExecutions,
@@ -150,6 +151,8 @@ std::optional<net::Response> Api::find_route(net::Request& request, const Route*
        routed(kByStatements, unified_operation()), kOfRequest},
       {"/db/dry-run", false, "POST", or_limited({kQuery, kExecute}), net::kJsonType, {},
        routed(kRead, dry_run_operation()), {.body = Body::kList, .may_write = true, .reads = true}},
+      {"/db/cancel", false, "POST", or_limited({kExecute}), net::kJsonType, {},
+       routed(kOnce, cancel_by_key_operation())},
       {"/db/rows/", true, "POST", or_limited({kExecute}), net::kJsonType, Counter::kExecutions,
        delegated(insert_rows), kOfRows},
       {"/db/transaction", false, "POST", or_limited({kQuery, kExecute}), net::kJsonType, {},
@@ -204,6 +207,8 @@ std::optional<net::Response> Api::find_route(net::Request& request, const Route*
        routed(kOnce, scrub_operation())},
       {"/slow-query", false, "GET POST", {kLeaderOps}, net::kJsonType, {},
        local(slow_query)},
+      {"/activity", false, "POST", {kLeaderOps}, net::kJsonType, {},
+       routed(kOnce, cancel_by_name_operation()), {.takes = stops_a_write}},
       {"/activity", false, "GET POST", {kLeaderOps}, net::kJsonType, {},
        local(activity)},
       {"/readyz", true, "GET", {kReady}, {}, Counter::kReadyz,
