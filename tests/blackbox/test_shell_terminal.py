@@ -7,6 +7,7 @@ import subprocess
 import pytest
 
 from guards import user
+from long_writes import applying
 from node import eventually, free_ports
 from shell import RQLITE, Terminal, environment, run
 
@@ -122,11 +123,20 @@ def test_arrow_up_searches_history_by_prefix(terminal):
     terminal.wait_for(terminal.prompt)
 
 
+def test_ctrl_c_cancels_a_long_write(terminal, emptied):
+    terminal.type(f"INSERT INTO orders(id) VALUES(2); INSERT INTO orders(id) {SLOW};\r")
+    eventually(lambda: "max(i)" in applying(emptied).get("sql", ""))
+    terminal.type("\003")
+    terminal.wait_for("ERR! the write was cancelled: nothing is stored\n")
+    terminal.wait_for(terminal.prompt)
+    assert emptied.client.value("SELECT max(id) FROM orders") <= 2
+
+
 def test_ctrl_c_interrupts_request_and_keeps_shell(terminal):
     terminal.type(SLOW + "\r")
     terminal.wait_for("max(i) FROM n\n")
     # The shell needs a moment until Ctrl-C is no key any more.
-    eventually(lambda: terminal.type("\003") or terminal.shows("ERR! interrupted\n"), every=0.2)
+    eventually(lambda: terminal.type("\003") or terminal.shows("the statement was stopped\n"), every=0.2)
     terminal.wait_for(terminal.prompt)
     terminal.type("SELECT 5 AS five\r")
     terminal.wait_for("| 5    |")

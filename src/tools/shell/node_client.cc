@@ -14,6 +14,8 @@ namespace rqlite::shell {
 namespace {
 
 constexpr int kMovedPermanently = 301;
+constexpr int kNotFound = 404;
+constexpr const char* kKeyHeader = "Idempotency-Key";
 constexpr int kRedirectsMax = 21;
 constexpr std::chrono::seconds kBriefTimeout{2};
 
@@ -89,8 +91,10 @@ std::string NodeClient::url_at(const std::string& host, const std::string& path)
 
 Result<curl::Response> NodeClient::send(curl::Request request, Limit limit) {
   set_limit(request, limit);
-  if (options_.hosts.size() > 1 && request.method == "POST") {
-    request.headers.emplace_back("Idempotency-Key", new_key());
+  const bool has_key = std::ranges::any_of(
+      request.headers, [](const auto& field) { return field.first == kKeyHeader; });
+  if (options_.hosts.size() > 1 && request.method == "POST" && !has_key) {
+    request.headers.emplace_back(kKeyHeader, new_key());
   }
   bool has_data = false;  // part of a response was used: another host must not begin again
   if (request.on_piece) {
@@ -120,6 +124,41 @@ Result<curl::Response> NodeClient::send(curl::Request request, Limit limit) {
   }
   log("client", "none of the available hosts are responsive");
   return Status(Code::kUnavailable, "no host available to perform the request");
+}
+
+Result<curl::Response> NodeClient::send_statements(curl::Request request, Hosts hosts) {
+  const auto send_it = [&] {
+    return hosts == Hosts::kAny ? send(std::move(request)) : send_once(std::move(request));
+  };
+  if (!asks_node_to_cancel_) return send_it();
+  const std::string key = new_key();
+  request.headers.emplace_back(kKeyHeader, key);
+  std::unique_ptr<Canceller> canceller(new Canceller{url_at(host(), "db/cancel?key=" + key)});
+  {
+    MutexLock lock(mutex_);
+    canceller_.swap(canceller);
+  }
+  Result<curl::Response> response = send_it();
+  {
+    MutexLock lock(mutex_);
+    canceller_.swap(canceller);
+  }
+  canceller->pause.stop();
+  if (canceller->thread) disconnect();  // for the requests that follow
+  return response;
+}
+
+void NodeClient::keep_cancelling(const std::string& url, Pause& pause) {
+  constexpr std::chrono::milliseconds kInterval{100};
+  curl::Request request{.method = "POST", .url = url, .timeout = kBriefTimeout};
+  set_credentials(request);
+  do {
+    const Result<curl::Response> response = sender_.send_meanwhile(request);
+    // An earlier release does not know the path, and says nothing.
+    const bool has_asked = response.ok() && !response->body.empty() &&
+                           (response->status == 200 || response->status == kNotFound);
+    if (!has_asked) return disconnect();
+  } while (pause.sleep(kInterval));
 }
 
 Result<curl::Response> NodeClient::send_once(curl::Request request, Limit limit) {
@@ -162,6 +201,13 @@ Result<curl::Response> NodeClient::follow(curl::Request& request) {
 }
 
 void NodeClient::cancel() {
+  MutexLock lock(mutex_);
+  if (!canceller_ || canceller_->thread) return disconnect();
+  canceller_->thread.emplace("cancel",
+                             [this, &it = *canceller_] { keep_cancelling(it.url, it.pause); });
+}
+
+void NodeClient::disconnect() {
   is_cancelled_ = true;
   sender_.cancel();
 }

@@ -3,11 +3,16 @@
 #include <atomic>
 #include <chrono>
 #include <cstdint>
+#include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "common/base/mutex.h"
+#include "common/base/pause.h"
 #include "common/base/result.h"
+#include "common/base/thread.h"
 #include "common/curl/client.h"
 #include "tools/shell/http_sender.h"
 
@@ -42,7 +47,15 @@ class NodeClient {
   // reasons. kUnknown: cancel() was called. Others come from the request's functions.
   Result<curl::Response> send(curl::Request request, Limit limit = Limit::kTimeout);
 
-  // The same for a request that must not be repeated, so only to the current host.
+  // The same for statements. After ask_node_to_cancel(), the first cancel() asks the node to end
+  // them, and the node's response says what became of them. Only the second one disconnects.
+  enum class Hosts : std::uint8_t { kAny, kCurrent };  // as send(), or as send_once()
+  Result<curl::Response> send_statements(curl::Request request, Hosts hosts = Hosts::kAny)
+      EXCLUDES(mutex_);
+  // For a person who may interrupt. It costs the node an idempotency key for each write.
+  void ask_node_to_cancel() { asks_node_to_cancel_ = true; }
+
+  // The same as send() for a request that must not be repeated, so only to the current host.
   Result<curl::Response> send_once(curl::Request request, Limit limit = Limit::kTimeout);
   // Makes the next request use a new connection. libcurl repeats a request by itself if a kept
   // connection closes without a response.
@@ -63,10 +76,13 @@ class NodeClient {
   void skip_host() { current_ = (current_ + 1) % host_count(); }
 
   // Ends the current request, and those that follow until resume(). Any thread.
-  void cancel();
+  void cancel() EXCLUDES(mutex_);
   void resume();
 
  private:
+  // Asks again and again, because a write can be cancelled only once it has turned out to be long.
+  void keep_cancelling(const std::string& url, Pause& pause);
+  void disconnect();
   void set_limit(curl::Request& request, Limit limit) const;
   void set_credentials(curl::Request& request) const;
   [[nodiscard]] std::string url_at(const std::string& host, const std::string& path) const;
@@ -77,6 +93,15 @@ class NodeClient {
   const Options options_;
   std::size_t current_ = 0;  // in options_.hosts
   std::atomic<bool> is_cancelled_{false};
+  bool asks_node_to_cancel_ = false;
+
+  struct Canceller {
+    std::string url;
+    Pause pause{system_clock()};
+    std::optional<Thread> thread = std::nullopt;  // from the first cancel() on
+  };
+  Mutex mutex_;
+  std::unique_ptr<Canceller> canceller_ GUARDED_BY(mutex_);  // of the current request
 };
 
 // Appends "name=value", or several of them, to the query of `url`.

@@ -82,7 +82,7 @@ curl::Request ScriptClient::dry_run_of(Texts statements) const {
 
 Result<curl::Response> ScriptClient::send_with_session(const std::string& url, Texts statements) {
   statements.insert(statements.begin(), session_);
-  Result<curl::Response> response = node_.send(request_to(url, statements));
+  Result<curl::Response> response = node_.send_statements(request_to(url, statements));
   const int status = response.ok() ? response->status : 0;
   if (status == kStatusUnauthorized) {
     why_no_sessions_ = "the user needs the permissions query and execute";
@@ -168,8 +168,11 @@ ScriptClient::Response ScriptClient::call(const std::string& action, std::string
   curl::Request request = request_to("db/transaction/" + transaction_ + action,
                                      statement.empty() ? Texts() : Texts{statement});
   // Another host would run the statement a second time.
-  Result<curl::Response> response =
-      statement.empty() ? node_.send(std::move(request)) : node_.send_once(std::move(request));
+  const auto hosts = statement.empty() ? NodeClient::Hosts::kAny : NodeClient::Hosts::kCurrent;
+  Result<curl::Response> response = action == "/commit"
+                                        ? node_.send_statements(std::move(request), hosts)
+                                    : statement.empty() ? node_.send(std::move(request))
+                                                        : node_.send_once(std::move(request));
   if (!response.ok()) return response.error();
   const int status = response->status;
   const bool tells_state = status == kStatusOk || status == kStatusNotFound ||
@@ -213,7 +216,7 @@ ScriptClient::Response ScriptClient::run_plainly(const Texts& statements, bool i
   const char* const url = is_transaction          ? "db/execute?transaction="
                           : settings_.forcewrites ? "db/execute"
                                                   : "db/request";
-  Result<curl::Response> response = node_.send(request_to(url, statements));
+  Result<curl::Response> response = node_.send_statements(request_to(url, statements));
   if (response.ok() && response->status == kStatusUnauthorized && !settings_.forcewrites) {
     Response read = results_in(
         node_.send(request_to(is_transaction ? "db/query?transaction=" : "db/query", statements)));

@@ -272,6 +272,7 @@ class Shell {
     std::unique_ptr<Input> input;
     if (streams_.has_editor()) {
       watch.emplace([this] { session_.interrupt(); });
+      node_.ask_node_to_cancel();
       console_.set_pager(terminal::Pager::usual_command());
       run_settings_file(home + "/.rqliterc");
       input = std::make_unique<TypedInput>(out_, completer, history);
