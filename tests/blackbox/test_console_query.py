@@ -141,10 +141,21 @@ def test_statement_can_be_stopped_and_editor_text_survives_reload(page, shared):
     browser.click("Run")
     eventually(lambda: in_use() == 1)
     browser.click("Stop")
-    browser.wait_for("Stopped.", "#query-trouble")
+    browser.wait_for("the statement was stopped", "#query-trouble")
     eventually(lambda: in_use() == 0)
     browser.reload()
     assert browser.run("return document.getElementById('sql').value") == endless
+
+
+def test_stop_cancels_a_write(page, shared):
+    browser = page(tab="query")
+    browser.type("#sql", "CREATE TABLE endless AS "
+                 "WITH n AS (SELECT 1 UNION ALL SELECT 1 FROM n) SELECT count(*) FROM n")
+    browser.press("Escape")  # the completions
+    browser.click("Run")
+    eventually(lambda: shared.client.send("GET", "/activity").json.get("applying", {}).get("long"))
+    browser.click("Stop")
+    browser.wait_for("the write was cancelled: nothing is stored", "#query-trouble")
 
 
 def test_link_fills_editor_without_executing(page, shared):

@@ -53,9 +53,11 @@ const sender = ({user, client, forwarded, mcp_tool: tool}) =>
   (tool ? `, with the MCP tool ${tool}` : "");
 
 async function refresh() {
-  const {running, slowest} = JSON.parse(await ask("GET", "/activity"));
-  show(byId("running"), running.map((each) => [`running ${each.id}`,
-    `${time(each.seconds)}, ${sender(each)}`, () => makeItem(each.sql, stopButton(each.id))]),
+  const {running, slowest, applying} = JSON.parse(await ask("GET", "/activity"));
+  const writes = (applying?.long ? [applying] : []).map((each) => [`write ${each.request}`,
+    `${time(each.seconds)}, all other writes wait for it`, () => makeItem(each.sql, stopButton(each.request))]);
+  show(byId("running"), [...writes, ...running.map((each) => [`running ${each.id}`,
+    `${time(each.seconds)}, ${sender(each)}`, () => makeItem(each.sql, stopButton(each.id))])],
        "No request runs on this node.");
   show(byId("slowest"), slowest.map((each) => [`slow ${each.sql}`,
     `${time(each.seconds)}, ${each.kind}, ${count(each.runs, "slow run")}, the last one ` +

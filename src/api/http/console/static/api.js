@@ -54,6 +54,9 @@ export function inPlainEnglish(error) {
   return IN_PLAIN_ENGLISH.find(([pattern]) => pattern.test(error))?.[1] ?? error;
 }
 
+// crypto.randomUUID() is missing on a page that came without TLS.
+export const uniqueName = () => `console-${crypto.getRandomValues(new Uint32Array(4)).join("-")}`;
+
 /**
  * The text of the response. `wait` limits the time for it, in milliseconds. If `signal` ends the
  * request, its reason is thrown. Requests with the same `key` take effect only once.
@@ -61,7 +64,15 @@ export function inPlainEnglish(error) {
  * @param {string} path
  * @param {{body?: string, wait?: number, signal?: AbortSignal, key?: string}} [options]
  */
-export async function ask(method, path, {body, wait, signal, key} = {}) {
+export const ask = async (method, path, options) => (await exchange(method, path, options)).text;
+
+/**
+ * The same with the headers.
+ * @param {string} method
+ * @param {string} path
+ * @param {{body?: string, wait?: number, signal?: AbortSignal, key?: string}} [options]
+ */
+async function exchange(method, path, {body, wait, signal, key} = {}) {
   // A body has to say that it is JSON: for a browser it is text, which the server would take for SQL.
   const headers = body === undefined ? {} : {"Content-Type": "application/json"};
   if (key) headers["Idempotency-Key"] = key;
@@ -76,7 +87,7 @@ export async function ask(method, path, {body, wait, signal, key} = {}) {
     throw new Failure(path, 0, "");
   }
   if (!reply.ok) throw new Failure(path, reply.status, text);
-  return text;
+  return {text, headers: reply.headers};
 }
 
 // An integer that a number of JavaScript cannot hold exactly.
@@ -108,16 +119,52 @@ export function parseExactly(text) {
 /**
  * Runs statements, each a text or a list of a text and its parameters. Throws if the request failed
  * as a whole; a statement that failed has an `error` in its result. With `mayFail`, the caller looks
- * at the `error` of the whole.
+ * at the `error` of the whole, and `isNotStored` tells whether that has certainly changed nothing.
  * @param {string} path
  * @param {unknown[]} statements
  * @param {{signal?: AbortSignal, mayFail?: boolean, key?: string}} [options]
  */
 export async function run(path, statements, {signal, mayFail = false, key} = {}) {
   const target = `${path}${path.includes("?") ? "&" : "?"}verbatim`;  // values as they are stored
-  const reply = parseExactly(await ask("POST", target, {body: JSON.stringify(statements), signal, key}));
+  const {text, headers} = await exchange("POST", target, {body: JSON.stringify(statements), signal, key});
+  const reply = parseExactly(text);
   if (reply.error && !mayFail) throw new Error(inPlainEnglish(reply.error));
+  reply.isNotStored = headers.get("X-Rqlite-Outcome") === "not-stored";
+  reply.isReplayed = headers.has("Idempotency-Replayed");
   return reply;
+}
+
+const CANCEL_EVERY_MS = 100;
+
+/**
+ * As run(), but `signal` asks the node to cancel the statements, and the reply says what became of
+ * them. Only if the node cannot do that, the request ends with the signal's reason.
+ * @param {string} path
+ * @param {unknown[]} statements
+ * @param {AbortSignal} [signal]
+ */
+export async function runUntilCancelled(path, statements, signal) {
+  signal?.throwIfAborted();
+  const key = uniqueName();
+  const connection = new AbortController();
+  // Again and again, because a write can be cancelled only once it has turned out to be long.
+  const cancel = async () => {
+    while (!connection.signal.aborted) {
+      try {
+        await ask("POST", `/db/cancel?key=${key}`);
+        return;
+      } catch (failure) {
+        if (!(failure instanceof Failure) || failure.status !== 404) connection.abort(signal?.reason);
+      }
+      await new Promise((resolve) => { setTimeout(resolve, CANCEL_EVERY_MS); });
+    }
+  };
+  signal?.addEventListener("abort", cancel, {signal: connection.signal});
+  try {
+    return await run(path, statements, {signal: connection.signal, key});
+  } finally {
+    connection.abort();
+  }
 }
 
 // Runs one statement, and throws if it failed.

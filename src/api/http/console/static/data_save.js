@@ -9,8 +9,6 @@ import {CONFLICT, IGNORED, stepsOf} from "./data_write.js";
 /** @typedef {Record<string, {insert?: number, update?: number, delete?: number}>} Counts rows, by table */
 
 const SAVE_WAIT_MS = 60000;
-// Errors of a whole request have no code. After any but these, the write may still take effect.
-const ROLLED_BACK = /^(FOREIGN KEY constraint failed|too many rows:)/;
 
 /** A statement has failed, so nothing is stored. */
 export class Rejection extends Error {
@@ -29,7 +27,7 @@ export class Rejection extends Error {
 }
 
 /** @param {string} path @param {{key?: string, signal?: AbortSignal}} [options] */
-async function send(path, options) {
+async function send(path, options, isRetry = false) {
   const steps = stepsOf(stage.changes);
   const reply = await run(
     path,
@@ -41,7 +39,9 @@ async function send(path, options) {
   results.forEach(({error}, i) => {
     if (error) throw new Rejection(error, steps[i]?.change);
   });
-  if (ROLLED_BACK.test(reply.error)) throw new Rejection(reply.error, undefined);
+  // A dry run has `changes`. That a retry is not stored says nothing about the first attempt.
+  const isRolledBack = reply.changes || (reply.isNotStored && (!isRetry || reply.isReplayed));
+  if (reply.error && isRolledBack) throw new Rejection(reply.error, undefined);
   if (reply.error) throw new Error(inPlainEnglish(reply.error));
   return reply;
 }
@@ -59,7 +59,7 @@ export async function saveChanges() {
     const reply = await send("/db/request?transaction&raft_index", {
       key: stage.markSent(),
       signal: AbortSignal.timeout(SAVE_WAIT_MS),
-    });
+    }, isRetry);
     stage.clear();
     return String(reply.raft_index);
   } catch (error) {

@@ -1,6 +1,7 @@
 // @ts-check
 // The changes that are not saved yet, of all tables. They last as long as the browser's tab.
 
+import {uniqueName} from "./api.js";
 import {isSame, valueIn} from "./data_value.js";
 import {recall, remember} from "./page.js";
 
@@ -11,9 +12,6 @@ import {recall, remember} from "./page.js";
  * @typedef {{action: "insert" | "update" | "delete", table: Table, row: Row, edits: Edit[]}} Change
  *   `row` is what the user saw before the first edit. No later read replaces it.
  */
-
-// crypto.randomUUID() is missing on a page that came without TLS.
-const uniqueName = () => `console-${crypto.getRandomValues(new Uint32Array(4)).join("-")}`;
 
 /** @returns {Row} */
 export const newRow = () => ({id: uniqueName(), key: [], values: []});

@@ -50,7 +50,7 @@ const wanted = () => selected() || editor.value.trim();
 // Shows that something runs, which may take long, lets the user stop it, and keeps it from running
 // twice.
 async function whileBusy(work, stopped =
-  "Stopped. The node ends a read, but completes a write that it has received.") {
+  "Stopped. The node ends a read, but could not be asked to cancel a write.") {
   const began = Date.now();
   const stopper = new AbortController();
   const buttons = [byId("run"), byId("preview"), byId("plan"), live.element.querySelector("input")];

@@ -1,6 +1,6 @@
 // Runs a text with any number of SQL statements.
 
-import {ask, inPlainEnglish, run} from "./api.js";
+import {ask, inPlainEnglish, run, runUntilCancelled} from "./api.js";
 
 export const IS_WRITE = "attempt to change database via query operation";
 const UNAUTHORIZED = 401;
@@ -54,7 +54,7 @@ const stepOf = (sql) => ({sql, text: sql});
 // All statements are one request, and so have one connection.
 async function send(texts, parameters, signal) {
   const to = (path, statements = texts) =>
-    run(`${path}?timings&blob_array${parameters}`, statements, {signal});
+    runUntilCancelled(`${path}?timings&blob_array${parameters}`, statements, signal);
   try {
     return await to("/db/script");
   } catch (failure) {
