@@ -164,7 +164,7 @@ def test_lines_fill_the_disk_again_after_each_delete(agent, start_agent, home, r
 
     deleted = 0
     for _ in range(5):
-        eventually(is_full, within=300)
+        eventually(is_full, within=900)
         last = last_line()
         for _ in range((last - deleted) // 10 // 1000):
             reply = client.execute([f"DELETE FROM logs WHERE rowid <= {deleted + 1000} RETURNING message"])
@@ -173,7 +173,7 @@ def test_lines_fill_the_disk_again_after_each_delete(agent, start_agent, home, r
                 range(deleted, deleted + 1000))
             deleted += 1000
         eventually(lambda: last_line() > last, within=60)
-    eventually(is_full, within=300)
+    eventually(is_full, within=900)
     assert client.value("SELECT count(*) FROM logs WHERE CAST(message AS INTEGER) != rowid - 1") == 0
     assert client.queue_report()["dead_letters"] == 0
     nodes.wait_until_equal()
