@@ -49,7 +49,7 @@ class WriteLock {
   // Gives the lock to the first waiter, if that can have it.
   std::optional<Handover> hand_over();
 
-  // Whether `id` has the lock alone, and somebody waits for it.
+  // Whether `id` has the lock alone, and another write waits for it.
   [[nodiscard]] bool is_awaited(Id id) const { return holder_ == id && !waiting_.empty(); }
   [[nodiscard]] std::size_t waiters() const { return waiting_.size(); }
 

@@ -82,7 +82,7 @@ class GroupApply {
   // request, and undoes it if not. An error is final.
   Result<RunAhead> run_ahead(const command::Command& entry, bool with_effects,
                              const std::function<bool()>& must_stop);
-  // If so, nobody else may use the writer.
+  // If so, no job or snapshot may use the writer.
   [[nodiscard]] bool has_run_ahead() const { return ahead_.has_value(); }
   // Undoes that run, if there is one. An error is final.
   Status undo_run_ahead();

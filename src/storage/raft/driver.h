@@ -121,9 +121,9 @@ class Driver {
   [[nodiscard]] bool holding_back() const { return handed_ < committed_; }
 
   // Whether, as of the last tick, this member can apply entries and its log has room for more. If
-  // not, or if StateMachine::is_disk_full(), its messages say that it has no room.
+  // not, or if StateMachine::is_disk_full(), its messages say that it has no free space.
   [[nodiscard]] bool can_write() const { return can_write_; }
-  // Whether, as of the last tick, this member leads and its majority needs one that has no room.
+  // Whether, as of the last tick, this member leads and its majority needs a full voter.
   [[nodiscard]] bool is_majority_full() const { return is_majority_full_; }
 
   // Whether, as of the last tick, this member leads but no majority stores its entries.
@@ -180,7 +180,7 @@ class Driver {
   void take_committed(const std::vector<EntryView>& entries, Index data_from);
   // Passes committed entries to the state machine, up to the limit on unapplied bytes.
   void hand_out(const std::vector<EntryView>& at_hand);
-  // Whether the limit leaves room for another entry.
+  // Whether the limit allows another entry.
   [[nodiscard]] bool may_hand_more() const;
   // Counts the next entry as passed on, and returns it with its proposal.
   Committed hand(const EntryView& entry);

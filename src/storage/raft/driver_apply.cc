@@ -45,18 +45,18 @@ void Driver::hand_out(const std::vector<EntryView>& at_hand) {
   while (handed_ < committed_ && may_hand_more()) {
     const Index next = handed_.next();
     const Index tail = core_.tail_first();
-    const std::size_t room = limit - std::min(limit - 1, unapplied_bytes_);
+    const std::size_t bytes_left = limit - std::min(limit - 1, unapplied_bytes_);
     if (next < tail) {
       if (std::exchange(is_reading_committed_, true)) break;
       const Core::Fetch fetch{next, std::min(tail, committed_.next()),
-                              std::min(room, options_.round_bytes_max), 0};
+                              std::min(bytes_left, options_.round_bytes_max), 0};
       read_beside(fetch, [this](const Entries& entries) {
         is_reading_committed_ = false;
         hand_out(entries);
       });
       break;
     }
-    for (const EntryView& entry : core_.entries(next, committed_.next(), room)) {
+    for (const EntryView& entry : core_.entries(next, committed_.next(), bytes_left)) {
       batch.push_back(hand(entry));
     }
   }

@@ -18,9 +18,9 @@ bool Handover::is_majority_full(RaftId self, const Members& members) const {
   std::size_t able = 0;
   bool is_any_full = false;
   for (const RaftId voter : members.voters) {
-    const std::optional<bool> room = voter == self ? true : has_room(voter);
-    if (room == true) able++;
-    if (room == false) is_any_full = true;
+    const std::optional<bool> has_space = voter == self ? true : has_room(voter);
+    if (has_space == true) able++;
+    if (has_space == false) is_any_full = true;
   }
   return is_any_full && able <= members.voters.size() / 2;
 }

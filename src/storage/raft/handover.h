@@ -33,7 +33,7 @@ class Handover {
   std::optional<RaftId> next(RaftId self, const Members& members,
                              const std::function<bool(RaftId)>& has_all);
 
-  // Whether a leader that has room would need a voter without room to commit.
+  // Whether a leader with free space would need a voter without any to commit.
   [[nodiscard]] bool is_majority_full(RaftId self, const Members& members) const;
 
  private:
@@ -42,7 +42,7 @@ class Handover {
     bool has_room;
   };
 
-  // Whether the member has room; nullopt if it has not said so lately.
+  // Whether the member has free space; nullopt if it has not said so lately.
   [[nodiscard]] std::optional<bool> has_room(RaftId member) const;
   [[nodiscard]] std::uint64_t last_asked(RaftId member) const;  // 0: never
   [[nodiscard]] bool asked_lately(RaftId member) const;

@@ -86,7 +86,7 @@ Status SegmentLog::recover(const Snapshot& snapshot, Replay& to, Recovered& reco
 }
 
 Status SegmentLog::keep_spare(std::deque<Segment> empty) {
-  // Whatever its size: on a full disk, removing it might leave no room for another.
+  // The log keeps a spare of any usable size: a full disk might have no space for another.
   if (!empty.empty() && empty.front().bytes >= options_.first_segment_bytes) {
     spare_.adopt(std::move(empty.front()));
     empty.pop_front();

@@ -159,7 +159,7 @@ bool Applier::work() {
 bool Applier::work_on_machine() {
   MutexLock machine(machine_mutex_);
   if (end_if_done()) {
-    (void)machine_.undo_run_ahead();  // nobody uses the writer afterwards
+    (void)machine_.undo_run_ahead();  // the applier never uses the writer again
     machine_.tell_not_applied_yet("the node is stopping");
     run_jobs(refusal());
     return false;

@@ -29,7 +29,7 @@ inline constexpr const char* kCancelled = "the write was cancelled: nothing is s
 //   the request has finished in time, and fits   Keep
 //   it was cancelled, or has used up its steps   a refused request with its origin or place
 //   its time is up                               another open entry, without its slow statements
-//   anything else                                whatever comes next
+//   any other end                                the next entry of any kind
 //
 // Only this object ever proposes the Keep. Until it has, a failed write is certainly not stored.
 //
@@ -79,7 +79,7 @@ class LongWrites {
 
   // With `runs_max`, only so many statements run.
   void propose(Held held, Terms terms, std::optional<std::size_t> runs_max) EXCLUDES(mutex_);
-  // Lets the caller decide about the attempt; nullopt if somebody else does.
+  // Lets the caller decide about the attempt; nullopt if another thread has done so.
   std::optional<Held> decide(Attempt& attempt) EXCLUDES(mutex_);
   void ran(const std::shared_ptr<Attempt>& attempt, const execution::RunAhead& run)
       EXCLUDES(mutex_);
@@ -95,7 +95,7 @@ class LongWrites {
   void propose_owed_entry();
 
   const Parts parts_;
-  // An open entry may be the last one of the log, and nobody else may write for long.
+  // An open entry may be the last one of the log, and the next write may be far off.
   std::atomic<bool> owes_entry_{false};
 
   Mutex mutex_;

@@ -18,7 +18,7 @@ namespace {
 // and may be many times larger.
 constexpr std::size_t kRoundEndsAtBytes = 1 << 20;
 
-// A member keeps a run ahead only if its log still has room for the entry that decides about it.
+// A member keeps a run ahead only if its log still has space for the deciding entry.
 constexpr std::uint64_t kBytesForNextEntry = 1 << 20;
 
 constexpr const char* kNotKept = "another entry has interrupted the write: nothing is stored";

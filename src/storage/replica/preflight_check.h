@@ -21,8 +21,7 @@ class Machine;
 
 // The leader's preflight: it runs a write without storing it, to learn whether it fits. That takes
 // as long as the write, so it is only for these cases:
-// - At level 5, the members have deferred the request, because its worst case exceeds the disk
-// space.
+// - At level 5, the members have deferred the request, because its worst case exceeds the disk.
 // - Space is short, and the entry cannot be tentative, or is too large to risk a second copy in the
 //   log.
 // - Only the disk's reserve is left, which is for writes that add no rows.

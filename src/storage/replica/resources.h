@@ -47,7 +47,7 @@ struct Resources {
   [[nodiscard]] std::uint64_t reserve_bytes() const;
   [[nodiscard]] bool is_disk_full() const { return bytes_for_rows() == 0; }
   // The most of a queue's batch that one entry may have. Members let each request store what it
-  // carries, whatever its budget, so this keeps the batches in flight out of the reserve.
+  // carries, even beyond its budget, so this keeps the batches in flight out of the reserve.
   [[nodiscard]] std::uint64_t batch_bytes_max() const;
 
   // For the writer's page cache. A statement that changes more pages writes some of them again and

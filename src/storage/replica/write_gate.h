@@ -15,7 +15,8 @@
 
 namespace rqlite::replica {
 
-// Passes commands on, or keeps them while somebody holds it. Commands and holders keep their order.
+// Passes commands on, except while an undo or a long write holds it. Commands and holders stay
+// in order.
 //
 // Thread-safe; nothing blocks.
 class WriteGate {
@@ -56,7 +57,7 @@ class WriteGate {
   // Whether the caller has closed the gate for those who wait, and must call open().
   bool closes() REQUIRES(mutex_);
   void open() EXCLUDES(mutex_);
-  // Opens the gate if nobody waits.
+  // Opens the gate if no command or holder waits.
   std::optional<Waiting> take_next() EXCLUDES(mutex_);
 
   const Destination destination_;
