@@ -6,7 +6,7 @@ import Dialect from '@libsql/knex-libsql'
 import { LibsqlDialect } from '@libsql/kysely-libsql'
 import knex from 'knex'
 import { Kysely, Migrator, sql } from 'kysely'
-import { authToken, outwaitTransactions, socketUrls, url } from './server.js'
+import { authToken, outwaitTransactions, socketUrls, url, writePastLock } from './server.js'
 
 const openKysely = (at = url) => new Kysely({ dialect: new LibsqlDialect({ url: at, authToken }) })
 const openKnex = () => knex({ client: Dialect, connection: { filename: url + (authToken ? '?authToken=' + authToken : '') }, useNullAsDefault: true })
@@ -59,7 +59,7 @@ test('a conflict is an error of both, and both go on', async () => {
   try {
     await assert.rejects(kysely.transaction().execute(async (trx) => {
       const { n } = await trx.selectFrom('counter').select('n').executeTakeFirst()
-      await db('counter').increment('n', 10)
+      await writePastLock('UPDATE counter SET n = n + 10')
       await trx.updateTable('counter').set({ n: n + 1 }).execute()
     }), { code: 'SQLITE_BUSY' })
     await assert.rejects(db.transaction(async (trx) => {

@@ -8,7 +8,7 @@ import { eq, relations, sql, TransactionRollbackError } from 'drizzle-orm'
 import { drizzle } from 'drizzle-orm/libsql'
 import { migrate } from 'drizzle-orm/libsql/migrator'
 import { integer, sqliteTable, text } from 'drizzle-orm/sqlite-core'
-import { authToken, url } from './server.js'
+import { authToken, pause, url, writePastLock } from './server.js'
 
 const users = sqliteTable('users', {
   id: integer().primaryKey({ autoIncrement: true }),
@@ -123,10 +123,33 @@ test('transactions that change one row at once need no retries', async () => {
   assert.equal(await count(db), 48)
 })
 
-test('a conflict with a plain write is SQLITE_BUSY', async () => {
+test('no commit fails beside single statements on the same row', async () => {
+  const [{ id }] = await db.insert(users).values({ name: 'shared', settings: { count: 0 } }).returning()
+  const row = eq(users.id, id)
+  const count = async (from) => (await from.query.users.findFirst({ where: row })).settings.count
+  let singles = 0, transactions = 0
+  const sendSingles = async () => {
+    for (; singles < 60; singles++) {
+      await Promise.all([pause(50), db.update(users).set({ settings: sql`json_set(settings, '$.count', (settings ->> 'count') + 1)` }).where(row)])
+    }
+  }
+  const sendTransactions = async () => {
+    for (; singles < 60; transactions++) {
+      await db.transaction(async (tx) => {
+        const before = await count(tx)
+        await pause(10)
+        await tx.update(users).set({ settings: { count: before + 1 } }).where(row)
+      })
+    }
+  }
+  await Promise.all([sendSingles(), sendTransactions(), sendTransactions()])
+  assert.equal(await count(db), singles + transactions)
+})
+
+test("a conflict with a write of rqlite's API is SQLITE_BUSY", async () => {
   await assert.rejects(db.transaction(async (tx) => {
     const count = await tx.$count(posts)
-    await db.insert(posts).values({ title: 'between', author: 1 })
+    await writePastLock("INSERT INTO posts(title, author) VALUES('between', 1)")
     await tx.update(users).set({ settings: { count } })
   }), { code: 'SQLITE_BUSY' })
 })
