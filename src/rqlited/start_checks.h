@@ -1,8 +1,6 @@
 #pragma once
 
-#include <cstdint>
 #include <functional>
-#include <optional>
 #include <string>
 
 #include "cluster/port/cluster.h"
@@ -13,24 +11,6 @@
 #include "storage/snapshot/database_files.h"
 
 namespace rqlite::rqlited {
-
-// A release that applies log entries differently, such as one with another version of SQLite,
-// cannot take part until all members run it: their databases would diverge. So it ships with this
-// release's program, and runs that while the cluster's level is below its own. This program takes
-// part as before, and tells the other members which level the node supports. When the cluster is
-// raised to that level, each member has applied the same entries, and replaces this program with
-// the later release.
-struct LaterRelease {
-  std::uint32_t level = 0;  // the highest that it supports
-  std::string program;      // its path
-};
-
-// Parses RQLITE_LATER_RELEASE, "<level>:<program>". Nullopt: no later release started this program.
-std::optional<LaterRelease> later_release();
-
-// Replaces this process with the later release, with the same arguments. Returns only on failure,
-// with the reason.
-std::string start(const LaterRelease& later);
 
 // Call this before an empty node founds a cluster by itself. It may be a member that lost its disk
 // and was restarted with its first command line. Waits long enough for a leader that counts it as a
