@@ -1,7 +1,6 @@
 #include "rqlited/automatic_backups.h"
 
 #include <algorithm>
-#include <chrono>
 #include <utility>
 
 #include "cluster/peer/peer_protocol.h"
@@ -17,10 +16,6 @@
 
 namespace rqlite::rqlited {
 namespace {
-
-// For an upload that is still possible after the handover, and for the writes that came during it.
-constexpr Nanos kShortUpload = std::chrono::seconds(3);
-constexpr Nanos kRetryAtStop = std::chrono::milliseconds(500);
 
 // The last entry that another node may have acknowledged as the leader. A follower learns of a
 // commit later than the client does.
@@ -112,59 +107,21 @@ void AutomaticBackups::start_archive(replica::Store& store, history::Recorder& r
                      peer::to_text(store.member().raft_id()), snapshot::kFreeBesideCopies}});
 }
 
-void AutomaticBackups::begin_stop(bool hands_over) {
-  if (!archive_) return interrupt_backups();
+Drain::Archive* AutomaticBackups::begin_stop() {
+  if (!archive_) {
+    interrupt_backups();
+    return nullptr;
+  }
   last_acknowledged_ = last_acknowledged_by_others(*store_);
-  if (!hands_over) return;
-  const bool has_backup = archive_->report().last_index != 0;
-  const TimePoint began = clock_.now();
-  const Nanos timeout =
-      has_backup ? std::min(kShortUpload, config_->stop_timeout) : config_->stop_timeout;
-  // finish_archive() tries again, and reports a failure.
-  (void)complete_archive(later(began, timeout));
-  stop_took_ = clock_.now() - began;
+  return this;
 }
 
-bool AutomaticBackups::finish_archive(const std::function<bool()>& is_responsible,
-                                      bool has_queued) {
-  if (!archive_) return true;
-  const Nanos timeout = config_->stop_timeout;
-  const TimePoint deadline =
-      later(clock_.now(), std::max(timeout - stop_took_, std::min(timeout, kShortUpload)));
-  const auto may_pass = [&](const Status& why) {
-    // The leader may be stopping, too, and needs its quorum until it has made the backup.
-    if (why.code() == Code::kNoLeader) return true;
-    return is_responsible() && (why.code() == Code::kUnavailable ||
-                                why.code() == Code::kNotLeader || why.code() == Code::kDeadline);
-  };
-  // Every member tries, because the leader may have just failed.
-  const auto attempt = [&]() -> Status {
-    const bool has_all = store_->database().applied_index() >=
-                         std::min(last_acknowledged_, store_->consensus().status().last);
-    RETURN_IF_ERROR(complete_archive(
-        is_responsible() ? deadline : std::min(deadline, clock_.now() + kShortUpload)));
-    if (has_all) return {};
-    return {Code::kNoLeader, "no leader has confirmed the last entries of this node's log"};
-  };
-  Status status = attempt();
-  if (may_pass(status)) {
-    log("uploader", "waiting up to {} for the archive before shutdown: {}",
-        format_duration(timeout), status.text());
-  }
-  while (may_pass(status) && clock_.now() + kRetryAtStop < deadline &&
-         archive_pause_->sleep(kRetryAtStop)) {
-    status = attempt();
-  }
-  if (!is_responsible()) status = {};
-  if (status.ok() && has_queued) status = {Code::kUnavailable, "queued writes are left"};
-  if (!status.ok()) {
-    warn("uploader", "the last writes are not archived, so keep the data directory: {}",
-         status.text());
-  }
-  return status.ok();
+bool AutomaticBackups::has_acknowledged_writes() {
+  return store_->database().applied_index() >=
+         std::min(last_acknowledged_, store_->consensus().status().last);
 }
 
-Status AutomaticBackups::complete_archive(TimePoint deadline) {
+Status AutomaticBackups::complete(TimePoint deadline) {
   if (service()->report().last_index >= archived_->version().index) return {};
   Status status = archive_->flush(deadline);
   if (status.ok() || !archive_->report().failure.ok() || !archived_->leads()) return status;

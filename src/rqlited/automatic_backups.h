@@ -1,6 +1,5 @@
 #pragma once
 
-#include <functional>
 #include <memory>
 #include <optional>
 
@@ -10,6 +9,7 @@
 #include "common/base/pause.h"
 #include "common/base/status.h"
 #include "common/json/json_tree.h"
+#include "rqlited/drain.h"
 #include "rqlited/options.h"
 #include "services/archive/archive_service.h"
 #include "services/backup/backup_service.h"
@@ -25,11 +25,11 @@ namespace rqlite::rqlited {
 // -auto-backup.
 //
 // Threads: the main thread, except that add_to() may run on any.
-class AutomaticBackups {
+class AutomaticBackups final : private Drain::Archive {
  public:
   // Both must outlive *this.
   AutomaticBackups(const Options& options, const Clock& clock);
-  ~AutomaticBackups() { stop(); }
+  ~AutomaticBackups() override { stop(); }
   AutomaticBackups(const AutomaticBackups&) = delete;
   AutomaticBackups& operator=(const AutomaticBackups&) = delete;
 
@@ -38,13 +38,9 @@ class AutomaticBackups {
   // Begins the backups that prepare() has found. Both must outlive them, until stop().
   void start(replica::Store& store, history::Recorder& recorder);
 
-  // The steps of a stop. The first ends the backups, unless the archive may need one. A leader that
-  // will hand over makes that backup now, while it still serves its cluster.
-  void begin_stop(bool hands_over);
-  // After the last write. `is_responsible`: no other leader will go on. `has_queued`: queued
-  // writes are left. Blocks. Returns false, and logs why, if a restore from the archive may lack
-  // writes.
-  bool finish_archive(const std::function<bool()>& is_responsible, bool has_queued);
+  // Call this when a stop begins. Returns the archive that the stop must complete. Without one, it
+  // returns null and interrupts the backups.
+  Drain::Archive* begin_stop();
   void stop();
 
   // For /status, /metrics and /debug/vars.
@@ -56,8 +52,10 @@ class AutomaticBackups {
   // Null: there are no backups.
   [[nodiscard]] std::shared_ptr<backup::BackupService> service() const EXCLUDES(mutex_);
   void start_archive(replica::Store& store, history::Recorder& recorder);
-  // Uploads the applied writes, and the backup that they need.
-  Status complete_archive(TimePoint deadline);
+  Nanos stop_timeout() override { return config_->stop_timeout; }
+  bool has_backup() override { return archive_->report().last_index != 0; }
+  bool has_acknowledged_writes() override;
+  Status complete(TimePoint deadline) override;
   void interrupt_backups();
   void add_archive_to(json::JsonTree& status) const;
   void add_archive_to(monitoring::MetricsText& text) const;
@@ -66,7 +64,6 @@ class AutomaticBackups {
   const Clock& clock_;
   replica::Store* store_ = nullptr;  // set with the archive
   raft::Index last_acknowledged_;    // at most, when the stop began
-  Nanos stop_took_{0};               // of `stop_timeout`, in begin_stop()
   std::optional<backup::BackupConfig> config_;
   std::shared_ptr<Pause> pause_;  // ends the waits of the backups for the store
   // Null without the key "history". Set before `service_`, which makes them visible to add_to().

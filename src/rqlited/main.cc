@@ -188,9 +188,9 @@ int run(const std::vector<std::string>& arguments) {
   }
   notify_service_manager("STOPPING=1");
   hear_further(signals);
-  const bool all_stored = node->stop(true);
+  const bool is_complete = node->stop(true);
   log("rqlited", "rqlite server stopped");
-  return all_stored ? 0 : 1;
+  return is_complete ? 0 : 1;
 }
 
 }  // namespace

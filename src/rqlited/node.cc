@@ -42,6 +42,10 @@ std::string describe_tls(const net::TlsContext::Options& options) {
 }
 
 using namespace std::chrono_literals;
+using Phase = Teardown::Phase;
+
+// How long a stop waits for the last snapshot.
+constexpr auto kLastSnapshotTimeout = 10s;
 
 // The highest cluster level that this node can take part in.
 std::uint32_t level_max() {
@@ -120,36 +124,62 @@ std::size_t Node::request_bytes_max(const Options& options) {
 }
 
 Status Node::start(const std::function<bool()>& stop_is_wanted) {
-  ignore_time_zone();
-  const OpenFiles shares = plan_open_files(options_);
-  RETURN_IF_ERROR(start_profiles());
-  RETURN_IF_ERROR(take_directory());
-  RETURN_IF_ERROR(read_peers().with_context("failed to open store"));
-  RETURN_IF_ERROR(open_api(shares));
-  RETURN_IF_ERROR(backups_.prepare());
-  RETURN_IF_ERROR(open_cluster(shares));
-  RETURN_IF_ERROR(changes_.open(options_, clock_));
-  see_what_is_there();
-  const bool has_cluster =
-      replica::has_data(posix_file_system(), snapshot::DatabaseFiles(options_.data_directory));
-  if (!has_cluster && (may_found() || founders() > 0)) RETURN_IF_ERROR(restore_.prepare());
-  RETURN_IF_ERROR(open_discovery().with_context("clustering failure"));
-  RETURN_IF_ERROR(serve_http(shares).with_context("failed to start HTTP server"));
+  for (const Step& step : steps_of_start(stop_is_wanted)) RETURN_IF_ERROR(step());
+  return {};
+}
 
-  RETURN_IF_ERROR(look_for_old_cluster(stop_is_wanted).with_context("clustering failure"));
-  if (!has_cluster && founds()) RETURN_IF_ERROR(restore_.download(stop_is_wanted));
-  RETURN_IF_ERROR(check_data_with_peers(stop_is_wanted));
-  RETURN_IF_ERROR(open_store(shares.readers).with_context("failed to open store"));
-  RETURN_IF_ERROR(check_may_join(options_, *store_).with_context("clustering failure"));
-  RETURN_IF_ERROR(open_to_all(shares).with_context("failed to open store"));
+std::vector<Node::Step> Node::steps_of_start(const std::function<bool()>& stop_is_wanted) {
+  // Scripts know these from rqlite.
+  static constexpr const char* kStore = "failed to open store";
+  static constexpr const char* kCluster = "clustering failure";
+  const auto cannot_fail = [](auto step) -> Step {
+    return [step] {
+      step();
+      return Status();
+    };
+  };
+  return {
+      cannot_fail(ignore_time_zone),
+      cannot_fail([this] { shares_ = plan_open_files(options_); }),
+      [this] { return start_profiles(); },
+      [this] { return take_directory(); },
+      [this] { return read_peers().with_context(kStore); },
+      [this] { return open_api(); },
+      [this] { return backups_.prepare(); },
+      [this] { return open_cluster(); },
+      [this] { return changes_.open(options_, clock_); },
+      cannot_fail([this] { see_what_is_there(); }),
+      [this] {
+        return !has_cluster_ && (may_found() || founders() > 0) ? restore_.prepare() : Status();
+      },
+      [this] { return open_discovery().with_context(kCluster); },
+      [this] { return serve_http().with_context("failed to start HTTP server"); },
+      [=, this] { return look_for_old_cluster(stop_is_wanted).with_context(kCluster); },
+      [=, this] {
+        return !has_cluster_ && founds() ? restore_.download(stop_is_wanted) : Status();
+      },
+      [=, this] { return check_data_with_peers(stop_is_wanted); },
+      [this] { return open_store().with_context(kStore); },
+      [this] { return check_may_join(options_, *store_).with_context(kCluster); },
+      [this] { return open_to_all().with_context(kStore); },
+      cannot_fail([this] { export_metrics(); }),
+      [=, this] { return get_into_cluster(stop_is_wanted).with_context(kCluster); },
+      cannot_fail([=, this] { finish_start(stop_is_wanted); }),
+  };
+}
+
+void Node::export_metrics() {
   exported_.start([this] { return http::counter_maps(api_->node()); });
-  RETURN_IF_ERROR(get_into_cluster(stop_is_wanted).with_context("clustering failure"));
+  teardown_.add(Phase::kServices, [this] { exported_.stop(); });
+}
+
+void Node::finish_start(const std::function<bool()>& stop_is_wanted) {
   forget_put_away();
   restore_.run(*store_, *cluster_, stop_is_wanted);
   say_ready(options_, tls_ != nullptr, store_->member());
   has_started_ = true;
   backups_.start(*store_, history_.recorder());
-  return {};
+  teardown_.add(Phase::kServices, [this] { backups_.stop(); });
 }
 
 Status Node::start_profiles() {
@@ -169,7 +199,7 @@ Status Node::read_peers() {
   return {};
 }
 
-Status Node::open_api(const OpenFiles& shares) {
+Status Node::open_api() {
   Result<std::shared_ptr<const auth::Credentials>> credentials = read_credentials();
   if (!credentials.ok()) return credentials.error().with_context("failed to get credential store");
   Result<std::shared_ptr<const auth::TokenVerifier>> tokens = read_token_keys();
@@ -186,12 +216,13 @@ Status Node::open_api(const OpenFiles& shares) {
   // A request that is alone leaves a quarter to caches, stacks and small requests.
   api.memory = {&budget_, std::max(options_.request_memory, memory_limit() / 4 * 3),
                 memory_limit_counts_untouched(), allocatable_bytes};
-  api.websockets = {.open_max = client_connections_max(shares) / 2, .budget = &budget_};
+  api.websockets = {.open_max = client_connections_max(shares_) / 2, .budget = &budget_};
   api.identity = {(options_.http_cert.empty() ? "http://" : "https://") + options_.http_adv_addr,
                   kVersion};
   api.components = monitored();
   api_ = std::make_unique<http::Api>(std::move(api), std::move(*credentials), clock_,
                                      std::move(*tokens));
+  teardown_.add(Phase::kClients, [this] { api_->close(); });
   return {};
 }
 
@@ -229,20 +260,25 @@ void Node::add_to(monitoring::MetricsText& text) const {
   monitoring::add_client_metrics(text, server_->report(), budget_.report());
 }
 
-Status Node::serve_http(const OpenFiles& shares) {
+Status Node::serve_http() {
   RETURN_IF_ERROR(open_tls());
   net::Server::Options http;
   http.tls = tls_.get();
   split_address(options_.http_addr, http.host, http.port);
   http.threads = http_threads();
   http.budget = &budget_;
-  http.limits.connections_max = client_connections_max(shares);
+  http.limits.connections_max = client_connections_max(shares_);
   http.headers = http_headers(options_);
   http.reflected_origins = reflected_origins(options_);
   Result<std::unique_ptr<net::Server>> server = net::Server::listen(std::move(http), *api_);
   if (!server.ok()) return server.error();
   server_ = std::move(*server);
   server_->start();  // only now: /status asks the server for its address
+  teardown_.add(Phase::kClients, [this] {
+    api_->close();  // or the server would wait for the replies that it holds
+    server_->stop(Drain::kStalledRequestTimeout);
+  });
+  teardown_.add(Phase::kHttp, [this] { server_->join(); });
   return {};
 }
 
@@ -361,7 +397,7 @@ void Node::forget_put_away() {
   }
 }
 
-Status Node::open_cluster(const OpenFiles& shares) {
+Status Node::open_cluster() {
   Result<NodeTls> node_tls = NodeTls::open(options_, posix_file_system(), clock_);
   if (!node_tls.ok()) return node_tls.error();
   node_tls_ = std::move(*node_tls);
@@ -382,12 +418,12 @@ Status Node::open_cluster(const OpenFiles& shares) {
   cluster.port.thread_name = "peer";
   cluster.port.budget = &budget_;
   cluster.port.limits.large_bytes = 2 << 20;  // more than a batch of queued writes
-  cluster.port.limits.connections_max = std::min(kPeerConnectionsMax, shares.peers);
+  cluster.port.limits.connections_max = std::min(kPeerConnectionsMax, shares_.peers);
   cluster.port.limits.idle_timeout = 30s;
   cluster.client.tls = node_tls_.dialing.get();
   cluster.packs_snapshots = options_.compress_snap_transport;
   cluster.client.connect_timeout = options_.cluster_connect_timeout;
-  cluster.proxy.at_once = std::min(cluster.proxy.at_once, shares.leader / kSharesOfLeader);
+  cluster.proxy.at_once = std::min(cluster.proxy.at_once, shares_.leader / kSharesOfLeader);
   cluster.client.idle_connections_max = 2 * cluster.proxy.at_once;
   // A leader may spend this long on a failed leadership transfer before it serves requests again.
   cluster.proxy.retry.patience = std::max<std::chrono::nanoseconds>(cluster.proxy.retry.patience,
@@ -417,6 +453,8 @@ Status Node::open_cluster(const OpenFiles& shares) {
     return listening.error().with_context("failed to listen on " + options_.raft_addr);
   }
   cluster_ = std::move(*listening);
+  teardown_.add(Phase::kServices, [this] { cluster_->close(); });
+  teardown_.add(Phase::kThreads, [this] { cluster_->join(); });
   api_->node().show(*cluster_);
   bootstrap::Founder::Options founding;
   founding.identity = {*id, options_.node_id};
@@ -433,6 +471,8 @@ void Node::see_what_is_there() {
       posix_file_system().exists(snapshot::DatabaseFiles(options_.data_directory).snapshot());
   is_new_ = !exists.ok() || !*exists;
   say_what_is_there(options_.data_directory, is_new_);
+  has_cluster_ =
+      replica::has_data(posix_file_system(), snapshot::DatabaseFiles(options_.data_directory));
 }
 
 Status Node::open_discovery() {
@@ -445,6 +485,7 @@ Status Node::open_discovery() {
       Discovery::open(options_, cluster_->options().raft_id, may_found(), std::move(node), clock_);
   if (!opened.ok()) return opened.error();
   discovery_ = std::move(*opened);
+  teardown_.add(Phase::kServices, [this] { discovery_->stop(); });
   return {};
 }
 
@@ -474,11 +515,11 @@ bool Node::founds() const {
   return options_.is_alone() && may_found() && !cluster_->founder().is_bound();
 }
 
-Status Node::open_store(std::size_t readers) {
+Status Node::open_store() {
   Result<replica::Store::Options> store = store_options(options_);
   if (!store.ok()) return store.error();
   store->connection.extensions = extensions_;
-  store->read_connections_max = readers;
+  store->read_connections_max = shares_.readers;
   store->budget = &budget_;
   store->level_max = level_max();
   store->on_failure = [](const Status& why) { fail_hard(why); };
@@ -515,6 +556,8 @@ Status Node::open_store(std::size_t readers) {
       replica::Store::open(std::move(*store), posix_file_system(), clock_, std::move(lock_));
   if (!opened.ok()) return opened.error();
   store_ = std::move(*opened);
+  // A start that is refused before the node serves anyone leaves the last snapshot as it is.
+  teardown_.add(Phase::kStore, [this] { store_->close(queue_ ? kLastSnapshotTimeout : 0s); });
   if (const auto& done = store_->options().recovery) {
     log("store", "node recovered successfully using {}", done->file);
   }
@@ -524,7 +567,7 @@ Status Node::open_store(std::size_t readers) {
   return {};
 }
 
-Status Node::open_to_all(const OpenFiles& shares) {
+Status Node::open_to_all() {
   Result<std::unique_ptr<queue::Spooler>> spooler =
       queue::Spooler::open(spooler_options(), posix_file_system(), store_->sessions(), clock_);
   if (!spooler.ok()) return spooler.error();
@@ -538,14 +581,19 @@ Status Node::open_to_all(const OpenFiles& shares) {
   if (!begun.ok()) warn("store", "cannot record this start of the node: {}", begun.text());
   cluster_->open(*store_, numbers->first());
   services_ = std::make_unique<Services>(*store_, *cluster_, transaction_limits(),
-                                         watch_limits(shares), clock_);
+                                         watch_limits(shares_), clock_);
+  teardown_.add(Phase::kServices, [this] { services_->stop(); });
   scrubber_ = &services_->scrubber;
   peer::Routes routes = services_->routes();
   changes_.start(*store_, *cluster_, routes);
+  teardown_.add(Phase::kServices, [this] { changes_.stop(); });
   cluster_->serve(std::move(routes));
   open_queue(std::move(*numbers), std::move(*spooler));
+  history::Service& history = history_.start(*store_);
+  teardown_.add(Phase::kServices, [this] { history_.stop(); });
+  teardown_.add(Phase::kThreads, [this] { history_.join(); });
   api_->node().open({*store_, *queue_, *cluster_, services_->requests, services_->transactions,
-                     services_->scrubber, history_.start(*store_), services_->live_queries});
+                     services_->scrubber, history, services_->live_queries});
   return {};
 }
 

@@ -23,6 +23,7 @@
 #include "rqlited/automatic_backups.h"
 #include "rqlited/captured_changes.h"
 #include "rqlited/clustering.h"
+#include "rqlited/drain.h"
 #include "rqlited/exported_metrics.h"
 #include "rqlited/node_options.h"
 #include "rqlited/options.h"
@@ -33,6 +34,7 @@
 #include "rqlited/recorded_history.h"
 #include "rqlited/second_cluster.h"
 #include "rqlited/services.h"
+#include "rqlited/teardown.h"
 #include "rqlited/users_file.h"
 #include "services/queue/write_queue.h"
 #include "storage/snapshot/database_files.h"
@@ -45,15 +47,18 @@ class Store;
 namespace rqlite::rqlited {
 
 // A running server, built from all components. Only the main thread uses it, except for add_to().
-class Node {
+class Node final : private Drain::Node {
  public:
   explicit Node(Options options) : options_(std::move(options)) {}
-  ~Node();
+  ~Node() override { stop(false); }
 
   // Serves HTTP, opens the store, and joins a cluster if the options say so. On failure, call
   // stop() before logging the error: the node may have served clients. Long operations poll
   // `stop_is_wanted`, also on other threads.
   Status start(const std::function<bool()>& stop_is_wanted);
+  // What start() runs in order, until one fails. stop() works after any of them.
+  using Step = std::function<Status()>;
+  [[nodiscard]] std::vector<Step> steps_of_start(const std::function<bool()>& stop_is_wanted);
 
   // After start(): whether the cluster has removed this node. Then stop it and start a new Node,
   // which joins under a new Raft id.
@@ -71,10 +76,9 @@ class Node {
   // it and start a new Node, which joins that cluster. Call this often; blocks for seconds at most.
   bool has_old_cluster(const std::function<bool()>& stop_is_wanted);
 
-  // Answers the requests received so far, stores the queued ones, and closes the store. `leaves`:
-  // if the options say so, first removes this node from its cluster; if that fails after a
-  // successful start(), the process exits. Returns false if a queued request may be lost, or the
-  // archive lacks writes.
+  // Finishes the accepted work (drain.h), and ends all threads (teardown.h). `leaves`: first
+  // removes this node from its cluster, if the options say so. Returns false if a queued request
+  // may be lost, the archive lacks writes, or the node could not leave. A second call does nothing.
   bool stop(bool leaves);
 
   // Adds the ports, their TLS, and discovery to /status and /metrics. On any thread, while the node
@@ -85,10 +89,10 @@ class Node {
  private:
   Status start_profiles();
   Status read_peers();
-  Status open_api(const OpenFiles& shares);
+  Status open_api();
   // The components that report on themselves, in the order of their lines in /metrics.
   [[nodiscard]] monitoring::Components monitored() const;
-  Status serve_http(const OpenFiles& shares);
+  Status serve_http();
   // A node without data may be a member that lost its disk. It must not bootstrap a second cluster.
   Status look_for_old_cluster(const std::function<bool()>& stop_is_wanted);
   // Refuses a harmful recovery, and a copy of a running member's data directory.
@@ -99,7 +103,7 @@ class Node {
   Status open_tls();
   // Creates and locks the data directory, and fills its folder of extensions.
   Status take_directory();
-  Status open_cluster(const OpenFiles& shares);
+  Status open_cluster();
   // Checks whether the node was started with this data before, and logs it.
   void see_what_is_there();
   // Whether this node may found a cluster alone, or through discovery. After a removal or a loss of
@@ -109,25 +113,32 @@ class Node {
   [[nodiscard]] std::uint64_t founders() const;
   // Whether this node, if it is new, founds a cluster by itself.
   [[nodiscard]] bool founds() const;
-  Status open_store(std::size_t readers);
+  Status open_store();
   // Gives clients and other nodes access to the store.
-  Status open_to_all(const OpenFiles& shares);
+  Status open_to_all();
+  void export_metrics();
+  void finish_start(const std::function<bool()>& stop_is_wanted);
   [[nodiscard]] transactions::Host::Limits transaction_limits() const;
   // Compares the databases of all members as soon as there is a scrubber. On any thread.
   void start_scrub(const scrub::Scrubber::Done& done);
   [[nodiscard]] queue::Spooler::Options spooler_options() const;
   void open_queue(queue::SequenceNumbers numbers, std::unique_ptr<queue::Spooler> spooler);
-  void close_cluster();
-  // Removes this node from its cluster, if it is a member. False: that failed.
-  bool leave();
-  // Transfers leadership if this node leads and there is another voter.
-  void hand_over();
   Status open_discovery();
   Status get_into_cluster(const std::function<bool()>& stop_is_wanted);
   // Moves the data of a removed node aside. forget_put_away() deletes it once the cluster has sent
   // this node all of its data again.
   Status put_away_if_removed();
   void forget_put_away();
+
+  bool drain(bool leaves);
+  bool leads() override;
+  bool has_leader() override;
+  bool is_member() override;
+  bool has_other_voters() override;
+  Drain::Queued drain_queue(Nanos timeout) override;
+  void drain_clients(Nanos timeout) override;
+  bool leave() override;
+  void transfer_leadership() override;
 
   // The bytes of requests and results that fit into the memory for them.
   static std::size_t request_bytes_max(const Options& options);
@@ -137,6 +148,8 @@ class Node {
   const ProcessStatus process_{clock_};
   MemoryBudget budget_{request_bytes_max(options_)};
 
+  Teardown teardown_;
+  OpenFiles shares_;
   std::optional<Profiles> profiles_;
   std::optional<UsersFile> users_file_;
   std::optional<TokenKeysFile> token_keys_file_;
@@ -144,22 +157,24 @@ class Node {
   sqlite::Extensions extensions_;
   PeersFile peers_;
   bool is_new_ = false;  // the data directory belongs to no cluster
+  bool has_cluster_ = false;
   bool has_started_ = false;
+  bool has_stopped_ = false;
   bool was_removed_ = false;
   bool waits_after_removal_ = false;  // must not found a cluster until it has rejoined
 
-  // In order of use. The server is destroyed after the store and the queue, because their replies
-  // go to its connections.
+  // Destroyed from the last to the first, after stop(). The server outlives the store and the
+  // queue, because their replies refer to its connections.
   std::unique_ptr<http::Api> api_;
   std::unique_ptr<net::TlsContext> tls_;  // null: plain HTTP
   CapturedChanges changes_;
   RecordedHistory history_{options_, clock_};
   NodeTls node_tls_;
+  std::unique_ptr<net::Server> server_;
+  std::unique_ptr<replica::Store> store_;
   std::unique_ptr<port::Cluster> cluster_;
   std::unique_ptr<Services> services_;
   std::atomic<scrub::Scrubber*> scrubber_{nullptr};  // that of services_, for the store's threads
-  std::unique_ptr<net::Server> server_;
-  std::unique_ptr<replica::Store> store_;
   std::unique_ptr<queue::WriteQueue> queue_;
   std::unique_ptr<Discovery> discovery_;  // null: no -disco-mode
   Clustering* clustering_ = nullptr;      // set while get_into_cluster() runs

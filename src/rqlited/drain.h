@@ -1,0 +1,93 @@
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+
+#include "common/base/clock.h"
+#include "common/base/pause.h"
+#include "common/base/status.h"
+
+namespace rqlite::rqlited {
+
+// The first half of a stop, while all parts of the node still run: finishes the accepted work, in
+// the order queue, clients, membership, leadership, archive.
+//
+// Has no thread, and blocks. Each wait has a timeout.
+class Drain {
+ public:
+  enum class Queued : std::uint8_t {
+    kStored,
+    kSpooled,  // the next start delivers some
+    kAtRisk,   // some may be lost
+  };
+
+  class Node {
+   public:
+    virtual ~Node() = default;
+    [[nodiscard]] virtual bool leads() = 0;
+    [[nodiscard]] virtual bool has_leader() = 0;
+    [[nodiscard]] virtual bool is_member() = 0;
+    [[nodiscard]] virtual bool has_other_voters() = 0;
+    // Refuses new queued requests, and waits for the accepted ones. Clients still get responses.
+    virtual Queued drain_queue(Nanos timeout) = 0;
+    // Refuses all new requests, and waits for the responses to the others.
+    virtual void drain_clients(Nanos timeout) = 0;
+    // Removes this node from its cluster, if it is a member. False: that has failed.
+    virtual bool leave() = 0;
+    virtual void transfer_leadership() = 0;
+  };
+
+  class Archive {
+   public:
+    virtual ~Archive() = default;
+    [[nodiscard]] virtual Nanos stop_timeout() = 0;
+    // Whether the archived writes have a backup to begin with.
+    [[nodiscard]] virtual bool has_backup() = 0;
+    // Whether this node has applied all that may have been acknowledged before the stop.
+    [[nodiscard]] virtual bool has_acknowledged_writes() = 0;
+    // Uploads the applied writes, and the backup that they need. kNoLeader: a leader must take that
+    // backup.
+    virtual Status complete(TimePoint deadline) = 0;
+  };
+
+  struct Options {
+    Nanos queue_timeout{0};
+    Nanos request_timeout = std::chrono::seconds(10);
+    bool leaves = false;
+    bool must_leave = false;  // a failure to leave ends the drain, and makes it incomplete
+    bool transfers_leadership = false;
+  };
+
+  // For requests if the queue could not be drained: their results may never come.
+  static constexpr std::chrono::seconds kStalledRequestTimeout{1};
+  // For an upload that is still possible after the transfer, and for the writes during it.
+  static constexpr std::chrono::seconds kShortUpload{3};
+
+  // `archive` may be null. All must outlive *this.
+  Drain(Node& node, Archive* archive, const Clock& clock, Sleeper& sleeper, const Options& options)
+      : node_(node), archive_(archive), clock_(clock), sleeper_(sleeper), options_(options) {}
+
+  // Returns false, and logs why, if a queued request may be lost, the archive may lack writes, or
+  // the node had to leave and could not.
+  [[nodiscard]] bool run();
+
+ private:
+  [[nodiscard]] bool can_transfer() { return node_.leads() && node_.has_other_voters(); }
+  void back_up_while_leading();
+  bool finish_archive(Queued queued);
+  Status try_archive(TimePoint deadline);
+  [[nodiscard]] bool is_worth_retrying(const Status& failure);
+  // Whether no other leader will complete the archive.
+  [[nodiscard]] bool is_responsible();
+
+  Node& node_;
+  Archive* const archive_;
+  const Clock& clock_;
+  Sleeper& sleeper_;
+  const Options options_;
+
+  Nanos backup_took_{0};  // counts against the archive's timeout
+  bool has_led_ = false;  // when the last client had its response
+};
+
+}  // namespace rqlite::rqlited
