@@ -166,6 +166,8 @@ class Connection {
   // From now on, statements act as if none had run before, as cluster level 4 demands: PRAGMA
   // optimize, FTS5's counters, and the two functions above. It also turns on LocalScope.
   void hide_history(bool hidden);
+  // See command::extensions_draw_new_bytes().
+  void give_extensions_new_bytes(bool gives) { gives_extensions_new_bytes_ = gives; }
   // See EntryVfs.
   void ignore_failed_reads(bool ignores) {
     if (vfs_ != nullptr) vfs_->ignore_failed_reads(ignores);
@@ -338,6 +340,7 @@ class Connection {
   EntryRandom other_random_;  // see LocalScope
   Locality locality_ = Locality::kUnwatched;
   bool hides_history_ = false;
+  bool gives_extensions_new_bytes_ = false;
   std::int64_t total_changes_before_ = 0;  // of the connections that this one replaced
   WalPosition wal_position_;
   Statement schema_version_;

@@ -169,7 +169,7 @@ EntryVfs::EntryVfs(const char* base) : state_(std::make_unique<State>()) {
       file->pMethods = nullptr;
       return SQLITE_IOERR;
     }
-    const RandomnessScope own(nullptr);  // names of temporary files must differ
+    const RandomnessScope own({});  // names of temporary files must differ
     const int code = state->base->xOpen(state->base, path, file, flags, out_flags);
     if (code == SQLITE_OK) file->pMethods = state->watched(file->pMethods, role_of(flags));
     return state->note(code, role_of(flags));

@@ -8,7 +8,7 @@
 
 namespace rqlite::sqlite {
 
-constinit thread_local const EntryRandom* RandomnessScope::current_ = nullptr;
+constinit thread_local RandomnessScope::Source RandomnessScope::current_;
 
 namespace {
 
@@ -18,27 +18,32 @@ Random& own_random() {
   return random;
 }
 
-void fill(Random& random, char* to, std::size_t size) {
-  for (std::size_t at = 0; at < size; at += sizeof(std::uint64_t)) {
+template <typename Generator>
+void fill(Generator& random, void* to, int size) {
+  if (size <= 0 || to == nullptr) return;  // asks for a new seed
+  const auto count = static_cast<std::size_t>(size);
+  for (std::size_t at = 0; at < count; at += sizeof(std::uint64_t)) {
     const std::uint64_t bits = random.next();
-    std::memcpy(to + at, &bits, std::min(sizeof bits, size - at));
+    std::memcpy(static_cast<char*>(to) + at, &bits, std::min(sizeof bits, count - at));
   }
 }
 
 }  // namespace
-}  // namespace rqlite::sqlite
 
-// The shared library has a function of this name too, so the linker exports this one, and calls
-// from inside the library use it. Must be visible whatever flags the rest is compiled with.
-extern "C" __attribute__((visibility("default"))) void sqlite3_randomness(int size, void* to) {
-  using rqlite::sqlite::RandomnessScope;
-  if (size <= 0 || to == nullptr) return;  // asks for a new seed
-  auto* bytes = static_cast<char*>(to);
-  const auto count = static_cast<std::size_t>(size);
-  if (const rqlite::sqlite::EntryRandom* source = RandomnessScope::current()) {
-    rqlite::Random random = source->for_next_row();
-    rqlite::sqlite::fill(random, bytes, count);
-  } else {
-    rqlite::sqlite::fill(rqlite::sqlite::own_random(), bytes, count);
-  }
+// These two replace the weak definitions in amalgamation/sqlite.c.
+
+extern "C" void rqlite_randomness_for_sqlite(int size, void* to) {
+  const EntryRandom* const entry = RandomnessScope::current().random;
+  if (entry == nullptr) return fill(own_random(), to, size);
+  Random random = entry->for_next_row();
+  fill(random, to, size);
 }
+
+// Extensions may call it by name, so it must be visible whatever flags the rest is compiled with.
+extern "C" __attribute__((visibility("default"))) void sqlite3_randomness(int size, void* to) {
+  const auto [entry, is_new_for_extensions] = RandomnessScope::current();
+  if (entry == nullptr || !is_new_for_extensions) return rqlite_randomness_for_sqlite(size, to);
+  fill(*entry, to, size);
+}
+
+}  // namespace rqlite::sqlite

@@ -13,7 +13,7 @@ class EntryRandom {
  public:
   explicit EntryRandom(std::uint64_t seed = 0) noexcept : values_(seed), seed_(seed) {}
 
-  // For random() and randomblob(): a new value each time.
+  // For random(), randomblob() and extensions: a new value each time.
   std::uint64_t next() noexcept { return values_.next(); }
 
   // Call after a row was written.
@@ -33,26 +33,30 @@ class EntryRandom {
   std::uint64_t rows_ = 0;
 };
 
-// While this object exists, SQLite's own random numbers on this thread come from `source`. Null
-// means the operating system, as without any scope.
+// While this object exists, the random numbers of SQLite and its extensions on this thread come
+// from `source`. Without one they come from the operating system, as without any scope.
 //
-// SQLite cannot configure this per connection: it calls its own sqlite3_randomness(). So
-// randomness.cc defines a function with that name, which replaces it in the whole program.
+// SQLite cannot configure this per connection. So randomness.cc replaces sqlite3_randomness() in
+// the whole program, and SQLite calls another function of that file for its own needs.
 class RandomnessScope {
  public:
-  explicit RandomnessScope(const EntryRandom* source) noexcept
-      : before_(std::exchange(current_, source)) {}
+  struct Source {
+    EntryRandom* random = nullptr;
+    bool is_new_for_extensions = false;  // otherwise they get what SQLite itself gets
+  };
+
+  explicit RandomnessScope(Source source) noexcept : before_(std::exchange(current_, source)) {}
   ~RandomnessScope() { current_ = before_; }
   RandomnessScope(const RandomnessScope&) = delete;
   RandomnessScope& operator=(const RandomnessScope&) = delete;
 
   // The innermost scope's source on this thread.
-  static const EntryRandom* current() noexcept { return current_; }
+  static const Source& current() noexcept { return current_; }
 
  private:
-  static constinit thread_local const EntryRandom* current_;
+  static constinit thread_local Source current_;
 
-  const EntryRandom* const before_;
+  const Source before_;
 };
 
 }  // namespace rqlite::sqlite

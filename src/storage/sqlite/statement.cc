@@ -96,7 +96,8 @@ Statement::Step Statement::step(Error& error) {
     connection_->change_account(/*to_local=*/true);
   }
   sqlite3_stmt* const outer = std::exchange(connection_->stepping_, statement_);
-  const RandomnessScope randomness(connection_->vfs_ == nullptr ? nullptr : &connection_->random_);
+  const RandomnessScope randomness({connection_->vfs_ == nullptr ? nullptr : &connection_->random_,
+                                    connection_->gives_extensions_new_bytes_});
   ChangeCapture* const capture = connection_->capture_;
   ChangeCounts* const counts = connection_->counts_;
   if (capture != nullptr) capture->before_step(statement_);

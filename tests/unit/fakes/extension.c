@@ -60,6 +60,15 @@ static void fixed_random(sqlite3_context* context, int count, sqlite3_value** ar
   sqlite3_result_int(context, 4);
 }
 
+// token(): 16 random bytes, as for a UUID.
+static void token(sqlite3_context* context, int count, sqlite3_value** arguments) {
+  (void)count;
+  (void)arguments;
+  char bytes[16];
+  sqlite3_randomness(sizeof bytes, bytes);
+  sqlite3_result_blob(context, bytes, sizeof bytes, SQLITE_TRANSIENT);
+}
+
 // By their last bytes first.
 static int backwards(void* unused, int size_a, const void* a, int size_b, const void* b) {
   (void)unused;
@@ -86,6 +95,9 @@ int sqlite3_extension_init(sqlite3* database, char** error, const sqlite3_api_ro
   }
   if (code == SQLITE_OK) {
     code = sqlite3_create_collation(database, "backwards", SQLITE_UTF8, NULL, backwards);
+  }
+  if (code == SQLITE_OK) {
+    code = sqlite3_create_function(database, "token", 0, SQLITE_UTF8, NULL, token, NULL, NULL);
   }
   sqlite3_stmt* doubling = NULL;
   if (code == SQLITE_OK) code = sqlite3_prepare_v2(database, "SELECT ?1 * 2", -1, &doubling, NULL);

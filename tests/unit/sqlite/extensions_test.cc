@@ -61,6 +61,16 @@ TEST_F(ExtensionsTest, FunctionsWorkForWriting) {
             "za|mn,ab|no");
 }
 
+TEST_F(ExtensionsTest, RandomBytesAreNewInEachCallAndFollowFromTheSeed) {
+  EXPECT_EQ(write("SELECT token() = token()"), "1") << "below level 6";
+  writer_->give_extensions_new_bytes(true);
+  EXPECT_EQ(write("SELECT token() = token()"), "0");
+  writer_->seed(7);
+  const std::string tokens = write("SELECT hex(token()), hex(token())");
+  writer_->seed(7);
+  EXPECT_EQ(write("SELECT hex(randomblob(16)), hex(randomblob(16))"), tokens);
+}
+
 TEST_F(ExtensionsTest, FunctionsWorkForReading) {
   EXPECT_EQ(write("CREATE TABLE t(x); INSERT INTO t VALUES('uryyb')"), "");
   auto reader = Connection::open_reader(path(), false, nullptr, {TEST_EXTENSION});

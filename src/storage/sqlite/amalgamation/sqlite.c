@@ -102,6 +102,8 @@ static void publish(struct Wal *);
 #include "table_list.c"
 #include "taken_ids.c"
 
+static void randomness_for_extensions(int size, void *to);
+#define sqlite3_randomness rqlite_randomness_for_sqlite
 #define malloc(bytes) noting_malloc(bytes)
 #define realloc(memory, bytes) noting_realloc(memory, bytes)
 #include "sqlite3_patched.c"
@@ -123,10 +125,12 @@ static void publish(struct Wal *);
 #include "taken_ids.c"
 #include "wal_lock.c"  // uses pending_commits.c
 
-// Gives way to src/storage/sqlite/randomness.cc, where that is linked in.
-__attribute__((weak)) void sqlite3_randomness(int size, void *to) {
-  sqlite3_own_randomness(size, to);
-}
+// These give way to src/storage/sqlite/randomness.cc, where that is linked in.
+#undef sqlite3_randomness
+__attribute__((weak)) void rqlite_randomness_for_sqlite(int size, void *to) { sqlite3_own_randomness(size, to); }
+__attribute__((weak)) void sqlite3_randomness(int size, void *to) { sqlite3_own_randomness(size, to); }
+
+static void randomness_for_extensions(int size, void *to) { sqlite3_randomness(size, to); }
 
 // Whether an allocation on this thread failed since the last call.
 int rqlite_take_out_of_memory(void) {
