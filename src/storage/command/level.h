@@ -102,6 +102,8 @@ constexpr bool has_open_entries(std::uint32_t level) { return level >= kSixthLev
 constexpr bool reports_rollbacks(std::uint32_t level) { return level >= kSixthLevel; }
 // Each call of sqlite3_randomness() by an extension gives new bytes, as randomblob() does.
 constexpr bool extensions_draw_new_bytes(std::uint32_t level) { return level >= kSixthLevel; }
+// Which of its errors a statement reports does not depend on whether a member has used a view.
+constexpr bool hides_known_views(std::uint32_t level) { return level >= kSixthLevel; }
 
 // The highest level that this release supports. Defined in a file of its own, so that tests can
 // link the same program with the next level (tests/blackbox/next_level.cc).

@@ -36,6 +36,7 @@ extern "C" void rqlite_forget_interrupt(sqlite3* database);
 extern "C" unsigned long long rqlite_schema_stamp(sqlite3* database);
 extern "C" void rqlite_forget_outdated_state(sqlite3* database);
 extern "C" void rqlite_hide_history(sqlite3* database, int hidden);
+extern "C" void rqlite_hide_known_views(sqlite3* database, int hides);
 extern "C" void rqlite_set_local_read(sqlite3* database, int is_local);
 // In src/storage/sqlite/amalgamation/late_pragma.c.
 extern "C" void rqlite_honor_late_pragma(sqlite3* database, int honors);
@@ -499,6 +500,8 @@ void Connection::hide_history(bool hidden) {
   hides_history_ = hidden;
   rqlite_hide_history(database_, hidden ? 1 : 0);
 }
+
+void Connection::hide_known_views(bool hides) { rqlite_hide_known_views(database_, hides ? 1 : 0); }
 
 void Connection::allow_alter_column(bool allowed) {
   rqlite_allow_alter_column(database_, allowed ? 1 : 0);

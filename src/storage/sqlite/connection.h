@@ -166,6 +166,8 @@ class Connection {
   // From now on, statements act as if none had run before, as cluster level 4 demands: PRAGMA
   // optimize, FTS5's counters, and the two functions above. It also turns on LocalScope.
   void hide_history(bool hidden);
+  // See command::hides_known_views().
+  void hide_known_views(bool hides);
   // See command::extensions_draw_new_bytes().
   void give_extensions_new_bytes(bool gives) { gives_extensions_new_bytes_ = gives; }
   // See EntryVfs.

@@ -25,6 +25,26 @@ TEST(ClusterLevelTest, ALevelThatIsSupportedIsTakenIn) {
   EXPECT_EQ(machine.machine().now().state.level, command::kLevelMax);
 }
 
+// A missing function ends a script, and a missing table does not.
+TEST(ClusterLevelTest, FirstErrorOfAStatementStaysWhetherOrNotTheMemberKnowsItsView) {
+  const auto error_at = [](std::uint32_t level, bool knows_view) {
+    SimFileSystem files;
+    MachineOnDisk machine(files, {});
+    EXPECT_TRUE(machine.open().ok());
+    const auto apply = [&](const std::string& sql) {
+      EXPECT_TRUE(
+          machine.apply({{.sql = {sql}, .budget = {.steps = 100'000}, .level = level}}).ok());
+      return machine.results.at(0).at(0).statements.at(0).error;
+    };
+    apply("CREATE TABLE t(x)");
+    apply("CREATE VIEW v AS SELECT x FROM t");
+    if (knows_view) apply("INSERT INTO t SELECT x FROM v");
+    return apply("UPDATE t SET x = initcap((SELECT x FROM v JOIN missing))");
+  };
+  EXPECT_EQ(error_at(command::kSixthLevel, true), error_at(command::kSixthLevel, false));
+  EXPECT_NE(error_at(command::kFifthLevel, true), error_at(command::kFifthLevel, false));
+}
+
 TEST(ClusterLevelTest, AnEarlierReleaseStopsInFrontOfItAndLosesNothing) {
   SimFileSystem files;
   std::string content;

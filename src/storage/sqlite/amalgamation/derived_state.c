@@ -19,6 +19,7 @@ struct DerivedState {
   int is_outdated_in_transaction;  // only for the virtual tables that the transaction has written to
   int checks_file;  // from outside, which may replace the database
   int ignores_content;  // FTS4 connects and checks a table without its content
+  int hides_known_views;
 };
 
 enum { kExpiresStatistics = 1 };  // the third operand of OP_Expire
@@ -29,6 +30,7 @@ static struct Index *stored_indexes(const struct sqlite3 *, const struct Table *
 static int connect_to_drop(struct Parse *, struct Table *);
 static struct Module *find_module(struct sqlite3 *, const char *name);
 static int may_change_encoding(struct Parse *);
+static int errors_at_known_view(const struct Parse *, const struct Table *);
 
 #else
 
@@ -136,6 +138,15 @@ static int may_change_encoding(Parse *parse) {
   sqlite3 *db = parse->db;
   if (!hides_history(db)) return (db->mDbFlags & DBFLAG_EncodingFixed) == 0;
   return stored_encoding(parse, db->aDb[0].pBt) == 0 && stored_encoding(parse, db->aDb[1].pBt) == 0;
+}
+
+void rqlite_hide_known_views(sqlite3 *db, int hides) { db->derived.hides_known_views = hides; }
+
+// After an error, SQLite stops at a view whose columns it must compute, but goes on at one whose columns it knows. A
+// later error would then replace the first, on some members only. SQLite also asks this about ordinary tables.
+static int errors_at_known_view(const Parse *parse, const Table *table) {
+  const sqlite3 *db = parse->db;
+  return db->mallocFailed + (db->derived.hides_known_views && IsView(table) ? parse->nErr : 0);
 }
 
 #endif
