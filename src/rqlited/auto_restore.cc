@@ -11,6 +11,9 @@
 #include "common/base/file_system.h"
 #include "common/base/log.h"
 #include "common/json/config.h"
+#include "rqlited/stop_watch.h"
+#include "services/archive/content.h"
+#include "services/backup/backup_service.h"
 #include "services/backup/restore.h"
 #include "services/backup/succession.h"
 #include "storage/replica/store.h"
@@ -58,6 +61,24 @@ Status AutoRestore::prepare() {
   // Of a start that did not get as far as founding a cluster.
   RETURN_IF_ERROR(posix_file_system().remove_all(paths_.restore()));
   return is_wanted() ? read_config() : Status();
+}
+
+bool AutoRestore::has_archive_of_other_sqlite(const std::function<bool()>& stop_is_wanted) const {
+  if (!config_) return false;
+  FileSystem& files = posix_file_system();
+  backup::StoragePool storages(config_->place, 1, {files, clock_, process_environment()});
+  const StopWatch watch(stop_is_wanted, [&storages] { storages.cancel(); });
+  history::Progress progress;
+  const archive::Reader reader{
+      storages.all(), name_of(config_->place),
+      [&] { return backup::read_identities(files, options_.auto_backup_identity); }, progress};
+  const Result<archive::Plan> plan =
+      plan_restore(reader.bucket(), *config_, archive::Goal::of(*config_), "");
+  if (!plan.ok() || !plan->base) return false;
+  const Result<Bytes> json = reader.read(*plan->base);
+  if (!json.ok()) return false;
+  const Result<archive::BaseContent> base = archive::BaseContent::decode(*json);
+  return base.ok() && base->start.engine.sqlite != sqlite::library_source();
 }
 
 void AutoRestore::begin_download() {

@@ -48,6 +48,9 @@ class AutoRestore {
 
   // Reads the configuration. For a node without data that may found a cluster. The error is fatal.
   Status prepare();
+  // After prepare(): whether the newest archived writes ran with another SQLite. False if that
+  // cannot be read; the download then says why. Ends early when a stop is wanted.
+  [[nodiscard]] bool has_archive_of_other_sqlite(const std::function<bool()>& stop_is_wanted) const;
   // Downloads the backup. For a node that is about to found a cluster alone. Ends early when a stop
   // is wanted. The error is fatal.
   Status download(const std::function<bool()>& stop_is_wanted);

@@ -107,6 +107,11 @@ void AutomaticBackups::start_archive(replica::Store& store, history::Recorder& r
                      peer::to_text(store.member().raft_id()), snapshot::kFreeBesideCopies}});
 }
 
+bool AutomaticBackups::lacks_first_backup() const {
+  return service() && archive_ && archive_->report().last_index == 0 &&
+         archived_->version().index != 0;
+}
+
 Drain::Archive* AutomaticBackups::begin_stop() {
   if (!archive_) {
     interrupt_backups();

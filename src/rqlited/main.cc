@@ -22,6 +22,7 @@
 #include "rqlited/help.h"
 #include "rqlited/node.h"
 #include "rqlited/options.h"
+#include "rqlited/other_release.h"
 #include "rqlited/process_status.h"
 #include "rqlited/readiness_wait.h"
 #include "rqlited/settings.h"
@@ -74,20 +75,23 @@ sigset_t block_hangup_too(sigset_t signals, const Options& options) {
 }
 
 // Tells the service manager when the node is ready. Checks the credentials file every second, and
-// at once on SIGHUP. Returns false if the node has to start again, to join its old cluster.
+// at once on SIGHUP. Returns false if the node has to start again: to join its old cluster, or with
+// another release.
 bool serve_until_stop(Node& node, const sigset_t& signals,
                       const std::function<bool()>& stop_is_wanted) {
   constexpr timespec kBetweenLooks{1, 0};
-  constexpr timespec kWhileStarting{0, 10'000'000};
+  constexpr timespec kOften{0, 10'000'000};
+  const bool awaits_new_level = has_later_release();  // writes pause until that release runs
   const Clock& clock = system_clock();
   std::optional<ReadinessWait> starting(clock.now());
   TimePoint looked_at = clock.now();
-  while (true) {
+  while (!node.other_release()) {
     if (starting && starting->is_over(node.readiness(), clock.now())) {
       notify_service_manager("READY=1");
       starting.reset();
     }
-    const int number = sigtimedwait(&signals, nullptr, starting ? &kWhileStarting : &kBetweenLooks);
+    const int number =
+        sigtimedwait(&signals, nullptr, starting || awaits_new_level ? &kOften : &kBetweenLooks);
     if (number == SIGINT || number == SIGTERM) {
       say_received(number);
       return true;
@@ -96,8 +100,16 @@ bool serve_until_stop(Node& node, const sigset_t& signals,
     if (is_early && number != SIGHUP) continue;
     looked_at = clock.now();
     node.look_at_users_file(number == SIGHUP);
-    if (node.has_old_cluster(stop_is_wanted)) return false;
+    if (node.has_old_cluster(stop_is_wanted)) break;
   }
+  return false;
+}
+
+// Returns only on failure. A pending SIGTERM stays pending, and then stops the other release.
+int yield_to(OtherRelease release, Node& node) {
+  node.stop_for_other_release();
+  log("rqlited", "this node cannot continue, so it exits: {}", start(release).text());
+  return 1;
 }
 
 // A stop takes a bounded time, so the first signal is enough. Later ones are only logged.
@@ -173,6 +185,7 @@ int run(const std::vector<std::string>& arguments) {
       node.emplace(line.options);
       status = node->start(stop_is_wanted);
     }
+    if (const auto other = node->other_release()) return yield_to(*other, *node);
     if (!status.ok()) {
       const bool was_told = stop_is_wanted();
       if (was_told) say_received(wait_for(signals));
@@ -183,6 +196,7 @@ int run(const std::vector<std::string>& arguments) {
       return 1;
     }
     if (serve_until_stop(*node, all_signals, stop_is_wanted)) break;
+    if (const auto other = node->other_release()) return yield_to(*other, *node);
     node->stop(false);
     node.emplace(line.options);
   }

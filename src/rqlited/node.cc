@@ -18,7 +18,6 @@
 #include "common/json/json_tree.h"
 #include "rqlited/announcements.h"
 #include "rqlited/node_options.h"
-#include "rqlited/other_release.h"
 #include "rqlited/process_status.h"
 #include "rqlited/start_checks.h"
 #include "rqlited/version.h"
@@ -47,18 +46,8 @@ using Phase = Teardown::Phase;
 // How long a stop waits for the last snapshot.
 constexpr auto kLastSnapshotTimeout = 10s;
 
-// The highest cluster level that this node can take part in.
-std::uint32_t level_max() {
-  const std::optional<LaterRelease> later = later_release();
-  return std::max(command::kLevelMax, later ? later->level : 0);
-}
-
 // It is unknown which of the last writes are on disk, and no destructor can change that.
 [[noreturn]] void fail_hard(const Status& why) {
-  if (const auto later = later_release(); later && why.code() == Code::kSuperseded) {
-    log("rqlited", "{}: starting {}", why.text(), later->program);
-    log("rqlited", "{} does not start: {}", later->program, start(*later));
-  }
   log("rqlited", "this node cannot continue, so it exits: {}", why.text());
   std::_Exit(1);
 }
@@ -124,7 +113,8 @@ std::size_t Node::request_bytes_max(const Options& options) {
 }
 
 Status Node::start(const std::function<bool()>& stop_is_wanted) {
-  for (const Step& step : steps_of_start(stop_is_wanted)) RETURN_IF_ERROR(step());
+  const auto must_end = [&] { return stop_is_wanted() || other_release(); };
+  for (const Step& step : steps_of_start(must_end)) RETURN_IF_ERROR(step());
   return {};
 }
 
@@ -139,6 +129,7 @@ std::vector<Node::Step> Node::steps_of_start(const std::function<bool()>& stop_i
     };
   };
   return {
+      check_sqlite,
       cannot_fail(ignore_time_zone),
       cannot_fail([this] { shares_ = plan_open_files(options_); }),
       [this] { return start_profiles(); },
@@ -149,9 +140,7 @@ std::vector<Node::Step> Node::steps_of_start(const std::function<bool()>& stop_i
       [this] { return open_cluster(); },
       [this] { return changes_.open(options_, clock_); },
       cannot_fail([this] { see_what_is_there(); }),
-      [this] {
-        return !has_cluster_ && (may_found() || founders() > 0) ? restore_.prepare() : Status();
-      },
+      [=, this] { return prepare_restore(stop_is_wanted); },
       [this] { return open_discovery().with_context(kCluster); },
       [this] { return serve_http().with_context("failed to start HTTP server"); },
       [=, this] { return look_for_old_cluster(stop_is_wanted).with_context(kCluster); },
@@ -168,6 +157,23 @@ std::vector<Node::Step> Node::steps_of_start(const std::function<bool()>& stop_i
   };
 }
 
+Status Node::needs_earlier_release(const std::string& why) {
+  log("rqlited", "{}", why);
+  other_release_ = OtherRelease::kEarlier;
+  return {Code::kSuperseded, why};
+}
+
+Status Node::prepare_restore(const std::function<bool()>& stop_is_wanted) {
+  if (has_cluster_ || (!may_found() && founders() == 0)) return {};
+  RETURN_IF_ERROR(restore_.prepare());
+  // Now, because the earlier program cannot open a cluster that this one has bootstrapped.
+  if (command::kLevelMin == command::kFirstLevel || has_later_release() ||
+      !restore_.has_archive_of_other_sqlite(stop_is_wanted)) {
+    return {};
+  }
+  return needs_earlier_release("the archived writes ran with another SQLite");
+}
+
 void Node::export_metrics() {
   exported_.start([this] { return http::counter_maps(api_->node()); });
   teardown_.add(Phase::kServices, [this] { exported_.stop(); });
@@ -177,9 +183,9 @@ void Node::finish_start(const std::function<bool()>& stop_is_wanted) {
   forget_put_away();
   restore_.run(*store_, *cluster_, stop_is_wanted);
   say_ready(options_, tls_ != nullptr, store_->member());
-  has_started_ = true;
   backups_.start(*store_, history_.recorder());
   teardown_.add(Phase::kServices, [this] { backups_.stop(); });
+  has_started_ = true;
 }
 
 Status Node::start_profiles() {
@@ -353,6 +359,9 @@ Status Node::take_directory() {
   Result<snapshot::DirectoryLock> lock = snapshot::DirectoryLock::take(paths.lock());
   if (!lock.ok()) return lock.error().with_context("failed to open store");
   lock_.emplace(std::move(*lock));
+  if (const auto level = level_of_data(files, paths); level && *level < command::kLevelMin) {
+    return needs_earlier_release(fmt::format("the data has cluster level {}", *level));
+  }
   const bool is_shared = has_group_access(paths.directory);
   const auto is_private = [&](const std::string& name) {
     const bool is_of_database = (paths.directory + "/" + name).starts_with(paths.main());
@@ -413,6 +422,9 @@ Status Node::open_cluster() {
   cluster.api_url = api_->node().options().identity.api_url;
   cluster.version = kVersion;
   cluster.release = {.level_max = level_max(), .sqlite = sqlite::library_source()};
+  // The later release cannot replay the archive that a new cluster begins with. And the change
+  // elects another leader, which may continue that archive only after this cluster's first backup.
+  cluster.delays_later_release = [this] { return !has_started_ || backups_.lacks_first_backup(); };
   split_address(options_.raft_addr, cluster.port.host, cluster.port.port);
   cluster.port.tls = node_tls_.accepting.get();
   cluster.port.thread_name = "peer";
@@ -522,7 +534,11 @@ Status Node::open_store() {
   store->read_connections_max = shares_.readers;
   store->budget = &budget_;
   store->level_max = level_max();
-  store->on_failure = [](const Status& why) { fail_hard(why); };
+  store->on_failure = fail_hard;
+  store->on_other_level = [this](std::uint32_t level) {
+    log("rqlited", "the cluster has level {}, which another release applies", level);
+    other_release_ = level < command::kLevelMin ? OtherRelease::kEarlier : OtherRelease::kLater;
+  };
   // With a backup, Clustering founds the cluster.
   store->founds = founds() && !restore_.has_backup();
   if (store->founds && is_new_) log("rqlited", "bootstrapping single new node");

@@ -27,6 +27,7 @@
 #include "rqlited/exported_metrics.h"
 #include "rqlited/node_options.h"
 #include "rqlited/options.h"
+#include "rqlited/other_release.h"
 #include "rqlited/peers_file.h"
 #include "rqlited/process_status.h"
 #include "rqlited/profiles.h"
@@ -64,6 +65,10 @@ class Node final : private Drain::Node {
   // which joins under a new Raft id.
   [[nodiscard]] bool was_removed() const { return was_removed_; }
 
+  // The release that must take over, because this one does not apply the cluster's level. A start
+  // then ends early. Stop the node with stop_for_other_release(). On any thread.
+  [[nodiscard]] std::optional<OtherRelease> other_release() const { return other_release_; }
+
   // After a successful start(), which does not wait for an election or the replay of the log.
   [[nodiscard]] ReadinessWait::State readiness();
 
@@ -80,6 +85,8 @@ class Node final : private Drain::Node {
   // removes this node from its cluster, if the options say so. Returns false if a queued request
   // may be lost, the archive lacks writes, or the node could not leave. A second call does nothing.
   bool stop(bool leaves);
+  // Waits for nothing, because the store applies no more entries. Queued requests go to the spool.
+  void stop_for_other_release();
 
   // Adds the ports, their TLS, and discovery to /status and /metrics. On any thread, while the node
   // serves HTTP.
@@ -89,6 +96,8 @@ class Node final : private Drain::Node {
  private:
   Status start_profiles();
   Status read_peers();
+  Status needs_earlier_release(const std::string& why);
+  Status prepare_restore(const std::function<bool()>& stop_is_wanted);
   Status open_api();
   // The components that report on themselves, in the order of their lines in /metrics.
   [[nodiscard]] monitoring::Components monitored() const;
@@ -130,7 +139,7 @@ class Node final : private Drain::Node {
   Status put_away_if_removed();
   void forget_put_away();
 
-  bool drain(bool leaves);
+  bool stop(const Drain::Options& options, bool completes_archive);
   bool leads() override;
   bool has_leader() override;
   bool is_member() override;
@@ -158,9 +167,10 @@ class Node final : private Drain::Node {
   PeersFile peers_;
   bool is_new_ = false;  // the data directory belongs to no cluster
   bool has_cluster_ = false;
-  bool has_started_ = false;
+  std::atomic<bool> has_started_{false};
   bool has_stopped_ = false;
   bool was_removed_ = false;
+  std::atomic<std::optional<OtherRelease>> other_release_;
   bool waits_after_removal_ = false;  // must not found a cluster until it has rejoined
 
   // Destroyed from the last to the first, after stop(). The server outlives the store and the

@@ -20,22 +20,27 @@ constexpr auto kLastResponseTimeout = 500ms;
 }  // namespace
 
 bool Node::stop(bool leaves) {
+  return stop({.queue_timeout = options_.queue_drain_timeout,
+               .leaves = leaves && options_.raft_cluster_remove_shutdown,
+               .must_leave = has_started_,
+               .transfers_leadership = options_.raft_shutdown_stepdown},
+              /*completes_archive=*/true);
+}
+
+void Node::stop_for_other_release() {
+  // The log names each queued request that is at risk.
+  stop({.queue_timeout = 0s, .request_timeout = 0s}, /*completes_archive=*/false);
+}
+
+bool Node::stop(const Drain::Options& options, bool completes_archive) {
   if (std::exchange(has_stopped_, true)) return true;
+  Drain::Archive* const archive = completes_archive ? backups_.begin_stop() : nullptr;
+  Pause sleeper(clock_);
   // Without a queue, the node has accepted no request.
-  const bool is_complete = !queue_ || drain(leaves);
+  const bool is_complete = !queue_ || Drain(*this, archive, clock_, sleeper, options).run();
   teardown_.run();
   exported_.send_last();
   return is_complete;
-}
-
-bool Node::drain(bool leaves) {
-  Pause sleeper(clock_);
-  return Drain(*this, backups_.begin_stop(), clock_, sleeper,
-               {.queue_timeout = options_.queue_drain_timeout,
-                .leaves = leaves && options_.raft_cluster_remove_shutdown,
-                .must_leave = has_started_,
-                .transfers_leadership = options_.raft_shutdown_stepdown})
-      .run();
 }
 
 bool Node::leads() { return store_->member().is_leader(); }

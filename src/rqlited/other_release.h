@@ -1,27 +1,33 @@
 #pragma once
 
 #include <cstdint>
-#include <optional>
-#include <string>
+
+#include "common/base/status.h"
 
 namespace rqlite::rqlited {
 
-// A release that applies log entries differently, such as one with another version of SQLite,
-// cannot take part until all members run it: their databases would diverge. So it ships with this
-// release's program, and runs that while the cluster's level is below its own. This program takes
-// part as before, and tells the other members which level the node supports. When the cluster is
-// raised to that level, each member has applied the same entries, and replaces this program with
-// the later release.
-struct LaterRelease {
-  std::uint32_t level = 0;  // the highest that it supports
-  std::string program;      // its path
-};
+// All members must change to another SQLite at the same log entry, or their databases would
+// diverge. So a release with a new SQLite applies only its own levels (command::kLevelMin), and
+// ships with the program of the release before, as `rqlited-earlier` in the same folder. The two
+// replace each other in one process:
+//
+// - The later program starts the earlier one when it meets a lower level: in its data directory, in
+//   the first snapshot that a cluster sends it, or in the archive that it is to restore. It sets
+//   RQLITE_LATER_RELEASE to "<its highest level>:<its path>".
+// - The earlier program takes part as before, and tells the leader that the node supports that
+// level.
+//   When it has applied the entry that raises the level, it starts the later program.
+enum class OtherRelease : std::uint8_t { kEarlier, kLater };
 
-// Parses RQLITE_LATER_RELEASE, "<level>:<program>". Nullopt: no later release started this program.
-std::optional<LaterRelease> later_release();
+// Fails unless this program has the SQLite of its levels.
+Status check_sqlite();
 
-// Replaces this process with the later release, with the same arguments. Returns only on failure,
-// with the reason.
-std::string start(const LaterRelease& later);
+// Whether a later release has started this program.
+bool has_later_release();
+// The highest cluster level that this node supports, with the later release if there is one.
+std::uint32_t level_max();
+
+// Replaces this process, and keeps its arguments. Returns only on failure, with advice.
+Status start(OtherRelease release);
 
 }  // namespace rqlite::rqlited

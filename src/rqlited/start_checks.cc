@@ -98,6 +98,13 @@ Status check_is_no_copy(const Options& options, port::Cluster& cluster, FileSyst
                       entry->member.node_id, address)};
 }
 
+std::optional<std::uint32_t> level_of_data(FileSystem& files,
+                                           const snapshot::DatabaseFiles& paths) {
+  if (!replica::has_data(files, paths)) return std::nullopt;
+  const auto record = snapshot::read_snapshot_record(files, paths);
+  return record ? std::optional(record->state.level) : std::nullopt;
+}
+
 Status refuse_data_of_rqlite(FileSystem& files, const snapshot::DatabaseFiles& paths) {
   const Result<bool> is_ours = files.exists(paths.snapshot());
   if (!is_ours.ok() || *is_ours) return {};

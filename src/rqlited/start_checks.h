@@ -1,6 +1,8 @@
 #pragma once
 
+#include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 
 #include "cluster/port/cluster.h"
@@ -28,6 +30,10 @@ std::string wait_for_claim(const Options& options, port::Cluster& cluster, const
 // processes with the same data may be the member. A node that has moved no longer answers there.
 Status check_is_no_copy(const Options& options, port::Cluster& cluster, FileSystem& files,
                         const std::function<bool()>& stop_is_wanted);
+
+// The cluster level of the last snapshot. Nullopt: the node has no cluster, or the store will say
+// why the snapshot cannot be read.
+std::optional<std::uint32_t> level_of_data(FileSystem& files, const snapshot::DatabaseFiles& paths);
 
 // Fails if the data directory holds data of rqlite, which this program cannot read and would
 // mistake for none. The text says how to migrate.

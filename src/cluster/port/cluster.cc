@@ -98,7 +98,8 @@ Status Cluster::read_vote(bootstrap::Founder::Options options, FileSystem& files
 }
 
 void Cluster::open(replica::Store& store, std::uint64_t epoch) {
-  own_ = std::make_unique<OwnStore>(store, pass_, options_.version, options_.release);
+  own_ = std::make_unique<OwnStore>(store, pass_, options_.version, options_.release,
+                                    options_.delays_later_release);
   source_ = std::make_unique<peer::SnapshotSource>(
       *own_, clock_, peer::SnapshotSource::Options{.packs = options_.packs_snapshots});
   fetch_ = std::make_unique<peer::SnapshotFetch>(

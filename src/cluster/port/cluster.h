@@ -63,7 +63,9 @@ class Cluster final : private peer::RaftTransport::Listener,
     net::Client::Options client;
     membership::MembersService::Options members;
     forwarding::LeaderProxy::Options proxy;
-    command::Release release;      // the store adds the level of its data
+    command::Release release;  // the store adds the level of its data
+    // Asked on any thread of a leader, before it raises the level beyond this program's.
+    std::function<bool()> delays_later_release = [] { return false; };
     bool packs_snapshots = false;  // compresses snapshots to and from this node
     // Tells whether the login in the request's headers has the permission. Called on a thread of
     // the port. Null: every node has all permissions.

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -26,8 +27,13 @@ class OwnStore final : public membership::MembershipLog,
                        public forwarding::LeaderBatchSink::Log {
  public:
   // `store` and `pass` must outlive it; `version` is that of this program.
-  OwnStore(replica::Store& store, OwnPass& pass, std::string version, command::Release release)
-      : store_(store), pass_(pass), version_(std::move(version)), release_(std::move(release)) {}
+  OwnStore(replica::Store& store, OwnPass& pass, std::string version, command::Release release,
+           std::function<bool()> delays_later_release)
+      : store_(store),
+        pass_(pass),
+        version_(std::move(version)),
+        release_(std::move(release)),
+        delays_later_release_(std::move(delays_later_release)) {}
 
   raft::RaftId raft_id() override { return store_.member().raft_id(); }
   std::uint32_t cluster_level() override { return store_.member().level(); }
@@ -63,6 +69,10 @@ class OwnStore final : public membership::MembershipLog,
   command::Release release() override {
     command::Release release = release_;
     release.level = store_.member().level();
+    if (release.level_max > command::kLevelMax && store_.member().is_leader() &&
+        delays_later_release_()) {
+      release.level_max = command::kLevelMax;
+    }
     return release;
   }
   bool has_secret() override { return store_.view().has_secret(); }
@@ -127,6 +137,7 @@ class OwnStore final : public membership::MembershipLog,
   OwnPass& pass_;
   const std::string version_;
   const command::Release release_;
+  const std::function<bool()> delays_later_release_;
 };
 
 }  // namespace rqlite::port

@@ -105,9 +105,15 @@ constexpr bool extensions_draw_new_bytes(std::uint32_t level) { return level >= 
 // Which of its errors a statement reports does not depend on whether a member has used a view.
 constexpr bool hides_known_views(std::uint32_t level) { return level >= kSixthLevel; }
 
-// The highest level that this release supports. Defined in a file of its own, so that tests can
-// link the same program with the next level (tests/blackbox/next_level.cc).
+// The levels that this release applies, and their SQLite. Defined in a file of its own, so that
+// tests can link the same program with others (tests/blackbox/next_level.cc).
 extern const std::uint32_t kLevelMax;
+extern const std::uint32_t kLevelMin;
+// The sqlite::library_source() of all these levels. Another SQLite may store other rows, so it
+// needs a new level, which is also the new kLevelMin.
+extern const char* const kSqliteOfLevels;
+// The last release that applies the level before kLevelMin; empty if there is no such level.
+extern const char* const kEarlierRelease;
 
 // The error of a node that finds a level above its own.
 inline std::string needs_later_release(const std::string& what, std::uint32_t level,

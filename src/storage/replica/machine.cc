@@ -232,7 +232,12 @@ Status Machine::stopped(const Status& status) const {
 
 Status Machine::make_way() {
   RETURN_IF_ERROR(snapshotter_.take_now(now_));
-  return {Code::kSuperseded, "the cluster has level " + std::to_string(now_.state.level)};
+  return superseded_at(now_.state.level);
+}
+
+Status Machine::superseded_at(std::uint32_t level) const {
+  if (options_.on_other_level) options_.on_other_level(level);
+  return {Code::kSuperseded, "the cluster has level " + std::to_string(level)};
 }
 
 Status Machine::poll_snapshots() {
@@ -333,6 +338,8 @@ void Machine::apply_change(const raft::Committed& entry) {
 }
 
 Status Machine::install(const snapshot::ReceivedSnapshot& received) {
+  const std::uint32_t level = received.record.state.level;
+  if (level < options_.level_min) return superseded_at(level);
   for_each_waiting([](raft::Proposal& each) {
     each.failed({Code::kUnknown, "leadership lost while committing log"});
   });
@@ -358,7 +365,7 @@ Status Machine::install(const snapshot::ReceivedSnapshot& received) {
   applied_.advance(now_.index);
   last_command_ = last_write_ = now_.index.value();
   space_.note_extent(now_.state.session.growth);
-  return {};
+  return level > command::kLevelMax ? superseded_at(level) : Status();
 }
 
 void Machine::tell_not_applied_yet(const std::string& why) {

@@ -40,7 +40,7 @@ namespace rqlite::replica {
 //
 // Threads: one at a time, see Applier. Failure: kDiskFull and kUnavailable from apply() are
 // temporary, and resume() continues where it stopped. Other errors are final. kSuperseded:
-// everything is durable, and a later release must take over.
+// everything is durable, and another release must take over.
 class Machine {
  public:
   // Called when an entry or a snapshot changed the members or the cluster's level, or ended the
@@ -54,6 +54,9 @@ class Machine {
     // Cluster levels up to this one are accepted. One above kLevelMax needs a later release, to be
     // started afterwards.
     std::uint32_t level_max = command::kLevelMax;
+    std::uint32_t level_min = command::kLevelMin;  // a snapshot below it needs an earlier release
+    // Called with the cluster's level, before the machine fails with kSuperseded.
+    std::function<void(std::uint32_t level)> on_other_level = {};
     OnMembers on_members = {};
     // Called after each round, before clients hear of it: what they do next must find its effect
     // everywhere.
@@ -219,6 +222,7 @@ class Machine {
 
   // Takes a snapshot of exactly the applied state, as this release must not apply more. Never ok.
   Status make_way();
+  [[nodiscard]] Status superseded_at(std::uint32_t level) const;
   // Passes the changed rows of the finished round on, if somebody wants them.
   Status pass_changes();
   // Brings now_ to the end of the round, publishes it, and answers the writers.

@@ -161,6 +161,7 @@ void Store::on_handover(raft::RaftId to) {
 
 void Store::on_failure(const Status& why) {
   if (failed_.exchange(true)) return;
+  if (why.code() == Code::kSuperseded && options_.on_other_level) return;
   if (options_.on_failure) options_.on_failure(why);
 }
 

@@ -113,6 +113,8 @@ class Store final : private Applier::Listener {
     bool shuts_down_on_removal = false;
     raft::Transport* transport = nullptr;          // null: there are no other members
     std::uint32_t level_max = command::kLevelMax;  // as in Machine
+    // As in Machine. The store then applies nothing any more, and does not call `on_failure`.
+    std::function<void(std::uint32_t level)> on_other_level = {};
     std::function<void(const Status&)> on_failure;
     // Called during close(), on another thread, if a statement cannot be interrupted. close() does
     // not return before it ends. The process may exit instead, as in a crash.

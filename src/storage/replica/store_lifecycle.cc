@@ -173,6 +173,7 @@ void Store::start_applying(const snapshot::SnapshotRecord& record) {
       *writer_, *snapshotter_, set_aside_, applied_, outcomes_, record, raft_id_,
       Machine::Options{
           .level_max = options_.level_max,
+          .on_other_level = options_.on_other_level,
           .on_members = [this](const snapshot::Snapshotter::Applied& now) { on_members(now); },
           .on_batch =
               [this] {

@@ -366,6 +366,7 @@ Status MachineOnDisk::open() {
       *writer_, *snapshotter_, *set_aside_, *applied_, *outcomes_, *record, raft::RaftId(1),
       Machine::Options{.groups = {options_.group_max, options_.reconnects},
                        .level_max = options_.level_max,
+                       .level_min = options_.level_min,
                        .changes = options_.changes,
                        .measure = options_.measure});
   return {};

@@ -109,6 +109,7 @@ class MachineOnDisk {
     std::size_t group_max = execution::GroupApply::kGroupMax;
     bool reconnects = false;
     std::uint32_t level_max = command::kLevelMax;
+    std::uint32_t level_min = command::kLevelMin;
     ChangeSink* changes = nullptr;  // gets the changed rows
     std::uint64_t rewrite_journal_from = dedup::OutcomeJournal::kRewriteFrom;
     bool helper_is_slow = false;  // it runs one job after each entry, or while snapshot() waits

@@ -86,5 +86,24 @@ TEST(ClusterLevelTest, ALaterReleaseTakesOverAtTheEntryThatRaisesTheLevel) {
   EXPECT_THAT(machine.open().text(), HasSubstr("needs cluster level " + std::to_string(kNext)));
 }
 
+TEST(ClusterLevelTest, SnapshotBelowTheLowestLevelIsLeftToTheEarlierRelease) {
+  SimFileSystem files;
+  SimFileSystem other_files;
+  MachineOnDisk sender(files, {});
+  ASSERT_TRUE(sender.open().ok());
+  ASSERT_TRUE(sender.apply_batch({kCreated, level_rises(command::kLevelMax - 1)}).ok());
+  ASSERT_TRUE(sender.snapshot().ok());
+  MachineOnDisk::Options options;
+  options.level_min = command::kLevelMax;
+  MachineOnDisk receiver(other_files, options);
+  ASSERT_TRUE(receiver.open().ok());
+  EXPECT_EQ(receiver.install(sender.send()).code(), Code::kSuperseded);
+  EXPECT_EQ(receiver.snapshot_index(), 0u);
+
+  ASSERT_TRUE(sender.apply(level_rises(command::kLevelMax)).ok());
+  ASSERT_TRUE(sender.snapshot().ok());
+  EXPECT_TRUE(receiver.install(sender.send()).ok());
+}
+
 }  // namespace
 }  // namespace rqlite::replica
