@@ -5,12 +5,15 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/base/log.h"
+
 namespace rqlite::history {
 namespace {
 
 constexpr std::size_t kReplayBatchBytes = 1 << 20;
 constexpr std::uint64_t kReplayCacheBytes = 32 << 20;
 constexpr std::uint64_t kReplayWalBytes = 64 << 20;
+constexpr std::uint64_t kDifferencesLogged = 10;
 
 // The tables may differ: a cached statement remembers those of a trigger that is gone. So may the
 // rows of a failed request, some of which depend on its group.
@@ -54,7 +57,7 @@ Result<std::unique_ptr<Replayer>> Replayer::open(const std::string& path, const 
 }
 
 void Replayer::set_recorded_by(const Engine& engine) {
-  if (!options_.inexact) can_replay_ = options_.engine.can_replay(engine);
+  can_replay_ = options_.engine.can_replay(engine);
 }
 
 Status Replayer::add(const Entry& entry, Point until, Progress& progress) {
@@ -64,13 +67,18 @@ Status Replayer::add(const Entry& entry, Point until, Progress& progress) {
   const std::uint32_t begin = index == point_.index ? point_.requests : 0;
   const std::uint32_t end = index == until.index ? std::min(all, until.requests) : all;
   if (begin >= end) return {};
-  RETURN_IF_ERROR(can_replay_);
+  if (!options_.inexact) RETURN_IF_ERROR(can_replay_);
   if (entry.header.level > command::kLevelMax) {
     return invalid(
         command::needs_later_release(fmt::format("write {}", index), entry.header.level, ""));
   }
   execution::GroupApply::Work& work = work_.emplace_back();
   work.command.header = entry.header;
+  // Another SQLite may need more steps for what has succeeded. What has failed may be endless.
+  if (!can_replay_.ok() &&
+      std::ranges::all_of(entry.effects, [](const auto& each) { return each.error == 0; })) {
+    work.command.header.budget.steps = 0;
+  }
   work.continues = begin > 0;
   for (std::uint32_t i = begin; i < end; i++) {
     if (!entry.effects[i].has_run) continue;
@@ -107,16 +115,19 @@ Status Replayer::run(Progress& progress) {
   return sqlite::status_of(writer_->connection().end_stray_read(), "replay");
 }
 
-Status Replayer::compare(const std::vector<execution::GroupApply::Work>& done) const {
-  if (options_.inexact) return {};
+Status Replayer::compare(const std::vector<execution::GroupApply::Work>& done) {
   auto next = expected_.begin();
   for (const execution::GroupApply::Work& work : done) {
     for (const execution::RequestEffect& effect : work.effects) {
       const Expected& expected = *next++;
       if (is_same_effect(effect, expected.effect)) continue;
-      return invalid(fmt::format(
-          "write {} gave {}, but its replay gives {}. Use 'inexact' to go on anyway",
-          expected.id.to_string(), describe_effect(expected.effect), describe_effect(effect)));
+      const std::string text =
+          fmt::format("write {} gave {}, but its replay gives {}", expected.id.to_string(),
+                      describe_effect(expected.effect), describe_effect(effect));
+      if (!options_.inexact) return invalid(text + ". Use 'inexact' to go on anyway");
+      if (++differences_ > kDifferencesLogged) continue;
+      warn("history", "{}{}", text,
+           differences_ == kDifferencesLogged ? ". Further differences are not logged" : "");
     }
   }
   return {};

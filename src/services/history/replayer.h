@@ -31,8 +31,9 @@ class Replayer {
  public:
   struct Options {
     sqlite::ConnectionSettings connection = {};
-    Engine engine = {};    // of this process
-    bool inexact = false;  // goes on in both cases of kInvalid
+    Engine engine = {};  // of this process
+    // Goes on in both cases of kInvalid, and logs the first writes whose effect differs.
+    bool inexact = false;
   };
 
   static Result<std::unique_ptr<Replayer>> open(const std::string& path, const Base& base,
@@ -64,10 +65,11 @@ class Replayer {
 
   Replayer(const Base& base, Options options);
   Status run(Progress& progress);
-  [[nodiscard]] Status compare(const std::vector<execution::GroupApply::Work>& done) const;
+  [[nodiscard]] Status compare(const std::vector<execution::GroupApply::Work>& done);
 
   const Options options_;
   Status can_replay_;
+  std::uint64_t differences_ = 0;
   Point point_;
   std::uint64_t writes_ = 0;
   std::uint64_t page_bytes_ = 0;

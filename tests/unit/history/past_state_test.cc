@@ -4,6 +4,7 @@
 
 #include <functional>
 
+#include "fakes/captured_log.h"
 #include "fakes/random_statements.h"
 #include "fakes/seeds.h"
 #include "history/recorded_node.h"
@@ -139,20 +140,26 @@ TEST_F(PastStateTest, AnotherSqliteOpensOnlyBases) {
   EXPECT_EQ(past(middle), contents[middle]);
 }
 
-TEST_F(PastStateTest, ReplayStopsWhereAnEffectDiffers) {
+TEST_F(PastStateTest, ReplayStopsWhereAnEffectDiffersOrWarnsIfItMayBeInexact) {
   const std::uint64_t at = write("DELETE FROM t");
-  ASSERT_TRUE(files.replace_file("/data/wrong", replica::image_of("CREATE TABLE t(x)")).ok());
   const Catalog catalog = *recorder->catalog();
-  const auto replayer =
-      *Replayer::open("/data/wrong", catalog.intervals.back().base,
-                      {.connection = {.base_vfs = vfs.name()}, .engine = options.engine});
-  ASSERT_TRUE(catalog
-                  .read(at - 1, at,
-                        [&](const Entry& entry) {
-                          return replayer->add(entry, Replayer::kNoEnd, progress).ok();
-                        })
-                  .ok());
-  EXPECT_THAT(replayer->finish(progress).text(), HasSubstr("write 4 gave 40 rows"));
+  const auto replay_on_empty_table = [&](const std::string& path, bool may_be_inexact) {
+    EXPECT_TRUE(files.replace_file(path, replica::image_of("CREATE TABLE t(x)")).ok());
+    const auto replayer = *Replayer::open(path, catalog.intervals.back().base,
+                                          {.connection = {.base_vfs = vfs.name()},
+                                           .engine = options.engine,
+                                           .inexact = may_be_inexact});
+    const auto add = [&](const Entry& entry) {
+      return replayer->add(entry, Replayer::kNoEnd, progress).ok();
+    };
+    EXPECT_TRUE(catalog.read(at - 1, at, add).ok());
+    return replayer->finish(progress);
+  };
+  EXPECT_THAT(replay_on_empty_table("/data/exact", false).text(),
+              HasSubstr("write 4 gave 40 rows"));
+  CapturedLog warnings;
+  EXPECT_EQ(replay_on_empty_table("/data/inexact", true).text(), "");
+  EXPECT_THAT(warnings.lines(), ::testing::Contains(HasSubstr("write 4 gave 40 rows")));
 }
 
 TEST_F(PastStateTest, CorruptFileGivesAnErrorThatNamesIt) {
