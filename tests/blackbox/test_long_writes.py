@@ -163,6 +163,17 @@ def test_max_seconds_holds_on_every_route(start_guarded):
     assert "error" not in node.client.send("POST", "/db/execute", [LONG], ROOT).text
 
 
+@pytest.mark.parametrize("statement", [
+    "INSERT INTO words SELECT v FROM t",
+    "UPDATE t SET v = substr(hex(replace(v || v || v || v, ' ', '_')), 1, 9)"])
+def test_write_with_few_but_large_rows_becomes_a_long_write(node, statement):
+    node.client.must(TABLE, "CREATE VIRTUAL TABLE words USING fts5(v)")
+    node.client.must(*[[INSERT, "a few words " * 100_000]] * 8)
+    before = node.client.execute([[INSERT, ""]], "raft_index").json["raft_index"]
+    # The first attempt, the open entry, and the entry that keeps it.
+    assert node.client.execute([statement], "raft_index").json["raft_index"] > before + 1
+
+
 def test_request_of_a_reader_never_reaches_the_log(start_guarded):
     node = start_guarded(user("root", "all"), user("reader", "limited") | {"tables": {"t": ["read"]}})
     index = node.client.send("POST", "/db/execute?raft_index", [TABLE], ROOT).json["raft_index"]

@@ -90,7 +90,8 @@ void Meter::start(const Budget& budget) {
   set_budget(budget);
   result_bytes_left_ = budget.result_bytes();
   counters_.stop = kRqliteMeterRuns;
-  lower_steps(budget.steps);
+  set_steps(budget.steps);
+  counters_.is_first_attempt = 0;
   counters_.disk_bytes_max = limit_of(budget.disk_bytes);
   counters_.disk_bytes = 0;
   counters_.main = {};
@@ -110,7 +111,12 @@ void Meter::start(const Budget& budget) {
   is_local_ = false;
 }
 
-void Meter::lower_steps(std::uint64_t steps) {
+void Meter::begin_first_attempt(std::uint64_t steps) {
+  set_steps(steps);
+  counters_.is_first_attempt = 1;
+}
+
+void Meter::set_steps(std::uint64_t steps) {
   // Most requests end before their first check.
   constexpr std::int64_t kStepsToFirstCheck = 4096;
   counters_.steps_to_check = std::min(limit_of(steps), kStepsToFirstCheck);

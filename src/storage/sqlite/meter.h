@@ -27,8 +27,9 @@ class Meter {
 
   // Begins to count from zero.
   void start(const Budget& budget);
-  // Call right after start(): the shared account gets only these steps, fewer than the budget's.
-  void lower_steps(std::uint64_t steps);
+  // Call right after start(): the shared account gets only these steps, fewer than the budget's,
+  // and the bytes of functions and full-text tables cost it more.
+  void begin_first_attempt(std::uint64_t steps);
   // The same as start() for work that no other member repeats, so that what modules do while a
   // statement is prepared can count too. `is_ended` is for interrupt_while().
   void start_alone(const Budget& budget, const std::function<bool()>& is_ended);
@@ -52,7 +53,7 @@ class Meter {
   // the disk space that the shared one has left. Each call changes to the other account.
   void change_account();
 
-  // Precondition: lower_steps() was not called.
+  // Precondition: begin_first_attempt() was not called.
   [[nodiscard]] std::uint64_t steps_used() const;
   // The disk space of the rows that the main database has gained since start(), less those lost,
   // and of the gaps between them.
@@ -119,6 +120,7 @@ class Meter {
   void restore(const State& state);
 
  private:
+  void set_steps(std::uint64_t steps);
   void set_budget(const Budget& budget);
 
   sqlite3* const database_;

@@ -133,12 +133,20 @@ static void charge_conversion(const Mem *value) {
   }
 }
 
+// The usual counts for bytes are far too low for the slowest work, so that no statement fails early. But a first attempt
+// only begins again when it has too many steps, and cannot be cancelled until then. So it pays for the slowest work. The
+// checks stay where they are, because history replays a request without a first attempt.
+static void charge_first_attempt(sqlite3 *db, int64_t steps) {
+  if (db->meter.is_first_attempt && counts(db)) db->meter.steps_after_check -= steps;
+}
+
 // Called by a module before it takes `bytes` apart. One instruction may do that very often.
 static int charge_decoding(sqlite3 *db, int bytes) {
   const int bytes_per_step = 4;
   if (!counts(db)) return SQLITE_OK;
   struct RqliteMeter *meter = &db->meter;
   meter->steps_to_check -= bytes / bytes_per_step;
+  charge_first_attempt(db, 8 * (int64_t)bytes);
   if (meter->steps_to_check + meter->steps_after_check >= 0) return SQLITE_OK;
   stop_meter(meter, kRqliteMeterSteps);
   return SQLITE_INTERRUPT;
@@ -320,6 +328,8 @@ static int call_function(Vdbe *program, sqlite3_context *call) {
   running_call.work_left = WORK_BETWEEN_CHECKS;
   call->pFunc->xSFunc(call, call->argc, call->argv);
   running_call.program = 0;
+  // Not in a nested statement, which may only fill a cache.
+  if (program->db->nVdbeExec == 1) charge_first_attempt(program->db, (argument_bytes(call) + result_bytes(call)) / 4);
   if (!running_call.is_stopped) return 1;
   running_call.is_stopped = 0;
   call->isError = 0;

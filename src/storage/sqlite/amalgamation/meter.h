@@ -73,6 +73,7 @@ struct RqliteMeter {
   // checks that are too costly for each step, and refills it from the second.
   int64_t steps_to_check;
   int64_t steps_after_check;
+  int is_first_attempt;  // see charge_first_attempt()
 
   int64_t disk_bytes_max;
   int64_t disk_bytes;  // the sum of the peaks of all open files
