@@ -185,6 +185,25 @@ def test_request_of_a_reader_never_reaches_the_log(start_guarded):
     assert node.client.send("GET", "/status?key=store.fsm_index", headers=ROOT).json == index
 
 
+@pytest.mark.parametrize("path", ["/db/script", "/db/script?bail", "/db/script?atomic"])
+def test_script_of_a_reader_ends_where_that_of_a_writer_does(start_guarded, path):
+    rights = {"reader": ["read"], "writer": ["read", "insert"]}
+    node = start_guarded(*(user(name, "limited") | {"tables": {"t": each}} for name, each in rights.items()))
+
+    def outline(name, script):
+        reply = node.client.send("POST", path, script, basic(name, "pw")).json
+        return ["error" in each for each in reply["results"]], reply.get("error"), reply.get("undone")
+
+    for script in (["SELECT * FROM typo", "SELECT 2"], ["SELECT typo(1)", "SELECT 2"],
+                   ["BEGIN", "SELECT * FROM typo", "SELECT 2", "COMMIT"],
+                   ["SAVEPOINT a", "SELECT * FROM typo", "SELECT 2", "RELEASE a"],
+                   ["BEGIN IMMEDIATE", "SELECT 1", "COMMIT"]):
+        assert outline("reader", script) == outline("writer", script), script
+    fails_midway = ["SELECT 1", "SELECT abs(-9223372036854775808)", "SELECT 2"]
+    for name in rights:
+        assert outline(name, fails_midway)[0] == [False, True, False][:2 if "?" in path else 3]
+
+
 def test_slow_reads_leave_a_reader_for_short_ones(start_node):
     node = start_node("-db-max-ro-conns", "4")
     for _ in range(6):

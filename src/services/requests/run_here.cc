@@ -5,7 +5,9 @@
 #include "common/base/text.h"
 #include "common/sql/pragma.h"
 #include "common/sql/shape.h"
+#include "services/requests/requests.h"
 #include "storage/command/request.h"
+#include "storage/execution/statement_runner.h"
 #include "storage/replica/database.h"
 #include "storage/sqlite/sql_text.h"
 
@@ -36,6 +38,25 @@ bool needs_writer(BytesView batch) {
   return false;
 }
 
+// Only the response to a write can say that an atomic script is undone.
+std::unique_ptr<execution::QuerySink> sink_for(BytesView batch, Client& client) {
+  const command::RequestReader reader(command::first_request(batch));
+  if (!reader.flags().is_all_or_nothing) return client.reads();
+  const std::shared_ptr<replica::WriteCallback> callback = client.writes();
+  auto then = [callback,
+               session = command::to_text(reader.session())](Result<Requests::Response> response) {
+    if (!response.ok()) return callback->failed(response.error());
+    std::vector<command::RequestResult> results;
+    command::RequestResult& result = results.emplace_back(std::move(response->result));
+    if (!result.statements.empty() && !result.statements.back().error.empty()) {
+      result.error = execution::kUndone;
+      result.session = session;
+    }
+    callback->applied(response->index, std::move(results));
+  };
+  return whole_result(std::move(then), nullptr);
+}
+
 }  // namespace
 
 bool is_of_reader(BytesView batch) {
@@ -44,9 +65,7 @@ bool is_of_reader(BytesView batch) {
 
 void run_for_reader(replica::Database& database, execution::Query query,
                     std::unique_ptr<execution::QuerySink> sink) {
-  const command::RequestFlags flags =
-      command::RequestReader(command::first_request(query.request)).flags();
-  query.ends_at_error = flags.transaction || flags.bails || flags.is_all_or_nothing;
+  query.replaces_write = true;
   database.query(std::move(query), std::move(sink));
 }
 
@@ -54,7 +73,8 @@ void run_here(replica::Database& database, execution::Query query,
               const std::optional<command::Origin>& origin, std::shared_ptr<Client> client,
               std::function<void()> elsewhere) {
   if (is_of_reader(query.request)) {
-    return run_for_reader(database, std::move(query), client->reads());
+    auto sink = sink_for(query.request, *client);
+    return run_for_reader(database, std::move(query), std::move(sink));
   }
   const auto waiting = std::make_shared<execution::Query>(std::move(query));
   const auto write = [&database, waiting, origin, client] {

@@ -35,7 +35,9 @@ struct Query {
   std::chrono::nanoseconds linearizable_timeout{std::chrono::seconds(10)};
   // The time limit for all statements together; zero or negative: none.
   std::chrono::nanoseconds timeout{0};
-  bool ends_at_error = false;  // no statement runs after one that has failed
+  // Its user may only read, and has sent it as a write. As there, an error ends a transaction, and
+  // BEGIN IMMEDIATE succeeds.
+  bool replaces_write = false;
 };
 
 // Receives a query's results while it runs. Calls come in order, one at a time, on a thread of the

@@ -11,6 +11,7 @@
 #include "storage/execution/statement_runner.h"
 #include "storage/execution/user_scope.h"
 #include "storage/sqlite/allocation_guard.h"
+#include "storage/sqlite/missing_extension.h"
 #include "storage/sqlite/sql_text.h"
 
 namespace rqlite::execution {
@@ -60,6 +61,12 @@ Error bind_for_query(Statement& statement, const std::vector<command::Parameter>
                      std::size_t& used, command::RequestFlags flags) {
   if (flags.native) return bind_exactly(statement, parameters);
   return bind_parameters(statement, parameters, used, Shortage::kTellsRest);
+}
+
+// A script ends at the same errors as it would on the writer.
+bool ends_read_script(command::RequestFlags flags, const Error& error, bool is_in_transaction) {
+  return flags.bails || flags.is_all_or_nothing || is_in_transaction ||
+         sqlite::lacks_extension(error.text);
 }
 
 }  // namespace
@@ -140,6 +147,7 @@ bool QueryRunner::reserve(std::size_t bytes) {
 Status QueryRunner::run_request(const Query& query, TimePoint deadline, QuerySink& sink) {
   deadline_ = deadline;
   sink_ = &sink;
+  replaces_write_ = query.replaces_write;
   sink.begin(/*may_block=*/!bytes_max_);
   // Nothing has run yet, so the whole request is too late.
   if (deadline_ != TimePoint::max() && clock_.now() >= deadline_) {
@@ -210,15 +218,17 @@ Status QueryRunner::run_request(const Query& query, TimePoint deadline, QuerySin
       sink.done(reader.flags().timings ? took.count() : 0);
     } else {
       counts_.query_errors++;
+      const bool ends = flags.script ? ends_read_script(flags, error, was_open)
+                                     : query.replaces_write && flags.transaction;
       sink.failed(std::move(error.text), error.codes);
-      if (query.ends_at_error) break;
+      if (ends) break;
     }
   }
   (void)connection_.roll_back();  // the request's transaction, or one that a statement began
   if (stopped_ != nullptr) return {Code::kUnavailable, stopped_};
   // The client would expect its next request to be part of that transaction.
   if (begins_last && !too_long_) return {Code::kInvalid, kLeftOpen};
-  if (timed_out_ && reader.flags().transaction && !query.ends_at_error) {
+  if (timed_out_ && reader.flags().transaction && !query.replaces_write) {
     return {Code::kDeadline, "sql: transaction has already been committed or rolled back"};
   }
   return reader.ok() ? Status() : Status(Code::kInvalid, "the request is malformed");
@@ -302,6 +312,11 @@ Error QueryRunner::run_last(Statement& statement, sql::Keyword keyword, command:
     return {Fault::kStatement, kWouldWrite};
   }
   Error error;
+  if (replaces_write_ && keyword == sql::Keyword::kBegin) {
+    error = connection_.execute_prepared("BEGIN");
+    if (error.ok()) sink.columns({}, {});
+    return error;
+  }
   Statement::Step step = statement.step(error);
   if (step == Statement::Step::kError) return error;
   std::vector<std::string> names;

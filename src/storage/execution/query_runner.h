@@ -74,6 +74,7 @@ class QueryRunner {
   const SlowLog slow_log_;
   std::vector<sqlite::ValueView> row_;
 
+  bool replaces_write_ = false;  // see Query
   bool must_be_short_ = false;
   Nanos time_max_ = Nanos::max();         // if the read must be small
   std::optional<std::size_t> bytes_max_;  // of the values, if the read must be small

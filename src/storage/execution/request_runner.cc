@@ -23,7 +23,6 @@ namespace {
 // SQLite's text for a commit with foreign key violations.
 constexpr const char* kForeignKeyFailed = "FOREIGN KEY constraint failed";
 constexpr const char* kConflict = "others have changed what the transaction saw";
-constexpr const char* kUndone = "nothing is changed: a statement of an atomic request has failed";
 constexpr const char* kSessionTooLarge =
     "nothing is changed: the temporary tables are too large to be kept between two requests";
 constexpr const char* kSettingDenied =

@@ -19,6 +19,8 @@
 
 namespace rqlite::execution {
 
+inline constexpr const char* kUndone =
+    "nothing is changed: a statement of an atomic request has failed";
 // The error of a request that does not end a transaction which it began.
 inline constexpr const char* kLeftOpen =
     "the request left a transaction open, which was rolled back: a transaction ends with its "
