@@ -4,6 +4,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <utility>
 
 #include "common/base/bytes.h"
 #include "storage/command/command.h"
@@ -21,6 +22,12 @@ struct DeferredWrite {
   // How many entries have deferred it without running anything. If there was one, it is a single
   // request, which needs an open entry, or below level 6 a preflight.
   int deferrals = 0;
+
+  // The entry for `requests`, with this write's origin or place.
+  [[nodiscard]] Bytes encode(Bytes requests, const command::Header& header) const {
+    return origin ? command::encode_command(std::move(requests), header, *origin)
+                  : command::encode_command(std::move(requests), header, place);
+  }
 };
 
 // Is called on the thread that applies entries. Must not block.

@@ -13,7 +13,7 @@ void DiskWatch::look() {
   look_at_ = clock_->now() + std::chrono::milliseconds(1);
 }
 
-bool DiskWatch::has_room() {
+bool DiskWatch::has_free_space() {
   if (clock_->now() >= look_at_) look();
   return least_free_bytes_ >= reserved_bytes_;
 }
@@ -27,7 +27,7 @@ std::optional<std::uint64_t> DiskWatch::spare_bytes(std::uint64_t file_growth) {
   return least_free_bytes_ - needed;
 }
 
-Status DiskWatch::verdict(bool fits, bool adds_rows) const {
+Status DiskWatch::outcome(bool fits, bool adds_rows) const {
   if (!fits || least_free_bytes_ < reserved_bytes_) {
     const char* const advice =
         is_disk_full() ? ". Enlarge the disk, or delete old rows in small parts" : "";

@@ -32,13 +32,13 @@ class DiskWatch {
         rows_(rows) {}
 
   // Whether it has fit so far. Call it often: sorters and journals are gone when the request ends.
-  bool has_room();
+  bool has_free_space();
   // Call at its end, with the bytes by which a checkpoint would extend the main file. Returns how
   // many are to spare; nullopt: it does not fit.
   std::optional<std::uint64_t> spare_bytes(std::uint64_t file_growth);
 
   // Ok, or kDiskFull with the remedy.
-  [[nodiscard]] Status verdict(bool fits, bool adds_rows) const;
+  [[nodiscard]] Status outcome(bool fits, bool adds_rows) const;
   // Whether no request that adds rows would fit.
   [[nodiscard]] bool is_disk_full() const { return rows_ == Rows::kMustNotGrow; }
 

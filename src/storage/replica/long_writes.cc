@@ -13,18 +13,13 @@ using End = execution::RunAhead::End;
 
 constexpr const char* kGivenUp = "the write was interrupted: nothing is stored";
 
-Bytes encode_for(const DeferredWrite& write, Bytes batch, const command::Header& header) {
-  return write.origin ? command::encode_command(std::move(batch), header, *write.origin)
-                      : command::encode_command(std::move(batch), header, write.place);
-}
-
 // Ok, or why the request does not fit.
 Status fit_of(const execution::RunAhead& run, std::optional<DiskWatch>& disk) {
   if (!disk) return run.end == End::kDiskFull ? Status(Code::kDiskFull, kDoesNotFit) : Status();
   const bool fits = run.end == End::kFinished
                         ? !run.exceeds_disk_budget && disk->spare_bytes(run.file_growth)
                         : run.end != End::kDiskFull;
-  return disk->verdict(fits, run.adds_rows);
+  return disk->outcome(fits, run.adds_rows);
 }
 
 }  // namespace
@@ -72,7 +67,8 @@ class LongWrites::OpenEntry final : public WriteCallback, private OpenWrite {
   }
   bool goes_on() override {
     Attempt& attempt = *attempt_;
-    if (attempt.is_decided || (attempt.terms.disk && !attempt.terms.disk->has_room())) return false;
+    if (attempt.is_decided || (attempt.terms.disk && !attempt.terms.disk->has_free_space()))
+      return false;
     return attempt.deadline == TimePoint::max() || owner_.parts_.clock.now() < attempt.deadline;
   }
   void ran(const execution::RunAhead& run) override { owner_.ran(attempt_, run); }
@@ -97,8 +93,8 @@ void LongWrites::open(DeferredWrite write, Terms terms, WriteGate::Hold hold) {
 void LongWrites::propose(Held held, Terms terms, std::optional<std::size_t> runs_max) {
   terms.header.is_open = true;
   const Bytes& batch = held.write.batch;
-  Bytes command = encode_for(held.write, runs_max ? command::limited_to(batch, *runs_max) : batch,
-                             terms.header);
+  Bytes command =
+      held.write.encode(runs_max ? command::limited_to(batch, *runs_max) : batch, terms.header);
   // Without a statement to run, it cannot be too slow.
   if (runs_max == 0) terms.timeout = {};
   const std::shared_ptr<Attempt> attempt(new Attempt{std::move(terms), runs_max.has_value()});
@@ -167,7 +163,7 @@ std::unique_ptr<WriteCallback> LongWrites::take_callback(Attempt& attempt) {
 void LongWrites::refuse(const Attempt& attempt, Held held, BytesView why) {
   Bytes refusal;
   command::append_refused_request(refusal, why);
-  Bytes command = encode_for(held.write, std::move(refusal), next_header(attempt));
+  Bytes command = held.write.encode(std::move(refusal), next_header(attempt));
   auto then = [this, callback = std::move(held.write.callback)](Result<Applied> outcome) {
     if (outcome.ok()) return callback->applied(outcome->index, std::move(outcome->results));
     owes_entry_ = true;

@@ -87,8 +87,9 @@ Status Machine::run_ahead(const std::function<bool()>& must_stop) {
   }
   if (!run.ok()) return {Code::kFailed, name_of_entry(entry) + ": " + run.error().text()};
   if (leader != nullptr) leader->ran(*run);
-  const bool has_room = !options_.measure || options_.measure().free_bytes >= kBytesForNextEntry;
-  return has_room ? Status() : undo_run_ahead();
+  const bool has_free_space =
+      !options_.measure || options_.measure().free_bytes >= kBytesForNextEntry;
+  return has_free_space ? Status() : undo_run_ahead();
 }
 
 Status Machine::end_log() {

@@ -57,13 +57,13 @@ Status PreflightCheck::measure_request(Machine& machine, command::Header& header
   DiskWatch disk(measure_, (*writer)->clock(), reserved, rows);
   bool adds_rows = false;
   const Status fit = execution::Preflight(**writer).measure(
-      request, header, [&] { return !disk.has_room() || !ended().ok(); },
+      request, header, [&] { return !disk.has_free_space() || !ended().ok(); },
       [&](std::uint64_t growth) {
         adds_rows = (*writer)->connection().meter().growth() > 0;
         return disk.spare_bytes(growth);
       });
   RETURN_IF_ERROR(ended());
-  RETURN_IF_ERROR(disk.verdict(fit.code() != Code::kDiskFull, adds_rows));
+  RETURN_IF_ERROR(disk.outcome(fit.code() != Code::kDiskFull, adds_rows));
   // The members will stop the request themselves, and keep its earlier statements.
   return fit.code() == Code::kTooLarge ? Status() : fit;
 }

@@ -240,9 +240,7 @@ void Proposer::propose(Write write, const command::Header& header) {
     write.callback = continue_if_deferred(std::move(write.callback), write.deferrals,
                                           propose_again(write.timeout));
   }
-  Bytes command = write.origin
-                      ? command::encode_command(std::move(write.batch), header, *write.origin)
-                      : command::encode_command(std::move(write.batch), header, write.place);
+  Bytes command = write.encode(std::move(write.batch), header);
   if (write.hold) return propose_now(std::move(command), std::move(write.callback));
   gate_.pass(std::move(command), std::move(write.callback), write.place);
 }
