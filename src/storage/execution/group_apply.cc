@@ -280,7 +280,6 @@ Status GroupApply::run_group(std::size_t end) {
         // Alone, its statements need no journal.
         [[fallthrough]];
       case RequestRunner::Outcome::kUngroup:
-        ungrouped_++;
         RETURN_IF_ERROR(give_up(mark, at, {}));
         if (at - 1 > next_) RETURN_IF_ERROR(run_group(at - 1));
         return run_alone(at);
@@ -293,7 +292,6 @@ Status GroupApply::run_group(std::size_t end) {
     return give_up(mark, at, is_one_request ? in_running_request(error) : error);
   }
   commit_kept();
-  groups_++;
   next_ = at;
   return {};
 }

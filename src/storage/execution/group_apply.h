@@ -94,10 +94,6 @@ class GroupApply {
   [[nodiscard]] std::vector<Work>& work() { return work_; }
   std::vector<Work> take();
 
-  // How many groups were committed, and how many were split. For the status.
-  [[nodiscard]] std::uint64_t groups() const { return groups_; }
-  [[nodiscard]] std::uint64_t ungrouped() const { return ungrouped_; }
-
  private:
   // A request of an entry. The first one, or an entry without requests, also begins the entry.
   struct Item {
@@ -176,8 +172,6 @@ class GroupApply {
   DatabaseCounts counts_;                                      // not committed yet
   std::uint64_t result_bytes_ = 0;                             // of all results in work_
   std::uint64_t committed_result_bytes_ = 0;
-  std::uint64_t groups_ = 0;
-  std::uint64_t ungrouped_ = 0;
 };
 
 }  // namespace rqlite::execution
