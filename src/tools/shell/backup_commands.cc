@@ -12,7 +12,7 @@
 #include "tools/shell/commands.h"
 #include "tools/shell/download.h"
 #include "tools/shell/history_client.h"
-#include "tools/shell/json_node.h"
+#include "tools/shell/json_document.h"
 #include "tools/shell/session.h"
 #include "tools/shell/words.h"
 #include "tools/terminal/progress_bar.h"
@@ -115,14 +115,14 @@ Status dump_system(Session& session, const std::string& argument) {
     session.console().explain("the node responded with " + status_text(response->status));
     return {Code::kFailed, "EOF"};
   }
-  const Result<JsonNode> nodes = parse_json(std::move(response->body));
+  const Result<JsonDocument> nodes = JsonDocument::parse(std::move(response->body));
   if (!nodes.ok()) return nodes.error();
   StreamSink sink(file.get());
-  for (const JsonMember& each : nodes->members) {
-    const JsonNode* const address = each.value.find("api_addr");
-    if (address == nullptr || address->text.empty()) continue;
+  for (const auto& [id, node] : sorted_members(*nodes)) {
+    const std::string address = text_of(node["api_addr"]);
+    if (address.empty()) continue;
     for (const char* page : {"/status?pretty", "/nodes?pretty", "/readyz", "/debug/vars"}) {
-      RETURN_IF_ERROR(append_page(session, address->text + page, sink));
+      RETURN_IF_ERROR(append_page(session, address + page, sink));
     }
   }
   sink.flush();

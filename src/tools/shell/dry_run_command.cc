@@ -6,7 +6,7 @@
 
 #include "common/base/text.h"
 #include "tools/shell/commands.h"
-#include "tools/shell/json_node.h"
+#include "tools/shell/json_document.h"
 #include "tools/shell/session.h"
 
 namespace rqlite::shell {
@@ -24,16 +24,16 @@ Result<ScriptClient::Texts> statements_to_try(std::string_view text) {
 }
 
 // Its cells refer to `changes`.
-output::SqlResult table_of_changes(const JsonNode& changes) {
+output::SqlResult table_of_changes(const NamedValues& changes) {
   using Kind = output::Cell::Kind;
   output::SqlResult table;
   table.is_table = true;
   table.columns = {"table", "inserted", "updated", "deleted"};
-  for (const JsonMember& each : changes.members) {
-    table.cells.push_back({Kind::kText, each.name});
+  for (const auto& [name, counts] : changes) {
+    table.cells.push_back({Kind::kText, name});
     for (const char* action : {"insert", "update", "delete"}) {
-      const JsonNode* count = each.value.find(action);
-      table.cells.push_back({Kind::kNumber, count != nullptr ? count->text.c_str() : "0"});
+      const JsonView count = counts[action];
+      table.cells.push_back({Kind::kNumber, count.has_value() ? count.json() : "0"});
     }
   }
   return table;
@@ -42,23 +42,23 @@ output::SqlResult table_of_changes(const JsonNode& changes) {
 // Writes the results, and then what would be stored.
 Status show_dry_run(Session& session, Bytes body) {
   const Result<output::SqlResponse> response = output::SqlResponse::parse(body);
-  const Result<JsonNode> json = parse_json(std::move(body));
+  const Result<JsonDocument> json = JsonDocument::parse(std::move(body));
   if (!response.ok() || !json.ok()) return {Code::kFailed, "unexpected server response"};
-  const JsonNode* changes = json->find("changes");
-  if (changes == nullptr) {
+  if ((*json)["changes"].is_missing()) {
     return {Code::kFailed,
             response->error.empty() ? "unexpected server response" : response->error};
   }
   for (const output::SqlResult& result : response->results) session.show_result(result);
-  const bool has_rows = !changes->members.empty();
-  const bool schema_changed = json->find("schema_changed") != nullptr;
+  const NamedValues changes = sorted_members((*json)["changes"]);
+  const bool has_rows = !changes.empty();
+  const bool schema_changed = !(*json)["schema_changed"].is_missing();
   std::string summary = "Dry run: nothing was stored. ";
   if (schema_changed) summary += "The schema would change. ";
   summary += has_rows         ? "These rows would change:\n"
              : schema_changed ? "No row would be inserted, updated or deleted.\n"
                               : "No row would change.\n";
   session.console().results().write(summary);
-  if (has_rows) session.show(table_of_changes(*changes));
+  if (has_rows) session.show(table_of_changes(changes));
   if (!response->error.empty()) return {Code::kFailed, response->error};
   // The statement may go on in the next line, which must not run by itself.
   if (std::ranges::any_of(response->results,

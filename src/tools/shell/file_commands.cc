@@ -11,7 +11,7 @@
 #include "storage/sqlite/error.h"
 #include "tools/shell/commands.h"
 #include "tools/shell/download.h"
-#include "tools/shell/json_node.h"
+#include "tools/shell/json_document.h"
 #include "tools/shell/session.h"
 #include "tools/shell/statement_input.h"
 #include "tools/shell/words.h"
@@ -68,20 +68,19 @@ Status check_that_file_is_whole(const std::string& path) {
 }
 
 // The state of the node, which must have a database.
-Result<JsonNode> state_of_node(Session& session) {
+Result<JsonDocument> state_of_node(Session& session) {
   Result<curl::Response> response = session.request({.url = "status"});
   if (!response.ok()) return response.error();
-  Result<JsonNode> state = parse_json(std::move(response->body));
-  if (state.ok() && state->find("store") == nullptr) {
+  Result<JsonDocument> state = JsonDocument::parse(std::move(response->body));
+  if (state.ok() && (*state)["store"].is_missing()) {
     return Status(Code::kFailed, "unexpected server response: store status not found");
   }
   return state;
 }
 
 // What the shell appends to SQL text. Dumps switch foreign keys off, and a node keeps this setting.
-std::string restore_setting(const JsonNode& state, const InputFile& input) {
-  const JsonNode* const keys = state.find_path("store.db_conf.fk_constraints");
-  const bool has_keys = keys != nullptr && keys->text == "true";
+std::string restore_setting(JsonView state, const InputFile& input) {
+  const bool has_keys = text_of(state["store"]["db_conf"]["fk_constraints"]) == "true";
   // The last statement may lack its `;`, and a comment its line end.
   std::string sql = trimmed(input.end).ends_with(';') ? "" : "\n;";
   sql += has_keys ? "PRAGMA foreign_keys=ON;" : "PRAGMA foreign_keys=OFF;";
@@ -185,7 +184,7 @@ Status restore_from(Session& session, const std::string& argument) {
   if (age::is_encrypted(input->start)) return invalid(std::string(age::kDecryptFirst));
   const bool is_database = input->start.starts_with("SQLite format");
   if (is_database) RETURN_IF_ERROR(check_that_file_is_whole(path));
-  const Result<JsonNode> state = state_of_node(session);
+  const Result<JsonDocument> state = state_of_node(session);
   if (!state.ok()) return state.error();
   terminal::ProgressBar progress("sending");
   Result<curl::Response> response = session.request_any(

@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "common/base/text.h"
-#include "tools/shell/json_node.h"
+#include "tools/shell/json_document.h"
 #include "tools/shell/script_client.h"
 #include "tools/terminal/printable.h"
 #include "tools/terminal/progress_bar.h"
@@ -41,13 +41,13 @@ Result<std::uint64_t> probe_history(NodeClient& node, const HistoryJob& job) {
   if (response->status != 200 && response->status != 404) {
     return job_refusal(*std::move(response), job.other_permission);
   }
-  const Result<JsonNode> list = parse_json(std::move(response->body));
-  if (!list.ok() || list->find("jobs") == nullptr) {
+  const Result<JsonDocument> list = JsonDocument::parse(std::move(response->body));
+  if (!list.ok() || (*list)["jobs"].is_missing()) {
     return invalid(node.host() + " does not support history: it needs a newer release of rqlite++");
   }
   std::uint64_t newest = 0;
-  for (const JsonNode& each : list->items_of("jobs"))
-    newest = std::max(newest, each.count_of("id"));
+  for (const JsonView each : (*list)["jobs"].elements())
+    newest = std::max(newest, count_of(each["id"]));
   return newest;
 }
 
@@ -58,13 +58,13 @@ void show_job(NodeClient& node, const std::string& path, std::uint64_t after_id,
   // After an error, the bar stays as it is: the job's own request reports a failure of the node.
   Result<curl::Response> response = node.ask_meanwhile(path);
   if (!response.ok()) return;
-  const Result<JsonNode> list = parse_json(std::move(response->body));
+  const Result<JsonDocument> list = JsonDocument::parse(std::move(response->body));
   if (!list.ok()) return;
-  for (const JsonNode& each : list->items_of("jobs")) {
-    if (each.count_of("id") <= after_id) continue;
-    const std::string name = fmt::format("{}: {}", each.text_of("job"), each.text_of("phase"));
-    return bar.show_phase(terminal::printable_line(name), each.count_of("done"),
-                          each.count_of("total"));
+  for (const JsonView each : (*list)["jobs"].elements()) {
+    if (count_of(each["id"]) <= after_id) continue;
+    const std::string name = fmt::format("{}: {}", text_of(each["job"]), text_of(each["phase"]));
+    return bar.show_phase(terminal::printable_line(name), count_of(each["done"]),
+                          count_of(each["total"]));
   }
 }
 

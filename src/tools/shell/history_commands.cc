@@ -18,7 +18,7 @@
 #include "tools/shell/commands.h"
 #include "tools/shell/history_client.h"
 #include "tools/shell/history_text.h"
-#include "tools/shell/json_node.h"
+#include "tools/shell/json_document.h"
 #include "tools/shell/session.h"
 #include "tools/shell/words.h"
 #include "tools/terminal/printable.h"
@@ -117,23 +117,23 @@ struct HistoryArguments {
 };
 
 // The body of the response, which must have the member `expected`.
-Result<JsonNode> history_object(Result<curl::Response> response, std::string_view expected) {
+Result<JsonDocument> history_object(Result<curl::Response> response, std::string_view expected) {
   if (!response.ok()) return response.error();
-  Result<JsonNode> object = parse_json(std::move(response->body));
-  if (object.ok() && object->find(expected) != nullptr) return object;
+  Result<JsonDocument> object = JsonDocument::parse(std::move(response->body));
+  if (object.ok() && !(*object)[expected].is_missing()) return object;
   return Status(Code::kFailed, "unexpected server response");
 }
 
 // Writes the preview. Returns a sentence that says what the user can do next.
-std::string show_preview(Session& session, const JsonNode& preview, HistoryArguments arguments) {
-  const std::uint64_t conflicts = preview.count_of("conflict_count");
-  const bool has_rows = std::ranges::any_of(preview.items_of("tables"), [](const JsonNode& each) {
-    return each.count_of("restore") + each.count_of("revert") + each.count_of("remove") > 0;
+std::string show_preview(Session& session, JsonView preview, HistoryArguments arguments) {
+  const std::uint64_t conflicts = count_of(preview["conflict_count"]);
+  const bool has_rows = std::ranges::any_of(preview["tables"].elements(), [](JsonView each) {
+    return count_of(each["restore"]) + count_of(each["revert"]) + count_of(each["remove"]) > 0;
   });
-  const bool is_empty = !has_rows && preview.items_of("schema").empty();
-  if (preview.find("undone_by") != nullptr) {
+  const bool is_empty = !has_rows && preview["schema"].elements().empty();
+  if (!preview["undone_by"].is_missing()) {
     std::string undone =
-        fmt::format("Write {} has undone this before.", preview.text_of("undone_by"));
+        fmt::format("Write {} has undone this before.", text_of(preview["undone_by"]));
     if (is_empty && !arguments.has("--full")) return undone;
     session.console().results().write(undone + "\n");
   }
@@ -181,22 +181,23 @@ Status confirm_undo(Session& session, HistoryJob job, const HistoryArguments& ar
     return why.code() == Code::kUnknown ? undo_in_doubt(why) : why;
   }
   if (response->status != 200) {
-    const Result<JsonNode> preview = history_object(response, "conflict_count");
+    const Result<JsonDocument> preview = history_object(response, "conflict_count");
     if (!preview.ok()) return invalid(terminal::printable_line(trimmed(response->body)));
-    if (preview->count_of("conflict_count") <= arguments.number("--skip")) {
-      return invalid(terminal::printable_line(preview->text_of("error")));  // such as a constraint
+    if (count_of((*preview)["conflict_count"]) <= arguments.number("--skip")) {
+      return invalid(
+          terminal::printable_line(text_of((*preview)["error"])));  // such as a constraint
     }
     return invalid("the undo has conflicts, so nothing was changed. " +
                    show_preview(session, *preview, arguments));
   }
-  const Result<JsonNode> done = history_object(std::move(response), "restored");
+  const Result<JsonDocument> done = history_object(std::move(response), "restored");
   if (!done.ok()) return undo_in_doubt(done.error());
   session.settings().previewed_last.clear();
-  const std::string write = done->text_of("write");
+  const std::string write = text_of((*done)["write"]);
   session.console().write_line(
       fmt::format("{}. Rows changed: {}. Conflicts skipped: {}.",
                   write.empty() ? "There was nothing to undo" : "Undone by write " + write,
-                  done->count_of("restored"), done->count_of("skipped")));
+                  count_of((*done)["restored"]), count_of((*done)["skipped"])));
   return {};
 }
 
@@ -213,12 +214,12 @@ std::string with_fixed_time(const std::string& when) {
 Result<std::string> find_last_write(Session& session, const HistoryArguments& arguments) {
   HistoryArguments filter{kListOptions, {}, arguments.options};
   filter.options.erase("--table");  // it selects a part of the write
-  const Result<JsonNode> page =
+  const Result<JsonDocument> page =
       history_object(run_job(session.node(), filter.job("db/history?limit=1")), "writes");
   if (!page.ok()) return page.error();
-  if (page->items_of("writes").empty()) return invalid("history has no such write");
-  std::string write = page->items_of("writes").front().text_of("write");
-  const auto missing = to_number(page->text_of("complete_after"));
+  if ((*page)["writes"].elements().empty()) return invalid("history has no such write");
+  std::string write = text_of((*page)["writes"].elements().front()["write"]);
+  const auto missing = to_number(text_of((*page)["complete_after"]));
   if (missing > to_number(write.substr(0, write.find('.')))) {
     return invalid("this history lacks the last writes: ask another member with --noleader");
   }
@@ -241,7 +242,8 @@ Status list_history(Session& session, const std::string& argument) {
   if (!arguments.parse(argument) || !arguments.words.empty()) return arguments.usage(".history");
   HistoryJob job = arguments.job("db/history");
   if (!arguments.has("--limit")) add_to_query(job.request.url, "limit=20");
-  const Result<JsonNode> page = history_object(run_job(session.node(), std::move(job)), "writes");
+  const Result<JsonDocument> page =
+      history_object(run_job(session.node(), std::move(job)), "writes");
   if (!page.ok()) return page.error();
   if (session.settings().style.mode == output::Mode::kColumn) {
     session.console().write_rows(
@@ -249,14 +251,14 @@ Status list_history(Session& session, const std::string& argument) {
   } else {
     session.show(WritesTable(*page).result());
   }
-  if (page->find("complete_after") != nullptr) {
+  if (!(*page)["complete_after"].is_missing()) {
     session.console().advise(
         fmt::format("this history is complete only after write {}. Another member may have more: "
                     "connect to it, and add --noleader.",
-                    page->text_of("complete_after")));
+                    text_of((*page)["complete_after"])));
   }
-  if (page->find("next") == nullptr) return {};
-  arguments.options["--from"] = page->text_of("next");
+  if ((*page)["next"].is_missing()) return {};
+  arguments.options["--from"] = text_of((*page)["next"]);
   session.console().explain("For older writes: " + arguments.line(".history"));
   return {};
 }
@@ -318,7 +320,7 @@ Status undo_write(Session& session, const std::string& argument) {
   HistoryJob job = arguments.job("db/undo/" + write);
   if (arguments.has("--sql")) return write_undo_script(session, std::move(job));
   if (arguments.has("--confirm")) return confirm_undo(session, std::move(job), arguments);
-  const Result<JsonNode> preview =
+  const Result<JsonDocument> preview =
       history_object(run_job(session.node(), std::move(job)), "conflict_count");
   if (!preview.ok()) return preview.error();
   session.console().write_line("Nothing was changed. " +

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <cstddef>
-#include <span>
 #include <string_view>
 #include <utility>
 
@@ -36,26 +35,27 @@ std::string aligned_lines(std::vector<TextRow> rows) {
   return text;
 }
 
-std::string comma_list(std::span<const JsonNode> items) {
+std::string comma_list(const std::vector<JsonView>& items) {
   std::string text;
   const char* separator = "";
-  for (const JsonNode& each : items) text.append(std::exchange(separator, ", ")).append(each.text);
+  for (const JsonView each : items)
+    text.append(std::exchange(separator, ", ")).append(text_of(each));
   return text;
 }
 
-std::string statements_of_write(const JsonNode& write) {
-  if (write.text_of("load") == "true") return "(a file replaced the database)";
-  const std::span<const JsonNode> statements = write.items_of("statements");
-  const std::span<const JsonNode> parameters = write.items_of("parameters");
+std::string statements_of_write(JsonView write) {
+  if (text_of(write["load"]) == "true") return "(a file replaced the database)";
+  const std::vector<JsonView> statements = write["statements"].elements();
+  const std::vector<JsonView> parameters = write["parameters"].elements();
   std::string text;
   for (std::size_t i = 0; i < statements.size(); i++) {
     if (i > 0) text += text.ends_with(';') ? " " : "; ";
-    text += trimmed(statements[i].text);
-    if (i < parameters.size() && !parameters[i].items.empty()) {
-      text += " [" + comma_list(parameters[i].items) + "]";
+    text += trimmed(text_of(statements[i]));
+    if (i < parameters.size() && !parameters[i].elements().empty()) {
+      text += " [" + comma_list(parameters[i].elements()) + "]";
     }
   }
-  return write.text_of("truncated") == "true" ? text + "..." : text;
+  return text_of(write["truncated"]) == "true" ? text + "..." : text;
 }
 
 std::string shortened_for_list(std::string_view text) {
@@ -73,44 +73,43 @@ std::string time_in_seconds(const std::string& time) {
   return text;
 }
 
-std::string conflicting_value(const JsonNode& value) {
-  if (value.kind == JsonNode::Kind::kNull) return "NULL";
-  if (value.kind != JsonNode::Kind::kText) return value.text;
+std::string conflicting_value(JsonView value) {
+  if (!value.has_value()) return "NULL";
+  if (!value.string()) return text_of(value);
   std::string text = "'";
-  for (const char c : value.text) text.append(c == '\'' ? 2 : 1, c);
+  for (const char c : text_of(value)) text.append(c == '\'' ? 2 : 1, c);
   return text + "'";
 }
 
-std::string conflicting_row(const JsonNode* row) {
-  if (row == nullptr || row->kind != JsonNode::Kind::kObject) return "no row";
+std::string conflicting_row(JsonView row) {
+  if (!row.is_object()) return "no row";
   std::string text;
-  for (const JsonMember& each : row->members) {
-    text +=
-        fmt::format("{}{}={}", text.empty() ? "" : ", ", each.name, conflicting_value(each.value));
+  for (const auto& [name, value] : sorted_members(row)) {
+    text += fmt::format("{}{}={}", text.empty() ? "" : ", ", name, conflicting_value(value));
   }
   return text;
 }
 
-void add_conflict_lines(const JsonNode& conflict, bool is_full, std::vector<std::string>& lines) {
-  lines.push_back(fmt::format("{} {}: {}", conflict.text_of("table"), conflict.text_of("key"),
-                              conflict.text_of("reason")));
+void add_conflict_lines(JsonView conflict, bool is_full, std::vector<std::string>& lines) {
+  lines.push_back(fmt::format("{} {}: {}", text_of(conflict["table"]), text_of(conflict["key"]),
+                              text_of(conflict["reason"])));
   if (!is_full) return;
   for (const char* state : {"before", "after", "now"}) {
-    lines.push_back(fmt::format("  {:<8}{}", state, conflicting_row(conflict.find(state))));
+    lines.push_back(fmt::format("  {:<8}{}", state, conflicting_row(conflict[state])));
   }
 }
 
 // Empty for a single write, which the user has chosen from the list.
-std::string undone_writes_text(const JsonNode& preview, bool is_full) {
-  std::uint64_t left = preview.count_of("write_count");
+std::string undone_writes_text(JsonView preview, bool is_full) {
+  std::uint64_t left = count_of(preview["write_count"]);
   if (left < 2) return "";
   std::vector<TextRow> rows{{"user", "writes", "rows", "such as"}};
-  for (const JsonNode& each : preview.items_of("writes")) {
-    const std::string user = each.text_of("user");
-    const std::string sql = each.text_of("statement");
-    rows.push_back({user.empty() ? "-" : user, each.text_of("writes"), each.text_of("rows"),
+  for (const JsonView each : preview["writes"].elements()) {
+    const std::string user = text_of(each["user"]);
+    const std::string sql = text_of(each["statement"]);
+    rows.push_back({user.empty() ? "-" : user, text_of(each["writes"]), text_of(each["rows"]),
                     is_full ? sql : shortened_for_list(sql)});
-    left -= each.count_of("writes");
+    left -= count_of(each["writes"]);
   }
   return aligned_lines(std::move(rows)) +
          (left > 0 ? fmt::format("Other writes: {}.\n", left) : "");
@@ -118,58 +117,58 @@ std::string undone_writes_text(const JsonNode& preview, bool is_full) {
 
 }  // namespace
 
-std::string writes_text(const JsonNode& page, bool is_full) {
+std::string writes_text(JsonView page, bool is_full) {
   std::vector<TextRow> rows{{"write", "time (UTC)", "user", "rows", "statement"}};
-  for (const JsonNode& each : page.items_of("writes")) {
+  for (const JsonView each : page["writes"].elements()) {
     std::string sql = statements_of_write(each);
     if (!is_full) sql = shortened_for_list(sql);
-    if (each.find("error") != nullptr) {
-      sql.insert(0, "(error: " +
-                        each.text_of(each.find("message") != nullptr ? "message" : "error") + ") ");
+    if (!each["error"].is_missing()) {
+      sql.insert(
+          0, "(error: " + text_of(each[each["message"].has_value() ? "message" : "error"]) + ") ");
     }
-    const std::string user = each.text_of("user");
-    rows.push_back({each.text_of("write"), time_in_seconds(each.text_of("time")),
-                    user.empty() ? "-" : user, each.text_of("rows"), std::move(sql)});
+    const std::string user = text_of(each["user"]);
+    rows.push_back({text_of(each["write"]), time_in_seconds(text_of(each["time"])),
+                    user.empty() ? "-" : user, text_of(each["rows"]), std::move(sql)});
   }
   if (rows.size() > 1) return aligned_lines(std::move(rows));
   return fmt::format("No write matches. History begins at {} UTC.\n",
-                     terminal::printable_line(time_in_seconds(page.text_of("oldest"))));
+                     terminal::printable_line(time_in_seconds(text_of(page["oldest"]))));
 }
 
-std::string preview_text(const JsonNode& preview, bool is_full) {
+std::string preview_text(JsonView preview, bool is_full) {
   const TextRow columns{"table", "restore", "revert", "remove", "conflicts"};
   std::vector<TextRow> rows{columns};
-  for (const JsonNode& each : preview.items_of("tables")) {
+  for (const JsonView each : preview["tables"].elements()) {
     TextRow& row = rows.emplace_back();
-    for (const std::string& name : columns) row.push_back(each.text_of(name));
+    for (const std::string& name : columns) row.push_back(text_of(each[name]));
   }
   std::vector<std::string> lines;
-  for (const JsonNode& each : preview.items_of("schema")) {
-    lines.push_back(fmt::format("schema: {} {} {}", each.text_of("action"), each.text_of("type"),
-                                each.text_of("name")));
+  for (const JsonView each : preview["schema"].elements()) {
+    lines.push_back(fmt::format("schema: {} {} {}", text_of(each["action"]), text_of(each["type"]),
+                                text_of(each["name"])));
   }
-  const std::span<const JsonNode> conflicts = preview.items_of("conflicts");
-  for (const JsonNode& each : conflicts) add_conflict_lines(each, is_full, lines);
-  if (const std::uint64_t all = preview.count_of("conflict_count"); all > conflicts.size()) {
+  const std::vector<JsonView> conflicts = preview["conflicts"].elements();
+  for (const JsonView each : conflicts) add_conflict_lines(each, is_full, lines);
+  if (const std::uint64_t all = count_of(preview["conflict_count"]); all > conflicts.size()) {
     lines.push_back(fmt::format("The list shows {} of {} conflicts.", conflicts.size(), all));
   }
-  for (const JsonNode& each : preview.items_of("warnings"))
-    lines.push_back("warning: " + each.text);
+  for (const JsonView each : preview["warnings"].elements())
+    lines.push_back("warning: " + text_of(each));
   std::string text = undone_writes_text(preview, is_full);
   if (rows.size() > 1) text += aligned_lines(std::move(rows));
   for (const std::string& line : lines) text += terminal::printable_line(line) + "\n";
   return text;
 }
 
-WritesTable::WritesTable(const JsonNode& page) {
+WritesTable::WritesTable(JsonView page) {
   using Kind = output::Cell::Kind;
   result_.is_table = true;
   result_.columns = {"write", "time", "user", "rows", "tables", "statement", "error"};
-  for (const JsonNode& each : page.items_of("writes")) {
+  for (const JsonView each : page["writes"].elements()) {
     values_.insert(values_.end(),
-                   {each.text_of("write"), each.text_of("time"), each.text_of("user"),
-                    std::to_string(each.count_of("rows")), comma_list(each.items_of("tables")),
-                    statements_of_write(each), each.text_of("error")});
+                   {text_of(each["write"]), text_of(each["time"]), text_of(each["user"]),
+                    std::to_string(count_of(each["rows"])), comma_list(each["tables"].elements()),
+                    statements_of_write(each), text_of(each["error"])});
   }
   for (std::size_t i = 0; i < values_.size(); i++) {
     const bool is_number = result_.columns[i % result_.columns.size()] == "rows";

@@ -6,33 +6,28 @@
 #include "common/base/text.h"
 #include "tools/output/sql_literal.h"
 #include "tools/shell/commands.h"
-#include "tools/shell/json_node.h"
+#include "tools/shell/json_document.h"
 #include "tools/shell/session.h"
 #include "tools/shell/words.h"
 
 namespace rqlite::shell {
 namespace {
 
-Result<JsonNode> get_json(Session& session, std::string url) {
+Result<JsonDocument> get_json(Session& session, std::string url) {
   Result<curl::Response> response = session.request({.url = std::move(url)});
   if (!response.ok()) return response.error();
-  return parse_json(std::move(response->body));
+  return JsonDocument::parse(std::move(response->body));
 }
 
 // Writes the object at `url`, or only its member `key`.
 Status show_object(Session& session, std::string url, const std::string& key = "") {
-  Result<JsonNode> object = get_json(session, std::move(url));
+  const Result<JsonDocument> object = get_json(session, std::move(url));
   if (!object.ok()) return object.error();
-  if (!key.empty())
-    std::erase_if(object->members, [&](const auto& each) { return each.name != key; });
-  if (!key.empty() && object->members.empty()) session.console().explain("There is no key " + key);
-  session.say(key_value_text(*object));
+  NamedValues members = sorted_members(*object);
+  if (!key.empty()) std::erase_if(members, [&](const auto& each) { return each.first != key; });
+  if (!key.empty() && members.empty()) session.console().explain("There is no key " + key);
+  session.say(key_value_text(members));
   return {};
-}
-
-std::string text_or_zero(const JsonNode& object, std::string_view name) {
-  const JsonNode* const value = object.find(name);
-  return value == nullptr ? "0" : value->text;
 }
 
 Bytes json_with_id(const std::string& id) {
@@ -68,23 +63,20 @@ Status show_nodes(Session& session, const std::string& argument) {
 }
 
 Status show_leader(Session& session, const std::string& /*argument*/) {
-  const Result<JsonNode> nodes = get_json(session, "nodes");
+  const Result<JsonDocument> nodes = get_json(session, "nodes");
   if (!nodes.ok()) return nodes.error();
-  for (const JsonMember& each : nodes->members) {
-    const JsonNode* const leads = each.value.find("leader");
-    if (leads == nullptr || leads->text != "true") continue;
-    session.say(key_value_text(each.value));
+  for (const auto& [id, node] : sorted_members(*nodes)) {
+    if (text_of(node["leader"]) != "true") continue;
+    session.say(key_value_text(sorted_members(node)));
     return {};
   }
   return {Code::kNoLeader, "no leader found"};
 }
 
 Status show_extensions(Session& session, const std::string& /*argument*/) {
-  const Result<JsonNode> extensions = get_json(session, "status?key=extensions");
+  const Result<JsonDocument> extensions = get_json(session, "status?key=extensions");
   if (!extensions.ok()) return extensions.error();
-  const JsonNode* const names = extensions->find("names");
-  if (names == nullptr) return {};
-  for (const JsonNode& each : names->items) session.say(each.text + "\n");
+  for (const JsonView each : (*extensions)["names"].elements()) session.say(text_of(each) + "\n");
   return {};
 }
 
@@ -127,11 +119,11 @@ Status check_ready(Session& session, const std::string& /*argument*/) {
 Status reap_snapshots(Session& session, const std::string& /*argument*/) {
   Result<curl::Response> response = session.request({.method = "POST", .url = "reap"});
   if (!response.ok()) return response.error();
-  const Result<JsonNode> counts = parse_json(std::move(response->body));
+  const Result<JsonDocument> counts = JsonDocument::parse(std::move(response->body));
   if (!counts.ok()) return counts.error();
   session.say(fmt::format("snapshots reaped: {}, WALs checkpointed: {}\n",
-                          text_or_zero(*counts, "snapshots_reaped"),
-                          text_or_zero(*counts, "wals_checkpointed")));
+                          count_of((*counts)["snapshots_reaped"]),
+                          count_of((*counts)["wals_checkpointed"])));
   return {};
 }
 

@@ -10,7 +10,7 @@
 #include "common/base/json_text.h"
 #include "common/base/text.h"
 #include "tools/shell/commands.h"
-#include "tools/shell/json_node.h"
+#include "tools/shell/json_document.h"
 #include "tools/shell/session.h"
 #include "tools/shell/words.h"
 #include "tools/terminal/printable.h"
@@ -60,43 +60,42 @@ Result<curl::Response> ask_queue(const QueueTarget& target, const char* method, 
         "{} does not support this command: it needs a newer release of rqlite++", host));
   }
   if (response->status == 200) return response;
-  const Result<JsonNode> counts = parse_json(response->body);
-  if (response->status == 503 && counts.ok() && counts->find("stored") != nullptr) return response;
+  const Result<JsonDocument> counts = JsonDocument::parse(response->body);
+  if (response->status == 503 && counts.ok() && !(*counts)["stored"].is_missing()) return response;
   response->body = trimmed(response->body);
   return refusal(*response);
 }
 
-Result<JsonNode> queue_object(const QueueTarget& target, const char* method,
-                              const std::string& rest) {
+Result<JsonDocument> queue_object(const QueueTarget& target, const char* method,
+                                  const std::string& rest) {
   Result<curl::Response> response = ask_queue(target, method, rest);
   if (!response.ok()) return response.error();
-  return parse_json(std::move(response->body));
+  return JsonDocument::parse(std::move(response->body));
 }
 
 // Clients choose these strings, so they must neither control a terminal nor forge a line.
-std::string escaped_member(const JsonNode& object, std::string_view name) {
-  return terminal::printable_line(object.text_of(name));
+std::string escaped_member(JsonView object, std::string_view name) {
+  return terminal::printable_line(text_of(object[name]));
 }
 
-void append_as_json(Bytes& to, const JsonNode& value) {
-  using enum JsonNode::Kind;
-  if (value.kind == kText) return append_json_string(to, value.text);
-  if (value.kind != kArray && value.kind != kObject) {
-    to += value.kind == kNull ? "null" : value.text;
+void append_as_json(Bytes& to, JsonView value) {
+  if (const auto text = value.string()) return append_json_string(to, *text);
+  if (!value.is_array() && !value.is_object()) {
+    to += value.json();
     return;
   }
-  to += value.kind == kArray ? '[' : '{';
+  to += value.is_array() ? '[' : '{';
   const char* separator = "";
-  for (const JsonNode& each : value.items)
+  for (const JsonView each : value.elements())
     append_as_json(to += std::exchange(separator, ", "), each);
-  for (const JsonMember& each : value.members) {
-    append_json_string(to += std::exchange(separator, ", "), each.name);
-    append_as_json(to += ": ", each.value);
+  for (const auto& [name, each] : sorted_members(value)) {
+    append_json_string(to += std::exchange(separator, ", "), name);
+    append_as_json(to += ": ", each);
   }
-  to += value.kind == kArray ? ']' : '}';
+  to += value.is_array() ? ']' : '}';
 }
 
-std::string letter_text(const JsonNode& letter, std::size_t statements_max) {
+std::string letter_text(JsonView letter, std::size_t statements_max) {
   std::string text =
       escaped_member(letter, "sequence_number") + "  " + escaped_member(letter, "time");
   if (escaped_member(letter, "transaction") == "true") text += "  (transaction)";
@@ -104,8 +103,9 @@ std::string letter_text(const JsonNode& letter, std::size_t statements_max) {
   if (escaped_member(letter, "depends_on_stored") == "true")
     text += "  (depends on stored statements)";
   text += "\n  error: " + escaped_member(letter, "error") + "\n";
-  const std::span<const JsonNode> statements = letter.items_of("statements");
-  for (const JsonNode& each : statements.first(std::min(statements.size(), statements_max))) {
+  const std::vector<JsonView> statements = letter["statements"].elements();
+  for (const JsonView each :
+       std::span(statements).first(std::min(statements.size(), statements_max))) {
     Bytes json;
     append_as_json(json, each);
     text += "  " + terminal::printable(json) + "\n";
@@ -131,7 +131,7 @@ Status list_dead_letters(const QueueTarget& target, std::string_view argument) {
       session.console().results_are_for_terminal() ? kStatementsListed : SIZE_MAX;
   for (std::uint64_t i = 0; i < limit && !lines.empty(); i++) {
     const std::string_view line = lines.substr(0, lines.find('\n'));
-    const Result<JsonNode> letter = parse_json(Bytes(line));
+    const Result<JsonDocument> letter = JsonDocument::parse(Bytes(line));
     if (!letter.ok()) return letter.error();
     session.console().results().write(letter_text(*letter, statements_max));
     lines = trimmed(lines.substr(line.size()));
@@ -183,11 +183,11 @@ Status resend_dead_letters(const QueueTarget& target, std::string_view argument)
   const std::optional<LetterChoice> choice = LetterChoice::parse(argument);
   if (!choice) return queue_usage();
   RETURN_IF_ERROR(session.check_may_change_data());
-  const Result<JsonNode> counts = queue_object(target, "POST", choice->url());
+  const Result<JsonDocument> counts = queue_object(target, "POST", choice->url());
   if (!counts.ok()) return counts.error();
-  const std::uint64_t stored = counts->count_of("stored");
-  const std::uint64_t failed = counts->count_of("failed");
-  const std::uint64_t skipped = counts->count_of("skipped");
+  const std::uint64_t stored = count_of((*counts)["stored"]);
+  const std::uint64_t failed = count_of((*counts)["failed"]);
+  const std::uint64_t skipped = count_of((*counts)["skipped"]);
   const std::string error = escaped_member(*counts, "error");
   const std::string host = choice->is_all && target.node_id.empty() ? "all nodes" : target.name();
   if (!choice->is_all && stored + failed + skipped == 0 && error.empty())
@@ -209,62 +209,62 @@ Status discard_dead_letters(const QueueTarget& target, std::string_view argument
   RETURN_IF_ERROR(session.check_may_change_data());
   if (!target.node_id.empty()) {
     // Release 0.4.0 ignores `node`, and would discard its own letters.
-    const Result<JsonNode> queue = queue_object(target, "GET", "?");
+    const Result<JsonDocument> queue = queue_object(target, "GET", "?");
     if (!queue.ok()) return queue.error();
-    if (queue->find("node") == nullptr)
+    if ((*queue)["node"].is_missing())
       return invalid("--node needs a newer release of rqlite++: connect to " + target.name() +
                      " itself");
   }
-  const Result<JsonNode> counts = queue_object(target, "DELETE", choice->url());
+  const Result<JsonDocument> counts = queue_object(target, "DELETE", choice->url());
   if (!counts.ok()) return counts.error();
-  const std::uint64_t removed = counts->count_of("removed");
+  const std::uint64_t removed = count_of((*counts)["removed"]);
   if (removed == 0) return choice->not_found_on(target.name());
   session.say(fmt::format("{}: {} discarded\n", target.name(), removed));
   return {};
 }
 
 // One line for each error and table among a node's dead letters.
-std::string summary_lines(const std::string& node_id, const JsonNode& queue) {
+std::string summary_lines(const std::string& node_id, JsonView queue) {
   const std::string start = "  node " + terminal::printable_line(node_id);
-  if (queue.find("error") != nullptr)
+  if (!queue["error"].is_missing())
     return start + " does not respond: " + escaped_member(queue, "error") + "\n";
-  const std::uint64_t letters = queue.count_of("dead_letters");
+  const std::uint64_t letters = count_of(queue["dead_letters"]);
   if (letters == 0) return "";
   const std::string last = escaped_member(queue, "last_dead_letter");  // not in release 0.4.0
   std::string text =
       fmt::format("{}: {} in all{}{}\n", start, letters, last.empty() ? "" : ", up to ", last);
-  for (const JsonNode& each : queue.items_of("dead_letter_summary")) {
+  for (const JsonView each : queue["dead_letter_summary"].elements()) {
     const std::string table = escaped_member(each, "table");
-    const std::uint64_t rows = each.count_of("rows");
+    const std::uint64_t rows = count_of(each["rows"]);
     text += fmt::format("    {} row{}{}{}: {}\n", rows, rows == 1 ? "" : "s",
                         table.empty() ? "" : " of ", table, escaped_member(each, "error"));
   }
   return text;
 }
 
-std::string queue_text(JsonNode queue) {
+std::string queue_text(JsonView queue) {
   std::string failures;
-  for (const JsonNode& each : queue.items_of("last_failures")) {
+  for (const JsonView each : queue["last_failures"].elements()) {
     failures += fmt::format("  {}: {}\n", escaped_member(each, "sequence_number"),
                             escaped_member(each, "error"));
   }
-  std::string summary = summary_lines(queue.text_of("node"), queue);
-  if (const JsonNode* const others = queue.find("other_nodes")) {
-    for (const JsonMember& each : others->members) summary += summary_lines(each.name, each.value);
-  }
-  std::erase_if(queue.members, [](const JsonMember& each) {
-    return is_one_of(each.name, {"last_failures", "dead_letter_summary", "other_nodes"});
+  std::string summary = summary_lines(text_of(queue["node"]), queue);
+  for (const auto& [id, other] : sorted_members(queue["other_nodes"]))
+    summary += summary_lines(id, other);
+  NamedValues members = sorted_members(queue);
+  std::erase_if(members, [](const auto& each) {
+    return is_one_of(each.first, {"last_failures", "dead_letter_summary", "other_nodes"});
   });
-  return key_value_text(queue) + (failures.empty() ? "" : "last_failures:\n" + failures) +
+  return key_value_text(members) + (failures.empty() ? "" : "last_failures:\n" + failures) +
          (summary.empty() ? "" : "dead_letter_summary:\n" + summary);
 }
 
 Status show_queue_state(const QueueTarget& target, const std::string& number) {
   if (!number.empty() && !to_number(number)) return invalid("invalid sequence number: " + number);
-  Result<JsonNode> state =
+  const Result<JsonDocument> state =
       queue_object(target, "GET", number.empty() ? "?all" : "?sequence_number=" + number);
   if (!state.ok()) return state.error();
-  target.session.say(number.empty() ? queue_text(std::move(*state)) : key_value_text(*state));
+  target.session.say(number.empty() ? queue_text(*state) : key_value_text(sorted_members(*state)));
   return {};
 }
 

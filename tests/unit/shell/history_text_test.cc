@@ -7,7 +7,7 @@ namespace rqlite::shell {
 namespace {
 
 TEST(HistoryTextTest, EachWriteTakesOneLine) {
-  const JsonNode page = *parse_json(R"({"writes":[
+  const JsonDocument page = *JsonDocument::parse(R"({"writes":[
     {"write":"4711.37","time":"2026-12-26T10:31:07.412Z","user":"a\nb","rows":9120,"error":"full",
      "statements":["A\u001b;","B ?","C"],"parameters":[[],["1","'\r'"],[]],"truncated":true},
     {"write":"9","time":"2026-12-25T00:00:00.000Z","user":"","rows":0,"load":true}]})");
@@ -18,14 +18,14 @@ TEST(HistoryTextTest, EachWriteTakesOneLine) {
 }
 
 TEST(HistoryTextTest, LongStatementIsCutBetweenCharacters) {
-  const JsonNode page =
-      *parse_json(R"({"writes":[{"statements":[")" + std::string(99, 'x') + R"(éé"]}]})");
+  const JsonDocument page =
+      *JsonDocument::parse(R"({"writes":[{"statements":[")" + std::string(99, 'x') + R"(éé"]}]})");
   EXPECT_THAT(writes_text(page, false), ::testing::EndsWith("xé...\n"));
   EXPECT_THAT(writes_text(page, true), ::testing::EndsWith("xéé\n"));
 }
 
 TEST(HistoryTextTest, FullPreviewShowsValuesWithTheirTypes) {
-  const JsonNode preview = *parse_json(R"({
+  const JsonDocument preview = *JsonDocument::parse(R"({
     "tables":[{"table":"t\n","restore":1,"revert":2,"remove":3,"conflicts":4}],
     "schema":[{"action":"create","type":"index","name":"i"}],"conflict_count":4,
     "conflicts":[{"table":"t\n","key":"id=8","reason":"taken",
