@@ -231,7 +231,8 @@ class Parser {
 
   [[nodiscard]] bool is_command(const std::string& value) const {
     const bool has_blank = value.find_first_of(" \t\r\n") != std::string::npos;
-    return (has_blank || find_command(value) != nullptr) && !file_exists_(value);
+    const bool is_sql = has_blank || sqlite::Grammar().fit_of(value) == sqlite::Grammar::Fit::kAll;
+    return (is_sql || find_command(value) != nullptr) && !file_exists_(value);
   }
 
   const std::vector<std::string>& arguments_;

@@ -77,6 +77,8 @@ TEST(OptionsTest, TheLetterCIsForCertificatesAndCommands) {
   EXPECT_EQ(parsed({"-c", "ca.pem"})->ca_cert, "ca.pem");
   EXPECT_EQ(parsed({"-c", "my certs.pem"})->ca_cert, "my certs.pem");
   EXPECT_THAT(parsed({"-c", "my certs.pem"})->commands, IsEmpty());
+  EXPECT_THAT(parsed({"-c", "VACUUM", "-c", "analyze;"})->commands,
+              ElementsAre("VACUUM", "analyze;"));
   EXPECT_THAT(parsed({"-c", ".tables", "-c", "SELECT 1", "--command", "VACUUM"})->commands,
               ElementsAre(".tables", "SELECT 1", "VACUUM"));
 }
