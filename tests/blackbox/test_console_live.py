@@ -162,7 +162,8 @@ def test_chart_goes_live_with_the_chosen_columns(page, shared) -> None:
     browser.click("Live")
     shared.client.must("INSERT INTO r VALUES(3, '2026-01-03', 'hall', 21, 7)")
     eventually(lambda: legend(browser)[:2] == [f"{MARKUP}\n6", "hall\n7"])
-    browser.run("document.querySelector('.time-plot svg').dispatchEvent(new PointerEvent('pointermove'))")
+    browser.run("document.querySelector('#result .time-plot svg')"
+                ".dispatchEvent(new PointerEvent('pointermove'))")
     assert legend(browser)[-1] == "2026-01-01 00:00:00 UTC"
     browser.click("Table")
     assert len(browser.texts("#result tbody tr")) == 3

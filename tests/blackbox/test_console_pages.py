@@ -215,7 +215,7 @@ def test_status_page_shows_node_and_activity(page, shared):
     def is_drawn():
         shared.client.rows("SELECT 1")
         return browser.run("return [...document.querySelectorAll('.chart')].some((e) => "
-                           "e.innerText.startsWith('Reads') && e.querySelector('path.area'))")
+                           "e.innerText.startsWith('Reads') && e.querySelector('path.line[d^=M]'))")
     soon(browser, is_drawn)
     label = browser.run("return document.querySelector('.chart svg').getAttribute('aria-label')")
     assert label.startswith("Reads, requests per second: reads ")
@@ -269,7 +269,7 @@ def test_status_page_shows_lag_and_lost_majority(browser, make_member):
     soon(browser, lambda: "Only the leader knows" in browser.text("#charts"))
     browser.click("the console of 1")
     browser.wait_for("Leader", "#state")
-    soon(browser, lambda: browser.texts("#charts .chart:last-child li") == ["2\n0"])
+    soon(browser, lambda: browser.texts("#charts .chart:last-child li:not(.when)") == ["2\n0"])
     browser.click("ID")
     assert [text[0] for text in browser.texts("#nodes tbody tr")] == ["2", "1"]
     second.kill()

@@ -1,14 +1,14 @@
 // @ts-check
-// Draws the lines and bars of result_chart.js. Positions are rounded, but values keep every digit.
+// Draws the lines and bars of all charts. Positions are rounded, but values keep every digit.
 
 import {legendItem, pathOf, runsOf, STYLES, svg} from "./chart.js";
 import {element} from "./page.js";
 
-const HEIGHT = 280;
 const TOP = 10;
 const BOTTOM = 24;
 const RIGHT = 8;
 const CHARACTER_WIDTH = 7;
+const TICK_HEIGHT = 56;
 const TICK_WIDTH = 100;  // the room for one time on the axis
 const LABEL_CHARACTERS_MAX = 100;
 
@@ -20,6 +20,13 @@ const TIME_STEPS = [...[SECOND, MINUTE].flatMap((unit) => [1, 2, 5, 10, 15, 30].
 /** @typedef {{time: number, value: Value}} Point */
 /** @typedef {{name: string, points: Point[]}} Line with at least one point, in the order of time */
 /** @typedef {{at: number, text: string}} Tick */
+/**
+ * @typedef {object} PlotOptions
+ * @property {number} [height]
+ * @property {string} [title] for screen readers, in place of the time
+ * @property {number[]} [onAxis] values that the axis always includes
+ * @property {(value: number) => string} [format] for the axis and the legend
+ */
 
 /**
  * Beyond this size, the length of an axis could be infinite.
@@ -53,13 +60,14 @@ function roundStep(least) {
 
 /**
  * @param {number[]} values
+ * @param {number} stepsMax
  * @returns {Tick[]} two or more, which enclose the values
  */
-function valueTicks(values) {
+function valueTicks(values, stepsMax) {
   const [low, high] = rangeOf(values.length ? values : [0]);
   const size = Math.max(-low, high);
   const margin = high - low > Math.max(size * 1e-12, 1e-300) ? 0 : Math.max(size / 10, 1);
-  const step = roundStep((high - low + 2 * margin) / 5);
+  const step = roundStep((high - low + 2 * margin) / stepsMax);
   const notation = size >= 1e15 || step < 1e-6 ? "scientific" : step >= 1000 ? "compact" : "standard";
   return multiples(Math.floor((low - margin) / step), Math.ceil((high + margin) / step), step)
     .map((at) => ({at, text: at.toLocaleString("en", {notation, maximumSignificantDigits: 14})}));
@@ -86,7 +94,8 @@ const nearest = (points, time) =>
 
 /** Lines over a time axis. The legend has the last values, or those nearest to the pointer. */
 export class TimePlot {
-  #plot = svg("svg", {role: "img", width: "100%", height: HEIGHT});
+  #plot = svg("svg", {role: "img", width: "100%"});
+  #options;
   #marks = svg("g", {});
   #legend = element("ul", {class: "legend"});
   /** @type {Line[]} */
@@ -98,7 +107,10 @@ export class TimePlot {
 
   element = element("div", {class: "time-plot"}, this.#plot, this.#legend);
 
-  constructor() {
+  /** @param {PlotOptions} options */
+  constructor(options = {}) {
+    this.#options = {height: 280, onAxis: [], ...options};
+    this.#plot.setAttribute("height", String(this.#options.height));
     for (const type of ["pointerdown", "pointermove", "pointerleave"]) {
       this.#plot.addEventListener(type, (/** @type {Event} */ event) => {
         const {clientX} = /** @type {PointerEvent} */ (event);
@@ -120,14 +132,16 @@ export class TimePlot {
     const width = this.element.clientWidth;
     const points = this.#lines.flatMap((line) => line.points);
     if (!width || !points.length) return;
-    const ticks = valueTicks(points.map((point) => point.value).filter(isDrawable).map(Number));
+    const {height, onAxis, format} = this.#options;
+    const values = [...onAxis, ...points.map((point) => point.value).filter(isDrawable).map(Number)];
+    const ticks = valueTicks(values, height / TICK_HEIGHT).map(({at, text}) => ({at, text: format?.(at) ?? text}));
     const [low, high] = rangeOf(ticks.map((tick) => tick.at));
     const [first, last] = rangeOf(points.map((point) => point.time));
     const left = 10 + CHARACTER_WIDTH * Math.max(...ticks.map((tick) => tick.text.length));
     const length = width - left - RIGHT;
     this.#scale = {
       x: (time) => left + length * (last > first ? (time - first) / (last - first) : 0.5),
-      y: (value) => TOP + (HEIGHT - TOP - BOTTOM) * (high - value) / (high - low),
+      y: (value) => TOP + (height - TOP - BOTTOM) * (high - value) / (high - low),
       timeAt: (pixel) => first + (last - first) * (pixel - left) / length,
     };
     const {x, y} = this.#scale;
@@ -138,10 +152,10 @@ export class TimePlot {
       ...timeTicks(first, last, Math.max(2, length / TICK_WIDTH)).flatMap(({at, text}) => {
         const half = text.length * CHARACTER_WIDTH / 2;
         return [svg("line", {class: "grid", x1: x(at), x2: x(at), y1: y(low), y2: y(low) + 5}),
-                svg("text", {x: Math.max(half, Math.min(x(at), width - half)), y: HEIGHT - 6,
+                svg("text", {x: Math.max(half, Math.min(x(at), width - half)), y: height - 6,
                              "text-anchor": "middle"}, text)];
       }),
-      ...this.#lines.map((line, i) => svg("path", {class: `line style${i}`, d: pathOf(runsOf(
+      ...this.#lines.map((line, i) => svg("path", {class: `line style${i % STYLES}`, d: pathOf(runsOf(
         line.points.map(({time, value}) => (isDrawable(value) ? [x(time), y(Number(value))] : null))))})),
       this.#marks);
     this.#describe();
@@ -150,19 +164,22 @@ export class TimePlot {
   #describe() {
     if (!this.#scale) return;
     const {x, y, timeAt} = this.#scale;
+    const {height, title, format} = this.#options;
     const wanted = timeAt(this.#pointer ?? this.element.clientWidth);
     const points = this.#lines.map((line) => nearest(line.points, wanted));
     const {time} = nearest(points, wanted);
     this.#marks.replaceChildren(
       this.#pointer === null ? ""
-        : svg("line", {class: "pointer", x1: x(time), x2: x(time), y1: TOP, y2: HEIGHT - BOTTOM}),
+        : svg("line", {class: "pointer", x1: x(time), x2: x(time), y1: TOP, y2: height - BOTTOM}),
       ...points.map((point, i) => (isDrawable(point.value)
-        ? svg("circle", {class: `style${i}`, cx: x(point.time), cy: y(Number(point.value)), r: 3}) : "")));
-    const values = points.map(({value}, i) => [shortened(this.#lines[i].name), String(value ?? "NULL")]);
+        ? svg("circle", {class: `style${i % STYLES}`, cx: x(point.time), cy: y(Number(point.value)), r: 3}) : "")));
+    /** @type {(value: Value) => string} */
+    const textOf = format ? (value) => (value === null ? "–" : format(Number(value))) : (value) => String(value ?? "NULL");
+    const values = points.map(({value}, i) => [shortened(this.#lines[i].name), textOf(value)]);
     const when = `${timeText(time)} UTC`;
     this.#legend.replaceChildren(...values.map(([name, value], i) => legendItem(name, value, i)),
                                  element("li", {class: "when"}, when));
-    this.#plot.setAttribute("aria-label", `${when}: ${values.map((each) => each.join(" ")).join(", ")}`);
+    this.#plot.setAttribute("aria-label", `${title ?? when}: ${values.map((each) => each.join(" ")).join(", ")}`);
   }
 }
 

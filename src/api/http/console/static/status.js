@@ -1,7 +1,8 @@
 // The page about how the node and its cluster are.
 
 import {ask} from "./api.js";
-import {Chart, seconds} from "./chart.js";
+import {seconds} from "./chart.js";
+import {MetricChart} from "./metric_chart.js";
 import {History, parseMetrics} from "./metrics.js";
 import {byId, bytes, copyButton, count, duration, element, recall, remember, sortHeads,
   table} from "./page.js";
@@ -233,12 +234,12 @@ async function refreshStatus() {
 }
 
 const charts = {
-  reads: new Chart("Reads", "requests per second"),
-  writes: new Chart("Writes", "requests per second"),
-  latency: new Chart("Latency", "mean time", {format: seconds, axisMin: 0.001}),
-  queue: new Chart("Write queue", "requests"),
-  batch: new Chart("Batch size", "queued requests per batch"),
-  lag: new Chart("Members behind the leader", "log entries"),
+  reads: new MetricChart("Reads", "requests per second"),
+  writes: new MetricChart("Writes", "requests per second"),
+  latency: new MetricChart("Latency", "mean time", {format: seconds, axisMin: 0.001}),
+  queue: new MetricChart("Write queue", "requests"),
+  batch: new MetricChart("Batch size", "queued requests per batch"),
+  lag: new MetricChart("Members behind the leader", "log entries"),
 };
 
 const history = new History();
