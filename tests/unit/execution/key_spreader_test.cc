@@ -47,6 +47,16 @@ TEST_F(KeySpreaderTest, LastOfEqualKeysWins) {
   EXPECT_EQ(stored(R"({"A":0,"a":1,"x":2,"a":3,"x":4})"), R"(3 none {"A":0,"x":4})");
 }
 
+TEST_F(KeySpreaderTest, NamesMatchInAnyLetterCase) {
+  for (const std::string column : {"userid", "userId", "USERID"}) {
+    member_.apply({"DROP TABLE t", "CREATE TABLE t(a, b, More, " + column + ")"});
+    for (const std::string key : {"userid", "userId", "UserID"}) {
+      EXPECT_EQ(stored(R"({")" + key + R"(":7,"MORE":8})"), R"(NULL {"MORE":8})") << column << key;
+      EXPECT_EQ(member_.read("SELECT userid FROM t"), "7") << column << key;
+    }
+  }
+}
+
 TEST_F(KeySpreaderTest, FollowsTheSchema) {
   EXPECT_EQ(stored(R"({"c":1})"), R"(NULL none {"c":1})");
   member_.apply({"ALTER TABLE t ADD c"});

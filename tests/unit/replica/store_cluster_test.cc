@@ -5,6 +5,7 @@
 #include <memory>
 #include <thread>
 
+#include "common/base/pause.h"
 #include "replica/promised_status.h"
 #include "replica/store_wire.h"
 #include "storage/command/request.h"
@@ -457,6 +458,41 @@ TEST_F(StoreClusterTest, ARemovedMemberHasNoLeader) {
   wait_until([&] { return !second.store->member().leader().has_value(); });
   EXPECT_EQ(write(*second.store, "INSERT INTO t VALUES(1)").code(), Code::kNoLeader);
   EXPECT_EQ(count(*second.store, execution::Level::kNone), "0");
+}
+
+TEST_F(StoreClusterTest, NewLeaderServesNoReadBeforeItHasAppliedEarlierTerms) {
+  using enum execution::Level;
+  Peer& first = make("n1", true);
+  create_table();
+  ASSERT_TRUE(add(*first.store, make("n2")).ok());
+  ASSERT_TRUE(add(*first.store, make("n3")).ok());
+  Store& old = leader();
+  Store& next = &old == first.store.get() ? *peers_.back().store : *first.store;
+  wait_for_applied(next, old);
+  const Awaited<> is_paused;
+  const Awaited<> may_resume;
+  next.database().on_writer([=](const Result<execution::Writer*>&) {
+    is_paused.taker()({});
+    may_resume.get();
+  });
+  is_paused.get();
+  while (!write(leader(), "INSERT INTO t SELECT 1 WHERE NOT EXISTS (SELECT 1 FROM t)").ok()) {
+  }
+  wait_until([&] {
+    for (Peer& peer : peers_) {
+      if (peer.store->member().is_leader())
+        peer.store->consensus().transfer(next.member().raft_id());
+    }
+    return next.member().is_leader();
+  });
+  EXPECT_EQ(count(next, kNone), "0");
+  EXPECT_NE(count(next, kWeak), "0");
+  auto linearizable = std::async(std::launch::async, [&] { return count(next, kLinearizable); });
+  auto strong = std::async(std::launch::async, [&] { return count(next, kStrong); });
+  may_resume.taker()({});
+  // A slow machine may have another election meanwhile, and the reads then fail.
+  EXPECT_NE(linearizable.get(), "0");
+  EXPECT_NE(strong.get(), "0");
 }
 
 TEST_F(StoreClusterTest, IsolatedLeaderStepsDown) {

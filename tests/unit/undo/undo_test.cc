@@ -164,6 +164,26 @@ TEST(UndoTest, RowStaysWholeIfAPartMayViolateAConstraint) {
   }
 }
 
+// Reverting only a part of a key would give it a value that it never had.
+TEST(UndoTest, ColumnsOfACompositeKeyAreRevertedTogether) {
+  for (const std::string rest :
+       {", UNIQUE (a, b))", ", UNIQUE (b, a))", "); CREATE UNIQUE INDEX i ON t (a, b)",
+        ", FOREIGN KEY (a, b) REFERENCES p)", ", FOREIGN KEY (b, a) REFERENCES p)"}) {
+    for (const std::string later : {"a", "b"}) {
+      Timeline db(
+          "CREATE TABLE p (x, y, PRIMARY KEY (x, y));"
+          "INSERT INTO p SELECT x.value, y.value FROM json_each('[1,2,3]') x, json_each('[1,2,3]') "
+          "y;"
+          "CREATE TABLE t (id INTEGER PRIMARY KEY, a, b" +
+              rest + "; INSERT INTO t VALUES (1, 1, 1)",
+          {"UPDATE t SET a = 2, b = 2"});
+      db.later("UPDATE t SET " + later + " = 3");
+      EXPECT_EQ(db.undo_and_list_conflicts(), "t id=1: a later write has changed the row") << rest;
+      EXPECT_EQ(db.rows("SELECT a, b FROM t"), later == "a" ? "3,2" : "2,3") << rest;
+    }
+  }
+}
+
 TEST(UndoTest, WarnsOfPartialRevertsOrLeavesRowsWhole) {
   for (const bool whole : {false, true}) {
     Timeline db(
