@@ -11,13 +11,13 @@ from tree import ROOT
     ([], ""),
     (["README.md", "src/api/http/README.md", "tests/blackbox/test_http.py"], ""),
     (["src/tools/csv/reader.cc", "tests/unit/csv/reader_test.cc"], "csv"),
-    (["src/rqlited/node.cc"], "rqlited"),
-    (["src/storage/raft/core/src/lib.rs"], "raft simulation"),
-    (["src/api/hrana/endpoint.cc"], "clients hrana"),
-    (["src/services/transactions/host.h"], "clients simulation transactions"),
+    (["src/rqlited/node.cc"], "rqlited server"),
+    (["src/storage/raft/core/src/lib.rs"], "raft server simulation"),
+    (["src/api/hrana/endpoint.cc"], "clients hrana server"),
+    (["src/services/transactions/host.h"], "clients server simulation transactions"),
     (["tests/blackbox/node.py"], "clients"),
     (["docs/guides/libsql-clients.md"], "clients"),
-    (["src/history_tool/main.cc", "src/common/removed/file.cc"], ""),  # no unit tests
+    (["src/history_tool/main.cc", "src/tools/removed/file.cc"], ""),  # no unit tests
     (["src/common/age/age.cc", "CMakeLists.txt"], "all"),
     (["tests/unit/fakes/seeds.cc"], "all"),
 ])
