@@ -19,6 +19,10 @@ def test_manual_stays_short():
     assert words["docs/guides/mcp.md"] <= 600
 
 
+def test_readmes_of_modules_stay_short():
+    assert sum(len(text(name).split()) for name in FILES if re.fullmatch(r"src/.*README\.md", name)) <= 12_300
+
+
 def test_headline_comes_from_the_table_for_one_node():
     table = text("docs/performance.md").split("\n## One node\n")[1].split("\n## ")[0]
     rates = dict(re.findall(r"^\| (\w+) single inserts, 64 connections \| ([\d,]+) \|", table, re.M))
