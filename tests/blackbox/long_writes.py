@@ -31,7 +31,8 @@ def applying(node: Node) -> dict:
 
 def await_open(node: Node) -> str:
     """Returns the name of the next long write."""
-    return eventually(lambda: (write := applying(node)).get("long") and write["request"], every=0.01)
+    return eventually(lambda: (write := applying(node)).get("long") and write["request"],
+                      within=120, every=0.01)  # a server with a sanitizer is slow
 
 
 def cancel(node: Node) -> None:

@@ -204,6 +204,19 @@ def test_script_of_a_reader_ends_where_that_of_a_writer_does(start_guarded, path
         assert outline(name, fails_midway)[0] == [False, True, False][:2 if "?" in path else 3]
 
 
+def test_definition_of_a_reader_is_judged_by_the_current_schema(start_guarded):
+    node = start_guarded(user("root", "all"), user("reader", "limited") | {"tables": {"*": ["read"]}})
+
+    def is_allowed(statement):
+        return "error" not in node.client.send("POST", "/db/request", [statement], basic("reader", "pw")).text
+
+    for kind, rest in (("TABLE", "(v)"), ("TRIGGER", "AFTER INSERT ON t BEGIN SELECT 1; END")):
+        create, drop = f"CREATE {kind} IF NOT EXISTS t {rest}", f"DROP {kind} IF EXISTS t"
+        assert (is_allowed(create), is_allowed(drop)) == (False, True), kind
+        node.client.send("POST", "/db/execute", [create], ROOT)
+        assert (is_allowed(create), is_allowed(drop)) == (True, False), kind
+
+
 def test_slow_reads_leave_a_reader_for_short_ones(start_node):
     node = start_node("-db-max-ro-conns", "4")
     for _ in range(6):

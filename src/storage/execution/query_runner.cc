@@ -4,6 +4,7 @@
 #include <bit>
 #include <chrono>
 
+#include "common/base/text.h"
 #include "common/sql/shape.h"
 #include "storage/command/command.h"
 #include "storage/execution/description.h"
@@ -13,6 +14,7 @@
 #include "storage/sqlite/allocation_guard.h"
 #include "storage/sqlite/missing_extension.h"
 #include "storage/sqlite/sql_text.h"
+#include "storage/sqlite/trigger_scope.h"
 
 namespace rqlite::execution {
 
@@ -61,6 +63,17 @@ Error bind_for_query(Statement& statement, const std::vector<command::Parameter>
                      std::size_t& used, command::RequestFlags flags) {
   if (flags.native) return bind_exactly(statement, parameters);
   return bind_parameters(statement, parameters, used, Shortage::kTellsRest);
+}
+
+// Other statements notice an old schema when they run. But a limited user's definition is refused
+// or allowed while it is prepared, by whether it would change anything.
+bool needs_current_schema(sql::Keyword first) {
+  return sqlite::is_answered_when_prepared(first) || first == sql::Keyword::kDefinition;
+}
+
+bool may_define_trigger(BytesView sql) {
+  return sql::first_keyword(sql) == sql::Keyword::kDefinition &&
+         to_lower(sql).find("trigger") != Bytes::npos;
 }
 
 // A script ends at the same errors as it would on the writer.
@@ -188,7 +201,10 @@ Status QueryRunner::run_request(const Query& query, TimePoint deadline, QuerySin
       sink.failed(kTimedOut, {});
       continue;
     }
+    std::optional<sqlite::TriggerScope> triggers;
+    if (replaces_write_ && may_define_trigger(reader.sql())) triggers.emplace(connection_, cache_);
     Error error = run_text(reader.sql(), reader.parameters(), flags, sink);
+    triggers.reset();
     if (lacks_memory_ && bytes_max_) {
       too_long_ = true;
       break;
@@ -253,6 +269,8 @@ Error QueryRunner::run_text(BytesView sql, const std::vector<command::Parameter>
   if (cached != nullptr && cached->shape.single) {
     const TimePoint start = must_be_short_ ? clock_.now() : TimePoint();
     if (!cached->statement.has_value()) {
+      if (needs_current_schema(cached->shape.first)) error = connection_.refresh_schema();
+      if (!error.ok()) return error;
       std::string_view rest = cached->sql;
       cached->statement = connection_.prepare(rest, true, error);
       if (!error.ok()) return error;
@@ -275,7 +293,7 @@ Error QueryRunner::run_text(BytesView sql, const std::vector<command::Parameter>
   while (true) {
     const std::string_view before = rest;
     const sql::Keyword keyword = sql::first_keyword(before);
-    if (sqlite::is_answered_when_prepared(keyword)) {
+    if (needs_current_schema(keyword)) {
       error = connection_.refresh_schema();
       if (!error.ok()) return error;
     }

@@ -46,6 +46,10 @@ static void *noting_realloc(void *memory, size_t bytes) {
   return noted(is_refused() ? 0 : realloc(memory, bytes));
 }
 
+// For src/storage/sqlite/trigger_scope.h.
+static _Thread_local int reads_triggers = 0;
+void rqlite_read_triggers(int reads) { reads_triggers = reads; }
+
 // Who chooses the rowids of new rows on this thread, if not SQLite.
 static _Thread_local void *rowid_source = 0;
 static _Thread_local long long (*choose_rowid)(void *source, const char *table, long long own) = 0;
