@@ -15,8 +15,10 @@ import pytest
 
 from client import target
 from fault_run import new_seed
+from guards import basic, user
 from node import RQLITED, Node, eventually
 from random_sql import SCHEMA, RandomSql
+from streams import atomic, batch, encoded, statement
 
 EARLIER = os.environ.get("EARLIER_RQLITED")
 OLDER = [program for program in os.environ.get("BOOTSTRAP_RQLITED", "").split(":") if program]
@@ -25,12 +27,17 @@ ENDLESS = "INSERT INTO log SELECT max(n), 0, 0 FROM (WITH c(n) AS (SELECT 1 UNIO
     "SELECT n FROM c)"
 TOO_LARGE = "INSERT INTO log VALUES(zeroblob(2000000000), 0, 0)"
 # Each kind of request: the level that it needs, its path and its flags.
-KINDS = [(1, "/db/execute", ()), (1, "/db/execute", ("transaction",)),
+KINDS = [(3, "/v3/pipeline", ()), (3, "/v3/pipeline", ("atomic",)),
+         (1, "/db/execute", ()), (1, "/db/execute", ("transaction",)),
          (1, "/db/request", ()), (1, "/db/request", ("transaction",)),
          (1, "/db/execute", ("queue", "wait", "results")), (3, "/db/transaction", ()),
          (4, "/db/script", ()), (4, "/db/script", ("bail",)), (4, "/db/script", ("atomic",))]
+USERS = [user("*", "status", "ready", "backup"), user("root", "all"),
+         user("writer", "limited") | {"tables": {"*": ["read", "insert", "update"], "log": ["delete"]},
+                                      "max_rows": 5},
+         user("reader", "limited") | {"tables": {"*": ["read"]}}]
 # A budget's steps follow the speed that the node has measured at its start.
-VARYING = re.compile(rb'"(sequence_number|transaction)":"?[\w.-]+|limit of \d+ steps')
+VARYING = re.compile(rb'"(sequence_number|transaction|query_duration_ms)":"?[\w.-]+|limit of \d+ steps')
 
 
 def bootstrap(node, absent, program):
@@ -54,22 +61,43 @@ def random_statement(sql, level):
     return [text, values] if isinstance(values, dict) else [text, *values]
 
 
+def pipeline_of(statements, is_atomic):
+    def encode(each):
+        text, *values = [each] if isinstance(each, str) else each
+        if values and isinstance(values[0], dict):
+            named = [{"name": name, "value": encoded(value)} for name, value in values[0].items()]
+            return {"sql": text, "named_args": named}
+        return statement(text, *values)
+
+    request = (atomic if is_atomic else batch)(*["" for _ in statements])
+    for step, each in zip(request["batch"]["steps"][is_atomic:], statements):
+        step["stmt"] = encode(each)
+    return {"requests": [request, {"type": "close"}]}
+
+
 def random_requests(seed, level):
     sql = RandomSql(random.Random(seed))
     for _ in range(REQUESTS):
         _, path, flags = sql.pick([kind for kind in KINDS if kind[0] <= level])
         body = [random_statement(sql, level) for _ in range(sql.pick([1, 2, 3, 6]))]
         # An open transaction has no budget that would end it.
-        if path != "/db/transaction" or ENDLESS not in body:
-            yield target(path, flags), body
+        if path in ("/db/transaction", "/v3/pipeline") and ENDLESS in body:
+            continue
+        name = sql.pick(["root", "root", "writer", "reader"]) if level >= 4 else "root"
+        if name == "reader" and path != "/v3/pipeline":
+            path, flags = "/db/query", ()  # its other requests no longer reach the log
+        if path == "/v3/pipeline":
+            path, flags, body = path, (), pipeline_of(body, is_atomic=bool(flags))
+        yield target(path, flags), body, basic(name, "pw")
 
 
-def responses(client, path, body):
-    replies = [client.send("POST", path, json.dumps(body, default=list))]  # a BLOB is a list of bytes
+def responses(client, path, body, credentials):
+    text = json.dumps(body, default=list)  # a BLOB is a list of bytes
+    replies = [client.send("POST", path, text, credentials)]
     if path.startswith("/db/transaction") and b'"transaction":' in replies[0].body:
         transaction = f"/db/transaction/{replies[0].json['transaction']}"
-        replies.append(client.send("POST", transaction + "/commit"))
-        client.send("DELETE", transaction)
+        replies.append(client.send("POST", transaction + "/commit", headers=credentials))
+        client.send("DELETE", transaction, headers=credentials)
     return [(reply.status, VARYING.sub(b"", reply.body)) for reply in replies]
 
 
@@ -103,10 +131,11 @@ def test_random_requests_have_results_and_effects_of_earlier_release(home, first
         node.flags += ("-raft-snap-int", "1h", "-raft-snap-wal-size", "0")
         if level >= 4:
             node.flags += ("-write-timeout", "50ms")
+            (home / "users.json").write_text(json.dumps(USERS))
+            node.flags += ("-auth", str(home / "users.json"))
         seed = new_seed()
         requests = list(random_requests(f"{seed}/{level}", level))
-        print(f"seed {seed}, level {level}: {len(requests)} requests,",
-              sum(len(body) for _, body in requests), "statements")
+        print(f"seed {seed}, level {level}: {len(requests)} requests")
 
         start_on(node, EARLIER, home / "empty")
         expected = [responses(node.client, *request) for request in requests]
