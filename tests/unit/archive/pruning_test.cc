@@ -45,5 +45,20 @@ TEST_F(PruningTest, DeletesObjectsOfPredecessorsOnlyIfAskedAndUnneeded) {
   EXPECT_EQ(restored(kept), "Ab");
 }
 
+// A leader stores a base before its backup, and a deposed leader may prune meanwhile.
+TEST_F(PruningTest, KeepsABaseWithoutBackupThatIsLaterByIndexOrByName) {
+  const Object first = back_up("");
+  archive("a");
+  const Object uploading = back_up("A");
+  archive("b");
+  const Object last = back_up("B");
+  storage_.objects.erase(bucket_.backup_of(uploading));
+  EXPECT_TRUE(prune(bucket_, "c", bucket_.backup_of(last), first.last).ok());
+  EXPECT_TRUE(prune(bucket_, "c", bucket_.backup_of(first), last.last).ok());
+  EXPECT_TRUE(storage_.objects.contains(bucket_.path_of(uploading)));
+  EXPECT_TRUE(prune(bucket_, "c", bucket_.backup_of(last), last.last).ok());
+  EXPECT_FALSE(storage_.objects.contains(bucket_.path_of(uploading)));
+}
+
 }  // namespace
 }  // namespace rqlite::archive

@@ -337,6 +337,7 @@ TEST_P(LimitedUserTest, AllTablesIncludeNeitherTheSchemaNorSettingsNorTheHost) {
                           "PRAGMA foreign_key_check",
                           "PRAGMA integrity_check",
                           "PRAGMA incremental_vacuum",
+                          "PRAGMA shrink_memory",
                           "SELECT * FROM pragma_foreign_key_check",
                           "DELETE FROM sqlite_sequence",
                           "SELECT * FROM dbstat",

@@ -404,6 +404,19 @@ TEST_F(SpoolerTest, FailuresThatCannotBeWrittenHoldTheQueueBack) {
   EXPECT_EQ(letters().size(), 5000u);
 }
 
+TEST_F(SpoolerTest, FailedRequestStaysInTheSpoolUntilItsLetterIsWritten) {
+  push("bad");
+  wait(100ms);
+  files.set_capacity(files.used_bytes());
+  cluster.deliver();
+  wait(2000ms);
+  crash();
+  files.set_capacity(std::nullopt);
+  restart();
+  settle();
+  EXPECT_THAT(letters(), ElementsAre("bad"));
+}
+
 TEST_F(SpoolerTest, FormerMembersSpoolNeedsLevelFour) {
   push("a");
   cluster.rejoin();

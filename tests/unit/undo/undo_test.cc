@@ -45,6 +45,31 @@ TEST(UndoTest, TellsTypesAndLetterCaseApart) {
       "UPDATE t SET v = 2");
 }
 
+TEST(UndoTest, ConstraintThatTheUndoRemovesCausesNoConflict) {
+  const std::string twins =
+      "CREATE TABLE t (id INTEGER PRIMARY KEY, a); INSERT INTO t VALUES (1, 1), (2, 1)";
+  expect_exact(twins, "DELETE FROM t WHERE id = 2; CREATE UNIQUE INDEX i ON t (a)");
+  expect_exact(twins, "UPDATE t SET a = id; CREATE UNIQUE INDEX i ON t (a)");
+  for (const std::string refers_to_it :
+       {"CREATE TABLE notes (customer REFERENCES customers); INSERT INTO notes VALUES (3)",
+        "ALTER TABLE orders ADD payer REFERENCES customers; UPDATE orders SET payer = 3",
+        "ALTER TABLE orders RENAME TO sales; UPDATE sales SET customer = 3",
+        "DROP TABLE orders; CREATE TABLE orders (customer REFERENCES customers); INSERT INTO "
+        "orders VALUES (3)"}) {
+    expect_exact(kShop, "INSERT INTO customers (id) VALUES (3);" + refers_to_it);
+  }
+}
+
+TEST(UndoTest, KeylessRowsReturnAgainOnlyIfTheEarlierUndoIsUndone) {
+  for (const bool is_undone : {false, true}) {
+    Timeline db("CREATE TABLE t (a); INSERT INTO t VALUES (1), (2)", {"DELETE FROM t WHERE a = 1"});
+    const std::uint64_t undo = db.later("INSERT INTO t VALUES (1)", Timeline::kWrite);
+    if (is_undone) db.later("DELETE FROM t WHERE a = 1", undo);
+    EXPECT_EQ(db.undo_and_list_conflicts().empty(), is_undone);
+    EXPECT_EQ(db.rows("SELECT a FROM t ORDER BY a"), "1 2");
+  }
+}
+
 TEST(UndoTest, HandlesOddNames) {
   const std::string setup =
       R"(CREATE TABLE "a ""b'{}" (rowid, _rowid_, "", id, c0, "x""; --" UNIQUE);
