@@ -422,6 +422,12 @@ Status Node::open_cluster() {
   cluster.api_url = api_->node().options().identity.api_url;
   cluster.version = kVersion;
   cluster.release = {.level_max = level_max(), .sqlite = sqlite::library_source()};
+  if (has_later_release() && options_.queue_spool_bytes == 0) {
+    warn("rqlited",
+         "this node keeps the cluster at its level: without a spool, the change to the new "
+         "SQLite would lose queued writes. Start it without -write-queue-spool-bytes 0");
+    cluster.release.level_max = command::kLevelMax;
+  }
   // The later release cannot replay the archive that a new cluster begins with. And the change
   // elects another leader, which may continue that archive only after this cluster's first backup.
   cluster.delays_later_release = [this] { return !has_started_ || backups_.lacks_first_backup(); };

@@ -300,3 +300,32 @@ def test_containers_without_disks_start_from_the_old_archive_then_from_the_new(c
         assert all(("rqlited-earlier" in node.log()) == (generation == "old") for node in nodes)
         assert cluster.leader().client.rows(SELECT) == rows
         check(cluster)
+
+
+def test_stop_right_after_the_raise_takes_the_backup_that_the_new_writes_need(cluster, package, home):
+    backups, place = Backups(home), directory(home / "backups")
+    cluster.start(1, *backups.backup(place, **ARCHIVED),
+                  *backups.restore(place, timestamp=True, continue_if_missing=True))
+    node = cluster[0]
+    wait_until_archived(node)
+    upgrade(node, package)
+    await_new_program(cluster, package)
+    node.client.must([INSERT, "new"])
+    rows = node.client.rows(SELECT)
+    assert node.stop() == 0
+    shutil.rmtree(node.data)
+    node.start()
+    assert node.client.rows(SELECT) == rows
+
+
+def test_member_without_a_spool_delays_the_raise(cluster, package):
+    cluster.start(1)
+    late = cluster.add("-write-queue-spool-bytes", "0", program=package)
+    late.start()
+    upgrade(cluster[0], package)
+    late.await_log("keeps the cluster at its level")
+    eventually(lambda: cluster.leader() is late or "as soon as node 2 runs" in cluster[0].log())
+    assert [node.client.status("store.level") for node in cluster] == [LEVEL, LEVEL]
+    late.flags = late.flags[:-2]
+    upgrade(late, package)
+    await_new_program(cluster, package)

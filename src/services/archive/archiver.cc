@@ -50,13 +50,14 @@ Status Archiver::upload_as_follower() {
   const std::uint64_t last_write = deps_.database.version().index;
   if (term_ && is_restorable() && read_until_ >= last_write) return {};
   term_.reset();
+  const Result<history::Catalog> catalog = deps_.history.catalog();
+  if (engine_ != 0 && catalog.ok()) engine_ = engine_tag(catalog->intervals.back().base);
   const Result<std::vector<Object>> chain = find_chain();
   if (!chain.ok()) return chain.error();
   if (!is_restorable()) return lacks_backup();
   const Object& tip = chain->back();
   if (is_forked_) return fork_at(tip);
   if (tip.last >= last_write) return {};
-  const Result<history::Catalog> catalog = deps_.history.catalog();
   if (!catalog.ok()) return catalog.error();
   const Result<history::Digest> own = catalog->digest_at(tip.last);
   if (!own.ok() || own->is_random() != tip.digest.is_random()) return lacks_history();
@@ -112,8 +113,9 @@ void Archiver::on_backup(const std::optional<Object>& base, Nanos apply_time) {
 std::string Archiver::backup_reason(Nanos apply_time) const {
   if (!term_) return "";
   if (!base_) return "it has no backup to begin with";
-  if (!is_restorable()) return fmt::format("it has a load or a gap at entry {}", broken_until_);
-  if (base_->engine != engine_) return "the cluster level, SQLite or an extension has changed";
+  if (base_->last < broken_until_)
+    return fmt::format("it has a load or a gap at entry {}", broken_until_);
+  if (has_other_engine()) return "the cluster level, SQLite or an extension has changed";
   if (apply_time - apply_time_at_base_ < kApplyTimeMax) return "";
   return "a replay could take more than " + format_duration(kApplyTimeMax);
 }

@@ -65,8 +65,10 @@ class Archiver {
 
   // Why a new backup is needed now; empty: it is not.
   [[nodiscard]] std::string backup_reason(Nanos apply_time) const;
-  // Whether a restore reaches last().
-  [[nodiscard]] bool is_restorable() const { return base_ && base_->last >= broken_until_; }
+  // Whether a restore reaches last(). No program can replay the writes of two engines in one go.
+  [[nodiscard]] bool is_restorable() const {
+    return base_ && base_->last >= broken_until_ && !has_other_engine();
+  }
   [[nodiscard]] std::uint64_t last() const { return head_ ? head_->last : 0; }
   // Another copy of this cluster has written to the folder. Nothing is stored until that is gone.
   [[nodiscard]] bool is_forked() const { return is_forked_; }
@@ -74,6 +76,8 @@ class Archiver {
   [[nodiscard]] std::uint64_t bytes() const { return bytes_; }
 
  private:
+  // Whether the newest base has another engine than this node. Precondition: there is a base.
+  [[nodiscard]] bool has_other_engine() const { return engine_ != 0 && base_->engine != engine_; }
   // Calls resume() if that is due.
   Result<history::Catalog> prepare();
   // Finds the end of the archive, and checks that this node's history continues it.
@@ -105,7 +109,7 @@ class Archiver {
   TimePoint next_listing_;
   std::uint64_t objects_at_listing_ = 0;
   std::string cluster_;
-  std::uint32_t engine_ = 0;  // of this node
+  std::uint32_t engine_ = 0;  // of this node; 0: it has not led
   bool is_forked_ = false;
 
   std::optional<Object> head_;      // the end of the archive; nullopt: it has no backup yet

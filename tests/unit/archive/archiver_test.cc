@@ -128,6 +128,8 @@ TEST_F(ArchiverTest, NewLevelExtensionOrLongReplayNeedsBackup) {
   elect();
   upload();
   EXPECT_THAT(leader_->backup_reason(0s), HasSubstr("has changed"));
+  EXPECT_FALSE(leader_->is_restorable());
+  EXPECT_EQ(leader_->upload_as_follower().code(), Code::kNoLeader);
 }
 
 TEST_F(ArchiverTest, OldCopyStoresNothingUntilTheFolderIsGone) {
