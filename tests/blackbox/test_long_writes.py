@@ -164,14 +164,22 @@ def test_max_seconds_holds_on_every_route(start_guarded):
 
 
 @pytest.mark.parametrize("statement", [
-    "INSERT INTO words SELECT v FROM t",
+    "INSERT INTO words SELECT v FROM t", "INSERT INTO old_words SELECT v FROM t",
     "UPDATE t SET v = substr(hex(replace(v || v || v || v, ' ', '_')), 1, 9)"])
 def test_write_with_few_but_large_rows_becomes_a_long_write(node, statement):
-    node.client.must(TABLE, "CREATE VIRTUAL TABLE words USING fts5(v)")
+    node.client.must(TABLE, "CREATE VIRTUAL TABLE words USING fts5(v)",
+                     "CREATE VIRTUAL TABLE old_words USING fts4(v)")
     node.client.must(*[[INSERT, "a few words " * 100_000]] * 8)
     before = node.client.execute([[INSERT, ""]], "raft_index").json["raft_index"]
     # The first attempt, the open entry, and the entry that keeps it.
     assert node.client.execute([statement], "raft_index").json["raft_index"] > before + 1
+
+
+def test_size_of_a_request_does_not_extend_its_timeout(node):
+    node.client.must("CREATE VIRTUAL TABLE words USING fts5(v, tokenize=trigram)")
+    documents = [["INSERT INTO words VALUES(?)", "a few words " * 5000]] * 200
+    assert "execute timeout" in node.client.execute(documents, "transaction", db_timeout="20ms").text
+    assert node.client.value("SELECT count(*) FROM words") == 0
 
 
 def test_request_of_a_reader_never_reaches_the_log(start_guarded):

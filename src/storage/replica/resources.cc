@@ -40,7 +40,9 @@ std::uint64_t Resources::first_steps(Nanos timeout, std::size_t batch_bytes) con
   // Steps that read from the disk are so much slower than quick ones.
   constexpr int kSlowness = 16;
   const std::uint64_t steps = kSteps + kStepsPerRequestByte * batch_bytes;
-  return timeout > Nanos(0) ? std::min(steps, steps_for(timeout / kSlowness, batch_bytes)) : steps;
+  if (timeout <= Nanos(0)) return steps;
+  // Without an allowance for its bytes, because no first attempt looks at the clock.
+  return std::clamp<std::uint64_t>(steps_for(timeout / kSlowness, 0), 1, steps);
 }
 
 sqlite::Budget Resources::budget_for(std::size_t batch_bytes) const {

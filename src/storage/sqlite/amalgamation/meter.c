@@ -146,7 +146,7 @@ static int charge_decoding(sqlite3 *db, int bytes) {
   if (!counts(db)) return SQLITE_OK;
   struct RqliteMeter *meter = &db->meter;
   meter->steps_to_check -= bytes / bytes_per_step;
-  charge_first_attempt(db, 8 * (int64_t)bytes);
+  charge_first_attempt(db, 4 * (int64_t)bytes);
   if (meter->steps_to_check + meter->steps_after_check >= 0) return SQLITE_OK;
   stop_meter(meter, kRqliteMeterSteps);
   return SQLITE_INTERRUPT;
@@ -182,8 +182,9 @@ static void end_unmetered(sqlite3 *db, const struct Unmetered *before) {
   record->u.nZero = before->zeros;
 }
 
-// Called by a module before it adds to the `bytes` that it holds outside of registers.
+// Called by a full-text module before it adds a token to the `bytes` that it holds outside of registers.
 static int may_hold(sqlite3 *db, int64_t bytes) {
+  charge_first_attempt(db, 32);
   if (!counts(db) || !limits_memory(db) || bytes <= db->meter.memory_bytes_max) return 1;
   stop_meter(&db->meter, kRqliteMeterMemory);
   return 0;
