@@ -203,7 +203,8 @@ int run(const std::vector<std::string>& arguments) {
   notify_service_manager("STOPPING=1");
   hear_further(signals);
   const bool is_complete = node->stop(true);
-  log("rqlited", "rqlite server stopped");
+  // Scripts may take this line for a removal.
+  if (!node->has_failed_to_leave()) log("rqlited", "rqlite server stopped");
   return is_complete ? 0 : 1;
 }
 

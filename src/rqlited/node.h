@@ -85,6 +85,7 @@ class Node final : private Drain::Node {
   // removes this node from its cluster, if the options say so. Returns false if a queued request
   // may be lost, the archive lacks writes, or the node could not leave. A second call does nothing.
   bool stop(bool leaves);
+  [[nodiscard]] bool has_failed_to_leave() const { return has_failed_to_leave_; }
   // Waits for nothing, because the store applies no more entries. Queued requests go to the spool.
   void stop_for_other_release();
 
@@ -169,6 +170,7 @@ class Node final : private Drain::Node {
   bool has_cluster_ = false;
   std::atomic<bool> has_started_{false};
   bool has_stopped_ = false;
+  bool has_failed_to_leave_ = false;
   bool was_removed_ = false;
   std::atomic<std::optional<OtherRelease>> other_release_;
   bool waits_after_removal_ = false;  // must not found a cluster until it has rejoined

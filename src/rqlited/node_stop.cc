@@ -94,6 +94,7 @@ bool Node::leave() {
   if (!status.ok()) {
     // The operator must now make sure that the cluster does not wait for this node.
     log("rqlited", "failed to remove this node from cluster before shutdown: {}", status.text());
+    has_failed_to_leave_ = true;
     return false;
   }
   log("rqlited", "removed this node successfully from cluster before shutdown");
