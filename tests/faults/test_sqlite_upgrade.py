@@ -2,7 +2,6 @@
 release's program. Each write stores sqlite_source_id(), so the rows show which SQLite applied it."""
 
 import itertools
-import json
 import os
 import random
 import re
@@ -37,7 +36,7 @@ def copy_with_other_sqlite(program, to, names_it):
     """Changes the year of SQLite's source ID, and with `names_it` that of command::kSqliteOfLevels."""
     content = Path(program).read_bytes()
     date, check_in = re.search(rb"\d \((\d{4}-\d\d-\d\d), ([0-9a-f]{10})\)", content).groups()
-    after_date = rb"(?= [\d:]{8} %s|, %s)" % (check_in, check_in) if names_it else rb"(?= [\d:]{8} %s)" % check_in
+    after_date = rb"(?=( [\d:]{8}%s) %s)" % (b"|," if names_it else b"", check_in)
     to.write_bytes(re.sub(date + after_date, OTHER_YEAR + date[4:], content))
     to.chmod(0o755)
     return str(to)
@@ -100,7 +99,7 @@ class Senders:
             self.ledger.attempt(key)
             client = Client(node.host, node.port, 20)
             try:
-                reply = client.send("POST", target, json.dumps([[INSERT, key]]), {"Content-Type": "application/json"})
+                reply = client.send("POST", target, [[INSERT, key]])
                 if reply.status == 200 and "error" not in reply.text:
                     self.ledger.acknowledge(key)
             except (OSError, HTTPException):
@@ -120,6 +119,10 @@ class Senders:
         self._stopping.set()
         for thread in self._threads:
             thread.join()
+
+
+def bootstrap_flags(nodes):
+    return "-bootstrap-expect", str(len(nodes)), "-join", ",".join(each.raft_address for each in nodes)
 
 
 def upgrade(node, package):
@@ -245,7 +248,7 @@ def test_empty_nodes_join_before_and_after_the_raise(cluster, package):
 def test_nodes_of_both_releases_bootstrap_together(cluster, package):
     nodes = [cluster.add(program=program, joins=False) for program in (package, package, RQLITED)]
     for node in nodes:
-        node.flags += ("-bootstrap-expect", "3", "-join", ",".join(each.raft_address for each in nodes))
+        node.flags += bootstrap_flags(nodes)
         node.launch()
     eventually(lambda: all(node.is_ready() for node in nodes), within=60)
     eventually(lambda: "error" not in cluster.leader().client.execute([TABLE, [INSERT, "first"]]).text)
@@ -268,7 +271,8 @@ def test_without_the_earlier_program_only_new_data_opens(cluster, package, home)
     node = cluster[0]
     node.kill()
     node.program = shutil.copy(package, home / "rqlited")
-    files = {path: path.read_bytes() for path in node.data.rglob("*") if path.is_file() and "lock" not in path.name}
+    files = {path: path.read_bytes() for path in node.data.rglob("*")
+             if path.is_file() and "lock" not in path.name}
     code, log = node.fail_to_start()
     assert code == 1 and f"Levels below {NEXT_LEVEL} need release 0.6.0" in log
     assert all(path.read_bytes() == content for path, content in files.items())
@@ -294,7 +298,7 @@ def test_containers_without_disks_start_from_the_old_archive_then_from_the_new(c
                  for _ in range(count)]
         for node in nodes:
             if count > 1:
-                node.flags += ("-bootstrap-expect", "3", "-join", ",".join(each.raft_address for each in nodes))
+                node.flags += bootstrap_flags(nodes)
             node.launch()
         await_new_program(cluster, package)
         assert all(("rqlited-earlier" in node.log()) == (generation == "old") for node in nodes)

@@ -47,7 +47,6 @@ TEST(ClusterLevelTest, FirstErrorOfAStatementStaysWhetherOrNotTheMemberKnowsItsV
 
 TEST(ClusterLevelTest, AnEarlierReleaseStopsInFrontOfItAndLosesNothing) {
   SimFileSystem files;
-  std::string content;
   {
     MachineOnDisk machine(files, {});
     ASSERT_TRUE(machine.open().ok());
