@@ -6,6 +6,7 @@ from client import Reply
 from node import Node, eventually
 
 CANCELLED = "the write was cancelled: nothing is stored"
+SLOW = 120  # seconds, in which a server with a sanitizer applies a large entry
 
 
 def counting(limit: int = -1) -> str:
@@ -32,7 +33,7 @@ def applying(node: Node) -> dict:
 def await_open(node: Node) -> str:
     """Returns the name of the next long write."""
     return eventually(lambda: (write := applying(node)).get("long") and write["request"],
-                      within=120, every=0.01)  # a server with a sanitizer is slow
+                      within=SLOW, every=0.01)
 
 
 def cancel(node: Node) -> None:
@@ -41,4 +42,4 @@ def cancel(node: Node) -> None:
         reply = node.client.send("POST", f"/activity?stop={await_open(node)}", headers=node.login)
         return reply.status == 200
 
-    eventually(try_once)
+    eventually(try_once, within=SLOW)
