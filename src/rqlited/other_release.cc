@@ -80,8 +80,8 @@ Status check_sqlite() {
   if (sqlite::library_source() == command::kSqliteOfLevels) return {};
   return invalid(
       fmt::format("this program was built with SQLite {}, but its cluster levels need SQLite {}. "
-                  "Another version "
-                  "may store other rows than the other members, or than were acknowledged",
+                  "Another version may store other rows than the other members, or than were "
+                  "acknowledged",
                   sqlite::library_source(), command::kSqliteOfLevels));
 }
 

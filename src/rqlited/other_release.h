@@ -15,8 +15,7 @@ namespace rqlite::rqlited {
 //   the first snapshot that a cluster sends it, or in the archive that it is to restore. It sets
 //   RQLITE_LATER_RELEASE to "<its highest level>:<its path>".
 // - The earlier program takes part as before, and tells the leader that the node supports that
-// level.
-//   When it has applied the entry that raises the level, it starts the later program.
+//   level. When it has applied the entry that raises the level, it starts the later program.
 enum class OtherRelease : std::uint8_t { kEarlier, kLater };
 
 // Fails unless this program has the SQLite of its levels.

@@ -39,7 +39,7 @@ extern "C" void rqlite_randomness_for_sqlite(int size, void* to) {
   fill(random, to, size);
 }
 
-// Extensions may call it by name, so it must be visible whatever flags the rest is compiled with.
+// Extensions may call it by name, so the program exports it even with -fvisibility=hidden.
 extern "C" __attribute__((visibility("default"))) void sqlite3_randomness(int size, void* to) {
   const auto [entry, is_new_for_extensions] = RandomnessScope::current();
   if (entry == nullptr || !is_new_for_extensions) return rqlite_randomness_for_sqlite(size, to);
