@@ -85,6 +85,15 @@ class Browser:
     def open(self, url):
         self._call("POST", "/url", url=url)
 
+    def new_tab(self):
+        """Opens and shows one, and returns its handle."""
+        handle = self._call("POST", "/window/new", type="tab")["handle"]
+        self.show_tab(handle)
+        return handle
+
+    def show_tab(self, handle):
+        self._call("POST", "/window", handle=handle)
+
     def reload(self):
         self._call("POST", "/refresh")
 
@@ -157,7 +166,8 @@ class Chromium(Browser):
              "--disable-background-networking", "--disable-component-update", "--disable-sync",
              "--window-size=1280,900")
 
-    def __init__(self, home):
+    def __init__(self, home, keeps_passwords=False):
+        self._keeps_passwords = keeps_passwords
         super().__init__(home)
         self._devtools("Browser.setDownloadBehavior", behavior="allow", downloadPath=str(self.downloads))
 
@@ -170,7 +180,7 @@ class Chromium(Browser):
             flags.append("--no-sandbox")  # Chromium's sandbox refuses to run as root
         # For a refused request it would open a window that asks for a login, which nobody can close here.
         options = {"binary": shutil.which("chromium"), "args": flags,
-                   "localState": {"auth.basic_over_http_enabled": False}}
+                   "localState": {"auth.basic_over_http_enabled": self._keeps_passwords}}
         return {"browserName": "chrome", "goog:chromeOptions": options,
                 "goog:loggingPrefs": {"browser": "ALL"}}
 

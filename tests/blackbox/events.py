@@ -36,7 +36,9 @@ class Events:
         while line := self.response.readline().decode():
             name, _, value = line.rstrip("\n").partition(": ")
             fields[name] = value
-            if line == "\n" and "data" in fields:
+            if line == "\n" and fields.get("event") == "alive":
+                fields = {}
+            elif line == "\n" and "data" in fields:
                 if fields.get("event") == "unavailable":
                     raise Unavailable(json.loads(fields["data"])["error"])
                 return json.loads(fields["data"])

@@ -173,15 +173,21 @@ def test_streams_have_the_rights_of_their_users_and_end_with_them(start_guarded)
 
 
 @pytest.mark.slow
-def test_idle_stream_gets_comments_until_its_token_expires(make_node, home):
+def test_idle_stream_gets_signs_of_life_until_its_token_expires(make_node, home):
     key = Key(home / "private.pem")
     (home / "keys").write_text(key.public)
     (home / "users.json").write_text(json.dumps([user("*", "ready")]))
     node = make_node("-auth-jwt-key-file", str(home / "keys"), "-auth", str(home / "users.json"))
     node.start()
-    with Events(node.address, "SELECT 1", headers=bearer(key.sign({"exp": int(time.time()) + 28}))) as events:
+    with Events(node.address, "SELECT 1", headers=bearer(key.sign({"exp": int(time.time()) + 18}))) as events:
         assert events.value() == 1
-        assert events.response.read() == b":\n\n"
+        assert events.response.read() == b"event: alive\ndata\n\n"
+
+
+@pytest.mark.slow
+def test_query_follows_the_clock_without_a_write(node):
+    with Events(node.address, "SELECT unixepoch()") as events:
+        assert events.value() < events.value()
 
 
 @pytest.mark.slow

@@ -13,6 +13,9 @@ namespace rqlite::watch {
 
 // Asks the client to reconnect one second after the stream has ended.
 inline constexpr std::string_view kStreamStart = "retry: 1000\n\n";
+// The last result still holds. EventSource passes on only an event that has the field `data`. That
+// has no colon here, so programs that take each line with "data:" for a result do not see it.
+inline constexpr std::string_view kAlive = "event: alive\ndata\n\n";
 // Clients ignore it. It keeps proxies from closing an idle stream, and reveals dead clients.
 inline constexpr std::string_view kComment = ":\n\n";
 

@@ -35,7 +35,7 @@ void Groups::add(Subscription subscription) {
     query.request.shrink_to_fit();
     query_bytes_ += query.request.size();
     auto group = std::make_unique<Group>(Group{.query = std::move(query), .due = now});
-    group->turn = schedule_.emplace(now - kHeadStart, group.get());
+    move(*group, &ready_, now - kHeadStart);
     const std::pair<BytesView, BytesView> key(group->query.request, group->query.options);
     found = groups_.emplace(key, std::move(group)).first;
   }
@@ -52,17 +52,23 @@ void Groups::add(Subscription subscription) {
 const Query* Groups::begin_run(raft::Index applied) {
   const TimePoint now = clock_.now();
   while (awaits_write()) {
-    Group& first = *schedule_.lower_bound(kAfterWrite)->second;
+    Group& first = *waiting_.lower_bound(kAfterWrite)->second;
     if (first.index == applied) break;
     reschedule(first, now);
   }
+  while (!waiting_.empty() && waiting_.begin()->first <= now) {
+    Group& group = *waiting_.begin()->second;
+    // A slow group gives way for as long as a round of equally slow ones would take, with their
+    // pauses. So a quick one overtakes them all, and none starves.
+    move(group, &ready_, group.due + (2 * std::ssize(groups_) * group.took));
+  }
   while (due() <= now) {
-    Group& group = *schedule_.begin()->second;
+    Group& group = *ready_.begin()->second;
     if (group.index == applied) {
       reschedule(group, kAfterWrite);
       continue;
     }
-    schedule_.erase(group.turn);
+    move(group, nullptr);
     group.index = applied;
     group.tries = std::exchange(group.tried_at, applied) == applied ? group.tries + 1 : 1;
     running_ = &group;
@@ -85,8 +91,9 @@ void Groups::end_run(const Outcome& outcome) {
     group.index.reset();
   }
   if (!outcome.json.empty()) deliver(group, outcome.json);
-  group.due = ended + std::max(kRestMin, kRestFactor * took);
-  group.turn = schedule_.emplace(group.due, &group);
+  group.ran_at = ended;
+  group.took = took;
+  reschedule(group, ended + std::max(kRestMin, kRestFactor * took));
   // Pausing for as long as the work took leaves live queries half a core at most.
   const TimePoint delivered = clock_.now();
   pause_owed_ += took + (delivered - ended);
@@ -94,18 +101,22 @@ void Groups::end_run(const Outcome& outcome) {
 }
 
 TimePoint Groups::due() const {
-  if (running_ != nullptr || schedule_.empty()) return TimePoint::max();
-  return std::max(schedule_.begin()->first, paused_until_);
+  if (running_ != nullptr || groups_.empty()) return TimePoint::max();
+  return ready_.empty() ? std::max(waiting_.begin()->first, paused_until_) : paused_until_;
 }
 
 bool Groups::awaits_write() const {
-  return !schedule_.empty() && schedule_.rbegin()->first == kAfterWrite;
+  return !waiting_.empty() && waiting_.rbegin()->first == kAfterWrite;
 }
 
 void Groups::reschedule(Group& group, TimePoint due) {
-  schedule_.erase(group.turn);
   group.due = due;
-  group.turn = schedule_.emplace(due, &group);
+  move(group, &waiting_, due);
+}
+
+void Groups::move(Group& group, Schedule* to, TimePoint place) {
+  if (Schedule* from = std::exchange(group.schedule, to)) from->erase(group.turn);
+  if (to != nullptr) group.turn = to->emplace(place, &group);
 }
 
 void Groups::deliver(Group& group, BytesView json) {
@@ -162,16 +173,18 @@ void Groups::disconnect_slowest() {
 void Groups::sweep(bool is_fresh) {
   const TimePoint now = clock_.now();
   const auto comment = std::make_shared<const Bytes>(kComment);
+  const auto alive = std::make_shared<const Bytes>(kAlive);
   const auto stale = unavailable_event("stale read: this node does not keep up with a leader");
   delay_ = {};
   for (auto each = groups_.begin(); each != groups_.end();) {
     Group& group = *each->second;
+    const bool is_overdue = group.due < now - kIdleInterval;
     for (Stream& stream : group.streams) {
       net::EventStream& events = *stream.client.events;
       if (!is_fresh && stream.client.needs_fresh_data) events.finish(stale);
-      // A comment must not replace a result.
-      if (now - stream.offered_at >= kCommentInterval && !events.has_unsent()) {
-        offer(stream, comment);
+      // It must not replace a result.
+      if (now - stream.offered_at >= kIdleInterval && !events.has_unsent()) {
+        offer(stream, is_overdue ? comment : alive);
       }
     }
     // While an ended stream holds events, disconnect_slowest() must find it.
@@ -180,9 +193,14 @@ void Groups::sweep(bool is_fresh) {
     });
     if (group.streams.empty() && &group != running_) {
       query_bytes_ -= group.query.request.size();
-      schedule_.erase(group.turn);
+      move(group, nullptr);
       each = groups_.erase(each);
       continue;
+    }
+    if (group.due == kAfterWrite && group.ran_at <= now - kIdleInterval &&
+        group.tries < kTriesMax) {
+      group.index.reset();
+      reschedule(group, now);
     }
     if (group.due < now) delay_ = std::max<Nanos>(delay_, now - group.due);
     ++each;

@@ -39,7 +39,9 @@ class Groups {
   static constexpr int kRestFactor = 10;
   // A query that keeps timing out must not occupy an idle node.
   static constexpr int kTriesMax = 3;
-  static constexpr Nanos kCommentInterval = std::chrono::seconds(15);
+  // After so long, an idle stream gets a sign of life, and its query runs again, because it may
+  // read the clock.
+  static constexpr Nanos kIdleInterval = std::chrono::seconds(10);
 
   // `clock` must outlive *this.
   Groups(const Limits& limits, const Clock& clock) : limits_(limits), clock_(clock) {}
@@ -55,8 +57,8 @@ class Groups {
   // Whether a group has rested, and only waits for the applied index to change.
   [[nodiscard]] bool awaits_write() const;
 
-  // Forgets closed streams and sends comments. Unless this node `is_fresh`, ends the streams that
-  // need fresh data. Call it once a second.
+  // Forgets closed streams, and attends to idle ones. Unless this node `is_fresh`, ends the streams
+  // that need fresh data. Call it once a second.
   void sweep(bool is_fresh);
   void end_all(std::string_view reason);
   [[nodiscard]] bool empty() const { return groups_.empty(); }
@@ -80,8 +82,6 @@ class Groups {
     TimePoint behind_since;  // the last offer before which all was sent
   };
   struct Group;
-  // All groups but the running one, in the order of their turns. Those at kAfterWrite have all run
-  // at the same index.
   using Schedule = std::multimap<TimePoint, Group*>;
   static constexpr TimePoint kAfterWrite = TimePoint::max();
   struct Group {
@@ -92,10 +92,16 @@ class Groups {
     raft::Index tried_at = {};
     int tries = 0;  // runs at that index since the last final outcome
     TimePoint due = {};
+    TimePoint ran_at = {};
+    Nanos took{0};                 // its last run
+    Schedule* schedule = nullptr;  // that has `turn`; null while it runs
     Schedule::iterator turn = {};
   };
 
+  // Makes the group wait until `due`.
   void reschedule(Group& group, TimePoint due);
+  // Null takes it out of its schedule.
+  static void move(Group& group, Schedule* to, TimePoint place = {});
   void deliver(Group& group, BytesView json);
   // Returns false if the client's access is undecided, so that it still lacks the event.
   bool offer(Stream& stream, const net::EventStream::Event& event);
@@ -108,7 +114,9 @@ class Groups {
   const Clock& clock_;
   // A key views the request and the options of its group.
   std::map<std::pair<BytesView, BytesView>, std::unique_ptr<Group>> groups_;
-  Schedule schedule_;
+  // By the time when they are due. Those at kAfterWrite have all run at the same index.
+  Schedule waiting_;
+  Schedule ready_;  // due, in the order of their turns
   Group* running_ = nullptr;
   TimePoint run_began_;
   Nanos pause_owed_{0};

@@ -40,7 +40,8 @@ class LiveQuery {
 
  private:
   static constexpr std::chrono::milliseconds kPause{500};  // also delays an interrupt
-  static constexpr std::chrono::seconds kSilenceMax{30};   // a node sends something every 15 s
+  static constexpr std::chrono::seconds kSilenceMax{
+      30};  // a node sends something at least every 15 s
   static constexpr std::size_t kEventBytesMax = 16 << 20;
 
   // Returns why the current host's stream has ended. Sets `outcome_` if that is final.

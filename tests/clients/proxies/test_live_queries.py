@@ -1,8 +1,8 @@
 """The examples of docs/guides/live-queries.md in real clients, through the proxies, while nodes die."""
 
 import contextlib
-import json
 import re
+import signal
 import subprocess
 import sys
 from collections.abc import Callable, Iterator
@@ -18,11 +18,17 @@ from proxies import Proxy, haproxy, nginx
 GUIDE = (ROOT / "docs/guides/live-queries.md").read_text()
 GUIDE_ORIGIN = "http://localhost:4001"
 [(CURL, CURL_OUTPUT)] = re.findall(r"^\$ (curl .*?)\n(.*?)^```", GUIDE, re.M | re.S)
-REOPENING, WITH_TOKEN = re.findall(r"^```js\n(.*?)^```", GUIDE, re.M | re.S)
+[BROWSER] = re.findall(r"^```js\n(.*?)^```", GUIDE, re.M | re.S)
 [PYTHON] = re.findall(r"^```python\n(.*?)^```", GUIDE, re.M | re.S)
 WATCH = "/db/watch?q=SELECT+count(*)+FROM+orders"
 TABLE = "CREATE TABLE orders(id INTEGER PRIMARY KEY)"
 NODE_JS = ("node", "--input-type=module", "--eval")
+PRINTING = """
+    window.printed = "";
+    window.notices = [];
+    const console = {log: (value) => (printed += JSON.stringify(value) + "\\n"),
+                     info: (why) => notices.push(why), warn: () => {}};
+    """
 
 Output = Callable[[], str]  # returns all that a client has printed
 
@@ -76,24 +82,21 @@ def test_clients_follow_a_query_while_nodes_are_killed(
     proxy = make(tmp_path, nodes, name=HOST)
     stack.callback(proxy.stop)
     origin = f"http://{HOST}:{proxy.port}"
-    example = REOPENING.replace(GUIDE_ORIGIN, origin)
+    example = BROWSER.replace(GUIDE_ORIGIN, origin)
 
     browser = Chromium(tmp_path)
     stack.callback(browser.stop)
     browser.open(f"{origin}/readyz")
-    browser.run("""
-        window.printed = "";
-        window.sources = [];
-        const console = { log: (value) => (printed += JSON.stringify(value) + "\\n") };
-        class EventSource extends window.EventSource {
-          constructor(url) { super(url); sources.push(this); }
-        }""" + example)
+    browser.run(PRINTING + example)
     clients: dict[str, Output] = {
         "Chromium": lambda: str(browser.run("return printed")),
-        "eventsource": launch(stack, tmp_path / "js", *NODE_JS, """
-            import { EventSource } from "eventsource";
-            const console = { log: (value) => globalThis.console.log(JSON.stringify(value)) };
-            """ + example),
+        "eventsource": launch(stack, tmp_path / "js", *NODE_JS, f"""
+            import {{ EventSource }} from "eventsource";
+            (function open() {{
+              const source = new EventSource("{origin}{WATCH}");
+              source.onmessage = (event) => console.log(event.data);
+              source.onerror = () => source.readyState === EventSource.CLOSED && setTimeout(open, 1000);
+            }})();"""),
         "httpx-sse": launch(stack, tmp_path / "python", sys.executable, "-uc",
                             PYTHON.replace(GUIDE_ORIGIN, origin)),
         # curl does not reconnect, so it gets the same request many times.
@@ -105,10 +108,10 @@ def test_clients_follow_a_query_while_nodes_are_killed(
     add_order(nodes[1], 2, clients)
 
     # Without any node, the proxy responds with an error, after which an EventSource stays closed.
-    opened = browser.run("return sources.length")
+    notices = browser.run("return notices.length")
     for node in nodes:
         node.kill()
-    eventually(lambda: browser.run("return sources.length") > opened, 60)
+    eventually(lambda: browser.run("return notices.length") > notices + 2, 60)
     for node in nodes:
         node.launch()
     eventually(nodes[0].is_ready, 60)
@@ -141,14 +144,44 @@ def test_curl_prints_what_the_guide_shows(stack: contextlib.ExitStack, tmp_path:
     assert output().startswith(CURL_OUTPUT)
 
 
-def test_eventsource_sends_a_token(stack: contextlib.ExitStack, tmp_path: Path) -> None:
+@pytest.fixture
+def chromium(stack: contextlib.ExitStack, tmp_path: Path) -> Chromium:
+    browser = Chromium(tmp_path)
+    stack.callback(browser.stop)
+    return browser
+
+
+def test_example_works_in_ten_tabs_and_notices_a_frozen_node(stack: contextlib.ExitStack,
+                                                             chromium: Chromium) -> None:
+    node = stack.enter_context(a_node())
+    node.client.must(TABLE)
+    origin = f"http://{node.address}"
+    tabs = []
+    for _ in range(10):
+        tabs.append(chromium.new_tab())
+        chromium.open(f"{origin}/readyz")
+        chromium.run(PRINTING + BROWSER.replace(GUIDE_ORIGIN, origin))
+        eventually(lambda: chromium.run("return printed"), 60)
+    for count, tab in enumerate(tabs, 1):
+        chromium.show_tab(tab)
+        add_order(node, count, {tab: lambda: str(chromium.run("return printed"))})
+    chromium.run("notices.length = 0")
+    node.process.send_signal(signal.SIGSTOP)
+    stack.callback(node.process.send_signal, signal.SIGCONT)
+    eventually(lambda: chromium.run("return notices") == ["reconnecting"], 60)
+
+
+def test_example_gets_a_fresh_token_and_ends_at_a_refusal(stack: contextlib.ExitStack, tmp_path: Path,
+                                                          chromium: Chromium) -> None:
     private, public = tmp_path / "private.pem", tmp_path / "public.pem"
     public.write_text(run("token", "keygen", "-key", private).stdout)
-    token = run("token", "issue", "-key", private, "-user", "eve").stdout.strip()
     users = stack.enter_context(credentials())
     node = stack.enter_context(a_node("-auth", users, "-auth-jwt-key-file", public))
-    url = f"http://{node.address}/db/watch?q=SELECT+7"
-    output = launch(stack, tmp_path / "js", *NODE_JS,
-                    f"const [url, token] = {json.dumps([url, token])};\n{WITH_TOKEN}"
-                    "source.onmessage = (event) => console.log(event.data);")
-    assert eventually(lambda: counts(output), 60) == [7]
+    chromium.open(f"http://{node.address}/version")
+    token = run("token", "issue", "-key", private, "-user", "eve", "-expires-in", "5s").stdout.strip()
+    chromium.run(PRINTING + BROWSER.partition("const query")[0] + """
+        window.asked = 0;
+        const getHeaders = async () => (asked++, {Authorization: `Bearer ${arguments[0]}`});
+        watch("/db/watch?q=SELECT+7", getHeaders, console.log, console.info);""", token)
+    eventually(lambda: chromium.run("return notices") == ["reconnecting", "refused: 401"], 60)
+    assert counts(lambda: str(chromium.run("return printed"))) == [7] and chromium.run("return asked") == 2

@@ -135,7 +135,7 @@ bool SimWatchers::read(Watcher& watcher) {
       watcher.events.push_back({std::stoll(event.substr(kData.size())), from, world_.now_ms});
     } else if (event.starts_with("event: unavailable\n")) {
       figures.unavailable++;
-    } else if (event != watch::kComment) {
+    } else if (event != watch::kComment && event != watch::kAlive) {
       world_.checker.fail(fmt::format("a live query on {} gets a torn event", from.value()));
     }
   }

@@ -162,14 +162,54 @@ TEST_F(GroupsTest, RevocationDropsTheUnsentEvent) {
   EXPECT_EQ(read_all(*events), "<end>");
 }
 
-TEST_F(GroupsTest, CommentNeverReplacesAResult) {
+TEST_F(GroupsTest, SignOfLifeNeverReplacesAResult) {
   const auto events = add("q");
   run();
-  clock_.advance(Groups::kCommentInterval);
-  for (const char* expected : {"data: 1\n\n", ":\n\n", ""}) {
+  clock_.advance(Groups::kIdleInterval);
+  for (const char* expected : {"data: 1\n\n", "event: alive\ndata\n\n", ""}) {
     groups_.sweep(/*is_fresh=*/true);
     EXPECT_EQ(read_all(*events), expected);
   }
+}
+
+TEST_F(GroupsTest, OverdueQueryGetsOnlyAComment) {
+  const auto events = add("q");
+  run();
+  read_all(*events);
+  write();
+  clock_.advance(2 * Groups::kIdleInterval);
+  groups_.sweep(/*is_fresh=*/true);
+  EXPECT_EQ(read_all(*events), ":\n\n");
+}
+
+TEST_F(GroupsTest, IdleQueryRunsAgainBecauseItMayReadTheClock) {
+  add("q");
+  run();
+  for (const char* expected : {"", "q", "", "q"}) {
+    clock_.advance(Groups::kIdleInterval / 2);
+    groups_.sweep(/*is_fresh=*/true);
+    EXPECT_EQ(run(), expected);
+  }
+}
+
+TEST_F(GroupsTest, QuickQueryOvertakesSlowOnesThatWereDueBeforeIt) {
+  for (const char* each : {"slow 1", "slow 2", "slow 3", "quick"}) {
+    add(each);
+    run("1", each[0] == 's' ? 100ms : 0ms);
+    clock_.advance(each[0] == 's' ? 100ms : 10s);
+  }
+  EXPECT_EQ(run(), "");
+  write();
+  EXPECT_EQ(run(), "quick");
+  EXPECT_EQ(run("1", 100ms), "slow 1");
+  write_and_rest();
+  EXPECT_EQ(run(), "quick");
+  // But not for ever.
+  write();
+  clock_.advance(1s);
+  EXPECT_EQ(run(), "quick");
+  write_and_rest();
+  EXPECT_EQ(run(), "slow 2");
 }
 
 TEST_F(GroupsTest, StaleNodeEndsOnlyStreamsThatNeedFreshData) {
