@@ -215,6 +215,7 @@ Status Node::open_api() {
   if (!tokens.ok()) return tokens.error().with_context("failed to read -auth-jwt-key-file");
   http::LocalNode::Options api;
   api.http_address = options_.http_adv_addr;
+  api.listening_address = options_.http_addr;
   api.raft_address = options_.raft_adv_addr;
   api.allowed_origin = options_.http_allow_origin;
   api.queue_requests_are_atomic = options_.queue_tx;

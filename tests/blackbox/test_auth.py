@@ -103,6 +103,19 @@ def test_every_response_has_www_authenticate(guarded):
             "Content-Type, Authorization, Idempotency-Key")
 
 
+def test_basic_is_offered_only_where_a_password_can_help(guarded):
+    console = {"X-Rqlite-Console": "1"}
+    token = {"Authorization": "Bearer eyJhbGciOiJFZERTQSJ9.e30.c2lnbmF0dXJl"}
+    for who, status, schemes in [({}, 401, ["Basic"]), (basic("query", "wrong"), 401, ["Basic"]),
+                                 (basic("query", "wrong") | console, 401, ["Basic"]),
+                                 (token, 401, ["Bearer"]), (basic("query", "pw"), 401, []),
+                                 (basic("query", "pw") | console, 403, ["Basic"])]:
+        for method, path, body in ("GET", "/status", None), ("POST", "/db/load", "x" * 100_000):
+            reply = ask(guarded, method, path, who, body)
+            offered = [each.split()[0] for each in reply.headers.get_all("Www-Authenticate", [])]
+            assert (reply.status, offered) == (status, schemes), who
+
+
 # Logins.
 
 def test_malformed_authorization_header_is_no_login(guarded):

@@ -4,6 +4,7 @@ import http.client
 
 import pytest
 
+from guards import user
 from test_peer_port import ask as ask_peer_port
 
 PAGE = "https://app.example"
@@ -58,6 +59,16 @@ def test_write_from_allowed_or_own_origin_succeeds(start_node):
     assert write(client, {"Sec-Fetch-Site": "same-origin", "Origin": "https://proxy"}).status == 200
     assert write(client, {"Origin": "https://evil.example"}).status == 403
     assert count(client) == 4
+
+
+def test_only_node_without_credentials_refuses_a_page_that_rebinds_its_name(node, start_guarded):
+    def status(of, name, **more):
+        return of.client.send("GET", "/db/backup", None, {"Host": f"{name}:{of.port}", **more}).status
+
+    browser = {"User-Agent": "Mozilla/5.0"}
+    assert status(node, "pages.example", **browser) == 403
+    assert status(node, "pages.example") == status(node, "localhost", **browser) == 200
+    assert status(start_guarded(user("*", "backup")), "pages.example", **browser) == 200
 
 
 def test_response_names_the_one_of_several_origins_that_asks(start_node):

@@ -143,7 +143,7 @@ Decision Credentials::decide(const User& user, Needs needs) {
   if (needs.admits_limited && user.limited && missing.without(kSql).empty()) {
     return allowed_as(user.limited);
   }
-  return {};
+  return {.has_right_password = !user.unlimited->name.empty()};
 }
 
 Credentials::Password Credentials::judge(const User* user, const Digest& digest) const {

@@ -32,6 +32,7 @@ struct Decision {
   Verdict verdict = Verdict::kDenied;
   std::shared_ptr<const Identity> identity = nullptr;  // with kAllowed, if the node has users
   std::string_view why = {};  // a constant, for the client of a refused token; otherwise empty
+  bool has_right_password = false;  // with kDenied: its user lacks a permission
 
   [[nodiscard]] bool is_allowed() const { return verdict == Verdict::kAllowed; }
 };

@@ -107,6 +107,19 @@ struct Api::Route {
            std::shared_ptr<net::Reply> reply) const;
 };
 
+// What a refusal must know of its request.
+struct Api::Caller {
+  Caller(const net::Request& request, const auth::Decision& decision)
+      : method(request.method),
+        is_forwarded(request.is_forwarded),
+        is_console(!decision.is_allowed() && !request.headers->values("X-Rqlite-Console").empty()) {
+  }
+
+  std::string method;
+  bool is_forwarded;
+  bool is_console;  // known only if the request may be refused
+};
+
 void Api::Route::run(LocalNode& node, const std::string& user, net::Request&& request,
                      std::shared_ptr<net::Reply> reply) const {
   if (!path.starts_with("/db/") && traits.body != Body::kHrana) {
@@ -314,7 +327,8 @@ std::optional<auth::Login> login_of(const net::Request& request) {
 
 Api::Api(LocalNode::Options options, std::shared_ptr<const auth::Credentials> credentials,
          const Clock& clock, std::shared_ptr<const auth::TokenVerifier> tokens)
-    : origins_(options.allowed_origin),
+    : origins_(options.allowed_origin, credentials || tokens ? "" : options.listening_address,
+               options.http_address),
       gate_(std::move(credentials), std::move(tokens), clock),
       node_(std::move(options), *this, *this, clock) {}
 
@@ -464,8 +478,7 @@ void Api::handle_when_hashed(const Route& route, const auth::Login& login, net::
 
 void Api::decided(const Route& route, const auth::Decision& decision, net::Request&& request,
                   std::shared_ptr<net::Reply> reply) {
-  if (std::optional<net::Response> answer =
-          judge(route, decision, request.method, request.is_forwarded)) {
+  if (std::optional<net::Response> answer = judge(route, decision, {request, decision})) {
     return reply->send(std::move(*answer));
   }
   if (const Status takes = takes_limits(decision.identity.get()); !takes.ok()) {
@@ -544,20 +557,32 @@ std::shared_ptr<net::Reply> Api::note(const Route& route, const std::string& use
 }
 
 std::optional<net::Response> Api::judge(const Route& route, const auth::Decision& decision,
-                                        std::string_view method, bool is_forwarded) {
+                                        const Caller& caller) {
   const bool allowed = decision.is_allowed();
   if (route.counter) node_.counters().add(*route.counter);
   if (!route.needed.empty()) node_.counters().add(allowed ? Counter::kAuthOk : Counter::kAuthFail);
-  if (!allowed && is_forwarded) {
+  if (allowed && route.allows(caller.method)) return std::nullopt;
+  if (allowed) return net::Response::bare(405, route.preset_type);
+  net::Response response = unauthorized(route, decision, caller);
+  // A browser answers the server's usual challenge with a dialog, which cannot help here.
+  if (response.status == 401 && (decision.has_right_password || !decision.why.empty())) {
+    response.headers.emplace_back(net::kChallengeHeader,
+                                  decision.why.empty() ? "" : R"(Bearer realm="rqlite")");
+  }
+  return response;
+}
+
+net::Response Api::unauthorized(const Route& route, const auth::Decision& decision,
+                                const Caller& caller) {
+  if (caller.is_forwarded) {
     return net::Response::text(401, "remote " + std::string(route.traits.name) + " not authorized");
   }
-  if (!allowed && hrana::endpoint_at(route.path))
-    return libsql_unauthorized(route.path, decision.why);
-  if (!allowed && route.path == kMcpPath) return mcp::unauthorized(decision.why);
+  if (hrana::endpoint_at(route.path)) return libsql_unauthorized(route.path, decision.why);
+  if (route.path == kMcpPath) return mcp::unauthorized(decision.why);
   if (!decision.why.empty()) return net::Response::text(401, std::string(decision.why));
-  if (!allowed) return net::Response::bare(401, route.preset_type);
-  if (!route.allows(method)) return net::Response::bare(405, route.preset_type);
-  return std::nullopt;
+  // After any 401, a browser forgets its user's password.
+  return net::Response::bare(caller.is_console && decision.has_right_password ? 403 : 401,
+                             route.preset_type);
 }
 
 void Api::admit(net::Request head, std::function<void(Admission)> then) {
@@ -570,11 +595,11 @@ void Api::admit(net::Request head, std::function<void(Admission)> then) {
   const std::optional<auth::Login> login = login_of(head);
   const auth::Decision known = gate_.check(head.client, login, route.needed);
   if (!login || known.verdict != auth::Decision::Verdict::kNeedsHashing) {
-    return then(admission(route, known, head.method, head.is_forwarded, too_large));
+    return then(admission(route, known, {head, known}, too_large));
   }
-  auto tell = [this, &route, method = head.method, is_forwarded = head.is_forwarded, too_large,
+  auto tell = [this, &route, caller = Caller(head, known), too_large,
                then](const auth::Decision& decision) {
-    then(admission(route, decision, method, is_forwarded, too_large));
+    then(admission(route, decision, caller, too_large));
   };
   if (std::optional<net::Response> answer =
           too_many(gate_.verify(head.client, *login, route.needed, tell))) {
@@ -584,11 +609,11 @@ void Api::admit(net::Request head, std::function<void(Admission)> then) {
 }
 
 net::Handler::Admission Api::admission(const Route& route, const auth::Decision& decision,
-                                       std::string_view method, bool is_forwarded,
+                                       const Caller& caller,
                                        std::optional<net::Response> too_large) {
   // handle() counts admitted requests when they are complete.
-  if (!decision.is_allowed() || !route.allows(method))
-    return {judge(route, decision, method, is_forwarded), nullptr};
+  if (!decision.is_allowed() || !route.allows(caller.method))
+    return {judge(route, decision, caller), nullptr};
   if (too_large) return {std::move(too_large), nullptr};
   return {std::nullopt, route.traits.body == Body::kFile ? node_.new_upload() : nullptr};
 }

@@ -56,6 +56,7 @@ class Api final : public net::Handler, private LocalNode::Users {
 
  private:
   struct Route;
+  struct Caller;
 
   std::string user_of(const net::Request& request) override;
   std::string name_of(const net::Request& request) override;
@@ -77,7 +78,9 @@ class Api final : public net::Handler, private LocalNode::Users {
                std::shared_ptr<net::Reply> reply);
   // Counts the request. Returns a refusal if its login or its method is not allowed.
   std::optional<net::Response> judge(const Route& route, const auth::Decision& decision,
-                                     std::string_view method, bool is_forwarded);
+                                     const Caller& caller);
+  static net::Response unauthorized(const Route& route, const auth::Decision& decision,
+                                    const Caller& caller);
   // What the route's statements take; nullopt if its body has none, or goes to a file.
   [[nodiscard]] std::optional<RequestCost> cost_of(const Route& route,
                                                    const net::Request& head) const;
@@ -91,8 +94,8 @@ class Api final : public net::Handler, private LocalNode::Users {
   std::shared_ptr<net::Reply> note(const Route& route, const std::string& user,
                                    const net::Request& request, std::shared_ptr<net::Reply> reply);
   // `too_large` is the refusal for a request that is allowed.
-  Admission admission(const Route& route, const auth::Decision& decision, std::string_view method,
-                      bool is_forwarded, std::optional<net::Response> too_large);
+  Admission admission(const Route& route, const auth::Decision& decision, const Caller& caller,
+                      std::optional<net::Response> too_large);
   void handle_when_hashed(const Route& route, const auth::Login& login, net::Request request,
                           std::shared_ptr<net::Reply> reply);
 

@@ -74,7 +74,8 @@ class LocalNode {
     bool queues_without_leader = false;      // -write-queue-noleader
     std::string copies;                      // -vacuum-into-dir: see refusal()
     std::string data_directory = {};
-    std::string database = {};  // -database
+    std::string database = {};           // -database
+    std::string listening_address = {};  // -http-addr
     RequestMemory::Options memory = {};
     net::WebSockets::Options websockets = {};
     execution::SlowLog slow_log = {};

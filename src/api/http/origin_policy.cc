@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "common/base/text.h"
+#include "common/net/host_port.h"
 
 namespace rqlite::http {
 
@@ -67,6 +68,35 @@ std::vector<std::string> parts_of_list(std::string_view list) {
   return parts;
 }
 
+// A host with or without its port, which is 80 then. The name is empty if `authority` is invalid.
+net::HostPort host_in(std::string_view authority) {
+  const std::string text = to_lower(authority);
+  Result<net::HostPort> parsed = net::HostPort::parse(text);
+  if (!parsed.ok()) parsed = net::HostPort::parse(text + ":80");
+  return parsed.ok() ? *parsed : net::HostPort();
+}
+
+// Nobody can register such a name.
+bool is_ip_address(std::string_view host) {
+  return host.find(':') != std::string_view::npos ||
+         host.find_first_not_of("0123456789.") == std::string_view::npos;
+}
+
+bool is_localhost(std::string_view host) {
+  return host == "localhost" || host.ends_with(".localhost");
+}
+
+// A browser sends no Origin with a GET to the page's own origin, and no Sec-Fetch-Site without TLS.
+// Firefox lets a page set the User-Agent, but always adds the language. So does Node.js, with a
+// field that no page can set.
+bool is_of_browser(const net::Headers& headers) {
+  const auto has = [&headers](std::string_view name) { return !headers.values(name).empty(); };
+  const Values agents = headers.values("User-Agent");
+  return has("Origin") || has("Sec-Fetch-Site") ||
+         (!agents.empty() && agents.front().starts_with("Mozilla/")) ||
+         (has("Accept-Language") && !has("Sec-Fetch-Mode"));
+}
+
 std::string refusal_of_page(const Values& origins, const net::Request& request) {
   std::string text = "a web page of ";
   text += origins.empty() ? "another origin" : origins.front();
@@ -96,8 +126,35 @@ Status check_origins(std::string_view allowed) {
       "\" is not an origin such as https://app.example.com, without a path or a wildcard");
 }
 
+OriginPolicy::OriginPolicy(std::string_view allowed, std::string_view unguarded,
+                           std::string_view advertised)
+    : allowed_(origins_in(allowed)) {
+  const auto [host, port] = host_in(unguarded);
+  if (is_localhost(host) || host == "::1" || (is_ip_address(host) && host.starts_with("127."))) {
+    guarded_port_ = port;
+  }
+  host_names_.insert(host_in(advertised).host);
+  for (const std::string& origin : allowed_) {
+    host_names_.insert(host_in(origin.substr(origin.rfind('/') + 1)).host);
+  }
+}
+
+bool OriginPolicy::is_unknown_host(std::string_view host) const {
+  const auto [name, port] = host_in(host);
+  return port == guarded_port_ && !is_ip_address(name) && !is_localhost(name) &&
+         !host_names_.contains(name);
+}
+
 std::optional<std::string> OriginPolicy::refusal(const net::Request& request) const {
   if (request.method == "OPTIONS" || allows_all()) return std::nullopt;
+  if (guarded_port_ && is_of_browser(*request.headers)) {
+    for (const std::string_view host : request.headers->values("Host")) {
+      if (!is_unknown_host(host)) continue;
+      return "a browser sent this request to " + std::string(host) +
+             ", which any web page could pretend to be: use localhost, or name that host in "
+             "-http-adv-addr or -http-allow-origin";
+    }
+  }
   const Values origins = request.headers->values("Origin");
   const Values sites = request.headers->values("Sec-Fetch-Site");
   if (origins.empty() && sites.empty()) return std::nullopt;  // no browser

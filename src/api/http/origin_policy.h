@@ -1,6 +1,8 @@
 #pragma once
 
+#include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -30,19 +32,27 @@ Status check_origins(std::string_view allowed);
 class OriginPolicy {
  public:
   // `allowed`: the other origins whose pages may use the API, as origins_in() takes them.
-  explicit OriginPolicy(std::string_view allowed) : allowed_(origins_in(allowed)) {}
+  //
+  // Any site can claim the server's own origin by DNS rebinding: it makes its name resolve to the
+  // server's address. So a server that asks for no credentials gives the address at which it
+  // listens as `unguarded`. If that is on loopback, browsers must use a host name that it knows,
+  // such as that of `advertised`. A proxy's host has another port, and is not checked.
+  explicit OriginPolicy(std::string_view allowed, std::string_view unguarded = {},
+                        std::string_view advertised = {});
 
   // Why `request` is refused, as text for the client; nullopt if it is allowed.
   [[nodiscard]] std::optional<std::string> refusal(const net::Request& request) const;
-  // Also refuses the server's own origin, which any site can claim by DNS rebinding: it makes its
-  // own name resolve to the server's address.
+  // Also refuses the server's own origin, whatever its name.
   [[nodiscard]] std::optional<std::string> refusal_unless_listed(const net::Request& request) const;
 
  private:
   [[nodiscard]] bool allows_all() const { return allowed_.size() == 1 && allowed_.front() == "*"; }
   [[nodiscard]] bool lists(const std::vector<std::string_view>& origins) const;
+  [[nodiscard]] bool is_unknown_host(std::string_view host) const;
 
   const std::vector<std::string> allowed_;
+  std::optional<std::uint16_t> guarded_port_;  // nullopt: any host name will do
+  std::set<std::string> host_names_;           // in lower case
 };
 
 }  // namespace rqlite::http

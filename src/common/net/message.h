@@ -58,6 +58,9 @@ struct Request {
 
 inline constexpr std::string_view kJsonType = "application/json; charset=utf-8";
 inline constexpr std::string_view kTextType = "text/plain; charset=utf-8";
+// In a response with status 401, it replaces the fixed header of the server. An empty value only
+// removes that.
+inline constexpr std::string_view kChallengeHeader = "Www-Authenticate";
 
 // A response to a client.
 struct Response {

@@ -64,6 +64,7 @@ Status check(const Call& call) {
 }
 
 // Every 503 tells clients and proxies that they may try again, and when.
+constexpr int kUnauthorized = 401;
 constexpr int kServiceUnavailable = 503;
 constexpr std::string_view kRetryAfterLine = "Retry-After: 1\r\n";
 
@@ -76,8 +77,15 @@ std::string_view reason_of(int status) {
 
 void append_head(std::string& to, const Response& response, std::string_view fixed_headers) {
   append_status(to, response.status, reason_of(response.status));
+  const std::size_t fixed_at = to.size();
   to += fixed_headers;
   for (const auto& [name, value] : response.headers) {
+    if (response.status == kUnauthorized && name == kChallengeHeader) {
+      if (const std::size_t at = to.find(name, fixed_at); at != std::string::npos) {
+        to.erase(at, to.find('\n', at) + 1 - at);
+      }
+      if (value.empty()) continue;
+    }
     to.append(name).append(": ").append(value).append("\r\n");
   }
   const auto is_retry_after = [](const auto& field) { return field.first == "Retry-After"; };

@@ -132,5 +132,36 @@ TEST(OriginPolicyTest, AListHasOnlyOrigins) {
   }
 }
 
+TEST(OriginPolicyTest, UnguardedNodeOnLoopbackRefusesBrowsersThatUseUnknownNames) {
+  const auto is_refused = [](const char* address, const char* host, Fields fields) {
+    FakeHeaders headers;
+    headers.fields = std::move(fields);
+    headers.fields.emplace_back("Host", host);
+    net::Request request;
+    request.method = "GET";
+    request.headers = &headers;
+    return OriginPolicy("http://app:3000", address, "DB1:4001").refusal(request).has_value();
+  };
+  const Fields browser{{"User-Agent", "Mozilla/5.0"}};
+  for (const char* address : {"localhost:4001", "127.0.0.2:4001", "[::1]:4001"}) {
+    for (const char* host :
+         {"evil.example:4001", "127.0.0.1.example:4001", "localhost.example:4001"}) {
+      EXPECT_TRUE(is_refused(address, host, browser)) << host;
+    }
+    for (const char* host : {"localhost:4001", "a.localhost:4001", "127.0.0.1:4001", "[::1]:4001",
+                             "db1:4001", "app:4001", "proxy.example", "proxy.example:8080"}) {
+      EXPECT_FALSE(is_refused(address, host, browser)) << host;
+    }
+  }
+  EXPECT_TRUE(is_refused("localhost:80", "evil.example", browser));
+  for (const char* address : {"", "0.0.0.0:4001", ":4001", "10.0.0.1:4001"}) {
+    EXPECT_FALSE(is_refused(address, "db.example:4001", browser)) << address;
+  }
+  EXPECT_TRUE(is_refused("localhost:4001", "db.example:4001", {{"Accept-Language", "*"}}));
+  EXPECT_FALSE(is_refused("localhost:4001", "db.example:4001", {{"User-Agent", "curl/8"}}));
+  EXPECT_FALSE(is_refused("localhost:4001", "db.example:4001",  // as Node.js sends it
+                          {{"Accept-Language", "*"}, {"Sec-Fetch-Mode", "cors"}}));
+}
+
 }  // namespace
 }  // namespace rqlite::http

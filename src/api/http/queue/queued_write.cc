@@ -275,6 +275,7 @@ bool refuses_reader(LocalNode& node, const net::Request& request, net::Reply& re
   net::Response response = failed_request({request.parameters, node.counters()},
                                           "not authorized: the user has no right to write");
   response.status = 401;
+  response.headers.emplace_back(net::kChallengeHeader, "");
   reply.send(std::move(response));
   return true;
 }
