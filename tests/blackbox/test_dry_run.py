@@ -270,6 +270,7 @@ def test_random_requests_equal_their_real_runs(start_node, tmp_path, request):
         real = client.request(statements, *flags).json
         changes = dry.pop("changes", {})
         assert dry.pop("schema_changed", False) == (client.value("PRAGMA schema_version") != version), story
+        dry.pop("warnings", None)
         assert dry == real, story
         for table, counts in changes.items():
             rows[table] += counts.get("insert", 0) - counts.get("delete", 0)

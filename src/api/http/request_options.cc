@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "api/http/local_node.h"
+#include "api/mcp/protocol.h"
 #include "cluster/port/cluster.h"
 
 namespace rqlite::http {
@@ -32,6 +33,7 @@ RequestOptions::RequestOptions(const net::Parameters& parameters, Counters& to_c
 
 RequestOptions::RequestOptions(const net::Parameters& parameters, LocalNode& node)
     : RequestOptions(parameters, node.counters()) {
+  writing_node = &node;
   memory_bytes_max = node.memory().options().bytes_max;
 }
 
@@ -60,6 +62,10 @@ Result<std::string> idempotency_key(const net::Request& request) {
     return Status(Code::kInvalid, "the Idempotency-Key must be 1 to 255 visible ASCII characters");
   }
   return std::string(key);
+}
+
+bool is_tool_call(const net::Request& request) {
+  return !request.headers->values(mcp::kToolHeader).empty();
 }
 
 void note_key(net::Response& response, const command::RequestResult& result) {

@@ -38,6 +38,7 @@ struct RequestOptions {
   TimePoint started;
   std::string_view content_type = net::kJsonType;  // of the results; a constant
   Counters* counters;
+  const LocalNode* writing_node = nullptr;      // only for a request that may write
   std::uint64_t memory_bytes_max = UINT64_MAX;  // for the results of a write and their text
 
   // The envelope of a response, with the time since `started` if the client asked for timings.
@@ -54,6 +55,9 @@ Result<std::string> idempotency_key(const net::Request& request);
 inline bool has_text_body(const net::Request& request) {
   return request.content_type.starts_with("text/plain");
 }
+
+// Whether a tool of MCP has made the request, on this node or on the one that has forwarded it.
+bool is_tool_call(const net::Request& request);
 
 // Shows the effect of the idempotency key in `response`: marks it as a replay, or replaces it by a
 // refusal if the key was used for another request.

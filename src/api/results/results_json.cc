@@ -309,6 +309,11 @@ ResultsJson::Text ResultsJson::finish(const Envelope& envelope) && {
   }
   if (envelope.changes) append_changes(json_, *envelope.changes);
   if (envelope.schema_changed) json_ += ",\"schema_changed\":true";
+  for (const std::string& each : envelope.warnings) {
+    json_ += &each == envelope.warnings.data() ? ",\"warnings\":[" : ",";
+    append_json_string(json_, each);
+  }
+  if (!envelope.warnings.empty()) json_ += ']';
   if (!envelope.transaction.empty()) {
     json_ += ",\"transaction\":";
     append_json_string(json_, envelope.transaction);

@@ -59,9 +59,10 @@ class ResultsJson {
     std::string transaction = {};  // its name, while it is open
     std::string session = {};      // of a script
     bool is_undone = false;        // the same; the error then follows the results
-    // Of a dry run.
+    // Of a dry run, and of a tool's write.
     std::optional<sqlite::ChangeCounts::Tables> changes = std::nullopt;
     bool schema_changed = false;
+    std::vector<std::string> warnings = {};
   };
   // The text, or the reason why a value cannot be written as JSON.
   struct Text {

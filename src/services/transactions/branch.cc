@@ -262,15 +262,12 @@ Status Branch::apply(BytesView request, const Watch& watch, MemoryScope& memory,
   RETURN_IF_ERROR(writer_->hold_commits());
   const Result<execution::Writer::Mark> mark = writer_->mark();
   if (!mark.ok()) return mark.error();
-  sqlite::Connection& connection = writer_->connection();
-  const sqlite::Meter& meter = connection.meter();
-  const std::int64_t schema_version = connection.schema_version();
+  const sqlite::Meter& meter = writer_->connection().meter();
   // The meter has the results of the statements that have ended.
   const auto count_results = [&] {
     result_bytes_ = meter.budget().result_bytes() - meter.result_bytes_left();
   };
   execution::RequestRunner runner(*writer_, execution::Purpose::kTrial, options_.rows_bytes_max);
-  connection.count_changes(&changes_);
   runner.watch(
       [&] {
         count_results();
@@ -278,21 +275,14 @@ Status Branch::apply(BytesView request, const Watch& watch, MemoryScope& memory,
                watch.is_over();
       },
       watch.at_most);
-  const Status status = runner.run_alone(request, result);
+  const Status status = runner.run_and_count(request, changes_, result);
   runner.watch(nullptr);
-  connection.count_changes(nullptr);
   RETURN_IF_ERROR(status);
   count_results();
-  const bool has_too_many_rows = meter.exceeded() == sqlite::Meter::Limit::kRows;
-  // VACUUM and ANALYZE change the version, too.
-  const bool schema_changed =
-      !runner.schema_log().empty() && connection.schema_version() != schema_version;
   // This may replace the connection.
   RETURN_IF_ERROR(runner.end_request(request, *mark, result));
   hide_ignored_pragmas(request, result);
-  if (has_too_many_rows || result.is_undone()) return {};
-  reply.changes = changes_.tables();
-  reply.schema_changed = schema_changed;
+  if (result.changes) reply.changes = *std::exchange(result.changes, nullptr);
   return {};
 }
 

@@ -9,7 +9,7 @@
 #include "storage/command/result.h"
 #include "storage/execution/query.h"
 #include "storage/raft/types.h"
-#include "storage/sqlite/change_counts.h"
+#include "storage/sqlite/change_report.h"
 
 namespace rqlite::transactions {
 
@@ -27,8 +27,7 @@ struct DryRunCall {
 struct DryRunReply {
   command::RequestResult result = {};
   // What it would store, which may be something even if the result has an error.
-  sqlite::ChangeCounts::Tables changes = {};
-  bool schema_changed = false;
+  sqlite::ChangeReport changes = {};
   raft::Index index = {};  // of the last entry in its view
 };
 

@@ -104,6 +104,8 @@ constexpr bool reports_rollbacks(std::uint32_t level) { return level >= kSixthLe
 constexpr bool extensions_draw_new_bytes(std::uint32_t level) { return level >= kSixthLevel; }
 // Which of its errors a statement reports does not depend on whether a member has used a view.
 constexpr bool hides_known_views(std::uint32_t level) { return level >= kSixthLevel; }
+// Requests may have the flag `is_of_tool` (request.h).
+constexpr bool marks_tool_requests(std::uint32_t level) { return level >= kSixthLevel; }
 // A snapshot says which entry last changed the database, and where a restored database came from
 // (Replacement::origin).
 constexpr bool records_origin(std::uint32_t level) { return level >= kSixthLevel; }

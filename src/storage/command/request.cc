@@ -67,10 +67,11 @@ enum FlagBits : std::uint32_t {
   kKeepsSession = 512,
   kAllOrNothing = 1024,
   kSpreadsKeys = 2048,
+  kOfTool = 4096,
 };
 constexpr std::uint32_t kKnownFlags = kTransaction | kTimings | kUnified | kQualify | kNative |
                                       kReplayed | kDescribes | kScript | kBails | kKeepsSession |
-                                      kAllOrNothing | kSpreadsKeys;
+                                      kAllOrNothing | kSpreadsKeys | kOfTool;
 
 std::uint32_t bits_of(RequestFlags flags) {
   return (flags.transaction ? kTransaction : 0u) | (flags.timings ? kTimings : 0u) |
@@ -78,7 +79,8 @@ std::uint32_t bits_of(RequestFlags flags) {
          (flags.native ? kNative : 0u) | (flags.replayed ? kReplayed : 0u) |
          (flags.describes ? kDescribes : 0u) | (flags.script ? kScript : 0u) |
          (flags.bails ? kBails : 0u) | (flags.keeps_session ? kKeepsSession : 0u) |
-         (flags.is_all_or_nothing ? kAllOrNothing : 0u) | (flags.spreads_keys ? kSpreadsKeys : 0u);
+         (flags.is_all_or_nothing ? kAllOrNothing : 0u) | (flags.spreads_keys ? kSpreadsKeys : 0u) |
+         (flags.is_of_tool ? kOfTool : 0u);
 }
 
 RequestFlags flags_of(std::uint32_t bits) {
@@ -93,7 +95,8 @@ RequestFlags flags_of(std::uint32_t bits) {
           .bails = (bits & kBails) != 0,
           .keeps_session = (bits & kKeepsSession) != 0,
           .is_all_or_nothing = (bits & kAllOrNothing) != 0,
-          .spreads_keys = (bits & kSpreadsKeys) != 0};
+          .spreads_keys = (bits & kSpreadsKeys) != 0,
+          .is_of_tool = (bits & kOfTool) != 0};
 }
 
 BytesView bytes_of(protozero::data_view view) { return {view.data(), view.size()}; }

@@ -45,6 +45,9 @@ struct RequestFlags {
   // From level 5 on: each statement inserts a JSON object into one column. Keys that name other
   // columns of the table go there instead (execution/key_spreader.h).
   bool spreads_keys = false;
+  // A coding agent has sent it through a tool of MCP. A name in double quotes is then never a
+  // string, and the result of a script has its changes. In the log from level 6 on.
+  bool is_of_tool = false;
 
   // Whether the request's Session takes the place of that which all others share.
   [[nodiscard]] bool has_own_session() const { return native || replayed || script; }
@@ -101,7 +104,7 @@ struct Trace {
 //    15 bytes   limits of the user
 //   flags: 1 transaction, 2 timings, 4 unified, 8 qualify_columns, 16 native, 32 replayed,
 //          64 describes, 128 script, 256 bails, 512 keeps_session, 1024 is_all_or_nothing,
-//          2048 spreads_keys
+//          2048 spreads_keys, 4096 is_of_tool
 //   From level 4 on, field 6 alone is the time at which a write queue accepted the request.
 //   The order of fields matters: parameters of all types are in their order, and all other fields
 //   of a request precede its statements.

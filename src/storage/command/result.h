@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "common/base/bytes.h"
+#include "storage/sqlite/change_report.h"
 #include "storage/sqlite/error.h"
 #include "storage/sqlite/statement.h"
 
@@ -103,6 +104,8 @@ struct RequestResult {
   std::uint64_t index = 0;
   // Of a branch's large result: its share of the node's memory, which lasts as long as the rows.
   std::shared_ptr<const void> memory = nullptr;
+  // Of a tool's script that is stored; otherwise null. encode_result() omits it.
+  std::unique_ptr<sqlite::ChangeReport> changes = nullptr;
 
   // Whether the request and all its statements succeeded.
   [[nodiscard]] bool ok() const;

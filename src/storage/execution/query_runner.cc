@@ -11,6 +11,7 @@
 #include "storage/execution/request_rules.h"
 #include "storage/execution/slowest_statements.h"
 #include "storage/execution/statement_runner.h"
+#include "storage/execution/tool_scope.h"
 #include "storage/execution/user_scope.h"
 #include "storage/sqlite/allocation_guard.h"
 #include "storage/sqlite/sql_text.h"
@@ -170,6 +171,7 @@ Status QueryRunner::run_request(const Query& query, TimePoint deadline, QuerySin
   std::optional<SessionScope> session;
   if (flags.has_own_session()) session.emplace(connection_, reader.session());
   const UserScope user(connection_, cache_, reader.user());
+  const ToolScope tool(connection_, cache_, flags);
   counts_ = {};
   const bool unified = reader.flags().unified;
   std::uint64_t& count = unified ? counts_.requests : counts_.queries;

@@ -7,6 +7,7 @@
 #include "common/sql/shape.h"
 #include "storage/execution/error_budget.h"
 #include "storage/execution/replay.h"
+#include "storage/execution/tool_scope.h"
 #include "storage/execution/user_scope.h"
 #include "storage/sqlite/sql_text.h"
 
@@ -164,10 +165,35 @@ RequestRunner::Outcome RequestRunner::roll_back_if_open() {
 }
 
 Status RequestRunner::run_alone(BytesView request, RequestResult& result) {
-  CHECK(writer_.connection().is_autocommit());
   RequestReader reader(request);
+  if (!reader.flags().is_of_tool) return run_uncounted(std::move(reader), result);
+  sqlite::ChangeCounts counts;
+  return run_and_count(request, counts, result);
+}
+
+Status RequestRunner::run_and_count(BytesView request, sqlite::ChangeCounts& counts,
+                                    RequestResult& result) {
+  sqlite::Connection& connection = writer_.connection();
+  const std::int64_t schema_version = connection.schema_version();
+  connection.count_changes(&counts);
+  const Status status = run_uncounted(RequestReader(request), result);
+  connection.count_changes(nullptr);
+  RETURN_IF_ERROR(status);
+  auto report = std::make_unique<sqlite::ChangeReport>();
+  // VACUUM and ANALYZE change the version, too.
+  report->schema_changed = !schema_log_.empty() && connection.schema_version() != schema_version;
+  const Error error = sqlite::report_changes(connection, counts, *report);
+  // A client's table may hide one that the report reads. That must not stop a member.
+  if (error.fault != Fault::kStatement) RETURN_IF_ERROR(sqlite::status_of(error, "apply"));
+  result.changes = std::move(report);
+  return {};
+}
+
+Status RequestRunner::run_uncounted(RequestReader reader, RequestResult& result) {
+  CHECK(writer_.connection().is_autocommit());
   if (!begin_request(reader, result)) return {};
   const UserScope user(writer_.connection(), writer_.cache(), reader.user());
+  const ToolScope tool(writer_.connection(), writer_.cache(), reader.flags());
   stored_ = StoredStatements(writer_.connection().commits());
   Run run(*this, Placement::kAlone, reader, result);
   Outcome outcome = run_setup_and_statements(run);
@@ -196,6 +222,7 @@ Status RequestRunner::end_request(BytesView request, const Writer::Mark& mark,
   } else {
     return writer_.end_request();
   }
+  result.changes = nullptr;
   result.session = command::to_text(reader.session());
   return writer_.put_back(mark);
 }

@@ -52,6 +52,10 @@ class RequestRunner {
   // An error is one of this node. Writer::put_back() or, without an error, end_request() must
   // follow.
   Status run_alone(BytesView request, command::RequestResult& result);
+  // The same, and sets the result's `changes`, which end_request() removes if it undoes them.
+  // `counts` must be new.
+  Status run_and_count(BytesView request, sqlite::ChangeCounts& counts,
+                       command::RequestResult& result);
   // Keeps what the request has done, or goes back to `mark`: if it is all or nothing and has
   // failed, if it has to keep a session that is too large, or if it has changed too many rows.
   Status end_request(BytesView request, const Writer::Mark& mark, command::RequestResult& result);
@@ -100,6 +104,7 @@ class RequestRunner {
   bool begin_request(const command::RequestReader& reader, command::RequestResult& result);
 
   // A request that runs alone.
+  Status run_uncounted(command::RequestReader reader, command::RequestResult& result);
   Outcome run_setup_and_statements(Run& run);
   // Notes what is committed so far. Call after each statement.
   sqlite::Error note_commits(std::size_t texts, StoredStatements::Text last);

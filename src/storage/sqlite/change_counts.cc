@@ -4,6 +4,7 @@
 
 #include <utility>
 
+#include "common/base/text.h"
 #include "storage/sqlite/dropped_rows.h"
 #include "storage/sqlite/step_effect.h"
 
@@ -17,10 +18,19 @@ ChangeCounts::Tables ChangeCounts::tables() const {
   return changed;
 }
 
+bool ChangeCounts::sets(std::string_view table, std::string_view column) const {
+  return assignments_.contains({to_lower(table), to_lower(column)});
+}
+
+void ChangeCounts::add_assignment(std::string_view table, std::string_view column) {
+  assignments_.emplace(to_lower(table), to_lower(column));
+}
+
 ChangeCounts::Rows& ChangeCounts::rows_to_change(std::string_view table) {
   auto found = tables_.find(table);
   if (found == tables_.end()) found = tables_.emplace(table, Counted()).first;
   Counted& counted = found->second;
+  counted.lacked_foreign_keys |= !has_foreign_keys_;
   if (std::exchange(counted.saved_in, period_) != period_)
     undo_.push_back({&counted, counted.rows});
   return counted.rows;
@@ -47,6 +57,9 @@ void ChangeCounts::before_step(sqlite3_stmt* statement) {
   if (sqlite3_stmt_busy(statement) != 0) return;
   before_statement_ = undo_.size();
   period_++;
+  int is_on = 0;
+  sqlite3_db_config(sqlite3_db_handle(statement), SQLITE_DBCONFIG_ENABLE_FKEY, -1, &is_on);
+  has_foreign_keys_ = is_on != 0;
   const DroppedRows dropped = rows_dropped_by(statement);
   if (dropped.count > 0) rows_to_change(dropped.table).deleted += dropped.count;
 }

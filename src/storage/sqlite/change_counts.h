@@ -4,8 +4,10 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 struct sqlite3_stmt;
@@ -30,11 +32,18 @@ class ChangeCounts {
 
   // Those with a changed row.
   [[nodiscard]] Tables tables() const;
+  // Whether one of them has changed while foreign keys were off. Precondition: tables() has it.
+  [[nodiscard]] bool lacked_foreign_keys(const std::string& table) const {
+    return tables_.at(table).lacked_foreign_keys;
+  }
+  // Whether a statement or one of its triggers assigns to the column. Ignores case.
+  [[nodiscard]] bool sets(std::string_view table, std::string_view column) const;
   // The memory that it takes to undo counts. It grows with the statements of a transaction.
   [[nodiscard]] std::size_t undo_bytes() const { return undo_.capacity() * sizeof(Undo); }
 
   // `operation`: SQLITE_INSERT, SQLITE_UPDATE or SQLITE_DELETE.
   void add_row(int operation, std::string_view table);
+  void add_assignment(std::string_view table, std::string_view column);
   void before_step(sqlite3_stmt* statement);
   void after_step(sqlite3_stmt* statement, bool failed);
   void commit();
@@ -44,6 +53,7 @@ class ChangeCounts {
   struct Counted {
     Rows rows;
     std::uint64_t saved_in = 0;  // the value of `period_` when `undo_` last got them
+    bool lacked_foreign_keys = false;
   };
   struct Undo {
     Counted* table;
@@ -55,7 +65,9 @@ class ChangeCounts {
   void undo_to(std::size_t size);
 
   std::map<std::string, Counted, std::less<>> tables_;
-  std::vector<Undo> undo_;    // since the last commit
+  std::set<std::pair<std::string, std::string>> assignments_;  // in lower case
+  bool has_foreign_keys_ = false;                              // for the running statement
+  std::vector<Undo> undo_;                                     // since the last commit
   std::uint64_t period_ = 1;  // grows at each point to which the counts may go back
   // Sizes of `undo_`.
   std::size_t before_statement_ = 0;

@@ -172,6 +172,9 @@ Error Connection::set_up(bool writer, bool foreign_keys, const Extensions& exten
         if (action == kRqliteNestedOpen)
           return is_hidden_from_writes(first) ? SQLITE_DENY : SQLITE_OK;
         if (own->internal_) return SQLITE_OK;
+        if (action == SQLITE_UPDATE && own->counts_ != nullptr) {
+          own->counts_->add_assignment(first, second);
+        }
         return own->authorizer_.authorize(action, first, second, schema, own->stepping_);
       },
       this);
@@ -297,15 +300,9 @@ Error Connection::add_functions() {
 }
 
 Error Connection::find_virtual_tables() {
-  const ScopedFlag internal(internal_);
-  std::string_view sql = "SELECT name FROM sqlite_schema WHERE type = 'table' AND rootpage = 0";
-  Error error;
-  Statement statement = prepare(sql, false, error);
-  if (!error.ok()) return error;
-  while (statement.step(error) == Statement::Step::kRow) {
-    authorizer_.add_virtual_table(statement.column(0).bytes);
-  }
-  return error;
+  return for_each_row(
+      "SELECT name FROM sqlite_schema WHERE type = 'table' AND rootpage = 0",
+      [this](const Statement& row) { authorizer_.add_virtual_table(row.column(0).bytes); });
 }
 
 Statement Connection::prepare(std::string_view& sql, bool reused, Error& error) {
@@ -374,7 +371,23 @@ Statement Connection::prepare(std::string_view& sql, bool reused, Error& error) 
              fmt::format("a statement that writes cannot read {}", noted.reads_own)};
     return {};
   }
+  if (refuses_quoted_strings_ && !internal_ && prepared.has_value()) {
+    error = check_quoted_names(prepared.sql());
+    if (!error.ok()) return {};
+  }
   return prepared;
+}
+
+// SQLITE_DBCONFIG_DQS_DML would also break the views and triggers that the statement uses.
+Error Connection::check_quoted_names(std::string_view statement) {
+  const std::optional<std::string> strict = with_backticks(statement);
+  if (!strict) return {};
+  const ScopedFlag only_text(authorizer_.rules().checks_text_only);
+  sqlite3_stmt* unused = nullptr;
+  Error error = error_of(sqlite3_prepare_v2(database_, strict->c_str(), -1, &unused, nullptr));
+  sqlite3_finalize(unused);
+  if (error.fault == Fault::kStatement) error.text += " (a string needs single quotes)";
+  return error;
 }
 
 Statement Connection::prepare_limited_change(std::string_view& sql, bool reused, Error& error) {
@@ -411,6 +424,15 @@ Error Connection::execute(std::string_view sql) {
     }
   }
   return {};
+}
+
+Error Connection::for_each_row(std::string_view sql,
+                               const std::function<void(const Statement&)>& visit) {
+  const ScopedFlag internal(internal_);
+  Error error;
+  Statement statement = prepare(sql, false, error);
+  while (error.ok() && statement.step(error) == Statement::Step::kRow) visit(statement);
+  return error;
 }
 
 Error Connection::execute_prepared(std::string_view sql) {
@@ -580,14 +602,9 @@ Result<std::uint64_t> Connection::number_of(std::string_view sql) {
 }
 
 std::vector<std::string> Connection::ordinary_columns(std::string_view table, Error& error) {
-  const ScopedFlag internal(internal_);
-  const std::string pragma = fmt::format("PRAGMA table_info({})", sql::quoted_name(table));
-  std::string_view sql = pragma;
-  Statement statement = prepare(sql, false, error);
   std::vector<std::string> names;
-  while (error.ok() && statement.step(error) == Statement::Step::kRow) {
-    names.emplace_back(statement.column(1).bytes);
-  }
+  error = for_each_row(fmt::format("PRAGMA table_info({})", sql::quoted_name(table)),
+                       [&names](const Statement& row) { names.emplace_back(row.column(1).bytes); });
   return names;
 }
 

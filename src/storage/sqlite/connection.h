@@ -84,6 +84,8 @@ class Connection {
 
   // Runs all of `sql`, which must come from the server and not from a client.
   Error execute(std::string_view sql);
+  // The same for one query, with each of its rows.
+  Error for_each_row(std::string_view sql, const std::function<void(const Statement&)>& visit);
   // The same for a single statement that runs often, and therefore stays prepared. `sql` must be a
   // constant.
   Error execute_prepared(std::string_view sql);
@@ -136,6 +138,10 @@ class Connection {
   // Statements that clients prepare from now on need the rights in `limits`, and those that they
   // run count towards its rows, from zero. Those that are prepared already are not checked again.
   void limit_user(std::optional<UserLimits> limits);
+
+  // While this is on, prepare() refuses a name in double quotes that SQLite would take for a
+  // string. Stored views and triggers may still have them.
+  void refuse_quoted_strings(bool refuses) { refuses_quoted_strings_ = refuses; }
 
   // Decides what the statements of clients may do, and tells what the prepared ones would.
   [[nodiscard]] Authorizer& authorizer() { return authorizer_; }
@@ -326,6 +332,7 @@ class Connection {
   bool may_commit();
   // Prepares a statement that SQLite's parser does not support (limited_change.h).
   Statement prepare_limited_change(std::string_view& sql, bool reused, Error& error);
+  Error check_quoted_names(std::string_view statement);
   Error find_virtual_tables();
   // The result of a query of the server's.
   Result<std::uint64_t> number_of(std::string_view sql);
@@ -338,6 +345,7 @@ class Connection {
   RqliteFields fields_{};             // likewise
   Authorizer authorizer_;
   bool limits_rows_ = false;
+  bool refuses_quoted_strings_ = false;
   EntryRandom random_;
   EntryRandom other_random_;  // see LocalScope
   Locality locality_ = Locality::kUnwatched;

@@ -196,6 +196,21 @@ bool is_syntax_error(std::string_view text) {
 
 }  // namespace
 
+std::optional<std::string> with_backticks(std::string_view sql) {
+  std::string text;
+  std::size_t copied = 0;
+  sql::Scanner scanner(sql);
+  for (std::string_view token = scanner.next(); !token.empty(); token = scanner.next()) {
+    if (token.front() != '"') continue;
+    text.append(sql.substr(copied, scanner.place() - token.size() - copied)).append(" `");
+    for (const char c : sql::unquoted(token)) text.append(c == '`' ? 2 : 1, c);
+    text += "` ";
+    copied = scanner.place();
+  }
+  if (copied == 0) return std::nullopt;
+  return text.append(sql.substr(copied));
+}
+
 std::optional<std::string> syntax_error(Connection& connection, std::string_view sql) {
   const ScopedFlag text_only(connection.authorizer().rules().checks_text_only);
   sql = sql.substr(0, sql.find('\0'));

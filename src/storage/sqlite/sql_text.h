@@ -56,6 +56,10 @@ bool ends_with_local_report(std::string_view sql);
 // Whether clients must not run this PRAGMA, by its name as written and whether it sets a value.
 bool is_forbidden_pragma(std::string_view name, bool has_value);
 
+// `sql` with backticks in place of double quotes, so that SQLite cannot take a name for a string.
+// nullopt if it has none.
+std::optional<std::string> with_backticks(std::string_view sql);
+
 // Returns the syntax error in `sql`, or nullopt if SQLite can parse all of it; "EOF" if it has no
 // statement. Runs nothing, not even a PRAGMA. Does not check tables and columns, which may differ
 // when it is run.

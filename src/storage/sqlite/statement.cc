@@ -101,7 +101,10 @@ Statement::Step Statement::step(Error& error) {
   ChangeCapture* const capture = connection_->capture_;
   ChangeCounts* const counts = connection_->counts_;
   if (capture != nullptr) capture->before_step(statement_);
-  if (counts != nullptr) counts->before_step(statement_);
+  if (counts != nullptr) {
+    connection_->meter_->set_counting(false);  // it may run a query of its own
+    counts->before_step(statement_);
+  }
   // After a change of the schema, the step compiles the statement again.
   const Connection::CheckingRights checking(*connection_);
   connection_->meter_->set_counting(!connection_->internal_);

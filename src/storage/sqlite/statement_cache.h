@@ -67,6 +67,8 @@ class StatementCache {
   // Returns the entry for `sql`, valid until the next call; null if the text is not cached because
   // it is too long or answered when prepared.
   Entry* find(std::string_view sql) {
+    if (is_bypassed_) [[unlikely]]
+      return nullptr;
     // Bulk requests repeat one text, so check the last one first.
     const bool is_last = !entries_.empty() && key_of(entries_.front()) == Key{sql, user_limits_};
     return is_last ? &entries_.front() : find_or_add(sql);
@@ -75,6 +77,9 @@ class StatementCache {
   // From now on, find() returns only entries that it added under the same encoded UserLimits, or
   // under none. The bytes must stay valid until the next call.
   void show_only_for(BytesView user_limits) { user_limits_ = user_limits; }
+
+  // While this is on, find() returns null.
+  void bypass(bool is_on) { is_bypassed_ = is_on; }
 
   // Makes all statements be prepared again before they run.
   void forget_prepared();
@@ -120,6 +125,7 @@ class StatementCache {
   Entries entries_;  // most recently used first
   std::unordered_map<Key, Entries::iterator, KeyHash> by_key_;
   BytesView user_limits_;
+  bool is_bypassed_ = false;
 };
 
 }  // namespace rqlite::sqlite

@@ -64,6 +64,17 @@ Bytes UserLimits::encode(const Grants& grants, std::optional<std::uint64_t> max_
   return encoded;
 }
 
+std::vector<std::string> UserLimits::tables() const {
+  std::vector<std::string> names;
+  if (!is_well_formed()) return names;
+  protozero::pbf_reader limits(encoded_.data(), encoded_.size());
+  while (limits.next(LimitsField::kTable)) {
+    protozero::pbf_reader grant = limits.get_message();
+    if (grant.next()) names.push_back(grant.get_string());
+  }
+  return names;
+}
+
 std::optional<std::uint32_t> UserLimits::rights_of(std::optional<std::string_view> table) const {
   std::uint32_t sum = 0;
   try {

@@ -6,6 +6,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "common/base/bytes.h"
 
@@ -41,6 +42,8 @@ class UserLimits {
   [[nodiscard]] bool allows(Right right, std::string_view table) const;
   // The same without the rights of kAllTables.
   [[nodiscard]] bool allows_by_name(Right right, std::string_view table) const;
+  // The names that have rights, perhaps with kAllTables.
+  [[nodiscard]] std::vector<std::string> tables() const;
   // Whether any table has a right other than kRead.
   [[nodiscard]] bool allows_writes() const;
   [[nodiscard]] std::optional<std::uint64_t> max_rows() const;

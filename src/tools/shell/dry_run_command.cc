@@ -59,6 +59,9 @@ Status show_dry_run(Session& session, Bytes body) {
                               : "No row would change.\n";
   session.console().results().write(summary);
   if (has_rows) session.show(table_of_changes(changes));
+  for (const JsonView each : (*json)["warnings"].elements()) {
+    session.console().advise("warning: " + text_of(each));
+  }
   if (!response->error.empty()) return {Code::kFailed, response->error};
   // The statement may go on in the next line, which must not run by itself.
   if (std::ranges::any_of(response->results,

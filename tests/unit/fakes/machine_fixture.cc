@@ -84,6 +84,7 @@ std::string sql_of(const TestEntry& entry) {
     }
     if (request.runs_max != UINT64_MAX) text += fmt::format(" of {} statements", request.runs_max);
     if (request.is_all_or_nothing) text += ", all or nothing,";
+    if (request.is_of_tool) text += " through MCP";
     if (!request.user.name.empty()) text += " of " + request.user.name;
     if (request.setup) text += " of a script after " + *request.setup;
     text += request.key.empty() ? ":\n" : " " + request.key + ":\n";
@@ -270,7 +271,8 @@ Bytes batch_of(const TestEntry& entry) {
                                        .unified = request.unified,
                                        .script = request.setup.has_value(),
                                        .keeps_session = request.setup.has_value(),
-                                       .is_all_or_nothing = request.is_all_or_nothing},
+                                       .is_all_or_nothing = request.is_all_or_nothing,
+                                       .is_of_tool = request.is_of_tool},
                                       request.key);
       if (request.setup) builder.set_session({.setup = *request.setup});
       builder.set_user(request.user.view());

@@ -61,6 +61,7 @@ struct TestRequest {
   command::User user = {};                // needs an entry with a budget
   std::int64_t growth = 0;                // with `budget`
   std::uint32_t level = command::kLevelMax;
+  bool is_of_tool = false;  // with `setup`
 };
 using TestEntry = std::vector<TestRequest>;
 // The same write as forwarded by `origin`.

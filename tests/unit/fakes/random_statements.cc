@@ -411,6 +411,7 @@ TestEntry RandomStatements::entry_of_requests() {
     request.unified = random_.chance(0.3);
     if (request.unified && !request.transaction && random_.chance(0.4)) request.setup = setup();
     request.is_all_or_nothing = request.setup && random_.chance(0.4);
+    request.is_of_tool = request.is_all_or_nothing && i % 2 == 0;
     if (random_.chance(0.05)) request.runs_max = random_.below(3);
     const std::uint64_t statements = 1 + random_.below(4);
     for (std::uint64_t j = 0; j < statements; j++) {

@@ -25,7 +25,13 @@ bool is_refusal(BytesView error) {
 Bytes insert(std::uint64_t client, std::uint64_t seq, bool fails_in_part) {
   Bytes request;
   const bool is_json = seq % 4 == 0 && !fails_in_part;
-  command::RequestBuilder builder(request, {.spreads_keys = is_json});
+  // As a coding agent's write, it runs alone and counts its rows.
+  const bool is_of_tool = seq % 16 == 1 && !fails_in_part;
+  command::RequestBuilder builder(request, {.unified = is_of_tool,
+                                            .script = is_of_tool,
+                                            .is_all_or_nothing = is_of_tool,
+                                            .spreads_keys = is_json,
+                                            .is_of_tool = is_of_tool});
   if (client % kClientsPerMember == 0) {
     // It may do exactly this.
     const Bytes limits = sqlite::UserLimits::encode({{"w", {sqlite::Right::kInsert}}}, 1);

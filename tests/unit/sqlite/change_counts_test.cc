@@ -6,6 +6,7 @@
 #include <string>
 
 #include "sqlite/connection_fixture.h"
+#include "storage/sqlite/change_report.h"
 
 namespace rqlite::sqlite {
 namespace {
@@ -29,6 +30,19 @@ class ChangeCountsTest : public ::testing::Test {
     for (const auto& [table, rows] : counts_.tables()) {
       text += fmt::format("{} +{} ~{} -{}; ", table, rows.inserted, rows.updated, rows.deleted);
     }
+    return text;
+  }
+
+  // The foreign keys that the statement would have needed, as "orphaned;unchecked".
+  std::string unenforced_by(const char* sql) {
+    counts_ = {};
+    EXPECT_EQ(replica_.apply(sql), "");
+    ChangeReport report;
+    EXPECT_EQ(report_changes(replica_.writer(), counts_, report).text, "");
+    std::string text;
+    for (const auto& [parent, child] : report.orphaned) text += child;
+    text += ';';
+    for (const auto& [parent, child] : report.unchecked) text += child;
     return text;
   }
 
@@ -69,6 +83,18 @@ TEST_F(ChangeCountsTest, MemoryGrowsNeitherWithRowsNorWithSavepoints) {
 
 TEST_F(ChangeCountsTest, KeepsWhatFailHasKept) {
   EXPECT_EQ(counts_after({"INSERT OR FAIL INTO t VALUES(3), (1), (4)"}), "t +1 ~0 -0; ");
+}
+
+TEST_F(ChangeCountsTest, ReportNamesOnlyTheForeignKeysThatWouldHaveActed) {
+  counts_after({"ALTER TABLE t ADD note", "ALTER TABLE child ADD note"});
+  EXPECT_EQ(unenforced_by("INSERT INTO child(a) VALUES(2); DELETE FROM t WHERE a = 2"), ";");
+  replica_.writer().set_foreign_keys(false);
+  EXPECT_EQ(unenforced_by("UPDATE t SET note = 1; UPDATE child SET note = 1"), ";");
+  EXPECT_EQ(unenforced_by("INSERT INTO t(a) VALUES(5); DELETE FROM t WHERE a = 9"), ";");
+  EXPECT_EQ(unenforced_by("UPDATE T SET A = 6 WHERE a = 5"), "child;");
+  EXPECT_EQ(unenforced_by("REPLACE INTO t(a) VALUES(6)"), "child;");
+  EXPECT_EQ(unenforced_by("UPDATE child SET a = 9"), ";child");
+  EXPECT_EQ(unenforced_by("INSERT INTO child(a) VALUES(9); DROP TABLE t"), "child;child");
 }
 
 }  // namespace

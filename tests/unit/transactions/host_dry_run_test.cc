@@ -25,7 +25,9 @@ class HostDryRunTest : public ::testing::Test {
       if (outcome.ok()) reply = *std::move(outcome);
     });
   }
-  [[nodiscard]] Changed changes() const { return reply ? reply->changes : Changed{{"failed", {}}}; }
+  [[nodiscard]] Changed changes() const {
+    return reply ? reply->changes.tables : Changed{{"failed", {}}};
+  }
 
   HostedMachine node{{.limits = {.open_max = 1}}};
   Status error;

@@ -7,6 +7,7 @@
 
 #include "api/http/request_options.h"
 #include "api/http/routing/read_level.h"
+#include "api/http/sql/changes.h"
 #include "api/http/sql/query.h"
 #include "api/http/sql/sql_request.h"
 #include "common/net/watch_client.h"
@@ -29,6 +30,7 @@ Result<requests::Statements> parse_dry_run(const LocalNode& node, net::Request& 
   flags.bails = flags.script && parameters.has("bail");
   flags.is_all_or_nothing = flags.script && parameters.has("atomic");
   const bool has_session = flags.script && parameters.has("session");
+  flags.is_of_tool = flags.script && is_tool_call(request);
   flags.keeps_session = has_session && !parameters.has("last");
   return parse_statements(
       node, request, flags,
@@ -36,16 +38,15 @@ Result<requests::Statements> parse_dry_run(const LocalNode& node, net::Request& 
        .texts = has_session ? requests::Texts::kAfterSession : requests::Texts::kToRun});
 }
 
-net::Response dry_run_response(DryRunReply& outcome, const RequestOptions& options,
-                               const std::string& served_by, const RequestMemory& memory) {
+net::Response dry_run_response(const LocalNode& node, const DryRunReply& outcome,
+                               const RequestOptions& options, const std::string& served_by) {
   results::ResultsJson::Envelope envelope = options.envelope();
   envelope.error = outcome.result.error;
   envelope.is_undone = outcome.result.is_undone();
-  envelope.changes = std::move(outcome.changes);
-  envelope.schema_changed = outcome.schema_changed;
+  add_changes(node, outcome.changes, envelope);
   if (options.raft_index) envelope.raft_index = outcome.index.value();
   if (auto text =
-          format_if_it_fits(memory.bytes_left(), options.format, outcome.result, envelope)) {
+          format_if_it_fits(node.memory().bytes_left(), options.format, outcome.result, envelope)) {
     return results_response(*std::move(text), served_by);
   }
   return refused(options, {Code::kTooLarge,
@@ -60,25 +61,25 @@ void run_on_branch(LocalNode& node, transactions::DryRunCall call, const Request
   call.is_wanted = [reply, is_gone = net::watch_client(*reply)] {
     return !*is_gone && !reply->stop_switch().is_on();
   };
-  node.transactions().host().dry_run(std::move(call), [&node, reply, options,
-                                                       on_rejected = std::move(on_rejected),
-                                                       &served_by](Result<DryRunReply> outcome) {
-    if (reply->stop_switch().is_on()) {
-      return reply->send(failed_request(options, "the dry run was stopped by an operator"));
-    }
-    if (!outcome.ok()) {
-      const Code code = outcome.error().code();
-      const bool is_final =
-          code == Code::kTooLarge || code == Code::kDeadline || code == Code::kFull;
-      if (on_rejected && !is_final) return on_rejected(outcome.error());
-      return reply->send(refused(options, outcome.error()));
-    }
-    const bool is_large = outcome->result.is_large();
-    auto respond = [&node, reply, options, &served_by, outcome = *std::move(outcome)]() mutable {
-      reply->send(dry_run_response(outcome, options, served_by, node.memory()));
-    };
-    is_large ? reply->post_long(std::move(respond)) : reply->post(std::move(respond));
-  });
+  node.transactions().host().dry_run(
+      std::move(call), [&node, reply, options, on_rejected = std::move(on_rejected),
+                        &served_by](Result<DryRunReply> outcome) {
+        if (reply->stop_switch().is_on()) {
+          return reply->send(failed_request(options, "the dry run was stopped by an operator"));
+        }
+        if (!outcome.ok()) {
+          const Code code = outcome.error().code();
+          const bool is_final =
+              code == Code::kTooLarge || code == Code::kDeadline || code == Code::kFull;
+          if (on_rejected && !is_final) return on_rejected(outcome.error());
+          return reply->send(refused(options, outcome.error()));
+        }
+        const bool is_large = outcome->result.is_large();
+        auto respond = [&node, reply, options, &served_by, outcome = *std::move(outcome)] {
+          reply->send(dry_run_response(node, outcome, options, served_by));
+        };
+        is_large ? reply->post_long(std::move(respond)) : reply->post(std::move(respond));
+      });
 }
 
 void dry_run_here(LocalNode& node, net::Request& request, std::shared_ptr<net::Reply> reply,

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "api/http/request_memory.h"
+#include "api/http/sql/changes.h"
 #include "api/http/sql/sql_request.h"
 #include "common/net/watch_client.h"
 #include "services/requests/requests.h"
@@ -49,6 +50,7 @@ class ResultsReply final : public net::ResponseMaker {
     envelope.error = result_.error;
     envelope.session = result_.session;
     envelope.is_undone = result_.is_undone();
+    if (result_.changes) add_changes(*options_.writing_node, *result_.changes, envelope);
     if (options_.raft_index) envelope.raft_index = index_.value();
     return results_response(
         format_within(options_.memory_bytes_max, options_.format, result_, envelope), served_by_);

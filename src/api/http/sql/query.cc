@@ -11,7 +11,6 @@
 #include "api/http/routing/read_level.h"
 #include "api/http/sql/execute.h"
 #include "api/http/sql/sql_request.h"
-#include "api/mcp/protocol.h"
 #include "common/base/check.h"
 #include "common/base/text.h"
 #include "common/json/json_tree.h"
@@ -173,7 +172,8 @@ std::optional<execution::Query> accept_query(LocalNode& node, net::Request& requ
 
 void query_here(LocalNode& node, net::Request& request, std::shared_ptr<net::Reply> reply,
                 Attempt attempt) {
-  const RequestOptions options(request.parameters, node.counters());
+  RequestOptions options(request.parameters, node.counters());
+  options.flags.is_of_tool = is_tool_call(request);
   std::optional<execution::Query> query =
       accept_query(node, request, options, *reply, attempt.is_current);
   if (!query) return;
@@ -185,7 +185,7 @@ void query_here(LocalNode& node, net::Request& request, std::shared_ptr<net::Rep
 ProxyOptions query_proxy_options(LocalNode& node, const net::Request& request) {
   ProxyOptions options = read_proxy_options(node, request);
   // In MCP, a client cancels a call by disconnecting.
-  options.ends_with_client = !request.headers->values(mcp::kToolHeader).empty();
+  options.ends_with_client = is_tool_call(request);
   return options;
 }
 
@@ -215,7 +215,8 @@ class UnifiedClient final : public requests::Client {
 };
 
 // How /db/request and /db/script read a request. Adds to `flags`.
-SqlRoute unified_route(const net::Request& request, command::RequestFlags& flags) {
+SqlRoute unified_route(const LocalNode& node, const net::Request& request,
+                       command::RequestFlags& flags) {
   flags.unified = true;
   flags.qualify_columns = request.parameters.has("qualify_columns");
   SqlRoute route{.counter = Counter::kRequestStatements};
@@ -223,6 +224,8 @@ SqlRoute unified_route(const net::Request& request, command::RequestFlags& flags
   flags.script = true;
   flags.bails = request.parameters.has("bail");
   flags.is_all_or_nothing = request.parameters.has("atomic");
+  flags.is_of_tool = is_tool_call(request) && node.is_open() &&
+                     command::marks_tool_requests(node.member().level());
   if (request.parameters.has("session")) {
     route.texts = requests::Texts::kAfterSession;
     flags.keeps_session = !request.parameters.has("last");
@@ -234,7 +237,7 @@ void unified_here(LocalNode& node, net::Request& request, std::shared_ptr<net::R
                   Attempt attempt) {
   RequestOptions options(request.parameters, node);
   const command::RequestFlags& flags = options.flags;
-  const SqlRoute route = unified_route(request, options.flags);
+  const SqlRoute route = unified_route(node, request, options.flags);
   if (flags.script && flags.transaction) {
     return reply->send(net::Response::text(400, "a script has no parameter 'transaction'"));
   }
@@ -258,7 +261,7 @@ bool refuses_unified(LocalNode& node, net::Request&, net::Reply& reply) {
 
 std::optional<Bytes> unified_statements(LocalNode& node, net::Request& request) {
   command::RequestFlags flags;
-  const SqlRoute route = unified_route(request, flags);
+  const SqlRoute route = unified_route(node, request, flags);
   return peek_at_statements(node, request, flags, route);
 }
 
