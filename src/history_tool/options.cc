@@ -122,7 +122,7 @@ Status read_values(const Texts& texts, const Flags& flags, Options& options) {
   RETURN_IF_ERROR(read_value("-until", texts.until, time, filter.until));
   RETURN_IF_ERROR(read_value("-from", texts.from, history::parse_write, filter.from));
   if (flags.was_given("table")) filter.table = texts.table;
-  if (flags.was_given("user")) filter.user = texts.user;
+  if (flags.was_given("user")) filter.author = {texts.user};
   if (texts.limit == 0 || texts.limit > kLimitMax) {
     return invalid("-limit must be from 1 to " + std::to_string(kLimitMax));
   }

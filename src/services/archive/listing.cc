@@ -12,7 +12,7 @@ namespace {
 // Both return false once the page is complete.
 
 bool list_load(const Object& load, const history::Filter& filter, history::Page& page) {
-  if (filter.user ||
+  if (filter.author ||
       (filter.until && load.unix_milliseconds > history::unix_milliseconds_of(*filter.until))) {
     return true;
   }

@@ -59,11 +59,20 @@ std::string shown_literal(const sqlite::ValueView& value) {
   return text + "'";
 }
 
-void add_statements(command::RequestReader& request, Write& write) {
+// The console's Data page surrounds each edit with such statements, which change nothing.
+bool is_guard(BytesView sql) {
+  return sql.starts_with("/* check */ SELECT ") && sql::shape_of(sql).single;
+}
+
+void add_statements(command::RequestReader& request, bool with_guards, Write& write) {
   write.statement_count = request.count_up_to(SIZE_MAX);
   TextAllowance allowance;
   while (write.statements.size() < Write::kStatementsMax && !allowance.is_exceeded() &&
          request.next()) {
+    if (!with_guards && is_guard(request.sql())) {
+      write.statement_count--;
+      continue;
+    }
     Write::Statement& statement = write.statements.emplace_back();
     statement.sql = allowance.take(request.sql());
     for (const command::Parameter& each : request.parameters()) {
@@ -130,7 +139,7 @@ bool ends_before(WriteId id, const Filter& filter, Page& page) {
 
 bool add_load(const Seal& load, const Filter& filter, Page& page) {
   const WriteId id{load.index};
-  if (filter.user || !is_in_range(id, load.unix_milliseconds, filter)) return true;
+  if (filter.author || !is_in_range(id, load.unix_milliseconds, filter)) return true;
   if (ends_before(id, filter, page)) return false;
   page.writes.push_back({.id = id, .unix_milliseconds = load.unix_milliseconds, .is_load = true});
   return true;
@@ -152,7 +161,7 @@ bool add_writes(const Entry& entry, const Filter& filter, Page& page) {
     command::RequestReader request(entry.requests[number - 1]);
     if (!request.ok() || request.statements().empty()) continue;
     if (!filter.shows_all && UndoClaims::claimed_by(entry.requests[number - 1])) continue;
-    if (filter.user && *filter.user != request.user().name) continue;
+    if (filter.author && !filter.author->has_sent(request)) continue;
     Write write{.id = id,
                 .unix_milliseconds = time,
                 .user = std::string(request.user().name),
@@ -161,7 +170,7 @@ bool add_writes(const Entry& entry, const Filter& filter, Page& page) {
                 .rows = rows,
                 .tables = tables_of(effect)};
     std::ranges::sort(write.tables);
-    add_statements(request, write);
+    add_statements(request, filter.shows_all, write);
     // A user with limited rights cannot undo, and must not hide statements behind that comment.
     if (filter.shows_all || request.user().is_limited() || hide_workings_of_undo(write)) {
       page.writes.push_back(std::move(write));

@@ -8,6 +8,7 @@
 
 #include "common/base/clock.h"
 #include "common/base/result.h"
+#include "services/history/author.h"
 #include "services/history/catalog.h"
 #include "services/history/entry.h"
 #include "services/history/point.h"
@@ -42,13 +43,14 @@ struct Write {
 // A load may have changed any rows, so `table` and `min_rows` do not exclude it.
 struct Filter {
   std::optional<std::string> table = std::nullopt;  // ignores case, as SQLite does
-  std::optional<std::string> user = std::nullopt;
+  std::optional<Author> author = std::nullopt;
   std::optional<WallTime> since = std::nullopt;  // both ends count
   std::optional<WallTime> until = std::nullopt;
   std::uint64_t min_rows = 0;
   std::optional<WriteId> from = std::nullopt;  // this write and older ones
   std::size_t limit = 100;
-  // Also failed requests without effect, and the statements and staging tables of undos.
+  // Also failed requests without effect, the statements and staging tables of undos, and the checks
+  // of the console's Data page.
   bool shows_all = false;
 };
 

@@ -35,8 +35,8 @@ void add_to_group(const Write& write, std::vector<RangeSummary::Group>& groups) 
 }  // namespace
 
 Result<RangeSummary> summarize_range(const Catalog& catalog, const WriteRange& range,
-                                     const std::optional<std::string>& user, Progress& progress) {
-  const Filter filter{.user = user, .from = range.last, .limit = SIZE_MAX};
+                                     const std::optional<Author>& author, Progress& progress) {
+  const Filter filter{.author = author, .from = range.last, .limit = SIZE_MAX};
   RangeSummary summary;
   const auto add = [&](const Entry& entry) -> Result<bool> {
     RETURN_IF_ERROR(progress.check());

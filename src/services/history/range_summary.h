@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "common/base/result.h"
+#include "services/history/author.h"
 #include "services/history/catalog.h"
 #include "services/history/point.h"
 #include "services/history/progress.h"
@@ -30,8 +31,8 @@ struct RangeSummary {
   std::uint64_t writes = 0;  // with those beyond the bounds
 };
 
-// Has the writes that the list shows, or only those of `user`.
+// Has the writes that the list shows, or only those of `author`.
 Result<RangeSummary> summarize_range(const Catalog& catalog, const WriteRange& range,
-                                     const std::optional<std::string>& user, Progress& progress);
+                                     const std::optional<Author>& author, Progress& progress);
 
 }  // namespace rqlite::history

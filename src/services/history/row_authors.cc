@@ -11,7 +11,7 @@
 namespace rqlite::history {
 
 Status RowAuthors::replay(Service::Context& job, PastState& state, const WriteRange& range,
-                          const std::string& user) {
+                          const Author& author) {
   const auto check_bound = [](std::size_t notes) {
     return notes <= kNotesMax
                ? Status()
@@ -21,13 +21,14 @@ Status RowAuthors::replay(Service::Context& job, PastState& state, const WriteRa
   if (!catalog.ok()) return catalog.error();
   const auto add = [&](const Entry& entry) -> Result<bool> {
     RETURN_IF_ERROR(job.progress().check());
-    add_requests(entry, range, user);
+    add_requests(entry, range, author);
     RETURN_IF_ERROR(check_bound(turns_.size()));
     return true;
   };
   RETURN_IF_ERROR(catalog->read(range.first.index - 1, range.last.index, add));
   if (std::ranges::count(turns_, kUser, &Turn::who) == 0) {
-    return invalid(fmt::format("the user \"{}\" has no write in this range", user));
+    return invalid(fmt::format("the user \"{}\" has no write{} in this range", author.user,
+                               author.is_tool ? " through MCP" : ""));
   }
   if (std::ranges::any_of(tables_, [](const auto& each) { return each.second.who == kBoth; })) {
     for (const Turn& turn : turns_) {
@@ -42,14 +43,13 @@ Status RowAuthors::replay(Service::Context& job, PastState& state, const WriteRa
   return job.advance(range.last.after());
 }
 
-void RowAuthors::add_requests(const Entry& entry, const WriteRange& range,
-                              const std::string& user) {
+void RowAuthors::add_requests(const Entry& entry, const WriteRange& range, const Author& author) {
   for (std::uint32_t i = 0; i < entry.requests.size(); i++) {
     const WriteId id{entry.header.index, i + 1};
     const bool is_in_range =
         id.before() >= range.first.before() && id.before() < range.last.after();
     if (!is_in_range || !entry.effects[i].has_run) continue;
-    const Who who = command::RequestReader(entry.requests[i]).user().name == user ? kUser : kOthers;
+    const Who who = author.has_sent(command::RequestReader(entry.requests[i])) ? kUser : kOthers;
     if (turns_.empty() || turns_.back().who != who) turns_.push_back({who, {}});
     turns_.back().end = id.after();
     for (const std::string& name : tables_of(entry.effects[i])) {

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "common/base/result.h"
+#include "services/history/author.h"
 #include "services/history/past_state.h"
 #include "services/history/point.h"
 #include "services/history/service.h"
@@ -28,7 +29,7 @@ class RowAuthors {
   // Advances the job's `state` through the range. Call it once. kInvalid: the user has no write in
   // it, or it exceeds the bound.
   Status replay(Service::Context& job, PastState& state, const WriteRange& range,
-                const std::string& user);
+                const Author& author);
 
   // Whether other users have writes in the range.
   [[nodiscard]] bool has_others() const { return turns_.size() > 1; }
@@ -51,7 +52,7 @@ class RowAuthors {
     Point end;
   };
 
-  void add_requests(const Entry& entry, const WriteRange& range, const std::string& user);
+  void add_requests(const Entry& entry, const WriteRange& range, const Author& author);
   void add_row(std::string_view table, std::int64_t rowid, Who who) noexcept;
 
   std::map<std::string, Table> tables_;

@@ -17,6 +17,7 @@ struct PastWrite {
   const execution::RequestEffect& effect;
   std::optional<history::WriteRange> undoes = std::nullopt;  // if it is an undo that has succeeded
   bool is_failed_undo = false;  // one transaction, of which nothing is left
+  BytesView request = {};       // encoded
 };
 
 // What history knows of the write that is undone, and of the later ones. Its methods block.

@@ -38,6 +38,7 @@ Status read_writes(const history::Catalog& catalog, Point from, Point to,
       const execution::RequestEffect& effect = entry.effects[i];
       if (const Point point{index, i}; point < from || point >= to || !effect.has_run) continue;
       PastWrite write{history::WriteId::of(index, i + 1, entry.requests.size()), effect};
+      write.request = entry.requests[i];
       const std::optional<WriteRange> undone = range_undone_by(entry.requests[i]);
       if (effect.error == 0) {
         write.undoes = undone;
@@ -60,15 +61,16 @@ Result<bool> is_complete(const Status& read) {
 }  // namespace
 
 Result<std::unique_ptr<RecordedPast>> RecordedPast::open(
-    history::Service::Context& job, const WriteRange& range, const std::optional<std::string>& user,
-    bool inexact, const sqlite::ConnectionSettings& settings) {
+    history::Service::Context& job, const WriteRange& range,
+    const std::optional<history::Author>& author, bool inexact,
+    const sqlite::ConnectionSettings& settings) {
   std::unique_ptr<RecordedPast> past(new RecordedPast(job, range, settings));
   RETURN_IF_ERROR(past->check_range());
   const Result<history::PastState*> state = job.open(range.first.before(), inexact);
   if (!state.ok()) return state.error();
   RETURN_IF_ERROR(past->hold_state((*state)->path(), past->before_));
-  RETURN_IF_ERROR(user ? past->authors_.replay(job, **state, range, *user)
-                       : job.advance(range.last.after()));
+  RETURN_IF_ERROR(author ? past->authors_.replay(job, **state, range, *author)
+                         : job.advance(range.last.after()));
   RETURN_IF_ERROR(past->hold_state((*state)->path(), past->after_));
   return past;
 }

@@ -15,7 +15,7 @@ class RecordedPast final : public Past {
   // `job` and `settings` must outlive it. kInvalid: history lacks the writes, or one is a load.
   static Result<std::unique_ptr<RecordedPast>> open(history::Service::Context& job,
                                                     const history::WriteRange& range,
-                                                    const std::optional<std::string>& user,
+                                                    const std::optional<history::Author>& author,
                                                     bool inexact,
                                                     const sqlite::ConnectionSettings& settings);
 

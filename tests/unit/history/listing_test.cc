@@ -57,12 +57,22 @@ TEST_F(ListingTest, FiltersAndPages) {
   EXPECT_EQ(ids({.shows_all = true}), "4.4 4.3 4.1 3 ");
   EXPECT_NE(list({.shows_all = true}).writes.at(0).error, 0U);
   EXPECT_EQ(ids({.table = "U"}), "4.3 ");
-  EXPECT_EQ(ids({.user = "agent"}), "4.3 ");
+  EXPECT_EQ(ids({.author = Author{"agent"}}), "4.3 ");
   EXPECT_EQ(ids({.min_rows = 4}), "3 ");
   EXPECT_EQ(ids({.limit = 1, .shows_all = true}), "4.4 next 4.3");
   EXPECT_EQ(ids({.from = WriteId{4, 3}, .limit = 2}), "4.3 4.1 next 3");
   EXPECT_EQ(ids({.since = *parse_time("2023-11-14T22:13:23Z")}), "4.3 4.1 ");
   EXPECT_EQ(ids({.until = *parse_time("2023-11-14T22:13:22Z")}), "3 ");
+}
+
+TEST_F(ListingTest, OmitsOnlyGuardsThatCannotWrite) {
+  ASSERT_TRUE(
+      apply({{.sql = {"/* check */ SELECT 1", "/* check */ SELECT 1; DELETE FROM t"}}}).ok());
+  const Write shown = list().writes.at(0);
+  ASSERT_EQ(shown.statements.size(), 1U);
+  EXPECT_THAT(shown.statements[0].sql, testing::EndsWith("DELETE FROM t"));
+  EXPECT_FALSE(shown.is_truncated);
+  EXPECT_EQ(list({.shows_all = true}).writes.at(0).statements.size(), 2U);
 }
 
 TEST_F(ListingTest, StoresDetailsOnlyFromTheFifthLevelOn) {

@@ -49,7 +49,7 @@ Result<history::Filter> history_filter_of(const net::Parameters& parameters, Wal
   const auto parse_time = [now](std::string_view text) { return history::parse_time(text, now); };
   history::Filter filter{.shows_all = parameters.has("all")};
   if (parameters.has("table")) filter.table = parameters.text("table", "");
-  if (parameters.has("user")) filter.user = parameters.text("user", "");
+  if (parameters.has("user")) filter.author = {std::string(parameters.text("user", ""))};
   RETURN_IF_ERROR(read_parameter("since", parse_time, filter.since));
   RETURN_IF_ERROR(read_parameter("until", parse_time, filter.until));
   RETURN_IF_ERROR(read_parameter("from", history::parse_write, filter.from));

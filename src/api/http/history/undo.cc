@@ -29,7 +29,7 @@ namespace {
 
 struct UndoRequest {
   undo::Undo::Options options;
-  std::optional<std::string> author = std::nullopt;  // only the writes of this user
+  std::optional<history::Author> author = std::nullopt;  // nullopt: all writes of the range
   bool applies = false;
   bool wants_script = false;
   bool inexact = false;
@@ -57,7 +57,7 @@ Status read_undo_selection(std::string_view query, UndoRequest& asked) {
   undo::Selection& selection = asked.options.selection;
   static const undo::Names kOthers{"skip",     "fmt",        "inexact",  "pretty",
                                    "noleader", "timeout",    "redirect", "retries",
-                                   "errors",   "whole_rows", ""};
+                                   "errors",   "whole_rows", "mcp",      ""};
   while (!query.empty()) {
     const std::string_view pair = query.substr(0, query.find('&'));
     query.remove_prefix(std::min(pair.size() + 1, query.size()));
@@ -70,7 +70,7 @@ Status read_undo_selection(std::string_view query, UndoRequest& asked) {
     if (!list.ok()) return list.error();
     if (name == "user") {
       if (asked.author) return invalid("an undo can select only one user");
-      asked.author = *list;
+      asked.author = {*list};
       continue;
     }
     RETURN_IF_ERROR(add_undo_names(*list, name == "table" ? selection.tables : selection.copies));
@@ -103,6 +103,10 @@ Result<UndoRequest> parse_undo(LocalNode& node, const net::Request& request) {
   }
   asked.options.selection.whole_rows = parameters.has("whole_rows");
   RETURN_IF_ERROR(read_undo_selection(request.raw_query, asked));
+  if (parameters.has("mcp")) {
+    if (!asked.author) return invalid("mcp needs user, which is empty for clients without a name");
+    asked.author->is_tool = true;
+  }
   return asked;
 }
 
@@ -160,7 +164,7 @@ Status answer_undo(const UndoRequest& asked, const history::RangeSummary& summar
       }
       json.add_json("restored", std::to_string(outcome->restored));
       json.add_json("skipped", std::to_string(outcome->skipped));
-      if (outcome->skipped > 0) report->add_to(json);
+      report->add_to(json);
       return send(200);
     }
     const Status& why = outcome.error();
