@@ -35,6 +35,8 @@ struct Change {
   std::set<std::size_t> added = {};  // later columns, which are staged as their defaults
   std::string old_rows = {};
   std::string new_rows = {};
+  // A revert conflicts with a later change of any column.
+  bool needs_whole_rows = false;
 
   // The write may have deleted a row and given its id to another one, which looks like an update.
   // So each revert must also satisfy the rules for removing and for restoring a row.
@@ -45,7 +47,7 @@ struct Change {
   // It has no primary key, or NULLs in it. A row is then its rowid with all its values.
   bool is_keyless = false;
   bool is_realigned = false;  // see realign.h
-  // A revert conflicts with a later change of any column.
+  // Only all its values show that a row is the same one. Implies `needs_whole_rows`.
   bool compares_whole_rows = false;
   // The columns of each key, unique index and foreign key. They are reverted together or not at
   // all.

@@ -121,7 +121,7 @@ class Difference {
         add_old_(now, insert_into(change.old_rows)),
         add_new_(now, insert_into(change.new_rows)) {
     for (std::size_t i = 0; i < change.table.columns.size(); i++) {
-      is_needed_.push_back(change.compares_whole_rows || change.is_grouped(i));
+      is_needed_.push_back(change.needs_whole_rows || change.is_grouped(i));
     }
   }
 
@@ -247,6 +247,7 @@ void stage_difference(const States& states, Change& change, const WrittenTables&
   change.compares_whole_rows = change.is_keyless || change.may_replace_rows ||
                                table.kind == Table::Kind::kVirtual ||
                                table.is_any_generated(change.values());
+  change.needs_whole_rows |= change.compares_whole_rows;
   for (const StagingTable& each : change.staging_tables()) states.now.execute(each.create(true));
   // This transaction reads nothing of the live database, so it holds up no snapshot.
   states.now.execute("BEGIN");
@@ -257,7 +258,7 @@ void stage_difference(const States& states, Change& change, const WrittenTables&
     difference.add_all({has_old ? states.before : states.after, change}, has_old);
   }
   states.now.execute("COMMIT");
-  for (const std::size_t each : change.compares_whole_rows ? Columns() : change.values()) {
+  for (const std::size_t each : change.needs_whole_rows ? Columns() : change.values()) {
     if (change.reverted.contains(each) && !bound.contains(each)) change.separable.insert(each);
   }
 }

@@ -10,6 +10,7 @@ namespace rqlite::undo {
 
 struct WrittenTables {
   Names all = {};       // that the write can have changed
+  Names directly = {};  // the targets of its own statements, if there is a full-text index
   Names refilled = {};  // in which it may have given the id of one row to another
   // For these: whether it has done that with this id.
   std::function<bool(const std::string& table, const sqlite::ValueView& id)> has_given = {};
@@ -20,7 +21,7 @@ struct WrittenTables {
 
 // Compares the rows of a table before and after the write, in one pass over both, and stages those
 // that differ. A row with such an id in its key differs even if its values are equal. Needs
-// `change` up to its `new_rows`, and its `first_id`; sets the rest.
+// `change` up to its `needs_whole_rows`, and its `first_id`; sets the rest.
 void stage_difference(const States& states, Change& change, const WrittenTables& written);
 
 }  // namespace rqlite::undo

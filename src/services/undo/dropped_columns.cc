@@ -68,7 +68,7 @@ bool merge_changes(Plan& plan, const Change& drop, Change& fill) {
                   listed(values), plan.notes().name, drop.has_id("id"), fill.has_id("id")));
   fill.reverts = now.number("SELECT count(*) FROM " + fill.new_rows);
   fill.restores = 0;
-  fill.may_replace_rows = fill.compares_whole_rows = false;
+  fill.may_replace_rows = fill.compares_whole_rows = fill.needs_whole_rows = false;
   fill.keeps_rows = true;
   return true;
 }

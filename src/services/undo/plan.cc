@@ -7,6 +7,7 @@
 
 #include "common/base/text.h"
 #include "common/sql/scanner.h"
+#include "services/undo/full_text.h"
 #include "services/undo/schema_steps.h"
 
 namespace rqlite::undo {
@@ -100,11 +101,16 @@ void Plan::compare(WrittenTables written_tables, const std::string& copy_suffix)
       changes.push_back(stage(kind, *table, *table));
     }
   }
+  std::vector<const Object*> indexes;
   for (const Object& each : states.before.objects()) {
     if (each.is_table() && written.all.contains(each.owner) && selection.has(each.owner) &&
         states.after.has(each)) {
-      compare_rows(each);
+      is_full_text(states.before, each) ? indexes.push_back(&each) : compare_rows(each);
     }
+  }
+  const Names handled = plan_full_text(*this);
+  for (const Object* each : indexes) {
+    if (!handled.contains(each->owner)) compare_rows(*each);
   }
   for (const std::string& name : selection.copies) copy(name, copy_suffix);
 }
@@ -125,6 +131,7 @@ Change Plan::stage(Change::Kind kind, Table table, const Table& source) {
                 .old_rows = fmt::format("{}old{}", prefix, staged_),
                 .new_rows = fmt::format("{}new{}", prefix, staged_),
                 .first_id = last_id_ + 1};
+  change.needs_whole_rows = selection.whole_rows && kind == Change::Kind::kRows;
   for (const std::size_t each : change.table.visible()) {
     if (!source.find(change.table, {each})) change.added.insert(each);
   }
@@ -140,7 +147,7 @@ void Plan::compare_rows(const Object& object) {
   const bool fits = now != nullptr && has_columns_of(states, object) && !lacks_parents(*now, past);
   Change change = stage(Change::Kind::kRows, fits ? *now : past, past);
   if (change.rows() == 0) return;
-  if (!fits || selection.whole_rows || has_tied_columns(states.now, change)) change.separable = {};
+  if (!fits || has_tied_columns(states.now, change)) change.separable = {};
   if (fits) return changes.push_back(std::move(change));
   skip({&object, &object, now == nullptr ? "the table is gone" : "its columns have changed"},
        change.rows());

@@ -16,7 +16,7 @@ namespace rqlite::undo {
 struct Selection {
   Names tables = {};        // or views; with their indexes and triggers
   Names copies = {};        // tables that are restored under another name
-  bool whole_rows = false;  // no row is reverted in part
+  bool whole_rows = false;  // a row that has changed since in any column is a conflict
 
   [[nodiscard]] bool has(const std::string& owner) const {
     return (tables.empty() && copies.empty()) || tables.contains(owner);
@@ -91,6 +91,9 @@ class Plan {
   WrittenTables written;
   std::vector<Step> steps;
   std::vector<Change> changes;
+  // See full_text.h.
+  Names followed_indexes;
+  std::vector<std::string> rebuilt_indexes;
   std::vector<std::string> reasons;
   std::vector<std::string> warnings;
   // The conflicts that no statement decides. Each counts as one, or as the rows of its table.

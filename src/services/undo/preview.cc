@@ -7,8 +7,10 @@
 
 #include "common/base/base64.h"
 #include "common/base/text.h"
-#include "common/sql/scanner.h"
+#include "services/undo/full_text.h"
+#include "services/undo/row_search.h"
 #include "services/undo/transaction.h"
+#include "services/undo/trigger_text.h"
 
 namespace rqlite::undo {
 namespace {
@@ -56,6 +58,24 @@ std::string row_json(State& state, const Change& change, Row key) {
   return json.to_json();
 }
 
+// The staged rows lack the columns that the write has left alone, so this reads the past again.
+std::int64_t count_changed_since(const Plan& plan, const Rules& rules, const Change& change) {
+  if (change.kind != Change::Kind::kRows || change.reverts == 0 || change.needs_whole_rows)
+    return 0;
+  const Key key = change.key();
+  const Table& past = *plan.states.after.table(change.source);
+  RowSearch then(plan.states.after, &past, past.identity());
+  RowSearch now(plan.states.now, &change.table, key);
+  Cursor reverted = plan.states.now.query(fmt::format(
+      "SELECT {} FROM {} n WHERE id IN (SELECT id FROM {}) AND id NOT IN (SELECT id FROM {})",
+      listed(staged("n", key.columns)), change.new_rows, change.old_rows, rules.conflicts()));
+  std::int64_t count = 0;
+  while (reverted.next()) {
+    if (then.find(reverted.row()) && now.find(reverted.row()) && !now.has_row_of(then)) count++;
+  }
+  return count;
+}
+
 void add_rows(const Plan& plan, const Rules& rules, const Change& change, Report& report) {
   // The two changes of a replaced table follow each other.
   if (report.tables.empty() || report.tables.back().table != change.table.name) {
@@ -65,6 +85,7 @@ void add_rows(const Plan& plan, const Rules& rules, const Change& change, Report
   rows.restore += change.restores;
   rows.revert += change.reverts;
   rows.remove += change.removes;
+  rows.changed_since += count_changed_since(plan, rules, change);
   Cursor each = plan.states.now.query(
       fmt::format("SELECT *, id IN (SELECT id FROM {}), id IN (SELECT id FROM {}) FROM {} WHERE {}",
                   change.old_rows, change.new_rows, rules.conflicts(), change.has_id("id")));
@@ -95,30 +116,19 @@ void warn_of_table(const Change& change, std::vector<std::string>& warnings) {
   }
 }
 
-// A rebuild indexes all of the content, also what the application keeps out, such as drafts.
-bool may_hide_rows(const Plan& plan, const std::string& index) {
-  const std::string query =
-      fmt::format("SELECT (SELECT count(*) FROM {}) - count(*) FROM {}",
-                  in_main(plan.final_table(index)->content), in_main(index + "_docsize"));
-  const auto missing_rows = [&](State& in) {
-    return in.compiles(query) ? std::max<std::int64_t>(in.number(query), 0) : 0;
-  };
-  const States& states = plan.states;
-  const bool is_complete = states.now.compiles(query) && missing_rows(states.now) == 0;
-  const auto selects_rows = [&](const Object& each) {
-    if (!each.is_trigger() || !mentions(each.sql, index)) return false;
-    if (!is_complete && mentions(each.sql, "select") && mentions(each.sql, "where")) return true;
-    // A trigger's own WHEN precedes any CASE. That of an UPDATE trigger often only saves work.
-    sql::Scanner scanner(each.sql);
-    while (true) {
-      const std::string word = to_lower(scanner.next());
-      if (word == "when") return true;
-      if (word.empty() || word == "case" || (is_complete && word == "update")) return false;
-    }
-  };
-  return missing_rows(states.before) > 0 || missing_rows(states.now) > missing_rows(states.after) ||
-         std::ranges::any_of(states.before.objects(), selects_rows) ||
-         std::ranges::any_of(states.now.objects(), selects_rows);
+void warn_of_indexes(const Plan& plan, std::vector<std::string>& warnings) {
+  for (const std::string& name : indexes_to_rebuild(plan)) {
+    warnings.push_back(
+        fmt::format("The full-text index {} is rebuilt, while other writes wait.", name));
+  }
+  const std::vector<Object> triggers = index_triggers(plan);
+  for (const std::string& name : plan.followed_indexes) {
+    const auto updates = [&name](const Object& each) {
+      return !TriggerText(each).only_for({name}).empty();
+    };
+    if (std::ranges::none_of(triggers, updates)) continue;
+    warnings.push_back(fmt::format("Triggers also update the full-text index {}.", name));
+  }
 }
 
 void add_warnings(const Plan& plan, Report& report) {
@@ -143,26 +153,29 @@ void add_warnings(const Plan& plan, Report& report) {
                     "for it, probably longer than for the write that it undoes.",
                     rows));
   }
-  for (const std::string& name : rebuilt_indexes(plan)) {
-    if (may_hide_rows(plan, name)) {
-      plan.states.now.attempt().note(
-          invalid("cannot rebuild the full-text index " + name +
-                  ": it may leave out rows on purpose. Get the old rows with copy="));
-    }
-    warnings.push_back(
-        fmt::format("The full-text index {} is rebuilt, while other writes wait.", name));
+  for (const Report::Rows& each : report.tables) {
+    if (each.changed_since == 0) continue;
+    warnings.push_back(fmt::format(
+        "Later writes have changed other columns in {} of the reverted rows of {}. If they have "
+        "stored a reverted value again on purpose, that is lost. whole_rows (--whole-rows) leaves "
+        "these rows as they are.",
+        each.changed_since, each.table));
   }
+  warn_of_indexes(plan, warnings);
   bool has_triggers = false;
   for (const Object& each : plan.states.now.objects()) {
     if (!each.is_trigger() || plan.incoming(each.owner) == nullptr) continue;
     has_triggers = true;
     if (plan.states.after.has(each)) continue;
-    warnings.push_back(fmt::format(
-        "The trigger {} is newer than the write, and does not fire for the undo.", each.name));
+    warnings.push_back(
+        fmt::format("The trigger {} is newer than the write. The undo runs only what it does to "
+                    "full-text indexes.",
+                    each.name));
   }
   if (has_triggers && (report.conflict_count > 0 || !plan.selection.tables.empty())) {
     warnings.emplace_back(
-        "Triggers do not fire. After a partial undo, check the data that they maintain.");
+        "Triggers update only full-text indexes. After a partial undo, check the other data that "
+        "they maintain.");
   }
   if (std::ranges::any_of(plan.skipped, [](const auto& each) {
         return each.conflict.key.starts_with("table ") && !each.conflict.before.empty();

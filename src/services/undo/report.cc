@@ -10,6 +10,7 @@ Bytes json_of(const Report::Rows& rows) {
   json.add_json("revert", std::to_string(rows.revert));
   json.add_json("remove", std::to_string(rows.remove));
   json.add_json("conflicts", std::to_string(rows.conflicts));
+  if (rows.changed_since > 0) json.add_json("changed_since", std::to_string(rows.changed_since));
   return json.to_json();
 }
 

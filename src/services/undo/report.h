@@ -29,6 +29,7 @@ struct Report {
     std::int64_t revert = 0;
     std::int64_t remove = 0;
     std::int64_t conflicts = 0;
+    std::int64_t changed_since = 0;  // reverted rows with a later change in another column
   };
   struct SchemaAction {
     std::string action;  // create, drop, replace or copy

@@ -55,6 +55,10 @@ class RowStatements {
     if (change_.reverts == 0) return test;
     return fmt::format("{} AND ({} OR NOT {})", test, is_moved(alias), is_in(alias, other));
   }
+  [[nodiscard]] const char* conflict_clause() const {
+    const Object* table = plan_.final_owner(table_.name);
+    return table != nullptr && mentions(table->sql, "conflict") ? " OR ABORT" : "";
+  }
   [[nodiscard]] bool reverts_rowid() const {
     return table_.has_hidden_rowid && change_.reverted.contains(0);
   }
@@ -129,8 +133,8 @@ class RowStatements {
                                         final_value(each), change_.old_rows));
     }
     if (assignments.empty()) return;
-    add("UPDATE OR ABORT {} AS t SET {} FROM {} n WHERE {} AND {} AND NOT {} AND NOT {}", name_,
-        listed(assignments), change_.new_rows, change_.finds_row(),
+    add("UPDATE{} {} AS t SET {} FROM {} n WHERE {} AND {} AND NOT {} AND NOT {}",
+        conflict_clause(), name_, listed(assignments), change_.new_rows, change_.finds_row(),
         change_.removes > 0 ? is_in("n", change_.old_rows) : "1", is_moved("n"), is_skipped("n"));
   }
 
@@ -156,8 +160,8 @@ class RowStatements {
   }
 
   void insert(const Columns& columns, const std::string& condition) {
-    add("INSERT OR ABORT INTO {} ({}) SELECT {} FROM {} o WHERE {} ORDER BY o.id", name_,
-        listed(named("", table_, columns)), listed(staged("o", columns)), change_.old_rows,
+    add("INSERT{} INTO {} ({}) SELECT {} FROM {} o WHERE {} ORDER BY o.id", conflict_clause(),
+        name_, listed(named("", table_, columns)), listed(staged("o", columns)), change_.old_rows,
         condition);
   }
 

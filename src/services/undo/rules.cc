@@ -109,7 +109,7 @@ void Rules::require_unchanged(const Change& change) {
   if (change.reverts + change.removes == 0 || change.keeps_rows) return;
   const Table& table = change.table;
   std::string test = change.is_unchanged(change.values());
-  if (change.reverts > 0 && !change.compares_whole_rows) {
+  if (change.reverts > 0 && !change.needs_whole_rows) {
     Terms tests;
     auto units = change.groups;
     for (const std::size_t each : change.values()) units.insert({each});

@@ -8,6 +8,7 @@
 
 #include "common/base/text.h"
 #include "common/sql/scanner.h"
+#include "services/undo/full_text.h"
 #include "services/undo/row_statements.h"
 #include "storage/sqlite/sql_writer.h"
 
@@ -96,10 +97,13 @@ class Transaction {
     }
     drop_objects();
     create_tables();
+    const std::vector<Object> triggers = index_triggers(plan_);
+    for (const Object& each : triggers) script_.push_back(each.sql);
     for (const Change& each : plan_.changes) add_row_statements(plan_, rules_, each, script_);
+    for (const Object& each : triggers) add("DROP TRIGGER {}", in_main(each.name));
     restore_sequences();
     create_other_objects();
-    for (const std::string& name : rebuilt_indexes(plan_)) {
+    for (const std::string& name : indexes_to_rebuild(plan_)) {
       add("INSERT INTO {} ({}) VALUES ('rebuild')", in_main(name), sql::quoted_name(name));
     }
     add("SELECT count(*) AS skipped FROM {}", rules_.conflicts());
@@ -131,7 +135,7 @@ class Transaction {
         names.merge(now_.descendants_of(change.table.name));
       }
     }
-    for (const std::string& each : rebuilt_indexes(plan_)) names.insert(to_lower(each));
+    for (const std::string& each : indexes_to_rebuild(plan_)) names.insert(to_lower(each));
     Terms is_unrelated;
     for (const std::string& each : names) {
       // A quote in a name may be doubled in a definition.
@@ -313,32 +317,8 @@ Script final_transaction_of_script(const Plan& plan, const Rules& rules, std::in
 bool changes_more_than_rows(const Plan& plan) {
   const auto is_copy = [](const Change& each) { return each.kind == Change::Kind::kCopy; };
   return !plan.steps.empty() || std::ranges::any_of(plan.changes, is_copy) ||
-         (plan.changes.empty() && !(sequences_of(plan).empty() && rebuilt_indexes(plan).empty()));
-}
-
-std::vector<std::string> rebuilt_indexes(const Plan& plan) {
-  std::vector<std::string> names;
-  for (State* state : {&plan.states.before, &plan.states.now}) {
-    for (const Object& object : state->objects()) {
-      if (!state->is_virtual(object) || plan.final_owner(object.name) != &object) continue;
-      const Table& table = *state->table(object.name);
-      if (table.kind != Table::Kind::kExternalContent || plan.final_owner(table.content) == nullptr)
-        continue;
-      const auto maintains_it = [&](const Object& each) {
-        return each.is_trigger() && plan.incoming(each.owner) != nullptr &&
-               mentions(each.sql, table.name);
-      };
-      // If the write names the content, too, that decides.
-      const bool is_written = plan.written.all.contains(object.owner) &&
-                              plan.selection.has(object.owner) &&
-                              !plan.written.all.contains(table.content);
-      if (state == &plan.states.before || is_written || plan.incoming(table.content) != nullptr ||
-          std::ranges::any_of(state->objects(), maintains_it)) {
-        names.push_back(table.name);
-      }
-    }
-  }
-  return names;
+         (plan.changes.empty() &&
+          !(sequences_of(plan).empty() && indexes_to_rebuild(plan).empty()));
 }
 
 std::string explain_failure(const std::string& error) {

@@ -20,8 +20,6 @@ Script final_transaction_of_script(const Plan& plan, const Rules& rules, std::in
 
 // Whether that transaction changes anything but the rows of Plan::changes.
 bool changes_more_than_rows(const Plan& plan);
-// The full-text indexes with external content that it rebuilds.
-std::vector<std::string> rebuilt_indexes(const Plan& plan);
 
 // Explains an error of one of its statements.
 std::string explain_failure(const std::string& error);

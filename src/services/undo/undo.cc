@@ -11,6 +11,7 @@
 #include "services/undo/adoptions.h"
 #include "services/undo/dropped_columns.h"
 #include "services/undo/earlier_undos.h"
+#include "services/undo/full_text.h"
 #include "services/undo/migrated_keys.h"
 #include "services/undo/parents.h"
 #include "services/undo/preview.h"
@@ -18,6 +19,8 @@
 #include "services/undo/reused_ids.h"
 #include "services/undo/sender.h"
 #include "services/undo/transaction.h"
+#include "services/undo/trigger_text.h"
+#include "storage/command/request.h"
 
 namespace rqlite::undo {
 
@@ -72,9 +75,16 @@ Result<Report> Undo::prepare() {
 
 WrittenTables Undo::read_undone() {
   WrittenTables written;
+  const bool has_index = std::ranges::any_of(
+      before_.objects(), [this](const Object& each) { return is_full_text(before_, each); });
   now_->execute("BEGIN");
   attempt_.note(past_.read_undone([&](const PastWrite& write) {
     for (const auto& each : history::tables_of(write.effect)) written.all.insert(to_lower(each));
+    if (has_index) {
+      for (command::RequestReader request(write.request); request.next_text();) {
+        written.directly.merge(targets_of(request.sql()));
+      }
+    }
     ids_->add(write);
   }));
   ids_->settle();

@@ -8,6 +8,7 @@
 
 #include "common/sql/scanner.h"
 #include "services/undo/sender.h"
+#include "storage/command/request.h"
 
 namespace rqlite::undo {
 namespace {
@@ -74,7 +75,8 @@ Timeline::Timeline(const std::string& setup, const Script& write, bool foreign_k
       now_(open(path_, {})) {
   now_->summarize_in(&summary_);
   for (const std::string& each : write) run(*now_, each);
-  record();
+  command::RequestBuilder request(record().request, {});
+  for (const std::string& each : write) request.begin_statement(each);
 }
 
 Timeline::Recorded& Timeline::record() {
@@ -162,7 +164,8 @@ std::string Timeline::undo_and_list_conflicts(Selection selection) {
 }
 
 Status Timeline::read_undone(const Visit& visit) {
-  visit({{kWrite}, writes_.front().effect});
+  const Recorded& write = writes_.front();
+  visit({.id = {kWrite}, .effect = write.effect, .request = command::first_request(write.request)});
   return {};
 }
 

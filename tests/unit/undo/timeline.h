@@ -65,6 +65,7 @@ class Timeline final : public Past, public Live {
     execution::RequestEffect effect;
     std::optional<history::WriteRange> undoes = std::nullopt;
     bool is_in_gap = false;
+    Bytes request = {};
   };
 
   // Adds what has run since the last call to `writes_`, as one request.

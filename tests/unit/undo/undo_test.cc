@@ -300,36 +300,19 @@ TEST(UndoTest, DroppedColumnStaysIfTheWriteHasChangedRowsOrALaterRowHasNoValue) 
   }
 }
 
-TEST(UndoTest, RebuildsNoIndexThatMayLeaveOutRows) {
-  const auto undo_with = [](const std::string& more) {
+TEST(UndoTest, CountsRevertedRowsThatHaveChangedSinceAndWholeRowsLeavesThem) {
+  for (const bool whole_rows : {false, true}) {
     Timeline db(
-        "CREATE TABLE t (a); INSERT INTO t VALUES ('word');"
-        "CREATE VIRTUAL TABLE f USING fts5(a, content = t);"
-        "INSERT INTO f (f) VALUES ('rebuild');" +
-            more,
-        {"DELETE FROM t"});
-    return db.undo_and_list_conflicts();
-  };
-  const std::string body = " BEGIN INSERT INTO f (rowid, a) SELECT new.rowid, new.a";
-  for (const std::string& more :
-       Script{"INSERT INTO t VALUES ('draft')",
-              "CREATE TRIGGER x AFTER INSERT ON t WHEN new.a" + body + "; END"}) {
-    EXPECT_THAT(undo_with(more), HasSubstr("cannot rebuild the full-text index f")) << more;
+        "CREATE TABLE t (id TEXT PRIMARY KEY, status, tracking);"
+        "INSERT INTO t (id, status) VALUES (1, 'paid'), (2, 'paid')",
+        {"UPDATE t SET status = 'shipped'"});
+    db.later("UPDATE t SET status = 'shipped', tracking = 'X' WHERE id = 2");
+    EXPECT_EQ(db.undo_and_list_conflicts({.whole_rows = whole_rows}),
+              whole_rows ? "t id='2': a later write has changed the row" : "");
+    EXPECT_EQ(db.report.tables.at(0).changed_since, whole_rows ? 0 : 1);
+    EXPECT_EQ(db.report.warnings.size(), whole_rows ? 0U : 1U);
+    EXPECT_EQ(db.rows("SELECT status FROM t"), whole_rows ? "paid shipped" : "paid paid");
   }
-  EXPECT_EQ(
-      undo_with("CREATE TRIGGER x AFTER INSERT ON t" + body + " WHERE CASE WHEN 1 THEN 1 END; END"),
-      "");
-  EXPECT_EQ(undo_with("CREATE TRIGGER x AFTER UPDATE ON t WHEN new.a <> old.a" + body + "; END"),
-            "");
-}
-
-TEST(UndoTest, LaterDraftStaysHiddenIfTheMistakeHasHiddenRowsToo) {
-  Timeline db(
-      "CREATE TABLE t (a, is_public); INSERT INTO t VALUES ('word', 1);"
-      "CREATE VIRTUAL TABLE f USING fts5(a, content = t); INSERT INTO f (f) VALUES ('rebuild')",
-      {"UPDATE t SET is_public = 0; INSERT INTO f (f) VALUES ('delete-all')"});
-  db.later("INSERT INTO t VALUES ('draft', 0)");
-  EXPECT_THAT(db.undo_and_list_conflicts(), HasSubstr("cannot rebuild the full-text index f"));
 }
 
 TEST(UndoTest, ChildOfParentInConflictIsConflict) {

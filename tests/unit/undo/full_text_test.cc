@@ -1,0 +1,220 @@
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+#include <gmock/gmock.h>
+
+#include <string>
+
+#include "common/base/random.h"
+#include "fakes/seeds.h"
+#include "services/undo/trigger_text.h"
+#include "undo/timeline.h"
+
+namespace rqlite::undo {
+namespace {
+
+using ::testing::Contains;
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+
+TEST(TriggerTextTest, FindsTheTargetsOfStatements) {
+  EXPECT_THAT(
+      targets_of(R"(WITH x AS (SELECT 1 FROM r) INSERT OR IGNORE INTO main."A" SELECT 1;)"
+                 "UPDATE OR FAIL b SET v = 'into x'; DELETE FROM [c] WHERE v IN (SELECT v FROM r);"
+                 "CREATE TRIGGER g DELETE ON t BEGIN DELETE FROM r; END"),
+      ElementsAre("a", "b", "c"));
+}
+
+TEST(TriggerTextTest, KeepsOnlyTheStatementsForTheIndex) {
+  const std::string head = "CREATE TRIGGER begin AFTER UPDATE OF begin ON t WHEN new.begin BEGIN";
+  const Object trigger{"trigger", "begin", "t",
+                       head +
+                           " UPDATE t SET v = ';'; SELECT RAISE(IGNORE) WHERE new.v;"
+                           " SELECT RAISE(ABORT, 'no'); DELETE FROM f; END"};
+  EXPECT_EQ(TriggerText(trigger).event(), "update");
+  EXPECT_EQ(TriggerText(trigger).only_for({"f"}),
+            head + " SELECT RAISE(IGNORE) WHERE new.v; DELETE FROM f; END");
+  EXPECT_EQ(TriggerText(trigger).only_for({"g"}), "");
+}
+
+// A table of posts, with an index `f` that its triggers maintain.
+class RandomIndex {
+ public:
+  explicit RandomIndex(std::uint64_t seed) : random_(seed) {
+    const std::string module = pick({"fts5", "fts5", "fts4"});
+    const std::string content =
+        pick({"", ", content=posts", module == "fts5" ? ", content=''" : ""});
+    const std::string filter = pick({"1", "NOT {0}.is_draft"});
+    // FTS4 reads the old text from the content.
+    const std::string value = module == "fts4" && !content.empty()
+                                  ? "{0}.body"
+                                  : pick({"{0}.body", "substr({0}.body, 1, 3)"});
+    const auto of = [](const std::string& text, const char* row) {
+      return fmt::format(fmt::runtime(text), row);
+    };
+    const std::string remove =
+        content.empty() || module == "fts4"
+            ? "DELETE FROM f WHERE rowid = old.id AND " + of(filter, "old") + ";"
+            : of("INSERT INTO f (f, rowid, body) SELECT 'delete', old.id, " + value + " WHERE " +
+                     filter + ";",
+                 "old");
+    const std::string add =
+        of("INSERT INTO f (rowid, body) SELECT new.id, " + value + " WHERE " + filter + ";", "new");
+    const std::string log = pick({"", "INSERT INTO log (at) VALUES (1);"});
+    setup = fmt::format(
+        "CREATE TABLE posts (id INTEGER PRIMARY KEY, body, is_draft, views DEFAULT 0, slug {5});"
+        "CREATE TABLE log (id INTEGER PRIMARY KEY AUTOINCREMENT, at);"
+        "CREATE VIRTUAL TABLE f USING {0}(body{1});"
+        "CREATE TRIGGER i AFTER INSERT ON posts BEGIN {2} {4} END;"
+        "CREATE TRIGGER d BEFORE DELETE ON posts BEGIN {4} {3} END;"
+        "CREATE TRIGGER u1 BEFORE UPDATE {6} ON posts BEGIN {3} END;"
+        "CREATE TRIGGER u2 AFTER UPDATE {6} ON posts BEGIN {2} {4} END;",
+        module, content, add, remove, log, pick({"", "UNIQUE"}), pick({"", "OF body, is_draft"}));
+    for (int i = 0; i < 5; i++) setup += insert() + ";";
+    terms_ = module == "fts5" ? "fts5vocab(main, f, instance)" : "fts4aux(main, f)";
+  }
+
+  Script statements(std::uint64_t count_max) {
+    Script all(1 + random_.below(count_max));
+    for (std::string& each : all) {
+      const std::string where =
+          pick({" WHERE id = ", " WHERE id >= "}) + std::to_string(1 + random_.below(6));
+      const std::uint64_t kind = random_.below(7);
+      each = kind == 0   ? insert()
+             : kind == 1 ? "DELETE FROM posts" + where
+             : kind == 2 ? "UPDATE posts SET is_draft = " + pick({"0", "1"}) + where
+             : kind == 3 ? "UPDATE posts SET views = views + 1" + where
+             : kind == 4 ? "UPDATE posts SET slug = -slug" + where
+                         : "UPDATE posts SET body = " + text() + where;
+    }
+    return all;
+  }
+
+  std::string terms_in(sqlite::Connection& connection) const {
+    EXPECT_EQ(connection.execute("CREATE VIRTUAL TABLE temp.terms USING " + terms_).text, "");
+    return rows_of(connection, "SELECT * FROM terms");
+  }
+
+  std::string setup;
+
+ private:
+  std::string pick(std::initializer_list<const char*> choices) {
+    return choices.begin()[random_.below(choices.size())];
+  }
+  std::string text() { return fmt::format("'w{} secret{}'", 10 + random_.below(90), ++texts_); }
+  std::string insert() {
+    const int id = ++ids_;
+    return fmt::format("INSERT INTO posts (id, body, is_draft, slug) VALUES ({0}, {1}, {2}, {0})",
+                       id, text(), random_.below(2));
+  }
+
+  Random random_;
+  std::string terms_;
+  int texts_ = 0;
+  int ids_ = 0;
+};
+
+TEST(FullTextTest, IndexHoldsWhatItsTriggersMakeOfTheRows) {
+  for (const std::uint64_t seed : seeds(300)) {
+    const CurrentSeed current(seed);
+    RandomIndex random(seed);
+    const Script write = random.statements(3);
+    const Script later = seed % 4 == 0 ? Script() : random.statements(4);
+    SCOPED_TRACE(fmt::format("seed {}\n{}\n{}\n{}", seed, random.setup, fmt::join(write, "; "),
+                             fmt::join(later, "; ")));
+    Timeline db(random.setup, write);
+    for (const std::string& each : later) db.later(each);
+    const Result<Undo::Outcome> outcome =
+        db.undo({.selection = {.whole_rows = seed % 3 == 0}, .skip = 99});
+    ASSERT_EQ(outcome.status().text(), "");
+    ASSERT_TRUE(outcome->skipped == 0 || !later.empty());
+    // Plain SQLite gets the same rows without any mistake, also if the undo has skipped some.
+    const std::string rows = later.empty() ? rows_of(db.before(), "SELECT * FROM posts") : "";
+    ASSERT_TRUE(!later.empty() || db.rows("SELECT * FROM posts") == rows);
+    const std::string refill = db.rows(
+        "SELECT 'DELETE FROM posts;' || coalesce(group_concat(format("
+        "'INSERT INTO posts VALUES (%d, %Q, %d, %d, %d);', id, body, is_draft, views, slug), ''), "
+        "'') "
+        "FROM posts");
+    Timeline plain(random.setup, {refill});
+    ASSERT_EQ(random.terms_in(db.now()), random.terms_in(plain.now()));
+  }
+}
+
+const std::string& posts() {
+  static const std::string kPosts =
+      "CREATE TABLE t (a, author); INSERT INTO t VALUES ('word', 1);"
+      "CREATE VIRTUAL TABLE f USING fts5(a, content = t); INSERT INTO f (f) VALUES ('rebuild');";
+  return kPosts;
+}
+constexpr const char* kDraft = "INSERT INTO t VALUES ('draft', 0);";
+
+TEST(FullTextTest, IndexThatTheApplicationMaintainsIsRebuiltOnlyIfItHoldsAllOfItsContent) {
+  const Script write{
+      "INSERT INTO f (f, rowid, a) VALUES ('delete', 1, 'word'); DELETE FROM t WHERE rowid = 1"};
+  Timeline whole(posts(), write);
+  EXPECT_EQ(whole.undo_and_list_conflicts(), "");
+  EXPECT_EQ(whole.rows("SELECT a FROM f('word')"), "word");
+  for (const bool is_later : {false, true}) {
+    Timeline db(posts() + (is_later ? "" : kDraft), write);
+    if (is_later) db.later("INSERT INTO t (rowid, a) VALUES (5, 'draft')");
+    EXPECT_THAT(db.undo_and_list_conflicts(), HasSubstr("f index f: its triggers cannot"));
+    EXPECT_EQ(db.rows("SELECT count(*) FROM f('draft')"), "0");
+  }
+}
+
+TEST(FullTextTest, CreatesNoIndexThatHeldOnlyAPartOfItsContent) {
+  for (const char* more : {kDraft, "UPDATE t SET a = 'word secret'"}) {
+    Timeline db(posts() + more, {"DROP TABLE f"});
+    EXPECT_THAT(db.undo_and_list_conflicts(), HasSubstr("cannot create the full-text index f"));
+  }
+  Timeline db(
+      "CREATE TABLE t (a); INSERT INTO t VALUES ('word');"
+      "CREATE VIRTUAL TABLE f USING fts4(a, content=t); INSERT INTO f (f) VALUES ('rebuild')",
+      {"DROP TABLE f"});
+  EXPECT_EQ(db.undo_and_list_conflicts(), "");
+  EXPECT_EQ(db.rows("SELECT a FROM f WHERE f MATCH 'word'"), "word");
+}
+
+TEST(FullTextTest, WarnsOfChangesThatNoTriggerPassesOn) {
+  Timeline db(posts() + kDraft, {"DELETE FROM t WHERE a = 'word'"});
+  // The write has named only `t`.
+  EXPECT_EQ(db.undo_and_list_conflicts({{"t"}}), "");
+  EXPECT_THAT(db.report.warnings, Contains(HasSubstr("No trigger passes these changes of t")));
+  EXPECT_EQ(db.rows("SELECT rowid FROM f('word OR draft')"), "1");
+}
+
+TEST(FullTextTest, TriggerThatReadsAnotherChangedTableDoesNotFire) {
+  for (const char* content : {"", ", content = v, content_rowid = id"}) {
+    Timeline db(
+        fmt::format(
+            "CREATE TABLE t (id INTEGER PRIMARY KEY, author); CREATE TABLE u (id INTEGER PRIMARY "
+            "KEY, name);"
+            "CREATE VIEW v AS SELECT t.id, name FROM t JOIN u ON u.id = author;"
+            "CREATE VIRTUAL TABLE f USING fts5(name{});"
+            "CREATE TRIGGER i AFTER INSERT ON t BEGIN INSERT INTO f (rowid, name) SELECT * FROM v "
+            "WHERE id = new.id; END;"
+            "CREATE TRIGGER d BEFORE DELETE ON t BEGIN DELETE FROM f WHERE rowid = old.id; END;"
+            "CREATE TRIGGER x AFTER UPDATE ON t BEGIN DELETE FROM f WHERE 0; END;"
+            "INSERT INTO u VALUES (1, 'ann'); INSERT INTO t VALUES (1, 1)",
+            content),
+        {"DELETE FROM t; DELETE FROM u"});
+    EXPECT_EQ(db.undo_and_list_conflicts(), "");
+    EXPECT_EQ(db.rows("SELECT rowid FROM f('ann')"), "1") << content;
+  }
+}
+
+TEST(FullTextTest, TriggerMayReplaceARowOfTheIndex) {
+  const std::string put = " ON t BEGIN REPLACE INTO f (rowid, a) VALUES (new.id, new.a); END;";
+  Timeline db(
+      "CREATE TABLE t (id INTEGER PRIMARY KEY, a); CREATE VIRTUAL TABLE f USING fts5(a);"
+      "CREATE TRIGGER i AFTER INSERT" +
+          put + "CREATE TRIGGER u AFTER UPDATE" + put +
+          "CREATE TRIGGER d AFTER DELETE ON t BEGIN DELETE FROM f WHERE rowid = old.id; END;"
+          "INSERT INTO t VALUES (1, 'old')",
+      {"UPDATE t SET a = 'new'"});
+  EXPECT_EQ(db.undo()->restored, 1);
+  EXPECT_EQ(content_of(db.now()), content_of(db.before()));
+}
+
+}  // namespace
+}  // namespace rqlite::undo
