@@ -1152,6 +1152,7 @@ paths:
         - {name: write, in: path, required: true, description: A write or a range., schema: {type: string, example: "4711.37"}}
         - $ref: "#/components/parameters/undo_table"
         - $ref: "#/components/parameters/undo_user"
+        - $ref: "#/components/parameters/undo_mcp"
         - $ref: "#/components/parameters/copy"
         - $ref: "#/components/parameters/skip"
         - $ref: "#/components/parameters/whole_rows"
@@ -1190,6 +1191,7 @@ paths:
         - {name: write, in: path, required: true, description: A write or a range., schema: {type: string, example: "4711.37"}}
         - $ref: "#/components/parameters/undo_table"
         - $ref: "#/components/parameters/undo_user"
+        - $ref: "#/components/parameters/undo_mcp"
         - $ref: "#/components/parameters/copy"
         - $ref: "#/components/parameters/skip"
         - $ref: "#/components/parameters/whole_rows"
@@ -1199,7 +1201,7 @@ paths:
         - $ref: "#/components/parameters/pretty"
       responses:
         "200":
-          description: The undo is applied. If it has skipped conflicts, the fields of the preview follow.
+          description: The undo is applied. The fields of the preview follow.
           content:
             application/json:
               schema:
@@ -1831,7 +1833,12 @@ components:
     whole_rows:
       name: whole_rows
       in: query
-      description: With `skip`, leave each conflicting row as it is.
+      description: A row that has changed since in any column is a conflict, and stays as it is.
+      schema: {$ref: "#/components/schemas/Switch"}
+    undo_mcp:
+      name: mcp
+      in: query
+      description: With `user`, undo only the writes from MCP's tool `write`.
       schema: {$ref: "#/components/schemas/Switch"}
     inexact:
       name: inexact
@@ -2145,7 +2152,7 @@ components:
     Events:
       description: >-
         Server-sent events, each with a whole response of /db/query. After the event `unavailable`, whose data
-        has an `error`, the stream ends and the client should reconnect.
+        has an `error`, the stream ends and the client should reconnect. An idle stream gets the event `alive`.
       content:
         text/event-stream:
           schema: {type: string}
@@ -2441,6 +2448,7 @@ components:
               revert: {type: integer}
               remove: {type: integer}
               conflicts: {type: integer}
+              changed_since: {type: integer}
         schema:
           type: array
           items:
@@ -2531,6 +2539,7 @@ components:
               update: {type: integer, format: int64}
               delete: {type: integer, format: int64}
         schema_changed: {type: boolean, description: The request of a dry run would change the schema.}
+        warnings: {type: array, items: {type: string}, description: "Of a dry run, the consequences that are switched off."}
         transaction: {type: string, description: "The transaction's name, while it is open."}
         undone: {type: boolean, description: "A script has run, and nothing of it is stored."}
         session: {type: string, description: "With `session`, the first string of the next request."}

@@ -5,7 +5,7 @@ import re
 
 REVISION = "2026-07-28"
 META = {"io.modelcontextprotocol/protocolVersion": REVISION, "io.modelcontextprotocol/clientCapabilities": {}}
-RESULT_BYTES_MAX = 32 << 10
+RESULT_BYTES_MAX = 10_000
 
 
 class Agent:

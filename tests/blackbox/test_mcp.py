@@ -32,7 +32,7 @@ USERS = [
 TABLES = f"{TABLE}; CREATE TABLE other(v); INSERT INTO t(v) VALUES(1), (2), (3)"
 ADD = "INSERT INTO t(v) VALUES('new')"
 FAIL = "INSERT INTO t(id) VALUES(1)"
-CUT = "cut at 32 KiB"
+CUT = "Only the first rows"
 
 
 def numbers(count, columns="i"):
@@ -173,12 +173,13 @@ def test_nothing_changes_without_the_right_to_write(start_pair, key, home):
 def test_schema_shows_the_rights_of_the_user(start_guarded):
     node = start_guarded(*USERS)
     Agent(node, ROOT).write(TABLES)
-    for name, parts in [("root", ["\nother: read, insert, update, delete\n"]),
-                        ("reader", ["cannot write", "\nother: read\n"]),
+    for name, parts in [("root", ["can change all rows", "TABLE other"]),
+                        ("reader", ["cannot write", "TABLE other"]),
                         ("viewer", ["cannot write", "\nt: read\n"]),
-                        ("agent", ["at most 2 rows", "\nt: read, insert, delete\n", "other: no rights"])]:
+                        ("agent", ["at most 2 rows", "\nt: read, insert, delete\n"])]:
         text = Agent(node, basic(name, "pw")).must("schema")
         assert all(part in text for part in [TABLE, *parts]), text
+        assert ("other" in text) == (name in ("root", "reader"))
     assert "other" not in Agent(node, ROOT).must("schema", table="T")
 
 

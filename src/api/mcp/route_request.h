@@ -2,6 +2,7 @@
 
 #include <string>
 
+#include "api/mcp/call_context.h"
 #include "api/mcp/tools.h"
 #include "common/base/bytes.h"
 #include "common/base/result.h"
@@ -19,6 +20,7 @@ struct RouteRequest {
 
 // kInvalid, with a text for the model, if an argument is unknown, missing or wrong. Models often
 // send null or "" for an argument that they mean to omit, so those count as omitted.
-Result<RouteRequest> route_request(const Tool& tool, json::JsonView arguments);
+Result<RouteRequest> route_request(const Tool& tool, json::JsonView arguments,
+                                   const CallContext& context = {});
 
 }  // namespace rqlite::mcp

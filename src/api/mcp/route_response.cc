@@ -1,14 +1,18 @@
 #include "api/mcp/route_response.h"
 
+#include <utility>
+
 #include "common/json/json.h"
 
 namespace rqlite::mcp {
 namespace {
 
-// The response, its list of results, and one result.
-constexpr std::ptrdiff_t kOutlineDepth = 3;
-
-Bytes closed(const Bytes& json) { return json + missing_end(json, ""); }
+// The response, its list of results, one result, and its list of rows.
+constexpr std::ptrdiff_t kDepthOfResults = 2;
+constexpr std::ptrdiff_t kDepthOfRows = 4;
+constexpr std::size_t kStatementBytesMax = 2 * kResultBytesMax;
+constexpr std::size_t kAllBytesMax = 8 * kResultBytesMax;
+constexpr std::size_t kEscapeBytesMax = 6;
 
 }  // namespace
 
@@ -21,36 +25,48 @@ RouteResponse::RouteResponse(const net::Response& head) : status_(head.status) {
 }
 
 void RouteResponse::append(BytesView piece) {
-  for (const char c : piece) {
-    const bool closes = !in_string_ && (c == ']' || c == '}');
-    is_cut_ = start_.size() == kResultBytesMax;
-    if (!is_cut_) {
-      start_ += c;
-      if (closes) start_closed_ = start_.size();
-    }
-    if (step(c)) {
-      outline_ += c;
-      if (closes) outline_closed_ = outline_.size();
-    }
-  }
+  for (const char c : piece) in_string_ ? add_to_string(c) : add_outside_strings(c);
 }
 
-bool RouteResponse::step(char c) {
-  if (in_string_) {
-    in_string_ = is_escaped_ || c != '"';
-    is_escaped_ = !is_escaped_ && c == '\\';
-  } else if (c == '"') {
+void RouteResponse::add_to_string(char c) {
+  const bool begins_escape = !is_escaped_ && c == '\\';
+  in_string_ = is_escaped_ || c != '"';
+  is_escaped_ = begins_escape;
+  const bool begins_character =
+      begins_escape || (string_bytes_ >= escape_end_ && (c & 0xc0) != 0x80);
+  if (begins_escape) escape_end_ = string_bytes_ + kEscapeBytesMax;
+  drops_text_ =
+      in_string_ && (drops_text_ || (begins_character && string_bytes_ > kResultBytesMax));
+  string_bytes_++;
+  if (drops_rows_ || drops_text_) return;
+  kept_ += c;
+  if (string_bytes_ <= kShortValueBytes) bytes_of_statement_++;
+}
+
+void RouteResponse::add_outside_strings(char c) {
+  if (c == '"') {
     in_string_ = true;
+    string_bytes_ = escape_end_ = 0;
   } else if (c == '[' || c == '{') {
-    return depth_++ <= kOutlineDepth;
+    depth_++;
   } else if (c == ']' || c == '}') {
-    depth_--;
+    drops_rows_ &= depth_-- > kDepthOfRows;
+  } else if (c == ',' && depth_ == kDepthOfResults) {
+    bytes_of_all_ += std::exchange(bytes_of_statement_, 0);
+    if (bytes_of_all_ > kAllBytesMax && !is_full()) full_at_ = kept_.size();
+  } else if (c == ',' && depth_ == kDepthOfRows && kept_.ends_with(']')) {
+    drops_rows_ = bytes_of_statement_ > kStatementBytesMax;
+    if (drops_rows_ && !is_full()) full_at_ = kept_.size();
   }
-  return depth_ <= kOutlineDepth;
+  if (drops_rows_) return;
+  kept_ += c;
+  bytes_of_statement_++;
 }
 
-Bytes RouteResponse::closed_start() const { return closed(start_.substr(0, start_closed_)); }
-
-Bytes RouteResponse::outline() const { return closed(outline_.substr(0, outline_closed_)); }
+Bytes RouteResponse::body() const {
+  if (!is_partial() || !is_full()) return kept_;
+  const Bytes start = kept_.substr(0, full_at_);
+  return start + missing_end(start, "");
+}
 
 }  // namespace rqlite::mcp

@@ -17,10 +17,12 @@ struct Rights {
   std::optional<Bytes> to_write;  // nullopt: it may not write
 };
 
-// The body for /db/query. Empty: all tables.
-Bytes schema_statements(std::string_view table);
-// Describes the response to that. All names come before the definitions, which may be cut.
-// kInvalid if the table does not exist.
-Result<std::string> schema_text(json::JsonView response, const Rights& rights);
+// The body for /db/query. Empty: all tables on which the caller has a right.
+Bytes schema_statements(std::string_view table, const Rights& rights);
+// Describes the response to that, with as much detail as fits into a result: the definitions, or
+// the columns, or the names. kInvalid if the table does not exist. The last result of a
+// response that `is_partial` lacks rows.
+Result<std::string> schema_text(json::JsonView response, bool is_partial, const Rights& rights,
+                                bool has_history);
 
 }  // namespace rqlite::mcp

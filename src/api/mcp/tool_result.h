@@ -1,11 +1,10 @@
 #pragma once
 
-#include <optional>
 #include <string>
 #include <string_view>
 
+#include "api/mcp/call_context.h"
 #include "api/mcp/route_response.h"
-#include "api/mcp/schema_text.h"
 #include "api/mcp/tools.h"
 
 namespace rqlite::mcp {
@@ -14,14 +13,6 @@ namespace rqlite::mcp {
 struct ToolResult {
   std::string text;
   bool is_error = false;
-};
-
-// What a result depends on, besides the response.
-struct CallContext {
-  Rights rights = {};
-  bool has_key = false;
-  // Below cluster level 5, a retry gets the index of its own entry, which has changed nothing.
-  bool retry_names_original = true;
 };
 
 ToolResult result_of(const Tool& tool, const RouteResponse& response, const CallContext& context);

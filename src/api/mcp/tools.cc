@@ -15,10 +15,16 @@ using enum Argument::Type;
 constexpr Argument kSql{"sql", kText, true, "SQLite statements, separated by semicolons."};
 constexpr Argument kParams{
     "params", kValues, false,
-    "Values for the ? placeholders of a single statement. A string such as x'00ff' is a BLOB."};
-constexpr Argument kWriteName{
-    "write", kText, true,
-    "The name from write or history, such as 4711 or 4711.37, or a range such as 4711-4720."};
+    "A JSON list with the values for the ? placeholders of a single statement, such as [7, "
+    "\"Ann\", null]. A string such as x'00ff' is a BLOB."};
+constexpr Argument kWriteName{"write", kText, true,
+                              "The name from write or history, such as 4711 or 4711.37. A range "
+                              "such as 4711-4720 covers only your own calls of write."};
+constexpr Argument kRangeUser{"user", kText, false,
+                              "For a range: take the writes of this user, and not yours."};
+constexpr Argument kWholeRows{
+    "whole_rows", kSwitch, false,
+    "A row that has changed since in any column is a conflict, and stays as it is."};
 
 constexpr std::array kOfSchema{Argument{"table", kText, false, "Show only this table or view."}};
 constexpr std::array kOfQuery{kSql, kParams};
@@ -31,11 +37,14 @@ constexpr std::array kOfHistory{
     Argument{"table", kText, false, "Only writes that can change this table."},
     Argument{"user", kText, false, "Only writes of this user."},
     Argument{"since", kText, false, "An age such as 10m or 2d, or a time in RFC 3339."},
-    Argument{"limit", kCount, false, "At most this many writes. The default is 100."}};
-constexpr std::array kOfPreview{kWriteName};
+    Argument{"min_rows", kCount, false, "Only writes that have changed at least this many rows."},
+    Argument{"from", kText, false, "The name of a write: only this one and older ones."},
+    Argument{"limit", kCount, false, "At most this many writes."}};
+constexpr std::array kOfPreview{kWriteName, kRangeUser, kWholeRows};
 constexpr std::array kOfUndo{
-    kWriteName, Argument{"skip", kCount, false,
-                         "Accept this many conflicts, and undo the rest. The default is 0."}};
+    kWriteName, kRangeUser, kWholeRows,
+    Argument{"skip", kCount, false,
+             "Accept this many conflicts, and undo the rest. The default is 0."}};
 
 constexpr std::string_view kReadParameters = "verbatim&errors=v1&db_timeout=10s";
 constexpr std::string_view kToRead = "the permission query or limited";
@@ -52,7 +61,7 @@ constexpr std::array<Tool, kToolCount> kTools{{
      "Call schema for one table, or query sqlite_schema."},
     {Tool::kQuery, "query",
      "Runs SQL that only reads, and returns the rows as JSON. Use hex() for BLOBs. It stops after "
-     "10 s, and the result is cut at 32 KiB, so use LIMIT.",
+     "10 s, and a result has at most 10 KB, so use LIMIT.",
      kOfQuery, "POST", "/db/query", kReadParameters, kToRead, kSelectLess},
     {Tool::kDryRun, "dry_run",
      "Shows what write would do with this SQL, and stores nothing. `changes` counts the rows of "
@@ -62,7 +71,8 @@ constexpr std::array<Tool, kToolCount> kTools{{
      kSelectLess},
     // Not /db/request?transaction, where a COMMIT in the text stores a part of a failed request.
     {Tool::kWrite, "write",
-     "Runs SQL that changes data or the schema, and returns the name of the write. If a statement "
+     "Runs SQL that changes data or the schema, and returns the name of the write and the changed "
+     "rows of each table. If a statement "
      "fails, nothing is stored. No transaction, temporary table or PRAGMA setting outlives the "
      "call. All other writes wait while it runs. Use dry_run before an UPDATE, DELETE, ALTER or "
      "DROP.",
@@ -71,7 +81,7 @@ constexpr std::array<Tool, kToolCount> kTools{{
     {Tool::kHistory, "history",
      "Lists the writes of all clients, newest first, with name, time, user, tables and SQL.",
      kOfHistory, "GET", "/db/history", "", kToSeeHistory,
-     "Lower the limit, or select a table or a user."},
+     "Go on with from, or select a table or a user."},
     {Tool::kPreviewUndo, "preview_undo",
      "Shows what undo would restore, revert and remove, and its conflicts with later writes. It "
      "changes nothing.",
@@ -89,20 +99,10 @@ JsonTree of_type(std::string_view type) {
 }
 
 JsonTree schema_of(const Argument& argument) {
-  JsonTree schema;
-  switch (argument.type) {
-    case kText:
-      schema = of_type("string");
-      break;
-    case kCount:
-      schema = of_type("integer");
-      break;
-    case kValues:
-      schema = of_type("array");
-      schema["items"]["anyOf"] = JsonTree::array(
-          {of_type("string"), of_type("number"), of_type("boolean"), of_type("null")});
-      break;
-  }
+  // A list of values is declared as a string, because some clients refuse items of several types.
+  JsonTree schema = of_type(argument.type == kCount    ? "integer"
+                            : argument.type == kSwitch ? "boolean"
+                                                       : "string");
   schema["description"] = argument.description;
   return schema;
 }
@@ -118,7 +118,6 @@ const Tool* find_tool(std::string_view name) {
 
 JsonTree definition_of(const Tool& tool) {
   JsonTree input = of_type("object");
-  input["additionalProperties"] = false;
   input["properties"] = JsonTree::record();
   std::vector<JsonTree> required;
   for (const Argument& argument : tool.arguments) {

@@ -72,5 +72,20 @@ TEST(RouteRequestTest, NameOfAWriteMayBeAnIntegerButNoFraction) {
   EXPECT_EQ(made("undo", R"({"write":4711.1})"), "the argument write must be a string");
 }
 
+TEST(RouteRequestTest, TakesWhatApplicationsMakeOfTheArguments) {
+  EXPECT_EQ(made_write("SELECT ?, ?", R"("[1.0, \"a\"]")"), R"([["SELECT ?, ?",1.0,"a"]])");
+  EXPECT_THAT(made_write("SELECT ?", R"("Ann")"), HasSubstr("must be a list"));
+  EXPECT_EQ(made("query", R"({"sql":"SELECT 1","toolCallId":"9","params":""})"),
+            R"([["SELECT 1"]])");
+  EXPECT_EQ(made("undo", R"({"write":"7","whole_rows":"false"})"), "/db/undo/7?");
+  EXPECT_EQ(made("undo", R"({"write":"7","whole_rows":true})"), "/db/undo/7?whole_rows=true");
+  EXPECT_THAT(made("undo", R"({"write":"7","whole_rows":"no"})"), HasSubstr("true or false"));
+}
+
+TEST(RouteRequestTest, RangeCoversTheCallersWritesUnlessItNamesAUser) {
+  EXPECT_EQ(made("undo", R"({"write":"7-9","skip":1})"), "/db/undo/7-9?skip=1&user=&mcp");
+  EXPECT_EQ(made("preview_undo", R"({"write":"7-9","user":"app"})"), "/db/undo/7-9?user=app");
+}
+
 }  // namespace
 }  // namespace rqlite::mcp

@@ -1,5 +1,6 @@
 #include "api/mcp/tool_result.h"
 
+#include <fmt/format.h>
 #include <gmock/gmock.h>
 
 #include <string>
@@ -12,7 +13,9 @@ namespace rqlite::mcp {
 namespace {
 
 using ::testing::AllOf;
+using ::testing::EndsWith;
 using ::testing::HasSubstr;
+using ::testing::Not;
 using ::testing::StartsWith;
 
 // With "! " before an error.
@@ -57,17 +60,17 @@ TEST(ToolResultTest, ModelLearnsThatNothingOutlivesItsCall) {
 
 TEST(ToolResultTest, OutcomeAfterManyRowsComesFirst) {
   EXPECT_THAT(told("write", 200, long_start() + R"(],"raft_index":7})"),
-              AllOf(StartsWith("Stored as write 7\n"), HasSubstr("cut at 32 KiB")));
+              AllOf(StartsWith("Stored as write 7\n"), HasSubstr("shortened")));
   EXPECT_EQ(told("write", 200,
                  long_start() + R"(,{"error":"bad"}],"error":"e","undone":true,"raft_index":7})"),
             "! statement 2: bad\nThis call stored nothing.");
   EXPECT_THAT(told("dry_run", 200, long_start() + R"(],"changes":{"t":{"delete":9}}})"),
-              StartsWith(R"({"changes":{"t":{"delete":9}}})"));
+              HasSubstr(R"({"changes":{"t":{"delete":9}},)"));
 }
 
 TEST(ToolResultTest, LongErrorLeavesSpaceForTheOutcome) {
   EXPECT_THAT(told("write", 200, R"({"error":")" + long_text() + R"(","undone":true})"),
-              HasSubstr("...\nThis call stored nothing."));
+              HasSubstr("[shortened]\nThis call stored nothing."));
 }
 
 TEST(ToolResultTest, OutcomeIsUnknownWithoutProof) {
@@ -85,8 +88,7 @@ TEST(ToolResultTest, OutcomeIsUnknownWithoutProof) {
 TEST(ToolResultTest, RefusedRetrySaysNothingAboutItsOriginal) {
   const auto warns = HasSubstr("the earlier call may be stored");
   EXPECT_THAT(told("write", 503, "leader not found", {.has_key = true}), warns);
-  EXPECT_THAT(told("write", 200, R"({"error":"e","undone":true})", {.has_key = true}),
-              ::testing::Not(warns));
+  EXPECT_THAT(told("write", 200, R"({"error":"e","undone":true})", {.has_key = true}), Not(warns));
 }
 
 TEST(ToolResultTest, RetryGetsOnlyTheNameOfItsOriginal) {
@@ -117,15 +119,40 @@ TEST(ToolResultTest, RefusalNamesThePermission) {
   EXPECT_THAT(told("undo", 401, ""), HasSubstr("undo needs the permissions history and execute"));
 }
 
-TEST(ToolResultTest, SchemaShowsAllRightsBeforeItIsCut) {
+TEST(ToolResultTest, LongValuesAreShortenedBeforeAnyRowIsLeftOut) {
+  const auto rows = [](int count, const std::string& value) {
+    Bytes body = R"({"results":[{"values":[)";
+    for (int i = 0; i < count; i++)
+      body += fmt::format(R"({}["{}",{}])", i > 0 ? "," : "", value, i);
+    return body + "]}]}";
+  };
+  EXPECT_EQ(told("query", 200, rows(2, Bytes(4000, 'a'))), rows(2, Bytes(4000, 'a')));
+  EXPECT_THAT(told("query", 200, rows(30, long_text())),
+              AllOf(HasSubstr("Never write them back"), EndsWith(R"(€…[shortened]",29]]}]})")));
+  EXPECT_THAT(told("query", 200, rows(3000, "a")),
+              AllOf(StartsWith("[Only the first rows"), EndsWith(R"(]],"more_values":true}]})")));
+}
+
+TEST(ToolResultTest, WriteSaysWhenItHasChangedNoRow) {
+  EXPECT_THAT(told("write", 200, R"({"results":[{}],"changes":{},"raft_index":7})"),
+              HasSubstr("It has changed no row."));
+  EXPECT_THAT(told("write", 200, R"({"results":[{}],"raft_index":7})"), Not(HasSubstr("no row")));
+}
+
+TEST(ToolResultTest, SchemaShowsTheMostDetailThatFits) {
   using enum sqlite::Right;
   const Bytes limits = sqlite::UserLimits::encode({{"A", {kRead, kDelete}}}, 100);
-  const Bytes body = R"({"results":[{},{"values":[["a"],["b"]]},{"values":[["CREATE a"],[")" +
-                     long_text() + R"("]]}]})";
-  EXPECT_THAT(told("schema", 200, body, {.rights = {limits, limits}}),
-              AllOf(HasSubstr("at most 100 rows (max_rows)"),
-                    HasSubstr("a: read, delete\nb: no rights\n\nCREATE a;\n[The result is cut")));
-  EXPECT_THAT(told("schema", 200, body), AllOf(HasSubstr("cannot write"), HasSubstr("b: read\n")));
+  const auto body = [](const std::string& outline, const std::string& definition) {
+    return fmt::format(R"({{"results":[{{"values":[["0"]]}},{{}},{{"values":[["a"]]}},)"
+                       R"({{"values":[["{}"]]}},{{"values":[["{}"]]}}]}})",
+                       outline, definition);
+  };
+  EXPECT_THAT(told("schema", 200, body("(x)", "CREATE a"), {.rights = {limits, limits}}),
+              AllOf(HasSubstr("at most 100 rows (max_rows)"), HasSubstr("Foreign keys are OFF"),
+                    EndsWith("a: read, delete\n\nCREATE a;")));
+  EXPECT_THAT(told("schema", 200, body("(x)", long_text()), {.has_history = false}),
+              AllOf(HasSubstr("cannot write"), HasSubstr("History is OFF"), EndsWith(":\na(x)")));
+  EXPECT_THAT(told("schema", 200, body(long_text(), long_text())), EndsWith(":\na"));
 }
 
 }  // namespace

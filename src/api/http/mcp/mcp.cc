@@ -12,6 +12,7 @@
 #include "api/http/mcp/tool_reply.h"
 #include "api/http/request_options.h"
 #include "api/http/routing/pending_request.h"
+#include "api/http/sql/changes.h"
 #include "api/mcp/protocol.h"
 #include "api/mcp/route_request.h"
 #include "storage/command/level.h"
@@ -80,42 +81,41 @@ class ToolCall : public std::enable_shared_from_this<ToolCall> {
 
   void start() {
     counts().calls++;
-    if (const Status status = prepare(); !status.ok()) {
-      return finish(mcp::refused_call(tool_, status.text()));
-    }
-    if (tool_.id != mcp::Tool::kSchema && tool_.id != mcp::Tool::kWrite) return run();
+    if (tool_.id != mcp::Tool::kSchema && tool_.id != mcp::Tool::kWrite) return run(std::nullopt);
     find_limits(call_, mcp::all_tools()[mcp::Tool::kWrite],
-                std::bind_front(&ToolCall::run_with_limits, shared_from_this()));
+                std::bind_front(&ToolCall::run, shared_from_this()));
   }
 
  private:
-  Status prepare() {
-    Result<mcp::RouteRequest> route = mcp::route_request(tool_, message_.arguments);
+  // `limits`: see mcp::Rights::to_write.
+  Status prepare(const std::optional<Bytes>& limits) {
+    const LocalNode& node = call_->node();
+    const std::uint32_t level = node.is_open() ? node.member().level() : 0;
+    command::User sender = node.users().sender_of(call_->request());
+    context_ = {.user = std::move(sender.name),
+                .rights = {.to_read = std::move(sender.limits), .to_write = limits},
+                .has_history = node.is_open() && has_history(node),
+                .retry_names_original = command::keys_belong_to_users(level),
+                .marks_tool_requests = command::marks_tool_requests(level)};
+    Result<mcp::RouteRequest> route = mcp::route_request(tool_, message_.arguments, context_);
     if (!route.ok()) return route.error();
     route_ = *std::move(route);
-    const LocalNode& node = call_->node();
     context_.has_key = !route_.key.empty();
-    context_.retry_names_original =
-        node.is_open() && command::keys_belong_to_users(node.member().level());
+    // All other writes wait for it. Below that level, db_timeout would refuse a script.
+    if (tool_.id == mcp::Tool::kWrite && limits && !limits->empty() &&
+        command::has_open_entries(level)) {
+      route_.query += mcp::kLimitedWriteParameters;
+    }
     // A follower would forward a line break in the key unchecked.
     const auto key =
         idempotency_key(ToolRequest(call_->request(), tool_, {.key = route_.key}).get());
     return key.ok() ? Status() : key.error().with_context("the argument key");
   }
 
-  void run_with_limits(const std::optional<Bytes>& limits) {
-    context_.rights = {.to_read = call_->node().users().sender_of(call_->request()).limits,
-                       .to_write = limits};
-    const LocalNode& node = call_->node();
-    // All other writes wait for it. Below that level, db_timeout would refuse a script.
-    if (tool_.id == mcp::Tool::kWrite && limits && !limits->empty() && node.is_open() &&
-        command::has_open_entries(node.member().level())) {
-      route_.query += mcp::kLimitedWriteParameters;
+  void run(const std::optional<Bytes>& limits) {
+    if (const Status status = prepare(limits); !status.ok()) {
+      return finish(mcp::refused_call(tool_, status.text()));
     }
-    run();
-  }
-
-  void run() {
     ToolRequest request(call_->request(), tool_, std::move(route_));
     auto then = [self = shared_from_this()](const mcp::RouteResponse& response) {
       self->finish(mcp::result_of(self->tool_, response, self->context_));

@@ -47,7 +47,7 @@ class ToolStream final : public net::BodyStream {
 
   bool write(BytesView piece) override {
     response_.append(piece);
-    if (!is_running_read_ || !response_.is_cut()) return true;
+    if (!is_running_read_ || !response_.is_full()) return true;
     finish();
     return false;
   }
