@@ -76,9 +76,16 @@ class DataPage:
     def filter(self, name: str, operator: str, text: str = "") -> None:
         self.choose("Column", name)
         self.choose("Comparison", operator)
+        self.browser.run("document.querySelector('#data-filters input').value = ''")
         if text:
             self.browser.type("#data-filters input", text)
-        self.click("Filter")
+        chips = len(self.browser.texts(".chip"))
+        self.browser.click("Filter")
+        eventually(lambda: len(self.browser.texts(".chip")) > chips or self.trouble(), every=0.02)
+        self.settle()
+
+    def trouble(self) -> str:
+        return str(self.browser.text("#data-trouble").strip())
 
     def review(self) -> None:
         self.browser.click("Review and save")

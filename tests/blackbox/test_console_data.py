@@ -1,17 +1,18 @@
-"""The console's Data page in a real browser."""
+"""The console's Data page in a real browser: with and without -fk, beside an application that writes."""
 
 from contextlib import closing
 
 import pytest
 
+from application import TABLES, application_on
 from console import NEEDS_BROWSER, database, many_tables
 from data_page import DataPage, link
 from guards import basic, user
 from history_proxy import HistoryProxy
-from node import eventually
+from node import Node, eventually
+from past import await_recording
 
 pytestmark = NEEDS_BROWSER
-SHARED_FLAGS = ("-fk",)
 
 MARKUP = "<img src=x onerror=hacked=1>&lt;"
 NUMBERS = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < {})"
@@ -24,9 +25,39 @@ STORE = f"""
     CREATE VIEW report AS SELECT id, printf('%.200c', 'x') || id AS long FROM orders"""
 
 
+@pytest.fixture(scope="module", params=[False, True], ids=["default", "-fk"])
+def has_keys(request):
+    return request.param
+
+
 @pytest.fixture
-def data(page):
-    return lambda script=STORE, table="customers", **more: DataPage(page(script, link(table, **more)))
+def with_keys(has_keys):
+    if not has_keys:
+        pytest.skip("is about enforced foreign keys")
+
+
+@pytest.fixture(scope="module")
+def shared(has_keys, tmp_path_factory):
+    node = Node(tmp_path_factory.mktemp("data") / "shared", *["-fk"] * has_keys)
+    node.start()
+    yield node
+    node.kill()
+
+
+@pytest.fixture
+def application(shared):
+    with application_on(shared) as running:
+        yield running
+
+
+@pytest.fixture
+def data(page, shared, application):
+    def load(script=STORE, table="customers", **more):
+        browser = page(f"{script}; {TABLES}", link(table, **more))
+        await_recording(shared)
+        return DataPage(browser)
+
+    return load
 
 
 def names(node):
@@ -84,8 +115,63 @@ def test_year_is_not_compared_with_dates_as_a_number(data, browser):
     grid = data("CREATE TABLE t(at DATETIME); INSERT INTO t VALUES('2023-05-06'), ('2025-05-06')", "t")
     grid.filter("at", "≥", "2025")
     browser.wait_for("Enter a date such as", "#data-trouble")
-    grid.filter("at", "starts with")  # the year is still in its field
+    grid.filter("at", "starts with", "2025")
     assert grid.column(1) == ["2025-05-06"]
+
+
+def test_filter_is_converted_into_what_the_column_holds_or_refused(data):
+    old, new = "2019-05-01 10:00", "2026-05-01 10:00"
+    kinds = {"seconds INTEGER": "unixepoch(d)", "createdAt DATETIME": "unixepoch(d) * 1000",
+             "nanos": "unixepoch(d) * 1000000000", "day REAL": "julianday(d)", "plain DATETIME": "d",
+             "iso TEXT": "replace(d, ' ', 'T')", "mixed_at": "iif(n = 1, d, unixepoch(d))",
+             "published BOOLEAN": "n - 1", "amount TEXT": "n * 9"}
+    grid = data(f"""CREATE TABLE t(n INTEGER PRIMARY KEY, {", ".join(kinds)}); INSERT INTO t
+        WITH v(n, d) AS (VALUES(1, '{old}'), (2, '{new}'))
+        SELECT n, {", ".join(kinds.values())} FROM v""", "t")
+    assert grid.column(3) == [f"{old}:00", f"{new}:00"]
+    for *condition, ids in (
+            *((name, "<", "2019-05-01 11:00", "1")
+              for name in "seconds createdAt nanos day plain iso".split()),
+            ("createdAt", "≥", "2020-01-01", "2"), ("published", "=", "true", "2"), ("n", "<", "'a'", ""),
+            ("amount", "<", "'2'", "2")):
+        grid.filter(*condition)
+        assert (grid.trouble(), grid.column(1)) == ("", list(ids)), condition
+        grid.click("×")
+    for *condition, why in (
+            ("createdAt", ">", "2020", "Enter a date"), ("createdAt", "<", "01/02/2020", "Enter a date"),
+            ("createdAt", "<", "2020-02-30", "Enter a date"), ("plain", ">", "1/2/2020", "Enter a date"),
+            ("createdAt", "starts with", "2026", "as numbers"), ("mixed_at", "<", "2020-01-01", "mixes"),
+            ("n", "<", "2020-01-01", "no times"), ("published", "≠", "yes", "holds numbers"),
+            ("amount", ">", "10", "sorts by its characters"), ("amount", "contains", "", "Enter a value"),
+            ("amount", "≠", "NULL", "is NULL")):
+        grid.filter(*condition)
+        assert why in grid.trouble(), condition
+
+
+def test_search_and_filters_go_to_the_query_page_for_an_export(data, browser):
+    grid = data(table="orders")
+    grid.filter("total", ">", "9")
+    browser.type("[aria-label='Search all columns']", "2")
+    browser.press("Enter")
+    browser.wait_for("50 of 71 rows")
+    browser.click("Open in Query")
+    browser.click("Run")
+    browser.wait_for("71 rows", "#result")
+
+
+def test_row_links_to_its_children(data, browser):
+    grid = data()
+    grid.press(2, 0, "Enter")
+    grid.click("orders (customer)")
+    browser.wait_for("50 of 60 rows")
+    assert set(grid.column(2)) == {"2"} and not browser.texts("dialog[open]")
+
+
+def test_virtual_table_is_read_only(data, browser):
+    grid = data("CREATE VIRTUAL TABLE t USING fts5(a); INSERT INTO t VALUES('word')", "t")
+    grid.press(1, 1, "Delete")
+    browser.wait_for("Read-only", "#data-trouble")
+    assert "Add row" not in browser.text()
 
 
 # Walks all pages with the page's own modules, through their URLs.
@@ -183,11 +269,9 @@ def test_large_value_is_fetched_when_opened_and_json_is_formatted(data, browser)
     assert "staged" not in browser.text()
 
 
-def test_chart_and_grid_fit_a_phone(data, browser):
-    grid = data(table="orders")
+def test_grid_fits_a_phone(data, browser):
+    data(table="orders")
     browser.resize(375, 700)
-    grid.click("Chart")
-    assert browser.run("return document.querySelectorAll('#data .result-chart svg').length")
     assert browser.run("return document.documentElement.scrollWidth") <= 375
 
 
@@ -199,12 +283,11 @@ def test_chart_and_grid_fit_a_phone(data, browser):
     ("generated", "(k PRIMARY KEY, {v}, a AS (k || 1), b AS (upper({v})) STORED)"),
     ("hidden rowid", "(k, {v}, ROWID DEFAULT 1, p PRIMARY KEY)"),
     ("x'00'", "(k ANY, {v} ANY) STRICT"),
-    ("""a "b" 'c'; ?&#""" + MARKUP, "(k, {v})"),
-    ("search", "USING fts5(k, {v})")])
+    ("""a "b" 'c'; ?&#""" + MARKUP, "(k, {v})")])
 def test_filter_edit_add_delete_and_undo(data, browser, shared, table, definition):
     column = 'v"?' + MARKUP
     t, v = ('"' + name.replace('"', '""') + '"' for name in (table, column))
-    grid = data(f"""CREATE {"VIRTUAL" * ("USING" in definition)} TABLE {t} {definition.format(v=v)};
+    grid = data(f"""CREATE TABLE {t} {definition.format(v=v)};
         INSERT INTO {t}(k, {v}) VALUES('a', 'hidden'), ('b', '{MARKUP}'), ('c', '<b>')""", table)
     content = f"SELECT k, {v} FROM {t} ORDER BY k"
     before = shared.client.rows(content)
@@ -230,7 +313,7 @@ def test_edits_keep_the_storage_class(data, shared):
         ("", "1.0", "1.0", "2", "2.0"), ("", "'1'", "1", "007", "'007'"), ("", "NULL", "NULL", "5", "5"),
         ("", "''", "empty", " X'00' ", "' X''00'' '"), ("TEXT", "'x''ff'''", "x'ff'", "NULL", "'NULL'"),
         ("DATETIME", "'2020-01-02 03:04'", "2020-01-02 03:04", "2021-01-02", "'2021-01-02'"),
-        ("DATETIME", "1700000000", "1700000000", "1", "1"), ("BOOLEAN", "2", "2", "3", "3"),
+        ("DATETIME", "1700000000", "2023-11-14 22:13:20", "1", "1"), ("BOOLEAN", "2", "2", "3", "3"),
         ("DECIMAL", "10", "10", "9.5", "9.5"), ("", "-9e999", "-9e999", "1e20", "1e20"),
         ("REAL", "0.1 + 0.2", "0.30000000000000004", "0", "0.0")]
     columns = ", ".join(f"c{i} {case[0]}" for i, case in enumerate(cases))
@@ -275,16 +358,61 @@ def test_erased_field_of_a_new_row_keeps_its_default(data, browser, shared):
     assert names(shared)[3] == "nobody"
 
 
-def test_boolean_column_refuses_the_text_true(data, browser, shared):
+def test_boolean_column_stores_no_text(data, browser, shared):
     grid = data("CREATE TABLE t(ok BOOLEAN)", "t")
     grid.click("Add row")
-    grid.fill("ok", "true")
+    grid.fill("ok", "yes")
     grid.click("Stage")
     browser.wait_for("ok: This is not an integer", "#data-form")
-    grid.fill("ok", "1")
+    grid.fill("ok", "true")
     grid.click("Stage")
     grid.save()
     assert shared.client.column("SELECT quote(ok) FROM t") == ["1"]
+
+
+def test_date_is_stored_in_the_unit_of_its_column(data, shared):
+    grid = data("CREATE TABLE t(seenAt DATETIME); INSERT INTO t VALUES(1700000000000), (NULL)", "t")
+    grid.edit(1, 1, "2020-01-01")
+    grid.edit(2, 1, "2020-01-01 01:00:01+01:00")
+    grid.save()
+    assert shared.client.column("SELECT +seenAt FROM t") == [1577836800000, 1577836801000]
+
+
+def test_row_in_use_is_opened_edited_and_deleted(data, browser, shared, application):
+    grid = data(table="web_pages")
+    application.await_write()
+    grid.press(1, 3, "Enter")
+    eventually(lambda: browser.run("return document.activeElement.value") == "x" * 500)
+    grid.fill("title", "Hello")
+    grid.click("Stage")
+    grid.save()
+    assert shared.client.rows("SELECT title, views = (SELECT count(*) FROM visits) FROM web_pages")[0] == [
+        "Hello", 1]
+    writes = shared.client.send("GET", "/db/history?limit=999").json["writes"]
+    [edit] = next(each["statements"] for each in writes if "title" in str(each["statements"]))
+    assert edit.startswith("UPDATE")
+    application.await_write()
+    grid.delete(2)
+    browser.click("Review and save")
+    browser.click("Delete it anyway")
+    browser.click("Save")
+    browser.wait_for("Saved 1 change")
+    assert shared.client.column("SELECT title FROM web_pages") == ["Hello"]
+
+
+def test_row_without_a_primary_key_is_compared_as_a_whole(data, browser, shared):
+    grid = data("CREATE TABLE t(name, state); INSERT INTO t VALUES('a', 0), ('b', 0), ('c', 0)", "t")
+    grid.edit(2, 2, "1")
+    shared.client.must("DELETE FROM t WHERE name = 'a'", "UPDATE t SET rowid = rowid - 1")  # as VACUUM may
+    browser.click("Review and save")
+    browser.wait_for("Conflict")
+
+
+def test_review_names_the_children_of_a_deleted_row(data, browser, has_keys):
+    grid = data()
+    grid.delete(1)
+    grid.review()
+    assert ("make 60 more changes" if has_keys else "no cascade runs. Rows of orders") in browser.text()
 
 
 def test_review_shows_an_edit_at_the_end_of_a_long_text(data, browser):
@@ -308,6 +436,7 @@ def test_double_click_on_a_foreign_key_edits_it(data, browser, shared):
     assert shared.client.value("SELECT customer FROM orders WHERE id = 1") == 3
 
 
+@pytest.mark.usefixtures("with_keys")
 def test_keyboard_alone_edits_and_saves(data, browser, shared):
     grid = data()
     grid.edit(1, 1, "one")
@@ -368,6 +497,7 @@ def test_staged_changes_survive_paging_other_pages_and_a_reload(data, browser, s
     assert (names(shared)[0], shared.client.value("SELECT total FROM orders WHERE id = 1")) == ("Eve", 7)
 
 
+@pytest.mark.usefixtures("with_keys")
 def test_save_stops_if_a_cascade_has_grown_since_its_dry_run(data, browser, shared):
     grid = data()
     grid.delete(1)
@@ -417,6 +547,7 @@ def test_own_cascade_is_no_conflict(data, shared):
     assert names(shared) == ["Ada", "Cy"]
 
 
+@pytest.mark.usefixtures("with_keys")
 def test_new_row_is_not_taken_for_one_that_a_cascade_deletes(data, browser):
     grid = data()
     grid.delete(1)
@@ -436,6 +567,7 @@ def test_change_that_a_trigger_ignores_is_reported(data, browser):
     browser.wait_for("keeps this from taking effect")
 
 
+@pytest.mark.usefixtures("with_keys")
 def test_failed_commit_leaves_the_changes_editable(data, browser, shared):
     grid = data(table="orders")
     grid.edit(1, 2, "3")
@@ -475,15 +607,15 @@ def test_all_members_reject_a_conflict(browser, trio):
     grid = DataPage(browser)
     grid.edit(1, 2, "Eve")
     with grid.saving():
-        trio[0].client.must("UPDATE customers SET note = 2")
+        trio[0].client.must("UPDATE customers SET name = 'Al' WHERE id = 1")
     browser.wait_for("Nothing was stored.")
     browser.click("Discard")
-    eventually(lambda: grid.column(3)[0] == "2")
+    eventually(lambda: grid.column(2)[0] == "Al")
     grid.edit(2, 2, "Bob")
     grid.save()
     for node in trio:
         eventually(lambda: node.client.get_query("SELECT name FROM customers", level="none")
-                   .results[0].get("values") == [["Ada"], ["Bob"], ["Cy"]])
+                   .results[0].get("values") == [["Al"], ["Bob"], ["Cy"]])
     grid.undo()
 
 
@@ -563,7 +695,7 @@ def test_limited_user_gets_what_the_rights_allow(browser, start_guarded):
         assert grid.column(2)[0] == "Eve"
         grid.edit(1, 2, "Fay")
         grid.review()
-        node.client.send("POST", "/db/execute", b'["UPDATE customers SET note = 2"]', root)
+        node.client.send("POST", "/db/execute", b'["UPDATE customers SET name = 2"]', root)
         browser.click("Save")
         browser.wait_for("Conflict")
         browser.click("Discard")

@@ -2,7 +2,9 @@
 
 from contextlib import closing
 
+from browser import Chromium
 from console import NEEDS_BROWSER
+from guards import user
 from history_proxy import HistoryProxy, write
 from node import eventually
 
@@ -155,3 +157,18 @@ def test_node_without_history_gets_no_query_of_the_past(browser, shared):
         browser.click("Run")
         browser.wait_for("does not support history", "#past-trouble")
         assert not any("before=" in each for each in proxy.requests)
+
+
+def test_missing_permission_keeps_the_password(home, start_guarded):
+    node = start_guarded(user("ann", "ui", "query"))
+    browser = Chromium(home, keeps_passwords=True)
+    try:
+        # The browser then has the password as if its user had entered it.
+        browser.open(f"http://ann:pw@{node.address}/console/")
+        browser.open("about:blank")
+        browser.open(f"http://{node.address}/console/#history")
+        browser.wait_for("it needs the permission history")
+        browser.click("Data")
+        browser.wait_for("There are no tables to show")
+    finally:
+        browser.stop()

@@ -370,8 +370,6 @@ def test_schema_page_shows_tables_and_columns(page, shared):
     assert columns[1].split("\t") == ["name", "TEXT", "yes", "'nobody'", ""]
     assert browser.texts(".relatives li") == ["trigger welcome"]
     assert copied(browser, "Copy the SQL").startswith("CREATE TABLE customers(id")
-    browser.click("Show the first 100 rows")
-    browser.wait_for("Ada")
     browser.click("Indexes")
     browser.click("by_customer")
     browser.click("Drop this index")

@@ -21,9 +21,14 @@ const IN_PLAIN_ENGLISH = [
     "Look before you repeat it."],
 ];
 
-// What went wrong with a request. `status` is 0 if no response came.
+// With this header, a missing permission has status 403 and no text. After a 401, the browser would
+// forget the password.
+export const HEADERS = {"X-Rqlite-Console": "1"};
+
+// What went wrong with a request. `status` is 0 if no response came, and 401 for a missing permission.
 export class Failure extends Error {
-  constructor(path, status, text) {
+  constructor(path, code, text) {
+    const status = code === 403 && !text ? 401 : code;
     super(explain(path, status, text));
     this.status = status;
   }
@@ -74,7 +79,7 @@ export const ask = async (method, path, options) => (await exchange(method, path
  */
 async function exchange(method, path, {body, wait, signal, key} = {}) {
   // A body has to say that it is JSON: for a browser it is text, which the server would take for SQL.
-  const headers = body === undefined ? {} : {"Content-Type": "application/json"};
+  const headers = body === undefined ? {...HEADERS} : {...HEADERS, "Content-Type": "application/json"};
   if (key) headers["Idempotency-Key"] = key;
   const limit = wait && AbortSignal.timeout(wait);
   let reply;
@@ -189,6 +194,7 @@ export function transfer(method, path, {body, type, responseType = "text", onSen
     };
     request.open(method, apiUrl(path));
     request.responseType = responseType;
+    for (const [name, value] of Object.entries(HEADERS)) request.setRequestHeader(name, value);
     if (type) request.setRequestHeader("Content-Type", type);
     request.send(body);
   });

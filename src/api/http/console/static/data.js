@@ -88,7 +88,6 @@ async function readPlace(signal) {
     const catalog = await readCatalog();
     signal.throwIfAborted();
     entries = catalog.entries;
-    // Other users may lack the permission, too, but a check would make the browser prompt for a login.
     bar.mayUndo = !catalog.isLimited;
     list.show(entries, view?.table.name); // even if the link is invalid
   }

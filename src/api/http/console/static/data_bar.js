@@ -60,8 +60,9 @@ export class SaveBar {
     undo.disabled = true;
     undo.textContent = "Undoing…";
     try {
-      const {restored} = await sendUndo(`/db/undo/${write}`);
-      this.#confirm(`Write ${write} is undone: ${count(restored, "row")} changed.`);
+      const {restored, tables = []} = await sendUndo(`/db/undo/${write}`);
+      const names = tables.map((/** @type {{table: string}} */ {table}) => table).join(", ");
+      this.#confirm(`Write ${write} is undone: ${count(restored, "row")} changed${names && ` in ${names}`}.`);
     } catch (error) {
       const isFinal = error instanceof Failure && error.status !== CONFLICT;
       undo.replaceWith(

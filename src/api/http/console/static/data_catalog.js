@@ -2,6 +2,7 @@
 // What the Data page knows about tables: their columns, keys and the user's rights.
 
 import {quoted, run, runOne} from "./api.js";
+import {isNamedLikeTime, unitOf} from "./data_time.js";
 
 /**
  * @typedef {object} Column
@@ -12,9 +13,10 @@ import {quoted, run, runOne} from "./api.js";
  * @property {boolean} notNull
  * @property {boolean} isKey
  * @property {boolean} isGenerated
+ * @property {import("./data_time.js").Unit} [unit] of the times that it holds as numbers
  *
  * @typedef {{name: string, down: boolean, notNull: boolean, collation?: string}} Term
- * @typedef {{parent: string, from: string[], to: string[]}} Reference
+ * @typedef {{other: string, from: string[], to: string[]}} Reference `to` are columns of the other table
  * @typedef {{name: string, type: string}} Entry
  *
  * @typedef {object} Table
@@ -22,7 +24,8 @@ import {quoted, run, runOne} from "./api.js";
  * @property {string} encoding
  * @property {Column[]} columns
  * @property {Term[]} key identifies a row; empty if nothing does
- * @property {Reference[]} references
+ * @property {Reference[]} references to its parents
+ * @property {Reference[]} children
  * @property {{read?: string, insert?: string, update?: string, delete?: string}} whyNot
  */
 
@@ -37,7 +40,13 @@ const DESCRIPTIONS = [
   `SELECT k.id, coalesce((SELECT name FROM pragma_table_list(k."table")), k."table"), k."from",
       coalesce(k."to", (SELECT name FROM pragma_table_info(k."table") WHERE pk = k.seq + 1))
     FROM pragma_foreign_key_list(substr(?, 2)) k ORDER BY k.id, k.seq`,
+  `SELECT k.id || ' ' || s.name, s.name,
+      coalesce(k."to", (SELECT name FROM pragma_table_info(k."table") WHERE pk = k.seq + 1)), k."from"
+    FROM sqlite_schema s, pragma_foreign_key_list(s.name) k
+    WHERE s.type = 'table' AND s.sql LIKE '%references%' AND k."table" = substr(?, 2) COLLATE NOCASE
+    ORDER BY s.name, k.id, k.seq`,
 ];
+const SAMPLED_ROWS = 1000;
 const FIRST_PAGE_WAIT_MS = 15000;
 
 /**
@@ -116,12 +125,12 @@ function rowidKey(columns, isKeyRowid) {
   return name === undefined ? [] : [{name, down: false, notNull: true}];
 }
 
-/** @param {string[][]} rows @returns {Reference[]} */
+/** @param {any[][]} rows @returns {Reference[]} */
 function referencesOf(rows) {
   return [...new Set(rows.map(([id]) => id))]
     .map((id) => rows.filter((row) => row[0] === id))
-    .map((pairs) => ({parent: pairs[0][1], from: pairs.map((row) => row[2]), to: pairs.map((row) => row[3])}))
-    .filter(({to}) => to.every((name) => name !== null));
+    .map((pairs) => ({other: pairs[0][1], from: pairs.map((row) => row[2]), to: pairs.map((row) => row[3])}))
+    .filter(({from, to}) => ![...from, ...to].includes(null));
 }
 
 /**
@@ -146,6 +155,23 @@ async function readRefusals(name, columns, signal) {
   );
 }
 
+/**
+ * Sets the units by a sample, so that a date which is typed into an empty cell is stored like its neighbors.
+ * @param {string} name @param {Column[]} columns @param {AbortSignal} signal
+ */
+async function readUnits(name, columns, signal) {
+  const times = columns.filter((each) => each.affinity !== "text" && isNamedLikeTime(each));
+  if (!times.length) return;
+  const names = times.map((each) => quoted(each.name));
+  const maxima = names.map((each) => `max(${each})`);
+  const sample = `SELECT ${names} FROM ${quoted(name)} LIMIT ${SAMPLED_ROWS}`;
+  const {results} = await run("/db/query", [`SELECT ${maxima} FROM (${sample})`], {signal});
+  times.forEach((column, i) => {
+    const value = results[0].values?.[0][i];
+    if (typeof value !== "string") column.unit = unitOf({type: "real", text: String(value)});
+  });
+}
+
 /** @param {string} wanted @param {AbortSignal} signal @returns {Promise<Table>} */
 export async function readTable(wanted, signal) {
   /** @type {{results: {error?: string, values?: any[][]}[]}} */
@@ -154,7 +180,7 @@ export async function readTable(wanted, signal) {
     DESCRIPTIONS.map((text) => [text, `.${wanted}`]),
     {signal},
   );
-  const [[found], fields, primary, foreign] = results.map(({error, values = []}) => {
+  const [[found], fields, primary, foreign, children] = results.map(({error, values = []}) => {
     if (error) throw new Error(error);
     return values;
   });
@@ -178,10 +204,14 @@ export async function readTable(wanted, signal) {
         ? primary.map(([name, down, collation]) => ({name, down: down > 0, notNull: true, collation}))
         : rowidKey(columns, type === "table" && !primary.length);
   const whyNot = await readRefusals(name, columns, signal);
-  if (!key.length) {
-    const what = type === "view" ? "a view" : "this table";
-    const reason = `Read-only: ${what} has no key that identifies a row.`;
+  if (!key.length || type === "virtual") {
+    const reason = key.length
+      ? "Read-only: an edit could put a virtual table out of step with the rows that it indexes."
+      : `Read-only: ${type === "view" ? "a view" : "this table"} has no key that identifies a row.`;
     Object.assign(whyNot, {insert: reason, update: reason, delete: reason});
+  } else {
+    await readUnits(name, columns, signal);
   }
-  return {name, encoding, columns, key, references: referencesOf(foreign), whyNot};
+  const references = referencesOf(foreign);
+  return {name, encoding, columns, key, references, children: referencesOf(children), whyNot};
 }

@@ -2,23 +2,29 @@
 // How the Data page shows one value.
 
 import {linkTo} from "./data_place.js";
-import {isNumeric, literal, valueIn} from "./data_value.js";
+import {timeText} from "./data_time.js";
+import {isNumeric, literal} from "./data_value.js";
 import {bytes, element} from "./page.js";
 
-/** @import {Table} from "./data_catalog.js" */
+/** @import {Column, Table} from "./data_catalog.js" */
 /** @import {Value} from "./data_value.js" */
 
 const CHARACTERS_MAX = 120;
 const HEX_DIGITS_MAX = 16;
 
-/** @param {Value | undefined} value none for the default of a new row @returns {HTMLElement} */
-export function valueView(value) {
+/**
+ * @param {Value | undefined} value none for the default of a new row
+ * @param {Column} [column] @returns {HTMLElement}
+ */
+export function valueView(value, column) {
   /** @param {string} kind @param {string} text */
   const span = (kind, text) =>
     element("bdi", {class: `value ${kind}`, title: value?.type.toUpperCase() ?? ""}, text);
   if (!value) return span("absent", "default");
   const {type, text, size} = value;
   if (type === "null") return span("absent", "NULL");
+  const time = timeText(column, value);
+  if (time) return element("bdi", {class: "value numeric", title: `UTC, stored as ${text}`}, time);
   if (isNumeric(value)) return span("numeric", text);
   if (type === "text") {
     const more = size || text.length > CHARACTERS_MAX ? "…" : "";
@@ -40,22 +46,32 @@ export function valueView(value) {
 }
 
 /**
+ * A link to the rows of another table whose columns `to` have the values of `from`. Nothing for NULL.
+ * @param {Table} table @param {(Value | undefined)[]} values
+ * @param {import("./data_catalog.js").Reference} reference
+ */
+export function linkVia({columns}, values, {other, from, to}) {
+  const filters = [];
+  for (const [i, name] of to.entries()) {
+    // A foreign key may spell a column of its parent in another case.
+    const value = values[columns.findIndex((each) => each.name.toLowerCase() === from[i].toLowerCase())];
+    if (!value || value.type === "null") return undefined;
+    filters.push({name, operator: value.size ? "starts with" : "=", value});
+  }
+  return linkTo({table: other, filters});
+}
+
+/**
  * A column's value, with a link to its parent row if it is part of a foreign key.
  * @param {Table} table @param {(Value | undefined)[]} values @param {number} column @returns {HTMLElement}
  */
-export function linkedView({columns, references}, values, column) {
-  const view = valueView(values[column]);
-  const reference = references.find(({from}) => from.includes(columns[column].name));
-  if (!reference) return view;
-  const filters = [];
-  for (const [i, name] of reference.to.entries()) {
-    const value = valueIn(columns, values, reference.from[i]);
-    if (!value || value.type === "null") return view;
-    filters.push({name, operator: value.size ? "starts with" : "=", value});
-  }
+export function linkedView(table, values, column) {
+  const view = valueView(values[column], table.columns[column]);
+  const reference = table.references.find(({from}) => from.includes(table.columns[column].name));
+  const href = reference && linkVia(table, values, reference);
+  if (!href) return view;
   // The value itself is no link, so that a double-click edits it.
-  const href = linkTo({table: reference.parent, filters});
-  const label = `Show this row of ${reference.parent}`;
+  const label = `Show this row of ${reference.other}`;
   const link = element("a", {href, class: "parent", title: label, "aria-label": label, tabindex: "-1"});
   return element("span", {}, link, view);
 }

@@ -2,7 +2,8 @@
 // The editors of one value: in its cell, and as a field of a row's form. Both keep the value's type.
 
 import {PREFIX_BYTES} from "./data_sql.js";
-import {asStored, bytesOf, formattedJson, guessType, isNumeric, parse} from "./data_value.js";
+import {inUnit, isNamedLikeTime, parseDate, timeText, unitOf} from "./data_time.js";
+import {asStored, booleanIn, bytesOf, formattedJson, guessType, isNumeric, parse} from "./data_value.js";
 import {button, element, save} from "./page.js";
 
 /** @import {Column} from "./data_catalog.js" */
@@ -10,6 +11,20 @@ import {button, element, save} from "./page.js";
 
 const TYPES = ["null", "integer", "real", "text", "blob"];
 const LINES_MAX = 10;
+
+/**
+ * The input, or the number that it stands for if it is a date or a boolean, and the column holds numbers.
+ * @param {Column} column @param {Value | undefined} old @param {string} text
+ */
+function converted(column, old, text) {
+  if (old && old.type !== "null" && !isNumeric(old)) return text;
+  const unit = isNamedLikeTime(column) && (unitOf(old) ?? column.unit);
+  const milliseconds = parseDate(text);
+  if (unit && milliseconds !== undefined) return inUnit(milliseconds, unit);
+  const isInteger =
+    old?.type === "integer" || column.affinity === "integer" || /^BOOL/i.test(column.declared);
+  return (isInteger && booleanIn(text)) || text;
+}
 
 /**
  * The type that typing gives.
@@ -48,7 +63,7 @@ export const fitsCell = (value) =>
 export function editInCell(cell, column, old, {keep, close}) {
   const input = element("input", {
     "aria-label": column.name,
-    value: old?.text ?? "",
+    value: timeText(column, old) ?? old?.text ?? "",
     spellcheck: "false",
     autocapitalize: "off",
   });
@@ -60,7 +75,8 @@ export function editInCell(cell, column, old, {keep, close}) {
     if (!isOpen) return;
     try {
       if (isKept && input.value !== input.defaultValue) {
-        keep(asStored(parse(typeFor(column, old, input.value), input.value), column.affinity));
+        const text = converted(column, old, input.value);
+        keep(asStored(parse(typeFor(column, old, text), text), column.affinity));
       }
     } catch (error) {
       const {message} = /** @type {Error} */ (error);
@@ -141,7 +157,8 @@ export function makeField(column, old, {isReadOnly, hasDefault}) {
       input.value.split("\n", LINES_MAX).length + Math.floor(input.value.length / 60),
     );
     input.setCustomValidity("");
-    json.textContent = type.value === "text" ? (formattedJson(input.value) ?? "") : "";
+    const time = timeText(column, {type: /** @type {Value["type"]} */ (type.value), text: input.value});
+    json.textContent = type.value === "text" ? (formattedJson(input.value) ?? "") : time ? `${time} UTC` : "";
     json.hidden = !json.textContent;
   }
 
@@ -149,7 +166,10 @@ export function makeField(column, old, {isReadOnly, hasDefault}) {
     if (!isChanged()) return old;
     if (type.value === "default") return undefined;
     try {
-      return asStored(parse(type.value, input.value.replaceAll("\n", lineEnds[0] ?? "\n")), column.affinity);
+      const text = isNumeric({type: type.value})
+        ? converted(column, old, input.value)
+        : input.value.replaceAll("\n", lineEnds[0] ?? "\n");
+      return asStored(parse(type.value, text), column.affinity);
     } catch (error) {
       input.setCustomValidity("invalid");
       input.focus();
@@ -158,7 +178,9 @@ export function makeField(column, old, {isReadOnly, hasDefault}) {
   }
 
   input.addEventListener("input", () => {
-    if (!isTypeChosen) type.value = input.value ? typeFor(column, old, input.value) : oldType;
+    if (!isTypeChosen) {
+      type.value = input.value ? typeFor(column, old, converted(column, old, input.value)) : oldType;
+    }
     show();
   });
   type.addEventListener("change", () => {

@@ -1,30 +1,40 @@
 // @ts-check
-// The filters of the Data page: those that apply, and the form that adds one.
+// The filters of the Data page: those that apply, the form that adds one, and the search.
 
+import {filterValue} from "./data_filter_value.js";
 import {firstPage, goTo} from "./data_place.js";
-import {NULL_TESTS, OPERATORS, PATTERNS} from "./data_select.js";
-import {guessType, literal, NULL, parse} from "./data_value.js";
+import {readContent} from "./data_rows.js";
+import {NULL_TESTS, OPERATORS} from "./data_select.js";
+import {timeText} from "./data_time.js";
+import {literal} from "./data_value.js";
 import {attempt, button, element} from "./page.js";
 
-/** @import {Column, Table} from "./data_catalog.js" */
+/** @import {Table} from "./data_catalog.js" */
 /** @import {Filter, Place} from "./data_place.js" */
 
-/** @param {Column} column @param {string} operator @param {string} text */
-function valueFor({affinity, declared}, operator, text) {
-  if (NULL_TESTS.includes(operator)) return NULL;
-  if (PATTERNS.includes(operator) || affinity === "text") return parse("text", text);
-  // SQLite would take a year for a number, and every date in text is greater than any number.
-  if (/DATE|TIMESTAMP/i.test(declared) && /^'?\d{4}'?$/.test(text.trim()))
-    throw new Error("Enter a date such as 2025-01-01, or use “starts with”.");
-  const [, x, content] = /^(x?)'(.*)'$/i.exec(text) ?? [];
-  if (content === undefined) return parse(guessType(text, affinity), text);
-  return parse(x ? "blob" : "text", content.replaceAll("''", "'"));
+/** @param {Place} place */
+function searchView(place) {
+  const input = element("input", {
+    type: "search",
+    value: place.search ?? "",
+    "aria-label": "Search all columns",
+    placeholder: "Search all columns",
+    autocapitalize: "off",
+    "data-focus": "search",
+    // Enter sends this event, and so does the button that clears the field.
+    search: () => search(),
+    keydown: (/** @type {KeyboardEvent} */ {key}) => key === "Enter" && search(),
+  });
+  const search = () => goTo({...firstPage(place), search: input.value.trim()});
+  return input;
 }
 
-/** @param {Place} place @param {Filter} filter */
-function chip(place, filter) {
+/** @param {Table} table @param {Place} place @param {Filter} filter */
+function chip({columns}, place, filter) {
   const {name, operator, value} = filter;
-  const text = `${name} ${operator}${NULL_TESTS.includes(operator) ? "" : ` ${literal(value)}`}`;
+  const column = columns.find((each) => each.name === name);
+  const shown = timeText(column, value) ?? literal(value);
+  const text = `${name} ${operator}${NULL_TESTS.includes(operator) ? "" : ` ${shown}`}`;
   const remove = () => goTo({...firstPage(place), filters: place.filters.filter((each) => each !== filter)});
   return element(
     "span",
@@ -35,7 +45,8 @@ function chip(place, filter) {
 }
 
 /** @param {Table} table @param {Place} place @param {HTMLElement} trouble @returns {HTMLElement} */
-export function filtersView({columns}, place, trouble) {
+export function filtersView(table, place, trouble) {
+  const {columns} = table;
   /** @param {string} label @param {string[]} names */
   const select = (label, names) =>
     element("select", {"aria-label": label}, ...names.map((name) => element("option", {}, name)));
@@ -64,13 +75,15 @@ export function filtersView({columns}, place, trouble) {
   column.addEventListener("change", suggest);
   operator.addEventListener("change", showInput);
   suggest();
-  const submit = attempt(trouble, () => {
+  const submit = attempt(trouble, async () => {
     const chosen = columns[column.selectedIndex];
+    const {hash} = location;
     const filter = {
       name: chosen.name,
       operator: operator.value,
-      value: valueFor(chosen, operator.value, input.value),
+      value: await filterValue(chosen, operator.value, input.value, () => readContent(table, chosen)),
     };
+    if (location.hash !== hash) return; // the user has gone on meanwhile
     goTo({...firstPage(place), filters: [...place.filters, filter]});
   });
   return element(
@@ -84,6 +97,7 @@ export function filtersView({columns}, place, trouble) {
       input,
       element("button", {"data-focus": "add filter"}, "Filter"),
     ),
-    ...place.filters.map((filter) => chip(place, filter)),
+    ...place.filters.map((filter) => chip(table, place, filter)),
+    searchView(place),
   );
 }

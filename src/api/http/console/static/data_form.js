@@ -1,7 +1,7 @@
 // @ts-check
 // The form that shows, edits or adds one row.
 
-import {rowName, valueView} from "./data_cell.js";
+import {linkVia, rowName, valueView} from "./data_cell.js";
 import {showDialog, troubleLine} from "./data_dialog.js";
 import {fieldName, makeField} from "./data_field.js";
 import {withWholeValues} from "./data_rows.js";
@@ -15,6 +15,15 @@ import {attempt, button, bytes, confirmed, element} from "./page.js";
 export function whyReadOnly(table, row) {
   if (stage.changeOf(row)?.action === "delete") return "This row is staged for deletion.";
   return table.whyNot[isNew(row) ? "insert" : "update"];
+}
+
+/** @param {Table} table @param {Row} row @param {(event: Event) => void} click */
+function childrenView(table, row, click) {
+  const links = table.children.flatMap((child) => {
+    const href = linkVia(table, row.values, child);
+    return href ? [element("a", {href, click}, `${child.other} (${child.to.join(", ")})`)] : [];
+  });
+  return links.length ? element("p", {class: "children"}, element("b", {}, "Child rows"), ...links) : "";
 }
 
 /**
@@ -70,7 +79,19 @@ export async function openForm(table, shown, focused) {
     dialog.close();
   });
 
-  const body = element("div", {}, ...table.columns.map((_, i) => fieldView(i)));
+  const hasInput = () => [...fields.values()].some((field) => field.isChanged());
+  const leave = attempt(trouble, (/** @type {Event} */ event) => {
+    if (!hasInput()) return dialog.close();
+    event.preventDefault();
+    throw new Error("Stage or cancel your input first.");
+  });
+
+  const body = element(
+    "div",
+    {},
+    ...table.columns.map((_, i) => fieldView(i)),
+    childrenView(table, row, leave),
+  );
   const title = isNew(row)
     ? `New row in ${table.name}`
     : [table.name, rowName(table, row)].filter(Boolean).join(": ");
@@ -88,7 +109,7 @@ export async function openForm(table, shown, focused) {
     if (event.key === "Enter" && (event.ctrlKey || event.metaKey) && !reason) {
       event.preventDefault();
       keep(event);
-    } else if (event.key === "Escape" && [...fields.values()].some((field) => field.isChanged())) {
+    } else if (event.key === "Escape" && hasInput()) {
       event.preventDefault();
       if (await confirmed("Close the form, and lose what you have entered?", "Close the form"))
         dialog.close();

@@ -11,16 +11,16 @@ import {parse} from "./data_value.js";
  * @typedef {object} Place
  * @property {string} [table]
  * @property {Filter[]} filters
+ * @property {string} [search] a text that any column contains
  * @property {string} [sort]
  * @property {boolean} [down]
  * @property {Value[]} [cursor] the position after which the page begins
  * @property {boolean} [backward] the page ends before the cursor, or is the last one
  * @property {number} [offset] in place of a cursor, where rows have no key
  * @property {boolean} [live]
- * @property {boolean} [chart]
  */
 
-const SWITCHES = /** @type {const} */ (["down", "backward", "live", "chart"]);
+const SWITCHES = /** @type {const} */ (["down", "backward", "live"]);
 
 /** @param {Value} value */
 const tokenOf = ({type, size, text}) => `${type}${size ?? ""}.${text}`;
@@ -41,6 +41,7 @@ export function linkTo(place) {
     query.append("op", operator);
     query.append("value", tokenOf(value));
   }
+  if (place.search) query.set("search", place.search);
   if (place.sort !== undefined) query.set("sort", place.sort);
   for (const value of place.cursor ?? []) query.append("from", tokenOf(value));
   if (place.offset) query.set("offset", String(place.offset));
@@ -60,6 +61,7 @@ export function placeOf(parameters) {
   return {
     table: query.get("table") ?? undefined,
     filters,
+    search: query.get("search") ?? undefined,
     sort: query.get("sort") ?? undefined,
     cursor: query.getAll("from").map(valueOf),
     offset,

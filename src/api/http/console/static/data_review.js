@@ -5,11 +5,14 @@ import {rowName, valueView} from "./data_cell.js";
 import {showDialog, troubleLine} from "./data_dialog.js";
 import {readAgain} from "./data_rows.js";
 import {dryRun, Rejection, saveChanges} from "./data_save.js";
+import {comparedColumns} from "./data_sql.js";
 import {stage} from "./data_stage.js";
 import {isSame, valueIn} from "./data_value.js";
+import {columnsAtStake} from "./data_write.js";
 import {attempt, button, count, element, table as tableView} from "./page.js";
 
-/** @import {Counts} from "./data_save.js" */
+/** @import {Column} from "./data_catalog.js" */
+/** @import {Effects} from "./data_save.js" */
 /** @import {Change, Edit} from "./data_stage.js" */
 /** @import {Value} from "./data_value.js" */
 
@@ -21,15 +24,15 @@ const UNKNOWN =
 
 /**
  * A cell shows only the start of a text, so long texts begin shortly before their first difference.
- * @param {Value} old @param {Value} value
+ * @param {Value} old @param {Value} value @param {Column | undefined} column
  */
-function differenceView(old, value) {
+function differenceView(old, value, column) {
   let same = 0;
   if (old.type === "text" && value.type === "text" && !old.size && !value.size) {
     while (same < old.text.length && old.text[same] === value.text[same]) same++;
   }
   const [before, after] = [old, value].map((each) =>
-    valueView(same > 2 * CONTEXT ? {...each, text: `…${each.text.slice(same - CONTEXT)}`} : each),
+    valueView(same > 2 * CONTEXT ? {...each, text: `…${each.text.slice(same - CONTEXT)}`} : each, column),
   );
   return [element("del", {}, before), " → ", after];
 }
@@ -40,10 +43,11 @@ const editsView = ({table, row}, edits) =>
     "dl",
     {},
     ...edits.flatMap(([name, value]) => {
+      const column = valueIn(table.columns, table.columns, name);
       const old = valueIn(table.columns, row.values, name);
       return [
         element("dt", {}, name),
-        element("dd", {}, ...(old ? differenceView(old, value) : [valueView(value)])),
+        element("dd", {}, ...(old ? differenceView(old, value, column) : [valueView(value, column)])),
       ];
     }),
   );
@@ -53,7 +57,7 @@ function changeView(change, discard) {
   const {action, table, row, edits} = change;
   const deleted = row.values
     .slice(0, DELETED_VALUES_SHOWN)
-    .flatMap((value) => [" · ", valueView(value)])
+    .flatMap((value, i) => [" · ", valueView(value, table.columns[i])])
     .slice(1);
   return element(
     "li",
@@ -72,28 +76,36 @@ function changeView(change, discard) {
 
 /**
  * What the other client has done.
- * @param {Change} change
+ * @param {Change} change @param {() => void} retry
  */
-async function conflictView(change) {
-  const {table, row} = change;
+async function conflictView(change, retry) {
+  const {action, table, row} = change;
   const now = await readAgain(table, row);
   if (!now) return element("p", {}, "The row no longer exists.");
   /** @type {Edit[]} */
-  const theirs = now.values.map((value, i) => [table.columns[i].name, value]);
+  const theirs = columnsAtStake(change)
+    .filter((i) => !isSame(now.values[i], row.values[i]))
+    .map((i) => [table.columns[i].name, now.values[i]]);
+  const names = theirs.map(([name]) => name);
+  // Without this, a row with a busy counter could never be deleted.
+  const accept = () => {
+    stage.accept(change, names);
+    retry();
+  };
+  const isSameRow = comparedColumns(table, () => false).every((i) => isSame(now.values[i], row.values[i]));
   return element(
     "section",
     {},
-    editsView(
-      change,
-      theirs.filter(([, value], i) => !isSame(value, row.values[i])),
-    ),
-    element("small", {}, "Discard your change, and make it again if it still applies."),
+    editsView(change, theirs),
+    action === "delete" && names.length && isSameRow
+      ? button("Delete it anyway", accept, {class: "danger"})
+      : element("small", {}, "Discard your change, and make it again if it still applies."),
   );
 }
 
-/** @param {Counts} counts */
-function dryRunView(counts) {
-  const rows = Object.entries(counts).map(([name, each]) => ({
+/** @param {Effects} effects */
+function dryRunView({changes, warnings = []}) {
+  const rows = Object.entries(changes).map(([name, each]) => ({
     name,
     numbers: ACTIONS.map((action) => each[action] ?? 0),
   }));
@@ -112,6 +124,7 @@ function dryRunView(counts) {
           `Cascades, triggers or constraints make ${count(further, "more change")}.`,
         )
       : "",
+    ...warnings.map((text) => element("p", {class: "cascade"}, text)),
   ];
 }
 
@@ -126,7 +139,7 @@ export async function review() {
   let saving = Promise.resolve();
   let shownCounts = "";
 
-  /** @param {Counts} counts */
+  /** @param {Effects} counts */
   function showCounts(counts) {
     shownCounts = JSON.stringify(counts);
     effects.replaceChildren(...dryRunView(counts));
@@ -138,7 +151,7 @@ export async function review() {
     const item = change && list.children[stage.changes.indexOf(change)];
     if (!item) return;
     item.append(element("p", {class: "error"}, message));
-    if (isConflict) item.append(await conflictView(change).catch(() => "")); // the conflict is what matters
+    if (isConflict) item.append(await conflictView(change, preview).catch(() => ""));
     item.scrollIntoView({block: "nearest"});
   }
 

@@ -3,8 +3,9 @@
 
 import {run, runOne} from "./api.js";
 import {firstPage} from "./data_place.js";
-import {cursorOf, PAGE_ROWS, selectCount, selectPage, selectRow} from "./data_select.js";
-import {hasKey, isUnchanged} from "./data_sql.js";
+import {cursorOf, PAGE_ROWS, selectContent, selectCount, selectPage, selectRow} from "./data_select.js";
+import {comparedColumns, hasKey, isUnchanged} from "./data_sql.js";
+import {RANGES} from "./data_time.js";
 import {decode, isSame} from "./data_value.js";
 import {bytes} from "./page.js";
 
@@ -74,6 +75,16 @@ export const readCount = (table, place, signal) =>
   );
 
 /**
+ * @param {Table} table @param {import("./data_catalog.js").Column} column
+ * @returns {Promise<import("./data_filter_value.js").Content>}
+ */
+export async function readContent(table, column) {
+  const {values} = await runOne("/db/query", selectContent(table, column));
+  const [text, hasNumbers, ...inRange] = values[0];
+  return {text, hasNumbers: hasNumbers > 0, units: RANGES.filter((_, i) => inRange[i]).map(({unit}) => unit)};
+}
+
+/**
  * The row as it is now, if it still exists.
  * @param {Table} table @param {Row} row
  */
@@ -88,6 +99,10 @@ export async function readAgain(table, {key, values}) {
  */
 export async function withWholeValues(table, rows, column) {
   const whole = column === undefined ? [...table.columns.keys()] : [column];
+  /** @param {Row} row @param {number} i */
+  const isLoaded = ({values}, i) => whole.includes(i) && Boolean(values[i].size);
+  /** @param {Row} row */
+  const compared = (row) => comparedColumns(table, (_, i) => isLoaded(row, i));
   const size = rows.flatMap(({values}) => whole.map((i) => values[i].size ?? 0)).reduce((a, b) => a + b, 0);
   if (!size) return rows;
   if (size > LOADED_BYTES_MAX) {
@@ -101,7 +116,7 @@ export async function withWholeValues(table, rows, column) {
     rows.map((row) =>
       row.place
         ? selectPage(table, row.place, {rows: 1, whole})
-        : selectRow(table, isUnchanged(table, row), whole),
+        : selectRow(table, isUnchanged(table, row, compared(row)), whole),
     ),
   );
   /** @param {Value} a @param {Value} b */
@@ -111,9 +126,9 @@ export async function withWholeValues(table, rows, column) {
       : a.type !== b.type || a.text.startsWith(b.text) || b.text.startsWith(a.text);
   return rows.map((row, n) => {
     const [now] = rowsOf(table, results[n]);
-    if (!now?.values.every((value, i) => agree(value, row.values[i]))) {
+    if (!now || !compared(row).every((i) => agree(now.values[i], row.values[i]))) {
       throw new Error("Another client has changed this row. Refresh to see it.");
     }
-    return {...row, values: row.values.map((value, i) => (whole.includes(i) ? now.values[i] : value))};
+    return {...row, values: row.values.map((value, i) => (isLoaded(row, i) ? now.values[i] : value))};
   });
 }

@@ -7,6 +7,7 @@ import {CONFLICT, IGNORED, stepsOf} from "./data_write.js";
 
 /** @import {Change} from "./data_stage.js" */
 /** @typedef {Record<string, {insert?: number, update?: number, delete?: number}>} Counts rows, by table */
+/** @typedef {{changes: Counts, warnings?: string[]}} Effects with those of cascades and triggers */
 
 const SAVE_WAIT_MS = 60000;
 
@@ -46,8 +47,11 @@ async function send(path, options, isRetry = false) {
   return reply;
 }
 
-/** @returns {Promise<Counts>} with those of cascades and triggers */
-export const dryRun = async () => (await send("/db/dry-run?transaction")).changes;
+/** @returns {Promise<Effects>} */
+export async function dryRun() {
+  const {changes, warnings} = await send("/db/dry-run?transaction");
+  return {changes, warnings};
+}
 
 /**
  * If this throws and `stage.isSent` holds, it is safe to call it again.
@@ -56,10 +60,14 @@ export const dryRun = async () => (await send("/db/dry-run?transaction")).change
 export async function saveChanges() {
   const isRetry = stage.isSent;
   try {
-    const reply = await send("/db/request?transaction&raft_index", {
-      key: stage.markSent(),
-      signal: AbortSignal.timeout(SAVE_WAIT_MS),
-    }, isRetry);
+    const reply = await send(
+      "/db/request?transaction&raft_index",
+      {
+        key: stage.markSent(),
+        signal: AbortSignal.timeout(SAVE_WAIT_MS),
+      },
+      isRetry,
+    );
     stage.clear();
     return String(reply.raft_index);
   } catch (error) {

@@ -4,7 +4,8 @@
 // A page begins after the sort value and key of a row, so it costs the same anywhere in a table. Views
 // have no key: they use an offset, and therefore have no last page to jump to.
 
-import {all, bound, columnOf, encoded, hasKey, holds, join, source, sql} from "./data_sql.js";
+import {all, bound, columnOf, encoded, hasKey, holds, inline, join, source, sql} from "./data_sql.js";
+import {RANGES} from "./data_time.js";
 import {isNumeric, valueIn} from "./data_value.js";
 
 /** @import {Table, Term} from "./data_catalog.js" */
@@ -18,25 +19,44 @@ export const COUNTED_MAX = 10000;
 
 /** @type {Record<string, string>} */
 const COMPARISONS = {"=": "=", "≠": "IS NOT", "<": "<", "≤": "<=", ">": ">", "≥": ">="};
+export const ORDERINGS = ["<", "≤", ">", "≥"];
 export const PATTERNS = ["contains", "starts with"];
 export const NULL_TESTS = ["is NULL", "is not NULL"];
 export const OPERATORS = [...Object.keys(COMPARISONS), ...PATTERNS, ...NULL_TESTS];
 
-/** @param {Table} table @param {Filter} filter */
-function condition(table, {name, operator, value}) {
+/** @typedef {(value: Value) => Sql} Binder */
+
+/** @param {string} name @param {string} start @param {string} text @param {Binder} bind */
+function like(name, start, text, bind) {
+  const pattern = `${start}${text.replace(/[%_!]/g, "!$&")}%`;
+  return sql`${columnOf({name})} LIKE ${bind({type: "text", text: pattern})} ESCAPE '!'`;
+}
+
+/** @param {Table} table @param {Filter} filter @param {Binder} bind */
+function condition(table, {name, operator, value}, bind) {
   const column = columnOf({name});
   if (NULL_TESTS.includes(operator)) return sql`${column} ${operator}`;
-  if (PATTERNS.includes(operator)) {
-    const pattern = `${operator === "contains" ? "%" : ""}${value.text.replace(/[%_!]/g, "!$&")}%`;
-    return sql`${column} LIKE ${["?", pattern]} ESCAPE '!'`;
-  }
+  if (PATTERNS.includes(operator)) return like(name, operator === "contains" ? "%" : "", value.text, bind);
   // In a column without a type, 7 and '7' differ, but look the same to the user.
   const isUntyped = table.columns.find((each) => each.name === name)?.affinity === "none";
   if (isUntyped && isNumeric(value) && ["=", "≠"].includes(operator)) {
-    const either = sql`${column} IN (${bound(value)}, ${["?", value.text]})`;
+    const either = sql`${column} IN (${bind(value)}, ${bind({type: "text", text: value.text})})`;
     return operator === "=" ? either : sql`(${either}) IS NOT 1`;
   }
-  return sql`${column} ${COMPARISONS[operator]} ${bound(value)}`;
+  const comparison = sql`${column} ${COMPARISONS[operator]} ${bind(value)}`;
+  if (!ORDERINGS.includes(operator)) return comparison;
+  // SQLite would take each number for less than each text.
+  const types = isNumeric(value) ? "'integer', 'real'" : value.type === "blob" ? "'blob'" : "'text'";
+  return sql`${comparison} AND typeof(${column}) IN (${types})`;
+}
+
+/** @param {Table} table @param {Place} place @param {Binder} [bind] */
+function conditions(table, {filters, search}, bind = bound) {
+  const tests = filters.map((filter) => condition(table, filter, bind));
+  if (!search) return tests;
+  // A chain of OR would be too deep for a table with many columns.
+  const matches = table.columns.map(({name}) => like(name, "%", search, bind));
+  return [...tests, sql`1 IN (${join(matches, ", ")})`];
 }
 
 /**
@@ -108,7 +128,7 @@ function rangesAfter(table, order, cursor) {
 export function selectPage(table, place, {rows = PAGE_ROWS + 1, whole = []} = {}) {
   const fields = [...table.key, ...table.columns];
   const plain = fields.map(({name}, i) => `+${columnOf({name})} AS c${i}`).join(", ");
-  const filters = place.filters.map((filter) => condition(table, filter));
+  const filters = conditions(table, place);
   const offset = table.key.length ? 0 : (place.offset ?? 0);
   const ranges = rangesAfter(table, orderOf(table, place), place.cursor ?? []).map(({where, order}) => {
     const terms = order.map((term) => columnOf(term) + (term.down ? " DESC" : "")).join(", ");
@@ -123,8 +143,41 @@ export function selectPage(table, place, {rows = PAGE_ROWS + 1, whole = []} = {}
 }
 
 /** @param {Table} table @param {Place} place */
-export const selectCount = (table, {filters}) => sql`SELECT count(*) FROM (SELECT 1 FROM ${source(table)}
-  WHERE ${all(filters.map((filter) => condition(table, filter)))} LIMIT ${COUNTED_MAX + 1})`;
+export const selectCount = (table, place) => sql`SELECT count(*) FROM (SELECT 1 FROM ${source(table)}
+  WHERE ${all(conditions(table, place))} LIMIT ${COUNTED_MAX + 1})`;
+
+/**
+ * All pages as one statement without parameters, for the Query page.
+ * @param {Table} table @param {Place} place
+ */
+export function selectAll(table, place) {
+  const where = conditions(table, place, inline).map(([text]) => text);
+  return [
+    `SELECT * FROM ${source(table)}`,
+    where.length ? `WHERE ${where.join("\n  AND ")}` : [],
+    place.sort === undefined ? [] : `ORDER BY ${columnOf({name: place.sort})}${place.down ? " DESC" : ""}`,
+  ]
+    .flat()
+    .join("\n");
+}
+
+/**
+ * Selects a text of the column, whether it has numbers, and whether it has any in each of `RANGES`. With
+ * an index, each of these is one seek.
+ * @param {Table} table @param {import("./data_catalog.js").Column} column
+ */
+export function selectContent(table, column) {
+  const name = columnOf(column);
+  const rows = `FROM ${source(table)} WHERE ${name}`;
+  const numbers = [
+    `< '' AND typeof(${name}) <> 'text'`,
+    ...RANGES.map(({from, to}) => `BETWEEN ${from} AND ${to}`),
+  ];
+  return `SELECT ${[
+    `(SELECT substr(${name}, 1, 40) ${rows} > '' AND ${name} < x'' LIMIT 1)`,
+    ...numbers.map((test) => (column.affinity === "text" ? "0" : `EXISTS(SELECT 1 ${rows} ${test})`)),
+  ].join(", ")}`;
+}
 
 /**
  * Selects one row in the form of a page.

@@ -2,6 +2,7 @@
 // The pieces of the Data page's statements. Values become parameters, and the table is called `t`.
 
 import {quoted} from "./api.js";
+import {literal} from "./data_value.js";
 
 /** @import {Table} from "./data_catalog.js" */
 /** @import {Value} from "./data_value.js" */
@@ -67,6 +68,16 @@ export function bound({type, text}) {
 }
 
 /**
+ * The same without a parameter. An editor would change control characters.
+ * @param {Value} value @returns {Sql}
+ */
+export function inline(value) {
+  const text = literal({...value, size: undefined});
+  if (value.type === "bytes") return [`CAST(${text} AS TEXT)`];
+  return [text.replace(/\p{Cc}/gu, (control) => `' || char(${control.codePointAt(0)}) || '`)];
+}
+
+/**
  * Selects a value so that JSON loses nothing: no digit, no type, no invalid byte. data_value.js reads it.
  * @param {string} name @param {boolean} isWhole
  */
@@ -96,8 +107,19 @@ export function holds(name, value) {
 }
 
 /**
- * Whether a row is as it was read.
- * @param {Table} table @param {{key: Value[], values: Value[]}} row
+ * The columns that must be as they were read, if the user's work concerns those for which `matters` holds.
+ * Others may change, such as a counter. But without a primary key only all values identify a row, because
+ * VACUUM changes its rowid.
+ * @param {Table} table @param {(name: string, index: number) => boolean} matters
  */
-export const isUnchanged = (table, {key, values}) =>
-  all([hasKey(table, key), ...table.columns.map(({name}, i) => holds(name, values[i]))]);
+export function comparedColumns({columns}, matters) {
+  const hasPrimaryKey = columns.some(({isKey}) => isKey);
+  return columns.flatMap(({name, isKey}, i) => (!hasPrimaryKey || isKey || matters(name, i) ? [i] : []));
+}
+
+/**
+ * Whether a row is as it was read in these columns.
+ * @param {Table} table @param {{key: Value[], values: Value[]}} row @param {number[]} columns
+ */
+export const isUnchanged = (table, {key, values}, columns) =>
+  all([hasKey(table, key), ...columns.map((i) => holds(table.columns[i].name, values[i]))]);

@@ -9,8 +9,13 @@ import {recall, remember} from "./page.js";
 /** @import {Row} from "./data_rows.js" */
 /**
  * @typedef {[name: string, value: import("./data_value.js").Value]} Edit
- * @typedef {{action: "insert" | "update" | "delete", table: Table, row: Row, edits: Edit[]}} Change
- *   `row` is what the user saw before the first edit. No later read replaces it.
+ *
+ * @typedef {object} Change
+ * @property {"insert" | "update" | "delete"} action
+ * @property {Table} table
+ * @property {Row} row what the user saw before the first edit. No later read replaces it.
+ * @property {Edit[]} edits
+ * @property {string[]} [despite] columns whose changes by others do not stop a delete
  */
 
 /** @returns {Row} */
@@ -56,6 +61,11 @@ class Stage extends EventTarget {
     ]);
   }
 
+  /** @param {Change} change a delete @param {string[]} names */
+  accept(change, names) {
+    this.#put({...change, despite: [...(change.despite ?? []), ...names]});
+  }
+
   /** @param {Row[]} rows */
   revert(rows) {
     this.#replace(this.#without(rows));
@@ -91,7 +101,7 @@ class Stage extends EventTarget {
     const editsOf = (each, names) => JSON.stringify(each?.edits.filter(([name]) => names.includes(name)));
     const parents = (change.action === "update" ? change.table.references : [])
       .filter(({from}) => editsOf(change, from) !== editsOf(this.changes[index], from))
-      .map(({parent}) => parent);
+      .map(({other}) => other);
     const lastParent = this.changes.findLastIndex(
       ({action, table}) => action === "insert" && parents.includes(table.name),
     );
@@ -122,7 +132,9 @@ export const stage = new Stage();
  */
 export function draftOf(table, row) {
   const change = stage.changeOf(row);
-  if (change && JSON.stringify(change.table.columns) !== JSON.stringify(table.columns)) {
+  /** @param {Table} each */
+  const definitionOf = ({columns}) => JSON.stringify(columns.map((column) => ({...column, unit: null})));
+  if (change && definitionOf(change.table) !== definitionOf(table)) {
     throw new Error("The table's columns have changed. Save or discard this row's change first.");
   }
   return change ?? {row, edits: []};

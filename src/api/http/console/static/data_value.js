@@ -101,6 +101,15 @@ export function guessType(text, affinity) {
 }
 
 /**
+ * "1" for true and "0" for false; nothing for other text.
+ * @param {string} text
+ */
+export function booleanIn(text) {
+  const index = ["false", "true"].indexOf(text.trim().toLowerCase());
+  return index < 0 ? undefined : String(index);
+}
+
+/**
  * What a column stores for the value. Throws if SQLite would turn a text into a number, or the reverse.
  * @param {Value} value @param {Affinity} affinity @returns {Value}
  */

@@ -1,16 +1,14 @@
 // @ts-check
-// One table at one place: its tools, filters, chart, grid and the buttons to other pages.
+// One table at one place: its tools, filters, grid and the buttons to other pages.
 
 import {filtersView} from "./data_filters.js";
 import {openForm} from "./data_form.js";
 import {Grid} from "./data_grid.js";
 import {goTo} from "./data_place.js";
 import {readCount} from "./data_rows.js";
-import {COUNTED_MAX} from "./data_select.js";
+import {COUNTED_MAX, selectAll} from "./data_select.js";
 import {newRow} from "./data_stage.js";
-import {isNumeric} from "./data_value.js";
 import {button, count, element} from "./page.js";
-import {canChart, ResultChart} from "./result_chart.js";
 
 /** @import {Table} from "./data_catalog.js" */
 /** @import {Place} from "./data_place.js" */
@@ -21,22 +19,9 @@ const COUNT_REST_MS = 2000;
 const COUNT_REST_FACTOR = 10; // times as long as the last count took
 const KEYS = "Double-click or Enter edits · Shift+Enter opens the row · Space selects";
 
-const chart = new ResultChart(); // one for all pages, so that the choice of its columns stays
-
-/** @param {Table} table @param {Page} page */
-const chartInput = ({columns}, {rows}) => ({
-  columns: columns.map(({name}) => name),
-  values: rows.map(({values}) =>
-    values.map((value) =>
-      isNumeric(value) ? Number(value.text) : value.type === "text" ? value.text : null,
-    ),
-  ),
-});
-
 export class TableView {
   /** @type {Page} */
   #page = {rows: []};
-  #chartButton;
   /** @type {AbortSignal | undefined} The signal of the last count. */
   #counting;
   /** @type {number | undefined} */
@@ -53,23 +38,22 @@ export class TableView {
     this.table = table;
     this.place = place;
     this.grid = new Grid(table, place, trouble);
-    this.#chartButton = button("Chart", () => goTo({...place, chart: !place.chart}), {
-      title: "Chart the rows of this page",
-      "aria-pressed": String(place.chart),
-      "data-focus": "chart",
-      hidden: true,
-    });
+    const openInQuery = () => {
+      location.hash = `query?sql=${encodeURIComponent(selectAll(table, place))}`;
+    };
     this.scroller = element("div", {id: "data-grid"}, this.grid.element, this.#nothing);
     const add = () => openForm(table, newRow()).then(() => this.scroller.scrollTo({top: 0}));
     this.tools = [
-      this.#chartButton,
+      button("Open in Query", openInQuery, {
+        title: "To export or chart all these rows",
+        hidden: !!whyNot.read,
+      }),
       this.grid.deleteButton,
       whyNot.insert ? "" : button("Add row", add, {class: "main", "data-focus": "add"}),
     ];
     const reasons = [...new Set(Object.values(whyNot))].join(" ");
     this.parts = [
       filtersView(table, place, trouble),
-      place.chart ? chart.element : "",
       this.scroller,
       element(
         "div",
@@ -83,7 +67,6 @@ export class TableView {
 
   /** @param {Page} page @param {AbortSignal} signal ends the counting */
   show(page, signal) {
-    const input = chartInput(this.table, page);
     this.#page = page;
     this.grid.show(page.rows);
     TURNS.forEach((name, i) => {
@@ -94,11 +77,9 @@ export class TableView {
       this.table.whyNot.read ??
       (this.#isPart
         ? "There are no more rows."
-        : this.place.filters.length
+        : this.place.filters.length || this.place.search
           ? "No row matches."
           : "There are no rows yet.");
-    this.#chartButton.hidden = !this.place.chart && !canChart(input);
-    if (this.place.chart) chart.show(input);
     this.#showNumber();
     this.#count(signal);
   }

@@ -2,7 +2,7 @@
 // The statements that save staged changes. They are one transaction, which any failed check rolls back.
 
 import {quoted} from "./api.js";
-import {all, bound, hasKey, isUnchanged, join, source, sql} from "./data_sql.js";
+import {all, bound, comparedColumns, hasKey, isUnchanged, join, source, sql} from "./data_sql.js";
 
 /** @import {Sql} from "./data_sql.js" */
 /** @import {Change} from "./data_stage.js" */
@@ -12,10 +12,11 @@ export const IGNORED = "this change had no effect";
 
 /**
  * RAISE() exists only in triggers. An invalid JSON path fails, too, is quoted in the error, and needs
- * no right.
+ * no right. History omits statements with this comment.
  * @param {Sql} condition @param {string} error
  */
-const check = (condition, error) => sql`SELECT json_extract('0', iif(${condition}, '$', '${error}'))`;
+const check = (condition, error) =>
+  sql`/* check */ SELECT json_extract('0', iif(${condition}, '$', '${error}'))`;
 
 /**
  * If a cascade has deleted a row, a new row may get its rowid. A later change must not confuse them.
@@ -61,6 +62,15 @@ function statementsOf({action, table, row, edits}, later) {
 }
 
 /**
+ * A delete loses all values, and an update only those that it replaces.
+ * @param {Change} change
+ */
+export const columnsAtStake = ({action, table, edits, despite = []}) =>
+  comparedColumns(table, (name) =>
+    action === "delete" ? !despite.includes(name) : edits.some(([edited]) => edited === name),
+  );
+
+/**
  * All rows are compared before the first change, so that the write's own triggers and cascades are no
  * conflicts. The changes keep the user's order.
  * @param {Change[]} changes @returns {{change: Change, statement: Sql}[]}
@@ -70,17 +80,14 @@ export function stepsOf(changes) {
     .filter(({action}) => action !== "insert")
     .map((change) => {
       const {table, row} = change;
-      const exists = sql`EXISTS(SELECT 1 FROM ${source(table)} WHERE ${isUnchanged(table, row)})`;
+      const where = isUnchanged(table, row, columnsAtStake(change));
+      const exists = sql`EXISTS(SELECT 1 FROM ${source(table)} WHERE ${where})`;
       return {change, statement: check(exists, CONFLICT)};
     });
-  const steps = [
+  return [
     ...comparisons,
     ...changes.flatMap((change, i) =>
       statementsOf(change, changes.slice(i + 1)).map((statement) => ({change, statement})),
     ),
   ];
-  // History shows the start of a write, and a comparison would not tell what this one does.
-  const summary = [...new Set(changes.map(({action}) => action))].join(", ");
-  steps[0].statement = sql`/* Data page: ${summary} */ ${steps[0].statement}`;
-  return steps;
 }

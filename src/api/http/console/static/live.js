@@ -5,11 +5,11 @@
 //   toolbar.append(live.element);
 //   live.follow([["SELECT * FROM t WHERE a = ?", 1]]);  // whenever the query changes
 
-import {apiUrl, errorIn, Failure, parseExactly} from "./api.js";
+import {apiUrl, errorIn, Failure, HEADERS, parseExactly} from "./api.js";
 import {byId, element} from "./page.js";
 
 const RETRY_MS = 1000;
-const SILENCE_MS_MAX = 40000;  // the node sends a comment every 15 s
+const SILENCE_MS_MAX = 25000;  // the node sends the event `alive` every 10 s
 
 /**
  * A response of /db/query, with values as run() of api.js returns them for `blob_array`.
@@ -31,20 +31,18 @@ const SILENCE_MS_MAX = 40000;  // the node sends a comment every 15 s
 /**
  * The server-sent events of a response. EventSource cannot POST, and gives up after a proxy's 502.
  * @param {ReadableStream} body
- * @param {() => void} onBytes is called for comments, too
  * @returns {AsyncGenerator<{name: string, data: string}>}
  */
-async function* eventsOf(body, onBytes) {
+async function* eventsOf(body) {
   const reader = body.pipeThrough(new TextDecoderStream()).getReader();
   let rest = "";
   for (let chunk = await reader.read(); !chunk.done; chunk = await reader.read()) {
-    onBytes();
     const blocks = (rest + chunk.value).split("\n\n");
     rest = blocks.pop() ?? "";
     for (const lines of blocks.map((block) => block.split("\n"))) {
       const [name = "message", data] = ["event: ", "data: "].map((field) =>
         lines.find((line) => line.startsWith(field))?.slice(field.length));
-      if (data) yield {name, data};
+      if (data || name === "alive") yield {name, data: data ?? ""};
     }
   }
 }
@@ -61,18 +59,17 @@ async function readStream({path, body}, signal, onData) {
   const connection = new AbortController();
   const close = () => connection.abort();
   let timer = setTimeout(close, SILENCE_MS_MAX);
-  const onBytes = () => {
-    clearTimeout(timer);
-    timer = setTimeout(close, SILENCE_MS_MAX);
-  };
   signal.addEventListener("abort", close);
   let refusal;
   try {
     const response = await fetch(apiUrl(path), {
-      method: "POST", headers: {"Content-Type": "application/json"}, body, signal: connection.signal});
+      method: "POST", headers: {...HEADERS, "Content-Type": "application/json"}, body,
+      signal: connection.signal});
     const {status} = response;
     if (response.ok && response.body) {
-      for await (const {name, data} of eventsOf(response.body, onBytes)) {
+      for await (const {name, data} of eventsOf(response.body)) {
+        clearTimeout(timer);
+        timer = setTimeout(close, SILENCE_MS_MAX);
         if (name === "unavailable") return errorIn(data);
         // In a task of its own, so that an exception of the page does not pass for a lost connection.
         if (name === "message") queueMicrotask(() => signal.aborted || onData(data));

@@ -164,7 +164,7 @@ function outcomeView({sql, result}, number) {
 }
 
 // What a dry run would store, as script.js tells it.
-export function previewView({changes, schemaChanged}) {
+export function previewView({changes, schemaChanged, warnings = []}) {
   const rows = Object.entries(changes).map(([name, counts]) =>
     [name, counts.insert ?? 0, counts.update ?? 0, counts.delete ?? 0]);
   return element("section", {id: "changes", class: "outcome"},
@@ -172,7 +172,8 @@ export function previewView({changes, schemaChanged}) {
     ...(schemaChanged ? [element("p", {class: "error"}, "The schema would change.")] : []),
     rows.length ? table(["table", "inserted", "updated", "deleted"], rows, "Rows that would change")
       : element("p", {}, schemaChanged ? "No row would be inserted, updated or deleted."
-        : "No row would change."));
+        : "No row would change."),
+    ...warnings.map((text) => element("p", {class: "error"}, text)));
 }
 
 // What became of several statements, as script.js tells it.

@@ -8,7 +8,6 @@ import {attempt, button, byId, confirmed, copyButton, count, element, recall, re
 
 const SHOWN_AT_ONCE = 100;
 const COUNTED_AT_ONCE = 10;
-const ROWS_SHOWN = 100;
 
 const OBJECTS = "SELECT type, name, tbl_name FROM sqlite_master " +
   "WHERE name NOT LIKE 'sqlite\\_%' ESCAPE '\\'";
@@ -37,7 +36,8 @@ async function cascadeWarning({type, name}) {
   // A user who may drop the table need not have the right to ask about the others.
   const tables = await runOne("/db/query", [REACHED, name])
     .then(({values = []}) => values.map(([each]) => `“${each}”`).join(", "), () => "tables that refer to it");
-  return tables && `If foreign keys are on, this also deletes or changes rows in ${tables}. `;
+  return tables && `If foreign keys are on, this also deletes or changes rows in ${tables}. ` +
+    "If they are off, those rows lose their parents. ";
 }
 
 function dropButton(object) {
@@ -48,16 +48,6 @@ function dropButton(object) {
     await runOne("/db/execute", `DROP ${object.type.toUpperCase()} ${quoted(object.name)}`);
     await refresh();
   }), {class: "danger"});
-}
-
-function rowsButton(object) {
-  const place = element("div", {"aria-live": "polite"});
-  return [button(`Show the first ${ROWS_SHOWN} rows`, attempt(byId("schema-trouble"), async () => {
-    const sql = `SELECT * FROM ${quoted(object.name)} LIMIT ${ROWS_SHOWN}`;
-    const {columns, values = []} = await runOne("/db/query?blob_array", sql);
-    place.replaceChildren(table(columns, values, `Rows of ${object.name}`),
-                          element("p", {}, values.length ? "" : "There are no rows."));
-  })), place];
 }
 
 function columnsTable(object, result) {
@@ -80,10 +70,9 @@ function fill(item, columns, sql) {
   else body.append(element("p", {}, "On ", element("bdi", {}, object.table)));
   if (object.type === "table") body.append(element("ul", {class: "relatives"}, ...relatives(object)));
   if (sql) body.append(element("pre", {tabindex: "0"}, sql));
-  const [rows, place] = isRead(object) ? rowsButton(object) : ["", ""];
   const link = element("a", {href: linkTo({table: object.name, filters: []})}, "Open in Data");
-  body.append(element("p", {class: "buttons"}, isRead(object) ? link : "", rows,
-                      sql ? copyButton("Copy the SQL", () => sql) : "", dropButton(object)), place);
+  body.append(element("p", {class: "buttons"}, isRead(object) ? link : "",
+                      sql ? copyButton("Copy the SQL", () => sql) : "", dropButton(object)));
   item.details.replaceChildren(item.summary, body);
 }
 

@@ -114,9 +114,10 @@ export async function runScript(text, {atomic, options, signal, isDry = false}) 
   if (!statements.length) throw new Error("There is no statement in this text.");
   const isAtomic = atomic && statements.length > 1;
   const steps = (isAtomic && asOneTransaction(statements)) || statements.map(stepOf);
-  const {results, time, error, changes, schema_changed: schemaChanged} = await (isDry ? sendDry : send)(
-    steps.map((step) => step.text), (isAtomic ? "&bail" : "") + options, signal);
-  const preview = isDry && {changes, schemaChanged, error};
+  const {results, time, error, changes, schema_changed: schemaChanged, warnings} =
+    await (isDry ? sendDry : send)(
+      steps.map((step) => step.text), (isAtomic ? "&bail" : "") + options, signal);
+  const preview = isDry && {changes, schemaChanged, warnings, error};
   if (error) return {outcomes: [], seconds: time, preview};
   const last = results.length - 1;
   const undone = results[last].error ? startOfTransaction(steps, last) : last;

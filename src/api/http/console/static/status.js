@@ -64,7 +64,7 @@ async function repeat(source, every, work) {
         report(source, null);
       } catch (error) {
         if (error.status === 0) unanswered.add(source); else unanswered.delete(source);
-        report(source, error.message + (error.status === 401 ? " Reload the page to log in again."
+        report(source, error.message + (error.status === 401 ? " Reload the page to try again."
           : " This page tries again every few seconds."));
         // The browser would ask for another login each time.
         if (error.status === 401) return;

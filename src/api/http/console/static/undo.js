@@ -83,7 +83,8 @@ async function showPreview() {
   // It becomes part of a path.
   if (!/^\d[\d.-]*$/.test(write)) throw new Error("Enter a write, such as 4711, 4711.37 or 4711-4720.");
   const path = historyPath(`/db/undo/${write}`, {
-    user: fields.user.value, table: fields.table.value, copy: fields.copy.value, inexact: fields.inexact.checked});
+    user: fields.user.value, table: fields.table.value, copy: fields.copy.value,
+    whole_rows: fields.whole_rows.checked, inexact: fields.inexact.checked});
   const preview = parseExactly(await jobs.run((signal) => ask("GET", path, {signal})));
   const {tables, schema = [], warnings = []} = preview;
   place.append(

@@ -1,0 +1,85 @@
+// @ts-check
+// Turns the text of a filter into a value. It goes by what the column holds, and not by its declared type:
+// DATETIME may hold text, seconds or milliseconds. In SQLite, each number is less than each text, so a
+// value of the wrong kind would match all rows or none.
+
+import {NULL_TESTS, ORDERINGS, PATTERNS} from "./data_select.js";
+import {inUnit, isNamedLikeTime, parseDate} from "./data_time.js";
+import {booleanIn, guessType, isNumeric, NULL, parse} from "./data_value.js";
+
+/** @import {Column} from "./data_catalog.js" */
+/** @import {Value} from "./data_value.js" */
+/**
+ * @typedef {object} Content what a column holds
+ * @property {boolean} hasNumbers
+ * @property {import("./data_time.js").Unit[]} units in which some of those would be times
+ * @property {string | null} text the start of one that is not empty
+ */
+
+const AS_TEXT = "To compare it as text, put it in single quotes.";
+const ENTER_DATE = "Enter a date such as 2025-01-01 or 2025-01-01 12:00";
+
+/** @param {Content} content @param {number} milliseconds */
+function timeFor({units, text}, milliseconds) {
+  const forms = [...units, ...(text === null ? [] : ["text"])];
+  if (!units.length) throw new Error(`This column holds numbers that are no times. ${AS_TEXT}`);
+  if (forms.length > 1) {
+    throw new Error(`This column mixes ${forms.join(" and ")}, so no one value stands for this date.`);
+  }
+  const number = inUnit(milliseconds, units[0]);
+  return parse(guessType(number, "numeric"), number);
+}
+
+/** @param {Column} column @param {Content} content @param {string} text */
+function numberFor(column, content, text) {
+  const milliseconds = parseDate(text);
+  if (milliseconds !== undefined) return timeFor(content, milliseconds);
+  const number = booleanIn(text) ?? text.trim();
+  const value = parse(guessType(number, column.affinity), number);
+  const hasTimes = content.units.length > 0 && isNamedLikeTime(column);
+  // A year, or 20250101.
+  if (hasTimes && (!isNumeric(value) || /^\d{4}(\d{4})?$/.test(number))) throw new Error(`${ENTER_DATE}.`);
+  if (!isNumeric(value) && content.text === null) throw new Error(`This column holds numbers. ${AS_TEXT}`);
+  return value;
+}
+
+/** @param {Column} column @param {string} sample @param {string} operator @param {string} text */
+function textFor({affinity}, sample, operator, text) {
+  const isOrdering = ORDERINGS.includes(operator);
+  if (parseDate(sample) !== undefined && (isOrdering || parseDate(text) !== undefined)) {
+    if (parseDate(text) === undefined || /[+-]\d\d:\d\d$/.test(text.trim())) {
+      throw new Error(`${ENTER_DATE}, or use “starts with”.`);
+    }
+    return parse("text", text.trim().replace(/[ T]/, sample[10] ?? " "));
+  }
+  if (isOrdering && (guessType(text, "numeric") !== "text" || parseDate(text) !== undefined)) {
+    throw new Error(`This column holds text, which sorts by its characters. ${AS_TEXT}`);
+  }
+  return parse(guessType(text, affinity), text);
+}
+
+/**
+ * Throws if the text cannot mean what it seems to.
+ * @param {Column} column @param {string} operator @param {string} text
+ * @param {() => Promise<Content>} readContent @returns {Promise<Value>}
+ */
+export async function filterValue(column, operator, text, readContent) {
+  if (NULL_TESTS.includes(operator)) return NULL;
+  if (!text && (operator !== "=" || column.affinity !== "text")) {
+    throw new Error("Enter a value. An empty text is ''.");
+  }
+  if (PATTERNS.includes(operator)) {
+    const isDate = /^\d{4}(-|$)/.test(text) && isNamedLikeTime(column);
+    if (isDate && (await readContent()).units.length) {
+      throw new Error("This column holds times as numbers. Compare it with ≥ and <.");
+    }
+    return parse("text", text);
+  }
+  const [, x, quoted] = /^(x?)'(.*)'$/i.exec(text) ?? [];
+  if (quoted !== undefined) return parse(x ? "blob" : "text", quoted.replaceAll("''", "'"));
+  if (text.trim() === "NULL") throw new Error(`Choose “is NULL” or “is not NULL”. ${AS_TEXT}`);
+  const content = await readContent();
+  if (content.hasNumbers) return numberFor(column, content, text);
+  if (content.text !== null) return textFor(column, content.text, operator, text);
+  return parse(guessType(text, column.affinity), text);
+}

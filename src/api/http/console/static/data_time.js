@@ -1,0 +1,75 @@
+// @ts-check
+// Times that are stored as numbers: how the Data page recognizes, shows and reads them. All are in UTC.
+
+/** @import {Value} from "./data_value.js" */
+/** @typedef {"seconds" | "milliseconds" | "microseconds" | "nanoseconds" | "Julian days"} Unit */
+
+/** @type {Record<Unit, {perSecond: number, epoch: number}>} `epoch` is the number of 1970-01-01. */
+const UNITS = {
+  seconds: {perSecond: 1, epoch: 0},
+  milliseconds: {perSecond: 1e3, epoch: 0},
+  microseconds: {perSecond: 1e6, epoch: 0},
+  nanoseconds: {perSecond: 1e9, epoch: 0},
+  "Julian days": {perSecond: 1 / 86400, epoch: 2440587.5},
+};
+const DATE = /^(\d{4}-\d\d-\d\d)(?:[ T](\d\d:\d\d(?::\d\d(?:\.\d+)?)?) ?(Z|UTC|[+-]\d\d:\d\d)?)?$/;
+// The words of a name, after `createdAt` has become `created_at`.
+const TIME_WORDS = new RegExp(
+  "(^|_)(ts|[cm]?time|timestamp|date|datetime|created|updated|modified|deleted|expires|expiry|" +
+    "since|until|due|seen|last_login|last_used|at$|on$)(_|$)",
+);
+
+/** The numbers of the years 1980 to 2100 in each unit. No two of these ranges overlap. */
+export const RANGES = Object.entries(UNITS).map(([unit, {perSecond, epoch}]) => ({
+  unit: /** @type {Unit} */ (unit),
+  from: epoch + (Date.UTC(1980, 0) / 1000) * perSecond,
+  to: epoch + (Date.UTC(2100, 0) / 1000) * perSecond,
+}));
+
+/**
+ * Whether the name or the type suggests times. A phone number or an id may lie in the same ranges.
+ * @param {{name: string, declared: string}} column
+ */
+export const isNamedLikeTime = ({name, declared}) =>
+  /DATE|TIME/i.test(declared) || TIME_WORDS.test(name.replace(/([a-z])([A-Z])/g, "$1_$2").toLowerCase());
+
+/** @param {Value | undefined} value @returns {Unit | undefined} */
+export function unitOf(value) {
+  if (value?.type !== "integer" && value?.type !== "real") return undefined;
+  return RANGES.find(({from, to}) => from <= Number(value.text) && Number(value.text) <= to)?.unit;
+}
+
+/**
+ * Such as "2026-05-01 12:00:00", if the value is a time.
+ * @param {{name: string, declared: string} | undefined} column @param {Value | undefined} value
+ */
+export function timeText(column, value) {
+  const unit = column && isNamedLikeTime(column) && unitOf(value);
+  if (!unit) return undefined;
+  const {perSecond, epoch} = UNITS[unit];
+  const date = new Date(Math.round(((Number(value?.text) - epoch) / perSecond) * 1000));
+  return date
+    .toISOString()
+    .replace("T", " ")
+    .replace(/(\.000)?Z$/, "");
+}
+
+/**
+ * The milliseconds since 1970 of a date in ISO form, with or without a time; nothing for other text.
+ * @param {string} text
+ */
+export function parseDate(text) {
+  const [, day, time = "00:00", zone = "Z"] = DATE.exec(text.trim()) ?? [];
+  const milliseconds = Date.parse(`${day}T${time}${zone.replace("UTC", "Z")}`);
+  // JavaScript takes February 30 for a day in March.
+  return day && !Number.isNaN(milliseconds) && new Date(day).toISOString().startsWith(day)
+    ? milliseconds
+    : undefined;
+}
+
+/** @param {number} milliseconds @param {Unit} unit @returns {string} a number */
+export function inUnit(milliseconds, unit) {
+  const {perSecond, epoch} = UNITS[unit];
+  if (perSecond < 1000) return String(epoch + (milliseconds / 1000) * perSecond);
+  return String(BigInt(milliseconds) * BigInt(perSecond / 1000));
+}
