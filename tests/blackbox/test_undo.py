@@ -122,7 +122,8 @@ def test_failed_writes_loads_and_bad_requests(shop):
     before = dump(shop)
     failed = shop.execute(["INSERT INTO customers (id) VALUES (3), (1)"], "raft_index").json["raft_index"]
     assert undo(shop, failed, "GET")["warnings"] == ["The write changed nothing."]
-    assert undo(shop, failed) == {"restored": 0, "skipped": 0}
+    outcome = undo(shop, failed)
+    assert (outcome["restored"], outcome["skipped"], "write" in outcome) == (0, 0, False)
     half = shop.execute(["INSERT OR FAIL INTO orders (id) VALUES (3), (10)"], "raft_index").json["raft_index"]
     for wrong in ("", "x", "0", "999999", f"{half}.2", f"{half}-{failed}", half - 1):
         undo(shop, wrong, status=400)

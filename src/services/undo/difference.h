@@ -9,9 +9,9 @@
 namespace rqlite::undo {
 
 struct WrittenTables {
-  Names all = {};       // that the write can have changed
-  Names directly = {};  // the targets of its own statements, if there is a full-text index
-  Names refilled = {};  // in which it may have given the id of one row to another
+  Names all = {};         // that the write can have changed
+  Names unreversed = {};  // the full-text indexes that their triggers do not bring back
+  Names refilled = {};    // in which it may have given the id of one row to another
   // For these: whether it has done that with this id.
   std::function<bool(const std::string& table, const sqlite::ValueView& id)> has_given = {};
   Names by_others = {};  // that have changes of users whom the undo spares

@@ -26,69 +26,42 @@ bool reads(const State& state, std::string_view sql, const std::string& table, N
          });
 }
 
-std::vector<TriggerText> triggers_of(const State& state, const Object& index) {
-  std::vector<TriggerText> all;
-  for (const Object& each : state.objects()) {
-    if (each.is_trigger() && !TriggerText(each).only_for({index.owner}).empty()) {
-      all.emplace_back(each);
-    }
-  }
-  return all;
-}
-
-bool has_trigger(const std::vector<TriggerText>& all, const std::string& table, const char* event) {
-  return std::ranges::any_of(all, [&](const TriggerText& each) {
-    return each.object().owner == table && each.event() == event;
-  });
-}
-
-// Whether the write has changed the index only through triggers that the undo can fire, too.
-bool is_written_by_triggers(const Plan& plan, const Object& index, bool needs_all_events) {
-  if (plan.written.directly.contains(index.owner)) return false;
-  const auto& [before, after, now] = plan.states;
-  for (const State* state : {&before, &after}) {
-    const std::vector<TriggerText> triggers = triggers_of(*state, index);
-    for (const TriggerText& each : triggers) {
-      const Object& trigger = each.object();
-      const std::string& table = trigger.owner;
-      if (!plan.written.all.contains(table)) continue;
-      const auto is_covered = [&](const char* event) {
-        return has_trigger(triggers, table, event);
-      };
-      if (!before.has(trigger) || !after.has(trigger) || now.find("table", table) == nullptr ||
-          plan.step("table", table) != nullptr || !plan.selection.has(table) ||
-          (needs_all_events && !(now.has(trigger) && is_covered("insert") && is_covered("update") &&
-                                 is_covered("delete")))) {
-        return false;
-      }
-    }
-  }
-  return true;
-}
-
 // Whether a trigger would read a table that the undo may have changed only in part.
 bool depends_on_order(const Plan& plan, const Object& index) {
-  for (const TriggerText& each : triggers_of(plan.states.now, index)) {
-    if (changed_rows_of(plan, each.object().owner) == nullptr) continue;
-    const std::string text = each.only_for({index.owner});
+  for (const Object* each : triggers_of(plan.states.now, index)) {
+    if (changed_rows_of(plan, each->owner) == nullptr) continue;
+    const std::string text = TriggerText(*each).only_for({index.owner});
     for (const Change& change : plan.changes) {
       const std::string table = to_lower(change.table.name);
-      if (table != each.object().owner && reads(plan.states.now, text, table)) return true;
+      if (table != each->owner && reads(plan.states.now, text, table)) return true;
     }
   }
   return false;
+}
+
+bool can_follow_triggers(const Plan& plan, const Object& index) {
+  const auto& [before, after, now] = plan.states;
+  // The rehearsal knows no index that a later write has created.
+  if (!after.has(index)) return !depends_on_order(plan, index);
+  const auto remains = [&plan](const Object* trigger) { return plan.states.now.has(*trigger); };
+  return !plan.written.unreversed.contains(index.owner) &&
+         (!now.table(index.name)->has_rows() || !plan.written.all.contains(index.owner) ||
+          std::ranges::all_of(triggers_of(after, index), remains));
 }
 
 // A change of the index's external content that no trigger passes on; null if there is none.
 const Change* change_without_trigger(const Plan& plan, const Object& index) {
   State& now = plan.states.now;
   const std::string& content = now.table(index.name)->content;
-  const std::vector<TriggerText> triggers = triggers_of(now, index);
+  const std::vector<const Object*> triggers = triggers_of(now, index);
   for (const Change& change : plan.changes) {
     const std::string table = to_lower(change.table.name);
     const auto lacks = [&](std::int64_t rows, const char* event) {
+      const auto fires = [&](const Object* each) {
+        return each->owner == table && TriggerText(*each).event() == event;
+      };
       return rows > 0 &&
-             (change.kind != Change::Kind::kRows || !has_trigger(triggers, table, event));
+             (change.kind != Change::Kind::kRows || std::ranges::none_of(triggers, fires));
     };
     if (!content.empty() && reads(now, sql::quoted_name(content), table) &&
         (lacks(change.restores, "insert") || lacks(change.reverts, "update") ||
@@ -177,24 +150,23 @@ Names plan_full_text(Plan& plan) {
     const Table& table = *now.table(index.name);
     const bool is_external = table.kind == Table::Kind::kExternalContent;
     if (is_external && plan.final_owner(table.content) == nullptr) continue;
-    const bool is_undone =
-        plan.written.all.contains(index.owner) && plan.selection.has(index.owner);
-    const Change* const missed = change_without_trigger(plan, index);
-    const bool can_follow =
-        (!is_undone || (missed == nullptr && is_written_by_triggers(plan, index, !is_external))) &&
-        !depends_on_order(plan, index);
-    if (can_follow || (table.has_rows() && !is_undone)) {
+    if (can_follow_triggers(plan, index)) {
       plan.followed_indexes.insert(index.owner);
-      if (missed != nullptr) {
+      if (const Change* missed = change_without_trigger(plan, index)) {
         plan.warnings.push_back(
             fmt::format("No trigger passes these changes of {} on to the full-text index {}. "
                         "Update the index yourself if they concern it.",
                         missed->table.name, index.name));
       }
-    } else if (is_external || !is_undone) {
+    } else if (is_external) {
       rebuild_or_skip(plan, index);
-    } else {
+    } else if (plan.states.after.has(index) && plan.selection.has(index.owner)) {
       continue;
+    } else {
+      plan.followed_indexes.insert(index.owner);
+      plan.warnings.push_back(fmt::format(
+          "The triggers of the full-text index {} may not reverse these changes. Check the index.",
+          index.name));
     }
     handled.insert(index.owner);
   }
@@ -204,6 +176,16 @@ Names plan_full_text(Plan& plan) {
 bool is_full_text(State& state, const Object& object) {
   return state.is_virtual(object) &&
          is_one_of(state.table(object.name)->module, {"fts3", "fts4", "fts5"});
+}
+
+std::vector<const Object*> triggers_of(const State& state, const Object& index) {
+  std::vector<const Object*> all;
+  for (const Object& each : state.objects()) {
+    if (each.is_trigger() && !TriggerText(each).only_for({index.owner}).empty()) {
+      all.push_back(&each);
+    }
+  }
+  return all;
 }
 
 std::vector<Object> index_triggers(const Plan& plan) {

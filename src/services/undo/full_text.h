@@ -12,8 +12,8 @@ namespace rqlite::undo {
 //
 // 1. Its triggers update it, as they do for the application. Only they know which rows and which
 //    parts of them belong into it.
-// 2. If that would not reverse the write, an index with content of its own is compared and staged
-//    like any table. That is left to the caller.
+// 2. If that would not reverse the write (see rehearsal.h), an index with content of its own is
+//    compared and staged like any table. That is left to the caller.
 // 3. One with external content is then rebuilt, if it holds exactly that content. Otherwise a
 //    rebuild could make private text searchable, so the index is a conflict.
 //
@@ -21,6 +21,9 @@ namespace rqlite::undo {
 Names plan_full_text(Plan& plan);
 
 bool is_full_text(State& state, const Object& object);
+
+// Those with a statement that writes to the index.
+std::vector<const Object*> triggers_of(const State& state, const Object& index);
 
 // Stand-ins for the triggers that update the followed indexes: they have no other statements.
 std::vector<Object> index_triggers(const Plan& plan);

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <functional>
+#include <memory>
 #include <optional>
 
 #include "common/base/result.h"
@@ -17,7 +18,6 @@ struct PastWrite {
   const execution::RequestEffect& effect;
   std::optional<history::WriteRange> undoes = std::nullopt;  // if it is an undo that has succeeded
   bool is_failed_undo = false;  // one transaction, of which nothing is left
-  BytesView request = {};       // encoded
 };
 
 // What history knows of the write that is undone, and of the later ones. Its methods block.
@@ -28,6 +28,9 @@ class Past {
   // Each shows the same state as long as *this exists.
   virtual sqlite::Connection& before() = 0;
   virtual sqlite::Connection& after() = 0;
+  // A new writer on the second state, with foreign keys off. Close it before *this, and commit
+  // nothing.
+  virtual Result<std::unique_ptr<sqlite::Connection>> open_scratch() = 0;
   // Null unless the range has writes of other users, which must stay.
   [[nodiscard]] virtual const history::RowAuthors* authors() const { return nullptr; }
 

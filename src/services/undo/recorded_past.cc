@@ -38,7 +38,6 @@ Status read_writes(const history::Catalog& catalog, Point from, Point to,
       const execution::RequestEffect& effect = entry.effects[i];
       if (const Point point{index, i}; point < from || point >= to || !effect.has_run) continue;
       PastWrite write{history::WriteId::of(index, i + 1, entry.requests.size()), effect};
-      write.request = entry.requests[i];
       const std::optional<WriteRange> undone = range_undone_by(entry.requests[i]);
       if (effect.error == 0) {
         write.undoes = undone;

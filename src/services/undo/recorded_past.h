@@ -21,6 +21,9 @@ class RecordedPast final : public Past {
 
   sqlite::Connection& before() override { return *before_; }
   sqlite::Connection& after() override { return *after_; }
+  Result<std::unique_ptr<sqlite::Connection>> open_scratch() override {
+    return sqlite::Connection::open_writer(after_->path(), vfs_, false, settings_.extensions);
+  }
   [[nodiscard]] const history::RowAuthors* authors() const override {
     return authors_.has_others() ? &authors_ : nullptr;
   }
@@ -31,7 +34,11 @@ class RecordedPast final : public Past {
  private:
   RecordedPast(history::Service::Context& job, const history::WriteRange& range,
                const sqlite::ConnectionSettings& settings)
-      : job_(job), range_(range), settings_(settings), unread_(range.last.after()) {}
+      : job_(job),
+        range_(range),
+        settings_(settings),
+        vfs_(settings.base_vfs),
+        unread_(range.last.after()) {}
 
   Status check_range();
   // A connection that keeps seeing the state that the file has now.
@@ -40,6 +47,7 @@ class RecordedPast final : public Past {
   history::Service::Context& job_;
   const history::WriteRange range_;
   const sqlite::ConnectionSettings& settings_;
+  sqlite::EntryVfs vfs_;
   history::RowAuthors authors_;
   history::Point unread_;  // where the next read_later() begins
   std::unique_ptr<sqlite::Connection> before_;

@@ -95,12 +95,7 @@ class Transaction {
       add("CREATE TEMP TABLE {}_now AS SELECT *{} FROM {}", each.old_rows,
           each.table.has_hidden_rowid ? rowid : "", in_main(each.source));
     }
-    drop_objects();
-    create_tables();
-    const std::vector<Object> triggers = index_triggers(plan_);
-    for (const Object& each : triggers) script_.push_back(each.sql);
-    for (const Change& each : plan_.changes) add_row_statements(plan_, rules_, each, script_);
-    for (const Object& each : triggers) add("DROP TRIGGER {}", in_main(each.name));
+    change_tables();
     restore_sequences();
     create_other_objects();
     for (const std::string& name : indexes_to_rebuild(plan_)) {
@@ -110,6 +105,13 @@ class Transaction {
     append(rules_.drop_tables());
     add("DROP TABLE {}", checks_);
     for (const StagingTable& each : plan_.staging_tables()) add("DROP TABLE {}", each.name);
+    return std::move(script_);
+  }
+
+  Script build_rehearsal() && {
+    append(rules_.statements());
+    add("DELETE FROM {}", rules_.conflicts());
+    change_tables();
     return std::move(script_);
   }
 
@@ -206,6 +208,15 @@ class Transaction {
       }
     }
     check(kMoreConflicts, tests);
+  }
+
+  void change_tables() {
+    drop_objects();
+    create_tables();
+    const std::vector<Object> triggers = index_triggers(plan_);
+    for (const Object& each : triggers) script_.push_back(each.sql);
+    for (const Change& each : plan_.changes) add_row_statements(plan_, rules_, each, script_);
+    for (const Object& each : triggers) add("DROP TRIGGER {}", in_main(each.name));
   }
 
   // Triggers must not fire, because their effects are a part of the difference.
@@ -312,6 +323,10 @@ Script final_transaction(const Plan& plan, const Rules& rules, std::int64_t skip
 
 Script final_transaction_of_script(const Plan& plan, const Rules& rules, std::int64_t skip) {
   return Transaction(plan, rules).build(skip, /*is_script=*/true);
+}
+
+Script rehearsed_changes(const Plan& plan, const Rules& rules) {
+  return Transaction(plan, rules).build_rehearsal();
 }
 
 bool changes_more_than_rows(const Plan& plan) {

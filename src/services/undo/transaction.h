@@ -18,6 +18,9 @@ Script final_transaction(const Plan& plan, const Rules& rules, std::int64_t skip
 // that it has run. So that table must have as many rows with the staged values as it has now.
 Script final_transaction_of_script(const Plan& plan, const Rules& rules, std::int64_t skip);
 
+// The part of it that changes rows, with no checks and no conflicts; see rehearsal.h.
+Script rehearsed_changes(const Plan& plan, const Rules& rules);
+
 // Whether that transaction changes anything but the rows of Plan::changes.
 bool changes_more_than_rows(const Plan& plan);
 

@@ -1,44 +1,26 @@
 #include "services/undo/trigger_text.h"
 
-#include <algorithm>
-#include <utility>
-
 #include "common/base/text.h"
 #include "common/sql/scanner.h"
-#include "common/sql/shape.h"
-#include "common/sql/statements.h"
 
 namespace rqlite::undo {
 namespace {
 
-// Returns the name at the scanner's place, without its schema or a conflict clause before it.
-std::string take_target(sql::Scanner scanner) {
+// The table that a statement of a trigger writes to; empty for a SELECT. It cannot begin with WITH.
+std::string target_of(std::string_view statement) {
+  sql::Scanner scanner(statement);
+  const std::string_view verb = scanner.next();
+  if (!is_one_of(verb, {"insert", "replace", "update", "delete"})) return "";
   std::string_view name = scanner.next();
   if (equal_ignoring_case(name, "or") && !scanner.next().empty()) name = scanner.next();
-  if (scanner.next() == ".") name = scanner.next();
+  if (!equal_ignoring_case(verb, "update")) name = scanner.next();  // after INTO or FROM
   return to_lower(sql::unquoted(name));
 }
 
 }  // namespace
 
-Names targets_of(std::string_view sql) {
-  Names targets;
-  for (const std::string_view statement : sql::split_statements(sql)) {
-    if (sql::first_keyword(statement) != sql::Keyword::kOther) continue;
-    sql::Scanner scanner(statement);
-    std::string_view last;
-    for (auto word = scanner.next(); !word.empty(); last = std::exchange(word, scanner.next())) {
-      if (is_one_of(word, {"into", "update"}) ||
-          (equal_ignoring_case(last, "delete") && equal_ignoring_case(word, "from"))) {
-        targets.insert(take_target(scanner));
-      }
-    }
-  }
-  return targets;
-}
-
 // SQLite stores "CREATE TRIGGER <name> <time> <event> … BEGIN <statements> END".
-TriggerText::TriggerText(const Object& trigger) : trigger_(&trigger) {
+TriggerText::TriggerText(const Object& trigger) {
   const std::string_view text = trigger.sql;
   sql::Scanner scanner(text);
   for (int i = 0; i < 3; i++) scanner.next();
@@ -61,11 +43,11 @@ std::string TriggerText::only_for(const Names& tables) const {
   std::string body;
   bool writes = false;
   for (const std::string_view each : statements_) {
-    const Names targets = targets_of(each);
-    const bool is_wanted = std::ranges::find_first_of(targets, tables) != targets.end();
+    const std::string target = target_of(each);
+    const bool is_wanted = tables.contains(target);
     // SELECT RAISE(IGNORE) keeps a row from the later statements. Before a change, it would also
     // keep the undo from the row.
-    if (is_wanted || (is_after_ && targets.empty() && mentions(each, "ignore"))) body += each;
+    if (is_wanted || (is_after_ && target.empty() && mentions(each, "ignore"))) body += each;
     writes |= is_wanted;
   }
   return writes ? std::string(head_) + body + " END" : "";

@@ -8,24 +8,18 @@
 
 namespace rqlite::undo {
 
-// The tables that the INSERT, REPLACE, UPDATE and DELETE statements of `sql` name as their target.
-// A definition has none. The result may have other words, too.
-Names targets_of(std::string_view sql);
-
 // The parts of a trigger's definition. SQLite's grammar lets no name in them have a schema.
 class TriggerText {
  public:
   // `trigger` must outlive it.
   explicit TriggerText(const Object& trigger);
 
-  [[nodiscard]] const Object& object() const { return *trigger_; }
   // "insert", "update" or "delete".
   [[nodiscard]] const std::string& event() const { return event_; }
   // The definition with only the statements that write to one of `tables`; empty if none does.
   [[nodiscard]] std::string only_for(const Names& tables) const;
 
  private:
-  const Object* trigger_;
   std::string event_;
   bool is_after_ = false;
   std::string_view head_;  // up to BEGIN

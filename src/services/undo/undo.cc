@@ -11,16 +11,14 @@
 #include "services/undo/adoptions.h"
 #include "services/undo/dropped_columns.h"
 #include "services/undo/earlier_undos.h"
-#include "services/undo/full_text.h"
 #include "services/undo/migrated_keys.h"
 #include "services/undo/parents.h"
 #include "services/undo/preview.h"
 #include "services/undo/realign.h"
+#include "services/undo/rehearsal.h"
 #include "services/undo/reused_ids.h"
 #include "services/undo/sender.h"
 #include "services/undo/transaction.h"
-#include "services/undo/trigger_text.h"
-#include "storage/command/request.h"
 
 namespace rqlite::undo {
 
@@ -75,16 +73,9 @@ Result<Report> Undo::prepare() {
 
 WrittenTables Undo::read_undone() {
   WrittenTables written;
-  const bool has_index = std::ranges::any_of(
-      before_.objects(), [this](const Object& each) { return is_full_text(before_, each); });
   now_->execute("BEGIN");
   attempt_.note(past_.read_undone([&](const PastWrite& write) {
     for (const auto& each : history::tables_of(write.effect)) written.all.insert(to_lower(each));
-    if (has_index) {
-      for (command::RequestReader request(write.request); request.next_text();) {
-        written.directly.merge(targets_of(request.sql()));
-      }
-    }
     ids_->add(write);
   }));
   ids_->settle();
@@ -95,6 +86,7 @@ WrittenTables Undo::read_undone() {
     return ids_->of_id(table, id).is_given_by_write ||
            (ids_->summary(table).is_unknown_in_write && then != nullptr && then->has_only_ids());
   };
+  written.unreversed = rehearse(*plan_, written, past_);
   if (const auto* authors = past_.authors()) spare_other_users(*authors, written);
   return written;
 }

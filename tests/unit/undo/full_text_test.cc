@@ -13,15 +13,17 @@ namespace rqlite::undo {
 namespace {
 
 using ::testing::Contains;
-using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 
-TEST(TriggerTextTest, FindsTheTargetsOfStatements) {
-  EXPECT_THAT(
-      targets_of(R"(WITH x AS (SELECT 1 FROM r) INSERT OR IGNORE INTO main."A" SELECT 1;)"
-                 "UPDATE OR FAIL b SET v = 'into x'; DELETE FROM [c] WHERE v IN (SELECT v FROM r);"
-                 "CREATE TRIGGER g DELETE ON t BEGIN DELETE FROM r; END"),
-      ElementsAre("a", "b", "c"));
+TEST(TriggerTextTest, FindsTheTargetOfEachKindOfStatement) {
+  for (const std::string each :
+       {R"(INSERT OR IGNORE INTO "F" SELECT * FROM r)", "REPLACE INTO f VALUES ('into r')",
+        "UPDATE OR FAIL f SET v = 1", "UPDATE f SET v = r", "DELETE FROM [f] WHERE v IN r"}) {
+    const Object trigger{"trigger", "g", "t",
+                         "CREATE TRIGGER g DELETE ON t BEGIN " + each + "; END"};
+    EXPECT_EQ(TriggerText(trigger).only_for({"f"}), trigger.sql);
+    EXPECT_EQ(TriggerText(trigger).only_for({"r"}), "");
+  }
 }
 
 TEST(TriggerTextTest, KeepsOnlyTheStatementsForTheIndex) {
@@ -39,7 +41,7 @@ TEST(TriggerTextTest, KeepsOnlyTheStatementsForTheIndex) {
 // A table of posts, with an index `f` that its triggers maintain.
 class RandomIndex {
  public:
-  explicit RandomIndex(std::uint64_t seed) : random_(seed) {
+  explicit RandomIndex(std::uint64_t seed, bool is_one_way = false) : random_(seed) {
     const std::string module = pick({"fts5", "fts5", "fts4"});
     const std::string content =
         pick({"", ", content=posts", module == "fts5" ? ", content=''" : ""});
@@ -66,9 +68,10 @@ class RandomIndex {
         "CREATE VIRTUAL TABLE f USING {0}(body{1});"
         "CREATE TRIGGER i AFTER INSERT ON posts BEGIN {2} {4} END;"
         "CREATE TRIGGER d BEFORE DELETE ON posts BEGIN {4} {3} END;"
-        "CREATE TRIGGER u1 BEFORE UPDATE {6} ON posts BEGIN {3} END;"
-        "CREATE TRIGGER u2 AFTER UPDATE {6} ON posts BEGIN {2} {4} END;",
-        module, content, add, remove, log, pick({"", "UNIQUE"}), pick({"", "OF body, is_draft"}));
+        "CREATE TRIGGER u1 BEFORE UPDATE {6} ON posts {7} BEGIN {3} END;"
+        "CREATE TRIGGER u2 AFTER UPDATE {6} ON posts {7} BEGIN {2} {4} END;",
+        module, content, add, remove, log, pick({"", "UNIQUE"}), pick({"", "OF body, is_draft"}),
+        is_one_way ? pick({"WHEN new.is_draft <= old.is_draft", "WHEN new.body > old.body"}) : "");
     for (int i = 0; i < 5; i++) setup += insert() + ";";
     terms_ = module == "fts5" ? "fts5vocab(main, f, instance)" : "fts4aux(main, f)";
   }
@@ -138,6 +141,54 @@ TEST(FullTextTest, IndexHoldsWhatItsTriggersMakeOfTheRows) {
     Timeline plain(random.setup, {refill});
     ASSERT_EQ(random.terms_in(db.now()), random.terms_in(plain.now()));
   }
+}
+
+TEST(FullTextTest, IndexWithOneWayTriggersIsAsBeforeOrAConflict) {
+  int undone = 0;
+  for (const std::uint64_t seed : seeds(200)) {
+    const CurrentSeed current(seed);
+    RandomIndex random(seed, /*is_one_way=*/true);
+    const Script write = random.statements(3);
+    SCOPED_TRACE(fmt::format("seed {}\n{}\n{}", seed, random.setup, fmt::join(write, "; ")));
+    Timeline db(random.setup, write, true, /*may_fail=*/true);
+    const Result<Undo::Outcome> outcome = db.undo();
+    if (!outcome.ok()) {
+      ASSERT_THAT(random.setup, HasSubstr("content=")) << outcome.status().text();
+      continue;
+    }
+    undone++;
+    ASSERT_EQ(random.terms_in(db.now()), random.terms_in(db.before()));
+  }
+  EXPECT_GT(undone, 0);
+}
+
+TEST(FullTextTest, RowThatWasHiddenFromTheIndexStaysHidden) {
+  Timeline db(
+      "CREATE TABLE t (id INTEGER PRIMARY KEY, a); CREATE VIRTUAL TABLE f USING fts5(a);"
+      "CREATE TRIGGER i AFTER INSERT ON t BEGIN INSERT INTO f (rowid, a) VALUES (new.id, new.a); "
+      "END;"
+      "CREATE TRIGGER d AFTER DELETE ON t BEGIN DELETE FROM f WHERE rowid = old.id; END;"
+      "INSERT INTO t VALUES (1, 'word'), (2, 'secret'); DELETE FROM f WHERE rowid = 2",
+      {"DELETE FROM t"});
+  EXPECT_EQ(db.undo_and_list_conflicts(), "");
+  EXPECT_EQ(db.rows("SELECT a FROM f('word OR secret')"), "word");
+}
+
+TEST(FullTextTest, TriggerSeesThatALaterWriteHasHiddenTheFolder) {
+  const auto if_shown = [](const std::string& row) {
+    return " ON t WHEN (SELECT NOT hidden FROM folders WHERE id = " + row + ".folder) BEGIN ";
+  };
+  Timeline db(
+      "CREATE TABLE t (a, folder); CREATE TABLE folders (id INTEGER PRIMARY KEY, hidden, size);"
+      "CREATE VIRTUAL TABLE f USING fts5(a, content = t); CREATE TRIGGER i AFTER INSERT" +
+          if_shown("new") + "INSERT INTO f (rowid, a) VALUES (new.rowid, new.a); END;" +
+          "CREATE TRIGGER d AFTER DELETE" + if_shown("old") +
+          "INSERT INTO f (f, rowid, a) VALUES ('delete', old.rowid, old.a); END;"
+          "INSERT INTO folders VALUES (1, 0, 1); INSERT INTO t VALUES ('secret', 1)",
+      {"DELETE FROM t; UPDATE folders SET size = 0"});
+  db.later("UPDATE folders SET hidden = 1");
+  EXPECT_EQ(db.undo_and_list_conflicts(), "");
+  EXPECT_EQ(db.rows("SELECT count(*), (SELECT count(*) FROM f('secret')) FROM t"), "1,0");
 }
 
 const std::string& posts() {

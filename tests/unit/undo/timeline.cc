@@ -8,7 +8,6 @@
 
 #include "common/sql/scanner.h"
 #include "services/undo/sender.h"
-#include "storage/command/request.h"
 
 namespace rqlite::undo {
 namespace {
@@ -67,6 +66,7 @@ std::string content_of(Connection& connection) {
 
 Timeline::Timeline(const std::string& setup, const Script& write, bool foreign_keys, bool may_fail)
     : setup_(setup),
+      write_(write),
       foreign_keys_(foreign_keys),
       may_fail_(may_fail),
       path_(fmt::format("file:/{}?vfs=memdb", fmt::ptr(this))),
@@ -75,8 +75,7 @@ Timeline::Timeline(const std::string& setup, const Script& write, bool foreign_k
       now_(open(path_, {})) {
   now_->summarize_in(&summary_);
   for (const std::string& each : write) run(*now_, each);
-  command::RequestBuilder request(record().request, {});
-  for (const std::string& each : write) request.begin_statement(each);
+  record();
 }
 
 Timeline::Recorded& Timeline::record() {
@@ -94,6 +93,12 @@ std::unique_ptr<Connection> Timeline::open(const std::string& path, const Script
   EXPECT_EQ(connection->execute(setup_).text, "") << setup_;
   connection->set_foreign_keys(foreign_keys_);
   for (const std::string& each : writes) run(*connection, each);
+  return connection;
+}
+
+Result<std::unique_ptr<Connection>> Timeline::open_scratch() {
+  std::unique_ptr<Connection> connection = open(":memory:", write_);
+  connection->set_foreign_keys(false);
   return connection;
 }
 
@@ -164,8 +169,7 @@ std::string Timeline::undo_and_list_conflicts(Selection selection) {
 }
 
 Status Timeline::read_undone(const Visit& visit) {
-  const Recorded& write = writes_.front();
-  visit({.id = {kWrite}, .effect = write.effect, .request = command::first_request(write.request)});
+  visit({{kWrite}, writes_.front().effect});
   return {};
 }
 

@@ -49,6 +49,7 @@ class Timeline final : public Past, public Live {
 
   sqlite::Connection& before() override { return *before_; }
   sqlite::Connection& after() override { return *after_; }
+  Result<std::unique_ptr<sqlite::Connection>> open_scratch() override;
   Status read_undone(const Visit& visit) override;
   // The setup is no write.
   Result<bool> read_earlier(history::Point, const Visit&) override { return true; }
@@ -65,7 +66,6 @@ class Timeline final : public Past, public Live {
     execution::RequestEffect effect;
     std::optional<history::WriteRange> undoes = std::nullopt;
     bool is_in_gap = false;
-    Bytes request = {};
   };
 
   // Adds what has run since the last call to `writes_`, as one request.
@@ -75,6 +75,7 @@ class Timeline final : public Past, public Live {
   Status prepare(Undo& undo);
 
   const std::string setup_;
+  const Script write_;
   const bool foreign_keys_;
   const bool may_fail_;
   const std::string path_;

@@ -1,0 +1,84 @@
+#include "services/undo/rehearsal.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "services/undo/full_text.h"
+#include "services/undo/rules.h"
+#include "services/undo/transaction.h"
+#include "storage/sqlite/sql_writer.h"
+
+namespace rqlite::undo {
+namespace {
+
+std::uint64_t digest_of_rows(State& state, const std::string& query) {
+  std::uint64_t sum = 0;
+  for (Cursor each = state.query(query); each.next();) {
+    sum += static_cast<std::uint64_t>(hash_of(each.row()));
+  }
+  return sum;
+}
+
+// Covers the rows of an index. If it stores none, covers its documents' ids and how often each term
+// occurs: to list each occurrence would take as long as a rebuild.
+std::uint64_t digest_of(State& state, const Object& index, const std::string& prefix) {
+  const Table& table = *state.table(index.name);
+  if (table.has_rows()) return digest_of_rows(state, "SELECT rowid, * FROM " + in_main(index.name));
+  const bool is_fts5 = table.module == "fts5";
+  state.execute(fmt::format(
+      "PRAGMA query_only = OFF; CREATE VIRTUAL TABLE temp.{}terms USING {}(main, {}{})", prefix,
+      is_fts5 ? "fts5vocab" : "fts4aux", sqlite::quoted_text(index.name), is_fts5 ? ", col" : ""));
+  const std::string ids = "SELECT rowid FROM " + in_main(index.name + "_docsize");
+  const std::uint64_t sum = digest_of_rows(state, fmt::format("SELECT * FROM {}terms", prefix)) +
+                            (state.compiles(ids) ? digest_of_rows(state, ids) : 0);
+  state.execute(fmt::format("DROP TABLE {}terms", prefix));
+  return sum;
+}
+
+}  // namespace
+
+Names rehearse(const Plan& plan, const WrittenTables& written, Past& past) {
+  const auto& [before, after, now] = plan.states;
+  const auto is_undone = [&](const std::string& table) {
+    return written.all.contains(table) && plan.selection.has(table);
+  };
+  Names unreversed;
+  std::vector<const Object*> triggered;
+  for (const Object& index : after.objects()) {
+    if (!is_full_text(after, index) || !before.has(index)) continue;
+    const bool has_trigger = std::ranges::any_of(
+        triggers_of(after, index), [&](const Object* each) { return is_undone(each->owner); });
+    if (has_trigger) triggered.push_back(&index);
+    if (has_trigger || is_undone(index.owner)) unreversed.insert(index.owner);
+  }
+  if (triggered.empty() || !now.attempt().ok()) return unreversed;
+  const auto connection = past.open_scratch();
+  now.attempt().note(connection.status());
+  if (!connection.ok()) return unreversed;
+
+  // A trigger that fails here reverses nothing, and need not end the undo.
+  Attempt attempt(now.attempt().progress());
+  State scratch(**connection, attempt);
+  Plan trial({before, after, scratch}, plan.prefix, plan.selection);
+  trial.compare(written, "_" + plan.prefix);
+  const Rules rules(trial);
+  scratch.execute("BEGIN");
+  for (const std::string& each : rehearsed_changes(trial, rules)) scratch.execute(each);
+  // An index writes its pending terms at a savepoint.
+  scratch.execute("SAVEPOINT flushed");
+  for (const Object* index : triggered) {
+    if (digest_of(scratch, *index, plan.prefix) == digest_of(before, *index, plan.prefix) &&
+        attempt.ok()) {
+      unreversed.erase(index->owner);
+    }
+  }
+  // That would say nothing about the triggers.
+  if (attempt.status().code() == Code::kDiskFull) now.attempt().note(attempt.status());
+  return unreversed;
+}
+
+}  // namespace rqlite::undo
