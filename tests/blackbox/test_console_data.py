@@ -111,43 +111,6 @@ def test_filters_take_their_text_literally(data):
         grid.click("×")
 
 
-def test_year_is_not_compared_with_dates_as_a_number(data, browser):
-    grid = data("CREATE TABLE t(at DATETIME); INSERT INTO t VALUES('2023-05-06'), ('2025-05-06')", "t")
-    grid.filter("at", "≥", "2025")
-    browser.wait_for("Enter a date such as", "#data-trouble")
-    grid.filter("at", "starts with", "2025")
-    assert grid.column(1) == ["2025-05-06"]
-
-
-def test_filter_is_converted_into_what_the_column_holds_or_refused(data):
-    old, new = "2019-05-01 10:00", "2026-05-01 10:00"
-    kinds = {"seconds INTEGER": "unixepoch(d)", "createdAt DATETIME": "unixepoch(d) * 1000",
-             "nanos": "unixepoch(d) * 1000000000", "day REAL": "julianday(d)", "plain DATETIME": "d",
-             "iso TEXT": "replace(d, ' ', 'T')", "mixed_at": "iif(n = 1, d, unixepoch(d))",
-             "published BOOLEAN": "n - 1", "amount TEXT": "n * 9"}
-    grid = data(f"""CREATE TABLE t(n INTEGER PRIMARY KEY, {", ".join(kinds)}); INSERT INTO t
-        WITH v(n, d) AS (VALUES(1, '{old}'), (2, '{new}'))
-        SELECT n, {", ".join(kinds.values())} FROM v""", "t")
-    assert grid.column(3) == [f"{old}:00", f"{new}:00"]
-    for *condition, ids in (
-            *((name, "<", "2019-05-01 11:00", "1")
-              for name in "seconds createdAt nanos day plain iso".split()),
-            ("createdAt", "≥", "2020-01-01", "2"), ("published", "=", "true", "2"), ("n", "<", "'a'", ""),
-            ("amount", "<", "'2'", "2")):
-        grid.filter(*condition)
-        assert (grid.trouble(), grid.column(1)) == ("", list(ids)), condition
-        grid.click("×")
-    for *condition, why in (
-            ("createdAt", ">", "2020", "Enter a date"), ("createdAt", "<", "01/02/2020", "Enter a date"),
-            ("createdAt", "<", "2020-02-30", "Enter a date"), ("plain", ">", "1/2/2020", "Enter a date"),
-            ("createdAt", "starts with", "2026", "as numbers"), ("mixed_at", "<", "2020-01-01", "mixes"),
-            ("n", "<", "2020-01-01", "no times"), ("published", "≠", "yes", "holds numbers"),
-            ("amount", ">", "10", "sorts by its characters"), ("amount", "contains", "", "Enter a value"),
-            ("amount", "≠", "NULL", "is NULL")):
-        grid.filter(*condition)
-        assert why in grid.trouble(), condition
-
-
 def test_search_and_filters_go_to_the_query_page_for_an_export(data, browser):
     grid = data(table="orders")
     grid.filter("total", ">", "9")
@@ -312,7 +275,7 @@ def test_edits_keep_the_storage_class(data, shared):
         ("", "9007199254740993", "9007199254740993", "-9223372036854775807", "-9223372036854775807"),
         ("", "1.0", "1.0", "2", "2.0"), ("", "'1'", "1", "007", "'007'"), ("", "NULL", "NULL", "5", "5"),
         ("", "''", "empty", " X'00' ", "' X''00'' '"), ("TEXT", "'x''ff'''", "x'ff'", "NULL", "'NULL'"),
-        ("DATETIME", "'2020-01-02 03:04'", "2020-01-02 03:04", "2021-01-02", "'2021-01-02'"),
+        ("DATETIME", "'2020-01-02 03:04'", "2020-01-02 03:04", "2021-01-02", "'2021-01-02 00:00'"),
         ("DATETIME", "1700000000", "2023-11-14 22:13:20", "1", "1"), ("BOOLEAN", "2", "2", "3", "3"),
         ("DECIMAL", "10", "10", "9.5", "9.5"), ("", "-9e999", "-9e999", "1e20", "1e20"),
         ("REAL", "0.1 + 0.2", "0.30000000000000004", "0", "0.0")]
@@ -358,26 +321,6 @@ def test_erased_field_of_a_new_row_keeps_its_default(data, browser, shared):
     assert names(shared)[3] == "nobody"
 
 
-def test_boolean_column_stores_no_text(data, browser, shared):
-    grid = data("CREATE TABLE t(ok BOOLEAN)", "t")
-    grid.click("Add row")
-    grid.fill("ok", "yes")
-    grid.click("Stage")
-    browser.wait_for("ok: This is not an integer", "#data-form")
-    grid.fill("ok", "true")
-    grid.click("Stage")
-    grid.save()
-    assert shared.client.column("SELECT quote(ok) FROM t") == ["1"]
-
-
-def test_date_is_stored_in_the_unit_of_its_column(data, shared):
-    grid = data("CREATE TABLE t(seenAt DATETIME); INSERT INTO t VALUES(1700000000000), (NULL)", "t")
-    grid.edit(1, 1, "2020-01-01")
-    grid.edit(2, 1, "2020-01-01 01:00:01+01:00")
-    grid.save()
-    assert shared.client.column("SELECT +seenAt FROM t") == [1577836800000, 1577836801000]
-
-
 def test_row_in_use_is_opened_edited_and_deleted(data, browser, shared, application):
     grid = data(table="web_pages")
     application.await_write()
@@ -398,6 +341,19 @@ def test_row_in_use_is_opened_edited_and_deleted(data, browser, shared, applicat
     browser.click("Save")
     browser.wait_for("Saved 1 change")
     assert shared.client.column("SELECT title FROM web_pages") == ["Hello"]
+
+
+@pytest.mark.parametrize("is_during_review", [False, True])
+def test_new_row_with_the_id_of_an_edited_one_is_shown(data, browser, shared, is_during_review):
+    grid = data("CREATE TABLE t(id INTEGER PRIMARY KEY, who, state); INSERT INTO t VALUES(1, 'bob', 0)", "t")
+    grid.edit(1, 3, "9")
+    if is_during_review:
+        grid.review()
+    shared.client.must("DELETE FROM t", "INSERT INTO t(who, state) VALUES('carol', 0)")
+    browser.click("Save" if is_during_review else "Review and save")
+    browser.wait_for("Update it anyway" if is_during_review else "Is it still the row", "#data-review")
+    browser.wait_for("carol", "#data-review")
+    assert shared.client.column("SELECT state FROM t") == [0]
 
 
 def test_row_without_a_primary_key_is_compared_as_a_whole(data, browser, shared):

@@ -2,7 +2,9 @@
 // What the Data page knows about tables: their columns, keys and the user's rights.
 
 import {quoted, run, runOne} from "./api.js";
-import {isNamedLikeTime, unitOf} from "./data_time.js";
+import {encoded} from "./data_sql.js";
+import {isNamedLikeTime, parseDate, unitOf} from "./data_time.js";
+import {decode} from "./data_value.js";
 
 /**
  * @typedef {object} Column
@@ -13,7 +15,7 @@ import {isNamedLikeTime, unitOf} from "./data_time.js";
  * @property {boolean} notNull
  * @property {boolean} isKey
  * @property {boolean} isGenerated
- * @property {import("./data_time.js").Unit} [unit] of the times that it holds as numbers
+ * @property {import("./data_value.js").Value} [sample] shows how it stores times or booleans
  *
  * @typedef {{name: string, down: boolean, notNull: boolean, collation?: string}} Term
  * @typedef {{other: string, from: string[], to: string[]}} Reference `to` are columns of the other table
@@ -24,6 +26,7 @@ import {isNamedLikeTime, unitOf} from "./data_time.js";
  * @property {string} encoding
  * @property {Column[]} columns
  * @property {Term[]} key identifies a row; empty if nothing does
+ * @property {boolean} reusesIds a new row may get the primary key of a deleted one
  * @property {Reference[]} references to its parents
  * @property {Reference[]} children
  * @property {{read?: string, insert?: string, update?: string, delete?: string}} whyNot
@@ -32,7 +35,8 @@ import {isNamedLikeTime, unitOf} from "./data_time.js";
 const NOT_INTERNAL = "name NOT LIKE 'sqlite!_%' ESCAPE '!'";
 // A name is sent after a dot, or the API would take x'00' for a blob.
 const DESCRIPTIONS = [
-  "SELECT name, type, wr, strict, encoding FROM pragma_table_list(substr(?, 2)), pragma_encoding",
+  `SELECT name, type, wr, strict, encoding, (SELECT sql FROM sqlite_schema s WHERE s.name = l.name)
+    FROM pragma_table_list(substr(?, 2)) l, pragma_encoding`,
   'SELECT name, type, "notnull", dflt_value, pk, hidden FROM pragma_table_xinfo(substr(?, 2))',
   `SELECT x.name, x."desc", x.coll FROM pragma_index_list(substr(?, 2)) i, pragma_index_xinfo(i.name) x
     WHERE i.origin = 'pk' AND x.key ORDER BY x.seqno`,
@@ -46,7 +50,7 @@ const DESCRIPTIONS = [
     WHERE s.type = 'table' AND s.sql LIKE '%references%' AND k."table" = substr(?, 2) COLLATE NOCASE
     ORDER BY s.name, k.id, k.seq`,
 ];
-const SAMPLED_ROWS = 1000;
+const SAMPLED_ROWS = 20000;
 const FIRST_PAGE_WAIT_MS = 15000;
 
 /**
@@ -156,20 +160,25 @@ async function readRefusals(name, columns, signal) {
 }
 
 /**
- * Sets the units by a sample, so that a date which is typed into an empty cell is stored like its neighbors.
- * @param {string} name @param {Column[]} columns @param {AbortSignal} signal
+ * Sets the samples, so that what is typed into an empty cell is stored like its neighbors. A time that is
+ * rarely set, such as `deleted_at`, goes by the table's other times of its type.
+ * @param {Pick<Table, "name" | "columns" | "encoding">} table @param {AbortSignal} signal
  */
-async function readUnits(name, columns, signal) {
-  const times = columns.filter((each) => each.affinity !== "text" && isNamedLikeTime(each));
-  if (!times.length) return;
-  const names = times.map((each) => quoted(each.name));
-  const maxima = names.map((each) => `max(${each})`);
-  const sample = `SELECT ${names} FROM ${quoted(name)} LIMIT ${SAMPLED_ROWS}`;
-  const {results} = await run("/db/query", [`SELECT ${maxima} FROM (${sample})`], {signal});
-  times.forEach((column, i) => {
-    const value = results[0].values?.[0][i];
-    if (typeof value !== "string") column.unit = unitOf({type: "real", text: String(value)});
+async function readSamples({name, columns, encoding}, signal) {
+  const sampled = columns.filter((each) => isNamedLikeTime(each) || /^BOOL/i.test(each.declared));
+  if (!sampled.length) return;
+  const statements = sampled.map(
+    (each) => `SELECT ${encoded("v", false)} FROM (SELECT ${quoted(each.name)} AS v FROM ${quoted(name)}
+      LIMIT ${SAMPLED_ROWS}) WHERE +v > 0 AND +v <> '' LIMIT 1`,
+  );
+  const {results} = await run("/db/query", statements, {signal});
+  sampled.forEach((column, i) => {
+    column.sample = results[i].values && decode(results[i].values[0][0], encoding);
   });
+  const times = sampled.filter(({sample}) => sample && (unitOf(sample) || parseDate(sample.text)));
+  for (const column of sampled) {
+    column.sample ??= times.find(({declared}) => declared === column.declared)?.sample;
+  }
 }
 
 /** @param {string} wanted @param {AbortSignal} signal @returns {Promise<Table>} */
@@ -185,7 +194,7 @@ export async function readTable(wanted, signal) {
     return values;
   });
   if (!found) throw new Error(`There is no table or view “${wanted}”.`);
-  const [name, type, isWithoutRowid, isStrict, encoding] = found;
+  const [name, type, isWithoutRowid, isStrict, encoding, definition] = found;
   const columns = fields
     .filter((field) => field[5] !== 1) // 1 marks a hidden column of a virtual table
     .map(([name, declared, notNull, preset, key, hidden]) => ({
@@ -210,8 +219,10 @@ export async function readTable(wanted, signal) {
       : `Read-only: ${type === "view" ? "a view" : "this table"} has no key that identifies a row.`;
     Object.assign(whyNot, {insert: reason, update: reason, delete: reason});
   } else {
-    await readUnits(name, columns, signal);
+    await readSamples({name, columns, encoding}, signal);
   }
   const references = referencesOf(foreign);
-  return {name, encoding, columns, key, references, children: referencesOf(children), whyNot};
+  const reusesIds =
+    !primary.length && columns.some(({isKey}) => isKey) && !/\bKEY\b[^,]*\bAUTOINCREMENT\b/i.test(definition);
+  return {name, encoding, columns, key, reusesIds, references, children: referencesOf(children), whyNot};
 }

@@ -2,7 +2,7 @@
 // The editors of one value: in its cell, and as a field of a row's form. Both keep the value's type.
 
 import {PREFIX_BYTES} from "./data_sql.js";
-import {inUnit, isNamedLikeTime, parseDate, timeText, unitOf} from "./data_time.js";
+import {inFormOf, inUnit, isNamedLikeTime, isOtherTime, parseDate, timeText, unitOf} from "./data_time.js";
 import {asStored, booleanIn, bytesOf, formattedJson, guessType, isNumeric, parse} from "./data_value.js";
 import {button, element, save} from "./page.js";
 
@@ -12,28 +12,52 @@ import {button, element, save} from "./page.js";
 const TYPES = ["null", "integer", "real", "text", "blob"];
 const LINES_MAX = 10;
 
+/** @param {Column} column @param {Value | undefined} old */
+const sampleOf = (column, old) => (old?.text && (old.type === "text" || unitOf(old)) ? old : column.sample);
+
 /**
- * The input, or the number that it stands for if it is a date or a boolean, and the column holds numbers.
+ * The input, or what stands for it in this column if it is a date or a boolean.
  * @param {Column} column @param {Value | undefined} old @param {string} text
  */
 function converted(column, old, text) {
+  const sample = sampleOf(column, old);
+  const isBoolean = /^BOOL/i.test(column.declared);
+  const milliseconds = isNamedLikeTime(column) ? parseDate(text) : undefined;
+  if (sample?.type === "text" && !(old && isNumeric(old))) {
+    if (milliseconds !== undefined && parseDate(sample.text) !== undefined)
+      return inFormOf(text, sample.text);
+    return (isBoolean && booleanIn(text, sample.text)) || text;
+  }
   if (old && old.type !== "null" && !isNumeric(old)) return text;
-  const unit = isNamedLikeTime(column) && (unitOf(old) ?? column.unit);
-  const milliseconds = parseDate(text);
+  const unit = unitOf(sample);
   if (unit && milliseconds !== undefined) return inUnit(milliseconds, unit);
-  const isInteger =
-    old?.type === "integer" || column.affinity === "integer" || /^BOOL/i.test(column.declared);
+  const isInteger = old?.type === "integer" || column.affinity === "integer" || isBoolean;
   return (isInteger && booleanIn(text)) || text;
+}
+
+/**
+ * The value of an input whose type the user has not chosen. Throws if it does not fit.
+ * @param {Column} column @param {Value | undefined} old @param {string} input
+ */
+function typedValue(column, old, input) {
+  const text = converted(column, old, input);
+  const value = asStored(parse(typeFor(column, old, text), text), column.affinity);
+  const unit = isNamedLikeTime(column) && unitOf(sampleOf(column, old));
+  if (unit && text === input && isOtherTime(value, [unit])) {
+    throw new Error(`This column holds ${unit}. Enter a date such as 2025-01-01 12:00.`);
+  }
+  return value;
 }
 
 /**
  * The type that typing gives.
  * @param {Column} column @param {Value | undefined} old @param {string} text
  */
-function typeFor({affinity, declared}, old, text) {
+function typeFor({affinity, declared, sample}, old, text) {
   if (!old || old.type === "null") {
     if (/BLOB/i.test(declared)) return "blob";
-    if (/^BOOL/i.test(declared)) return "integer"; // SQLite takes the text 'true' for false
+    // SQLite takes the text 'true' for false.
+    if (/^BOOL/i.test(declared) && sample?.type !== "text") return "integer";
     return affinity === "integer" || affinity === "real" ? affinity : guessType(text, affinity);
   }
   // A column such as DECIMAL stores 10 as an integer and 9.5 as a real.
@@ -74,10 +98,7 @@ export function editInCell(cell, column, old, {keep, close}) {
   const finish = (isKept, step) => {
     if (!isOpen) return;
     try {
-      if (isKept && input.value !== input.defaultValue) {
-        const text = converted(column, old, input.value);
-        keep(asStored(parse(typeFor(column, old, text), text), column.affinity));
-      }
+      if (isKept && input.value !== input.defaultValue) keep(typedValue(column, old, input.value));
     } catch (error) {
       const {message} = /** @type {Error} */ (error);
       reason.textContent = `${message} Escape cancels; the row's form has all types.`;
@@ -166,9 +187,9 @@ export function makeField(column, old, {isReadOnly, hasDefault}) {
     if (!isChanged()) return old;
     if (type.value === "default") return undefined;
     try {
-      const text = isNumeric({type: type.value})
-        ? converted(column, old, input.value)
-        : input.value.replaceAll("\n", lineEnds[0] ?? "\n");
+      const lines = input.value.replaceAll("\n", lineEnds[0] ?? "\n");
+      if (!isTypeChosen && input.value) return typedValue(column, old, lines);
+      const text = isNumeric({type: type.value}) ? converted(column, old, lines) : lines;
       return asStored(parse(type.value, text), column.affinity);
     } catch (error) {
       input.setCustomValidity("invalid");

@@ -4,7 +4,7 @@
 // value of the wrong kind would match all rows or none.
 
 import {NULL_TESTS, ORDERINGS, PATTERNS} from "./data_select.js";
-import {inUnit, isNamedLikeTime, parseDate} from "./data_time.js";
+import {inFormOf, inUnit, isNamedLikeTime, isOtherTime, parseDate} from "./data_time.js";
 import {booleanIn, guessType, isNumeric, NULL, parse} from "./data_value.js";
 
 /** @import {Column} from "./data_catalog.js" */
@@ -37,26 +37,28 @@ function numberFor(column, content, text) {
   const number = booleanIn(text) ?? text.trim();
   const value = parse(guessType(number, column.affinity), number);
   const hasTimes = content.units.length > 0 && isNamedLikeTime(column);
-  // A year, or 20250101.
-  if (hasTimes && (!isNumeric(value) || /^\d{4}(\d{4})?$/.test(number))) throw new Error(`${ENTER_DATE}.`);
-  if (!isNumeric(value) && content.text === null) throw new Error(`This column holds numbers. ${AS_TEXT}`);
+  if (hasTimes && (!isNumeric(value) || isOtherTime(value, content.units))) throw new Error(`${ENTER_DATE}.`);
+  if (!isNumeric(value)) throw new Error(`This column holds numbers. ${AS_TEXT}`);
   return value;
 }
 
 /** @param {Column} column @param {string} sample @param {string} operator @param {string} text */
 function textFor({affinity}, sample, operator, text) {
-  const isOrdering = ORDERINGS.includes(operator);
-  if (parseDate(sample) !== undefined && (isOrdering || parseDate(text) !== undefined)) {
-    if (parseDate(text) === undefined || /[+-]\d\d:\d\d$/.test(text.trim())) {
-      throw new Error(`${ENTER_DATE}, or use “starts with”.`);
-    }
-    return parse("text", text.trim().replace(/[ T]/, sample[10] ?? " "));
+  if (parseDate(sample) !== undefined) {
+    if (parseDate(text) === undefined) throw new Error(`${ENTER_DATE}, or use “starts with”. ${AS_TEXT}`);
+    return parse("text", inFormOf(text, sample));
   }
-  if (isOrdering && (guessType(text, "numeric") !== "text" || parseDate(text) !== undefined)) {
+  const isNumber = [text, sample].some((each) => guessType(each, "numeric") !== "text");
+  if (ORDERINGS.includes(operator) && (isNumber || parseDate(text) !== undefined)) {
     throw new Error(`This column holds text, which sorts by its characters. ${AS_TEXT}`);
   }
-  return parse(guessType(text, affinity), text);
+  const boolean = booleanIn(text, sample);
+  return boolean ? parse("text", boolean) : parse(guessType(text, affinity), text);
 }
+
+/** @param {Content} content */
+const hasTimesOfDay = ({units, text}) =>
+  units.length > 0 || (text !== null && text.includes(":") && parseDate(text) !== undefined);
 
 /**
  * Throws if the text cannot mean what it seems to.
@@ -79,6 +81,10 @@ export async function filterValue(column, operator, text, readContent) {
   if (quoted !== undefined) return parse(x ? "blob" : "text", quoted.replaceAll("''", "'"));
   if (text.trim() === "NULL") throw new Error(`Choose “is NULL” or “is not NULL”. ${AS_TEXT}`);
   const content = await readContent();
+  const isDay = parseDate(text) !== undefined && !text.includes(":");
+  if (isDay && !ORDERINGS.includes(operator) && hasTimesOfDay(content)) {
+    throw new Error("This column holds times, and a day has many. Add the time, or compare with ≥ and <.");
+  }
   if (content.hasNumbers) return numberFor(column, content, text);
   if (content.text !== null) return textFor(column, content.text, operator, text);
   return parse(guessType(text, column.affinity), text);

@@ -5,7 +5,6 @@ import {rowName, valueView} from "./data_cell.js";
 import {showDialog, troubleLine} from "./data_dialog.js";
 import {readAgain} from "./data_rows.js";
 import {dryRun, Rejection, saveChanges} from "./data_save.js";
-import {comparedColumns} from "./data_sql.js";
 import {stage} from "./data_stage.js";
 import {isSame, valueIn} from "./data_value.js";
 import {columnsAtStake} from "./data_write.js";
@@ -19,6 +18,8 @@ import {attempt, button, count, element, table as tableView} from "./page.js";
 const ACTIONS = /** @type {const} */ (["insert", "update", "delete"]);
 const DELETED_VALUES_SHOWN = 4;
 const CONTEXT = 40; // characters before a difference
+const MAY_BE_NEW =
+  "These values have changed since. Is it still the row that you mean? A new row can get a deleted id.";
 const UNKNOWN =
   "It is unknown whether the changes were stored. “Save again” finds out, and never stores them twice.";
 
@@ -75,31 +76,60 @@ function changeView(change, discard) {
 }
 
 /**
+ * The values that other clients have stored in these columns of the row; nothing if it is gone.
+ * @param {Change} change @param {number[]} columns @returns {Promise<Edit[] | undefined>}
+ */
+async function editsOfOthers({table, row}, columns) {
+  const now = await readAgain(table, row);
+  if (!now) return undefined;
+  return columns
+    .filter((i) => !isSame(now.values[i], row.values[i]))
+    .map((i) => [table.columns[i].name, now.values[i]]);
+}
+
+/**
  * What the other client has done.
  * @param {Change} change @param {() => void} retry
  */
 async function conflictView(change, retry) {
-  const {action, table, row} = change;
-  const now = await readAgain(table, row);
-  if (!now) return element("p", {}, "The row no longer exists.");
-  /** @type {Edit[]} */
-  const theirs = columnsAtStake(change)
-    .filter((i) => !isSame(now.values[i], row.values[i]))
-    .map((i) => [table.columns[i].name, now.values[i]]);
+  const theirs = await editsOfOthers(change, columnsAtStake(change));
+  if (!theirs) return element("p", {}, "The row no longer exists.");
   const names = theirs.map(([name]) => name);
   // Without this, a row with a busy counter could never be deleted.
   const accept = () => {
     stage.accept(change, names);
     retry();
   };
-  const isSameRow = comparedColumns(table, () => false).every((i) => isSame(now.values[i], row.values[i]));
+  const needed = columnsAtStake({...change, despite: names}).map((i) => change.table.columns[i].name);
   return element(
     "section",
     {},
     editsView(change, theirs),
-    action === "delete" && names.length && isSameRow
-      ? button("Delete it anyway", accept, {class: "danger"})
+    names.length && !names.some((name) => needed.includes(name))
+      ? button(change.action === "delete" ? "Delete it anyway" : "Update it anyway", accept, {
+          class: "danger",
+        })
       : element("small", {}, "Discard your change, and make it again if it still applies."),
+  );
+}
+
+/**
+ * Only the user can tell a row in use from a new one with its id. So an update goes on despite the changes
+ * of others only after this has shown them.
+ * @param {Change} change @param {Element} item
+ */
+async function showEditsOfOthers(change, item) {
+  const {action, table, edits} = change;
+  if (action !== "update" || !table.reusesIds) return;
+  const others = [...table.columns.keys()].filter((i) =>
+    edits.every(([name]) => name !== table.columns[i].name),
+  );
+  const theirs = await editsOfOthers(change, others);
+  if (!theirs?.length) return;
+  item.append(element("p", {class: "cascade"}, MAY_BE_NEW), editsView(change, theirs));
+  stage.accept(
+    change,
+    theirs.map(([name]) => name),
   );
 }
 
@@ -191,6 +221,7 @@ export async function review() {
         ),
       );
       if (stage.isSent) throw new Error("The last save has no response.");
+      await Promise.all(stage.changes.map((change, i) => showEditsOfOthers(change, list.children[i])));
       showCounts(await dryRun());
     });
 

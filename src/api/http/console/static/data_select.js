@@ -5,7 +5,7 @@
 // have no key: they use an offset, and therefore have no last page to jump to.
 
 import {all, bound, columnOf, encoded, hasKey, holds, inline, join, source, sql} from "./data_sql.js";
-import {RANGES} from "./data_time.js";
+import {RANGES, timeSql, unitOf} from "./data_time.js";
 import {isNumeric, valueIn} from "./data_value.js";
 
 /** @import {Table, Term} from "./data_catalog.js" */
@@ -26,17 +26,17 @@ export const OPERATORS = [...Object.keys(COMPARISONS), ...PATTERNS, ...NULL_TEST
 
 /** @typedef {(value: Value) => Sql} Binder */
 
-/** @param {string} name @param {string} start @param {string} text @param {Binder} bind */
-function like(name, start, text, bind) {
+/** @param {string} term @param {string} start @param {string} text @param {Binder} bind */
+function like(term, start, text, bind) {
   const pattern = `${start}${text.replace(/[%_!]/g, "!$&")}%`;
-  return sql`${columnOf({name})} LIKE ${bind({type: "text", text: pattern})} ESCAPE '!'`;
+  return sql`${term} LIKE ${bind({type: "text", text: pattern})} ESCAPE '!'`;
 }
 
 /** @param {Table} table @param {Filter} filter @param {Binder} bind */
 function condition(table, {name, operator, value}, bind) {
   const column = columnOf({name});
   if (NULL_TESTS.includes(operator)) return sql`${column} ${operator}`;
-  if (PATTERNS.includes(operator)) return like(name, operator === "contains" ? "%" : "", value.text, bind);
+  if (PATTERNS.includes(operator)) return like(column, operator === "contains" ? "%" : "", value.text, bind);
   // In a column without a type, 7 and '7' differ, but look the same to the user.
   const isUntyped = table.columns.find((each) => each.name === name)?.affinity === "none";
   if (isUntyped && isNumeric(value) && ["=", "≠"].includes(operator)) {
@@ -55,7 +55,10 @@ function conditions(table, {filters, search}, bind = bound) {
   const tests = filters.map((filter) => condition(table, filter, bind));
   if (!search) return tests;
   // A chain of OR would be too deep for a table with many columns.
-  const matches = table.columns.map(({name}) => like(name, "%", search, bind));
+  const matches = table.columns.flatMap(({name, sample}) => {
+    const [column, unit] = [columnOf({name}), unitOf(sample)];
+    return [column, ...(unit ? [timeSql(column, unit)] : [])].map((term) => like(term, "%", search, bind));
+  });
   return [...tests, sql`1 IN (${join(matches, ", ")})`];
 }
 
@@ -171,7 +174,10 @@ export function selectContent(table, column) {
   const rows = `FROM ${source(table)} WHERE ${name}`;
   const numbers = [
     `< '' AND typeof(${name}) <> 'text'`,
-    ...RANGES.map(({from, to}) => `BETWEEN ${from} AND ${to}`),
+    ...RANGES.map(
+      ({unit, from, to}) =>
+        `BETWEEN ${from} AND ${to}${unit === "Julian days" ? ` AND typeof(${name}) = 'real'` : ""}`,
+    ),
   ];
   return `SELECT ${[
     `(SELECT substr(${name}, 1, 40) ${rows} > '' AND ${name} < x'' LIMIT 1)`,

@@ -15,7 +15,7 @@ import {recall, remember} from "./page.js";
  * @property {Table} table
  * @property {Row} row what the user saw before the first edit. No later read replaces it.
  * @property {Edit[]} edits
- * @property {string[]} [despite] columns whose changes by others do not stop a delete
+ * @property {string[]} [despite] columns whose changes by others do not stop this one
  */
 
 /** @returns {Row} */
@@ -61,9 +61,9 @@ class Stage extends EventTarget {
     ]);
   }
 
-  /** @param {Change} change a delete @param {string[]} names */
+  /** @param {Change} change @param {string[]} names */
   accept(change, names) {
-    this.#put({...change, despite: [...(change.despite ?? []), ...names]});
+    this.#put({...change, despite: [...new Set([...(change.despite ?? []), ...names])]});
   }
 
   /** @param {Row[]} rows */
@@ -133,7 +133,7 @@ export const stage = new Stage();
 export function draftOf(table, row) {
   const change = stage.changeOf(row);
   /** @param {Table} each */
-  const definitionOf = ({columns}) => JSON.stringify(columns.map((column) => ({...column, unit: null})));
+  const definitionOf = ({columns}) => JSON.stringify(columns.map((column) => ({...column, sample: null})));
   if (change && definitionOf(change.table) !== definitionOf(table)) {
     throw new Error("The table's columns have changed. Save or discard this row's change first.");
   }

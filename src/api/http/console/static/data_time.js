@@ -1,5 +1,5 @@
 // @ts-check
-// Times that are stored as numbers: how the Data page recognizes, shows and reads them. All are in UTC.
+// How the Data page recognizes, shows and reads times. Those that are stored as numbers are in UTC.
 
 /** @import {Value} from "./data_value.js" */
 /** @typedef {"seconds" | "milliseconds" | "microseconds" | "nanoseconds" | "Julian days"} Unit */
@@ -16,7 +16,7 @@ const DATE = /^(\d{4}-\d\d-\d\d)(?:[ T](\d\d:\d\d(?::\d\d(?:\.\d+)?)?) ?(Z|UTC|[
 // The words of a name, after `createdAt` has become `created_at`.
 const TIME_WORDS = new RegExp(
   "(^|_)(ts|[cm]?time|timestamp|date|datetime|created|updated|modified|deleted|expires|expiry|" +
-    "since|until|due|seen|last_login|last_used|at$|on$)(_|$)",
+    "since|until|^due$|seen|last_login|last_used|at$|on$)(_|$)",
 );
 
 /** The numbers of the years 1980 to 2100 in each unit. No two of these ranges overlap. */
@@ -36,8 +36,23 @@ export const isNamedLikeTime = ({name, declared}) =>
 /** @param {Value | undefined} value @returns {Unit | undefined} */
 export function unitOf(value) {
   if (value?.type !== "integer" && value?.type !== "real") return undefined;
-  return RANGES.find(({from, to}) => from <= Number(value.text) && Number(value.text) <= to)?.unit;
+  const unit = RANGES.find(({from, to}) => from <= Number(value.text) && Number(value.text) <= to)?.unit;
+  return unit === "Julian days" && value.type === "integer" ? undefined : unit; // such as cents
 }
+
+/**
+ * Whether a number is meant as a time, but not in one of these units: a year, 20250101, or seconds for
+ * milliseconds.
+ * @param {Value} value @param {Unit[]} units
+ */
+export function isOtherTime(value, units) {
+  const unit = unitOf(value);
+  return unit ? !units.includes(unit) : /^(19|20)(\d\d){1,3}$/.test(value.text);
+}
+
+/** SQL for what `timeText` shows, up to the seconds. @param {string} column @param {Unit} unit */
+export const timeSql = (column, unit) =>
+  `datetime((${column} - ${UNITS[unit].epoch}) / ${UNITS[unit].perSecond}, 'unixepoch')`;
 
 /**
  * Such as "2026-05-01 12:00:00", if the value is a time.
@@ -72,4 +87,20 @@ export function inUnit(milliseconds, unit) {
   const {perSecond, epoch} = UNITS[unit];
   if (perSecond < 1000) return String(epoch + (milliseconds / 1000) * perSecond);
   return String(BigInt(milliseconds) * BigInt(perSecond / 1000));
+}
+
+/**
+ * A date in the form of another one: with its separator, its zone, and at least its digits. Texts sort by
+ * their time only if they agree in these. A time without a zone is in the sample's.
+ * @param {string} text @param {string} sample `parseDate` takes both
+ */
+export function inFormOf(text, sample) {
+  const [, , sampleTime = "", zone = ""] = DATE.exec(sample.trim()) ?? [];
+  const offset = DATE.exec(text.trim())?.[3] ? -Number(parseDate(`1970-01-01 00:00${zone}`)) : 0;
+  const [day, seconds] = new Date(Number(parseDate(text)) + offset).toISOString().split(/[T.]/);
+  const time = `${seconds}.${(/\.(\d+)/.exec(text)?.[1] ?? "").padEnd(9, "0")}`;
+  const needed = time.replace(/\.?0*$/, "").replace(/^00:00:00$|:00$/, "").length;
+  const shown = time.slice(0, Math.max(needed, sampleTime.length));
+  const end = sampleTime && sample.trim().slice(day.length + 1 + sampleTime.length);
+  return shown ? day + (sampleTime ? sample.trim()[day.length] : " ") + shown + end : day;
 }

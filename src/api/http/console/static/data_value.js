@@ -14,6 +14,7 @@ export const NULL = {type: "null", text: ""};
 
 const INTEGER = /^[+-]?\d+$/;
 const DECIMAL = /^[+-]?(\d+(\.\d*)?|\.\d+)(e[+-]?\d+)?$/i;
+const BOOLEANS = ["0 1", "f t", "false true", "False True", "FALSE TRUE"].map((pair) => pair.split(" "));
 const NESTING_MAX = 40; // of JSON that is indented
 
 /** @param {{type: string}} value */
@@ -101,12 +102,12 @@ export function guessType(text, affinity) {
 }
 
 /**
- * "1" for true and "0" for false; nothing for other text.
+ * True or false, spelled like `sample`; nothing if one of the two is other text.
  * @param {string} text
  */
-export function booleanIn(text) {
+export function booleanIn(text, sample = "0") {
   const index = ["false", "true"].indexOf(text.trim().toLowerCase());
-  return index < 0 ? undefined : String(index);
+  return BOOLEANS.find((pair) => pair.includes(sample))?.[index];
 }
 
 /**

@@ -62,12 +62,16 @@ function statementsOf({action, table, row, edits}, later) {
 }
 
 /**
- * A delete loses all values, and an update only those that it replaces.
+ * A delete loses all values, and an update only those that it replaces. But if ids are reused, the other
+ * values tell whether it is still the same row.
  * @param {Change} change
  */
 export const columnsAtStake = ({action, table, edits, despite = []}) =>
-  comparedColumns(table, (name) =>
-    action === "delete" ? !despite.includes(name) : edits.some(([edited]) => edited === name),
+  comparedColumns(
+    table,
+    (name) =>
+      edits.some(([edited]) => edited === name) ||
+      ((action === "delete" || table.reusesIds) && !despite.includes(name)),
   );
 
 /**
