@@ -84,10 +84,15 @@ Status add_to_url(RouteRequest& request, std::string_view name, const std::strin
 }
 
 // Other clients write between the caller's writes, and a range must not take theirs by accident.
-void select_own_writes(RouteRequest& request, const CallContext& context) {
+Status select_own_writes(RouteRequest& request, const CallContext& context) {
+  if (!context.marks_tool_requests) {
+    return invalid(
+        "until all members are upgraded, a range cannot tell your writes from others of your user. "
+        "Undo the writes one by one, the newest first, or give user to take all of that user");
+  }
   request.query +=
-      fmt::format("{}user={}{}", request.query.empty() ? "" : "&", percent_encode(context.user),
-                  context.marks_tool_requests ? "&mcp" : "");
+      fmt::format("{}user={}&mcp", request.query.empty() ? "" : "&", percent_encode(context.user));
+  return {};
 }
 
 }  // namespace
@@ -115,7 +120,9 @@ Result<RouteRequest> route_request(const Tool& tool, JsonView arguments,
                                                                           : ""));
     }
     const bool is_range = text_of(arguments["write"]).find('-') != std::string::npos;
-    if (is_range && !is_given(arguments["user"])) select_own_writes(request, context);
+    if (is_range && !is_given(arguments["user"])) {
+      RETURN_IF_ERROR(select_own_writes(request, context));
+    }
   }
   return request;
 }

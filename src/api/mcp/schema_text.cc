@@ -91,7 +91,8 @@ std::string settings_text(JsonView response, bool has_history) {
       has_foreign_keys
           ? "Foreign keys are on: deletes and updates cascade as declared."
           : "Foreign keys are OFF: references are not checked, and ON DELETE or ON UPDATE does "
-            "nothing. Delete child rows yourself, or begin the sql with PRAGMA foreign_keys=ON.",
+            "nothing. Delete child rows yourself, or begin the sql with PRAGMA foreign_keys=ON, "
+            "but not to rebuild a table: DROP TABLE would cascade.",
       has_history ? "History is on, so writes can be undone."
                   : "History is OFF or paused: no write can be undone.");
 }

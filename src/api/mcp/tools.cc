@@ -81,10 +81,11 @@ constexpr std::array<Tool, kToolCount> kTools{{
     {Tool::kHistory, "history",
      "Lists the writes of all clients, newest first, with name, time, user, tables and SQL.",
      kOfHistory, "GET", "/db/history", "", kToSeeHistory,
-     "Go on with from, or select a table or a user."},
+     "Go on with from, or select by table, user or min_rows."},
     {Tool::kPreviewUndo, "preview_undo",
-     "Shows what undo would restore, revert and remove, and its conflicts with later writes. It "
-     "changes nothing.",
+     "Counts the deleted rows that undo would restore, the updated ones that it would revert and "
+     "the inserted ones that it would remove. Lists conflicts with later writes. It changes "
+     "nothing.",
      kOfPreview, "GET", "/db/undo/", "", kToSeeHistory, kSeeConflicts},
     {Tool::kUndo, "undo",
      "Takes back a write with its cascades and schema changes, and keeps all later writes. With "
